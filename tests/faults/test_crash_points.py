@@ -12,7 +12,6 @@ from harness.cluster import Cluster, is_alive
 from harness.failpoints import names
 from harness.load import Client, Load
 from harness.registry import digest_of, ok, random_bytes
-from harness.run import Failed
 from harness.whole import assert_mended, number, wait_for, wait_until_whole
 
 TAKES_LONG = True
@@ -63,21 +62,14 @@ def arm(points, *which):
 
 
 def up(cluster, points):
-    """Whoever was killed is started again; a start in which somebody is killed is repeated.
+    """Whoever was killed is started again.
 
     Only points of a start are there meanwhile: deploy/up waits long for one who waits for another one who died.
     """
     for name in unreached(points):
         if name not in STARTS:
             points.release(name)
-    while True:
-        before = unreached(points)
-        try:
-            cluster.up()
-            return
-        except Failed:
-            if unreached(points) == before:
-                raise
+    points.revive(cluster)
 
 
 def is_whole(cluster):

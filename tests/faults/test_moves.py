@@ -14,6 +14,7 @@ import pytest
 from conftest import SETTINGS
 from harness import places
 from harness.beside import Beside
+from harness.failpoints import names
 from harness.registry import digest_of, ok, random_bytes
 from harness.standbys import first_server
 from harness.whole import check, number, wait_for, wait_until_whole
@@ -26,6 +27,14 @@ def cluster(start_cluster, points):
     for path in points.folder.iterdir():
         path.unlink()
     made.stop()
+
+
+@pytest.fixture(autouse=True)
+def all_running(cluster, points):
+    """After a test that failed, the next ones would wait ten minutes each for a process that it has left dead."""
+    for name in names():
+        points.release(name)
+    cluster.up()
 
 
 def partition_of(data):
@@ -116,7 +125,7 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
         for name in [*filter(points.is_reached, left)]:
             points.release(name)
             left.remove(name)
-        cluster.up()
+        points.revive(cluster)
     said = cluster.metadb("nodes", word, "storage-3", "--wait", timeout=600)
     assert " 0 places move, 0 are to follow" in said
     wait_until_whole(cluster)

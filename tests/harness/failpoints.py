@@ -9,6 +9,7 @@ import tempfile
 import time
 
 from .cluster import ROOT
+from .run import Failed
 
 TABLE = ROOT / "proto/async/failpoint_table.h"
 UNKNOWN_OUTCOME = -1010
@@ -51,6 +52,17 @@ class Failpoints:
         while not self.is_reached(name):
             assert time.monotonic() < deadline, f"nobody came to {name}"
             time.sleep(0.01)
+
+    def revive(self, cluster):
+        """Starts whoever was killed. A start fails if somebody is killed at another point meanwhile: it is repeated."""
+        while True:
+            before = [*filter(self.is_reached, names())]
+            try:
+                cluster.up()
+                return
+            except Failed:
+                if [*filter(self.is_reached, names())] == before:
+                    raise
 
     @contextlib.contextmanager
     def pause(self, name, by=None):
