@@ -68,6 +68,12 @@ def an_organization(cluster, owner):
     return name
 
 
+def tried(owner, path):
+    """What came of the last message, once it was sent."""
+    wait_for("it was not sent", lambda: owner.get(f"{path}/deliveries")[0]["status"] != "pending")
+    return owner.get(f"{path}/deliveries")[0]
+
+
 def test_a_push_is_told_once(cluster, owner, org):
     receiver, registry, name = Receiver(), owner.registry(), f"{org}/team/app"
     config = {"url": receiver.url, "content_type": "json", "secret": SECRET}
@@ -97,7 +103,7 @@ def test_a_push_is_told_once(cluster, owner, org):
     assert told["repository"]["owner"]["login"] == org
 
     path = f"orgs/{org}/hooks/{hook['id']}"
-    newest = owner.get(f"{path}/deliveries")[0]
+    newest = tried(owner, path)
     assert (newest["event"], newest["status"], newest["guid"]) == ("package", "OK", headers["X-GitHub-Delivery"])
     whole = owner.get(f"{path}/deliveries/{newest['id']}")
     assert whole["request"]["payload"] == told
@@ -124,12 +130,6 @@ def test_as_githubs_clients_have_it(owner, org):
     invalid(owner.ask("PATCH", f"{path}/config", {"url": "here"}), "url", "invalid")
     ok(owner.ask("DELETE", path), 204)
     receiver.close()
-
-
-def tried(owner, path):
-    """What came of the last message, once it was sent."""
-    wait_for("it was not sent", lambda: owner.get(f"{path}/deliveries")[0]["status"] != "pending")
-    return owner.get(f"{path}/deliveries")[0]
 
 
 def test_whose_they_are_is_not_said_by_the_query(cluster, owner):
