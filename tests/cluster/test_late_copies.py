@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import re
 
 import pytest
 
@@ -39,20 +40,26 @@ def dropped(cluster):
     return cluster.metrics("metadb")['packhouse_keeper_copies_dropped_total{why="extra"}']
 
 
+def states(cluster, name):
+    """What the gateway's only worker has taken a daemon for so far: up, down, up …"""
+    node = number(cluster, "SELECT id FROM node WHERE name = %s", name)
+    return re.findall(rf'storage node is (up|down)" node={node} ', cluster.log("gateway-1"))
+
+
 def push_past_the_comparison(cluster, registry, name):
     """A chunk is on its way to a daemon that stands still, and all that should have it have it. False: that one was
     taken for dead too early, and nothing was sent."""
-    def downs():
-        return cluster.log("gateway-1").count("storage node is down")
+    def both():
+        return [states(cluster, AWAY), states(cluster, LATE)]
 
-    data, before = stands_in(cluster), downs()
+    data = stands_in(cluster)
     with contextlib.ExitStack() as late:
         with Stopped(cluster, AWAY):
-            wait_for("nobody misses it", lambda: downs() > before)
-            before = downs()
+            wait_for("nobody misses it", lambda: states(cluster, AWAY)[-1:] == ["down"])
+            before = both()
             late.enter_context(Stopped(cluster, LATE))
             registry.push_blob(name, data)
-            sent = downs() == before
+            sent = [one[-1] for one in before] == ["down", "up"] and both() == before
         wait_for("its partition is not whole without the other one", lambda: number(
             cluster, "SELECT count(*) FROM partition_owes WHERE part = %s", partition_of(data)) == 0)
     return sent
