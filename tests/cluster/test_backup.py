@@ -135,12 +135,13 @@ def test_an_interrupted_restore_holds_nobody_up(cluster, folder, interrupt):
         cursor.execute("BEGIN")
         cursor.execute("SELECT count(*) FROM audit")
         restore = begin_restore(cluster, folder)
-        wait_for("it wants to replace them", lambda: sessions_that_replace(cluster))
+        assert any(f"process {reader.info.backend_pid} " in line for line in restore.stderr)  # after two tries
+        assert sessions_that_replace(cluster)
         user.registry().push_image(f"{user.login}/meanwhile", "v1", layers)
         with pytest.raises(Failed, match="another .* works on"):
             packhouse(cluster, "restore", folder, "--yes")
         interrupt(restore)
-        assert f"process {reader.info.backend_pid}" in restore.communicate(timeout=1200)[1]
+        restore.communicate(timeout=1200)
         wait_for("its session ends with it", lambda: not sessions_that_replace(cluster))
         assert user.registry().pull_image(f"{user.login}/meanwhile", "v1")[1] == layers
         user.registry().push_image(f"{user.login}/meanwhile", "v2", layers)

@@ -1,5 +1,6 @@
 """`packhouse`: people and tokens, what it says of the registry, and how it takes its words."""
 
+import contextlib
 import json
 import re
 
@@ -49,19 +50,23 @@ def test_from_nothing_to_a_push(cluster, packhouse):
 
 
 def test_status_says_that_all_is_well(cluster, packhouse):
-    """Which it is some seconds after the tests before this one."""
-    def look():
-        try:
-            return json.loads(packhouse("status", "--json"))
-        except Failed as failed:
-            return json.loads(failed.output)
+    """Which it is some seconds after the tests before this one, and not while a process stands still."""
+    def when_well(*options):
+        said = []
 
-    wait_for("the registry is well", lambda: look()["well"])
-    told = look()
-    assert told["problems"] == [] and told["copies"] == 3
+        def look():
+            with contextlib.suppress(Failed):
+                said.append(packhouse("status", *options))
+            return said
+
+        wait_for("the registry is not well", look)
+        return said[0]
+
+    told = json.loads(when_well("--json"))
+    assert told["well"] and told["problems"] == [] and told["copies"] == 3
     assert {one["name"]: int(one["pid"]) for one in told["processes"]} == cluster.pids()
     assert {one["state"] for one in told["processes"]} == {"ready"}
-    assert "All is well." in packhouse("status")
+    assert "All is well." in when_well()
 
 
 @pytest.mark.parametrize("names", [[], ["postgres", "gateway-1", "metadb"]])

@@ -244,6 +244,7 @@ def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster,
     read_until("starting storage-1", first)
     first.kill()
     first.communicate(timeout=600)
+    wait_for("its keeper does not run", (folder / "run/metadb.pid").exists)
     said = run(ROOT / "deploy/up", *new, "--set", "log.level=debug", timeout=900)
     assert "restarting metadb: changed log.level" in said
 

@@ -258,6 +258,7 @@ def test_a_host_leaves(cluster, hosts):
     two = hosts[0]
     with pytest.raises(Failed, match="storage-201 cannot leave: .*fewer active nodes than copies"):
         two.packhouse("leave")
+    cluster.query("UPDATE upload SET expires_at = now()")  # one that was refused when host-3 was lost would hold it
     change(cluster, "replicas", 2, replicas=2)
     remove = two.disks[1] / "rm"  # somebody interrupts it, when all but the folder is gone
     remove.write_text(f'#!/bin/sh\n[ "$*" != "-rf {two.dir}" ] || exit 1\nexec /bin/rm "$@"\n', encoding="ascii")
@@ -270,6 +271,7 @@ def test_a_host_leaves(cluster, hosts):
     assert "storage-201" not in cluster.metadb("nodes")
     with pytest.raises(Failed, match="there is no host host-2"):  # nor may any role log in that it had
         first(cluster, "leave", "host-2")
+    wait_until_whole(cluster)  # what has moved is compared once more, also after its disk has left
     assert_clean(cluster)
     two.join(invite(cluster), "--disk", two.disks[0])
     assert "storage-401" in cluster.metadb("nodes")
