@@ -14,10 +14,11 @@ import pytest
 from conftest import SETTINGS
 from harness import places
 from harness.beside import Beside
+from harness.cluster import is_alive
 from harness.failpoints import names
 from harness.registry import digest_of, ok, random_bytes
 from harness.standbys import first_server
-from harness.whole import check, number, wait_for, wait_until_whole
+from harness.whole import check, number, wait_for, wait_for_gateways, wait_until_whole
 
 
 @pytest.fixture(scope="module")
@@ -35,6 +36,22 @@ def all_running(cluster, points):
     for name in names():
         points.release(name)
     cluster.up()
+    wait_until_known(cluster)
+
+
+def wait_until_known(cluster):
+    """deploy/up waits neither for a new keeper to hear the daemons, nor for the gateway to reach all of them."""
+    wait_for("a daemon is not heard", lambda: number(
+        cluster, "SELECT count(*) FROM node WHERE name <> 'storage-4' AND seen_at < now() - interval '10 s'") == 0)
+    wait_for_gateways(cluster)
+
+
+def wait_for_crash(points, name):
+    """Who has come there leaves his mark first, and may stand still before he dies."""
+    mark = points.folder / f"{name}.reached"
+    wait_for(f"the mark of {name} is empty", lambda: mark.stat().st_size > 0)
+    pid = int(mark.read_text(encoding="ascii").split()[0])
+    wait_for(f"{name} was survived", lambda: not is_alive(pid))
 
 
 def partition_of(data):
@@ -62,6 +79,13 @@ def home_of(cluster, data):
     return cluster.query("SELECT name FROM node WHERE id = %s", places.rows(cluster)[partition_of(data)][0])[0][0]
 
 
+def bytes_at(cluster, name):
+    """Some of which this daemon is to have the only copy."""
+    while home_of(cluster, data := random_bytes(1000)) != name:
+        pass
+    return data
+
+
 def delete_blob(cluster, registry, name, data):
     """Nobody needs it any more; it goes after keeper.trash_window."""
     ok(registry.call("DELETE", f"/v2/{name}/blobs/{digest_of(data)}"), 202)
@@ -75,6 +99,7 @@ def copy_database(cluster):
     first_server(cluster).signal(signal.SIGKILL)  # all of it, or some process still writes there
     subprocess.run(["cp", "-a", home, home.with_suffix(".copy")], check=True, timeout=600)
     cluster.up()
+    wait_until_known(cluster)
 
 
 def put_database_back(cluster):
@@ -115,6 +140,8 @@ def test_a_late_deletion_by_an_older_map(cluster, user, points):
 def die_around_a_new_map(cluster, user, points, word, copying, point):
     """The disk that places move from, or to, and the keeper: nothing that they knew is missed."""
     layers = [random_bytes(1000 + size) for size in range(20)]
+    if word == "drain":
+        layers.append(bytes_at(cluster, "storage-3"))
     user.registry().push_image(f"{user.login}/map", "v1", layers)
     points.set(copying, "crash once by storage-3")
     points.set(point, "crash once")
@@ -123,9 +150,11 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
     while left:  # the first map may only name other spares
         wait_for(f"nobody comes to {left}", lambda: any(map(points.is_reached, left)))
         for name in [*filter(points.is_reached, left)]:
+            wait_for_crash(points, name)
             points.release(name)
             left.remove(name)
         points.revive(cluster)
+    wait_until_known(cluster)
     said = cluster.metadb("nodes", word, "storage-3", "--wait", timeout=600)
     assert " 0 places move, 0 are to follow" in said
     wait_until_whole(cluster)
@@ -160,6 +189,7 @@ def test_a_disk_goes_back_in_time_before_it_gets_places(cluster, user, points):
         shutil.rmtree(home)
         home.with_suffix(".past").rename(home)
         cluster.up()
+    wait_until_known(cluster)
     cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
     wait_until_whole(cluster)
     assert user.registry().pull_image(f"{user.login}/past", "v1")[1] == layers
@@ -170,9 +200,8 @@ def test_a_disk_goes_back_in_time_before_it_gets_places(cluster, user, points):
 
 def test_a_disk_comes_back_after_its_blobs_were_deleted(cluster, user):
     """Others have got its places, and nobody remembers what it has: that goes."""
-    registry, name, data = user.registry(), f"{user.login}/month", random_bytes(1000)
-    while home_of(cluster, data) != "storage-3":
-        data = random_bytes(1000)
+    cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
+    registry, name, data = user.registry(), f"{user.login}/month", bytes_at(cluster, "storage-3")
     registry.push_blob(name, data)
     wait_until_whole(cluster)
     cluster.kill("storage-3")
