@@ -9,6 +9,7 @@
 
 #include "metadb/accounts/repositories.h"
 #include "metadb/core/pg_tx.h"
+#include "metadb/hooks/hooks.h"
 #include "metadb/migrate/migrate.h"
 #include "proto/base/log.h"
 
@@ -190,6 +191,18 @@ const char *await_h_plan(struct arena *a, const char *sql)
 	for (int i = 0; i < pg_rows_count(pg_tx_rows(tx, 0)); i++)
 		plan = arena_printf(a, "%s%s\n", plan, pg_text(pg_tx_rows(tx, 0), i, 0));
 	return plan;
+}
+
+int await_h_hook_claim(struct arena *a, bool soon, struct hook_message *out)
+{
+	int64_t began;
+	int rc;
+
+	do {
+		began = clock_now_ms();
+		rc = await_hook_claim(h_db, a, soon, out);
+	} while (rc == 0 && clock_now_ms() - began >= H_CLAIM_MS);
+	return rc;
 }
 
 static int64_t await_touched(struct pg_tx *tx)

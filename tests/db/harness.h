@@ -55,6 +55,11 @@ int64_t await_h_int(const char *sql);
 void await_h_lock_wait(void);
 /* The plan of a statement as one text, from the arena. */
 const char *await_h_plan(struct arena *a, const char *sql);
+/* await_hook_claim() that has looked at all webhooks: one that takes H_CLAIM_MS gives up, and
+ * is repeated. */
+#define H_CLAIM_MS 1000
+struct hook_message;
+int await_h_hook_claim(struct arena *a, bool soon, struct hook_message *out);
 struct pg_tx;
 /* Runs a statement that answers a page of `rows`, in a transaction that was begun; no more rows
  * are touched than `most`. */

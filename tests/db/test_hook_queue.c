@@ -9,6 +9,25 @@ static const char hook_columns[] =
 	"INSERT INTO hook (account_id, url, secret, events, format, form, insecure, active, "
 	"origin, since, rests_until)";
 
+static int64_t await_claimed(struct pg_tx *tx)
+{
+	pg_tx_add(tx, "SELECT count(*) FROM hook WHERE claimed_until > now()");
+	assert_int_equal(await_pg_tx(tx), 0);
+	return pg_int(pg_tx_rows(tx, 0), 0, 0);
+}
+
+/* As await_h_hook_claim(), and no more rows are touched than `most`. */
+static void await_cheap_claim(struct pg_tx *tx, int64_t most)
+{
+	int64_t before = await_claimed(tx), began;
+
+	do {
+		began = clock_now_ms();
+		await_h_cheap(tx, "SELECT id FROM hook_claim(false)", 1, most);
+	} while (await_claimed(tx) == before && clock_now_ms() - began >= H_CLAIM_MS);
+	assert_int_equal(await_claimed(tx), before + 1);
+}
+
 /* Of 3,000 webhooks that have something to send, those that have waited longest lead to one
  * receiver. */
 H_TEST(a_claim_costs_the_same_however_many_wait)
@@ -31,7 +50,7 @@ H_TEST(a_claim_costs_the_same_however_many_wait)
 	await_h_sql("ANALYZE hook, hook_delivery");
 	assert_int_equal(await_pg_begin(tx), 0);
 	for (int i = 0; i < 10; i++)
-		await_h_cheap(tx, "SELECT 1 / (id > 0)::int FROM hook_claim(false)", 1, 1000);
+		await_cheap_claim(tx, 1000);
 	assert_int_equal(await_pg_commit(tx), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM hook WHERE claimed_until > now()"),
 			 10);
@@ -57,7 +76,7 @@ H_TEST(the_first_of_2000_messages_is_found_by_index)
 		    "SELECT h.id, n % 2, 'package', '{}' FROM hook h, "
 		    "generate_series(1, 2000) n");
 	assert_int_equal(await_pg_begin(tx), 0);
-	await_h_cheap(tx, "SELECT 1 / (id > 0)::int FROM hook_claim(false)", 1, 100);
+	await_cheap_claim(tx, 100);
 	assert_int_equal(await_pg_commit(tx), 0);
 	await_h_sql("DELETE FROM hook");
 	arena_free(a);
@@ -77,12 +96,12 @@ H_TEST(what_a_keeper_took_that_has_died_is_sent_by_another_one)
 				 hook_columns));
 	await_h_sql("INSERT INTO hook_delivery (hook_id, event, payload) "
 		    "SELECT h.id, 'package', '{}' FROM hook h");
-	assert_int_equal(await_hook_claim(h_db, a, false, &m), 1);
+	assert_int_equal(await_h_hook_claim(a, false, &m), 1);
 	first = m.id;
-	assert_int_equal(await_hook_claim(h_db, a, false, &m), 0);
+	assert_int_equal(await_h_hook_claim(a, false, &m), 0);
 	await_h_sql("UPDATE hook SET claimed_until = claimed_until - interval '2 minutes', "
 		    "look_at = look_at - interval '2 minutes'");
-	assert_int_equal(await_hook_claim(h_db, a, false, &m), 1);
+	assert_int_equal(await_h_hook_claim(a, false, &m), 1);
 	assert_int_equal(m.id, first);
 	await_h_sql("DELETE FROM hook");
 	arena_free(a);

@@ -57,7 +57,7 @@ static void await_read(void)
 
 static bool await_next(struct arena *a, struct hook_message *m)
 {
-	int rc = await_hook_claim(h_db, a, false, m);
+	int rc = await_h_hook_claim(a, false, m);
 
 	assert_true(rc >= 0);
 	return rc == 1;
@@ -68,6 +68,13 @@ static void await_answer(const struct hook_message *m, int status)
 	struct hook_answer answer = {.status = status, .headers = "{}", .body = "x"};
 
 	assert_int_equal(await_hook_sent(h_db, m->id, &answer), 0);
+}
+
+/* Hooks that were to rest after their last answer, however long ago that is. */
+static int64_t await_resting(void)
+{
+	return await_h_int("SELECT count(*) FROM hook h WHERE h.rests_until > (SELECT "
+			   "max(d.sent_at) FROM hook_delivery d WHERE d.hook_id = h.id)");
 }
 
 H_TEST(a_tag_is_one_event)
@@ -172,14 +179,16 @@ H_TEST(what_fails_is_sent_again_in_order)
 	await_read();
 	assert_true(await_next(a, &m));
 	assert_non_null(strstr(m.payload, ":first\""));
-	await_answer(&m, 500);
+	await_answer(&m, 500); /* its pause is not to end while this runs */
+	await_h_sql("UPDATE hook_delivery SET next_at = next_at + interval '1 hour' "
+		    "WHERE next_at > sent_at");
 	assert_true(await_next(a, &again)); /* another package does not wait */
 	assert_non_null(strstr(again.payload, ":elsewhere\""));
 	await_answer(&again, 200);
 	assert_true(await_next(a, &again)); /* the receiver is well again */
 	assert_string_equal(again.guid, m.guid);
 	await_answer(&again, 0); /* nobody is there: the hook rests */
-	assert_int_equal(await_h_int("SELECT count(*) FROM hook WHERE rests_until > now()"), 1);
+	assert_int_equal(await_resting(), 1);
 	await_h_sql("UPDATE hook_delivery SET next_at = now(), created_at = now() - interval "
 		    "'2 days' WHERE next_at IS NOT NULL");
 	await_h_sql("UPDATE hook SET rests_until = now(), look_at = now()");
@@ -269,7 +278,7 @@ H_TEST(many_webhooks_of_one_person_leave_room_for_others)
 	for (int i = 0; i < 5; i++)
 		await_answer(&m[i], i < 2 ? 429 : 200);
 	/* Who is busy rests; the others go on, and who has fewest comes first. */
-	assert_int_equal(await_h_int("SELECT count(*) FROM hook WHERE rests_until > now()"), 2);
+	assert_int_equal(await_resting(), 2);
 	assert_true(await_next(a, &m[0]));
 	await_push("app", "{again}", "again");
 	await_read();
@@ -311,7 +320,7 @@ H_TEST(a_ping_finds_a_receiver_that_is_back)
 
 	await_push("app", "{waiting}", "waiting");
 	await_read();
-	assert_int_equal(await_hook_claim(h_db, a, true, &m), 1);
+	assert_int_equal(await_h_hook_claim(a, true, &m), 1);
 	await_answer(&m, 503);
 	for (int i = 0; i < 5; i++) {
 		await_time_passes();
@@ -319,7 +328,7 @@ H_TEST(a_ping_finds_a_receiver_that_is_back)
 		await_answer(&m, 0);
 	}
 	await_time_passes(); /* some senders leave it alone */
-	assert_int_equal(await_hook_claim(h_db, a, true, &m), 0);
+	assert_int_equal(await_h_hook_claim(a, true, &m), 0);
 	assert_true(await_next(a, &m));
 	await_answer(&m, 0);
 	assert_false(await_next(a, &m));
