@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/pg_tx.h"
 #include "tests/db/harness.h"
 #include "tests/db/tls_proxy.h"
 
@@ -388,19 +389,31 @@ static void await_a_while(void *arg)
 static const char connections[] = "SELECT count(*) FROM pg_stat_activity "
 				  "WHERE datname = current_database()";
 
+/* Afterwards none is still on its way. */
+static void await_all_connected(void)
+{
+	struct arena *a = arena_new();
+	struct pg_tx *tx[H_CONNECTIONS];
+
+	for (int i = 0; i < H_CONNECTIONS; i++) {
+		tx[i] = pg_tx_new(h_db, a, PG_WRITE);
+		assert_int_equal(await_pg_begin(tx[i]), 0);
+	}
+	for (int i = 0; i < H_CONNECTIONS; i++)
+		assert_int_equal(await_pg_commit(tx[i]), 0);
+	arena_free(a);
+}
+
 H_TEST(connections_that_nobody_needs_are_closed)
 {
 	char nothing[4];
 	int64_t start = clock_now_ms();
 	uint64_t before;
 
-	while (await_h_int(connections) < 3) {
-		assert_true(clock_now_ms() - start < H_WAIT_MS);
-		await_h_all(await_a_while, nothing, 1, 4);
-	}
+	await_all_connected();
 	before = pg_pool_reconnects(h_db->pool);
 	pg_pool_close_idle(h_db->pool, H_WAIT_MS);
-	assert_true(await_h_int(connections) >= 3);
+	assert_true(await_h_int(connections) >= H_CONNECTIONS);
 	pg_pool_close_idle(h_db->pool, 0);
 	while (await_h_int(connections) > 1) {
 		assert_true(clock_now_ms() - start < H_WAIT_MS);

@@ -19,9 +19,15 @@
 static struct actor alice;
 static int32_t today;
 
+/* All tests have one `today`, so they do not begin in the last minutes of a day. */
 H_TEST(makes_a_user)
 {
+	static const char day_left_ms[] =
+		"SELECT (86400 - floor(extract(epoch FROM now()))::bigint % 86400) * 1000";
+
 	alice.account_id = await_h_user("alice");
+	while (await_h_int(day_left_ms) < H_WAIT_MS)
+		assert_int_equal(await_sleep(1000), 0);
 	today = (int32_t)await_h_int("SELECT (now() AT TIME ZONE 'UTC')::date - "
 				     "date '1970-01-01'");
 }

@@ -288,7 +288,8 @@ H_TEST(adding_up_costs_no_more_in_a_registry_that_has_grown)
 		assert_int_equal(await_pg_tx(tx), 0);
 		await_h_cheap(tx, "SELECT usage_fold(500)", 1, 1000);
 	}
-	arena_free(a); /* takes it back */
+	arena_free(a); /* takes it back; until PostgreSQL has noticed, nobody else adds up */
+	await_h_sql("SELECT 1 FROM usage_place FOR UPDATE");
 }
 
 /* Or who pushes again what a broken disk has lost would soon be refused. */
