@@ -74,9 +74,10 @@ static void note_blocks(struct hasher *h, size_t blocks)
 void hasher_add_both(struct hasher *a, struct hasher *b, const void *data, size_t len)
 {
 	size_t blocks = len / SHA256_CBLOCK, done = blocks * SHA256_CBLOCK;
+	sha256_pair_add *add = sha256_pair_ways()[0];
 
-	if (blocks > 0 && at_block(a) && at_block(b) && sha256_pair_possible()) {
-		sha256_pair_add(sha_of(a)->sha256.h, sha_of(b)->sha256.h, data, blocks);
+	if (blocks > 0 && at_block(a) && at_block(b) && add != NULL) {
+		add(sha_of(a)->sha256.h, sha_of(b)->sha256.h, data, blocks);
 		note_blocks(a, blocks);
 		note_blocks(b, blocks);
 		data = (const unsigned char *)data + done;

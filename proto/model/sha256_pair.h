@@ -3,16 +3,16 @@
  *
  * An upload needs the digest of its blob and of each chunk. Both see the same 64-byte blocks,
  * so the message schedule is computed once. The rounds of the two states are independent, so
- * the CPU can interleave them. Needs the CPU's SHA instructions; without them hash twice.
+ * the CPU can interleave them. Needs the CPU's SHA instructions or AVX-512; else hash twice.
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Does this CPU have the instructions? Any thread. */
-bool sha256_pair_possible(void);
-/* Compress `blocks` × 64 bytes into both states (FIPS 180-4, 6.2.2). Only if
- * sha256_pair_possible(). */
-void sha256_pair_add(uint32_t a[8], uint32_t b[8], const unsigned char *data, size_t blocks);
+/* Compress `blocks` × 64 bytes into both states (FIPS 180-4, 6.2.2). */
+typedef void sha256_pair_add(uint32_t a[8], uint32_t b[8], const unsigned char *data,
+			     size_t blocks);
+
+/* Those that this CPU can run, the fastest first, then NULL. Any thread. */
+sha256_pair_add *const *sha256_pair_ways(void);

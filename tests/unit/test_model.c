@@ -1,4 +1,5 @@
 /* Digests, hashing with saved states, names, media types. */
+#include <endian.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,6 +14,7 @@
 #include "proto/model/digest.h"
 #include "proto/model/media.h"
 #include "proto/model/name.h"
+#include "proto/model/sha256_pair.h"
 #include "proto/model/token_shape.h"
 
 /* FIPS 180-4 examples: "abc". */
@@ -127,6 +129,48 @@ static void two_states_at_once(void **state)
 			digests_of_both(DIGEST_SHA256, DIGEST_SHA256, FROM[i], cut);
 			digests_of_both(DIGEST_SHA512, DIGEST_SHA256, FROM[i], cut);
 		}
+	}
+}
+
+/* The state words after whole blocks, by OpenSSL; hasher.c has the saved form. */
+static void words_after(const unsigned char *data, size_t blocks, uint32_t words[8])
+{
+	unsigned char saved[HASHER_SAVED_MAX];
+	struct hasher h;
+
+	hasher_init(&h, DIGEST_SHA256);
+	hasher_add(&h, data, blocks * 64);
+	hasher_save(&h, saved);
+	for (int i = 0; i < 8; i++) {
+		memcpy(&words[i], saved + 2 + 4 * i, 4);
+		words[i] = be32toh(words[i]);
+	}
+}
+
+/* Also the slower ones, which uploads do not take on this CPU. The bytes begin at an odd
+ * address and end with their allocation. */
+static void each_way_to_hash_twice(void **state)
+{
+	(void)state;
+	if (sha256_pair_ways()[0] == NULL)
+		skip();
+	for (size_t blocks = 0; blocks <= 33; blocks++) {
+		size_t len = 1 + (1 + blocks) * 64;
+		unsigned char *room = malloc(len), *first = room + 1, *rest = first + 64;
+		uint32_t a[8], b[8], want_a[8], want_b[8];
+
+		for (size_t i = 0; i < len; i++)
+			room[i] = (unsigned char)(i * 167 + i / 7 + blocks);
+		words_after(first, 1 + blocks, want_a);
+		words_after(rest, blocks, want_b);
+		for (sha256_pair_add *const *way = sha256_pair_ways(); *way != NULL; way++) {
+			words_after(first, 1, a);
+			words_after(rest, 0, b);
+			(*way)(a, b, rest, blocks);
+			assert_memory_equal(a, want_a, sizeof(a));
+			assert_memory_equal(b, want_b, sizeof(b));
+		}
+		free(room);
 	}
 }
 
@@ -349,6 +393,7 @@ int main(void)
 		cmocka_unit_test(digest_texts),
 		cmocka_unit_test(saved_states),
 		cmocka_unit_test(two_states_at_once),
+		cmocka_unit_test(each_way_to_hash_twice),
 		cmocka_unit_test(two_long_states_at_once),
 		cmocka_unit_test(repository_names),
 		cmocka_unit_test(only_names_like_a_page_have_long_addresses),
