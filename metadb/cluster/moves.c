@@ -125,12 +125,8 @@ int await_moves_tend(struct metadb *db, const uint16_t *wrong, size_t count)
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT true FROM moves_tend($1)");
-	struct pg_array parts;
 
-	pg_array_init(&parts, a, PG_INT2, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_int2(&parts, wrong[i]);
-	pg_bind_array(s, &parts);
+	pg_bind_int2s(s, wrong, count);
 	return await_bool(tx, a);
 }
 
@@ -229,13 +225,9 @@ int await_rest_due(struct metadb *db, const uint16_t *part, size_t count)
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT true FROM rest_due($1)");
-	struct pg_array parts;
 	int rc;
 
-	pg_array_init(&parts, a, PG_INT2, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_int2(&parts, part[i]);
-	pg_bind_array(s, &parts);
+	pg_bind_int2s(s, part, count);
 	rc = await_bool(tx, a);
 	return rc < 0 ? rc : 0;
 }

@@ -8,16 +8,6 @@
 
 #include "metadb/core/metadb_private.h"
 
-static void bind_parts(struct pg_stmt *s, const uint16_t *part, size_t count)
-{
-	struct pg_array v;
-
-	pg_array_init(&v, s->arena, PG_INT2, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_int2(&v, part[i]);
-	pg_bind_array(s, &v);
-}
-
 static void take_claim(void *element, struct pg_rows *r, int i)
 {
 	*(struct partition_claim *)element =
@@ -124,7 +114,7 @@ int await_partitions_due(struct metadb *db, const uint16_t *part, size_t count, 
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT 0 FROM partitions_due($1, $2, $3)");
 
-	bind_parts(s, part, count);
+	pg_bind_int2s(s, part, count);
 	pg_bind_int4(s, node);
 	pg_bind_bool(s, urgent);
 	return await_number(tx, a);
@@ -140,7 +130,7 @@ int await_partitions_doubt(struct metadb *db, const uint16_t *part, size_t count
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 
-	bind_parts(pg_tx_add(tx, "SELECT 0 FROM partitions_doubt($1)"), part, count);
+	pg_bind_int2s(pg_tx_add(tx, "SELECT 0 FROM partitions_doubt($1)"), part, count);
 	return await_number(tx, a);
 }
 
@@ -189,8 +179,8 @@ int await_node_started(struct metadb *db, const struct node_life *n, int64_t epo
 	pg_bind_int4(s, n->id);
 	pg_bind_int8(s, (int64_t)n->incarnation);
 	pg_bind_int8(s, epoch);
-	bind_parts(s, part, count);
-	bind_parts(s, alike, alikes);
+	pg_bind_int2s(s, part, count);
+	pg_bind_int2s(s, alike, alikes);
 	return await_number(tx, a);
 }
 
@@ -349,7 +339,7 @@ static int await_rows(struct metadb *db, struct arena *a, const uint16_t *part, 
 	int rows;
 	int rc;
 
-	bind_parts(s, part, count);
+	pg_bind_int2s(s, part, count);
 	pg_bind_int8(s, number);
 	pg_bind_bool(s, dead);
 	rc = await_pg_tx(tx);

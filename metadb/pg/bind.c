@@ -219,6 +219,16 @@ void pg_bind_digests(struct pg_stmt *s, const struct digest *d, size_t count)
 	pg_bind_array(s, &bytes);
 }
 
+void pg_bind_int2s(struct pg_stmt *s, const uint16_t *number, size_t count)
+{
+	struct pg_array list;
+
+	pg_array_init(&list, s->arena, PG_INT2, count);
+	for (size_t i = 0; i < count; i++)
+		pg_array_int2(&list, number[i]);
+	pg_bind_array(s, &list);
+}
+
 void pg_bind_int8s(struct pg_stmt *s, const int64_t *number, size_t count)
 {
 	struct pg_array list;

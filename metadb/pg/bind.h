@@ -75,6 +75,7 @@ void pg_array_bytes(struct pg_array *v, const void *data, size_t len); /* bytea 
 void pg_array_text(struct pg_array *v, const char *text);	       /* NULL is NULL */
 void pg_array_null(struct pg_array *v);
 void pg_bind_array(struct pg_stmt *s, struct pg_array *v);
+void pg_bind_int2s(struct pg_stmt *s, const uint16_t *number, size_t count); /* below 32768 */
 void pg_bind_int8s(struct pg_stmt *s, const int64_t *number, size_t count);
 /* text[]; NULL is NULL, and so is an element. */
 void pg_bind_texts(struct pg_stmt *s, const char *const *text, size_t count);

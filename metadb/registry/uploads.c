@@ -413,13 +413,9 @@ int await_upload_leaves(struct metadb *db, const char *id, const uint16_t *part,
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT upload_leaves($1::uuid, $2)");
-	struct pg_array parts;
 
 	pg_bind_text(s, id);
-	pg_array_init(&parts, a, PG_INT2, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_int2(&parts, part[i]);
-	pg_bind_array(s, &parts);
+	pg_bind_int2s(s, part, count);
 	return await_done(tx, a);
 }
 
