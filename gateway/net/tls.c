@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include <openssl/err.h>
+#include <openssl/rand.h>
 #include <openssl/ssl.h>
 
 #define READ_AHEAD ((size_t)64 * 1024) /* of a socket in one system call */
@@ -22,6 +23,9 @@ struct tls {
 	SSL_CTX *ctx;
 	char *certificate, *key;
 	bool http2;
+	/* Name, HMAC key and AES key of session tickets. Each worker reads a new certificate by
+	 * itself, so the keys that libssl would make then are not those of the others. */
+	unsigned char ticket_keys[16 + 32 + 32];
 };
 
 static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_len,
@@ -40,12 +44,42 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 	return SSL_TLSEXT_ERR_OK;
 }
 
+/*
+ * A session ticket is for clients that say how they would resume, which only TLS 1.3 has. There
+ * a resumed session exchanges keys anew; with TLS 1.2, whoever stole the tickets' keys could
+ * read what he has recorded.
+ */
+static int on_client_hello(SSL *ssl, int *alert, void *arg)
+{
+	const unsigned char *modes;
+	size_t len;
+
+	(void)alert;
+	(void)arg;
+	if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk_kex_modes, &modes, &len) == 1) {
+		SSL_clear_options(ssl, SSL_OP_NO_TICKET);
+		(void)SSL_set_num_tickets(ssl, 1);
+	}
+	return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+/* A ticket resumes nothing once another certificate is served. */
+static bool bind_tickets(SSL_CTX *ctx, const X509 *leaf)
+{
+	unsigned char digest[EVP_MAX_MD_SIZE];
+	unsigned len;
+
+	return X509_digest(leaf, EVP_sha256(), digest, &len) == 1 &&
+	       SSL_CTX_set_session_id_context(ctx, digest, len) == 1;
+}
+
 static void set_up(SSL_CTX *ctx, struct tls *t)
 {
 	if (SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) != 1 ||
 	    SSL_CTX_set_cipher_list(ctx, CIPHERS_12) != 1 ||
 	    SSL_CTX_set_ciphersuites(ctx, CIPHERS_13) != 1 ||
-	    SSL_CTX_set_num_tickets(ctx, 0) != 1)
+	    SSL_CTX_set_num_tickets(ctx, 0) != 1 ||
+	    SSL_CTX_set_tlsext_ticket_keys(ctx, t->ticket_keys, sizeof(t->ticket_keys)) != 1)
 		fatal("libssl lacks what TLS needs");
 	/* A client whose CPU has no instructions for AES has ChaCha20 first: then it counts. */
 	SSL_CTX_set_options(ctx,
@@ -57,6 +91,7 @@ static void set_up(SSL_CTX *ctx, struct tls *t)
 				      SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_read_ahead(ctx, 1);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_AHEAD);
+	SSL_CTX_set_client_hello_cb(ctx, on_client_hello, NULL);
 	SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, t);
 }
 
@@ -74,7 +109,8 @@ static SSL_CTX *read_files(struct tls *t, char why[TLS_WHY_MAX])
 		return NULL;
 	}
 	good = SSL_CTX_use_certificate(ctx, f.leaf) == 1 &&
-	       SSL_CTX_use_PrivateKey(ctx, f.key) == 1 && SSL_CTX_set1_chain(ctx, f.chain) == 1;
+	       SSL_CTX_use_PrivateKey(ctx, f.key) == 1 &&
+	       SSL_CTX_set1_chain(ctx, f.chain) == 1 && bind_tickets(ctx, f.leaf);
 	tls_files_free(&f);
 	if (good)
 		return ctx;
@@ -91,6 +127,8 @@ struct tls *tls_open(const char *certificate, const char *key, char why[TLS_WHY_
 
 	t->certificate = xstrdup(certificate);
 	t->key = xstrdup(key);
+	if (RAND_priv_bytes(t->ticket_keys, sizeof(t->ticket_keys)) != 1)
+		fatal("no random bytes");
 	t->ctx = read_files(t, why);
 	if (t->ctx != NULL)
 		return t;

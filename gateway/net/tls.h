@@ -3,9 +3,9 @@
  * which moves the bytes, use OpenSSL's libssl.
  *
  * The parent opens the certificate and its workers inherit it by fork(), so that a worker that
- * is started again never depends on what the files hold by then. There are no session tickets
- * and there is no cache: each connection has keys of its own, and every worker takes every
- * connection. ALPN offers h2, unless that is off, then http/1.1. Loop thread only.
+ * is started again never depends on what the files hold by then. They also inherit the keys of
+ * session tickets, so every worker resumes every session; there is no cache. ALPN offers h2,
+ * unless that is off, then http/1.1. Loop thread only.
  */
 #pragma once
 

@@ -1,5 +1,6 @@
 """A gateway that speaks TLS: pushes and pulls, clients that speak something else, new certificates."""
 
+import contextlib
 import hashlib
 import os
 import re
@@ -11,6 +12,7 @@ import time
 
 import pytest
 
+from harness.cluster import children_of, signal_family
 from harness.frames import Frames
 from harness.load import Load
 from harness.registry import digest_of, ok, random_bytes
@@ -55,9 +57,9 @@ def trusting(cluster):
     return ssl.create_default_context(cafile=cluster.ca)
 
 
-def tls(cluster, context=None):
+def tls(cluster, context=None, session=None):
     return (context or trusting(cluster)).wrap_socket(connect(cluster), server_hostname="localhost",
-                                                      suppress_ragged_eofs=False)
+                                                      suppress_ragged_eofs=False, session=session)
 
 
 def ping(connection):
@@ -231,6 +233,53 @@ def test_new_certificate(cluster, user, files):
         load.await_more(pushed=2, pulled=2)
         assert old.getpeercert()["serialNumber"] == before
     load.assert_right()
+
+
+@contextlib.contextmanager
+def standing_still(worker):
+    """The other one takes all connections."""
+    signal_family(worker, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(worker, signal.SIGCONT)
+
+
+def session_of(cluster, context):
+    """Its ticket comes behind the handshake."""
+    with tls(cluster, context) as connection:
+        assert ping(connection).startswith(b"HTTP/1.1 401 ")
+        return connection.session
+
+
+def is_resumed(cluster, context, session):
+    with tls(cluster, context, session) as connection:
+        assert ping(connection).startswith(b"HTTP/1.1 401 ")
+        return connection.session_reused
+
+
+def test_every_worker_resumes_a_session_until_the_certificate_changes(cluster, files):
+    context, before = trusting(cluster), serial(cluster)
+    old = session_of(cluster, context)
+    assert is_resumed(cluster, context, old)
+    (files / "server.crt").unlink()
+    cluster.up()
+    one, other = children_of(cluster.pid("gateway-1"))
+    with standing_still(other):
+        await_new_serial(cluster, before)
+        assert not is_resumed(cluster, context, old)
+        new = session_of(cluster, context)
+    with standing_still(one):
+        await_new_serial(cluster, before)
+        assert is_resumed(cluster, context, new)
+
+
+def test_no_ticket_for_tls_1_2(cluster):
+    """Its keys would open what was recorded."""
+    context = trusting(cluster)
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    session = session_of(cluster, context)
+    assert not session.has_ticket and not is_resumed(cluster, context, session)
 
 
 def test_new_certificate_beside_streams(cluster, user, files):
