@@ -161,7 +161,21 @@ static int await_leaving(struct command *c, bool *leaving)
 	return rc;
 }
 
-/* Until nothing moves any more, and nobody is left who was to leave. */
+/* Has a disk of this command places that it is to give up? They are in no plan while the others
+ * are silent or full. */
+static bool is_emptying(const struct command *c)
+{
+	for (size_t i = 0; i < c->layout.nodes; i++) {
+		const struct layout_node *n = &c->layout.node[i];
+
+		if (is_named(c, n) && n->state != NODE_ACTIVE &&
+		    layout_places(&c->layout, n->id) > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Until nothing moves any more, and nobody is left who was to be emptied or to leave. */
 static int await_end(struct command *c)
 {
 	for (;;) {
@@ -170,7 +184,7 @@ static int await_end(struct command *c)
 
 		if (rc != 0)
 			return rc;
-		if (c->layout.moves + c->plan.move_count == 0 && !leaving &&
+		if (c->layout.moves + c->plan.move_count == 0 && !leaving && !is_emptying(c) &&
 		    c->layout.replicas == c->layout.map.replicas)
 			return 0;
 		rc = await_sleep(WAIT_MS);

@@ -14,7 +14,6 @@ import pytest
 from conftest import SETTINGS
 from harness import places
 from harness.beside import Beside
-from harness.cluster import is_alive
 from harness.failpoints import names
 from harness.registry import digest_of, ok, random_bytes
 from harness.standbys import first_server
@@ -44,14 +43,6 @@ def wait_until_known(cluster):
     wait_for("a daemon is not heard", lambda: number(
         cluster, "SELECT count(*) FROM node WHERE name <> 'storage-4' AND seen_at < now() - interval '10 s'") == 0)
     wait_for_gateways(cluster)
-
-
-def wait_for_crash(points, name):
-    """Who has come there leaves his mark first, and may stand still before he dies."""
-    mark = points.folder / f"{name}.reached"
-    wait_for(f"the mark of {name} is empty", lambda: mark.stat().st_size > 0)
-    pid = int(mark.read_text(encoding="ascii").split()[0])
-    wait_for(f"{name} was survived", lambda: not is_alive(pid))
 
 
 def partition_of(data):
@@ -150,7 +141,6 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
     while left:  # the first map may only name other spares
         wait_for(f"nobody comes to {left}", lambda: any(map(points.is_reached, left)))
         for name in [*filter(points.is_reached, left)]:
-            wait_for_crash(points, name)
             points.release(name)
             left.remove(name)
         points.revive(cluster)
@@ -165,6 +155,23 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
     assert user.registry().pull_image(f"{user.login}/map", "v1")[1] == layers
     status, report = check(cluster)
     assert status == 0 and report["clean"], report
+
+
+def test_a_drain_that_is_held_up_is_not_told_to_be_done(cluster):
+    """Without a keeper nobody hears the daemons, so no place has a disk to go to. A script would pull this one."""
+    cluster.kill("metadb")
+    cluster.query("UPDATE node SET seen_at = now() + interval '1 hour'")
+    with subprocess.Popen([cluster.dir / "bin/packhouse-metadb", "nodes", "drain", "storage-3", "--wait",
+                           f"--config={cluster.dir}/packhouse.conf"]) as drain:
+        try:
+            wait_for("it is not drained", lambda: number(cluster, "SELECT count(*) FROM node WHERE state = 2") == 1)
+            cluster.query("UPDATE node SET seen_at = now() - interval '1 minute'")
+            assert "Held up: a node is silent" in cluster.metadb("nodes")
+            with pytest.raises(subprocess.TimeoutExpired):
+                drain.wait(5)
+        finally:
+            drain.kill()
+            cluster.metadb("nodes", "keep", "storage-3")
 
 
 def test_all_die_around_a_new_map_while_a_disk_is_emptied(cluster, user, points):

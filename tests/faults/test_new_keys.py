@@ -24,7 +24,7 @@ def test_a_daemon_dies_while_it_gets_a_new_key(cluster, points, point):
     assert len(before) == 3
     points.set(point, "crash once by storage-2")
     cluster.metadb("key", "rotate")
-    points.wait(point, 600)
+    points.wait_for_crash(point)
     cluster.up()
     wait_for("a daemon has its old key", lambda: not before & daemons_keys(cluster), 900)
     wait_for("the gateway does not reach all", lambda: cluster.metrics()["packhouse_process_store_nodes_up"] == 6)

@@ -8,8 +8,8 @@ import shutil
 import tempfile
 import time
 
-from .cluster import ROOT
-from .run import Failed
+from .cluster import ROOT, is_alive
+from .run import Failed, wait_for
 
 TABLE = ROOT / "proto/async/failpoint_table.h"
 UNKNOWN_OUTCOME = -1010
@@ -26,6 +26,7 @@ class Failpoints:
     def __init__(self):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-failpoints-", dir="/var/tmp"))
         self.folder.chmod(0o777)
+        self.deadly = set()  # points at which a crash was asked for last
         os.environ["PACKHOUSE_FAILPOINTS"] = str(self.folder)
 
     def close(self):
@@ -35,6 +36,7 @@ class Failpoints:
     def set(self, name, action):
         assert name in names(), f"no failpoint {name}"
         (self.folder / f"{name}.reached").unlink(missing_ok=True)
+        self.deadly = self.deadly | {name} if action.startswith("crash") else self.deadly - {name}
         new = self.folder / f"{name}.new"
         new.write_text(action + "\n", encoding="ascii")
         new.chmod(0o644)
@@ -53,10 +55,20 @@ class Failpoints:
             assert time.monotonic() < deadline, f"nobody came to {name}"
             time.sleep(0.01)
 
+    def wait_for_crash(self, name):
+        """Who has come there leaves his mark first, and may stand still before he dies."""
+        mark = self.folder / f"{name}.reached"
+        wait_for(f"nobody came to {name}", lambda: mark.exists() and mark.stat().st_size > 0)
+        pid, process = mark.read_text(encoding="ascii").split()[:2]
+        wait_for(f"{process} has survived {name}", lambda: not is_alive(int(pid)))
+
     def revive(self, cluster):
         """Starts whoever was killed. A start fails if somebody is killed at another point meanwhile: it is repeated."""
         while True:
             before = [*filter(self.is_reached, names())]
+            for name in self.deadly.intersection(before):
+                self.wait_for_crash(name)
+                self.deadly.remove(name)
             try:
                 cluster.up()
                 return
