@@ -161,14 +161,18 @@ pg_takes_writes() {
 	esac
 }
 
-# pg_await: a restored archive is replayed for as long as that takes
-pg_await() {
-	local limit=300
+pg_limit=300 # seconds that it gets to take writes
+
+# pg_note_replay: a restored archive is replayed for as long as that takes. PostgreSQL removes the file at the end.
+pg_note_replay() {
 	if "${as_owner[@]}" test -e "$dir/data/postgres/recovery.signal"; then
 		say "PostgreSQL replays its archive"
-		limit=86400
+		pg_limit=86400
 	fi
-	wait_until postgres $limit pg_takes_writes
+}
+
+pg_await() {
+	wait_until postgres $pg_limit pg_takes_writes
 }
 
 pg_start() {
@@ -183,6 +187,7 @@ pg_start() {
 	make_database_certificate
 	pg_configure "$data"
 	pg_wait_for_orphans
+	pg_note_replay
 	start_process postgres "$pg_bin/postgres" -D "$data"
 	pg_await
 }

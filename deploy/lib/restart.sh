@@ -48,6 +48,7 @@ bring_postgres() {
 		pg_start
 		return
 	fi
+	pg_note_replay
 	pg_await
 	has=$("${as_owner[@]}" sed -nE 's/^max_connections = ([0-9]+)$/\1/p' \
 		"$dir/data/postgres/packhouse.conf")
@@ -168,14 +169,27 @@ list_daemons() {
 	printf '%s\n' "${unready[@]}" "${ready[@]}"
 }
 
+# await_opening NAME: a daemon of an earlier start. It writes its pid file when it has opened its disk.
+await_opening() {
+	say "waiting for $1, which is opening its disk"
+	child[$1]=$(pids_of "$1" | head -n 1)
+	wait_until "$1" 600 process_runs "$1"
+}
+
 bring_daemons() {
-	local name names why other told=no fresh=()
+	local name names why other told=no fresh=() opening=()
 	for name in "${known[@]}"; do
 		process_runs "$name" && continue
-		if has_folder "$name"; then
+		if [ -n "$(pids_of "$name")" ]; then
+			opening+=("$name")
+		elif has_folder "$name"; then
 			start_one "$name"
 			fresh+=("$name")
 		fi
+	done
+	for name in "${opening[@]}"; do
+		await_opening "$name"
+		fresh+=("$name")
 	done
 	forget_removed
 	mapfile -t names < <(list_daemons)

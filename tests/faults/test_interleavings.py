@@ -3,11 +3,13 @@
 import contextlib
 import hashlib
 import shutil
+import subprocess
 import threading
 
 import pytest
 import requests
 
+from harness.cluster import ROOT
 from harness.failpoints import UNKNOWN_OUTCOME
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.whole import assert_clean, number, wait_for, wait_for_copies, wait_until_whole
@@ -297,3 +299,19 @@ def test_a_failed_fdatasync_acknowledges_nothing_any_more(cluster, user, points)
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     assert_clean(cluster)
+
+
+def test_a_daemon_that_opens_its_disk_is_not_started_twice(cluster, points):
+    """It has no pid file yet, for minutes if its disk is large; the deploy/up that started it was interrupted."""
+    cluster.up()
+    prefix, words = cluster.command("storage-1")
+    cluster.kill("storage-1")
+    with points.pause("storage.recover.opened"):
+        first = cluster.launch("storage-1", [*prefix, *words])
+        points.wait("storage.recover.opened")
+        up = subprocess.Popen([ROOT / "deploy/up", *cluster.common], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True)
+        said = next(line for line in up.stdout if "storage-1" in line)
+    rest = up.communicate(timeout=900)[0]
+    assert "waiting for storage-1, which is opening its disk" in said and up.returncode == 0, said + rest
+    assert cluster.pid("storage-1") == first.pid
