@@ -83,13 +83,22 @@ copy_disk() {
 	[ $copied = yes ]
 }
 
+# gets_ready NAME: also one that is only busy at the moment
+gets_ready() {
+	local begin=$SECONDS
+	until process_ready "$1"; do
+		process_runs "$1" && ((SECONDS - begin < unready_limit)) || return 1
+		sleep 0.2
+	done
+}
+
 # choose_disks FOLDER: sets `names`: one daemon if that has all layers, if possible the same as last time; otherwise all
 choose_disks() {
 	local list name
 	list=$(run_nodes --json) || die "nobody knows the disks: $list"
 	names=()
 	while read -r name; do
-		process_ready "$name" || continue # which it may be before the keeper hears it
+		gets_ready "$name" || continue # which it may be before the keeper hears it
 		[ ${#names[@]} -gt 0 ] && [ ! -d "$1/$name" ] || names=("$name")
 	done < <(jq -r '.nodes[] | select(.places == 16384) | .name' <<<"$list" |
 		grep -Fx "$(printf '%s\n' "${known[@]}")")

@@ -137,6 +137,15 @@ def test_the_same_disk_is_copied_each_time(folder):
     assert sorted(path.name for path in (folder / "disks").iterdir()) == ["storage-2", "storage-4"]
 
 
+def test_a_busy_daemon_is_no_reason_to_copy_another_disk(folder):
+    (folder / "disks/storage-2").mkdir(parents=True)
+    call(folder, ONE_DISK + """
+        known=(storage-1 storage-2) unready_limit=600
+        process_ready() { [ "$1" = storage-1 ] || ((asked++ > 0)); }; asked=0
+        copy_disks "$dir/disks" 7""")
+    assert [path.name for path in (folder / "disks").iterdir()] == ["storage-2"]
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may read what the registry's account may not")
 def test_only_what_the_account_has_is_copied(folder):
     with pytest.raises(Failed, match="/secret does not belong to packhouse"):
