@@ -3,7 +3,10 @@
  *
  * Listening sockets are shared with the other workers: an accept that comes back with EAGAIN
  * means that another one was faster. One is accepted at a time, so that a burst of connections
- * spreads over the workers and a busy worker takes fewer. At the limit of connections the
+ * spreads over the workers and a busy worker takes fewer. But one for each turn of the loop is
+ * too few when all workers are busy: with hundreds of large pulls a turn takes a tenth of a
+ * second, and the last of a thousand clients would wait until the others have left. So while
+ * connections have waited for long, more are accepted. At the limit of connections the
  * listeners are not watched, and who comes waits in the kernel's backlog for this or another
  * worker.
  *
@@ -31,8 +34,10 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define PAUSE_MS 200
-#define LATE_MS	 200 /* more than a round trip to most clients */
+#define PAUSE_MS   200
+#define LATE_MS	   200 /* more than a round trip to most clients */
+#define QUEUED_MS  50  /* in the backlog: no worker has had time */
+#define ACCEPT_MAX 64  /* in one turn */
 
 static void on_pause_over(void *arg);
 static void on_late_over(void *arg);
@@ -226,8 +231,18 @@ static void remote_text(const struct sockaddr_storage *ss, char *buf)
 	address_text(&a, buf);
 }
 
-/* 1: one was there, 0: none waits, −1: no accepting for a while. */
-static int accept_one(struct http_server *s, int listener)
+/* Nothing was sent yet, so the kernel counts from the end of the TCP handshake. */
+static unsigned ms_in_backlog(int fd)
+{
+	struct tcp_info info = {0};
+	socklen_t len = sizeof(info);
+
+	(void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len);
+	return info.tcpi_last_data_sent;
+}
+
+/* 1: one was there, for *waited_ms; 0: none waits; −1: no accepting for a while. */
+static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 {
 	struct sockaddr_storage ss;
 	socklen_t len = sizeof(ss);
@@ -246,6 +261,7 @@ static int accept_one(struct http_server *s, int listener)
 	}
 	if (fd < 0)
 		return errno == ECONNABORTED || errno == EINTR;
+	*waited_ms = ms_in_backlog(fd);
 	if (!admitted(s, &ss, &ticket)) {
 		reset(fd);
 		return 1;
@@ -265,7 +281,15 @@ static void on_listener(void *arg, int ready)
 	struct http_server *s = ln->server;
 
 	(void)ready;
-	(void)accept_one(s, ln->watch.fd);
+	for (int i = 0; i < ACCEPT_MAX; i++) {
+		unsigned waited_ms = 0;
+
+		/* Handshakes that were begun in a hurry must not end each other. */
+		if (accept_one(s, ln->watch.fd, &waited_ms) <= 0 || waited_ms < QUEUED_MS ||
+		    s->count >= s->limits.connections ||
+		    s->handshake_count > s->limits.handshakes / 2)
+			break;
+	}
 	if (s->count >= s->limits.connections)
 		watch_listeners(s);
 }
@@ -299,6 +323,7 @@ void http_server_stop_accepting(struct http_server *s)
 void http_server_drain(struct http_server *s, void (*on_empty)(void *arg), void *arg)
 {
 	struct http_conn *c;
+	unsigned waited_ms;
 
 	s->on_empty = on_empty;
 	s->empty_arg = arg;
@@ -308,7 +333,7 @@ void http_server_drain(struct http_server *s, void (*on_empty)(void *arg), void 
 	/* Connections that wait in the backlog would be reset. */
 	for (unsigned i = 0; i < s->listeners; i++)
 		while (s->count < s->limits.connections &&
-		       accept_one(s, s->listener[i].watch.fd) > 0)
+		       accept_one(s, s->listener[i].watch.fd, &waited_ms) > 0)
 			;
 	if (s->count > 0)
 		timer_start(&s->late, LATE_MS);

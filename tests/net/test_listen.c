@@ -1,4 +1,4 @@
-/* Who comes, with real sockets, while a gateway stops listening. */
+/* Who comes, with real sockets, while a gateway is busy or stops listening. */
 #include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -168,6 +168,25 @@ static void a_wider_address_is_bound_beside_the_old_one(void **state)
 	listen_close(&ours);
 }
 
+/* A crowd has come during a long turn of the loop: the next one takes it, up to the limit. */
+static void a_busy_worker_leaves_no_crowd_in_the_backlog(void **state)
+{
+	int crowd[40];
+
+	(void)state;
+	fake_use_connections(30);
+	front_listens();
+	for (int i = 0; i < 40; i++) {
+		crowd[i] = client();
+		wait_until_ready(crowd[i], POLLOUT);
+	}
+	usleep(200000);
+	loop_turn(loop, 0);
+	assert_int_equal(http_server_count(server), 30);
+	for (int i = 0; i < 40; i++)
+		close(crowd[i]);
+}
+
 static void asks(int fd)
 {
 	static const char text[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
@@ -275,6 +294,7 @@ int main(void)
 		CASE(let_in_again_is_who_was_turned_away),
 		CASE(sockets_of_another_are_taken_where_they_fit),
 		CASE(a_wider_address_is_bound_beside_the_old_one),
+		CASE(a_busy_worker_leaves_no_crowd_in_the_backlog),
 		CASE(draining_serves_who_is_late),
 		CASE(draining_waits_for_the_late_without_others),
 		CASE(draining_without_connections_ends_at_once),

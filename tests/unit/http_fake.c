@@ -270,6 +270,16 @@ void fake_use_times(int64_t head_ms, int64_t idle_ms, int64_t progress_ms)
 	make_front(&limits, &own_service, ops);
 }
 
+void fake_use_connections(unsigned most)
+{
+	struct http_limits limits = long_times;
+
+	limits.connections = most;
+	http_server_abort(server);
+	http_server_free(server);
+	make_front(&limits, &own_service, &fake_ops);
+}
+
 void fake_use_http2(void)
 {
 	http_server_abort(server);

@@ -42,6 +42,8 @@ int fake_set_up(void **state);
 int fake_tear_down(void **state);
 /* Instead: a new one with these times. */
 void fake_use_times(int64_t head_ms, int64_t idle_ms, int64_t progress_ms);
+/* Or one with room for so many connections, not two. */
+void fake_use_connections(unsigned most);
 
 /* Or a connection that speaks HTTP/2; later new ones do as well. */
 void fake_use_http2(void);
