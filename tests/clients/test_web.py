@@ -88,7 +88,7 @@ class World:
                       "house": self.house, "team": self.team, "guarded": self.guarded,
                       "issuer": self.provider.url, "guest": self.provider.person["preferred_username"],
                       "version": self.version("hostile"), "setup": setup_secret(cluster, newcomer.login),
-                      "chromium": shutil.which("chromium")}
+                      "chromium": shutil.which("chromium-headless-shell")}
 
     def fill_house(self):
         """An organization whose people and teams change; names are texts that anybody may write."""
