@@ -17,7 +17,7 @@ import pytest
 
 from harness.cable import may_lay
 from harness.cluster import ROOT, Cluster, children_of, is_alive
-from harness.load import Load
+from harness.load import Load, Resting
 from harness.members import change
 from harness.registry import Registry, random_bytes
 from harness.run import Failed, run, wait_for
@@ -186,7 +186,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
     """Nobody misses an image; what the lost one had is made again on the others."""
     two, three = hosts
     user = cluster.new_user()
-    with Load(user, clients=2, largest=300_000) as load:
+    with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3)
         three.join(invite(cluster, "--keeper"), "--disk", three.disks[0])
         found = change(cluster, "replicas", 3)

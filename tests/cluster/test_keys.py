@@ -12,7 +12,7 @@ import pytest
 
 from harness.cable import may_lay
 from harness.cluster import ROOT, Stopped, free_ports
-from harness.load import Load
+from harness.load import Load, Resting
 from harness.registry import random_bytes
 from harness.run import Failed, run
 from harness.whole import assert_clean, number, wait_for, wait_until_whole
@@ -101,7 +101,7 @@ def test_a_cluster_that_lets_others_in_gets_keys_while_it_works(cluster, user):
     """Also when the last daemon without one lacks copies. The keeper's own key is replaced, too."""
     assert all(map(speaks_without_key, addresses(cluster)))
     before, keeper = cluster.pid("gateway-1"), cluster.metadb("key")
-    with Load(user, clients=2, largest=300_000) as load, ThreadPoolExecutor(1) as beside:
+    with Load(user, clients=2, largest=300_000, kind=Resting) as load, ThreadPoolExecutor(1) as beside:
         load.await_more(pushed=3, pulled=3)
         words = (ROOT / "deploy/up", *cluster.common, *let_others_in(), "--new-keeper-key")
         up = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -213,6 +213,7 @@ def test_a_revoked_key_is_good_for_nothing(cluster, user):
 
 def test_a_storage_daemon_whose_key_is_revoked_counts_as_silent(cluster, user):
     """Nobody waits for it. With another key, and the token, it takes part again."""
+    wait_for("the gateway does not reach all", lambda: reached(cluster) == 6)  # or 4 may be others than are meant
     keys = {line.split()[3]: line.split()[0] for line in cluster.metadb("key", "list").splitlines()}
     cluster.metadb("key", "revoke", keys["storage-3"])
     wait_for("the gateway still speaks with it", lambda: reached(cluster) == 4)
@@ -232,7 +233,7 @@ def test_all_get_new_keys_while_it_works(cluster, user):
 
     before, file = keys(), cluster.dir / "data/keys/gateway-1"
     pair = file.read_bytes()
-    with Load(user, clients=2, largest=300_000) as load:
+    with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)
         cluster.metadb("key", "rotate")
         wait_for("a storage daemon has its old key",
@@ -246,7 +247,7 @@ def test_all_get_new_keys_while_it_works(cluster, user):
 
 def test_a_cluster_gives_its_keys_up_while_it_works(cluster, user):
     """What a daemon missed in its restart comes from those that still want to see a key."""
-    with Load(user, clients=2, largest=300_000) as load:
+    with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)
         run(ROOT / "deploy/up", *cluster.common, "--no-keys", timeout=900)
         load.await_more(pushed=3, pulled=3)

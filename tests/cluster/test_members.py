@@ -12,7 +12,7 @@ import time
 import pytest
 
 from harness.beside import Beside
-from harness.load import Load
+from harness.load import Load, Resting
 from harness.members import assert_even, change
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed
@@ -321,7 +321,7 @@ def test_a_dead_rack_is_left_to_operators(cluster):
 def test_disks_join_and_leave(cluster, user):
     """Three, five, four, three, while images are pushed and pulled: nobody is refused anything. One of them dies. One
     leaves while an upload rests that has chunks there."""
-    with Beside(cluster, "storage-4", "storage-4"), Load(user, clients=1, largest=300_000) as load:
+    with Beside(cluster, "storage-4", "storage-4"), Load(user, clients=1, largest=300_000, kind=Resting) as load:
         with Beside(cluster, "storage-5", "storage-5"):
             wait_for("the daemons are not known", lambda: number(
                 cluster, "SELECT count(*) FROM node WHERE name IN ('storage-4', 'storage-5')"
@@ -358,7 +358,7 @@ def test_disks_join_and_leave(cluster, user):
 
 def test_more_and_fewer_replicas(cluster, user):
     """Nobody who pushes or pulls is refused anything. Lowered by mistake, no copy is made to have as many again."""
-    with Load(user, clients=1, largest=300_000) as load:
+    with Load(user, clients=1, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3)
         for replicas in (1, 3):
             assert_even(change(cluster, "replicas", replicas, replicas=replicas), replicas)

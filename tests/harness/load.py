@@ -45,13 +45,16 @@ class Client(threading.Thread):
         while not self.stop.is_set() and not self.wrong:
             step = self.random.choices([*self.steps], [*self.steps.values()])[0]
             try:
-                with self.turn:
-                    step()
+                self.work(step)
             except Interrupted as why:
                 self.counts[str(why)] += 1
                 time.sleep(0.1)
             except Exception as error:  # pylint: disable=broad-except # told by the test
                 self.wrong.append(f"{self.name}: {step.__name__}: {error!r}")
+
+    def work(self, step):
+        with self.turn:
+            step()
 
     def call(self, method, path, wanted, **options):
         try:
@@ -103,6 +106,16 @@ class Client(threading.Thread):
         del self.present[digest]
         self.call("DELETE", f"/v2/{self.package}/manifests/{digest}", 202)
         self.counts["deleted"] += 1
+
+
+class Resting(Client):
+    """For what takes minutes. It works a third of the time: at full speed it would take the processors from what the
+    test waits for, and each of its images is more to copy and to compare."""
+
+    def work(self, step):
+        began = time.monotonic()
+        super().work(step)
+        self.stop.wait(min(2 * (time.monotonic() - began), 1))
 
 
 class Load:

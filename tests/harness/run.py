@@ -23,11 +23,12 @@ def run(*command, timeout=600, **options):
 
 def wait_for(what, happened, seconds=600):
     """A bound for what would never happen; what takes how long is not tested."""
-    deadline, pause = time.monotonic() + seconds, 0.01
+    began, pause = time.monotonic(), 0.01
     while not happened():
-        assert time.monotonic() < deadline, f"after {seconds} s: {what}"
+        waited = time.monotonic() - began
+        assert waited < seconds, f"after {seconds} s: {what}"
         time.sleep(pause)
-        pause = min(2 * pause, 0.2)
+        pause = min(2 * pause, max(0.2, waited / 10), 1)  # a look may cost a process, or a new connection
 
 
 def await_installed(folder):
