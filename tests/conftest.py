@@ -25,6 +25,7 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "asan: part of the kind asan, which runs it with sanitized programs")
+    config.addinivalue_line("markers", "release: of these, one that runs with those of a release as well")
 
 
 def break_off(*_):

@@ -298,6 +298,7 @@ def test_bad_frames_end_a_connection(cluster, bad):
 # last: with a short time-out
 
 
+@pytest.mark.release
 def test_answers_nobody_reads(cluster, user):
     """CVE-2019-9517: a wide window, a socket that is not read; memory stays small and the requests end."""
     cluster.restart("gateway-1", flags=["--gateway.progress_timeout=5s"])

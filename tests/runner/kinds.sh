@@ -1,10 +1,15 @@
 # shellcheck shell=bash
 # The kinds of tests: one function run_KIND each. What a kind is for: tests/README.md.
 
+# build_dev need_build|build_ahead|make_build: with gcc, all that no other build of gcc has for its tests
+build_dev() {
+	"$1" unit-gcc dev gcc {gateway,storage,metadb,tests/{unit,bench,scale,interpose}}/all
+}
+
 run_lint() {
 	local counts
 	if is_wanted unit; then
-		build_ahead unit-gcc dev gcc # the checks use one processor
+		build_dev build_ahead # the checks use one processor
 	fi
 	counts=$(/usr/bin/python3 -B "$root/tests/lint/run.py" --counts-to /dev/fd/3 3>&1 >&2) 2>&1
 	# shellcheck disable=SC2086 # two numbers
@@ -12,16 +17,13 @@ run_lint() {
 }
 
 run_unit() {
-	need_build unit-gcc dev gcc && run_ctest unit-gcc '^unit_'
+	build_dev need_build && run_ctest unit-gcc '^unit_'
 	check "everything builds with clang" make_build unit-clang check clang-14 &&
 		check "clang-tidy finds nothing" "$root/tests/runner/tidy" unit-clang
 }
 
 run_db() {
 	need_build unit-gcc dev gcc || return
-	if is_wanted cluster; then
-		build_release build_ahead
-	fi
 	run_ctest unit-gcc '^db_' "$root/tests/db/with_postgres"
 }
 
@@ -44,17 +46,16 @@ run_db_on() {
 		run_ctest unit-gcc '^db_' "$root/tests/db/with_postgres"
 }
 
-# build_release need_build|build_ahead: what tests of a release need of it; it also has those of the kinds unit and db,
-# which run elsewhere
+# What tests of a release need of it; it also has those of the kinds unit and db, which run elsewhere.
 build_release() {
-	"$1" release release gcc {gateway,storage,metadb,tests/interpose,tests/net}/all
+	need_build release release gcc {gateway,storage,metadb,tests/interpose,tests/net}/all
 }
 
 run_cluster() {
 	local newer
 	"$root/tests/runner/get_postgres" 18 & # one test goes to it from Debian's, and is skipped without it
 	newer=$!
-	build_release need_build || return
+	build_release || return
 	wait $newer
 	build_for_later
 	begin_clusters cluster
@@ -64,13 +65,13 @@ run_cluster() {
 
 # Real clusters of a build that has failpoints (proto/async/failpoint.h), which a release has not.
 run_faults() {
-	need_build unit-gcc dev gcc || return
+	build_dev need_build || return
 	begin_clusters faults
 	await_files faults
 }
 
 run_clients() {
-	build_release need_build || return
+	build_release || return
 	begin_clusters clients
 	await_files clients
 }
@@ -104,12 +105,15 @@ run_folder() {
 	count ${counts:-0 1}
 }
 
+# What the kind asan is going to run is not run twice, unless it asserts more of a release.
 queue_cluster() {
-	queue_files cluster cluster all --build-dir "$root/build/release"
+	local others=()
+	! is_wanted asan || others=(-m 'not asan or release')
+	queue_files cluster cluster all --build-dir "$root/build/release" "${others[@]}"
 }
 
 queue_faults() {
-	make_build unit-gcc dev gcc >/dev/null && queue_files faults faults all --build-dir "$root/build/unit-gcc"
+	build_dev make_build >/dev/null && queue_files faults faults all --build-dir "$root/build/unit-gcc"
 }
 
 queue_clients() {
@@ -195,7 +199,7 @@ fuzz_one() {
 	touch "$root/build/fuzz/$name.passed"
 }
 
-# The same unit and database tests, and a part of the cluster tests, with programs that watch their own memory.
+# The tests of the kinds unit and db, and a part of the cluster tests, with programs that watch their own memory.
 run_asan() {
 	export ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0
 	export UBSAN_OPTIONS=print_stacktrace=1
