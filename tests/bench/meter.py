@@ -63,11 +63,13 @@ def anonymous_kib(pid):
 
 
 class MemoryWatch:
-    """Samples RssAnon of each process below the roots; peak is by name, of the largest single process."""
+    """Samples RssAnon of each process below the roots; peak is by name, of the largest single process, and
+    peak_total of all of them together."""
 
     def __init__(self, roots, every=0.1):
         self.roots, self.every = roots, every
         self.peak = collections.Counter()
+        self.peak_total = 0
         self._end = threading.Event()
         self._thread = threading.Thread(target=self._watch, daemon=True)
 
@@ -84,8 +86,10 @@ class MemoryWatch:
         while not self._end.wait(self.every):
             if time.monotonic() >= next_look:  # a look for new processes costs CPU: once a second
                 pids, next_look = descendants(self.roots), time.monotonic() + 1
+            now = {pid: anonymous_kib(pid) for pid in pids}
+            self.peak_total = max(self.peak_total, sum(now.values()))
             for pid, name in pids.items():
-                self.peak[name] = max(self.peak[name], anonymous_kib(pid))
+                self.peak[name] = max(self.peak[name], now[pid])
 
 
 class SyncCount:

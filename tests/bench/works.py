@@ -47,4 +47,7 @@ def all_works(seconds, big, huge):
         Work("pull-image", "pull those images, 8 connections",
              ["pull-image", "--connections", "8", *each],
              ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", "--count", "40"]),
+        *(Work(f"get-5m-{clients}", f"GET 5 MiB blobs, {clients} connections that come at once",
+               ["pull-blob", "--check", "bytes", "--connections", str(clients), "--seconds", str(4 * seconds)],
+               ["push-blob", "--size", "5MiB", "--count", "20"]) for clients in (64, 1000)),
     ]
