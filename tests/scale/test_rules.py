@@ -19,6 +19,7 @@ from .world import populate
 
 PACKAGES = int(os.environ.get("PACKHOUSE_TEST_PACKAGES", "100000"))
 SECONDS = "10"  # of pushes that are measured together
+PAUSE = 30  # seconds between two such: the keeper yields to pushes, and would take hours beside them
 PAGES = 20000
 # Some of the oldest versions of the large packages, and in one of them the version that half of the others are about.
 # Not by time: the keeper comes later than the preview.
@@ -91,6 +92,7 @@ def follow(cluster, user):
     took = []
     while cluster.query("SELECT account_id IS NULL AND began_at > '-infinity' FROM retention_place") == [(False,)]:
         took.append(push(cluster, user))
+        time.sleep(PAUSE)
     return took
 
 
