@@ -49,5 +49,5 @@ int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, 
  * Several keepers may call it; one at a time does it, for the others it is 0. A batch is so
  * small that nobody waits long for its rows.
  */
-#define USAGE_BATCH 200
+#define USAGE_BATCH 100
 int await_usage_aggregate(struct metadb *db) MUST_CHECK;

@@ -10,7 +10,7 @@
 
 /* With an image may go thousands of others that are about it: so many in one statement, about.
  */
-#define RETENTION_ALONG 50
+#define RETENTION_ALONG 20
 
 /* Begins as zeros; all is in the arena. */
 struct retention_going {
