@@ -117,6 +117,7 @@ def fill(cluster, people, blobs, packages, owned):
             cursor.execute(statement, values)
             print(f"{name}: {cursor.rowcount} rows in {time.monotonic() - begin:.0f} s", flush=True)
         cursor.execute("DROP TABLE scale_version")
+        cursor.execute("DELETE FROM rights_change")  # of years, which the keeper would forget all at once
         cursor.execute("VACUUM ANALYZE")
 
 
