@@ -44,11 +44,15 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 	return SSL_TLSEXT_ERR_OK;
 }
 
-/*
- * A session ticket is for clients that say how they would resume, which only TLS 1.3 has. There
- * a resumed session exchanges keys anew; with TLS 1.2, whoever stole the tickets' keys could
- * read what he has recorded.
- */
+/* With TLS 1.3 a resumed session exchanges keys anew. With TLS 1.2, whoever stole the tickets'
+ * keys could read what he has recorded. */
+static int is_not_resumable(SSL *ssl, int is_forward_secure)
+{
+	(void)is_forward_secure;
+	return SSL_version(ssl) < TLS1_3_VERSION;
+}
+
+/* A session ticket is made only for clients that say how they would resume. */
 static int on_client_hello(SSL *ssl, int *alert, void *arg)
 {
 	const unsigned char *modes;
@@ -92,6 +96,7 @@ static void set_up(SSL_CTX *ctx, struct tls *t)
 	SSL_CTX_set_read_ahead(ctx, 1);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_AHEAD);
 	SSL_CTX_set_client_hello_cb(ctx, on_client_hello, NULL);
+	SSL_CTX_set_not_resumable_session_callback(ctx, is_not_resumable);
 	SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, t);
 }
 

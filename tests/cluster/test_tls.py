@@ -282,6 +282,28 @@ def test_no_ticket_for_tls_1_2(cluster):
     assert not session.has_ticket and not is_resumed(cluster, context, session)
 
 
+def counted(size, data):
+    return len(data).to_bytes(size, "big") + data
+
+
+def test_no_ticket_for_tls_1_2_that_says_how_it_would_resume_with_1_3(cluster):
+    wishes = {10: counted(2, b"\x00\x17"), 11: counted(1, b"\x00"), 13: counted(2, b"\x04\x03\x08\x04"),  # P-256
+              35: b"", 45: counted(1, b"\x01")}  # session_ticket, psk_key_exchange_modes
+    extensions = b"".join(kind.to_bytes(2, "big") + counted(2, data) for kind, data in wishes.items())
+    hello = (b"\x03\x03" + bytes(32) + counted(1, b"") + counted(2, b"\xc0\x2b\xc0\x2f") + counted(1, b"\x00")
+             + counted(2, extensions))
+    with connect(cluster) as connection, connection.makefile("rb") as answers:
+        connection.sendall(b"\x16\x03\x01" + counted(2, b"\x01" + counted(3, hello)))
+        head = answers.read(9)
+        assert (head[0], head[5]) == (22, 2)  # a ServerHello
+        answer = answers.read(int.from_bytes(head[6:], "big"))
+    granted, rest = set(), answer[40 + answer[34]:]
+    while rest:
+        granted.add(int.from_bytes(rest[:2], "big"))
+        rest = rest[4 + int.from_bytes(rest[2:4], "big"):]
+    assert granted == {11}
+
+
 def test_new_certificate_beside_streams(cluster, user, files):
     """An upload, an answer and a connection of HTTP/2 go on with the old one; the next connection sees the new one."""
     name, data, more = f"{user.login}/streams", random_bytes(2 << 20), random_bytes(2 << 20)
