@@ -161,10 +161,10 @@ pg_takes_writes() {
 	esac
 }
 
-pg_limit=300 # seconds that it gets to take writes
-
-# pg_note_replay: a restored archive is replayed for as long as that takes. PostgreSQL removes the file at the end.
+# pg_note_replay: sets pg_limit, the seconds that PostgreSQL gets to take writes. A restored archive is replayed for as
+# long as that takes; PostgreSQL removes the file at the end.
 pg_note_replay() {
+	pg_limit=300
 	if "${as_owner[@]}" test -e "$dir/data/postgres/recovery.signal"; then
 		say "PostgreSQL replays its archive"
 		pg_limit=86400
@@ -172,7 +172,7 @@ pg_note_replay() {
 }
 
 pg_await() {
-	wait_until postgres $pg_limit pg_takes_writes
+	wait_until postgres "$pg_limit" pg_takes_writes
 }
 
 pg_start() {
