@@ -2,6 +2,7 @@
  * with one image, and what clusters ran once. */
 #include <string.h>
 
+#include "metadb/core/pg_tx.h"
 #include "metadb/registry/manifests.h"
 #include "metadb/retention/course.h"
 #include "metadb/retention/going.h"
@@ -113,11 +114,37 @@ H_TEST(holds_that_have_ended_go_step_by_step)
 	assert_int_equal(await_h_int(holds), 3000);
 }
 
+/* It reads on where the oldest ones stay, because they have tags of their own. */
+H_TEST(a_step_reads_few_of_thousands_of_reports)
+{
+	static const char *const step =
+		"SELECT unnest(retention_along(m.package_id, m.id, ARRAY[m.id], ARRAY[m.id], "
+		"20)) FROM manifest m WHERE m.digest = sha256('{scanned}')";
+	struct arena *a = arena_new();
+	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
+
+	await_push("{scanned}", "scanned");
+	await_h_sql(REPORTS "'scan ' || i, 'UTF8')), 1, 'x', 2, 1, '{}', 4, "
+			    "now(), 1, m.digest FROM manifest m, generate_series(1, 4000) i "
+			    "WHERE m.digest = sha256('{scanned}')");
+	await_h_sql("ANALYZE manifest");
+	assert_int_equal(await_pg_begin(tx), 0);
+	await_h_cheap(tx, step, 20, 600);
+	pg_tx_add(tx, "INSERT INTO tag (package_id, name, manifest_id, updated_by, aside) "
+		      "SELECT package_id, 'kept-' || id, id, pushed_by, false FROM manifest "
+		      "WHERE subject_digest = sha256('{scanned}') ORDER BY id LIMIT 300");
+	assert_int_equal(await_pg_tx(tx), 0);
+	await_h_cheap(tx, step, 20, INT64_MAX);
+	assert_int_equal(await_pg_commit(tx), 0);
+	arena_free(a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_goes_along_goes_step_by_step),
 		cmocka_unit_test(holds_that_have_ended_go_step_by_step),
+		cmocka_unit_test(a_step_reads_few_of_thousands_of_reports),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

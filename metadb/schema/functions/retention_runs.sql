@@ -92,15 +92,25 @@ DECLARE
 	holds boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND h.until > now());
 	pushed timestamptz := (SELECT greatest(m.created_at, m.pushed_again_at, now() - interval '1 day')
 		FROM manifest m WHERE m.id = image);
+	ahead integer := cardinality(gone) + 2 * most;
+	about bigint[];
+	goes bigint[];
 BEGIN
-	RETURN ARRAY(SELECT k.id FROM (SELECT version_children(q.id) FROM unnest(roots) AS q(id)
-			UNION SELECT versions_about(in_package, roots)) AS k(id)
-		WHERE k.id <> ALL (gone)
-		AND NOT EXISTS (SELECT FROM manifest l WHERE l.id = k.id AND l.pushed_again_at > pushed)
-		AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = k.id AND NOT t.aside)
-		AND NOT EXISTS (SELECT FROM versions_needing(ARRAY[k.id]) AS n(id) WHERE n.id <> ALL (gone))
-		AND NOT version_serves(in_package, k.id, gone)
-		AND NOT version_popular(k.id) AND NOT (holds AND version_held(in_package, k.id)) LIMIT most);
+	-- Thousands may be about one version. The first ones mostly do; more are read only where these stay.
+	LOOP
+		about := ARRAY(SELECT versions_about(in_package, roots, ahead));
+		goes := ARRAY(SELECT k.id FROM (SELECT version_children(q.id) FROM unnest(roots) AS q(id)
+				UNION SELECT unnest(about)) AS k(id)
+			WHERE k.id <> ALL (gone)
+			AND NOT EXISTS (SELECT FROM manifest l WHERE l.id = k.id AND l.pushed_again_at > pushed)
+			AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = k.id AND NOT t.aside)
+			AND NOT EXISTS (SELECT FROM versions_needing(ARRAY[k.id]) AS n(id) WHERE n.id <> ALL (gone))
+			AND NOT version_serves(in_package, k.id, gone)
+			AND NOT version_popular(k.id) AND NOT (holds AND version_held(in_package, k.id)) LIMIT most);
+		EXIT WHEN cardinality(goes) = most OR cardinality(about) < ahead OR ahead >= 3000;
+		ahead := least(4 * ahead, 3000);
+	END LOOP;
+	RETURN goes;
 END $$;
 
 -- What goes when an image goes, and `without` have gone already, the image first; waits: a live index needs it, so it

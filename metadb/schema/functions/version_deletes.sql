@@ -89,9 +89,9 @@ END $$;
 
 -- Live manifests that say something of one of these: by their subject, or by the tag that older clients give them,
 -- unless somebody has tagged them otherwise as well. By the one index that knows subjects, and the one that knows
--- names: others look as good, and all of the package would be read for each version. At most 3,000 of each: whoever
--- asks has enough of 1,000.
-CREATE OR REPLACE FUNCTION versions_about(in_package bigint, ids bigint[])
+-- names: others look as good, and all of the package would be read for each version. Of each, the oldest `most` by
+-- subject, and 3,000 by tag.
+CREATE OR REPLACE FUNCTION versions_about(in_package bigint, ids bigint[], most integer)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 SET enable_sort = off SET enable_incremental_sort = off SET
 enable_bitmapscan = off AS $$
 BEGIN
@@ -100,7 +100,7 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT l.id FROM manifest l
 		WHERE l.package_id = in_package AND l.subject_algorithm = m.algorithm
 		AND l.subject_digest BETWEEN m.digest AND m.digest AND l.deleted_at IS NULL
-		ORDER BY l.subject_digest, l.id LIMIT 3000) r
+		ORDER BY l.subject_digest, l.id LIMIT most) r
 	UNION
 	SELECT t.manifest_id FROM unnest(ids) AS q(id)
 	CROSS JOIN LATERAL (SELECT replace(digest_text(l.algorithm, l.digest), ':', '-') AS name
@@ -110,6 +110,13 @@ BEGIN
 		ORDER BY l.name LIMIT 3000) t
 	WHERE NOT tag_counts(t.name) AND NOT EXISTS (SELECT FROM tag o
 		WHERE o.manifest_id = t.manifest_id AND tag_counts(o.name));
+END $$;
+
+-- Whoever asks for all has enough of 1,000.
+CREATE OR REPLACE FUNCTION versions_about(in_package bigint, ids bigint[])
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
+BEGIN
+	RETURN QUERY SELECT versions_about(in_package, ids, 3000);
 END $$;
 
 -- Deferred ones that no live index needs when `gone` are gone. `without` are deleted already: only what goes now
