@@ -7,6 +7,7 @@ touches on average, and that what goes is what was foreseen. PACKHOUSE_TEST_PACK
 
 import json
 import os
+import signal
 import statistics
 import subprocess
 import time
@@ -18,13 +19,14 @@ from harness.registry import ok
 from .world import populate
 
 PACKAGES = int(os.environ.get("PACKHOUSE_TEST_PACKAGES", "100000"))
-SECONDS = "10"  # of pushes that are measured together
-PAUSE = 30  # seconds between two such: the keeper yields to pushes, and would take hours beside them
+SECONDS = "3"  # of pushes that are measured together
+PAUSE = 25  # seconds between two pairs of such: the keeper yields to pushes, and would take hours beside them
 PAGES = 20000
 # Some of the oldest versions of the large packages, and in one of them the version that half of the others are about.
 # Not by time: the keeper comes later than the preview.
 RULES = {"rules": [{"name": "some", "tags": ["v1?", "v1??", "v1?-*", "v1??-*"], "keep": {"newest": 0}}]}
 FIRST = {"rules": [{"name": "first", "tags": ["v1"], "keep": {"newest": 0}}]}
+ROUND_IS_OVER = "SELECT account_id IS NULL AND began_at > '-infinity' FROM retention_place"
 LONGEST = """SELECT max_exec_time, mean_exec_time, (shared_blks_hit + shared_blks_read) / calls, calls, query
     FROM pg_stat_statements WHERE dbid <> (SELECT oid FROM pg_database WHERE datname = current_database())
     AND query NOT LIKE 'COPY%' ORDER BY 1 DESC"""
@@ -56,7 +58,7 @@ class Statements:
         self.cursor.execute(LONGEST)
         found = self.cursor.fetchall()
         print(f"\n{self.what}: {time.monotonic() - self.begin:.0f} s; the longest statements:")
-        for longest, mean, pages, calls, query in found[:8]:
+        for longest, mean, pages, calls, query in found[:12]:
             print(f"{longest:8.1f} ms, {mean:7.2f} on average, {pages:6} pages, {calls:7} times: {query[:100]}")
         assert max(row[2] for row in found) <= PAGES
 
@@ -85,15 +87,26 @@ def push(cluster, user):
     return json.loads(said)["latency_ms"]["mean"]
 
 
+def slowdown(cluster, user):
+    """How many times as long a push takes beside the keeper as right afterwards, while it is stopped. A machine's speed
+    drifts by more than is to be measured, so only neighbours are compared."""
+    beside = push(cluster, user)
+    cluster.kill("metadb", signal.SIGSTOP)
+    try:
+        return beside / push(cluster, user)
+    finally:
+        cluster.kill("metadb", signal.SIGCONT)
+
+
 def follow(cluster, user):
-    """The keeper's next round begins now, and not when the keeper before it is taken for dead: how long pushes take
-    until its end."""
+    """The keeper's next round begins now, and not when the keeper before it is taken for dead: slowdowns until its
+    end."""
     cluster.query("UPDATE retention_place SET began_at = '-infinity', seen_at = now() - interval '11 minutes'")
-    took = []
-    while cluster.query("SELECT account_id IS NULL AND began_at > '-infinity' FROM retention_place") == [(False,)]:
-        took.append(push(cluster, user))
+    found = []
+    while len(found) < 2 or cluster.query(ROUND_IS_OVER) == [(False,)]:
         time.sleep(PAUSE)
-    return took
+        found.append(slowdown(cluster, user))
+    return found
 
 
 def test_rules_for_everything(cluster):
@@ -103,12 +116,11 @@ def test_rules_for_everything(cluster):
     with Statements(cluster, "preview"):
         foreseen = preview(ada)
     ok(ada.ask("PUT", "orgs/big/retention", RULES), 200)
-    alone = [push(cluster, user) for _ in range(3)]
     with Statements(cluster, "rules followed"):
-        beside = follow(cluster, user)
-    alone += [push(cluster, user) for _ in range(3)]
-    beside, alone = statistics.median(beside), statistics.median(alone)
-    print(f"a push beside that takes {beside:.2f} ms, alone {alone:.2f} ms: {beside / alone:.3f} times as long")
+        found = follow(cluster, user)
+    low, median, high = statistics.quantiles(found)
+    print(f"a push beside the keeper takes {median:.3f} times as long (median of {len(found)} pairs; "
+          f"quartiles {low:.3f} and {high:.3f})")
     [[gone]] = cluster.query("SELECT sum((detail ->> 'images')::bigint)::bigint FROM audit "
                              "WHERE action = 'package.retention_run'")
     assert gone == foreseen > 0

@@ -68,14 +68,6 @@ class World:
                                       "'^i' AND deleted_at IS NULL ORDER BY id LIMIT 1", ids["big"])
         self.words = {"REFERRED": "sha256:" + referred, "SMALL": small, "OPEN": self.open}
         self.anonymous = requests.get(f"{cluster.url()}/token?scope=repository:big/{self.open}:pull", timeout=120)
-        self.wait_for_counts()
-
-    def wait_for_counts(self):
-        deadline = time.monotonic() + 1800
-        while self.cluster.query("SELECT id FROM version_count_place") != self.cluster.query(
-                "SELECT max(id) FROM manifest"):
-            assert time.monotonic() < deadline, "the keeper does not count"
-            time.sleep(1)
 
     def ask(self, who, path, method="GET", body=None):
         """REST, or the registry."""

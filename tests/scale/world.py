@@ -20,6 +20,7 @@ import time
 
 from harness.people import Person
 from harness.registry import random_bytes
+from harness.run import wait_for
 
 MEDIA = "application/vnd.oci.image."
 ROWS = {
@@ -129,4 +130,7 @@ def populate(cluster, packages, owned):
     ids = {name: cluster.query("SELECT id FROM account WHERE login = %s", login)[0][0]
            for name, login in [("big", "big"), *((name, who.login) for name, who in people.items())]}
     fill(cluster, ids, blobs, packages, owned)
+    # It would have counted them as they came, over years.
+    wait_for("the keeper does not count the versions", lambda: cluster.query(
+        "SELECT id = (SELECT max(id) FROM manifest) FROM version_count_place") == [(True,)], 1800)
     return people, ids
