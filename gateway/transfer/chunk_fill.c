@@ -11,7 +11,7 @@ static void begin_chunk(struct chunk_fill *f)
 	f->len = 0;
 	f->hashed = 0;
 	f->shared = f->blob.algorithm == DIGEST_SHA256 && f->blob.total == 0;
-	memset(f->crc, 0, sizeof(f->crc));
+	memset(f->sums.crc, 0, sizeof(f->sums.crc));
 	hasher_init(&f->chunk, DIGEST_SHA256);
 }
 
@@ -66,37 +66,32 @@ static void drop_empty_block(struct chunk_fill *f)
 		buf_unref(f->block[--f->count]);
 }
 
-/* Add `n` bytes, which begin at `hashed`, to the checksums of their blocks. */
-static void sum_blocks(struct chunk_fill *f, const unsigned char *from, size_t n)
+/* The next `n` bytes, all of one WIRE_BLOCK. */
+static void hash_piece(struct chunk_fill *f, const unsigned char *from, size_t n)
 {
-	size_t at = f->hashed;
+	size_t i = f->hashed / WIRE_BLOCK;
 
-	while (n > 0) {
-		size_t len = WIRE_BLOCK - at % WIRE_BLOCK;
-		uint32_t *crc = &f->crc[at / WIRE_BLOCK];
-
-		if (len > n)
-			len = n;
-		*crc = crc32c_add(*crc, from, len);
-		at += len;
-		from += len;
-		n -= len;
-	}
+	f->sums.crc[i] = crc32c_add(f->sums.crc[i], from, n);
+	if (f->shared)
+		hasher_add(&f->blob, from, n);
+	else
+		hasher_add_both(&f->blob, &f->chunk, from, n);
+	f->hashed += n;
+	if (f->hashed % WIRE_BLOCK == 0)
+		hasher_midstate(f->shared ? &f->blob : &f->chunk, &f->sums.midstate[i]);
 }
 
 /* Hash up to `end`, which lies in the last block or right behind it. */
 static void hash_to(struct chunk_fill *f, size_t end)
 {
-	struct buf *b = f->block[f->count - 1];
-	const unsigned char *from = b->data + (f->hashed - (f->len - b->len));
-	size_t n = end - f->hashed;
+	const struct buf *b = f->block[f->count - 1];
 
-	sum_blocks(f, from, n);
-	if (f->shared)
-		hasher_add(&f->blob, from, n);
-	else
-		hasher_add_both(&f->blob, &f->chunk, from, n);
-	f->hashed = end;
+	while (f->hashed < end) {
+		size_t n = WIRE_BLOCK - f->hashed % WIRE_BLOCK;
+
+		hash_piece(f, b->data + (f->hashed - (f->len - b->len)),
+			   n < end - f->hashed ? n : end - f->hashed);
+	}
 }
 
 void chunk_fill_add(struct chunk_fill *f, size_t len)
@@ -125,7 +120,7 @@ static void hand_over(struct chunk_fill *f, struct chunk_closed *out)
 	out->len = (uint32_t)f->len;
 	hasher_digest(f->shared ? &f->blob : &f->chunk, &d);
 	memcpy(out->sha256, d.bytes, SHA256_BYTES);
-	memcpy(out->crc, f->crc, sizeof(out->crc));
+	out->sums = f->sums;
 	out->blob = f->blob;
 	begin_chunk(f);
 }

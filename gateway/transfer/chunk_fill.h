@@ -23,22 +23,21 @@
 
 #include "proto/async/buf.h"
 #include "proto/model/digest.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/chunk.h"
 
 #define CHUNK_BLOCKS 16
 #define CHUNK_MAX    (CHUNK_BLOCKS * BUF_BLOCK)
 #define CHUNK_ALIGN  64
-#define CHUNK_CRCS   (CHUNK_MAX / WIRE_BLOCK)
 
 struct chunk_fill {
 	struct buf *block[CHUNK_BLOCKS]; /* all but the last are full */
 	unsigned count;
 	size_t len;
 	size_t hashed;
-	struct hasher blob;	  /* over the blob, as far as `hashed` */
-	struct hasher chunk;	  /* over this chunk; unused while `shared` */
-	bool shared;		  /* the chunk begins where the blob does */
-	uint32_t crc[CHUNK_CRCS]; /* of each WIRE_BLOCK, as far as `hashed` */
+	struct hasher blob;	     /* over the blob, as far as `hashed` */
+	struct hasher chunk;	     /* over this chunk; unused while `shared` */
+	bool shared;		     /* the chunk begins where the blob does */
+	struct wire_block_sums sums; /* as far as `hashed` */
 	unsigned char carry[CHUNK_ALIGN];
 	size_t carried; /* bytes in carry, to stand first in the next block */
 };
@@ -49,7 +48,7 @@ struct chunk_closed {
 	unsigned count;
 	uint32_t len; /* > 0 */
 	unsigned char sha256[SHA256_BYTES];
-	uint32_t crc[CHUNK_CRCS];
+	struct wire_block_sums sums;
 	struct hasher blob; /* the blob's hash state at its end */
 };
 

@@ -66,7 +66,7 @@ void upload_inflight_send(struct upload_inflight *all, struct worker *w, uint64_
 	memcpy(f->row.digest, c->sha256, SHA256_BYTES);
 	f->row.len = c->len;
 	f->after = c->blob;
-	f->put = store_put_start(w->store, &pair, c->crc, c->block, c->count,
+	f->put = store_put_start(w->store, &pair, &c->sums, c->block, c->count,
 				 w->set->gateway_storage_timeout);
 	for (unsigned i = 0; i < c->count; i++)
 		buf_unref(c->block[i]);

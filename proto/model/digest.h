@@ -64,6 +64,19 @@ void hasher_add(struct hasher *h, const void *data, size_t len);
 /* Add the same bytes to both. If both are SHA-256 at a multiple of 64 bytes, that costs little
  * more than adding to one. */
 void hasher_add_both(struct hasher *a, struct hasher *b, const void *data, size_t len);
+/* The state of a SHA-256 behind a multiple of 64 bytes: its eight words, big-endian. */
+struct sha256_midstate {
+	unsigned char bytes[SHA256_BYTES];
+};
+void hasher_midstate(const struct hasher *h, struct sha256_midstate *out);
+/*
+ * Add `count` spans of `len` bytes each to a SHA-256. It stands at a multiple of 64, and `len`
+ * is one. behind[i]: where somebody says that it will stand behind span i. Where he is right,
+ * and the CPU has the instructions, spans are hashed side by side, several times as fast. The
+ * result is the same whatever he says.
+ */
+void hasher_add_spans(struct hasher *h, const unsigned char *const *span, size_t count,
+		      size_t len, const struct sha256_midstate *behind);
 /* The hasher itself is not changed: more may be added after. */
 void hasher_digest(const struct hasher *h, struct digest *out);
 /* Returns the length written to buf (≤ HASHER_SAVED_MAX). */

@@ -17,6 +17,7 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/model/digest.h"
+#include "proto/model/sha256_lanes.h"
 #include "proto/model/sha256_pair.h"
 
 #define SAVED_VERSION 1
@@ -58,7 +59,7 @@ void hasher_add(struct hasher *h, const void *data, size_t len)
 }
 
 /* Has OpenSSL hashed complete blocks only? Then the state words are the whole state. */
-static bool at_block(struct hasher *h)
+static bool at_block(const struct hasher *h)
 {
 	return h->algorithm == DIGEST_SHA256 && h->total % SHA256_CBLOCK == 0;
 }
@@ -117,6 +118,59 @@ static const unsigned char *get_be(const unsigned char *p, uint64_t *value, int 
 	for (int i = 0; i < bytes; i++)
 		*value = *value << 8 | *p++;
 	return p;
+}
+
+void hasher_midstate(const struct hasher *h, struct sha256_midstate *out)
+{
+	const union sha *sha = (const union sha *)&h->state;
+
+	assert(at_block(h));
+	for (int i = 0; i < 8; i++)
+		put_be(out->bytes + 4 * i, sha->sha256.h[i], 4);
+}
+
+static void words_of(const struct sha256_midstate *m, uint32_t words[8])
+{
+	uint64_t word;
+
+	for (int i = 0; i < 8; i++) {
+		get_be(m->bytes + 4 * i, &word, 4);
+		words[i] = (uint32_t)word;
+	}
+}
+
+/* Each span begins where the one before it is said to end. If each really ends there, the last
+ * one ends where hashing them in turn would; else nothing is added. */
+static bool add_side_by_side(struct hasher *h, const unsigned char *const *span, size_t count,
+			     size_t len, const struct sha256_midstate *behind)
+{
+	uint32_t begin[SHA256_LANES][8], end[SHA256_LANES][8];
+
+	memcpy(begin[0], sha_of(h)->sha256.h, sizeof(begin[0]));
+	for (size_t i = 1; i < count; i++)
+		words_of(&behind[i - 1], begin[i]);
+	memcpy(end, begin, count * sizeof(begin[0]));
+	if (!sha256_lanes_add(end, span, count, len / SHA256_CBLOCK) ||
+	    memcmp(end, begin + 1, (count - 1) * sizeof(end[0])) != 0)
+		return false;
+	memcpy(sha_of(h)->sha256.h, end[count - 1], sizeof(end[0]));
+	note_blocks(h, count * (len / SHA256_CBLOCK));
+	return true;
+}
+
+void hasher_add_spans(struct hasher *h, const unsigned char *const *span, size_t count,
+		      size_t len, const struct sha256_midstate *behind)
+{
+	assert(at_block(h) && len % SHA256_CBLOCK == 0);
+	for (size_t at = 0; at < count; at += SHA256_LANES) {
+		size_t n = count - at < SHA256_LANES ? count - at : SHA256_LANES;
+
+		if (n >= SHA256_LANES_WORTH &&
+		    add_side_by_side(h, span + at, n, len, behind + at))
+			continue;
+		for (size_t i = 0; i < n; i++)
+			hasher_add(h, span[at + i], len);
+	}
 }
 
 size_t hasher_save(const struct hasher *h, unsigned char *buf)

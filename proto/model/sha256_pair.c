@@ -9,22 +9,10 @@
 #	include <pthread.h>
 #	include <string.h>
 
+#	include "proto/model/sha256_constants.h"
+
 #	define WITH_SHA    __attribute__((target("sha,ssse3,sse4.1")))
 #	define WITH_AVX512 __attribute__((target("avx512f,avx512vl")))
-#	define BLOCK	    64
-
-/* FIPS 180-4, 4.2.2. */
-static const uint32_t constants[64] = {
-	0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4,
-	0xab1c5ed5, 0xd807aa98, 0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe,
-	0x9bdc06a7, 0xc19bf174, 0xe49b69c1, 0xefbe4786, 0x0fc19dc6, 0x240ca1cc, 0x2de92c6f,
-	0x4a7484aa, 0x5cb0a9dc, 0x76f988da, 0x983e5152, 0xa831c66d, 0xb00327c8, 0xbf597fc7,
-	0xc6e00bf3, 0xd5a79147, 0x06ca6351, 0x14292967, 0x27b70a85, 0x2e1b2138, 0x4d2c6dfc,
-	0x53380d13, 0x650a7354, 0x766a0abb, 0x81c2c92e, 0x92722c85, 0xa2bfe8a1, 0xa81a664b,
-	0xc24b8b70, 0xc76c51a3, 0xd192e819, 0xd6990624, 0xf40e3585, 0x106aa070, 0x19a4c116,
-	0x1e376c08, 0x2748774c, 0x34b0bcb5, 0x391c0cb3, 0x4ed8aa4a, 0x5b9cca4f, 0x682e6ff3,
-	0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7,
-	0xc67178f2};
 
 /*
  * The SHA instructions need the state as two vectors, ABEF and CDGH, and do two rounds with
@@ -72,7 +60,8 @@ WITH_SHA static inline __m128i next_words(__m128i w0, __m128i w1, __m128i w2, __
 
 WITH_SHA static inline void four_rounds(struct lanes *a, struct lanes *b, __m128i w, int round)
 {
-	__m128i first = _mm_add_epi32(w, _mm_loadu_si128((const __m128i *)(constants + round)));
+	__m128i first = _mm_add_epi32(
+		w, _mm_loadu_si128((const __m128i *)(sha256_round_constants + round)));
 	__m128i second = _mm_shuffle_epi32(first, 0x0e);
 
 	a->cdgh = _mm_sha256rnds2_epu32(a->cdgh, a->abef, first);
@@ -104,7 +93,7 @@ WITH_SHA static void add_with_sha(uint32_t a[8], uint32_t b[8], const unsigned c
 {
 	struct lanes x = unpack(a), y = unpack(b);
 
-	for (; blocks > 0; blocks--, data += BLOCK) {
+	for (; blocks > 0; blocks--, data += SHA256_BLOCK) {
 		struct lanes from_x = x, from_y = y;
 
 		add_block(&x, &y, data);
@@ -124,10 +113,6 @@ WITH_SHA static void add_with_sha(uint32_t a[8], uint32_t b[8], const unsigned c
  */
 
 #	define BATCH 8
-/* Truth tables for vpternlogd. */
-#	define XOR3	 0x96
-#	define CHOOSE	 0xca
-#	define MAJORITY 0xe8
 
 #	define BIG_SIGMA(x, i, j, k)                                            \
 		_mm_ternarylogic_epi32(_mm_ror_epi32(x, i), _mm_ror_epi32(x, j), \
@@ -165,8 +150,8 @@ WITH_AVX512 static inline void schedule_batch(union schedule *out, const unsigne
 						 SMALL_SIGMA(w.round[t - 15], 7, 18, 3)),
 				_mm256_add_epi32(w.round[t - 7],
 						 SMALL_SIGMA(w.round[t - 2], 17, 19, 10)));
-		out->round[t] =
-			_mm256_add_epi32(w.round[t], _mm256_set1_epi32((int)constants[t]));
+		out->round[t] = _mm256_add_epi32(
+			w.round[t], _mm256_set1_epi32((int)sha256_round_constants[t]));
 	}
 }
 
@@ -214,7 +199,7 @@ WITH_AVX512 static void add_with_avx512(uint32_t a[8], uint32_t b[8], const unsi
 	for (size_t done = 0; done < blocks; done += BATCH) {
 		size_t n = blocks - done < BATCH ? blocks - done : BATCH;
 
-		schedule_batch(&w, data + done * BLOCK, n);
+		schedule_batch(&w, data + done * SHA256_BLOCK, n);
 		for (size_t block = 0; block < n; block++)
 			compress(state, &w, block);
 	}

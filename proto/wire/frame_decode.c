@@ -87,6 +87,11 @@ static bool take_put(struct wire_put *to, const Wire__Put *from)
 	to->crcs = (unsigned)from->n_crc;
 	if (from->n_crc > 0)
 		memcpy(to->crc, from->crc, from->n_crc * sizeof(to->crc[0]));
+	if (from->midstates.len > 0) {
+		if (from->midstates.len != to->pair.len / WIRE_BLOCK * sizeof(*to->midstates))
+			return false;
+		to->midstates = (const struct sha256_midstate *)from->midstates.data;
+	}
 	return to->ticket != 0 || to->pair.len <= WIRE_INLINE_MAX;
 }
 

@@ -105,6 +105,10 @@ static void fill_chunk_request(Wire__Request *out, struct request_parts *p,
 		assert(m->put.crcs <= WIRE_BLOCKS_MAX);
 		p->put.n_crc = m->put.crcs;
 		p->put.crc = (uint32_t *)(uintptr_t)m->put.crc;
+		if (m->put.midstates != NULL)
+			p->put.midstates = (ProtobufCBinaryData){
+				m->put.pair.len / WIRE_BLOCK * sizeof(*m->put.midstates),
+				(uint8_t *)(uintptr_t)m->put.midstates};
 		out->body_case = WIRE__REQUEST__BODY_PUT;
 		out->put = &p->put;
 		break;

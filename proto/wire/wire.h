@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "proto/base/log.h"
+#include "proto/wire/chunk.h"
 #include "proto/wire/list.h"
 #include "proto/wire/pair.h"
 #include "proto/wire/pg_position.h"
@@ -28,13 +29,7 @@
 #define WIRE_VERSION	     1
 #define WIRE_VERSION_MIN     1
 
-#define WIRE_CHUNK_MAX	     ((uint32_t)4 * 1024 * 1024)
-#define WIRE_PIECE_MAX	     ((uint32_t)1024 * 1024) /* of one GET */
-#define WIRE_BLOCK	     ((uint32_t)64 * 1024)   /* has a CRC32C; from the chunk's start */
-#define WIRE_CRC_MAX	     (WIRE_PIECE_MAX / WIRE_BLOCK)
-#define WIRE_BLOCKS_MAX	     (WIRE_CHUNK_MAX / WIRE_BLOCK)
-#define WIRE_INLINE_MAX	     ((uint32_t)256 * 1024) /* longer PUTs need a RESERVE */
-#define WIRE_PAIRS_MAX	     2048		    /* of one DEL or one answer of LIST */
+#define WIRE_PAIRS_MAX	     2048 /* of one DEL or one answer of LIST */
 #define WIRE_DEADLINE_MAX_MS 600000
 #define WIRE_UUID_MAX	     37 /* this and the next ones: texts, with their NUL */
 #define WIRE_NAME_MAX	     64
@@ -74,39 +69,6 @@ struct wire_pong {
 	unsigned state; /* enum wire_state */
 	uint64_t total, used, free, incarnation;
 	struct stream_offer reads; /* where it answers GETs, too */
-};
-
-/* Reserve memory for a chunk. The ticket is valid for one PUT, for a few seconds. */
-struct wire_reserve {
-	uint32_t len;
-};
-struct wire_reserved {
-	uint64_t ticket;
-};
-/* Release a reservation whose PUT was cancelled. */
-struct wire_release {
-	uint64_t ticket;
-};
-
-/* Payload: the chunk. Answered when it is durable. Without `crc` the daemon hashes it. */
-struct wire_put {
-	struct wire_pair pair;
-	uint64_t ticket;	       /* 0: inline, at most WIRE_INLINE_MAX */
-	uint32_t crc[WIRE_BLOCKS_MAX]; /* of each block, taken before the digest */
-	unsigned crcs;		       /* 0, or all */
-};
-
-/* Blocks of a chunk: begins on a WIRE_BLOCK; ends on one, or with the chunk. */
-struct wire_get {
-	struct wire_pair pair; /* gen: preferred; any generation has the same bytes */
-	uint32_t offset, length;
-};
-/* Payload: one frame. */
-struct wire_got {
-	uint64_t gen;		    /* of the copy that was read */
-	uint32_t total;		    /* length of the whole chunk */
-	uint32_t crc[WIRE_CRC_MAX]; /* of each block in the payload */
-	unsigned crcs;
 };
 
 /* Answered when all copies are durably deleted; missing ones are ignored. */

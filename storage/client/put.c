@@ -47,8 +47,8 @@ struct target {
 struct store_put {
 	struct store_client *client;
 	struct wire_pair chunk;
-	uint32_t crcs[WIRE_BLOCKS_MAX];
-	unsigned crc_count; /* 0: all daemons hash the chunk */
+	struct wire_block_sums sums;
+	unsigned crc_count; /* 0: there are no sums, and all daemons hash the chunk */
 	bool unhashed;	    /* the copy that need not be was sent */
 	char rq[LOG_RQ_MAX];
 	struct buf *blocks[ZMSG_PARTS];
@@ -154,15 +154,16 @@ static void start_copy(struct store_put *p, int i)
 {
 	struct node *n = client_node(p->client, p->copies[i].node);
 	struct rpc *a = &p->targets[i].rpc;
-	bool sums = !p->unhashed && map_write_quorum(p->replicas) > 1;
+	bool by_crcs = !p->unhashed && map_write_quorum(p->replicas) > 1;
 
 	client_request(p->client, WIRE_PUT, &a->req);
 	memcpy(a->req.rq, p->rq, sizeof(p->rq));
 	a->req.epoch = p->epoch;
 	a->req.put.pair = p->chunk;
-	a->req.put.crcs = sums ? p->crc_count : 0;
-	p->unhashed = p->unhashed || sums;
-	memcpy(a->req.put.crc, p->crcs, p->crc_count * sizeof(p->crcs[0]));
+	a->req.put.crcs = by_crcs ? p->crc_count : 0;
+	a->req.put.midstates = !by_crcs && p->crc_count > 0 ? p->sums.midstate : NULL;
+	p->unhashed = p->unhashed || by_crcs;
+	memcpy(a->req.put.crc, p->sums.crc, p->crc_count * sizeof(p->sums.crc[0]));
 	p->copies[i].state = COPY_BUSY;
 	p->copies[i].stands_in = (unsigned)i >= p->replicas;
 	if (rpc_start(a, n, p->blocks, p->block_count, p->deadline_ms, on_copy) < 0)
@@ -313,7 +314,7 @@ static void on_timer(void *arg)
 }
 
 struct store_put *store_put_start(struct store_client *c, const struct wire_pair *chunk,
-				  const uint32_t *crcs, struct buf *const *blocks,
+				  const struct wire_block_sums *sums, struct buf *const *blocks,
 				  unsigned count, int64_t timeout_ms)
 {
 	struct store_put *p = xcalloc(1, sizeof(*p));
@@ -329,9 +330,9 @@ struct store_put *store_put_start(struct store_client *c, const struct wire_pair
 		len += blocks[i]->len;
 	}
 	assert(len == chunk->len);
-	if (crcs != NULL) {
+	if (sums != NULL) {
 		p->crc_count = (chunk->len + WIRE_BLOCK - 1) / WIRE_BLOCK;
-		memcpy(p->crcs, crcs, p->crc_count * sizeof(*crcs));
+		p->sums = *sums;
 	}
 	p->block_count = count;
 	p->deadline_ms = clock_now_ms() + timeout_ms;

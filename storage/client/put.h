@@ -2,11 +2,11 @@
  * Writing a chunk: to all R members at once, done at W durable copies, the rest in the
  * background.
  *
- *   p = store_put_start(c, &chunk, blocks, count, timeout_ms);  does not wait
+ *   p = store_put_start(c, &chunk, sums, blocks, count, ms);    does not wait
  *   rc = await_store_put(p);                                    W copies are durable, or not
  *   rc = await_store_put_rest(p, 250);                          a moment for the others
  *   n = store_put_missing(p, nodes);                            members without a copy: record
- * them store_put_end(p);                                           always
+ *   store_put_end(p);                                           always
  *
  * If a member is down, fails, or is slow while the quorum is open, the next spare of the row
  * gets a copy instead. That copy counts for the quorum, but the member's replica is still
@@ -26,12 +26,12 @@ struct store_put;
  * blocks: the chunk's bytes, at most 16 bufs, none empty, all but the last one exactly 256 KiB;
  * references are taken. chunk->len is their sum. Several puts may run at once for one upload.
  *
- * crcs: CRC32C of each WIRE_BLOCK of the chunk, taken before its digest, or NULL. One daemon
- * compares them instead of hashing the chunk. The others hash it, so that there is one in each
- * quorum: checksums do not tell that the digest itself is wrong.
+ * sums: may be NULL; they are copied. One daemon compares the checksums instead of hashing the
+ * chunk. The others hash it, helped by the midstates, so that there is one in each quorum:
+ * checksums do not tell that the digest itself is wrong.
  */
 struct store_put *store_put_start(struct store_client *c, const struct wire_pair *chunk,
-				  const uint32_t *crcs, struct buf *const *blocks,
+				  const struct wire_block_sums *sums, struct buf *const *blocks,
 				  unsigned count, int64_t timeout_ms);
 
 /* For code on the event loop: fn runs when the quorum is decided (rest: when no copy is in

@@ -65,23 +65,45 @@ void on_release(struct job *j)
 }
 
 struct put_state {
-	struct wire_pair pair;
+	const struct wire_put *told; /* by the sender */
 	struct iovec parts[ZMSG_PARTS];
-	const uint32_t *told; /* checksums from the sender; NULL: none */
 	uint32_t crcs[CHUNK_BLOCKS_MAX];
 	struct chunkstore_op op;
 };
+
+/* Hashes the whole blocks at the chunk's beginning that lie within one frame each, as all do
+ * that a gateway sends. Returns their bytes. */
+static size_t hash_blocks(struct hasher *h, const struct put_state *p, unsigned parts)
+{
+	const unsigned char *block[WIRE_BLOCKS_MAX];
+	size_t count = 0;
+
+	for (unsigned i = 0; i < parts; i++) {
+		for (size_t at = 0; at + WIRE_BLOCK <= p->parts[i].iov_len; at += WIRE_BLOCK)
+			block[count++] = (const unsigned char *)p->parts[i].iov_base + at;
+		if (p->parts[i].iov_len % WIRE_BLOCK != 0)
+			break;
+	}
+	hasher_add_spans(h, block, count, WIRE_BLOCK, p->told->midstates);
+	return count * WIRE_BLOCK;
+}
 
 static bool digest_fits(const struct put_state *p, unsigned parts)
 {
 	struct hasher hasher;
 	struct digest digest;
+	size_t done;
 
 	hasher_init(&hasher, DIGEST_SHA256);
-	for (unsigned i = 0; i < parts; i++)
-		hasher_add(&hasher, p->parts[i].iov_base, p->parts[i].iov_len);
+	done = p->told->midstates != NULL ? hash_blocks(&hasher, p, parts) : 0;
+	for (unsigned i = 0; i < parts; i++) {
+		size_t len = p->parts[i].iov_len, skip = done < len ? done : len;
+
+		hasher_add(&hasher, (const char *)p->parts[i].iov_base + skip, len - skip);
+		done -= skip;
+	}
 	hasher_digest(&hasher, &digest);
-	return memcmp(digest.bytes, p->pair.digest, SHA256_BYTES) == 0;
+	return memcmp(digest.bytes, p->told->pair.digest, SHA256_BYTES) == 0;
 }
 
 /*
@@ -99,8 +121,8 @@ static void run_verify(struct work *work)
 		return;
 	}
 	count = chunkstore_block_crcs(p->parts, (int)j->parts, p->crcs);
-	if (p->told != NULL ? memcmp(p->crcs, p->told, count * sizeof(*p->told)) != 0
-			    : !digest_fits(p, j->parts)) {
+	if (p->told->crcs > 0 ? memcmp(p->crcs, p->told->crc, count * sizeof(p->crcs[0])) != 0
+			      : !digest_fits(p, j->parts)) {
 		j->rc = ERR_BAD_DIGEST;
 		return;
 	}
@@ -134,18 +156,19 @@ static void on_verified(struct work *work)
 		return;
 	}
 	p->op = (struct chunkstore_op){.kind = CHUNKSTORE_PUT,
-				       .key = job_key(&p->pair),
+				       .key = job_key(&p->told->pair),
 				       .parts = p->parts,
 				       .part_count = (int)j->parts,
-				       .len = p->pair.len,
+				       .len = p->told->pair.len,
 				       .crcs = p->crcs};
 	j->commit = (struct commit){
 		.ops = &p->op, .count = 1, .bytes = p->op.len, .done = on_committed};
 	committer_submit(j->server->committer, &j->commit);
 }
 
-void job_store_chunk(struct job *j, const struct wire_pair *pair, const uint32_t *crcs)
+void job_store_chunk(struct job *j, const struct wire_put *put)
 {
+	const struct wire_pair *pair = &put->pair;
 	struct put_state *p = arena_alloc(j->arena, sizeof(*p));
 	size_t len = 0;
 	int rc;
@@ -163,8 +186,7 @@ void job_store_chunk(struct job *j, const struct wire_pair *pair, const uint32_t
 		job_status(j, rc, "takes no new bytes");
 		return;
 	}
-	p->pair = *pair;
-	p->told = crcs;
+	p->told = put;
 	fence_write_begin(&j->server->fence, &j->write, partition_of(pair->digest),
 			  partition_of(pair->digest));
 	j->state = p;
@@ -184,5 +206,5 @@ void on_put(struct job *j)
 	/* The bytes are here and count themselves, also when their reservation has run out. */
 	if (put->ticket != 0)
 		reservation_release(j->server->reservations, put->ticket);
-	job_store_chunk(j, &put->pair, put->crcs > 0 ? put->crc : NULL);
+	job_store_chunk(j, put);
 }

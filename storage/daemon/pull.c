@@ -105,13 +105,15 @@ static int await_pieces(struct job *j)
 TASK_ENTRY static void pull_main(void *arg)
 {
 	struct job *j = arg;
+	struct wire_put *put = arena_alloc(j->arena, sizeof(*put));
 	int rc;
 
+	*put = (struct wire_put){.pair = j->req.pull.pair};
 	await_failpoint(FP_PULL_BEGUN);
 	rc = await_pieces(j);
 	await_failpoint(FP_PULL_FETCHED);
 	if (rc == 0)
-		job_store_chunk(j, &j->req.pull.pair, NULL);
+		job_store_chunk(j, put);
 	else
 		job_status(j, rc, "could not be fetched from the peer");
 }

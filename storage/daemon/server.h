@@ -132,9 +132,8 @@ void job_release_parts(struct job *j);
 
 /* Shared by several operations. */
 struct chunk_key job_key(const struct wire_pair *pair);
-/* Verify the job's parts as that chunk, commit them, answer. crcs: of all blocks, from the one
- * who hashed these bytes; NULL: the parts are hashed. */
-void job_store_chunk(struct job *j, const struct wire_pair *pair, const uint32_t *crcs);
+/* Verify the job's parts as that chunk, commit them, answer. `put` lives as long as the job. */
+void job_store_chunk(struct job *j, const struct wire_put *put);
 
 /* Handlers of operations, each in the file of its name: op_put.c, op_get.c, op_admin.c, pull.c.
  */

@@ -97,7 +97,7 @@ unsigned char net_byte(uint32_t seed, uint32_t offset);
 enum net_connection_state { NET_CONNECTED = 1, NET_CONNECTING = 2 };
 unsigned net_connection(unsigned port, enum net_connection_state state);
 
-/* fences.c, files.c, first_use.c, local.c, new_map.c, spares.c: cases. */
+/* fences.c, files.c, first_use.c, local.c, new_map.c, spares.c, verifying.c: cases. */
 void await_net_fences(struct net *net);
 void await_net_files(struct net *net);
 void await_net_few_files(struct net *net);
@@ -111,6 +111,8 @@ void await_net_another_answers(struct net *net);
 void await_net_slow_on_new_map(struct net *net);
 void await_net_silent_on_new_map(struct net *net);
 void await_net_stand_in_on_new_map(struct net *net);
+void await_net_wrong_digest(struct net *net);
+void await_net_flipped_bit(struct net *net);
 
 /* copies.c: flip a bit in the middle of the payload, wherever that lies in the daemon's
  * segments. */

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/base/crc32c.h"
 #include "proto/base/metrics.h"
 #include "storage/daemon/reservation.h"
 #include "tests/net/net.h"
@@ -153,59 +152,6 @@ static void await_late_chunk(struct net *net)
 	CHECK(await_store_put(put) == 0);
 	store_put_end(put);
 	net_chunk_fini(&c);
-}
-
-static void await_wrong_digest(struct net *net)
-{
-	for (uint32_t len = 1000; len <= 4 * MIB; len = len == 1000 ? 4 * MIB : len + 1) {
-		struct store_put *put;
-		struct net_chunk c;
-
-		await_net_chunk(net, 5, len, &c);
-		c.pair.digest[7] ^= 1;
-		CHECK(await_net_put(net, &c, &put) == ERR_BAD_DIGEST);
-		CHECK(store_put_acked(put) == 0);
-		store_put_end(put);
-		net_chunk_fini(&c);
-	}
-}
-
-/* With checksums one daemon does not hash the chunk. It finds a flipped bit all the same, and
- * others find a digest that is wrong. */
-static void await_flipped_bit(struct net *net)
-{
-	for (uint32_t len = 1000; len <= 4 * MIB; len = len == 1000 ? 4 * MIB : len + 1) {
-		uint32_t crcs[WIRE_BLOCKS_MAX], seed = 6;
-		struct store_put *put;
-		struct net_chunk c;
-		unsigned char *byte;
-
-		await_net_chunk(net, seed, len, &c);
-		for (uint32_t at = 0; at < len; at += WIRE_BLOCK)
-			crcs[at / WIRE_BLOCK] =
-				crc32c_add(0, c.blocks[at / BUF_BLOCK]->data + at % BUF_BLOCK,
-					   len - at < WIRE_BLOCK ? len - at : WIRE_BLOCK);
-		byte = &c.blocks[c.count - 1]->data[c.blocks[c.count - 1]->len - 1];
-		*byte ^= 1;
-		put = store_put_start(net->client, &c.pair, crcs, c.blocks, c.count,
-				      NET_WAIT_MS);
-		CHECK(await_store_put(put) == ERR_BAD_DIGEST);
-		CHECK(store_put_acked(put) == 0);
-		store_put_end(put);
-		*byte ^= 1;
-		c.pair.digest[7] ^= 1;
-		put = store_put_start(net->client, &c.pair, crcs, c.blocks, c.count,
-				      NET_WAIT_MS);
-		CHECK(await_store_put(put) == ERR_BAD_DIGEST);
-		store_put_end(put);
-		c.pair.digest[7] ^= 1;
-		put = store_put_start(net->client, &c.pair, crcs, c.blocks, c.count,
-				      NET_WAIT_MS);
-		CHECK(await_store_put(put) == 0);
-		store_put_end(put);
-		CHECK(await_net_read(net, &c.pair, &seed, 1, 0, len) == 0);
-		net_chunk_fini(&c);
-	}
 }
 
 /* Writes under an old map are refused, reads are not; with the new map the same write goes on.
@@ -547,8 +493,8 @@ static const struct {
 	{"silent_on_new_map", await_net_silent_on_new_map},
 	{"stand_in_on_new_map", await_net_stand_in_on_new_map},
 	{"late_chunk", await_late_chunk},
-	{"wrong_digest", await_wrong_digest},
-	{"flipped_bit", await_flipped_bit},
+	{"wrong_digest", await_net_wrong_digest},
+	{"flipped_bit", await_net_flipped_bit},
 	{"stale_epoch", await_stale_epoch},
 	{"bit_flip", await_bit_flip},
 	{"no_quorum", await_no_quorum},

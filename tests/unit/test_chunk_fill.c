@@ -60,7 +60,10 @@ static void take(struct trial *t, struct chunk_closed *c)
 {
 	unsigned char sha256[SHA256_BYTES];
 	size_t at = t->out_len;
+	struct sha256_midstate midstate;
+	struct hasher h;
 
+	hasher_init(&h, DIGEST_SHA256);
 	sha256_of(t->in + at, c->len, sha256);
 	assert_memory_equal(sha256, c->sha256, SHA256_BYTES);
 	for (unsigned i = 0; i < c->count; i++) {
@@ -75,7 +78,13 @@ static void take(struct trial *t, struct chunk_closed *c)
 		size_t len = c->len - from < WIRE_BLOCK ? c->len - from : WIRE_BLOCK;
 
 		assert_int_equal(crc32c_add(0, t->in + t->out_len + from, len),
-				 c->crc[from / WIRE_BLOCK]);
+				 c->sums.crc[from / WIRE_BLOCK]);
+		hasher_add(&h, t->in + t->out_len + from, len);
+		if (len == WIRE_BLOCK) {
+			hasher_midstate(&h, &midstate);
+			assert_memory_equal(&midstate, &c->sums.midstate[from / WIRE_BLOCK],
+					    sizeof(midstate));
+		}
 	}
 	t->out_len = at;
 	t->after = c->blob;

@@ -14,6 +14,7 @@
 #include "proto/model/digest.h"
 #include "proto/model/media.h"
 #include "proto/model/name.h"
+#include "proto/model/sha256_lanes.h"
 #include "proto/model/sha256_pair.h"
 #include "proto/model/token_shape.h"
 
@@ -171,6 +172,66 @@ static void each_way_to_hash_twice(void **state)
 			assert_memory_equal(b, want_b, sizeof(b));
 		}
 		free(room);
+	}
+}
+
+/* Asked directly: hasher_add_spans() would hide wrong lanes behind its second try. */
+static void states_side_by_side(void **state)
+{
+	const unsigned char *data[SHA256_LANES];
+	uint32_t got[SHA256_LANES][8], want[SHA256_LANES][8];
+
+	(void)state;
+	for (size_t lanes = 1; lanes <= SHA256_LANES; lanes++) {
+		size_t blocks = lanes % 5, each = (1 + blocks) * 64;
+		unsigned char *room = malloc(1 + lanes * each);
+		bool able;
+
+		for (size_t i = 0; i <= lanes * each; i++)
+			room[i] = (unsigned char)(i * 167 + i / 7 + lanes);
+		for (size_t i = 0; i < lanes; i++) {
+			words_after(room + 1 + i * each, 1, got[i]);
+			words_after(room + 1 + i * each, 1 + blocks, want[i]);
+			data[i] = room + 1 + i * each + 64;
+		}
+		able = sha256_lanes_add(got, data, lanes, blocks);
+		free(room);
+		if (!able)
+			skip();
+		assert_memory_equal(got, want, lanes * sizeof(got[0]));
+	}
+}
+
+/* Any number of them, with each midstate wrong in turn, and with none. */
+static void spans_have_their_digest_whatever_is_said_of_them(void **state)
+{
+	enum { MOST = 2 * SHA256_LANES + SHA256_LANES_WORTH, LEN = 128 };
+	unsigned char data[MOST * LEN + 5];
+	const unsigned char *span[MOST];
+	struct sha256_midstate behind[MOST + 1] = {0};
+	struct digest want, got;
+	struct hasher h;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(data); i++)
+		data[i] = (unsigned char)(i * 167 + i / 7);
+	hasher_init(&h, DIGEST_SHA256);
+	for (size_t i = 0; i < MOST; i++) {
+		span[i] = data + i * LEN;
+		hasher_add(&h, span[i], LEN);
+		hasher_midstate(&h, &behind[i]);
+	}
+	for (size_t count = 0; count <= MOST; count++) {
+		digest_of(DIGEST_SHA256, data, count * LEN + 5, &want);
+		for (size_t wrong = 0; wrong <= count; wrong++) {
+			behind[wrong].bytes[wrong % SHA256_BYTES] ^= 1;
+			hasher_init(&h, DIGEST_SHA256);
+			hasher_add_spans(&h, span, count, LEN, behind);
+			hasher_add(&h, data + count * LEN, 5);
+			hasher_digest(&h, &got);
+			assert_true(digest_equal(&got, &want));
+			behind[wrong].bytes[wrong % SHA256_BYTES] ^= 1;
+		}
 	}
 }
 
@@ -394,6 +455,8 @@ int main(void)
 		cmocka_unit_test(saved_states),
 		cmocka_unit_test(two_states_at_once),
 		cmocka_unit_test(each_way_to_hash_twice),
+		cmocka_unit_test(states_side_by_side),
+		cmocka_unit_test(spans_have_their_digest_whatever_is_said_of_them),
 		cmocka_unit_test(two_long_states_at_once),
 		cmocka_unit_test(repository_names),
 		cmocka_unit_test(only_names_like_a_page_have_long_addresses),

@@ -71,6 +71,9 @@ static int reply_there_and_back(const struct wire_reply *m, struct wire_reply *o
 	return frame_decode_reply(arena, bytes, len, out);
 }
 
+static const struct sha256_midstate midstates[WIRE_BLOCKS_MAX] = {
+	[WIRE_BLOCKS_MAX - 1] = {{7}}};
+
 static void test_every_request_comes_back(void **state)
 {
 	struct wire_pair pair = pair_of(3, 1ull << 63, WIRE_CHUNK_MAX);
@@ -81,6 +84,7 @@ static void test_every_request_comes_back(void **state)
 	req = request_of(WIRE_PUT);
 	req.put = (struct wire_put){.pair = pair, .ticket = 99, .crcs = WIRE_BLOCKS_MAX};
 	req.put.crc[WIRE_BLOCKS_MAX - 1] = 0xfedcba98;
+	req.put.midstates = midstates;
 	assert_int_equal(there_and_back(&req, &out), 0);
 	assert_int_equal(out.op, WIRE_PUT);
 	assert_int_equal(out.id, req.id);
@@ -91,6 +95,7 @@ static void test_every_request_comes_back(void **state)
 	assert_int_equal(out.put.ticket, 99);
 	assert_int_equal(out.put.crcs, WIRE_BLOCKS_MAX);
 	assert_memory_equal(out.put.crc, req.put.crc, sizeof(req.put.crc));
+	assert_memory_equal(out.put.midstates, midstates, sizeof(midstates));
 
 	req = request_of(WIRE_GET);
 	req.get = (struct wire_get){pair, 3 * WIRE_BLOCK, WIRE_PIECE_MAX};

@@ -1,0 +1,55 @@
+/* Sizes of a chunk, and the messages that write and read one; wire.h has their headers. */
+#pragma once
+
+#include <stdint.h>
+
+#include "proto/model/digest.h"
+#include "proto/wire/pair.h"
+
+#define WIRE_CHUNK_MAX	((uint32_t)4 * 1024 * 1024)
+#define WIRE_PIECE_MAX	((uint32_t)1024 * 1024) /* of one GET */
+#define WIRE_BLOCK	((uint32_t)64 * 1024)	/* has a CRC32C; from the chunk's start */
+#define WIRE_CRC_MAX	(WIRE_PIECE_MAX / WIRE_BLOCK)
+#define WIRE_BLOCKS_MAX (WIRE_CHUNK_MAX / WIRE_BLOCK)
+#define WIRE_INLINE_MAX ((uint32_t)256 * 1024) /* longer PUTs need a RESERVE */
+
+/* What the sender of a chunk notes of each block while it hashes it. */
+struct wire_block_sums {
+	uint32_t crc[WIRE_BLOCKS_MAX];			  /* taken before the block is hashed */
+	struct sha256_midstate midstate[WIRE_BLOCKS_MAX]; /* behind each whole block */
+};
+
+/* Reserve memory for a chunk. The ticket is valid for one PUT, for a few seconds. */
+struct wire_reserve {
+	uint32_t len;
+};
+struct wire_reserved {
+	uint64_t ticket;
+};
+/* Release a reservation whose PUT was cancelled. */
+struct wire_release {
+	uint64_t ticket;
+};
+
+/* Payload: the chunk. Answered when it is durable. Without `crc` the daemon hashes it. */
+struct wire_put {
+	struct wire_pair pair;
+	uint64_t ticket;	       /* 0: inline, at most WIRE_INLINE_MAX */
+	uint32_t crc[WIRE_BLOCKS_MAX]; /* of each block, taken before the digest */
+	unsigned crcs;		       /* 0, or all */
+	/* NULL, or one for each whole block: with them it can hash the blocks side by side. */
+	const struct sha256_midstate *midstates;
+};
+
+/* Blocks of a chunk: begins on a WIRE_BLOCK; ends on one, or with the chunk. */
+struct wire_get {
+	struct wire_pair pair; /* gen: preferred; any generation has the same bytes */
+	uint32_t offset, length;
+};
+/* Payload: one frame. */
+struct wire_got {
+	uint64_t gen;		    /* of the copy that was read */
+	uint32_t total;		    /* length of the whole chunk */
+	uint32_t crc[WIRE_CRC_MAX]; /* of each block in the payload */
+	unsigned crcs;
+};
