@@ -107,16 +107,22 @@ WITH_SHA static void add_with_sha(uint32_t a[8], uint32_t b[8], const unsigned c
 }
 
 /*
- * With AVX-512 each working variable is a vector with a lane for each state. A rotation and any
- * function of three bits are one instruction, so a round of both states is 16. The schedules of
- * a batch of blocks do not depend on each other: there each block has a lane.
+ * With AVX-512 a rotation and any function of three bits are one instruction. A round makes a
+ * new `e` out of the last four and a new `a` out of the last four, in nearly the same way. So a
+ * vector has four lanes, `e` of both states and `a` of both, and a round is 12 instructions.
+ * `a` needs the round's new `e`, and is computed two steps later, when that is long there:
+ *
+ *   x[t] = (e[t], a[t-2])
+ *   e[t+1] = Σ1(e[t]) + Ch(e[t], e[t-1], e[t-2]) + e[t-3] + a[t-3] + K[t] + W[t]
+ *   a[t+1] = Σ0(a[t]) + Maj(a[t], a[t-1], a[t-2]) - a[t-3] + e[t+1]
+ *
+ * The schedules of a batch of blocks do not depend on each other: there each block has a lane.
  */
 
-#	define BATCH 8
+#	define E_LANES 0x3
+#	define A_LANES 0xc
+#	define BATCH	8
 
-#	define BIG_SIGMA(x, i, j, k)                                            \
-		_mm_ternarylogic_epi32(_mm_ror_epi32(x, i), _mm_ror_epi32(x, j), \
-				       _mm_ror_epi32(x, k), XOR3)
 #	define SMALL_SIGMA(x, i, j, k)                                                   \
 		_mm256_ternarylogic_epi32(_mm256_ror_epi32(x, i), _mm256_ror_epi32(x, j), \
 					  _mm256_srli_epi32(x, k), XOR3)
@@ -155,47 +161,66 @@ WITH_AVX512 static inline void schedule_batch(union schedule *out, const unsigne
 	}
 }
 
-/* The variables stay where they are; which of them is `a` moves by one with each round. */
-WITH_AVX512 static inline void one_round(__m128i v[8], unsigned t, uint32_t word)
+WITH_AVX512 static inline __m128i rotate(__m128i x, int e_bits, int a_bits)
 {
-	__m128i a = v[-t % 8], b = v[(1 - t) % 8], c = v[(2 - t) % 8], *d = &v[(3 - t) % 8];
-	__m128i e = v[(4 - t) % 8], f = v[(5 - t) % 8], g = v[(6 - t) % 8],
-		*h = &v[(7 - t) % 8];
-	__m128i sum = _mm_add_epi32(*h, _mm_set1_epi32((int)word));
-
-	sum = _mm_add_epi32(sum, _mm_ternarylogic_epi32(e, f, g, CHOOSE));
-	sum = _mm_add_epi32(sum, BIG_SIGMA(e, 6, 11, 25));
-	*d = _mm_add_epi32(*d, sum);
-	*h = _mm_add_epi32(sum, _mm_add_epi32(_mm_ternarylogic_epi32(a, b, c, MAJORITY),
-					      BIG_SIGMA(a, 2, 13, 22)));
+	return _mm_rorv_epi32(x, _mm_setr_epi32(e_bits, e_bits, a_bits, a_bits));
 }
 
-/* Unrolled, so that the variables are registers. */
-WITH_AVX512 static inline void compress(__m128i state[8], const union schedule *w, size_t block)
+WITH_AVX512 static inline __m128i join(__m128i e, __m128i a)
 {
-	__m128i v[8];
+	return _mm_mask_blend_epi32(A_LANES, e, a);
+}
 
-#	pragma GCC unroll 8
-	for (int i = 0; i < 8; i++)
-		v[i] = state[i];
-	for (unsigned from = 0; from < 64; from += 16) {
-#	pragma GCC unroll 16
-		for (unsigned t = 0; t < 16; t++)
-			one_round(v, t, w->word[from + t][block]);
+/* x has x[t] and the three before it, each at its index modulo 4. x[t+1] replaces the oldest.
+ */
+WITH_AVX512 static inline void step(__m128i x[4], unsigned t, uint32_t word)
+{
+	__m128i now = x[t % 4], last = x[(t + 3) % 4], third = x[(t + 2) % 4];
+	__m128i sum = _mm_sign_epi32(x[(t + 1) % 4], _mm_setr_epi32(1, 1, -1, -1));
+	__m128i bits = _mm_mask_ternarylogic_epi32(now, E_LANES, last, third, CHOOSE);
+
+	bits = _mm_mask_ternarylogic_epi32(bits, A_LANES, last, third, MAJORITY);
+	sum = _mm_add_epi32(sum, _mm_shuffle_epi32(last, _MM_SHUFFLE(1, 0, 3, 2)));
+	sum = _mm_mask_add_epi32(sum, E_LANES, sum, _mm_set1_epi32((int)word));
+	x[(t + 1) % 4] =
+		_mm_add_epi32(_mm_add_epi32(sum, bits),
+			      _mm_ternarylogic_epi32(rotate(now, 6, 2), rotate(now, 11, 13),
+						     rotate(now, 25, 22), XOR3));
+}
+
+/* state: (e, a), (f, b), (g, c), (h, d). In the first two steps `a` is given, and in the last
+ * two `e` is of no use. */
+WITH_AVX512 static inline void compress(__m128i state[4], const union schedule *w, size_t block)
+{
+	__m128i x[4] = {join(state[0], state[2]), state[3], state[2], join(state[1], state[3])};
+
+	step(x, 0, w->word[0][block]);
+	x[1] = join(x[1], state[1]);
+	step(x, 1, w->word[1][block]);
+	x[2] = join(x[2], state[0]);
+	step(x, 2, w->word[2][block]);
+	step(x, 3, w->word[3][block]);
+	for (size_t from = 4; from < 64; from += 12) {
+#	pragma GCC unroll 12
+		for (unsigned t = 0; t < 12; t++)
+			step(x, t, w->word[from + t][block]);
 	}
-#	pragma GCC unroll 8
-	for (int i = 0; i < 8; i++)
-		state[i] = _mm_add_epi32(state[i], v[i]);
+	state[3] = _mm_add_epi32(state[3], join(x[1], x[3]));
+	state[2] = _mm_add_epi32(state[2], join(x[2], x[0]));
+	step(x, 64, 0);
+	step(x, 65, 0);
+	state[1] = _mm_add_epi32(state[1], join(x[3], x[1]));
+	state[0] = _mm_add_epi32(state[0], join(x[0], x[2]));
 }
 
 WITH_AVX512 static void add_with_avx512(uint32_t a[8], uint32_t b[8], const unsigned char *data,
 					size_t blocks)
 {
 	union schedule w;
-	__m128i state[8];
+	__m128i state[4];
 
-	for (int i = 0; i < 8; i++)
-		state[i] = _mm_set_epi32(0, 0, (int)b[i], (int)a[i]);
+	for (int i = 0; i < 4; i++)
+		state[i] = _mm_setr_epi32((int)a[4 + i], (int)b[4 + i], (int)a[i], (int)b[i]);
 	for (size_t done = 0; done < blocks; done += BATCH) {
 		size_t n = blocks - done < BATCH ? blocks - done : BATCH;
 
@@ -203,9 +228,11 @@ WITH_AVX512 static void add_with_avx512(uint32_t a[8], uint32_t b[8], const unsi
 		for (size_t block = 0; block < n; block++)
 			compress(state, &w, block);
 	}
-	for (int i = 0; i < 8; i++) {
-		a[i] = (uint32_t)_mm_extract_epi32(state[i], 0);
-		b[i] = (uint32_t)_mm_extract_epi32(state[i], 1);
+	for (int i = 0; i < 4; i++) {
+		a[4 + i] = (uint32_t)_mm_extract_epi32(state[i], 0);
+		b[4 + i] = (uint32_t)_mm_extract_epi32(state[i], 1);
+		a[i] = (uint32_t)_mm_extract_epi32(state[i], 2);
+		b[i] = (uint32_t)_mm_extract_epi32(state[i], 3);
 	}
 }
 
