@@ -1,18 +1,24 @@
 /*
- * Word i of a stream is mix(seed + i × odd): splitmix64's output function over a counter, so
- * any offset is reached at once. Two multiplications a word keep it at several GB/s: the
- * generator must not be what a bench measures.
+ * A stream is one page of noise, again and again, each time combined with another key: the
+ * output of splitmix64 for seed and page number. So any offset is reached at once, and bytes
+ * are made as fast as they are copied: the generator must not be what a bench measures.
  */
 #include "tests/bench/load/data.h"
 
 #include <ctype.h>
 #include <math.h>
 #include <openssl/evp.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define GOLDEN 0x9e3779b97f4a7c15u
+#define PAGE   ((size_t)4096)
+#define WORD   sizeof(uint64_t)
+
+static pthread_once_t noise_once = PTHREAD_ONCE_INIT;
+static uint64_t noise[PAGE / WORD];
 
 static uint64_t mix(uint64_t z)
 {
@@ -31,40 +37,52 @@ uint64_t data_seed(uint64_t family, uint64_t n)
 	return mix(mix(family + GOLDEN) ^ (n * GOLDEN));
 }
 
+static void make_noise(void)
+{
+	for (size_t i = 0; i < PAGE / WORD; i++)
+		noise[i] = word_at(0, i);
+}
+
+/* The stream from `offset` to the end of its page, but `*len` bytes at most: they are in
+ * `page`. */
+static const unsigned char *piece_at(uint64_t seed, uint64_t offset, size_t *len,
+				     uint64_t page[restrict PAGE / WORD])
+{
+	uint64_t key = word_at(seed, offset / PAGE);
+	size_t skip = offset % PAGE;
+
+	pthread_once(&noise_once, make_noise);
+	for (size_t i = 0; i < PAGE / WORD; i++)
+		page[i] = noise[i] + key;
+	if (*len > PAGE - skip)
+		*len = PAGE - skip;
+	return (const unsigned char *)page + skip;
+}
+
 void data_fill(uint64_t seed, uint64_t offset, void *out, size_t len)
 {
-	unsigned char *p = out;
+	uint64_t page[PAGE / WORD];
 
-	while (len > 0) {
-		size_t skip = offset % 8, n = 8 - skip;
-		uint64_t word = word_at(seed, offset / 8);
+	for (size_t done = 0, n; done < len; done += n) {
+		const unsigned char *piece;
 
-		if (skip == 0 && len >= 8) {
-			memcpy(p, &word, 8);
-		} else {
-			n = n < len ? n : len;
-			memcpy(p, (unsigned char *)&word + skip, n);
-		}
-		p += n;
-		offset += n;
-		len -= n;
+		n = len - done;
+		piece = piece_at(seed, offset + done, &n, page);
+		memcpy((unsigned char *)out + done, piece, n);
 	}
 }
 
 bool data_matches(uint64_t seed, uint64_t offset, const void *bytes, size_t len)
 {
-	const unsigned char *p = bytes;
-	unsigned char piece[4096];
+	uint64_t page[PAGE / WORD];
 
-	while (len > 0) {
-		size_t n = len < sizeof(piece) ? len : sizeof(piece);
+	for (size_t done = 0, n; done < len; done += n) {
+		const unsigned char *piece;
 
-		data_fill(seed, offset, piece, n);
-		if (memcmp(piece, p, n) != 0)
+		n = len - done;
+		piece = piece_at(seed, offset + done, &n, page);
+		if (memcmp((const unsigned char *)bytes + done, piece, n) != 0)
 			return false;
-		p += n;
-		offset += n;
-		len -= n;
 	}
 	return true;
 }
