@@ -74,14 +74,19 @@ struct store_put {
 
 static void advance(struct store_put *p);
 
+static void drop_blocks(struct store_put *p)
+{
+	while (p->block_count > 0)
+		buf_unref(p->blocks[--p->block_count]);
+}
+
 static void put_free(struct store_put *p)
 {
 	TAILQ_REMOVE(&p->client->puts, p, link);
 	p->client->operations--;
 	timer_fini(&p->timer);
 	deferred_cancel(&p->tell);
-	for (unsigned i = 0; i < p->block_count; i++)
-		buf_unref(p->blocks[i]);
+	drop_blocks(p);
 	free(p);
 }
 
@@ -91,6 +96,8 @@ static void on_tell(void *arg)
 {
 	struct store_put *p = arg;
 
+	if (p->settled)
+		drop_blocks(p);
 	if (!p->ended && p->result != 1 && !p->told_quorum && p->on_quorum.fn != NULL) {
 		p->told_quorum = true;
 		p->on_quorum.fn(p->on_quorum.arg, p->result);

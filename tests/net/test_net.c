@@ -52,6 +52,22 @@ static void await_round_trip(struct net *net)
 	CHECK(net->bad == 0 && net->missing == 0);
 }
 
+/* An upload keeps its puts until it records them, 64 MiB at a time. */
+static void await_settled_holds_no_bytes(struct net *net)
+{
+	struct store_put *put;
+	struct net_chunk c;
+
+	await_net_chunk(net, 1, 4 * MIB, &c);
+	CHECK(await_net_put(net, &c, &put) == 0);
+	net_chunk_fini(&c);
+	CHECK(await_store_put_rest(put, NET_WAIT_MS) == 0);
+	for (int64_t end = clock_now_ms() + NET_WAIT_MS; buf_used(net->pool) > 0;)
+		CHECK(clock_now_ms() < end && await_sleep(10) == 0);
+	CHECK(store_put_acked(put) == 7);
+	store_put_end(put);
+}
+
 /* One daemon is killed in the middle: nobody notices, and what it lacks is known. */
 static void await_kill_one(struct net *net)
 {
@@ -484,6 +500,7 @@ static const struct {
 	void (*fn)(struct net *);
 } cases[] = {
 	{"round_trip", await_round_trip},
+	{"settled_holds_no_bytes", await_settled_holds_no_bytes},
 	{"kill_one", await_kill_one},
 	{"stop_one", await_stop_one},
 	{"stand_in", await_net_stand_in},
