@@ -1,4 +1,5 @@
 /* The disk as the store sees it: each call, with the faults that were arranged. */
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -256,6 +257,30 @@ static int v_read_medium(struct disk_file *file, void *buf, size_t len, uint64_t
 	return 0;
 }
 
+static int v_share(struct disk_file *file, int *fd)
+{
+	const struct vfile *f = vfile_of(file);
+
+	if (!f)
+		return -EIO;
+	assert(f->id <= INT_MAX);
+	*fd = (int)f->id;
+	return 0;
+}
+
+int vdisk_shared(const struct vdisk *v, int fd, uint64_t offset, size_t len,
+		 const unsigned char **bytes)
+{
+	const struct vfile *f = vfile_find(v, (uint64_t)fd);
+
+	if (!f)
+		return -ENOENT;
+	if (offset + len > f->size || is_bad(f, offset, len))
+		return -EIO;
+	*bytes = f->cache + offset;
+	return 0;
+}
+
 static int v_free_space(struct disk *d, uint64_t *bytes)
 {
 	struct vdisk *v = vdisk_of(d);
@@ -340,6 +365,7 @@ static const struct disk_ops vdisk_ops = {
 	.truncate = v_truncate,
 	.read = v_read,
 	.read_medium = v_read_medium,
+	.share = v_share,
 	.free_space = v_free_space,
 	.load = v_load,
 	.save = v_save,

@@ -59,6 +59,12 @@ uint64_t vdisk_failed(const struct vdisk *v, enum vdisk_fault kind);
 /* Call once before the next read. */
 void vdisk_before_read(struct vdisk *v, void (*call)(void *arg), void *arg);
 
+/* What another process reads with a descriptor that the store has shared, which is the
+ * segment's id. -EIO: it cannot. -ENOENT: the file has no name any more, so nothing changes its
+ * bytes. */
+int vdisk_shared(const struct vdisk *v, int fd, uint64_t offset, size_t len,
+		 const unsigned char **bytes);
+
 /* Bytes of all files, as the disk counts them. */
 uint64_t vdisk_used(const struct vdisk *v);
 /* Bytes of the disk that something else occupies. */

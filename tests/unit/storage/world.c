@@ -181,6 +181,7 @@ void world_power_cut(struct world *w, enum power_cut kind)
 {
 	world_kill(w);
 	vdisk_power_cut(w->v, kind);
+	memset(w->shares, 0, sizeof(w->shares));
 }
 
 void world_fill(struct world *w, bool full)

@@ -17,6 +17,7 @@
 #define WORLD_DIGESTS 44
 #define WORLD_GENS    2
 #define WORLD_KEYS    (WORLD_DIGESTS * WORLD_GENS)
+#define WORLD_SHARES  8
 #define WORLD_SEGMENT ((uint64_t)1 << 20)
 #define WORLD_FLOOR   (8 * WORLD_SEGMENT)
 
@@ -30,11 +31,20 @@ struct world_flip {
 	uint64_t segment, offset;
 };
 
+/* A descriptor that a gateway has got. It outlives the store's process, but not the machine. */
+struct world_share {
+	bool open;
+	int key; /* its number */
+	int fd;
+	uint64_t offset;
+};
+
 struct world {
 	struct vdisk *v;
 	struct tindex *index;
 	struct chunkstore *s; /* NULL: no process runs */
 	struct world_key keys[WORLD_KEYS];
+	struct world_share shares[WORLD_SHARES];
 	bool full, poisoned;
 	struct world_flip flips[64];
 	size_t flip_count;

@@ -49,6 +49,62 @@ static bool read_exact(struct world *w, struct world_key *k, uint32_t offset, ui
 	return !chunkstore_has(w->s, &k->key, NULL) || world_differs(w, k, "not dropped");
 }
 
+static bool has_flips(const struct world *w, uint64_t segment)
+{
+	for (size_t i = 0; i < w->flip_count; i++)
+		if (w->flips[i].segment == segment)
+			return true;
+	return false;
+}
+
+static bool share_right(const struct world *w, const struct world_share *s)
+{
+	int digest = w->keys[s->key].digest;
+	const unsigned char *bytes;
+	int rc = vdisk_shared(w->v, s->fd, s->offset, world_len(digest), &bytes);
+
+	return rc == -ENOENT ||
+	       (rc == 0 && memcmp(bytes, world_bytes(digest), world_len(digest)) == 0);
+}
+
+/* Whatever the store has done since, gateways read the same bytes with their descriptors. */
+static bool compare_shares(struct world *w)
+{
+	for (size_t i = 0; i < WORLD_SHARES; i++) {
+		const struct world_share *s = &w->shares[i];
+
+		if (s->open && !share_right(w, s) && !has_flips(w, (uint64_t)s->fd))
+			return world_differs(w, &w->keys[s->key], "shared bytes have changed");
+	}
+	return true;
+}
+
+/* Read exactly this copy as a gateway on the same machine does. Its bytes may be damaged; the
+ * checksums that come with them must be the right ones, so that the gateway finds out. */
+static bool read_shared(struct world *w, struct world_key *k, bool excused)
+{
+	struct world_share s = {.open = true, .key = (int)(k - w->keys)};
+	uint32_t len = world_len(k->digest);
+	struct chunkstore_piece whole;
+	int rc = chunkstore_share(w->s, &k->key, false, &whole, &s.fd, &s.offset);
+
+	if (rc == ERR_NOT_FOUND)
+		return !k->present || k->damaged ||
+		       world_differs(w, k, "a chunk is not shared");
+	if (rc < 0)
+		return (rc == -EIO && excused) ||
+		       (rc == ERR_CORRUPT && (k->damaged || k->ghost)) ||
+		       world_differs(w, k, "sharing failed without a reason");
+	if (!k->present && !k->ghost)
+		return world_differs(w, k, "a deleted chunk is shared");
+	if (whole.len != len || whole.blocks != chunk_blocks(len) ||
+	    memcmp(whole.crcs, world_crcs(k->digest), 4 * whole.blocks) != 0)
+		return world_differs(w, k, "wrong checksums are shared");
+	w->shares[s.key % WORLD_SHARES] = s;
+	return share_right(w, &s) || k->damaged || k->ghost ||
+	       world_differs(w, k, "wrong bytes are shared");
+}
+
 /* Read a chunk of any gen, dropping bad copies on the way, as the daemon does. */
 static bool read_any(struct world *w, struct world_key *k)
 {
@@ -84,6 +140,8 @@ bool world_read(struct world *w, struct rng *r, bool excused)
 	/* A complaint about a copy that has moved since has no effect. */
 	if (rng_percent(r, 10))
 		chunkstore_drop_bad(w->s, &k->key, &nowhere);
+	if (!compare_shares(w) || !read_shared(w, k, excused))
+		return false;
 	if (rng_percent(r, 20) && !excused)
 		return read_any(w, k);
 	if (offset > world_len(k->digest))
@@ -175,8 +233,11 @@ bool world_compare(struct world *w)
 	struct chunkstore_stats stats;
 	uint64_t count, bytes;
 
+	if (!compare_shares(w))
+		return false;
 	for (int i = 0; i < WORLD_KEYS; i++) {
-		if (!read_exact(w, &w->keys[i], 0, CHUNK_MAX, false))
+		if (!read_shared(w, &w->keys[i], false) ||
+		    !read_exact(w, &w->keys[i], 0, CHUNK_MAX, false))
 			return false;
 	}
 	if (!compare_list(w, 0, PARTITIONS - 1, WORLD_KEYS + 1, &count, &bytes))
