@@ -1,5 +1,5 @@
 /*
- * Up to 16 SHA-256 states, each over bytes of its own, for about the time of two. Needs
+ * Up to 16 SHA-256 states, each over bytes of its own, for about the time of three. Needs
  * AVX-512.
  */
 #pragma once
