@@ -1,13 +1,15 @@
 /*
  * As docker does, what the first challenge says (realm, service) is taken to hold for all; a
  * token for another repository is then asked for without being refused first. One thread
- * fetches a repository's token while the others that need it wait for its lock.
+ * fetches a repository's token while the others that need it wait for its lock, as
+ * readers: a mutex would let a thousand of them go one by one, over seconds.
  */
 #include "tests/bench/load/auth.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tests/bench/load/hist.h"
 
@@ -95,6 +97,11 @@ static int fetch_token(struct auth *a, const struct challenge *ch, const char *s
 	return 0;
 }
 
+static bool is_fresh(const struct token *token)
+{
+	return token->text != NULL && clock_us() < token->refresh_us;
+}
+
 int auth_header(struct auth *a, struct repository *r, bool push, uint64_t deadline,
 		char header[AUTH_HEADER_MAX], char why[HTTP_EXCERPT + 1])
 {
@@ -118,12 +125,23 @@ int auth_header(struct auth *a, struct repository *r, bool push, uint64_t deadli
 		return 0;
 	snprintf(scope, sizeof(scope), "repository:%s:%s", r->name,
 		 push ? "pull,push" : "pull");
-	pthread_mutex_lock(&r->lock);
-	if (token->text == NULL || clock_us() >= token->refresh_us)
-		rc = fetch_token(a, &challenge, scope, deadline, token, why);
+	for (;;) {
+		pthread_rwlock_rdlock(&r->lock);
+		if (is_fresh(token))
+			break;
+		pthread_rwlock_unlock(&r->lock);
+		if (!atomic_exchange(&token->fetching, true)) {
+			pthread_rwlock_wrlock(&r->lock);
+			if (!is_fresh(token))
+				rc = fetch_token(a, &challenge, scope, deadline, token, why);
+			atomic_store(&token->fetching, false);
+			break;
+		}
+		usleep(1000);
+	}
 	if (rc == 0)
 		snprintf(header, AUTH_HEADER_MAX, "Authorization: Bearer %s\r\n", token->text);
-	pthread_mutex_unlock(&r->lock);
+	pthread_rwlock_unlock(&r->lock);
 	return rc;
 }
 
@@ -144,12 +162,12 @@ bool auth_challenged(struct auth *a, struct repository *r, bool push, const char
 	if (news || said.scheme != SCHEME_BEARER)
 		return news;
 	/* The token was refused: once more with a fresh one, unless another thread has it. */
-	pthread_mutex_lock(&r->lock);
+	pthread_rwlock_wrlock(&r->lock);
 	if (token->text != NULL && strstr(header, token->text) != NULL) {
 		free(token->text);
 		token->text = NULL;
 	}
-	pthread_mutex_unlock(&r->lock);
+	pthread_rwlock_unlock(&r->lock);
 	return true;
 }
 

@@ -53,7 +53,7 @@ static void free_repository(struct repository *r)
 {
 	free(r->pull.text);
 	free(r->push.text);
-	pthread_mutex_destroy(&r->lock);
+	pthread_rwlock_destroy(&r->lock);
 	free(r);
 }
 
@@ -84,7 +84,7 @@ struct repository *items_repository(struct items *items, const char *name)
 	    strlen(name) < ITEMS_NAME) {
 		found = xcalloc(1, sizeof(*found));
 		snprintf(found->name, sizeof(found->name), "%s", name);
-		pthread_mutex_init(&found->lock, NULL);
+		pthread_rwlock_init(&found->lock, NULL);
 		items->repositories[items->repository_count++] = found;
 	}
 	pthread_mutex_unlock(&items->lock);

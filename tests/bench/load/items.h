@@ -7,6 +7,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "tests/bench/load/data.h"
 
@@ -31,11 +32,12 @@ struct item {
 struct token {
 	char *text;
 	uint64_t refresh_us;
+	atomic_bool fetching; /* a thread has the lock for that, or waits for it */
 };
 
 struct repository {
 	char name[ITEMS_NAME];
-	pthread_mutex_t lock; /* of the tokens */
+	pthread_rwlock_t lock; /* of the tokens */
 	struct token pull, push;
 	/* A configuration and layers for manifests to name; made in the preparation. */
 	struct item base[ITEMS_BASE];
