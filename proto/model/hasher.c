@@ -17,8 +17,8 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/model/digest.h"
-#include "proto/model/sha256_lanes.h"
-#include "proto/model/sha256_pair.h"
+#include "proto/model/sha256/lanes.h"
+#include "proto/model/sha256/pair.h"
 
 #define SAVED_VERSION 1
 

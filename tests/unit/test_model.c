@@ -14,8 +14,8 @@
 #include "proto/model/digest.h"
 #include "proto/model/media.h"
 #include "proto/model/name.h"
-#include "proto/model/sha256_lanes.h"
-#include "proto/model/sha256_pair.h"
+#include "proto/model/sha256/lanes.h"
+#include "proto/model/sha256/pair.h"
 #include "proto/model/token_shape.h"
 
 /* FIPS 180-4 examples: "abc". */

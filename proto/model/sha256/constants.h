@@ -1,4 +1,4 @@
-/* What sha256_pair.c and sha256_lanes.c share. */
+/* What pair.c and lanes.c share. */
 #pragma once
 
 #include <stdint.h>

@@ -1,11 +1,11 @@
 /* FIPS 180-4, 6.2.2, where each word is a vector with a lane for each state. */
-#include "proto/model/sha256_lanes.h"
+#include "proto/model/sha256/lanes.h"
 
 #ifdef __x86_64__
 
 #	include <immintrin.h>
 
-#	include "proto/model/sha256_constants.h"
+#	include "proto/model/sha256/constants.h"
 
 #	define WITH_AVX512 __attribute__((target("avx512f,avx512bw")))
 

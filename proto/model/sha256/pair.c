@@ -1,6 +1,6 @@
 /* Two ways: with the CPU's SHA instructions, and with AVX-512, which is all that Intel's server
  * processors have before Ice Lake. */
-#include "proto/model/sha256_pair.h"
+#include "proto/model/sha256/pair.h"
 
 #ifdef __x86_64__
 
@@ -9,7 +9,7 @@
 #	include <pthread.h>
 #	include <string.h>
 
-#	include "proto/model/sha256_constants.h"
+#	include "proto/model/sha256/constants.h"
 
 #	define WITH_SHA    __attribute__((target("sha,ssse3,sse4.1")))
 #	define WITH_AVX512 __attribute__((target("avx512f,avx512vl")))
