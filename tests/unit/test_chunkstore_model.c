@@ -187,7 +187,7 @@ static bool step_run(struct world *w, const struct step *s)
 	case STEP_CREATE_FAILS:
 		return commit_with_fault(w, &r, FAULT_CREATE);
 	case STEP_READ_FAILS:
-		vdisk_fail(w->v, FAULT_READ, 1 + (unsigned)rng_below(&r, 2));
+		vdisk_fail(w->v, FAULT_READ, 1 + (unsigned)rng_below(&r, 3));
 		right = world_read(w, &r, true);
 		vdisk_fail_none(w->v);
 		return right;
