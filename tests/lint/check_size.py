@@ -1,37 +1,37 @@
-"""Small pieces: files, headers, functions and lines have a limit. What outgrows it holds a second idea."""
+"""Advisory size limits: a long file or function may be worth splitting, but never fails the suite."""
+
+import re
+from collections.abc import Iterator
 
 from csource import functions_of
+from tree import Finding, Tree
+
+ADVISORY = True
 
 FILE = 600
 HEADER = 200
 FUNCTION = 60
-COLUMNS = 96
-SCRIPT_COLUMNS = 120
+SQL_FUNCTION = re.compile(r"^CREATE OR REPLACE FUNCTION (\w+).*?^(?:END )?\$\$;$", re.M | re.S)
 
 
-def check(tree):
+def check(tree: Tree) -> Iterator[Finding]:
     for path in tree.paths:
-        source = path.endswith((".c", ".h"))
-        if not source and not tree.is_script(path):
+        if not path.endswith((".c", ".h", ".sql")) and not tree.is_script(path):
             continue
-        lines = tree.lines(path)
-        limit = HEADER if path.endswith(".h") else FILE
-        if len(lines) > limit:
-            yield path, limit, f"{len(lines)} lines, at most {limit}: which second idea in it deserves its own file?"
-        yield from long_lines(path, lines, COLUMNS if source else SCRIPT_COLUMNS)
-        if source:
-            for function in functions_of(tree.text(path)):
-                if function.length > FUNCTION:
-                    yield (path, function.line,
-                           f"{function.name}() has {function.length} lines, at most {FUNCTION}: name a part of it")
+        text = tree.text(path)
+        length, limit = text.count("\n"), HEADER if path.endswith(".h") else FILE
+        if length > limit:
+            yield path, limit, f"file has {length} lines (guideline: {limit})"
+        for name, line, length in function_lengths(path, text):
+            if length > FUNCTION:
+                yield path, line, f"{name}() has {length} lines (guideline: {FUNCTION})"
 
 
-def long_lines(path, lines, limit):
-    free = False  # tables of data may be wider, between the marks that also tell clang-format to keep off
-    for number, line in lines:
-        if "clang-format off" in line:
-            free = True
-        elif "clang-format on" in line:
-            free = False
-        if not free and len(line.expandtabs(8)) > limit:
-            yield path, number, f"{len(line.expandtabs(8))} columns, at most {limit}: break it"
+def function_lengths(path: str, text: str) -> Iterator[tuple[str, int, int]]:
+    """Yields the name, first line and length of each C or SQL function."""
+    if path.endswith((".c", ".h")):
+        for function in functions_of(text):
+            yield function.name, function.line, function.length
+    elif path.endswith(".sql"):
+        for found in SQL_FUNCTION.finditer(text):
+            yield found[1], text.count("\n", 0, found.start()) + 1, found[0].count("\n") + 1

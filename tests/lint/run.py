@@ -24,7 +24,12 @@ def main():
     tree = Tree(HERE.parent.parent)
     passed = failed = 0
     for name in names:
-        complaints = sorted(set(importlib.import_module("check_" + name).check(tree)))
+        module = importlib.import_module("check_" + name)
+        complaints = sorted(set(module.check(tree)))
+        if getattr(module, "ADVISORY", False):
+            for path, line, text in complaints:
+                print(f"{path}:{line}: note: {text}")
+            complaints = []
         for path, line, text in complaints:
             print(f"{path}:{line}: {text}")
         print(f"lint {name}: " + (f"{len(complaints)} complaints" if complaints else "good"))

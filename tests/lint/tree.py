@@ -5,6 +5,8 @@ import pathlib
 import re
 import subprocess
 
+Finding = tuple[str, int, str]  # path, line, message
+
 
 class Tree:
     def __init__(self, root):
