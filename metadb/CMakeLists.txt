@@ -7,6 +7,11 @@ add_custom_command(OUTPUT ${schema_c}
 	DEPENDS ${schema_sql} schema/order schema/embed.cmake
 	VERBATIM)
 
+packhouse_library(packhouse_planner
+	cluster/planner/plan.c cluster/planner/plan_board.c cluster/planner/plan_even.c cluster/planner/plan_place.c
+	cluster/planner/plan_share.c cluster/planner/plan_table.c
+	LINK packhouse_model)
+
 packhouse_library(packhouse_metadb
 	open.c
 	accounts/account_changes.c accounts/account_list.c accounts/account_row.c accounts/accounts.c
@@ -34,20 +39,23 @@ packhouse_library(packhouse_metadb
 	retention/course.c retention/going.c retention/holds.c retention/judge.c retention/rules.c retention/run.c
 	retention/series.c retention/stored.c
 	${schema_c}
-	LINK packhouse_model PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
+	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
+
+# A new job needs no entry here: see keeper/jobs/README.md.
+file(GLOB keeper_jobs CONFIGURE_DEPENDS keeper/jobs/*.c)
 
 packhouse_program(packhouse-metadb
-	keeper/admin_token.c keeper/adopt.c keeper/bootstrap.c keeper/check.c keeper/check_report.c
-	keeper/check_settings.c keeper/cluster.c keeper/compare.c keeper/copies/comeback.c keeper/copies/pace.c
-	keeper/copies/pulls.c keeper/copies/remaining.c keeper/copies/strays.c
-	keeper/found.c keeper/gc.c keeper/hooks/deliver.c keeper/hooks/send.c keeper/inventory.c keeper/keys/keys.c
-	keeper/keys/turns.c keeper/lease.c keeper/lives.c keeper/main.c keeper/moves.c
-	keeper/node_registry.c
-	keeper/nodes.c keeper/nodes_report.c keeper/reconcile.c keeper/serve.c keeper/silence.c
-	keeper/starts.c keeper/totals.c
+	${keeper_jobs}
+	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
+	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
+	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c
+	keeper/cli/serve.c
+	keeper/replication/blob_recovery.c keeper/replication/cluster.c keeper/replication/compare.c
+	keeper/replication/eta.c keeper/replication/flap_damping.c keeper/replication/inventory.c
+	keeper/replication/pulls.c keeper/replication/strays.c keeper/replication/throttle.c
 	keeper/forges/fetch.c keeper/forges/forge.c keeper/forges/gitea.c keeper/forges/github.c keeper/forges/gitlab.c
 	keeper/forges/list.c
-	keeper/sync/common.c keeper/sync/export.c keeper/sync/follow.c keeper/sync/following.c keeper/sync/members.c
+	keeper/sync/common.c keeper/sync/export.c keeper/sync/forge_sync.c keeper/sync/members.c
 	keeper/sync/names.c keeper/sync/organization.c keeper/sync/repositories.c keeper/sync/sync.c keeper/sync/teams.c
 	keeper/sync/wanted.c
 	LINK packhouse_metadb packhouse_storage_client packhouse_wire PkgConfig::JANSSON PkgConfig::CURL)

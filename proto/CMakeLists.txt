@@ -8,7 +8,7 @@ packhouse_library(packhouse_base
 
 packhouse_library(packhouse_model
 	model/access.c model/cluster.c model/digest.c model/hasher.c model/media.c model/name.c
-	model/partition_sum.c model/plan.c model/plan_board.c model/plan_even.c model/plan_place.c model/plan_share.c model/plan_table.c
+	model/partition_sum.c
 	model/sha256/lanes.c model/sha256/pair.c model/source_url.c model/tag_glob.c model/token_shape.c model/version_order.c
 	LINK packhouse_base PkgConfig::CRYPTO m)
 

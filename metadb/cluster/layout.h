@@ -3,8 +3,8 @@
  */
 #pragma once
 
+#include "metadb/cluster/planner/plan.h"
 #include "metadb/core/metadb.h"
-#include "proto/model/plan.h"
 
 enum node_state { NODE_WAITING, NODE_ACTIVE, NODE_DRAINING, NODE_OUT };
 /* "waiting" and so on. */

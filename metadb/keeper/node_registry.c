@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "metadb/cluster/partitions.h"
+#include "metadb/keeper/clone_detect.h"
 #include "metadb/keeper/keeper.h"
-#include "metadb/keeper/lives.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/log_ratelimit.h"
 #include "proto/async/task.h"

@@ -6,7 +6,7 @@
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/partitions.h"
 #include "metadb/core/pg_tx.h"
-#include "metadb/keeper/nodes.h"
+#include "metadb/keeper/cli/nodes.h"
 #include "proto/settings/settings.h"
 #include "tests/db/harness.h"
 

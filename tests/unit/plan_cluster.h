@@ -2,7 +2,7 @@
  */
 #pragma once
 
-#include "proto/model/plan.h"
+#include "metadb/cluster/planner/plan.h"
 
 #define CLUSTER_NODES 1000
 

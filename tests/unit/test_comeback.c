@@ -1,4 +1,4 @@
-/* metadb/keeper/copies/comeback.c: when a storage daemon counts as back. */
+/* metadb/keeper/replication/flap_damping.c: when a storage daemon counts as back. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/copies/comeback.h"
+#include "metadb/keeper/replication/flap_damping.h"
 
 #define SECOND 1000
 #define HOUR   (3600 * SECOND)

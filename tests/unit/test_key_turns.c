@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "metadb/keeper/keys/turns.h"
+#include "metadb/keeper/key_rotation.h"
 
 #define LONG_AFTER 100000
 

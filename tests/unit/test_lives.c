@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/lives.h"
+#include "metadb/keeper/clone_detect.h"
 
 static void restarts_are_no_copies(void **state)
 {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/copies/pace.h"
+#include "metadb/keeper/replication/throttle.h"
 #include "storage/daemon/user_times.h"
 
 #define MIB  ((double)(1 << 20))

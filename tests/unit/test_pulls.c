@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/copies/pulls.h"
+#include "metadb/keeper/replication/pulls.h"
 #include "proto/async/loop.h"
 #include "storage/client/admin.h"
 

@@ -10,7 +10,7 @@
  *   SETTLED  a partition is found whole only after the end of the transactions that began
  * before its nodes were listed
  *
- * storage/daemon/fence.h has the first two, metadb/keeper/inventory.c the last.
+ * storage/daemon/fence.h has the first two, metadb/keeper/replication/inventory.c the last.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* metadb/keeper/copies/remaining.c: how long moves will take. */
+/* metadb/keeper/replication/eta.c: how long moves will take. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/copies/remaining.h"
+#include "metadb/keeper/replication/eta.h"
 
 #define MINUTE 60000
 

@@ -1,4 +1,4 @@
-/* metadb/keeper/copies/strays.c: copies where no place is. */
+/* metadb/keeper/replication/strays.c: copies where no place is. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/keeper/copies/strays.h"
+#include "metadb/keeper/replication/strays.h"
 #include "proto/base/err.h"
 
 /* Node 1 is the member of all partitions, node 2 their spare. */

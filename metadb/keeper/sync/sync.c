@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "metadb/accounts/accounts.h"
-#include "metadb/keeper/sync/follow.h"
+#include "metadb/keeper/sync/forge_sync.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"

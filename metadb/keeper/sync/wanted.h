@@ -4,7 +4,7 @@
  *
  * A part that is left out is not changed: texts are then NULL, lists NULL with a count of 0.
  * Logins are folded. Pure; everything lives in the arena. What is called `forge_…` counts only
- * for who follows a forge (follow.h).
+ * for who follows a forge (forge_sync.h).
  */
 #pragma once
 

@@ -1,0 +1,289 @@
+/*
+ * The table with all moves done is made first (plan_board.h). What differs from the table of
+ * now are the moves, and the most urgent of them are the answer. A partition has one at a time;
+ * a copy more does not count.
+ */
+#include "metadb/cluster/planner/plan.h"
+
+#include <stdlib.h>
+
+#include "metadb/cluster/planner/plan_board.h"
+
+/* The fullest disk's share of its bytes ÷ the mean. What leaves its disk counts when `leaving`.
+ */
+static double fullest(const struct board *b, bool leaving)
+{
+	double places = 0, bytes = 0, most = 0;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		const struct disk *d = &b->disk[i];
+
+		if (d->state == PLAN_OUT || (d->state == PLAN_DRAINING && !leaving))
+			continue;
+		places += d->places;
+		bytes += (double)d->bytes;
+		if (d->places / (double)d->bytes > most)
+			most = d->places / (double)d->bytes;
+	}
+	return places > 0 ? most / (places / bytes) : 0;
+}
+
+/* With shares that take no notice of what is stored now. */
+static uint64_t usable_bytes(const struct board *b)
+{
+	double least = 0;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		const struct disk *d = &b->disk[i];
+		double place = d->share == 0 ? 0 : (double)d->bytes / d->share;
+
+		if (place > 0 && (least == 0 || place < least))
+			least = place;
+	}
+	return least * PARTITIONS < (double)INT64_MAX ? (uint64_t)(least * PARTITIONS)
+						      : INT64_MAX;
+}
+
+/* Is a disk 5 % above its share, or has it less than half? */
+static bool is_uneven(const struct board *b)
+{
+	for (size_t i = 0; i < b->disks; i++) {
+		const struct disk *d = &b->disk[i];
+
+		if (d->state == PLAN_ACTIVE && (d->places > d->share + d->share / 20 + 1 ||
+						(d->takes && d->places < d->share / 2)))
+			return true;
+	}
+	return false;
+}
+
+static enum plan_why why(unsigned urgency)
+{
+	switch (urgency) {
+	case URGENT_DRAIN:
+		return PLAN_DRAIN;
+	case URGENT_FULL:
+		return PLAN_FULL;
+	case URGENT_RULE:
+		return PLAN_RULE;
+	case URGENT_NOT:
+		return PLAN_EVEN;
+	default:
+		return PLAN_MISSING;
+	}
+}
+
+struct found {
+	struct plan_move move;
+	unsigned urgency;
+};
+
+static int by_urgency(const void *left, const void *right)
+{
+	const struct found *a = left, *b = right;
+
+	if (a->urgency != b->urgency)
+		return a->urgency < b->urgency ? -1 : 1;
+	if (a->move.part != b->move.part)
+		return a->move.part < b->move.part ? -1 : 1;
+	return a->move.from < b->move.from ? -1 : a->move.from > b->move.from;
+}
+
+static bool leaves(const struct board *b, unsigned part, unsigned at)
+{
+	uint16_t disk = b->was[part][at];
+
+	/* These two stand for several copies. */
+	if (disk == NO_DISK || disk + 1u == b->disks)
+		return b->row[part][at] != disk;
+	return !board_has(b->row[part], b->width, disk);
+}
+
+/* Is it a member now? One under way is none yet, and one that it leaves still is. */
+static bool is_member(const struct board *b, unsigned part, uint16_t disk)
+{
+	const uint16_t *row = map_row(b->in->table, part);
+
+	for (unsigned i = 0; i < b->in->table->replicas; i++)
+		if (row[i] != MAP_NODE_NONE && b->disk_of[row[i]] == disk)
+			return true;
+	return false;
+}
+
+/* A disk that the partition gets, other than `taken`: if there is one, one that fits in place
+ * of copy `at` of now. NO_DISK: none can get it yet. */
+static uint16_t target_for(const struct board *b, unsigned part, unsigned at, uint16_t taken)
+{
+	uint16_t any = NO_DISK;
+
+	for (unsigned i = 0; i < b->width; i++) {
+		uint16_t to = b->row[part][i];
+
+		if (to == NO_DISK || to == taken || board_has(b->was[part], b->width, to) ||
+		    is_member(b, part, to))
+			continue;
+		if (board_fits(b, b->was[part], at, to))
+			return to;
+		any = to;
+	}
+	return any;
+}
+
+static struct found describe(const struct board *b, unsigned part, unsigned at, uint16_t to)
+{
+	unsigned urgency = board_urgency(b, b->was[part], at);
+	uint16_t from = b->was[part][at];
+	struct found f = {.urgency = urgency,
+			  .move = {.part = (uint16_t)part,
+				   .to = b->in->nodes[to].id,
+				   .why = why(urgency)}};
+
+	if (from != NO_DISK)
+		f.move.from = from + 1u < b->disks ? b->in->nodes[from].id
+						   : map_row(b->in->table, part)[at];
+	return f;
+}
+
+/* The copy that moves next from a disk; `width`: none. */
+static unsigned first_to_leave(const struct board *b, unsigned part)
+{
+	unsigned most_urgent = URGENT_NOT + 1, at = b->width;
+
+	for (unsigned i = 0; i < b->width; i++) {
+		uint16_t disk = b->was[part][i];
+
+		if (disk == NO_DISK || !leaves(b, part, i) || !is_member(b, part, disk) ||
+		    board_urgency(b, b->was[part], i) >= most_urgent)
+			continue;
+		most_urgent = board_urgency(b, b->was[part], i);
+		at = i;
+	}
+	return at;
+}
+
+/* The copy that the partition gets in addition; `width`: none. */
+static unsigned first_missing(const struct board *b, unsigned part)
+{
+	unsigned at = 0;
+
+	while (at < b->width && (b->was[part][at] != NO_DISK || !leaves(b, part, at)))
+		at++;
+	return at;
+}
+
+/* The next moves of a partition, at most one from nowhere and one from a disk. How many. */
+static size_t moves_of(const struct board *b, unsigned part, struct found out[2])
+{
+	unsigned more = first_missing(b, part), at = first_to_leave(b, part);
+	uint16_t taken = NO_DISK, to;
+	size_t count = 0;
+
+	if (more < b->width && !(b->under_way[part] & PART_GROWS))
+		taken = target_for(b, part, more, NO_DISK);
+	if (taken != NO_DISK)
+		out[count++] = describe(b, part, more, taken);
+	if (at == b->width || b->under_way[part] & PART_MOVES)
+		return count;
+	to = target_for(b, part, at, taken);
+	if (to != NO_DISK)
+		out[count++] = describe(b, part, at, to);
+	return count;
+}
+
+static void find_moves(const struct board *b, size_t slots, struct plan *out)
+{
+	struct found *found = xcalloc((size_t)2 * PARTITIONS, sizeof(*found));
+	size_t count = 0, all = 0;
+
+	for (unsigned p = 0; p < PARTITIONS; p++) {
+		for (unsigned i = 0; i < b->width; i++)
+			all += leaves(b, p, i);
+		count += moves_of(b, p, &found[count]);
+	}
+	qsort(found, count, sizeof(*found), by_urgency);
+	out->move_count = count < slots ? count : slots;
+	out->moves = xcalloc(out->move_count + 1, sizeof(*out->moves));
+	for (size_t i = 0; i < out->move_count; i++)
+		out->moves[i] = found[i].move;
+	out->left = all - out->move_count;
+	free(found);
+}
+
+/* Has each copy a place on a disk that may have it? */
+static bool all_placed(const struct board *b)
+{
+	size_t places = 0;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		const struct disk *d = &b->disk[i];
+
+		if (d->places > (d->state == PLAN_ACTIVE ? d->most : 0))
+			return false;
+		places += d->places;
+	}
+	return places == (size_t)b->width * PARTITIONS;
+}
+
+static const char *why_not(const struct board *b)
+{
+	size_t active = 0;
+	bool silent = false;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		active += b->disk[i].state == PLAN_ACTIVE;
+		silent = silent || (b->disk[i].state == PLAN_ACTIVE && b->disk[i].silent);
+	}
+	if (active < b->in->replicas)
+		return "there are fewer active nodes than copies";
+	if (all_placed(b))
+		return NULL;
+	return silent ? "a node is silent, and the others cannot take more copies"
+		      : "no node that could take more copies has room for them";
+}
+
+static void plan(struct board *b, struct plan *out)
+{
+	bool uneven;
+
+	board_share(b, false);
+	out->usable_bytes = usable_bytes(b);
+	out->fullest_now = fullest(b, true);
+	board_share(b, true);
+	uneven = b->in->evening || is_uneven(b);
+	board_place(b);
+	board_even(b, false);
+	if (uneven)
+		board_even(b, true);
+	out->fullest_end = fullest(b, false);
+	out->why_not = why_not(b);
+	out->hosts = b->hosts;
+	find_moves(b, b->in->slots, out);
+}
+
+int plan_moves(const struct plan_input *in, struct plan *out)
+{
+	struct cluster_map fewer = {0};
+	struct plan_input with_fewer = *in;
+	struct board b;
+	int rc = 0;
+
+	*out = (struct plan){0};
+	if (in->replicas < in->table->replicas) {
+		rc = plan_table(in, NULL, 0, in->table->epoch, &fewer);
+		with_fewer.table = &fewer;
+	}
+	if (rc < 0)
+		return rc;
+	rc = board_open(&b, &with_fewer, next_replicas(in));
+	if (rc == 0)
+		plan(&b, out);
+	board_close(&b);
+	map_fini(&fewer);
+	return rc;
+}
+
+void plan_free(struct plan *p)
+{
+	free(p->moves);
+	*p = (struct plan){0};
+}

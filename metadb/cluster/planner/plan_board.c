@@ -1,0 +1,320 @@
+/*
+ * Reading the planner's input, and the rules of one partition: no two copies on one disk, few
+ * on one host and in one zone.
+ */
+#include "metadb/cluster/planner/plan_board.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The planner compares disks with each other: enough for any cluster, and soon done. */
+#define DISKS_MAX 4096
+
+/* Per cent of a disk: nothing moves to one above the first, a disk above the second gives
+ * places away. */
+#define FILL_TARGET 85
+#define FILL_GIVE   90
+#define FILL_WORTH  1 /* less room is none: what is used comes and goes in whole segments */
+
+#define NOWHERE	    UINT32_MAX
+
+static bool named(const char *name)
+{
+	return name != NULL && name[0] != '\0';
+}
+
+static bool same_name(const char *a, const char *b)
+{
+	return named(a) ? named(b) && strcmp(a, b) == 0 : !named(b);
+}
+
+/*
+ * Numbers hosts and zones of active disks. A host is one only within its zone; without a name
+ * each disk has its own. What leaves its disk anyway is in nobody's way.
+ */
+static void find_hosts(struct board *b)
+{
+	const struct plan_node *n = b->in->nodes;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		struct disk *d = &b->disk[i];
+
+		d->host = d->zone = NOWHERE;
+		for (size_t j = 0; d->state == PLAN_ACTIVE && j < i && d->host == NOWHERE;
+		     j++) {
+			if (n[j].state != PLAN_ACTIVE || !same_name(n[i].zone, n[j].zone))
+				continue;
+			d->zone = b->disk[j].zone;
+			if (named(n[i].host) && same_name(n[i].host, n[j].host))
+				d->host = b->disk[j].host;
+		}
+		if (d->state == PLAN_ACTIVE && d->zone == NOWHERE)
+			d->zone = b->zones++;
+		if (d->state == PLAN_ACTIVE && d->host == NOWHERE)
+			d->host = b->hosts++;
+	}
+}
+
+/* Copies of one partition that the active disks can have within these limits, of those wanted.
+ */
+static unsigned copies_within(const struct board *b, unsigned of_host, unsigned of_zone)
+{
+	unsigned *host = xcalloc(b->hosts + 1, sizeof(*host));
+	unsigned *zone = xcalloc(b->zones + 1, sizeof(*zone));
+	unsigned sum = 0;
+
+	for (size_t i = 0; i < b->disks; i++) {
+		const struct disk *d = &b->disk[i];
+
+		if (d->state != PLAN_ACTIVE || host[d->host] == of_host ||
+		    zone[d->zone] == of_zone)
+			continue;
+		host[d->host]++;
+		zone[d->zone]++;
+		sum++;
+	}
+	free(host);
+	free(zone);
+	return sum < b->width ? sum : b->width;
+}
+
+static unsigned divide_up(unsigned a, unsigned b)
+{
+	return b == 0 ? a : (a + b - 1) / b;
+}
+
+/* As few copies on a host and in a zone as there are enough of them for. */
+static void find_rules(struct board *b)
+{
+	unsigned all = copies_within(b, b->width, b->width);
+
+	b->host_copies = divide_up(b->width, b->hosts);
+	while (copies_within(b, b->host_copies, b->width) < all)
+		b->host_copies++;
+	b->zone_copies = b->in->zone_copies;
+	if (b->zone_copies == 0)
+		b->zone_copies = divide_up(b->width, b->zones);
+	if (b->zone_copies > b->width)
+		b->zone_copies = b->width;
+	while (copies_within(b, b->host_copies, b->zone_copies) < all)
+		b->zone_copies++;
+}
+
+/* Places that fit into so many bytes. */
+static uint32_t places_in(const struct board *b, uint64_t bytes)
+{
+	uint64_t n = b->in->partition_bytes == 0 ? PARTITIONS : bytes / b->in->partition_bytes;
+
+	return n < PARTITIONS ? (uint32_t)n : PARTITIONS;
+}
+
+/* coming, going: places under way, whose bytes `used` is without, or still has. */
+static void find_room(struct board *b, size_t i, uint32_t coming, uint32_t going)
+{
+	const struct plan_node *n = &b->in->nodes[i];
+	struct disk *d = &b->disk[i];
+	uint64_t holds = n->holds > 0 ? n->holds : d->bytes;
+	uint64_t target = holds / 100 * FILL_TARGET;
+	uint64_t free = n->used < target ? target - n->used : 0;
+	uint32_t room = free > 0 && free >= holds / 100 * FILL_WORTH ? places_in(b, free) : 0;
+	uint32_t over = 0;
+
+	if (n->used > holds / 100 * FILL_GIVE)
+		over = places_in(b, n->used - target) + 1;
+	else if (n->full)
+		over = places_in(b, holds / 20) + 1;
+	if (b->in->partition_bytes == 0 || n->bytes == 0)
+		over = 0;
+	over = over > going ? over - going : 0;
+	room = room > coming ? room - coming : 0;
+	d->silent = n->silent;
+	d->takes = d->state == PLAN_ACTIVE && !n->full && !n->silent && room > 0;
+	d->most = d->places + (d->takes ? room : 0);
+	d->most = over < d->most ? d->most - over : 0;
+	if (d->most > PARTITIONS)
+		d->most = PARTITIONS;
+	d->over = d->places > d->most;
+}
+
+static int number_disks(struct board *b)
+{
+	b->disk_of = xmalloc((UINT16_MAX + 1) * sizeof(*b->disk_of));
+	for (size_t id = 0; id <= UINT16_MAX; id++)
+		b->disk_of[id] = (uint16_t)(b->disks - 1);
+	for (size_t i = 0; i + 1 < b->disks; i++) {
+		const struct plan_node *n = &b->in->nodes[i];
+
+		if (n->id == 0 || n->id == MAP_NODE_NONE)
+			return ERR_LIMIT;
+		if (b->disk_of[n->id] != b->disks - 1)
+			return ERR_CONFLICT;
+		b->disk_of[n->id] = (uint16_t)i;
+		b->disk[i].state = n->state;
+	}
+	b->disk[b->disks - 1].state = PLAN_OUT;
+	return 0;
+}
+
+/* One that is not known is the mean of the others: a disk of no size would be emptied. */
+static void find_sizes(struct board *b)
+{
+	uint64_t known = 0, mean = 0;
+
+	for (size_t i = 0; i + 1 < b->disks; i++)
+		known += b->in->nodes[i].bytes > 0;
+	for (size_t i = 0; i + 1 < b->disks && known > 0; i++)
+		mean += b->in->nodes[i].bytes / known;
+	for (size_t i = 0; i < b->disks; i++) {
+		uint64_t bytes = i + 1 < b->disks ? b->in->nodes[i].bytes : 0;
+
+		b->disk[i].bytes = bytes > 0 ? bytes : mean > 0 ? mean : 1;
+	}
+}
+
+/* The table's rows; copies that it does not have are NO_DISK. */
+static void read_table(struct board *b)
+{
+	const struct cluster_map *table = b->in->table;
+
+	for (unsigned p = 0; p < PARTITIONS; p++) {
+		const uint16_t *row = map_row(table, p);
+
+		for (unsigned i = 0; i < b->width; i++)
+			b->was[p][i] = i >= table->replicas || row[i] == MAP_NODE_NONE
+					       ? NO_DISK
+					       : b->disk_of[row[i]];
+	}
+}
+
+/* Takes a move as done. One to a disk that takes nothing any more will come to nothing. */
+static void take_under_way(struct board *b, const struct plan_move *m, uint32_t *coming,
+			   uint32_t *going)
+{
+	uint16_t to = b->disk_of[m->to];
+	uint16_t from = m->from == 0 ? NO_DISK : b->disk_of[m->from];
+	uint16_t *row = b->was[m->part];
+
+	b->under_way[m->part] |= m->from == 0 ? PART_GROWS : PART_MOVES;
+	if (b->disk[to].state != PLAN_ACTIVE || board_has(row, b->width, to))
+		return;
+	for (unsigned i = 0; i < b->width; i++) {
+		if (row[i] != from)
+			continue;
+		row[i] = to;
+		coming[to]++;
+		if (from != NO_DISK)
+			going[from]++;
+		return;
+	}
+}
+
+static int read_under_way(struct board *b)
+{
+	uint32_t *coming = xcalloc(b->disks, sizeof(*coming));
+	uint32_t *going = xcalloc(b->disks, sizeof(*going));
+	int rc = 0;
+
+	for (size_t i = 0; i < b->in->under_way_count && rc == 0; i++) {
+		if (b->in->under_way[i].part >= PARTITIONS)
+			rc = ERR_LIMIT;
+		else
+			take_under_way(b, &b->in->under_way[i], coming, going);
+	}
+	memcpy(b->row, b->was, PARTITIONS * sizeof(*b->row));
+	for (unsigned p = 0; p < PARTITIONS; p++)
+		for (unsigned i = 0; i < b->width; i++)
+			if (b->row[p][i] != NO_DISK)
+				b->disk[b->row[p][i]].places++;
+	for (size_t i = 0; i + 1 < b->disks; i++)
+		find_room(b, i, coming[i], going[i]);
+	free(coming);
+	free(going);
+	return rc;
+}
+
+int board_open(struct board *b, const struct plan_input *in, unsigned width)
+{
+	int rc;
+
+	*b = (struct board){.in = in, .width = width, .disks = in->node_count + 1};
+	if (in->node_count > DISKS_MAX || width < 1 || width > MAP_REPLICAS_MAX ||
+	    in->table->replicas < 1 || in->table->replicas > MAP_REPLICAS_MAX)
+		return ERR_LIMIT;
+	b->disk = xcalloc(b->disks, sizeof(*b->disk));
+	b->under_way = xcalloc(PARTITIONS, 1);
+	b->was = xcalloc(PARTITIONS, sizeof(*b->was));
+	b->row = xcalloc(PARTITIONS, sizeof(*b->row));
+	rc = number_disks(b);
+	if (rc < 0)
+		return rc;
+	find_sizes(b);
+	find_hosts(b);
+	find_rules(b);
+	read_table(b);
+	return read_under_way(b);
+}
+
+void board_close(struct board *b)
+{
+	free(b->disk);
+	free(b->disk_of);
+	free(b->under_way);
+	free(b->was);
+	free(b->row);
+}
+
+bool board_has(const uint16_t *row, unsigned width, uint16_t disk)
+{
+	for (unsigned i = 0; i < width; i++)
+		if (row[i] == disk)
+			return true;
+	return false;
+}
+
+/* Would a copy on this host and in this zone be one too many beside the others? */
+static bool too_many(const struct board *b, const uint16_t *row, unsigned at,
+		     const struct disk *d)
+{
+	unsigned host = 1, zone = 1;
+
+	for (unsigned i = 0; i < b->width; i++) {
+		if (i == at || row[i] == NO_DISK)
+			continue;
+		host += b->disk[row[i]].host == d->host;
+		zone += b->disk[row[i]].zone == d->zone;
+	}
+	return host > b->host_copies || zone > b->zone_copies;
+}
+
+bool board_fits(const struct board *b, const uint16_t *row, unsigned at, uint16_t disk)
+{
+	return b->disk[disk].takes && !board_has(row, b->width, disk) &&
+	       !too_many(b, row, at, &b->disk[disk]);
+}
+
+unsigned board_urgency(const struct board *b, const uint16_t *row, unsigned at)
+{
+	const struct disk *d = row[at] == NO_DISK ? NULL : &b->disk[row[at]];
+	unsigned left = 0;
+
+	if (d != NULL && d->state == PLAN_DRAINING)
+		return URGENT_DRAIN;
+	if (d != NULL && d->state == PLAN_ACTIVE)
+		return d->over			 ? URGENT_FULL
+		       : too_many(b, row, at, d) ? URGENT_RULE
+						 : URGENT_NOT;
+	for (unsigned i = 0; i < b->width; i++)
+		left += row[i] != NO_DISK && b->disk[row[i]].state != PLAN_OUT;
+	return left;
+}
+
+void board_move(struct board *b, unsigned part, unsigned at, uint16_t disk)
+{
+	uint16_t *cell = &b->row[part][at];
+
+	if (*cell != NO_DISK)
+		b->disk[*cell].places--;
+	b->disk[disk].places++;
+	*cell = disk;
+	b->moves++;
+}

@@ -1,0 +1,245 @@
+/*
+ * From disks that have more places than their share to those that have fewer.
+ *
+ * A move that is planned already may get another target for nothing. So these are looked
+ * through first, and only then copies that could stay.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/cluster/planner/plan_board.h"
+
+/* Of so many copies that fit, the one whose other disks share the least with the receiver is
+ * taken: then the loss of a disk is repaired by all others. */
+#define CHOICE 8
+
+struct copy {
+	unsigned part, at;
+};
+
+static bool needs(const struct disk *d)
+{
+	return d->takes && d->places < d->share;
+}
+
+static bool has_surplus(const struct board *b, uint16_t disk)
+{
+	return disk != NO_DISK && b->disk[disk].places > b->disk[disk].share;
+}
+
+static bool may_move(const struct board *b, struct copy c, bool fresh)
+{
+	return fresh || !board_has(b->was[c.part], b->width, b->row[c.part][c.at]);
+}
+
+static bool can_give(const struct board *b, struct copy c, uint16_t to, bool fresh)
+{
+	return has_surplus(b, b->row[c.part][c.at]) && may_move(b, c, fresh) &&
+	       board_fits(b, b->row[c.part], c.at, to);
+}
+
+/* Counts how many partitions each disk has in common with one. */
+static uint32_t *count_common(const struct board *b, uint16_t disk)
+{
+	uint32_t *common = xcalloc(b->disks, sizeof(*common));
+
+	for (unsigned p = 0; p < PARTITIONS; p++)
+		if (board_has(b->row[p], b->width, disk))
+			for (unsigned i = 0; i < b->width; i++)
+				if (b->row[p][i] != NO_DISK)
+					common[b->row[p][i]]++;
+	return common;
+}
+
+static uint32_t in_common(const struct board *b, struct copy c, const uint32_t *common)
+{
+	uint32_t sum = 0;
+
+	for (unsigned i = 0; i < b->width; i++)
+		if (i != c.at && b->row[c.part][i] != NO_DISK)
+			sum += common[b->row[c.part][i]];
+	return sum;
+}
+
+static void give(struct board *b, struct copy c, uint16_t to, uint32_t *common)
+{
+	for (unsigned i = 0; i < b->width; i++)
+		if (i != c.at && b->row[c.part][i] != NO_DISK)
+			common[b->row[c.part][i]]++;
+	board_move(b, c.part, c.at, to);
+}
+
+/* Takes the best of the choice out of it. */
+static bool give_best(struct board *b, struct copy *choice, unsigned *count, uint16_t to,
+		      bool fresh, uint32_t *common)
+{
+	unsigned best = CHOICE, kept = 0;
+	struct copy c;
+
+	/* What was given since may have changed what fits. */
+	for (unsigned i = 0; i < *count; i++)
+		if (can_give(b, choice[i], to, fresh))
+			choice[kept++] = choice[i];
+	*count = kept;
+	for (unsigned i = 0; i < kept; i++)
+		if (best == CHOICE ||
+		    in_common(b, choice[i], common) < in_common(b, choice[best], common))
+			best = i;
+	if (best == CHOICE)
+		return false;
+	c = choice[best];
+	choice[best] = choice[--*count];
+	give(b, c, to, common);
+	return true;
+}
+
+/* Each receiver looks through all partitions in an order of its own. In one and the same, two
+ * that come together would get the same ones, and could not take over from each other. */
+static unsigned nth_partition(uint16_t to, unsigned n)
+{
+	unsigned step = ((to + 1u) * 2654435761u >> 16) | 1; /* odd: it comes to all of them */
+
+	return n * step % PARTITIONS;
+}
+
+static void take_directly(struct board *b, uint16_t to, bool fresh)
+{
+	uint32_t *common = count_common(b, to);
+	struct copy choice[CHOICE];
+	unsigned count = 0;
+
+	for (unsigned n = 0; n < PARTITIONS && needs(&b->disk[to]); n++) {
+		unsigned p = nth_partition(to, n);
+
+		for (unsigned i = 0; i < b->width && count < CHOICE; i++)
+			if (can_give(b, (struct copy){p, i}, to, fresh)) {
+				choice[count++] = (struct copy){p, i};
+				break;
+			}
+		if (count == CHOICE)
+			give_best(b, choice, &count, to, fresh, common);
+	}
+	while (needs(&b->disk[to]) && give_best(b, choice, &count, to, fresh, common))
+		;
+	free(common);
+}
+
+/* A search for a way over other disks, from the one in need back to one with a surplus. */
+struct search {
+	uint16_t *queue;   /* disks reached */
+	uint16_t *next;	   /* by disk: where its copy goes; NO_DISK: not reached */
+	struct copy *copy; /* by disk: that copy */
+	unsigned *done;	   /* by disk: partitions looked through when the way is used again */
+	size_t count;
+};
+
+static bool on_way(const struct search *s, uint16_t disk, uint16_t end, unsigned part)
+{
+	for (; disk != end; disk = s->next[disk])
+		if (s->copy[disk].part == part)
+			return true;
+	return false;
+}
+
+/* All disks that could give a copy to this one. The first with a surplus ends the search. */
+static uint16_t reach(const struct board *b, struct search *s, uint16_t to, uint16_t end,
+		      bool fresh)
+{
+	for (unsigned p = 0; p < PARTITIONS; p++) {
+		for (unsigned i = 0; i < b->width; i++) {
+			uint16_t from = b->row[p][i];
+			struct copy c = {p, i};
+
+			if (from == NO_DISK || s->next[from] != NO_DISK || from == end ||
+			    !may_move(b, c, fresh) || !board_fits(b, b->row[p], i, to) ||
+			    on_way(s, to, end, p))
+				continue;
+			s->next[from] = to;
+			s->copy[from] = c;
+			if (has_surplus(b, from))
+				return from;
+			if (b->disk[from].takes)
+				s->queue[s->count++] = from;
+		}
+	}
+	return NO_DISK;
+}
+
+static void move_along(struct board *b, const struct search *s, uint16_t from, uint16_t end)
+{
+	for (; from != end; from = s->next[from])
+		board_move(b, s->copy[from].part, s->copy[from].at, s->next[from]);
+}
+
+/* Finds other copies for the same way, from its end on. */
+static bool find_again(const struct board *b, struct search *s, uint16_t from, uint16_t end,
+		       bool fresh)
+{
+	uint16_t to = s->next[from];
+
+	if (to != end && !find_again(b, s, to, end, fresh))
+		return false;
+	while (s->done[from] < PARTITIONS) {
+		struct copy c = {.part = s->done[from]++};
+
+		while (c.at < b->width && b->row[c.part][c.at] != from)
+			c.at++;
+		if (c.at == b->width || !may_move(b, c, fresh) ||
+		    !board_fits(b, b->row[c.part], c.at, to) || on_way(s, to, end, c.part))
+			continue;
+		s->copy[from] = c;
+		return true;
+	}
+	return false;
+}
+
+/* False: no disk with a surplus can be reached. */
+static bool take_indirectly(struct board *b, uint16_t end, struct search *s, bool fresh)
+{
+	uint16_t from = NO_DISK;
+
+	for (size_t i = 0; i < b->disks; i++)
+		s->next[i] = NO_DISK;
+	s->queue[0] = end;
+	s->count = 1;
+	for (size_t i = 0; i < s->count && from == NO_DISK; i++)
+		from = reach(b, s, s->queue[i], end, fresh);
+	if (from == NO_DISK)
+		return false;
+	move_along(b, s, from, end);
+	memset(s->done, 0, b->disks * sizeof(*s->done));
+	while (needs(&b->disk[end]) && has_surplus(b, from) &&
+	       find_again(b, s, from, end, fresh))
+		move_along(b, s, from, end);
+	return true;
+}
+
+/* Nobody who could give anything to these disks has a surplus. */
+static void mark_stuck(bool *stuck, const struct search *s)
+{
+	for (size_t i = 0; i < s->count; i++)
+		stuck[s->queue[i]] = true;
+}
+
+void board_even(struct board *b, bool fresh)
+{
+	struct search s = {.queue = xcalloc(b->disks, sizeof(*s.queue)),
+			   .next = xcalloc(b->disks, sizeof(*s.next)),
+			   .copy = xcalloc(b->disks, sizeof(*s.copy)),
+			   .done = xcalloc(b->disks, sizeof(*s.done))};
+	bool *stuck = xcalloc(b->disks, sizeof(*stuck));
+	size_t end = fresh || b->moves > 0 ? b->disks : 0;
+
+	for (size_t i = 0; i < end; i++)
+		if (needs(&b->disk[i]))
+			take_directly(b, (uint16_t)i, fresh);
+	for (size_t i = 0; i < end; i++)
+		while (!stuck[i] && needs(&b->disk[i]))
+			if (!take_indirectly(b, (uint16_t)i, &s, fresh))
+				mark_stuck(stuck, &s);
+	free(s.queue);
+	free(s.next);
+	free(s.copy);
+	free(s.done);
+	free(stuck);
+}

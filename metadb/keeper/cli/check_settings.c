@@ -1,0 +1,57 @@
+/* Settings of the keeper that contradict each other. */
+#include "metadb/keeper/cli/check_settings.h"
+
+#include <string.h>
+
+#include "metadb/keeper/keeper.h"
+#include "metadb/pg/url.h"
+#include "proto/settings/check.h"
+#include "proto/settings/settings.h"
+
+static void check_daemons(void)
+{
+	const char *list = settings()->cluster_daemons;
+	int64_t count = *list == '\0' ? 0 : 1;
+
+	for (; *list != '\0'; list++)
+		count += *list == ',';
+	if (count > DAEMONS_MAX)
+		settings_wrong("cluster.daemons", "there are more than %d names", DAEMONS_MAX);
+	else if (count > 0 && settings()->cluster_replicas > count)
+		settings_wrong(
+			"cluster.replicas",
+			"cluster.daemons names %lld daemons only: each copy needs one of "
+			"its own",
+			(long long)count);
+}
+
+void keeper_check_database(void)
+{
+	metadb_check_url();
+}
+
+static void check_keys(void)
+{
+	if (settings()->cluster_keeper_keys[0] != '\0' &&
+	    settings()->cluster_key_file[0] == '\0')
+		settings_wrong(
+			"cluster.key_file",
+			"with cluster.keeper_keys a keeper needs a file for its own keys, as "
+			"/etc/packhouse/keeper.key; it is made at the first start");
+}
+
+void keeper_check_settings(void)
+{
+	const char *open_bind = settings()->keeper_open_bind;
+	struct settings_listener l[SETTINGS_LISTENERS_MAX + 2];
+	size_t count = settings_listeners_of("keeper.private", settings()->keeper_private, l);
+
+	metadb_check_url();
+	check_daemons();
+	check_keys();
+	l[count++] = settings_listener_of("keeper.bind", settings()->keeper_bind);
+	if (*open_bind != '\0')
+		l[count++] = settings_listener_of("keeper.open_bind", open_bind);
+	settings_check_listeners(l, count);
+	settings_check_pidfile();
+}

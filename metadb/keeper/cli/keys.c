@@ -1,0 +1,207 @@
+/*
+ * Keys: who this keeper is, and the subcommand key. Nobody needs to know a secret key, so none
+ * is ever printed.
+ */
+#include "metadb/keeper/cli/keys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/cluster/cluster_rows.h"
+#include "metadb/cluster/keys.h"
+#include "proto/async/task.h"
+#include "proto/async/zkeys.h"
+#include "proto/base/log.h"
+#include "proto/settings/settings.h"
+
+static bool is_keepers(const struct peer_key *key, char text[PEER_KEY_TEXT])
+{
+	peer_key_print(key, text);
+	return strstr(settings()->cluster_keeper_keys, text) != NULL;
+}
+
+/* Storage daemons refuse a keeper whose key they were not told. */
+static bool is_told(const struct peer_key *own)
+{
+	char text[PEER_KEY_TEXT];
+
+	if (is_keepers(own, text))
+		return true;
+	log_error("cluster.keeper_keys lacks the key of this keeper: add it there, and restart "
+		  "the storage daemons one by one",
+		  "key=%s", text);
+	return false;
+}
+
+int keeper_identify(bool *keyed)
+{
+	int rc = 0;
+
+	*keyed = settings()->cluster_keeper_keys[0] != '\0';
+	if (settings()->cluster_key_file[0] != '\0')
+		rc = zkeys_open(settings()->cluster_key_file);
+	if (rc < 0 || !*keyed)
+		return rc;
+	if (zkeys_own() == NULL) { /* `serve` refuses such settings, other subcommands do not */
+		log_error("cluster.keeper_keys is set, so cluster.key_file must name the file "
+			  "with this keeper's keys",
+			  NULL);
+		return ERR_DENIED;
+	}
+	return is_told(&zkeys_own()->public) ? 0 : ERR_DENIED;
+}
+
+struct key_command {
+	const char *word;
+	const char *name; /* of a gateway */
+	struct peer_key key;
+	bool keepers; /* had this key, which is revoked */
+	bool tokens;  /* the keys that sign them are replaced, not those of processes */
+	struct metadb *db;
+	bool ended;
+	int rc;
+};
+
+static int await_list(struct metadb *db)
+{
+	struct arena *a = arena_new();
+	struct key_row *row = NULL;
+	int count = await_key_rows(db, a, &row);
+
+	for (int i = 0; i < count; i++)
+		printf("%s  %-8s %s  %s\n", row[i].key, row[i].kind, row[i].since, row[i].name);
+	arena_free(a);
+	return count < 0 ? count : 0;
+}
+
+static void TASK_ENTRY command_main(void *arg)
+{
+	struct key_command *c = arg;
+
+	if (strcmp(c->word, "list") == 0)
+		c->rc = await_list(c->db);
+	else if (strcmp(c->word, "rotate") == 0)
+		c->rc = c->tokens ? await_signing_keys_replace(c->db)
+				  : await_keys_rotate(c->db);
+	else if (strcmp(c->word, "add") == 0)
+		c->rc = await_gateway_key(c->db, &c->key, c->name);
+	else if (c->keepers)
+		c->rc = await_keeper_key_revoke(c->db, &c->key);
+	else
+		c->rc = await_key_revoke(c->db, &c->key);
+	c->ended = true;
+}
+
+static int run(struct key_command *c)
+{
+	struct metadb_options options;
+	struct loop *loop;
+
+	metadb_options_load_command(&options, "packhouse-metadb key");
+	loop = loop_new();
+	c->db = metadb_open(loop, &options);
+	if (task_spawn(loop, "key", NULL, command_main, c) == NULL)
+		fatal("no room for a task");
+	while (!c->ended)
+		loop_turn(loop, 1000);
+	metadb_close(c->db);
+	loop_free(loop);
+	return c->rc;
+}
+
+static int complain(const char *what)
+{
+	fprintf(stderr, "packhouse-metadb: key: %s\n", what);
+	return EXIT_FAILURE;
+}
+
+/* The public key in cluster.key_file. */
+static int load_own(struct peer_key *out)
+{
+	if (settings()->cluster_key_file[0] == '\0')
+		return complain(
+			"cluster.key_file is not set: it names the file with the keys of "
+			"a gateway or keeper, which is made if there is none");
+	if (zkeys_open(settings()->cluster_key_file) < 0)
+		return EXIT_FAILURE;
+	*out = zkeys_own()->public;
+	return 0;
+}
+
+static int print_own(void)
+{
+	char text[PEER_KEY_TEXT];
+	struct peer_key own;
+
+	if (load_own(&own) != 0)
+		return EXIT_FAILURE;
+	peer_key_print(&own, text);
+	puts(text);
+	return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* Storage daemons would refuse the keeper that still has it. */
+static int prepare_keepers(struct key_command *c)
+{
+	char text[PEER_KEY_TEXT];
+	struct peer_key own;
+
+	c->keepers = is_keepers(&c->key, text);
+	if (!c->keepers)
+		return 0;
+	if (load_own(&own) != 0)
+		return EXIT_FAILURE;
+	return peer_key_same(&own, &c->key)
+		       ? complain("this keeper still has this key: give it another one first")
+		       : 0;
+}
+
+static int prepare(struct key_command *c, const char *what)
+{
+	bool rotate = strcmp(c->word, "rotate") == 0;
+
+	c->tokens = rotate && what != NULL && strcmp(what, "tokens") == 0;
+	if (c->tokens || (what == NULL && (rotate || strcmp(c->word, "list") == 0)))
+		return 0;
+	if (strcmp(c->word, "add") == 0 && what != NULL) {
+		c->name = what;
+		return load_own(&c->key);
+	}
+	if (strcmp(c->word, "revoke") != 0)
+		return complain(
+			"list, rotate [tokens], add GATEWAY or revoke KEY; without a word it "
+			"prints the key in cluster.key_file");
+	if (what == NULL || peer_key_parse(what, &c->key) < 0)
+		return complain(
+			"revoke takes a public key of 64 digits, as `key list` shows it");
+	return prepare_keepers(c);
+}
+
+int keeper_key(const char *word, const char *what)
+{
+	struct key_command c = {.word = word};
+	int rc;
+
+	log_open("metadb", LOG_WARN);
+	if (word == NULL)
+		return print_own();
+	if (prepare(&c, what) != 0)
+		return EXIT_FAILURE;
+	rc = run(&c);
+	if (rc < 0)
+		return complain(err_text(rc));
+	if (c.tokens)
+		puts("Bearer tokens that were signed until now count for two more minutes. "
+		     "Clients get new ones by themselves.");
+	else if (strcmp(word, "rotate") == 0)
+		printf("%d keys are replaced one after the other; `key list` shows since when "
+		       "each is there\n",
+		       rc);
+	else if (rc == 0 && strcmp(word, "list") != 0)
+		return complain(c.name != NULL
+					? "this key was revoked: remove the file, and a new "
+					  "one is made"
+					: "nobody has this key; `key list` shows all");
+	return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

@@ -1,0 +1,388 @@
+/*
+ * The subcommand nodes. It needs only the database: keepers do what its rows say.
+ *
+ * A change is planned before it is written, and refused when it could not come to an end. All
+ * names of one command are one plan, so that nothing moves twice.
+ */
+#include "metadb/keeper/cli/nodes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/cluster/node_change.h"
+#include "metadb/cluster/replicas.h"
+#include "metadb/cluster/silence.h"
+#include "metadb/keeper/keeper.h"
+#include "proto/async/task.h"
+#include "proto/base/log.h"
+
+#define REFUSED	    1
+#define WRONG_USAGE 2
+#define WAIT_MS	    1000
+#define WEIGHT_MAX  10000
+#define PAUSE_MAX_H (24 * 366)
+
+static const struct action {
+	const char *word;
+	enum node_state state;
+	bool leaves, measure;
+} actions[] = {
+	{"admit", NODE_ACTIVE, false, true},	{"keep", NODE_ACTIVE, false, false},
+	{"drain", NODE_DRAINING, false, false}, {"remove", NODE_DRAINING, true, false},
+	{"out", NODE_OUT, false, false},
+};
+
+struct command {
+	const struct nodes_options *options;
+	size_t names; /* behind the action, with other words */
+	int64_t lose; /* blobs whose last copies may go with a dead disk */
+	struct metadb *db;
+	bool ended;
+	int status;
+	/* of this look at the cluster */
+	struct arena *arena;
+	struct layout layout;
+	struct plan plan;
+};
+
+static int complain(int status, const char *what, const char *word)
+{
+	fprintf(stderr, "packhouse-metadb: nodes: %s%s\n", what, word);
+	return status;
+}
+
+static void forget(struct command *c)
+{
+	plan_free(&c->plan);
+	layout_fini(&c->layout);
+	arena_free(c->arena);
+	c->arena = NULL;
+}
+
+static int await_look(struct command *c)
+{
+	int rc;
+
+	if (c->arena != NULL)
+		forget(c);
+	c->arena = arena_new();
+	rc = await_layout(c->db, c->arena, &c->layout);
+	if (rc == 0 && c->layout.map.epoch == 0)
+		return complain(REFUSED, "there is no cluster map yet: ",
+				"`packhouse-metadb serve` makes it when all daemons are there");
+	plan_free(&c->plan);
+	return rc < 0 ? rc : layout_plan(&c->layout, &c->plan);
+}
+
+static struct layout_node *find(struct command *c, const char *name)
+{
+	for (size_t i = 0; i < c->layout.nodes; i++)
+		if (strcmp(c->layout.node[i].name, name) == 0)
+			return &c->layout.node[i];
+	return NULL;
+}
+
+/* What the plan is after this change; refused if it cannot come to an end. */
+static int try_change(struct command *c, const struct node_change *change,
+		      struct layout_node **node)
+{
+	const struct nodes_options *o = c->options;
+	const struct layout_node *which;
+	const char *why;
+	char text[256];
+	int rc;
+
+	for (size_t i = 0; i < c->names; i++) {
+		node[i] = find(c, o->word[i + 1]);
+		if (node[i] == NULL)
+			return complain(REFUSED, "no storage daemon has the name ",
+					o->word[i + 1]);
+	}
+	plan_free(&c->plan);
+	rc = layout_try_change(&c->layout, node, c->names, change, &c->plan, &why, &which);
+	if (rc != ERR_CONFLICT)
+		return rc;
+	if (which == NULL)
+		return complain(REFUSED, "this could not come to an end: ", why);
+	snprintf(text, sizeof(text), "%s: ", why);
+	return complain(REFUSED, text, which->name);
+}
+
+/* Is this command about that disk? */
+static bool is_named(const struct command *c, const struct layout_node *n)
+{
+	for (size_t i = 0; i < c->names; i++)
+		if (strcmp(c->options->word[i + 1], n->name) == 0)
+			return true;
+	return false;
+}
+
+static int complain_of_loss(const struct command *c, const struct layout_node *n)
+{
+	char text[256], count[32];
+
+	snprintf(text, sizeof(text),
+		 "%s: it may have the last copies of lost layers. Bring the disk back and say "
+		 "`nodes keep`, or give them up: `nodes remove NAME lose=N`, N is ",
+		 n->name);
+	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost);
+	return complain(REFUSED, text, count);
+}
+
+/* A dead disk leaves when nothing is lost with it, or when that was said of this one. Another
+ * command says nothing about it, and does not wait for it. */
+static int await_leave_dead(struct command *c, const struct layout_node *n, bool *leaving)
+{
+	bool named = is_named(c, n);
+	int64_t lose = named ? c->lose : 0;
+	int rc;
+
+	if (c->layout.lost > lose)
+		return named ? complain_of_loss(c, n) : 0;
+	*leaving = true;
+	rc = await_node_leave(c->db, n->id, 0, c->layout.map.epoch, lose);
+	return rc < 0 ? rc : 0;
+}
+
+/* Looks at the cluster. `leaving`: there is somebody left who is to leave, and can. */
+static int await_leaving(struct command *c, bool *leaving)
+{
+	int rc = await_look(c);
+
+	*leaving = false;
+	for (size_t i = 0; rc == 0 && i < c->layout.nodes; i++) {
+		const struct layout_node *n = &c->layout.node[i];
+
+		if (layout_leaves_dead(&c->layout, n))
+			rc = await_leave_dead(c, n, leaving);
+		else
+			*leaving = *leaving || n->leaves;
+	}
+	return rc;
+}
+
+/* Has a disk of this command places that it is to give up? They are in no plan while the others
+ * are silent or full. */
+static bool is_emptying(const struct command *c)
+{
+	for (size_t i = 0; i < c->layout.nodes; i++) {
+		const struct layout_node *n = &c->layout.node[i];
+
+		if (is_named(c, n) && n->state != NODE_ACTIVE &&
+		    layout_places(&c->layout, n->id) > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Until nothing moves any more, and nobody is left who was to be emptied or to leave. */
+static int await_end(struct command *c)
+{
+	for (;;) {
+		bool leaving;
+		int rc = await_leaving(c, &leaving);
+
+		if (rc != 0)
+			return rc;
+		if (c->layout.moves + c->plan.move_count == 0 && !leaving && !is_emptying(c) &&
+		    c->layout.replicas == c->layout.map.replicas)
+			return 0;
+		rc = await_sleep(WAIT_MS);
+		if (rc < 0)
+			return rc;
+	}
+}
+
+/* remove storage-3 lose=17 */
+static int take_names(struct command *c, const struct action *action)
+{
+	const struct nodes_options *o = c->options;
+	const char *last = o->word[o->words - 1];
+	char *end = NULL;
+
+	c->names = o->words - 1;
+	if (strncmp(last, "lose=", 5) != 0)
+		return 0;
+	c->lose = strtoll(last + 5, &end, 10);
+	c->names--;
+	if (!action->leaves || end == last + 5 || *end != '\0' || c->lose < 0 || c->names == 0)
+		return complain(WRONG_USAGE,
+				"`remove NAME lose=N` takes the number of lost layers, not ",
+				last);
+	return 0;
+}
+
+static int await_change_nodes(struct command *c, const struct action *action)
+{
+	const struct nodes_options *o = c->options;
+	struct node_change change = {action->state, action->leaves, action->measure, NULL};
+	struct layout_node *node[NODES_WORDS_MAX];
+	bool leaving;
+	int rc = take_names(c, action);
+
+	if (rc == 0)
+		rc = try_change(c, &change, node);
+	if (rc != 0)
+		return rc;
+	if (o->dry_run) {
+		nodes_print_plan(&c->layout, &c->plan, o->json, stdout);
+		return 0;
+	}
+	rc = await_nodes_apply(c->db, node, c->names, &change);
+	if (rc == 0 && o->wait)
+		rc = await_end(c);
+	else if (rc == 0)
+		rc = await_leaving(c, &leaving);
+	if (rc == 0)
+		nodes_print(&c->layout, &c->plan, o->json, stdout);
+	return rc;
+}
+
+/* set NAME weight=50 host=h2 */
+static int await_set(struct command *c)
+{
+	const struct nodes_options *o = c->options;
+	const struct layout_node *n = o->words < 3 ? NULL : find(c, o->word[1]);
+	const char *host = NULL;
+	long weight = 0;
+	int rc;
+
+	if (o->words < 3)
+		return complain(WRONG_USAGE, "set takes a name, and weight=N or host=NAME", "");
+	if (n == NULL)
+		return complain(REFUSED, "no storage daemon has the name ", o->word[1]);
+	for (size_t i = 2; i < o->words; i++) {
+		const char *word = o->word[i];
+		char *end = NULL;
+
+		if (strncmp(word, "weight=", 7) == 0)
+			weight = strtol(word + 7, &end, 10);
+		else if (strncmp(word, "host=", 5) == 0 && strlen(word + 5) < NODE_NAME_MAX)
+			host = word + 5;
+		else
+			return complain(WRONG_USAGE, "set takes weight=N and host=NAME, not ",
+					word);
+		if (end != NULL && (*end != '\0' || weight < 1 || weight > WEIGHT_MAX))
+			return complain(
+				WRONG_USAGE,
+				"a weight is per cent of the disk's size, 1 to 10000: ", word);
+	}
+	rc = await_node_set(c->db, NULL, n->id, (unsigned)weight, host);
+	return rc < 0 ? rc : 0;
+}
+
+/* replicas 3 */
+static int await_replicas(struct command *c)
+{
+	const struct nodes_options *o = c->options;
+	unsigned now = c->layout.map.replicas;
+	char *end = NULL;
+	long n = o->words == 2 ? strtol(o->word[1], &end, 10) : 0;
+	int rc;
+
+	if (n < 1 || n > MAP_REPLICAS_MAX || *end != '\0')
+		return complain(WRONG_USAGE, "replicas takes a number from 1 to 8", "");
+	plan_free(&c->plan);
+	rc = layout_try_replicas(&c->layout, (unsigned)n, &c->plan);
+	if (rc < 0)
+		return rc;
+	if (n > now && c->plan.why_not != NULL)
+		return complain(REFUSED, "this could not come to an end: ", c->plan.why_not);
+	if (o->dry_run) {
+		nodes_print_plan(&c->layout, &c->plan, o->json, stdout);
+		return 0;
+	}
+	rc = await_replicas_set(c->db, NULL, (unsigned)n);
+	if (rc >= 0)
+		rc = o->wait ? await_end(c) : await_look(c);
+	if (rc == 0)
+		nodes_print(&c->layout, &c->plan, o->json, stdout);
+	return rc;
+}
+
+/* pause 2h, pause 30m */
+static int await_pause(struct command *c)
+{
+	const struct nodes_options *o = c->options;
+	char *end = NULL;
+	long n = o->words == 2 ? strtol(o->word[1], &end, 10) : 0;
+	int64_t unit = end == NULL ? 0 : strcmp(end, "h") == 0 ? 3600000 : 60000;
+	int rc;
+
+	if (n < 1 || n > PAUSE_MAX_H || (strcmp(end, "h") != 0 && strcmp(end, "m") != 0))
+		return complain(WRONG_USAGE, "pause takes a time, as 30m or 2h", "");
+	rc = o->out ? await_out_pause(c->db, NULL, n * unit)
+		    : await_moves_pause(c->db, NULL, n * unit);
+	return rc < 0 ? rc : 0;
+}
+
+static int await_resume(struct command *c)
+{
+	int rc = await_moves_pause(c->db, NULL, 0);
+
+	if (rc >= 0)
+		rc = await_out_pause(c->db, NULL, 0);
+	return rc < 0 ? rc : 0;
+}
+
+static int await_command(struct command *c)
+{
+	const struct nodes_options *o = c->options;
+	const char *word = o->words == 0 ? "" : o->word[0];
+	int rc = await_look(c);
+
+	if (rc != 0)
+		return rc;
+	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+		if (strcmp(word, actions[i].word) != 0)
+			continue;
+		return o->words > 1 ? await_change_nodes(c, &actions[i])
+				    : complain(WRONG_USAGE, "names are missing after ", word);
+	}
+	if (o->words == 0)
+		nodes_print(&c->layout, &c->plan, o->json, stdout);
+	else if (strcmp(word, "set") == 0)
+		rc = await_set(c);
+	else if (strcmp(word, "replicas") == 0)
+		rc = await_replicas(c);
+	else if (strcmp(word, "pause") == 0)
+		rc = await_pause(c);
+	else if (strcmp(word, "resume") == 0 && o->words == 1)
+		rc = await_resume(c);
+	else
+		rc = complain(WRONG_USAGE,
+			      "admit, drain, keep, out, remove, set, replicas, pause or "
+			      "resume, not ",
+			      word);
+	return rc;
+}
+
+static void TASK_ENTRY command_main(void *arg)
+{
+	struct command *c = arg;
+
+	c->status = await_command(c);
+	forget(c);
+	c->ended = true;
+}
+
+int keeper_nodes(const struct nodes_options *o)
+{
+	struct command c = {.options = o};
+	struct metadb_options options;
+	struct loop *loop;
+
+	log_open("metadb", LOG_WARN);
+	metadb_options_load_command(&options, "packhouse-metadb nodes");
+	loop = loop_new();
+	c.db = metadb_open(loop, &options);
+	if (task_spawn(loop, "nodes", NULL, command_main, &c) == NULL)
+		fatal("no room for a task");
+	while (!c.ended)
+		loop_turn(loop, 1000);
+	metadb_close(c.db);
+	loop_free(loop);
+	if (c.status < 0)
+		return complain(REFUSED, err_text(c.status), "");
+	return fflush(stdout) == 0 ? c.status : REFUSED;
+}

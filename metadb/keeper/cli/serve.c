@@ -1,0 +1,271 @@
+/*
+ * The subcommand serve: sets up the keeper, runs it and shuts it down.
+ *
+ * On SIGTERM or SIGINT the node registry refuses announcements, the long-running tasks are
+ * cancelled, and the event loop ends when no task is left. The keeper has no state of its own
+ * to save: everything is in PostgreSQL.
+ */
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "metadb/core/modes.h"
+#include "metadb/keeper/cli/keys.h"
+#include "metadb/keeper/jobs/forge_job.h"
+#include "metadb/keeper/jobs/webhooks.h"
+#include "metadb/keeper/keeper.h"
+#include "proto/async/probe.h"
+#include "proto/async/task.h"
+#include "proto/async/thread_pool.h"
+#include "proto/async/zkeys.h"
+#include "proto/async/zsock.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/plain_text.h"
+#include "proto/settings/process.h"
+#include "proto/settings/settings.h"
+
+#define DRAIN_TICK_MS 20
+#define ROUND_MS      2000
+#define SOON_MS	      100
+#define TARGETS_MAX   (1 << 20)
+
+static bool ready(void *arg, FILE *why)
+{
+	struct keeper *k = arg;
+
+	if (k->stopping)
+		fprintf(why, "stopping\n");
+	else if (!metadb_up(k->db, why))
+		return false;
+	else if (k->schema_version < schema_version_needed())
+		fprintf(why, "the database has schema %d, this program needs %d\n",
+			k->schema_version, schema_version_needed());
+	else if (!k->reachable)
+		fprintf(why, "PostgreSQL does not answer\n");
+	else if (k->figures.epoch == 0)
+		fprintf(why, "no epoch yet: %lld of %zu storage daemons are registered\n",
+			(long long)k->figures.nodes, k->daemons);
+	else {
+		if (k->waits)
+			fprintf(why, "uploads, repairs and deletions wait for "
+				     "`packhouse-metadb adopt`\n");
+		return true;
+	}
+	return false;
+}
+
+static void print_metrics(void *arg, FILE *out)
+{
+	struct keeper *k = arg;
+
+	metric_set(M_LOOP_LAG_US, loop_take_lag_us(k->loop));
+	metric_set(M_BUF_USED, (int64_t)buf_used(k->pool));
+	metric_set(M_TASKS, (int64_t)task_count());
+	metric_set(M_KEEPER_EPOCH, k->figures.epoch);
+	metric_set(M_KEEPER_NODES, k->figures.nodes);
+	metric_set(M_KEEPER_NODES_ALIVE, k->figures.nodes_alive);
+	metric_set(M_KEEPER_OWING, k->figures.partitions_due);
+	metric_set(M_KEEPER_LACKING, k->figures.partitions_under_replicated);
+	metric_set(M_KEEPER_UPLOADS, k->figures.uploads_open);
+	metric_set(M_KEEPER_ADOPTED, k->adopted);
+	metric_set(M_KEEPER_BEHIND, k->behind);
+	metric_set(M_KEEPER_MODE, (int64_t)mode_seen(k->db));
+	metrics_print(out, "packhouse_keeper");
+}
+
+static void print_tasks(void *arg, FILE *out)
+{
+	(void)arg;
+	task_dump(out, clock_now_ms());
+}
+
+static void on_drain(void *arg)
+{
+	struct keeper *k = arg;
+
+	if (task_count() == 0)
+		loop_stop(k->loop);
+	else
+		timer_start(&k->drain, DRAIN_TICK_MS);
+}
+
+static void on_stop_signal(void *arg)
+{
+	struct keeper *k = arg;
+
+	if (k->stopping)
+		return;
+	log_info("stopping", NULL);
+	k->stopping = true;
+	if (k->bootstrap != NULL)
+		task_cancel(k->bootstrap);
+	if (k->reconcile != NULL)
+		task_cancel(k->reconcile);
+	if (k->gc != NULL)
+		task_cancel(k->gc);
+	if (k->retention != NULL)
+		task_cancel(k->retention);
+	if (k->hooks != NULL)
+		hooks_stop(k->hooks);
+	if (k->following != NULL)
+		following_stop(k->following);
+	if (k->download_totals != NULL)
+		task_cancel(k->download_totals);
+	if (k->usage_totals != NULL)
+		task_cancel(k->usage_totals);
+	if (k->quota_totals != NULL)
+		task_cancel(k->quota_totals);
+	if (k->moves != NULL)
+		task_cancel(k->moves);
+	if (k->starts != NULL)
+		task_cancel(k->starts);
+	timer_start(&k->drain, DRAIN_TICK_MS);
+}
+
+void await_rounds(struct keeper *k, int (*await_round)(struct keeper *), const char *trouble)
+{
+	int rc = 0;
+
+	while (rc != -ECANCELED && !k->stopping) {
+		if (k->reachable && k->adopted && map_watch_view(k->cluster.map) != NULL)
+			rc = await_round(k);
+		if (rc < 0 && rc != -ECANCELED)
+			log_warn(trouble, "err=\"%s\"", err_text(rc));
+		if (rc != -ECANCELED)
+			rc = await_sleep(rc > 0 ? SOON_MS : ROUND_MS);
+	}
+}
+
+/* "a,b, c" → names */
+static void split_daemons(struct keeper *k)
+{
+	char *save = NULL;
+	char *text = xstrdup(settings()->cluster_daemons);
+
+	k->daemon_names = text;
+	for (char *name = strtok_r(text, ", ", &save); name != NULL;
+	     name = strtok_r(NULL, ", ", &save)) {
+		if (k->daemons == DAEMONS_MAX)
+			fatal("cluster.daemons names more than %d daemons", DAEMONS_MAX);
+		k->daemon[k->daemons++] = name;
+	}
+}
+
+/* A new daemon has a key that nobody knows. Its announcements are judged one by one. */
+static bool may_ask(void *arg, const struct peer_key *key)
+{
+	(void)arg, (void)key;
+	return true;
+}
+
+/* The file is read each time: who writes it need not restart the keeper. */
+static bool print_targets(void *keeper, FILE *out)
+{
+	const char *path = settings()->keeper_targets, *why;
+	struct arena *a = arena_new();
+	struct slice text = {0};
+	bool known = *path != '\0' && plain_text_file(a, path, TARGETS_MAX, &text, &why) == 0;
+
+	(void)keeper;
+	if (known)
+		fwrite(text.data, 1, text.len, out);
+	else
+		fprintf(out, "%s\n",
+			*path == '\0' ? "set keeper.targets to a file with them" : why);
+	arena_free(a);
+	return known;
+}
+
+static int start(struct keeper *k)
+{
+	static const struct probe_hooks hooks = {.ready = ready,
+						 .metrics = print_metrics,
+						 .tasks = print_tasks,
+						 .targets = print_targets};
+	struct metadb_options options;
+	int rc;
+
+	metadb_options_load(&options, "packhouse-metadb");
+	k->db = metadb_open(k->loop, &options);
+	rc = probe_open(k->loop, settings()->keeper_private, &hooks, k, &k->probe);
+	if (rc == 0)
+		rc = keeper_identify(&k->keyed);
+	if (rc < 0)
+		return rc;
+	if (k->keyed)
+		zkeys_admit(k->loop, may_ask, NULL);
+	rc = node_registry_open(k, &k->registry);
+	if (rc < 0)
+		return rc;
+	keeper_lease_begin(&k->lease, node_registry_address(k->registry));
+	cluster_open(&k->cluster, k->loop, k->pool, k->db, "packhouse-metadb");
+	k->reconciler = reconciler_new(k);
+	k->bootstrap = task_spawn(k->loop, "bootstrap", NULL, keeper_bootstrap, k);
+	k->reconcile = task_spawn(k->loop, "reconcile", NULL, keeper_reconcile, k);
+	k->gc = task_spawn(k->loop, "gc", NULL, keeper_gc, k);
+	k->retention = task_spawn(k->loop, "retention", NULL, keeper_retention, k);
+	k->download_totals =
+		task_spawn(k->loop, "download totals", NULL, keeper_download_totals, k);
+	k->usage_totals = task_spawn(k->loop, "usage totals", NULL, keeper_usage_totals, k);
+	k->quota_totals = task_spawn(k->loop, "quota totals", NULL, keeper_quota_totals, k);
+	k->hooks = hooks_start(k->loop, k->db);
+	k->following = following_start(k->loop, k->db, k->lease.incarnation);
+	k->planner = thread_pool_new(k->loop, "planner", 1);
+	k->moves = task_spawn(k->loop, "moves", NULL, keeper_moves, k);
+	k->starts = task_spawn(k->loop, "starts", NULL, keeper_starts, k);
+	return k->bootstrap && k->reconcile && k->gc && k->retention && k->download_totals &&
+			       k->usage_totals && k->quota_totals && k->moves && k->starts
+		       ? 0
+		       : -EAGAIN;
+}
+
+int keeper_serve(void)
+{
+	struct keeper k = {.hears_since_ms = clock_now_ms()};
+	int rc;
+
+	signal(SIGPIPE, SIG_IGN);
+	metrics_setup(1);
+	zsock_setup(1);
+	k.loop = loop_new();
+	k.pool = buf_pool_new(k.loop, (size_t)settings()->buffers_budget);
+	timer_init(&k.drain, k.loop, on_drain, &k);
+	split_daemons(&k);
+	rc = start(&k);
+	if (rc == 0)
+		rc = process_write_pidfile();
+	if (rc == 0) {
+		loop_on_signal(k.loop, SIGTERM, on_stop_signal, &k);
+		loop_on_signal(k.loop, SIGINT, on_stop_signal, &k);
+		log_info("keeper started", "schema=%d daemons=%zu", schema_version_needed(),
+			 k.daemons);
+		loop_run(k.loop);
+	}
+	node_registry_close(k.registry);
+	zkeys_close();
+	probe_close(k.probe);
+	cluster_close(&k.cluster);
+	reconciler_free(k.reconciler);
+	hooks_free(k.hooks);
+	following_free(k.following);
+	paces_free(&k.paces);
+	strays_free(&k.strays);
+	metadb_close(k.db);
+	if (k.planner != NULL)
+		thread_pool_free(k.planner);
+	timer_fini(&k.drain);
+	zsock_teardown();
+	buf_pool_free(k.pool);
+	loop_free(k.loop);
+	free(k.daemon_names);
+	key_turns_free(&k.key_turns);
+	if (k.keys_arena != NULL)
+		arena_free(k.keys_arena);
+	if (k.debts_arena != NULL)
+		arena_free(k.debts_arena);
+	if (rc == 0)
+		log_info("stopped", NULL);
+	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

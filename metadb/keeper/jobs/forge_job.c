@@ -1,0 +1,289 @@
+/* What speaks to a forge is kept, because it knows what has not changed since the last time. */
+#include "metadb/keeper/jobs/forge_job.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/accounts/forges.h"
+#include "metadb/keeper/sync/forge_sync.h"
+#include "proto/async/task.h"
+#include "proto/async/thread_pool.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
+
+#define PAUSE_MS  2000	  /* between two looks for something to do */
+#define FORGET_MS 3600000 /* another keeper has gone on, or the file has it no longer */
+#define WHY_MAX	  300
+
+struct organization {
+	struct organization *next;
+	char *login, *token; /* token: the text that `fetch` was opened with */
+	struct fetch *fetch;
+	int64_t asked_at;
+	char held[WHY_MAX], failed[WHY_MAX]; /* "": not */
+};
+
+struct following {
+	struct metadb *db;
+	struct thread_pool *threads;
+	struct task *task; /* NULL after its end */
+	int64_t keeper;
+	struct organization *first;
+	struct fetch *asking;		     /* what a thread uses now */
+	char trouble[WHY_MAX];		     /* with the file, as it was last logged */
+	char held[WHY_MAX], failed[WHY_MAX]; /* labels of metrics */
+	bool stopping;
+};
+
+/* A label's value: printed between quotes. */
+static void set_why(char *out, const char *who, const char *why)
+{
+	snprintf(out, WHY_MAX, "%s: %s", who, why);
+	for (char *c = out; *c != '\0'; c++)
+		if (*c == '"' || *c == '\\' || (unsigned char)*c < ' ')
+			*c = '\'';
+}
+
+static void drop(struct organization *o)
+{
+	if (o->fetch != NULL)
+		fetch_close(o->fetch);
+	free(o->token);
+	free(o->login);
+	free(o);
+}
+
+static void forget_old(struct following *f)
+{
+	for (struct organization **at = &f->first; *at != NULL;) {
+		struct organization *o = *at;
+
+		if (clock_now_ms() - o->asked_at <
+		    FORGET_MS + settings()->keeper_forge_interval) {
+			at = &o->next;
+		} else {
+			*at = o->next;
+			drop(o);
+		}
+	}
+}
+
+/* Metrics tell of one organization; the log has all. */
+static void show(struct following *f)
+{
+	const char *held = NULL, *failed = NULL;
+
+	forget_old(f);
+	for (const struct organization *o = f->first; o != NULL; o = o->next) {
+		held = o->held[0] != '\0' ? o->held : held;
+		failed = o->failed[0] != '\0' ? o->failed : failed;
+	}
+	if (f->trouble[0] != '\0')
+		failed = f->trouble;
+	snprintf(f->held, WHY_MAX, "%s", held == NULL ? "" : held);
+	snprintf(f->failed, WHY_MAX, "%s", failed == NULL ? "" : failed);
+	metric_set_why(M_KEEPER_FORGE_HELD, held == NULL ? NULL : f->held);
+	metric_set_why(M_KEEPER_FORGE_FAILED, failed == NULL ? NULL : f->failed);
+}
+
+static struct organization *known(struct following *f, const char *login)
+{
+	struct organization *o = f->first;
+
+	while (o != NULL && strcmp(o->login, login) != 0)
+		o = o->next;
+	if (o == NULL) {
+		o = xcalloc(1, sizeof(*o));
+		o->login = xstrdup(login);
+		o->next = f->first;
+		f->first = o;
+	}
+	o->asked_at = clock_now_ms();
+	return o;
+}
+
+/* As before, unless somebody has changed where it is or by which token it is asked. */
+static int reopen(struct arena *a, struct organization *o, const struct forge *forge,
+		  const char **why)
+{
+	const char *token;
+	int rc = forge_token_read(a, forge->token_file, &token, why);
+
+	if (rc < 0) {
+		*why = arena_printf(a, "%s: %s", forge->token_file, *why);
+		return rc;
+	}
+	token = arena_printf(a, "%s %s", forge->url, token);
+	if (o->fetch != NULL && strcmp(o->token, token) == 0)
+		return 0;
+	if (o->fetch != NULL)
+		fetch_close(o->fetch);
+	o->fetch = NULL;
+	free(o->token);
+	o->token = xstrdup(token);
+	return follow_open(a, forge, &o->fetch, why);
+}
+
+static void tell(void *arg, enum sync_kind kind, const char *line)
+{
+	const struct forge *forge = arg;
+	char quoted[1024];
+
+	log_quote(quoted, sizeof(quoted), line, strlen(line));
+	if (kind == SYNC_SKIP)
+		log_debug("a forge is followed", "forge=%s what=%s", forge->place, quoted);
+	else
+		log_info("a forge is followed", "forge=%s what=%s", forge->place, quoted);
+}
+
+/* Says once what is new about it. */
+static void note(struct organization *o, const struct forge *forge, int rc,
+		 const struct followed *came)
+{
+	char was[WHY_MAX], quoted[4096];
+	const char *text = rc < 0 ? came->why : came->lost;
+	size_t gone = came->members.gone + came->grants.gone;
+
+	memcpy(was, rc < 0 ? o->failed : o->held, sizeof(was));
+	o->failed[0] = '\0';
+	if (rc == 0)
+		o->held[0] = '\0';
+	log_quote(quoted, sizeof(quoted), text, strlen(text));
+	if (rc < 0) {
+		set_why(o->failed, o->login, text);
+		if (strcmp(was, o->failed) != 0)
+			log_warn("a forge cannot be read: nothing is taken away",
+				 "org=%s forge=%s why=%s", o->login, forge->place, quoted);
+	} else if (came->held) {
+		snprintf(o->held, WHY_MAX, "%s: %zu of %zu members, %zu of %zu other rights",
+			 o->login, came->members.gone, came->members.had, came->grants.gone,
+			 came->grants.had);
+		if (strcmp(was, o->held) != 0)
+			log_warn("a forge would take away too much at once: nothing goes",
+				 "org=%s members=%zu of_members=%zu others=%zu of_others=%zu "
+				 "what=%s confirm=\"packhouse-metadb sync --forges --org %s "
+				 "--removals %zu\"",
+				 o->login, came->members.gone, came->members.had,
+				 came->grants.gone, came->grants.had, quoted, o->login, gone);
+	}
+}
+
+/* After an error it is asked again sooner, but not before it wants to be. */
+static int64_t pause_after(const struct organization *o)
+{
+	int64_t pause = settings()->keeper_forge_interval / 5;
+	int64_t wanted = o->fetch == NULL ? 0 : fetch_pause(o->fetch) * 1000;
+
+	return wanted > pause ? wanted : pause;
+}
+
+static int await_one(struct following *f, struct arena *a, const struct forge *forge)
+{
+	struct organization *o = known(f, forge->organization);
+	struct follow w = {.db = f->db,
+			   .threads = f->threads,
+			   .forge = forge,
+			   .removals = -1,
+			   .tell = tell,
+			   .arg = (void *)forge};
+	struct followed came = {0};
+	int rc = reopen(a, o, forge, &came.why);
+
+	if (rc == 0) {
+		w.fetch = f->asking = o->fetch;
+		rc = await_follow(a, &w, &came);
+		f->asking = NULL;
+	}
+	if (f->stopping || rc == -ECANCELED)
+		return -ECANCELED;
+	metric_add(M_KEEPER_FORGE_ADDED, (int64_t)came.added);
+	metric_add(M_KEEPER_FORGE_CHANGED, (int64_t)came.changed);
+	metric_add(M_KEEPER_FORGE_REMOVED, (int64_t)came.removed);
+	note(o, forge, rc, &came);
+	return rc < 0 ? await_forge_again(f->db, forge->organization, pause_after(o)) : 0;
+}
+
+/* 1: there may be another one. */
+static int await_next(struct following *f)
+{
+	const char *path = settings()->keeper_forges, *why;
+	struct arena *a = arena_new();
+	struct forge_list list;
+	const char **login;
+	char trouble[WHY_MAX] = "";
+	int rc = forge_list_read(a, path, &list, &why);
+
+	if (rc < 0)
+		set_why(trouble, path, why);
+	if (rc < 0 && strcmp(trouble, f->trouble) != 0)
+		log_warn("no forge is followed", "why=\"%s\"", trouble);
+	memcpy(f->trouble, trouble, sizeof(trouble));
+	login = arena_alloc(a, (list.count + 1) * sizeof(*login));
+	for (size_t i = 0; i < list.count; i++)
+		login[i] = list.at[i].organization;
+	rc = list.count == 0 ? 0
+			     : await_forge_next(f->db, f->keeper, login, list.count,
+						settings()->keeper_forge_interval);
+	if (rc > 0) {
+		rc = await_one(f, a, &list.at[rc - 1]);
+		rc = rc < 0 ? rc : 1;
+	}
+	show(f);
+	arena_free(a);
+	return rc;
+}
+
+static void TASK_ENTRY following_task(void *arg)
+{
+	struct following *f = arg;
+	int rc = 0;
+
+	while (rc != -ECANCELED) {
+		rc = await_next(f);
+		if (rc < 0 && rc != -ECANCELED && rc != ERR_UNAVAILABLE)
+			log_warn("forges have to wait", "err=\"%s\"", err_text(rc));
+		if (rc != -ECANCELED)
+			rc = await_sleep(rc > 0 ? 0 : PAUSE_MS);
+	}
+	f->task = NULL;
+}
+
+struct following *following_start(struct loop *l, struct metadb *db, int64_t keeper)
+{
+	struct following *f = xcalloc(1, sizeof(*f));
+
+	f->db = db;
+	f->keeper = keeper;
+	if (settings()->keeper_forges[0] == '\0')
+		return f;
+	f->threads = thread_pool_new(l, "forges", 1);
+	f->task = task_spawn(l, "forges", NULL, following_task, f);
+	if (f->task == NULL)
+		fatal("no task for forges");
+	return f;
+}
+
+void following_stop(struct following *f)
+{
+	f->stopping = true;
+	if (f->asking != NULL)
+		fetch_stop(f->asking);
+	if (f->task != NULL)
+		task_cancel(f->task);
+}
+
+void following_free(struct following *f)
+{
+	if (f == NULL)
+		return;
+	while (f->first != NULL) {
+		struct organization *next = f->first->next;
+
+		drop(f->first);
+		f->first = next;
+	}
+	if (f->threads != NULL)
+		thread_pool_free(f->threads);
+	free(f);
+}

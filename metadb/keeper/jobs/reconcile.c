@@ -1,0 +1,417 @@
+/*
+ * The repair loop for replicas: reconcile(partition).
+ *
+ *   claim ─▶ ask every live node  ─▶ rows, one statement ─▶ compare ─▶ repair ─▶ finish
+ *     ▲                                                                           │
+ *     └──────── compared again, until a comparison finds nothing to repair ───────┘
+ *
+ * A dispatcher claims some rows of the work list and gives them to one of a few repair jobs,
+ * each a task. No state is kept here: the next comparison checks what a job has done. So a lost
+ * order, or a chunk that was purged while it was copied, is found again.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/cluster/moves.h"
+#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/replication/blob_recovery.h"
+#include "metadb/keeper/replication/flap_damping.h"
+#include "metadb/keeper/replication/inventory.h"
+#include "proto/async/failpoint.h"
+#include "proto/async/task.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
+#include "storage/client/admin.h"
+
+#define CLAIM_MAX INVENTORY_MAX
+#define LEASE_MS  30000 /* a longer job may be done twice, which does no harm */
+#define IDLE_MS	  500
+#define AWAY_MS	  1000
+#define COPY_MS	  15000 /* then it compares again, before its lease ends */
+#define RETRY_MS  5000	/* if one daemon comes after the other */
+
+struct repair_job {
+	struct keeper *keeper;
+	struct task *task; /* NULL: it is free */
+	struct partition_claim claim[CLAIM_MAX];
+	size_t claims;
+	/* while it runs */
+	int64_t end_ms; /* no copy begins after that, but for last ones */
+	struct arena *arena;
+	struct inventory inventory;
+	struct comparison *result[INVENTORY_MAX]; /* of its partitions; NULL: compared anew */
+};
+
+struct reconciler {
+	struct keeper *keeper;
+	int64_t slot_ms;  /* when the rate allows the next claim */
+	size_t batch;	  /* rows of the next claim */
+	bool one_is_back; /* what waits for a daemon is to be tried again */
+	int64_t retry_ms; /* when it may be */
+	struct comeback comeback[UINT16_MAX + 1]; /* by id of the node */
+	struct found_memory found;
+	struct repair_job job[RECONCILE_TASKS_MAX];
+};
+
+static int await_drops(struct repair_job *f, const struct comparison *c)
+{
+	struct wire_pair *pair = arena_alloc(f->arena, c->drops * sizeof(pair[0]) + 1);
+	int result = 0;
+
+	for (size_t at = 0; at < c->drops;) { /* chunks of one node follow each other */
+		uint16_t node = c->drop[at].node;
+		size_t count = 0;
+		int rc;
+
+		for (; at < c->drops && c->drop[at].node == node; at++) {
+			metric_inc(c->drop[at].extra ? M_KEEPER_EXTRA : M_KEEPER_GARBAGE);
+			pair[count++] = c->drop[at].pair;
+		}
+		log_info("copies dropped", "node=%u partition=%u copies=%zu", node,
+			 partition_of(pair[0].digest), count);
+		await_failpoint(FP_DROP_BEFORE);
+		rc = await_cluster_drop(&f->keeper->cluster, node, f->inventory.epoch, pair,
+					count);
+		if (rc < 0)
+			result = rc;
+		if (rc == -ECANCELED)
+			break;
+	}
+	return result;
+}
+
+static int await_copies(struct repair_job *f, const struct comparison *c)
+{
+	struct keeper *k = f->keeper;
+	unsigned part = partition_of(c->pull[0].pair.digest);
+	size_t made;
+	int rc = await_pulls(k->cluster.store, &k->paces, c->pull, c->pulls, f->end_ms, &made);
+
+	if (made > 0)
+		log_info("missing copies made", "partition=%u copies=%zu foreign=%zu", part,
+			 made, c->other_gen);
+	return rc;
+}
+
+/*
+ * No node listed any bytes of these chunks. Their rows may be newer than the lists, so the
+ * nodes are listed again. If all of them answer and none has the bytes, the blob is lost.
+ */
+static int await_lost(struct repair_job *f, uint16_t part, const struct comparison *c)
+{
+	struct partition_pair *lost = arena_alloc(f->arena, c->suspects * sizeof(lost[0]) + 1);
+	struct node_list *list;
+	size_t count = 0;
+	int rc;
+
+	rc = await_cluster_list(&f->keeper->cluster, f->arena, f->inventory.epoch, &part, 1,
+				f->inventory.node, f->inventory.nodes, &list);
+	await_failpoint(FP_LOST_LISTED);
+	if (rc < 0)
+		return rc;
+	for (size_t k = 0; k < f->inventory.nodes; k++)
+		if (!list[k].known)
+			return ERR_UNAVAILABLE;
+	for (size_t i = 0; i < c->suspects; i++) {
+		const struct partition_pair *p = &c->suspect[i];
+		bool found = false;
+
+		for (size_t k = 0; k < f->inventory.nodes && !found; k++)
+			found = node_list_has(&list[k], p->digest, p->gen, true);
+		if (!found)
+			lost[count++] = *p;
+	}
+	if (count == 0)
+		return 0;
+	rc = await_blobs_mark_lost(f->keeper->db, lost, count);
+	if (rc > 0)
+		log_error("no good copy is left: blobs are lost until they are pushed again",
+			  "partition=%u chunks=%zu blobs=%d gen=%llu", part, count, rc,
+			  (unsigned long long)lost[0].gen);
+	metric_add(M_KEEPER_LOST, rc > 0 ? rc : 0);
+	/* of an open upload: try again after its commit */
+	return rc < 0 ? rc : rc == 0 ? ERR_UNAVAILABLE : 0;
+}
+
+/* Notes what comparisons say of copies that move: the target is full, or has got something.
+ * What has no such move any more is compared anew. */
+static int await_note_moves(struct repair_job *f)
+{
+	const struct inventory *v = &f->inventory;
+	struct move_progress *move = arena_alloc(f->arena, v->parts * sizeof(*move) + 1);
+	size_t part[INVENTORY_MAX];
+	size_t count = 0;
+	int rc;
+
+	for (size_t i = 0; i < v->parts; i++) {
+		const struct comparison *c = f->result[i];
+		uint16_t to = inventory_target(v, i);
+
+		if (c == NULL || to == 0 || (!c->full && c->pulls == 0))
+			continue;
+		part[count] = i;
+		move[count] =
+			(struct move_progress){.part = v->part[i], .to = to, .full = c->full};
+		for (size_t k = 0; k < v->nodes; k++)
+			if (v->node[k] == to)
+				move[count].incarnation = v->list[i][k].incarnation;
+		count++;
+	}
+	if (count == 0)
+		return 0;
+	rc = await_moves_note(f->keeper->db, v->epoch, move, count);
+	for (size_t i = 0; i < count; i++)
+		if (!move[i].noted)
+			f->result[part[i]] = NULL;
+	return rc;
+}
+
+static int await_compare(struct repair_job *f)
+{
+	for (size_t i = 0; i < f->inventory.parts; i++) {
+		f->result[i] = arena_alloc(f->arena, sizeof(*f->result[i]));
+		if (!inventory_compare(&f->inventory, i, &f->keeper->cluster, f->arena,
+				       f->result[i]))
+			f->result[i] = NULL;
+		else
+			metric_inc(M_KEEPER_COMPARED);
+	}
+	return await_note_moves(f);
+}
+
+/* Others than members may have copies that are to go. Nobody waits for one that did not answer:
+ * what it has is looked at when it does. */
+static void note_unheard(struct repair_job *f, size_t i)
+{
+	const struct inventory *v = &f->inventory;
+
+	for (size_t k = 0; k < v->nodes; k++)
+		if (!v->list[i][k].known)
+			strays_forget(&f->keeper->strays, v->node[k]);
+}
+
+/* Orders the repair of one partition. The verdict, or -ECANCELED. */
+static int await_repair(struct repair_job *f, size_t i)
+{
+	const struct comparison *c = f->result[i];
+	bool late = clock_now_ms() >= f->end_ms; /* a disk that hangs costs much time */
+	bool goes_on = late && c != NULL && c->drops > 0;
+	int rc = 0;
+
+	if (c == NULL || cluster_epoch(&f->keeper->cluster) != f->inventory.epoch)
+		return PARTITION_REPAIRED; /* compared anew */
+	if (c->founds > 0)
+		rc = await_found(&f->keeper->reconciler->found, &f->keeper->cluster,
+				 f->keeper->db, f->inventory.part[i], c->found, c->founds);
+	if (rc < 0)
+		return rc == -ECANCELED ? rc : PARTITION_RETRY_LATER;
+	if (comparison_clean(c) && c->moving == c->full) {
+		note_unheard(f, i);
+		return f->inventory.rows.settled ? PARTITION_CLEAN : PARTITION_RETRY_LATER;
+	}
+	if (c->drops > 0 && !late)
+		rc = await_drops(f, c);
+	if (rc != -ECANCELED && c->pulls > 0) {
+		int pulled = await_copies(f, c);
+
+		goes_on = goes_on || pulled > 0;
+		rc = pulled < 0 ? pulled : rc;
+	}
+	if (rc == 0 && c->suspects > 0)
+		rc = c->all_known ? await_lost(f, f->inventory.part[i], c) : ERR_UNAVAILABLE;
+	if (rc == -ECANCELED)
+		return rc;
+	if (rc == ERR_STALE_EPOCH)
+		return PARTITION_REPAIRED; /* by the newer map */
+	if (rc < 0 || !c->members_known || c->drops + c->pulls + c->suspects == 0)
+		return PARTITION_RETRY_LATER;
+	return goes_on ? PARTITION_GOES_ON : PARTITION_REPAIRED;
+}
+
+/* Or is nothing owed to it any more? */
+static bool was_listed(const struct repair_job *f, size_t part, uint16_t node)
+{
+	const struct cluster_map *map = &map_watch_view(f->keeper->cluster.map)->map;
+
+	for (size_t k = 0; k < f->inventory.nodes; k++)
+		if (f->inventory.node[k] == node)
+			return f->inventory.list[part][k].known ||
+			       !map_is_member(map, f->inventory.part[part], node);
+	return true; /* the node is no longer in the map: nothing to wait for */
+}
+
+static void note_verdict(struct repair_job *f, size_t part, int verdict)
+{
+	for (size_t i = 0; i < f->claims; i++) {
+		struct partition_claim *claim = &f->claim[i];
+
+		if (claim->part != f->inventory.part[part])
+			continue;
+		claim->verdict = (enum partition_verdict)verdict;
+		if (verdict == PARTITION_CLEAN && claim->node != 0 &&
+		    !was_listed(f, part, claim->node))
+			claim->verdict = PARTITION_RETRY_LATER;
+	}
+}
+
+static void await_repair_job(struct repair_job *f)
+{
+	int rc;
+
+	await_failpoint(FP_CLAIMED);
+	f->inventory.parts = 0;
+	for (size_t i = 0; i < f->claims; i++) {
+		f->claim[i].verdict = PARTITION_RETRY_LATER;
+		inventory_add(&f->inventory, f->claim[i].part, f->claim[i].node != 0);
+	}
+	rc = await_inventory(&f->inventory, f->arena, &f->keeper->cluster, f->keeper->db);
+	if (rc == ERR_NOT_ADOPTED)
+		keeper_note_position(
+			f->keeper, &(struct wire_pg_position){.gen = f->inventory.unknown_gen});
+	if (rc == 0) {
+		f->keeper->reconciler->batch = inventory_room(&f->inventory);
+		rc = await_compare(f);
+		f->end_ms = clock_now_ms() + COPY_MS;
+	}
+	for (size_t i = 0; i < f->inventory.parts && rc >= 0; i++) {
+		rc = await_repair(f, i);
+		if (rc >= 0)
+			note_verdict(f, i, rc);
+	}
+	if (rc == -ECANCELED)
+		return; /* other keepers get the claims when our heartbeats stop */
+	await_failpoint(FP_SETTLE_BEFORE);
+	rc = await_partitions_finish(f->keeper->db, f->claim, f->claims);
+	await_failpoint(FP_SETTLE_DONE);
+	if (rc < 0 && rc != -ECANCELED)
+		log_warn("a comparison was not noted", "err=\"%s\"", err_text(rc));
+}
+
+static void TASK_ENTRY repair_main(void *arg)
+{
+	struct repair_job *f = arg;
+
+	f->arena = arena_new();
+	await_repair_job(f);
+	arena_free(f->arena);
+	f->task = NULL;
+}
+
+struct reconciler *reconciler_new(struct keeper *k)
+{
+	struct reconciler *r = xcalloc(1, sizeof(*r));
+
+	r->keeper = k;
+	r->batch = INVENTORY_LEAST;
+	for (size_t i = 0; i < RECONCILE_TASKS_MAX; i++)
+		r->job[i].keeper = k;
+	return r;
+}
+
+void reconciler_free(struct reconciler *r)
+{
+	free(r);
+}
+
+static struct repair_job *free_job(struct reconciler *r)
+{
+	for (int64_t i = 0; i < settings()->keeper_reconcile_tasks; i++)
+		if (r->job[i].task == NULL)
+			return &r->job[i];
+	return NULL;
+}
+
+/* No more than in a fraction of a second, so that urgent ones wait no longer. */
+static unsigned next_claim(const struct reconciler *r)
+{
+	size_t most = (size_t)settings()->keeper_reconcile_rate / 4;
+
+	most = most < INVENTORY_LEAST ? INVENTORY_LEAST : most;
+	return (unsigned)(r->batch < most ? r->batch : most);
+}
+
+/* How long to sleep before the next claim, or -ECANCELED. */
+static int64_t await_claim(struct reconciler *r, struct repair_job *f)
+{
+	struct keeper *k = r->keeper;
+	int64_t now = clock_now_ms();
+	struct arena *a = arena_new();
+	struct partition_claim *claim;
+	uint16_t *up;
+	size_t ups = cluster_nodes_payable(&k->cluster, a, &up);
+	int rc = await_partitions_claim(k->db, a, up, ups, next_claim(r), LEASE_MS,
+					k->lease.incarnation, &claim);
+
+	if (rc > 0) {
+		memcpy(f->claim, claim, (size_t)rc * sizeof(claim[0]));
+		f->claims = (size_t)rc;
+		f->task = task_spawn(k->loop, "repair", NULL, repair_main, f);
+		r->slot_ms = (r->slot_ms > now ? r->slot_ms : now) +
+			     rc * 1000 / settings()->keeper_reconcile_rate;
+	}
+	arena_free(a);
+	if (rc == -ECANCELED)
+		return rc;
+	return rc < 0 ? AWAY_MS : rc == 0 ? IDLE_MS : 0;
+}
+
+static void note_comebacks(struct reconciler *r)
+{
+	const struct cluster_view *view = map_watch_view(r->keeper->cluster.map);
+	const struct store_client *store = r->keeper->cluster.store;
+	int64_t now = clock_now_ms();
+
+	for (size_t i = 0; i < view->node_count; i++) {
+		uint16_t id = view->node[i].id;
+
+		if (store_node_up(store, id) &&
+		    comeback_counts(&r->comeback[id], store_node_gains(store, id), now))
+			r->one_is_back = true;
+	}
+}
+
+/* What waits for a storage daemon has waited long enough when one is there again. */
+static int await_retry(struct reconciler *r)
+{
+	int rc;
+
+	if (clock_now_ms() < r->retry_ms)
+		return 0;
+	note_comebacks(r);
+	if (!r->one_is_back)
+		return 0;
+	r->retry_ms = clock_now_ms() + RETRY_MS;
+	rc = await_partitions_retry(r->keeper->db);
+	if (rc == 0)
+		r->one_is_back = false;
+	return rc;
+}
+
+void TASK_ENTRY keeper_reconcile(void *keeper)
+{
+	struct keeper *k = keeper;
+	struct reconciler *r = k->reconciler;
+	int64_t pause = AWAY_MS;
+
+	while (pause >= 0 && !k->stopping) {
+		struct repair_job *f = free_job(r);
+
+		if (!k->reachable || !k->adopted || map_watch_view(k->cluster.map) == NULL)
+			pause = AWAY_MS;
+		else if (await_retry(r) == -ECANCELED)
+			pause = -ECANCELED;
+		else if (f == NULL)
+			pause = 5;
+		else if (r->slot_ms > clock_now_ms())
+			pause = r->slot_ms - clock_now_ms();
+		else
+			pause = await_claim(r, f);
+		if (pause >= 0 && await_sleep(pause) < 0)
+			pause = -ECANCELED;
+	}
+	for (size_t i = 0; i < RECONCILE_TASKS_MAX; i++)
+		if (r->job[i].task != NULL)
+			task_cancel(r->job[i].task);
+	k->reconcile = NULL;
+}

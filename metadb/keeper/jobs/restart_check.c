@@ -1,0 +1,217 @@
+/*
+ * The disk of a daemon that has started may have gone back in time: somebody has put an older
+ * copy in its place. Or PostgreSQL has, and does not know that chunks are there. So whatever
+ * the daemon is to hold, or does hold, is compared.
+ *
+ * Not where that are many copies, and another member has the very same. That counts if the
+ * other one's own start was dealt with before: then it lacks nothing but what is on the work
+ * list, and of such partitions none is left out (node_resume() in schema/functions/nodes.sql).
+ * Daemons are asked for sums, so that a restart costs the same whatever is stored. Few copies
+ * are compared always: that costs little, and finds what all members have and no row names.
+ *
+ * When there is no start to deal with, one node a round is asked for copies that came to it
+ * after their partition was compared: replication/strays.h.
+ */
+#include "metadb/cluster/partitions.h"
+#include "metadb/keeper/keeper.h"
+#include "proto/async/failpoint.h"
+#include "proto/async/task.h"
+#include "proto/base/log.h"
+#include "storage/client/admin.h"
+
+#define SUMS_MS 10000
+#define MANY	64 /* copies in a partition: its rows take long to read */
+
+struct holder {
+	struct node_life life;
+	int rc; /* 0: it has answered */
+	struct store_sums sums;
+	size_t at; /* of the partition that is looked at, or behind it */
+};
+
+struct starts {
+	struct keeper *keeper;
+	struct arena *arena;
+	int64_t epoch;
+	struct holder *holder; /* one a node */
+	size_t holders;
+	uint16_t *due;
+	size_t dues;
+	uint16_t *alike;
+	size_t alikes;
+};
+
+/* What a node holds of the partition; the partitions come in order. */
+static struct partition_sum next_sum(struct holder *h, unsigned part)
+{
+	while (h->at < h->sums.count && h->sums.sum[h->at].part < part)
+		h->at++;
+	if (h->at < h->sums.count && h->sums.sum[h->at].part == part)
+		return h->sums.sum[h->at].sum;
+	return (struct partition_sum){0};
+}
+
+/* Do all other members that answer have what this one has, and does one of them count? */
+static bool is_alike(struct starts *s, const struct cluster_map *map, unsigned part,
+		     const struct holder *started, const struct partition_sum *sum)
+{
+	bool counts = false;
+
+	for (size_t i = 0; i < s->holders; i++) {
+		struct holder *h = &s->holder[i];
+		struct partition_sum other;
+
+		if (h == started || !h->sums.known || !map_is_member(map, part, h->life.id))
+			continue;
+		other = next_sum(h, part);
+		if (!partition_sum_equal(&other, sum))
+			return false;
+		counts = counts ||
+			 (h->life.compared && h->sums.incarnation == h->life.incarnation);
+	}
+	return counts;
+}
+
+static void choose(struct starts *s, const struct cluster_map *map, struct holder *started)
+{
+	s->dues = s->alikes = 0;
+	if (!started->sums.known) { /* it is down, or of a version without sums */
+		s->dues =
+			cluster_parts(&s->keeper->cluster, s->arena, started->life.id, &s->due);
+		return;
+	}
+	s->due = arena_alloc(s->arena, PARTITIONS * sizeof(s->due[0]));
+	s->alike = arena_alloc(s->arena, PARTITIONS * sizeof(s->alike[0]));
+	for (size_t i = 0; i < s->holders; i++)
+		s->holder[i].at = 0;
+	for (unsigned part = 0; part < PARTITIONS; part++) {
+		struct partition_sum sum = next_sum(started, part);
+		bool member = map_is_member(map, part, started->life.id);
+
+		if (member && sum.count >= MANY && is_alike(s, map, part, started, &sum))
+			s->alike[s->alikes++] = (uint16_t)part;
+		else if (member || sum.count > 0)
+			s->due[s->dues++] = (uint16_t)part;
+	}
+}
+
+/* 0, also when there is a newer map: the next round tries again. */
+static int await_start(struct starts *s, struct holder *started)
+{
+	struct keeper *k = s->keeper;
+	const struct cluster_view *view = map_watch_view(k->cluster.map);
+	int rc;
+
+	if (view->map.epoch != s->epoch)
+		return 0;
+	choose(s, &view->map, started);
+	await_failpoint(FP_START_BEFORE);
+	rc = await_node_started(k->db, &started->life, s->epoch, s->due, s->dues, s->alike,
+				s->alikes);
+	if (rc == 1) {
+		log_info("a storage daemon has started", "node=%u to_compare=%zu alike=%zu",
+			 started->life.id, s->dues, s->alikes);
+		started->life.compared = true;
+	}
+	return rc < 0 ? rc : 0;
+}
+
+static int await_holders(struct starts *s, const struct node_life *life, size_t count)
+{
+	s->holder = arena_alloc(s->arena, count * sizeof(s->holder[0]) + 1);
+	s->holders = count;
+	for (size_t i = 0; i < count; i++) {
+		struct holder *h = &s->holder[i];
+
+		h->life = life[i];
+		h->rc = await_store_sums(s->keeper->cluster.store, life[i].id, s->epoch, 0,
+					 PARTITIONS, SUMS_MS, s->arena, &h->sums);
+		if (h->rc == -ECANCELED)
+			return h->rc;
+	}
+	return 0;
+}
+
+/* One that announces itself and does not answer yet has its turn in a later round. */
+static bool has_turn(const struct holder *h)
+{
+	if (h->life.compared)
+		return false;
+	return h->rc < 0 ? h->life.silent
+			 : !h->sums.known || h->sums.incarnation == h->life.incarnation;
+}
+
+/* Of which partitions is a member down? Comparing these would end nothing: they are compared
+ * when it is back, or another one has its place. */
+static bool *find_short(struct keeper *k, struct arena *a, const struct cluster_map *map)
+{
+	bool *is_short = arena_alloc(a, PARTITIONS * sizeof(*is_short));
+
+	for (unsigned part = 0; part < PARTITIONS; part++) {
+		const uint16_t *row = map_row(map, part);
+
+		is_short[part] = false;
+		for (unsigned i = 0; i < map->replicas; i++)
+			is_short[part] |= !store_node_up(k->cluster.store, row[i]);
+	}
+	return is_short;
+}
+
+static int await_look(struct keeper *k, struct arena *a, uint16_t node)
+{
+	const struct cluster_map *map;
+	int64_t epoch = cluster_epoch(&k->cluster);
+	uint16_t *part = arena_alloc(a, PARTITIONS * sizeof(*part));
+	struct store_sums sums;
+	size_t parts;
+	int rc = await_store_sums(k->cluster.store, node, epoch, 0, PARTITIONS, SUMS_MS, a,
+				  &sums);
+
+	if (rc < 0 || !sums.known || epoch != cluster_epoch(&k->cluster))
+		return rc == -ECANCELED ? rc : 0;
+	map = &map_watch_view(k->cluster.map)->map;
+	parts = strays_find(&k->strays, map, find_short(k, a, map), node, &sums, part);
+	if (parts == 0)
+		return 0;
+	rc = await_partitions_doubt(k->db, part, parts);
+	if (rc < 0)
+		strays_forget(&k->strays, node);
+	else
+		log_debug("copies are where no place is: their partitions are compared",
+			  "node=%u partitions=%zu", node, parts);
+	return rc;
+}
+
+static int await_strays(struct keeper *k, struct arena *a)
+{
+	uint16_t *node;
+	size_t nodes = cluster_nodes_up(&k->cluster, a, &node);
+
+	return nodes == 0 ? 0 : await_look(k, a, node[k->strays.turn++ % nodes]);
+}
+
+static int await_round(struct keeper *k)
+{
+	struct starts s = {.keeper = k, .arena = arena_new()};
+	struct node_life *life;
+	int rc = await_node_lives(k->db, s.arena, &life);
+
+	s.epoch = cluster_epoch(&k->cluster);
+	if (rc > 0)
+		rc = await_holders(&s, life, (size_t)rc);
+	else if (rc == 0)
+		rc = await_strays(k, s.arena);
+	for (size_t i = 0; i < s.holders && rc >= 0; i++)
+		if (has_turn(&s.holder[i]))
+			rc = await_start(&s, &s.holder[i]);
+	arena_free(s.arena);
+	return rc;
+}
+
+void TASK_ENTRY keeper_starts(void *keeper)
+{
+	struct keeper *k = keeper;
+
+	await_rounds(k, await_round, "starts of storage daemons wait");
+	k->starts = NULL;
+}

@@ -1,0 +1,83 @@
+/* All keepers hear all daemons, so they agree on whose turn it is: the lowest id comes first.
+ */
+#include "metadb/keeper/key_rotation.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Between two daemons: gateways need some seconds to notice a new key. */
+#define PAUSE_MS  8000
+#define SILENT_MS 10000
+
+void key_turns_free(struct key_turns *t)
+{
+	free(t->turn);
+	*t = (struct key_turns){0};
+}
+
+static void make_room(struct key_turns *t, uint16_t id)
+{
+	size_t count = (size_t)id + 1;
+
+	if (count <= t->count)
+		return;
+	t->turn = xrealloc(t->turn, count * sizeof(t->turn[0]));
+	memset(t->turn + t->count, 0, (count - t->count) * sizeof(t->turn[0]));
+	t->count = count;
+}
+
+void key_turns_hear(struct key_turns *t, uint16_t id, const struct peer_key *key,
+		    const struct wire_announce *m, int64_t now_ms)
+{
+	struct key_turn *turn;
+
+	if (id == 0)
+		return;
+	make_room(t, id);
+	turn = &t->turn[id];
+	if (!peer_key_same(&turn->key, key)) {
+		turn->old = false;
+		t->changed_ms = now_ms;
+	}
+	turn->key = *key;
+	turn->next = m->next_key;
+	turn->list = m->keys;
+	turn->heard_ms = now_ms;
+}
+
+static bool has(struct slice keys, const struct peer_key *key)
+{
+	for (size_t at = 0; key->set && at + PEER_KEY_BYTES <= keys.len; at += PEER_KEY_BYTES)
+		if (memcmp(keys.data + at, key->bytes, PEER_KEY_BYTES) == 0)
+			return true;
+	return false;
+}
+
+void key_turns_note_old(struct key_turns *t, struct slice keys)
+{
+	for (size_t i = 0; i < t->count; i++)
+		t->turn[i].old = has(keys, &t->turn[i].key);
+}
+
+bool key_turns_told(const struct key_turns *t, uint16_t id, int64_t list)
+{
+	return id < t->count && t->turn[id].heard_ms != 0 &&
+	       (!t->turn[id].key.set || t->turn[id].list >= list);
+}
+
+enum wire_new_key key_turns_order(const struct key_turns *t, uint16_t id,
+				  const struct peer_list *list, int64_t now_ms)
+{
+	if (id >= t->count || !t->turn[id].old)
+		return WIRE_KEY_STAYS;
+	if (!t->turn[id].next.set)
+		return WIRE_KEY_MAKE;
+	if (now_ms - t->changed_ms < PAUSE_MS || t->told != list->number ||
+	    peer_list_kind(list, &t->turn[id].next) != PEER_DAEMON)
+		return WIRE_KEY_STAYS;
+	for (size_t i = 0; i < id; i++)
+		if (t->turn[i].old && t->turn[i].next.set &&
+		    now_ms - t->turn[i].heard_ms < SILENT_MS)
+			return WIRE_KEY_STAYS;
+	return WIRE_KEY_USE;
+}

@@ -1,0 +1,31 @@
+/* The rate is that of what is left, not of what this keeper copies: there may be others. */
+#include "metadb/keeper/replication/eta.h"
+
+#include <string.h>
+
+#define APART_MS 60000
+
+static void take_sample(struct remaining *r, int64_t now_ms, int64_t bytes)
+{
+	if (r->samples == REMAINING_SAMPLES)
+		memmove(&r->sample[0], &r->sample[1], --r->samples * sizeof(r->sample[0]));
+	r->sample[r->samples].ms = now_ms;
+	r->sample[r->samples++].bytes = bytes;
+}
+
+int64_t remaining_seconds(struct remaining *r, int64_t now_ms, int64_t bytes)
+{
+	int64_t gone, ms;
+
+	if (r->samples > 0 && bytes > r->sample[r->samples - 1].bytes)
+		r->samples = 0;
+	if (r->samples == 0 || now_ms - r->sample[r->samples - 1].ms >= APART_MS)
+		take_sample(r, now_ms, bytes);
+	gone = r->sample[0].bytes - bytes;
+	ms = now_ms - r->sample[0].ms;
+	if (bytes == 0)
+		return 0;
+	if (gone <= 0 || ms < APART_MS)
+		return -1;
+	return (int64_t)((double)bytes / (double)gone * (double)ms / 1000 + 0.5);
+}

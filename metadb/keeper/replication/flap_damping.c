@@ -1,0 +1,25 @@
+/* The pause doubles with each time that counts, until there was none for long. */
+#include "metadb/keeper/replication/flap_damping.h"
+
+#define PAUSE_LEAST_MS 5000
+#define PAUSE_MOST_MS  120000
+#define CALM_MS	       (2 * PAUSE_MOST_MS)
+
+static int64_t next_pause(const struct comeback *b, int64_t since_ms)
+{
+	if (b->pause_ms == 0 || since_ms > CALM_MS)
+		return PAUSE_LEAST_MS;
+	return 2 * b->pause_ms < PAUSE_MOST_MS ? 2 * b->pause_ms : PAUSE_MOST_MS;
+}
+
+bool comeback_counts(struct comeback *b, uint64_t gains, int64_t now_ms)
+{
+	int64_t since_ms = now_ms - b->counted_ms;
+
+	if (gains == b->gains || since_ms < b->pause_ms)
+		return false;
+	b->pause_ms = next_pause(b, since_ms);
+	b->gains = gains;
+	b->counted_ms = now_ms;
+	return true;
+}

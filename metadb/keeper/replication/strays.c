@@ -1,0 +1,67 @@
+/* Both what a node has and what it had are in order of partitions. */
+#include "metadb/keeper/replication/strays.h"
+
+#include <stdlib.h>
+
+#include "proto/base/err.h"
+
+struct stray_look {
+	uint16_t node;
+	size_t count;
+	struct store_sum *sum;
+};
+
+static struct stray_look *look_of(struct strays *s, uint16_t node)
+{
+	for (size_t i = 0; i < s->looks; i++)
+		if (s->look[i].node == node)
+			return &s->look[i];
+	s->look = xrealloc(s->look, (s->looks + 1) * sizeof(*s->look));
+	s->look[s->looks] = (struct stray_look){.node = node};
+	return &s->look[s->looks++];
+}
+
+/* *at moves behind what comes before this partition. */
+static bool was_there(const struct stray_look *l, const struct store_sum *now, size_t *at)
+{
+	while (*at < l->count && l->sum[*at].part < now->part)
+		(*at)++;
+	return *at < l->count && l->sum[*at].part == now->part &&
+	       partition_sum_equal(&l->sum[*at].sum, &now->sum);
+}
+
+size_t strays_find(struct strays *s, const struct cluster_map *map,
+		   const bool is_short[PARTITIONS], uint16_t node, const struct store_sums *has,
+		   uint16_t part[PARTITIONS])
+{
+	struct stray_look *last = look_of(s, node);
+	struct store_sum *sum = xcalloc(has->count + 1, sizeof(*sum));
+	size_t count = 0, found = 0, at = 0;
+
+	for (size_t i = 0; i < has->count; i++) {
+		const struct store_sum *now = &has->sum[i];
+
+		if (now->part >= PARTITIONS || is_short[now->part] ||
+		    map_is_member(map, now->part, node))
+			continue;
+		if (!was_there(last, now, &at))
+			part[found++] = now->part;
+		sum[count++] = *now;
+	}
+	free(last->sum);
+	*last = (struct stray_look){node, count, sum};
+	return found;
+}
+
+void strays_forget(struct strays *s, uint16_t node)
+{
+	look_of(s, node)->count = 0;
+}
+
+void strays_free(struct strays *s)
+{
+	for (size_t i = 0; i < s->looks; i++)
+		free(s->look[i].sum);
+	free(s->look);
+	*s = (struct strays){0};
+}

@@ -1,0 +1,76 @@
+/* Each disk has a time until which its share of the rate is used up by what was begun. */
+#include "metadb/keeper/replication/throttle.h"
+
+#include <stdlib.h>
+
+#include "proto/base/err.h"
+
+#define CHANGE_MS     10000
+#define FULL_MS	      3 /* while it takes part in enough copies: small ones end soon */
+#define LOOK_AGAIN_MS 200
+/* Nobody notices less, whatever is usual. */
+#define NOTICED_US 5000
+/* Of each announcement, one a second: what is usual doubles in two hours. */
+#define DRIFT 1e-4
+
+void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms)
+{
+	if (slow_us > 0 && p->usual_us == 0)
+		p->usual_us = slow_us;
+	if (slow_us > 0)
+		p->usual_us *= slow_us > p->usual_us ? 1 + DRIFT : 1 - DRIFT;
+	if (p->rate == 0 || p->rate > most)
+		p->rate = most;
+	if (now_ms - p->changed_ms < CHANGE_MS)
+		return;
+	p->changed_ms = now_ms;
+	p->rate *= slow_us > NOTICED_US && slow_us > 2 * p->usual_us ? 0.5 : 1.1;
+	if (p->rate < PACE_LEAST)
+		p->rate = PACE_LEAST;
+	if (p->rate > most)
+		p->rate = most;
+}
+
+int64_t pace_wait(const struct pace *p, int64_t now_ms)
+{
+	int64_t left = p->free_ms - now_ms;
+
+	if (p->copies >= PACE_COPIES)
+		return FULL_MS;
+	return left <= 0 ? 0 : left < LOOK_AGAIN_MS ? left : LOOK_AGAIN_MS;
+}
+
+void pace_begin(struct pace *p, uint64_t bytes, double most, int64_t now_ms)
+{
+	double rate = p->rate == 0 || p->rate > most ? most : p->rate;
+
+	p->copies++;
+	p->free_ms = (p->free_ms > now_ms ? p->free_ms : now_ms) +
+		     (int64_t)((double)bytes * 1000 / rate);
+}
+
+void pace_end(struct pace *p)
+{
+	p->copies--;
+}
+
+struct pace *pace_of(struct paces *all, uint16_t node)
+{
+	for (size_t i = 0; i < all->count; i++)
+		if (all->node[i] == node)
+			return all->pace[i];
+	all->pace = xrealloc(all->pace, (all->count + 1) * sizeof(struct pace *));
+	all->node = xrealloc(all->node, (all->count + 1) * sizeof(*all->node));
+	all->pace[all->count] = xcalloc(1, sizeof(struct pace));
+	all->node[all->count] = node;
+	return all->pace[all->count++];
+}
+
+void paces_free(struct paces *all)
+{
+	for (size_t i = 0; i < all->count; i++)
+		free(all->pace[i]);
+	free(all->pace);
+	free(all->node);
+	*all = (struct paces){0};
+}

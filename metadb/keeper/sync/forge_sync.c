@@ -1,0 +1,253 @@
+/* A reading is compared in a dry run first: that says what would go. */
+#include "metadb/keeper/sync/forge_sync.h"
+
+#include <string.h>
+
+#include "metadb/accounts/forges.h"
+#include "metadb/credentials/issuers.h"
+#include "proto/async/thread_pool.h"
+#include "proto/settings/settings.h"
+
+#define READINGS_MAX 5
+#define ALWAYS	     2 /* so much may go from a small organization, too */
+#define LOST_MAX     20
+
+/* One reading, and what came of it. */
+struct reading {
+	const struct follow *w;
+	struct arena *arena;
+	int64_t organization;
+	bool foreign; /* see struct sync */
+	json_t *document;
+	int rc;
+};
+
+static void drop(void *json)
+{
+	json_decref(json);
+}
+
+static void read_forge(void *arg)
+{
+	struct reading *r = arg;
+	json_t *organizations = json_array();
+
+	fetch_begin(r->w->fetch);
+	r->rc = forge_read(r->w->fetch, r->arena, r->w->forge, organizations);
+	r->document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
+	arena_defer(r->arena, drop, r->document);
+}
+
+struct way {
+	bool dry_run, keeps, silent;
+};
+
+static void tell_nobody(void *arg __attribute__((unused)),
+			enum sync_kind kind __attribute__((unused)),
+			const char *line __attribute__((unused)))
+{
+}
+
+static int await_waits(struct sync *s, int64_t organization)
+{
+	size_t count = json_array_size(s->waits);
+	const char **names = arena_alloc(s->arena, (count + 1) * sizeof(*names));
+
+	for (size_t i = 0; i < count; i++)
+		names[i] = json_string_value(json_array_get(s->waits, i));
+	return await_forge_waits(s->db, organization, names, count);
+}
+
+/* Compares the reading with what there is. out->why has the reason of an error. */
+static int await_compare(struct reading *r, const struct way *way, json_t *lost,
+			 struct followed *out)
+{
+	struct sync_options options = {.dry_run = way->dry_run, .prune = r->w->prune};
+	struct actor who = {.remote = r->w->forge->place, .follows = true};
+	struct sync s = {.db = r->w->db,
+			 .options = &options,
+			 .arena = r->arena,
+			 .forge = r->w->forge,
+			 .who = &who,
+			 .keeps = way->keeps,
+			 .foreign = r->foreign,
+			 .lost = lost,
+			 .waits = json_array(),
+			 .external_names = json_object(),
+			 .email = json_object(),
+			 .tell = way->silent ? tell_nobody : r->w->tell,
+			 .tell_arg = r->w->arg};
+	int rc = wanted_read(r->arena, r->document, &s.wanted, &out->why);
+
+	if (rc == 0)
+		rc = await_sync_resolve_names(&s);
+	if (rc == 0)
+		rc = await_sync_organization(&s, &s.wanted.organization[0]);
+	if (rc == 0 && !way->dry_run)
+		rc = await_waits(&s, r->organization);
+	*out = (struct followed){.added = s.added,
+				 .changed = s.changed,
+				 .removed = s.removed,
+				 .members = s.members,
+				 .grants = s.grants,
+				 .why = rc < 0 && out->why == NULL ? err_text(rc) : out->why};
+	json_decref(s.waits);
+	json_decref(s.external_names);
+	json_decref(s.email);
+	return rc;
+}
+
+static int await_read(struct reading *r, struct followed *out)
+{
+	await_work(r->w->threads, "a forge", read_forge, r);
+	if (r->rc < 0)
+		out->why = fetch_why(r->w->fetch);
+	return r->rc;
+}
+
+/* Reads until two readings in a row take the same away, or one takes nothing. The arena of the
+ * last one is r->arena, also after an error. */
+static int await_readings(struct reading *r, json_t **lost, struct followed *out)
+{
+	const struct way way = {.dry_run = true, .silent = true};
+
+	*lost = json_object();
+	for (int i = 1; i <= READINGS_MAX; i++) {
+		json_t *goes = json_object();
+		bool settled;
+		int rc;
+
+		if (r->arena != NULL)
+			arena_free(r->arena);
+		r->arena = arena_new();
+		rc = await_read(r, out);
+		if (rc == 0)
+			rc = await_compare(r, &way, goes, out);
+		settled = json_object_size(goes) == 0 || (i > 1 && json_equal(goes, *lost));
+		json_decref(*lost);
+		*lost = goes;
+		if (rc < 0 || settled)
+			return rc;
+	}
+	out->why = "its lists change while they are read";
+	return ERR_UNAVAILABLE;
+}
+
+static bool too_many(const struct sync_tally *t)
+{
+	return t->gone > ALWAYS && t->gone * 10 > t->had;
+}
+
+static bool held(const struct follow *w, const struct followed *plan)
+{
+	if (w->removals >= 0)
+		return plan->members.gone + plan->grants.gone > (size_t)w->removals;
+	return too_many(&plan->members) || too_many(&plan->grants);
+}
+
+static const char *first_of(struct arena *a, const json_t *lost)
+{
+	const char *line, *out = "";
+	json_t *value;
+	int n = 0;
+
+	json_object_foreach((json_t *)lost, line, value) {
+		if (n++ == LOST_MAX)
+			return arena_printf(a, "%s; …", out);
+		out = arena_printf(a, "%s%s%s", out, n == 1 ? "" : "; ", line);
+	}
+	return out;
+}
+
+static int await_settle(struct arena *a, struct reading *r, struct followed *out)
+{
+	struct way way = {.dry_run = r->w->dry_run};
+	struct followed plan = {0};
+	json_t *lost;
+	int rc = await_readings(r, &lost, &plan);
+
+	if (rc == 0) {
+		way.keeps = held(r->w, &plan) && !way.dry_run;
+		rc = await_compare(r, &way, NULL, out);
+	} else {
+		*out = plan;
+	}
+	out->members = plan.members;
+	out->grants = plan.grants;
+	out->held = rc == 0 && held(r->w, &plan);
+	out->lost = first_of(a, lost);
+	out->why = out->why == NULL ? NULL : arena_strdup(a, out->why);
+	json_decref(lost);
+	return rc;
+}
+
+/* Without the organization there is nothing to do; without the issuer everybody would be
+ * unknown, and lose what they have. */
+static int await_find(struct arena *a, const struct follow *w, int64_t *organization,
+		      const char **why)
+{
+	const char *url = w->forge->issuer;
+	struct account org = {0};
+	struct issuer issuer;
+	int rc = await_account_by_login(w->db, a, w->forge->organization, &org);
+
+	if (rc == ERR_NOT_FOUND || (rc == 0 && org.kind != ACCOUNT_ORGANIZATION)) {
+		*why = "this registry has no organization of that name";
+		return ERR_NOT_FOUND;
+	}
+	if (rc == 0 && *url != '\0')
+		rc = await_issuer_find(w->db, a, 0, url, &issuer);
+	if (rc < 0)
+		*why = rc == ERR_NOT_FOUND
+			       ? arena_printf(a, "this registry has no issuer %s", url)
+			       : err_text(rc);
+	*organization = org.id;
+	return rc;
+}
+
+int await_follow(struct arena *a, const struct follow *w, struct followed *out)
+{
+	struct reading r = {.w = w};
+	int rc;
+
+	*out = (struct followed){0};
+	rc = await_find(a, w, &r.organization, &out->why);
+	if (rc < 0)
+		return rc;
+	rc = await_forge_begin(w->db, r.organization,
+			       arena_printf(a, "%s %s", w->forge->url, w->forge->name),
+			       w->dry_run);
+	if (rc < 0) {
+		out->why = err_text(rc);
+		return rc;
+	}
+	r.foreign = rc == 0;
+	rc = await_settle(a, &r, out);
+	arena_free(r.arena);
+	return rc;
+}
+
+int follow_open(struct arena *a, const struct forge *forge, struct fetch **out,
+		const char **why)
+{
+	struct cidr_list allowed;
+	const char *token;
+	int rc = forge_token_read(a, forge->token_file, &token, why);
+
+	if (rc < 0) {
+		*why = arena_printf(a, "%s: %s", forge->token_file, *why);
+		return rc;
+	}
+	*out = fetch_open(forge->url, token);
+	rc = cidr_list_parse(settings()->keeper_forge_networks, &allowed);
+	if (rc == 0)
+		rc = fetch_reach(*out, &allowed);
+	if (rc == 0)
+		rc = fetch_trust(*out, settings()->gateway_outgoing_ca);
+	if (rc < 0) {
+		*why = arena_strdup(a, fetch_why(*out));
+		fetch_close(*out);
+		*out = NULL;
+	}
+	return rc;
+}
