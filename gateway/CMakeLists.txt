@@ -1,5 +1,3 @@
-find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
-
 # HTTP and nothing above it; unit tests and fuzzers use it alone.
 packhouse_library(packhouse_http
 	http/body.c http/conn.c http/conn_io.c http/head.c http/http2_conn.c http/http2_flood.c http/http2_head.c

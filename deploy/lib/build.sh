@@ -16,7 +16,7 @@ build_programs() {
 	# A folder that an earlier version has configured, or tried to, would want the tests' packages, too.
 	if [ ! -f "$build_dir/build.ninja" ] || ! grep -q '^PACKHOUSE_TESTS:' "$build_dir/CMakeCache.txt"; then
 		say "configuring the build in $build_dir"
-		cmake -S "$root" -B "$build_dir" -G Ninja -DPACKHOUSE_BUILD=release -DPACKHOUSE_TESTS=OFF \
+		cmake -S "$root" -B "$build_dir" -G Ninja -DCMAKE_BUILD_TYPE=Release -DPACKHOUSE_TESTS=OFF \
 			"${configure_options[@]}" >&2 ||
 			die "cmake failed"
 	fi

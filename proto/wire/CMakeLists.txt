@@ -1,6 +1,5 @@
 # wire.proto is translated at build time: nothing generated is in the repository.
 set(WIRE_PB ${CMAKE_CURRENT_BINARY_DIR}/wire.pb-c)
-find_program(PROTOC_C protoc-c REQUIRED)
 add_custom_command(
 	OUTPUT ${WIRE_PB}.c ${WIRE_PB}.h
 	COMMAND ${PROTOC_C} --c_out=${CMAKE_CURRENT_BINARY_DIR} -I${CMAKE_CURRENT_SOURCE_DIR}

@@ -1,6 +1,6 @@
 # Preloaded into programs by tests; never installed. A sanitizer's own library wants to be the first
 # that is loaded, so there is none of this in those builds.
-if(PACKHOUSE_BUILD MATCHES "^(dev|check|release)$")
+if(NOT PACKHOUSE_SANITIZE)
 	foreach(name disk_faults clock_skew)
 		add_library(${name} MODULE ${name}.c)
 		set_target_properties(${name} PROPERTIES PREFIX "")

@@ -2,7 +2,7 @@
 packhouse_unit_test(task test_task.c LINK packhouse_base)
 packhouse_unit_test(base test_base.c LINK packhouse_base)
 packhouse_unit_test(log_json test_log_json.c LINK packhouse_base)
-if(NOT PACKHOUSE_BUILD MATCHES "^(release|fuzz)$") # which have no failpoints
+if(PACKHOUSE_FAILPOINTS)
 	packhouse_unit_test(failpoint test_failpoint.c LINK packhouse_base)
 endif()
 packhouse_unit_test(settings test_settings.c LINK packhouse_base)

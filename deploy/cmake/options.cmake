@@ -1,0 +1,59 @@
+# Build options, and the compiler flags that they select. deploy/docs/building.md documents them.
+option(PACKHOUSE_WERROR "Treat compiler warnings as errors" OFF)
+option(PACKHOUSE_FAILPOINTS "Compile in the failpoints that the fault tests use; not for production" OFF)
+option(PACKHOUSE_FUZZ "Build the libFuzzer targets; requires clang" OFF)
+set(PACKHOUSE_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize: address,undefined or thread")
+set(PACKHOUSE_BUILD "" CACHE STRING "A preset that overrides the other options: release, dev, check, asan, tsan, coverage or fuzz")
+
+# Presets: build type, failpoints, sanitizers, and the flags that replace those of the build type.
+set(preset_release  Release OFF ""                "-O2 -g")
+set(preset_dev      Debug   ON  ""                "-O1 -g")
+set(preset_check    Debug   ON  ""                "-O0")
+set(preset_asan     Debug   ON  address,undefined "-O1 -g1")
+set(preset_tsan     Debug   ON  thread            "-O1 -g")
+set(preset_coverage Debug   ON  ""                "-O0 -g --coverage")
+set(preset_fuzz     Debug   OFF address,undefined "-O1 -g1")
+
+if(PACKHOUSE_BUILD)
+	if(NOT DEFINED preset_${PACKHOUSE_BUILD})
+		message(FATAL_ERROR "PACKHOUSE_BUILD=${PACKHOUSE_BUILD}: use release, dev, check, asan, tsan, coverage or fuzz")
+	endif()
+	list(POP_FRONT preset_${PACKHOUSE_BUILD} CMAKE_BUILD_TYPE PACKHOUSE_FAILPOINTS PACKHOUSE_SANITIZE flags)
+	string(TOUPPER ${CMAKE_BUILD_TYPE} type)
+	set(CMAKE_C_FLAGS_${type} ${flags})
+	string(COMPARE EQUAL ${PACKHOUSE_BUILD} fuzz PACKHOUSE_FUZZ)
+elseif(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+	set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug, RelWithDebInfo or MinSizeRel" FORCE)
+endif()
+
+# Releases are tested and benchmarked with -O2. Flags that the user has set are left alone.
+if(CMAKE_C_FLAGS_RELEASE STREQUAL "-O3 -DNDEBUG")
+	set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+endif()
+# Assertions stay enabled in every build type: they check preconditions, and they are cheap.
+add_compile_options(-UNDEBUG)
+add_link_options(-Wl,-z,relro,-z,now)
+
+if(PACKHOUSE_WERROR)
+	add_compile_options(-Werror)
+endif()
+
+if(PACKHOUSE_FAILPOINTS)
+	add_compile_definitions(PACKHOUSE_FAILPOINTS)
+	install(CODE [[message(WARNING "These programs contain failpoints. Do not use them in production.")]])
+endif()
+
+if(PACKHOUSE_SANITIZE)
+	add_compile_options(-fsanitize=${PACKHOUSE_SANITIZE} -fno-sanitize-recover=all)
+	add_link_options(-fsanitize=${PACKHOUSE_SANITIZE})
+elseif(NOT CMAKE_C_FLAGS MATCHES _FORTIFY_SOURCE)
+	# Fortification requires optimization. Some compilers predefine the macro.
+	add_compile_options("$<$<CONFIG:Release,RelWithDebInfo,MinSizeRel>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+endif()
+
+if(PACKHOUSE_FUZZ)
+	if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
+		message(FATAL_ERROR "The fuzz targets require clang: add -DCMAKE_C_COMPILER=clang")
+	endif()
+	add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
