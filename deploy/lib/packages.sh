@@ -40,13 +40,28 @@ choose_packages() {
 	done
 }
 
+# check_commands LIST...: for systems without apt. Prints the requirements, and fails if a command is missing that a
+# list names in a `# command: NAME` comment. CMake checks the libraries, and settle_postgres checks PostgreSQL.
+check_commands() {
+	local name missing=()
+	say "apt is not available, so no packages are installed. Packhouse needs the equivalents of these Debian packages:"
+	list_packages "$@" | sed 's/.*|//' | paste -sd ' ' | fold -sw 100 | sed 's/^/  /' >&2
+	while read -r name; do
+		command -v "$name" >/dev/null || missing+=("$name")
+	done < <(cd "$root/deploy/packages" && sed -n 's/.*# command: //p' "$@")
+	[ ${#missing[@]} = 0 ] ||
+		die "these commands are missing: ${missing[*]}; install them with your package manager and run this again"
+}
+
 # install_packages LIST...: installs what is missing of them; does nothing when nothing is.
 install_packages() {
 	local missing names as_root=()
 	mapfile -t missing < <(list_missing_packages "$@")
 	[ ${#missing[@]} -gt 0 ] || return 0
-	command -v apt-get >/dev/null ||
-		die "this is no Debian: install what deploy/packages/ lists, then use --no-install"
+	if ! command -v apt-get >/dev/null; then
+		check_commands "$@"
+		return
+	fi
 	if [ "$(id -u)" != 0 ]; then
 		mapfile -t names < <(choose_packages "${missing[@]}")
 		command -v sudo >/dev/null ||

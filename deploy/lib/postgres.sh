@@ -5,22 +5,33 @@
 
 pg_bin=
 
+# list_postgres: "VERSION DIRECTORY" for Debian's PostgreSQL servers, oldest first. Without any, for the server whose
+# initdb is on the PATH.
+list_postgres() {
+	local initdb
+	if compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
+		printf '%s\n' /usr/lib/postgresql/*/bin/initdb | sed -E 's|^(.*/([^/]*)/bin)/initdb|\2 \1|' | sort -n
+	elif initdb=$(command -v initdb); then
+		initdb=$(readlink -f "$initdb")
+		echo "$("$initdb" --version | sed -E 's/^[^0-9]*([0-9]+).*/\1/') ${initdb%/*}"
+	fi
+}
+
 # settle_postgres: finds the programs: those that made the cluster's data, or the newest
 settle_postgres() {
-	local version
+	local version other="on other systems, install the server and put the directory of its initdb on the PATH"
 	if [ -f "$dir/data/postgres/PG_VERSION" ]; then
 		version=$(cat "$dir/data/postgres/PG_VERSION")
 	elif [ -d "$dir/data/postgres" ]; then
 		version=$("${as_owner[@]}" cat "$dir/data/postgres/PG_VERSION")
 	else
-		version=$(find /usr/lib/postgresql -path '*/bin/initdb' 2>/dev/null |
-			cut -d / -f 5 | sort -n | tail -n 1)
+		version=$(list_postgres | sed -n '$s/ .*//p')
 	fi
-	pg_bin=/usr/lib/postgresql/$version/bin
-	[ -n "$version" ] || die "PostgreSQL is not installed: apt-get install postgresql"
+	[ -n "$version" ] || die "PostgreSQL is not installed: apt-get install postgresql; $other"
 	is_number "$version" 1 999 || die "$dir/data/postgres/PG_VERSION: $version is no version of PostgreSQL"
+	pg_bin=$(list_postgres | sed -n "s/^$version //p")
 	[ -x "$pg_bin/postgres" ] || die "the cluster's data are of PostgreSQL $version, which is not installed:" \
-		"apt-get install postgresql-$version"
+		"apt-get install postgresql-$version; $other"
 }
 
 # A socket's path may have 107 bytes; in a deeper folder there is only TCP.
@@ -205,11 +216,5 @@ pg_wait_for_orphans() {
 }
 
 pg_has_orphans() {
-	local entry
-	for entry in /proc/[0-9]*; do
-		if [ "$(readlink "$entry/cwd" 2>/dev/null)" = "$dir/data/postgres" ]; then
-			return 0
-		fi
-	done
-	return 1
+	[ -n "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$dir/data/postgres" -print -quit 2>/dev/null)" ]
 }
