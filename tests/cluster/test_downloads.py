@@ -4,12 +4,12 @@ import concurrent.futures
 import datetime
 import json
 import threading
-import time
 
 import pytest
 
 from harness.people import Person, enroll, invalid, refused, walk
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
@@ -34,11 +34,12 @@ def version(person, name, digest):
 
 def until(look, wanted):
     """What was counted is appended and added up in the background."""
-    deadline = time.monotonic() + 600
-    while look() != wanted:
-        assert look() <= wanted, "counted twice"
-        assert time.monotonic() < deadline, f"{look()}, not {wanted}"
-        time.sleep(0.2)
+    def has_arrived():
+        seen = look()
+        assert seen <= wanted, "counted twice"
+        return seen == wanted
+
+    wait_for(f"the count is not {wanted}", has_arrived)
 
 
 class LockWatch:

@@ -16,7 +16,7 @@ from harness.cluster import is_alive
 from harness.drips import Drips, allow_many_files
 from harness.load import Load
 from harness.registry import digest_of, ok, random_bytes
-from harness.run import run
+from harness.run import run, wait_for
 
 pytestmark = pytest.mark.asan
 
@@ -61,13 +61,6 @@ def receive_all(connection):
         got += piece
 
 
-def wait_until(condition, seconds=600):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < deadline, "it does not come true"
-        time.sleep(0.05)
-
-
 def private(cluster, path):
     return requests.get(f"http://127.0.0.1:{cluster.ports()['gateway-1.private']}/{path}", timeout=120)
 
@@ -81,7 +74,7 @@ def begin_to_stop(cluster):
     before = cluster.log("gateway-1").count('msg="draining"')
     parent = cluster.pid("gateway-1")
     os.kill(parent, signal.SIGTERM)
-    wait_until(lambda: cluster.log("gateway-1").count('msg="draining"') == before + 2)
+    wait_for("the workers do not drain", lambda: cluster.log("gateway-1").count('msg="draining"') == before + 2)
     return parent
 
 
@@ -92,7 +85,7 @@ def open_upload(cluster, user, length):
     secret = base64.b64encode(user.credentials.encode()).decode()
     connection.sendall(f"PATCH {place.path}?{place.query} HTTP/1.1\r\nHost: localhost\r\n"
                        f"Authorization: Basic {secret}\r\nContent-Length: {length}\r\n\r\n".encode() + b"x" * 10)
-    wait_until(lambda: WAITS in private(cluster, "debug/tasks").text)
+    wait_for("no request waits", lambda: WAITS in private(cluster, "debug/tasks").text)
     return connection
 
 
@@ -103,15 +96,16 @@ def test_dead_worker_is_replaced(cluster):
     before = workers(cluster)
     victim = min(before)
     os.kill(victim, signal.SIGKILL)
-    wait_until(lambda: len(workers(cluster)) == len(before) and victim not in workers(cluster))
-    wait_until(lambda: private(cluster, "readyz").status_code == 200)
+    wait_for("workers are not replaced",
+             lambda: len(workers(cluster)) == len(before) and victim not in workers(cluster))
+    wait_for("the gateway is not ready", lambda: private(cluster, "readyz").status_code == 200)
     ok(cluster.anonymous().call("GET", "/v2/"), 401)
 
 
 def test_workers_die_with_their_parent(cluster, user):
     before = workers(cluster)
     cluster.kill("gateway-1")
-    wait_until(lambda: not any(is_alive(pid) for pid in before))
+    wait_for("workers outlive their parent", lambda: not any(is_alive(pid) for pid in before))
     cluster.up()
     data = random_bytes(1000)
     assert user.registry().push_blob(f"{user.login}/after", data) == digest_of(data)
@@ -126,7 +120,7 @@ def test_running_upload_is_finished_when_the_gateway_stops(cluster, user):
     connection.sendall(b"y" * 10)
     answer = receive_all(connection)
     assert answer.startswith(b"HTTP/1.1 202 ") and b"\r\nConnection: close\r\n" in answer
-    wait_until(lambda: not is_alive(parent))
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
     with pytest.raises(ConnectionRefusedError):
         connect(cluster)
 
@@ -153,7 +147,7 @@ def test_no_pull_is_lost_to_a_count_when_the_gateway_stops(cluster, user):
     parent = begin_to_stop(cluster)
     for thread in threads:
         thread.join()
-    wait_until(lambda: not is_alive(parent))
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
     [(counted,)] = cluster.query(
         "SELECT coalesce(sum(d.downloads), 0)::bigint FROM package p, LATERAL ("
         "SELECT downloads FROM download WHERE package_id = p.id UNION ALL "
@@ -171,7 +165,7 @@ def ask_while_it_stops(cluster):
     connection.sendall(PING)
     answer = receive_all(connection)
     seconds = time.monotonic() - begun
-    wait_until(lambda: not is_alive(parent))
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
     return answer, seconds
 
 
@@ -189,17 +183,17 @@ def test_new_connections_are_served_until_load_balancers_have_noticed(cluster):
     cluster.restart("gateway-1", flags=["--gateway.drain_delay=1h"])
     parent = cluster.pid("gateway-1")
     os.kill(parent, signal.SIGTERM)
-    wait_until(lambda: private(cluster, "readyz").status_code == 503)
+    wait_for("the gateway is still ready", lambda: private(cluster, "readyz").status_code == 503)
     assert "stopping" in private(cluster, "readyz").text
     ok(cluster.anonymous().call("GET", "/v2/"), 401)
     os.kill(parent, signal.SIGTERM)  # at once
-    wait_until(lambda: not is_alive(parent))
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
 
 
 def test_the_gateway_drains_after_its_delay(cluster):
     cluster.restart("gateway-1", flags=["--gateway.drain_delay=100ms"])
     parent = begin_to_stop(cluster)
-    wait_until(lambda: not is_alive(parent))
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
 
 
 # what operators see
@@ -210,7 +204,7 @@ def test_tasks_of_all_workers_are_told(cluster, user):
     told = private(cluster, "debug/tasks").text
     assert all(f"pid {pid}" in told for pid in workers(cluster))
     connection.close()
-    wait_until(lambda: WAITS not in private(cluster, "debug/tasks").text)
+    wait_for("a request still waits", lambda: WAITS not in private(cluster, "debug/tasks").text)
 
 
 @pytest.mark.skipif(os.geteuid(), reason="only root gives itself an address")
@@ -234,7 +228,7 @@ def test_metrics_count_all_workers(cluster):
     before = refusals()
     for _ in range(20):
         cluster.anonymous().call("GET", "/v2/", headers={"Connection": "close"})
-    wait_until(lambda: refusals() >= before + 20)  # counted when the answer is sent
+    wait_for("refusals are not counted", lambda: refusals() >= before + 20)  # counted when the answer is sent
     assert refusals() == before + 20
 
 
@@ -276,7 +270,7 @@ def test_slow_clients_stop_nobody(cluster, user):
     user.registry().push_blob(f"{user.login}/beside", data)
     for connection in slow:
         connection.close()
-    wait_until(lambda: cluster.metrics()["packhouse_gateway_connections"] < 100)
+    wait_for("connections stay open", lambda: cluster.metrics()["packhouse_gateway_connections"] < 100)
 
 
 # limits
@@ -311,22 +305,22 @@ def test_one_address_has_so_many_connections(cluster):
     many = connect_many(cluster, "127.0.0.9", FEW)
     assert cluster.metrics()[refused] == 0
     assert all(is_reset(cluster, "127.0.0.9") for _ in range(20))
-    wait_until(lambda: cluster.metrics()[refused] >= 20)
+    wait_for("too few refusals", lambda: cluster.metrics()[refused] >= 20)
     assert cluster.metrics()[refused] == 20
     assert cluster.log("gateway-1").count('msg="too many connections from one address" address=127.0.0.9 ') in (1, 2)
     assert not is_reset(cluster, "127.0.0.8") and is_served(many[0]) and is_served(many[-1])
     for connection in many:
         connection.close()
-    wait_until(lambda: not is_reset(cluster, "127.0.0.9"))
+    wait_for("connections are still reset", lambda: not is_reset(cluster, "127.0.0.9"))
 
 
 def test_a_dead_worker_gives_its_connections_back(cluster):
-    wait_until(lambda: not is_reset(cluster, "127.0.0.9"))
+    wait_for("connections are still reset", lambda: not is_reset(cluster, "127.0.0.9"))
     many = connect_many(cluster, "127.0.0.9", FEW - 20)
     before = workers(cluster)
     for pid in before:
         os.kill(pid, signal.SIGKILL)
-    wait_until(lambda: len(workers(cluster)) == len(before) and not before & workers(cluster))
+    wait_for("workers are not replaced", lambda: len(workers(cluster)) == len(before) and not before & workers(cluster))
     again = connect_many(cluster, "127.0.0.9", FEW - 20)
     for connection in many + again:
         connection.close()
@@ -347,7 +341,8 @@ def test_requests_over_the_limit_are_told_at_once(cluster, user):
     for connection in many:
         connection.sendall(head)
     running, refused = "packhouse_gateway_requests_running", "packhouse_gateway_requests_refused_total"
-    wait_until(lambda: cluster.metrics()[running] + cluster.metrics()[refused] - before == 3 * RUNNING)
+    wait_for("requests are not counted",
+             lambda: cluster.metrics()[running] + cluster.metrics()[refused] - before == 3 * RUNNING)
     for connection in many:
         connection.sendall(body)
     answers = [connection.recv(65536) for connection in many]
@@ -357,7 +352,7 @@ def test_requests_over_the_limit_are_told_at_once(cluster, user):
     assert RUNNING <= len(told) <= 2 * RUNNING
     assert all(b"too many requests at once" in answer and b"\r\nRetry-After: 5\r\n" in answer for answer in told)
     assert sum(answer.startswith(b"HTTP/1.1 200 ") for answer in answers) == 3 * RUNNING - len(told)
-    wait_until(lambda: cluster.metrics()[running] == 0)
+    wait_for("requests still run", lambda: cluster.metrics()[running] == 0)
     assert cluster.log("gateway-1").count('msg="too many requests at once"') in (1, 2)
 
 
@@ -365,7 +360,7 @@ def test_drips_do_not_stop_a_push(cluster, user):
     """Connections from many addresses that send a byte a second, and come again, beside pushes and pulls."""
     with Drips(cluster.port) as drips:
         drips.await_all(seconds=600)
-        wait_until(lambda: cluster.metrics()["packhouse_gateway_connections"] > 0.8 * drips.count)
+        wait_for("too few connections", lambda: cluster.metrics()["packhouse_gateway_connections"] > 0.8 * drips.count)
         with Load(user, clients=2, largest=1 << 20) as load:
             until = time.monotonic() + SECONDS
             while time.monotonic() < until:
@@ -374,5 +369,5 @@ def test_drips_do_not_stop_a_push(cluster, user):
         print(f"{len(drips.open)} connections, {drips.bytes} bytes, {drips.turned_out} turned out;"
               f" {load.counts()}")
         assert load.counts()["refused"] == 0
-    wait_until(lambda: cluster.metrics()["packhouse_gateway_connections"] < 100)
+    wait_for("connections stay open", lambda: cluster.metrics()["packhouse_gateway_connections"] < 100)
     assert len(cluster.log("gateway-1").split('msg="too many connections')) <= 6

@@ -8,11 +8,11 @@ import base64
 import hashlib
 import http.client
 import itertools
-import time
 
 import pytest
 
 from harness.registry import Registry, digest_of, manifest_of, ok, random_bytes
+from harness.run import wait_for
 from test_admin_api import READ_ONLY, switches, throw  # noqa: F401
 from test_next_request import World
 
@@ -26,13 +26,6 @@ def counted(cluster):
     """How many requests at gateway 1 needed no lookup, and how many had one that they might not have needed."""
     metrics = cluster.metrics("gateway-1")
     return metrics[RECALLED], metrics[DOUBTED]
-
-
-def until(tried, what):
-    """What is remembered lives for 10 s: on a machine that is too slow for that now it is tried again."""
-    deadline = time.monotonic() + 600
-    while not tried():
-        assert time.monotonic() < deadline, what
 
 
 class Pusher:
@@ -77,7 +70,7 @@ class Pusher:
             ok(self.put_manifest("warm"), 201)
             return counted(self.cluster)[0] == before + 5
 
-        until(tried, "gateway 1 remembers nothing")
+        wait_for("gateway 1 remembers nothing", tried)  # a cache entry lives for 10 s, which a slow machine can miss
         assert places[-1].endswith("?v=1")
         self.place = places[-1]
         return self
@@ -325,7 +318,7 @@ def test_what_changes_nothing_is_not_asked_about(world):
         ok(pusher.put(pusher.place, b"more", b"some more"), 201)
         return counted(world.cluster) == (before[0] + 2, before[1])
 
-    until(tried, "what has nothing to do with it was looked up")
+    wait_for("what has nothing to do with it was looked up", tried)
 
 
 def test_a_former_account_of_the_name(world):
@@ -374,7 +367,7 @@ def told_the_place(pusher, ask):
         answers.append(ask(pusher.again(b"abc")))
         return answers[-1].status_code == 416
 
-    until(tried, "gateway 1 remembers nothing")
+    wait_for("gateway 1 remembers nothing", tried)
     return answers[-1]
 
 
@@ -469,6 +462,6 @@ def test_what_was_sent_while_rights_changed_is_recorded(world, pusher):
     connection.send(data)
     world.do("PUT", f"{world.app}/visibility", {"visibility": "internal"})
     connection.close()
-    until(lambda: pusher.stands(place) != "0-0", "what was sent is not recorded")
+    wait_for("what was sent is not recorded", lambda: pusher.stands(place) != "0-0")
     size = int(pusher.stands(place).split("-")[1]) + 1
     ok(pusher.put(place, b"", data[:size]), 201)

@@ -313,13 +313,11 @@ def test_slow_storage_keeps_the_session(start_cluster):
     assert answer.headers["Retry-After"] == "5"
     assert range_of(ok(registry.call("GET", place), 204)) == 5 * MIB
     cluster.up()
-    deadline = time.monotonic() + 600
-    while True:
+
+    def finish():
         stands = range_of(ok(registry.call("GET", place), 204))
-        answer = registry.finish_upload(place, data[stands:], digest_of(data))
-        if answer.status_code == 201:
-            break
-        assert answer.status_code == 503 and time.monotonic() < deadline, answer.text
-        time.sleep(0.5)
+        return ok(registry.finish_upload(place, data[stands:], digest_of(data)), 201, 503).status_code == 201
+
+    wait_for("the upload does not finish", finish)
     assert ok(registry.blob(name, digest_of(data))).content == data
     cluster.stop()

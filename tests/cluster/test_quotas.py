@@ -2,12 +2,12 @@
 
 import concurrent.futures
 import itertools
-import time
 
 import pytest
 
 from harness.people import Person, enroll, invalid, refused
 from harness.registry import digest_of, ok, random_bytes
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
@@ -30,20 +30,12 @@ def denied(answer, *words):
     assert all(word in error["message"] for word in words), error
 
 
-def until(done):
-    """Workers look for quotas once in a second, the keeper adds up in the background."""
-    end = time.monotonic() + 600
-    while not done():
-        assert time.monotonic() < end
-        time.sleep(0.2)
-
-
 def test_a_full_organization(cluster, owner, org):
     name, registry, layer = f"{org}/app", owner.registry(), random_bytes(40000)
     begin = f"/v2/{name}/blobs/uploads/"
     registry.push_image(name, "1", [random_bytes(20000)])
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1000}), 200)
-    until(lambda: registry.call("POST", begin).status_code == 403)
+    wait_for("the quota is not enforced", lambda: registry.call("POST", begin).status_code == 403)
     denied(registry.call("POST", begin), f"{org} is full", "may have 1.0 kB")
 
     quota = {"size": 50000, "warn_size": 10000}
@@ -60,7 +52,7 @@ def test_a_full_organization(cluster, owner, org):
     assert f"{org} has more than 10.0 kB of 50.0 kB" in ok(answer, 201).headers["Warning"]
 
     ok(owner.ask("DELETE", f"orgs/{org}/packages/container/app"), 204)  # a deletion never fails for it
-    until(lambda: owner.get(f"orgs/{org}/quota")["used_size"] == 0)
+    wait_for("usage is not recalculated", lambda: owner.get(f"orgs/{org}/quota")["used_size"] == 0)
     ok(registry.finish_upload(registry.start_upload(f"{org}/other"), layer, digest_of(layer)), 201)
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {}), 200)
 
@@ -71,8 +63,9 @@ def test_pushes_at_once_bring_one_layer_too_many_each_at_most(cluster, owner):
     cluster.new_organization(org, owner.login)
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 0}), 200)
     # Every worker knows of it: each connection comes to one of them.
-    until(lambda: all(owner.registry(1 + number % 2).call("POST", f"/v2/{org}/app/blobs/uploads/").status_code == 403
-                      for number in range(40)))
+    wait_for("the quota is not enforced", lambda: all(
+        owner.registry(1 + number % 2).call("POST", f"/v2/{org}/app/blobs/uploads/").status_code == 403
+        for number in range(40)))
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": bound}), 200)
 
     def push(number):
@@ -95,7 +88,7 @@ def test_a_package_has_so_many_versions(owner, org):
     first = registry.push_image(name, "1", [b"first"])
     ok(owner.ask("PUT", f"orgs/{org}/packages/container/counted/quota", {"versions": 1}), 200)
     others = (first + b" " * number for number in itertools.count(1))
-    until(lambda: registry.put_manifest(name, "2", next(others)).status_code == 403)
+    wait_for("the quota is not enforced", lambda: registry.put_manifest(name, "2", next(others)).status_code == 403)
     denied(registry.put_manifest(name, "2", next(others)), f"{name} is full", "1 versions")
     ok(registry.put_manifest(name, "2", first), 201)
 

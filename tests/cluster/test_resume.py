@@ -12,6 +12,7 @@ import requests
 
 from harness.cluster import is_alive
 from harness.registry import digest_of, ok, random_bytes
+from harness.run import wait_for
 from harness.slow import Slow
 from harness.whole import wait_for_gateways
 
@@ -37,13 +38,6 @@ def stands_at(registry, place):
 
 def part_headers(start, end):
     return {"Content-Range": f"{start}-{end - 1}", "Content-Type": "application/octet-stream"}
-
-
-def wait_until(condition, seconds=600):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < deadline, "it does not come true"
-        time.sleep(0.05)
 
 
 @pytest.mark.asan
@@ -100,9 +94,9 @@ def test_gateway_killed_in_the_middle_of_a_body(cluster, user):
         answer = two.call("PATCH", place, data=data[stands:], headers=part_headers(stands, len(data)))
         return ok(answer, 202, 416).status_code == 202  # 416: PostgreSQL was still at what the dead one had told it
 
-    wait_until(is_recorded)
+    wait_for("the offset is not recorded", is_recorded)
     cluster.kill("gateway-1")
-    wait_until(is_taken_on)
+    wait_for("the upload does not resume", is_taken_on)
     cluster.up()
     ok(user.registry(1).finish_upload(place, b"", digest_of(data)), 201)
     assert ok(user.registry(1).blob(name, digest_of(data))).content == data
@@ -116,7 +110,7 @@ def test_two_writers_at_two_gateways(user):
     place = registry.start_upload(name)
     loser = Slow(user, place, 4000 * MIB, gateway=2)
     loser.send(random_bytes(MIB))
-    wait_until(lambda: stands_at(registry, place) == 0)
+    wait_for("the offset is not 0", lambda: stands_at(registry, place) == 0)
     time.sleep(0.2)
     ok(registry.call("PATCH", place, data=data), 202)
     deadline = time.monotonic() + 600
@@ -153,8 +147,8 @@ def was_too_slow(cluster, since):
 
 def start_when_there_is_storage(registry, name):
     answers = []
-    wait_until(lambda: answers.append(registry.call("POST", f"/v2/{name}/blobs/uploads/"))
-               or answers[-1].status_code == 202)
+    wait_for("no upload can start", lambda: answers.append(registry.call("POST", f"/v2/{name}/blobs/uploads/"))
+             or answers[-1].status_code == 202)
     return answers[-1].headers["Location"]
 
 
@@ -172,14 +166,15 @@ def test_client_lost_while_storage_is_slow(cluster, user, whole, reset):
             slow.break_off(reset)
             time.sleep(0.3)
             assert stands_at(registry, place) == 0
-        wait_until(lambda: stands_at(registry, place) >= sent or was_too_slow(cluster, since))
+        wait_for("the offset is not recorded",
+                 lambda: stands_at(registry, place) >= sent or was_too_slow(cluster, since))
         stands = stands_at(registry, place)
         if stands == sent:
             break
     assert stands == sent
     wait_for_gateways(cluster)
     if whole:
-        wait_until(lambda: LEFT in cluster.log("gateway-1"))
+        wait_for("the disconnect is not logged", lambda: LEFT in cluster.log("gateway-1"))
     ok(registry.finish_upload(place, data[stands:], digest_of(data)), 201)
     assert ok(user.registry(2).blob(name, digest_of(data))).content == data
 
@@ -196,9 +191,10 @@ def test_gateway_stopped_while_storage_is_slow(cluster, user):
             time.sleep(0.5)
             parent = cluster.pid("gateway-1")
             os.kill(parent, signal.SIGTERM)
-            wait_until(lambda: 'msg="time to drain is over"' in cluster.log("gateway-1")[since:])
+            wait_for("the drain does not time out",
+                     lambda: 'msg="time to drain is over"' in cluster.log("gateway-1")[since:])
             assert stands_at(two, place) == 0
-        wait_until(lambda: not is_alive(parent))
+        wait_for("the gateway is still running", lambda: not is_alive(parent))
         if not was_too_slow(cluster, since) and "requests do not end" not in cluster.log("gateway-1")[since:]:
             break
         cluster.up()

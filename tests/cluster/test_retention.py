@@ -3,12 +3,12 @@
 import copy
 import datetime
 import json
-import time
 
 import pytest
 
 from harness.people import Person, enroll, invalid, refused
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 RULES = {
@@ -46,11 +46,13 @@ def make_older(cluster, org, days):
 
 def run_rules(cluster, done):
     """The keeper does it each hour; here its next round begins at once, until it has done it."""
-    end = time.monotonic() + 600
-    while not done():
-        assert time.monotonic() < end
+    def is_done():
+        if done():
+            return True
         cluster.query("UPDATE retention_place SET began_at = '-infinity' WHERE account_id IS NULL RETURNING 1")
-        time.sleep(0.5)
+        return False
+
+    wait_for("the retention rules are not applied", is_done)
 
 
 def test_rules_are_tried_and_then_followed(cluster, owner, org):

@@ -1,12 +1,12 @@
 """How much storage packages, organizations and users use, as REST tells."""
 
 import json
-import time
 
 import pytest
 
 from harness.people import Person, enroll, refused
 from harness.registry import ok, random_bytes
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
@@ -27,10 +27,7 @@ def an_organization(cluster, owner):
 
 def until(person, path, **wanted):
     """The keeper adds up in the background."""
-    end = time.monotonic() + 600
-    while {key: (said := person.get(path))[key] for key in wanted} != wanted:
-        assert time.monotonic() < end, said
-        time.sleep(0.2)
+    wait_for(f"{path} does not report {wanted}", lambda: wanted.items() <= person.get(path).items())
 
 
 def push(person, name, layers):

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness.registry import digest_of, ok, random_bytes
+from harness.run import wait_for
 from harness.slow import Slow
 from harness.whole import wait_for_copies
 
@@ -74,13 +75,8 @@ def test_broken_off_upload_goes_on(user):
     slow = Slow(user, place, len(data))
     slow.send(data[:7 * MIB + 1])
     slow.break_off()
-    deadline = time.monotonic() + 600
-    while True:
-        stands = int(ok(registry.call("GET", place), 204).headers["Range"].split("-")[1]) + 1
-        if stands > 1:
-            break
-        assert time.monotonic() < deadline, "nothing of the broken upload was kept"
-        time.sleep(0.1)
+    stands = 1 + wait_for("nothing of the broken upload was kept",
+                          lambda: int(ok(registry.call("GET", place), 204).headers["Range"].split("-")[1]))
     assert 4 * MIB <= stands <= 7 * MIB + 1
     headers = {"Content-Range": f"{stands}-{len(data) - 1}", "Content-Type": "application/octet-stream"}
     ok(registry.call("PATCH", place, data=data[stands:], headers=headers), 202)

@@ -11,8 +11,10 @@ import re
 import signal
 import subprocess
 import sys
-import time
 import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from harness.run import wait_for  # noqa: E402
 
 BIN = pathlib.Path(os.environ["PACKHOUSE_TEST_POSTGRES_PROGRAMS"])
 HERE = pathlib.Path(__file__).resolve().parent
@@ -39,9 +41,7 @@ def sql(name, text, address=None):
 
 def await_other(name, state):
     """Until another connection to it is in that state."""
-    end = time.monotonic() + 600
-    while sql(name, f"SELECT count(*) {OTHERS} AND {state}") == ["0"]:
-        assert time.monotonic() < end, state
+    wait_for(f"no connection with {state}", lambda: sql(name, f"SELECT count(*) {OTHERS} AND {state}") != ["0"])
 
 
 @contextlib.contextmanager

@@ -10,7 +10,6 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 
 import requests
 from requests.adapters import HTTPAdapter
@@ -127,10 +126,7 @@ class Cluster:
         self.kill(name)
         (self.dir / "run" / f"{name}.pid").unlink()
         self.launch(name, [*prefix, *command[0], *environment, *command[1], *flags])
-        deadline = time.monotonic() + 600
-        while not self.is_ready(name):
-            assert time.monotonic() < deadline, f"{name} is not ready: {self.log(name)[-500:]}"
-            time.sleep(0.05)
+        wait_for(f"{name} is not ready, see {self.dir}/log", lambda: self.is_ready(name))
 
     def command(self, name):
         """What starts a running process once more: the words up to its variables, and its own."""

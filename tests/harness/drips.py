@@ -7,6 +7,8 @@ import socket
 import threading
 import time
 
+from .run import wait_for
+
 COUNT = int(os.environ.get("PACKHOUSE_TEST_DRIPS", "2000"))
 HEAD = b"GET /v2/ HTTP/1.1\r\nHost: localhost\r\nX: " + b"x" * 8000
 
@@ -46,10 +48,9 @@ class Drips:
 
     def await_all(self, seconds=600):
         """Until as good as all are there, and have sent some bytes; now and then many are turned out at once."""
-        deadline = time.monotonic() + seconds
-        while self.bytes < 3 * self.count or len(self.open) < 0.9 * self.count:
-            assert not self.trouble and time.monotonic() < deadline, f"{len(self.open)} connections, {self.trouble}"
-            time.sleep(0.05)
+        wait_for("too few connections", lambda: self.trouble or (
+            self.bytes >= 3 * self.count and len(self.open) >= 0.9 * self.count), seconds)
+        assert not self.trouble, f"{len(self.open)} connections, {self.trouble}"
 
     def run(self):
         try:

@@ -6,7 +6,6 @@ import pathlib
 import re
 import shutil
 import tempfile
-import time
 
 from .cluster import ROOT, is_alive
 from .run import Failed, wait_for
@@ -50,10 +49,7 @@ class Failpoints:
         return (self.folder / f"{name}.reached").exists()
 
     def wait(self, name, seconds=600):
-        deadline = time.monotonic() + seconds
-        while not self.is_reached(name):
-            assert time.monotonic() < deadline, f"nobody came to {name}"
-            time.sleep(0.01)
+        wait_for(f"no process reached {name}", lambda: self.is_reached(name), seconds)
 
     def wait_for_crash(self, name):
         """Who has come there leaves his mark first, and may stand still before he dies."""

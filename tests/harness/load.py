@@ -149,10 +149,9 @@ class Load:
 
     def await_more(self, seconds=600, **wanted):
         """Goes on until so many more of each were counted: await_more(pushed=5, pulled=5)."""
-        before, deadline = self.counts(), time.monotonic() + seconds
-        while not self.has_more(before, **wanted):
-            assert time.monotonic() < deadline, f"after {seconds} s: wanted {wanted} after {before}: {self.counts()}"
-            time.sleep(0.05)
+        before = self.counts()
+        # counts() puts the numbers into the failure message
+        wait_for(f"wanted {wanted} after {before}", lambda: self.counts() and self.has_more(before, **wanted), seconds)
 
     def pull_everything(self):
         """After it has ended: everything that was acknowledged is there, and right. Who was told during the load to

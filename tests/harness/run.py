@@ -1,6 +1,7 @@
 """Running programs in tests, and waiting: always with a deadline, and with words in the failure's text."""
 
 import subprocess
+import sys
 import time
 
 
@@ -22,13 +23,42 @@ def run(*command, timeout=600, **options):
 
 
 def wait_for(what, happened, seconds=600):
-    """A bound for what would never happen; what takes how long is not tested."""
+    """The suite's only polling loop: calls happened() until it returns a true value, and returns that value.
+
+    The limit only ends a wait that would never end; no test asserts how long something takes. The failure message is
+    `what`, followed by the values that the last call saw.
+    """
     began, pause = time.monotonic(), 0.01
-    while not happened():
-        waited = time.monotonic() - began
-        assert waited < seconds, f"after {seconds} s: {what}"
+    while (waited := time.monotonic() - began) < seconds:
+        if value := happened():
+            return value
         time.sleep(pause)
         pause = min(2 * pause, max(0.2, waited / 10), 1)  # a look may cost a process, or a new connection
+    value, seen = observe(happened)
+    assert value, f"after {seconds} s: {what}; last seen: " + "; ".join([*seen[-8:], f"result {value!r}"])
+    return value
+
+
+def observe(condition):
+    """Calls condition(). Returns its result, and what each Python function that it called directly returned: a
+    comparison such as `count() == 0` yields only False."""
+    here, seen = sys._getframe(), []
+
+    def record(frame, event, value):
+        caller = frame.f_back
+        if event != "return" or caller is None or caller.f_back is not here:
+            return
+        if isinstance(value, dict):  # of hundreds of metrics, those that the condition names
+            named = [*caller.f_code.co_consts, *(one for one in caller.f_locals.values() if isinstance(one, str))]
+            value = {key: one for key, one in value.items() if key in named} or value
+        text = repr(value)
+        seen.append(f"{frame.f_code.co_name}() = {text if len(text) <= 600 else text[:100] + '…' + text[-500:]}")
+
+    sys.setprofile(record)
+    try:
+        return condition(), seen
+    finally:
+        sys.setprofile(None)
 
 
 def await_installed(folder):

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import time
 
 from .cluster import children_of
 from .run import wait_for
@@ -42,12 +41,13 @@ def check(cluster, *options, able=True, seconds=600):
     within ten seconds, so it is asked again when they are busy, unless they are not to answer (able)."""
     command = [cluster.dir / "bin/packhouse-metadb", "check", "--json", *options,
                f"--config={cluster.dir}/packhouse.conf"]
-    deadline = time.monotonic() + seconds
-    while True:
+
+    def attempt():
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, check=False)
-        if done.returncode != 2 or not able:
-            return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
-        assert time.monotonic() < deadline, done.stderr
+        return done if done.returncode != 2 or not able else print(done.stderr)
+
+    done = wait_for("the storage daemons do not respond to the check", attempt, seconds)
+    return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
 
 
 def assert_clean(cluster, seconds=600):

@@ -5,7 +5,8 @@ import os
 import pathlib
 import secrets
 import subprocess
-import time
+
+from harness.run import wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = (ROOT / "tests/kubernetes/load.sh").read_text(encoding="utf-8")
@@ -17,13 +18,6 @@ def call(*command, text=None):
                           text=True, timeout=2 * PATIENCE, check=False)
     assert done.returncode == 0, f"{' '.join(map(str, command))}\nended with {done.returncode}:\n{done.stdout[-3000:]}"
     return done.stdout
-
-
-def wait_for(what, condition):
-    end = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < end, f"{what}: not within {PATIENCE} seconds"
-        time.sleep(1)
 
 
 class Release:
@@ -101,7 +95,7 @@ class Release:
             assert done.returncode == 0 or "disruption budget" in done.stdout, done.stdout
             return done.returncode == 0
 
-        wait_for(f"{pod} may not be evicted", accepted)
+        wait_for(f"{pod} may not be evicted", accepted, PATIENCE)
 
     def remove(self):
         call("kubectl", "delete", "namespace", self.namespace, "--wait=false")
@@ -135,7 +129,7 @@ class Load:
 
     def await_more(self):
         before = len(self.lines())
-        wait_for("no push and no pull any more", lambda: len(self.lines()) > before + 10)
+        wait_for("no push and no pull any more", lambda: len(self.lines()) > before + 10, PATIENCE)
 
     def __exit__(self, kind, *_):
         if kind is None:

@@ -2,7 +2,8 @@
 
 import pytest
 
-from release import Load, Release, call, wait_for
+from harness.run import wait_for
+from release import Load, Release, call
 
 
 @pytest.fixture(scope="module")
