@@ -50,7 +50,7 @@ list_common_settings() {
 # list_secrets: what a host's processes need, as JSON in base64; while keepers get another key, both of them
 # (change_keeper_key)
 list_secrets() {
-	local keys=$dir/data/keys keeper= next=
+	local keys=$dir/data/keys keeper='' next=
 	if [ -n "${flag[keeper]-}" ]; then
 		keeper=$("${as_owner[@]}" cat "$keys/metadb") || die "cannot read $keys/metadb"
 		next=$("${as_owner[@]}" cat "$keys/metadb.next" 2>/dev/null)

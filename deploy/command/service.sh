@@ -72,7 +72,7 @@ settle_defaults() {
 }
 
 command_up() {
-	local from= defaults=()
+	local from='' defaults=()
 	settle_defaults
 	if has_source; then
 		"$root/deploy/up" --dir "$dir" --detach "${defaults[@]}" "$@" || exit

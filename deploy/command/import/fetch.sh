@@ -45,11 +45,11 @@ ask_many() {
 # Prints STATUS|URL|DIGEST|LINK|REASON for each. What may be better in a moment is asked for again, up to six times.
 fetch() {
 	local side=$1 to=$2 urls again status url digest link after until left reset reason pause longest tries=0
-	local done expired renewed=
+	local progress expired renewed=
 	shift 2
 	urls=$(cat)
 	while [ -n "$urls" ]; do
-		again='' longest=0 done='' expired=''
+		again='' longest=0 progress='' expired=''
 		while IFS='|' read -r status url digest link after until left reset reason; do
 			if ((tries < 6)) && read_pause "$status" "${after:-$until}" "$left" "$reset"; then
 				((pause <= longest)) || longest=$pause
@@ -59,7 +59,7 @@ fetch() {
 				expired=yes # the bearer's time is over: once more with a new one
 			else
 				printf '%s|%s|%s|%s|%s\n' "$status" "$url" "$digest" "$link" "$reason"
-				done=yes
+				progress=yes
 				continue
 			fi
 			again+=$url$'\n'
@@ -67,7 +67,7 @@ fetch() {
 		urls=$again
 		[ -n "$urls" ] || break
 		tries=$((tries + 1)) renewed=$expired
-		[ -z "$done" ] || tries=0
+		[ -z "$progress" ] || tries=0
 		pause_for "$longest" "$side"
 		[ -z "$expired" ] || log_in "$(head -n 1 <<<"$urls")"
 	done
