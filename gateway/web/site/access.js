@@ -62,9 +62,9 @@ function personFinder(id, teams) {
 		]);
 		return [
 			...people
-				.filter((/** @type {any} */ one) => one.type !== "Organization")
-				.map((/** @type {any} */ one) => [one.login, one.name ?? ""]),
-			...groups.map((/** @type {any} */ one) => [`${owner}/${one.slug}`, s.team(one.name)]),
+				.filter((/** @type {Api.Account} */ one) => one.type !== "Organization")
+				.map((/** @type {Api.Account} */ one) => [one.login, one.name ?? ""]),
+			...groups.map((/** @type {Api.Team} */ one) => [`${owner}/${one.slug}`, s.team(one.name)]),
 		];
 	});
 }
@@ -73,13 +73,13 @@ function ownList() {
 	const {people, teams, people_count: number, teams_count: more} = about.access,
 		inOrganization = about.owner.type === "Organization";
 	const grants = [
-		...people.map((/** @type {any} */ one) => ({
+		...people.map((/** @type {Api.PackagePerson} */ one) => ({
 			name: one.user.login,
 			note: !one.effective && s.noEffect,
 			role: one.role,
 			path: `access/users/${one.user.login}`,
 		})),
-		...teams.map((/** @type {any} */ one) => ({
+		...teams.map((/** @type {Api.PackageTeam} */ one) => ({
 			name: `${owner}/${one.team.slug}`,
 			note: s.team(one.team.name),
 			role: one.role,
@@ -153,7 +153,7 @@ function why() {
 							`${path}/access/explain?user=${encodeURIComponent(input.value.trim())}`,
 						);
 						const others = data.reasons.filter(
-							(/** @type {any} */ one) => `${one.role}: ${one.text}` !== data.explanation,
+							(/** @type {Api.PersonExplained["reasons"][0]} */ one) => `${one.role}: ${one.text}` !== data.explanation,
 						);
 						fill(
 							answer,
@@ -162,7 +162,7 @@ function why() {
 								el(
 									"ul",
 									{class: "quiet"},
-									others.map((/** @type {any} */ one) =>
+									others.map((/** @type {Api.PersonExplained["reasons"][0]} */ one) =>
 										el("li", null, `${one.role}: ${one.text}`),
 									),
 								),
@@ -180,7 +180,7 @@ function why() {
 
 /** @param {"actions" | "codespaces"} kind */
 function repositories(kind) {
-	const grants = about.access[kind].map((/** @type {any} */ {repository, role}) => ({
+	const grants = about.access[kind].map((/** @type {Api.PackageCodespace & Partial<Api.PackageActions>} */ {repository, role}) => ({
 		name: repository.full_name,
 		role: role ?? null,
 		path: `access/${kind}/${repository.full_name}`,

@@ -129,7 +129,7 @@ function drawSessions() {
 	return part(sessions, async () => sessionTable((await api("user/sessions?per_page=100")).data));
 }
 
-/** @param {any} session */
+/** @param {Api.Session} session */
 function row(session) {
 	const end = el(
 		"button",
@@ -159,7 +159,7 @@ function row(session) {
 	);
 }
 
-/** @param {any[]} all */
+/** @param {Api.Session[]} all */
 function sessionTable(all) {
 	const others = all.filter(one => !one.current);
 	const endOthers = () =>

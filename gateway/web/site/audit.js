@@ -10,13 +10,13 @@ function address(changes) {
 	return `${location.pathname}${query.size > 0 ? `?${query}` : ""}`;
 }
 
-/** @param {any} value */
+/** @param {unknown} value */
 function textOf(value) {
 	if (Array.isArray(value) && value.every(one => typeof one !== "object")) return value.join(" ");
 	return typeof value === "object" ? JSON.stringify(value) : value;
 }
 
-/** tag 1.0, kind index: what the action was about, in one line. @param {Record<string, any>} data */
+/** tag 1.0, kind index: what the action was about, in one line. @param {Record<string, unknown>} data */
 function details(data) {
 	return Object.entries(data)
 		.filter(([, value]) => value !== null && value !== "")
@@ -24,7 +24,7 @@ function details(data) {
 		.join(", ");
 }
 
-/** @param {any} entry */
+/** @param {Api.AuditEntry} entry */
 function row(entry) {
 	const owner = entry.org ?? entry.user,
 		place = owner && entry.package ? `${owner}/${entry.package.replace(`${owner}/`, "")}` : owner;
@@ -78,13 +78,13 @@ async function download(path, phrase) {
 export async function auditLog(path) {
 	const phrase = asked.get("phrase") ?? "";
 	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: "50", ...(phrase && {phrase})});
-	let data = /** @type {any[]} */ ([]),
+	let data = /** @type {Api.AuditEntry[]} */ ([]),
 		next = /** @type {string | null} */ (null),
 		wrong = "";
 	try {
 		({data, next} = await list(`${path}?${query}`, 50));
 	} catch (error) {
-		if (/** @type {any} */ (error).status !== 422) throw error;
+		if (/** @type {import("./core.js").ApiError} */ (error).status !== 422) throw error;
 		wrong = /** @type {Error} */ (error).message;
 	}
 	const all = el(

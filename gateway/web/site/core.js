@@ -135,7 +135,7 @@ export class ApiError extends Error {
 
 /** What a refusal says: the API's own sentences. @param {Response} answer @param {any} body */
 function refusal(answer, body) {
-	const details = (body?.errors ?? []).map((/** @type {any} */ one) => one.message).filter(Boolean);
+	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
 	const text =
 		details.length > 0 ? details.join("; ") : (body?.message ?? `${answer.status} ${answer.statusText}`);

@@ -28,7 +28,7 @@ const after = new URLSearchParams(location.search).get("after") ?? "";
 const own = location.pathname === "/settings/deleted";
 const path = `${own ? "user" : `orgs/${org}`}/deleted-packages`;
 
-/** @param {any} one @param {Scene} scene */
+/** @param {Api.Package} one @param {Scene} scene */
 function purge(one, {again}) {
 	const name = el("input", {id: "name", required: true, autocomplete: "off", autocapitalize: "none"});
 	return ask(
@@ -46,7 +46,7 @@ function purge(one, {again}) {
 	).then(again);
 }
 
-/** @param {any} one @param {Scene} scene */
+/** @param {Required<Api.Package>} one @param {Scene} scene */
 function row(one, scene) {
 	const wrong = el("span", {class: "wrong", role: "alert"});
 	const restore = el(
@@ -89,14 +89,14 @@ function row(one, scene) {
 
 const load = () => list(`${path}?after=${after}&per_page=${ROWS}`, ROWS);
 
-/** @param {any} found @param {Scene} scene */
+/** @param {{data: Required<Api.Package>[], next: string | null}} found @param {Scene} scene */
 function draw({data, next}, scene) {
 	return [
 		null,
 		data.length > 0
 			? table(
 					[[texts.package], [texts.deleted, "time"], [texts.until, "time"], [""], ["", "act"]],
-					data.map((/** @type {any} */ one) => row(one, scene)),
+					data.map(one => row(one, scene)),
 				)
 			: el("div", {class: "empty"}, icon("box"), el("h2", null, texts.none), el("p", null, texts.noneWhy)),
 		(next !== null || after !== "") &&

@@ -54,7 +54,7 @@ function add(list, more) {
 	list.push(...more.filter(one => !known.has(one.id)));
 }
 
-/** @param {string} path of the package @param {any[]} versions */
+/** @param {string} path of the package @param {Api.PackageVersion[]} versions */
 async function preview(path, versions) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};
@@ -72,7 +72,7 @@ async function preview(path, versions) {
 	return effects;
 }
 
-/** Asks, and deletes the chosen versions. @param {string} path @param {any[]} versions */
+/** Asks, and deletes the chosen versions. @param {string} path @param {Api.PackageVersion[]} versions */
 export async function deletion(path, versions) {
 	const effects = await preview(path, versions);
 	const refused = new Set(effects.refused.map(one => one.id)),
@@ -99,7 +99,7 @@ export async function deletion(path, versions) {
 	return undefined;
 }
 
-/** Deletes a deleted version for good. @param {string} path @param {any} version @param {string} name of its package */
+/** Deletes a deleted version for good. @param {string} path @param {Api.PackageVersion} version @param {string} name of its package */
 export function purge(path, version, name) {
 	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
 	ask(
@@ -137,7 +137,7 @@ function rulesOf(form) {
 	);
 }
 
-/** Page by page. @param {string} path @param {any} rules @param {(effects: Effects) => boolean} goesOn */
+/** Page by page. @param {string} path @param {Api.VersionQuery} rules @param {(effects: Effects) => boolean} goesOn */
 async function run(path, rules, goesOn) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};

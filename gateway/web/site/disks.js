@@ -3,7 +3,7 @@
 
 /** @typedef {keyof typeof h.changes} Change */
 
-/** What may be done with a disk, in which state. @type {[name: Change, body: any, fits: (node: any) => boolean, danger?: boolean][]} */
+/** What may be done with a disk, in which state. @type {[name: Change, body: object, fits: (node: Api.StorageNode) => boolean, danger?: boolean][]} */
 const CHANGES = [
 	["admit", {state: "active"}, ({state}) => state === "waiting"],
 	["keep", {state: "active"}, ({state}) => state === "draining" || state === "out"],
@@ -12,7 +12,7 @@ const CHANGES = [
 	["remove", {remove: true}, ({state, heard, remove}) => !remove && (state === "out" || heard), true],
 ];
 
-/** Says what would be copied, or why it cannot be, before anything changes. @param {any} node @param {typeof CHANGES[0]} change */
+/** Says what would be copied, or why it cannot be, before anything changes. @param {Api.StorageNode} node @param {typeof CHANGES[0]} change */
 function askFor({name}, [word, body, , danger]) {
 	const words = h.changes[word],
 		path = `manage/v1/storage/nodes/${encodeURIComponent(name)}`,
@@ -32,7 +32,7 @@ function askFor({name}, [word, body, , danger]) {
 	);
 }
 
-/** @param {any} node */
+/** @param {Api.StorageNode} node */
 function nodeMenu(node) {
 	return changeMenu(
 		node.name,
@@ -42,7 +42,7 @@ function nodeMenu(node) {
 	);
 }
 
-/** @param {any} node */
+/** @param {Api.StorageNode} node */
 function nodeRow(node) {
 	const percent = node.bytes > 0 ? Math.round((100 * node.used_bytes) / node.bytes) : 0;
 	return el(
@@ -88,7 +88,7 @@ function nodeRow(node) {
 	);
 }
 
-/** @param {any[]} nodes */
+/** @param {Api.StorageNode[]} nodes */
 function nodeTable(nodes) {
 	return table(
 		[

@@ -139,7 +139,7 @@ async function completed(words, read) {
 	const [, owner, name] = /^([a-z\d-]+)\/(.*)$/.exec(decodeURIComponent(words).toLowerCase()) ?? [];
 	if (!owner) return [];
 	const query = new URLSearchParams({owner, per_page: "10", ...(name && {q: name})});
-	return (await read(`packages?${query}`)).map((/** @type {any} */ one) => [
+	return (await read(`packages?${query}`)).map((/** @type {Api.Package} */ one) => [
 		`${one.owner.login}/${one.name}`,
 		one.description ?? "",
 	]);

@@ -2,9 +2,9 @@
 import {a, admin, adminPage, changeMenu} from "./admin.js";
 import {ago, ask, count, el, fill, icon, size, t, table} from "./core.js";
 
-/** Storage and its daemons, as the API has them. @typedef {any} Storage */
+/** Storage and its daemons, as the API has them. @typedef {Required<Api.Storage>} Storage */
 
-/** @param {Storage} storage @param {any[]} nodes */
+/** @param {Storage} storage @param {Api.StorageNode[]} nodes */
 function copiesOf(storage, nodes) {
 	const short = Object.entries(storage.copies_short).filter(([, parts]) => parts > 0);
 	if (short.length === 0) return h.copiesFine(storage.replicas);
@@ -14,7 +14,7 @@ function copiesOf(storage, nodes) {
 	];
 }
 
-/** What is wrong, the worst first; nothing: all is well. @param {Storage} storage @param {any[]} nodes @returns {string[]} */
+/** What is wrong, the worst first; nothing: all is well. @param {Storage} storage @param {Api.StorageNode[]} nodes @returns {string[]} */
 function troubles(storage, nodes) {
 	const silent = nodes.filter(node => !node.heard).length;
 	return [
@@ -41,10 +41,10 @@ const DAY = 86400000;
 
 /** How much more there is than some weeks ago, as a line and in words; and when the disks are full if that goes on. @param {Storage} storage */
 function trend({days, used_bytes, usable_bytes}) {
-	const at = days.map((/** @type {any} */ one) => Date.parse(one.day) / DAY),
-		used = days.map((/** @type {any} */ one) => one.used_bytes);
-	const span = at.at(-1) - at[0],
-		grown = used.at(-1) - used[0],
+	const at = days.map(one => Date.parse(one.day) / DAY),
+		used = days.map(one => one.used_bytes);
+	const span = at[at.length - 1] - at[0],
+		grown = used[used.length - 1] - used[0],
 		left = Math.round(((usable_bytes - used_bytes) / grown) * span);
 	if (!(span > 0)) return null;
 	const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg"),
@@ -83,7 +83,7 @@ function modeRow(name, message) {
 	const words = h.modes[name],
 		field = el("input", {id: "message", maxlength: "500", placeholder: h.messageLike}),
 		on = message !== null;
-	/** @param {any} body */
+	/** @param {Api.ModeWanted} body */
 	const set = body => admin(`manage/v1/${name}`, {method: "POST", body});
 	const begin = () =>
 		ask(
@@ -118,8 +118,8 @@ adminPage(async ({read_only, maintenance}) => {
 	const {data: storage} = await admin("manage/v1/storage?include=nodes,days"),
 		{nodes} = storage;
 	// an old disk that was replaced need not answer; nor a daemon that waits to be admitted, or was emptied
-	const wanted = nodes.filter((/** @type {any} */ node) => node.state !== "out" || !node.remove),
-		inUse = wanted.filter((/** @type {any} */ node) => node.places > 0),
+	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove),
+		inUse = wanted.filter((/** @type {Api.StorageNode} */ node) => node.places > 0),
 		wrong = troubles(storage, inUse);
 	return [
 		el(
@@ -139,7 +139,7 @@ adminPage(async ({read_only, maintenance}) => {
 			el(
 				"dd",
 				null,
-				h.disksAnswer(wanted.filter((/** @type {any} */ node) => node.heard).length, wanted.length),
+				h.disksAnswer(wanted.filter((/** @type {Api.StorageNode} */ node) => node.heard).length, wanted.length),
 			),
 			el("dt", null, h.copies),
 			el("dd", null, copiesOf(storage, inUse)),

@@ -117,7 +117,7 @@ function row(hook) {
 	);
 }
 
-/** What was sent and what came back, and sending it again. @param {string} path @param {any} message the whole one @param {Call} call */
+/** What was sent and what came back, and sending it again. @param {string} path @param {Required<Api.HookDelivery> & {response: {payload: string}}} message the whole one @param {Call} call */
 function show(path, message, call) {
 	const part = (/** @type {string} */ title, /** @type {string} */ text) =>
 		text !== "" && el("div", null, el("h3", null, title), el("pre", {tabindex: "0"}, text));
@@ -129,7 +129,7 @@ function show(path, message, call) {
 	).then(() => location.reload());
 }
 
-/** @param {string} own @param {any} message @param {Call} call */
+/** @param {string} own @param {Api.HookDelivery} message @param {Call} call */
 function messageRow(own, message, call) {
 	const path = `${own}/deliveries/${message.id}`;
 	const open = el(
@@ -154,7 +154,7 @@ function messageRow(own, message, call) {
 	);
 }
 
-/** @param {string} place @param {Hook} hook @param {any[]} told @param {boolean} mayChange @param {Call} call */
+/** @param {string} place @param {Hook} hook @param {Api.HookDelivery[]} told @param {boolean} mayChange @param {Call} call */
 function one(place, hook, told, mayChange, call) {
 	const own = `${place}/hooks/${hook.id}`;
 	const ping = el(

@@ -24,7 +24,7 @@ function rulesOf(text) {
 	}
 }
 
-/** @param {any} [issuer] a new one without it */
+/** @param {Api.Issuer} [issuer] a new one without it */
 function edit(issuer) {
 	const fields = el(
 		"div",
@@ -38,7 +38,7 @@ function edit(issuer) {
 			i.rules,
 			{
 				rows: "6",
-				value: issuer?.rules.length > 0 ? JSON.stringify(issuer.rules, null, 2) : "",
+				value: issuer?.rules.length ? JSON.stringify(issuer.rules, null, 2) : "",
 				placeholder:
 					'[{"match": {"repository_owner": "acme"},\n  "repository": "{repository}", "packages": "write"}]',
 			},
@@ -54,7 +54,7 @@ function edit(issuer) {
 	}).then(() => location.reload());
 }
 
-/** How people sign in through it. @param {any} issuer */
+/** How people sign in through it. @param {Api.Issuer} issuer */
 async function editSignIn(issuer) {
 	const path = `admin/issuers/${issuer.id}/sign-in`,
 		now = (await api(path).catch(missing))?.data;
@@ -121,7 +121,7 @@ async function editSignIn(issuer) {
 	location.reload();
 }
 
-/** @param {any} issuer @param {boolean} signsIn */
+/** @param {Api.Issuer} issuer @param {boolean} signsIn */
 function menu(issuer, signsIn) {
 	const path = `admin/issuers/${issuer.id}`;
 	/** @param {string} text @param {string} why @param {() => Promise<any>} work @param {boolean} danger */
@@ -168,9 +168,9 @@ function menu(issuer, signsIn) {
 
 adminPage(async ({sign_in: ways}) => {
 	const {data} = await admin("admin/issuers?per_page=100");
-	const signsIn = (/** @type {any} */ issuer) =>
+	const signsIn = (/** @type {Api.Issuer} */ issuer) =>
 		ways.issuers.some(({url}) => url.endsWith(`/oidc/${issuer.id}`));
-	const row = (/** @type {any} */ issuer) =>
+	const row = (/** @type {Api.Issuer} */ issuer) =>
 		el(
 			"tr",
 			{"data-row": true},

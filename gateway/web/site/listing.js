@@ -1,7 +1,9 @@
 // Packages and versions, as several pages show them
 import {ago, count, el, icon, size, t, table} from "./core.js";
 
-/** The text of a README, and whether it is the package's own. @param {any} readme */
+/** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
+
+/** The text of a README, and whether it is the package's own. @param {Api.Readme} readme */
 export function readmeOf(readme) {
 	const letters = atob(readme.content.replace(/\s/g, ""));
 	return {
@@ -56,12 +58,12 @@ export function visibilityMark(visibility) {
 	);
 }
 
-/** linux/arm64/v8 is arm64/v8; only other systems are named. @param {any} platform */
+/** linux/arm64/v8 is arm64/v8; only other systems are named. @param {Api.VersionPlatform} platform */
 function platformName({os, architecture, variant}) {
 	return [os === "linux" ? null : os, architecture, variant].filter(Boolean).join("/");
 }
 
-/** What a version runs on, or what else it is. @param {any} version */
+/** What a version runs on, or what else it is. @param {Version} version */
 export function platformsOf(version) {
 	if (version.platforms.length === 0) return el("span", {class: "quiet"}, t.kinds[version.kind]);
 	const names = version.platforms.map(platformName);
@@ -73,7 +75,7 @@ export function platformsOf(version) {
 	);
 }
 
-/** Its tags, those that look like versions first. @param {any} version @returns {string[]} */
+/** Its tags, those that look like versions first. @param {Version} version @returns {string[]} */
 export function tagsOf(version) {
 	const rank = (/** @type {string} */ tag) => (/^v?\d/.test(tag) ? 0 : 1);
 	return version.metadata.container.tags.toSorted(
@@ -81,7 +83,7 @@ export function tagsOf(version) {
 	);
 }
 
-/** Tags as the versions that they lead to, without signatures. @param {any[]} tags @returns {any[]} */
+/** Tags as the versions that they lead to, without signatures. @param {Api.PackageTag[]} tags @returns {Version[]} */
 export function versionsOf(tags) {
 	const found = new Map();
 	for (const tag of tags) {
@@ -97,18 +99,21 @@ export function versionsOf(tags) {
 	return [...found.values()];
 }
 
-/** What one pulls: of an index one of its images, so that it may be from this to that. @param {any} version */
+/** What one pulls: of an index one of its images, so that it may be from this to that. @param {Version} version */
 export function sizeOf(version) {
 	const sizes = version.platforms
-		.map((/** @type {any} */ one) => one.compressed_size)
-		.filter((/** @type {number | null} */ bytes) => bytes !== null);
-	if (sizes.length === 0 && version.compressed_size === null) return null;
-	const least = size(sizes.length > 0 ? Math.min(...sizes) : version.compressed_size);
-	const most = size(sizes.length > 0 ? Math.max(...sizes) : version.compressed_size);
+		.map(one => one.compressed_size)
+		.filter(bytes => bytes !== null);
+	if (sizes.length === 0) {
+		if (version.compressed_size === null) return null;
+		sizes.push(version.compressed_size);
+	}
+	const least = size(Math.min(...sizes));
+	const most = size(Math.max(...sizes));
 	return el("span", {title: t.sizeCompressed}, least === most ? most : `${least} – ${most}`);
 }
 
-/** @param {any} one @param {boolean} named with its owner */
+/** @param {Api.Package} one @param {boolean} named with its owner */
 function packageRow(one, named) {
 	const path = new URL(one.html_url, location.origin).pathname;
 	return el(
@@ -133,7 +138,7 @@ function packageRow(one, named) {
 	);
 }
 
-/** A list of packages. @param {any[]} rows @param {boolean} named with their owners */
+/** A list of packages. @param {Api.Package[]} rows @param {boolean} named with their owners */
 export function packageTable(rows, named) {
 	return table(
 		[

@@ -175,7 +175,7 @@ export function searchField(part, label) {
 export function teamField(id) {
 	return finder({id, maxlength: "100"}, async (words, read) => {
 		const teams = await read(`orgs/${org}/teams?per_page=8${words && `&q=${words}`}`);
-		return teams.map((/** @type {any} */ team) => [team.slug, team.name]);
+		return teams.map((/** @type {Api.Team} */ team) => [team.slug, team.name]);
 	});
 }
 
@@ -185,8 +185,8 @@ export function personField(id, among = "users") {
 		if (words === "") return [];
 		const people = await read(`${among}?per_page=8&q=${words}`);
 		return people
-			.filter((/** @type {any} */ one) => one.type !== "Organization")
-			.map((/** @type {any} */ one) => [one.login, one.name ?? ""]);
+			.filter((/** @type {Api.Account} */ one) => one.type !== "Organization")
+			.map((/** @type {Api.Account} */ one) => [one.login, one.name ?? ""]);
 	});
 }
 

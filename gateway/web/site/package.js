@@ -20,6 +20,8 @@ import {
 import {packageHere, platformsOf, readmeOf, sizeOf, tagsOf, versionsOf, visibilityMark} from "./listing.js";
 import {pulls} from "./pulls.js";
 
+/** @typedef {import("./listing.js").Version} Version */
+
 const ROWS = 10;
 const CLIENT = "packhouse-client";
 const {owner, name, full, path, below} = packageHere(false);
@@ -32,13 +34,13 @@ const CLIENTS = {
 	reference: reference => reference,
 };
 
-/** Of the newest tag that is no pre-release by its name, else of the newest. @param {any[]} versions */
+/** Of the newest tag that is no pre-release by its name, else of the newest. @param {Version[]} versions */
 function bestOf(versions) {
 	const tags = versions.flatMap(version => tagsOf(version).map(tag => ({tag, version})));
 	return tags.find(({tag}) => /^v?\d+(\.\d+)*$/.test(tag)) ?? tags.find(({tag}) => tag === "latest") ?? tags[0];
 }
 
-/** @param {any[]} versions @param {any} about */
+/** @param {Version[]} versions @param {Required<Api.PackageFull>} about */
 function pullCommand(versions, about) {
 	const best = bestOf(versions),
 		place = el("div", {class: "pull"});
@@ -84,7 +86,7 @@ function pullCommand(versions, about) {
 	];
 }
 
-/** @param {any} version */
+/** @param {Version} version */
 function tagRow(version) {
 	const tags = tagsOf(version),
 		reference = `${location.host}/${full}:${tags[0]}`;
@@ -115,7 +117,7 @@ function tagRow(version) {
 	);
 }
 
-/** @param {any[]} versions */
+/** @param {Version[]} versions */
 function tagTable(versions) {
 	return table(
 		[
@@ -141,7 +143,7 @@ function fact(title, content) {
 	return content && el("div", null, el("dt", null, title), el("dd", null, content));
 }
 
-/** @param {any} about */
+/** @param {Required<Api.PackageFull>} about */
 function facts(about) {
 	const {role, explanation} = about.viewer;
 	return el(
@@ -166,7 +168,7 @@ function facts(about) {
 	);
 }
 
-/** Its own, or that of the linked repository; where there is none, its admins are led to where it is written. @param {any} about */
+/** Its own, or that of the linked repository; where there is none, its admins are led to where it is written. @param {Required<Api.PackageFull>} about */
 function readme(about) {
 	const address = `${below("settings")}#readme`;
 	if (!about.readme) return el("p", {class: "quiet"}, t.noReadme, " ", el("a", {href: address}, t.writeReadme));
@@ -176,14 +178,14 @@ function readme(about) {
 			"h2",
 			null,
 			"README ",
-			!own && el("span", {class: "quiet"}, t.readmeOf(about.repository.full_name)),
+			!own && el("span", {class: "quiet"}, t.readmeOf(/** @type {Api.PackageRepository} */ (about.repository).full_name)),
 			own && about.viewer.role === "admin" && el("a", {href: address}, t.editReadme),
 		),
 		el("div", {class: "prose"}, markdown(text)),
 	];
 }
 
-/** @param {any} about */
+/** @param {Required<Api.PackageFull>} about */
 function newest(about) {
 	const versions = versionsOf(about.tags).slice(0, ROWS);
 	if (versions.length === 0)

@@ -40,7 +40,7 @@ function filters(mine) {
 			const repositories = await read(
 				`${owner === null ? "user" : `users/${owner}`}/repos?per_page=8&sort=full_name&q=${words}`,
 			);
-			return repositories.map((/** @type {any} */ one) => [one.full_name, one.description ?? ""]);
+			return repositories.map((/** @type {Api.Repository} */ one) => [one.full_name, one.description ?? ""]);
 		},
 	);
 	creator.required = false;
@@ -134,7 +134,7 @@ function nothing({user, organizations}) {
 	return el("div", {class: "empty"}, icon("box"), el("h2", null, t.noPackages), el("p", null, t.noPackagesWhy));
 }
 
-/** Somebody who sees packages of others only. @param {import("./core.js").Session} state @param {any[]} packages */
+/** Somebody who sees packages of others only. @param {import("./core.js").Session} state @param {Api.Package[]} packages */
 function isNewcomer({user, organizations}, packages) {
 	return (
 		user !== null &&

@@ -22,7 +22,7 @@ const members = async () => {
 	return list(`${path}${role === "" ? "?" : "&"}q=${encodeURIComponent(part)}&after=${after}&per_page=50`, 50);
 };
 
-/** Two cells: login and name. @param {any} person */
+/** Two cells: login and name. @param {Api.Account} person */
 function nameOf(person) {
 	return [
 		el("td", null, el("a", {class: "name", href: `/${person.login}`}, person.login)),
@@ -30,7 +30,7 @@ function nameOf(person) {
 	];
 }
 
-/** @param {any} person @param {Scene} scene */
+/** @param {Api.Account} person @param {Scene} scene */
 function remove(person, {mine, again}) {
 	const own = person.login === mine;
 	return ask(
@@ -45,7 +45,7 @@ function remove(person, {mine, again}) {
 	).then(() => (own ? location.assign("/") : again()));
 }
 
-/** @param {any} person @param {Scene} scene */
+/** @param {Api.OrganizationMember} person @param {Scene} scene */
 function row(person, scene) {
 	const manages = scene.manages,
 		own = person.login === scene.mine;
@@ -126,7 +126,7 @@ organizationPage("people", members, ({data, last, next}, scene) => [
 	data.length > 0
 		? table(
 				[[texts.person], [t.name], [texts.role], ["", "act"]],
-				data.map((/** @type {any} */ one) => row(one, scene)),
+				data.map((/** @type {Api.OrganizationMember} */ one) => row(one, scene)),
 			)
 		: el(
 				"div",

@@ -7,7 +7,7 @@ const name = new URLSearchParams(location.search).get("robot");
 const path = `orgs/${org}/robots`;
 const own = `${path}/${encodeURIComponent(name ?? "")}`;
 
-/** @param {any} robot */
+/** @param {Api.Robot} robot */
 function mayMake(robot) {
 	return savedChoice(
 		texts.makesOf(robot.login),
@@ -17,7 +17,7 @@ function mayMake(robot) {
 	);
 }
 
-/** @param {any} robot */
+/** @param {Api.Robot} robot */
 function row(robot) {
 	return el(
 		"tr",
@@ -65,7 +65,7 @@ function add() {
 	).then(({data}) => location.assign(`?robot=${data.name}`));
 }
 
-/** @param {any} robot */
+/** @param {Api.Robot} robot */
 function remove(robot) {
 	return ask(
 		texts.deleteTitle(robot.login),

@@ -4,17 +4,17 @@ import {org, organizationPage, rule} from "./organization.js";
 
 const VISIBILITIES = ["private", "internal", "public"];
 
-/** @param {Record<string, any>} body */
+/** @param {Record<string, unknown>} body */
 const save = body => api(`orgs/${org}`, {method: "PATCH", body});
 
-/** @param {string} title @param {Record<string, string>} choices @param {string} field @param {any} now */
+/** @param {string} title @param {Record<string, string>} choices @param {string} field @param {string | boolean} now */
 function select(title, choices, field, now) {
 	return savedChoice(title, Object.entries(choices), String(now), value =>
 		save({[field]: typeof now === "boolean" ? value === "true" : value}),
 	);
 }
 
-/** @param {any} about @param {() => Promise<void>} again */
+/** @param {{package_visibilities: string[]}} about @param {() => Promise<void>} again */
 function visibilities(about, again) {
 	const wrong = el("p", {class: "wrong", role: "alert"});
 	const change = async () => {

@@ -32,7 +32,7 @@ async function found() {
 	return {data, next, accounts};
 }
 
-/** @param {any} one */
+/** @param {Api.Account} one */
 function account(one) {
 	return el(
 		"li",
@@ -50,7 +50,7 @@ page(words === "" ? search.title : words, async state => {
 	);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
 	const {data, next, accounts} = await found();
-	const whole = data.find((/** @type {any} */ one) => `${one.owner.login}/${one.name}` === words.toLowerCase());
+	const whole = data.find((/** @type {Api.Package} */ one) => `${one.owner.login}/${one.name}` === words.toLowerCase());
 	if (whole && data.length === 1) return leadTo(new URL(whole.html_url).pathname);
 	if (data.length + accounts.length === 0 && next === null && !asked.get("after"))
 		return el(

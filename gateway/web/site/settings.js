@@ -87,7 +87,7 @@ function repositoryFinder(id) {
 	return finder({id, required: true, placeholder: s.repositoryLike, "aria-label": s.repository}, async (text, read) => {
 		const list = inOrganization ? `orgs/${owner}/repos` : "user/repos";
 		const repositories = await read(`${list}?per_page=10&sort=full_name&q=${text}`);
-		return repositories.map((/** @type {any} */ one) => [one.full_name, one.description ?? ""]);
+		return repositories.map((/** @type {Api.Repository} */ one) => [one.full_name, one.description ?? ""]);
 	});
 }
 
@@ -148,7 +148,7 @@ function names() {
 			location.replace(`${there}/settings`);
 		});
 	};
-	const end = (/** @type {any} */ alias) =>
+	const end = (/** @type {Api.PackageAlias} */ alias) =>
 		ask(
 			`${s.end(`${alias.owner}/${alias.name}`)}?`,
 			el("p", null, s.endWhy),
@@ -168,7 +168,7 @@ function names() {
 			el(
 				"ul",
 				{class: "chips"},
-				about.aliases.map((/** @type {any} */ alias) => {
+				about.aliases.map((/** @type {Api.PackageAlias} */ alias) => {
 					const text = `${alias.owner}/${alias.name}`;
 					return el(
 						"li",
@@ -260,7 +260,7 @@ async function gone() {
 	const {data} = await api(`${path.split("/packages/")[0]}/deleted-packages?per_page=100`).catch(() => ({
 		data: [],
 	}));
-	const until = data.find((/** @type {any} */ one) => one.name === name)?.restorable_until;
+	const until = data.find((/** @type {Api.Package} */ one) => one.name === name)?.restorable_until;
 	const restore = button(
 		s.restore,
 		async () => {

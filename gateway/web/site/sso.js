@@ -18,7 +18,7 @@ const load = async () => {
 	return {named, tokens: later?.data ?? named?.authorized_tokens, issuers: sign_in.issuers};
 };
 
-/** @param {any} named @param {{name: string, issuer: string}[]} issuers @param {Scene} scene */
+/** @param {Api.OrganizationSso | null} named @param {{name: string, issuer: string}[]} issuers @param {Scene} scene */
 function issuerChoice(named, issuers, {again}) {
 	if (issuers.length === 0 && !named) return texts.noIssuers;
 	/** @type {[string, string][]} */
@@ -30,7 +30,7 @@ function issuerChoice(named, issuers, {again}) {
 	});
 }
 
-/** @param {any} token @param {Scene} scene */
+/** @param {Api.CredentialAuthorization} token @param {Scene} scene */
 function row(token, {mayChange, again}) {
 	const withdraw = () => api(`${authorizations}/${token.credential_id}`, {method: "DELETE"}).then(again, again);
 	return el(
@@ -77,7 +77,7 @@ organizationPage("sso", load, ({named, tokens, issuers}, scene) => [
 			tokens.length > 0
 				? table(
 						[[texts.person], [texts.token], [texts.authorized, "time"], [t.use, "time"], ["", "act"]],
-						tokens.map((/** @type {any} */ one) => row(one, scene)),
+						tokens.map((/** @type {Api.CredentialAuthorization} */ one) => row(one, scene)),
 					)
 				: el("p", {class: "quiet"}, texts.noTokens),
 			pages(Math.ceil(named.authorized_tokens_count / 100)),

@@ -78,7 +78,7 @@ function quota(used) {
 	);
 }
 
-/** @param {any[]} packages the largest ones */
+/** @param {Required<Api.StorageUsed>["packages"][0][]} packages the largest ones */
 function largest(packages) {
 	const home = `/${OWN ? "users" : "orgs"}/${OWN ? mine : org}/packages/container/`;
 	return (

@@ -4,6 +4,7 @@ import {numbered, org, organizationPage, pages, personField} from "./organizatio
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {keyof typeof texts.roles} Role */
+/** @typedef {Required<Api.TeamFull>} Team */
 
 const slug = location.pathname.split("/")[4].toLowerCase();
 const path = `orgs/${org}/teams/${slug}`;
@@ -19,7 +20,7 @@ const load = async () => {
 	return {team, members: later?.data ?? team.members};
 };
 
-/** Takes something from the team after a question. @param {string} what @param {any} team @param {string} address @param {Scene} scene */
+/** Takes something from the team after a question. @param {string} what @param {Team} team @param {string} address @param {Scene} scene */
 function removal(what, team, address, {again}) {
 	const remove = () =>
 		ask(
@@ -32,7 +33,7 @@ function removal(what, team, address, {again}) {
 	return el("button", {type: "button", click: remove}, texts.remove);
 }
 
-/** @param {any} member @param {any} team @param {Scene} scene */
+/** @param {Api.TeamMember} member @param {Team} team @param {Scene} scene */
 function memberRow(member, team, scene) {
 	const manages = team.viewer.actions.manage.allowed && !member.inherited,
 		address = `/memberships/${encodeURIComponent(member.login)}`;
@@ -64,7 +65,7 @@ function memberRow(member, team, scene) {
 	);
 }
 
-/** @param {any} repository @param {any} team @param {Scene} scene */
+/** @param {Api.RepositoryFull} repository @param {Team} team @param {Scene} scene */
 function repositoryRow(repository, team, scene) {
 	return el(
 		"tr",
@@ -84,7 +85,7 @@ function repositoryRow(repository, team, scene) {
 	);
 }
 
-/** A package that the team was given. @param {any} grant */
+/** A package that the team was given. @param {Api.TeamPackage} grant */
 function packageRow({package: one, role}) {
 	return el(
 		"tr",
@@ -115,7 +116,7 @@ function roleQuestion(legend, choices) {
 	);
 }
 
-/** @param {any} team @param {Scene} scene */
+/** @param {Team} team @param {Scene} scene */
 function addMember(team, {again}) {
 	const [login, found] = personField("login", `orgs/${org}/members`),
 		role = roleQuestion(
@@ -143,7 +144,7 @@ function addRepository({again}) {
 	const role = roleQuestion(texts.role, PERMISSIONS);
 	const [name, found] = finder({id: "repository", required: true, maxlength: "100"}, async (words, read) => {
 		const repositories = await read(`orgs/${org}/repos?per_page=8${words && `&q=${words}`}`);
-		return repositories.map((/** @type {any} */ one) => [one.name, one.description ?? ""]);
+		return repositories.map((/** @type {Api.Repository} */ one) => [one.name, one.description ?? ""]);
 	});
 	return ask(
 		texts.addRepository,
@@ -157,7 +158,7 @@ function addRepository({again}) {
 	).then(again);
 }
 
-/** @param {any} team */
+/** @param {Team} team */
 function change(team) {
 	const name = el("input", {id: "name", required: true, maxlength: "100", value: team.name}),
 		about = el("input", {id: "about", maxlength: "1000", value: team.description ?? ""});
@@ -172,7 +173,7 @@ function change(team) {
 	).then(({data}) => location.replace(`/orgs/${org}/teams/${data.slug}`));
 }
 
-/** @param {any} team */
+/** @param {Team} team */
 function remove(team) {
 	return ask(
 		texts.deleteTitle(team.name),
@@ -183,7 +184,7 @@ function remove(team) {
 	).then(() => location.assign(`/orgs/${org}/teams`));
 }
 
-/** @param {any} team */
+/** @param {Team} team */
 function aboutTeam(team) {
 	return [
 		team.description && el("p", {class: "lead"}, el("bdi", null, team.description)),
@@ -214,7 +215,7 @@ organizationPage(
 			members.length > 0
 				? table(
 						[[texts.person], [""], [texts.role], ["", "act"]],
-						members.map((/** @type {any} */ one) => memberRow(one, team, scene)),
+						members.map((/** @type {Api.TeamMember} */ one) => memberRow(one, team, scene)),
 					)
 				: el("p", {class: "quiet"}, texts.noMembers),
 			pages(Math.ceil(team.members_count / 100)),
@@ -226,7 +227,7 @@ organizationPage(
 				repositories.length > 0 &&
 					table(
 						[[texts.repository], [""], [texts.role], ["", "act"]],
-						repositories.map((/** @type {any} */ one) => repositoryRow(one, team, scene)),
+						repositories.map((/** @type {Api.RepositoryFull} */ one) => repositoryRow(one, team, scene)),
 					),
 				owns &&
 					el(

@@ -4,7 +4,7 @@ import {numbered, org, organizationPage, pages, searchField, teamField} from "./
 
 const part = new URLSearchParams(location.search).get("q") ?? "";
 
-/** @param {any} team */
+/** @param {Api.Team} team */
 function row(team) {
 	return el(
 		"tr",

@@ -22,21 +22,21 @@ function rightsOf(scopes) {
 	return found ? t.rights[found[0]] : scopes.length > 0 ? scopes.join(", ") : t.noScopes;
 }
 
-/** @param {any} token */
+/** @param {Api.Token} token */
 function endOf(token) {
 	if (token.expires_at === null) return t.endNever;
 	const soon = new Date(token.expires_at).getTime() - Date.now() < 14 * DAY;
 	return el("span", {class: soon ? "soon" : ""}, ago(token.expires_at));
 }
 
-/** @param {any} token */
+/** @param {Api.Token} token */
 function useOf(token) {
 	const since = new Date(token.last_used_at ?? token.created_at).getTime(),
 		old = Date.now() - since > 90 * DAY;
 	return el("span", {class: old ? "soon" : ""}, token.last_used_at === null ? t.never : ago(token.last_used_at));
 }
 
-/** @param {any} token @param {Holder} holder @param {any} [more] stands below its name */
+/** @param {Api.Token} token @param {Holder} holder @param {any} [more] stands below its name */
 function tokenRow(token, holder, more) {
 	const revoke = () =>
 		ask(
@@ -49,7 +49,7 @@ function tokenRow(token, holder, more) {
 			line.remove();
 			say(t.revoked);
 		});
-	const places = token.limits.map((/** @type {any} */ limit) =>
+	const places = token.limits.map(limit =>
 		limit.package ? `${limit.namespace}/${limit.package}` : `${limit.namespace}/…`,
 	);
 	const line = el(
@@ -75,7 +75,7 @@ function tokenRow(token, holder, more) {
 	return line;
 }
 
-/** @param {any[]} rows of tokenRow() */
+/** @param {HTMLElement[]} rows of tokenRow() */
 function tokenTable(rows) {
 	return table([t.whatFor, t.may, [t.end, "time"], [t.use, "time"], ["", "act"]], rows);
 }
@@ -153,7 +153,7 @@ function made(text, login, note) {
 	);
 }
 
-/** @param {Holder} holder @param {(token: any) => void} done @param {URLSearchParams} [asked] what it begins with */
+/** @param {Holder} holder @param {(token: Api.TokenWithText) => void} done @param {URLSearchParams} [asked] what it begins with */
 function newToken({path, others}, done, asked = new URLSearchParams()) {
 	const wanted = (asked.get("scopes") ?? "").split(/[\s,]+/).filter(Boolean);
 	const right = Object.entries(RIGHTS).find(([, scopes]) => scopes.join() === wanted.join())?.[0];
@@ -276,12 +276,12 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 
 /**
  * The tokens of a holder: a button for another one, the place where it is made, and the table.
- * @param {Holder} holder @param {any[]} tokens
- * @param {{empty: string, open?: boolean, asked?: URLSearchParams, more?: (token: any) => any}} options `open`: the form is
+ * @param {Holder} holder @param {Api.Token[]} tokens
+ * @param {{empty: string, open?: boolean, asked?: URLSearchParams, more?: (token: Api.Token) => any}} options `open`: the form is
  * there at once; `more`: what stands below the name of a token
  */
 export function tokenManager(holder, tokens, {empty, open, asked, more}) {
-	const draw = (/** @type {any} */ token) => tokenRow(token, holder, more?.(token));
+	const draw = (/** @type {Api.Token} */ token) => tokenRow(token, holder, more?.(token));
 	const place = el("div"),
 		rows = el("div", null, tokens.length > 0 ? tokenTable(tokens.map(draw)) : el("p", {class: "lead"}, empty));
 	const show = () => {

@@ -4,7 +4,7 @@ import {tokenManager} from "./token.js";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log"];
 
-/** Whether a token counts for an organization, and what changes that. @param {any} token @param {any} demand */
+/** Whether a token counts for an organization, and what changes that. @param {Api.Token} token @param {Api.TokenSso} demand */
 function authorization(token, {organization: org, login_url, signed_in, authorized}) {
 	const line = el("div", {class: "quiet"});
 	const draw = (/** @type {boolean} */ counts) =>
@@ -37,11 +37,11 @@ function authorization(token, {organization: org, login_url, signed_in, authoriz
 	return line;
 }
 
-/** The same of a token that was made just now: it is authorized nowhere. @param {any} token */
+/** The same of a token that was made just now: it is authorized nowhere. @param {Api.Token} token */
 function made(token) {
 	const place = el("div");
 	part(place, async () =>
-		(await api("user/sso")).data.map((/** @type {any} */ one) => authorization(token, {...one, authorized: false})),
+		(await api("user/sso")).data.map((/** @type {Api.TokenSso} */ one) => authorization(token, {...one, authorized: false})),
 	);
 	return place;
 }
@@ -53,7 +53,7 @@ page(t.tokens, async ({user}) => {
 		empty: t.needToken,
 		open: data.length === 0 || location.pathname.endsWith("/new"),
 		asked: new URLSearchParams(location.search),
-		more: token => (token.sso ? token.sso.map((/** @type {any} */ one) => authorization(token, one)) : made(token)),
+		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : made(token)),
 	});
 	return [el("div", {class: "title"}, el("h1", null, t.tokens), button), accountTabs("tokens"), place, rows];
 });

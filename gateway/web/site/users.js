@@ -49,7 +49,7 @@ function newUser() {
 		);
 }
 
-/** @param {any} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
+/** @param {Api.User} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
 function changesOf({login, suspended_at, site_admin}) {
 	return [
 		suspended_at === null
@@ -61,7 +61,7 @@ function changesOf({login, suspended_at, site_admin}) {
 	];
 }
 
-/** @param {any} user */
+/** @param {Api.User} user */
 function menu(user) {
 	return changeMenu(
 		user.login,
@@ -99,7 +99,7 @@ function menu(user) {
 	);
 }
 
-/** @param {any} user */
+/** @param {Api.User} user */
 function row(user) {
 	const about = [user.name, user.email]
 		.filter(Boolean)

@@ -38,7 +38,7 @@ function removeTag(tag) {
 	).then(() => location.reload());
 }
 
-/** @param {any} version @param {boolean} changes */
+/** @param {Required<Api.PackageVersion>} version @param {boolean} changes */
 function tags(version, changes) {
 	const {role, actions} = version.viewer;
 	return el(
@@ -62,14 +62,14 @@ function tags(version, changes) {
 	);
 }
 
-/** @param {any} contents */
+/** @param {Api.VersionContents} contents */
 function platforms(contents) {
-	const images = contents.manifests.filter((/** @type {any} */ one) => one.kind !== "attestation");
-	const nameOf = (/** @type {any} */ {platform, kind}) =>
+	const images = contents.manifests.filter(one => one.kind !== "attestation");
+	const nameOf = (/** @type {Api.VersionContents["manifests"][0]} */ {platform, kind}) =>
 		platform
 			? [platform.os, platform.architecture, platform.variant].filter(Boolean).join("/")
-			: t.kinds[kind];
-	const rows = images.map((/** @type {any} */ one) =>
+			: kind && t.kinds[kind];
+	const rows = images.map(one =>
 		el(
 			"tr",
 			{"data-row": true},
@@ -95,16 +95,16 @@ function platforms(contents) {
 	);
 }
 
-/** The steps of the build with the layers that they made; without a history the layers alone. @param {any} contents */
+/** The steps of the build with the layers that they made; without a history the layers alone. @param {Api.VersionContents} contents */
 function layers({layers: made, history}) {
-	const most = Math.max(1, ...made.map((/** @type {any} */ one) => one.size));
+	const most = Math.max(1, ...made.map(one => one.size));
 	const steps =
 		history.length > 0
-			? history.map((/** @type {any} */ step) => ({
+			? history.map(step => ({
 					text: step.created_by ?? step.comment ?? "",
 					layer: step.layer === null ? null : made[step.layer],
 				}))
-			: made.map((/** @type {any} */ layer) => ({text: layer.digest.slice(0, 19), layer}));
+			: made.map(layer => ({text: layer.digest.slice(0, 19), layer}));
 	return (
 		steps.length > 0 &&
 		el(
@@ -112,7 +112,7 @@ function layers({layers: made, history}) {
 			{class: "steps"},
 			steps
 				.slice(0, 200)
-				.map((/** @type {any} */ step) =>
+				.map(step =>
 					el(
 						"li",
 						null,
@@ -127,14 +127,14 @@ function layers({layers: made, history}) {
 	);
 }
 
-/** @param {any} value @returns {string[]} */
+/** @param {unknown} value @returns {string[]} */
 function lines(value) {
 	if (value === null || value === undefined || value === "") return [];
 	if (Array.isArray(value)) return value.map(String);
 	return typeof value === "object" ? Object.keys(value) : [String(value)];
 }
 
-/** How the image runs. @param {any} contents */
+/** How the image runs. @param {Api.VersionContents} contents */
 function config({config: said, labels}) {
 	const rows = ["Entrypoint", "Cmd", "WorkingDir", "User", "ExposedPorts", "Volumes", "Env"]
 		.map(key => ({key, text: lines(said?.[key]).join(["Entrypoint", "Cmd"].includes(key) ? " " : "\n")}))
@@ -150,9 +150,9 @@ function config({config: said, labels}) {
 	);
 }
 
-/** Signatures, SBOMs and what else is about this version. @param {any[]} versions */
+/** Signatures, SBOMs and what else is about this version. @param {Api.PackageVersion[]} versions */
 function attached(versions) {
-	const rows = versions.map((/** @type {any} */ one) =>
+	const rows = versions.map(one =>
 		el(
 			"tr",
 			{"data-row": true},
@@ -170,7 +170,7 @@ function attached(versions) {
 	return section(t.attached, rows.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows)));
 }
 
-/** @param {any} version @param {any} downloads */
+/** @param {Api.PackageVersion} version @param {Api.Downloads} downloads */
 function facts(version, downloads) {
 	const rows = [
 		[t.digest, el("code", null, version.name)],

@@ -20,6 +20,8 @@ import {
 } from "./core.js";
 import {packageHere, platformsOf, sizeOf, tagsOf, versionsOf} from "./listing.js";
 
+/** @typedef {import("./listing.js").Version} Version */
+
 const ROWS = 30;
 const {owner, name, full, path, below, heading} = packageHere(true);
 const asked = new URLSearchParams(location.search);
@@ -38,7 +40,7 @@ function address(parameters) {
 
 /**
  * What the view, the finder or a link to a tag asks for.
- * @returns {Promise<{data: any[], next: string | null, role: string | null, counts: string, nextPage?: number}>}
+ * @returns {Promise<{data: Version[], next: string | null, role: string | null, counts: string, nextPage?: number}>}
  */
 async function versions() {
 	const after = `after=${encodeURIComponent(asked.get("after") ?? "")}&per_page=${ROWS}`;
@@ -76,7 +78,7 @@ function pages(next, nextPage) {
 	);
 }
 
-/** Its tags; without any what it belongs to, by a name of this page. @param {any} version @param {any[]} versions */
+/** Its tags; without any what it belongs to, by a name of this page. @param {Version} version @param {Version[]} versions */
 function nameOf(version, versions) {
 	const tags = tagsOf(version),
 		href = below(version.id);
@@ -100,7 +102,7 @@ function nameOf(version, versions) {
 	];
 }
 
-/** @param {any} version */
+/** @param {Version} version */
 async function restore(version) {
 	await api(`${path}/versions/${version.id}/restore`, {method: "POST"}).catch(missing); // somebody else was faster
 	say(t.restored);
@@ -114,7 +116,7 @@ function changes() {
 	const place = el("section");
 	const read = async () => {
 		const {data} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
-		const rows = data.map((/** @type {any} */ one) =>
+		const rows = data.map((/** @type {Api.TagChange} */ one) =>
 			el(
 				"tr",
 				null,
@@ -153,7 +155,7 @@ function changes() {
 	return fold;
 }
 
-/** @param {any} version */
+/** @param {Version} version */
 function lastCell(version) {
 	if (view !== "deleted") return copyButton(`${location.host}/${full}@${version.name}`, t.copyByDigest);
 	const button = el(
@@ -166,7 +168,7 @@ function lastCell(version) {
 	return [button, purges && [" ", el("button", {type: "button", class: "danger", click: purge}, t.purge)]];
 }
 
-/** @param {any} version @param {any[]} versions @param {boolean} deletes */
+/** @param {Version} version @param {Version[]} versions @param {boolean} deletes */
 function row(version, versions, deletes) {
 	return el(
 		"tr",
@@ -209,11 +211,11 @@ function row(version, versions, deletes) {
 	);
 }
 
-/** @param {any[]} versions @param {boolean} deletes */
+/** @param {Version[]} versions @param {boolean} deletes */
 function versionTable(versions, deletes) {
 	const chosen = () =>
-		/** @type {HTMLInputElement[]} */ ([...rows.querySelectorAll("tbody input:checked")]).map(box =>
-			versions.find(version => String(version.id) === box.value),
+		/** @type {HTMLInputElement[]} */ ([...rows.querySelectorAll("tbody input:checked")]).flatMap(box =>
+			versions.filter(version => String(version.id) === box.value),
 		);
 	const button = el(
 		"button",
