@@ -1,19 +1,32 @@
-"""Shell scripts are as shellcheck wants them. Pieces without a #! line are checked with the script that reads them."""
+"""ShellCheck on new shell scripts.
+
+Each file is checked alone, because following `source` makes ShellCheck analyze the libraries again for every script.
+Its findings about unused and unassigned variables are therefore compared with the project's other shell files here.
+"""
 
 import json
-import subprocess
+import re
+
+from legacy import new_files
+
+NOT_FOLLOWED = "SC1091"
+# Finding: the pattern that refutes it if another file matches it. NAME stands for the variable.
+USED = r"\$\{?[#!]?NAME\b|\(\(.*\bNAME\b"
+ASSIGNED = r"\bNAME(\[.*\])?\+?=|\b(read|mapfile|for|local|declare|printf -v)\b.* NAME\b|\{NAME\}[<>]"
+REFUTED_BY = {2034: USED, 2153: ASSIGNED, 2154: ASSIGNED}
 
 
 def check(tree):
-    paths = [path for path in tree.paths if tree.is_shell(path) and tree.text(path).startswith("#!")]
-    if not paths:
-        return
-    result = subprocess.run(["shellcheck", "-x", "-a", "-f", "json", *paths], cwd=tree.root, capture_output=True,
-                            text=True, check=False)
-    try:
-        found = json.loads(result.stdout)
-    except json.JSONDecodeError:
-        yield ".shellcheckrc", 1, "shellcheck failed: " + result.stderr.strip()[-300:]
-        return
-    for item in found:
-        yield item["file"].removeprefix("./"), item["line"], f"SC{item['code']}: {item['message']}"
+    scripts = [path for path in tree.paths if tree.is_shell(path)]
+    for path in filter(tree.is_shell, new_files(tree)):
+        for item in json.loads(tree.run("shellcheck", "--format=json", "--exclude", NOT_FOLLOWED, path)):
+            if not is_refuted(item, (tree.text(other) for other in scripts if other != path)):
+                yield path, item["line"], f"SC{item['code']}: {item['message']}"
+
+
+def is_refuted(item, other_scripts):
+    if item["code"] not in REFUTED_BY:
+        return False
+    name = re.match(r"(?:Possible misspelling: )?(\w+)", item["message"])[1]
+    pattern = re.compile(REFUTED_BY[item["code"]].replace("NAME", name))
+    return any(name in text and pattern.search(text) for text in other_scripts)

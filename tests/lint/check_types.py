@@ -1,0 +1,21 @@
+"""TypeScript in strict mode on the web UI's JSDoc types. Checking every language also finds missing translations."""
+
+import re
+
+from api_types import declarations
+from javascript import install_tools, ui_modules
+
+CONFIG = "tests/lint/linters/tsconfig.json"
+# Indented lines continue the message; errors in the configuration have no position.
+ERROR = re.compile(r"^(?:(.+?)\((\d+),\d+\): )?error (TS\d+: .*(?:\n .*)*)", re.M)
+
+
+def check(tree):
+    tools = install_tools(tree)
+    with ui_modules(tree, tools) as workspace:
+        workspace.add("tsconfig.json", [CONFIG])
+        (workspace.directory / "api.d.ts").write_text(declarations(), encoding="utf-8")
+        report = tree.run("node", tools / "node_modules/typescript/bin/tsc", "--pretty", "false",
+                          "--project", workspace.directory, statuses=(0, 1, 2))
+        for file, line, message in ERROR.findall(report):
+            yield *workspace.locate(file or CONFIG, int(line or 1)), message
