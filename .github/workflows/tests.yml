@@ -1,0 +1,75 @@
+# Runs the suites of `tests/run all`, one job each. The release workflow also calls it with other suites.
+name: Tests
+
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call:
+    inputs:
+      suites:
+        description: JSON list of suites; by default, those of `tests/run all`
+        type: string
+
+permissions:
+  contents: read
+
+concurrency:
+  group: tests-${{ github.ref }}-${{ inputs.suites }}
+  cancel-in-progress: true
+
+jobs:
+  suite:
+    name: ${{ matrix.suite }}
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "fresh"]') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      # --privileged, --cgroupns: the tests create namespaces and mounts, and start dockerd and systemd.
+      # --init: an exited daemon must be reaped, or it still appears to be running.
+      # --shm-size: PostgreSQL and Chromium need more than the default 64 MB.
+      options: --privileged --cgroupns=host --init --shm-size=4g
+      # Test data stays off the container's overlay file system, on which dockerd cannot mount another.
+      volumes:
+        - /tmp
+        - /var/tmp
+      env:
+        LANG: C.UTF-8
+    steps:
+      # Without git, the checkout action would download an archive. The workspace belongs to the host's user.
+      - name: Install git
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates git
+          git config --system safe.directory '*'
+
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # upgrade tests and release notes need the history
+          persist-credentials: false
+
+      # tests/run installs Helm, actionlint and newer PostgreSQL versions with micromamba.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+
+      # The step times out before the job does, so that the reports of a hung run are uploaded.
+      - name: Run the suite
+        timeout-minutes: 50
+        env:
+          SUITE: ${{ matrix.suite }}
+        run: HOME=/root tests/run "$SUITE"
+
+      - name: Upload reports and logs
+        if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v7
+        with:
+          name: reports-${{ matrix.suite }}
+          path: build/reports
+          if-no-files-found: ignore
+          overwrite: true # when a job is run again
+          retention-days: 14
