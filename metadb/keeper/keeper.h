@@ -19,10 +19,7 @@
 #define DAEMONS_MAX	    1024
 #define RECONCILE_TASKS_MAX 64
 
-struct following;
-struct hooks;
-struct reconciler;
-struct task;
+struct jobs;
 struct thread_pool;
 
 /* The identity of this keeper, by which others can see that it is dead. */
@@ -38,20 +35,8 @@ struct keeper {
 	struct node_registry *registry;
 	struct probe *probe;
 	struct cluster cluster;
-	struct reconciler *reconciler;
 	struct keeper_lease lease;
-	/* The long-running tasks; NULL after their end. */
-	struct task *bootstrap;
-	struct task *reconcile;
-	struct task *gc;
-	struct task *retention;
-	struct task *download_totals;
-	struct task *usage_totals;
-	struct task *quota_totals;
-	struct task *moves;
-	struct task *starts;
-	struct hooks *hooks;	     /* tasks of its own */
-	struct following *following; /* likewise */
+	struct jobs *jobs;
 	struct paces paces;
 	struct strays strays;
 	struct thread_pool *planner; /* one thread, for the planner of places */
@@ -62,7 +47,7 @@ struct keeper {
 	struct remaining remaining; /* of what moves */
 	struct timer drain;
 	bool stopping;
-	/* As of the last round of keeper_bootstrap(); empty and 0 before the first. */
+	/* As of the last round of the bootstrap job; empty and 0 before the first. */
 	char cluster_uuid[37];
 	int schema_version;
 	bool reachable;
@@ -95,16 +80,6 @@ struct keeper {
 	size_t daemons;
 };
 
-/* The subcommands: exit status. */
-int keeper_serve(void);
-int keeper_admin_token(const char *login,
-		       const char *file); /* file NULL: a new one is printed */
-int keeper_new_token(void);		  /* prints one that is not valid yet */
-int keeper_admin_password(const char *login);
-int keeper_adopt(void);
-/* sample: partitions to compare, 0: all. 0 clean, 1 findings, 2 could not check */
-int keeper_check(long sample, bool json);
-
 /*
  * The node registry receives the announcements of storage daemons at keeper.bind, registers the
  * daemons and answers with the cluster's uuid and epoch. -errno when the address cannot be
@@ -122,32 +97,3 @@ void keeper_lease_begin(struct keeper_lease *lease, const char *address);
 /* Somebody has reported a position of PostgreSQL; the next round compares it with the
  * server's. */
 void keeper_note_position(struct keeper *k, const struct wire_pg_position *position);
-
-/* Calls this every two seconds until the keeper stops, when it can do something. 1: it has
- * changed something, and the next round follows at once. `trouble` is logged with errors. */
-void await_rounds(struct keeper *k, int (*await_round)(struct keeper *), const char *trouble);
-
-/* The keeper's long-running tasks. Housekeeping: heartbeat, first epoch, signing keys
- */
-void keeper_bootstrap(void *keeper);
-/* finds out what daemons hold that have started, and what came late, and has it compared: */
-void keeper_starts(void *keeper);
-/* compares partitions that are due, and orders repairs: */
-void keeper_reconcile(void *keeper);
-struct reconciler *reconciler_new(struct keeper *k);
-void reconciler_free(struct reconciler *r); /* no task is left */
-/* garbage collection: */
-void keeper_gc(void *keeper);
-/* deletes versions that rules let go: */
-void keeper_retention(void *keeper);
-/* What that does about silent daemons. 1: somebody is given up, or is back. */
-struct layout;
-int await_silence(struct keeper *k, const struct layout *l, struct arena *a) MUST_CHECK;
-/* moves places between storage daemons: */
-void keeper_moves(void *keeper);
-/* adds downloads up: */
-void keeper_download_totals(void *keeper);
-/* adds up the storage that packages and accounts use: */
-void keeper_usage_totals(void *keeper);
-/* and what counts against quotas: */
-void keeper_quota_totals(void *keeper);

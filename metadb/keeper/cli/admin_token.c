@@ -15,7 +15,7 @@
 #include "metadb/credentials/sign_in.h"
 #include "metadb/credentials/token_text.h"
 #include "metadb/credentials/tokens.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/cli/commands.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/model/access.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "metadb/cluster/collect.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/cli/commands.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 

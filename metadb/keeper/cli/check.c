@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/cli/keys.h"
-#include "metadb/keeper/keeper.h"
 #include "metadb/keeper/replication/inventory.h"
 #include "proto/async/task.h"
 #include "proto/async/zsock.h"

@@ -4,12 +4,13 @@
 #include <string.h>
 
 #include "metadb/keeper/cli/check_settings.h"
+#include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/cli/keys.h"
 #include "metadb/keeper/cli/nodes.h"
-#include "metadb/keeper/keeper.h"
 #include "metadb/keeper/sync/sync.h"
 #include "metadb/migrate/migrate.h"
 #include "proto/base/log.h"
+#include "proto/model/cluster.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 

@@ -11,10 +11,9 @@
 #include <unistd.h>
 
 #include "metadb/core/modes.h"
+#include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/cli/keys.h"
-#include "metadb/keeper/jobs/forge_job.h"
-#include "metadb/keeper/jobs/webhooks.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "proto/async/probe.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
@@ -27,8 +26,6 @@
 #include "proto/settings/settings.h"
 
 #define DRAIN_TICK_MS 20
-#define ROUND_MS      2000
-#define SOON_MS	      100
 #define TARGETS_MAX   (1 << 20)
 
 static bool ready(void *arg, FILE *why)
@@ -99,43 +96,8 @@ static void on_stop_signal(void *arg)
 		return;
 	log_info("stopping", NULL);
 	k->stopping = true;
-	if (k->bootstrap != NULL)
-		task_cancel(k->bootstrap);
-	if (k->reconcile != NULL)
-		task_cancel(k->reconcile);
-	if (k->gc != NULL)
-		task_cancel(k->gc);
-	if (k->retention != NULL)
-		task_cancel(k->retention);
-	if (k->hooks != NULL)
-		hooks_stop(k->hooks);
-	if (k->following != NULL)
-		following_stop(k->following);
-	if (k->download_totals != NULL)
-		task_cancel(k->download_totals);
-	if (k->usage_totals != NULL)
-		task_cancel(k->usage_totals);
-	if (k->quota_totals != NULL)
-		task_cancel(k->quota_totals);
-	if (k->moves != NULL)
-		task_cancel(k->moves);
-	if (k->starts != NULL)
-		task_cancel(k->starts);
+	jobs_stop(k->jobs);
 	timer_start(&k->drain, DRAIN_TICK_MS);
-}
-
-void await_rounds(struct keeper *k, int (*await_round)(struct keeper *), const char *trouble)
-{
-	int rc = 0;
-
-	while (rc != -ECANCELED && !k->stopping) {
-		if (k->reachable && k->adopted && map_watch_view(k->cluster.map) != NULL)
-			rc = await_round(k);
-		if (rc < 0 && rc != -ECANCELED)
-			log_warn(trouble, "err=\"%s\"", err_text(rc));
-		if (rc != -ECANCELED)
-			rc = await_sleep(rc > 0 ? SOON_MS : ROUND_MS);
-	}
 }
 
 /* "a,b, c" → names */
@@ -201,24 +163,8 @@ static int start(struct keeper *k)
 		return rc;
 	keeper_lease_begin(&k->lease, node_registry_address(k->registry));
 	cluster_open(&k->cluster, k->loop, k->pool, k->db, "packhouse-metadb");
-	k->reconciler = reconciler_new(k);
-	k->bootstrap = task_spawn(k->loop, "bootstrap", NULL, keeper_bootstrap, k);
-	k->reconcile = task_spawn(k->loop, "reconcile", NULL, keeper_reconcile, k);
-	k->gc = task_spawn(k->loop, "gc", NULL, keeper_gc, k);
-	k->retention = task_spawn(k->loop, "retention", NULL, keeper_retention, k);
-	k->download_totals =
-		task_spawn(k->loop, "download totals", NULL, keeper_download_totals, k);
-	k->usage_totals = task_spawn(k->loop, "usage totals", NULL, keeper_usage_totals, k);
-	k->quota_totals = task_spawn(k->loop, "quota totals", NULL, keeper_quota_totals, k);
-	k->hooks = hooks_start(k->loop, k->db);
-	k->following = following_start(k->loop, k->db, k->lease.incarnation);
 	k->planner = thread_pool_new(k->loop, "planner", 1);
-	k->moves = task_spawn(k->loop, "moves", NULL, keeper_moves, k);
-	k->starts = task_spawn(k->loop, "starts", NULL, keeper_starts, k);
-	return k->bootstrap && k->reconcile && k->gc && k->retention && k->download_totals &&
-			       k->usage_totals && k->quota_totals && k->moves && k->starts
-		       ? 0
-		       : -EAGAIN;
+	return jobs_start(k);
 }
 
 int keeper_serve(void)
@@ -247,9 +193,7 @@ int keeper_serve(void)
 	zkeys_close();
 	probe_close(k.probe);
 	cluster_close(&k.cluster);
-	reconciler_free(k.reconciler);
-	hooks_free(k.hooks);
-	following_free(k.following);
+	jobs_free(k.jobs);
 	paces_free(&k.paces);
 	strays_free(&k.strays);
 	metadb_close(k.db);

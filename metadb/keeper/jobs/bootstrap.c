@@ -8,13 +8,11 @@
 #include "metadb/cluster/collect.h"
 #include "metadb/cluster/keys.h"
 #include "metadb/cluster/partitions.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define ROUND_MS     2000
 #define EARLY_MS     500  /* until there is an epoch; while PostgreSQL is down or not adopted */
 #define HEARD_MS     5000 /* enough for a daemon that is up to announce itself */
 #define KEY_CHECK_MS 600000
@@ -314,20 +312,15 @@ static int await_round(struct keeper *k, int64_t *next_key_check)
 	return rc;
 }
 
-void TASK_ENTRY keeper_bootstrap(void *keeper)
+int await_bootstrap_job(struct job *job)
 {
-	struct keeper *k = keeper;
-	int64_t next_key_check = 0;
-	int rc = 0;
+	struct keeper *k = job->keeper;
+	int rc;
 
-	if (k->daemons == 0)
+	if (job->state == NULL && k->daemons == 0)
 		log_warn("cluster.daemons is empty: no first epoch will be written", NULL);
-	while (rc != -ECANCELED && !k->stopping) {
-		rc = await_round(k, &next_key_check);
-		if (rc != -ECANCELED)
-			rc = await_sleep(k->figures.epoch > 0 && k->reachable && !k->waits
-						 ? ROUND_MS
-						 : EARLY_MS);
-	}
-	k->bootstrap = NULL;
+	rc = await_round(k, job_state(job, sizeof(int64_t)));
+	if (k->figures.epoch == 0 || !k->reachable || k->waits)
+		job->delay_ms = EARLY_MS;
+	return rc == -ECANCELED ? rc : 0; /* /readyz reports failures */
 }

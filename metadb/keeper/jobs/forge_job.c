@@ -1,18 +1,19 @@
-/* What speaks to a forge is kept, because it knows what has not changed since the last time. */
-#include "metadb/keeper/jobs/forge_job.h"
-
+/*
+ * The job that syncs organizations with the forges listed in keeper.forges. Several keepers
+ * share the work. Each organization's HTTP client is kept between rounds, because it caches
+ * responses that have not changed.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "metadb/accounts/forges.h"
+#include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/sync/forge_sync.h"
-#include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define PAUSE_MS  2000	  /* between two looks for something to do */
 #define FORGET_MS 3600000 /* another keeper has gone on, or the file has it no longer */
 #define WHY_MAX	  300
 
@@ -27,7 +28,6 @@ struct organization {
 struct following {
 	struct metadb *db;
 	struct thread_pool *threads;
-	struct task *task; /* NULL after its end */
 	int64_t keeper;
 	struct organization *first;
 	struct fetch *asking;		     /* what a thread uses now */
@@ -234,56 +234,42 @@ static int await_next(struct following *f)
 	return rc;
 }
 
-static void TASK_ENTRY following_task(void *arg)
+static void interrupt_fetch(void *state)
 {
-	struct following *f = arg;
-	int rc = 0;
+	struct following *f = state;
 
-	while (rc != -ECANCELED) {
-		rc = await_next(f);
-		if (rc < 0 && rc != -ECANCELED && rc != ERR_UNAVAILABLE)
-			log_warn("forges have to wait", "err=\"%s\"", err_text(rc));
-		if (rc != -ECANCELED)
-			rc = await_sleep(rc > 0 ? 0 : PAUSE_MS);
-	}
-	f->task = NULL;
-}
-
-struct following *following_start(struct loop *l, struct metadb *db, int64_t keeper)
-{
-	struct following *f = xcalloc(1, sizeof(*f));
-
-	f->db = db;
-	f->keeper = keeper;
-	if (settings()->keeper_forges[0] == '\0')
-		return f;
-	f->threads = thread_pool_new(l, "forges", 1);
-	f->task = task_spawn(l, "forges", NULL, following_task, f);
-	if (f->task == NULL)
-		fatal("no task for forges");
-	return f;
-}
-
-void following_stop(struct following *f)
-{
 	f->stopping = true;
 	if (f->asking != NULL)
 		fetch_stop(f->asking);
-	if (f->task != NULL)
-		task_cancel(f->task);
 }
 
-void following_free(struct following *f)
+static void free_clients(void *state)
 {
-	if (f == NULL)
-		return;
+	struct following *f = state;
+
 	while (f->first != NULL) {
 		struct organization *next = f->first->next;
 
 		drop(f->first);
 		f->first = next;
 	}
-	if (f->threads != NULL)
-		thread_pool_free(f->threads);
-	free(f);
+	thread_pool_free(f->threads);
+}
+
+int await_forge_job(struct job *job)
+{
+	struct following *f = job_state(job, sizeof(*f));
+	int rc;
+
+	if (settings()->keeper_forges[0] == '\0')
+		return 0;
+	if (f->threads == NULL) {
+		f->db = job->keeper->db;
+		f->keeper = job->keeper->lease.incarnation;
+		f->threads = thread_pool_new(job->keeper->loop, "forges", 1);
+		job->stop = interrupt_fetch;
+		job->cleanup = free_clients;
+	}
+	rc = await_next(f);
+	return rc == ERR_UNAVAILABLE ? 0 : rc; /* other jobs report a database outage */
 }

@@ -13,27 +13,22 @@
 #include "metadb/cluster/partitions.h"
 #include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "metadb/registry/auth_cache.h"
 #include "metadb/retention/run.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define PAUSE_MS  1000
 #define PURGE_MAX 20000 /* pairs at once, about */
 #define AGE_MS	  60000 /* how often old comparisons are looked for, and the disks noted */
 #define AGE_BATCH 256
-#define FORGET_MS (6 * AUTH_CACHE_MS)
 #define AUDIT_MS  600000 /* between two walks over the beginning of the audit log */
 
 /* What is not done in each round: when the next time is, and where it goes on. */
 struct seldom {
 	int64_t age_at;
-	int64_t forget_at;
-	int64_t horizon; /* await_rights_changes_prune() */
 	int64_t audit_at;
 	int64_t audit_past; /* await_audit_expire() */
 };
@@ -153,21 +148,23 @@ static int await_audit(struct keeper *k, struct seldom *s)
 	return 0;
 }
 
-/* All that is due. *more: a batch was full, there may be others behind it */
-static int await_round(struct keeper *k, struct seldom *s, bool *more)
+int await_gc_job(struct job *job)
 {
+	struct keeper *k = job->keeper;
+	struct seldom *s = job_state(job, sizeof(*s));
+	bool more = false; /* a batch was full */
 	int rc = 0;
 
 	/* The mode as of the last poll of the cluster map. */
 	if (mode_seen(k->db) == MODE_NORMAL) {
 		rc = await_collect(k);
-		*more = rc == 1;
+		more = rc == 1;
 		if (rc >= 0)
 			rc = await_purge(k);
-		*more = *more || rc > 0;
+		more = more || rc > 0;
 		if (rc >= 0)
 			rc = await_audit(k, s);
-		*more = *more || rc > 0;
+		more = more || rc > 0;
 	}
 	if (rc >= 0 && clock_now_ms() >= s->age_at) {
 		rc = await_partitions_due_by_age(k->db, settings()->keeper_compare_interval,
@@ -176,46 +173,23 @@ static int await_round(struct keeper *k, struct seldom *s, bool *more)
 			rc = await_storage_day_note(k->db);
 		s->age_at = clock_now_ms() + AGE_MS;
 	}
-	return rc;
+	return rc < 0 ? rc : more;
 }
 
-/* Cached authorizations are shorter-lived than these rows of rights_change. */
-static int await_forget(struct keeper *k, struct seldom *s)
+/* Prunes rights_change. The interval must exceed the lifetime of cached authorizations. */
+int await_permission_changes_job(struct job *job)
 {
-	if (clock_now_ms() < s->forget_at)
-		return 0;
-	s->forget_at = clock_now_ms() + FORGET_MS;
-	return await_rights_changes_prune(k->db, &s->horizon);
-}
+	int64_t *horizon = job_state(job, sizeof(*horizon));
+	int rc = await_rights_changes_prune(job->keeper->db, horizon);
 
-void TASK_ENTRY keeper_gc(void *keeper)
-{
-	struct keeper *k = keeper;
-	struct seldom seldom = {0};
-	int rc = 0;
-
-	while (rc != -ECANCELED && !k->stopping) {
-		bool more = false;
-
-		rc = await_forget(k, &seldom);
-		if (rc < 0 && rc != -ECANCELED)
-			log_warn("changes of rights not forgotten", "err=\"%s\"", err_text(rc));
-		if (rc != -ECANCELED && k->reachable && k->adopted &&
-		    map_watch_view(k->cluster.map) != NULL) {
-			rc = await_round(k, &seldom, &more);
-			if (rc < 0 && rc != -ECANCELED)
-				log_warn("collecting stopped", "err=\"%s\"", err_text(rc));
-		}
-		if (rc != -ECANCELED)
-			rc = await_sleep(rc >= 0 && more ? 0 : PAUSE_MS);
-	}
-	k->gc = NULL;
+	return rc < 0 ? rc : 0;
 }
 
 /* The next packages: 1 if there were any. While figures of pulls, or the mode, do not allow it,
  * none is due. */
-static int await_retention(struct keeper *k)
+int await_retention_job(struct job *job)
 {
+	struct keeper *k = job->keeper;
 	struct retention_run run;
 	int rc = 0;
 
@@ -228,12 +202,4 @@ static int await_retention(struct keeper *k)
 		log_info("rules have deleted versions", "images=%lld versions=%lld",
 			 (long long)run.images, (long long)run.versions);
 	return rc;
-}
-
-void TASK_ENTRY keeper_retention(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_rounds(k, await_retention, "rules were not followed");
-	k->retention = NULL;
 }

@@ -8,9 +8,9 @@
  * may do any step; a step that another one was faster with changes nothing.
  */
 #include "metadb/cluster/moves.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
+#include "metadb/keeper/jobs/node_timeout.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -292,7 +292,7 @@ static int await_steps(struct round *r)
 	rc = await_admit(r);
 	if (rc != 0)
 		return rc;
-	rc = await_silence(r->keeper, l, r->arena);
+	rc = await_node_timeouts(r->keeper, l, r->arena);
 	if (rc != 0)
 		return rc;
 	rc = await_tend(r);
@@ -311,9 +311,9 @@ static int await_steps(struct round *r)
 	return rc < 0 || l->busy * BATCH > r->in.slots ? rc : await_plan(r);
 }
 
-static int await_round(struct keeper *k)
+int await_moves_job(struct job *job)
 {
-	struct round r = {.keeper = k, .arena = arena_new()};
+	struct round r = {.keeper = job->keeper, .arena = arena_new()};
 	int rc = await_steps(&r);
 
 	plan_free(&r.plan);
@@ -321,12 +321,4 @@ static int await_round(struct keeper *k)
 	layout_fini(&r.layout);
 	arena_free(r.arena);
 	return rc;
-}
-
-void TASK_ENTRY keeper_moves(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_rounds(k, await_round, "places do not move now");
-	k->moves = NULL;
 }

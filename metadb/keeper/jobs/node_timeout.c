@@ -1,8 +1,8 @@
 /* Counts how long daemons are silent, and gives up those that are lost: see
  * metadb/cluster/silence.h. */
-#include "metadb/cluster/silence.h"
+#include "metadb/keeper/jobs/node_timeout.h"
 
-#include "metadb/keeper/keeper.h"
+#include "metadb/cluster/silence.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -75,7 +75,7 @@ static int await_give_up(struct keeper *k, const struct silence *s)
 	return rc;
 }
 
-int await_silence(struct keeper *k, const struct layout *l, struct arena *a)
+int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *a)
 {
 	struct judgement j = {.layout = l, .arena = a};
 	int rc = must_count(l) && hears_most(k, l) ? await_count(k) : 0;

@@ -9,11 +9,10 @@
  * each a task. No state is kept here: the next comparison checks what a job has done. So a lost
  * order, or a chunk that was purged while it was copied, is found again.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "metadb/cluster/moves.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/replication/blob_recovery.h"
 #include "metadb/keeper/replication/flap_damping.h"
 #include "metadb/keeper/replication/inventory.h"
@@ -33,6 +32,7 @@
 
 struct repair_job {
 	struct keeper *keeper;
+	struct reconciler *reconciler;
 	struct task *task; /* NULL: it is free */
 	struct partition_claim claim[CLAIM_MAX];
 	size_t claims;
@@ -202,8 +202,8 @@ static int await_repair(struct repair_job *f, size_t i)
 	if (c == NULL || cluster_epoch(&f->keeper->cluster) != f->inventory.epoch)
 		return PARTITION_REPAIRED; /* compared anew */
 	if (c->founds > 0)
-		rc = await_found(&f->keeper->reconciler->found, &f->keeper->cluster,
-				 f->keeper->db, f->inventory.part[i], c->found, c->founds);
+		rc = await_found(&f->reconciler->found, &f->keeper->cluster, f->keeper->db,
+				 f->inventory.part[i], c->found, c->founds);
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : PARTITION_RETRY_LATER;
 	if (comparison_clean(c) && c->moving == c->full) {
@@ -270,7 +270,7 @@ static void await_repair_job(struct repair_job *f)
 		keeper_note_position(
 			f->keeper, &(struct wire_pg_position){.gen = f->inventory.unknown_gen});
 	if (rc == 0) {
-		f->keeper->reconciler->batch = inventory_room(&f->inventory);
+		f->reconciler->batch = inventory_room(&f->inventory);
 		rc = await_compare(f);
 		f->end_ms = clock_now_ms() + COPY_MS;
 	}
@@ -298,20 +298,13 @@ static void TASK_ENTRY repair_main(void *arg)
 	f->task = NULL;
 }
 
-struct reconciler *reconciler_new(struct keeper *k)
+static void cancel_repairs(void *state)
 {
-	struct reconciler *r = xcalloc(1, sizeof(*r));
+	struct reconciler *r = state;
 
-	r->keeper = k;
-	r->batch = INVENTORY_LEAST;
 	for (size_t i = 0; i < RECONCILE_TASKS_MAX; i++)
-		r->job[i].keeper = k;
-	return r;
-}
-
-void reconciler_free(struct reconciler *r)
-{
-	free(r);
+		if (r->job[i].task != NULL)
+			task_cancel(r->job[i].task);
 }
 
 static struct repair_job *free_job(struct reconciler *r)
@@ -343,7 +336,9 @@ static int64_t await_claim(struct reconciler *r, struct repair_job *f)
 	int rc = await_partitions_claim(k->db, a, up, ups, next_claim(r), LEASE_MS,
 					k->lease.incarnation, &claim);
 
-	if (rc > 0) {
+	if (rc > 0 && !k->stopping) {
+		f->keeper = k;
+		f->reconciler = r;
 		memcpy(f->claim, claim, (size_t)rc * sizeof(claim[0]));
 		f->claims = (size_t)rc;
 		f->task = task_spawn(k->loop, "repair", NULL, repair_main, f);
@@ -388,30 +383,25 @@ static int await_retry(struct reconciler *r)
 	return rc;
 }
 
-void TASK_ENTRY keeper_reconcile(void *keeper)
+int await_reconcile_job(struct job *job)
 {
-	struct keeper *k = keeper;
-	struct reconciler *r = k->reconciler;
-	int64_t pause = AWAY_MS;
+	struct reconciler *r = job_state(job, sizeof(*r));
+	struct repair_job *f = free_job(r);
+	int64_t now;
 
-	while (pause >= 0 && !k->stopping) {
-		struct repair_job *f = free_job(r);
-
-		if (!k->reachable || !k->adopted || map_watch_view(k->cluster.map) == NULL)
-			pause = AWAY_MS;
-		else if (await_retry(r) == -ECANCELED)
-			pause = -ECANCELED;
-		else if (f == NULL)
-			pause = 5;
-		else if (r->slot_ms > clock_now_ms())
-			pause = r->slot_ms - clock_now_ms();
-		else
-			pause = await_claim(r, f);
-		if (pause >= 0 && await_sleep(pause) < 0)
-			pause = -ECANCELED;
+	if (r->keeper == NULL) {
+		r->keeper = job->keeper;
+		r->batch = INVENTORY_LEAST;
+		job->stop = cancel_repairs;
 	}
-	for (size_t i = 0; i < RECONCILE_TASKS_MAX; i++)
-		if (r->job[i].task != NULL)
-			task_cancel(r->job[i].task);
-	k->reconcile = NULL;
+	if (await_retry(r) == -ECANCELED)
+		return -ECANCELED;
+	now = clock_now_ms();
+	if (f == NULL)
+		job->delay_ms = 5;
+	else if (r->slot_ms > now)
+		job->delay_ms = r->slot_ms - now;
+	else
+		job->delay_ms = await_claim(r, f);
+	return job->delay_ms < 0 ? -ECANCELED : 0;
 }

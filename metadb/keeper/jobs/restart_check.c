@@ -13,9 +13,8 @@
  * after their partition was compared: replication/strays.h.
  */
 #include "metadb/cluster/partitions.h"
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "storage/client/admin.h"
 
@@ -190,8 +189,9 @@ static int await_strays(struct keeper *k, struct arena *a)
 	return nodes == 0 ? 0 : await_look(k, a, node[k->strays.turn++ % nodes]);
 }
 
-static int await_round(struct keeper *k)
+int await_restart_check_job(struct job *job)
 {
+	struct keeper *k = job->keeper;
 	struct starts s = {.keeper = k, .arena = arena_new()};
 	struct node_life *life;
 	int rc = await_node_lives(k->db, s.arena, &life);
@@ -206,12 +206,4 @@ static int await_round(struct keeper *k)
 			rc = await_start(&s, &s.holder[i]);
 	arena_free(s.arena);
 	return rc;
-}
-
-void TASK_ENTRY keeper_starts(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_rounds(k, await_round, "starts of storage daemons wait");
-	k->starts = NULL;
 }

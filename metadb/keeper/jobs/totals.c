@@ -5,12 +5,11 @@
  * while the registry is read-only or in maintenance, because they change nothing that users
  * have made.
  */
-#include "metadb/keeper/keeper.h"
+#include "metadb/keeper/jobs/job.h"
 #include "metadb/packages/downloads.h"
 #include "metadb/packages/usage.h"
 #include "metadb/registry/quotas.h"
 #include "proto/async/task.h"
-#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
@@ -41,22 +40,25 @@ static int await_forget(struct keeper *k, int64_t *next)
 	return rows;
 }
 
-static int await_downloads_round(struct keeper *k, int64_t *next)
+int await_download_totals_job(struct job *job)
 {
-	int rc = await_fold(k);
+	int64_t *next_expiry = job_state(job, sizeof(*next_expiry));
+	int rc = await_fold(job->keeper);
 
-	return rc < 0 ? rc : await_forget(k, next);
+	if (rc >= 0)
+		rc = await_forget(job->keeper, next_expiry);
+	return rc < 0 ? rc : 0;
 }
 
 /* Half of the time at most: after an upgrade all packages are counted, and standbys and pushes
  * have to keep up. */
-static int await_usage_round(struct keeper *k, int64_t *next)
+int await_usage_totals_job(struct job *job)
 {
+	struct keeper *k = job->keeper;
 	struct usage whole;
 	int64_t began;
 	int rc = 1;
 
-	(void)next;
 	while (rc == 1 && !k->stopping) {
 		began = clock_now_ms();
 		rc = await_usage_aggregate(k->db);
@@ -72,51 +74,9 @@ static int await_usage_round(struct keeper *k, int64_t *next)
 	return rc;
 }
 
-/* Calls this every keeper.downloads_interval until the keeper stops. */
-static void await_totals(struct keeper *k, int (*await_round)(struct keeper *, int64_t *),
-			 const char *trouble)
+/* Separate from the usage job, whose rounds can be long: quota lookups have to read every row
+ * that is not aggregated yet. */
+int await_quota_totals_job(struct job *job)
 {
-	int64_t next = 0;
-	int rc = 0;
-
-	while (rc != -ECANCELED && !k->stopping) {
-		if (k->reachable) {
-			rc = await_round(k, &next);
-			if (rc < 0 && rc != -ECANCELED)
-				log_warn(trouble, "err=\"%s\"", err_text(rc));
-		}
-		if (rc != -ECANCELED)
-			rc = await_sleep(settings()->keeper_downloads_interval);
-	}
-}
-
-void TASK_ENTRY keeper_download_totals(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_totals(k, await_downloads_round, "downloads were not added up");
-	k->download_totals = NULL;
-}
-
-void TASK_ENTRY keeper_usage_totals(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_totals(k, await_usage_round, "used storage was not added up");
-	k->usage_totals = NULL;
-}
-
-static int await_quota_round(struct keeper *k)
-{
-	return await_quota_fold(k->db);
-}
-
-/* Not one after the other with storage used, which may take long: lookups read what is not
- * added up yet. */
-void TASK_ENTRY keeper_quota_totals(void *keeper)
-{
-	struct keeper *k = keeper;
-
-	await_rounds(k, await_quota_round, "quotas were not added up");
-	k->quota_totals = NULL;
+	return await_quota_fold(job->keeper->db);
 }

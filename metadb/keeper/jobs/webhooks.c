@@ -2,11 +2,9 @@
  * task and a thread until its receiver has answered: HOOK_TIMEOUT_MS at most. Slow receivers
  * occupy SLOW_MAX threads: the others go to those that answered soon last time. How many of
  * them an owner may have at once is decided where messages are claimed. */
-#include "metadb/keeper/jobs/webhooks.h"
-
 #include <curl/curl.h>
-#include <stdlib.h>
 
+#include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/jobs/webhook_send.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
@@ -33,8 +31,6 @@ struct hooks {
 	struct metadb *db;
 	struct thread_pool *threads;
 	struct cidr_list allowed;
-	int64_t forget_at; /* when old messages are looked for again */
-	struct task *reading, *claiming;
 	struct waiter *ended; /* claiming waits for the end of a sender */
 	int busy, slow;	      /* senders */
 	struct sender sender[SENDERS];
@@ -48,10 +44,11 @@ static void run(void *arg)
 		  &s->answer);
 }
 
-static void note_trouble(int rc)
-{ /* while PostgreSQL is away, other tasks say so */
+/* Other jobs already report that PostgreSQL is unavailable. */
+static void log_failure(int rc)
+{
 	if (rc < 0 && rc != -ECANCELED && rc != ERR_UNAVAILABLE)
-		log_warn("webhooks have to wait", "err=\"%s\"", err_text(rc));
+		log_warn("webhook delivery is delayed", "err=\"%s\"", err_text(rc));
 }
 
 static void sender_end(struct sender *s)
@@ -74,7 +71,7 @@ static void TASK_ENTRY hooks_send_task(void *arg)
 	await_work(s->hooks->threads, "a webhook's receiver", run, s);
 	metric_add(s->answer.status / 100 == 2 ? M_KEEPER_HOOKS_SENT : M_KEEPER_HOOKS_FAILED,
 		   1);
-	note_trouble(await_hook_sent(s->hooks->db, s->message.id, &s->answer));
+	log_failure(await_hook_sent(s->hooks->db, s->message.id, &s->answer));
 	sender_end(s);
 }
 
@@ -113,81 +110,63 @@ static int await_chance(struct hooks *h)
 	return rc == -ETIMEDOUT ? 0 : rc;
 }
 
-static void TASK_ENTRY hooks_claim_task(void *arg)
+static void cancel_senders(void *state)
 {
-	struct hooks *h = arg;
-	int rc = 0;
+	struct hooks *h = state;
 
-	while (rc != -ECANCELED) {
-		rc = h->busy == SENDERS ? 0 : await_claim(h);
-		note_trouble(rc);
-		if (rc <= 0 && rc != -ECANCELED)
-			rc = await_chance(h);
-	}
-	h->claiming = NULL;
-}
-
-static int await_notice(struct hooks *h)
-{
-	int rc = await_hooks_read(h->db), old;
-
-	if (rc < 0 || clock_now_ms() < h->forget_at)
-		return rc;
-	old = await_hooks_forget(h->db);
-	if (old == 0)
-		h->forget_at = clock_now_ms() + FORGET_MS;
-	return old < 0 ? old : rc;
-}
-
-static void TASK_ENTRY hooks_read_task(void *arg)
-{
-	struct hooks *h = arg;
-	int rc = 0;
-
-	while (rc != -ECANCELED) {
-		rc = await_notice(h);
-		note_trouble(rc);
-		if (rc != -ECANCELED)
-			rc = await_sleep(rc > 0 ? 0 : PAUSE_MS);
-	}
-	h->reading = NULL;
-}
-
-struct hooks *hooks_start(struct loop *l, struct metadb *db)
-{
-	struct hooks *h = xcalloc(1, sizeof(*h));
-
-	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-		fatal("libcurl cannot be used");
-	if (cidr_list_parse(settings()->keeper_hook_networks, &h->allowed) < 0)
-		fatal("keeper.hook_networks was not checked by main()");
-	h->db = db;
-	h->threads = thread_pool_new(l, "webhooks", SENDERS);
-	h->loop = l;
-	for (int i = 0; i < SENDERS; i++)
-		h->sender[i].hooks = h;
-	h->reading = task_spawn(l, "webhooks", NULL, hooks_read_task, h);
-	h->claiming = task_spawn(l, "webhooks due", NULL, hooks_claim_task, h);
-	if (h->reading == NULL || h->claiming == NULL)
-		fatal("no tasks for webhooks");
-	return h;
-}
-
-void hooks_stop(struct hooks *h)
-{
-	if (h->reading != NULL)
-		task_cancel(h->reading);
-	if (h->claiming != NULL)
-		task_cancel(h->claiming);
 	for (int i = 0; i < SENDERS; i++)
 		if (h->sender[i].task != NULL)
 			task_cancel(h->sender[i].task);
 }
 
-void hooks_free(struct hooks *h)
+static void free_threads(void *state)
 {
-	if (h == NULL)
-		return;
+	struct hooks *h = state;
+
 	thread_pool_free(h->threads);
-	free(h);
+}
+
+static void init_delivery(struct job *job, struct hooks *h)
+{
+	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+		fatal("libcurl cannot be used");
+	if (cidr_list_parse(settings()->keeper_hook_networks, &h->allowed) < 0)
+		fatal("keeper.hook_networks was not checked by main()");
+	h->db = job->keeper->db;
+	h->loop = job->keeper->loop;
+	h->threads = thread_pool_new(h->loop, "webhooks", SENDERS);
+	for (int i = 0; i < SENDERS; i++)
+		h->sender[i].hooks = h;
+	job->stop = cancel_senders;
+	job->cleanup = free_threads;
+}
+
+/* Waits here instead of sleeping for an interval, so that a finished sender can wake it. */
+int await_webhook_delivery_job(struct job *job)
+{
+	struct hooks *h = job_state(job, sizeof(*h));
+	int rc;
+
+	if (h->threads == NULL)
+		init_delivery(job, h);
+	rc = h->busy == SENDERS ? 0 : await_claim(h);
+	log_failure(rc);
+	return rc > 0 || rc == -ECANCELED ? rc : await_chance(h);
+}
+
+/* Turns new audit events into messages, and deletes old messages. */
+int await_webhook_events_job(struct job *job)
+{
+	int64_t *next_expiry = job_state(job, sizeof(*next_expiry));
+	int rc = await_hooks_read(job->keeper->db);
+
+	if (rc >= 0 && clock_now_ms() >= *next_expiry) {
+		int expired = await_hooks_forget(job->keeper->db);
+
+		if (expired == 0)
+			*next_expiry = clock_now_ms() + FORGET_MS;
+		if (expired < 0)
+			rc = expired;
+	}
+	return rc == ERR_UNAVAILABLE ? 0 : rc;
 }

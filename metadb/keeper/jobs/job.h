@@ -1,0 +1,42 @@
+/*
+ * Background jobs of the keeper. Each row of job_table.h runs in its own task, which calls the
+ * row's function repeatedly until the keeper stops. One call is a round.
+ */
+#pragma once
+
+#include "metadb/keeper/keeper.h"
+
+/* A job's rounds are skipped while its requirement is not met. */
+enum job_requirement {
+	JOB_REQUIRES_NOTHING,
+	JOB_REQUIRES_DATABASE, /* PostgreSQL is reachable and has the required schema */
+	JOB_REQUIRES_CLUSTER,  /* in addition, it is adopted and the cluster map is loaded */
+};
+
+/* What a job's function receives. It may set the last three members. */
+struct job {
+	struct keeper *keeper;
+	void *state; /* see job_state() */
+	/* The sleep after this round, unless it reports a backlog. Preset to the interval. */
+	int64_t delay_ms;
+	/* Called at shutdown, to interrupt work that cancelling the job's task does not. */
+	void (*stop)(void *state);
+	/* Called after all tasks have ended, to release what the state refers to. */
+	void (*cleanup)(void *state);
+};
+
+/* Memory that persists between the job's rounds: zeroed at first, freed by jobs_free(). */
+void *job_state(struct job *job, size_t size);
+
+/* A round returns 0, a positive number if more work is waiting, or an error, which is logged.
+ */
+#define JOB(name, function, ...) int function(struct job *job) MUST_CHECK;
+#include "metadb/keeper/jobs/job_table.h"
+#undef JOB
+
+/* Spawns all jobs and sets k->jobs. Returns -EAGAIN if the task limit is reached. */
+int jobs_start(struct keeper *k) MUST_CHECK;
+/* Cancels all jobs. Their tasks end in later turns of the event loop. */
+void jobs_stop(struct jobs *jobs);
+/* No task may be running. Accepts NULL. */
+void jobs_free(struct jobs *jobs);

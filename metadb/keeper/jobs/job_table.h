@@ -1,0 +1,24 @@
+/*
+ * The keeper's background jobs, in start order:
+ *
+ *   JOB(name, function, requires, interval_ms, backlog_ms)
+ *
+ * `requires` is a member of enum job_requirement without its prefix. The job sleeps for
+ * `backlog_ms` after a round that returned a positive number, and otherwise for `interval_ms`.
+ * Both are evaluated once, at startup. README.md explains how to add a job.
+ */
+/* clang-format off */
+JOB("bootstrap",          await_bootstrap_job,          NOTHING,  2000, 0)
+JOB("reconcile",          await_reconcile_job,          CLUSTER,  1000, 0)
+JOB("gc",                 await_gc_job,                 CLUSTER,  1000, 0)
+JOB("permission changes", await_permission_changes_job, NOTHING,  6 * AUTH_CACHE_MS, 0)
+JOB("retention",          await_retention_job,          CLUSTER,  2000, 100)
+JOB("download totals",    await_download_totals_job,    DATABASE, settings()->keeper_downloads_interval, 0)
+JOB("usage totals",       await_usage_totals_job,       DATABASE, settings()->keeper_downloads_interval, 0)
+JOB("quota totals",       await_quota_totals_job,       CLUSTER,  2000, 100)
+JOB("webhooks",           await_webhook_events_job,     NOTHING,  2000, 0)
+JOB("webhooks due",       await_webhook_delivery_job,   NOTHING,  0, 0) /* waits in its function */
+JOB("forges",             await_forge_job,              NOTHING,  2000, 0)
+JOB("moves",              await_moves_job,              CLUSTER,  2000, 100)
+JOB("starts",             await_restart_check_job,      CLUSTER,  2000, 100)
+/* clang-format on */
