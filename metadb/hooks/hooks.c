@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 
 #define READ_MAX   5000
 #define FORGET_MAX 1000
@@ -86,56 +87,25 @@ int await_hook_get(struct metadb *db, struct arena *a, const struct hook_place *
 int await_hook_set(struct metadb *db, const struct actor *who, const struct hook_place *at,
 		   struct hook *h)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_set(" ACTOR_SQL ", $5, $6, $7, $8, $9, "
-					  "$10, $11, $12, $13, $14, $15)");
-	int rc;
-
-	pg_bind_actor(s, who);
-	if (h->id == 0)
-		pg_bind_null(s, PG_INT8);
-	else
-		pg_bind_int8(s, h->id);
-	bind_place(s, at);
-	pg_bind_text(s, h->url);
-	pg_bind_text(s, h->secret);
-	pg_bind_texts(s, h->events, h->events_count);
-	pg_bind_int2(s, h->format);
-	pg_bind_bool(s, h->form);
-	pg_bind_bool(s, h->insecure);
-	pg_bind_bool(s, h->active);
-	pg_bind_text(s, h->origin);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		h->id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_int64(db,
+			      DB_WRITE("SELECT hook_set(" ACTOR_SQL ", $5, $6, $7, $8, $9, "
+				       "$10, $11, $12, $13, $14, $15)",
+				       who, db_id(h->id), db_id(at->account_id),
+				       db_id(at->package_id), h->url, h->secret,
+				       db_texts(h->events, h->events_count), db_int2(h->format),
+				       h->form, h->insecure, h->active, h->origin),
+			      &h->id);
 }
 
 int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_delete(" ACTOR_SQL ", $5)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, id);
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT hook_delete(" ACTOR_SQL ", $5)", who, id));
 }
 
 int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, const char *url)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_ping($1, $2, $3)");
-
-	pg_bind_int8(s, id);
-	pg_bind_text(s, url);
-	pg_bind_int8(s, who->account_id);
-	return await_done(tx, a);
+	return await_db_exec(
+		db, DB_WRITE("SELECT hook_ping($1, $2, $3)", id, url, who->account_id));
 }
 
 int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
@@ -163,21 +133,11 @@ int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_
 int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t delivery,
 			const char **json)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_delivery_json(d, true)::text "
-					  "FROM hook_delivery d WHERE d.id = $2 "
-					  "AND d.hook_id = $1");
-	int rc;
-
-	pg_bind_int8(s, id);
-	pg_bind_int8(s, delivery);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	*json = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	return pg_tx_error(tx);
+	return await_db_text(db, a,
+			     DB_READ("SELECT hook_delivery_json(d, true)::text "
+				     "FROM hook_delivery d WHERE d.id = $2 AND d.hook_id = $1",
+				     id, delivery),
+			     json);
 }
 
 int await_hook_redeliver(struct metadb *db, int64_t id, int64_t delivery)
@@ -191,24 +151,14 @@ int await_hook_redeliver(struct metadb *db, int64_t id, int64_t delivery)
 	return await_yes(tx, a, ERR_NOT_FOUND);
 }
 
-/* The statement's answer, a number. */
-static int await_step(struct metadb *db, const char *sql, int32_t most)
-{
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int4(pg_tx_add(tx, sql), most);
-	return await_number(tx, a);
-}
-
 int await_hooks_read(struct metadb *db)
 {
-	return await_step(db, "SELECT hooks_read($1)::int", READ_MAX);
+	return await_db_count(db, DB_WRITE("SELECT hooks_read($1)::int", READ_MAX));
 }
 
 int await_hooks_forget(struct metadb *db)
 {
-	int rc = await_step(db, "SELECT hooks_forget($1)", FORGET_MAX);
+	int rc = await_db_count(db, DB_WRITE("SELECT hooks_forget($1)", FORGET_MAX));
 
 	return rc < 0 ? rc : rc == FORGET_MAX;
 }

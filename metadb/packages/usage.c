@@ -2,6 +2,7 @@
 #include "metadb/packages/usage.h"
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 
 #define COLUMNS \
 	"coalesce(live, -1), coalesce(live_alone, -1), coalesce(gone, -1), owned, complete "
@@ -69,21 +70,16 @@ static void take_package(void *element, struct pg_rows *r, int row)
 int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, int most,
 			struct package_usage **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT name, live, gone FROM usage_largest($1, $2)");
 	int rc;
 
-	pg_bind_int8(s, account_id);
-	pg_bind_int4(s, most);
-	*out = await_pg_list(tx, sizeof(**out), take_package, &rc);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT name, live, gone FROM usage_largest($1, $2)", account_id, most),
+		take_package, sizeof(**out), &rc);
 	return rc;
 }
 
 int await_usage_aggregate(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int4(pg_tx_add(tx, "SELECT usage_fold($1)"), USAGE_BATCH);
-	return await_bool(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT usage_fold($1)", USAGE_BATCH));
 }

@@ -15,6 +15,7 @@ function(packhouse_db_test name)
 endfunction()
 
 packhouse_db_test(rows)
+packhouse_db_test(query)
 packhouse_db_test(uploads)
 packhouse_db_test(manifests)
 packhouse_db_test(sparse_indexes)

@@ -1,0 +1,170 @@
+/* One-call queries, built on the transactions of pg_tx.h. */
+#include "metadb/core/query.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/core/metadb_private.h"
+#include "proto/base/log.h"
+
+static void bind_param(struct pg_stmt *s, const struct db_param *p)
+{
+	switch (p->type) {
+	case DB_PARAM_BOOL:
+		pg_bind_bool(s, p->number);
+		break;
+	case DB_PARAM_INT2:
+		pg_bind_int2(s, (int)p->number);
+		break;
+	case DB_PARAM_INT4:
+		pg_bind_int4(s, (int32_t)p->number);
+		break;
+	case DB_PARAM_INT8:
+	case DB_PARAM_ID:
+		if (p->type == DB_PARAM_ID && p->number == 0)
+			pg_bind_null(s, PG_INT8);
+		else
+			pg_bind_int8(s, p->number);
+		break;
+	case DB_PARAM_TEXT:
+		pg_bind_text(s, p->data);
+		break;
+	case DB_PARAM_BYTES:
+		pg_bind_bytes(s, p->data, (size_t)p->number);
+		break;
+	case DB_PARAM_DIGEST:
+		pg_bind_digest(s, p->data);
+		break;
+	case DB_PARAM_ACTOR:
+		pg_bind_actor(s, p->data);
+		break;
+	case DB_PARAM_ARRAY:
+		pg_bind_array(s, (struct pg_array *)p->data);
+		break;
+	case DB_PARAM_INT8S:
+		pg_bind_int8s(s, p->data, (size_t)p->number);
+		break;
+	case DB_PARAM_TEXTS:
+		pg_bind_texts(s, p->data, (size_t)p->number);
+		break;
+	}
+}
+
+/* Does not parse the SQL: a $n inside a quoted string counts, too. */
+static long highest_placeholder(const char *sql)
+{
+	long highest = 0;
+
+	while ((sql = strchr(sql, '$')) != NULL) {
+		long n = strtol(++sql, NULL, 10);
+
+		if (n > highest)
+			highest = n;
+	}
+	return highest;
+}
+
+/* Returns NULL if the parameter count is wrong. PostgreSQL would ignore surplus parameters. */
+static struct pg_tx *prepare(struct metadb *db, struct arena *a, const struct db_query *q)
+{
+	struct pg_tx *tx = pg_tx_new(db, a, q->effect);
+	struct pg_stmt *s = pg_tx_add(tx, q->param[0].data);
+	char quoted[256];
+
+	for (size_t i = 1; i < q->count; i++)
+		bind_param(s, &q->param[i]);
+	if (s->count == highest_placeholder(s->sql))
+		return tx;
+	log_error("SQL statement has the wrong number of parameters",
+		  "expected=%ld bound=%d sql=%s", highest_placeholder(s->sql), s->count,
+		  log_quote(quoted, sizeof(quoted), s->sql, strlen(s->sql)));
+	return NULL;
+}
+
+int await_db_row(struct metadb *db, struct arena *a, const struct db_query *q,
+		 db_row_reader *read, void *out)
+{
+	struct pg_tx *tx = prepare(db, a, q);
+	int rc = tx == NULL ? -EINVAL : await_pg_tx(tx);
+
+	if (rc < 0 || read == NULL)
+		return rc;
+	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
+		return ERR_NOT_FOUND;
+	read(out, pg_tx_rows(tx, 0), 0);
+	return pg_tx_error(tx);
+}
+
+void *await_db_rows(struct metadb *db, struct arena *a, const struct db_query *q,
+		    db_row_reader *read, size_t size, int *rc)
+{
+	struct pg_tx *tx = prepare(db, a, q);
+
+	*rc = -EINVAL;
+	return tx == NULL ? NULL : await_pg_list(tx, size, read, rc);
+}
+
+/* For results that hold no pointers, and so need no arena from the caller. */
+static int await_scalar(struct metadb *db, const struct db_query *q, db_row_reader *read,
+			void *out)
+{
+	struct arena *a = arena_new();
+	int rc = await_db_row(db, a, q, read, out);
+
+	arena_free(a);
+	return rc;
+}
+
+static void read_bool(void *out, struct pg_rows *r, int row)
+{
+	*(bool *)out = pg_bool(r, row, 0);
+}
+
+static void read_int64(void *out, struct pg_rows *r, int row)
+{
+	*(int64_t *)out = pg_int(r, row, 0);
+}
+
+static void read_text(void *out, struct pg_rows *r, int row)
+{
+	*(const char **)out = pg_text(r, row, 0);
+}
+
+int await_db_exec(struct metadb *db, const struct db_query *q)
+{
+	return await_scalar(db, q, NULL, NULL);
+}
+
+int await_db_bool(struct metadb *db, const struct db_query *q)
+{
+	bool value = false;
+	int rc = await_scalar(db, q, read_bool, &value);
+
+	return rc < 0 ? rc : value;
+}
+
+int await_db_int64(struct metadb *db, const struct db_query *q, int64_t *out)
+{
+	return await_scalar(db, q, read_int64, out);
+}
+
+int await_db_count(struct metadb *db, const struct db_query *q)
+{
+	int64_t value = 0;
+	int rc = await_db_int64(db, q, &value);
+
+	if (rc < 0)
+		return rc;
+	if (value >= 0 && value <= INT_MAX)
+		return (int)value;
+	log_error("SQL statement returned a count that is out of range", "count=%lld",
+		  (long long)value);
+	return ERR_PROTOCOL;
+}
+
+int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
+		  const char **out)
+{
+	return await_db_row(db, a, q, read_text, out);
+}
