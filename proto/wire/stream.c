@@ -351,11 +351,6 @@ bool wire_stream_up(const struct wire_stream *s)
 	return s->state == UP;
 }
 
-const struct peer_key *wire_stream_key(const struct wire_stream *s)
-{
-	return &s->side.key;
-}
-
 void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 		      struct wire_stream_out *o)
 {

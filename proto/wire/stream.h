@@ -63,8 +63,6 @@ struct wire_stream *wire_stream_new(struct loop *l, struct buf_pool *pool, int f
 void wire_stream_close(struct wire_stream *s);
 
 bool wire_stream_up(const struct wire_stream *s);
-/* The client's key; not set without TLS. */
-const struct peer_key *wire_stream_key(const struct wire_stream *s);
 /* Messages leave in the order in which they were sent. */
 void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 		      struct wire_stream_out *o);

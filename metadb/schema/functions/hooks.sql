@@ -36,11 +36,6 @@ CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE s
 	SELECT to_char(moment AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
 $$;
 
-CREATE OR REPLACE FUNCTION hook_link(alg smallint, dig bytea, media text, size bigint) RETURNS jsonb LANGUAGE sql
-IMMUTABLE AS $$
-	SELECT jsonb_build_object('digest', digest_text(alg, dig), 'media_type', media, 'size', size)
-$$;
-
 -- What a manifest refers to, as GitHub tells it; of an index, and of what takes long to read, nothing.
 CREATE OR REPLACE FUNCTION hook_manifest(m manifest, uri text) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
