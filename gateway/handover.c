@@ -11,9 +11,10 @@
 #include <unistd.h>
 
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 #define VERSION	  "1"
-#define ANSWER_MS 5000
+#define ANSWER_MS peer_timeout_ms(5000)
 #define SEND_MS	  1000
 #define BACKLOG	  8
 

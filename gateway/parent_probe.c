@@ -11,8 +11,9 @@
 #include "gateway/net/tls.h"
 #include "gateway/parent_private.h"
 #include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
 
-#define DUMP_MS 1000
+#define DUMP_MS peer_timeout_ms(1000)
 #define SEND_MS 50
 
 /* Does this worker's own state keep it from serving, and not what it needs? */

@@ -12,11 +12,12 @@
 #include "gateway/transfer/blob_read.h"
 #include "metadb/registry/lookups.h"
 #include "proto/async/buf.h"
+#include "proto/settings/settings.h"
 
 /* The longest wait for a piece, so that slow storage does not hold up who wants the labels of
  * an image only.
  */
-#define CONFIG_WAIT_MS 2000
+#define CONFIG_WAIT_MS peer_timeout_ms(2000)
 
 /* Memory for a config, of the one budget. */
 struct room {

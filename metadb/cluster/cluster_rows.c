@@ -287,13 +287,14 @@ int await_cluster_figures(struct metadb *db, struct cluster_figures *out)
 		      "wanted, alive, "
 		      "(SELECT count(DISTINCT part) FROM partition_owes), "
 		      "(SELECT count(DISTINCT part) FROM partition_owes WHERE urgent "
-		      "AND ($1 = 0 OR stamp <= $1)), "
+		      "AND ($2 = 0 OR stamp <= $2)), "
 		      "(SELECT last_value FROM partition_owes_stamp), "
 		      "(SELECT count(*) FROM upload), "
 		      "(SELECT coalesce(bit_xor(incarnation), 0) FROM keeper) "
 		      "FROM (SELECT count(*) AS wanted, count(*) FILTER "
-		      "(WHERE seen_at > now() - interval '15 seconds') AS alive "
+		      "(WHERE seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ") AS alive "
 		      "FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves)) n");
+	pg_bind_heartbeat_timeout(s);
 	pg_bind_int8(s, out->newest_stamp);
 	rc = await_pg_tx(tx);
 	if (rc == 0) {

@@ -99,17 +99,20 @@ static int take_map(struct layout *l, struct pg_rows *r)
 static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	struct pg_stmt *s;
 	int rc;
 
 	*out = (struct layout){0};
 	pg_tx_add(tx, "SELECT epoch, parts, created_at > now() - " EPOCH_PAUSE
 		      ", reason FROM cluster_map ORDER BY epoch DESC LIMIT 1");
-	pg_tx_add(tx,
-		  "SELECT id, state, leaves, seen_at > now() - interval '15 seconds', name, "
-		  "host, zone, coalesce(nullif(counted_bytes, 0), total_bytes) / 100 * weight, "
-		  "used_bytes, weight, uuid::text, "
-		  "(extract(epoch FROM now() - seen_at) * 1000)::bigint, silent_ms, "
-		  "total_bytes FROM node WHERE retired_at IS NULL ORDER BY id");
+	s = pg_tx_add(
+		tx,
+		"SELECT id, state, leaves, seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ", name, "
+		"host, zone, coalesce(nullif(counted_bytes, 0), total_bytes) / 100 * weight, "
+		"used_bytes, weight, uuid::text, "
+		"(extract(epoch FROM now() - seen_at) * 1000)::bigint, silent_ms, "
+		"total_bytes FROM node WHERE retired_at IS NULL ORDER BY id");
+	pg_bind_heartbeat_timeout(s);
 	pg_tx_add(tx,
 		  "SELECT m.part, m.from_node, m.to_node, m.why, m.filled_at IS NOT NULL "
 		  "AND m.to_incarnation = n.incarnation, "

@@ -158,13 +158,15 @@ static void take_life(void *element, struct pg_rows *r, int i)
 int await_node_lives(struct metadb *db, struct arena *a, struct node_life **out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	struct pg_stmt *s;
 	int rc;
 
-	pg_tx_add(tx, "SELECT id, incarnation, compared_incarnation = incarnation, "
-		      "seen_at < now() - interval '15 seconds' FROM node "
-		      "WHERE retired_at IS NULL AND EXISTS (SELECT FROM node "
-		      "WHERE retired_at IS NULL AND incarnation <> compared_incarnation) "
-		      "ORDER BY id");
+	s = pg_tx_add(tx, "SELECT id, incarnation, compared_incarnation = incarnation, "
+			  "seen_at < now() - " HEARTBEAT_TIMEOUT_SQL " FROM node "
+			  "WHERE retired_at IS NULL AND EXISTS (SELECT FROM node "
+			  "WHERE retired_at IS NULL AND incarnation <> compared_incarnation) "
+			  "ORDER BY id");
+	pg_bind_heartbeat_timeout(s);
 	*out = await_pg_list(tx, sizeof(**out), take_life, &rc);
 	return rc;
 }

@@ -148,8 +148,10 @@ int await_silence_count(struct metadb *db, int64_t interval_ms, int64_t back_aft
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT silence_count($1, $2)");
+	struct pg_stmt *s =
+		pg_tx_add(tx, "SELECT nodes_count_downtime(" HEARTBEAT_TIMEOUT_SQL ", $2, $3)");
 
+	pg_bind_heartbeat_timeout(s);
 	pg_bind_int8(s, interval_ms);
 	pg_bind_int8(s, back_after_ms);
 	return await_number(tx, a);
@@ -160,12 +162,14 @@ int await_nodes_give_up(struct metadb *db, const uint16_t *node, size_t count,
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT nodes_give_up($1, $2)");
+	struct pg_stmt *s =
+		pg_tx_add(tx, "SELECT nodes_mark_out(" HEARTBEAT_TIMEOUT_SQL ", $2, $3)");
 	struct pg_array ids;
 
 	pg_array_init(&ids, a, PG_INT4, count);
 	for (size_t i = 0; i < count; i++)
 		pg_array_int4(&ids, node[i]);
+	pg_bind_heartbeat_timeout(s);
 	pg_bind_array(s, &ids);
 	pg_bind_int8(s, out_after_ms);
 	return await_number(tx, a);

@@ -6,8 +6,6 @@
 #include "metadb/cluster/layout.h"
 #include "metadb/core/metadb_private.h"
 
-#define LATELY "interval '15 seconds'"
-
 static void read_nodes(struct pg_rows *r, struct arena *a, struct storage_state *out)
 {
 	out->nodes = (size_t)pg_rows_count(r);
@@ -41,15 +39,18 @@ static void read_debts(struct pg_rows *r, struct arena *a, struct storage_state 
 int await_storage_state(struct metadb *db, struct arena *a, struct storage_state *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	struct pg_stmt *s;
 	int rc;
 
 	memset(out, 0, sizeof(*out));
-	pg_tx_add(tx, "SELECT id, uuid::text, name, zone, weight, seen_at > now() - " LATELY
-		      ", greatest(extract(epoch FROM now() - seen_at), 0)::bigint, "
-		      "total_bytes, used_bytes, host, state, leaves FROM node "
-		      "WHERE retired_at IS NULL ORDER BY name");
+	s = pg_tx_add(tx, "SELECT id, uuid::text, name, zone, weight, "
+			  "seen_at > now() - " HEARTBEAT_TIMEOUT_SQL
+			  ", greatest(extract(epoch FROM now() - seen_at), 0)::bigint, "
+			  "total_bytes, used_bytes, host, state, leaves FROM node "
+			  "WHERE retired_at IS NULL ORDER BY name");
+	pg_bind_heartbeat_timeout(s);
 	pg_tx_add(tx, "SELECT part, node FROM partition_owes WHERE urgent AND node <> 0 "
-		      "AND since < now() - " LATELY);
+		      "AND since < now() - interval '15 seconds'");
 	pg_tx_add(tx, "SELECT coalesce(extract(epoch FROM moves_paused_until), 0)::bigint, "
 		      "coalesce(extract(epoch FROM out_paused_until), 0)::bigint, zone_copies "
 		      "FROM cluster");

@@ -3,6 +3,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 bool metadb_up(const struct metadb *db, FILE *why)
 {
@@ -36,6 +37,11 @@ uint64_t metadb_reconnects(const struct metadb *db)
 struct pg_pool *metadb_pool(struct metadb *db)
 {
 	return db->pool;
+}
+
+void pg_bind_heartbeat_timeout(struct pg_stmt *s)
+{
+	pg_bind_int8(s, settings()->keeper_heartbeat_timeout);
 }
 
 void pg_bind_actor(struct pg_stmt *s, const struct actor *who)

@@ -51,6 +51,11 @@ enum registry_mode mode_from_row(struct metadb *db, struct pg_rows *r, int row, 
 
 extern const struct batch_kind lookup_modes_kind; /* metadb/core/modes.c */
 
+/* keeper.heartbeat_timeout as an interval, in a statement whose first parameter is bound by
+ * pg_bind_heartbeat_timeout(). */
+#define HEARTBEAT_TIMEOUT_SQL "($1 * interval '1 millisecond')"
+void pg_bind_heartbeat_timeout(struct pg_stmt *s);
+
 /* Parameters of the type `actor` in the SQL functions: ROW($1, $2, $3, $4)::actor. */
 #define ACTOR_SQL "ROW($1, $2, $3, $4)::actor"
 void pg_bind_actor(struct pg_stmt *s, const struct actor *who);

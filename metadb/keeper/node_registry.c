@@ -11,6 +11,7 @@
 #include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "metadb/cluster/partitions.h"
 #include "metadb/keeper/clone_detect.h"
@@ -25,7 +26,7 @@
 #include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
 
-#define REFRESH_MS 5000
+#define REFRESH_MS MIN(5000, settings()->keeper_heartbeat_timeout / 3)
 #define BEATS_MS   1000
 #define SWEEP_MS   10000
 #define FRAME_MAX  ((size_t)16 * 1024)

@@ -17,12 +17,14 @@
 #include "metadb/pg/watchdog.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
 
 #define TICK_MS	       50
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
 #define TRIES_MAX      4
 #define YIELD_TICKS    2 /* after a deadlock */
+#define DOWN_TICKS     3 /* a job's wait in the queue once the server is known to be down */
 /* So many connections are opened as soon as a job waits, the others when one has waited for
  * LATE_TICKS: PostgreSQL works no faster with more of them, but each costs it some 8 MB. */
 #define READY_MAX  4
@@ -276,11 +278,11 @@ static bool is_short(const struct pg_pool *p)
  * known to be down. */
 static int64_t queue_limit_ticks(const struct pg_pool *p)
 {
+	int64_t limit = settings()->database_reconnect_timeout / TICK_MS;
+
 	if (slots_up(p) > 0 || !p->tried)
 		return INT64_MAX;
-	if (p->ticks - p->down_since >= PG_DOWN_MS / TICK_MS)
-		return PG_DOWN_FAST_MS / TICK_MS;
-	return PG_DOWN_MS / TICK_MS;
+	return p->ticks - p->down_since >= limit ? DOWN_TICKS : limit;
 }
 
 static void fail_expired(struct pg_pool *p)

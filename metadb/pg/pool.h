@@ -4,10 +4,10 @@
  * Connections are opened on demand and reopened with a back-off; the pool always keeps, or
  * tries to open, at least one. Others are closed when nobody has needed them for PG_IDLE_MS:
  * each costs the server some 8 MB. A job fails with ERR_UNAVAILABLE at its deadline, or after
- * PG_DOWN_MS without any connection, but not before the first attempt to connect has ended; a
- * server that does not answer counts as one without connections (metadb/pg/watchdog.h). Jobs
- * that a deadlock has rolled back, and reads whose connection was lost, are retried a few
- * times. Loop thread only.
+ * database.reconnect_timeout without any connection, but not before the first attempt to
+ * connect has ended; a server that does not answer counts as one without connections
+ * (metadb/pg/watchdog.h). Jobs that a deadlock has rolled back, and reads whose connection was
+ * lost, are retried a few times. Loop thread only.
  */
 #pragma once
 
@@ -18,8 +18,6 @@
 
 #include "metadb/pg/conn.h"
 
-#define PG_DOWN_MS	900
-#define PG_DOWN_FAST_MS 150 /* once there has been no connection for PG_DOWN_MS */
 /* What is cached about rights counts no more when a connection is opened, so it is rare. */
 #define PG_IDLE_MS 600000
 

@@ -7,8 +7,13 @@
 #include <stdlib.h>
 
 #include "metadb/pg/timeout.h"
+#include "proto/settings/settings.h"
 
-#define DEADLINE_MS 60000 /* our timer is faster */
+#define QUIET_MS  (settings()->database_stall_timeout / 5)
+#define ANSWER_MS (settings()->database_stall_timeout - QUIET_MS)
+/* For connecting and for the probe. It must not expire first, which would count as a response.
+ */
+#define DEADLINE_MS (12 * settings()->database_stall_timeout)
 
 struct pg_watchdog {
 	struct pg_conn_options options;
@@ -76,8 +81,8 @@ static void on_timer(void *arg)
 		hang_up(s);
 		return;
 	}
-	if (now - s->answered_ms < PG_WATCHDOG_QUIET_MS) {
-		timer_start(&s->timer, s->answered_ms + PG_WATCHDOG_QUIET_MS - now);
+	if (now - s->answered_ms < QUIET_MS) {
+		timer_start(&s->timer, s->answered_ms + QUIET_MS - now);
 		return;
 	}
 	s->probing = true;
@@ -86,7 +91,7 @@ static void on_timer(void *arg)
 		pg_conn_open(s->conn);
 	else if (pg_conn_idle(s->conn))
 		send_probe(s);
-	pg_timeout_start(&s->timeout, PG_WATCHDOG_ANSWER_MS);
+	pg_timeout_start(&s->timeout, ANSWER_MS);
 }
 
 static void on_timeout(void *arg)
@@ -97,7 +102,7 @@ static void on_timeout(void *arg)
 	s->probing = false;
 	if (silent)
 		hang_up(s);
-	timer_start(&s->timer, PG_WATCHDOG_QUIET_MS);
+	timer_start(&s->timer, QUIET_MS);
 	if (silent)
 		s->on_silent(s->arg);
 }
@@ -108,7 +113,7 @@ void pg_watchdog_begin(struct pg_watchdog *s)
 		return;
 	note_answer(s);
 	if (!s->probing && !timer_running(&s->timer))
-		timer_start(&s->timer, PG_WATCHDOG_QUIET_MS);
+		timer_start(&s->timer, QUIET_MS);
 }
 
 void pg_watchdog_end(struct pg_watchdog *s)
@@ -131,6 +136,7 @@ struct pg_watchdog *pg_watchdog_new(struct loop *l, const struct pg_conn_options
 	s->arg = arg;
 	s->options = *o;
 	s->options.known_addresses = true; /* a slow DNS is no silence of the server */
+	s->options.connect_timeout_ms = DEADLINE_MS;
 	s->conn = pg_conn_new(l, &s->options, servers, &handler, s);
 	timer_init(&s->timer, l, on_timer, s);
 	pg_timeout_init(&s->timeout, l, on_timeout, s);

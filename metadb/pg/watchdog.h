@@ -2,17 +2,14 @@
  * Detects a server that has stopped answering: it hangs or is cut off from the network, while
  * its sockets seem to be fine.
  *
- * If jobs run and no answer has come for PG_WATCHDOG_QUIET_MS, the watchdog sends "SELECT 1" on
- * a connection of its own, so that a slow statement is not mistaken for a dead server. If
- * nothing answers within PG_WATCHDOG_ANSWER_MS, it calls on_silent. Not for a pgbouncer, which
- * lets the probe wait behind long statements of others. Loop thread only.
+ * If jobs run and no answer has come for a fifth of database.stall_timeout, the watchdog sends
+ * "SELECT 1" on a connection of its own, so that a slow statement is not mistaken for a dead
+ * server. If nothing answers within the rest of that time, it calls on_silent. Not for a
+ * pgbouncer, which lets the probe wait behind long statements of others. Loop thread only.
  */
 #pragma once
 
 #include "metadb/pg/conn.h"
-
-#define PG_WATCHDOG_QUIET_MS  1000
-#define PG_WATCHDOG_ANSWER_MS 4000
 
 struct pg_watchdog;
 

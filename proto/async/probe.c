@@ -18,8 +18,9 @@
 #include "proto/async/loop_event.h"
 #include "proto/base/address.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
-#define TIMEOUT_S 5
+#define TIMEOUT_S (peer_timeout_ms(5000) / 1000)
 #define HEAD_MAX  8192
 #define BACKLOG	  128
 

@@ -26,13 +26,14 @@
 #include "proto/async/zsock_private.h"
 #include "proto/base/address.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 #define MESSAGES_A_PASS	     64
 #define RECONNECT_MIN_MS     50
 #define RECONNECT_MAX_MS     1000
-#define HEARTBEAT_MS	     5000
-#define HEARTBEAT_TIMEOUT_MS 20000
-#define HANDSHAKE_MS	     5000
+#define HEARTBEAT_MS	     peer_timeout_ms(5000)
+#define HEARTBEAT_TIMEOUT_MS peer_timeout_ms(20000)
+#define HANDSHAKE_MS	     peer_timeout_ms(5000)
 #define CONNECT_MS	     3000 /* a peer that was replaced does not even refuse */
 #define CURVE_BYTES	     64	  /* more than encryption adds to a frame */
 /* clang-format off */

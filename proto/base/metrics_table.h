@@ -107,7 +107,7 @@ METRIC(DATABASE_UP,      GAUGE,     "packhouse_process_database_connections", ""
 
 METRIC(KEEPER_EPOCH,     GAUGE,     "packhouse_keeper_epoch", "", "Newest epoch of the cluster map; 0: none yet")
 METRIC(KEEPER_NODES,     GAUGE,     "packhouse_keeper_nodes", "", "Storage daemons registered")
-METRIC(KEEPER_NODES_ALIVE, GAUGE,   "packhouse_keeper_nodes_alive", "", "Storage daemons that sent a heartbeat in the last 15 seconds")
+METRIC(KEEPER_NODES_ALIVE, GAUGE,   "packhouse_keeper_nodes_alive", "", "Storage daemons that sent a heartbeat within keeper.heartbeat_timeout")
 METRIC(KEEPER_OWING,     GAUGE,     "packhouse_keeper_partitions_owing", "", "Partitions that may be under-replicated")
 METRIC(KEEPER_LACKING,   GAUGE,     "packhouse_keeper_partitions_lacking", "", "Partitions that have been under-replicated for some seconds; 0: another daemon may be restarted")
 METRIC(KEEPER_UPLOADS,   GAUGE,     "packhouse_keeper_uploads_open", "", "Uploads neither finished nor expired")

@@ -8,13 +8,19 @@
 #include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 
-#define TIME_MAX_MS (30 * 86400000LL)
+#define TIME_MAX_MS		(30 * 86400000LL)
+#define PEER_TIMEOUT_DEFAULT_MS 3000
 
 static struct settings values;
 
 const struct settings *settings(void)
 {
 	return &values;
+}
+
+int peer_timeout_ms(int ms)
+{
+	return (int)(ms * values.cluster_peer_timeout / PEER_TIMEOUT_DEFAULT_MS);
 }
 
 const struct setting_row SETTING_ROWS[] = {
@@ -190,7 +196,8 @@ static void set_default_text(const struct setting_row *row)
 	*member = row->text;
 }
 
-void settings_reset(void)
+/* Also runs before main(), for programs that never call settings_load(). */
+__attribute__((constructor)) void settings_reset(void)
 {
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];

@@ -32,7 +32,14 @@ struct settings {
 #undef SETTING_FORM
 };
 
+/* The defaults, until settings_load() or settings_set() changes them. */
 const struct settings *settings(void);
+
+/*
+ * A timeout between Packhouse processes. It is `ms` at the default of cluster.peer_timeout, and
+ * grows and shrinks in proportion to that setting.
+ */
+int peer_timeout_ms(int ms);
 
 /*
  * Checks of one program beyond the form of each value. It calls settings_wrong() for each

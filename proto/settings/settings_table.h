@@ -20,12 +20,15 @@ SETTING_INT(database_pool, "database.pool", 6, 1, 500, "most connections to Post
 SETTING_BOOL(database_pooled, "database.pooled", false, "a pgbouncer with transaction pooling is in use")
 SETTING_TIME(database_timeout, "database.timeout", 5000, 100, 600000, "longest wait for an answer of PostgreSQL")
 SETTING_TIME(database_connect_timeout, "database.connect_timeout", 3000, 100, 60000, "longest wait for a new connection to PostgreSQL")
+SETTING_TIME(database_stall_timeout, "database.stall_timeout", 5000, 500, 600000, "If PostgreSQL responds to nothing for this long, not even to `SELECT 1` on a separate connection, a process closes all its connections and reconnects. Has no effect with `database.pooled`.")
+SETTING_TIME(database_reconnect_timeout, "database.reconnect_timeout", 900, 200, 600000, "How long requests wait for a new connection after a process has lost all its connections to PostgreSQL. After that, they fail with 503 without waiting until the server is back.")
 
 SETTING_INT(cluster_replicas, "cluster.replicas", 0, 0, 8, "copies of each chunk; 0: three, or as many as there are daemons")
 SETTING_FORM(cluster_daemons, "cluster.daemons", "", form_names, "names of the storage daemons, separated by commas, that must have announced themselves before a new registry starts to work")
 SETTING_FORM(cluster_keeper_keys, "cluster.keeper_keys", "", form_keys, "public keys of all keepers, separated by commas; `packhouse-metadb key` prints them. Storage daemons and keepers then listen only to who has a key of the cluster, and all they say is encrypted; empty: they listen to everybody")
 SETTING_FORM(cluster_key_file, "cluster.key_file", "", form_path, "file with the keys of this gateway or keeper, made when there is none; a storage daemon has its own in storage.dir")
 SETTING_FORM(cluster_token, "cluster.token", "", form_secret, "a secret that keepers and storage daemons share: a daemon with a new key joins only with it")
+SETTING_TIME(cluster_peer_timeout, "cluster.peer_timeout", 3000, 1000, 300000, "Gateways and keepers stop using a storage daemon that does not respond for this long. A closed connection is detected immediately. The other timeouts between Packhouse processes scale with this value; for example, a write without a quorum waits five times as long for a stalled daemon. Raise it on overloaded machines.")
 
 SETTING_FORM(keeper_bind, "keeper.bind", "127.0.0.1:0", form_endpoint, "address and port where storage daemons announce themselves")
 SETTING_FORM(keeper_open_bind, "keeper.open_bind", "", form_endpoint_if_any, "address and port where storage daemons without cluster.keeper_keys announce themselves beside keeper.bind, while a cluster gets keys; empty: none")
@@ -48,6 +51,7 @@ SETTING_FORM(keeper_hook_networks, "keeper.hook_networks", "", form_networks, "p
 SETTING_FORM(keeper_forges, "keeper.forges", "", form_path, "JSON file that says at which GitHub, Gitea or GitLab the members, teams and repositories of organizations are kept; the keeper follows them; empty: none")
 SETTING_TIME(keeper_forge_interval, "keeper.forge_interval", 600000, 1000, 86400000, "how often the keeper asks each of these")
 SETTING_FORM(keeper_forge_networks, "keeper.forge_networks", "", form_networks, "private addresses and networks (10.0.0.0/8), separated by commas, where these may be; all public ones may be asked")
+SETTING_TIME(keeper_heartbeat_timeout, "keeper.heartbeat_timeout", 15000, 5000, 600000, "A storage daemon is reported as unreachable when no keeper has recorded its heartbeat for this long. `keeper.out_after` counts from then.")
 SETTING_TIME(keeper_replace_after, "keeper.replace_after", 60000, 1000, 86400000, "a storage daemon must be silent for so long before an empty disk may take its place")
 SETTING_SIZE(keeper_move_rate, "keeper.move_rate", 64 * MIB, 1 * MIB, 64 * GIB, "most bytes a second that a disk gives and gets when copies are made; less while its users wait")
 SETTING_TIME(keeper_out_after, "keeper.out_after", 1800000, 0, 31536000000, "the copies of a storage daemon that is silent for so long are made anew on others; 0: never")
@@ -68,6 +72,7 @@ SETTING_SIZE(storage_compact_rate, "storage.compact_rate", 64 * MIB, 64 * KIB, 6
 SETTING_SIZE(storage_scrub_rate, "storage.scrub_rate", 20 * MIB, 64 * KIB, 64 * GIB, "most bytes a second that the scrub reads")
 SETTING_TIME(storage_scrub_age, "storage.scrub_age", 14 * 86400000LL, 60000, 366 * 86400000LL, "in this time every stored chunk is read once and verified")
 SETTING_INT(storage_threads, "storage.threads", 4, 1, 256, "threads that read and verify chunks")
+SETTING_TIME(storage_reservation_timeout, "storage.reservation_timeout", 5000, 100, 600000, "How long a storage daemon reserves memory for a chunk that a gateway has announced. A chunk that arrives later is still stored.")
 SETTING_BOOL(storage_local_reads, "storage.local_reads", true, "gateways on the daemon's machine that run as the same user read its files themselves, which is several times faster")
 
 SETTING_TEXT(gateway_name, "gateway.name", "gateway", "name of this gateway in logs")

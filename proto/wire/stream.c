@@ -18,11 +18,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/settings/settings.h"
+
 /* Received in one turn of the loop, before others have theirs. */
 #define TURN_BYTES ((size_t)2 << 20)
 /* Without an answer of the other side's kernel for so long, or with a peer that does not read,
  * the connection ends. */
-#define SILENCE_MS 20000
+#define SILENCE_MS peer_timeout_ms(20000)
 /* Then TLS takes a new key; AES-GCM is safe for some 380 GiB in such records (RFC 8446 §5.5).
  */
 #define KEY_BYTES ((uint64_t)64 << 30)

@@ -12,11 +12,12 @@
 #include <unistd.h>
 
 #include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
 #include "storage/client/client_private.h"
 #include "storage/client/mapping.h"
 
 #define RETRY_MS  5000
-#define ANSWER_MS 3000
+#define ANSWER_MS peer_timeout_ms(3000)
 /* What a socket does not take at once is compared again before it is sent. */
 #define CHECKED_BYTES (4 * WIRE_BLOCK)
 

@@ -11,21 +11,25 @@
  */
 #pragma once
 
+#include <sys/param.h>
+
+#include "proto/settings/settings.h"
 #include "proto/wire/link.h"
 #include "storage/client/client.h"
 #include "storage/client/local.h"
 #include "storage/client/read_link.h"
 #include "storage/client/rpc.h"
 
-/* A node is pinged every second. With more than a hundred of them that is less often, so that a
- * client sends a hundred pings a second at most, and silence is noticed as much later. */
-#define NODE_PING_MS	1000
+/* A node is pinged every second, and at least three times within NODE_SILENCE_MS. With more
+ * than a hundred of them that is less often, so that a client sends a hundred pings a second at
+ * most, and silence is noticed as much later. */
+#define NODE_PING_MS	MIN(1000, NODE_SILENCE_MS / 3)
 #define NODE_PINGS_MAX	100
-#define NODE_SILENCE_MS 3000
+#define NODE_SILENCE_MS peer_timeout_ms(3000)
 /* So long may the first connection for payload take. */
-#define NODE_CONNECT_MS 10000
+#define NODE_CONNECT_MS peer_timeout_ms(10000)
 /* A node that was silent for no longer may only stand still: writes wait for it. */
-#define NODE_PATIENCE_MS 15000
+#define NODE_PATIENCE_MS peer_timeout_ms(15000)
 /* Without any reply for so long, although requests are in flight, the node is stalled: copies
  * beyond the quorum that are not sent yet may be given up. */
 #define NODE_STALL_MS 1000

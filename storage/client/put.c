@@ -26,13 +26,14 @@
 #include <string.h>
 
 #include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
 #include "storage/client/client_private.h"
 #include "storage/client/placement.h"
 
 /* If the quorum is not reached after this time, spares are used for copies in flight. */
 #define PUT_SLOW_MS 1000
 /* How long a put waits for the new map after a refusal. */
-#define PUT_MAP_WAIT_MS 5000
+#define PUT_MAP_WAIT_MS peer_timeout_ms(5000)
 
 struct listener {
 	void (*fn)(void *arg, int rc);

@@ -8,10 +8,11 @@
 
 #include "proto/base/address.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
 #include "storage/client/client_private.h"
 
-#define CONNECT_MS 5000
+#define CONNECT_MS peer_timeout_ms(5000)
 #define AGAIN_MS   1000
 /* After an attempt that failed: a firewall may drop what comes to that port. */
 #define REFUSED_MS 30000

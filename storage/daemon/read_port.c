@@ -32,7 +32,7 @@
 #define PIECES_MAX   64 /* of a reader, which is not read beyond that */
 #define BACKLOG	     1024
 #define LOOK_MS	     5000
-#define HANDSHAKE_MS 10000
+#define HANDSHAKE_MS peer_timeout_ms(10000)
 
 struct reader {
 	struct read_port *port;

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "proto/settings/settings.h"
+
 #define BUCKETS 64
 
 struct ticket {
@@ -92,7 +94,7 @@ static void on_claim(void *arg)
 	t = xcalloc(1, sizeof(*t));
 	t->id = ++r->next_id == 0 ? ++r->next_id : r->next_id;
 	t->len = (uint32_t)w->claim.bytes;
-	t->until_ms = now + RESERVATION_MS;
+	t->until_ms = now + settings()->storage_reservation_timeout;
 	LIST_INSERT_HEAD(&r->bucket[t->id % BUCKETS], t, hash);
 	TAILQ_INSERT_TAIL(&r->tickets, t, link);
 	r->count++;

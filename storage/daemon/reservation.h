@@ -3,13 +3,12 @@
  *
  * A reservation is for a whole chunk or not granted, first come, first served. So two clients
  * with half a chunk each can never wait for each other. A reservation lasts until its chunk has
- * arrived, and RESERVATION_MS at most, because its client may have died. Loop thread only.
+ * arrived, and storage.reservation_timeout at most, because its client may have died. Loop
+ * thread only.
  */
 #pragma once
 
 #include "proto/async/buf.h"
-
-#define RESERVATION_MS 5000
 
 struct reservations;
 

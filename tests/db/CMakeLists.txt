@@ -6,9 +6,6 @@ target_link_libraries(packhouse_db_harness PUBLIC packhouse_metadb PkgConfig::CM
 # packhouse_db_test(NAME [OPTION OF with_postgres])
 function(packhouse_db_test name)
 	add_executable(test_db_${name} test_${name}.c)
-	if(NOT ARGN) # it shares a server, which may be busy
-		target_sources(test_db_${name} PRIVATE no_watchdog.c)
-	endif()
 	target_link_libraries(test_db_${name} PRIVATE packhouse_db_harness)
 	add_test(NAME db_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres ${ARGN}
 		$<TARGET_FILE:test_db_${name}>)

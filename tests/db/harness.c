@@ -12,6 +12,7 @@
 #include "metadb/hooks/hooks.h"
 #include "metadb/migrate/migrate.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 struct loop *h_loop;
 struct metadb *h_db;
@@ -36,8 +37,24 @@ static char *url_with(const char *url, const char *name)
 	"&options=-c%20idle_in_transaction_session_timeout%3D0" \
 	"%20-c%20default_statistics_target%3D1000"
 
+void h_set(const char *key, const char *value)
+{
+	char why[256];
+
+	if (settings_set(key, value, why, sizeof(why)) < 0)
+		fail_msg("%s", why);
+}
+
+void h_reset_timeouts(void)
+{
+	h_set("database.stall_timeout", "10m");
+	h_set("database.reconnect_timeout", "1m");
+	h_set("keeper.heartbeat_timeout", "10m");
+}
+
 static void open_db(const char *url)
 {
+	h_reset_timeouts();
 	free(address);
 	address = xasprintf("%s%s", url, SETTINGS);
 	options = (struct metadb_options){

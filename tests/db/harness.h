@@ -28,6 +28,11 @@ int h_teardown(void **state);
 /* Only the (empty) database, no handle. */
 int h_setup_empty(void **state);
 
+/* Changes a setting. */
+void h_set(const char *key, const char *value);
+/* Generous values for the timeouts that detect a failed server; the fixtures call this. */
+void h_reset_timeouts(void);
+
 /* A bound for what would never happen: machines may be slow. */
 #define H_WAIT_MS 300000
 

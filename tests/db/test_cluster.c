@@ -261,6 +261,32 @@ H_TEST(copies_are_lacking_when_they_still_are_at_the_next_look)
 
 #define SILENT "name = 'storage-2'"
 
+static int64_t await_nodes_alive(void)
+{
+	struct cluster_figures figures = {0};
+
+	assert_int_equal(await_cluster_figures(h_db, &figures), 0);
+	return figures.nodes_alive;
+}
+
+H_TEST(heartbeat_timeout_decides_when_a_node_is_unreachable)
+{
+	uint16_t id = (uint16_t)await_h_int("SELECT id FROM node WHERE " SILENT);
+	int64_t alive;
+
+	await_h_sql("UPDATE node SET seen_at = now() + interval '1 hour'");
+	alive = await_nodes_alive();
+	await_h_sql("UPDATE node SET state = 1, seen_at = now() - interval '1 minute' "
+		    "WHERE " SILENT);
+	assert_int_equal(await_nodes_alive(), alive);
+	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 0), 0);
+	h_set("keeper.heartbeat_timeout", "30s");
+	assert_int_equal(await_nodes_alive(), alive - 1);
+	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 0), 1);
+	h_reset_timeouts();
+	await_h_sql("UPDATE node SET state = 1, out_from = 0 WHERE " SILENT);
+}
+
 /* Several keepers count no more than one does; who was given up is back after some time. */
 H_TEST(a_silent_node_is_given_up)
 {
@@ -569,6 +595,7 @@ int main(void)
 		cmocka_unit_test(nodes_are_noted_together),
 		cmocka_unit_test(the_first_epoch_comes_once_all_are_there),
 		cmocka_unit_test(copies_are_lacking_when_they_still_are_at_the_next_look),
+		cmocka_unit_test(heartbeat_timeout_decides_when_a_node_is_unreachable),
 		cmocka_unit_test(a_silent_node_is_given_up),
 		cmocka_unit_test(an_older_version_runs),
 		cmocka_unit_test(a_place_moves),

@@ -182,7 +182,9 @@ H_TEST(work_waits_for_the_end_of_the_first_attempt_to_connect)
 	char *hosts = xasprintf("%s,%s", SLOW, folder), *url;
 	struct metadb *db = open_at(&url, hosts, "", PATIENT_MS);
 
+	h_set("database.reconnect_timeout", "200ms");
 	assert_int_equal(await_text(db, "SELECT 1", PG_READ, NULL), 0);
+	h_reset_timeouts();
 	close_at(db, url);
 	free(hosts);
 }
@@ -286,10 +288,12 @@ H_TEST(a_slow_statement_is_no_silence)
 	char *url;
 	struct metadb *db = open_at(&url, folder, "", PATIENT_MS);
 
+	h_set("database.stall_timeout", "5s");
 	await_up(db);
 	assert_int_equal(await_text(db, "SELECT pg_sleep(8)::text", PG_READ, NULL), 0);
 	assert_int_equal(pg_pool_reconnects(db->pool), 1);
 	close_at(db, url);
+	h_reset_timeouts();
 }
 
 /* Nor is one that runs while names are looked up. */
@@ -298,11 +302,13 @@ H_TEST(a_slow_name_lookup_is_no_silence)
 	char *url, *hosts = xasprintf(SLOW ",%s", folder);
 	struct metadb *db = open_at(&url, hosts, "", PATIENT_MS);
 
+	h_set("database.stall_timeout", "5s");
 	await_up(db);
 	assert_int_equal(await_text(db, "SELECT pg_sleep(3)::text", PG_WRITE, NULL), 0);
 	assert_int_equal(pg_pool_reconnects(db->pool), 1);
 	close_at(db, url);
 	free(hosts);
+	h_reset_timeouts();
 }
 
 static struct metadb *open_through_tls(char **url, int64_t connect_ms)

@@ -65,6 +65,7 @@ static int setup(void **state)
 		return -1;
 	snprintf(url, sizeof(url), "--database.url=%s", h_url);
 	settings_load(2, argv, "", NULL);
+	h_reset_timeouts();
 	h_run(await_world, NULL);
 	return 0;
 }

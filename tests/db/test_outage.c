@@ -384,7 +384,8 @@ H_TEST(a_commit_that_is_not_replicated_is_unknown)
 		await_h_int("SELECT count(*) FROM audit WHERE action = 'manifest.push'"), 1);
 }
 
-/* It takes connections and statements, and answers nothing. */
+/* It takes connections and statements, and answers nothing. The watchdog detects that even
+ * though database.connect_timeout is shorter than its own timeout. */
 H_TEST(a_server_that_stands_still_is_away)
 {
 	struct sleeper s[2] = {
@@ -395,8 +396,16 @@ H_TEST(a_server_that_stands_still_is_away)
 	struct sleeper two[2] = {{"SELECT " PASS " AS two", PG_READ, 1},
 				 {"SELECT " PASS " AS two", PG_READ, 1}};
 	struct arena *a = arena_new();
-	struct pg_tx *gate = await_closed_gate(a);
+	struct metadb_options watched = options;
+	struct metadb *usual = h_db;
+	struct pg_tx *gate;
+	int64_t start = clock_now_ms();
 
+	watched.timeout_ms = 2 * H_WAIT_MS;
+	watched.connect_timeout_ms = 3000;
+	h_set("database.stall_timeout", "5s");
+	h_db = metadb_open(h_loop, &watched);
+	gate = await_closed_gate(a);
 	for (int i = 0; i < 2; i++)
 		assert_non_null(task_spawn(h_loop, "two", NULL, patient_one, &two[i]));
 	await_under_way("two", 2); /* on two connections */
@@ -404,10 +413,12 @@ H_TEST(a_server_that_stands_still_is_away)
 	while (two[0].rc == 1 || two[1].rc == 1)
 		assert_int_equal(await_sleep(10), 0);
 	arena_free(a);
+	h_set("database.reconnect_timeout", "200ms");
 	control("stop", NULL);
 	await_h_all(patient_one, s, sizeof(s[0]), 2);
 	assert_int_equal(s[0].rc, ERR_UNAVAILABLE);
-	assert_int_equal(s[1].rc, ERR_UNKNOWN_OUTCOME); /* it was sent */
+	assert_int_equal(s[1].rc, ERR_UNKNOWN_OUTCOME);	 /* it was sent */
+	assert_true(clock_now_ms() - start < H_WAIT_MS); /* long before their deadline */
 	/* new connections hang as well */
 	assert_int_equal(await_statement("INSERT INTO t VALUES (61)", PG_WRITE),
 			 ERR_UNAVAILABLE);
@@ -415,6 +426,9 @@ H_TEST(a_server_that_stands_still_is_away)
 	while (await_statement("SELECT 1", PG_READ) != 0)
 		assert_int_equal(await_sleep(10), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM t WHERE i = 61"), 0);
+	metadb_close(h_db);
+	h_db = usual;
+	h_reset_timeouts();
 }
 
 H_TEST(a_killed_server_is_away_for_a_second_and_back_soon)
@@ -431,6 +445,7 @@ H_TEST(a_killed_server_is_away_for_a_second_and_back_soon)
 	for (int i = 0; i < 2; i++)
 		assert_non_null(task_spawn(h_loop, "killed", NULL, patient_one, &s[i]));
 	await_under_way("dies", 2);
+	h_set("database.reconnect_timeout", "900ms");
 	control("kill", NULL);
 	while (s[1].rc == 1)
 		assert_int_equal(await_sleep(10), 0);

@@ -6,7 +6,7 @@ import re
 ROOMS = {
     "proto/base": [],
     "proto/settings": ["proto/base"],
-    "proto/async": ["proto/base"],
+    "proto/async": ["proto/settings"],
     "proto/model/sha256": [],
     "proto/model": ["proto/base", "proto/model/sha256"],
     "proto/wire": ["proto/model", "proto/async"],

@@ -53,14 +53,10 @@ bool await_net_has(struct net *net, uint16_t node, const struct wire_pair *pair)
 	struct store_listing listing;
 	struct arena *a = arena_new();
 	bool found = false;
-	int rc;
 
-	do { /* a busy machine may take it for one that is gone */
-		await_net_node(net, node - 1, true);
-		rc = await_store_list(net->client, node, 1, partition_of(pair->digest), 1, NULL,
-				      100, NET_WAIT_MS, a, &listing);
-	} while (rc == ERR_UNAVAILABLE && !store_node_up(net->client, node));
-	CHECK(rc == 0);
+	await_net_node(net, node - 1, true);
+	CHECK(await_store_list(net->client, node, 1, partition_of(pair->digest), 1, NULL, 100,
+			       NET_WAIT_MS, a, &listing) == 0);
 	CHECK(!listing.more && listing.partitions == 1);
 	for (size_t i = 0; i < listing.count; i++)
 		if (memcmp(listing.chunks[i].digest, pair->digest, 32) == 0 &&

@@ -17,9 +17,11 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/model/digest.h"
+#include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
 
-#define POOL_BUDGET ((size_t)256 << 20)
+#define POOL_BUDGET  ((size_t)256 << 20)
+#define PEER_TIMEOUT "--cluster.peer_timeout=1m"
 
 bool net_remote;
 
@@ -92,7 +94,7 @@ void net_start(struct net *net, int i)
 	execl(PACKHOUSE_STORAGE, "packhouse-storage", name, dir, keeper,
 	      "--storage.segment_size=16M", "--storage.floor=0", "--log.level=warn",
 	      net_remote ? "--storage.local_reads=off" : "--storage.local_reads=on",
-	      (char *)NULL);
+	      PEER_TIMEOUT, net->setting, (char *)NULL);
 	_exit(127);
 }
 
@@ -378,13 +380,15 @@ static void net_close(struct net *net)
 	CHECK(system(command) == 0);
 }
 
-int net_run(const char *name, void (*fn)(struct net *))
+int net_run(const char *name, void (*fn)(struct net *), const char *setting)
 {
-	struct net net = {.loop = NULL};
+	const char *flags[] = {name, PEER_TIMEOUT, setting};
+	struct net net = {.setting = setting};
 	struct runner runner = {&net, fn};
 	int64_t start;
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
+	settings_load(setting == NULL ? 2 : 3, (char **)flags, "", NULL);
 	log_open("net-test", LOG_WARN);
 	metrics_setup(1);
 	net_open(&net);

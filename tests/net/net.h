@@ -44,6 +44,7 @@ struct net {
 	struct store_client *client;
 	struct zsock *keeper;
 	char dir[200];
+	const char *setting; /* of net_run() */
 	char cluster_uuid[WIRE_UUID_MAX];
 	int64_t epoch; /* what the keeper tells */
 	struct net_daemon daemons[NET_DAEMONS];
@@ -56,8 +57,10 @@ struct net {
 /* The daemons do as if they were on other machines: nobody reads their files. */
 extern bool net_remote;
 
-/* Runs the case with all daemons up and the client knowing the map of epoch 1; returns 0. */
-int net_run(const char *name, void (*fn)(struct net *));
+/* Runs the case with all daemons up and the client knowing the map of epoch 1; returns 0. The
+ * client and the daemons use a generous cluster.peer_timeout, and then `setting`: a flag, or
+ * NULL. */
+int net_run(const char *name, void (*fn)(struct net *), const char *setting);
 
 /* Start daemon i (on the disk it has), kill it (waits for its end), signal it. */
 void net_start(struct net *net, int i);
@@ -85,8 +88,7 @@ void await_net_chunk(struct net *net, uint32_t seed, uint32_t len, struct net_ch
 void net_chunk_fini(struct net_chunk *c);
 /* Put it and wait for the quorum; the handle stays open in *put when that is not NULL. */
 int await_net_put(struct net *net, const struct net_chunk *c, struct store_put **put);
-/* Put it until all daemons have it: one that gets no processor for some seconds counts as gone.
- */
+/* Put it until all daemons have it: the client drops the third copy for a slow daemon. */
 void await_net_put_all(struct net *net, const struct net_chunk *c);
 /* Read a range of the chunks and compare it with what their seeds say. */
 int await_net_read(struct net *net, const struct wire_pair *chunks, const uint32_t *seeds,

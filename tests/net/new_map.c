@@ -122,34 +122,23 @@ static void set_two_members(struct net *net, int64_t epoch)
 void await_net_stand_in_on_new_map(struct net *net)
 {
 	uint16_t missing[MAP_REPLICAS_MAX];
-	struct store_put *put = NULL;
-	bool on_all = false;
+	int64_t failed = metric_value(M_STORE_PUT_FAILED);
+	struct store_put *put;
+	struct net_chunk c;
 
 	net->adopt_stale = false;
-	for (int64_t epoch = 2; !on_all; epoch++) {
-		int64_t failed = metric_value(M_STORE_PUT_FAILED);
-		struct net_chunk c;
-		uint64_t gains;
-
-		CHECK(epoch < 12); /* a busy machine may take a daemon for one that is gone */
-		store_put_end(put);
-		set_two_members(net, epoch);
-		await_net_all_up(net);
-		await_knows(net, 1, epoch + 1);
-		await_knows(net, 2, epoch + 1);
-		await_net_chunk(net, (uint32_t)epoch, 1000, &c);
-		gains = store_node_gains(net->client, 3);
-		put = store_put_start(net->client, &c.pair, NULL, c.blocks, c.count,
-				      NET_WAIT_MS);
-		await_failed(put, failed, 2);
-		set_two_members(net, epoch + 1);
-		if (await_store_put(put) == 0)
-			CHECK(await_store_put_rest(put, NET_WAIT_MS) == 0);
-		/* A spare that was taken for gone may have it, and nobody knows. */
-		on_all = store_put_acked(put) == 3 && await_net_has(net, 3, &c.pair) &&
-			 store_node_gains(net->client, 3) == gains;
-		net_chunk_fini(&c);
-	}
+	set_two_members(net, 2);
+	await_net_all_up(net);
+	await_knows(net, 1, 3);
+	await_knows(net, 2, 3);
+	await_net_chunk(net, 2, 1000, &c);
+	put = store_put_start(net->client, &c.pair, NULL, c.blocks, c.count, NET_WAIT_MS);
+	await_failed(put, failed, 2);
+	set_two_members(net, 3);
+	CHECK(await_store_put(put) == 0);
+	CHECK(await_store_put_rest(put, NET_WAIT_MS) == 0);
+	CHECK(store_put_acked(put) == 3 && await_net_has(net, 3, &c.pair));
+	net_chunk_fini(&c);
 	CHECK(store_put_missing(put, missing) == 1 && missing[0] == 3);
 	store_put_end(put);
 }

@@ -110,22 +110,18 @@ void await_net_another_answers(struct net *net)
 void await_net_stand_in(struct net *net)
 {
 	uint16_t missing[MAP_REPLICAS_MAX];
-	struct store_put *put = NULL;
+	struct store_put *put;
+	struct net_chunk c;
 
 	leave_out_first(net);
-	for (uint32_t i = 0; put == NULL || store_put_acked(put) == 0; i++) {
-		struct net_chunk c;
-
-		CHECK(i < 10); /* a busy machine may take the member for one that is gone */
-		store_put_end(put);
-		await_net_all_up(net);
-		await_net_chunk(net, i, 1000, &c);
-		net_signal(net, 1, SIGSTOP);
-		CHECK(await_net_put(net, &c, &put) == 0);
-		net_signal(net, 1, SIGCONT);
-		CHECK(await_store_put_rest(put, NET_WAIT_MS) == 0);
-		net_chunk_fini(&c);
-	}
+	await_net_all_up(net);
+	await_net_chunk(net, 0, 1000, &c);
+	net_signal(net, 1, SIGSTOP);
+	CHECK(await_net_put(net, &c, &put) == 0);
+	net_signal(net, 1, SIGCONT);
+	CHECK(await_store_put_rest(put, NET_WAIT_MS) == 0);
+	net_chunk_fini(&c);
+	CHECK(store_put_acked(put) != 0);
 	CHECK(store_put_missing(put, missing) == 1 && missing[0] == 3);
 	store_put_end(put);
 }

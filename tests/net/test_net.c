@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "proto/base/metrics.h"
-#include "storage/daemon/reservation.h"
+#include "proto/settings/settings.h"
 #include "tests/net/net.h"
 
 #define MIB (1024u * 1024)
@@ -164,7 +164,7 @@ static void await_late_chunk(struct net *net)
 
 	await_net_chunk(net, 1, 4 * MIB, &c);
 	put = store_put_start(net->client, &c.pair, NULL, c.blocks, c.count, NET_WAIT_MS);
-	usleep((RESERVATION_MS + 500) * 1000);
+	usleep((useconds_t)(settings()->storage_reservation_timeout + 500) * 1000);
 	CHECK(await_store_put(put) == 0);
 	store_put_end(put);
 	net_chunk_fini(&c);
@@ -498,36 +498,37 @@ static void await_foreign_keeper(struct net *net)
 static const struct {
 	const char *name;
 	void (*fn)(struct net *);
+	const char *setting; /* the timeout that the case is about */
 } cases[] = {
-	{"round_trip", await_round_trip},
-	{"settled_holds_no_bytes", await_settled_holds_no_bytes},
-	{"kill_one", await_kill_one},
-	{"stop_one", await_stop_one},
-	{"stand_in", await_net_stand_in},
-	{"stand_still", await_net_stand_still},
-	{"another_answers", await_net_another_answers},
-	{"slow_on_new_map", await_net_slow_on_new_map},
-	{"silent_on_new_map", await_net_silent_on_new_map},
-	{"stand_in_on_new_map", await_net_stand_in_on_new_map},
-	{"late_chunk", await_late_chunk},
-	{"wrong_digest", await_net_wrong_digest},
-	{"flipped_bit", await_net_flipped_bit},
-	{"stale_epoch", await_stale_epoch},
-	{"bit_flip", await_bit_flip},
-	{"no_quorum", await_no_quorum},
-	{"delete", await_delete},
-	{"elsewhere", await_net_elsewhere},
-	{"memory", await_memory},
-	{"many_small", await_many_small},
-	{"cut_short", await_cut_short},
-	{"foreign_keeper", await_foreign_keeper},
-	{"room", await_room},
-	{"fences", await_net_fences},
-	{"files", await_net_files},
-	{"local", await_net_local},
-	{"first_use", await_net_first_use},
-	{"no_payload", await_net_no_payload},
-	{"few_files", await_net_few_files},
+	{"round_trip", await_round_trip, NULL},
+	{"settled_holds_no_bytes", await_settled_holds_no_bytes, NULL},
+	{"kill_one", await_kill_one, NULL},
+	{"stop_one", await_stop_one, "--cluster.peer_timeout=3s"},
+	{"stand_in", await_net_stand_in, NULL},
+	{"stand_still", await_net_stand_still, "--cluster.peer_timeout=2s"},
+	{"another_answers", await_net_another_answers, "--cluster.peer_timeout=1s"},
+	{"slow_on_new_map", await_net_slow_on_new_map, "--cluster.peer_timeout=2s"},
+	{"silent_on_new_map", await_net_silent_on_new_map, "--cluster.peer_timeout=2s"},
+	{"stand_in_on_new_map", await_net_stand_in_on_new_map, NULL},
+	{"late_chunk", await_late_chunk, "--storage.reservation_timeout=100ms"},
+	{"wrong_digest", await_net_wrong_digest, NULL},
+	{"flipped_bit", await_net_flipped_bit, NULL},
+	{"stale_epoch", await_stale_epoch, "--cluster.peer_timeout=3s"},
+	{"bit_flip", await_bit_flip, NULL},
+	{"no_quorum", await_no_quorum, NULL},
+	{"delete", await_delete, NULL},
+	{"elsewhere", await_net_elsewhere, NULL},
+	{"memory", await_memory, NULL},
+	{"many_small", await_many_small, NULL},
+	{"cut_short", await_cut_short, NULL},
+	{"foreign_keeper", await_foreign_keeper, NULL},
+	{"room", await_room, NULL},
+	{"fences", await_net_fences, NULL},
+	{"files", await_net_files, NULL},
+	{"local", await_net_local, NULL},
+	{"first_use", await_net_first_use, NULL},
+	{"no_payload", await_net_no_payload, "--cluster.peer_timeout=2s"},
+	{"few_files", await_net_few_files, NULL},
 };
 
 int main(int argc, char **argv)
@@ -535,7 +536,7 @@ int main(int argc, char **argv)
 	net_remote = argc == 3 && strcmp(argv[2], "remote") == 0;
 	for (size_t i = 0; argc == 2 + net_remote && i < sizeof(cases) / sizeof(cases[0]); i++)
 		if (strcmp(argv[1], cases[i].name) == 0)
-			return net_run(cases[i].name, cases[i].fn);
+			return net_run(cases[i].name, cases[i].fn, cases[i].setting);
 	fprintf(stderr, "usage: test_net CASE [remote]\n");
 	return 2;
 }

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "proto/settings/settings.h"
 #include "storage/daemon/reservation.h"
 
 #define MIB (1024u * 1024)
@@ -116,10 +117,11 @@ static void test_unused_tickets_run_out(void **state)
 	ask(&w[0], 8 * MIB, 60000);
 	ask(&w[1], 8 * MIB, 60000);
 	turn();
-	reservations_expire(reservations, now + RESERVATION_MS - 1000);
+	reservations_expire(reservations, now + settings()->storage_reservation_timeout - 1000);
 	turn();
 	assert_int_equal(w[1].answers, 0);
-	reservations_expire(reservations, clock_now_ms() + RESERVATION_MS + 1000);
+	reservations_expire(reservations,
+			    clock_now_ms() + settings()->storage_reservation_timeout + 1000);
 	turn();
 	assert_int_equal(w[1].answers, 1);
 	reservation_release(reservations, w[0].ticket);

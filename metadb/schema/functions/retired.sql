@@ -1,4 +1,4 @@
--- What this version no longer calls. Programs of the first release call these functions, or their functions do while
+-- What this version no longer calls. Programs of earlier releases call these functions, or their functions do while
 -- `migrate` replaces them. The first release whose predecessor is younger than they are drops them.
 
 -- manifest_push() without sizes, details of the system and a guard.
@@ -248,4 +248,15 @@ BEGIN
 	ORDER BY 1, 2
 	ON CONFLICT (part, node) DO UPDATE SET stamp = nextval('partition_owes_stamp'),
 		urgent = partition_owes.urgent OR excluded.urgent, not_before = '-infinity', tries = 0;
+END $$;
+
+-- nodes_count_downtime() and nodes_mark_out() for keepers that have no keeper.heartbeat_timeout.
+CREATE OR REPLACE FUNCTION silence_count(ms bigint, back_ms bigint) RETURNS integer LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN nodes_count_downtime(interval '15 seconds', ms, back_ms);
+END $$;
+
+CREATE OR REPLACE FUNCTION nodes_give_up(ids integer[], ms bigint) RETURNS integer LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN nodes_mark_out(interval '15 seconds', ids, ms);
 END $$;

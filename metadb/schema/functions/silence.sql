@@ -3,7 +3,8 @@
 -- `ms` have gone by for a keeper that hears most daemons. Several keepers count no more than one does, and time in
 -- which none heard enough does not count. One that was given up and is heard for `back_ms` takes part again: it keeps
 -- the places that have not moved yet. How many these are.
-CREATE OR REPLACE FUNCTION silence_count(ms bigint, back_ms bigint) RETURNS integer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION nodes_count_downtime(heartbeat_timeout interval, ms bigint, back_ms bigint)
+RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	step bigint;
 	back integer[];
@@ -15,15 +16,15 @@ BEGIN
 	-- Below 0: heard for so long. Whoever is back is compared like one that has started: its places may have moved,
 	-- and blobs may have been called lost of which it has the last copies. An incarnation is the time of a start in
 	-- ms: who has started meanwhile is compared anyway.
-	UPDATE node SET compared_incarnation = CASE WHEN seen_at > now() - interval '15 seconds'
+	UPDATE node SET compared_incarnation = CASE WHEN seen_at > now() - heartbeat_timeout
 			AND (silent_ms > 60000 OR (state = 3 AND silent_ms > 0))
 			AND incarnation < extract(epoch FROM now()) * 1000 - silent_ms
 			THEN 0 ELSE compared_incarnation END,
-		silent_ms = CASE WHEN seen_at <= now() - interval '15 seconds'
+		silent_ms = CASE WHEN seen_at <= now() - heartbeat_timeout
 			THEN greatest(silent_ms, 0) + step
 			WHEN out_from > 0 THEN least(silent_ms, 0) - step ELSE 0 END
 	WHERE retired_at IS NULL AND state > 0
-	AND (silent_ms > 0 OR out_from > 0 OR seen_at <= now() - interval '15 seconds');
+	AND (silent_ms > 0 OR out_from > 0 OR seen_at <= now() - heartbeat_timeout);
 	WITH returned AS (
 		UPDATE node SET state = out_from, out_from = 0, silent_ms = 0
 		WHERE retired_at IS NULL AND out_from > 0 AND silent_ms <= -back_ms RETURNING id, name),
@@ -37,7 +38,8 @@ BEGIN
 	RETURN coalesce(cardinality(back), 0);
 END $$;
 
-CREATE OR REPLACE FUNCTION nodes_give_up(ids integer[], ms bigint) RETURNS integer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION nodes_mark_out(heartbeat_timeout interval, ids integer[], ms bigint)
+RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	names text[];
 BEGIN
@@ -48,7 +50,7 @@ BEGIN
 	WITH given AS (
 		UPDATE node SET out_from = state, state = 3
 		WHERE id = ANY (ids) AND retired_at IS NULL AND state IN (1, 2) AND silent_ms >= ms
-		AND seen_at <= now() - interval '15 seconds' RETURNING name)
+		AND seen_at <= now() - heartbeat_timeout RETURNING name)
 	SELECT array_agg(name ORDER BY name) INTO names FROM given;
 	IF names IS NOT NULL THEN
 		PERFORM record(NULL, 'node.give_up', NULL, NULL, jsonb_build_object('names', names));

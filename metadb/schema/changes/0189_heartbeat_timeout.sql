@@ -1,0 +1,1 @@
+-- The keeper passes keeper.heartbeat_timeout to the functions that detect unreachable nodes: functions only.
