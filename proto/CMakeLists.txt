@@ -6,6 +6,11 @@ packhouse_library(packhouse_base
 	settings/check.c settings/forms.c settings/load.c settings/process.c settings/settings.c settings/value.c
 	LINK PkgConfig::LIBEVENT PkgConfig::ZMQ Threads::Threads)
 
+# `cmake --build build --target settings` regenerates the committed files that come from the settings table.
+add_executable(generate-settings settings/generate.c)
+target_link_libraries(generate-settings PRIVATE packhouse_base)
+add_custom_target(settings COMMAND generate-settings ${PROJECT_SOURCE_DIR} VERBATIM)
+
 packhouse_library(packhouse_model
 	model/access.c model/cluster.c model/digest.c model/hasher.c model/media.c model/name.c
 	model/partition_sum.c

@@ -11,7 +11,7 @@ image:
 # The URL under which users reach the registry. Without it: that of ingress or route.
 publicUrl: ""
 
-# Any setting of the programs by its name, such as gateway.blob_max: 20G
+# Any setting of the programs by its name or alias, such as gateway.blob_max: 20G
 settings: {}
 
 storage:

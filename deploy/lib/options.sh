@@ -131,6 +131,7 @@ take_setting() {
 		set -- "$key=$name"
 	fi
 	key=${key,,}
+	key=${key_of_alias[$key]-$key}
 	name=${option_of_setting[$key]-}
 	if [ -z "$name" ]; then
 		settings_given+=("$key${1#"${1%%=*}"}")
@@ -151,7 +152,8 @@ read_options() {
 		set)
 			is_setting_key "${value%%=*}" || die "$dir/packhouse.options: set=$value: write set=KEY=VALUE"
 			name=${value%%=*}
-			remember_setting "${name,,}" "${value#*=}"
+			name=${name,,}
+			remember_setting "${key_of_alias[$name]-$name}" "${value#*=}"
 			;;
 		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | keeper)
 			option[$name]=$value

@@ -29,56 +29,32 @@ is_setting_key() {
 	[[ $1 =~ ^[A-Za-z][A-Za-z0-9_.]*$ ]]
 }
 
-# The names of all settings. Programs need not be built for that.
-list_settings() {
-	sed -n 's/^SETTING_[A-Z]*([a-z0-9_]*, *"\([^"]*\)".*/\1/p' "$root/proto/settings/settings_table.h"
+# From the generated list, so that no program has to be built first: the readers of each key, separated by commas, and
+# the key of each alias.
+declare -A readers_of_setting=() key_of_alias=()
+load_settings_list() {
+	local name readers key
+	while IFS=': ' read -r name readers key; do
+		case $name:$readers in
+		'#'*) ;;
+		*:alias) key_of_alias[$name]=$key ;;
+		*) readers_of_setting[$name]=$readers ;;
+		esac
+	done <"$root/deploy/lib/settings.txt"
 }
+load_settings_list
 
-# nearest_setting KEY: what was probably meant, the one that takes the fewest letters to change; the part before the
-# dot may be missing
-nearest_setting() {
-	list_settings | awk -v key="$1" '
-		function distance(a, b,    i, j, row, left, corner, cost) {
-			for (j = 0; j <= length(b); j++)
-				row[j] = j
-			for (i = 1; i <= length(a); i++) {
-				corner = row[0]
-				row[0] = i
-				for (j = 1; j <= length(b); j++) {
-					cost = corner + (substr(a, i, 1) != substr(b, j, 1))
-					corner = row[j]
-					if (row[j] + 1 < cost)
-						cost = row[j] + 1
-					if (row[j - 1] + 1 < cost)
-						cost = row[j - 1] + 1
-					row[j] = cost
-				}
-			}
-			return row[length(b)]
-		}
-		{
-			short = $0
-			sub(/.*\./, "", short)
-			d = distance(key, $0)
-			if (key !~ /\./)
-				d = distance(key, short)
-			if (NR == 1 || d < least) {
-				least = d
-				nearest = $0
-			}
-		}
-		END { if (least <= 4) print nearest }'
-}
-
-# check_setting_name KEY FLAG: refuses one that there is not, and one that deploy/up gives itself
+# check_setting_name KEY FLAG: refuses an unknown setting, and one that deploy/up gives itself
 check_setting_name() {
-	local key=$1 flag=$2 nearest
+	local key=$1 flag=$2 name similar=
 	[ -z "${instead_of_setting[$key]-}" ] || die "$flag $key: ${instead_of_setting[$key]/DIR/$dir}"
 	[ "$want_build" = yes ] || return 0 # the programs as they are may be of another version: they know
-	! grep -qxF -e "$key" < <(list_settings) || return 0
-	nearest=$(nearest_setting "$key")
-	die "$flag $key: there is no such setting${nearest:+; is it $nearest?}" \
-		"(proto/settings/settings_table.h lists all)"
+	[ -z "${readers_of_setting[$key]-}" ] || return 0
+	[ "$flag" = --unset ] || ! programs_are_current || return 0 # judge_settings reports it, and recognizes typos
+	for name in "${!readers_of_setting[@]}" "${!key_of_alias[@]}"; do
+		[[ ${name//[._]/} != *"${key//[._]/}" ]] || similar+="${similar:+ or }$name"
+	done
+	die "$flag $key: there is no such setting${similar:+; is it $similar?} (deploy/docs/settings.md lists all)"
 }
 
 # check_settings: refuses what is known to be wrong without the programs

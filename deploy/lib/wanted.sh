@@ -25,18 +25,23 @@ command_of() {
 	command+=("--config=$dir/packhouse.conf" "--pidfile=$dir/run/$name.pid")
 }
 
-# Of the shared settings those that a process reads; one that nobody knows here concerns all.
+# reads_setting NAME KEY: does the process read it? All are assumed to read a setting of another version.
+reads_setting() {
+	local reader=${1%%-*}
+	reader=${reader/metadb/keeper}
+	[[ ${readers_of_setting[$2]-$reader} = *$reader* ]]
+}
+
+# settings_of NAME: the lines of the shared configuration that the process reads, unless a flag in `command` overrides
+# them
 settings_of() {
-	awk -v program="${1%%-*}" '
-		/^#/ { next }
-		$1 == "keeper.announce" { if (program == "storage") print; next }
-		$1 == "cluster.keeper_keys" { if (program != "gateway") print; next }
-		$1 ~ /^gateway\.(upload_life|blob_protection)$/ { if (program != "storage") print; next }
-		$1 ~ /^(keeper|cluster)\./ && program != "metadb" { next }
-		$1 ~ /^storage\./ && program != "storage" { next }
-		$1 ~ /^gateway\./ && program != "gateway" { next }
-		$1 ~ /^database\./ && program == "storage" { next }
-		{ print }' "$dir/packhouse.conf"
+	local line key flags=" ${command[*]}"
+	while IFS= read -r line; do
+		key=${line%% *}
+		if [[ $key = [a-z]* && $flags != *" --$key="* ]] && reads_setting "$1" "$key"; then
+			printf '%s\n' "$line"
+		fi
+	done <"$dir/packhouse.conf"
 }
 
 # certificate_sum: changes with the files that the gateways speak TLS with
@@ -61,9 +66,13 @@ note_start() {
 	list_wanted "$1" | install_owned "$dir/run/$1.started${2-}"
 }
 
-# list_changes NAME: keys of what is wanted otherwise than the process was started with
+# list_changes NAME: keys of what is wanted otherwise than the process was started with. Earlier versions also recorded
+# settings that the process does not read.
 list_changes() {
-	LC_ALL=C comm -3 "$dir/run/$1.started" <(list_wanted "$1") | sed 's/^\t//; s/ = .*//' | sort -u
+	local key
+	LC_ALL=C comm -3 "$dir/run/$1.started" <(list_wanted "$1") | while read -r key _; do
+		! reads_setting "$1" "$key" || echo "$key"
+	done | sort -u
 }
 
 # why_restart NAME: nothing when it runs as it should, or does not run

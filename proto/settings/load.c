@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "proto/base/plain_text.h"
-#include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 #include "proto/settings/settings.h"
 
@@ -177,11 +176,13 @@ static void read_file(struct reading *r)
 static void warn_of_name(const char *name, const char *shown)
 {
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
-		if (!spelling_close(name, SETTING_ROWS[i].key))
+		const char *near = setting_row_near(&SETTING_ROWS[i], name);
+
+		if (near == NULL)
 			continue;
 		fprintf(stderr,
 			"environment, %s: no setting, and left alone; do you mean %s?\n", shown,
-			SETTING_ROWS[i].key);
+			near);
 		return;
 	}
 }
@@ -191,6 +192,23 @@ static void warn_of_name(const char *name, const char *shown)
 static bool is_service_link(const struct setting_row *row, const char *value)
 {
 	return row->kind == SETTING_KIND_INT && strncmp(value, "tcp://", 6) == 0;
+}
+
+/* The environment has no order, so two names for one setting are an error. */
+static void apply_variable(struct reading *r, const struct setting_row *row, const char *name,
+			   const char *value)
+{
+	static const char SOURCE[] = "environment, ";
+	const char *place = arena_printf(r->arena, "%s%s", SOURCE, name);
+	const char *before = r->places[row - SETTING_ROWS];
+
+	if (row->aliases[0] != NULL && before != NULL &&
+	    strncmp(before, SOURCE, strlen(SOURCE)) == 0)
+		mistake(r, place,
+			arena_printf(r->arena, "%s also sets %s; unset one of the two",
+				     before + strlen(SOURCE), row->key));
+	else
+		apply(r, place, row->key, value);
 }
 
 /* PACKHOUSE_GATEWAY_PORT → gateway.port */
@@ -210,8 +228,7 @@ static void read_environment(struct reading *r)
 		if (row == NULL)
 			warn_of_name(name + sizeof(PREFIX) - 1, name);
 		else if (!is_service_link(row, *v + len + 1))
-			apply(r, arena_printf(r->arena, "environment, %s", name), row->key,
-			      *v + len + 1);
+			apply_variable(r, row, name, *v + len + 1);
 	}
 }
 

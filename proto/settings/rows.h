@@ -26,29 +26,44 @@ setting_form form_text, form_path, form_level, form_log_format, form_database, f
 	form_endpoints, form_listeners, form_peer_host, form_keys, form_url, form_origins,
 	form_networks;
 
+/* The programs whose code reads a setting; tests/lint/check_settings.py verifies that. */
+enum setting_readers {
+	BY_GATEWAY = 1 << 0,
+	BY_KEEPER = 1 << 1,
+	BY_STORAGE = 1 << 2,
+	BY_ALL = BY_GATEWAY | BY_KEEPER | BY_STORAGE,
+};
+
 struct setting_row {
 	const char *key;
+	const char *aliases[3]; /* ends with NULL */
+	unsigned readers;
 	enum setting_kind kind;
 	size_t offset;
 	int64_t number;	  /* default of numbers and booleans */
 	const char *text; /* default of texts */
 	int64_t min;
 	int64_t max;
-	setting_form *form; /* of texts */
-	const char *doc;
+	setting_form *form;  /* of texts */
+	const char *example; /* may be empty */
+	const char *doc;     /* Markdown */
 };
 
 extern const struct setting_row SETTING_ROWS[];
 extern const size_t SETTING_ROW_COUNT;
 
 void settings_reset(void);
-/* Find a row by its key; letter case is ignored, and '-', '_' and '.' are the same. */
+/* Find a row by its key or an alias; letter case is ignored, and '-', '_' and '.' are the same.
+ */
 const struct setting_row *setting_row_find(const char *key);
 /* On failure a sentence is in why. */
 int setting_row_set(const struct setting_row *row, const char *value, char *why,
 		    size_t why_size) MUST_CHECK;
 /* The value as it is printed in messages and by --dump. */
 void setting_row_print(FILE *out, const struct setting_row *row);
+void setting_readers_print(FILE *out, const struct setting_row *row, const char *separator);
+/* The row's key or alias that `name` may be a typo of, or NULL. */
+const char *setting_row_near(const struct setting_row *row, const char *name);
 /* It may hold a password: messages do not repeat it. */
 bool setting_row_secret(const struct setting_row *row);
 

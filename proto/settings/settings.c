@@ -24,44 +24,16 @@ int peer_timeout_ms(int ms)
 }
 
 const struct setting_row SETTING_ROWS[] = {
-#define SETTING_INT(member, key, dflt, min, max, doc)                                          \
-	{key, SETTING_KIND_INT, offsetof(struct settings, member), dflt, NULL, min, max, NULL, \
-	 doc},
-#define SETTING_SIZE(member, key, dflt, min, max, doc) \
-	{                                              \
-		key,                                   \
-		SETTING_KIND_SIZE,                     \
-		offsetof(struct settings, member),     \
-		dflt,                                  \
-		NULL,                                  \
-		min,                                   \
-		max,                                   \
-		NULL,                                  \
-		doc},
-#define SETTING_TIME(member, key, dflt, min, max, doc) \
-	{                                              \
-		key,                                   \
-		SETTING_KIND_TIME,                     \
-		offsetof(struct settings, member),     \
-		dflt,                                  \
-		NULL,                                  \
-		min,                                   \
-		max,                                   \
-		NULL,                                  \
-		doc},
-#define SETTING_BOOL(member, key, dflt, doc)                                                \
-	{key, SETTING_KIND_BOOL, offsetof(struct settings, member), dflt, NULL, 0, 1, NULL, \
-	 doc},
-#define SETTING_TEXT(member, key, dflt, doc) SETTING_FORM(member, key, dflt, form_text, doc)
-#define SETTING_FORM(member, key, dflt, form, doc) \
-	{key, SETTING_KIND_TEXT, offsetof(struct settings, member), 0, dflt, 0, 0, form, doc},
+#define UNPARENTHESIZE(...) __VA_ARGS__
+#define SETTING(type, member, name, other_names, by, sample, description, ...) \
+	{.key = name,                                                          \
+	 .aliases = {UNPARENTHESIZE other_names},                              \
+	 .readers = by,                                                        \
+	 .offset = offsetof(struct settings, member),                          \
+	 .example = sample,                                                    \
+	 .doc = description,                                                   \
+	 __VA_ARGS__},
 #include "proto/settings/settings_table.h"
-#undef SETTING_INT
-#undef SETTING_SIZE
-#undef SETTING_TIME
-#undef SETTING_BOOL
-#undef SETTING_TEXT
-#undef SETTING_FORM
 };
 const size_t SETTING_ROW_COUNT = sizeof(SETTING_ROWS) / sizeof(SETTING_ROWS[0]);
 
@@ -174,6 +146,24 @@ int setting_row_set(const struct setting_row *row, const char *value, char *why,
 	return rc;
 }
 
+/* The key or alias of the row that matches `name`, or NULL. */
+static const char *match_name(const struct setting_row *row, const char *name,
+			      bool (*matches)(const char *, const char *))
+{
+	const char *const *alias = row->aliases;
+
+	if (matches(name, row->key))
+		return row->key;
+	while (*alias != NULL && !matches(name, *alias))
+		alias++;
+	return *alias;
+}
+
+const char *setting_row_near(const struct setting_row *row, const char *name)
+{
+	return match_name(row, name, spelling_close);
+}
+
 const struct setting_row *setting_row_find(const char *key)
 {
 	static const char prefix[] = "packhouse"; /* as in the environment */
@@ -182,7 +172,7 @@ const struct setting_row *setting_row_find(const char *key)
 	    (key[sizeof(prefix) - 1] == '_' || key[sizeof(prefix) - 1] == '.'))
 		key += sizeof(prefix);
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++)
-		if (spelling_equal(SETTING_ROWS[i].key, key))
+		if (match_name(&SETTING_ROWS[i], key, spelling_equal) != NULL)
 			return &SETTING_ROWS[i];
 	return NULL;
 }
@@ -220,10 +210,9 @@ static const char *last_part(const char *key)
 
 /* Did the user mean this setting? "gateway.prot": gateway.port; "port" and "web.port": all that
  * end with "port". */
-static bool meant(const char *key, const struct setting_row *row)
+static bool meant(const char *key, const char *name)
 {
-	return spelling_close(key, row->key) ||
-	       spelling_equal(last_part(key), last_part(row->key));
+	return spelling_close(key, name) || spelling_equal(last_part(key), last_part(name));
 }
 
 static void name_near(char *why, size_t size, const char *key)
@@ -232,11 +221,12 @@ static void name_near(char *why, size_t size, const char *key)
 
 	snprintf(why, size, "unknown setting %.100s", key);
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
+		const char *name = match_name(&SETTING_ROWS[i], key, meant);
 		size_t used = strlen(why);
 
-		if (!meant(key, &SETTING_ROWS[i]))
+		if (name == NULL)
 			continue;
-		snprintf(why + used, size - used, "%s%s", before, SETTING_ROWS[i].key);
+		snprintf(why + used, size - used, "%s%s", before, name);
 		before = " or ";
 	}
 	if (*before == ';')
@@ -290,6 +280,37 @@ static void print_limits(FILE *out, const struct setting_row *row)
 	fputs(")", out);
 }
 
+void setting_readers_print(FILE *out, const struct setting_row *row, const char *separator)
+{
+	static const char *const names[] = {"gateway", "keeper", "storage"};
+	const char *before = "";
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (row->readers & (1u << i)) {
+			fprintf(out, "%s%s", before, names[i]);
+			before = separator;
+		}
+	}
+}
+
+/* Prints Markdown with each "[text](target)" reduced to its text. */
+static void print_without_links(FILE *out, const char *text)
+{
+	const char *middle;
+
+	while ((middle = strstr(text, "](")) != NULL) {
+		const char *start = memrchr(text, '[', (size_t)(middle - text));
+		const char *end = strchr(middle, ')');
+
+		if (start == NULL || end == NULL)
+			break;
+		fprintf(out, "%.*s%.*s", (int)(start - text), text, (int)(middle - start - 1),
+			start + 1);
+		text = end + 1;
+	}
+	fputs(text, out);
+}
+
 void settings_dump(FILE *out)
 {
 	fputs("# Sizes: 512K, 64M or 10G, also written 64 MB or 64 MiB, always of 1024.\n"
@@ -300,7 +321,12 @@ void settings_dump(FILE *out)
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];
 
-		fprintf(out, "# %s", row->doc);
+		fputs("# Read by: ", out);
+		setting_readers_print(out, row, ", ");
+		for (const char *const *alias = row->aliases; *alias != NULL; alias++)
+			fprintf(out, ". Alias: %s", *alias);
+		fputs(".\n# ", out);
+		print_without_links(out, row->doc);
 		print_limits(out, row);
 		fprintf(out, "\n%s = ", row->key);
 		setting_row_print(out, row);

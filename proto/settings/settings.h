@@ -2,11 +2,11 @@
  * The settings of all processes: one table, read from file, environment and flags.
  *
  * Later sources win: default, file (`key = value`, # comments), environment (PACKHOUSE_ and the
- * key in capitals, dots as underscores), flags (--key=value or --key value). The table is
- * proto/settings/settings_table.h. Values are read as members: settings()->gateway_port. Units:
- * sizes take K, M, G (1024); times take ms, s, m, h, d and are kept in milliseconds. Keys and
- * values may be written in every way that has only one meaning (value.c, forms.c). Read once at
- * start, before any thread; constant afterwards.
+ * key in capitals, dots as underscores), flags (--key=value or --key value). An alias works
+ * wherever its key does. The table is proto/settings/settings_table.h. Values are read as
+ * members: settings()->gateway_port. Units: sizes take K, M, G (1024); times take ms, s, m, h,
+ * d and are kept in milliseconds. Keys and values may be written in every way that has only one
+ * meaning (value.c, forms.c). Read once at start, before any thread; constant afterwards.
  */
 #pragma once
 
@@ -17,19 +17,8 @@
 #include "proto/base/err.h"
 
 struct settings {
-#define SETTING_INT(member, key, dflt, min, max, doc)  int64_t member;
-#define SETTING_SIZE(member, key, dflt, min, max, doc) int64_t member;
-#define SETTING_TIME(member, key, dflt, min, max, doc) int64_t member;
-#define SETTING_BOOL(member, key, dflt, doc)	       bool member;
-#define SETTING_TEXT(member, key, dflt, doc)	       const char *member;
-#define SETTING_FORM(member, key, dflt, form, doc)     const char *member;
+#define SETTING(type, member, ...) type member;
 #include "proto/settings/settings_table.h"
-#undef SETTING_INT
-#undef SETTING_SIZE
-#undef SETTING_TIME
-#undef SETTING_BOOL
-#undef SETTING_TEXT
-#undef SETTING_FORM
 };
 
 /* The defaults, until settings_load() or settings_set() changes them. */

@@ -238,6 +238,33 @@ def test_a_setting_restarts_only_the_programs_that_read_it():
     assert "--gateway.rate_per_caller=1000000" in gateway["args"]
 
 
+@pytest.mark.parametrize("setting, readers", [
+    (r"gateway\.outgoing_ca=/ca.crt", ["gateway", "keeper"]),
+    (r"keeper\.restore_window=7d", ["gateway", "keeper"]),
+    (r"cluster\.peer_timeout=10s", ["gateway", "keeper", "storage"]),
+])
+def test_a_setting_restarts_readers_that_its_prefix_does_not_name(setting, readers):
+    before = objects_of(PLAIN.read_text(encoding="utf-8"))
+    after = objects_of(render(VERSIONS[-1], None, f"--set=settings.{setting}"))
+    changed = [thing["metadata"]["name"] for old, thing in zip(before, after) if old != thing]
+    assert changed == [f"packhouse-{reader}" for reader in readers]
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_an_alias_renders_like_its_key(version):
+    other = r"--set=settings.storage\.local_reads=off"  # sorts between the two names
+    text = render(version, None, other, r"--set=settings.storage\.min_free=1G")
+    assert "--storage.floor=1G" in text
+    assert text == render(version, None, other, r"--set=settings.storage\.floor=1G")
+
+
+def test_an_alias_is_checked_like_its_key():
+    assert "storage.floor and storage.min_free are the same setting" in refusal_of(
+        r"settings.storage\.floor=1G", r"settings.storage\.min_free=2G")
+    assert "gateway.metrics_bind cannot be set here" in refusal_of(r"settings.gateway\.metrics_bind=:1")
+    assert "backup.keep decides" in refusal_of("backup.enabled=true", r"settings.keeper\.deletion_delay=1d")
+
+
 def test_a_volume_grows_without_a_change_of_its_stateful_set():
     before = objects_of(render(VERSIONS[-1], None))
     after = objects_of(render(VERSIONS[-1], None, "--set=storage.size=70Gi"))

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "proto/base/spelling.h"
+#include "proto/settings/rows.h"
 #include "proto/settings/settings.h"
 
 static void load_bytes(const char *bytes, size_t len, const char *flag, settings_check *check)
@@ -181,6 +182,7 @@ static void slips_are_named_with_what_is_right(void **state)
 	static const char *const rows[][2] = {
 		{"\ngateway.prot = 1", ":2: unknown setting gateway.prot; do you mean "
 				       "gateway.port?"},
+		{"storage.minfree = 1G", "do you mean storage.min_free?"},
 		{"[gateway]", "write whole keys, as gateway.port = 5000"},
 		{"gateway port 5", "write it as `key = value`"},
 		{"gateway.port =", "gateway.port is empty: give a whole number"},
@@ -308,6 +310,65 @@ static void dump_can_be_read_again(void **state)
 	free(text);
 }
 
+static void aliases_work_in_every_source(void **state)
+{
+	(void)state;
+	assert_taken("storage.min_free = 1G", "storage.floor = 1G");
+	setenv("PACKHOUSE_STORAGE_MIN_FREE", "2G", 1);
+	assert_taken("storage.floor = 1G", "storage.floor = 2G");
+	load("", "--storage.floor=3G");
+	assert_int_equal(settings()->storage_floor, 3LL << 30);
+	unsetenv("PACKHOUSE_STORAGE_MIN_FREE");
+	load("gateway.token_life = 1h", "--gateway.token_ttl=5m");
+	assert_int_equal(settings()->gateway_token_life, 300000);
+}
+
+static void both_spellings_in_one_source_are_reported(void **state)
+{
+	static const char file[] = "storage.floor = 1G\nstorage.min_free = 2G\n";
+	char said[4096];
+
+	(void)state;
+	assert_int_equal(refused(file, strlen(file), NULL, NULL, said), 0);
+	assert_said(said, ":2: storage.floor stands in");
+	assert_taken(file, "storage.floor = 2G");
+	setenv("PACKHOUSE_STORAGE_FLOOR", "1G", 1);
+	setenv("PACKHOUSE_STORAGE_MIN_FREE", "2G", 1);
+	assert_int_equal(refused("", 0, NULL, NULL, said), 2);
+	assert_said(
+		said,
+		"PACKHOUSE_STORAGE_MIN_FREE: PACKHOUSE_STORAGE_FLOOR also sets storage.floor");
+	unsetenv("PACKHOUSE_STORAGE_FLOOR");
+	unsetenv("PACKHOUSE_STORAGE_MIN_FREE");
+}
+
+static void names_are_unique_and_examples_are_valid(void **state)
+{
+	char why[512];
+
+	(void)state;
+	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
+		const struct setting_row *row = &SETTING_ROWS[i];
+
+		assert_ptr_equal(setting_row_find(row->key), row);
+		assert_null(row->aliases[sizeof(row->aliases) / sizeof(row->aliases[0]) - 1]);
+		for (const char *const *alias = row->aliases; *alias != NULL; alias++)
+			assert_ptr_equal(setting_row_find(*alias), row);
+		if (row->example[0] != '\0' &&
+		    setting_row_set(row, row->example, why, sizeof(why)) < 0)
+			fail_msg("%s", why);
+	}
+}
+
+static void peer_timeouts_scale_with_their_setting(void **state)
+{
+	(void)state;
+	load("", NULL);
+	assert_int_equal(peer_timeout_ms(20000), 20000);
+	load("cluster.peer_timeout = 5m", NULL);
+	assert_int_equal(peer_timeout_ms(20000), 2000000);
+}
+
 static void near_words(void **state)
 {
 	(void)state;
@@ -344,6 +405,10 @@ int main(void)
 		cmocka_unit_test(a_program_checks_its_own),
 		cmocka_unit_test(files_of_all_editors_are_read),
 		cmocka_unit_test(dump_can_be_read_again),
+		cmocka_unit_test(aliases_work_in_every_source),
+		cmocka_unit_test(both_spellings_in_one_source_are_reported),
+		cmocka_unit_test(names_are_unique_and_examples_are_valid),
+		cmocka_unit_test(peer_timeouts_scale_with_their_setting),
 		cmocka_unit_test(near_words),
 		cmocka_unit_test(pushes_meet_no_limit_by_accident),
 	};

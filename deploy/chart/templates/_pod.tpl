@@ -118,7 +118,7 @@ resources:
 - name: migrate
   {{- include "packhouse.container" . | nindent 2 }}
   command: [packhouse-metadb, migrate, --wait=10m]
-  {{- with include "packhouse.settings" (dict "root" . "pattern" "^(log|database)\\.") }}
+  {{- with include "packhouse.settings" (dict "root" . "reader" "keeper" "pattern" "^(log|database)\\.") }}
   args: {{- . | nindent 2 }}
   {{- end }}
   env: {{- include "packhouse.databaseUrl" . | nindent 2 }}

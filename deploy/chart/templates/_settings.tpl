@@ -25,43 +25,42 @@ gateway.workers: the value gateway.workers decides
 {{- end }}
 {{- end }}
 
-{{/* Refuses a name that the programs do not know: it would end them. */}}
-{{- define "packhouse.checkSettings" -}}
-{{- $table := .Files.Get "settings.txt" -}}
-{{- $chosen := include "packhouse.chosen" . | fromYaml -}}
-{{- range $key, $value := .Values.settings -}}
-{{- if hasKey $chosen $key }}{{ fail (printf "settings: %s cannot be set here: %s" $key (get $chosen $key)) }}{{ end -}}
-{{- if not (contains (printf ", %q, " $key) $table) }}{{ fail (printf "settings: there is no setting %s; packhouse-gateway --dump lists all" $key) }}{{ end -}}
-{{- include "packhouse.checkNumber" (dict "key" $key "value" $value "table" $table) -}}
-{{- end -}}
-{{- end }}
-
-{{/* A row of the table: SETTING_INT(keeper_tasks, "keeper.tasks", DEFAULT, LEAST, MOST, "…"). */}}
-{{- define "packhouse.checkNumber" -}}
-{{- $row := regexFind (printf "SETTING_(INT|TIME|SIZE)\\([a-z0-9_]+, %q, [^\"]*" .key) .table -}}
-{{- $value := .value }}
-{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end -}}
-{{- $text := toString $value -}}
-{{- if and $row (not (regexMatch "[0-9]" $text)) }}{{ fail (printf "settings: %s = %s: give a number" .key $text) }}{{ end -}}
-{{- if and (hasPrefix "SETTING_INT" $row) (regexMatch "^-?[0-9]+$" $text) -}}
-{{- $limits := regexReplaceAll ".*\", " $row "" | splitList ", " -}}
-{{- $least := index $limits 1 | int64 }}
-{{- $most := index $limits 2 | int64 }}
-{{- if or (lt (int64 $text) $least) (gt (int64 $text) $most) }}{{ fail (printf "settings: %s = %s: give a number from %d to %d" .key $text $least $most) }}{{ end -}}
-{{- end -}}
-{{- end }}
-
-{{/* Items of a list, or nothing. (dict "root" $ "pattern" "^gateway\\.") */}}
+{{/*
+Items of a list, or nothing: (dict "root" $ "reader" "gateway"), optionally with a "pattern" that keys must match.
+Refuses a setting that would keep the programs from starting. Aliases become keys, so both spellings render alike.
+*/}}
 {{- define "packhouse.settings" -}}
-{{- include "packhouse.checkSettings" .root -}}
-{{- $flags := list -}}
-{{- range $key, $value := .root.Values.settings -}}
-{{- if regexMatch $.pattern $key -}}
+{{- $table := .root.Files.Get "settings.txt" | fromYaml -}}
+{{- $chosen := include "packhouse.chosen" .root | fromYaml -}}
+{{- $given := dict -}}
+{{- $flags := dict -}}
+{{- range $name, $value := .root.Values.settings -}}
+{{- if not (hasKey $table $name) }}{{ fail (printf "settings: there is no setting %s; packhouse-gateway --dump lists all" $name) }}{{ end -}}
+{{- $key := ternary (get $table $name | trimPrefix "alias ") $name (get $table $name | hasPrefix "alias ") -}}
+{{- if hasKey $chosen $key }}{{ fail (printf "settings: %s cannot be set here: %s" $name (get $chosen $key)) }}{{ end -}}
+{{- if hasKey $given $key }}{{ fail (printf "settings: %s and %s are the same setting; remove one" (get $given $key) $name) }}{{ end -}}
+{{- $_ := set $given $key $name -}}
 {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end -}}
-{{- $flags = append $flags (printf "--%s=%v" $key $value) -}}
+{{- $row := get $table $key | splitList " " -}}
+{{- include "packhouse.checkNumber" (dict "name" $name "text" (toString $value) "row" $row) -}}
+{{- if and (first $row | splitList "," | has $.reader) (regexMatch ($.pattern | default "") $key) -}}
+{{- $_ := set $flags $key (printf "--%s=%v" $key $value) -}}
 {{- end -}}
 {{- end -}}
-{{- if $flags }}{{ toYaml $flags }}{{ end }}
+{{- $sorted := list -}}
+{{- range $flags }}{{ $sorted = append $sorted . }}{{ end -}}
+{{- if $sorted }}{{ toYaml $sorted }}{{ end }}
+{{- end }}
+
+{{/* A row of settings.txt is READERS KIND [MIN MAX]. */}}
+{{- define "packhouse.checkNumber" -}}
+{{- $kind := index .row 1 -}}
+{{- if and (has $kind (list "int" "size" "time")) (not (regexMatch "[0-9]" .text)) }}{{ fail (printf "settings: %s = %s: give a number" .name .text) }}{{ end -}}
+{{- if and (eq $kind "int") (regexMatch "^-?[0-9]+$" .text) -}}
+{{- $least := index .row 2 | int64 }}
+{{- $most := index .row 3 | int64 }}
+{{- if or (lt (int64 .text) $least) (gt (int64 .text) $most) }}{{ fail (printf "settings: %s = %s: give a number from %d to %d" .name .text $least $most) }}{{ end -}}
+{{- end -}}
 {{- end }}
 
 {{/* "10m" → 600 */}}

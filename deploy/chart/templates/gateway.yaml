@@ -83,7 +83,7 @@ spec:
         - --gateway.tls_certificate=/etc/packhouse/tls/tls.crt
         - --gateway.tls_key=/etc/packhouse/tls/tls.key
         {{- end }}
-        {{- with include "packhouse.settings" (dict "root" $ "pattern" "^(log|buffers|database|gateway)\\.|^keeper\\.restore_window$") }}
+        {{- with include "packhouse.settings" (dict "root" $ "reader" "gateway") }}
         {{- . | nindent 8 }}
         {{- end }}
         {{- with include "packhouse.outgoingSetting" . }}{{ . | nindent 8 }}{{ end }}

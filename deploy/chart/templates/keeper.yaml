@@ -50,7 +50,7 @@ spec:
         {{- if .Values.backup.enabled }}
         - --keeper.trash_window={{ add 1 .Values.backup.keep }}d # longer than the oldest dump is kept
         {{- end }}
-        {{- with include "packhouse.settings" (dict "root" $ "pattern" "^(log|buffers|database|cluster|keeper)\\.|^gateway\\.(upload_life|blob_protection|outgoing_ca)$") }}
+        {{- with include "packhouse.settings" (dict "root" $ "reader" "keeper") }}
         {{- . | nindent 8 }}
         {{- end }}
         {{- with include "packhouse.outgoingSetting" . }}{{ . | nindent 8 }}{{ end }}

@@ -95,7 +95,7 @@ spec:
         - --storage.read_port=7003
         - --storage.private=*:9090
         - --keeper.announce={{ $name }}-keepers:7000
-        {{- with include "packhouse.settings" (dict "root" $ "pattern" "^(log|buffers|storage)\\.") }}
+        {{- with include "packhouse.settings" (dict "root" $ "reader" "storage") }}
         {{- . | nindent 8 }}
         {{- end }}
         env:

@@ -1,0 +1,31 @@
+"""The "read by" column of the settings table names exactly the programs whose code uses the setting.
+
+A program's code is everything that check_arrows.py lets the directory of its main() include.
+"""
+
+import re
+from collections.abc import Iterator
+
+from check_arrows import BELOW, room_of
+from csource import code_of
+from tree import Finding, Tree
+
+TABLE = "proto/settings/settings_table.h"
+PROGRAMS = {"BY_GATEWAY": "gateway", "BY_KEEPER": "metadb/keeper/cli", "BY_STORAGE": "storage/daemon"}
+ROW = re.compile(r'SETTING_\w+\((\w+), "([\w.]+)", \([^)]*\), ([^,]+),')
+
+
+def check(tree: Tree) -> Iterator[Finding]:
+    members = {path: set(re.findall(r"(?:->|\bvalues\.)(\w+)", code_of(tree.text(path))))
+               for path in tree.select(".c", ".h") if room_of(path)}
+    for number, line in tree.lines(TABLE):
+        if not (row := ROW.match(line)):
+            continue
+        member, key, column = row.groups()
+        listed = PROGRAMS if column == "BY_ALL" else column.split(" | ")
+        for reader, directory in PROGRAMS.items():
+            users = [path for path, used in members.items() if member in used and room_of(path) in BELOW[directory]]
+            if users and reader not in listed:
+                yield TABLE, number, f"{users[0]} reads {key}: add {reader} to its readers"
+            elif reader in listed and not users:
+                yield TABLE, number, f"no code of that program reads {key}: remove {reader} from its readers"
