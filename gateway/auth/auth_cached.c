@@ -12,7 +12,7 @@
 /* The session that the client names, as it was when the client got its Location. */
 static bool find_upload(struct request *rq, struct authorization *found)
 {
-	const char *version = request_query(rq, "v"); /* registry/v2_upload.c: describe() */
+	const char *version = request_query(rq, "v"); /* registry/v2_upload.c */
 
 	return version != NULL &&
 	       upload_cache_get(rq->worker->metadb, request_param(rq, "session"), version,
@@ -125,30 +125,19 @@ int await_auth_refresh(struct request *rq)
 	return await_bypass(rq);
 }
 
-int await_auth_refresh_upload(struct request *rq)
-{
-	struct upload *upload = rq->upload;
-	int rc = await_auth_refresh(rq);
-
-	if (rc != 0 || upload == NULL)
-		return rc;
-	if (rq->upload == NULL)
-		return ERR_NOT_FOUND;
-	if (rq->upload->version != upload->version)
-		return ERR_CONFLICT;
-	rq->upload = upload;
-	return 0;
-}
-
 int await_auth_cached_run(struct request *rq,
-			  int (*await_change)(struct request *rq, void *arg), void *arg)
+			  int (*await_change)(struct request *rq, void *arg), void *arg,
+			  int *rc)
 {
-	int rc = await_change(rq, arg);
+	int status;
 
-	if (rc != ERR_STALE_RIGHTS)
-		return rc;
-	rc = await_auth_refresh_upload(rq);
-	return rc != 0 ? rc : await_change(rq, arg);
+	*rc = await_change(rq, arg);
+	if (*rc != ERR_STALE_RIGHTS)
+		return 0;
+	status = await_auth_refresh(rq);
+	if (status == 0)
+		*rc = await_change(rq, arg);
+	return status;
 }
 
 void await_auth_cached_answer(struct request *rq)

@@ -36,17 +36,16 @@
 #include "gateway/request/request.h"
 
 /*
- * Makes a change, with cached rights if the request has such. `await_change` returns the
- * result of its statement, or ERR_STALE_RIGHTS when the rights, cached or not, are out of
- * date: then they are looked up, and it is called a second time.
+ * Runs a change, and retries it once if the authorization was stale. `await_change` returns 0
+ * or an error code. After ERR_STALE_RIGHTS, this function calls await_auth_refresh() and then
+ * `await_change` again.
  *
- * Returns what `await_change` has returned last, or the status of an error answer. If the
- * request continues an upload session that has ended or moved on meanwhile: ERR_NOT_FOUND or
- * ERR_CONFLICT.
+ * Returns 0, with the last result of `await_change` in *rc; or the HTTP status of the error
+ * response if the new authorization has failed.
  */
 int await_auth_cached_run(struct request *rq,
-			  int (*await_change)(struct request *rq, void *arg),
-			  void *arg) MUST_CHECK;
+			  int (*await_change)(struct request *rq, void *arg), void *arg,
+			  int *rc) MUST_CHECK;
 
 /* A statement has found that the cached rights hold. Does nothing when they were looked up. */
 void auth_cached_confirmed(struct request *rq);
@@ -57,12 +56,6 @@ void auth_cached_confirmed(struct request *rq);
  * Otherwise the status of an error answer.
  */
 int await_auth_refresh(struct request *rq) MUST_CHECK;
-
-/*
- * The same for a handler that works on rq->upload already. 0: the session is as it was, and so
- * is rq->upload; ERR_NOT_FOUND: it has ended; ERR_CONFLICT: another request has moved it on.
- */
-int await_auth_refresh_upload(struct request *rq) MUST_CHECK;
 
 /* For the dispatcher, when a handler has answered and rq->cached_auth is still set: step 6. */
 void await_auth_cached_answer(struct request *rq);

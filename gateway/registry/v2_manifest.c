@@ -321,21 +321,21 @@ static int await_record(struct request *rq, const struct manifest *m,
 	const bool sparse = wanted->sparse;
 	struct put put = {.wanted = wanted};
 	const char *text = digest_str(rq->arena, &wanted->digest);
-	int rc;
+	int rc, status;
 
 	collect(rq->arena, m, wanted);
 	await_labels(rq, m, wanted);
 	/* Whether an entry without a type is a blob can only be told when all manifests must
 	 * exist. */
 	wanted->sparse = sparse && m->untyped == NULL;
-	rc = await_auth_cached_run(rq, await_put, &put);
+	status = await_auth_cached_run(rq, await_put, &put, &rc);
 	if (rc == ERR_NOT_FOUND && (retype(m, &put.done) || wanted->sparse != sparse)) {
 		wanted->sparse = sparse;
 		collect(rq->arena, m, wanted);
-		rc = await_auth_cached_run(rq, await_put, &put);
+		status = await_auth_cached_run(rq, await_put, &put, &rc);
 	}
-	if (rc > 0)
-		return rc;
+	if (status != 0)
+		return status;
 	if (rc == ERR_NOT_FOUND)
 		return refuse_missing(rq, &put.done);
 	if (rc == ERR_FIXED_TAG)

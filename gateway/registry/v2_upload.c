@@ -5,8 +5,17 @@
  *   POST ?digest ─────────────────────────────────────▶ blob
  *
  * A session belongs to its package and to its caller: the id alone gives no access. Its offset
- * is the number of bytes that are durable and recorded; a request that does not go on from
- * there gets the offset (416, Range). The bytes go through gateway/transfer/upload_stream.h.
+ * is the number of bytes that are durable and recorded; a request that does not resume there
+ * gets 416 with the offset in Range.
+ *
+ * A request with a body passes three stages:
+ *
+ *   await_check_request()   headers against the session            0 or an HTTP status
+ *   await_transfer()        body into transfer/upload_stream.h     0 or an error code
+ *   await_respond()         maps that error code to the response   an HTTP status
+ *
+ * A variable named `status` holds 0 or the HTTP status of a prepared response, and one named
+ * `rc` holds 0 or a code of err.h. No function returns both.
  */
 #include <string.h>
 
@@ -26,12 +35,26 @@
 #include "proto/base/log.h"
 #include "storage/client/client.h"
 
+enum step { STEP_OPEN, STEP_RECEIVE, STEP_RECORD, STEP_COMMIT };
+
+/* The progress of a request with a body. */
+struct push {
+	struct upload *upload;	     /* in the request's arena; NULL: the session has ended */
+	const struct digest *digest; /* that the blob must have; NULL for PATCH */
+	struct digest actual;	     /* after ERR_BAD_DIGEST in STEP_COMMIT */
+	struct upload_stream *stream;
+	enum step step;	 /* that runs next, or has failed */
+	int status;	 /* of await_check_request() */
+	int receive_rc;	 /* the body broke off with this error; STEP_RECORD keeps the rest */
+	bool over_limit; /* the stream has reported ERR_LIMIT */
+};
+
 /*
- * Tell the client where the session goes on. An empty one says 0-0: the grammar has no way to
- * say "nothing". `v` is the session's version that the client knows: a worker that has this
+ * Adds the headers that a client needs to resume the session. An empty session reports 0-0,
+ * because the grammar has no empty range. `v` is the session's version: a worker that has this
  * version in its cache needs no lookup.
  */
-static void describe(struct request *rq, const struct upload *u)
+static void add_session_headers(struct request *rq, const struct upload *u)
 {
 	reply_header(rq, "Location", "%s/v2/%s/blobs/uploads/%s?v=%lld", request_origin(rq),
 		     rq->repo.full, u->id, (long long)u->version);
@@ -40,12 +63,10 @@ static void describe(struct request *rq, const struct upload *u)
 	reply_header(rq, "Docker-Upload-UUID", "%s", u->id);
 }
 
-/* Storage did not take the bytes: say so when its disks are full. */
-static int reply_storage_failure(struct request *rq, int rc, const char *doing)
+static int reply_session(struct request *rq, const struct upload *u, int status)
 {
-	if (rc == ERR_UNAVAILABLE && store_client_full(rq->worker->store))
-		rc = ERR_FULL;
-	return reply_failure(rq, rc, doing);
+	add_session_headers(rq, u);
+	return reply(rq, status);
 }
 
 static int reply_blob(struct request *rq, const struct digest *d)
@@ -58,69 +79,28 @@ static int reply_blob(struct request *rq, const struct digest *d)
 	return reply(rq, 201);
 }
 
-/* 416: the request does not go on at the session's offset. Tells the offset, and what to do. */
-static int await_refuse_place(struct request *rq, const struct upload *u, const char *advice)
+/* Like reply_failure(), but reports full disks as such. */
+static int reply_storage_failure(struct request *rq, int rc, const char *doing)
 {
-	struct upload now;
-	int rc;
-
-	rc = await_upload_load(rq->worker->metadb, u->id, rq->package_id,
-			       rq->caller->account_id, &now);
-	if (rc == ERR_NOT_FOUND)
-		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
-	if (rc < 0)
-		return reply_failure(rq, rc, "reading the upload");
-	describe(rq, &now);
-	return reply_error(rq, RANGE_INVALID, "the upload stands at byte %llu%s",
-			   (unsigned long long)now.size, advice);
+	if (rc == ERR_UNAVAILABLE && store_client_full(rq->worker->store))
+		rc = ERR_FULL;
+	return reply_failure(rq, rc, doing);
 }
 
-static int refuse_size(struct request *rq)
+static int reject_size(struct request *rq)
 {
 	return reply_too_large(rq, "a blob has at most %lld bytes here (gateway.blob_max)",
 			       (long long)rq->worker->set->gateway_blob_max);
 }
 
-/* End a session that cannot become a blob. 0, or the status of an error answer. */
-static int await_end(struct request *rq, const struct upload *u)
-{
-	int rc = await_upload_cancel(rq->worker->metadb, u->id, rq->package_id,
-				     rq->caller->account_id);
-
-	return rc < 0 && rc != ERR_NOT_FOUND ? reply_failure(rq, rc, "ending the upload") : 0;
-}
-
-/*
- * An upload over a limit can never become a blob: the session ends at once. `size` is known. An
- * answer's status, or ERR_NOT_FOUND: it was gone before.
- */
-static int await_refuse_limit(struct request *rq, const struct upload *u, uint64_t size)
-{
-	int status = rq->cached_auth != NULL ? await_auth_refresh_upload(rq) : 0;
-
-	/* If the session has moved on, it is longer still. */
-	if (status == 0 || status == ERR_CONFLICT)
-		status = await_end(rq, u);
-	if (status != 0)
-		return status;
-	if (size > (uint64_t)rq->worker->set->gateway_blob_max)
-		return refuse_size(rq);
-	return reply_too_large(
-		rq,
-		"a blob has at most %lld chunks here (gateway.blob_chunks): one for each %zu "
-		"bytes, and one more for each request it is pushed in",
-		(long long)rq->worker->set->gateway_blob_chunks, (size_t)CHUNK_MAX);
-}
-
-/* 408: the client was too slow. What it sent is recorded, and the session goes on from there.
- */
-static int refuse_slow(struct request *rq, const struct upload *u)
+/* 408 for a slow client. The bytes that it sent are recorded, so it can resume. */
+static int reject_slow(struct request *rq, const struct upload *u)
 {
 	const struct settings *set = rq->worker->set;
 	int64_t until = rq->stream->read_until_ms;
 	bool whole = until != 0 && clock_now_ms() >= until;
 
-	describe(rq, u);
+	add_session_headers(rq, u);
 	return reply_error(
 		rq, TIMEOUT,
 		whole ? "a request of an upload may take %lld s here "
@@ -133,431 +113,399 @@ static int refuse_slow(struct request *rq, const struct upload *u)
 		(unsigned long long)u->size);
 }
 
-/* Does the request fit the session as it is known? */
-static bool fits(struct request *rq, const struct upload *u)
+/* 416 with the session's current offset. */
+static int await_reject_offset(struct request *rq, const struct upload *u, const char *advice)
+{
+	struct upload now;
+	int rc;
+
+	rc = await_upload_load(rq->worker->metadb, u->id, rq->package_id,
+			       rq->caller->account_id, &now);
+	if (rc == ERR_NOT_FOUND)
+		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading the upload");
+	add_session_headers(rq, &now);
+	return reply_error(rq, RANGE_INVALID, "the upload stands at byte %llu%s",
+			   (unsigned long long)now.size, advice);
+}
+
+/* Ends a session that cannot become a blob, so that its bytes are deleted before it expires. */
+static int await_discard(struct request *rq, const struct upload *u)
+{
+	int rc = await_upload_cancel(rq->worker->metadb, u->id, rq->package_id,
+				     rq->caller->account_id);
+
+	return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* 413 for an upload that has reached `size` bytes and exceeds a limit. Ends the session. */
+static int await_reject_limit(struct request *rq, const struct upload *u, uint64_t size)
+{
+	int rc = await_discard(rq, u);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "ending the upload");
+	if (size > (uint64_t)rq->worker->set->gateway_blob_max)
+		return reject_size(rq);
+	return reply_too_large(
+		rq,
+		"a blob has at most %lld chunks here (gateway.blob_chunks): one for each %zu "
+		"bytes, and one more for each request it is pushed in",
+		(long long)rq->worker->set->gateway_blob_chunks, (size_t)CHUNK_MAX);
+}
+
+enum fit { FIT_OK, FIT_BAD_RANGE, FIT_WRONG_OFFSET, FIT_WRONG_LENGTH, FIT_TOO_LARGE };
+
+/* Compares Content-Range and Content-Length with the session. */
+static enum fit check_fit(struct request *rq, const struct upload *u)
 {
 	const char *text = request_header(rq, "Content-Range");
 	uint64_t max = (uint64_t)rq->worker->set->gateway_blob_max;
 	int64_t length = request_body_length(rq);
 	struct byte_range range;
 
-	if (text != NULL && (content_range_parse(text, strlen(text), &range) < 0 ||
-			     (uint64_t)range.first != u->size ||
-			     (length >= 0 && length != range.last - range.first + 1)))
-		return false;
-	return length <= 0 || u->size + (uint64_t)length <= max;
+	if (text != NULL) {
+		if (content_range_parse(text, strlen(text), &range) < 0)
+			return FIT_BAD_RANGE;
+		if ((uint64_t)range.first != u->size)
+			return FIT_WRONG_OFFSET;
+		if (length >= 0 && length != range.last - range.first + 1)
+			return FIT_WRONG_LENGTH;
+	}
+	return length > 0 && u->size + (uint64_t)length > max ? FIT_TOO_LARGE : FIT_OK;
 }
 
 /*
- * A client may go on with an older Location of the session than the last one. The cache then
- * has the session as it stood at that time: if the request does not fit there, look where it
- * stands now. 0 and rq->upload, which may be NULL then; or the status of an error answer.
+ * A body without Content-Range belongs at the offset that the session had when its Location was
+ * issued (`v`). If the session has advanced since, a client that missed the response may have
+ * sent these bytes already, and they must not be appended twice. PUT needs no such check,
+ * because the digest reveals the mistake.
  */
-static int await_fit(struct request *rq)
-{
-	return rq->cached_auth == NULL || fits(rq, rq->upload) ? 0 : await_auth_refresh(rq);
-}
-
-/*
- * A body without Content-Range belongs to the offset that the session had when its Location was
- * given (`v`). If the session has moved on, a client that did not wait for the answer may have
- * sent these bytes already, and they must not be appended twice. PUT needs no check: the digest
- * shows a mistake. 0: the body goes on at the offset, or is empty; 1: it does not; or an error
- * of the body.
- */
-static int await_misplaced(struct request *rq, const struct upload *u)
+static bool location_outdated(struct request *rq, const struct upload *u)
 {
 	const char *version = request_query(rq, "v");
-	int64_t length = request_body_length(rq);
-	char now[32], first;
+	char now[32];
 
 	snprintf(now, sizeof(now), "%lld", (long long)u->version);
-	if (request_is(rq, METHOD_PUT) || u->size == 0 || version == NULL ||
-	    strcmp(version, now) == 0 || length == 0)
-		return 0;
-	return length > 0 ? 1 : (int)await_body_read(rq, &first, 1);
+	return !request_is(rq, METHOD_PUT) && u->size > 0 && version != NULL &&
+	       strcmp(version, now) != 0 && request_header(rq, "Content-Range") == NULL;
 }
 
-/* Content-Range must begin where the session stands. 0, or the status of an error answer. */
-static int await_check_range(struct request *rq, const struct upload *u)
+/* May the body of a PATCH or PUT be appended to the session? 0, or an HTTP status. */
+static int await_check_request(struct request *rq, const struct upload *u)
 {
-	const char *text = request_header(rq, "Content-Range");
 	int64_t length = request_body_length(rq);
-	struct byte_range range;
-	int rc;
+	int status, rc;
 
-	if (text == NULL) {
-		rc = await_misplaced(rq, u);
-		if (rc < 0)
-			return reply_failure(rq, rc, "waiting for the body");
-		return rc == 0 ? 0
-			       : await_refuse_place(
-					 rq, u,
-					 ", not where it did when it got this Location: go on "
-					 "with the one of this answer, or say where the bytes "
-					 "belong with Content-Range");
+	if (length != 0 && location_outdated(rq, u)) {
+		char first; /* a chunked body may turn out to be empty */
+		int64_t n = length > 0 ? length : await_body_read(rq, &first, 1);
+
+		if (n < 0)
+			return reply_failure(rq, (int)n, "waiting for the body");
+		if (n > 0)
+			return await_reject_offset(
+				rq, u,
+				", not where it did when it got this Location: go on with the "
+				"one of this answer, or say where the bytes belong with "
+				"Content-Range");
 	}
-	if (content_range_parse(text, strlen(text), &range) < 0)
+	switch (check_fit(rq, u)) {
+	case FIT_BAD_RANGE:
 		return reply_error_with(rq, 400, BLOB_UPLOAD_INVALID, NULL,
 					"Content-Range must be first-last");
-	if ((uint64_t)range.first != u->size)
-		return await_refuse_place(rq, u, "");
-	if (length >= 0 && length != range.last - range.first + 1)
+	case FIT_WRONG_OFFSET:
+		return await_reject_offset(rq, u, "");
+	case FIT_WRONG_LENGTH:
 		return reply_error_with(rq, 400, SIZE_INVALID, NULL,
 					"Content-Range and Content-Length disagree");
-	return 0;
-}
-
-/* What does not fit is given up at once, so that its bytes do not stay on the disks until the
- * session expires. 0, or the status of the refusal. */
-static int await_check_quota(struct request *rq, const struct upload *u, uint64_t more)
-{
-	int rc, status = await_quota_refuse(rq, more, u->size, true);
-
-	if (status != 403 || u->size == 0)
-		return status;
-	rc = await_upload_cancel(rq->worker->metadb, u->id, rq->package_id,
-				 rq->caller->account_id);
-	if (rc < 0 && rc != ERR_NOT_FOUND)
+	case FIT_TOO_LARGE:
+		return await_reject_limit(rq, u, u->size + (uint64_t)length);
+	case FIT_OK:
+		break;
+	}
+	status = await_quota_refuse(rq, (uint64_t)(length > 0 ? length : 0), u->size, true);
+	if (status == 403 && u->size > 0 && (rc = await_discard(rq, u)) < 0)
 		log_info("an upload above a quota was not ended", "err=\"%s\"", err_text(rc));
 	return status;
 }
 
-/* Content-Range and Content-Length must fit the session. 0, or the status of an error answer.
- */
-static int await_check_place(struct request *rq, const struct upload *u)
+/* The request's body as a struct upload_source. */
+static int await_request_ready(void *arg, uint64_t *remaining)
 {
+	struct request *rq = arg;
 	int64_t length = request_body_length(rq);
-	int status = await_check_range(rq, u);
 
-	if (status != 0)
-		return status;
-	if (length > 0 &&
-	    u->size + (uint64_t)length > (uint64_t)rq->worker->set->gateway_blob_max)
-		return await_refuse_limit(rq, u, u->size + (uint64_t)length);
-	return await_check_quota(rq, u, (uint64_t)(length > 0 ? length : 0));
+	/* A client that always has a byte ready never runs into the timeout of a wait. */
+	if (rq->stream->read_until_ms != 0 && clock_now_ms() >= rq->stream->read_until_ms) {
+		rq->fault = -ETIMEDOUT;
+		return -ETIMEDOUT;
+	}
+	if (length >= 0)
+		*remaining = (uint64_t)(length - rq->stream->bytes_in);
+	return await_body_ready(rq);
 }
 
-/* The three steps of a stream (gateway/transfer/upload_stream.h) for await_auth_cached_run().
- */
-
-static int await_body(struct request *rq, void *stream)
+static int64_t await_request_read(void *rq, void *data, size_t capacity)
 {
-	return await_upload_stream_body(stream, (uint64_t)rq->worker->set->gateway_blob_max);
-}
-
-static int await_append(struct request *rq, void *stream)
-{
-	int rc = await_upload_stream_record(stream);
-
-	/* Nothing came, so no statement ran that could have checked the rights. */
-	return rc == 0 && rq->cached_auth != NULL ? ERR_STALE_RIGHTS : rc;
-}
-
-struct commit {
-	struct upload_stream *stream;
-	const struct digest *digest; /* that it should have */
-	struct digest actual;
-};
-
-static int await_commit(struct request *rq, void *arg)
-{
-	struct commit *c = arg;
-	struct upload_commit done;
-	int rc = await_upload_stream_commit(c->stream, c->digest, &c->actual, &done);
-
-	if (rc == ERR_NOT_FOUND)
-		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
-	/* The cached offset may be outdated: then a wrong digest does not mean a wrong upload.
-	 */
-	return rc == ERR_BAD_DIGEST && rq->cached_auth != NULL ? ERR_STALE_RIGHTS : rc;
-}
-
-/* Body into storage; what is durable by then stays. Returns as await_auth_cached_run(). */
-static int await_receive(struct request *rq, const struct upload *u, struct upload_stream *s)
-{
-	int rc, kept;
-
-	rc = await_auth_cached_run(rq, await_body, s);
-	if (rc >= 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND)
-		return rc;
-	if (rc == -ECANCELED)
-		return reply_failure(rq, rc, "receiving the blob");
-	if (rc == ERR_LIMIT)
-		return await_refuse_limit(rq, u, upload_stream_size(s));
-	kept = await_auth_cached_run(rq, await_append, s);
-	if (kept > 0)
-		return kept;
-	if (kept < 0 && kept != rc)
-		log_info("rest of an upload not recorded", "why=\"%s\"", err_text(kept));
-	if (kept == 0 && rc == -ETIMEDOUT && rq->fault == rc)
-		return refuse_slow(rq, u);
-	return reply_storage_failure(rq, rc, "receiving the blob");
+	return await_body_read(rq, data, capacity);
 }
 
 /*
- * The end of a session: what was received becomes the blob, if it has the digest. An answer's
- * status, ERR_CONFLICT: it stands elsewhere, or ERR_NOT_FOUND: it was gone before.
+ * Stores the body, then records it (PATCH) or commits the blob. `snapshot` is as for
+ * upload_stream_set_snapshot(). A second call resumes at the step that the first one ended in.
+ * Returns 0 or an error code.
  */
-static int await_finish(struct request *rq, struct upload *u, struct upload_stream *s,
-			const struct digest *d)
+static int await_transfer(struct request *rq, struct push *p,
+			  const struct auth_snapshot *snapshot)
 {
-	struct commit c = {.stream = s, .digest = d};
-	int rc, status;
+	const struct upload_source body = {await_request_ready, await_request_read, rq};
+	int64_t timeout_ms = rq->worker->set->gateway_upload_timeout;
+	struct actor who = auth_actor(rq);
+	int rc = 0;
 
-	rc = await_auth_cached_run(rq, await_commit, &c);
-	if (rc == 0)
-		return reply_blob(rq, d);
-	if (rc > 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND)
-		return rc;
-	if (rc == ERR_LIMIT)
-		return await_refuse_limit(rq, u, upload_stream_size(s));
-	if (rc != ERR_BAD_DIGEST)
-		return reply_storage_failure(rq, rc, "finishing the upload");
-	status = await_end(rq, u);
-	if (status != 0)
-		return status;
-	return reply_error(rq, DIGEST_INVALID, "the uploaded content is %s",
-			   digest_str(rq->arena, &c.actual));
+	if (p->step == STEP_OPEN) {
+		if (p->digest != NULL && p->digest->algorithm != p->upload->algorithm)
+			rc = await_rehash(rq, p->upload, p->digest->algorithm);
+		if (rc == 0)
+			rc = upload_stream_open(rq->worker, rq->arena, p->upload, &p->stream);
+		if (rc < 0)
+			return rc;
+		if (timeout_ms > 0)
+			rq->stream->read_until_ms = rq->started_us / 1000 + timeout_ms;
+		p->step = STEP_RECEIVE;
+	}
+	upload_stream_set_snapshot(p->stream, snapshot);
+	if (p->step == STEP_RECEIVE) {
+		rc = await_upload_stream_receive(p->stream, &body);
+		if (rc == ERR_STALE_RIGHTS || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND ||
+		    rc == ERR_LIMIT || rc == -ECANCELED)
+			return rc;
+		/* After other errors, record what is durable, so the client can resume. */
+		p->receive_rc = rc;
+		p->step = rc == 0 && p->digest != NULL ? STEP_COMMIT : STEP_RECORD;
+	}
+	if (p->step == STEP_RECORD)
+		return await_upload_stream_record(p->stream);
+	return await_upload_stream_commit(p->stream, &who, p->digest, &p->actual);
 }
 
-/* Take the body and finish: POST ?digest and PUT. As await_finish(). */
-static int await_take_all(struct request *rq, struct upload *u, const struct digest *d)
+/* The response to a request whose transfer has ended with `rc`. Returns the HTTP status. */
+static int await_respond(struct request *rq, const struct push *p, int rc)
 {
-	struct upload_stream *s;
-	int status = 0, rc = 0;
+	static const char *const doing[] = {[STEP_RECEIVE] = "receiving the blob",
+					    [STEP_RECORD] = "recording the upload",
+					    [STEP_COMMIT] = "finishing the upload"};
+	const struct upload *u = p->upload;
+	struct blob_info blob;
 
-	if (u->algorithm != d->algorithm && rq->cached_auth != NULL)
-		status = await_auth_refresh_upload(rq);
-	if (status != 0)
-		return status;
-	if (u->algorithm != d->algorithm)
-		rc = await_rehash(rq, u, d->algorithm);
+	if (p->receive_rc < 0) {
+		if (rc < 0 && rc != p->receive_rc)
+			log_info("rest of an upload not recorded", "why=\"%s\"", err_text(rc));
+		if (rc == 0 && p->receive_rc == -ETIMEDOUT && rq->fault == -ETIMEDOUT)
+			return reject_slow(rq, u);
+		return reply_storage_failure(rq, p->receive_rc, doing[STEP_RECEIVE]);
+	}
+	if (rc == 0)
+		return p->digest != NULL ? reply_blob(rq, p->digest)
+					 : reply_session(rq, u, 202);
+	if (u == NULL && p->digest != NULL) {
+		/* A repeated PUT succeeds if the first one has committed the blob. */
+		rc = await_blob_protect(rq->worker->metadb, rq->package_id, p->digest, &blob);
+		if (rc == 0)
+			return reply_blob(rq, p->digest);
+		if (rc != ERR_NOT_FOUND)
+			return reply_failure(rq, rc, "looking up the blob");
+	}
+	if (u == NULL || (rc == ERR_NOT_FOUND && p->step != STEP_OPEN))
+		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
 	if (rc == ERR_CONFLICT)
-		return rc;
-	s = upload_stream_new(rq, u);
-	if (rc == 0)
-		rc = upload_stream_begin(s, d->algorithm);
-	if (rc < 0)
+		return await_reject_offset(rq, u, "");
+	if (p->step == STEP_OPEN)
 		return reply_failure(rq, rc, "resuming the upload");
-	status = await_receive(rq, u, s);
-	return status != 0 ? status : await_finish(rq, u, s, d);
+	if (rc == ERR_LIMIT)
+		return await_reject_limit(rq, u, upload_stream_size(p->stream));
+	if (rc != ERR_BAD_DIGEST || p->step != STEP_COMMIT)
+		return reply_storage_failure(rq, rc, doing[p->step]);
+	rc = await_discard(rq, u);
+	if (rc < 0)
+		return reply_failure(rq, rc, "ending the upload");
+	return reply_error(rq, DIGEST_INVALID, "the uploaded content is %s",
+			   digest_str(rq->arena, &p->actual));
 }
 
-/* The digest parameter: 0, or the status of an error answer; *given tells whether there is one.
+/*
+ * One attempt at a PATCH or PUT, for await_auth_cached_run(). Returns 0 or an error code.
+ *
+ * The first attempt may take the permissions and the session from the worker's cache, and
+ * either can be stale. It returns ERR_STALE_RIGHTS instead of any result that depends on them.
+ * The second attempt then has both from PostgreSQL.
  */
-static int read_digest(struct request *rq, bool *given, struct digest *out)
+static int await_patch_or_put(struct request *rq, void *arg)
 {
-	const char *text = request_query(rq, "digest");
+	struct push *p = arg;
+	const struct auth_snapshot *cached = rq->cached_auth;
+	bool unverified;
+	int rc;
 
-	*given = text != NULL;
-	if (text != NULL && digest_parse(text, strlen(text), out) < 0)
+	if (rq->upload == NULL) {
+		p->upload = NULL;
+		return ERR_NOT_FOUND;
+	}
+	if (p->over_limit) /* a session that has advanced is larger still */
+		return ERR_LIMIT;
+	if (p->step != STEP_OPEN && rq->upload->version != p->upload->version) {
+		/* The session has advanced. Start over, unless the body is partly consumed. */
+		if (rq->stream->bytes_in > 0 || p->receive_rc < 0)
+			return ERR_CONFLICT;
+		p->step = STEP_OPEN;
+	}
+	if (p->step == STEP_OPEN) {
+		p->upload = rq->upload;
+		/* A cached session is no basis for rejecting a range or for rehashing. */
+		if (cached != NULL &&
+		    (check_fit(rq, p->upload) != FIT_OK ||
+		     (p->digest != NULL && p->digest->algorithm != p->upload->algorithm)))
+			return ERR_STALE_RIGHTS;
+		p->status = await_check_request(rq, p->upload);
+		if (p->status != 0)
+			return ERR_PRECONDITION;
+	}
+	rc = await_transfer(rq, p, cached);
+	if (cached == NULL || p->step == STEP_OPEN)
+		return rc;
+
+	unverified = upload_stream_has_snapshot(p->stream);
+	if (!unverified)
+		auth_cached_confirmed(rq);
+	if (rc == ERR_CONFLICT && rq->stream->bytes_in == 0)
+		return ERR_STALE_RIGHTS;
+	/*
+	 * No statement has checked the cache: the body was empty, or the result would end the
+	 * session. A wrong digest may also be due to an outdated offset.
+	 */
+	p->over_limit = rc == ERR_LIMIT;
+	if (unverified &&
+	    (rc == 0 || rc == ERR_LIMIT || (rc == ERR_BAD_DIGEST && p->step == STEP_COMMIT)))
+		return ERR_STALE_RIGHTS;
+	return rc;
+}
+
+/* PATCH, or with a digest PUT. Returns the HTTP status. */
+static int await_resume_upload(struct request *rq, const struct digest *d)
+{
+	struct push p = {.digest = d};
+	int rc, status = await_auth_cached_run(rq, await_patch_or_put, &p, &rc);
+
+	if (status == 0)
+		status = p.status;
+	return status != 0 ? status : await_respond(rq, &p, rc);
+}
+
+/* Parses a query parameter. 0, or an HTTP status. */
+static int parse_digest(struct request *rq, const char *text, struct digest *out)
+{
+	if (digest_parse(text, strlen(text), out) < 0)
 		return reply_error(rq, DIGEST_INVALID,
 				   "this is not a digest that is known here");
 	return 0;
 }
 
-/*
- * POST ?mount: the status of an answer, or 0: the blob has to be sent, in the session that
- * begins now; *d tells for which kind of digest.
- */
-static int await_try_mount(struct request *rq, struct digest *d)
+/* Creates p->upload for the algorithm of p->digest, for await_auth_cached_run(). */
+static int await_create_session(struct request *rq, void *arg)
 {
-	const char *text = request_query(rq, "mount");
-	int rc;
-
-	if (text == NULL)
-		return 0;
-	if (digest_parse(text, strlen(text), d) < 0)
-		return reply_error(rq, DIGEST_INVALID,
-				   "this is not a digest that is known here");
-	rc = await_mount(rq, d);
-	if (rc == 0)
-		return reply_blob(rq, d);
-	/* With ERR_CONFLICT the start of the session asks for the caller's rights anew. */
-	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT)
-		return 0;
-	return reply_failure(rq, rc, "mounting the blob");
-}
-
-struct start {
-	enum digest_algorithm algorithm;
-	struct upload *out;
-};
-
-static int await_start(struct request *rq, void *arg)
-{
-	struct start *s = arg;
+	struct push *p = arg;
 	struct package_target target = auth_target(rq);
 	struct actor who = auth_actor(rq);
-	int rc = await_upload_start(rq->worker->metadb, &who, &target, s->algorithm, s->out);
+	int rc = await_upload_start(rq->worker->metadb, &who, &target, p->digest->algorithm,
+				    p->upload);
 
 	if (rc == 0)
 		auth_cached_confirmed(rq);
-	/* Another push has published the package since the rights were looked up. */
+	/* Another push has published the package since the permissions were looked up. */
 	return rc == ERR_CONFLICT ? ERR_STALE_RIGHTS : rc;
 }
 
-/* A session that begins now: 0, or the status of an answer. */
-static int await_begin(struct request *rq, enum digest_algorithm algorithm, struct upload *out)
+int v2_upload_start(struct request *rq)
 {
-	int rc;
+	const char *digest = request_query(rq, "digest");
+	const char *mount = request_query(rq, "mount");
+	const char *algorithm = request_query(rq, "digest-algorithm");
+	int64_t length = digest != NULL ? request_body_length(rq) : 0;
+	struct digest d = {.algorithm = DIGEST_SHA256};
+	struct push p = {.digest = &d};
+	int rc, status = digest != NULL ? parse_digest(rq, digest, &d) : 0;
+
+	if (status == 0)
+		status = await_quota_refuse(rq, (uint64_t)(length > 0 ? length : 0), 0,
+					    digest != NULL || mount != NULL);
+	if (status != 0)
+		return status;
+	if (length > rq->worker->set->gateway_blob_max)
+		return reject_size(rq);
+	if (digest == NULL && mount != NULL) {
+		status = parse_digest(rq, mount, &d);
+		if (status != 0)
+			return status;
+		rc = await_mount(rq, &d);
+		if (rc == 0)
+			return reply_blob(rq, &d);
+		/* Fall back to an upload. After ERR_CONFLICT, its start authorizes again. */
+		if (rc != ERR_NOT_FOUND && rc != ERR_CONFLICT)
+			return reply_failure(rq, rc, "mounting the blob");
+	}
+	if (digest == NULL && algorithm != NULL) {
+		if (strcmp(algorithm, "sha512") == 0)
+			d.algorithm = DIGEST_SHA512;
+		else if (strcmp(algorithm, "sha256") != 0)
+			return reply_error(rq, DIGEST_INVALID,
+					   "digests are sha256 or sha512 here");
+	}
 
 	/* Fail before the client sends its bytes, and without leaving a session behind. */
 	if (!store_client_writable(rq->worker->store))
 		return reply_storage_failure(rq, ERR_UNAVAILABLE,
 					     "finding a quorum of storage daemons");
-	rc = await_auth_cached_run(rq, await_start, &(struct start){algorithm, out});
-	if (rc > 0)
-		return rc;
+	p.upload = arena_alloc(rq->arena, sizeof(*p.upload));
+	status = await_auth_cached_run(rq, await_create_session, &p, &rc);
+	if (status != 0)
+		return status;
 	if (rc == ERR_NOT_FOUND)
 		return reply_error(rq, NAME_UNKNOWN, NULL);
 	if (rc < 0)
 		return reply_failure(rq, rc == ERR_STALE_RIGHTS ? ERR_UNAVAILABLE : rc,
 				     "starting the upload");
 	await_failpoint(FP_UPLOAD_STARTED);
-	rq->package_id = out->package_id;
-	return 0;
-}
-
-int v2_upload_start(struct request *rq)
-{
-	const char *asked = request_query(rq, "digest-algorithm");
-	struct digest d = {.algorithm = DIGEST_SHA256};
-	struct upload u;
-	bool whole;
-	int rc;
-
-	rc = read_digest(rq, &whole, &d);
-	if (rc == 0)
-		rc = await_quota_refuse(rq,
-					whole && request_body_length(rq) > 0
-						? (uint64_t)request_body_length(rq)
-						: 0,
-					0, whole || request_query(rq, "mount") != NULL);
-	if (rc == 0 && !whole)
-		rc = await_try_mount(rq, &d);
-	if (rc != 0)
-		return rc;
-	if (!whole && asked != NULL && strcmp(asked, "sha512") == 0)
-		d.algorithm = DIGEST_SHA512;
-	else if (!whole && asked != NULL && strcmp(asked, "sha256") != 0)
-		return reply_error(rq, DIGEST_INVALID, "digests are sha256 or sha512 here");
-	if (whole && request_body_length(rq) > rq->worker->set->gateway_blob_max)
-		return refuse_size(rq);
-	rc = await_begin(rq, d.algorithm, &u);
-	if (rc != 0)
-		return rc;
-	if (whole) {
-		rc = await_take_all(rq, &u, &d);
-		return rc == ERR_CONFLICT ? await_refuse_place(rq, &u, "") : rc;
-	}
-	describe(rq, &u);
-	return reply(rq, 202);
+	rq->package_id = p.upload->package_id;
+	if (digest == NULL)
+		return reply_session(rq, p.upload, 202);
+	rc = await_transfer(rq, &p, NULL);
+	return await_respond(rq, &p, rc);
 }
 
 int v2_upload_status(struct request *rq)
 {
 	if (rq->upload == NULL)
 		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
-	describe(rq, rq->upload);
-	return reply(rq, 204);
-}
-
-/* PATCH, with what is known of the session. As await_finish(). */
-static int await_patch(struct request *rq)
-{
-	struct upload *u = rq->upload;
-	struct upload_stream *s;
-	int rc, status;
-
-	status = await_check_place(rq, u);
-	if (status != 0)
-		return status;
-	s = upload_stream_new(rq, u);
-	rc = upload_stream_begin(s, u->algorithm);
-	if (rc < 0)
-		return reply_failure(rq, rc, "resuming the upload");
-	status = await_receive(rq, u, s);
-	if (status != 0)
-		return status;
-	rc = await_auth_cached_run(rq, await_append, s);
-	if (rc > 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND)
-		return rc;
-	if (rc == ERR_LIMIT)
-		return await_refuse_limit(rq, u, upload_stream_size(s));
-	if (rc < 0)
-		return reply_storage_failure(rq, rc, "recording the upload");
-	describe(rq, u);
-	return reply(rq, 202);
-}
-
-/* PUT, with what is known of the session. As await_finish(). */
-static int await_put(struct request *rq, const struct digest *d)
-{
-	int status = await_check_place(rq, rq->upload);
-
-	return status != 0 ? status : await_take_all(rq, rq->upload, d);
-}
-
-/* With a digest: PUT. As await_finish(). */
-static int await_with(struct request *rq, const struct digest *d)
-{
-	if (rq->upload == NULL)
-		return ERR_NOT_FOUND;
-	return d == NULL ? await_patch(rq) : await_put(rq, d);
-}
-
-/* The same, if need be with the session looked up. */
-static int await_go_on(struct request *rq, const struct digest *d)
-{
-	int status = await_fit(rq);
-	bool cached = rq->cached_auth != NULL;
-
-	if (status == 0)
-		status = await_with(rq, d);
-	/* Nothing of the body was read yet, so the session can be looked up and tried again. */
-	if (status == ERR_CONFLICT && cached && rq->stream->bytes_in == 0) {
-		status = await_auth_refresh(rq);
-		if (status == 0)
-			status = await_with(rq, d);
-	}
-	return status == ERR_CONFLICT ? await_refuse_place(rq, rq->upload, "") : status;
+	return reply_session(rq, rq->upload, 204);
 }
 
 int v2_upload_patch(struct request *rq)
 {
-	int status = await_go_on(rq, NULL);
-
-	return status == ERR_NOT_FOUND ? reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL) : status;
-}
-
-/* The session is gone: fine if that is because this very request was done before. */
-static int await_repeated(struct request *rq, const struct digest *d)
-{
-	struct blob_info blob;
-	int rc = await_blob_protect(rq->worker->metadb, rq->package_id, d, &blob);
-
-	if (rc == 0)
-		return reply_blob(rq, d);
-	if (rc == ERR_NOT_FOUND)
-		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
-	return reply_failure(rq, rc, "looking up the blob");
+	return await_resume_upload(rq, NULL);
 }
 
 int v2_upload_put(struct request *rq)
 {
+	const char *text = request_query(rq, "digest");
 	struct digest d;
-	bool given;
 	int status;
 
-	status = read_digest(rq, &given, &d);
-	if (status != 0)
-		return status;
-	if (!given)
+	if (text == NULL)
 		return reply_error(rq, DIGEST_INVALID, "the digest parameter is missing");
-	status = await_go_on(rq, &d);
-	return status == ERR_NOT_FOUND ? await_repeated(rq, &d) : status;
+	status = parse_digest(rq, text, &d);
+	return status != 0 ? status : await_resume_upload(rq, &d);
 }
 
 int v2_upload_cancel(struct request *rq)

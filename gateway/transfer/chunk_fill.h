@@ -5,7 +5,7 @@
  *   [############] [############] [#####..........]     len: bytes received
  *                                    ^ hashed: always a multiple of 64 until the end
  *
- * Bytes are read from the socket straight into the blocks. Two hashes run along: the blob's,
+ * Bytes are read from the source straight into the blocks. Two hashes run along: the blob's,
  * over everything since the upload began, and the chunk's own; for the first chunk of a sha256
  * blob they are the same, and one serves both. Because hashing stops at multiples of 64, the
  * chunk can be cut there at any time with a hash state that has no tail: what lies behind the

@@ -6,7 +6,7 @@
  *
  * A task that finds the buffer budget used up frees memory (free_some_memory()) and then waits
  * in the pool's fair queue; a timer does the same while readers wait and no upload is active. A
- * waiting task holds no pointer into its unfinished chunk (await_body_ready() comes before it
+ * waiting task holds no pointer into its unfinished chunk (it waits for the source before it
  * takes a block), so the chunk may be closed early meanwhile.
  */
 #include "gateway/transfer/upload_stream.h"
@@ -16,8 +16,6 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#include "gateway/auth/auth.h"
-#include "gateway/auth/auth_cached.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/chunk_fill.h"
 #include "gateway/transfer/upload_inflight.h"
@@ -35,28 +33,21 @@
 /* How often to free memory of stalled uploads while somebody waits for it. */
 #define MEMORY_CHECK_MS 100
 
-/* The request's hold on its stream: released with the arena, or taken over by detach(). */
-struct holder {
-	struct upload_stream *s;
-};
-
 struct upload_stream {
 	struct worker *worker;
-	struct request *rq; /* NULL once the stream is detached */
-	struct holder *holder;
 	struct upload *u;
-	struct upload detached; /* what u points to then */
-	struct auth_snapshot detached_auth;
-	const struct auth_snapshot
-		*cached_auth; /* of a stream that was left: as the request's */
+	const struct auth_snapshot *snapshot; /* for the next statement to check, or NULL */
+	/* What those two point to in a background task, which outlives the owner's arena. */
+	struct upload own_upload;
+	struct auth_snapshot own_snapshot;
 	struct chunk_fill fill;
 	struct hasher recorded; /* the blob's hash at the row's size */
 	uint64_t size;		/* received, with what u->size counts */
-	bool begun;
-	bool reading;	      /* the socket is being read into the last block: do not cut */
-	uint32_t chunks;      /* of the blob, those that are not recorded included */
-	unsigned unconfirmed; /* first chunks in flight: appended, but not answered */
-	int64_t recorded_ms;  /* the last time */
+	bool canceled;		/* the owner's task was canceled in one of our calls */
+	bool reading;		/* the source is being read into the last block: do not cut */
+	uint32_t chunks;	/* of the blob, those that are not recorded included */
+	unsigned unconfirmed;	/* first chunks in flight: appended, but not answered */
+	int64_t recorded_ms;	/* the last time */
 	struct upload_inflight inflight;
 	TAILQ_ENTRY(upload_stream) link;
 };
@@ -88,27 +79,14 @@ static void TASK_ENTRY report_left(void *arg)
 	stream_free(s);
 }
 
-/* Nothing goes on. Copies of chunks that got no rows must not stay. */
+/* Frees the stream, after it has reported the chunks that were sent and have no rows. */
 static void stream_end(struct upload_stream *s)
 {
-	s->begun = false;
 	chunk_fill_fini(&s->fill);
 	upload_inflight_abandon(&s->inflight);
-	if (s->inflight.lefts > 0 && s->u != &s->detached) {
-		s->detached = *s->u;
-		s->u = &s->detached;
-	}
 	if (s->inflight.lefts == 0 ||
 	    task_spawn(s->worker->loop, "upload-left", NULL, report_left, s) == NULL)
 		stream_free(s);
-}
-
-static void release(void *arg)
-{
-	struct holder *h = arg;
-
-	if (h->s != NULL)
-		stream_end(h->s);
 }
 
 bool upload_streams_open(void)
@@ -135,7 +113,7 @@ static void free_some_memory(struct buf_pool *pool)
 
 	TAILQ_FOREACH(s, &streams, link) {
 		flying += upload_inflight_release(&s->inflight);
-		if (s->begun && !s->reading && s->inflight.failed == 0 && s->fill.count > 0 &&
+		if (!s->reading && s->inflight.failed == 0 && s->fill.count > 0 &&
 		    (fullest == NULL || s->fill.len > fullest->fill.len))
 			fullest = s;
 	}
@@ -153,54 +131,7 @@ static void on_memory_timer(void *arg)
 	timer_start(&memory_timer, MEMORY_CHECK_MS);
 }
 
-struct upload_stream *upload_stream_new(struct request *rq, struct upload *u)
-{
-	struct upload_stream *s = xcalloc(1, sizeof(*s));
-	int64_t most_ms = rq->worker->set->gateway_upload_timeout;
-
-	if (TAILQ_EMPTY(&streams)) {
-		timer_init(&memory_timer, rq->worker->loop, on_memory_timer, rq->worker);
-		timer_start(&memory_timer, MEMORY_CHECK_MS);
-	}
-	s->worker = rq->worker;
-	s->rq = rq;
-	s->u = u;
-	s->size = u->size;
-	s->chunks = u->chunks;
-	s->recorded_ms = clock_now_ms();
-	if (most_ms > 0)
-		rq->stream->read_until_ms = rq->started_us / 1000 + most_ms;
-	upload_inflight_init(&s->inflight);
-	TAILQ_INSERT_TAIL(&streams, s, link);
-	s->holder = arena_alloc(rq->arena, sizeof(*s->holder));
-	s->holder->s = s;
-	arena_defer(rq->arena, release, s->holder);
-	return s;
-}
-
-int upload_stream_begin(struct upload_stream *s, enum digest_algorithm algorithm)
-{
-	if (s->u->state_len == 0 || s->u->size == 0) {
-		hasher_init(&s->recorded, algorithm);
-	} else {
-		int rc = hasher_load(&s->recorded, s->u->state, s->u->state_len);
-
-		if (rc < 0)
-			return rc;
-		if (s->recorded.total != s->u->size || s->recorded.algorithm != algorithm)
-			return ERR_CORRUPT;
-	}
-	chunk_fill_init(&s->fill, &s->recorded);
-	s->begun = true;
-	return 0;
-}
-
-uint64_t upload_stream_size(const struct upload_stream *s)
-{
-	return s->size;
-}
-
-/* A block for the filling chunk, as large as the rest of the body needs. */
+/* A block for the filling chunk, as large as the `rest` of the source needs. */
 static int await_block(struct upload_stream *s, uint64_t rest)
 {
 	struct buf_pool *pool = s->worker->bufs;
@@ -208,7 +139,7 @@ static int await_block(struct upload_stream *s, uint64_t rest)
 	struct buf *b;
 	int rc;
 
-	if (rest + CHUNK_ALIGN < want)
+	if (rest < BUF_BLOCK - CHUNK_ALIGN)
 		want = rest + CHUNK_ALIGN;
 	b = buf_get(pool, want);
 	if (b == NULL) {
@@ -221,11 +152,10 @@ static int await_block(struct upload_stream *s, uint64_t rest)
 	return 0;
 }
 
-/* Rows of the first n chunks in flight, and the blob's hash behind them. */
-static struct upload_chunk *rows_of(struct upload_stream *s, unsigned n, struct arena *a,
-				    struct hasher *after)
+/* Rows of the first n chunks in flight, to be freed, and the blob's hash behind them. */
+static struct upload_chunk *rows_of(struct upload_stream *s, unsigned n, struct hasher *after)
 {
-	struct upload_chunk *rows = arena_alloc(a, (n + 1) * sizeof(*rows));
+	struct upload_chunk *rows = xcalloc(n + 1, sizeof(*rows));
 
 	*after = s->recorded;
 	upload_inflight_rows(&s->inflight, n, rows, after);
@@ -248,13 +178,11 @@ static void note_recorded(struct upload_stream *s, unsigned n, const struct hash
  */
 static int await_catch_up(struct upload_stream *s)
 {
-	struct arena *a = arena_new();
 	struct hasher after;
 	struct upload now;
 	int rc;
 
-	rows_of(s, s->unconfirmed, a, &after);
-	arena_free(a);
+	free(rows_of(s, s->unconfirmed, &after));
 	rc = await_upload_load(s->worker->metadb, s->u->id, s->u->package_id, s->u->account_id,
 			       &now);
 	if (rc == 0 && (now.version != s->u->version + 1 || now.size != after.total))
@@ -266,38 +194,28 @@ static int await_catch_up(struct upload_stream *s)
 	return 0;
 }
 
-/* What the next statement has to check along, if anything. */
-static const struct auth_snapshot *cached_auth(const struct upload_stream *s)
-{
-	return s->rq != NULL ? s->rq->cached_auth : s->cached_auth;
-}
-
-/* The statement has checked the session, so it has also confirmed the cached rights. */
+/* A statement that got as far as the session's row has passed the snapshot check. */
 static void note_confirmed(struct upload_stream *s, int rc)
 {
-	if (rc != 0 && rc != ERR_CONFLICT)
-		return;
-	if (s->rq != NULL)
-		auth_cached_confirmed(s->rq);
-	s->cached_auth = NULL;
+	if (rc == 0 || rc == ERR_CONFLICT)
+		s->snapshot = NULL;
 }
 
 static int await_append(struct upload_stream *s, unsigned n)
 {
-	struct arena *a = arena_new();
 	unsigned char state[HASHER_SAVED_MAX];
 	struct hasher after;
-	struct upload_chunk *rows = rows_of(s, n, a, &after);
+	struct upload_chunk *rows = rows_of(s, n, &after);
 	size_t len = hasher_save(&after, state);
 	int rc;
 
 	rc = await_failpoint(FP_APPEND_BEFORE);
 	if (rc == 0)
 		rc = await_upload_append(s->worker->metadb, s->u, rows, n, state, len,
-					 cached_auth(s));
+					 s->snapshot);
 	note_confirmed(s, rc);
 	await_failpoint(FP_APPEND_DONE);
-	arena_free(a);
+	free(rows);
 	if (rc == 0) {
 		note_recorded(s, n, &after);
 	} else if (rc == -ECANCELED) {
@@ -310,10 +228,7 @@ static int await_append(struct upload_stream *s, unsigned n)
 	return rc;
 }
 
-/*
- * The client went away while its request waited for storage or PostgreSQL. What it sent is not
- * lost: this background task stores and records it.
- */
+/* Stores and records what a canceled task had received. */
 static void TASK_ENTRY record_rest(void *arg)
 {
 	struct upload_stream *s = arg;
@@ -330,22 +245,77 @@ static void TASK_ENTRY record_rest(void *arg)
 	stream_end(s);
 }
 
-/* rc is what ends the request: when it is a cancel, the stream is left to record_rest(). */
-static int detach(struct upload_stream *s, int rc)
+/* Passes on the result of a public function, and notes a cancellation for release(). */
+static int note_result(struct upload_stream *s, int rc)
 {
-	if (rc != -ECANCELED || s->rq == NULL)
-		return rc;
-	if (task_spawn(s->worker->loop, "upload-rest", s->rq->id, record_rest, s) == NULL)
-		return rc;
-	if (s->rq->cached_auth != NULL) {
-		s->detached_auth = *s->rq->cached_auth;
-		s->cached_auth = &s->detached_auth;
-	}
-	s->detached = *s->u;
-	s->u = &s->detached;
-	s->rq = NULL;
-	s->holder->s = NULL;
+	if (rc == -ECANCELED)
+		s->canceled = true;
 	return rc;
+}
+
+/* Runs when the owner's arena is freed. */
+static void release(void *arg)
+{
+	struct upload_stream *s = arg;
+
+	s->own_upload = *s->u;
+	s->u = &s->own_upload;
+	if (s->snapshot != NULL) {
+		s->own_snapshot = *s->snapshot;
+		s->snapshot = &s->own_snapshot;
+	}
+	if (!s->canceled ||
+	    task_spawn(s->worker->loop, "upload-rest", log_rq(), record_rest, s) == NULL)
+		stream_end(s);
+}
+
+int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
+		       struct upload_stream **out)
+{
+	struct upload_stream *s;
+	struct hasher recorded;
+
+	if (u->state_len == 0 || u->size == 0) {
+		hasher_init(&recorded, u->algorithm);
+	} else {
+		int rc = hasher_load(&recorded, u->state, u->state_len);
+
+		if (rc < 0)
+			return rc;
+		if (recorded.total != u->size || recorded.algorithm != u->algorithm)
+			return ERR_CORRUPT;
+	}
+	if (TAILQ_EMPTY(&streams)) {
+		timer_init(&memory_timer, w->loop, on_memory_timer, w);
+		timer_start(&memory_timer, MEMORY_CHECK_MS);
+	}
+	*out = s = xcalloc(1, sizeof(*s));
+	s->worker = w;
+	s->u = u;
+	s->size = u->size;
+	s->chunks = u->chunks;
+	s->recorded = recorded;
+	s->recorded_ms = clock_now_ms();
+	chunk_fill_init(&s->fill, &recorded);
+	upload_inflight_init(&s->inflight);
+	TAILQ_INSERT_TAIL(&streams, s, link);
+	arena_defer(a, release, s);
+	return 0;
+}
+
+void upload_stream_set_snapshot(struct upload_stream *s, const struct auth_snapshot *snapshot)
+{
+	s->snapshot = snapshot;
+}
+
+bool upload_stream_has_snapshot(const struct upload_stream *s)
+{
+	return s->snapshot != NULL;
+}
+
+uint64_t upload_stream_size(const struct upload_stream *s)
+{
+	return s->size;
 }
 
 /* Close the chunk and send it, unless the blob has as many as it may. */
@@ -382,59 +352,39 @@ static int await_send_chunk(struct upload_stream *s)
 	return await_append(s, n);
 }
 
-/* One read from the socket: 1, 0 at the end of the body, or an error. */
-static int await_piece(struct upload_stream *s, uint64_t limit)
-{
-	int64_t length = request_body_length(s->rq);
-	uint64_t rest = UINT64_MAX - CHUNK_ALIGN;
-	unsigned char *at;
-	size_t room;
-	int64_t n;
-	int rc;
-
-	/* A client that always has a byte ready never waits for the time to be over. */
-	if (s->rq->stream->read_until_ms != 0 &&
-	    clock_now_ms() >= s->rq->stream->read_until_ms) {
-		s->rq->fault = -ETIMEDOUT;
-		return -ETIMEDOUT;
-	}
-	rc = await_body_ready(s->rq);
-	if (rc <= 0)
-		return rc;
-	if (length >= 0)
-		rest = (uint64_t)(length - s->rq->stream->bytes_in);
-	while (chunk_fill_room(&s->fill, &at) == 0) {
-		rc = await_block(s, rest);
-		if (rc < 0)
-			return rc;
-	}
-	room = chunk_fill_room(&s->fill, &at);
-	s->reading = true;
-	n = await_body_read(s->rq, at, room);
-	s->reading = false;
-	if (n <= 0)
-		return (int)n;
-	s->size += (uint64_t)n;
-	if (s->size > limit)
-		return ERR_LIMIT;
-	chunk_fill_add(&s->fill, (size_t)n);
-	return 1;
-}
-
-int await_upload_stream_body(struct upload_stream *s, uint64_t limit)
+int await_upload_stream_receive(struct upload_stream *s, const struct upload_source *source)
 {
 	int rc;
 
-	while ((rc = await_piece(s, limit)) > 0) {
-		/* Without a bound this does not wait: it only reports a failed chunk. */
+	do {
+		uint64_t remaining = UINT64_MAX;
+		unsigned char *at;
+		size_t room;
+		int64_t n;
+
+		rc = source->await_ready(source->arg, &remaining);
+		if (rc <= 0)
+			break;
+		while ((room = chunk_fill_room(&s->fill, &at)) == 0) {
+			rc = await_block(s, remaining);
+			if (rc < 0)
+				return note_result(s, rc);
+		}
+		s->reading = true;
+		n = source->await_read(source->arg, at, room);
+		s->reading = false;
+		if (n <= 0)
+			return note_result(s, (int)n);
+		s->size += (uint64_t)n;
+		if (s->size > (uint64_t)s->worker->set->gateway_blob_max)
+			return ERR_LIMIT;
+		chunk_fill_add(&s->fill, (size_t)n);
 		if (chunk_fill_full(&s->fill))
 			rc = await_send_chunk(s);
-		else
+		else /* does not wait: it only reports a failed chunk */
 			rc = await_upload_inflight_below(&s->inflight, UINT_MAX);
-		if (rc < 0)
-			break;
-	}
-	return detach(s, rc);
+	} while (rc == 0);
+	return note_result(s, rc);
 }
 
 /* All received bytes durable. */
@@ -460,54 +410,46 @@ int await_upload_stream_record(struct upload_stream *s)
 	int rc;
 
 	if (stored == -ECANCELED)
-		return detach(s, stored);
+		return note_result(s, stored);
 	await_failpoint(FP_UPLOAD_DURABLE);
 	rc = await_upload_inflight_replicas(&s->inflight, n, STRAGGLER_MS);
 	if (rc == 0 && n > 0)
 		rc = await_append(s, n);
-	if (rc < 0)
-		return detach(s, rc);
-	return stored;
+	return note_result(s, rc < 0 ? rc : stored);
 }
 
-static int await_commit(struct upload_stream *s, const struct digest *digest,
-			struct upload_commit *done)
+int await_upload_stream_commit(struct upload_stream *s, const struct actor *who,
+			       const struct digest *digest, struct digest *actual)
 {
-	struct actor who = auth_actor(s->rq);
+	struct upload_commit done;
 	struct upload_chunk *rows;
 	struct hasher after;
 	uint64_t bytes;
-	unsigned n = upload_inflight_durable(&s->inflight, &bytes);
-	int rc;
-
-	rc = await_upload_inflight_replicas(&s->inflight, n, STRAGGLER_MS);
-	if (rc < 0)
-		return rc;
-	rows = rows_of(s, n, s->rq->arena, &after);
-	rc = await_failpoint(FP_COMMIT_BEFORE);
-	if (rc == 0)
-		rc = await_upload_commit(s->worker->metadb, &who, s->u, rows, n, digest,
-					 cached_auth(s), done);
-	note_confirmed(s, rc);
-	if (rc == 0)
-		upload_inflight_drop(&s->inflight, n);
-	if (rc == 0)
-		rc = await_failpoint(FP_COMMIT_DONE);
-	/* Whether that was done or not: an append would find nothing of it, or be first. */
-	if (rc == -ECANCELED)
-		s->unconfirmed = n;
-	return rc;
-}
-
-int await_upload_stream_commit(struct upload_stream *s, const struct digest *digest,
-			       struct digest *actual, struct upload_commit *done)
-{
+	unsigned n;
 	int rc = await_all_durable(s);
 
 	if (rc < 0)
-		return detach(s, rc);
+		return note_result(s, rc);
 	hasher_digest(&s->fill.blob, actual);
 	if (!digest_equal(actual, digest))
 		return ERR_BAD_DIGEST;
-	return detach(s, await_commit(s, digest, done));
+	n = upload_inflight_durable(&s->inflight, &bytes);
+	rc = await_upload_inflight_replicas(&s->inflight, n, STRAGGLER_MS);
+	if (rc < 0)
+		return note_result(s, rc);
+	rows = rows_of(s, n, &after);
+	rc = await_failpoint(FP_COMMIT_BEFORE);
+	if (rc == 0)
+		rc = await_upload_commit(s->worker->metadb, who, s->u, rows, n, digest,
+					 s->snapshot, &done);
+	free(rows);
+	note_confirmed(s, rc);
+	if (rc == 0) {
+		upload_inflight_drop(&s->inflight, n);
+		rc = await_failpoint(FP_COMMIT_DONE);
+	}
+	/* Unknown outcome: the append in record_rest() conflicts, or comes first. */
+	if (rc == -ECANCELED)
+		s->unconfirmed = n;
+	return note_result(s, rc);
 }

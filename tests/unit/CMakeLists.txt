@@ -46,6 +46,8 @@ packhouse_unit_test(openapi test_openapi.c LINK packhouse_openapi)
 packhouse_unit_test(params test_params.c LINK packhouse_openapi)
 packhouse_unit_test(blob_cache test_blob_cache.c ../../gateway/transfer/blob_cache.c LINK packhouse_metadb)
 packhouse_unit_test(chunk_fill test_chunk_fill.c ../../gateway/transfer/chunk_fill.c LINK packhouse_model)
+packhouse_unit_test(upload_stream test_upload_stream.c ../../gateway/transfer/upload_stream.c
+	../../gateway/transfer/upload_inflight.c ../../gateway/transfer/chunk_fill.c LINK packhouse_model)
 packhouse_unit_test(http_head test_http_head.c LINK packhouse_http)
 packhouse_unit_test(http_text test_http_text.c LINK packhouse_gateway_text)
 packhouse_unit_test(load_data test_load_data.c LINK packhouse_load)

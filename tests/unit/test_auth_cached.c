@@ -21,11 +21,9 @@ static struct worker worker;
 static struct route route;
 static struct request rq;
 static struct auth_snapshot snapshot;
-static struct upload before, now;
 
 /* What the next lookup answers, and how many there were. */
 static int refusal;
-static struct upload *found_upload;
 static int lookups, kept, questions;
 static int unchanged; /* what they are answered */
 static bool cached;
@@ -35,7 +33,6 @@ int await_request_authorize(struct request *r, const struct route_access *access
 	assert_ptr_equal(access, &route.access);
 	assert_null(r->cached_auth);
 	lookups++;
-	r->upload = found_upload;
 	if (refusal != 0)
 		r->answer.status = refusal;
 	return refusal;
@@ -113,7 +110,6 @@ static int setup(void **state)
 	rq.match.route = &route;
 	rq.cached_auth = &snapshot;
 	refusal = lookups = kept = questions = unchanged = 0;
-	found_upload = NULL;
 	cached = true;
 	return 0;
 }
@@ -142,22 +138,27 @@ static int await_change(struct request *r, void *arg)
 static void a_change_is_repeated_once(void **state)
 {
 	struct change c = {.last = 0}, never = {.last = ERR_STALE_RIGHTS};
+	int rc;
 
 	(void)state;
-	assert_int_equal(await_auth_cached_run(&rq, await_change, &c), 0);
+	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 0);
+	assert_int_equal(rc, 0);
 	assert_int_equal(c.calls, 2);
 	assert_int_equal(lookups, 1);
-	assert_int_equal(await_auth_cached_run(&rq, await_change, &never), ERR_STALE_RIGHTS);
+	assert_int_equal(await_auth_cached_run(&rq, await_change, &never, &rc), 0);
+	assert_int_equal(rc, ERR_STALE_RIGHTS);
 	assert_int_equal(never.calls, 2);
 }
 
 static void what_was_confirmed_is_not_looked_up(void **state)
 {
 	struct change c = {.last = ERR_CONFLICT};
+	int rc;
 
 	(void)state;
 	auth_cached_confirmed(&rq);
-	assert_int_equal(await_auth_cached_run(&rq, await_change, &c), ERR_CONFLICT);
+	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 0);
+	assert_int_equal(rc, ERR_CONFLICT);
 	assert_int_equal(c.calls, 1);
 	assert_int_equal(lookups, 0);
 }
@@ -165,28 +166,12 @@ static void what_was_confirmed_is_not_looked_up(void **state)
 static void who_may_not_any_more_changes_nothing(void **state)
 {
 	struct change c = {.last = 0};
+	int rc;
 
 	(void)state;
 	refusal = 403;
-	assert_int_equal(await_auth_cached_run(&rq, await_change, &c), 403);
+	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 403);
 	assert_int_equal(c.calls, 1);
-}
-
-static void a_session_must_stand_where_it_did(void **state)
-{
-	struct change c = {.last = 0};
-
-	(void)state;
-	before.version = now.version = 3;
-	rq.upload = &before;
-	found_upload = &now;
-	assert_int_equal(await_auth_cached_run(&rq, await_change, &c), 0);
-	assert_ptr_equal(rq.upload, &before);
-	now.version = 4;
-	assert_int_equal(await_auth_refresh_upload(&rq), ERR_CONFLICT);
-	assert_ptr_equal(rq.upload, &now);
-	found_upload = NULL;
-	assert_int_equal(await_auth_refresh_upload(&rq), ERR_NOT_FOUND);
 }
 
 static void a_mistake_is_told_to_who_may_push(void **state)
@@ -285,7 +270,6 @@ int main(void)
 		CASE(a_change_is_repeated_once),
 		CASE(what_was_confirmed_is_not_looked_up),
 		CASE(who_may_not_any_more_changes_nothing),
-		CASE(a_session_must_stand_where_it_did),
 		CASE(a_mistake_is_told_to_who_may_push),
 		CASE(the_cache_only_allows),
 		CASE(some_requests_always_look_up),
