@@ -53,6 +53,8 @@ function(packhouse_fuzz_target name)
 		add_executable(fuzz_${name} ${F_UNPARSED_ARGUMENTS})
 		target_link_libraries(fuzz_${name} PRIVATE ${F_LINK})
 		target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
+		add_test(NAME fuzz_${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/fuzz $<TARGET_FILE:fuzz_${name}>)
+		set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 604800) # PACKHOUSE_FUZZ_SECONDS ends it
 	endif()
 endfunction()
 

@@ -21,11 +21,28 @@ openapi.watch()
 def pytest_addoption(parser):
     parser.addoption("--build-dir", default=str(HERE.parent / "build/release"), help="where the programs were built")
     parser.addoption("--longest", type=int, default=0, help="seconds after which a test hangs, and fails; 0: never")
+    parser.addoption("--quick", action="store_true", help="only the tests of the quick run")
 
 
 def pytest_configure(config):
+    config.addinivalue_line("markers", "quick: part of the quick run, although its file is not")
+    config.addinivalue_line("markers", "slow: not part of the quick run, although its file is")
     config.addinivalue_line("markers", "asan: part of the kind asan, which runs it with sanitized programs")
     config.addinivalue_line("markers", "release: of these, one that runs with those of a release as well")
+
+
+def is_quick(item):
+    """Cluster tests are in the quick run unless their file has TAKES_LONG; the marks quick and slow override that."""
+    if item.get_closest_marker("quick"):
+        return True
+    return item.path.parent.name == "cluster" and not (
+        item.get_closest_marker("slow") or getattr(item.module, "TAKES_LONG", False))
+
+
+def pytest_collection_modifyitems(config, items):
+    if config.getoption("--quick"):
+        config.hook.pytest_deselected(items=[item for item in items if not is_quick(item)])
+        items[:] = filter(is_quick, items)
 
 
 def break_off(*_):
@@ -57,8 +74,10 @@ def start_cluster(request):
     """
     clusters = []
 
-    def start(**options):
+    def start(template=True, **options):
         cluster = Cluster(request.config.getoption("--build-dir"), **options)
+        if template and not clusters:  # a second clone would have the same identity
+            cluster.clone_database()
         clusters.append(cluster)
         cluster.up()
         return cluster
@@ -78,6 +97,7 @@ def shared_cluster(start_cluster):
     return start_cluster(storage=3, gateways=2, settings={
         "keeper.downloads_interval": "500ms", "gateway.trusted_proxies": nginx.ADDRESS, "gateway.head_timeout": "5m",
         "gateway.idle_timeout": "10m", "gateway.progress_timeout": "10m", "keeper.forges": "{dir}/forges.json",
+        "keeper.heartbeat_timeout": "5m", "database.reconnect_timeout": "30s",
         "keeper.forge_interval": "1s", "keeper.forge_networks": "127.0.0.1"})
 
 

@@ -81,6 +81,7 @@ check_is_ours() {
 	for file in "$1"/* "$1"/.[!.]*; do
 		case ${file##*/} in
 		'*' | '.[!.]*' | .lock | run | log | data | bin) ;; # an interrupted first start leaves these
+		packhouse.env) ;; # with the password of a database in data/postgres
 		*) die "$1 is not empty and no cluster of Packhouse: choose another folder with --dir" ;;
 		esac
 	done

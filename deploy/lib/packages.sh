@@ -44,13 +44,13 @@ choose_packages() {
 # list names in a `# command: NAME` comment. CMake checks the libraries, and settle_postgres checks PostgreSQL.
 check_commands() {
 	local name missing=()
-	say "apt is not available, so no packages are installed. Packhouse needs the equivalents of these Debian packages:"
+	say "apt is not available, so nothing is installed. Packhouse needs the equivalents of these Debian packages:"
 	list_packages "$@" | sed 's/.*|//' | paste -sd ' ' | fold -sw 100 | sed 's/^/  /' >&2
 	while read -r name; do
 		command -v "$name" >/dev/null || missing+=("$name")
 	done < <(cd "$root/deploy/packages" && sed -n 's/.*# command: //p' "$@")
 	[ ${#missing[@]} = 0 ] ||
-		die "these commands are missing: ${missing[*]}; install them with your package manager and run this again"
+		die "these commands are missing: ${missing[*]}; install them and run this again"
 }
 
 # install_packages LIST...: installs what is missing of them; does nothing when nothing is.

@@ -10,7 +10,8 @@ from harness.cable import Cable, may_lay
 from .disorder import Members
 from .processes import Processes
 
-SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.replace_after": "3s", "keeper.restore_window": 0}
+SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.replace_after": "3s", "keeper.restore_window": 0,
+            "cluster.peer_timeout": None}
 
 
 @pytest.fixture(scope="session")
@@ -30,7 +31,7 @@ def cable():
 
 @pytest.fixture(scope="module")
 def processes(start_cluster, cable):
-    cluster = start_cluster(storage=5, gateways=2, settings={**SETTINGS, **cable.settings()})
+    cluster = start_cluster(storage=5, gateways=2, on_disk=True, settings={**SETTINGS, **cable.settings()})
     return Processes(cluster, cable, far=("storage-2", "storage-5"))
 
 

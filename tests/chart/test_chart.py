@@ -1,6 +1,6 @@
 """The Helm chart, rendered without a cluster, and what is made of it for kustomize.
 
-Tests of what Helm renders are skipped where tests/runner/get_helm could not install it.
+Tests of what Helm renders are skipped where tests/runner/get_tools could not install it.
 """
 
 import json

@@ -30,7 +30,7 @@ def add_large_layer(layout):
 
 
 def test_large_layer(start_cluster, skopeo, work):
-    cluster, layout = start_cluster(storage=1), Layout(work / "large")
+    cluster, layout = start_cluster(storage=1, on_disk=True), Layout(work / "large")
     user = cluster.new_user()
     config = {"architecture": "amd64", "os": "linux", "config": {},
               "rootfs": {"type": "layers", "diff_ids": ["sha256:" + "1" * 64]}}

@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 from harness.cluster import ROOT
-from harness.run import await_installed, run
+from harness.run import assert_installed, run
 
 SHARES_CLUSTER = True
 
@@ -50,7 +50,7 @@ def house(https_site):
 @pytest.fixture(scope="module")
 def octokit(house, work):
     """octokit("pages") runs pages.mjs and returns what it said."""
-    await_installed(INSTALLED)
+    assert_installed(INSTALLED)
     folder = work / "octokit"
     folder.mkdir()
     for program in PROGRAMS.glob("*.mjs"):

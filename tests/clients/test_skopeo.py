@@ -23,6 +23,7 @@ def raw(skopeo, site, user, place):
     return skopeo("inspect", "--raw", *site.options(), "--creds", user.credentials, place)
 
 
+@pytest.mark.quick
 def test_copy_in_and_out(site, visitor, skopeo, image, tmp_path):
     place, options = to(site, visitor, "image:v1")
     skopeo("copy", "--preserve-digests", *options, image, place)

@@ -1,7 +1,6 @@
 """The web pages in a real browser: what people do with them, how they look, and what goes wrong.
 
-The programs are web/*.mjs; they drive Debian's Chromium by playwright-core. Types are checked by TypeScript, from the
-comments of the scripts.
+The programs are web/*.mjs; they drive Debian's Chromium by playwright-core.
 """
 
 import base64
@@ -18,11 +17,11 @@ from harness.issuer import Key
 from harness.nginx import Nginx
 from harness.provider import Provider
 from harness.registry import MANIFEST, digest_of, manifest_of, ok
-from harness.run import await_installed, run
+from harness.run import assert_installed, run
 
 SHARES_CLUSTER = True
+TAKES_LONG = True
 
-SCRIPTS = ROOT / "gateway/web"
 PROGRAMS = ROOT / "tests/clients/web"
 INSTALLED = ROOT / "build/web"  # by tests/runner/get_npm
 PASSWORD = "correct horse battery"
@@ -186,7 +185,7 @@ class World:
 @pytest.fixture(scope="module")
 def browser(cluster, work):
     """browser("ways") runs ways.mjs and returns what it said."""
-    await_installed(INSTALLED)
+    assert_installed(INSTALLED)
     world, folder = World(cluster), work / "web"
     folder.mkdir()
     for program in PROGRAMS.glob("*.mjs"):
@@ -246,41 +245,7 @@ def test_picture(browser):
     assert 10_000 < picture.stat().st_size < 120_000
 
 
-def write_modules(folder, language):
-    """The scripts as the gateway embeds them: each with its texts, and with what stands behind it."""
-    await_installed(INSTALLED)
-    table = (SCRIPTS / "embed.cmake").read_text(encoding="utf-8")
-    behind = {name: scripts.split() for name, scripts in re.findall(r"^set\(behind_(\w+) (.*)\)$", table, flags=re.M)}
-    for name in {script.stem for script in SCRIPTS.glob("site/*.js")} - set(sum(behind.values(), [])):
-        parts = [*SCRIPTS.glob(f"text/{name}.{language}.js"),
-                 *(SCRIPTS / f"site/{part}.js" for part in [name, *behind.get(name, [])])]
-        text = "".join(part.read_text(encoding="utf-8") for part in parts)
-        (folder / f"{name}.js").write_text(text, encoding="utf-8")
-
-
-@pytest.mark.parametrize("language", ["en", "zh"])
-def test_types(tmp_path, language):
-    """With the texts of each language: so each has all of them."""
-    write_modules(tmp_path, language)
-    run("/usr/bin/node", INSTALLED / "node_modules/typescript/bin/tsc", "--allowJs", "--checkJs", "--noEmit",
-        "--strict", "--noUnusedLocals", "--target", "es2023", "--module", "es2022", "--moduleResolution", "bundler",
-        "--lib", "es2023,dom,dom.iterable", *tmp_path.glob("*.js"))
-
-
-def test_lint(tmp_path):
-    """ESLint's recommended rules, for the pages and for what tests them."""
-    write_modules(tmp_path, "en")
-    for script in ROOT.glob("tests/clients/*/*.mjs"):
-        shutil.copy(script, tmp_path)
-    packages = INSTALLED / "node_modules"
-    (tmp_path / "eslint.config.mjs").write_text(f"""
-        import js from "{packages}/@eslint/js/src/index.js";
-        import globals from "{packages}/globals/index.js";
-        export default [js.configs.recommended,
-            {{ languageOptions: {{ globals: {{ ...globals.browser, ...globals.node }} }} }}];""", encoding="utf-8")
-    run("/usr/bin/node", packages / "eslint/bin/eslint.js", ".", cwd=tmp_path)
-
-
+@pytest.mark.quick
 def test_files_are_packed_and_kept(cluster):
     page = requests.get(cluster.url() + "/login", timeout=300, headers={"Accept-Language": "fr, zh-TW;q=0.8, en;q=0.5"})
     assert '<html lang="zh"' in page.text

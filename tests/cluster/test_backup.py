@@ -63,6 +63,7 @@ def is_clean(cluster):
         return False
 
 
+@pytest.mark.quick
 def test_everything_is_deleted_and_comes_back(cluster, folder):
     """Each image that was whole at the moment of the backup can be pulled; what came later is told, and gone."""
     user = cluster.new_user(("write:packages", "delete:packages"))

@@ -12,7 +12,7 @@ SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.re
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=3, gateways=2, settings=SETTINGS)
+    made = start_cluster(storage=3, gateways=2, settings=SETTINGS, on_disk=True)
     yield made
     made.stop()
 

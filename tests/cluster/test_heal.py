@@ -56,6 +56,7 @@ def bad_copies(cluster, name):
     return cluster.metrics(name)["packhouse_storage_bad_copies_found_total"]
 
 
+@pytest.mark.quick
 def test_a_daemon_that_missed_pushes(cluster, user):
     layers = [random_bytes(3 << 20), random_bytes(70_000)]
     cluster.kill("storage-2")

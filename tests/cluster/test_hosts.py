@@ -92,6 +92,8 @@ def up(cluster, *words):
 @pytest.fixture(name="cluster", scope="module")
 def start_first(request):
     """The first host, with two disks. It has served for a while, alone, when others are let in."""
+    if os.geteuid() != 0:
+        pytest.skip("only root can create the networks of several hosts")
     assert may_lay(), "only root in a network of its own can have hosts: begin with tests/run"
     run("ip", "link", "add", "name", "bridge", "type", "bridge")
     try:
@@ -140,6 +142,7 @@ def changed(invitation, **values):
     return base64.b64encode(gzip.compress(json.dumps({**told, **values}).encode())).decode()
 
 
+@pytest.mark.quick
 def test_what_cannot_join_is_told_why(cluster, hosts):
     """And the invitation is still good."""
     two = hosts[0]

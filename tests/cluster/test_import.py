@@ -18,6 +18,7 @@ from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_
 from harness.run import Failed, run, wait_for
 
 SHARES_CLUSTER = True
+TAKES_LONG = True
 EMPTY = "application/vnd.oci.empty.v1+json"
 
 
@@ -96,6 +97,7 @@ def push_all_kinds(registry, name):
     return {tag: digest_of(data) for tag, data in tags.items()}, sbom
 
 
+@pytest.mark.quick
 def test_everything_comes_and_once(cluster, docker_registry, front, move):
     house = House(cluster, "moved-all")
     tags, sbom = push_all_kinds(docker_registry.registry, "all/kinds")

@@ -29,7 +29,8 @@ READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     """Without keys at first, as those of older versions. The gateway reads as if it were on another machine."""
-    made = start_cluster(storage=3, gateways=1, keys=False, settings={"storage.local_reads": "off"})
+    made = start_cluster(storage=3, gateways=1, keys=False, settings={
+        "storage.local_reads": "off", "cluster.peer_timeout": "10s"})
     yield made
     made.stop()
 
@@ -256,3 +257,13 @@ def test_a_cluster_gives_its_keys_up_while_it_works(cluster, user):
     load.pull_everything()
     wait_until_whole(cluster)
     assert_clean(cluster)
+
+
+@pytest.mark.quick
+def test_a_new_cluster_with_keys_serves_layers_over_encrypted_links(start_cluster):
+    keyed = start_cluster(storage=1, workers=1, keys=True, settings={"storage.local_reads": "off"})
+    user, layers = keyed.new_user(), [random_bytes(300_000)]
+    manifest = user.registry().push_image(f"{user.login}/keyed", "v1", layers)
+    assert user.registry().pull_image(f"{user.login}/keyed", "v1") == (manifest, layers)
+    assert has_keys(keyed, "storage-1")
+    keyed.stop()

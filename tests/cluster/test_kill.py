@@ -22,7 +22,7 @@ CLIENTS = 6
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=3, gateways=2, settings={"keeper.reconcile_rate": 10000})
+    made = start_cluster(storage=3, gateways=2, settings={"keeper.reconcile_rate": 10000}, on_disk=True)
     yield made
     made.stop()
 

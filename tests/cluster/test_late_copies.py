@@ -16,7 +16,7 @@ AWAY, LATE = "storage-1", "storage-4"
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=4, workers=1, settings={"keeper.reconcile_rate": 10000})
+    made = start_cluster(storage=4, workers=1, settings={"keeper.reconcile_rate": 10000, "cluster.peer_timeout": "3s"})
     yield made
     made.stop()
 

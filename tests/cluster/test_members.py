@@ -318,6 +318,7 @@ def test_a_dead_rack_is_left_to_operators(cluster):
     assert number(cluster, "SELECT max(epoch) FROM cluster_map") == epoch
 
 
+@pytest.mark.quick
 def test_disks_join_and_leave(cluster, user):
     """Three, five, four, three, while images are pushed and pulled: nobody is refused anything. One of them dies. One
     leaves while an upload rests that has chunks there."""

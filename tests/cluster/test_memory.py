@@ -31,7 +31,8 @@ def digest_of_stream(size):
 
 
 def test_one_large_blob(start_cluster):
-    cluster = start_cluster(storage=1, replicas=1, settings={"storage.segment_size": "64M", "gateway.blob_max": "100G"})
+    cluster = start_cluster(storage=1, replicas=1, on_disk=True,
+                            settings={"storage.segment_size": "64M", "gateway.blob_max": "100G"})
     user = cluster.new_user()
     digest, name = digest_of_stream(LARGE), f"{user.login}/large"
     with Watch(cluster) as watch:
@@ -52,7 +53,7 @@ def test_one_large_blob(start_cluster):
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     """With time for a slow disk, to which forty write at once."""
-    made = start_cluster(storage=3, gateways=2, settings={"gateway.storage_timeout": "4m"})
+    made = start_cluster(storage=3, gateways=2, on_disk=True, settings={"gateway.storage_timeout": "4m"})
     yield made
     made.stop()
 

@@ -80,7 +80,8 @@ class Pooler:
 @pytest.fixture(scope="module")
 def pooled(start_cluster):
     """A cluster, and one more gateway of it that reaches PostgreSQL through pgbouncer."""
-    cluster = start_cluster(storage=3, gateways=1)
+    cluster = start_cluster(storage=3, gateways=1, settings={
+        "database.stall_timeout": "5s", "database.connect_timeout": "3s"})
     first = free_ports(3)
     pooler = Pooler(cluster, first)
     log = open(pooler.folder / "gateway.log", "wb")

@@ -74,7 +74,7 @@ def test_back_to_a_moment(start_cluster, folder):
 
 
 def test_to_a_newer_postgresql(start_cluster, folder):
-    """Debian has one version: tests/runner/get_postgres brings the other, and both are seen in Debian's folder."""
+    """Debian has one version: tests/runner/get_tools brings the other, and both are seen in Debian's folder."""
     newer = ROOT / "build/postgres/18"
     if not newer.exists():
         pytest.skip("there is no newer PostgreSQL")
@@ -102,6 +102,7 @@ def test_to_a_newer_postgresql(start_cluster, folder):
     cluster.stop()
 
 
+@pytest.mark.quick
 def test_a_refused_upgrade_changes_nothing(folder):
     """Somebody pastes the commands into a terminal, which goes on after one that fails."""
     data, programs, deploy = folder / "clone/var/data", folder / "versions/15/bin", folder / "clone/deploy"

@@ -140,11 +140,6 @@ def slow_storage(cluster):
             cluster.kill(f"storage-{number}", signal.SIGCONT)
 
 
-def was_too_slow(cluster, since):
-    """Did this machine need longer? Then what the gateway had sent to them is lost, and the test begins anew."""
-    return "storage node is down" in cluster.log("gateway-1")[since:]
-
-
 def start_when_there_is_storage(registry, name):
     answers = []
     wait_for("no upload can start", lambda: answers.append(registry.call("POST", f"/v2/{name}/blobs/uploads/"))
@@ -157,20 +152,16 @@ def start_when_there_is_storage(registry, name):
 def test_client_lost_while_storage_is_slow(cluster, user, whole, reset):
     """The request is over, but what it brought is stored and recorded all the same."""
     name, registry, data, sent = f"{user.login}/lost", user.registry(), random_bytes(11 * MIB), 8 * MIB
-    for _ in range(20):
-        place, since = start_when_there_is_storage(registry, name), len(cluster.log("gateway-1"))
-        with slow_storage(cluster):
-            slow = Slow(user, place, sent if whole else len(data))
-            slow.send(data[:sent])
-            time.sleep(0.5)
-            slow.break_off(reset)
-            time.sleep(0.3)
-            assert stands_at(registry, place) == 0
-        wait_for("the offset is not recorded",
-                 lambda: stands_at(registry, place) >= sent or was_too_slow(cluster, since))
-        stands = stands_at(registry, place)
-        if stands == sent:
-            break
+    place = start_when_there_is_storage(registry, name)
+    with slow_storage(cluster):
+        slow = Slow(user, place, sent if whole else len(data))
+        slow.send(data[:sent])
+        time.sleep(0.5)
+        slow.break_off(reset)
+        time.sleep(0.3)
+        assert stands_at(registry, place) == 0
+    wait_for("the offset is not recorded", lambda: stands_at(registry, place) >= sent)
+    stands = stands_at(registry, place)
     assert stands == sent
     wait_for_gateways(cluster)
     if whole:
@@ -195,7 +186,7 @@ def test_gateway_stopped_while_storage_is_slow(cluster, user):
                      lambda: 'msg="time to drain is over"' in cluster.log("gateway-1")[since:])
             assert stands_at(two, place) == 0
         wait_for("the gateway is still running", lambda: not is_alive(parent))
-        if not was_too_slow(cluster, since) and "requests do not end" not in cluster.log("gateway-1")[since:]:
+        if "requests do not end" not in cluster.log("gateway-1")[since:]:
             break
         cluster.up()
     assert cluster.log("gateway-1")[since:].count(LEFT) == 1

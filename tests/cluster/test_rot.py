@@ -23,7 +23,7 @@ PLACES = ("first byte", "magic", "digest", "gen", "last byte", "header's checksu
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=3, gateways=2, settings=SETTINGS)
+    made = start_cluster(storage=3, gateways=2, settings=SETTINGS, on_disk=True)
     yield made
     made.stop()
 

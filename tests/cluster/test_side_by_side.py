@@ -25,7 +25,8 @@ def cluster(start_cluster):
         patch.setattr(openapi, "check", lambda *_: None)  # today's description is not of released answers
         with patch.context() as start:
             start.setattr(harness.cluster, "ROOT", pathlib.Path(RELEASED))
-            made = start_cluster(storage=3, gateways=2)
+            made = start_cluster(storage=3, gateways=2, template=False, settings={  # releases do not know these
+                "database.stall_timeout": None, "cluster.peer_timeout": None})
             up(made, RELEASED)
         yield made
         made.stop()

@@ -70,6 +70,7 @@ def assert_pushes_go_on(cluster, load, begin):
     assert adoptions(cluster)[-1] == ("true",)
 
 
+@pytest.mark.quick
 def test_a_clean_switchover(cluster, servers):
     """No commit waits for the standby, but a primary that is shut down waits until it has everything."""
     standby = servers.new_standby()

@@ -90,6 +90,7 @@ def test_200_pushes_and_pulls_go_on_while_all_is_replaced(cluster, user, new_bui
     wait_for("one of before still runs", lambda: not any(is_alive(pid) for pid in before.values()))
 
 
+@pytest.mark.quick
 def test_a_setting_concerns_those_who_read_it(cluster):
     before = processes(cluster)
     said = up(cluster, "--set", "gateway.head_timeout=20s", "--set", "gateway.tls_handshakes=500")

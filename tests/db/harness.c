@@ -2,6 +2,8 @@
  * bottom. */
 #include "tests/db/harness.h"
 
+#include <libpq-fe.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,37 +73,60 @@ static void open_db(const char *url)
 	h_db = metadb_open(h_loop, &options);
 }
 
-static void create_database(void *arg)
+/* Runs one statement on the server's own database. Returns whether it succeeded. */
+static bool __attribute__((format(printf, 1, 2))) on_server(const char *format, ...)
 {
-	await_h_sql(arg);
+	PGconn *conn = PQconnectdb(getenv("PACKHOUSE_TEST_DATABASE_URL"));
+	PGresult *result;
+	char sql[256];
+	va_list args;
+	bool done;
+
+	va_start(args, format);
+	vsnprintf(sql, sizeof(sql), format, args);
+	va_end(args);
+	if (PQstatus(conn) != CONNECTION_OK)
+		fatal("%s", PQerrorMessage(conn));
+	result = PQexec(conn, sql);
+	done = PQresultStatus(result) == PGRES_COMMAND_OK;
+	PQclear(result);
+	PQfinish(conn);
+	return done;
+}
+
+static char database[32];
+
+static bool create_database(const char *template)
+{
+	const char *url = getenv("PACKHOUSE_TEST_DATABASE_URL");
+
+	if (url == NULL)
+		fatal("no PACKHOUSE_TEST_DATABASE_URL: run it through tests/db/with_postgres");
+	snprintf(database, sizeof(database), "packhouse_test_%d", (int)getpid());
+	if (!on_server("CREATE DATABASE %s TEMPLATE %s", database, template))
+		return false;
+	log_open("test", getenv("PACKHOUSE_TEST_LOG") == NULL ? LOG_ERROR : LOG_DEBUG);
+	h_loop = loop_new();
+	h_url = url_with(url, database);
+	return true;
 }
 
 int h_setup_empty(void **state)
 {
-	const char *url = getenv("PACKHOUSE_TEST_DATABASE_URL");
-	char *name = xasprintf("packhouse_test_%d", (int)getpid());
-	char *sql = xasprintf("CREATE DATABASE %s", name);
-
 	(void)state;
-	if (url == NULL)
-		fatal("no PACKHOUSE_TEST_DATABASE_URL: run it through tests/db/with_postgres");
-	log_open("test", getenv("PACKHOUSE_TEST_LOG") == NULL ? LOG_ERROR : LOG_DEBUG);
-	h_loop = loop_new();
-	open_db(url);
-	h_run(create_database, sql);
-	metadb_close(h_db);
-	h_db = NULL;
-	h_url = url_with(url, name);
-	free(name);
-	free(sql);
-	return 0;
+	return create_database("template1") ? 0 : -1;
 }
 
+/* The first program on a server migrates an empty database and saves it as a template, which
+ * the others clone. If two save one at the same time, one of them succeeds. */
 int h_setup(void **state)
 {
-	h_setup_empty(state);
-	if (schema_migrate(h_url, "") < 0)
+	bool cloned = create_database("packhouse_template");
+
+	if ((!cloned && h_setup_empty(state) < 0) || schema_migrate(h_url, "") < 0)
 		return -1;
+	if (!cloned)
+		on_server("CREATE DATABASE packhouse_template TEMPLATE %s", database);
 	open_db(h_url);
 	return 0;
 }

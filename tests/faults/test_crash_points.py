@@ -25,7 +25,7 @@ LIMIT = 1200
 @pytest.fixture(scope="module")
 def cluster(request, points):
     """Not started yet: there is a point that only a new disk comes to."""
-    made = Cluster(request.config.getoption("--build-dir"), storage=3, gateways=2,
+    made = Cluster(request.config.getoption("--build-dir"), storage=3, gateways=2, on_disk=True,
                    settings={**SETTINGS, "gateway.storage_timeout": "3s"})
     yield made
     for path in points.folder.iterdir():
@@ -154,7 +154,11 @@ def miss_a_copy(cluster, user, points, name):
     """Writes fail on one disk, one each, and the daemon goes on: what it lacks is pulled at once."""
     def push():
         points.set("storage.batch.before", "error -5 once by storage-3")
-        user.registry().push_blob(f"{user.login}/missing", random_bytes(100_000))
+        try:
+            user.registry().push_blob(f"{user.login}/missing", random_bytes(100_000))
+        except AssertionError as error:  # a daemon that crashed at the point and this write error leave no quorum
+            if ": 503 " not in str(error) or not points.is_reached(name):
+                raise
         return points.is_reached(name)
 
     arm(points, name)

@@ -7,7 +7,7 @@ from .run import run
 
 
 def may_lay():
-    """Only root in a network that leads nowhere, as tests/runner/pytest_run makes one: not in the machine's own."""
+    """Only root in a network that leads nowhere, as tests/runner/isolate makes one: not in the machine's own."""
     return os.geteuid() == 0 and run("ip", "route") == ""
 
 

@@ -5,24 +5,25 @@ import os
 import pathlib
 import random
 import re
+import select
 import shlex
+import shutil
 import signal
 import socket
 import subprocess
 import tempfile
 
 import requests
-from requests.adapters import HTTPAdapter
-from urllib3.util import Retry
 
+from . import template
 from .registry import Registry
 from .run import run, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # A test's machine may stand still for some seconds, and its disk for longer: that is no outage.
-SETTINGS = {"storage.segment_size": "1M", "database.timeout": "1m", "gateway.storage_timeout": "2m"}
-# Private listeners end a connection on which no request comes for five seconds.
-PATIENCE = Retry(connect=0, read=5)
+# Tests whose subject is one of these timeouts set a short one. None selects the default.
+SETTINGS = {"storage.segment_size": "1M", "database.timeout": "1m", "gateway.storage_timeout": "2m",
+            "database.connect_timeout": "1m", "database.stall_timeout": "2m", "cluster.peer_timeout": "1m"}
 
 
 def free_ports(count):
@@ -43,9 +44,11 @@ def free_ports(count):
 
 class Cluster:
     def __init__(self, build_dir, storage=3, replicas=0, gateways=1, workers=2, settings=None, tls=False,
-                 bind=None, keys=bool(os.environ.get("PACKHOUSE_TEST_KEYS"))):
-        """`{dir}` in a setting is the cluster's folder."""
-        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-cluster-", dir="/var/tmp"))
+                 bind=None, keys=bool(os.environ.get("PACKHOUSE_TEST_KEYS")), on_disk=False):
+        """`{dir}` in a setting is the cluster's folder. on_disk: for tests of durability, and for large amounts of
+        data; other clusters are on a tmpfs if tests/runner/isolate has mounted one."""
+        self.tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
+        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-cluster-", dir=self.tmpfs or "/var/tmp"))
         self.dir.chmod(0o755)
         self.build_dir = pathlib.Path(build_dir).resolve()
         self.storage = storage
@@ -55,17 +58,24 @@ class Cluster:
                       "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
                       *(["--keys"] if keys else [])]
         for key, value in {**SETTINGS, **(settings or {})}.items():
-            self.first += ["--set", f"{key}={value}".replace("{dir}", str(self.dir))]
+            if value is not None:
+                self.first += ["--set", f"{key}={value}".replace("{dir}", str(self.dir))]
         self.common = ["--dir", self.dir, "--build-dir", build_dir, "--no-build", "--no-install", "--detach"]
         self.env = {}
         self.hosts = {}  # of processes whose private listener is not on 127.0.0.1
         self.users = 0
+        self.idle = []  # connections that query() has opened
 
     # start and stop
+
+    def clone_database(self):
+        """Before the first start: saves deploy/up the time of initdb and of the migrations."""
+        template.clone(ROOT, self.build_dir, self.dir)
 
     def up(self):
         """Starts what does not run; deploy/up's words."""
         said = run(ROOT / "deploy/up", *self.common, *self.first, timeout=900)
+        self.idle.clear()  # PostgreSQL may be another one now
         self.first = []  # from now on the cluster knows them
         for line in (self.dir / "packhouse.env").read_text(encoding="utf-8").splitlines():
             if line and not line.startswith("#"):
@@ -75,6 +85,7 @@ class Cluster:
 
     def stop(self):
         """Returns when nothing holds a port or a file any more: that is a moment after a process has lost its name."""
+        self.idle.clear()
         running = [pid for pid in self.pids().values() if self.is_ours(pid)]
         run(ROOT / "deploy/down", "--dir", self.dir, timeout=600)
         wait_for("it still runs", lambda: not any(map(is_alive, running)))
@@ -99,7 +110,10 @@ class Cluster:
         if purge:
             run(ROOT / "deploy/down", "--dir", self.dir, "--purge", timeout=600)
         else:
-            print(f"\nlogs of a cluster: {self.dir}/log")
+            logs = pathlib.Path("/var/tmp", self.dir.name, "log")
+            if self.tmpfs:
+                shutil.copytree(self.dir / "log", logs, dirs_exist_ok=True)
+            print(f"\nlogs of a cluster: {logs}")
 
     # processes
 
@@ -189,9 +203,7 @@ class Cluster:
 
     def metrics(self, name="gateway-1"):
         """{'name{labels}': value} of one process's private listener."""
-        with requests.Session() as session:
-            session.mount("http://", HTTPAdapter(max_retries=PATIENCE))
-            lines = session.get(self.private(name) + "/metrics", timeout=120).text.splitlines()
+        lines = requests.get(self.private(name) + "/metrics", timeout=120).text.splitlines()
         return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in lines if line and line[0] != "#"}
 
     def database(self, superuser=False, name="postgres"):
@@ -209,13 +221,28 @@ class Cluster:
         """Its rows, if it is to have any. Who loses by a deadlock with the keeper was rolled back, and begins anew."""
         import psycopg2
 
-        with contextlib.closing(self.database()) as connection, connection.cursor() as cursor:
+        with self.pooled_connection() as connection, connection.cursor() as cursor:
             while True:
                 try:
                     cursor.execute(statement, values)
                     return cursor.fetchall() if cursor.description else []
                 except psycopg2.errors.DeadlockDetected:
                     pass
+
+    @contextlib.contextmanager
+    def pooled_connection(self):
+        """A new connection costs PostgreSQL far more than the query of a polling test."""
+        try:
+            connection = self.idle.pop()
+        except IndexError:
+            connection = self.database()
+        readable = select.poll()
+        readable.register(connection, select.POLLIN)
+        if readable.poll(0):  # the server has closed it
+            self.idle.clear()
+            connection = self.database()
+        yield connection
+        self.idle.append(connection)
 
     def metadb(self, *arguments, **options):
         """packhouse-metadb COMMAND [OPTION]…; what it said."""

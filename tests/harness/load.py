@@ -9,6 +9,7 @@ A client accepts what it asked for, whole and right, or 503 with Retry-After; wh
 also a connection that breaks. Anything else is wrong, and told by the next call of Load.
 """
 
+import os
 import random
 import threading
 import time
@@ -42,6 +43,7 @@ class Client(threading.Thread):
         self.turn = threading.Lock()  # held during a step
 
     def run(self):
+        os.setpriority(os.PRIO_PROCESS, self.native_id, 10)  # what the test waits for runs first
         while not self.stop.is_set() and not self.wrong:
             step = self.random.choices([*self.steps], [*self.steps.values()])[0]
             try:

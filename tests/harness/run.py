@@ -61,10 +61,8 @@ def observe(condition):
         sys.setprofile(None)
 
 
-def await_installed(folder):
-    """What tests/runner/get_npm installs there: it begins beside the tests, and holds its lock meanwhile."""
-    folder.mkdir(parents=True, exist_ok=True)
-    run("flock", "--timeout", 600, folder / ".lock", "true", timeout=660)
+def assert_installed(folder):
+    """tests/runner/get_npm has installed its packages there."""
     failed = folder / "failed"
     assert (folder / "made-for").exists(), (
-        failed.read_text(encoding="utf-8") if failed.exists() else "tests/runner/get_npm was not called")
+        failed.read_text(encoding="utf-8") if failed.exists() else f"run tests/runner/get_npm {folder.name} first")

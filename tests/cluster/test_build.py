@@ -1,0 +1,60 @@
+"""The standard CMake build, and deploy/up on a system without apt."""
+
+import json
+import os
+import pathlib
+import shutil
+
+import pytest
+
+from harness.cluster import ROOT
+from harness.run import Failed, run
+
+SHARES_CLUSTER = True
+
+
+def flags(directory, *options):
+    """Configures a build; returns the compiler's arguments for one source file."""
+    run("cmake", "-S", ROOT, "-B", directory, "-DPACKHOUSE_TESTS=OFF", *options)
+    return json.loads((directory / "compile_commands.json").read_text(encoding="utf-8"))[0]["command"].split()
+
+
+def test_the_default_is_a_release_and_options_change_it(tmp_path):
+    development = {"-DPACKHOUSE_FAILPOINTS", "-Werror", "-fsanitize=address"}
+    default = flags(tmp_path)
+    assert {"-O2", "-D_FORTIFY_SOURCE=2"} <= set(default) and not development & set(default)
+    debug = flags(tmp_path, "-DCMAKE_BUILD_TYPE=Debug", "-DPACKHOUSE_FAILPOINTS=ON", "-DPACKHOUSE_WERROR=ON",
+                  "-DPACKHOUSE_SANITIZE=address")
+    assert development <= set(debug) and "-O2" not in debug
+
+
+def test_missing_libraries_are_named(tmp_path):
+    with pytest.raises(Failed) as failure:
+        run("cmake", "-S", ROOT, "-B", tmp_path, env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
+    assert "libzmq (Debian package: libzmq3-dev)" in failure.value.output
+    assert "lmdb (Debian package: liblmdb-dev)" in failure.value.output
+
+
+def call(parts, command, *prefix, **environment):
+    script = f'root=$0; for part in common {parts}; do . "$root/deploy/lib/$part.sh"; done; {command}'
+    return run(*prefix, "/bin/bash", "-c", script, ROOT, env={**os.environ, **environment})
+
+
+def test_without_apt_the_requirements_are_listed_and_checked(tmp_path):
+    for name in "sed paste fold cc cmake pkg-config protoc-c curl openssl".split():
+        (tmp_path / name).symlink_to(shutil.which(name))
+    with pytest.raises(Failed, match="these commands are missing: ninja;"):
+        call("packages", "install_packages build run", PATH=str(tmp_path))
+    (tmp_path / "ninja").symlink_to(shutil.which("ninja"))
+    output = call("packages", "install_packages build run && echo continues", PATH=str(tmp_path))
+    assert "libzmq3-dev" in output and "postgresql" in output and output.endswith("continues\n")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can hide Debian's PostgreSQL")
+def test_postgresql_is_found_on_the_path(tmp_path):
+    version = next(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb")).parents[1].name
+    move = f"mount --bind /usr/lib/postgresql {tmp_path} && mount -t tmpfs none /usr/lib/postgresql"
+    arguments = ("postgres", f"{move} && dir=/none && settle_postgres && echo $pg_bin", "unshare", "--mount")
+    assert call(*arguments, PATH=f"{tmp_path}/{version}/bin:/usr/bin:/bin") == f"{tmp_path}/{version}/bin\n"
+    with pytest.raises(Failed, match="put the directory of its initdb on the PATH"):
+        call(*arguments, PATH="/usr/bin:/bin")

@@ -1,0 +1,35 @@
+"""A migrated PostgreSQL data directory that clusters start from. It is created once per build, as deploy/up would."""
+
+import fcntl
+import os
+
+from .run import run
+
+PASSWORD = "0" * 48
+CREATE = r"""set -uo pipefail
+root=$1 build_dir=$2 archive=$3 database_password=$4
+for part in common account process postgres; do . "$root/deploy/lib/$part.sh"; done
+dir=$(mktemp -d /var/tmp/packhouse-template-XXXXXX) && chmod 755 "$dir" || exit
+trap 'rm -rf "$dir"' EXIT
+settle_account && make_account && make_folders && settle_postgres && pg_create || exit
+pg_ctl() { run_logged postgres "$pg_bin/pg_ctl" -D "$dir/data/postgres" -t 600 "$@"; }
+"${as_owner[@]}" sh -c 'echo "local all all trust" >"$0/hba"' "$dir/data"
+pg_ctl start -o "-c listen_addresses= -c fsync=off -c hba_file=$dir/data/hba -k $dir/data" ||
+    die_with_log postgres failed
+"$build_dir/metadb/packhouse-metadb" migrate "--database.url=host=$dir/data user=packhouse dbname=packhouse"
+status=$?
+pg_ctl stop && [ $status = 0 ] && tar -C "$dir" -cf "$archive.new" data/postgres && mv "$archive.new" "$archive"
+"""
+
+
+def clone(root, build_dir, directory):
+    """Puts the database, and the file with its password, into the directory of a cluster that has not started yet."""
+    archive = build_dir / f"template-{os.geteuid()}.tar"
+    sources = [build_dir / "metadb/packhouse-metadb", root / "deploy/lib/postgres.sh"]
+    with open(f"{archive}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not archive.exists() or any(archive.stat().st_mtime < source.stat().st_mtime for source in sources):
+            run("bash", "-c", CREATE, "template", root, build_dir, archive, PASSWORD)
+    run("tar", "-C", directory, "-xf", archive)
+    (directory / "packhouse.env").write_text(f"PACKHOUSE_DATABASE_URL='postgresql://packhouse:{PASSWORD}@'\n",
+                                             encoding="ascii")

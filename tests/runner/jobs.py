@@ -1,0 +1,132 @@
+"""Runs commands in parallel, the most expensive first, and counts the tests that each reports."""
+
+import dataclasses
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import time
+import typing
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+REPORTS = ROOT / "build/reports"
+CPUS = len(os.sched_getaffinity(0))
+
+
+@dataclasses.dataclass
+class Job:
+    suite: str
+    name: str
+    command: list
+    cost: float = 0  # jobs with a higher cost start first
+    directory: pathlib.Path = ROOT
+    environment: dict = dataclasses.field(default_factory=dict)
+    timeout: float = 3600
+    # Only for a job that prepares others, and is not a test itself: returns the jobs that its success makes possible.
+    then: typing.Optional[typing.Callable] = None
+    process: typing.Optional[subprocess.Popen] = None
+    began: float = 0
+    seconds: float = 0
+    cpu_seconds: float = 0
+    passed: int = 0
+    failed: int = 0
+
+    @property
+    def log(self):
+        return REPORTS / self.suite / f"{self.name}.log"
+
+    def start(self):
+        self.log.parent.mkdir(parents=True, exist_ok=True)
+        options = f"{self.environment.get('PYTEST_ADDOPTS', '')} '--junitxml={self.log.with_suffix('.xml')}'"
+        self.began = time.monotonic()
+        with open(self.log, "wb") as log:
+            self.process = subprocess.Popen(
+                self.command, cwd=self.directory, env={**os.environ, **self.environment, "PYTEST_ADDOPTS": options},
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def has_ended(self):
+        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+        self.seconds = time.monotonic() - self.began
+        if pid == 0:
+            if self.seconds > self.timeout:
+                self.signal(signal.SIGKILL)
+            return False
+        self.process.returncode = os.waitstatus_to_exitcode(status)
+        self.cpu_seconds = usage.ru_utime + usage.ru_stime
+        return True
+
+    def signal(self, number):
+        os.killpg(self.process.pid, number)
+
+    def report(self):
+        """Prints one line, after the end of the log if the job failed."""
+        output = self.log.read_text(encoding="utf-8", errors="replace")
+        self.passed, self.failed = (0, 0) if self.then else count_tests(output, self.process.returncode == 0)
+        if self.process.returncode != 0:
+            self.failed = max(self.failed, 1)
+        if self.failed:
+            late = f"; killed after {self.timeout:.0f} s" if self.seconds > self.timeout else ""
+            print(f"---- the end of {self.log}{late}", *output.splitlines()[-150:], sep="\n")
+        skipped = re.findall(r"^SKIPPED .*|^lint \w+: skipped.*", output, flags=re.M)
+        print(f"{'FAILED' if self.failed else 'ok':6} {self.suite + '/' + self.name:44} {self.passed:4} passed"
+              f" {self.seconds:5.0f} s {self.cpu_seconds:5.0f} s CPU", *skipped, sep="\n       ", flush=True)
+
+
+def count_tests(output, succeeded):
+    """(passed, failed) from the summaries of cmocka, pytest, lint or a script. A silent success counts as one test."""
+    closing = re.findall(r"^(?:\w+: )?(\d+ \w+(?:, \d+ \w+)*)(?: in [\d.]+s.*)?$", output, flags=re.M)
+    closing = [line for line in closing if re.search("passed|failed|error|skipped|deselected", line)][-1:]
+
+    def total(word, pattern):
+        return (sum(map(int, re.findall(rf"^\[  {word.upper()}  \] (?:\S+: )?(\d+) test", output, flags=re.M)))
+                + sum(map(int, re.findall(rf"(\d+) (?:{pattern})", "".join(closing))))
+                + len(re.findall(rf"^lint \w+: {word}", output, flags=re.M)))
+
+    return total("passed", "passed") or int(succeeded and not closing), total("failed", "failed|error")
+
+
+def idle_seconds():
+    """CPU time that the processors available to this process have left unused since boot."""
+    mine = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+    rows = [line.split() for line in pathlib.Path("/proc/stat").read_text(encoding="ascii").splitlines()]
+    return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in mine) / os.sysconf("SC_CLK_TCK")
+
+
+def run_jobs(waiting):
+    """Runs them and those that they lead to; returns all.
+
+    One job per CPU always runs. More start only while CPU time is left over: a cluster polls and its clients push for
+    as long as a test lasts, so an overloaded machine does more work in total.
+    """
+    waiting, running, ended = list(waiting), [], []
+    sampled, idle = time.monotonic(), idle_seconds()
+    try:
+        while waiting or running:
+            slots = CPUS
+            if (interval := time.monotonic() - sampled) >= 1:
+                before, sampled, idle = idle, time.monotonic(), idle_seconds()
+                if (idle - before) / interval > 0.25:
+                    slots = max(CPUS, min(len(running) + 1, 3 * CPUS))
+            while waiting and len(running) < slots:
+                job = max(waiting, key=lambda one: one.cost)
+                waiting.remove(job)
+                job.start()
+                running.append(job)
+            time.sleep(0.02)
+            for job in [job for job in running if job.has_ended()]:
+                running.remove(job)
+                ended.append(job)
+                job.report()
+                if job.then and not job.failed:
+                    waiting += job.then()
+    finally:
+        for job in running:
+            print(f"interrupted: {job.suite}/{job.name}, see {job.log}", flush=True)
+            job.signal(signal.SIGINT)
+        for job in running:
+            try:
+                job.process.wait(60)
+            except subprocess.TimeoutExpired:
+                job.signal(signal.SIGKILL)
+    return ended

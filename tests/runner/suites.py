@@ -1,0 +1,193 @@
+"""suites.py [--packages] [SUITE...]: the part of tests/run that knows the suites; tests/README.md describes them.
+
+It builds each configuration once, and runs the tests of all suites in one pool. With --packages it only prints the
+package lists that the suites need.
+"""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+from jobs import REPORTS, ROOT, Job, run_jobs
+
+RUNNER = ROOT / "tests/runner"
+PROGRAMS = ["gateway/all", "storage/all", "metadb/all"]
+TARGETS = {  # of each preset; dev builds everything
+    "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale"))],
+    "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all"],
+    "dev": [],
+    "fuzz": ["tests/fuzz/all"],
+}
+ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0", "UBSAN_OPTIONS": "print_stacktrace=1",
+        # The unit suite runs these in full; each operation takes eight times as long with sanitizers.
+        "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
+
+ALL = ["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]
+BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "bench", "kubernetes"]
+SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
+PACKAGES = {  # lists of deploy/packages beyond build, run and test
+    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", *SOAKS], ["clients"]),
+    **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
+    "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
+}
+
+
+def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True):
+    """The tests with this label in build/PRESET, after the download of their tools."""
+    listing = subprocess.run(["ctest", "--show-only=json-v1", "-L", f"^{label}$"], cwd=ROOT / "build" / preset,
+                             stdout=subprocess.PIPE, check=True, timeout=300).stdout
+    tests, setup = [], None
+    for test in json.loads(listing)["tests"]:
+        known = {one["name"]: one["value"] for one in test["properties"]}
+        job = Job(suite, prefix + test["name"], test["command"], known.get("COST", 0), known["WORKING_DIRECTORY"],
+                  environment or {}, known.get("TIMEOUT", 900))
+        if "FIXTURES_SETUP" in known:
+            setup = job
+        else:
+            tests.append(job)
+    if setup is None or not tools:
+        return tests
+    setup.cost, setup.then = 1000, lambda: tests
+    return [setup]
+
+
+def postgres_jobs():
+    """The db tests on versions of PostgreSQL that Debian does not have, and once with a Turkish collation."""
+    def tests(version, language):
+        return ctest_jobs("postgres", "dev", "db", prefix=f"{version}{language}_", environment={
+            "PACKHOUSE_TEST_POSTGRES_PROGRAMS": f"{ROOT}/build/postgres/{version}/bin",
+            "PACKHOUSE_TEST_POSTGRES_ICU": language, "PACKHOUSE_TEST_DATABASE_URL": ""})
+
+    return [Job("postgres", f"get_{version}", [RUNNER / "get_conda", f"postgres/{version}", f"postgresql={version}"],
+                then=lambda version=version: tests(version, "") + (tests(version, "tr-TR") if version == 18 else []))
+            for version in (16, 17, 18)]
+
+
+def compose_jobs():
+    """Debian 12 has neither Compose 2 nor buildx, so this uses conda-forge's Compose and the classic builder."""
+    test = Job("compose", "compose", [ROOT / "tests/compose/run"], 300, environment={
+        "PATH": f"{os.environ['PATH']}:{ROOT}/build/compose/bin", "DOCKER_BUILDKIT": "0"})
+    return [Job("compose", "get_compose", [RUNNER / "get_conda", "compose", "docker-compose"], then=lambda: [test])]
+
+
+def plan(suite, suites):
+    """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
+    def labels(preset, *names, **options):
+        return preset, lambda: [job for name in names for job in ctest_jobs(
+            name if suite == "quick" else suite, preset, name, **options)]
+
+    def script(preset, *command):
+        return preset, lambda: [Job(suite, suite.replace(":", "_"), [ROOT / command[0], *command[1:]], 300,
+                                    timeout=7 * 86400 if suite in SOAKS else 3 * 3600)]
+
+    match suite:
+        case "quick":
+            return labels("dev", "lint", "unit", "db", "cluster", "clients", tools=False,
+                          environment={"PYTEST_ADDOPTS": "--quick"})
+        case "lint":
+            return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"], 300)]
+        case "unit" | "db" | "faults":
+            return labels("dev", suite)
+        case "cluster":
+            # What the asan suite runs does not run twice, unless it asserts more of a release build.
+            return labels("release", "cluster", "net",
+                          environment={"PYTEST_ADDOPTS": "-m 'not asan or release'"} if "asan" in suites else None)
+        case "clients" | "chart":
+            return labels("release", suite)
+        case "fuzz":
+            return labels("fuzz", suite)
+        case "asan":
+            return labels("asan", "unit", "db", "cluster", environment=ASAN, tools=False)
+        case "postgres":
+            return "dev", postgres_jobs
+        case "install":
+            return script(None, "tests/fresh/run", "root")
+        case "fresh":
+            return script(None, "tests/fresh/run")
+        case "reproducible":
+            return script(None, "tests/chart/check_release", "--twice")
+        case "compose":
+            return None, compose_jobs
+        case "kubernetes":
+            return script(None, "tests/kubernetes/run")
+        case "bench":
+            return script("release", "tests/bench/run", "--no-build", "--no-install")
+    return script("release", f"tests/soak/{suite.removeprefix('soak:')}")
+
+
+def first_jobs(suites):
+    """The builds, and the tests that need none."""
+    plans = [plan(suite, suites) for suite in suites]
+    jobs = [job for preset, then in plans if preset is None for job in then()]
+    for order, (preset, targets) in enumerate(TARGETS.items()):
+        users = [then for wanted, then in plans if wanted == preset]
+        if any(suite in SOAKS for suite in suites):
+            targets = []
+        if users:
+            jobs.append(Job("build", preset, [RUNNER / "build", preset, *targets], 1000 - order,
+                            then=lambda users=users: [job for then in users for job in then()]))
+    return jobs
+
+
+def print_summary(suites, jobs, seconds):
+    """Returns the number of failures. A suite without any test counts as one."""
+    print("\n==== summary; suites run at the same time, so their times overlap")
+    passed = failed = 0
+    for suite in dict.fromkeys([*(job.suite for job in jobs), *(suite for suite in suites if suite != "quick")]):
+        own = [job for job in jobs if job.suite == suite]
+        good, bad = sum(job.passed for job in own), sum(job.failed for job in own)
+        if suite != "build" and good + bad == 0:
+            print(f"FAILED: no test of the suite {suite} ran")
+            bad = 1
+        print(f"{suite:14} {good:5} passed {bad:5} failed {sum(job.seconds for job in own):6.0f} s"
+              f" {sum(job.cpu_seconds for job in own):6.0f} s CPU")
+        passed, failed = passed + good, failed + bad
+    for job in jobs:
+        if job.failed:
+            print(f"FAILED: {job.log}")
+    print(f"elapsed: {seconds // 60:.0f} min {seconds % 60:.0f} s\n{passed} passed, {failed} failed")
+    return failed
+
+
+def parse(words):
+    usage = (f"usage: tests/run [SUITE...]\n  quick (the default)\n  all: {' '.join(ALL)}\n"
+             f"  by name only: {' '.join(BY_NAME + SOAKS)}")
+    for word in words:
+        if word in ("-h", "--help"):
+            print(usage, file=sys.stderr)
+            sys.exit(0)
+        if word not in ["quick", "all", *ALL, *BY_NAME, *SOAKS]:
+            print(f'tests/run: unknown suite "{word}"\n{usage}', file=sys.stderr)
+            sys.exit(2)
+    suites = [suite for word in words or ["quick"] for suite in (ALL if word == "all" else [word])]
+    return list(dict.fromkeys(suites))
+
+
+def main():
+    if sys.argv[1:2] == ["--packages"]:
+        suites = parse(sys.argv[2:])
+        print("build", "run", "test", *sorted({name for suite in suites for name in PACKAGES.get(suite, [])}))
+        return 0
+    suites, began, jobs = parse(sys.argv[1:]), time.monotonic(), []
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    shutil.rmtree(REPORTS, ignore_errors=True)
+    print(f"running {' '.join(suites)}; logs are in {REPORTS}", flush=True)
+    # Benchmarks and soaks have the machine to themselves, and their output is their result.
+    alone = [suite for suite in suites if suite == "bench" or suite in SOAKS]
+    jobs += run_jobs(first_jobs([suite for suite in suites if suite not in alone]))
+    for suite in alone:
+        jobs += run_jobs(first_jobs([suite]))
+        if jobs[-1].suite == suite and not jobs[-1].failed:
+            print(jobs[-1].log.read_text(encoding="utf-8", errors="replace"))
+    return 1 if print_summary(suites, jobs, time.monotonic() - began) else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
