@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import secrets
 import shutil
 
 import pytest
@@ -18,8 +19,7 @@ def work():
 
     Its name has digits only: podman makes an image's name of the path of a layout.
     """
-    folder = pathlib.Path(f"/var/tmp/packhouse-clients-{os.getpid()}")
-    shutil.rmtree(folder, ignore_errors=True)  # a run that was killed had the same number
+    folder = pathlib.Path(f"/var/tmp/packhouse-clients-{secrets.randbelow(10**12)}")
     folder.mkdir()
     yield folder
     shutil.rmtree(folder, ignore_errors=True)

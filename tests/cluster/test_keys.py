@@ -113,7 +113,8 @@ def test_a_cluster_that_lets_others_in_gets_keys_while_it_works(cluster, user):
         assert up.returncode == 0, said
         load.await_more(pushed=3, pulled=3)
     assert load.counts()["refused"] == 0
-    assert all(f"restarting {name}: changed cluster.keeper_keys, keeper.announce" in said for name in DAEMONS)
+    assert all(f"restarting {name}: changed cluster.keeper_keys, cluster.token, keeper.announce" in said
+               for name in DAEMONS), said
     assert cluster.pid("gateway-1") == before and cluster.metadb("key") != keeper
     load.pull_everything()
     wait_until_whole(cluster)

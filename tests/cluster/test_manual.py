@@ -12,6 +12,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 
 import pytest
 
@@ -49,8 +50,8 @@ def docker_daemon():
     """A daemon of the tests' own; /var/tmp, because /tmp may be small and in memory."""
     if os.getuid() != 0:
         pytest.skip("a docker daemon needs root")
-    folder = pathlib.Path(f"/var/tmp/packhouse-manual-{os.getpid()}")
-    folder.mkdir()
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-manual-", dir="/var/tmp"))
+    folder.chmod(0o755)
     daemon = Dockerd(folder)
     yield daemon
     daemon.stop()
