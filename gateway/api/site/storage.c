@@ -18,19 +18,26 @@
 #include "metadb/cluster/storage_state.h"
 #include "proto/async/thread_pool.h"
 
-/* *map: as of now, NULL until the registry has one. 0, or the status of an error answer. */
-static int await_state(struct request *rq, struct storage_state *s,
-		       const struct cluster_map **map)
+/* What responses report of the cluster map, which itself is not valid after a wait. Zero until
+ * the registry has a map. */
+struct map_summary {
+	int64_t epoch;
+	unsigned replicas;
+};
+
+/* 0, or the status of an error response. */
+static int await_state(struct request *rq, struct storage_state *s, struct map_summary *map)
 {
 	int rc = await_storage_state(rq->worker->metadb, rq->arena, s);
-	const struct cluster_view *view;
+	const struct cluster_view *view = map_watch_view(rq->worker->map);
 
+	*map = (struct map_summary){0};
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the storage");
-	view = map_watch_view(rq->worker->map);
-	*map = view == NULL ? NULL : &view->map;
-	if (*map != NULL)
-		storage_state_count(s, rq->arena, *map);
+	if (view != NULL) {
+		storage_state_count(s, rq->arena, &view->map);
+		*map = (struct map_summary){view->map.epoch, view->map.replicas};
+	}
 	return 0;
 }
 
@@ -137,17 +144,15 @@ int api_storage_get(struct request *rq)
 {
 	static const char *const parts[] = {"nodes", "days", "packages"};
 	json_t *json, *moves = NULL, *days = NULL, *packages = NULL;
-	const struct cluster_map *map;
+	struct map_summary map = {0};
 	struct storage_state s;
-	unsigned wanted = 0, replicas = 0;
+	unsigned wanted = 0;
 	int status = api_query_words(rq, "Storage", "include", parts, 3, &wanted);
 
 	if (status == 0)
 		status = await_state(rq, &s, &map);
-	if (status == 0)
-		replicas = map == NULL ? 0 : map->replicas;
 	if (status == 0 && (wanted & 2) != 0)
-		status = await_days(rq, replicas, &days);
+		status = await_days(rq, map.replicas, &days);
 	if (status == 0 && (wanted & 4) != 0)
 		status = await_packages(rq, &packages);
 	if (status == 0)
@@ -158,13 +163,12 @@ int api_storage_get(struct request *rq)
 		return status;
 	}
 	json = json_pack("{s:I, s:i, s:i, s:I, s:I, s:i, s:o, s:o, s:o, s:o}", "epoch",
-			 map == NULL ? 0 : (json_int_t)map->epoch, "replicas", (int)replicas,
-			 "zone_copies", (int)s.zone_copies, "usable_bytes",
-			 (json_int_t)s.usable_bytes, "used_bytes", (json_int_t)s.used_bytes,
-			 "fullest", s.fullest_percent, "copies_short",
-			 copies_json(rq, &s, replicas), "moves", moves, "moves_paused_until",
-			 until_json(rq, s.paused_until), "out_paused_until",
-			 until_json(rq, s.out_paused_until));
+			 (json_int_t)map.epoch, "replicas", (int)map.replicas, "zone_copies",
+			 (int)s.zone_copies, "usable_bytes", (json_int_t)s.usable_bytes,
+			 "used_bytes", (json_int_t)s.used_bytes, "fullest", s.fullest_percent,
+			 "copies_short", copies_json(rq, &s, map.replicas), "moves", moves,
+			 "moves_paused_until", until_json(rq, s.paused_until),
+			 "out_paused_until", until_json(rq, s.out_paused_until));
 	if ((wanted & 1) != 0)
 		json_object_set_new(json, "nodes", nodes_json(&s));
 	if (days != NULL)
@@ -176,7 +180,7 @@ int api_storage_get(struct request *rq)
 
 int api_storage_node_list(struct request *rq)
 {
-	const struct cluster_map *map;
+	struct map_summary map;
 	struct storage_state s;
 	int status = await_state(rq, &s, &map);
 
@@ -186,7 +190,7 @@ int api_storage_node_list(struct request *rq)
 int api_storage_node_get(struct request *rq)
 {
 	const char *name = request_param(rq, "node");
-	const struct cluster_map *map;
+	struct map_summary map;
 	struct storage_state s;
 	int status = await_state(rq, &s, &map);
 
