@@ -23,7 +23,7 @@ def program(request):
 
     def start(path, *flags):
         file = pathlib.Path(request.config.getoption("--build-dir")).resolve() / path
-        outside = subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child", file, *flags])
+        outside = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", "--kill-child", file, *flags])
         started.append(outside)
         children = pathlib.Path(f"/proc/{outside.pid}/task/{outside.pid}/children")
         wait_for("it does not start", lambda: children.read_text("ascii"))
