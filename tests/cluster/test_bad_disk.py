@@ -7,6 +7,8 @@ from harness.load import Load
 from harness.registry import digest_of, ok, random_bytes
 from harness.whole import assert_mended, number, wait_for, wait_for_gateways
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.restore_window": 0}
 
 

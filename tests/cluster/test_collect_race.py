@@ -16,6 +16,8 @@ import pytest
 from harness.registry import digest_of, manifest_of, random_bytes
 from harness.whole import assert_clean, wait_for
 
+pytestmark = pytest.mark.slow
+
 SECONDS = int(os.environ.get("PACKHOUSE_TEST_SECONDS", "20"))
 SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 CLIENTS = 20

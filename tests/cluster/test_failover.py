@@ -10,6 +10,8 @@ from harness.cluster import free_ports
 from harness.registry import digest_of, ok, random_bytes
 from harness.whole import assert_clean, check, number, wait_for, wait_for_copies, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = {
     "keeper.trash_window": 0,
     "keeper.restore_window": 0,

@@ -14,6 +14,8 @@ from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed
 from harness.whole import assert_mended, check, number, wait_for
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.restore_window": 0, "storage.floor": 0}
 DAEMONS = ("storage-1", "storage-2", "storage-3")
 

@@ -11,6 +11,8 @@ from harness.cluster import Stopped
 from harness.registry import random_bytes
 from harness.whole import assert_clean, number, wait_for, wait_for_gateways, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 AWAY, LATE = "storage-1", "storage-4"
 
 
