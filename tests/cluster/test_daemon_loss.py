@@ -10,10 +10,13 @@ import requests
 from harness.registry import digest_of, random_bytes
 from harness.whole import assert_clean, wait_for, wait_for_gateways, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 DAEMONS = ("storage-1", "storage-2", "storage-3")
 MANY = 40
 
 
+@pytest.mark.quick
 def test_one_killed_among_pushes_and_pulls(cluster, user):
     old = [random_bytes(3 << 20)]
     old_manifest = user.registry().push_image(f"{user.login}/old", "v1", old)

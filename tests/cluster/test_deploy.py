@@ -19,7 +19,10 @@ from harness.registry import random_bytes
 from harness.run import Failed, run
 from harness.whole import wait_for
 
+TAKES_LONG = True
 
+
+@pytest.mark.quick
 def test_second_start_changes_nothing(cluster):
     before = cluster.pids()
     said = cluster.up()

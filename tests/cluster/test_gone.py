@@ -12,7 +12,7 @@ import pytest
 from harness.registry import digest_of, ok, random_bytes
 from harness.routes import routes
 
-pytestmark = pytest.mark.asan
+pytestmark = [pytest.mark.asan, pytest.mark.slow]
 
 TIMES = 15
 STATE = """SELECT (SELECT count(*) FROM account WHERE deleted_at IS NULL), (SELECT count(*) FROM token),

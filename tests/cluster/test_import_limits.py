@@ -7,6 +7,8 @@ from harness.elsewhere import DockerRegistry, Front
 from harness.registry import random_bytes
 from harness.run import run
 
+TAKES_LONG = True
+
 
 def test_an_import_waits_for_its_turn(cluster, tmp_path):
     run(ROOT / "deploy/up", *cluster.common, "--set", "gateway.rate_per_caller=60", timeout=300)

@@ -12,6 +12,8 @@ from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import run
 from harness.whole import check, wait_for, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 RELEASED = ROOT / "tests/db/released"
 LOGIN, TOKEN = "user-1", "ph_VZliB9K3srDS2dAH4rBG9aFQGifCdziRNC3Y8tR9"  # of that registry only
 PROGRAMS = ("gateway-1", "metadb", "storage-1")

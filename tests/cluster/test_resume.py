@@ -16,6 +16,8 @@ from harness.run import wait_for
 from harness.slow import Slow
 from harness.whole import wait_for_gateways
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 BROKEN = (requests.ConnectionError, requests.exceptions.ChunkedEncodingError)
 UPLOADS = int(os.environ.get("PACKHOUSE_TEST_UPLOADS", "16"))
@@ -42,6 +44,7 @@ def part_headers(start, end):
 
 @pytest.mark.asan
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
+@pytest.mark.quick
 def test_each_request_at_another_gateway(user, algorithm):
     """The state of the hash travels along, also in the middle of a block of it."""
     import hashlib

@@ -13,6 +13,8 @@ from harness.disasters import Segments
 from harness.registry import digest_of, ok, random_bytes
 from harness.whole import assert_clean, number, wait_for, wait_for_copies, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.restore_window": 0}
 DAEMONS = ("storage-1", "storage-2", "storage-3")
 # Of one chunk each copy is damaged at the next place. First and last byte are far apart: where one copy has lost only
