@@ -203,7 +203,7 @@ look_at_secrets() {
 
 look_at_forges() {
 	report_lines "\`packhouse sync --forges --dry-run\` shows the details" \
-		"see \"Skipped and truncated objects\" in the manual (forges.md)" sync --status
+		"see \"Skipped and truncated objects\" in the manual (forge-sync.md)" sync --status
 }
 
 look_at_places() {

@@ -23,7 +23,7 @@ from harness.dockerd import Dockerd
 TAKES_LONG = True
 
 README = ROOT / "README.md"
-FIRST_STEPS = ROOT / "deploy/docs/first-steps.md"
+FIRST_STEPS = ROOT / "deploy/docs/quick-start.md"
 PAGES = [README, FIRST_STEPS, *sorted(set(FIRST_STEPS.parent.glob("*.md")) - {FIRST_STEPS})]
 
 # In the first line, which is a page's heading: what fails is named with its line in the page.

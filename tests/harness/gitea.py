@@ -18,7 +18,7 @@ from .run import run, wait_for
 
 PROGRAM = ROOT / "build/gitea/bin/gitea"
 ADMIN, PASSWORD = "site-admin", "a password for tests"
-SYNC_SCOPES = ("read:organization", "read:repository", "read:user")  # as in deploy/docs/forges.md
+SYNC_SCOPES = ("read:organization", "read:repository", "read:user")  # as in deploy/docs/forge-sync.md
 
 CONFIG = """WORK_PATH = {dir}
 [server]

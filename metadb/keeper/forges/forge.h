@@ -26,7 +26,7 @@ struct forge_list {
 };
 
 /*
- * The operator's file: deploy/docs/forges.md. −errno, ERR_SYNTAX or ERR_LIMIT, with a line in
+ * The operator's file: deploy/docs/forge-sync.md. −errno, ERR_SYNTAX or ERR_LIMIT, with a line in
  * *why that says what would be right. Everything lives in the arena.
  */
 int forge_list_read(struct arena *a, const char *path, struct forge_list *out,
