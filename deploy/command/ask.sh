@@ -54,7 +54,8 @@ ask() {
 	token=${as_token:-${environment[PACKHOUSE_ADMIN_TOKEN]}}
 	[ -n "$token" ] || die "this host has joined a registry: say that on the one that has its database"
 	[ -z "${3-}" ] || body=(--data-binary @-)
-	answer=$(curl -sS -m 60 --path-as-is "${trust[@]}" -X "$1" -H @/dev/fd/3 "${body[@]}" \
+	[[ ${3-} != @?* ]] || body=(--data-binary "$3") # @FILE
+	answer=$(curl -gsS -m 60 --path-as-is "${trust[@]}" -X "$1" -H @/dev/fd/3 "${body[@]}" \
 		-w '\n%header{link}\n%{http_code}' \
 		"$url/api/v3/$2" 3<<<"Authorization: token $token" <<<"${3-}") ||
 		die "the registry does not answer: \`packhouse status\` says why"

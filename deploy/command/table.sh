@@ -76,6 +76,8 @@ repo list ORG
 	source repositories to which packages can be linked
 repo add ORG/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… [--user LOGIN=ROLE]…
 	makes a repository, or changes it; images whose label names the URL are linked to it by their push
+api PATH [--method METHOD] [--data JSON] [--input FILE] [--paginate]
+	sends a REST API request with the token in PACKHOUSE_TOKEN, or as the site administrator
 import SOURCE… [--to OWNER] [--login FILE] [--kind WORD] [--api URL] [--create-users] [--replace] [--dry-run]
 	copies images from ghcr.io, Docker Hub, Harbor or another registry, with their settings; again: what is new
 backup verify FROM [--no-build] [--no-install] [--build-dir DIR]

@@ -67,7 +67,8 @@ class Reader:
         self.home.mkdir()
         make_clone(self.clone, cluster)
         shutil.copy(README, self.clone)
-        self.environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": str(self.home),
+        self.environment = {"PATH": f"{self.clone}/deploy:{os.environ['PATH']}", "LANG": "C.UTF-8",
+                            "HOME": str(self.home),
                             "PACKHOUSE_UP": " ".join(str(word) for word in cluster.common[2:]),
                             "DOCKER_HOST": docker.socket, "DOCKER_CONFIG": str(self.home / "docker")}
 
@@ -97,7 +98,7 @@ def reader_of_most_pages(new_reader):
 
 def needs_a_registry_of_its_own(page):
     """It begins one, or starts and stops processes."""
-    return page == README or any(re.search("deploy/(up|down)", line) for line in commands_of(page))
+    return page == README or any(re.search(r"(deploy/|packhouse )(up|down)\b", line) for line in commands_of(page))
 
 
 @pytest.mark.parametrize("page", PAGES_WITH_COMMANDS, ids=lambda page: page.stem)

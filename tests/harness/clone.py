@@ -31,7 +31,7 @@ def run_in_place(clone, commands, places):
     packhouse_up = shlex.join(str(word) for word in ("--build-dir", pathlib.Path(clone / "var/bin").resolve(),
                                                      "--no-build", "--no-install"))
     done = subprocess.run(["unshare", "--mount", "bash", "-c", script], cwd=clone, stdin=subprocess.DEVNULL,
-                          env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/",
+                          env={"PATH": f"{clone}/deploy:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/",
                                "PACKHOUSE_UP": packhouse_up},
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False)
     assert done.returncode == 0, done.stdout[-6000:]

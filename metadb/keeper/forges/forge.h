@@ -26,8 +26,8 @@ struct forge_list {
 };
 
 /*
- * The operator's file: deploy/docs/forge-sync.md. −errno, ERR_SYNTAX or ERR_LIMIT, with a line in
- * *why that says what would be right. Everything lives in the arena.
+ * The operator's file: deploy/docs/forge-sync.md. −errno, ERR_SYNTAX or ERR_LIMIT, with a line
+ * in *why that says what would be right. Everything lives in the arena.
  */
 int forge_list_read(struct arena *a, const char *path, struct forge_list *out,
 		    const char **why) MUST_CHECK;
