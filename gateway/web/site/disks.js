@@ -79,11 +79,11 @@ function nodeRow(node) {
 				min: "0",
 				max: "100",
 				value: String(percent),
-				"aria-label": `${node.name}: ${percent} %`,
+				"aria-label": `${node.name}: ${percent}%`,
 			}),
-			` ${h.usedOf(`${percent} %`, size(node.bytes))}`,
+			` ${h.usedOf(`${percent}%`, size(node.bytes))}`,
 		),
-		el("td", {class: "number", "data-label": h.share}, `${Math.round((100 * node.places) / 16384)} %`),
+		el("td", {class: "number", "data-label": h.share}, `${Math.round((100 * node.places) / 16384)}%`),
 		el("td", {class: "act"}, nodeMenu(node)),
 	);
 }

@@ -150,7 +150,7 @@ adminPage(async ({read_only, maintenance}) => {
 				null,
 				h.roomUsed(size(storage.used_bytes), size(storage.usable_bytes)),
 				" ",
-				el("span", {class: "quiet"}, h.fullest(`${storage.fullest} %`)),
+				el("span", {class: "quiet"}, h.fullest(`${storage.fullest}%`)),
 			),
 			trend(storage),
 		),

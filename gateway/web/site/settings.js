@@ -140,7 +140,7 @@ function names() {
 			value: name,
 			spellcheck: "false",
 		});
-		ask(s.rename.replace(" …", ""), [el("p", null, s.renameWhy), field(s.newName, input)], t.save, () =>
+		ask(s.rename.replace(/ ?…/, ""), [el("p", null, s.renameWhy), field(s.newName, input)], t.save, () =>
 			api(`${path}/rename`, {method: "POST", body: {name: input.value.trim()}}),
 		).then(({data}) => {
 			// only names that begin with `package` have settings below /package/
@@ -237,7 +237,7 @@ function ownership() {
 		);
 		select.id = "new-owner";
 		ask(
-			s.transfer.replace(" …", ""),
+			s.transfer.replace(/ ?…/, ""),
 			[el("p", null, s.transferWhy), field(s.newOwner, select), typed],
 			t.save,
 			async () => {

@@ -4,7 +4,7 @@ const a = {
 	title: "站点管理",
 	health: "运行状况",
 	users: "用户",
-	issuers: "签发者",
+	issuers: "身份提供商",
 	auditLog: "审计日志",
 	confirm: "确认您的身份",
 	confirmWhy: "确认后 15 分钟内可以管理整个镜像仓库。",

@@ -1,15 +1,15 @@
 // The texts of audit logs in English.
 
 const log = {
-	find: "Terms that all must hold",
-	terms: "actor:ada, action:package.create, org:acme, package:acme/web, tag:1.0, created:2026-01-01..2026-01-31, token_last_eight:3dK9x2Ab",
-	download: "Download all",
-	downloadFound: "Download these",
-	when: "When",
-	who: "Who",
-	from: "From, with",
+	find: "Search the audit log",
+	terms: "Entries must match all terms. Examples: actor:ada, action:package.create, org:acme, package:acme/web, tag:1.0, created:2026-01-01..2026-01-31, token_last_eight:3dK9x2Ab",
+	download: "Export all",
+	downloadFound: "Export results",
+	when: "Time",
+	who: "Actor",
+	from: "IP address / token",
 	what: "Action",
-	where: "On what",
-	itself: "the registry",
-	nothing: "No entry fits.",
+	where: "Target",
+	itself: "System",
+	nothing: "No matching entries",
 };

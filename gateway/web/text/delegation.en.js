@@ -1,10 +1,10 @@
 // The English texts of site/delegation.js.
 const texts = {
-	about: "These items act on behalf of the account that created them. When that account loses access, they are disabled, or the owners inherit them.",
+	about: "These items act on behalf of the account that created them. If that account loses access, each item is either disabled or inherited by the owners.",
 	creator: "Creator",
-	creatorLogin: "Creator's login",
-	state: "State",
-	anyState: "All states",
+	creatorLogin: "Filter by creator's username",
+	state: "Status",
+	anyState: "Any status",
 	states: {active: "Active", disabled: "Disabled", inherited: "Inherited"},
 	expires: "Expires",
 	kinds: {

@@ -31,7 +31,7 @@ const h = {
 	silentSince: "没有响应，最后响应于",
 	zone: "区域",
 	used: "已用",
-	usedOf: (/** @type {string} */ percent, /** @type {string} */ all) => `${all} 的 ${percent}`,
+	usedOf: (/** @type {string} */ percent, /** @type {string} */ all) => `已用 ${percent}（共 ${all}）`,
 	share: "占比",
 	shareWhy: "它保存了全部数据中多大比例的副本",
 	states: {waiting: "等待加入", draining: "正在清空", out: "其副本不计入"},

@@ -3,130 +3,130 @@
 const help = {
 	title: "Help",
 	onThisPage: "On this page",
-	saysHello: "Says hello",
+	saysHello: "Prints a greeting",
 
 	logIn: "Log in",
 	logInHow:
-		"The password of `docker login` is a token, not the password of your account. [Make a token](/settings/tokens/new?scopes=write:packages&description=docker), then log in with it:",
+		"Use a token as the password for `docker login`. Your account password does not work there. [Create a token](/settings/tokens/new?scopes=write:packages&description=docker), then log in:",
 	logInScript: "In a script, with the token in the variable `TOKEN`:",
 	plainHttp:
-		"This registry is served without https. docker accepts that on other machines only if this stands in its `/etc/docker/daemon.json`, and docker was restarted:",
+		"This registry is served over plain HTTP. To use it from another machine, add the following to `/etc/docker/daemon.json` on that machine and restart Docker:",
 
 	push: "Push",
 	pushHow:
-		"The name of an image begins with this registry’s address and its owner: you, or an organization. The push makes the package.",
+		"An image name starts with the address of this registry and the owner, which is your username or an organization. The first push creates the package.",
 	pushWho:
-		"A new package is private, unless its organization has another rule: at first only you and the owners of the organization may pull it.",
+		"A new package is private unless its organization has set a different default. Initially, only you and the organization's owners can pull it.",
 
 	pull: "Pull by tag or digest",
 	pullByTag: "A tag can be moved to a newer image:",
 	pullByDigest:
-		"A digest always leads to the very same image. The page of each version has its digest, and docker tells the whole name after a push or pull:",
-	pullDigestFor: "That name works in `docker pull` and behind `FROM` in a Dockerfile.",
+		"A digest always identifies the same image. It is shown on the version page. After a push or pull, Docker can print the full reference:",
+	pullDigestFor: "Use that reference with `docker pull`, or after `FROM` in a Dockerfile.",
 
 	labels: "Describe an image",
-	labelsHow: "A package shows what the labels of its newest image say. In a Dockerfile:",
+	labelsHow: "The package page shows metadata from the labels of the newest image. Set the labels in your Dockerfile:",
 	labelList: /** @type {[string, string][]} */ ([
-		["org.opencontainers.image.description", "what it is, in plain text: up to 512 characters"],
-		["org.opencontainers.image.licenses", "its licence, such as `Apache-2.0`: up to 256 characters"],
-		["org.opencontainers.image.source", "the address of its source, which [links](#link) a repository"],
+		["org.opencontainers.image.description", "A plain-text description of up to 512 characters"],
+		["org.opencontainers.image.licenses", "The license, such as `Apache-2.0`, in up to 256 characters"],
+		["org.opencontainers.image.source", "The URL of the source code, used to [link a repository](#link)"],
 	]),
 	labelLimits:
-		"All labels stand on the page of the version: up to 128 of them, with 1,024 characters each and 16 KiB together. What is longer is cut; a label never makes a push fail.",
+		"The version page shows up to 128 labels, with up to 1,024 characters each and 16 KiB in total. Longer labels are truncated. A label never causes a push to fail.",
 
-	platforms: "Several platforms",
+	platforms: "Multi-platform images",
 	platformsHow:
-		"An image for several platforms is an index, which has annotations instead of labels. Without any, it shows what the labels of all its images say alike.",
+		"A multi-platform image is an index, which has annotations instead of labels. If the index has no annotations, the registry uses the label values that all its images have in common.",
 
 	link: "Link a source repository",
 	linkHow:
-		"Push an image whose label `org.opencontainers.image.source` is the address of a repository that this registry knows, and to which you may write. Or connect them in the settings of the package.",
+		"Push an image with the label `org.opencontainers.image.source` set to the URL of a repository. The repository must be registered with this registry, and you need write access to it. You can also link a repository in the package settings.",
 	linkWhat:
-		"The package then names its source and shows its README, the workflows of the repository may push, and people can have the same access to both.",
+		"A linked package shows its source repository and that repository's README. The repository's workflows can push to the package, and the package can inherit access from the repository.",
 
-	workflows: "Workflows",
+	workflows: "CI workflows",
 	workflowsHow:
-		"[Make a token](/settings/tokens/new?scopes=write:packages&description=workflow) that may push to this one package, and keep it as the secret `REGISTRY_TOKEN`. For GitHub Actions:",
+		"[Create a token](/settings/tokens/new?scopes=write:packages&description=workflow) that can push only to this package, and store it as the secret `REGISTRY_TOKEN`. For GitHub Actions:",
 	workflowsWithoutSecret:
-		"Without a secret: a job with `permissions: {id-token: write}` shows who it is, and gets a token that ends with it. A site admin has to accept the issuer first, for this audience:",
+		"To avoid a stored secret, a job with `permissions: {id-token: write}` can exchange its OIDC token for a short-lived registry token. A site admin must first add the identity provider, with the audience used below:",
 
 	limits: "Limits",
-	layer: "Largest layer",
-	manifest: "Largest manifest",
-	requests: "Requests with an account",
-	requestsWithoutAccount: "Requests without one, from one address",
+	layer: "Maximum layer size",
+	manifest: "Maximum manifest size",
+	requests: "Authenticated requests per account",
+	requestsWithoutAccount: "Anonymous requests per IP address",
 	packagesAndTags: "Packages, versions, tags",
-	anyNumber: "any number",
-	perMinute: (/** @type {string} */ rate) => `${rate} a minute`,
+	anyNumber: "Unlimited",
+	perMinute: (/** @type {string} */ rate) => `${rate} per minute`,
 
 	errors: "Errors",
-	errorsHow: "What clients print, and what helps:",
+	errorsHow: "Common client errors and their solutions:",
 	errorList: /** @type {[string, string][]} */ ([
-		["authentication required", "[Log in](#log-in) with a token. The password of your account is none."],
+		["authentication required", "[Log in](#log-in) with a token. Your account password does not work here."],
 		[
 			"the token provided has expired",
-			"[Make a new one](/settings/tokens/new) and log in again. The same if it `was revoked`.",
+			"[Create a new token](/settings/tokens/new) and log in again. Do the same if the token `was revoked`.",
 		],
 		[
 			"requested access to the resource is denied",
-			"You may not read this package, or there is none; you are not told which. Somebody who administers it can give you access.",
+			"The package does not exist, or you do not have access to it. The registry does not reveal which. An admin of the package can give you access.",
 		],
 		[
 			"this needs the role write on the package",
-			"You may pull and not push. Somebody who administers the package can change that.",
+			"You can pull this package but not push to it. Ask an admin of the package for the write role.",
 		],
 		[
 			"does not have the scope write:packages",
-			"The token may only pull. [Make one that may push](/settings/tokens/new?scopes=write:packages).",
+			"The token cannot push. [Create a token that can](/settings/tokens/new?scopes=write:packages).",
 		],
-		["the token provided is limited to other packages", "Make a token that includes this package."],
-		["images are called OWNER/NAME here", "The name lacks its owner. The message has the whole name."],
+		["the token provided is limited to other packages", "Create a token that has access to this package."],
+		["images are called OWNER/NAME here", "The image name has no owner. The error message shows the full name to use."],
 		[
 			"there is no user and no organization",
-			"The first part of the name must be an account of this registry.",
+			"The first component of the image name must be a user or organization in this registry.",
 		],
 		[
 			"manifest unknown",
-			"There is no such tag or digest. If it was deleted, it may be among the deleted versions, from where it can be restored.",
+			"The tag or digest does not exist. If it was deleted recently, you can restore it from the package's deleted versions.",
 		],
-		["name unknown", "There is no such package, or you may not see it."],
+		["name unknown", "The package does not exist, or you do not have access to it."],
 		[
 			"manifest references a manifest or blob unknown to registry",
-			"A part of the image was not pushed. Push it again.",
+			"Part of the image is missing from the registry. Push the image again.",
 		],
-		["a blob has at most", "The layer is larger than [the limit](#limits)."],
-		["too many requests", "Wait a moment: there is [a limit](#limits)."],
-		["the registry is read-only", "Pulls go on, pushes wait. The message says why."],
+		["a blob has at most", "The layer exceeds the [size limit](#limits)."],
+		["too many requests", "You have reached a [rate limit](#limits). Wait, then try again."],
+		["the registry is read-only", "You can pull, but you cannot push until read-only mode is turned off. The error message gives the reason."],
 		[
 			"no space left on device",
-			"The disks of the registry are full. Pulls go on; whoever runs it has to make room.",
+			"The registry's disks are full. Pulls still work. The operator must free space or add disks.",
 		],
 		[
 			"server gave HTTP response to HTTPS client",
-			"This registry is served without https: see [Log in](#log-in).",
+			"This registry is served over plain HTTP. See [Log in](#log-in).",
 		],
 		[
 			"certificate signed by unknown authority",
-			"Your machine does not know who signed the registry’s certificate. Ask whoever runs it for the file of the authority.",
+			"Your machine does not trust the certificate authority (CA) that signed the registry's certificate. Ask the operator for the CA certificate.",
 		],
 	]),
-	api: "Answers of the REST API",
+	api: "REST API status codes",
 	statusList: /** @type {[string, string][]} */ ([
-		["301", "It has another name now. The header `Location` has its address."],
-		["307", "The same, for a change: send it again to `Location`."],
-		["400", "The request cannot be read. The message says where."],
-		["401", "Send `Authorization: Bearer TOKEN` with a [token](/settings/tokens) that is valid."],
+		["301", "The resource was renamed. The `Location` header contains its new URL."],
+		["307", "The resource that you tried to change was renamed. Repeat the request at the URL in the `Location` header."],
+		["400", "The request is malformed. The error message identifies the problem."],
+		["401", "Send `Authorization: Bearer TOKEN` with a valid [token](/settings/tokens)."],
 		[
 			"403",
-			"Your account or your token may not do that. The message names the role or the scope that it needs.",
+			"Your account or token lacks permission. The error message names the required role or scope.",
 		],
-		["404", "There is nothing at this address, or you may not see it."],
-		["405", "This address does not do that, or something else needs what you want to delete."],
-		["409", "Something stands against it, such as a name that is taken. The message says what."],
-		["412", "Somebody else changed it first. Look at it again."],
-		["413", "It is larger than [the limit](#limits)."],
-		["422", "A field is wrong. `errors` names it and says what would be right."],
-		["429", "Too many requests. The header `Retry-After` has the seconds to wait."],
-		["503", "The registry cannot do it at the moment. The message says why; try again later."],
+		["404", "The resource does not exist, or you do not have access to it."],
+		["405", "The resource does not support this method, or it cannot be deleted because another resource depends on it."],
+		["409", "The request conflicts with the current state, for example because a name is taken. See the error message."],
+		["412", "The resource has changed since you read it. Fetch it again, then retry."],
+		["413", "The request body exceeds the [size limit](#limits)."],
+		["422", "Validation failed. The `errors` array names each invalid field and describes the expected value."],
+		["429", "Too many requests. The `Retry-After` header gives the number of seconds to wait."],
+		["503", "The registry is temporarily unavailable. The error message gives the reason. Try again later."],
 	]),
 };

@@ -44,7 +44,7 @@ const help = {
 	workflowsHow:
 		"[创建令牌](/settings/tokens/new?scopes=write:packages&description=workflow)，只允许推送到这一个软件包，并保存为密钥 `REGISTRY_TOKEN`。在 GitHub Actions 中：",
 	workflowsWithoutSecret:
-		"不使用密钥：带有 `permissions: {id-token: write}` 的任务可以证明自己的身份，并获得随任务失效的令牌。站点管理员需要先为此受众（audience）接受该签发者：",
+		"不使用密钥：带有 `permissions: {id-token: write}` 的任务可以证明自己的身份，并获得随任务失效的令牌。站点管理员需要先为此受众（audience）接受该身份提供商：",
 
 	limits: "限制",
 	layer: "最大的层",

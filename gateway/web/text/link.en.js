@@ -16,5 +16,5 @@ const n = {
 		`This identity will have full access to ${login}. Continue only if it is yours and you just signed in with it yourself.`,
 	link: (/** @type {string} */ login) => `Link to ${login}`,
 	expired: "Nothing to confirm",
-	expiredWhy: "A link must be confirmed within 10 minutes, in the browser in which you signed in through the provider.",
+	expiredWhy: "An account link must be confirmed within 10 minutes, in the same browser that you used to sign in with the provider.",
 };

@@ -1,8 +1,8 @@
 // The texts in English of site/packages.js.
 const texts = {
 	hidden: (/** @type {string} */ org) =>
-		`Packages of ${org} that are not public are hidden: it requires single sign-on.`,
+		`${org} requires single sign-on. Its private and internal packages are hidden until you sign in.`,
 	repository: "Repository",
-	repositoryLike: "Its name, after that of its owner and a slash",
+	repositoryLike: "A repository name, such as acme/web",
 	creator: "Creator",
 };

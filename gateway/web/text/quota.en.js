@@ -1,8 +1,8 @@
 // The texts in English of site/quota.js.
 const texts = {
 	title: "Quota",
-	most: "At most, GB",
-	warn: "Warn above, GB",
-	versions: "Versions of a package",
-	why: "Pushes, transfers and restores above the quota are refused. An empty field means no limit.",
+	most: "Storage limit (GB)",
+	warn: "Warning threshold (GB)",
+	versions: "Maximum versions per package",
+	why: "Pushes, transfers and restores are rejected above the quota. Leave a field empty for no limit.",
 };

@@ -12,5 +12,5 @@ const texts = {
 	inheritsChoices: {true: "与其仓库相同", false: "使用自己的列表"},
 	base: "每个成员的权限",
 	baseWhy: "适用于组织的所有仓库，以及继承其访问权限的软件包。",
-	baseChoices: {none: "无", read: "读取", write: "读取和写入", admin: "更改一切"},
+	baseChoices: {none: "无", read: "读取", write: "读取和写入", admin: "管理"},
 };

@@ -2,9 +2,9 @@
 
 const search = {
 	title: "Search",
-	how: "Write the beginnings of words: of the name or the description of a package, or a part of the name of a person or an organization. With a slash, as in acme/w, only packages of that owner are looked for.",
-	nothing: (/** @type {string} */ words) => `Nothing fits “${words}”`,
-	signInWhy: "Without an account only public packages are found.",
+	how: "Search for packages by the start of any word in their name or description, or for people and organizations by part of their name. To search one owner's packages, use a slash, as in acme/w.",
+	nothing: (/** @type {string} */ words) => `No results for “${words}”`,
+	signInWhy: "Only public packages were searched. Sign in to include the others that you have access to.",
 	people: "People and organizations",
 	organization: "organization",
 };

@@ -27,7 +27,7 @@ const s = {
 	access: "访问权限",
 	asIn: (/** @type {string} */ repository) => `与 ${repository} 相同`,
 	asInWhy: "人员和团队在此处的角色与在该仓库中相同。",
-	ownList: "单独的列表",
+	ownList: "单独设置权限",
 	inheritWhy: (/** @type {string} */ repository) =>
 		`在 ${repository} 中拥有角色的人在此处拥有相同角色。此软件包的列表将被删除。`,
 	ownWhy: "起初您是唯一的管理员，之后可以添加其他人。",
@@ -39,9 +39,9 @@ const s = {
 	noEffect: "不属于该组织：软件包未公开时没有访问权限",
 	removeFrom: (/** @type {string} */ name) => `移除 ${name}`,
 
-	why: "原因",
+	why: "权限检查",
 	whyWhat: "某人可以做什么，依据是什么？",
-	explain: "说明",
+	explain: "检查",
 
 	actions: "工作流",
 	actionsWhy: "这些代码仓库的工作流可以用作业令牌访问此软件包。",

@@ -2,18 +2,18 @@
 const texts = {
 	issuer: "Identity provider",
 	issuerWhy:
-		"Where members of the organization sign in. Site admins set providers up. Another one ends all authorizations below.",
-	noIssuer: "none",
-	noIssuers: "None is set up in this registry: a site admin can do that.",
-	required: "Who has to sign in there",
+		"The provider that members of this organization sign in with. Site admins configure the available providers. Changing the provider revokes all token authorizations below.",
+	noIssuer: "None",
+	noIssuers: "No identity provider is configured. Ask a site admin to add one.",
+	required: "Require single sign-on",
 	requiredWhy:
-		"For others only what is public is there, and tokens count only when their owner has authorized them. That holds for you, too: first sign in through the provider.",
-	requiredChoices: {false: "nobody", true: "all members"},
-	address: "Members sign in at",
+		"If single sign-on is required, members see only public content until they sign in with the provider, and must authorize their tokens for this organization. This also applies to you, so sign in with the provider first.",
+	requiredChoices: {false: "Not required", true: "Required for all members"},
+	address: "Single sign-on URL",
 	tokens: "Authorized tokens",
-	noTokens: "No token is authorized yet. People do that on the page of their tokens.",
-	person: "Person",
+	noTokens: "No tokens are authorized yet. Members authorize their tokens under Settings → Tokens.",
+	person: "User",
 	token: "Token",
 	authorized: "Authorized",
-	withdraw: "Withdraw",
+	withdraw: "Deauthorize",
 };

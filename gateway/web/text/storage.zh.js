@@ -43,7 +43,7 @@ const texts = {
 	pulledWithin: (/** @type {string} */ span) => `${span} 内拉取或推送`,
 	or: "，或 ",
 	protect: "规则不会删除的标签",
-	fixed_tags: "任何人都不能移动或删除的标签",
+	fixed_tags: "不可变标签",
 
 	holds: "集群正在运行的镜像",
 	holdsWhy: "在此之前，规则不会删除这些镜像。",

@@ -1,8 +1,8 @@
 // The texts in English of site/tokens.js.
 const texts = {
-	authorized: (/** @type {string} */ org) => `authorized for ${org}`,
-	notAuthorized: (/** @type {string} */ org) => `not authorized for ${org}`,
+	authorized: (/** @type {string} */ org) => `Authorized for ${org}`,
+	notAuthorized: (/** @type {string} */ org) => `Not authorized for ${org}`,
 	authorize: "Authorize",
-	withdraw: "Withdraw",
-	signOn: "Sign in there first",
+	withdraw: "Deauthorize",
+	signOn: "Use single sign-on to authorize",
 };

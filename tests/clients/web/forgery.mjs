@@ -142,7 +142,7 @@ await tests({
 						);
 						const [, frame] = other.frames();
 						// unlike content(), it waits while the frame gets another process
-						assert.doesNotMatch(await frame.innerHTML("html"), new RegExp(`Make token|Sign in|${login}`));
+						assert.doesNotMatch(await frame.innerHTML("html"), new RegExp(`Create token|Sign in|${login}`));
 						await other.close();
 					}
 			},

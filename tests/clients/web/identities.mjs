@@ -58,7 +58,7 @@ await tests({
 					await page.waitForSelector("dialog", {state: "detached"});
 					assert.equal(await other.evaluate(async () => (await fetch("/api/v3/user")).status), 401);
 				}, options);
-				await choose(page, "Make site admin");
+				await choose(page, "Promote to site admin");
 				await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
 			},
 			{login: admin},

@@ -20,7 +20,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, PEOPLE);
-				await page.click("text=Add person");
+				await page.click("text=Add member");
 				await page.fill("#login", stranger.slice(0, -1));
 				await page.waitForSelector(`datalist option[value="${stranger}"]`, {state: "attached"});
 				await page.fill("#login", stranger);
@@ -70,7 +70,7 @@ await tests({
 				await page.fill("#repository", "shop");
 				await page.check("dialog [value=push]");
 				await andAgain(page, () => page.click("dialog button[type=submit]"));
-				assert.match(await words(page), /shop\s[^]*write/);
+				assert.match(await words(page), /shop\s[^]*Write/);
 			},
 			{login},
 		);
@@ -95,11 +95,11 @@ await tests({
 				await page.click("input[value=private]");
 				await page.waitForSelector("text=must be one of package_visibilities");
 				assert.equal(await page.isChecked("input[value=private]"), true);
-				await page.selectOption("[aria-label='Visibility of new packages']", "internal");
+				await page.selectOption("[aria-label='Default package visibility']", "internal");
 				await page.waitForSelector("text=Saved");
 				await page.reload();
 				await settled(page);
-				assert.equal(await page.inputValue("[aria-label='Visibility of new packages']"), "internal");
+				assert.equal(await page.inputValue("[aria-label='Default package visibility']"), "internal");
 			},
 			{login, refused: answer => answer.status() === 422},
 		);
@@ -116,7 +116,7 @@ await tests({
 				await settled(page);
 				await page.click("text=New token");
 				await page.fill("#note", "build-3");
-				await page.click("text=Make token");
+				await page.click("text=Create token");
 				const token = await page.inputValue(".secret");
 				const asked = () => fetch(`${given.url}/v2/`, {headers: {Authorization: `Bearer ${token}`}});
 				assert.equal((await asked()).status, 200);
@@ -141,13 +141,13 @@ await tests({
 				await page.fill("#tags", "v*");
 				await page.fill("#newest", "0");
 				await page.fill("#pushed", "14d");
-				await page.selectOption("[aria-label='Which are the newest']", "version");
+				await page.selectOption("[aria-label='Order images by']", "version");
 				await page.check("#group");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("td >> text=pushed within 14d");
-				await page.selectOption("[aria-label=When]", "30");
-				await page.click("text=Show what would go");
-				await page.waitForSelector("text=0 images go"); // each is the last of its package
+				await page.selectOption("[aria-label='Preview date']", "30");
+				await page.click("button:text-is('Preview')");
+				await page.waitForSelector("text=0 images would be deleted"); // each is the last of its package
 				await page.fill("#protect", "a b*c d%");
 				await page.click("main button:text-is('Save')");
 				await page.waitForSelector("main .wrong >> text=letters, digits");
@@ -183,12 +183,12 @@ await tests({
 				await page.fill("#newest", "3");
 				await page.fill("#pushed", "");
 				await page.click("dialog button[type=submit]");
-				await page.selectOption("[aria-label=When]", "7");
-				await page.click("text=Show what would go");
-				await page.waitForSelector("text=/3\\d images go/"); // other programs may have deleted and restored some
-				assert.match(await words(page), /v39\s+among the newest of “few”/);
-				assert.match(await words(page), /v20\s+goes by “few”/);
-				assert.match(await words(page, "fieldset [aria-live] tbody tr"), /goes by “few”/); // they stand first
+				await page.selectOption("[aria-label='Preview date']", "7");
+				await page.click("button:text-is('Preview')");
+				await page.waitForSelector("text=/3\\d images would be deleted/"); // other programs may have deleted and restored some
+				assert.match(await words(page), /v39\s+Kept by “few”: among the newest/);
+				assert.match(await words(page), /v20\s+Deleted by “few”/);
+				assert.match(await words(page, "fieldset [aria-live] tbody tr"), /Deleted by “few”/); // they stand first
 			},
 			{login},
 		);
@@ -203,9 +203,9 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
-				await page.click("main >> text=What clusters run");
+				await page.click("main >> text=Cluster holds");
 				// What other programs have restored is held there, too.
-				await page.waitForSelector("dialog >> text=/No cluster has said|restored/");
+				await page.waitForSelector("dialog >> text=/No cluster has reported|restored/");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("dialog", {state: "detached"});
 			},
@@ -218,7 +218,7 @@ await tests({
 			async page => {
 				await go(page, `${SETTINGS}/hooks`);
 				assert.match(await words(page), /No webhooks/);
-				await page.click("text=New webhook");
+				await page.click("text=Add webhook");
 				await page.fill("#url", `${given.url}/hook`); // private addresses are refused
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/hook=\d+$/);
@@ -230,11 +230,11 @@ await tests({
 				await page.click("tbody button");
 				await page.waitForSelector("dialog >> text=is a private address");
 				await page.keyboard.press("Escape");
-				await page.click("main >> text=Change webhook");
+				await page.click("main >> text=Edit webhook");
 				await page.check("dialog label:has-text('deletions') input");
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
-				assert.match(await words(page), /new images, deletions/);
+				assert.match(await words(page), /New images, Deletions/);
 				await page.click("text=Delete webhook");
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/settings\/hooks$/);
@@ -255,7 +255,7 @@ await tests({
 					await settled(page);
 				};
 				await go(page, `${SETTINGS}/hooks`);
-				await page.click("text=New webhook");
+				await page.click("text=Add webhook");
 				await page.fill("#url", `${given.url}/hook`);
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/hook=\d+$/);
@@ -280,10 +280,10 @@ await tests({
 				await page.click("text=Purge");
 				await page.fill("#name", "gone");
 				await page.click("dialog button[type=submit]");
-				assert.match(await words(page, "dialog .wrong"), /not its name/);
+				assert.match(await words(page, "dialog .wrong"), /does not match the package name/);
 				await page.fill("#name", "wrong");
 				await page.click("dialog button[type=submit]");
-				await page.waitForSelector("text=Nothing that can be restored");
+				await page.waitForSelector("text=No deleted packages");
 				await page.click(".tabs >> text=Packages");
 				await page.waitForSelector("tbody >> text=gone");
 				await settled(page);
@@ -302,7 +302,7 @@ await tests({
 				await settled(page);
 				assert.equal(await page.locator("tbody tr").count(), 1);
 				const begun = page.waitForEvent("download");
-				await page.click("text=Download");
+				await page.click("text=Export");
 				const file = await begun;
 				const lines = (await readFile(await file.path(), "utf8"))
 					.trim()
@@ -326,7 +326,7 @@ await tests({
 				const {guarded} = given,
 					way = `main a[href^="/orgs/${guarded}/sso?return_to="]`;
 				await go(page, `${SETTINGS}/sso`);
-				await page.selectOption("main select", {label: "none"});
+				await page.selectOption("main select", {label: "None"});
 				await page.waitForSelector("text=Authorized tokens", {state: "detached"});
 				await page.selectOption("main select", {label: "127.0.0.1:9"});
 				await page.waitForSelector("text=Authorized tokens");
@@ -372,7 +372,7 @@ await tests({
 			async page => {
 				for (const address of [PEOPLE, TEAMS, `${TEAMS}/none`, "/orgs/no-such-organization/people"]) {
 					await go(page, address);
-					assert.match(await words(page), /^\s*Nothing here/);
+					assert.match(await words(page), /^\s*Page not found/);
 				}
 			},
 			{login: stranger, refused: answer => answer.status() === 404},

@@ -30,7 +30,7 @@ await tests({
 				await page.press("#tag", "Enter");
 				await page.waitForSelector(".chips >> text=stable");
 				await settled(page);
-				await page.click("[aria-label='Remove the tag stable']");
+				await page.click("[aria-label='Remove tag stable']");
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector(".chips >> text=stable", {state: "detached"});
 				await settled(page);

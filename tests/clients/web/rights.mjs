@@ -14,7 +14,7 @@ await tests({
 			await page.fill("#new", PASSWORD);
 			await page.fill("#again", `${PASSWORD}!`);
 			await page.click("form.card button");
-			assert.equal(await words(page, ".wrong"), "The two passwords differ");
+			assert.equal(await words(page, ".wrong"), "The passwords do not match");
 			await page.fill("#again", PASSWORD);
 			await page.click("form.card button");
 			await page.waitForURL(`${given.url}/login`);
@@ -34,9 +34,9 @@ await tests({
 						await page.click("text=Save");
 						await page.waitForSelector(".live >> text=Saved");
 						await page.click("text=Password and sessions");
-						await page.waitForSelector("text=this one");
-						await page.click("td >> text=End");
-						await page.waitForSelector(".live >> text=Ended");
+						await page.waitForSelector("text=Current session");
+						await page.click("td >> text=Revoke");
+						await page.waitForSelector(".live >> text=Signed out");
 						await page.fill("#old", "a wrong password");
 						await page.fill("#new", changed);
 						await page.fill("#again", changed);
@@ -44,7 +44,7 @@ await tests({
 						await page.waitForSelector("main .wrong:not(:empty)");
 						await page.fill("#old", PASSWORD);
 						await page.click("text=Change password");
-						await page.waitForSelector(".live >> text=Your password has changed");
+						await page.waitForSelector(".live >> text=Your password was changed");
 						await settled(page);
 						assert.equal(await page.locator("tbody tr").count(), 1);
 					},
@@ -75,7 +75,7 @@ await tests({
 					await go(page, address);
 					missing.push(await words(page));
 				}
-				assert.match(missing[0], /Nothing here[^]*Sign in/);
+				assert.match(missing[0], /Page not found[^]*Sign in/);
 				assert.deepEqual(new Set(missing).size, 1);
 			},
 			{refused: unauthorized},
@@ -86,7 +86,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, PRIVATE);
-				assert.match(await words(page), /Nothing here/);
+				assert.match(await words(page), /Page not found/);
 				await go(page, `/orgs/${org}/packages/container/web/versions`);
 				assert.equal(await page.locator("input[type=checkbox]").count(), 0);
 				assert.doesNotMatch(await words(page), /Delete|Clean up/);

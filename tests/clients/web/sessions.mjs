@@ -26,7 +26,7 @@ await tests({
 				const answer = page.waitForResponse(one => one.request().method() === "POST");
 				await page.click("form.card button");
 				assert.equal((await answer).headers()["www-authenticate"], undefined);
-				await page.waitForSelector(".wrong >> text=Wrong login or password");
+				await page.waitForSelector(".wrong >> text=Incorrect username or password");
 				await page.fill("#password", PASSWORD);
 				await page.press("#password", "Enter");
 				await page.waitForURL(`${given.url}/settings/tokens`);
@@ -101,7 +101,7 @@ await tests({
 				await go(page, "/settings/tokens/new");
 				await page.fill("#note", "typed before");
 				await context.clearCookies();
-				await page.click("text=Make token");
+				await page.click("text=Create token");
 				await page.fill("dialog input[type=password]", PASSWORD);
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector(".made");
@@ -116,7 +116,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/orgs/${house}/people`);
-				await page.click("text=Add person");
+				await page.click("text=Add member");
 				await page.fill("#login", stranger);
 				await page.waitForSelector(`datalist option[value="${stranger}"]`, {state: "attached"});
 				await endSession(page);
@@ -146,7 +146,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/orgs/${house}/people`);
-				await page.click("text=Add person");
+				await page.click("text=Add member");
 				await page.focus("#login");
 				await endSession(page);
 				for (const letter of stranger.slice(0, 3)) {
@@ -170,7 +170,7 @@ await tests({
 				await settled(page);
 				await page.fill("#note", "typed before");
 				await endSession(page);
-				await page.click("text=Make token");
+				await page.click("text=Create token");
 				const [other] = await Promise.all([
 					context.waitForEvent("page"),
 					page.click(`dialog >> ${issuerButton}`),

@@ -37,29 +37,29 @@ await tests({
 				await page.waitForSelector(`datalist option[value='${org}/hostile']`, {state: "attached"});
 				await confirm(page, {"#repository": `${org}/hostile`});
 				await saved(page);
-				await page.click(`text=As in ${org}/hostile`);
+				await page.click(`text=Inherit access from ${org}/hostile`);
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("#access .grants", {state: "detached"});
-				await page.click("text=Own list");
+				await page.click("text=Manage access separately");
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("#access .grants");
 				assert.match(await words(page, "#access .grants"), new RegExp(`^${login}\\s`));
 				await page.fill("#grantee", stranger);
-				await page.click("#access >> text=Add");
+				await page.click("#access button:text-is('Add')");
 				assert.match(
 					await words(page, "#access .wrong:not(:empty)"),
 					/does not belong to the organization/,
 				);
 				await page.fill("#explained", stranger);
-				await page.click("#why >> text=Explain");
+				await page.click("#why button:text-is('Check')");
 				await page.waitForSelector(`#why >> text=none: not a member of ${org}`);
 				await page.fill("#actions-repository", `${org}/hostile`);
 				await page.selectOption("#actions form select", "write");
 				await page.click("#actions >> text=Add");
 				await page.waitForSelector(`#actions li >> text=${org}/hostile`);
-				await page.click("#source >> text=Disconnect");
+				await page.click("#source >> text=Unlink repository");
 				await page.click("dialog [type=submit]");
-				await page.waitForSelector("text=Connected to no repository");
+				await page.waitForSelector("text=No repository is linked");
 			},
 			{login, refused: answer => answer.status() === 422},
 		);
@@ -69,7 +69,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/orgs/${org}/packages/container/package/team%2Fapp`);
-				await page.click("text=Write one");
+				await page.click("text=Add a README");
 				await settled(page);
 				await page.click("#readme button");
 				await page.fill("#readme-text", "# 店 Shop\n\n<b>plain</b> and *slanted*");
@@ -91,7 +91,7 @@ await tests({
 			async page => {
 				await go(page, "/settings/deleted");
 				await page.click("tbody tr:has-text('own') >> text=Restore");
-				await page.waitForSelector("text=Nothing that can be restored");
+				await page.waitForSelector("text=No deleted packages");
 				await go(page, `/${login}`);
 				assert.match(await words(page, "tbody"), /own/);
 			},
@@ -106,11 +106,11 @@ await tests({
 				await page.click("#visibility button");
 				await page.check("dialog [value=public]");
 				await confirm(page, {"#confirm": "another"});
-				assert.match(await words(page, "dialog .wrong"), /not the name/);
+				assert.match(await words(page, "dialog .wrong"), /does not match the package name/);
 				await confirm(page, {"#confirm": "plain"});
 				await page.waitForSelector("#visibility .public");
 				await page.fill("#grantee", stranger);
-				await page.click("#access >> text=Add");
+				await page.click("#access button:text-is('Add')");
 				await page.waitForSelector(`#access li:has-text('${stranger}')`);
 				await page.selectOption(`#access li:has-text('${stranger}') select`, "write");
 				await page.waitForFunction(() => document.querySelector("#access select[disabled]") === null);
@@ -120,9 +120,9 @@ await tests({
 				await confirm(page, {"#new-name": "team/plain"});
 				await page.waitForURL(/team%2Fplain[/]settings$/);
 				await settled(page);
-				await page.click(`[aria-label='End ${org}/plain']`);
+				await page.click(`[aria-label='Remove alias ${org}/plain']`);
 				await page.click("dialog [type=submit]");
-				await page.waitForSelector(`[aria-label='End ${org}/plain']`, {state: "detached"});
+				await page.waitForSelector(`[aria-label='Remove alias ${org}/plain']`, {state: "detached"});
 			},
 			{login},
 		);
@@ -142,8 +142,8 @@ await tests({
 				await page.click("#delete button");
 				assert.match(await words(page, "dialog"), /1 version, pulled 0 times/);
 				await confirm(page, {"#confirm": "team/plain"});
-				await page.waitForSelector("text=It can be restored until");
-				await page.click("text=Restore it");
+				await page.waitForSelector("text=You can restore it until");
+				await page.click("text=Restore package");
 				await page.waitForURL(/[/]package[/]team%2Fplain$/);
 				await settled(page);
 				assert.match(await words(page), /docker pull .*plain:v1/);

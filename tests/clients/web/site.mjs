@@ -9,7 +9,7 @@ const host = new URL(given.url).host;
 async function goToDisks(page) {
 	for (let tries = 0; tries < 100; tries++) {
 		await go(page, "/admin");
-		if (/Disks\s+3 of 3 answer/.test(await words(page))) return;
+		if (/Disks\s+3 of 3 online/.test(await words(page))) return;
 	}
 	assert.fail(`not all disks answer: ${await words(page)}`);
 }
@@ -23,7 +23,7 @@ await tests({
 				await page.click(".menu >> text=Help");
 				await settled(page);
 				assert.match(await words(page, "#log-in"), new RegExp(`docker login ${host} -u ${login}\n`));
-				assert.match(await words(page, "#limits"), /Largest layer\s+275\sGB/);
+				assert.match(await words(page, "#limits"), /Maximum layer size\s+275\sGB/);
 				const refusal = await (await fetch(`${given.url}/api/v3/user`)).json();
 				await go(page, refusal.documentation_url);
 				assert.match(await words(page, ".here"), /401\s+Send Authorization: Bearer/);
@@ -50,9 +50,9 @@ await tests({
 				await settled(page);
 				assert.match(await words(page, "tbody"), new RegExp(`^${org}/web`));
 				await go(page, "/search?q=<b>nothing</b>");
-				assert.match(await words(page), /Nothing fits “<b>nothing<\/b>”/);
+				assert.match(await words(page), /No results for “<b>nothing<\/b>”/);
 				await go(page, `/search?q=${encodeURIComponent("软".repeat(200))}`);
-				assert.match(await words(page), /Nothing fits/);
+				assert.match(await words(page), /No results for/);
 				await page.goto(`/search?q=${org}/web`);
 				await page.waitForURL(/package\/web$/);
 				await settled(page);
@@ -61,7 +61,7 @@ await tests({
 		);
 		await open(async page => {
 			await go(page, `/search?q=${org}/`);
-			assert.match(await words(page, "tbody"), new RegExp(`^${org}/web\\s+\\S+\\s+public[^/]*$`));
+			assert.match(await words(page, "tbody"), new RegExp(`^${org}/web\\s+\\S+\\s+Public[^/]*$`));
 		});
 	},
 
@@ -74,7 +74,7 @@ await tests({
 				});
 				await goToDisks(page);
 				assert.match(await words(page, ".health"), /Lost layers: 118/);
-				assert.doesNotMatch(await words(page), /All is well|every layer has/);
+				assert.doesNotMatch(await words(page), /Storage is healthy|Every layer has/);
 			},
 			{login: admin},
 		);
@@ -85,7 +85,7 @@ await tests({
 			async page => {
 				await goToDisks(page);
 				for (const [section, address] of [
-					["Issuers", "issuers"],
+					["Identity providers", "issuers"],
 					["Packages", "packages"],
 					["Audit log", "audit-log"],
 				]) {
@@ -98,7 +98,7 @@ await tests({
 				await page.waitForURL(/phrase=/);
 				await settled(page);
 				assert.match(await words(page, "tbody"), new RegExp(`user.elevate\\s+${admin}`));
-				const [file] = await Promise.all([page.waitForEvent("download"), page.click("text=Download these")]);
+				const [file] = await Promise.all([page.waitForEvent("download"), page.click("text=Export results")]);
 				assert.equal(file.suggestedFilename(), "audit-log.ndjson");
 			},
 			{login: admin},
@@ -106,7 +106,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/admin");
-				assert.match(await words(page), /Nothing here/);
+				assert.match(await words(page), /Page not found/);
 				assert.equal(await page.locator("text=Administration").count(), 0);
 			},
 			{login},
@@ -124,14 +124,14 @@ await tests({
 				});
 				await goToDisks(page);
 				await page.click("tr:has-text('storage-2') summary");
-				await page.click("tr:has-text('storage-2') >> text=Empty it");
+				await page.click("tr:has-text('storage-2') >> button:text-is('Drain')");
 				await page.waitForSelector("dialog .wrong >> text=fewer active nodes than copies");
 				assert.ok(await page.isDisabled("dialog [type=submit]"));
 				await page.click("dialog >> text=Cancel");
-				assert.match(await words(page, "tr:has-text('storage-1')"), /is emptied/);
+				assert.match(await words(page, "tr:has-text('storage-1')"), /Draining/);
 				await page.click("tr:has-text('storage-1') summary");
-				await page.click("tr:has-text('storage-1') >> text=Let it stay");
-				await page.waitForSelector("dialog >> text=Nothing has to be copied");
+				await page.click("tr:has-text('storage-1') >> text=Return to service");
+				await page.waitForSelector("dialog >> text=No data needs to be copied");
 				const changed = page.waitForResponse(answer => /storage-1$/.test(answer.url()));
 				await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
 				assert.equal((await changed).status(), 200);
@@ -148,7 +148,7 @@ await tests({
 				await go(page, "/admin/users");
 				await page.click("text=New user");
 				await page.fill("#user-login", name);
-				await page.click("text=Make user");
+				await page.click("text=Create user");
 				const link = await words(page, "dialog code");
 				await open(async other => {
 					await go(other, link);
@@ -172,7 +172,7 @@ await tests({
 				await page.fill("#login", name);
 				await page.fill("#password", PASSWORD);
 				await page.click("form.card button");
-				await page.waitForSelector("text=Wrong login or password");
+				await page.waitForSelector("text=Incorrect username or password");
 			},
 			{refused: answer => answer.status() === 401},
 		);
@@ -193,23 +193,23 @@ await tests({
 				await page.fill("#confirm", PASSWORD);
 				old = false;
 				await page.click("main button.main");
-				await page.waitForSelector("text=Make read-only");
+				await page.waitForSelector("text=Turn on read-only mode");
 				await settled(page);
 				old = true;
 				await page.route("**/manage/v1/read-only", route => route.fulfill({status: 403, json: {}}), {
 					times: 1,
 				});
-				await page.click("text=Make read-only");
+				await page.click("text=Turn on read-only mode");
 				await page.fill("#message", message);
-				await page.click("dialog >> text=Make read-only >> nth=-1");
+				await page.click("dialog >> text=Turn on read-only mode >> nth=-1");
 				await page.fill("#confirm", PASSWORD);
 				old = false;
 				await page.click("dialog button.main >> nth=-1");
 				await page.waitForSelector(`.notice >> text=${message}`);
 				await settled(page);
-				await page.click("text=End it");
-				await page.click("dialog >> text=End it");
-				await page.waitForSelector("text=Make read-only");
+				await page.click("button:text-is('Turn off')");
+				await page.click("dialog button:text-is('Turn off')");
+				await page.waitForSelector("text=Turn on read-only mode");
 				assert.equal(await page.locator(".notice").count(), 0);
 			},
 			{login: admin, refused: answer => answer.status() === 403},

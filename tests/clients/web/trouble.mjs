@@ -82,7 +82,7 @@ await tests({
 				await page.fill("#tag", "offline");
 				await context.setOffline(true);
 				await page.press("#tag", "Enter");
-				await page.waitForSelector("dialog .wrong >> text=The registry does not answer");
+				await page.waitForSelector("dialog .wrong >> text=Could not reach the registry");
 				await context.setOffline(false);
 				await page.press("#tag", "Enter");
 				await page.waitForSelector(".chips >> text=offline");
@@ -106,7 +106,7 @@ await tests({
 				await boxes.nth(0).check();
 				await boxes.nth(1).check();
 				await page.click(".below button");
-				await page.waitForSelector("dialog >> text=Goes now 2");
+				await page.waitForSelector("dialog >> text=Will be deleted 2");
 				assert.equal(await change("DELETE", first), 204);
 				await page.click("dialog >> text=Delete 2 versions");
 				await page.waitForSelector(`tbody:not(:has([value="${second}"]))`);
@@ -152,7 +152,7 @@ await tests({
 						await go(page, VERSIONS);
 						await page.check("tbody input");
 						await page.click(".below button");
-						await page.waitForSelector("dialog >> text=Goes now 1");
+						await page.waitForSelector("dialog >> text=Will be deleted 1");
 						assert.equal(await page.locator(".notice").count(), 0);
 					},
 					{login, refused: unavailable},

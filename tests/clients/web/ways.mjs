@@ -51,7 +51,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/${org}`);
-				assert.match(await words(page, "tr:has-text('plain')"), /^plain\s+v1\s+private\s+1\s/);
+				assert.match(await words(page, "tr:has-text('plain')"), /^plain\s+v1\s+Private\s+1\s/);
 				await page.fill("[name=repository]", "hostile");
 				await page.press("[name=repository]", "Enter");
 				await page.waitForURL(url => url.searchParams.get("repository") === `${org}/hostile`);
@@ -59,12 +59,12 @@ await tests({
 				assert.equal(await rows(page), 1);
 				await page.fill("[name=creator]", given.stranger);
 				await page.press("[name=creator]", "Enter");
-				await page.waitForSelector("text=No package fits");
+				await page.waitForSelector("text=No matching packages");
 				await page.reload();
 				await settled(page);
 				assert.equal(await page.inputValue("[name=repository]"), `${org}/hostile`);
 				assert.equal(await page.inputValue("[name=creator]"), given.stranger);
-				await page.click("text=Show all");
+				await page.click("text=Clear filters");
 				await page.waitForURL(`${given.url}/${org}`);
 				await settled(page);
 				assert.ok((await rows(page)) > 5);
@@ -102,7 +102,7 @@ await tests({
 				await go(page, `${VERSIONS}?tag=v09`);
 				await page.check("tbody input");
 				await page.click(".below button");
-				assert.match(await words(page, "dialog"), /Goes now 1\s+v09/);
+				assert.match(await words(page, "dialog"), /Will be deleted 1\s+v09/);
 				await page.click("dialog >> text=Cancel");
 				await page.reload();
 				await settled(page);
@@ -114,7 +114,7 @@ await tests({
 				await settled(page);
 				assert.match(await words(page, "tbody"), /v09/);
 				await page.click("text=Restore");
-				await page.waitForSelector("text=Nothing that can be restored");
+				await page.waitForSelector("text=No deleted versions");
 				await go(page, `${VERSIONS}?tag=v09`);
 				assert.equal(await rows(page), 1);
 			},
@@ -132,10 +132,10 @@ await tests({
 				await page.fill("#older", "0");
 				await page.fill("#keep", "8");
 				await page.click("dialog >> text=Delete these");
-				assert.match(await words(page, "dialog .wrong"), /Look first/);
-				await page.click("text=Show what would go");
+				assert.match(await words(page, "dialog .wrong"), /Run a complete preview/);
+				await page.click("button:text-is('Preview')");
 				await page.waitForSelector(".effects");
-				assert.match(await words(page, ".effects"), /Goes now 2/);
+				assert.match(await words(page, ".effects"), /Will be deleted 2/);
 				// It stands there for a second. After a standstill timers run in their order, but frames may come late.
 				const reloaded = page.waitForEvent("load"),
 					told = page.waitForFunction(() => /2 versions deleted/.test(document.body.innerText), null, {
@@ -164,8 +164,8 @@ await tests({
 				await page.fill("#tags", "pr-*");
 				await page.fill("#older", "0");
 				await page.fill("#keep", "2");
-				await page.click("text=Show what would go");
-				assert.match(await words(page, ".effects"), /Goes now 1\s+pr-1$/);
+				await page.click("button:text-is('Preview')");
+				assert.match(await words(page, ".effects"), /Will be deleted 1\s+pr-1$/);
 				// Another image now matches the pattern, so pr-2 is no longer among the newest two.
 				await call(page, "PUT", "tags/pr-4", {digest: (await call(page, "GET", "tags/next")).digest});
 				await call(page, "DELETE", "tags/next");
@@ -190,9 +190,9 @@ await tests({
 				await page.click(".below button");
 				const warning = await words(page, "dialog .content [role=alert]");
 				assert.match(warning, /^Warning: held or protected 2/);
-				assert.match(warning, /held a cluster runs it/);
-				assert.match(warning, /stable it has a protected tag/);
-				assert.match(await words(page, "dialog"), /Goes now 3.*signatures that are not listed are kept/s);
+				assert.match(warning, /held held by a cluster/);
+				assert.match(warning, /stable has a protected tag/);
+				assert.match(await words(page, "dialog"), /Will be deleted 3.*signatures that are not listed are kept/s);
 			},
 			{login},
 		);
@@ -211,10 +211,10 @@ await tests({
 				await page.check("dialog [value=tags]");
 				await page.fill("#tags", "v1*");
 				await page.fill("#older", "0");
-				await page.click("text=Show what would go");
+				await page.click("button:text-is('Preview')");
 				await page.waitForSelector(".effects");
 				await page.click("dialog >> text=Delete these");
-				assert.match(await words(page, "dialog .wrong"), /Look first/);
+				assert.match(await words(page, "dialog .wrong"), /Run a complete preview/);
 				await go(page, `${VERSIONS}?tag=v10`);
 				assert.equal(await rows(page), 1);
 			},
@@ -229,7 +229,7 @@ await tests({
 				await page.click("tbody >> text=1.2.0");
 				await page.waitForURL(/\/web\/\d+$/);
 				await settled(page);
-				assert.match(await words(page, "aside"), /Pulls, 30 days\s+47\s/);
+				assert.match(await words(page, "aside"), /Pulls in the last 30 days\s+47\s/);
 				assert.equal(await page.locator("aside rect").count(), 30);
 				assert.match(await page.locator("aside table").textContent(), /\d-\d\d7\d{4}-\d\d-\d\d40$/);
 				await page.click("text=Add tag");
@@ -237,14 +237,14 @@ await tests({
 				await page.press("#tag", "Enter");
 				await page.waitForSelector(".chips >> text=stable");
 				await settled(page);
-				await page.click("[aria-label='Remove the tag stable']");
+				await page.click("[aria-label='Remove tag stable']");
 				await page.click("dialog >> text=Remove >> nth=-1");
 				await page.waitForSelector(".chips >> text=stable", {state: "detached"});
 				await settled(page);
 				await page.click(".chips >> text=1.2.0");
 				await page.waitForSelector("text=History of 1.2.0");
 				await settled(page);
-				assert.match(await words(page, "section"), new RegExp(`led to [0-9a-f]{12}\\s+${login}`));
+				assert.match(await words(page, "section"), new RegExp(`Set to [0-9a-f]{12}\\s+${login}`));
 			},
 			{login},
 		);
@@ -255,10 +255,10 @@ await tests({
 			async page => {
 				await go(page, "/settings/tokens/new?scopes=read:packages&description=build-3");
 				assert.equal(await page.inputValue("#note"), "build-3");
-				assert.match(await words(page, ".sentence"), /may pull, everywhere/);
+				assert.match(await words(page, ".sentence"), /Permissions: Pull\. Applies to: All accessible packages/);
 				await page.fill("[name=places]", `${org}/web`);
-				assert.match(await words(page, ".sentence"), new RegExp(`only at ${org}/web`));
-				await page.click("text=Make token");
+				assert.match(await words(page, ".sentence"), new RegExp(`Applies to: ${org}/web`));
+				await page.click("text=Create token");
 				const token = await page.inputValue(".secret");
 				assert.match(token, /^ph_/);
 				const asked = () =>
