@@ -36,6 +36,8 @@ static inline bool retention_guarded(enum retention_why why)
 /* In addition to enum retention_kinds: */
 #define RETENTION_CHILD	 4u   /* an index lists the version */
 #define RETENTION_ORPHAN 256u /* it has no tag, and only deleted indexes list it */
+/* A runnable image or a chart whose only tags are names such as sha256-HEX.sig. */
+#define RETENTION_RESERVED_TAGS 512u
 
 /* Each group has its own count of the newest, so that the others never displace an image. */
 enum retention_group {
@@ -86,7 +88,8 @@ enum retention_standing {
 /* Requires an evaluated image. */
 static inline enum retention_standing retention_standing(const struct retention_image *image)
 {
-	if (*image->tags == '\0' || image->part)
+	if (*image->tags == '\0' || image->part ||
+	    (image->kinds & RETENTION_RESERVED_TAGS) != 0)
 		return STANDING_UNTAGGED;
 	return image->group == GROUP_IMAGE ? STANDING_TAGGED_IMAGE : STANDING_TAGGED;
 }

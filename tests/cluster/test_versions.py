@@ -274,7 +274,12 @@ def test_what_comes_back_with_an_index_has_its_tags(house):
 
 def test_a_cascade_takes_indexes_and_signatures(house):
     child, index, ids, path = tree_of(house, "fall")
-    signature = house.push("fall", f"{digest_of(index).replace(':', '-')}.sig", b"3")
+    manifest = json.loads(house.owner.registry().push_image(f"{house.login}/fall", "other", [b"2"]))
+    manifest["layers"][0]["mediaType"] = "application/vnd.dev.cosign.simplesigning.v1+json"
+    manifest = json.dumps(manifest).encode()
+    ok(house.owner.registry().put_manifest(f"{house.login}/fall", f"{digest_of(index).replace(':', '-')}.sig",
+                                           manifest), 201)
+    signature = digest_of(manifest)
     told = ok(house.owner.ask("DELETE", f"{path}/{ids[digest_of(index)]}?dry_run=true"), 200).json()
     assert [one["name"] for one in told["about"]] == [signature] and len(told["deleted"]) == 1
     told = ok(house.owner.ask("DELETE", f"{path}/{ids[child]}?dependents=cascade&dry_run=true"), 200).json()

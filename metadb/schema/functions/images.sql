@@ -8,6 +8,13 @@
 -- p_since: versions that were deleted at or after this time still count as holders, so that the pages of a bulk
 -- deletion all see the same images. 'infinity' means live versions only.
 
+-- Is it a runnable image or a chart? A tag such as sha256-HEX.sig does not attach these to another version.
+CREATE OR REPLACE FUNCTION version_standalone(p_version bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT coalesce(m.variety, 1) IN (1, 3) AND variety_certain(m.artifact_type, m.bytes) IS NOT NULL
+		FROM manifest m WHERE m.id = p_version);
+END $$;
+
 -- The versions that p_version is attached to: by its subject, or by tags such as sha256-HEX.sig if it has no others.
 -- The id is NULL for a digest that is not in this package; signatures can be kept in a package of their own.
 CREATE OR REPLACE FUNCTION version_subjects(p_package bigint, p_version bigint, p_since timestamptz)
@@ -19,7 +26,8 @@ BEGIN
 		UNION ALL SELECT CASE WHEN t.name LIKE 'sha256-%' THEN 1 ELSE 2 END,
 			decode(substring(t.name FROM '^sha[0-9]+-([0-9a-f]+)'), 'hex')
 			FROM tag t WHERE t.manifest_id = p_version AND t.aside AND NOT EXISTS (
-				SELECT FROM tag o WHERE o.manifest_id = p_version AND NOT o.aside)) d
+				SELECT FROM tag o WHERE o.manifest_id = p_version AND NOT o.aside)
+			AND NOT version_standalone(t.manifest_id)) d
 	LEFT JOIN LATERAL (SELECT l.id, l.deleted_at FROM manifest l WHERE l.package_id = p_package
 		AND l.algorithm = d.algorithm AND l.digest = d.digest LIMIT 1) m ON true
 	WHERE m.id IS DISTINCT FROM p_version AND coalesce(m.deleted_at, 'infinity') >= p_since;
@@ -180,7 +188,10 @@ BEGIN
 			RETURN NEXT;
 			CONTINUE;
 		END IF;
-		tags := coalesce(v.names, CASE WHEN part THEN v.aside END, '');
+		IF v.names IS NULL AND v.aside IS NOT NULL AND version_standalone(v.id) THEN
+			kinds := kinds | 512;	-- RETENTION_RESERVED_TAGS
+		END IF;
+		tags := coalesce(v.names, CASE WHEN part OR kinds & 512 <> 0 THEN v.aside END, '');
 		accessory := v.has_subject OR v.variety IN (4, 5);
 		unchecked := false;
 		holders := '{}';

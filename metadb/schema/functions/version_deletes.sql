@@ -34,7 +34,8 @@ BEGIN
 		OFFSET 0) a
 	WHERE (a.deleted_at >= m.since OR a.deleted_at = p_together)
 	AND (a.subject_digest IS NOT NULL
-		OR NOT EXISTS (SELECT FROM unnest(a.tags) AS t(name) WHERE tag_counts(t.name)))
+		OR NOT EXISTS (SELECT FROM unnest(a.tags) AS t(name) WHERE tag_counts(t.name))
+		AND NOT version_standalone(a.id))
 	ORDER BY a.variety DESC, a.id DESC LIMIT 3000;
 END $$;
 
@@ -150,7 +151,8 @@ BEGIN
 		WHERE l.package_id = in_package AND l.name >= m.name AND l.name < m.name || '/'
 		ORDER BY l.name LIMIT 3000) t
 	WHERE NOT tag_counts(t.name) AND NOT EXISTS (SELECT FROM tag o
-		WHERE o.manifest_id = t.manifest_id AND tag_counts(o.name));
+		WHERE o.manifest_id = t.manifest_id AND tag_counts(o.name))
+	AND NOT version_standalone(t.manifest_id);
 END $$;
 
 -- Whoever asks for all has enough of 1,000.
