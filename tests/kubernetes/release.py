@@ -99,10 +99,12 @@ class Release:
     def metadb(self, *words):
         return self.kubectl("exec", "deployment/packhouse-keeper", "-c", "keeper", "--", "packhouse-metadb", *words)
 
-    def capacities(self):
-        """Sizes of the storage daemons' volumes."""
-        claims = self.get("pvc", "-l", "app.kubernetes.io/component=storage")
-        return {claim["status"].get("capacity", {}).get("storage") for claim in claims["items"]}
+    def claims(self):
+        """The volume claims of the storage daemons."""
+        return self.get("pvc", "-l", "app.kubernetes.io/component=storage")["items"]
+
+    def requested_sizes(self):
+        return {claim["spec"]["resources"]["requests"]["storage"] for claim in self.claims()}
 
     def evict(self, pod):
         """As a drained node does: asks again while the disruption budget forbids it."""

@@ -44,11 +44,18 @@ def test_evicted_pods_fail_no_push_and_no_pull(release):
                 release.await_ready()
 
 
-def test_volumes_grow_and_nobody_restarts(release):
+def test_larger_size_updates_the_claims_without_a_restart(release):
     before = release.pods()
     release.upgrade(storage__size="2Gi")
-    wait_for("the volumes do not grow", lambda: release.capacities() == {"2Gi"})
+    assert release.requested_sizes() == {"2Gi"}
     assert release.pods() == before
+
+
+def test_daemons_use_the_expanded_volumes(release):
+    if "csi" not in release.get("pv", release.claims()[0]["spec"]["volumeName"])["spec"]:
+        pytest.skip("only CSI volumes can be expanded")
+    wait_for("the volumes do not grow",
+             lambda: {claim["status"]["capacity"]["storage"] for claim in release.claims()} == {"2Gi"})
     release.metadb("nodes", "admit", *(f"packhouse-storage-{i}" for i in range(3)))
     sizes = {line.split()[5] for line in release.metadb("nodes").splitlines() if line.startswith("packhouse-storage-")}
     assert sizes == {"2.0"}
@@ -70,7 +77,7 @@ def test_an_empty_disk_takes_the_place_of_a_dead_one(release):
         release.kubectl("delete", "pvc", "data-packhouse-storage-1", "--wait=false")
         release.kubectl("delete", "pod", "packhouse-storage-1")
         release.upgrade()
-    assert release.capacities() == {"2Gi"}
+    assert release.requested_sizes() == {"2Gi"}
 
 
 def test_what_was_pushed_outlives_an_uninstall(release):
