@@ -409,3 +409,29 @@ def test_a_cursor_of_the_previous_release_continues(package):
     before = package.owner.get(f"{package.path}/tags/v3")["version_id"]
     for cursor in (f"{before}.1", f"{before}.1.{before}.0"):
         assert package.bulk(tags=["v*"], keep=2, cursor=cursor) == digests(*images[:2])
+
+
+def test_cursor_is_portable_while_an_older_gateway_runs(package):
+    images = [package.image(f"v{number}") for number in range(5)]
+    body = {"tags": ["v*"], "keep": 2, "limit": 1}
+    package.cluster.query("INSERT INTO secret_process (instance, name) VALUES (-1, 'older') RETURNING 1")
+    try:
+        cursors = [page["cursor"] for page in package.pages({**body, "dry_run": True})][:-1]
+        assert cursors and all(cursor.partition(".")[2] == "0" for cursor in cursors)
+        assert package.bulk(**body) == package.bulk(False, **body) == digests(*images[:3])
+    finally:
+        package.cluster.query("DELETE FROM secret_process WHERE instance = -1 RETURNING 1")
+
+
+@pytest.mark.parametrize("dependents", ["defer", "cascade"])
+def test_runnable_image_under_a_signature_tag_is_not_deleted_with_the_subject(package, dependents):
+    old, new = package.image("v1"), package.image("v2")
+    signature = package.artifact(SIGNATURE, tag=tag_for(old, ".sig"))
+    runnable = [package.image(tag_for(old, ".att")), package.image(tag_for(new, ".sig"))]
+    package.age(3)
+    assert package.by_rule({"newest": 2}, tags=["*"]) == digests(json.dumps(package.layers).encode())
+
+    body = {"tags": ["v1"], "dependents": dependents}
+    assert package.bulk(**body) == package.bulk(False, **body) == digests(old, signature)
+    assert package.bulk(untagged=True) == package.by_rule({"newest": 0}, untagged=True) == set()
+    assert package.bulk(tags=["sha256-*"]) == package.bulk(False, tags=["sha256-*"]) == digests(*runnable)

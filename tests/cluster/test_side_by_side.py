@@ -3,14 +3,20 @@
 soak/upgrade builds the released ones, and says where they are.
 """
 
+import itertools
 import os
 import pathlib
+import shutil
+import socket
 
 import pytest
+import requests
 
 import harness.cluster
 from harness import openapi
 from harness.load import Load
+from harness.people import Person
+from harness.registry import ok
 from harness.run import run, wait_for
 from test_secrets import assert_accepted, bearer
 
@@ -57,6 +63,38 @@ def test_released_gateways_are_recognized(cluster):
     wait_for("none is listed", lambda: cluster.query("SELECT name FROM secret_processes() WHERE key_ids IS NULL"))
     cluster.query("DELETE FROM secret_process")
     wait_for("none is listed again", lambda: cluster.query("SELECT name FROM secret_processes() WHERE key_ids IS NULL"))
+
+
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+@pytest.mark.parametrize("dry_run", [True, False])
+def test_bulk_deletion_pages_alternate_between_releases(cluster, dry_run):
+    variables, command = cluster.command("gateway-2")
+    program = cluster.dir / "bin/new-gateway"
+    shutil.copy(TODAY / "build/release/gateway/packhouse-gateway", program)
+    port = harness.cluster.free_ports(1)
+    gateway = cluster.launch("new-gateway", [*variables, program, *command[1:], f"--gateway.port={port}", "--pidfile=",
+                                             "--gateway.private=127.0.0.1:0", "--gateway.name=new"])
+    try:
+        owner = Person(cluster)
+        for number in range(8):
+            owner.registry().push_image(f"{owner.login}/app", f"v{number}", [str(number).encode()])
+        wait_for("the new gateway does not listen", lambda: is_listening(port))
+        body, deleted = {"tags": ["v*"], "keep": 2, "limit": 1, "dry_run": dry_run}, set()
+        for url in itertools.cycle([f"http://127.0.0.1:{port}"] * 2 + [cluster.url()]):
+            page = ok(requests.post(f"{url}/api/v3/user/packages/container/app/versions/delete", json=body, timeout=120,
+                                    headers={"Authorization": f"token {owner.token}"}), 200).json()
+            deleted.update(tag for version in page["deleted"] for tag in version["tags"])
+            if page["cursor"] is None:
+                break
+            body["cursor"] = page["cursor"]
+        assert deleted and not deleted & {"v6", "v7"}
+    finally:
+        gateway.terminate()
+        gateway.wait(120)
 
 
 def test_programs_are_replaced_and_come_back(cluster, user):

@@ -57,9 +57,8 @@ static int read_patterns(struct request *rq, const json_t *body, struct bulk_req
 	if (list == NULL)
 		return 0;
 	if (q->untagged)
-		return api_json_wrong(
-			rq, "PackageVersion", "tags",
-			"must not stand beside untagged: what has no tag fits none");
+		return api_json_wrong(rq, "PackageVersion", "tags",
+				      "cannot be combined with untagged");
 	if (!json_is_array(list) || n == 0 || n > PATTERNS_MAX)
 		return invalid(rq, "tags");
 	patterns = arena_alloc(rq->arena, n * sizeof(*patterns));
@@ -130,7 +129,8 @@ static long long ranking_checksum(const struct bulk_request *q)
 /*
  * BEFORE.CHECKSUM.STARTED.LAST, followed by one rank per group if the request has `keep`. The
  * previous release writes two or four numbers, with a count as the second and 0 as the third
- * unless there is `keep`. Only their BEFORE is used, and the package is surveyed again.
+ * unless there is `keep`. Only their BEFORE is used, and the package is surveyed again. While
+ * such a gateway runs, a request with `keep` gets BEFORE.0, with which it keeps more, not less.
  */
 static int read_cursor(struct request *rq, const json_t *body, const struct bulk_request *q,
 		       struct bulk_cursor *out)
@@ -170,6 +170,8 @@ static json_t *cursor_json(struct request *rq, const struct bulk_request *q,
 		arena_printf(rq->arena, "%lld.%lld.%lld.%lld", (long long)c->before,
 			     ranking_checksum(q), (long long)c->started, (long long)c->last);
 
+	if (c->portable)
+		return json_sprintf("%lld.0", (long long)c->before);
 	for (int i = 0; q->keep > 0 && i < RETENTION_GROUPS; i++)
 		text = arena_printf(rq->arena, "%s.%lld.%lld", text,
 				    (long long)c->oldest_kept[i].sequence,
@@ -184,7 +186,7 @@ static int check_conditions(struct request *rq, const struct bulk_request *q)
 	    q->kinds != 0 || q->keep > 0 || q->ids.count > 0)
 		return 0;
 	return api_json_refuse(rq, "PackageVersion", "older_than", "missing_field",
-			       "say which versions go, by one or more of older_than, "
+			       "select the versions to delete with at least one of older_than, "
 			       "last_pulled_before, tags, untagged, kinds, keep and ids");
 }
 
