@@ -15,8 +15,8 @@ degraded=   # why --disks could not copy any
 
 # lock_registry [SECONDS]: nobody starts or stops anything meanwhile; unlock_registry ends that
 lock_registry() {
-	exec 9>>"$dir/.lock" || die "cannot write to $dir: run this as the user who started the registry"
-	flock -w "${1-0}" 9 || die "another $up or $down works on $dir"
+	exec 9>>"$dir/.lock" || die "cannot write to $dir: run this command as the user who started the registry"
+	flock -w "${1-0}" 9 || die "another $up or $down is running on $dir; wait until it has finished"
 }
 
 unlock_registry() {
@@ -30,12 +30,13 @@ trap 'rm -rf "${scratch[@]}"' EXIT
 keep_layers() {
 	local window
 	window=$(metadb --dump | sed -nE 's/^keeper\.trash_window = ([0-9]+[a-z]+)$/\1/p')
-	[ -n "$window" ] || die "nobody knows for how long disks keep deleted layers: \`$up\` first"
+	[ -n "$window" ] || die "cannot read keeper.trash_window from the configuration; run \`$up\` first"
 	(($(seconds_of "$window") < ($1 + 1) * 86400)) || return 0
-	say "disks keep deleted layers for $(($1 + 1)) days from now on, and not $window: that takes room"
+	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that every backup" \
+		"finds its layers; this uses more disk space"
 	[ -z "${option[hosts]}" ] ||
-		say "keepers on other hosts go on deleting them after $window: also say there" \
-			"\`$up --set keeper.trash_window=$(($1 + 1))d\`"
+		say "keepers on other hosts still delete layers after $window: run \`$up --set" \
+			"keeper.trash_window=$(($1 + 1))d\` on those hosts too"
 	bring_back --set "keeper.trash_window=$(($1 + 1))d" || exit
 }
 
@@ -43,12 +44,13 @@ keep_layers() {
 # that was lost: the new one in its place would take their layers away.
 check_place() {
 	local cluster other
-	[[ $1/ != "$dir"/* ]] || die "$1 would be lost with the registry: choose another folder, best on another disk"
+	[[ $1/ != "$dir"/* ]] || die "$1 is inside the registry's directory and would be lost with it: choose another" \
+		"directory, preferably on another disk"
 	cluster=$(query 'SELECT uuid FROM cluster') && [ -n "$cluster" ] ||
-		die "the database does not answer, or is empty: \`packhouse status\` says more"
+		die "the database is not responding, or is empty: run \`packhouse status\`"
 	other=$(grep -sLF -e "$cluster" -e "${cluster//-/}" "$1"/*/about.json "$1"/disks/*/identity | head -n 1)
-	[ -z "$other" ] || die "$1 has backups of another registry (${other%/*}): choose another folder. If that one" \
-		"was lost, and this one is to take its place: \`packhouse restore\`"
+	[ -z "$other" ] || die "$1 contains backups of another registry (${other%/*}): choose another directory. To" \
+		"recover that registry, use \`packhouse restore\`"
 }
 
 # describe: what restore asks a backup. The links lead to daemons' folders on other disks.
@@ -62,11 +64,11 @@ describe() {
 # dump_into FOLDER: all but layers. An operator's database may have schemas that are none of ours.
 dump_into() {
 	local file only=()
-	describe "$1" || die "the database could not be saved in $1"
+	describe "$1" || die "could not dump the database to $1"
 	file=$(jq -r .schema "$1/about.json")
 	[ "$file" = public ] || only=(--schema="$file")
 	postgresql pg_dump --format=custom --exclude-table-data=rights_change "${only[@]}" "$database_url" \
-		>"$1/database.dump" || die "the database could not be saved in $1"
+		>"$1/database.dump" || die "could not dump the database to $1"
 	keep_host_roles # which are no part of the dump
 	for file in packhouse.{options,env,ports} tls data/keys; do
 		[ ! -e "$dir/$file" ] || cp -a "$dir/$file" "$1/" || die "cannot copy $dir/$file"
@@ -133,7 +135,7 @@ forget_old() {
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
 		say "keeping $unknown older backups of an earlier release, whose --keep is unknown;" \
-			"give --keep once to let them expire"
+			"specify --keep once to let them expire"
 	elif [ $layers != none ]; then
 		forget_disks "$1/disks" "$days"
 	fi
@@ -142,11 +144,12 @@ forget_old() {
 # backup_to_pipe: not by way of the registry's disk, where the database needs the room
 backup_to_pipe() {
 	local folder
-	[ -z "${flag[disks]-}" ] || refuse_words "--disks needs a folder: the disk stands still while it is copied"
+	[ -z "${flag[disks]-}" ] || refuse_words "--disks cannot write to a pipe, because a storage daemon is stopped" \
+		"while its disk is copied: specify a directory"
 	make_scratch
 	dump_into "$folder"
 	seal "$folder"
-	tar -C "$folder" -cf - . || die "the backup could not be written"
+	tar -C "$folder" -cf - . || die "could not write the backup"
 }
 
 backup_to_folder() {
@@ -166,7 +169,7 @@ backup_to_folder() {
 	sync_tree "$new.part" && mv -T "$new.part" "$new" && sync "$1" || die "cannot write to $1"
 	forget_old "$1" "$keep"
 	[ $layers = none ] || [ ! -d "$1/disks" ] ||
-		also="; the layers take $(du -sh "$1/disks" | cut -f 1) in $1/disks"
+		also="; the layers use $(du -sh "$1/disks" | cut -f 1) in $1/disks"
 	show_done "saved $(du -sh "$new" | cut -f 1) in $new$also"
 }
 
@@ -177,7 +180,7 @@ backup() {
 	fi
 	settle_account
 	settle_postgres
-	exec 8<"$dir" && flock -n 8 || die "another backup of $dir goes on"
+	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"
 	read_registry
 	use_database "$(setting_of database.url)"
 	folder=$(absolute_path "$1") || exit

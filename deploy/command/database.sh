@@ -8,7 +8,7 @@ use_database() {
 	local who password
 	database_url=$1
 	case $database_url in
-	'') die "nobody knows the registry's database: start it with \`$up\`" ;;
+	'') die "database.url is not configured yet: start the registry with \`$up\`" ;;
 	postgres*://*:*@*)
 		who=${database_url#*://}
 		password=${who%%@*}
@@ -19,8 +19,8 @@ use_database() {
 		;;
 	esac
 	[[ ! $database_url =~ password[[:blank:]]*= ]] ||
-		die "database.url: everybody on this machine could read the password; write" \
-			"postgresql://USER:PASSWORD@HOST/DATABASE"
+		die "database.url: a password in this form would be visible to all users of this machine; use the" \
+			"form postgresql://USER:PASSWORD@HOST/DATABASE"
 }
 
 # postgresql PROGRAM [ARGUMENT…]: one of its own. Not as root: the registry's account could answer for the server. Like

@@ -3,7 +3,7 @@
 
 # delegation_path: sets `path` for --org, for --user, or for the registry
 delegation_path() {
-	[ -z "${flag[org]-}" ] || [ -z "${flag[user]-}" ] || refuse_words "give either --org or --user"
+	[ -z "${flag[org]-}" ] || [ -z "${flag[user]-}" ] || refuse_words "--org and --user cannot be combined"
 	path="admin/delegations"
 	[ -z "${flag[org]-}" ] || path=orgs/$(escaped "${flag[org]}")/delegations
 	[ -z "${flag[user]-}" ] || path=users/$(escaped "${flag[user]}")/delegations

@@ -59,8 +59,8 @@ has_room() {
 	needed=$(($(du -skx "$1/" 2>/dev/null | cut -f 1) - $(du -skx "$2/" | cut -f 1)))
 	free=$(df --output=avail -k "$2" | tail -n 1)
 	((needed <= free * 9 / 10)) || {
-		say "$2 needs $(numfmt --to=iec --from-unit=1024 "$needed") more, and there are only" \
-			"$(numfmt --to=iec --from-unit=1024 "$free")"
+		say "$2 needs another $(numfmt --to=iec --from-unit=1024 "$needed"), but only" \
+			"$(numfmt --to=iec --from-unit=1024 "$free") is free"
 		return 1
 	}
 }
@@ -84,7 +84,7 @@ is_well() {
 		return 1
 	fi
 	"${as_owner[@]}" test -O "$dir/data/$1/" || {
-		say "$(realpath "$dir/data/$1") does not belong to $owner: it is not copied"
+		say "cannot copy $(realpath "$dir/data/$1"): it is not owned by $owner"
 		return 1
 	}
 	(await_whole "$1") || {
@@ -138,7 +138,7 @@ gets_ready() {
 # all. Also sets `layers`.
 choose_disks() {
 	local list name
-	list=$(run_nodes --json) || die "nobody knows the disks: $list"
+	list=$(run_nodes --json) || die "cannot list the storage daemons: $list"
 	names=() layers=all
 	while read -r name; do
 		gets_ready "$name" || continue # which it may be before the keeper hears it
@@ -150,7 +150,7 @@ choose_disks() {
 	name=$(jq -r '.nodes[] | select(.places > 0) | .name' <<<"$list" |
 		grep -vFx "$(printf '%s\n' "${known[@]}")" | paste -sd ' ')
 	[ -n "$name" ] || return 0
-	say "layers on other machines are not saved here: $name"
+	say "this backup does not include the layers on other hosts: $name"
 	layers=some
 }
 

@@ -15,16 +15,15 @@ random_word() {
 # check_may_invite: can others reach what they need, and does this host have it to give?
 check_may_invite() {
 	[ -n "${option[hosts]}" ] ||
-		die "other hosts cannot reach this registry yet. Let them in at an address of this one:" \
-			"\`$up --hosts ADDRESS\` (it has $(list_reachable))"
-	[ "${option[keys]}" = yes ] || die "hosts join registries with keys only: \`$up --keys\`"
-	! is_joined || has_own_database || die "say this on the host that has the registry's database"
+		die "other hosts cannot reach this registry yet: run \`$up --hosts ADDRESS\` with an address of this" \
+			"host ($(list_reachable))"
+	[ "${option[keys]}" = yes ] || die "adding hosts requires cluster keys: run \`$up --keys\`"
+	! is_joined || has_own_database || die "run this command on the host that runs the registry's database"
 	[ -z "${flag[keeper]-}" ] || runs_keeper ||
-		die "say this on a host with a keeper, whose key the other one gets"
-	use_registry_database || die "the database does not answer: \`packhouse status\` says more"
+		die "--keeper: run this command on a host with a keeper, because the new host needs the keeper's key"
+	use_registry_database || die "the database is not responding: run \`packhouse status\`"
 	[[ ! ${setting[database.url]-} =~ @(localhost|127\.|/|\[::1) ]] ||
-		die "database.url leads to this machine only: give it an address that all hosts reach, with" \
-			"\`$up --set\`"
+		die "database.url has a local address: use \`$up --set\` to set an address that all hosts can reach"
 }
 
 # next_number: of the host, by which its storage daemons are called; 0: it has one. Several hosts may invite, so the
@@ -32,8 +31,8 @@ check_may_invite() {
 next_number() {
 	local number=0
 	[ -n "${flag[again]-}" ] || number=$(query 'SELECT host_number_take()') ||
-		die "the database has no number for another host"
-	[ -n "$number" ] || die "there are 99 hosts, and a registry has no more"
+		die "cannot allocate a host number in the database"
+	[ -n "$number" ] || die "the registry has reached its limit of 99 hosts"
 	echo "$number"
 }
 
@@ -79,7 +78,7 @@ invite() {
 		certificate=$("${as_owner[@]}" cat "$dir/data/keys/postgres.crt") || exit
 		role=${host_role}_${number}_$(random_word | head -c 8)
 		make_invited_role "$role" "$password" "$until" "$secrets" ||
-			die "the database does not let another host in"
+			die "cannot create a database role for the invited host"
 		keep_host_roles # also of those that have joined since
 		secrets=
 	fi
@@ -90,15 +89,16 @@ invite() {
 		--arg with "${flag[keeper]-no}" '{$made, $until, $number, $version, $keepers, $keys, keeper: $with,
 		database: env.database, role: env.role, certificate: env.certificate, password: env.password,
 		secrets: env.secrets, settings: env.settings}' | gzip -9n | base64 -w 0) ||
-		die "the invitation could not be written"
-	say "On the other host, until $(date -d "$until" '+%F %T %Z'): packhouse join INVITATION$(
+		die "could not write the invitation"
+	say "Before $(date -d "$until" '+%F %T %Z'), run this on the other host: packhouse join INVITATION$(
 		[ -n "${flag[again]-}" ] || echo ' --disk DIR')"
 	[ -n "$certificate" ] ||
-		say "The invitation has the password of your PostgreSQL: delete it when the host has joined"
+		say "The invitation contains the password of your PostgreSQL server: delete it after the host has" \
+			"joined"
 	if [ -z "${flag[out]-}" ]; then
 		echo "$line"
 	else
 		install_file "${flag[out]}" 0600 "$(id -un):$(id -gn)" <<<"$line"
-		say "It is in ${flag[out]}"
+		say "The invitation is in ${flag[out]}"
 	fi
 }

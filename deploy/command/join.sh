@@ -20,11 +20,10 @@ read_invitation() {
 	invitation=$(tr -d ' \r\n' <<<"$text" | base64 -d 2>/dev/null | gzip -dc 2>/dev/null) &&
 		[[ "$(told number) $(told made) $(told keeper)" =~ ^[0-9]{1,2}\ [0-9]{1,12}\ (yes|no)$ ]] \
 			2>/dev/null ||
-		die "this is no invitation, or a part of it is missing: give the whole line that" \
-			"\`packhouse invite\` printed"
+		die "the invitation is invalid or truncated: pass the whole line that \`packhouse invite\` printed"
 	[ "$1" = - ] || [ -f "$1" ] || [ -n "$(told certificate)" ] ||
-		die "everybody on this machine could read the password of your PostgreSQL, which is in this" \
-			"invitation: give the name of a file, or \`-\` and the line on the standard input"
+		die "this invitation contains the PostgreSQL password, which all users of this machine could read on" \
+			"the command line: pass a file name, or pass \`-\` and write the invitation to standard input"
 }
 
 # check_time: by this machine's clock. If that is wrong, it may be the reason.
@@ -33,11 +32,11 @@ check_time() {
 	now=$(date +%s)
 	until=$(date -d "$(told until)" +%s) || exit
 	((now + 60 >= $(told made))) ||
-		die "the invitation is of $(date -d "@$(told made)" '+%F %T'), and here it is $(date '+%F %T'):" \
-			"set the clock"
+		die "the invitation was created at $(date -d "@$(told made)" '+%F %T'), but this host's clock shows" \
+			"$(date '+%F %T'): correct the clock"
 	((now <= until)) ||
-		die "the invitation has ended at $(date -d "@$until" '+%F %T'), and here it is $(date '+%F %T'):" \
-			"take a new one, or set the clock"
+		die "the invitation expired at $(date -d "@$until" '+%F %T'), and this host's clock shows" \
+			"$(date '+%F %T'): create a new invitation, or correct the clock"
 }
 
 # version_here: of the programs that this host would run
@@ -53,23 +52,23 @@ check_version() {
 	local here
 	here=$(version_here) || exit
 	[ "$here" = "$(told version)" ] ||
-		die "here is $here, and the registry runs $(told version): install the same version, or upgrade the" \
-			"registry first"
+		die "this host has $here, but the registry runs $(told version): install the same version, or upgrade" \
+			"the registry first"
 }
 
 # check_not_joined: with an invitation of --again the host must have
 check_not_joined() {
 	if [ ! -e "$dir/packhouse.options" ]; then
 		[ "$(told number)" != 0 ] ||
-			die "this invitation is for a host that has joined already: take one without --again"
+			die "this invitation is for a host that has already joined: create one without --again"
 		return
 	fi
 	read_options
-	is_joined || die "there is a registry in $dir already: \`$down --purge\` deletes it, and --dir DIR names" \
-		"another folder"
+	is_joined || die "$dir already contains a registry: delete it with \`$down --purge\`, or choose another" \
+		"directory with --dir"
 	[ "$(told number)" = 0 ] ||
-		die "this host has joined already: \`packhouse up\` starts what it runs, \`packhouse leave\` takes it" \
-			"out, and an invitation of \`packhouse invite --again\` tells it what has changed"
+		die "this host has already joined: use \`packhouse up\` to start it, \`packhouse leave\` to remove" \
+			"it, or an invitation from \`packhouse invite --again\` to update its addresses and keys"
 }
 
 # check_new_disk FOLDER: refuses one that has data of a storage daemon
@@ -82,9 +81,9 @@ check_new_disk() {
 	fi
 	for folder in "$folder" "$folder"/*; do
 		[ ! -f "$folder/identity" ] || ! grep -q '^packhouse-disk ' "$folder/identity" 2>/dev/null ||
-			die "--disk $1: $folder has data of a registry," \
-				"$(sed -nE 's/^name (.+)/of \1/p' "$folder/identity"). If nobody needs them," \
-				"delete that folder; otherwise give another disk"
+			die "--disk $1: $folder contains data of a storage" \
+				"daemon$(sed -nE 's/^name (.+)/, \1/p' "$folder/identity"). Delete that directory if" \
+				"the data is no longer needed, or use another disk"
 	done
 }
 
@@ -107,14 +106,13 @@ ask_database() {
 explain_database() {
 	case $1 in
 	*'authentication failed'* | *'not permitted to log in'* | *'no pg_hba.conf entry'*"$host_role"* | *'no rows'*)
-		die "the registry does not know this invitation any more: it was used, or has ended." \
-			"Take a new one"
+		die "the invitation has already been used or has expired: create a new one with \`packhouse invite\`"
 		;;
 	*'timeout expired'* | *refused* | *'No route'* | *unreachable* | *'could not translate'* | *'timed out'*)
-		die "the registry's database cannot be reached from here: is it running, and does a firewall let" \
-			"this host in? ${1%%$'\n'*}"
+		die "cannot reach the registry's database: check that it is running and that no firewall blocks this" \
+			"host: ${1%%$'\n'*}"
 		;;
-	*) die "the registry's database refuses this host: $1" ;;
+	*) die "the registry's database rejected this host: $1" ;;
 	esac
 }
 
@@ -133,13 +131,13 @@ look_at_registry() {
 	now=$((now - $(date +%s)))
 	((now > -30 && now < 30)) ||
 		die "the clock of this host is ${now#-} seconds $( ((now < 0)) && echo ahead || echo behind):" \
-			"set it first, best with \`timedatectl set-ntp true\`"
+			"synchronize it first, for example with \`timedatectl set-ntp true\`"
 	((names == 0)) ||
-		die "the registry has a host that is called $name: give this one another name with --name"
-	((places == 0)) || die "another host has joined with this invitation: take a new one"
+		die "the registry already has a host named $name: choose another name with --name"
+	((places == 0)) || die "another host has already joined with this invitation: create a new one"
 	address=${address:-$said}
 	is_own_address "$address" ||
-		die "$address is no address of this host at which others reach it: give one with --address" \
+		die "$address is not an address of this host that other hosts can reach: specify one with --address" \
 			"($(list_reachable))"
 }
 
@@ -152,8 +150,7 @@ check_keepers() {
 			2>/dev/null || return 0
 		silent+=("$place")
 	done
-	die "the keeper at ${silent[*]} cannot be reached from here: is it running, and does a firewall let this" \
-		"host in?"
+	die "cannot reach the keeper at ${silent[*]}: check that it is running and that no firewall blocks this host"
 }
 
 # take_keepers: where they are, and their keys
@@ -194,7 +191,7 @@ write_joined() {
 		secrets=$(ask_database "$1" <<<"SELECT packhouse.accept('$password', '$name')") ||
 			explain_database "$secrets"
 	fi
-	secrets=$(base64 -d <<<"$secrets") || die "the registry did not say what this host needs to know"
+	secrets=$(base64 -d <<<"$secrets") || die "cannot decode the credentials that the registry sent for this host"
 	jq -r .token <<<"$secrets" | tr -d '\n' | install_owned "$keys/token"
 	new=$(jq -j '.encryption // ""' <<<"$secrets") # an older release sends none
 	if [ -n "$new" ]; then
@@ -224,13 +221,14 @@ settle_words() {
 		case ${word%%=*} in
 		--name | --address | --dir) ;;
 		--hosts | --storage)
-			die "${word%%=*}: give each disk with --disk DIR, and the address of this host with --address"
+			die "${word%%=*} cannot be used with join: specify each disk with --disk DIR, and this host's" \
+				"address with --address"
 			;;
 		*) rest+=("$word") ;;
 		esac
 	done
 	[[ $name =~ ^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$ ]] ||
-		die "--name $name: give this host a name of letters, digits, dots and dashes"
+		die "--name $name: a host name may contain only letters, digits, dots, underscores and dashes"
 }
 
 # take_certificate: sets `certificate`, a file with that of the registry's database
@@ -247,7 +245,7 @@ check_same_registry() {
 	for file in "$dir"/data/storage-*/identity; do
 		theirs=$("${as_owner[@]}" sed -n 's/^cluster //p' "$file" 2>/dev/null)
 		[ -z "$theirs" ] || [ "${theirs//-/}" = "${said//-/}" ] ||
-			die "this invitation is of another registry than the one that the disks of this host belong to"
+			die "this invitation is from a different registry than the one that this host's disks belong to"
 	done
 }
 
@@ -256,7 +254,7 @@ check_same_registry() {
 rejoin() {
 	local said reached=yes before=${setting[database.url]} certificate name=${setting[storage.zone]}
 	! runs_keeper || [ "$(told keeper)" = yes ] ||
-		die "this host runs a keeper: take an invitation of \`packhouse invite --again --keeper\`"
+		die "this host runs a keeper: create the invitation with \`packhouse invite --again --keeper\`"
 	[ -z "$address" ] || rest+=(--hosts "$address")
 	take_certificate
 	check_same_registry
@@ -267,11 +265,11 @@ rejoin() {
 	install_owned "$dir/data/keys/postgres.crt" <"$certificate"
 	write_joined "$(connection postgres "$(told password)" "$certificate")"
 	if [ $reached = no ]; then
-		say "the registry was out of reach (${said%%$'\n'*}): everything here is started anew"
+		say "the registry was unreachable (${said%%$'\n'*}): restarting all processes on this host"
 		stop_cluster
 	fi
 	unlock_registry
-	say "this host knows what has changed"
+	say "updated this host's addresses and keys"
 }
 
 command_join() {
@@ -290,12 +288,12 @@ command_join() {
 	settle_postgres
 	if is_joined; then
 		rejoin
-		(command_up "${rest[@]}") || die "not everything runs yet: when that is mended, \`$up\`"
+		(command_up "${rest[@]}") || die "some processes did not start: fix the error above, then run \`$up\`"
 		return
 	fi
 	parse_up_options "${rest[@]}"
 	((${#disks_given[@]} > 0)) || [ "${given[gateways]-0}" != 0 ] || [ "$(told keeper)" = yes ] ||
-		die "what is this host to do? Give it disks with --disk DIR, gateways with --gateways N, or both"
+		die "this host has nothing to run: specify disks with --disk DIR, gateways with --gateways N, or both"
 	for word in "${disks_given[@]}"; do
 		check_new_disk "${word#?}"
 	done
@@ -304,12 +302,12 @@ command_join() {
 	check_keepers
 	take_settings
 	open_folder
-	"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/keys" || die "cannot make $dir/data/keys"
+	"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/keys" || die "cannot create $dir/data/keys"
 	install_owned "$dir/data/keys/postgres.crt" <"$certificate"
 	write_joined "$(connection postgres "$(told password)" "$certificate")"
 	unlock_registry
-	say "this host belongs to the registry now, as $name"
-	(command_up "${rest[@]}") || die "not everything runs yet: when that is mended, \`$up\`"
+	say "this host has joined the registry as $name"
+	(command_up "${rest[@]}") || die "some processes did not start: fix the error above, then run \`$up\`"
 }
 
 # revoke_own_keys: nobody listens to the gateways of this host any more, nor does the database
@@ -319,43 +317,44 @@ revoke_own_keys() {
 		"${as_owner[@]}" test -s "$file" || continue
 		key=$(run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$file") &&
 			metadb key revoke "$key" >/dev/null ||
-			die "a key of this host could not be revoked: try again"
+			die "could not revoke a gateway key of this host: try again"
 	done
 	has_own_database && return
 	ask_database "${setting[database.url]/\/packhouse\?//postgres?}" <<<'SELECT packhouse.leave()' >/dev/null &&
-		touch "$dir/left" || die "the database does not answer: try again"
+		touch "$dir/left" || die "the database is not responding: try again"
 }
 
 # check_left: before anything is deleted. Only what the registry does not name any more is needed by nobody.
 check_left() {
 	local list
 	list=$(list_nodes) && ! grep -E "^storage-${option[joined]}[0-9]{2} " <<<"$list" >&2 ||
-		die "the registry still has disks here: say it again when it has let them go"
+		die "the registry still has storage daemons on this host: run this command again when they have drained"
 }
 
 # dismiss HOST: another one that is lost. It may only be stolen, so first nobody listens to it any more.
 dismiss() {
 	local list disks key said
 	[[ $1 =~ ^[A-Za-z0-9._-]+$ ]] || die "there is no host $1"
-	! is_joined || has_own_database || die "say this on the host that has the registry's database"
-	list=$(run_nodes --json) || die "the registry does not know its disks: $list"
+	! is_joined || has_own_database || die "run this command on the host that runs the registry's database"
+	list=$(run_nodes --json) || die "cannot list the storage daemons: $list"
 	! jq -e --arg host "$1" '[.nodes[] | select(.host == $host and .heard)] != []' <<<"$list" >/dev/null ||
-		die "$1 still answers: say \`packhouse leave\` there, or stop it first"
+		die "$1 is still reachable: run \`packhouse leave\` on that host, or stop it first"
 	mapfile -t disks < <(jq -r --arg host "$1" '.nodes[] | select(.host == $host) | .name' <<<"$list")
 	mapfile -t key < <(metadb key list |
 		awk -v host="$1" '{ sub(/.*@/, "", $4) } $2 == "gateway" && $4 == host { print $1 }')
 	((${#disks[@]} + ${#key[@]} > 0)) || { use_registry_database && list_joined | grep -qxF -e "$1"; } ||
-		die "there is no host $1: \`packhouse nodes\` lists those with disks as zones"
-	! serves_hosts || { shut_out "$1" && keep_host_roles; } || die "the database still lets $1 in: try again"
+		die "there is no host $1: \`packhouse nodes\` shows hosts with disks in its zone column"
+	! serves_hosts || { shut_out "$1" && keep_host_roles; } ||
+		die "could not revoke the database access of $1: try again"
 	for said in "${key[@]}"; do
-		metadb key revoke "$said" >/dev/null || die "a key of $1 could not be revoked: try again"
+		metadb key revoke "$said" >/dev/null || die "could not revoke a gateway key of $1: try again"
 	done
-	say "nobody listens to $1 any more"
+	say "revoked the credentials of $1"
 	((${#disks[@]} > 0)) || return 0
 	said=$(run_nodes out "${disks[@]}") && said=$(run_nodes remove "${disks[@]}") ||
-		die "its disks stay in the list, because nobody can take their copies: ${said##*: }." \
-			"Let another host join, then say this again"
-	say "the copies on ${disks[*]} are made anew on other disks"
+		die "cannot remove its storage daemons, because no others can take over their replicas: ${said##*: }." \
+			"Add another host, then run this command again"
+	say "the keeper is rebuilding the replicas of ${disks[*]} on other disks"
 }
 
 leave() {
@@ -367,13 +366,14 @@ leave() {
 		dismiss "$1"
 		return
 	fi
-	is_joined || die "this host has not joined another one: \`$down\` stops the registry"
+	is_joined || die "this host has not joined another host's registry; to stop the registry, run \`$down\`"
 	if [ ! -e "$dir/left" ]; then # since then the database lets it in no more: what is left to do is to delete
 		for name in "${!disk[@]}"; do
 			words+=(--no-disk "${disk[$name]}")
 		done
 		(command_up "${words[@]}" >/dev/null) ||
-			die "this host has not left. Its disks go on emptying, if they have begun: say it again"
+			die "this host has not left yet; any draining that has started continues. Run this command" \
+				"again"
 		check_left
 		revoke_own_keys
 	fi

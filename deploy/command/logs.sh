@@ -35,10 +35,11 @@ newest_lines() {
 
 logs() {
 	local name files=() lines=${flag[lines]-40}
-	is_number "$lines" 1 999999999 || refuse_words "--lines $lines: give a number"
-	for name in "$@"; do
+	is_number "$lines" 1 999999999 || refuse_words "--lines $lines: expected a number"
+	words=("${@/#keeper/metadb}") # the keeper's process is named after its program
+	for name in "${words[@]}"; do
 		[ -e "$dir/log/$name.log" ] ||
-			refuse_words "there is no process $name, but $(list_logs | paste -sd ' ')"
+			refuse_words "there is no process $name (choose from: $(list_logs | paste -sd ' '))"
 	done
 	# PostgreSQL's lines say who speaks only by their form: they come when they are asked for.
 	[ $# -gt 0 ] || mapfile -t words < <(list_logs | grep -vx postgres)

@@ -15,7 +15,7 @@ open_folder() {
 	check_is_ours "$dir"
 	make_account
 	check_folder "$dir"
-	mkdir -p "$dir" || die "cannot make the folder $dir"
+	mkdir -p "$dir" || die "cannot create the directory $dir"
 	end_retries
 	lock_registry 10
 	make_folders
@@ -36,11 +36,11 @@ leave_addresses() {
 		unset 'setting[$key]'
 		left+=("$key")
 	done
-	[ ${#left[@]} -eq 0 ] || say "these settings are not taken over, because the registry of the backup may still" \
-		"run with them: ${left[*]}"
+	[ ${#left[@]} -eq 0 ] ||
+		say "these settings are not restored, because the original registry may still be using them: ${left[*]}"
 	for key in bind monitor; do
 		("check_$key") 2>/dev/null && continue
-		say "--$key ${option[$key]} is no address of this machine, and is not taken over"
+		say "--$key ${option[$key]} is not restored, because it is not an address of this machine"
 		# shellcheck disable=SC2004 # no index but a key
 		option[$key]=
 	done
@@ -50,15 +50,15 @@ leave_addresses() {
 leave_disks() {
 	local name
 	if [ "$(about dir)" != "$dir" ]; then
-		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} are left to the registry in $(about dir)." \
-			"To restore that one: --dir $(about dir)"
+		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} are not used, because they belong to the registry" \
+			"in $(about dir). To restore that registry, specify --dir $(about dir)"
 		disk=()
 		option[monitor]=
 		unset 'setting[gateway.public_url]'
 	fi
 	for name in "${!disk[@]}"; do
-		[ -d "${disk[$name]}" ] || die "${disk[$name]} is not there, where $name has its layers: mount that" \
-			"disk. If it is lost, make an empty folder there"
+		[ -d "${disk[$name]}" ] || die "${disk[$name]}, which holds the layers of $name, is missing: mount" \
+			"that disk. If the disk is lost, create an empty directory at that path"
 	done
 }
 
@@ -68,10 +68,10 @@ settle_registry() {
 	if [ -e "$dir/packhouse.options" ]; then
 		read_registry
 		[ -z "${setting[database.url]-}" ] ||
-			die "this registry has a PostgreSQL of your own: restore that with pg_restore, as the manual" \
-				"has it (Restore the database)"
+			die "this registry uses an external PostgreSQL server: restore its database with pg_restore" \
+				"(see disaster-recovery.md in the manual)"
 	else
-		say "making a registry in $dir"
+		say "creating a registry in $dir"
 		dir=$from read_registry
 		[ "$(about dir)" = "$dir" ] || ports=() # in its own place other hosts find it by them
 		read_ports
@@ -127,7 +127,8 @@ find_folder() {
 	[ -z "$folder" ] || [ ! -d "$folder" ] || return 0
 	[ -d "${found[0]}" ] || return 1
 	folder=${found[0]}
-	[ ${#found[@]} = 1 ] || die "which of these folders is that of $1? Make $dir/data/$1 a link to it: ${found[*]}"
+	[ ${#found[@]} = 1 ] || die "several directories could belong to $1; create the symbolic link $dir/data/$1 to" \
+		"the right one: ${found[*]}"
 }
 
 # put_disk NAME: a daemon's folder is there, or on its disk, or in the backup; otherwise it begins empty
@@ -142,7 +143,7 @@ put_disk() {
 		return
 	fi
 	if find_folder "$name"; then
-		say "$name has its layers in $folder"
+		say "found the layers of $name in $folder"
 		[ ! -e "$folder/LOCK" ] || flock -n "$folder/LOCK" true || die "a running storage daemon uses $folder"
 		[ "$(id -u)" != 0 ] || chown -Rh "$owner_file" "$folder"
 	elif [ -d "$copy" ]; then
@@ -152,7 +153,7 @@ put_disk() {
 	else
 		return 0
 	fi
-	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot make $dir/data/$name"
+	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot create $dir/data/$name"
 }
 
 put_missing() {

@@ -3,7 +3,7 @@
 
 user_list() {
 	ask_all "admin/users${1:+?q=$(escaped "$1")}"
-	show_list 'LOGIN NAME ADDRESS STATE' '[.login, .name, .email,
+	show_list 'USERNAME NAME EMAIL STATE' '[.login, .name, .email,
 		(if .suspended_at then "suspended" elif .site_admin then "site admin" else "" end)]'
 }
 
@@ -16,7 +16,7 @@ user_add() {
 user_password() {
 	ask POST "admin/users/$(escaped "$1")/password-setup"
 	answer=$(jq -c --arg url "$(public_url)" '. + {setup_url: "\($url)/setup#\(.setup_token)"}' <<<"$answer")
-	show_done "Whoever opens this link chooses the password of $1. It works once, within three days:
+	show_done "Anyone who opens this link can set the password of $1. It works once and expires in three days:
 
   $(jq -r .setup_url <<<"$answer")"
 }
@@ -28,7 +28,7 @@ user_logout() {
 
 user_rename() {
 	ask PATCH "admin/users/$(escaped "$1")" "$(json_of "login=$2")"
-	show_done "$1 is called $2 now"
+	show_done "renamed $1 to $2"
 }
 
 user_suspend() {
@@ -38,7 +38,7 @@ user_suspend() {
 
 user_resume() {
 	ask DELETE "users/$(escaped "$1")/suspended"
-	show_done "$1 may do everything again"
+	show_done "$1 is no longer suspended"
 }
 
 user_promote() {
@@ -48,28 +48,28 @@ user_promote() {
 
 user_demote() {
 	ask DELETE "users/$(escaped "$1")/site_admin"
-	show_done "$1 is no site administrator"
+	show_done "$1 is no longer a site administrator"
 }
 
 user_remove() {
-	confirm "$1 and all packages of that account will be deleted for good."
+	confirm "The user $1 and all of the user's packages will be permanently deleted."
 	ask DELETE "admin/users/$(escaped "$1")"
 	show_done "deleted $1"
 }
 
 org_list() {
 	ask_all organizations
-	show_list 'LOGIN NAME' '[.login, .name]'
+	show_list 'ORGANIZATION NAME' '[.login, .name]'
 }
 
 org_add() {
 	ask POST admin/organizations "$(json_of "login=$1" "admin=${flag[owner]}")"
-	show_done "made the organization $1, which ${flag[owner]} owns"
+	show_done "created the organization $1 with the owner ${flag[owner]}"
 }
 
 org_members() {
 	ask_all "orgs/$(escaped "$1")/members"
-	show_list 'LOGIN NAME ROLE' '[.login, .name, (if .role == "admin" then "owner" else .role end)]'
+	show_list 'USERNAME NAME ROLE' '[.login, .name, (if .role == "admin" then "owner" else .role end)]'
 }
 
 org_join() {
@@ -81,24 +81,24 @@ org_join() {
 
 org_leave() {
 	ask DELETE "orgs/$(escaped "$1")/members/$(escaped "$2")"
-	show_done "$2 has left $1"
+	show_done "removed $2 from $1"
 }
 
 org_remove() {
-	confirm "$1 and all its packages will be deleted for good."
+	confirm "The organization $1 and all of its packages will be permanently deleted."
 	ask DELETE "orgs/$(escaped "$1")"
 	show_done "deleted $1"
 }
 
 # team_path ORG/TEAM: for the API
 team_path() {
-	[[ $1 = ?*/?* && $1 != */*/* ]] || refuse_words "$1: write ORG/TEAM, as in acme/core"
+	[[ $1 = ?*/?* && $1 != */*/* ]] || refuse_words "$1: expected ORG/TEAM, such as acme/core"
 	echo "orgs/$(escaped "${1%/*}")/teams/$(escaped "${1#*/}")"
 }
 
 team_list() {
 	ask_all "orgs/$(escaped "$1")/teams"
-	show_list 'TEAM NAME SEEN-BY' '[.slug, .name, (if .privacy == "secret" then "its people and owners" else
+	show_list 'TEAM NAME VISIBLE-TO' '[.slug, .name, (if .privacy == "secret" then "team members and owners" else
 		"all members" end)]'
 }
 
@@ -107,14 +107,14 @@ team_add() {
 	path=$(team_path "$1") || exit
 	[ -z "${flag[secret]-}" ] || privacy=secret
 	ask POST "${path%/*}" "$(json_of "name=${1#*/}" "privacy=$privacy")"
-	show_done "made the team ${1%/*}/$(jq -r .slug <<<"$answer")"
+	show_done "created the team ${1%/*}/$(jq -r .slug <<<"$answer")"
 }
 
 team_members() {
 	local path
 	path=$(team_path "$1") || exit
 	ask_all "$path/members"
-	show_list 'LOGIN NAME ROLE' '[.login, .name, .role]'
+	show_list 'USERNAME NAME ROLE' '[.login, .name, .role]'
 }
 
 team_join() {
@@ -122,20 +122,20 @@ team_join() {
 	path=$(team_path "$1") || exit
 	[ -z "${flag[maintainer]-}" ] || role=maintainer
 	ask PUT "$path/memberships/$(escaped "$2")" "$(json_of "role=$role")"
-	show_done "$2 is in the team $1"
+	show_done "added $2 to the team $1"
 }
 
 team_leave() {
 	local path
 	path=$(team_path "$1") || exit
 	ask DELETE "$path/memberships/$(escaped "$2")"
-	show_done "$2 has left the team $1"
+	show_done "removed $2 from the team $1"
 }
 
 team_remove() {
 	local path
 	path=$(team_path "$1") || exit
-	confirm "The team $1 will be deleted, with all access that its people have by it."
+	confirm "The team $1 will be deleted, and its members will lose the access that it grants."
 	ask DELETE "$path"
 	show_done "deleted the team $1"
 }

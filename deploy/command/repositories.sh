@@ -10,14 +10,14 @@ ask_repositories() {
 
 repo_list() {
 	ask_repositories "$1"
-	show_list 'NAME VISIBILITY SOURCE TEAMS PEOPLE' '[.name, .visibility, .source_url,
+	show_list 'NAME VISIBILITY SOURCE TEAMS USERS' '[.name, .visibility, .source_url,
 		([.teams[] | "\(.slug)=\(.permission)"] | join(",")),
 		([.collaborators[] | "\(.login)=\(.permission)"] | join(","))]'
 }
 
 repo_add() {
 	local wanted
-	[[ $1 = ?*/?* && $1 != */*/* ]] || refuse_words "$1: write ORG/NAME, as in acme/web"
+	[[ $1 = ?*/?* && $1 != */*/* ]] || refuse_words "$1: expected ORG/NAME, such as acme/web"
 	wanted=$(json_of "name=${1#*/}" "source_url=${flag[source]-}" "visibility=${flag[visibility]-}" |
 		jq -c --arg org "${1%/*}" --arg teams "${flag[team]-}" --arg people "${flag[user]-}" '
 			def roles($name): split("\n") | map(split("=") | {($name): .[0], permission: (.[1] // "")});

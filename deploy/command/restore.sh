@@ -38,7 +38,7 @@ choose_backup() {
 		[ -n "$fallback" ] || fallback=$from fallback_report=$report
 		[ "$from" = "${backups[-1]}" ] ||
 			say "skipping $from: it is incomplete, because layers are missing. To restore it anyway," \
-				"give its path"
+				"specify its path"
 	done
 	[ -n "$fallback" ] || die "there is no complete backup to restore; nothing was changed"
 	from=$fallback report=$fallback_report
@@ -54,8 +54,8 @@ find_backup() {
 	say "using $(backup_name)"
 	contents=$("$pg_bin/pg_restore" --list "$from/database.dump") || die "cannot read $from/database.dump"
 	[[ $(about schema) = @(public|packhouse) ]] ||
-		die "the backup's tables are in the schema $(about schema), where only a PostgreSQL of your own has" \
-			"them: restore it with pg_restore, as the manual has it"
+		die "the backup's tables are in the schema $(about schema), which only an external PostgreSQL server" \
+			"uses: restore it with pg_restore (see disaster-recovery.md in the manual)"
 }
 
 # start_database: alone, if nothing runs. Where it was lost, or is put aside for a newer PostgreSQL, it is made anew.
@@ -70,21 +70,22 @@ has_rows() {
 	[ "$(query "SELECT to_regclass('cluster') IS NOT NULL")" = t ] || return 1
 	cluster=$(query 'SELECT uuid FROM cluster')
 	[ -z "$cluster" ] || [ "$cluster" = "$(about cluster)" ] ||
-		die "the backup is of another registry than the one in $dir: choose another folder with --dir, or" \
-			"remove that registry with \`$down --purge\`, which also deletes all layers on its disks"
+		die "the backup belongs to a different registry than the one in $dir: choose another directory with" \
+			"--dir, or remove that registry with \`$down --purge\`, which also deletes all layers on its" \
+			"disks"
 }
 
 # say_losses: what has happened since the backup, in numbers
 say_losses() {
 	local events statement
 	statement="SELECT count(*), action FROM audit WHERE id > $(about last_event) OR at > '$(about time)'"
-	say "the backup is of $(about time)"
+	say "the backup was taken at $(about time)"
 	if ! events=$(query "$statement GROUP BY action ORDER BY 1 DESC" 2>&1); then
-		say "the database does not say what has happened since: ${events##*$'\n'}"
+		say "cannot list the changes since the backup: ${events##*$'\n'}"
 	elif [ -z "$events" ]; then
-		say "nothing has changed since"
+		say "nothing has changed since the backup"
 	else
-		say "since then there were these changes, which will be undone:"
+		say "the restore will undo these changes, which were made after the backup:"
 		say "$events"
 	fi
 }
@@ -116,7 +117,7 @@ list_drops() {
 				END;
 				PERFORM pg_stat_clear_snapshot();
 				SELECT array_agg(virtualtransaction), string_agg(DISTINCT format(
-					'process %s of PostgreSQL (%s)', pid, concat_ws(', ', usename,
+					'PostgreSQL process %s (%s)', pid, concat_ws(', ', usename,
 					nullif(application_name, ''))), ', ')
 					FILTER (WHERE virtualtransaction = ANY (earlier))
 				INTO found, who
@@ -126,9 +127,9 @@ list_drops() {
 				AND relnamespace::regnamespace::text IN ('public', 'packhouse');
 				earlier := found;
 				IF clock_timestamp() > since + interval '10 minutes' THEN
-					RAISE 'for ten minutes others have had the tables: %', who;
+					RAISE 'tables are still locked after ten minutes: %', who;
 				ELSIF who <> coalesce(told, '') THEN
-					RAISE WARNING 'waiting for the end of a transaction: %', who;
+					RAISE WARNING 'waiting for a transaction to finish: %', who;
 					told := who;
 				END IF;
 				PERFORM pg_sleep(1);
@@ -168,7 +169,8 @@ list_statements() {
 # say_what_hooks_do: when list_statements has stopped them
 say_what_hooks_do() {
 	[ "$(about dir)" = "$dir" ] || [ "$(query 'SELECT count(*) FROM hook')" = 0 ] ||
-		say "webhooks are off here: the registry in $(about dir) may still call the same addresses"
+		say "webhooks are disabled in this copy, because the registry in $(about dir) may still deliver to" \
+			"the same URLs"
 }
 
 # heed_interrupts: from now on they end what `perform` does, and not this program, which has something to put right. A
@@ -201,17 +203,17 @@ replace_rows() {
 	settle_ports nobody
 	heed_interrupts
 	if [ "$1" = yes ]; then
-		perform list_trial || die "the backup was not restored: everything is as before"
+		perform list_trial || die "the backup was not restored; the database is unchanged"
 	fi
 	stop_group gateway-
 	stop_group metadb
 	say "restoring the database"
 	if ! perform list_statements; then
-		[ "$1" = yes ] || die "the backup was not restored: run this again, or try another one"
+		[ "$1" = yes ] || die "the backup was not restored: run this command again, or try another backup"
 		say "starting the registry again" # so that a lost connection is noticed before
 		unlock_registry
 		bring_back
-		die "the backup could not be restored: everything is as before"
+		die "the backup could not be restored; the database is unchanged"
 	fi
 	trap - INT TERM HUP PIPE
 }
@@ -273,7 +275,7 @@ say_what_pulls() {
 
 restore() {
 	local from disks contents outcome had=no
-	is_number "${flag[port]-1}" 1 65535 || refuse_words "--port ${flag[port]}: give a number from 1 to 65535"
+	is_number "${flag[port]-1}" 1 65535 || refuse_words "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
 	settle_account
@@ -298,9 +300,9 @@ restore() {
 	unlock_registry
 	say "starting the registry"
 	bring_back "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
-		die "the database is restored, but the registry does not run: when that is mended, \`$up\`"
+		die "the database was restored, but the registry did not start: fix the error above, then run \`$up\`"
 	read_ports # which that has chosen
-	show_done "restored the database of $(about time)"
+	show_done "restored the database from the backup of $(about time)"
 	say_what_hooks_do
 	await_keeper
 	if [ "$outcome" = absent ]; then

@@ -37,21 +37,21 @@ read_registry() {
 
 # check_it_is_there: a registry whose disk is not mounted is not made anew in the place of it
 check_it_is_there() {
-	[ "$dir" != /var/lib/packhouse ] || [ "$(id -u)" = 0 ] || die "run this as root"
+	[ "$dir" != /var/lib/packhouse ] || [ "$(id -u)" = 0 ] || die "run this command as root"
 	[ ! -e "$dir/packhouse.options" ] || return 0
-	[ ! -L "$dir" ] || die "$dir leads to $(readlink "$dir"), where no registry is: mount its disk"
+	[ ! -L "$dir" ] || die "$dir links to $(readlink "$dir"), which contains no registry: mount its disk"
 	! has_units || [ ! -e "$disks_file" ] ||
-		die "the registry in $dir is not there: mount its disk, or bring it back with \`packhouse restore\`." \
-			"To begin with an empty one: rm $disks_file"
+		die "the registry in $dir is missing: mount its disk, or recover it with \`packhouse restore\`. To" \
+			"start with an empty registry, run rm $disks_file"
 }
 
 # take_over DIR: the machine's registry is the one in DIR from now on; nothing is moved
 take_over() {
 	local from files
 	from=$(absolute_path "$1") || exit
-	[ -e "$from/packhouse.options" ] || die "--from $1: there is no registry that deploy/up has made"
+	[ -e "$from/packhouse.options" ] || die "--from $1: this directory contains no registry created by deploy/up"
 	[ "$(absolute_path "$dir")" != "$from" ] || return 0 # the last one was interrupted behind this
-	[ ! -e "$dir" ] || rmdir "$dir" 2>/dev/null || die "--from $1: there is a registry in $dir already"
+	[ ! -e "$dir" ] || rmdir "$dir" 2>/dev/null || die "--from $1: $dir already contains a registry"
 	settle_account
 	make_account
 	check_folder "$from"
@@ -59,7 +59,7 @@ take_over() {
 	mapfile -t files < <(own_files "$from")
 	chown -R "$owner_file" "${files[@]}" && mkdir -p "${dir%/*}" && ln -s "$from" "$dir" ||
 		die "cannot take over $from"
-	say "$dir leads to $from now: do not remove that"
+	say "$dir is now a symbolic link to $from; do not delete $from"
 	dir=$from
 }
 
@@ -89,7 +89,8 @@ command_up() {
 	if [ -n "$from" ]; then take_over "$from"; else check_it_is_there; fi
 	program=packhouse "$root/deploy/up" --dir="$dir" --build-dir="$root/../../bin" --no-build \
 		--no-install --detach "${defaults[@]}" "$@" || exit
-	! has_units || enable_service || die "it runs, but systemd will not start it at the next boot"
+	! has_units || enable_service ||
+		die "the registry is running, but packhouse.service could not be enabled and will not start at boot"
 }
 
 # enable_service: for the next boot; `systemctl status packhouse` says from now on that it runs

@@ -52,7 +52,7 @@ version_of() {
 reasons_of() {
 	local said
 	if ! said=$(read_private "$1" /readyz) || [ -z "$said" ]; then
-		echo "it does not answer"
+		echo "not responding"
 		return
 	fi
 	sed '1,/^\r*$/d' <<<"$said" | grep -vx ok | paste -sd ';' | sed 's/;/; /g'
@@ -60,21 +60,22 @@ reasons_of() {
 
 explain_stopped() {
 	if [[ $1 = storage-* ]] && ! has_folder "$1"; then
-		problem "$1 does not run, because $(link_of "$1") is not there" "mount its disk, then \`packhouse up\`"
+		problem "$1 is not running, because $(link_of "$1") is missing" \
+			"mount its disk, then run \`packhouse up\`"
 	elif [ "$1" = postgres ] && "${as_owner[@]}" tail -n 20 "$dir/log/postgres.log" 2>/dev/null |
 		awk '/ready to accept/ { full = 0 } /No space left on device/ { full = 1 } END { exit !full }'; then
 		problem "postgres stopped because its disk was full" \
-			"when there is free space, \`packhouse up\` starts it"
+			"free some space, then run \`packhouse up\`"
 	else
-		problem "$1 does not run" "\`packhouse up\` starts it; \`packhouse logs $1\` says why it ended"
+		problem "$1 is not running" "start it with \`packhouse up\`; \`packhouse logs $1\` shows why it exited"
 	fi
 }
 
 explain_reasons() {
-	local help="\`packhouse logs $1 --problems\`"
+	local help="see \`packhouse logs $1 --problems\`"
 	case $2 in
-	*'packhouse-metadb adopt'*) help="if you want to go on with this database: \`packhouse adopt\`" ;;
-	*'no space left'*) help="\`packhouse up --disk DIR\` adds a disk" ;;
+	*'packhouse-metadb adopt'*) help="if this is the right database, confirm it with \`packhouse adopt\`" ;;
+	*'no space left'*) help="add a disk with \`packhouse up --disk DIR\`" ;;
 	esac
 	problem "$1: $2" "$help"
 }
@@ -87,7 +88,7 @@ look_at_process() {
 		return
 	fi
 	if [ "$name" = postgres ]; then
-		pg_ready || why="it does not answer"
+		pg_ready || why="not responding"
 	else
 		why=$(reasons_of "$name")
 	fi
@@ -97,16 +98,15 @@ look_at_process() {
 	fi
 	[ "$name" = postgres ] || why=$(why_restart "$name")
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
-		hint "$name runs as it was started: $why" \
-			"\`packhouse up\` brings it up to date, while pushes and pulls go on"
+		hint "$name needs a restart: $why" "run \`packhouse up\`, which performs a rolling restart"
 	printf 'process %s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" \
 		"$(date -d "@$(stat -c %Y "/proc/$pid")" '+%F %T')" "$(version_of "$pid")"
 }
 
 look_at_writes() {
 	[ "$(metric_of "$1" packhouse_storage_poisoned)" != 1 ] ||
-		problem "the disk of $1 has failed to store something" \
-			"look at the kernel's log; replace the disk, or restart the daemon"
+		problem "a write to the disk of $1 has failed" \
+			"check the kernel log, then replace the disk or restart the storage daemon"
 }
 
 look_at_processes() {
@@ -128,11 +128,11 @@ look_at_keeper() {
 	local lacking mode
 	runs_keeper && lacking=$(metric_of metadb packhouse_keeper_partitions_lacking) || return 0
 	((${lacking:-0} == 0)) ||
-		problem "$lacking of 16384 partitions lack a copy" \
-			"it is made by itself; if the number does not fall, a disk is missing or full"
+		problem "$lacking of 16384 partitions are under-replicated" \
+			"the keeper repairs them automatically; if the number does not fall, a disk is missing or full"
 	mode=$(metric_of metadb packhouse_keeper_mode)
-	((${mode:-0} == 0)) || hint "nobody can change anything: the registry is in read-only or maintenance mode" \
-		"a site administrator ends it in a browser, at /admin"
+	((${mode:-0} == 0)) || hint "writes are disabled: the registry is in read-only or maintenance mode" \
+		"a site administrator can end this mode in the web UI, at /admin"
 }
 
 # look_at_disks: also at those of other machines
@@ -149,17 +149,17 @@ look_at_disks() {
 	nodes=${said##*$'\n'} # after any warnings about settings
 	echo "nodes $nodes"
 	while IFS=$'\t' read -r name said; do
-		[[ " ${known[*]} " = *" $name "* ]] || problem "$name is silent" "start it on its machine"
+		[[ " ${known[*]} " = *" $name "* ]] || problem "$name is unreachable" "start it on its host"
 	done < <(jq -r '.nodes[] | select((.heard or .state == "out") | not) | [.name, ""] | @tsv' <<<"$nodes")
 	while IFS=$'\t' read -r name said; do
-		hint "$name is $said % full" "\`packhouse up --disk DIR\` adds a disk; or delete what nobody needs"
+		hint "$name is $said% full" "add a disk with \`packhouse up --disk DIR\`, or delete unused images"
 	done < <(jq -r '.nodes[] | select(.bytes > 0 and .used_bytes / .bytes > 0.85) |
 		[.name, (.used_bytes * 100 / .bytes | floor)] | @tsv' <<<"$nodes")
 	said=$(jq -r '.lost_blobs // 0' <<<"$nodes")
 	[ "$said" = 0 ] || problem "lost layers: $said. Images that use them cannot be pulled" \
-		"push those images again; see \"A layer is lost\" in the manual (troubleshooting.md)"
+		"push those images again; see \"Lost layers\" in the manual (troubleshooting.md)"
 	said=$(jq -r '.out_held_by // .moves.why_not // empty' <<<"$nodes")
-	[ -z "$said" ] || problem "$said" "\`packhouse nodes\`"
+	[ -z "$said" ] || problem "$said" "see \`packhouse nodes\`"
 	said=$(jq -r '[.nodes[] | select(.enlarged).name] | join(" ")' <<<"$nodes")
 	[ -z "$said" ] || hint "the disk of ${said// /, } has grown, but its share of the data has not" \
 		"\`packhouse nodes admit $said\` rebalances the data by the new size"
@@ -213,8 +213,8 @@ look_at_places() {
 		devices+=("$("${as_owner[@]}" stat -L -c %d "$dir/data/$name" 2>/dev/null)")
 	done
 	((${#known[@]} < 2)) || (($(printf '%s\n' "${devices[@]}" | sort -u | wc -l) > 1)) ||
-		hint "all copies are on one disk, and would be lost with it" \
-			"give each its own: \`packhouse up --disk DIR --disk DIR --disk DIR\`"
+		hint "all replicas are on one disk and would be lost together" \
+			"use one disk per storage daemon: \`packhouse up --disk DIR --disk DIR --disk DIR\`"
 }
 
 # as_objects WORDS LINE…: a list of objects with these keys
@@ -248,14 +248,15 @@ print_status() {
 	} | align
 	jq -r 'def gib: . / 1073741824 * 10 | round / 10 | tostring + " GiB";
 		if .nodes then [""], ["DISK", "STATE", "USED", "SIZE", "ZONE"], (.nodes[] |
-			[.name, if .heard then .state else "silent" end, (.used_bytes | gib), (.bytes | gib), .zone])
+			[.name, if .heard then .state else "unreachable" end, (.used_bytes | gib), (.bytes | gib),
+			.zone])
 		else empty end | @tsv' <<<"$nodes" | align
-	jq -r 'select(.nodes) | "\(.replicas) copies of each layer" +
-		if .lost_blobs > 0 then " that is not lost" else "" end, (select(any(.nodes[]; .shares_filesystem)) |
-		"Daemons that share a file system each show a part of its free space.")' <<<"$nodes"
-	[ ${#problems[@]} -eq 0 ] || print_findings "Something is wrong:" "${problems[@]}"
-	[ ${#hints[@]} -eq 0 ] || print_findings "Worth doing:" "${hints[@]}"
-	[ ${#problems[@]} -gt 0 ] || printf '\nAll is well.\n'
+	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
+		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
+		| "Daemons that share a file system each show a part of its free space.")' <<<"$nodes"
+	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
+	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
+	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'
 }
 
 # is_saved: by `packhouse backup`, or by an archive of all changes
@@ -287,7 +288,7 @@ look_at_all() {
 		! runs_keeper || start_check look_at_forges
 		is_joined || is_saved || start_check look_at_backup
 	else
-		start_check problem "it does not run" "\`packhouse up\` starts it"
+		start_check problem "the registry is not running" "start it with \`packhouse up\`"
 	fi
 	finish_checks
 }

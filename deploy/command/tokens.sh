@@ -5,7 +5,7 @@ token_list() {
 	local path=admin/tokens
 	[ $# -eq 0 ] || path=admin/users/$(escaped "$1")/authorizations
 	ask_all "$path"
-	show_list 'ID LOGIN NOTE SCOPES ENDS-WITH LAST-USED STATE' "[.id, (.user.login // \"${1-}\"), .note,
+	show_list 'ID USERNAME NOTE SCOPES ENDS-WITH LAST-USED STATE' "[.id, (.user.login // \"${1-}\"), .note,
 		(.scopes | join(\",\")), .token_last_eight, (.last_used_at // \"never\"), .state]"
 }
 
@@ -19,11 +19,11 @@ token_add() {
 	body=$(json_of "note=${flag[note]-packhouse token add}" "expires_at=$expires")
 	body=$(jq -c --arg scopes "${flag[scope]-write:packages}" '. + {scopes: ($scopes | split("\n"))}' <<<"$body")
 	ask POST "admin/users/$(escaped "$1")/authorizations" "$body"
-	[ -n "${flag[json]-}" ] || say "the token of $1, which nobody can show again:"
+	[ -n "${flag[json]-}" ] || say "created a token for $1; it is shown only once:"
 	show_done "$(jq -r .token <<<"$answer")"
 }
 
 token_revoke() {
 	ask DELETE "admin/tokens/$(escaped "$1")"
-	show_done "token $1 is revoked"
+	show_done "revoked token $1"
 }

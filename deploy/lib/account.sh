@@ -57,21 +57,20 @@ check_folder() {
 	while [ -n "$rest" ]; do
 		part=$part/${rest%%/*}
 		[ -e "$part" ] || [ -L "$part" ] || break # from here on deploy/up makes it
-		[ -d "$part" ] || die "$part is not a folder: choose another one with --dir"
+		[ -d "$part" ] || die "$part is not a directory: choose another path with --dir"
 		"${as_owner[@]}" test -x "$part" ||
-			die "user $owner, as whom the cluster runs, may not enter $part, so it cannot use $path:" \
-				"choose another folder (--dir /srv/packhouse) or open that one (chmod o+x $part)"
+			die "cannot use $path because the cluster's user, $owner, has no permission to enter $part:" \
+				"choose another directory (--dir /srv/packhouse) or grant access (chmod o+x $part)"
 		last=$part
 		[[ $rest = */* ]] || break
 		rest=${rest#*/}
 	done
 	probe=$(mktemp -d "$last/.packhouse-XXXXXX" 2>/dev/null) ||
-		die "user $(id -un) cannot make anything in $last: choose another folder with --dir"
+		die "user $(id -un) cannot create files in $last: choose another directory with --dir"
 	printf '#!/bin/sh\n' >"$probe/program" && chmod 755 "$probe/program" && "$probe/program" 2>/dev/null
 	rest=$?
 	rm -rf "$probe"
-	((rest == 0)) || die "$last is full or mounted so that no program may run there (noexec):" \
-		"choose another folder with --dir"
+	((rest == 0)) || die "$last is full, or is mounted with noexec: choose another directory with --dir"
 }
 
 # Refuses a folder that holds something else than a cluster.
@@ -82,7 +81,8 @@ check_is_ours() {
 		case ${file##*/} in
 		'*' | '.[!.]*' | .lock | run | log | data | bin) ;; # an interrupted first start leaves these
 		packhouse.env) ;; # with the password of a database in data/postgres
-		*) die "$1 is not empty and no cluster of Packhouse: choose another folder with --dir" ;;
+		*) die "$1 is not empty and does not contain a Packhouse cluster: choose another directory with" \
+			"--dir" ;;
 		esac
 	done
 }
@@ -90,10 +90,10 @@ check_is_ours() {
 # Makes the cluster's folders. They belong to the account, but for the programs: root runs these, too, and a process
 # that was taken over must not be able to replace them.
 make_folders() {
-	mkdir -p "$dir" || die "cannot make the folder $dir"
+	mkdir -p "$dir" || die "cannot create the directory $dir"
 	local sub
 	for sub in run log data bin; do
-		[ -d "$dir/$sub" ] || mkdir -p "$dir/$sub" || die "cannot make the folder $dir/$sub"
+		[ -d "$dir/$sub" ] || mkdir -p "$dir/$sub" || die "cannot create the directory $dir/$sub"
 	done
 	if [ $EUID = 0 ]; then
 		chown packhouse:packhouse "$dir"/{run,log,data}

@@ -10,10 +10,10 @@ options_given=()   # the same in command-line order, as --NAME=VALUE or --NAME
 words=()           # the operands
 usage_line=
 
-# refuse_words MESSAGE: exits with a usage error
+# refuse_words MESSAGE…: exits with a usage error
 refuse_words() {
 	[[ $usage_line != *'[OPTION]'* ]] || usage_line+=' (--help lists the options)'
-	die "$1; usage: $usage_line"
+	die "$*; usage: $usage_line"
 }
 
 # looks_like_option WORD: "-", "-5" and "- some text" do not. proto/settings/args.c has the same rule.
@@ -67,7 +67,7 @@ check_operands() {
 	most=${#metavars[@]}
 	[[ ${metavars[${#words[@]}]-} != [[:upper:]]* ]] || refuse_words "${metavars[${#words[@]}]%…} is missing"
 	if [[ $rest = *…* ]]; then
-		((${#words[@]} <= 99)) || refuse_words "give at most 99 arguments at a time"
+		((${#words[@]} <= 99)) || refuse_words "too many arguments: the maximum is 99"
 	elif ((${#words[@]} > most)); then
 		refuse_words "unexpected argument ${words[most]}"
 	fi

@@ -28,7 +28,7 @@ check_programs() {
 	local path
 	for path in "${program_paths[@]}"; do
 		[ -x "$build_dir/$path" ] ||
-			die "$build_dir/$path is missing: build first ($up without --no-build)"
+			die "$build_dir/$path is missing: run $up without --no-build to build it"
 	done
 }
 

@@ -51,7 +51,7 @@ die() {
 check_path_letters() {
 	case $1 in
 	*[!A-Za-z0-9/._+@%=,-]*)
-		die "$1: a path may hold only letters, digits and /._+@%=,- here: choose another with --dir"
+		die "$1: the path may contain only letters, digits and /._+@%=,- (choose another with --dir)"
 		;;
 	esac
 }

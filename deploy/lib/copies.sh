@@ -14,5 +14,5 @@ await_copies() {
 		write_options
 		die "--replicas $copies: ${said#packhouse-metadb: nodes: }"
 	fi
-	say "there will soon be $copies copies of each chunk"
+	say "the replica count is set to $copies; the keeper adjusts existing data in the background"
 }

@@ -55,12 +55,13 @@ settle_disks() {
 			unset 'disk[$name]'
 			[ -n "${given[storage]+x}" ] || option[storage]=$((option[storage] - 1))
 		else
-			die "--no-disk $folder: no storage daemon is on it${disk[*]:+; there are ${disk[*]}}"
+			die "--no-disk $folder: no storage daemon uses this disk${disk[*]:+; the disks are ${disk[*]}}"
 		fi
 	done
 	if ((${#disk[@]} > option[storage])); then
-		[ -z "${given[storage]+x}" ] || complain_of storage "each of the ${#disk[@]} disks has a daemon:" \
-			"take back one that is to go with --no-disk DIR: ${disk[*]}"
+		[ -z "${given[storage]+x}" ] ||
+			complain_of storage "each of the ${#disk[@]} disks needs its own storage daemon; to remove a" \
+				"disk, use --no-disk with one of: ${disk[*]}"
 		option[storage]=${#disk[@]}
 	fi
 	check_number storage "$(least_number)" 64
@@ -70,13 +71,14 @@ settle_disks() {
 check_disk() {
 	local other device
 	check_path_letters "$1"
-	[ -d "$1" ] || die "--disk $1: there is no such folder; mount the disk first"
-	[ -w "$1" ] || die "--disk $1: user $(id -un) cannot make anything there"
-	"${as_owner[@]}" test -x "$1" || die "--disk $1: user $owner, as whom the cluster runs, may not enter it"
+	[ -d "$1" ] || die "--disk $1: the directory does not exist; mount the disk first"
+	[ -w "$1" ] || die "--disk $1: user $(id -un) cannot write to this directory"
+	"${as_owner[@]}" test -x "$1" ||
+		die "--disk $1: the cluster's user, $owner, has no permission to enter this directory"
 	device=$(stat -c %d "$1")
 	for other in / "${disk[@]}"; do
 		[ "$other" != "$1" ] && [ "$(stat -c %d "$other" 2>/dev/null)" = "$device" ] || continue
-		say "--disk $1 is on the same disk as $other: both fail together"
+		say "warning: --disk $1 is on the same disk as $other, so one disk failure would affect both"
 		break
 	done
 }
@@ -114,17 +116,17 @@ has_folder() {
 }
 
 die_without_disk() {
-	die "$1 does not run, because $(link_of "$1") is not there: mount its disk. If that is dead, mount an" \
-		"empty one, remove $dir/data/$1, and the next $up makes its copies anew"
+	die "$1 cannot start because $(link_of "$1") is missing: mount its disk. If the disk has failed, mount an" \
+		"empty one, remove $dir/data/$1 and run $up; the keeper then rebuilds the replicas"
 }
 
 make_daemon_folder() {
 	local name=$1 folder
 	if [ -z "${disk[$name]-}" ] || "${as_owner[@]}" test -e "$dir/data/$name"; then
-		"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/$name" || die "cannot make $dir/data/$name"
+		"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/$name" || die "cannot create $dir/data/$name"
 		return
 	fi
-	folder=$(mktemp -d "${disk[$name]}/$name.XXXXXX") || die "cannot make a folder in ${disk[$name]}"
+	folder=$(mktemp -d "${disk[$name]}/$name.XXXXXX") || die "cannot create a directory in ${disk[$name]}"
 	[ "$(id -u)" != 0 ] || chown "$owner_file" "$folder"
-	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot make $dir/data/$name"
+	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot create $dir/data/$name"
 }

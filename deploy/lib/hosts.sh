@@ -79,17 +79,17 @@ settle_hosts() {
 	local address=${given[hosts]-} key port before=${setting[keeper.bind]-} keepers=,${setting[keeper.announce]-},
 	[ -n "${given[hosts]+x}" ] || return 0
 	if [ -z "$address" ]; then
-		! is_joined || complain_of hosts "this host has joined others: \`packhouse leave\`"
+		! is_joined || complain_of hosts "this host has joined a registry; use \`packhouse leave\` to remove it"
 		for key in storage.bind keeper.bind keeper.announce storage.zone; do
 			unset "setting[$key]"
 		done
 		return
 	fi
 	is_own_address "$address" ||
-		complain_of hosts "give an address of this machine at which other hosts reach it: $(list_reachable)"
+		complain_of hosts "expected an address of this machine that other hosts can reach: $(list_reachable)"
 	is_joined || [ -n "${setting[database.url]-}" ] || [ -n "$(pg_socket_folder)" ] ||
-		complain_of hosts "$dir is too long a path for the socket of PostgreSQL, without which no host can be" \
-			"let in"
+		complain_of hosts "the path $dir is too long for PostgreSQL's Unix socket, which is required to add" \
+			"hosts"
 	port=${setting[keeper.bind]-}
 	port=${port##*:}
 	port=${port:-$(free_keeper_port)}
@@ -125,11 +125,10 @@ check_cut_off() {
 	[ -n "$hosts_before" ] && [ -z "${option[hosts]}" ] && ! is_joined || return 0
 	process_runs postgres || has_own_database || list_noted | grep -qv ' out ' || return 0
 	list=$(settle_postgres && use_registry_database && list_joined) ||
-		die "--hosts '': other hosts may belong to this registry, and its database does not say which:" \
-			"start it first with \`$up\`"
+		die "--hosts '': cannot check for other hosts because the database is not responding; run \`$up\` first"
 	[ -z "$list" ] ||
-		die "--hosts '' would cut off ${list//$'\n'/, }: say \`packhouse leave\` there first, or" \
-			"\`packhouse leave HOST\` here if it is lost"
+		die "--hosts '' would disconnect ${list//$'\n'/, }: first run \`packhouse leave\` on each of these" \
+			"hosts, or \`packhouse leave HOST\` here for a host that is lost"
 }
 
 # leave_address: the others do not reach this host before they know its new address, so nothing here waits for them. One
@@ -137,15 +136,15 @@ check_cut_off() {
 leave_address() {
 	[ -n "${option[hosts]}" ] && [ "$hosts_before" != "${option[hosts]}" ] && ! is_joined &&
 		{ [ -n "$hosts_before" ] || list_noted | grep -q ' joined '; } && any_process_runs || return 0
-	say "other hosts reach this one at ${option[hosts]} from now on: everything here is started anew. Those that" \
-		"know another address: \`packhouse invite --again\`"
+	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still use" \
+		"another address need an invitation from \`packhouse invite --again\`"
 	stop_cluster
 }
 
 # check_joined: refuses what somebody has written into DIR/packhouse.options
 check_joined() {
 	check_number joined 0 99
-	[[ ${option[keeper]} = yes || ${option[keeper]} = no ]] || complain_of keeper "yes or no"
+	[[ ${option[keeper]} = yes || ${option[keeper]} = no ]] || complain_of keeper "expected yes or no"
 }
 
 # learn_keepers: of hosts that have joined with one. Storage daemons announce themselves to all of them.
@@ -157,7 +156,7 @@ learn_keepers() {
 		[[ $place =~ ^[]0-9A-Fa-f.:[]+:[0-9]+$ ]] && ! is_loopback "$place" &&
 			[[ ,$known_now, != *",$place,"* ]] || continue
 		known_now+=,$place
-		say "storage daemons get to know the keeper at $place"
+		say "adding the keeper at $place to keeper.announce"
 	done < <(query "SELECT split_part(place, ' ', 3) FROM keeper ORDER BY 1" 2>/dev/null)
 	setting[keeper.announce]=${known_now#,}
 }
@@ -205,21 +204,21 @@ admit_disks() {
 	for name in "${daemons[@]}"; do
 		grep -qF "\"name\":\"$name\"" <<<"$list" || continue
 		tr '{' '\n' <<<"$list" | grep -F "\"name\":\"$name\"" | grep -qF "\"host\":\"$host\"" ||
-			said=$(run_nodes set "$name" "host=$host") || die "$name has no host: $said"
+			said=$(run_nodes set "$name" "host=$host") || die "cannot record the host of $name: $said"
 		! tr '{' '\n' <<<"$list" | grep -F "\"name\":\"$name\"" | grep -qF '"state":"waiting"' ||
 			waiting+=("$name")
 	done
 	is_joined && ((${#waiting[@]} > 0)) || return 0 # the first host's are in cluster.daemons
-	said=$(run_nodes admit "${waiting[@]}") || die "the registry does not admit ${waiting[*]}: $said"
-	say "admitted: ${waiting[*]}. They get their share of the data while everything runs on"
+	said=$(run_nodes admit "${waiting[@]}") || die "cannot admit ${waiting[*]}: $said"
+	say "admitted ${waiting[*]}; rebalancing continues in the background"
 }
 
 say_how_it_helps() {
 	cat <<-TEXT
 
-		This host has joined as $(host_name). Here run: $(
+		This host has joined as $(host_name). Its processes: $(
 			list_process_names | sort -V | paste -sd , | sed 's/,/, /g; s/metadb/keeper/')
 	TEXT
-	((option[gateways] == 0)) || echo "Its gateways serve $(url_for_users)"
-	echo "\`packhouse nodes\` lists the disks of all hosts; \`packhouse leave\` takes this one out again."
+	((option[gateways] == 0)) || echo "Its gateways listen at $(url_for_users)"
+	echo "\`packhouse nodes\` lists the disks of all hosts; \`packhouse leave\` removes this host."
 }

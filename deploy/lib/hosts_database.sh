@@ -44,7 +44,7 @@ pg_hosts() {
 make_database_certificate() {
 	local file=$dir/data/keys/postgres
 	serves_hosts && ! "${as_owner[@]}" test -s "$file.crt" || return 0
-	"${as_owner[@]}" mkdir -p -m 0700 "${file%/*}" || die "cannot make ${file%/*}"
+	"${as_owner[@]}" mkdir -p -m 0700 "${file%/*}" || die "cannot create ${file%/*}"
 	run_logged openssl openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 7300 \
 		-subj "/CN=Packhouse database" -keyout "$file.key" -out "$file.new" || die_with_log openssl "failed"
 	"${as_owner[@]}" mv "$file.new" "$file.crt" || die "cannot write $file.crt"
@@ -53,7 +53,7 @@ make_database_certificate() {
 # as_superuser DATABASE: runs the statements of stdin; none of them is in a log or among arguments
 as_superuser() {
 	[ -n "$(pg_socket_folder)" ] ||
-		die "$dir is too long a path for the socket of PostgreSQL, without which no host can be let in"
+		die "the path $dir is too long for PostgreSQL's Unix socket, which is required to add hosts"
 	(cd "$dir" && exec "${as_owner[@]}" env -i "${clean_environment[@]}" "$pg_bin/psql" -XqAt \
 		-v ON_ERROR_STOP=1 -h "$(pg_socket_folder)" -p "${ports[postgres]}" -U postgres -d "$1" 9>&-)
 }
@@ -61,7 +61,7 @@ as_superuser() {
 # make_host_role: what all roles of hosts have in common
 make_host_role() {
 	serves_hosts || return 0
-	as_superuser postgres <<-SQL >/dev/null || die "PostgreSQL cannot let other hosts in"
+	as_superuser postgres <<-SQL >/dev/null || die "cannot create the PostgreSQL role for other hosts"
 		SET client_min_messages = error;
 		BEGIN;
 		SELECT pg_advisory_xact_lock(1885430635, 90);
@@ -172,7 +172,7 @@ keep_host_roles() {
 		FROM pg_authid WHERE rolname LIKE '${host_role}\\_%' AND (NOT rolcanlogin OR rolvaliduntil > now())
 		ORDER BY rolname;
 	SQL
-	) || die "PostgreSQL does not say which hosts it lets in"
+	) || die "cannot read the roles of other hosts from PostgreSQL"
 	[ "$roles" = "$(list_noted)" ] || install_owned "$dir/data/keys/hosts" <<<"$roles"
 }
 

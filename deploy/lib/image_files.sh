@@ -61,14 +61,14 @@ make_packages_layer() {
 	local file
 	mkdir -p "$1"/{etc/ssl/certs,usr/{bin,sbin,lib,lib64},var/lib/dpkg/status.d,tmp,proc,sys,dev} || exit 1
 	ln -s usr/bin usr/sbin usr/lib usr/lib64 "$1"
-	say "fetching Debian's packages"
+	say "downloading Debian packages"
 	fetch_packages "$root/build/debs" >"$work/files" ||
 		{ renew_lists && fetch_packages "$root/build/debs" >"$work/files"; } ||
 		die "apt-get could not download the packages"
 	while read -r file; do
 		unpack_package "$file" "$1" || die "could not unpack $file"
 	done <"$work/files"
-	(cd "$1" && settle_root) || die "could not put the packages' files in order"
+	(cd "$1" && settle_root) || die "could not prepare the image's root file system"
 	chmod 1777 "$1/tmp"
 	check_libraries "$1"
 }
@@ -88,7 +88,6 @@ check_libraries() {
 	for library in $(find "$1/usr" -type f \( -name '*.so*' -o -path '*/bin/*' \) -exec readelf -d {} + \
 		2>/dev/null | sed -nE 's/.*\(NEEDED\).*\[(.*)\]/\1/p' | sort -u); do
 		[ -n "$(find "$1/usr/lib" "$1/usr/lib64" -name "$library" -print -quit)" ] ||
-			die "$library is in none of the packages that the image is made of: add its package to" \
-				"deploy/packages/image"
+			die "none of the image's packages contains $library: add its package to deploy/packages/image"
 	done
 }

@@ -28,9 +28,9 @@ settle_keys() {
 # make_keys: what is missing of the keeper's keys, and of the word by which it believes new daemons
 make_keys() {
 	local folder=$dir/data/keys
-	"${as_owner[@]}" mkdir -p -m 0700 "$folder" || die "cannot make the folder $folder"
+	"${as_owner[@]}" mkdir -p -m 0700 "$folder" || die "cannot create the directory $folder"
 	keeper_key=$(run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$folder/metadb") ||
-		die "could not make the keeper's keys in $folder"
+		die "could not generate the keeper's key pair in $folder"
 	! is_joined || keeper_key=$("${as_owner[@]}" cat "$folder/keepers") || die "cannot read $folder/keepers"
 	make_token
 }
@@ -48,7 +48,7 @@ make_gateway_keys() {
 		"${as_owner[@]}" test -e "$file" ||
 			run_clean "$dir/bin/packhouse-metadb" key add "$(name_for_others "gateway-$i")" \
 				"--config=$dir/packhouse.conf" \
-				"--cluster.key_file=$file" || die "could not make the keys of gateway-$i"
+				"--cluster.key_file=$file" || die "could not generate the key pair of gateway-$i"
 	done
 }
 
@@ -115,7 +115,7 @@ bring_keys() {
 		unset "ports[metadb]"
 	fi
 	settle_ports metadb
-	say "storage daemons get keys, one after the other"
+	say "enabling cluster keys on one storage daemon at a time"
 	write_config
 	start_cluster
 	until_keys=()
@@ -124,13 +124,14 @@ bring_keys() {
 # only_ours_join: does the registry know no storage daemons but those of deploy/up?
 only_ours_join() {
 	local list
-	list=$(list_nodes) || die "the registry does not say which storage daemons it has: $(run_nodes)"
+	list=$(list_nodes) || die "cannot list the storage daemons: $(run_nodes)"
 	! cut -d ' ' -f 1 <<<"$list" | grep -vxF "$(printf '%s\n' "${known[@]}")" >/dev/null
 }
 
 # public_key FILE: of the pair in it, which is made if there is none
 public_key() {
-	run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$1" || die "there is no key in $1"
+	run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$1" ||
+		die "cannot read or generate the key pair in $1"
 }
 
 # only_ours_run: has the registry neither storage daemons nor keepers elsewhere?
@@ -157,7 +158,8 @@ is_key_known() {
 
 # begin_keeper_key: the next key is made, and with it another word by which new daemons are believed
 begin_keeper_key() {
-	! is_joined || die "--new-keeper-key: say this on the first host; this one gets the key by an invitation"
+	! is_joined || die "--new-keeper-key: run this on the first host; this host receives the new key through" \
+		"\`packhouse invite --again\`"
 	"${as_owner[@]}" rm -f "$dir/data/keys/token"
 	make_token
 	public_key "$dir/data/keys/metadb.next" >/dev/null # at last: where it is, nothing of this is done again
@@ -183,13 +185,13 @@ change_keeper_key() {
 	start_cluster
 	if ! only_ours_run; then
 		if [ $begun = yes ] || ! is_key_known "$file.next"; then
-			say "the keeper has its old key until all storage daemons know the next one: go on as" \
-				"\"A keeper's key\" in deploy/docs/keys.md has it"
+			say "the keeper continues to use its old key until all storage daemons know the new one; see" \
+				"deploy/docs/keys.md for the remaining steps"
 			return
 		fi
 		is_joined || revoke_keeper_key "$file"
 	fi
-	say "the keeper gets another key"
+	say "switching the keeper to its new key"
 	! is_joined || stop_processes TERM 20 metadb # its settings stay as they are, so nothing else would restart it
 	"${as_owner[@]}" mv "$file.next" "$file" || die "cannot replace $file"
 	is_joined || keeper_key=$next
@@ -200,7 +202,7 @@ revoke_keeper_key() {
 	local old
 	old=$(public_key "$1") || exit
 	run_clean "$dir/bin/packhouse-metadb" key revoke "$old" "--config=$dir/packhouse.conf" \
-		"--cluster.key_file=$1.next" || die "the keeper's old key could not be revoked"
+		"--cluster.key_file=$1.next" || die "could not revoke the keeper's old key"
 }
 
 # close_open_port: nobody without keys is left
@@ -212,6 +214,6 @@ close_open_port() {
 
 say_what_keys_do() {
 	[ "${option[keys]}" = no ] && is_reachable || return 0
-	say "WARNING: any program that reaches the storage daemons' ports may read, write and delete layers:" \
-		"give this cluster keys with $up --keys"
+	say "WARNING: cluster keys are disabled, so any program that can reach the storage daemons' ports can read," \
+		"write and delete layers; enable them with $up --keys"
 }

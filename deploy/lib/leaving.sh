@@ -40,7 +40,7 @@ check_leaving() {
 }
 
 refuse_leaving() {
-	die "${leaving[*]} cannot leave: ${1#packhouse-metadb: nodes: }"
+	die "cannot remove ${leaving[*]}: ${1#packhouse-metadb: nodes: }"
 }
 
 # have_joined: do all that are wanted take part, and are those heard that are to leave?
@@ -78,7 +78,8 @@ end_daemon() {
 		aside=$folder.left-$(date +%Y%m%d-%H%M%S)
 		stop_processes TERM 60 "$name"
 		"${as_owner[@]}" mv "$folder" "$aside" 2>/dev/null
-		say "$name has left. Its disk did not say that it is empty, so delete it yourself: $aside"
+		say "$name was removed, but its data directory could not be confirmed to be empty; delete it" \
+			"manually: $aside"
 	fi
 	rm -f "$dir/run/$name.started" "$dir/run/$name.leaves"
 }
@@ -87,12 +88,13 @@ end_daemon() {
 await_left() {
 	local list told=0 last=
 	exec 9>&-
-	while list=$(list_left) || die "${leaving[*]} have not left yet: another $up goes on from here"; do
+	while list=$(list_left) || die "cannot check the removal of ${leaving[*]}: run $up again to continue"; do
 		[ -n "$list" ] || break
 		! grep -qE '^[^ ]+ [a-z]+ false' <<<"$list" ||
-			die "${leaving[*]}: somebody wants them to stay; another $up begins anew"
+			die "the removal of ${leaving[*]} was canceled by another command; run $up to start it again"
 		if [ "$list" != "$last" ] && ((SECONDS - told >= 10)); then
-			say "places left: $(awk '{ printf "%s%s %d", (NR > 1 ? ", " : ""), $1, $5 }' <<<"$list")"
+			say "partitions left to move:" \
+				"$(awk '{ printf "%s%s %d", (NR > 1 ? ", " : ""), $1, $5 }' <<<"$list")"
 			told=$SECONDS last=$list
 		fi
 		sleep 1
@@ -105,14 +107,14 @@ let_leave() {
 	local name names marks list said begin=$SECONDS
 	((${#leaving[@]} > 0)) || return 0
 	if [[ $(read_private metadb /readyz) = *"packhouse-metadb adopt"* ]]; then
-		say "${leaving[*]} will leave when the database is confirmed: packhouse-metadb adopt," \
-			"then $up again"
+		say "${leaving[*]} cannot be removed until the database is confirmed: run \`packhouse adopt\`, then" \
+			"$up again"
 		return
 	fi
 	until have_joined || ((SECONDS - begin >= 60)); do
 		sleep 1
 	done
-	list=$(list_left) || die "${leaving[*]} cannot leave now: $(run_nodes)"
+	list=$(list_left) || die "cannot remove ${leaving[*]} now: $(run_nodes)"
 	mapfile -t names < <(cut -d ' ' -f 1 <<<"$list")
 	if [ -n "$list" ]; then
 		marks=("${names[@]/#/$dir/run/}")
@@ -124,7 +126,7 @@ let_leave() {
 			write_options
 			refuse_leaving "$said"
 		fi
-		say "copies are made elsewhere before these leave: ${names[*]}"
+		say "moving replicas to other storage daemons before removing ${names[*]}"
 		[ "$want_wait" = yes ] || return 0
 		await_left
 	fi
@@ -177,9 +179,10 @@ keep_wanted() {
 	local name list said
 	for name in "${daemons[@]}"; do
 		[ -e "$dir/run/$name.leaves" ] || continue
-		list=$(list_nodes) || die "the registry does not say whether $name has left: $(run_nodes)"
+		list=$(list_nodes) || die "cannot check whether $name was removed: $(run_nodes)"
 		if grep -q "^$name " <<<"$list"; then
-			said=$(run_nodes keep "$name") || die "$name cannot stay: ${said#packhouse-metadb: nodes: }"
+			said=$(run_nodes keep "$name") ||
+				die "cannot cancel the removal of $name: ${said#packhouse-metadb: nodes: }"
 			rm -f "$dir/run/$name.leaves"
 		else
 			end_daemon "$name"

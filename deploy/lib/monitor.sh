@@ -29,12 +29,13 @@ check_monitor() {
 	local address=${option[monitor]%:*} port=${option[monitor]##*:}
 	[ -n "${option[monitor]}" ] || return 0
 	[[ ${option[monitor]} = *:* ]] && is_number "$port" 1024 65000 ||
-		complain_of monitor "give an address and the first of some ports, as 192.0.2.10:9200"
+		complain_of monitor "expected an address and the first port of a range, such as 192.0.2.10:9200"
 	address=${address#[}
 	address=${address%]}
 	! grep -qxF -e "$(plain_address "$address")" <<<"$(list_own_addresses)" || return 0
 	[ -z "${given[monitor]+x}" ] || complain_of monitor "this machine has no address $address"
-	say "--monitor ${option[monitor]}: this machine has no address $address now; another $up tries again"
+	say "--monitor ${option[monitor]}: this machine has no address $address at the moment; the next $up will try" \
+		"again"
 	monitor_waits=yes
 }
 
@@ -55,7 +56,7 @@ check_monitor_ports() {
 	monitored
 	for i in "${names[@]}"; do
 		port=$(monitor_port "$i")
-		! port_is_lost "$port" || complain_of monitor "port $port, wanted for $i, is $(name_holder "$port")"
+		! port_is_lost "$port" || complain_of monitor "port $port, needed for $i, is $(name_holder "$port")"
 	done
 }
 

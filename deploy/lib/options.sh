@@ -29,39 +29,37 @@ usage_up() {
 	cat <<TEXT
 usage: $up [OPTION]...
 
-Installs what is missing, builds, and starts a Packhouse cluster on this machine: a private PostgreSQL, the keeper,
-storage daemons and gateways. Run again it brings the cluster to this build and to what is given now, beside the options
-given before: it starts what does not run, and restarts what has to be, one by one, without a failed push or pull.
+Installs missing packages, builds Packhouse, and starts a cluster on this machine: a private PostgreSQL server, the
+keeper, storage daemons and gateways. The options that define the cluster are saved, so later runs need only the
+changes. On a running cluster, it starts stopped processes and applies the new build and options in a rolling restart,
+without failing a push or pull.
 
-  --dir DIR        folder of the cluster: data, logs, pid files (./var)
-  --port N         port of the first gateway; the next ones take the next ports (5000)
-  --bind ADDR      addresses the gateways serve, separated by commas (localhost: 127.0.0.1 and ::1)
-  --storage N      storage daemons (3). When the cluster runs, new ones join and get their share of the data; those that
-                   are too many are emptied, which may take long, and leave
-  --disk DIR       one of them stores its data on the disk that is mounted at DIR; repeated: a disk for each. Without:
-                   all are in the cluster's folder, and fail together. --no-disk DIR: this one leaves
-  --replicas N     copies of each chunk; 0: three, or as many as there are daemons (0). When the cluster runs, more are
-                   made first
-  --gateways N     gateways (1)
-  --workers N      worker processes of each gateway (2)
-  --tls            the gateways speak TLS, with a certificate made here; --no-tls: they do so no longer
-  --keys           storage daemons listen only to processes of the cluster; --no-keys: to every program. Without: a
-                   cluster gets keys when storage.bind or keeper.bind lets other machines in
-  --new-keeper-key the keeper gets another key; the others get theirs by themselves
-  --monitor A:PORT health and metrics of all processes also at this address of the machine, from this port on; /targets
-                   there lists them for Prometheus. --monitor '': only for this machine
-  --hosts ADDR     other hosts reach database, keeper and storage daemons at this address of the machine, with keys:
-                   \`packhouse invite\` lets one in. --hosts '': no longer, when all have left
-  --set KEY=VALUE  a setting of the programs, beside those set before; may be repeated. database.url=- is read from the
-                   standard input
-  --unset KEY      this setting has its default again
-  --build-dir DIR  where the programs are built (build/release)
-  --no-build       take the programs as they are in the build folder
-  --no-install     do not install packages
-  --no-wait        do not wait until storage daemons that leave are empty: another run goes on from there
-  --detach         return as soon as all is ready; without it: follow the logs, Ctrl-C stops all
+  --dir DIR        cluster directory, for data, logs and pid files (default: ./var)
+  --port N         port of the first gateway; further gateways use the following ports (default: 5000)
+  --bind ADDR      comma-separated addresses on which gateways listen (default: localhost, that is 127.0.0.1 and ::1)
+  --storage N      number of storage daemons (default: 3); a change rebalances the data, which can take a long time
+  --disk DIR       run a storage daemon on the disk mounted at DIR; repeatable (default: all data is in --dir)
+  --no-disk DIR    move the data off the disk mounted at DIR, then remove its storage daemon
+  --replicas N     replicas of each chunk (default: 0, which means 3, or one per storage daemon if there are fewer)
+  --gateways N     number of gateways (default: 1)
+  --workers N      worker processes per gateway (default: 2)
+  --tls            serve HTTPS with a certificate from a generated private CA
+  --no-tls         stop using the generated certificate
+  --keys           authenticate cluster processes with cluster keys (automatic once other machines can connect)
+  --no-keys        disable cluster keys, so that storage daemons accept requests from any program
+  --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
+  --monitor A:PORT also serve health checks and metrics at address A, on ports from PORT upward; '' turns this off
+  --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off once all have left
+  --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
+  --unset KEY      reset a setting to its default
+  --build-dir DIR  build directory (default: build/release)
+  --no-build       use the programs that are already in the build directory
+  --no-install     do not install missing Debian packages
+  --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
+  --detach         exit when the cluster is ready (default: follow the logs, and stop the cluster on Ctrl-C)
 
-$down [--dir DIR] [--purge] stops a cluster; --purge also removes its folder with all data.
+With --monitor, http://A:PORT/targets lists the metrics endpoints of all processes for Prometheus.
+$down [--dir DIR] [--purge] stops the cluster; --purge also deletes its directory and all data.
 TEXT
 }
 
@@ -112,7 +110,7 @@ parse_up_options() {
 take_setting() {
 	local key=${1%%=*} name
 	if [[ ${1,,} = database.url=- ]]; then
-		read -r name || [ -n "$name" ] || die "--set database.url=-: give the address on the standard input"
+		read -r name || [ -n "$name" ] || die "--set database.url=-: expected the URL on standard input"
 		set -- "$key=$name"
 	fi
 	key=${key,,}
@@ -135,7 +133,8 @@ read_options() {
 	while read_pair; do
 		case $name in
 		set)
-			is_setting_key "${value%%=*}" || die "$dir/packhouse.options: set=$value: write set=KEY=VALUE"
+			is_setting_key "${value%%=*}" ||
+				die "$dir/packhouse.options: set=$value: expected set=KEY=VALUE"
 			name=${value%%=*}
 			name=${name,,}
 			remember_setting "${key_of_alias[$name]-$name}" "${value#*=}"
@@ -146,8 +145,8 @@ read_options() {
 		daemons) mapfile -t known < <(tr ',' '\n' <<<"$value") ;;
 		disk) disk[${value%%=*}]=${value#*=} ;;
 		*)
-			die "$dir/packhouse.options: there is no option $name:" \
-				"remove the line, or use the version that wrote it"
+			die "$dir/packhouse.options: unknown option $name: remove the line, or use the version that" \
+				"wrote it"
 			;;
 		esac
 	done <"$dir/packhouse.options"
@@ -168,7 +167,7 @@ remember_setting() {
 write_options() {
 	local name
 	{
-		echo "# What $up was told of this cluster; a plain $up starts it like this again."
+		echo "# Saved options of this cluster. $up reuses them at every start."
 		for name in "${option_order[@]}"; do
 			# which versions before know only by their absence
 			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes) ]] ||
@@ -214,12 +213,12 @@ settle_options() {
 complain_of() {
 	local name=$1 from=
 	[ -n "${given[$name]+x}" ] || [ ! -f "$dir/packhouse.options" ] ||
-		from=" (from $dir/packhouse.options; another --$name replaces it)"
+		from=" (from $dir/packhouse.options; override it with --$name)"
 	die "--$name ${option[$name]}$from: ${*:2}"
 }
 
 check_number() {
-	is_number "${option[$1]}" "$2" "$3" || complain_of "$1" "give a number from $2 to $3"
+	is_number "${option[$1]}" "$2" "$3" || complain_of "$1" "expected a number from $2 to $3"
 	option[$1]=$((10#${option[$1]}))
 }
 
@@ -233,11 +232,11 @@ check_options() {
 	check_number workers 1 256
 	check_number replicas 0 8
 	((option[replicas] <= option[storage])) ||
-		complain_of replicas "more copies than storage daemons (${option[storage]})"
+		complain_of replicas "cannot have more replicas than storage daemons (${option[storage]})"
 	((option[port] + option[gateways] - 1 <= 65535)) ||
 		complain_of port "the last of ${option[gateways]} gateways would have a port above 65535"
-	[[ ${option[tls]} = yes || ${option[tls]} = no ]] || complain_of tls "yes or no"
-	[[ ${option[keys]} = yes || ${option[keys]} = no ]] || complain_of keys "yes or no"
+	[[ ${option[tls]} = yes || ${option[tls]} = no ]] || complain_of tls "expected yes or no"
+	[[ ${option[keys]} = yes || ${option[keys]} = no ]] || complain_of keys "expected yes or no"
 	check_bind
 	check_monitor
 }

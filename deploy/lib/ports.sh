@@ -58,9 +58,9 @@ name_holder() {
 	look_at_holders
 	pid=${holder[${listening[$1]}]-}
 	if [ -n "$pid" ]; then
-		echo "taken by $(cat "/proc/$pid/comm" 2>/dev/null) (process $pid)"
+		echo "in use by $(cat "/proc/$pid/comm" 2>/dev/null) (process $pid)"
 	else
-		echo "taken by another program"
+		echo "in use by another program"
 	fi
 }
 
@@ -78,7 +78,7 @@ read_ports() {
 	local name value
 	[ -f "$dir/packhouse.ports" ] || return 0
 	while read_pair; do
-		is_number "$value" 1 65535 || die "$dir/packhouse.ports: $name=$value: no port"
+		is_number "$value" 1 65535 || die "$dir/packhouse.ports: $name=$value: not a valid port number"
 		ports[$name]=$((10#$value))
 	done <"$dir/packhouse.ports"
 }
@@ -91,10 +91,10 @@ check_ports() {
 	look_at_holders
 	for ((port = option[port], i = 1; port <= last; port++, i++)); do
 		may_listen "$port" ||
-			die "--port ${option[port]}: user $owner, as whom the cluster runs, may not listen on port" \
-				"$port; this allows it: sysctl net.ipv4.ip_unprivileged_port_start=$port"
+			die "--port ${option[port]}: the cluster's user, $owner, has no permission to listen on port" \
+				"$port; to allow it, run sysctl net.ipv4.ip_unprivileged_port_start=$port"
 		! port_is_lost "$port" ||
-			die "port $port, wanted for gateway-$i, is $(name_holder "$port"): choose another with --port"
+			die "port $port, needed for gateway-$i, is $(name_holder "$port"): choose another with --port"
 	done
 	check_monitor_ports
 	for name in "${!ports[@]}"; do
@@ -102,8 +102,8 @@ check_ports() {
 		((port >= option[port] && port <= last)) || port_is_lost "$port" || continue
 		process_runs "${name%%.*}" && continue
 		if [[ $name = postgres || $name = metadb ]] && any_process_runs; then
-			die "port $port of $name is $(name_holder "$port"): stop that one, or choose others by" \
-				"$down --dir $dir and another $up"
+			die "port $port of $name is $(name_holder "$port"): stop that program, or run $down --dir" \
+				"$dir and then $up to choose a new port"
 		fi
 		unset 'ports[$name]'
 	done
@@ -136,7 +136,7 @@ settle_ports() {
 		ports[$name]=$value
 	done
 	{
-		echo "# Ports chosen by $up. Remove a line while the cluster is down, and a new port is chosen."
+		echo "# Ports chosen by $up. To get a new port, remove its line while the cluster is stopped."
 		for name in "${!ports[@]}"; do
 			echo "$name=${ports[$name]}"
 		done | sort -V

@@ -161,7 +161,7 @@ die_with_log() {
 	local name=$1
 	shift
 	tail -n 8 "$dir/log/$name.log" | printable >&2
-	die "$name $*; the above is the end of $dir/log/$name.log"
+	die "$name $*; the lines above are the end of $dir/log/$name.log"
 }
 
 # has_ended NAME: the process that this run started (its pid file may be missing yet), or that it found running
@@ -179,7 +179,7 @@ wait_until() {
 	shift 2
 	until "$@"; do
 		if has_ended "$name"; then
-			die_with_log "$name" "ended instead of getting ready"
+			die_with_log "$name" "exited before it became ready"
 		fi
 		((SECONDS - begin < limit)) || die_with_log "$name" "is not ready after $limit seconds"
 		if ((SECONDS - told >= 10)); then
@@ -202,7 +202,8 @@ stop_processes() {
 		touched=yes
 		for pid in $pids; do
 			kill -s "$signal" "$pid" 2>/dev/null || ! is_alive "$name" "$pid" ||
-				die "may not stop $name (process $pid): run this as the user who started it"
+				die "no permission to stop $name (process $pid): run this command as the user who" \
+					"started it"
 		done
 	done
 	for name in "$@"; do

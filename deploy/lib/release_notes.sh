@@ -39,8 +39,8 @@ group_changes() {
 		return 7
 	}
 	BEGIN {
-		split("Pulling, pushing and the REST API|Web pages|Webhooks, quotas and rules|Storage and the keeper|" \
-			"Database|Installing and running|More", title, "|")
+		split("Pulling, pushing and the REST API|Web UI|Webhooks, quotas and rules|Storage and the keeper|" \
+			"Database|Installation and operation|Miscellaneous", title, "|")
 	}
 	$1 == kind {
 		area = text = substr($0, length(kind) + 2)
@@ -75,25 +75,26 @@ print_upgrade() {
 
 		## Upgrade
 
-		One process after the other is replaced, while pushes and pulls go on.
+		These commands perform a rolling upgrade, so pushes and pulls continue to work.
 
 		- **Debian package:** \`apt install ./packhouse_${version}_*.deb\`
 		- **Clone:** \`git fetch --tags && git checkout v$version && deploy/up --detach\`
 		- **Kubernetes:** push the image to the registry that your nodes pull from, then run
-		  \`helm upgrade packhouse packhouse-$version-chart.tgz\` with the values that you have
+		  \`helm upgrade packhouse packhouse-$version-chart.tgz\` with your existing values
 
 	TEXT
 	scripts=$("${told_git[@]}" diff --name-only --diff-filter=A "$since" HEAD -- metadb/schema/changes | wc -l)
 	((scripts == 0)) ||
-		echo "- **The database changes,** in $scripts steps that these commands take by themselves. If you" \
-			"start the programs yourself, back it up and run \`packhouse-metadb migrate\` first."
+		echo "- **The database schema changes** (migrations: $scripts). The commands above migrate it" \
+			"automatically. If you start the programs yourself, back up the database and run" \
+			"\`packhouse-metadb migrate\` first."
 	! has_changed deploy/chart/alerts.yaml deploy/chart/dashboard.json ||
 		echo "- **Alerts or the dashboard have changed.** Load \`alerts.yaml\` and \`dashboard.json\` again," \
 			"unless the chart does that for you."
 	settings=$(comm -13 <(list_settings "$since") <(list_settings HEAD) | quote_names)
-	[ -z "$settings" ] || echo "- **New settings,** which you need not set: $settings."
+	[ -z "$settings" ] || echo "- **New optional settings:** $settings."
 	settings=$(comm -23 <(list_settings "$since") <(list_settings HEAD) | quote_names)
-	[ -z "$settings" ] || echo "- **Settings that are gone:** $settings. Take them out of your configuration."
+	[ -z "$settings" ] || echo "- **Removed settings:** $settings. Delete them from your configuration."
 }
 
 print_notes() {
@@ -103,11 +104,11 @@ print_notes() {
 	other=$(group_changes other <<<"$changes")
 	printf '# Packhouse %s\n\n' "$version"
 	if [ -n "$since" ]; then
-		echo "All that has changed since $since_name."
+		echo "Changes since $since_name."
 		print_upgrade
 	else
-		echo "The first release. The manual begins with \`deploy/docs/README.md\`."
+		echo "This is the first release. The manual starts at \`deploy/docs/README.md\`."
 	fi
-	[ -z "$new" ] || printf '\n## What is new\n%s\n' "$new"
-	[ -z "$other" ] || printf '\n## Also better\n%s\n' "$other"
+	[ -z "$new" ] || printf '\n## Features and visible changes\n%s\n' "$new"
+	[ -z "$other" ] || printf '\n## Other changes\n%s\n' "$other"
 }

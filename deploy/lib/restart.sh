@@ -11,14 +11,14 @@ unready_limit=10 # seconds without an answer after which a daemon is not taken f
 drain_limit=60   # seconds that deploy/up waits for a gateway that has been replaced
 
 port_hint() {
-	echo "stop that one, or (after $down) remove the port's line from $dir/packhouse.ports"
+	echo "stop that program, or run $down and remove the port's line from $dir/packhouse.ports"
 }
 
 # Refuses to start on a port that somebody else has. A process that was just killed may hold it for a moment.
 check_port_free() {
 	local name=$1 port=$2 hint=$3 tries=100
 	while port_is_taken "$port"; do
-		((tries-- > 0)) || die "port $port, wanted for $name, is $(name_holder "$port"): $hint"
+		((tries-- > 0)) || die "port $port, needed for $name, is $(name_holder "$port"): $hint"
 		sleep 0.1
 	done
 }
@@ -54,14 +54,14 @@ bring_postgres() {
 		"$dir/data/postgres/packhouse.conf")
 	where=$("${as_owner[@]}" sed -nE "s/^listen_addresses = '(.*)'$/\1/p" "$dir/data/postgres/packhouse.conf")
 	if [ "$where" != "$(pg_listen)" ] || pg_is_deaf; then
-		say "restarting postgres, which is to listen at $(pg_listen): requests may fail for a moment"
+		say "restarting postgres to listen on $(pg_listen): requests may fail briefly"
 		stop_processes INT 60 postgres
 		pg_start
 		return
 	fi
 	if (($(pg_connections) > ${has:-0})); then
-		say "restarting postgres, which allows $has connections and now needs $(pg_connections):" \
-			"requests may fail for a moment"
+		say "restarting postgres because it allows $has connections and the cluster needs $(pg_connections):" \
+			"requests may fail briefly"
 		stop_processes INT 60 postgres
 		pg_start
 	fi
@@ -73,7 +73,7 @@ bring_schema() {
 	local migrate=("$dir/bin/packhouse-metadb" migrate "--config=$dir/packhouse.conf")
 	! run_logged migrate "${migrate[@]}" || return 0
 	tail -n 1 "$dir/log/migrate.log" | grep -qE 'read-only|starting up|not yet accepting|recovery' || return 1
-	say "waiting for a PostgreSQL that takes writes, for an hour at most: $dir/log/migrate.log"
+	say "waiting up to an hour for PostgreSQL to accept writes; see $dir/log/migrate.log"
 	run_logged migrate "${migrate[@]}" --wait=1h
 }
 
@@ -135,10 +135,11 @@ await_whole() {
 			((SECONDS - silent < unready_limit)) || return 1
 		fi
 		((SECONDS - begin < whole_limit)) ||
-			die "$name was not restarted: after $whole_limit seconds copies are still missing or daemons" \
-				"away; another $up goes on from here"
+			die "$name was not restarted: after $whole_limit seconds, data is still under-replicated or" \
+				"storage daemons are unreachable; check \`packhouse status\`, then run $up again to" \
+				"continue"
 		if ((SECONDS - told >= 10)); then
-			say "waiting until all copies are whole before $name is restarted"
+			say "waiting until all data is fully replicated before restarting $name"
 			told=$SECONDS
 		fi
 		sleep 0.2
@@ -150,11 +151,12 @@ say_what_fails() {
 	local copies
 	copies=$(run_nodes --json | sed -nE 's/.*"replicas":([0-9]+).*/\1/p')
 	if (($(list_nodes | wc -l) == 1)); then
-		say "there is one storage daemon: pushes and pulls fail while it is restarted"
+		say "there is only one storage daemon: pushes and pulls fail while it restarts"
 	elif ((copies == 1)); then
-		say "each layer is on one daemon only: pulls may fail while that is restarted"
+		say "each layer has only one replica: pulls may fail while a storage daemon restarts"
 	elif ((copies == 2)); then
-		say "each layer is on two daemons: pushes may fail while one is restarted; pulls go on"
+		say "each layer has only two replicas: pushes may fail while a storage daemon restarts, but pulls" \
+			"continue"
 	fi
 }
 
@@ -224,7 +226,7 @@ await_end() {
 	local begin=$SECONDS
 	while is_alive "$1" "$2"; do
 		if ((SECONDS - begin >= drain_limit)); then
-			say "the $1 before (process $2) still answers requests; it ends by itself"
+			say "the old $1 (process $2) is still serving requests and will exit when they finish"
 			return
 		fi
 		sleep 0.1
@@ -235,8 +237,8 @@ replace_gateway() {
 	local name=$1 why=$2 old
 	old=$(pid_of "$name")
 	if ! tr '\0' '\n' <"/proc/$old/cmdline" | grep -q '^--gateway\.handover='; then
-		say "restarting $name: $why. It is of a version that cannot hand its port over:" \
-			"connections may be refused for a moment"
+		say "restarting $name: $why. The running version cannot hand over its port, so connections may be" \
+			"refused briefly"
 		stop_processes TERM 40 "$name"
 		start_one "$name"
 		wait_until "$name" 120 process_ready "$name"
@@ -255,13 +257,13 @@ replace_gateway() {
 renew_gateway() {
 	local name=$1 said
 	[ "$(list_changes "$name")" = certificate ] || return 0
-	say "$name reads its certificate again"
+	say "reloading the certificate of $name"
 	said=$(wc -c <"$dir/log/$name.log")
 	kill -s HUP "$(pid_of "$name")"
 	# It answers after it has read the files; a refusal is in its log at any level.
 	wait_until "$name" 120 process_ready "$name"
 	! tail -c "+$((said + 1))" "$dir/log/$name.log" | grep -qF 'the old certificate stays' ||
-		die_with_log "$name" "keeps the old certificate"
+		die_with_log "$name" "could not load the new certificate and still uses the old one"
 	note_start "$name"
 }
 

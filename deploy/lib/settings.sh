@@ -8,21 +8,21 @@ declare -A option_of_setting=([gateway.bind]=bind [gateway.workers]=workers [clu
 declare -A instead_of_setting=(
 	[pidfile]="the pid files are in DIR/run"
 	[gateway.port]="choose the port with --port"
-	[gateway.name]="gateways are called gateway-1 and so on"
+	[gateway.name]="gateways are named gateway-1 and so on"
 	[gateway.handover]="each gateway has a socket in DIR/run"
-	[gateway.private]="ports that deploy/up chose are in DIR/packhouse.ports"
-	[keeper.private]="ports that deploy/up chose are in DIR/packhouse.ports"
+	[gateway.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[keeper.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[cluster.key_file]="keys are in DIR/data/keys"
-	[cluster.keeper_keys]="a cluster gets keys with --keys"
+	[cluster.keeper_keys]="enable cluster keys with --keys"
 	[cluster.secrets_key_file]="keys are in DIR/data/keys"
-	[cluster.token]="it is in DIR/data/keys"
+	[cluster.token]="the token is in DIR/data/keys"
 	[keeper.open_bind]="--keys opens and closes that port"
-	[storage.port]="ports that deploy/up chose are in DIR/packhouse.ports"
-	[storage.bulk_port]="ports that deploy/up chose are in DIR/packhouse.ports"
-	[storage.read_port]="ports that deploy/up chose are in DIR/packhouse.ports"
-	[storage.private]="ports that deploy/up chose are in DIR/packhouse.ports"
-	[storage.name]="storage daemons are called storage-1 and so on"
-	[storage.dir]="choose the cluster's folder with --dir"
+	[storage.port]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[storage.bulk_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[storage.read_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[storage.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[storage.name]="storage daemons are named storage-1 and so on"
+	[storage.dir]="choose the cluster directory with --dir"
 )
 
 # is_setting_key TEXT: could it be one, in whatever letter case?
@@ -48,14 +48,15 @@ load_settings_list
 # check_setting_name KEY FLAG: refuses an unknown setting, and one that deploy/up gives itself
 check_setting_name() {
 	local key=$1 flag=$2 name similar=
-	[ -z "${instead_of_setting[$key]-}" ] || die "$flag $key: ${instead_of_setting[$key]/DIR/$dir}"
+	[ -z "${instead_of_setting[$key]-}" ] ||
+		die "$flag $key: $up manages this setting; ${instead_of_setting[$key]/DIR/$dir}"
 	[ "$want_build" = yes ] || return 0 # the programs as they are may be of another version: they know
 	[ -z "${readers_of_setting[$key]-}" ] || return 0
 	[ "$flag" = --unset ] || ! programs_are_current || return 0 # judge_settings reports it, and recognizes typos
 	for name in "${!readers_of_setting[@]}" "${!key_of_alias[@]}"; do
 		[[ ${name//[._]/} != *"${key//[._]/}" ]] || similar+="${similar:+ or }$name"
 	done
-	die "$flag $key: there is no such setting${similar:+; is it $similar?} (deploy/docs/settings.md lists all)"
+	die "$flag $key: there is no such setting${similar:+; did you mean $similar?} (see deploy/docs/settings.md)"
 }
 
 # check_settings: refuses what is known to be wrong without the programs
@@ -64,9 +65,9 @@ check_settings() {
 	for key in "${!setting[@]}"; do
 		from=--set
 		[[ " ${settings_given[*]%%=*} " = *" $key "* ]] ||
-			from="$dir/packhouse.options, taken back with --unset $key:"
+			from="$dir/packhouse.options (remove the setting with --unset $key):"
 		check_setting_name "$key" "$from"
-		[[ ${setting[$key]} != *[$'\n\r']* ]] || die "$from $key: a value is one line"
+		[[ ${setting[$key]} != *[$'\n\r']* ]] || die "$from $key: the value must be a single line"
 		case $key in
 		gateway.tls_certificate | gateway.tls_key | gateway.outgoing_ca)
 			# shellcheck disable=SC2004 # no index but a key; the programs run in the cluster's folder
@@ -79,9 +80,9 @@ check_settings() {
 
 # check_file WHOSE FILE: refuses one that the cluster's account cannot read
 check_file() {
-	[[ $2 = /* ]] || die "$1: give the whole path, $(absolute_path "$2")"
-	[ -f "$2" ] || die "$1: there is no such file"
-	"${as_owner[@]}" test -r "$2" || die "$1: user $owner, as whom the cluster runs, may not read it"
+	[[ $2 = /* ]] || die "$1: expected an absolute path, such as $(absolute_path "$2")"
+	[ -f "$2" ] || die "$1: the file does not exist"
+	"${as_owner[@]}" test -r "$2" || die "$1: the cluster's user, $owner, has no permission to read the file"
 }
 
 # judge_settings PROGRAM: asks a program whether it could start with the values, and refuses those that it refuses
@@ -93,7 +94,7 @@ judge_settings() {
 	done
 	[ -z "${setting[database.url]-}" ] || flags[0]=--config=/dev/stdin # everybody may read arguments
 	env -i "${clean_environment[@]}" "$1" --check "${flags[@]}" >&2 <<<"database.url = ${setting[database.url]-}" ||
-		die "the cluster cannot have these settings; correct them with --set KEY=VALUE, or --unset KEY"
+		die "the settings are invalid; correct them with --set KEY=VALUE or --unset KEY"
 }
 
 # programs_are_current: were they built after the last change of what there is to set?

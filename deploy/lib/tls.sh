@@ -45,7 +45,7 @@ new_key() {
 
 make_ca() {
 	local key
-	say "making a CA for the cluster's certificate"
+	say "creating a private CA for the cluster's certificate"
 	key=$(new_key) || return 1
 	openssl req -x509 -new -key <(echo "$key") -days "$tls_ca_days" -subj "/CN=Packhouse CA of $(uname -n)" \
 		-addext keyUsage=critical,keyCertSign,cRLSign 2>openssl.log |
@@ -60,12 +60,12 @@ certificate_is_good() {
 
 tls_failed() {
 	cat openssl.log >&2
-	die "the certificate could not be made"
+	die "could not create the certificate"
 }
 
 renew_certificate() {
 	local key certificate
-	say "making a certificate for $(tls_names)"
+	say "creating a certificate for $(tls_names)"
 	key=$(new_key) && certificate=$(echo "$key" | sign_certificate 2>openssl.log) || tls_failed
 	echo "$key" | install_file server.key 0600 "$owner_file"
 	echo "$certificate" | install_file server.crt 0644 "$owner_file"
@@ -75,7 +75,7 @@ renew_certificate() {
 # settle_certificate: sees to it that DIR/tls holds a good one; gateways that run are told later of a new one
 settle_certificate() {
 	[ "${option[tls]}" = yes ] || return 0
-	mkdir -p "$dir/tls" && cd "$dir/tls" || die "cannot make the folder $dir/tls"
+	mkdir -p "$dir/tls" && cd "$dir/tls" || die "cannot create the directory $dir/tls"
 	chmod 0755 .
 	if [ ! -s ca.crt ] || [ ! -s ca.key ]; then
 		rm -f server.crt

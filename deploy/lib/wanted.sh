@@ -91,7 +91,7 @@ why_restart() {
 		! "${as_owner[@]}" cmp -s "/proc/$pid/exe" "${command[0]}"; then
 		echo "new program"
 	elif [ ! -f "$dir/run/$name.started" ]; then
-		echo "nobody knows with which settings it runs"
+		echo "its current settings are unknown"
 	else
 		changes=$(list_changes "$name")
 		[ -z "$changes" ] || changes=$(grep -vx certificate <<<"$changes" | paste -sd ' ')

@@ -64,7 +64,7 @@ copy_blob() {
 
 # say_refused FILE: the words of a registry's refusal
 say_refused() {
-	jq -r '.errors[0] | .message // .code' "$1" 2>/dev/null || echo "no answer"
+	jq -r '.errors[0] | .message // .code' "$1" 2>/dev/null || echo "no response"
 }
 
 copy_blobs() {

@@ -94,7 +94,7 @@ fetch() {
 pause_for() {
 	local who=$host
 	[ "${2-}" != here ] || who="this registry"
-	(($1 < 30)) || say "$who wants a pause: going on at $(date -d "$1 seconds" +%H:%M)"
+	(($1 < 30)) || say "$who is limiting requests or unavailable: resuming at $(date -d "$1 seconds" +%H:%M)"
 	sleep "$1"
 }
 
@@ -108,14 +108,15 @@ list_pages() {
 		if [ "$status" != 200 ]; then
 			refusal=$(jq -r '.message // .detail // .errors[0].message // empty' "$work/page" 2>/dev/null)
 			refusal=${refusal//$'\n'/\\n}
-			refusal="${refusal:-$reason} (${status:-no answer})"
+			refusal="${refusal:-$reason} (${status:-no response})"
 			return 1
 		fi
 		cat "$work/page"
 		url=$(sed -nE 's/.*<([^>]*)>; *rel="?next"?.*/\1/p' <<<"$link")
 		[ -n "$url" ] || url=$(jq -r 'objects | .next // empty' "$work/page")
 		[[ $url != /* ]] || url=$origin$url
-		[ -z "$url" ] || [[ $url = "$origin"/* ]] || die "$origin has a list that goes on elsewhere: $url"
+		[ -z "$url" ] || [[ $url = "$origin"/* ]] ||
+			die "$origin returned a next-page link to another host: $url"
 	done
 }
 
@@ -142,7 +143,7 @@ log_in() {
 	[[ ! $answer =~ service=\"([^\"]*) ]] || service=${BASH_REMATCH[1]}
 	[[ $1 = "$there/" || ! $answer =~ scope=\"([^\"]*) ]] || scope=${BASH_REMATCH[1]}
 	[[ $realm = https://* || $realm = http://* && $there = http://* ]] ||
-		die "$host wants its password sent to $realm, which is not encrypted"
+		die "refusing to send the credentials for $host to $realm, which does not use HTTPS"
 	answer=$(curl -sg --retry 5 --connect-timeout 30 -m 60 -H "@$work/login" -G \
 		--data-urlencode "service=$service" ${scope:+--data-urlencode "scope=$scope"} "$realm" |
 		jq -r '.token // .access_token // empty' 2>/dev/null)

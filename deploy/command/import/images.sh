@@ -45,7 +45,7 @@ list_untold() {
 	local tag
 	sed -nE 's/^(000|429|5..)\|[^|]*\/([^|]*)\|.*/\2/p' "$work/told" | sorted >"$work/untold"
 	while read -r tag; do
-		note failed "$package:$tag" "this registry does not tell what it leads to here"
+		note failed "$package:$tag" "cannot look up this tag: this registry is not responding"
 	done <"$work/untold"
 }
 
@@ -90,7 +90,8 @@ leave_newer() {
 	awk 'FILENAME == ARGV[1] { known[$1] = $2; next } known[$1] != $2 { print $1 }' "$work/known" "$work/changed" \
 		>"$work/newer"
 	while read -r tag; do
-		note left "$package:$tag" "was pushed here since; --replace takes the one there"
+		note left "$package:$tag" "the tag was pushed to this registry after the last import; use --replace" \
+			"to overwrite it"
 	done <"$work/newer"
 	LC_ALL=C join -v 1 "$work/wanted" "$work/newer" >"$work/rest"
 	mv "$work/rest" "$work/wanted"
@@ -105,7 +106,7 @@ list_attached() {
 		fetch there "$work/attached/" <"$work/urls" >"$work/answers"
 		if grep -E '^(000|429|5..)\|' "$work/answers" >"$work/unanswered"; then
 			note failed "$package" \
-				"$host does not tell what is attached to $(wc -l <"$work/unanswered") images"
+				"$host did not list the referrers of $(wc -l <"$work/unanswered") images"
 		elif ! grep -qE '^(200|401|403)\|' "$work/answers"; then # one repository may be closed to us
 			: >"$work/no-referrers"
 		fi
@@ -142,7 +143,7 @@ read_manifests() {
 		elif [ "$("${digest%%:*}sum" <"$file")" = "${digest#*:}  -" ]; then
 			mv "$file" "$cache/$digest"
 		else
-			blame "$digest" "damaged"
+			blame "$digest" "the manifest does not match its digest"
 		fi
 	done
 }

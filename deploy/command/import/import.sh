@@ -21,8 +21,8 @@ read_source() {
 	path=${rest#"$host"}
 	path=${path#/}
 	[[ $host =~ ^(localhost|[A-Za-z0-9-]+\.[A-Za-z0-9.-]+|[A-Za-z0-9.-]+:[0-9]+|localhost:[0-9]+)$ ]] ||
-		refuse_words "$1: write HOST/OWNER or HOST/OWNER/NAME, as in ghcr.io/acme"
-	[[ $path =~ ^[A-Za-z0-9._/-]*$ ]] || refuse_words "$1: write no tag; all come, and once more only new ones"
+		refuse_words "$1: expected HOST/OWNER or HOST/OWNER/NAME, such as ghcr.io/acme"
+	[[ $path =~ ^[A-Za-z0-9._/-]*$ ]] || refuse_words "$1: a source cannot have a tag; all tags are imported"
 	origin+=$host
 }
 
@@ -30,7 +30,7 @@ read_source() {
 list_sources() {
 	local source first='' hint unreachable
 	for source in "$@"; do
-		hint="there is none, or the login may not see it"
+		hint="not found, or the credentials have no access to it"
 		read_source "$source"
 		if [ -z "$first" ]; then
 			first=$origin
@@ -39,10 +39,10 @@ list_sources() {
 			there=$origin/v2
 			[ "$host" != docker.io ] || there=https://registry-1.docker.io/v2
 			unreachable=$(curl -sSg --connect-timeout 30 -m 60 -o /dev/null "$there/" 2>&1) ||
-				die "$host does not answer: ${unreachable#curl: }"
+				die "cannot reach $host: ${unreachable#curl: }"
 			check_login
 		fi
-		[ "$origin" = "$first" ] || refuse_words "$source: import from one registry at a time"
+		[ "$origin" = "$first" ] || refuse_words "$source: all sources must be on the same registry"
 		[ "$kind" != github ] || path=${path,,}
 		"list_$kind" >"$work/listed"
 		jq -c --arg path "$path" 'select($path == "" or .name == $path or (.name | startswith($path + "/"))) |
@@ -59,9 +59,9 @@ name_package() {
 	[ -z "${flag[to]-}" ] || package=${flag[to]}/$rest
 	owner=${package%%/*}
 	if [[ ! $package =~ ^$repository_shape$ ]] || ((${#package} > 255)); then
-		refusal="$package cannot be a package's name: copy it to another one, with \`skopeo copy --all\`"
+		refusal="$package is not a valid package name: copy it to another name with \`skopeo copy --all\`"
 	elif [ -n "${imported[$package]-}" ]; then
-		refusal="$package is ${imported[$package]} already: import this one by itself, with another --to"
+		refusal="$package is already used for ${imported[$package]}: import this one with another --to"
 	else
 		imported[$package]=$name
 		return 0
@@ -77,7 +77,8 @@ look_for_package() {
 	place=${homes[$owner]-users/$owner}/packages/container/$(escaped "${package#*/}")
 	[[ $(ask GET "$place?include=tags" 2>/dev/null && jq '.tags | length' <<<"$answer") != [1-9]* ]] || return 0
 	new=yes
-	refusal="it is $visibility there, and new packages of $owner begin $first: change that rule meanwhile"
+	refusal="the source is $visibility, but new packages of $owner are $first by default:"
+	refusal+=" change the default visibility for the import"
 	((${seen[$first]} <= ${seen[${visibility:-public}]-0}))
 }
 
@@ -153,7 +154,7 @@ import() {
 	here=$url/v2
 	mkdir -p "$cache" && exec 8>"$cache/lock" || die "cannot write to $cache"
 	flock -n 8 || die "another import is running"
-	work=$(mktemp -d) || die "cannot make a folder for lists"
+	work=$(mktemp -d) || die "cannot create a temporary directory"
 	scratch+=("$work")
 	trap end_import EXIT
 	trap 'exit 130' INT TERM HUP

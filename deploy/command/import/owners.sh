@@ -10,7 +10,8 @@ token_ids=()
 find_login() {
 	login=$owner
 	if ! (ask GET "users/$owner") >/dev/null 2>&1; then
-		refusal="there is no $owner here: \`packhouse org add $owner --owner LOGIN\` makes it; or use --to"
+		refusal="there is no user or organization $owner: run \`packhouse org add $owner --owner USERNAME\`,"
+		refusal+=" or use --to"
 		return 1
 	fi
 	homes[$owner]=users/$owner
@@ -22,7 +23,7 @@ find_login() {
 		ask GET "users/$login"
 		[ "$(jq -r '.suspended_at // empty' <<<"$answer")" ] || return 0
 	done
-	refusal="$owner has no owner who may act: \`packhouse org join $owner LOGIN --owner\`"
+	refusal="$owner has no active owner: add one with \`packhouse org join $owner USERNAME --owner\`"
 	return 1
 }
 

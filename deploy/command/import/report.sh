@@ -31,10 +31,10 @@ show_report() {
 			.[$what] += [{image: $image, reason: $reason}]) |
 			(.copied, .same) |= map(.image)' "$work/report"
 	else
-		echo "Copied $copied tags. $same were here already, $failed failed."
-		list_notes failed "Failed; the same command tries again:"
-		list_notes left "Left as it is:"
-		printf '\nNot carried over: %s.\n' "${lost[$kind]}"
+		echo "Copied $copied tags. $same were already imported, $failed failed."
+		list_notes failed "Failed (run the command again to retry):"
+		list_notes left "Skipped:"
+		printf '\nNot imported: %s.\n' "${lost[$kind]}"
 	fi | printable
 	((failed == 0))
 }
@@ -62,8 +62,8 @@ show_plan() {
 			echo "Nothing would be copied."
 		fi
 		((same == 0)) || echo "Tags that are already imported: $same."
-		list_notes failed "Cannot come:"
-		list_notes left "Would be left as it is:"
+		list_notes failed "Cannot be imported:"
+		list_notes left "Would be skipped:"
 	fi | printable
 	! grep -q '^failed|' "$work/report"
 }

@@ -41,7 +41,7 @@ make_teams() {
 	local options=() group members=$work/members.$project
 	[ -e "$members" ] || return 0
 	if [[ ${homes[$owner]-} != orgs/* ]]; then
-		note left "$project" "its members: only packages of organizations have teams"
+		note left "$project" "project members were not imported: only organizations have teams"
 		rm "$members"
 		return
 	fi
@@ -53,9 +53,10 @@ make_teams() {
 			members: [$members[] | select(.entity_type == "u" and (.role_id | IN($ids[]))) |
 				{login: .entity_name}]}]}]}' \
 		"$members" >"$work/teams.json"
-	metadb sync --file "$work/teams.json" "${options[@]}" >&2 || note left "$project" "its members"
+	metadb sync --file "$work/teams.json" "${options[@]}" >&2 ||
+		note left "$project" "project members could not be imported"
 	while read -r group; do
-		note left "$project" "the group $group has access there: add its people to a team"
+		note left "$project" "the group $group has access in Harbor: add its members to a team"
 	done < <(jq -r '.[] | select(.entity_type == "g") | .entity_name' "$members")
 	rm "$members"
 }

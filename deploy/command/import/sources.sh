@@ -8,10 +8,10 @@
 
 # What the other side does not tell, or what has no meaning here.
 declare -A lost=(
-	[github]="who has access to single packages, and numbers of downloads, which GitHub's API does not tell"
-	[hub]="teams and collaborators, and numbers of pulls"
-	[harbor]="robot accounts, rules for tags, labels, results of scans, and numbers of pulls"
-	[registry]="who may pull and push, which this registry does not tell"
+	[github]="per-package permissions and download counts, which GitHub's API does not expose"
+	[hub]="teams, collaborators and pull counts"
+	[harbor]="robot accounts, tag rules, labels, scan results and pull counts"
+	[registry]="permissions, which the source registry does not expose"
 )
 
 # read_login: USER:PASSWORD, into files of headers; never among the arguments of a program
@@ -27,11 +27,11 @@ read_login() {
 	: >"$work/api"
 	[ "$kind" != harbor ] || echo 'X-Is-Resource-Name: true' >"$work/api" # or a numeric name is taken as an id
 	[ -n "$login" ] || return 0
-	[[ $login = ?*:?* ]] || die "the login for $host has to be USER:PASSWORD, or USER:TOKEN"
+	[[ $login = ?*:?* ]] || die "the credentials for $host must have the form USER:PASSWORD or USER:TOKEN"
 	printf 'Authorization: Basic %s\n' "$(printf '%s' "$login" | base64 -w 0)" >"$work/login"
 	case $kind in
 	github) printf 'Authorization: token %s\n' "${login#*:}" >"$work/api" ;;
-	hub) log_in_hub || die "$host refuses the login" ;;
+	hub) log_in_hub || die "$host rejected the credentials" ;;
 	*) cat "$work/login" >>"$work/api" ;;
 	esac
 }
@@ -45,10 +45,10 @@ check_login() {
 	IFS='|' read -r status _ < <(fetch "$side" /dev/null <<<"$there/")
 	case $status in
 	401 | 403)
-		die "$host refuses the login ($status): check the user name and the password or token." \
-			"GitHub and Packhouse accept only tokens"
+		die "$host rejected the credentials ($status): check the username and the password or token. GitHub" \
+			"and Packhouse accept only tokens"
 		;;
-	000 | 429 | 5??) die "$host could not verify the login ($status): try again later" ;;
+	000 | 429 | 5??) die "$host could not verify the credentials ($status): try again later" ;;
 	esac
 }
 
@@ -70,11 +70,11 @@ settle_kind() {
 	*) [ -n "$kind" ] || [ "$(curl -sg -m 30 "$origin/api/v2.0/ping")" != Pong ] || kind=harbor ;;
 	esac
 	kind=${kind:-registry}
-	[ -n "${lost[$kind]-}" ] || refuse_words "--kind $kind: there are github, hub, harbor and registry"
+	[ -n "${lost[$kind]-}" ] || refuse_words "--kind $kind: expected github, hub, harbor or registry"
 	api=${flag[api]-}
 	case $kind$host in
 	githubghcr.io) api=${api:-https://api.github.com} ;;
-	github*) [ -n "$api" ] || refuse_words "--api is missing, as in https://git.example.org/api/v3" ;;
+	github*) [ -n "$api" ] || refuse_words "--api is required, such as https://git.example.org/api/v3" ;;
 	hub*) api=${api:-https://hub.docker.com} ;;
 	harbor*) api=${api:-$origin/api/v2.0} ;;
 	esac
@@ -88,10 +88,10 @@ list_from() {
 
 list_github() {
 	local owner=${path%%/*} all='packages?package_type=container&per_page=100'
-	[ -n "$owner" ] || refuse_words "whose packages? Write $host/OWNER"
+	[ -n "$owner" ] || refuse_words "the owner is missing: specify $host/OWNER"
 	list_from "$api/orgs/$owner/$all" ||
 		{ [[ $refusal = *'(404)' ]] && list_from "$api/users/$owner/$all"; } ||
-		die "$api: $refusal; the login needs a token with the scope read:packages"
+		die "$api: $refusal; the credentials must be a token with the read:packages scope"
 	jq -c --arg owner "${owner,,}" '.[] | {name: "\($owner)/\(.name)", visibility,
 		repository: (.repository | if . then {name, source_url: .html_url, description,
 			visibility: (.visibility // if .private then "private" else "public" end)} else null end)}' \
@@ -100,7 +100,7 @@ list_github() {
 
 list_hub() {
 	local owner=${path%%/*}
-	[ -n "$owner" ] || refuse_words "whose repositories? Write $host/OWNER"
+	[ -n "$owner" ] || refuse_words "the owner is missing: specify $host/OWNER"
 	if [[ $path = */* ]]; then # anonymous clients can list only the first 100 repositories
 		list_from "$api/v2/namespaces/$owner/repositories/${path#*/}" || [[ $refusal = *'(404)' ]]
 	else
@@ -134,7 +134,8 @@ list_harbor() {
 			note left "$project" "is a proxy cache; importing $host/$project copies every upstream tag"
 			continue
 		fi
-		list_from "$api/projects/$project/members?page_size=100" || note left "$project" "its members: $refusal"
+		list_from "$api/projects/$project/members?page_size=100" ||
+			note left "$project" "cannot list the project members: $refusal"
 		jq -sc 'add // []' "$work/list" >"$work/members.$project"
 		list_from "$api/projects/$project/repositories?page_size=100" || die "$api: $refusal"
 		jq -c --arg project "$project" --arg public "$public" '.[] | {name, readme: .description,
@@ -146,7 +147,7 @@ list_harbor() {
 # Many registries do not list their repositories, or not to everybody: then the path is that of one.
 list_registry() {
 	local check="check the name, or set PACKHOUSE_IMPORT_LOGIN"
-	[ ! -s "$work/login" ] || check="check the name, and that the login has access"
+	[ ! -s "$work/login" ] || check="check the name, and that the credentials have access"
 	log_in "$there/_catalog"
 	if list_pages there "$there/_catalog?n=1000" >"$work/list" &&
 		jq -c --arg path "$path" '.repositories[]? | {name: .} |
@@ -154,14 +155,15 @@ list_registry() {
 		grep .; then
 		return
 	fi
-	[ -n "$path" ] || die "$host does not list its repositories${refusal:+: $refusal}. Name them: $host/OWNER/NAME"
+	[ -n "$path" ] ||
+		die "$host does not list its repositories${refusal:+: $refusal}. Specify each one as $host/OWNER/NAME"
 	log_in "$there/$path/tags/list"
 	if list_pages there "$there/$path/tags/list" >/dev/null; then
 		jq -nc --arg name "$path" '{name: $name}'
 	elif [[ $path = */* ]]; then
 		hint="$refusal; $check"
 	else
-		hint="no packages are visible under $path; $check; if $host lists nothing, write $host/OWNER/NAME"
+		hint="no packages are visible under $path; $check; if $host lists nothing, specify $host/OWNER/NAME"
 		[[ $refusal = *'(40'[0134]')' ]] || hint=$refusal
 	fi
 }
