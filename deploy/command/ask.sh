@@ -10,7 +10,7 @@ read_environment() {
 	local name value
 	[ ${#environment[@]} -eq 0 ] || return 0
 	[ -r "$dir/packhouse.env" ] ||
-		die "you may not read $dir/packhouse.env: run this as the user who started the registry"
+		die "cannot read $dir/packhouse.env: run this command as the user who started the registry"
 	while read_pair; do
 		value=${value#\'}
 		environment[$name]=${value%\'}
@@ -52,13 +52,14 @@ ask() {
 	url=${environment[PACKHOUSE_URL]}
 	settle_trust
 	token=${as_token:-${environment[PACKHOUSE_ADMIN_TOKEN]}}
-	[ -n "$token" ] || die "this host has joined a registry: say that on the one that has its database"
+	[ -n "$token" ] ||
+		die "this host has no administrator token: run this command on the host with the registry's database"
 	[ -z "${3-}" ] || body=(--data-binary @-)
 	[[ ${3-} != @?* ]] || body=(--data-binary "$3") # @FILE
 	answer=$(curl -gsS -m 60 --path-as-is "${trust[@]}" -X "$1" -H @/dev/fd/3 "${body[@]}" \
 		-w '\n%header{link}\n%{http_code}' \
 		"$url/api/v3/$2" 3<<<"Authorization: token $token" <<<"${3-}") ||
-		die "the registry does not answer: \`packhouse status\` says why"
+		die "the registry is not responding: run \`packhouse status\`"
 	status=${answer##*$'\n'}
 	answer=${answer%$'\n'*}
 	next_page=$(sed -nE 's/.*<[^>]*\/api\/v3\/([^>]*)>; rel="next".*/\1/p' <<<"${answer##*$'\n'}")
@@ -68,7 +69,8 @@ ask() {
 
 explain_refusal() {
 	jq -r 'if .errors then [.errors[] | "\(.field // .resource): \(.message // .code)"] | join("; ")
-		else .message end | gsub("\n"; "\\n")' <<<"$answer" 2>/dev/null || echo "the registry refused it"
+		else .message end | gsub("\n"; "\\n")' <<<"$answer" 2>/dev/null ||
+		echo "the registry rejected the request"
 }
 
 # ask_all PATH: a list with all its pages

@@ -7,101 +7,101 @@
 list_commands() {
 	paste -d '|' - - <<'TABLE' | sed 's/|\t/|/'
 up [OPTION]…
-	starts the registry, or brings it to these options; `packhouse up --help` lists them
+	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
 up --from DIR
-	takes over a registry that deploy/up has made in DIR, where it is; for an installed Packhouse
-down
-	stops it, until the next `packhouse up`
+	switches a registry that deploy/up created in DIR to the installed package, without moving its data
+down [--purge]
+	stops the registry until the next `packhouse up`; --purge also deletes all of its data
 status
-	every process, disk and copy; what is wrong, and what to do. Exit status 1: something is wrong
+	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
 logs [PROCESS]… [--follow] [--problems] [--lines N]
-	the newest lines of all processes or of these, in the order of time
+	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
 user list [TEXT]
-	everybody who has an account, or whose login or name has this text
-user add LOGIN [--email ADDRESS] [--name NAME] [--admin]
-	makes an account, and prints a link with which its owner chooses a password
-user password LOGIN
-	prints a new link of that kind
-user logout LOGIN
-	ends all browser sessions of the user; tokens stay valid
-user rename LOGIN NEW
-	the former login leads to the new one
-user suspend LOGIN [--reason TEXT]
-	refuses all that this account asks for
-user resume LOGIN
-	ends that
-user promote LOGIN
-	makes a site administrator
-user demote LOGIN
-	takes that back
-user remove LOGIN
-	deletes the account with its packages, for good
+	lists all users, or those whose username or name contains TEXT
+user add USERNAME [--email ADDRESS] [--name NAME] [--admin]
+	creates a user, and prints a one-time link for setting the password
+user password USERNAME
+	prints a new one-time link for setting a user's password
+user logout USERNAME
+	ends all browser sessions of a user; tokens stay valid
+user rename USERNAME NEW
+	changes a username; the old name redirects to the new one
+user suspend USERNAME [--reason TEXT]
+	suspends a user, so that the registry rejects all of the user's requests
+user resume USERNAME
+	lifts a user's suspension
+user promote USERNAME
+	grants a user the site administrator role
+user demote USERNAME
+	removes the site administrator role from a user
+user remove USERNAME
+	permanently deletes a user and the user's packages
 org list
-	all organizations
-org add ORG --owner LOGIN
-	makes an organization
+	lists all organizations
+org add ORG --owner USERNAME
+	creates an organization with the given user as its owner
 org members ORG
-	who belongs to it
-org join ORG LOGIN [--owner]
-	makes somebody a member, or an owner
-org leave ORG LOGIN
-	ends the membership, and all access that came with it
+	lists the members of an organization and their roles
+org join ORG USERNAME [--owner]
+	adds a user to an organization as a member, or as an owner with --owner
+org leave ORG USERNAME
+	removes a user from an organization, with all access that the membership granted
 org remove ORG
-	deletes the organization with its packages, for good
+	permanently deletes an organization and its packages
 team list ORG
-	the teams of an organization
+	lists the teams of an organization
 team add ORG/TEAM [--secret]
-	makes a team
+	creates a team; a secret team is visible only to its members and the organization's owners
 team members ORG/TEAM
-	who is in it
-team join ORG/TEAM LOGIN [--maintainer]
-	adds somebody, who becomes a member of the organization by that
-team leave ORG/TEAM LOGIN
-	takes somebody out
+	lists the members of a team and their roles
+team join ORG/TEAM USERNAME [--maintainer]
+	adds a user to a team, and to the team's organization if necessary
+team leave ORG/TEAM USERNAME
+	removes a user from a team
 team remove ORG/TEAM
 	deletes a team
-token list [LOGIN]
-	tokens of everybody or of one account, without their texts
-token add LOGIN [--scope SCOPE]… [--note TEXT] [--days N]
-	prints a new token: the password for `docker login`
+token list [USERNAME]
+	lists the tokens of all users or of one user, without their secret values
+token add USERNAME [--scope SCOPE]… [--note TEXT] [--days N]
+	creates and prints a token, which is the password for `docker login`; the default scope is write:packages
 token revoke ID
-	ends a token
-delegation list [--org ORG] [--user LOGIN] [--creator LOGIN] [--state STATE] [--kind KIND]
+	revokes a token; `packhouse token list` shows the IDs
+delegation list [--org ORG] [--user USERNAME] [--creator USERNAME] [--state STATE] [--kind KIND]
 	lists the tokens, webhooks, aliases, holds and password links that act on behalf of their creators
-delegation takeover ID… [--org ORG] [--user LOGIN]
-	makes the site administrator their creator, which enables those that are disabled
-delegation revoke ID… [--org ORG] [--user LOGIN]
-	revokes them permanently
+delegation takeover ID… [--org ORG] [--user USERNAME]
+	transfers delegations to the site administrator, which re-enables those that are disabled
+delegation revoke ID… [--org ORG] [--user USERNAME]
+	permanently revokes delegations
 repo list ORG
-	source repositories to which packages can be linked
-repo add ORG/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… [--user LOGIN=ROLE]…
-	makes a repository, or changes it; images whose label names the URL are linked to it by their push
+	lists an organization's source repositories, to which packages can be linked
+repo add ORG/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… [--user USERNAME=ROLE]…
+	creates or updates a source repository; pushing an image whose source label is URL links its package
 api PATH [--method METHOD] [--data JSON] [--input FILE] [--paginate]
-	sends a REST API request with the token in PACKHOUSE_TOKEN, or as the site administrator
+	sends a REST API request as the site administrator, or with PACKHOUSE_TOKEN if set, and prints the response
 import SOURCE… [--to OWNER] [--login FILE] [--kind WORD] [--api URL] [--create-users] [--replace] [--dry-run]
-	copies images from ghcr.io, Docker Hub, Harbor or another registry, with their settings; again: what is new
+	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--no-build] [--no-install] [--build-dir DIR]
-	verifies a backup and counts its complete images. Exit status 1: damaged or incomplete; 2: made without layers
+	verifies a backup and counts its complete images; exits with 1 if damaged or incomplete, 2 if it has no layers
 backup DIR [--disks] [--keep DAYS]
-	saves the database in a folder of its own, with --disks the layers, too; `-` instead of DIR: to a pipe
+	backs up the database, configuration and keys, and with --disks the layers; DIR `-` is standard output
 restore FROM [--port N] [--no-build] [--no-install] [--build-dir DIR]
-	brings the database back, beside the disks that are there, or makes the registry anew; `-`: from a pipe
+	restores the database from a backup, along with any missing configuration and layers; `-` reads standard input
 invite [--keeper] [--again] [--hours N] [--out FILE]
-	lets another host join, by a line for `packhouse join`; --keeper: it runs one, too; --again: it has joined
+	prints an invitation for `packhouse join`; --keeper: the host will run a keeper; --again: it has already joined
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
-	this host helps a registry that runs elsewhere; with disks, gateways and other options of `packhouse up`
+	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
 leave [HOST]
-	this host does so no longer: its disks are emptied first; HOST: another one that is lost
+	drains this host's disks and removes it from the registry; with HOST, removes another host that is lost
 nodes [WORD]…
-	storage daemons: lists them, lets them join and leave
+	lists, admits, drains and removes storage daemons; `packhouse nodes --help` lists the subcommands
 check [--sample N]
-	compares the database with itself and with all copies
+	checks the consistency of the database, and compares it with the replicas on the storage daemons
 sync [OPTION]…
-	gives organizations the members, teams and repositories of a file or of GitHub
+	synchronizes the members, teams and repositories of organizations from a file, GitHub, GitLab or Gitea
 adopt
-	confirms a database that was restored, or took over
+	confirms a restored or failed-over database and re-enables writes
 key [WORD]…
-	keys by which the processes know each other
+	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [WORD]
 	shows whether stored secrets are encrypted; rotate adds a key; decrypt prepares a downgrade, encrypt undoes it
 TABLE
@@ -111,7 +111,7 @@ say_usage() {
 	local commands
 	if [ $# -gt 0 ]; then
 		commands=$(list_commands | grep -E "^$1( |\|)") ||
-			die "there is no command $1 (packhouse help lists all)"
+			die "there is no command $1 (\`packhouse help\` lists the commands)"
 	else
 		commands=$(list_commands)
 		printf '%s\n\n' 'usage: packhouse [--dir DIR] COMMAND'
@@ -119,8 +119,10 @@ say_usage() {
 	awk -F '|' '{ printf "  %s\n        %s\n", $1, $2 }' <<<"$commands"
 	cat <<-'TEXT'
 
-		--json after the command: the answer for programs; --yes: deletes or restores without asking.
-		--dir DIR, or PACKHOUSE_DIR: the registry's folder (of a clone: var; installed: /var/lib/packhouse).
+		Global options:
+		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var in a clone, else /var/lib/packhouse)
+		  --json     print the result as JSON
+		  --yes      delete or restore without asking for confirmation
 	TEXT
 }
 
@@ -139,7 +141,7 @@ complete_words() {
 		fi
 	done < <(list_commands) | sort -u
 	case $typed in
-	logs*) list_logs ;;
+	logs*) list_logs | sed 's/^metadb$/&\nkeeper/' ;;
 	nodes) printf '%s\n' admit drain keep out remove set replicas pause resume ;;
 	key) printf '%s\n' list rotate add revoke ;;
 	secrets) printf '%s\n' status rotate decrypt encrypt ;;
@@ -156,7 +158,8 @@ print_man() {
 		.B packhouse
 		[\-\-dir DIR] COMMAND
 		.SH DESCRIPTION
-		Starts and stops the registry, says what is wrong with it, and looks after its people, tokens and disks.
+		Starts, stops, checks and backs up a Packhouse registry, and manages its users, tokens and disks.
+		Run it as root, or as the user who started the registry.
 		.SH COMMANDS
 	TEXT
 	# shellcheck disable=SC2016 # the quotes are those of the table
@@ -166,19 +169,21 @@ print_man() {
 		.SH OPTIONS
 		.TP
 		.B \-\-dir DIR
-		The registry's folder. Without it: PACKHOUSE_DIR, the folder var of a clone, or /var/lib/packhouse.
+		The registry directory. The default is PACKHOUSE_DIR if that is set, var in a clone, and
+		/var/lib/packhouse otherwise.
 		.TP
 		.B \-\-json
-		After the command: the answer for programs.
+		Print the result as JSON.
 		.TP
 		.B \-\-yes
-		After the command: deletes or restores without asking.
+		Delete or restore without asking for confirmation.
 		.SH EXIT STATUS
-		0 when it was done, otherwise 1.
+		0 on success and 1 on failure. \fBbackup\fR exits with 2 if it saved everything except the layers, and
+		\fBbackup verify\fR exits with 2 for an intact backup without layers.
 		.SH FILES
 		.TP
 		.I /var/lib/packhouse
-		Data, settings and logs. \fIpackhouse.env\fR has the address and the site administrator's token.
+		Data, settings and logs. \fIpackhouse.env\fR contains the URL and the site administrator's token.
 		.SH SEE ALSO
 		The manual in /usr/share/doc/packhouse/manual/README.md.
 	TEXT

@@ -24,13 +24,13 @@ print_command_help() {
 refuse_command() {
 	local subcommands
 	subcommands=$(complete_words "$1" '' | paste -sd ' ')
-	[ -n "$subcommands" ] || die "there is no command $1 (packhouse help lists all)"
+	[ -n "$subcommands" ] || die "there is no command $1 (\`packhouse help\` lists the commands)"
 	if [[ $# = 2 && $2 = @(-h|--help) ]]; then
 		say_usage "$1"
 		exit
 	fi
 	[[ ${2--} != -* ]] || die "$1 must be followed by one of: $subcommands"
-	die "there is no command $1 $2; $1 has: $subcommands"
+	die "there is no command $1 $2; the subcommands of $1 are: $subcommands"
 }
 
 # run_metadb COMMAND ARGUMENT…: packhouse-metadb parses all arguments except --dir
@@ -72,9 +72,9 @@ run_command() {
 confirm() {
 	local answer=
 	[ -z "${flag[yes]-}" ] || return 0
-	[ -t 0 ] || die "$1 Say so with --yes"
-	read -rp "$1 Type yes: " answer
-	[ "$answer" = yes ] || die "nothing was changed"
+	[ -t 0 ] || die "$1 Confirm with --yes"
+	read -rp "$1 Type yes to continue: " answer
+	[ "$answer" = yes ] || die "canceled; nothing was changed"
 }
 
 # seconds_of DURATION: decodes the normal form that --dump prints
@@ -102,6 +102,6 @@ duration_option() {
 	fi
 	(($3 * unit <= 365 * 86400)) || limit=' (at most 365d)' # the maximum of that setting
 	is_number "$count" 1 "$3" ||
-		refuse_words "--$1 ${flag[$1]}: give a number of $2 from 1 to $3, or a duration such as 2w$limit"
+		refuse_words "--$1 ${flag[$1]}: expected a number of $2 from 1 to $3, or a duration such as 2w$limit"
 	echo $((10#$count))
 }

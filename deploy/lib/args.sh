@@ -23,7 +23,7 @@ looks_like_option() {
 
 # check_argument LABEL METAVAR: checks `value`. A path gets a form that no other program reads as an option.
 check_argument() {
-	[[ -n $value || $2 != @(DIR|FILE|ORG|LOGIN) ]] || refuse_words "$1 needs a value"
+	[[ -n $value || $2 != @(DIR|FILE|ORG|USERNAME) ]] || refuse_words "$1 needs a value"
 	[[ $value != -?* || $2 != @(DIR|FILE|FROM|INVITATION) ]] || value=./$value
 }
 

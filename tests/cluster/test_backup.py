@@ -87,10 +87,10 @@ def test_everything_is_deleted_and_comes_back(cluster, folder):
     finally:
         done.set()
         noise.join()
-    assert "disks keep deleted layers for 4 days" in said
+    assert "raising the deletion delay (keeper.trash_window) from" in said and "to 4 days" in said
     with open_folder(cluster.dir) as file:
         fcntl.flock(file, fcntl.LOCK_EX)
-        with pytest.raises(Failed, match="another backup of .* goes on"):
+        with pytest.raises(Failed, match="another backup of .* is in progress"):
             packhouse(cluster, "backup", folder, "--keep", 3)
 
     cluster.admin("DELETE", f"admin/users/{user.login}")
@@ -99,7 +99,7 @@ def test_everything_is_deleted_and_comes_back(cluster, folder):
     packhouse(cluster, "secrets", "rotate")
     keys = key_file.read_text(encoding="ascii").split()
     key_file.write_text(keys[-1], encoding="ascii")  # the key of the backup is removed
-    with pytest.raises(Failed, match="The database of .* will be replaced. Say so with --yes") as failed:
+    with pytest.raises(Failed, match="The database of .* will be replaced. Confirm with --yes") as failed:
         packhouse(cluster, "restore", folder)
     assert "1\tuser.delete" in failed.value.output
     assert "run `packhouse adopt`" in packhouse(cluster, "restore", folder, "--yes")
@@ -150,7 +150,7 @@ def test_an_interrupted_restore_holds_nobody_up(cluster, folder, interrupt):
         assert any(f"process {reader.info.backend_pid} " in line for line in restore.stderr)  # after two tries
         assert sessions_that_replace(cluster)
         user.registry().push_image(f"{user.login}/meanwhile", "v1", layers)
-        with pytest.raises(Failed, match="another .* works on"):
+        with pytest.raises(Failed, match="another .* is running on"):
             packhouse(cluster, "restore", folder, "--yes")
         interrupt(restore)
         restore.communicate(timeout=1200)
@@ -176,7 +176,7 @@ def test_an_interrupted_restore_changes_nothing(cluster, folder):
         wait_for("it makes the new tables", lambda: cluster.query(
             "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted"))
         restore.terminate()
-        assert "everything is as before" in restore.communicate(timeout=1200)[1]
+        assert "the database is unchanged" in restore.communicate(timeout=1200)[1]
         assert cluster.admin("GET", "admin/users").status_code == 200
         cursor.execute("DROP EVENT TRIGGER wait; DROP SCHEMA test CASCADE")
 
@@ -222,9 +222,9 @@ def test_into_nothing(cluster, folder):
     other.dir.rmdir()
     other.first = []
     try:
-        with pytest.raises(Failed, match=f"port {cluster.port}, wanted for gateway-1, is taken"):
+        with pytest.raises(Failed, match=f"port {cluster.port}, needed for gateway-1, is in use"):
             packhouse(other, "restore", backup)
-        assert "webhooks are off here" in packhouse(other, "restore", backup, "--port", other.port)
+        assert "webhooks are disabled in this copy" in packhouse(other, "restore", backup, "--port", other.port)
         packhouse(other, "adopt")
         other.up()
         assert other.query("SELECT active FROM hook") == [(False,)] != cluster.query("SELECT active FROM hook")
@@ -247,10 +247,10 @@ def test_a_registry_with_other_disks_is_left_alone(cluster, folder):
     about.write_text(json.dumps({**json.loads(about.read_text(encoding="utf-8")),
                                  "cluster": "00000000-0000-4000-8000-000000000000"}), encoding="utf-8")
     reseal(about.parent)
-    with pytest.raises(Failed, match="the backup is of another registry than the one in"):
+    with pytest.raises(Failed, match="the backup belongs to a different registry than the one in"):
         packhouse(cluster, "restore", folder, "--yes")
     before = sorted(folder.rglob("*"))
-    with pytest.raises(Failed, match="has backups of another registry"):
+    with pytest.raises(Failed, match="contains backups of another registry"):
         packhouse(cluster, "backup", folder, "--disks", "--keep", 3)
     assert sorted(folder.rglob("*")) == before
     assert cluster.admin("GET", "admin/users").status_code == 200

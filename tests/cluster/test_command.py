@@ -27,7 +27,7 @@ def test_from_nothing_to_a_push(cluster, packhouse):
     assert "cmd-bob is a member of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob")
     assert "cmd-bob is an owner of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob", "--owner")
     assert "cmd-bob is a member of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob")
-    assert "made the team cmd-acme/core" in packhouse("team", "add", "cmd-acme/Core")
+    assert "created the team cmd-acme/core" in packhouse("team", "add", "cmd-acme/Core")
     packhouse("team", "join", "cmd-acme/core", "cmd-bob")
     packhouse("repo", "add", "cmd-acme/web", "--source", "https://git.example/cmd/web", "--team", "core=maintain")
     source, = json.loads(packhouse("repo", "list", "cmd-acme", "--json"))
@@ -44,7 +44,7 @@ def test_from_nothing_to_a_push(cluster, packhouse):
     packhouse("token", "revoke", token["id"])
     assert not [one for one in json.loads(packhouse("token", "list", "--json"))
                 if one["id"] == token["id"] and one["state"] == "active"]
-    with pytest.raises(Failed, match="will be deleted for good. Say so with --yes"):
+    with pytest.raises(Failed, match="will be permanently deleted. Confirm with --yes"):
         packhouse("org", "remove", "cmd-acme")
     packhouse("org", "remove", "cmd-acme", "--yes")
     assert "cmd-acme" not in packhouse("org", "list")
@@ -67,10 +67,10 @@ def test_status_says_that_all_is_well(cluster, packhouse):
     assert told["well"] and told["problems"] == [] and told["copies"] == 3
     assert {one["name"]: int(one["pid"]) for one in told["processes"]} == cluster.pids()
     assert {one["state"] for one in told["processes"]} == {"ready"}
-    assert "All is well." in when_well()
+    assert "No problems found." in when_well()
 
 
-@pytest.mark.parametrize("names", [[], ["postgres", "gateway-1", "metadb"]])
+@pytest.mark.parametrize("names", [[], ["postgres", "gateway-1", "metadb"], ["keeper"]])
 def test_logs_are_in_the_order_of_time(packhouse, names):
     """Also PostgreSQL's, which writes the time otherwise."""
     lines = packhouse("logs", *names, "--lines", "500").splitlines()
@@ -83,17 +83,17 @@ def test_logs_are_in_the_order_of_time(packhouse, names):
     (["usr"], "there is no command usr"),
     (["user", "make", "x"], "there is no command user make"),
     (["user"], "user must be followed by one of: add demote list"),
-    (["user", "add"], "LOGIN is missing; usage: packhouse user add LOGIN"),
+    (["user", "add"], "USERNAME is missing; usage: packhouse user add USERNAME"),
     (["user", "add", "a", "b"], "unexpected argument b; usage:"),
     (["user", "add", "a", "--mail", "x"], "unknown option --mail; usage:"),
-    (["org", "add", "x"], "--owner is missing; usage: packhouse org add ORG --owner LOGIN"),
+    (["org", "add", "x"], "--owner is missing; usage: packhouse org add ORG --owner USERNAME"),
     (["org", "add", "x", "--owner"], "--owner needs a value"),
     (["org", "join", "x", "y", "--owner=yes"], "--owner takes no value"),
-    (["team", "add", "core"], "core: write ORG/TEAM"),
-    (["org", "leave", "cmd-acme", ""], "an argument is empty; usage: packhouse org leave ORG LOGIN"),
+    (["team", "add", "core"], "core: expected ORG/TEAM"),
+    (["org", "leave", "cmd-acme", ""], "an argument is empty; usage: packhouse org leave ORG USERNAME"),
     (["org", "leave", "cmd-acme", ".."], "(404)"),
-    (["logs", "gateway"], "there is no process gateway, but gateway-1 gateway-2 metadb"),
-    (["logs", "--lines", "all"], "--lines all: give a number"),
+    (["logs", "gateway"], "there is no process gateway (choose from: gateway-1 gateway-2 metadb"),
+    (["logs", "--lines", "all"], "--lines all: expected a number"),
     (["user", "add", "a b"], "login: must be text"),
 ])
 def test_wrong_words_are_told(packhouse, words, complaint):
@@ -119,5 +119,5 @@ def test_one_table_has_all(packhouse):
 
 
 def test_no_registry_is_told(tmp_path):
-    with pytest.raises(Failed, match=f"there is no registry in {tmp_path}: `packhouse up` makes one"):
+    with pytest.raises(Failed, match=f"there is no registry in {tmp_path}: create one with `packhouse up`"):
         run(ROOT / "deploy/packhouse", "--dir", tmp_path, "status")

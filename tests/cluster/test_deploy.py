@@ -51,10 +51,10 @@ def test_folder(cluster):
 
 
 @pytest.mark.parametrize("options, complaint", [
-    (["--replicas", "4"], "--replicas 4: more copies than storage daemons (3)"),
+    (["--replicas", "4"], "--replicas 4: cannot have more replicas than storage daemons (3)"),
     (["--storage", "2"], "storage-3 cannot leave: this could not come to an end: there are fewer active nodes than"),
-    (["--disk", "/no/such/disk"], "--disk /no/such/disk: there is no such folder; mount the disk first"),
-    (["--no-disk", "/srv"], "--no-disk /srv: no storage daemon is on it"),
+    (["--disk", "/no/such/disk"], "--disk /no/such/disk: the directory does not exist; mount the disk first"),
+    (["--no-disk", "/srv"], "--no-disk /srv: no storage daemon uses this disk"),
     (["--port", "1"], "--port"),
     (["--gateways", "0"], "--gateways"),
     (["--no-such-option"], "--no-such-option"),
@@ -77,20 +77,22 @@ def new_folder():
 
 
 @pytest.mark.parametrize("options, complaint", [
-    (["--set", "gateway.blobmax=1G"], "--set gateway.blobmax: there is no such setting; is it gateway.blob_max?"),
+    (["--set", "gateway.blobmax=1G"],
+     "--set gateway.blobmax: there is no such setting; did you mean gateway.blob_max?"),
     (["--unset", "gateway.blobmax"], "--unset gateway.blobmax: there is no such setting"),
     (["--set", "gateway.port=5001"], "--port"),
     (["--set", "storage.dir=/srv"], "--dir"),
     (["--set", "gateway.blob_max"], "--set needs KEY=VALUE"),
-    (["--set", "gateway.tls_key=/no/such/key"], "there is no such file"),
-    (["--monitor", "9200"], "--monitor 9200: give an address and the first of some ports, as 192.0.2.10:9200"),
+    (["--set", "gateway.tls_key=/no/such/key"], "the file does not exist"),
+    (["--monitor", "9200"],
+     "--monitor 9200: expected an address and the first port of a range, such as 192.0.2.10:9200"),
     (["--monitor", "203.0.113.1:9200"], "this machine has no address 203.0.113.1"),
     (["--bind", "203.0.113.1"], "this machine has no address 203.0.113.1"),
-    (["--port", "70000"], "--port 70000: give a number from 1 to 65535"),
+    (["--port", "70000"], "--port 70000: expected a number from 1 to 65535"),
     (["--workers", "08x"], "--workers 08x"),
-    (["--dir", "/proc/cluster"], "cannot make anything in /proc"),
-    (["--dir", "/etc/passwd/cluster"], "/etc/passwd is not a folder"),
-    (["--dir", "/var/tmp/a b"], "/var/tmp/a b: a path may hold only"),
+    (["--dir", "/proc/cluster"], "cannot create files in /proc"),
+    (["--dir", "/etc/passwd/cluster"], "/etc/passwd is not a directory"),
+    (["--dir", "/var/tmp/a b"], "/var/tmp/a b: the path may contain only"),
 ])
 def test_what_cannot_be_is_told_before_anything_is_built(folder, options, complaint):
     with pytest.raises(Failed) as failed:
@@ -174,7 +176,7 @@ def test_what_was_remembered_wrongly_is_corrected_by_the_same_command(cluster):
     text = remembered.read_text(encoding="utf-8")
     wrong = text.replace("workers=", "workers = many ") + "set=gateway.blobmax=1G\nset=gateway.head_timeout=soon"
     remembered.write_bytes(wrong.replace("\n", "\r\n").encode())
-    with pytest.raises(Failed, match="--workers many .*another --workers replaces it"):
+    with pytest.raises(Failed, match="--workers many .*override it with --workers"):
         cluster.up()
     workers = ["--workers", "2"]
     with pytest.raises(Failed, match="gateway.head_timeout"):
@@ -210,7 +212,7 @@ def test_stop_and_start(cluster, user):
     pids = cluster.pids()
     cluster.stop()
     assert not any(is_alive(pid) for pid in pids.values())
-    assert problems(cluster) == ["it does not run"]
+    assert problems(cluster) == ["the registry is not running"]
     cluster.up()
     assert user.registry().pull_image(f"{user.login}/stopped", "v1") == (pushed, layers)
 
@@ -236,7 +238,7 @@ def test_a_process_that_dies_while_up_waits_for_it(cluster):
     said = read_until("still waiting for gateway-2", up)
     cluster.kill("gateway-2")
     said += up.communicate(timeout=600)[0]
-    assert up.returncode == 1 and "gateway-2 ended instead of getting ready" in said
+    assert up.returncode == 1 and "gateway-2 exited before it became ready" in said
     cluster.up()
 
 
@@ -256,8 +258,8 @@ def test_in_the_foreground_what_dies_is_named(cluster):
     up = start_up(*(word for word in cluster.common if word != "--detach"))
     read_until("following the logs", up)
     cluster.kill("storage-2")
-    read_until("storage-2 has ended", up)
-    assert "storage-2 does not run" in problems(cluster)
+    read_until("storage-2 has exited", up)
+    assert "storage-2 is not running" in problems(cluster)
     pids = cluster.pids()
     up.send_signal(signal.SIGTERM)
     up.communicate(timeout=600)
@@ -283,19 +285,19 @@ def test_a_disk_joins_and_leaves(cluster, user, folder):
 
     up("--set", "keeper.reconcile_rate=10000")
     remembered = (cluster.dir / "packhouse.options").read_text(encoding="utf-8")
-    with pytest.raises(Failed, match="storage-2 storage-3 cannot leave: .* fewer active nodes than copies"):
+    with pytest.raises(Failed, match="cannot remove storage-2 storage-3: .* fewer active nodes than copies"):
         up("--storage", 2, "--disk", disk)  # known when the new one has joined: all four stay
     wait_for("the disk gets nothing", lambda: nodes(cluster)["storage-4"]["places"] > 0)
 
     disk.rename(away)
     cluster.kill("storage-4")
-    with pytest.raises(Failed, match="storage-4 does not run, because .* is not there: mount its disk"):
+    with pytest.raises(Failed, match="storage-4 cannot start because .* is missing: mount its disk"):
         up()
     away.rename(disk)
     assert "starting storage-4" in up()
 
     leaving = start_up(*cluster.common, "--no-disk", disk)
-    read_until("copies are made elsewhere before these leave: storage-4", leaving)
+    read_until("moving replicas to other storage daemons before removing storage-4", leaving)
     leaving.kill()
     leaving.communicate(timeout=600)
     up("--storage", 4, "--disk", disk)
@@ -323,7 +325,7 @@ def test_the_number_of_copies_changes(cluster):
     def up(copies):
         return run(ROOT / "deploy/up", *cluster.common, "--replicas", copies, timeout=900)
 
-    assert "there will soon be 2 copies" in up(2)
+    assert "the replica count is set to 2;" in up(2)
     wait_for("there are as many copies as before", lambda: json.loads(
         cluster.metadb("nodes", "--json"))["replicas"] == 2)
-    assert "there will soon be 3 copies" in up(0)
+    assert "the replica count is set to 3;" in up(0)

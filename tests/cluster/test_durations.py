@@ -72,7 +72,7 @@ def test_commands_accept_durations(cluster, owner):
     lifetime = datetime.datetime.fromisoformat(token["expires_at"]) - datetime.datetime.now(datetime.timezone.utc)
     assert round(lifetime / datetime.timedelta(days=1)) == 14
     for wrong in ("36h", "3 months"):
-        with pytest.raises(Failed, match="give a number of days"):
+        with pytest.raises(Failed, match="expected a number of days"):
             packhouse("token", "add", owner.login, "--days", wrong)
     for duration, paused in (("1h30m", True), ("0s", False)):
         cluster.metadb("nodes", "pause", "--out", duration)

@@ -153,19 +153,19 @@ def test_what_cannot_join_is_told_why(cluster, hosts):
             two.join(invitation, *(options or disk))
         assert not two.dir.exists()
 
-    refused(good[:300], "this is no invitation, or a part of it is missing")
-    refused(changed(good, until="2026-01-02T03:04:05Z"), "the invitation has ended at 2026-01-02")
-    refused(changed(good, made="4000000000"), "set the clock")
+    refused(good[:300], "the invitation is invalid or truncated")
+    refused(changed(good, until="2026-01-02T03:04:05Z"), "the invitation expired at 2026-01-02")
+    refused(changed(good, made="4000000000"), "correct the clock")
     refused(changed(good, version="packhouse 99.0"), "the registry runs packhouse 99.0: install the same version")
-    refused(changed(good, database=f"{FIRST}:9"), "the registry's database cannot be reached from here")
-    refused(changed(good, keepers=f"{FIRST}:9"), f"the keeper at {FIRST}:9 cannot be reached from here")
-    refused(changed(good, password="another"), "the registry does not know this invitation any more")
-    refused(good, "the registry has a host that is called host-1", *disk, "--name", "host-1")
-    refused(good, "there is no such folder", "--disk", two.disks[0] / "nothing")
-    refused(good, "has data of a registry, of storage-1", "--disk", (cluster.dir / "data").resolve())
-    refused(changed(good, keeper="no"), "what is this host to do", "--port", "5000")
-    refused(good, "give a number from 0 to 64", *disk, "--gateways", "many")
-    refused(good, f"there is a registry in {cluster.dir} already", *disk, "--dir", cluster.dir)
+    refused(changed(good, database=f"{FIRST}:9"), "cannot reach the registry's database")
+    refused(changed(good, keepers=f"{FIRST}:9"), f"cannot reach the keeper at {FIRST}:9:")
+    refused(changed(good, password="another"), "the invitation has already been used or has expired")
+    refused(good, "the registry already has a host named host-1", *disk, "--name", "host-1")
+    refused(good, "the directory does not exist", "--disk", two.disks[0] / "nothing")
+    refused(good, "contains data of a storage daemon, storage-1", "--disk", (cluster.dir / "data").resolve())
+    refused(changed(good, keeper="no"), "this host has nothing to run", "--port", "5000")
+    refused(good, "expected a number from 0 to 64", *disk, "--gateways", "many")
+    refused(good, f"{cluster.dir} already contains a registry", *disk, "--dir", cluster.dir)
 
     clock = two.disks[1] / "date"  # of a machine whose clock is ten minutes ahead
     clock.write_text('#!/bin/sh\n[ "$*" != +%s ] || exec /bin/date -d "10 minutes" +%s\nexec /bin/date "$@"\n',
@@ -175,13 +175,13 @@ def test_what_cannot_join_is_told_why(cluster, hosts):
         two.join(good, *disk, env={"PATH": f"{clock.parent}:/usr/sbin:/usr/bin:/sbin:/bin"})
     clock.unlink()
 
-    with pytest.raises(Failed, match="may not listen on port 80"):
+    with pytest.raises(Failed, match="has no permission to listen on port 80"):
         two.join(good, *disk, "--gateways", 1, "--bind", two.address, "--port", 80)
-    with pytest.raises(Failed, match="this host has joined already"):
+    with pytest.raises(Failed, match="this host has already joined"):
         two.join(good, *disk)
     said = two.packhouse("up", "--port", 5000, *two.options)  # which knows all else
-    assert "This host has joined as host-2. Here run: gateway-1, keeper, storage-201" in said
-    with pytest.raises(Failed, match="the registry does not know this invitation any more"):
+    assert "This host has joined as host-2. Its processes: gateway-1, keeper, storage-201" in said
+    with pytest.raises(Failed, match="the invitation has already been used or has expired"):
         hosts[1].join(good, "--disk", hosts[1].disks[0])
 
 
@@ -203,7 +203,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
         load.await_more(pushed=3, pulled=3)
         wait_for("it counts as there, or host-2 does not", lambda: [
             node["heard"] for node in json.loads(cluster.metadb("nodes", "--json"))["nodes"][2:]] == [True, False])
-        with pytest.raises(Failed, match="host-2 still answers"):
+        with pytest.raises(Failed, match="host-2 is still reachable"):
             first(cluster, "leave", "host-2")
         first(cluster, "leave", "host-3")
         load.await_more(pushed=3, pulled=3)
@@ -224,7 +224,7 @@ def test_a_stolen_host_knows_no_key_of_keepers_any_more(cluster, hosts, tmp_path
     stolen = shutil.copy(three.dir / "data/keys/metadb", tmp_path / "stolen")
     old = cluster.metadb("key", f"--cluster.key_file={stolen}").strip()
     assert old == cluster.metadb("key").strip()
-    assert "until all storage daemons know the next one" in up(cluster, "--new-keeper-key")
+    assert "until all storage daemons know the new one" in up(cluster, "--new-keeper-key")
     assert cluster.metadb("key").strip() == old
     with pytest.raises(Failed, match="this host runs a keeper"):
         two.join(invite(cluster, "--again"))
@@ -276,14 +276,14 @@ def test_hosts_share_the_keys_that_encrypt_secrets(cluster, hosts):
 
 
 def test_no_host_is_cut_off_unasked(cluster):
-    with pytest.raises(Failed, match="would cut off host-2: say `packhouse leave` there first"):
+    with pytest.raises(Failed, match="would disconnect host-2: first run `packhouse leave` on each"):
         up(cluster, "--hosts", "")
 
 
 def test_a_host_leaves(cluster, hosts):
     """Not as long as its disk is needed. Then nothing of it is left, and it can come back."""
     two = hosts[0]
-    with pytest.raises(Failed, match="storage-201 cannot leave: .*fewer active nodes than copies"):
+    with pytest.raises(Failed, match="cannot remove storage-201: .*fewer active nodes than copies"):
         two.packhouse("leave")
     cluster.query("UPDATE upload SET expires_at = now()")  # one that was refused when host-3 was lost would hold it
     change(cluster, "replicas", 2, replicas=2)
@@ -321,7 +321,7 @@ def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path
     assert "packhouse up --set keeper.trash_window=8d`" in first(cluster, "backup", tmp_path).replace(
         "deploy/up", "packhouse up")
     cluster.stop()
-    with pytest.raises(Failed, match="other hosts may belong to this registry"):
+    with pytest.raises(Failed, match="cannot check for other hosts"):
         up(cluster, "--hosts", "")
     shutil.rmtree(cluster.dir / "data/postgres")
     first(cluster, "restore", tmp_path)
@@ -341,6 +341,6 @@ def test_the_first_host_gets_another_address(cluster, hosts):
 
 def test_too_long_a_path_is_told_before_anything_is_made(cluster):
     folder = pathlib.Path("/var/tmp") / ("a" * 100)
-    with pytest.raises(Failed, match="too long a path"):
+    with pytest.raises(Failed, match="is too long for PostgreSQL's Unix socket"):
         run(ROOT / "deploy/up", "--dir", folder, *cluster.common[2:], "--hosts", NEXT)
     assert not folder.exists()

@@ -106,7 +106,7 @@ def test_everything_comes_and_once(cluster, docker_registry, front, move):
     assert (plan["package"], plan["from"], plan["new"]) == ("moved-all/kinds", "all/kinds", 5) and plan["size"] > 4000
     assert house.registry.call("GET", "/v2/moved-all/kinds/tags/list").status_code == 404
 
-    assert "Copied 5 tags. 0 were here already, 0 failed." in move(f"{front.url}/all", "--to", house.login)
+    assert "Copied 5 tags. 0 were already imported, 0 failed." in move(f"{front.url}/all", "--to", house.login)
     name = f"{house.login}/kinds"
     for tag, digest in tags.items():
         assert ok(house.registry.manifest(name, tag), 200).headers["Docker-Content-Digest"] == digest
@@ -118,7 +118,7 @@ def test_everything_comes_and_once(cluster, docker_registry, front, move):
     assert set(pulled.values()) == {1}
 
     front.asked.clear()
-    assert "Copied 0 tags. 5 were here already, 0 failed." in move(f"{front.url}/all", "--to", house.login)
+    assert "Copied 0 tags. 5 were already imported, 0 failed." in move(f"{front.url}/all", "--to", house.login)
     assert {path: count for (method, path), count in front.asked.items() if "/manifests/" in path} == {
         f"/v2/all/kinds/manifests/{tag}": 1 for tag in tags}
     tokens = cluster.admin("GET", f"admin/users/{house.owner.login}/authorizations?per_page=100").json()
@@ -137,14 +137,14 @@ def test_what_failed_comes_the_next_time(cluster, docker_registry, front, move):
         next(waits, None) if "/blobs/" in path else None)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/later/app", "--to", house.login)
-    assert "Copied 1 tags. 0 were here already, 1 failed." in failed.value.output
+    assert "Copied 1 tags. 0 were already imported, 1 failed." in failed.value.output
     assert re.search(rf"moved-later/app:b +{digest_of(lost)} could not be copied: 404", failed.value.output)
     assert front.ranges == [None, "bytes=150000-"]
     assert house.registry.pull_image("moved-later/app", "a")[1] == [large]
 
     front.refuse = lambda method, path: None
     front.asked.clear()
-    assert "Copied 1 tags. 1 were here already, 0 failed." in move(f"{front.url}/later/app", "--to", house.login)
+    assert "Copied 1 tags. 1 were already imported, 0 failed." in move(f"{front.url}/later/app", "--to", house.login)
     assert house.registry.pull_image("moved-later/app", "b")[0] == images["b"]
     assert not [path for method, path in front.asked if method == "GET" and "/manifests/" in path]
 
@@ -170,7 +170,7 @@ def test_an_end_in_the_middle_leaves_nothing_behind(cluster, docker_registry, fr
     go_on.set()
     tokens = cluster.admin("GET", f"admin/users/{house.owner.login}/authorizations?per_page=100").json()
     assert {one["note"] for one in tokens} == {"test"}
-    assert "Copied 1 tags. 0 were here already, 0 failed." in move(f"{front.url}/half", "--to", house.login)
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/half", "--to", house.login)
 
 
 def runs_with(word):
@@ -191,10 +191,10 @@ def test_what_was_pushed_here_since_stays(cluster, docker_registry, front, move)
     ours = house.registry.push_image("moved-on/app", "kept", [random_bytes(100)])
     theirs = there.push_image("on/app", "followed", [random_bytes(100)])
     said = move(f"{front.url}/on", "--to", house.login)
-    assert "Copied 1 tags. 0 were here already, 0 failed." in said and "was pushed here since" in said
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in said and "pushed to this registry after" in said
     assert house.registry.manifest("moved-on/app", "kept").content == ours
     assert house.registry.manifest("moved-on/app", "followed").content == theirs
-    assert "Copied 1 tags. 1 were here already" in move(f"{front.url}/on", "--to", house.login, "--replace")
+    assert "Copied 1 tags. 1 were already imported" in move(f"{front.url}/on", "--to", house.login, "--replace")
     assert house.registry.manifest("moved-on/app", "kept").content == there.manifest("on/app", "kept").content
 
 
@@ -207,7 +207,8 @@ def test_a_tag_that_went_back_here_stays(cluster, docker_registry, front, move):
     move(f"{front.url}/back", "--to", house.login)
     ok(house.registry.put_manifest("moved-back/app", "production", good, MANIFEST), 201)
     for _ in range(2):
-        assert re.search("production +was pushed here since", move(f"{front.url}/back", "--to", house.login))
+        assert re.search("production +the tag was pushed to this registry after",
+                         move(f"{front.url}/back", "--to", house.login))
         assert house.registry.manifest("moved-back/app", "production").content == good
         there.push_image("back/app", "production", [random_bytes(100)])
     move(f"{front.url}/back", "--to", house.login, "--replace")
@@ -224,7 +225,7 @@ def test_old_images_may_be_deleted_there(cluster, docker_registry, front, move):
     move(f"{front.url}/pruned", "--to", house.login)
     newer = there.push_image("pruned/app", "latest", [random_bytes(100)])
     ok(there.call("DELETE", f"/v2/pruned/app/manifests/{digest_of(first)}"), 202)
-    assert "Copied 1 tags. 0 were here already, 0 failed." in move(f"{front.url}/pruned", "--to", house.login)
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/pruned", "--to", house.login)
     assert house.registry.manifest("moved-pruned/app", "latest").content == newer
 
 
@@ -240,7 +241,7 @@ def test_what_is_deleted_there_meanwhile_is_no_failure(cluster, docker_registry,
             there.call("DELETE", f"/v2/gone/app/manifests/{digest_of(lost)}")
 
     front.refuse = delete
-    assert "Copied 1 tags. 0 were here already, 0 failed." in move(f"{front.url}/gone", "--to", house.login)
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/gone", "--to", house.login)
     assert house.registry.manifest("moved-gone/app", "kept").content == kept
 
 
@@ -257,8 +258,8 @@ def test_signatures_are_not_given_up_for_one_error(cluster, docker_registry, fro
     front.refuse = lambda method, path: (503, {"Retry-After": "0"}) if "/signed/a/referrers/" in path else None
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/signed", "--to", house.login)
-    assert "Copied 2 tags. 0 were here already, 1 failed." in failed.value.output
-    assert "does not tell what is attached to 1 images" in failed.value.output
+    assert "Copied 2 tags. 0 were already imported, 1 failed." in failed.value.output
+    assert "did not list the referrers of 1 images" in failed.value.output
     front.refuse = lambda method, path: None
     move(f"{front.url}/signed", "--to", house.login)
     for name in ("a", "b"):
@@ -273,7 +274,7 @@ def test_a_pause_is_told_in_two_ways(cluster, docker_registry, front, move):
     docker_registry.registry.push_image("slowly/app", "1", [random_bytes(100)])
     answers = iter([(401, {}), (429, {"Retry-After": "0", "X-Retry-After": "1700000000"}), (401, {})])
     front.refuse = lambda method, path: next(answers, None) if method == "HEAD" and path.endswith("/1") else None
-    assert "Copied 1 tags. 0 were here already, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
 
 
 def test_a_tag_stays_while_this_registry_does_not_tell_of_it(cluster, docker_registry, front, move, tmp_path):
@@ -290,7 +291,7 @@ def test_a_tag_stays_while_this_registry_does_not_tell_of_it(cluster, docker_reg
         (tmp_path / "bin" / name).chmod(stat.S_IRWXU)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/untold", "--to", house.login)
-    assert "moved-untold/app:1" in failed.value.output and "does not tell what it leads to here" in failed.value.output
+    assert "moved-untold/app:1" in failed.value.output and "cannot look up this tag" in failed.value.output
     assert house.registry.manifest("moved-untold/app", "1").content == pushed
 
 
@@ -323,7 +324,7 @@ def test_a_layer_with_addresses_comes_along(cluster, docker_registry, front, mov
     image["layers"][0]["urls"] = []
     data = json.dumps(image).encode()
     ok(registry.put_manifest("addresses/app", "plain", data), 201)
-    assert "Copied 1 tags. 0 were here already, 0 failed." in move(f"{front.url}/addresses", "--to", house.login)
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/addresses", "--to", house.login)
     assert house.registry.manifest("moved-addresses/app", "plain").content == data
 
 
@@ -333,7 +334,7 @@ def test_a_registry_without_a_list_wants_names(cluster, docker_registry, front, 
     front.refuse = lambda method, path: (404, {}) if "_catalog" in path else None
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/unlisted", "--to", house.login)
-    assert f"if {front.address} lists nothing, write {front.address}/OWNER/NAME" in failed.value.output
+    assert f"if {front.address} lists nothing, specify {front.address}/OWNER/NAME" in failed.value.output
     assert "no packages are visible under unlisted; check the name" in failed.value.output
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/unlisted/typo", "--to", house.login)
@@ -356,8 +357,8 @@ def test_github_tells_visibility_and_repositories(cluster, docker_registry, fron
         {"id": 2, "name": "tools/cli", "visibility": "internal", **common},
         {"id": 3, "name": "Old___name", "visibility": "private", **common}]
     said = move(f"{front.url}/Octo", "--to", house.login, "--kind", "github", "--api", f"{front.url}/api/v3")
-    assert "Copied 2 tags. 0 were here already, 0 failed." in said
-    assert "moved-hubbers/Old___name cannot be a package's name" in said
+    assert "Copied 2 tags. 0 were already imported, 0 failed." in said
+    assert "moved-hubbers/Old___name is not a valid package name" in said
     web = house.package("web")
     assert (web["visibility"], web["inherits"]) == ("public", True)
     assert web["repository"]["full_name"] == "moved-hubbers/Web-App"
@@ -403,7 +404,7 @@ def test_harbor_tells_who_has_access(cluster, docker_registry, front, move):
             {"id": 1, "name": "fleet/app", "description": "Sails", "artifact_count": 1, "pull_count": 3},
             {"id": 2, "name": "fleet/sub/app", "artifact_count": 1, "pull_count": 0}]}
     said = move(f"{front.url}/fleet", "--to", house.login)
-    assert "Copied 2 tags." in said and "the group cn=crew has access there" in said
+    assert "Copied 2 tags." in said and "the group cn=crew has access in Harbor" in said
     access = house.package("sub%2Fapp", "/access")
     assert {one["team"]["slug"]: one["role"] for one in access["teams"]} == {
         "fleet-admins": "admin", "fleet-developers": "write", "fleet-guests": "read"}
@@ -424,7 +425,7 @@ def test_harbor_proxy_caches_numeric_names_and_pull_policies(cluster, docker_reg
     front.refuse = lambda method, path: (412, {}) if path.endswith("/manifests/blocked") else None
     with pytest.raises(Failed) as failed:
         move(front.url, "--to", house.login)
-    assert "Copied 1 tags. 0 were here already, 1 failed." in failed.value.output
+    assert "Copied 1 tags. 0 were already imported, 1 failed." in failed.value.output
     assert re.search("app:blocked .*412: a pull policy", failed.value.output)
     assert re.search("cache +is a proxy cache", failed.value.output)
 
@@ -447,7 +448,7 @@ def test_a_wrong_password_fails(front, move, tmp_path, kind):
         front.refuse = lambda method, path: (next(statuses, 401), {}) if path == "/v2/" else None
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/acme", "--kind", kind, "--api", front.url, "--login", tmp_path / "login")
-    assert f"{front.address} refuses the login" in failed.value.output
+    assert f"{front.address} rejected the credentials" in failed.value.output
     assert kind == "hub" or "Packhouse accept only tokens" in failed.value.output
 
 
@@ -481,14 +482,14 @@ def test_a_six_hour_rate_limit_is_waited_out(cluster, docker_registry, front, mo
         said = move(f"{front.url}/window{copied}", "--to", house.login)
     except Failed as failed:
         said = failed.output
-    assert f"Copied {copied} tags. 0 were here already, {2 - copied} failed." in said
+    assert f"Copied {copied} tags. 0 were already imported, {2 - copied} failed." in said
 
 
 @pytest.mark.parametrize("words, complaint", [
-    (["acme/app"], "acme/app: write HOST/OWNER or HOST/OWNER/NAME, as in ghcr.io/acme"),
-    (["ghcr.io/acme/app:1"], "write no tag"),
-    (["127.0.0.1:1/acme", "--kind", "quay"], "there are github, hub, harbor and registry"),
-    (["127.0.0.1:1/acme", "--kind", "github"], "--api is missing"),
+    (["acme/app"], "acme/app: expected HOST/OWNER or HOST/OWNER/NAME, such as ghcr.io/acme"),
+    (["ghcr.io/acme/app:1"], "a source cannot have a tag"),
+    (["127.0.0.1:1/acme", "--kind", "quay"], "expected github, hub, harbor or registry"),
+    (["127.0.0.1:1/acme", "--kind", "github"], "--api is required"),
 ])
 def test_wrong_words_are_told(move, words, complaint):
     with pytest.raises(Failed) as failed:

@@ -22,4 +22,4 @@ def test_an_import_waits_for_its_turn(cluster, tmp_path):
     finally:
         front.close()
         there.stop()
-    assert "Copied 1 tags. 0 were here already, 0 failed." in said
+    assert "Copied 1 tags. 0 were already imported, 0 failed." in said

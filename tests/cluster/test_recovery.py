@@ -64,7 +64,7 @@ def test_back_to_a_moment(start_cluster, folder):
     assert "moment='2026-12-24 14:00:00+00'\n" in choose
     choose = choose.replace("2026-12-24 14:00:00+00", moment)
     said = run_in_place(folder / "clone", choose + restore, places)
-    assert "1 | user.delete" in said and "PostgreSQL replays its archive" in said
+    assert "1 | user.delete" in said and "PostgreSQL is replaying its WAL archive" in said
     await_doubts(cluster)
     assert registry.pull_image(f"{user.login}/kept", "v1") == (image, layers)
     run_in_place(folder / "clone", adopt, places)

@@ -118,7 +118,7 @@ def change_certificate(cluster):
     assert all(is_asked(connection) for connection in old)
     before = old[0].getpeercert()["serialNumber"]
     (cluster.dir / "tls/server.crt").unlink()
-    assert "making a certificate" in cluster.up()
+    assert "creating a certificate" in cluster.up()
     wait_for("the old certificate is still served", lambda: before not in {
         serial(cluster, gateway) for gateway in range(2) for _ in range(10)})
     for connection in old:

@@ -58,8 +58,8 @@ def test_a_restored_registry_gets_nothing_that_leads_to_the_first(folder):
                          "set=database.url=postgresql://packhouse:pw@192.0.2.5/registry", "set=storage.bind=192.0.2.6",
                          "set=keeper.announce=192.0.2.6:7000", "set=gateway.blob_max=2G")
     said = call(folder / "var", f"from={backup}; open_folder; settle_registry")
-    assert "not taken over" in said and "database.url keeper.announce storage.bind" in said
-    assert "/srv/disk1 are left to the registry in /srv/first" in said
+    assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
+    assert "/srv/disk1 are not used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
     assert options[-1] == "set=gateway.blob_max=2G" and f"port={port}" in options
     assert not [line for line in options if "192.0.2" in line or "disk1" in line]
@@ -85,7 +85,7 @@ def test_disks_that_survive_are_used(folder):
 
     (home / "data/storage-1").unlink()
     (disk / "storage-1.Ef34Gh").mkdir()
-    with pytest.raises(Failed, match="which of these folders is that of storage-1"):
+    with pytest.raises(Failed, match="several directories could belong to storage-1"):
         call(home, words)
     shutil.rmtree(disk)
     disk.mkdir()
@@ -148,7 +148,7 @@ def test_a_busy_daemon_is_no_reason_to_copy_another_disk(folder):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may read what the registry's account may not")
 def test_only_what_the_account_has_is_copied(folder):
-    with pytest.raises(Failed, match="/secret does not belong to packhouse"):
+    with pytest.raises(Failed, match="/secret: it is not owned by packhouse"):
         call(folder, ONE_DISK + """
             mkdir "$dir/secret"; rmdir "$dir/data/storage-1"; ln -s "$dir/secret" "$dir/data/storage-1"
             copy_disks "$dir/disks" """)
@@ -157,7 +157,7 @@ def test_only_what_the_account_has_is_copied(folder):
 
 def test_a_copy_without_room_is_not_begun(folder):
     (folder / "disks").mkdir()
-    with pytest.raises(Failed, match="needs .* more, and there are only 5.0K"):
+    with pytest.raises(Failed, match="needs another .*, but only 5.0K is free"):
         call(folder, ONE_DISK + """
             head -c 100000 /dev/urandom >"$dir/data/storage-1/segment"; df() { echo 5; }
             copy_disks "$dir/disks" """)
@@ -186,16 +186,16 @@ def test_a_backup_of_another_registry_is_left_alone(folder):
     for path in backup / "about.json", identity:
         text = path.read_text(encoding="ascii")
         path.write_text(text.replace(one, other).replace(one.replace("-", ""), "2"), encoding="ascii")
-        with pytest.raises(Failed, match="has backups of another registry .* choose another folder"):
+        with pytest.raises(Failed, match="contains backups of another registry .* choose another directory"):
             call(folder / "var", words)
         path.write_text(text, encoding="ascii")
-    with pytest.raises(Failed, match="would be lost with the registry"):
+    with pytest.raises(Failed, match="is inside the registry's directory and would be lost with it"):
         call(folder, words)
 
 
 def test_a_registry_whose_disk_is_away_is_not_made_anew(folder):
     (folder / "var").symlink_to(folder / "disk/var")
-    with pytest.raises(Failed, match="where no registry is: mount its disk"):
+    with pytest.raises(Failed, match="which contains no registry: mount its disk"):
         call(folder / "var", "check_it_is_there")
 
 
@@ -262,7 +262,7 @@ def test_images_do_not_wait_for_an_address_for_metrics(folder):
         call(folder, "given[monitor]=yes " + words)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
-        with pytest.raises(Failed, match=f"port {port}, wanted for metadb, is taken"):
+        with pytest.raises(Failed, match=f"port {port}, needed for metadb, is in use"):
             call(folder, f"option[monitor]=127.0.0.1:{port}; look_at_sockets; look_at_holders; check_monitor_ports")
 
 
@@ -278,7 +278,7 @@ def test_no_password_is_among_the_arguments_of_a_check(folder):
 
 @pytest.mark.parametrize("url", ["host=db password=secret", "postgresql://db/packhouse?password=secret"])
 def test_no_password_becomes_an_argument(folder, url):
-    with pytest.raises(Failed, match="everybody on this machine could read the password") as failed:
+    with pytest.raises(Failed, match="would be visible to all users of this machine") as failed:
         call(folder, f"use_database {shlex.quote(url)}")
     assert "secret" not in failed.value.output
 
@@ -305,7 +305,7 @@ def test_the_password_of_the_database_is_no_argument_in_an_invitation(folder):
     """With an operator's PostgreSQL the line has it, and it stays valid."""
     said = {"number": "2", "made": "1", "keeper": "no", "certificate": "", "database": "postgresql://a:secret@db/x"}
     line = base64.b64encode(gzip.compress(json.dumps(said).encode())).decode()
-    with pytest.raises(Failed, match="everybody on this machine could read the password"):
+    with pytest.raises(Failed, match="which all users of this machine could read"):
         call(folder, f"read_invitation {line}")
     assert call(folder, f"read_invitation - <<<{line}; told database") == said["database"] + "\n"
 
@@ -335,5 +335,5 @@ def test_the_address_of_the_database_comes_by_standard_input(folder):
         parse_up_options --set log.level=debug --set database.url=- <<<'postgresql://a:secret@db/x'
         echo "${settings_given[@]}" """)
     assert said == "log.level=debug database.url=postgresql://a:secret@db/x\n"
-    with pytest.raises(Failed, match="give the address on the standard input"):
+    with pytest.raises(Failed, match="expected the URL on standard input"):
         call(folder, "parse_up_options --set database.url=- </dev/null")

@@ -86,7 +86,7 @@ def test_progress_counts_all_replicas_and_leaves_out_what_is_copied(cluster):
 def test_an_unreachable_database_is_reported_without_the_long_wait_of_commands(cluster):
     with Stopped(cluster, "postgres"):
         problems = [problem["what"] for problem in status(cluster.dir)["problems"]]
-    assert "postgres: it does not answer" in problems
+    assert "postgres: not responding" in problems
     assert any("cannot list the storage daemons" in text and "no response" not in text for text in problems), problems
 
 
@@ -102,7 +102,7 @@ def test_a_full_database_disk_is_named(cluster):
         run("unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=1M full "$1/data/postgres" && '
             'exec "$0" --dir "$1" status', PACKHOUSE, copy)
     assert f"the database's disk is full: 1 MiB free in {copy}/data/postgres" in failure.value.output
-    assert [problem["what"] for problem in status(copy)["problems"]] == ["it does not run"]
+    assert [problem["what"] for problem in status(copy)["problems"]] == ["the registry is not running"]
 
 
 def test_an_interrupted_restore_is_named(cluster):
@@ -121,7 +121,7 @@ def test_an_interrupted_restore_is_named(cluster):
 
 def test_postgres_stopped_by_a_disk_that_has_free_space_again(cluster):
     cluster.kill("postgres")
-    assert "postgres does not run" in [problem["what"] for problem in status(cluster.dir)["problems"]]
+    assert "postgres is not running" in [problem["what"] for problem in status(cluster.dir)["problems"]]
     with open(cluster.dir / "log/postgres.log", "a", encoding="ascii") as log:
         log.write('PANIC:  could not write to file "pg_wal/xlogtemp.1": No space left on device\n')
     assert "postgres stopped because its disk was full" in str(status(cluster.dir)["problems"])

@@ -228,7 +228,7 @@ def test_new_certificate(cluster, user, files):
     with tls(cluster) as old, Load(user, clients=2, largest=1 << 20) as load:
         load.await_more(pushed=2, pulled=2)
         (files / "server.crt").unlink()
-        assert "making a certificate" in cluster.up()
+        assert "creating a certificate" in cluster.up()
         await_new_serial(cluster, before)
         load.await_more(pushed=2, pulled=2)
         assert old.getpeercert()["serialNumber"] == before
@@ -316,7 +316,7 @@ def test_new_certificate_beside_streams(cluster, user, files):
         slow.until(lambda: len(slow.answers[pull].body) == 65535)
         before = busy.socket.getpeercert()["serialNumber"]
         (files / "server.crt").unlink()
-        assert "making a certificate" in cluster.up()
+        assert "creating a certificate" in cluster.up()
         await_new_serial(cluster, before)
         with Frames(cluster, user=user) as new:
             assert new.socket.getpeercert()["serialNumber"] != before

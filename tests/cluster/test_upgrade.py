@@ -116,7 +116,7 @@ def test_tls_begins_and_ends_and_a_new_certificate_is_read(cluster):
     up(cluster, "--tls")
     before, ca = processes(cluster), str(cluster.dir / "tls/ca.crt")
     (cluster.dir / "tls/server.crt").unlink()
-    assert "gateway-1 reads its certificate again" in up(cluster)
+    assert "reloading the certificate of gateway-1" in up(cluster)
     assert requests.get(f"https://localhost:{cluster.port}/v2/", verify=ca, timeout=120).status_code == 401
     assert "nothing to restart" in up(cluster) and not replaced(cluster, before)
     up(cluster, "--no-tls")
@@ -127,7 +127,7 @@ def test_tls_begins_and_ends_and_a_new_certificate_is_read(cluster):
 def test_a_gateway_that_cannot_start_leaves_the_old_one(cluster, new_build):
     before, good = processes(cluster), list(cluster.common)
     new_build(gateway="/usr/bin/true")
-    with pytest.raises(Failed, match="gateway-1 ended instead of getting ready"):
+    with pytest.raises(Failed, match="gateway-1 exited before it became ready"):
         up(cluster)
     assert is_served(cluster.port) and not replaced(cluster, before)
     cluster.common[:] = good
