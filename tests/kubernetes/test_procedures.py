@@ -1,4 +1,4 @@
-"""Runs the commands of deploy/docs/kubernetes.md as printed. The tests follow one another on one release.
+"""Runs the commands of deploy/docs/kubernetes*.md as printed. The tests follow one another on one release.
 
 Only the namespace and the example image repository are replaced. A second file gives Helm the cluster's other values,
 and Helm gets a longer timeout.
@@ -17,7 +17,7 @@ from harness.dockerd import Dockerd
 from harness.run import wait_for
 from release import CHART, ROOT, Load, Release, attempt, call
 
-PAGE = (ROOT / "deploy/docs/kubernetes.md").read_text(encoding="utf-8")
+PAGES = "".join(page.read_text(encoding="utf-8") for page in sorted(ROOT.glob("deploy/docs/kubernetes*.md")))
 PRELUDE = """set -euo pipefail
 helm() { if [ "$1" = upgrade ]; then set -- "$@" -f cluster.json --timeout=15m; fi; command helm "$@"; }
 """
@@ -37,7 +37,7 @@ class Operator:
         (directory / "cluster.json").write_text(json.dumps(values))
 
     def blocks(self, heading):
-        section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#+ )", PAGE, flags=re.M | re.S)[1]
+        [section] = re.findall(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#+ |\Z)", PAGES, flags=re.M | re.S)
         section = section.replace("-n packhouse", f"-n {self.release.namespace}")
         section = section.replace("mirror.example.org/packhouse", self.repository)
         return re.findall(r"^```console\n(.*?)^```", section, flags=re.M | re.S)
@@ -94,7 +94,7 @@ def test_host_name_and_backups_fail_no_request(operator):
     with Load(release):
         notes = operator.follow("4. Set a host name")
         assert "URL is https://registry.example.org" in notes and "WARNING" not in notes
-        assert "created packhouse-" in operator.follow("Backups")
+        assert "created packhouse-" in operator.follow("Scheduled backups")
         release.kubectl("create", "job", "nightly", "--from=cronjob/packhouse-backup")
         release.kubectl("wait", "--for=condition=Complete", "job/nightly", "--timeout=15m")
     assert release.pods()["packhouse-database-0"] == database
@@ -104,7 +104,8 @@ def test_host_name_and_backups_fail_no_request(operator):
 def test_restore(operator, tag):
     release = operator.release
     release.push_images(tag)
-    assert re.search(r"restored packhouse-\S+\.dump \(accounts: \d+, packages: \d+\)", operator.follow("Restore"))
+    output = operator.follow("Restoring a dump")
+    assert re.search(r"restored packhouse-\S+\.dump \(accounts: \d+, packages: \d+\)", output)
     release.pull_images("dumped")
     assert ": 404 " in release.ask("pull_image", tag).splitlines()[0]
     release.push_images(f"after-{tag}")
@@ -119,7 +120,7 @@ def test_restore_of_a_missing_or_damaged_dump_stops_no_pod(operator):
 
 
 def test_recover_a_lost_database_volume(operator):
-    [commands] = operator.blocks("Recover a lost database volume")
+    [commands] = operator.blocks("Recovering a lost database volume")
     *replace, restore = commands.splitlines()
     operator.run("\n".join(replace))
     dumps = operator.backup("list")
@@ -133,12 +134,12 @@ def test_recover_a_lost_database_volume(operator):
 def test_recover_a_lost_namespace(operator):
     """The storage claims stay in place of retained volumes: the suite changes nothing outside its namespace."""
     release = operator.release
-    operator.run(operator.blocks("Keep a copy outside the cluster")[0])
+    operator.run(operator.blocks("Off-cluster backups")[0])
     key = release.get("secret", "packhouse-encryption")["data"]
     call("helm", "uninstall", "packhouse", "-n", release.namespace, "--wait")
     release.kubectl("delete", "jobs,pods,secrets", "--all")
     release.kubectl("delete", "pvc", "-l", "app.kubernetes.io/component!=storage")
-    operator.run(operator.blocks("Recover a lost namespace")[1])
+    operator.run(operator.blocks("Recovering a lost namespace")[1])
     assert release.get("secret", "packhouse-encryption")["data"] == key
     release.pull_images("dumped")
     release.push_images("moved")
@@ -149,7 +150,7 @@ def test_correct_a_storage_class(tmp_path):
     try:
         [install] = operator.blocks("2. Install")
         operator.run(install.partition(" --wait")[0] + " --set storage.storageClassName=mistyped")
-        operator.follow("Correct a StorageClass")
+        operator.follow("Correcting a StorageClass")
         operator.release.push_images("stored")
     finally:
         operator.release.remove()
