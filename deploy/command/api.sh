@@ -7,9 +7,9 @@ api() {
 	as_token=${PACKHOUSE_TOKEN-}
 	[[ $as_token != *[^[:graph:]]* ]] || die "PACKHOUSE_TOKEN contains white space or control characters"
 	[[ $path != *[^[:graph:]]* && $path != http*://* ]] ||
-		refuse_words "PATH must be a percent-encoded path below /api/v3/, such as user/packages"
+		usage_error "PATH must be a percent-encoded path below /api/v3/, such as user/packages"
 	if [ -n "${flag[input]-}" ]; then
-		[ -z "${flag[data]+given}" ] || refuse_words "--data and --input cannot be combined"
+		[ -z "${flag[data]+given}" ] || usage_error "--data and --input cannot be combined"
 		body=@${flag[input]}
 		[ "$body" != @- ] || body=@/dev/fd/4
 		[[ -r ${body#@} && ! -d ${body#@} ]] || die "cannot read the file ${flag[input]}"
@@ -17,10 +17,10 @@ api() {
 	method=${flag[method]-${body:+POST}}
 	method=${method:-GET}
 	[[ ${method^^} = @(GET|POST|PUT|PATCH|DELETE) ]] ||
-		refuse_words "--method must be GET, POST, PUT, PATCH or DELETE"
-	[[ -z ${flag[paginate]-} || ${method^^} = GET ]] || refuse_words "--paginate works only with GET"
+		usage_error "--method must be GET, POST, PUT, PATCH or DELETE"
+	[[ -z ${flag[paginate]-} || ${method^^} = GET ]] || usage_error "--paginate works only with GET"
 	while [ -n "$path" ]; do
-		ask "${method^^}" "$path" "$body"
+		api_request "${method^^}" "$path" "$body"
 		[ -z "$answer" ] || printable <<<"${answer%$'\n'}"
 		path=${flag[paginate]:+$next_page}
 	done

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# The registry's database for PostgreSQL's own programs: the one of deploy/up, or an operator's.
+# Runs PostgreSQL's client programs against the registry's database, whether built-in or external.
 
 database_url=
 
-# use_database URL: sets database_url, without the password. Everybody on the machine may read arguments.
+# use_database URL: sets `database_url`, and moves its password to PGPASSWORD to keep it off command lines
 use_database() {
 	local who password
 	database_url=$1
@@ -23,13 +23,14 @@ use_database() {
 			"form postgresql://USER:PASSWORD@HOST/DATABASE"
 }
 
-# postgresql PROGRAM [ARGUMENT…]: one of its own. Not as root: the registry's account could answer for the server. Like
-# the registry's programs it looks for no files in anybody's home.
-postgresql() {
+# run_pg_program PROGRAM [ARGUMENT…]: runs it as the service account, which could impersonate the server to a client
+# that runs as root. Like the registry's programs, it reads no files from a home directory.
+run_pg_program() {
 	(cd "$dir" && HOME=/ exec "${as_owner[@]}" "$pg_bin/$1" "${@:2}")
 }
 
-# query SQL: its answer, a row a line, columns separated by tabs
-query() {
-	postgresql psql -XqAt -F $'\t' -v ON_ERROR_STOP=1 -c 'SET client_min_messages = error' -c "$1" "$database_url"
+# run_query SQL: prints one row per line, with tab-separated columns
+run_query() {
+	run_pg_program psql -XqAt -F $'\t' -v ON_ERROR_STOP=1 -c 'SET client_min_messages = error' -c "$1" \
+		"$database_url"
 }

@@ -1,24 +1,24 @@
 # shellcheck shell=bash
-# `packhouse invite`: one line with all that another host needs to join (join.sh): addresses, the certificate of the
-# database, and a password that is good once and for some hours. What it is exchanged for waits in the database
-# (../lib/hosts_database.sh).
+# `packhouse invite`: prints one line with everything that another host needs to join (join.sh). The line holds
+# addresses, the database's certificate, and a one-time password that expires. The host exchanges the password for
+# secrets that wait in the database (../lib/hosts_database.sh).
 #
-# An operator's PostgreSQL makes no roles for us: there the line has the registry's own way to the database, and is as
-# secret for as long as that.
+# Packhouse cannot create roles in an external PostgreSQL. There, the line contains the registry's own database URL, and
+# remains sensitive for as long as that password is valid.
 #
-# With --again it is for a host that has joined, and that no longer knows one of these things as it is now.
+# With --again, the invitation updates the addresses, password and keys of a host that has already joined.
 
-random_word() {
+random_secret() {
 	od -An -N24 -tx1 /dev/urandom | tr -d ' \n'
 }
 
-# check_may_invite: can others reach what they need, and does this host have it to give?
+# check_may_invite: checks that other hosts can reach the registry, and that this host has the secrets to pass on
 check_may_invite() {
 	[ -n "${option[hosts]}" ] ||
 		die "other hosts cannot reach this registry yet: run \`$up --hosts ADDRESS\` with an address of this" \
-			"host ($(list_reachable))"
+			"host ($(list_reachable_addresses))"
 	[ "${option[keys]}" = yes ] || die "adding hosts requires cluster keys: run \`$up --keys\`"
-	! is_joined || has_own_database || die "run this command on the host that runs the registry's database"
+	! is_joined || has_external_database || die "run this command on the host that runs the registry's database"
 	[ -z "${flag[keeper]-}" ] || runs_keeper ||
 		die "--keeper: run this command on a host with a keeper, because the new host needs the keeper's key"
 	use_registry_database || die "the database is not responding: run \`packhouse status\`"
@@ -26,17 +26,17 @@ check_may_invite() {
 		die "database.url has a local address: use \`$up --set\` to set an address that all hosts can reach"
 }
 
-# next_number: of the host, by which its storage daemons are called; 0: it has one. Several hosts may invite, so the
-# database counts.
-next_number() {
+# allocate_host_number: prints the number that names the new host's daemons, or 0 for --again. The database allocates
+# it, because several hosts can invite.
+allocate_host_number() {
 	local number=0
-	[ -n "${flag[again]-}" ] || number=$(query 'SELECT host_number_take()') ||
+	[ -n "${flag[again]-}" ] || number=$(run_query 'SELECT host_number_take()') ||
 		die "cannot allocate a host number in the database"
 	[ -n "$number" ] || die "the registry has reached its limit of 99 hosts"
 	echo "$number"
 }
 
-# list_common_settings: those that are the same on every host; addresses and files are a host's own
+# list_common_settings: prints the settings that all hosts share, which excludes addresses and file paths
 list_common_settings() {
 	local key
 	for key in "${!setting[@]}"; do
@@ -46,9 +46,9 @@ list_common_settings() {
 	done
 }
 
-# list_secrets PASSWORD: what a host's processes need, as JSON in base64; while keepers get another key, both of them
-# (change_keeper_key)
-list_secrets() {
+# encode_host_secrets PASSWORD: prints the secrets as base64-encoded JSON. During a rotation, they include both keeper
+# keys (rotate_keeper_key).
+encode_host_secrets() {
 	local keys=$dir/data/keys keeper='' next='' encryption
 	encryption=$(read_secrets_keys | wrap_secrets_keys "$1") || die "cannot read $keys/secrets"
 	if [ -n "${flag[keeper]-}" ]; then
@@ -67,25 +67,25 @@ invite() {
 	settle_postgres
 	read_registry
 	check_may_invite
-	number=$(next_number) || exit
+	number=$(allocate_host_number) || exit
 	until=$(date -u -d "+$hours hours" +%FT%TZ)
-	has_own_database || password=$(random_word)
-	secrets=$(list_secrets "$password") || exit
-	if has_own_database; then
+	has_external_database || password=$(random_secret)
+	secrets=$(encode_host_secrets "$password") || exit
+	if has_external_database; then
 		database=${setting[database.url]}
 	else
-		database=$(endpoint "${option[hosts]}" "${ports[postgres]}")
+		database=$(format_endpoint "${option[hosts]}" "${ports[postgres]}")
 		certificate=$("${as_owner[@]}" cat "$dir/data/keys/postgres.crt") || exit
-		role=${host_role}_${number}_$(random_word | head -c 8)
-		make_invited_role "$role" "$password" "$until" "$secrets" ||
+		role=${host_role}_${number}_$(random_secret | head -c 8)
+		create_invited_role "$role" "$password" "$until" "$secrets" ||
 			die "cannot create a database role for the invited host"
-		keep_host_roles # also of those that have joined since
+		sync_host_roles # also saves the roles of hosts that have joined since the last call
 		secrets=
 	fi
 	line=$(database=$database role=$role certificate=$certificate password=$password secrets=$secrets \
 		settings=$(list_common_settings) jq -nc --arg made "$(date -u +%s)" --arg until "$until" \
 		--arg number "$number" --arg version "$("$dir/bin/packhouse-metadb" --version)" \
-		--arg keepers "$(setting_of keeper.announce)" --arg keys "$(setting_of cluster.keeper_keys)" \
+		--arg keepers "$(read_setting keeper.announce)" --arg keys "$(read_setting cluster.keeper_keys)" \
 		--arg with "${flag[keeper]-no}" '{$made, $until, $number, $version, $keepers, $keys, keeper: $with,
 		database: env.database, role: env.role, certificate: env.certificate, password: env.password,
 		secrets: env.secrets, settings: env.settings}' | gzip -9n | base64 -w 0) ||

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the processes have said. Their lines begin with the time, so that those of several can be put in order.
+# `packhouse logs`: prints or follows the processes' logs. Every line starts with a timestamp, by which logs are merged.
 
 list_logs() {
 	local file
@@ -9,8 +9,8 @@ list_logs() {
 	done
 }
 
-# choose_lines: of stdin; in both forms of log.format
-choose_lines() {
+# filter_problems: applies --problems to stdin, in either log.format
+filter_problems() {
 	if [ -n "${flag[problems]-}" ]; then
 		grep --line-buffered -E -e ' level=(warn|error) | status=5[0-9]{2} ' \
 			-e '"level":"(warn|error)"|"status":5[0-9]{2},' -e '(ERROR|FATAL|PANIC): '
@@ -19,10 +19,10 @@ choose_lines() {
 	fi
 }
 
-# newest_lines FILE NUMBER: those that are wanted, each behind its time; what has none belongs to the line before it
-newest_lines() {
+# list_newest_lines FILE NUMBER: prefixes each line with its time, or that of the line before if it has none
+list_newest_lines() {
 	if [ -n "${flag[problems]-}" ]; then
-		tac "$1" | choose_lines | head -n "$2" | tac
+		tac "$1" | filter_problems | head -n "$2" | tac
 	else
 		tail -n "$2" "$1"
 	fi | awk '
@@ -35,22 +35,22 @@ newest_lines() {
 
 logs() {
 	local name files=() lines=${flag[lines]-40}
-	is_number "$lines" 1 999999999 || refuse_words "--lines $lines: expected a number"
+	is_number "$lines" 1 999999999 || usage_error "--lines $lines: expected a number"
 	words=("${@/#keeper/metadb}") # the keeper's process is named after its program
 	for name in "${words[@]}"; do
 		[ -e "$dir/log/$name.log" ] ||
-			refuse_words "there is no process $name (choose from: $(list_logs | paste -sd ' '))"
+			usage_error "there is no process $name (choose from: $(list_logs | paste -sd ' '))"
 	done
-	# PostgreSQL's lines say who speaks only by their form: they come when they are asked for.
+	# PostgreSQL's lines do not name their process, so they are shown only on request.
 	[ $# -gt 0 ] || mapfile -t words < <(list_logs | grep -vx postgres)
 	for name in "${words[@]}"; do
 		files+=("$dir/log/$name.log")
 	done
 	if [ -n "${flag[follow]-}" ]; then
-		tail -q -n 2 -F "${files[@]}" 2>/dev/null | choose_lines | printable -u
+		tail -q -n 2 -F "${files[@]}" 2>/dev/null | filter_problems | printable -u
 	else
 		for name in "${files[@]}"; do
-			newest_lines "$name" "$lines"
+			list_newest_lines "$name" "$lines"
 		done | LC_ALL=C sort -s -t $'\t' -k 1,1 | cut -f 2- | tail -n "$lines" | printable
 	fi
 }

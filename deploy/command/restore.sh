@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# `packhouse restore`: brings the database back to a backup's. Whatever else is there is used as it is; what is missing
-# comes from the backup (missing.sh). So a restore that was interrupted is run once more.
+# `packhouse restore`: restores the database from a backup. Existing files are kept, and missing ones come from the
+# backup (restore_files.sh), so an interrupted restore can simply be run again.
 #
-# It only ever works on the PostgreSQL in the registry's own folder, and replaces its rows in one transaction.
+# It works only on the built-in PostgreSQL in the registry's directory, and replaces the data in one transaction.
 
 # has_surviving_disks: does this host still have layers, in the registry's directory or on the disks of its daemons?
 # Those that an interrupted restore has copied do not count.
@@ -10,14 +10,14 @@ has_surviving_disks() {
 	local folder
 	[ ! -e "$dir/run/restoring" ] || return 1
 	! compgen -G "$dir/data/storage-*" >/dev/null || return 0
-	[ "$(about dir)" != "$dir" ] || while read -r _ folder; do
+	[ "$(backup_field dir)" != "$dir" ] || while read -r _ folder; do
 		[ ! -d "$folder" ] || return 0
 	done <"$from/links"
 	return 1
 }
 
 has_other_hosts() {
-	[ "$(about dir)" = "$dir" ] && grep -q '^hosts=.' "$from/packhouse.options"
+	[ "$(backup_field dir)" = "$dir" ] && grep -q '^hosts=.' "$from/packhouse.options"
 }
 
 # choose_backup: sets `from` to the newest backup that passes verification. If the layers have to come from the backup,
@@ -43,44 +43,46 @@ choose_backup() {
 	[ -n "$fallback" ] || die "there is no complete backup to restore; nothing was changed"
 	from=$fallback report=$fallback_report
 	say "no backup has all its layers; the newest one is $from"
-	[ "$(about layers)" != all ] || confirm "The backup is damaged: only $(print_count)."
+	[ "$(backup_field layers)" != all ] || confirm "The backup is damaged: only $(print_count)."
 }
 
-# find_backup FROM: sets `from`, the folder of one backup, `disks`, where its layers may be, and `contents`, of its dump
+# find_backup FROM: sets `from` to the backup's directory, `disks` to that of its layers, and `contents` to the dump's
+# table of contents
 find_backup() {
 	local backups
 	open_backups "$1"
 	choose_backup
 	say "using $(backup_name)"
 	contents=$("$pg_bin/pg_restore" --list "$from/database.dump") || die "cannot read $from/database.dump"
-	[[ $(about schema) = @(public|packhouse) ]] ||
-		die "the backup's tables are in the schema $(about schema), which only an external PostgreSQL server" \
-			"uses: restore it with pg_restore (see disaster-recovery.md in the manual)"
+	[[ $(backup_field schema) = @(public|packhouse) ]] ||
+		die "the backup's tables are in the schema $(backup_field schema), which only an external" \
+			"PostgreSQL server uses: restore it with pg_restore (see disaster-recovery.md in the manual)"
 }
 
-# start_database: alone, if nothing runs. Where it was lost, or is put aside for a newer PostgreSQL, it is made anew.
+# start_database: starts PostgreSQL alone, and creates its data directory if that was lost or moved aside for an upgrade
 start_database() {
 	process_runs postgres || pg_start
 	use_database "$(pg_url_of_programs)"
 }
 
-# has_rows: does the database hold a registry? Another one than that of the backup has other disks, too.
-has_rows() {
+# has_registry_data: succeeds if the database holds a registry, and exits if that is not the backup's registry
+has_registry_data() {
 	local cluster
-	[ "$(query "SELECT to_regclass('cluster') IS NOT NULL")" = t ] || return 1
-	cluster=$(query 'SELECT uuid FROM cluster')
-	[ -z "$cluster" ] || [ "$cluster" = "$(about cluster)" ] ||
+	[ "$(run_query "SELECT to_regclass('cluster') IS NOT NULL")" = t ] || return 1
+	cluster=$(run_query 'SELECT uuid FROM cluster')
+	[ -z "$cluster" ] || [ "$cluster" = "$(backup_field cluster)" ] ||
 		die "the backup belongs to a different registry than the one in $dir: choose another directory with" \
 			"--dir, or remove that registry with \`$down --purge\`, which also deletes all layers on its" \
 			"disks"
 }
 
-# say_losses: what has happened since the backup, in numbers
-say_losses() {
+# print_lost_changes: summarizes the audit events since the backup
+print_lost_changes() {
 	local events statement
-	statement="SELECT count(*), action FROM audit WHERE id > $(about last_event) OR at > '$(about time)'"
-	say "the backup was taken at $(about time)"
-	if ! events=$(query "$statement GROUP BY action ORDER BY 1 DESC" 2>&1); then
+	statement="SELECT count(*), action FROM audit WHERE id > $(backup_field last_event)"
+	statement+=" OR at > '$(backup_field time)'"
+	say "the backup was taken at $(backup_field time)"
+	if ! events=$(run_query "$statement GROUP BY action ORDER BY 1 DESC" 2>&1); then
 		say "cannot list the changes since the backup: ${events##*$'\n'}"
 	elif [ -z "$events" ]; then
 		say "nothing has changed since the backup"
@@ -90,17 +92,17 @@ say_losses() {
 	fi
 }
 
-# list_drops: the old tables go as soon as nobody has them. Behind somebody who waits for a lock everybody else waits,
-# too: so each try is short, and there is time between two. A vacuum that runs by itself gives way after a second.
-list_drops() {
+# print_drop_sql: drops the old tables once no transaction uses them. A waiting lock request blocks all later ones, so
+# each attempt is short and followed by a pause. Autovacuum yields after one second.
+print_drop_sql() {
 	cat <<-'SQL'
-		SET client_connection_check_interval = '1s'; -- who is ended does not go on waiting
+		SET client_connection_check_interval = '1s'; -- stop waiting if the client is killed
 		BEGIN;
 		SET LOCAL client_min_messages = warning;
 		DO $$
 		DECLARE
 			since timestamptz := clock_timestamp();
-			earlier text[];	-- the transactions that had them at the last try
+			earlier text[];	-- the transactions that held locks at the previous attempt
 			found text[];
 			who text;
 			told text;
@@ -140,50 +142,52 @@ list_drops() {
 	SQL
 }
 
-# list_trial: can they be replaced? Asked while the registry works, which it does until then.
-list_trial() {
-	list_drops
+# print_trial_sql: tests whether the tables can be dropped, while the registry is still serving requests
+print_trial_sql() {
+	print_drop_sql
 	echo "ROLLBACK;"
 }
 
-# list_statements: the restore as one transaction: without its last word everything is as before. The rows know storage
-# daemons where they were. The registry of which this is a copy may still run there, and is none of our business: who
-# belongs to this one tells its address, and until then has a port of nobody. The daemons of this host count as
-# never seen, so that an empty disk replaces a lost one without the wait of keeper.replace_after.
-list_statements() {
+# print_restore_sql: the restore as one transaction, which changes nothing without its final COMMIT. The dump has the
+# addresses of the original registry's daemons, which may still be running. They are replaced with an unused port until
+# each daemon registers. This host's daemons count as never seen, so that an empty disk replaces a lost one without the
+# wait of keeper.replace_after.
+print_restore_sql() {
 	local schema nobody=127.0.0.1:${ports[nobody]}
-	schema=$(about schema)
-	list_drops
+	schema=$(backup_field schema)
+	print_drop_sql
 	echo "CREATE SCHEMA $schema;"
 	"$pg_bin/pg_restore" --no-owner --no-privileges --file=- \
 		--use-list=<(grep -vE '^[0-9]+; 2615 ' <<<"$contents") "$from/database.dump" || # no schemas
-		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the backup cannot be read'; END \$\$;" # also amid rows
+		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the backup cannot be read'; END \$\$;" # even inside a COPY
 	echo "SET LOCAL search_path = $schema;"
 	echo "UPDATE node SET control = '$nobody', bulk = '$nobody';"
 	echo "UPDATE node SET seen_at = 'epoch' WHERE name = ANY (string_to_array('${known[*]}', ' '));"
-	[ "$(about dir)" = "$dir" ] || echo "DO \$\$ BEGIN IF to_regclass('hook') IS NOT NULL THEN" \
+	[ "$(backup_field dir)" = "$dir" ] || echo "DO \$\$ BEGIN IF to_regclass('hook') IS NOT NULL THEN" \
 		"UPDATE hook SET active = false; END IF; END \$\$;" # a backup may be older than webhooks
 	echo "COMMIT;"
 }
 
-# say_what_hooks_do: when list_statements has stopped them
-say_what_hooks_do() {
-	[ "$(about dir)" = "$dir" ] || [ "$(query 'SELECT count(*) FROM hook')" = 0 ] ||
-		say "webhooks are disabled in this copy, because the registry in $(about dir) may still deliver to" \
-			"the same URLs"
+# report_disabled_webhooks: print_restore_sql disables them in a copy of a registry
+report_disabled_webhooks() {
+	[ "$(backup_field dir)" = "$dir" ] || [ "$(run_query 'SELECT count(*) FROM hook')" = 0 ] ||
+		say "webhooks are disabled in this copy, because the registry in $(backup_field dir) may still" \
+			"deliver to the same URLs"
 }
 
-# heed_interrupts: from now on they end what `perform` does, and not this program, which has something to put right. A
+# trap_interrupts: from now on they end what `perform` does, and not this program, which has something to put right. A
 # terminal or a connection that is gone hears no more.
 interrupted=no
-heed_interrupts() {
+# trap_interrupts: makes signals abort run_sql_script instead of this script, which has to restart the registry. Output
+# is discarded once the terminal or pipe has closed.
+trap_interrupts() {
 	trap 'interrupted=yes' INT TERM
 	trap 'interrupted=yes; exec >/dev/null 2>&1' HUP PIPE
 }
 
-# perform LIST: the statements that this function prints. They end with this program, also if that is killed: for that
-# psql has to be its child.
-perform() {
+# run_sql_script FUNCTION: runs the statements that FUNCTION prints. psql is a direct child, so that it ends even if
+# this script is killed.
+run_sql_script() {
 	local session
 	[ $interrupted = no ] || return 1
 	"$1" | {
@@ -195,30 +199,30 @@ perform() {
 	wait "$session" && return
 	[ $interrupted = yes ] || return 1
 	kill "$session" 2>/dev/null
-	wait "$session" 2>/dev/null # or had it done its work already?
+	wait "$session" 2>/dev/null # it may have finished before the signal
 }
 
-# replace_rows HAD: the registry stands still for that, and no longer
-replace_rows() {
+# replace_database HAD_DATA: stops the gateways and the keeper only for the restore itself
+replace_database() {
 	settle_ports nobody
-	heed_interrupts
+	trap_interrupts
 	if [ "$1" = yes ]; then
-		perform list_trial || die "the backup was not restored; the database is unchanged"
+		run_sql_script print_trial_sql || die "the backup was not restored; the database is unchanged"
 	fi
 	stop_group gateway-
 	stop_group metadb
 	say "restoring the database"
-	if ! perform list_statements; then
+	if ! run_sql_script print_restore_sql; then
 		[ "$1" = yes ] || die "the backup was not restored: run this command again, or try another backup"
-		say "starting the registry again" # so that a lost connection is noticed before
+		say "starting the registry again" # detects a closed terminal or pipe before the restart
 		unlock_registry
-		bring_back
+		restart_registry
 		die "the backup could not be restored; the database is unchanged"
 	fi
 	trap - INT TERM HUP PIPE
 }
 
-# stop_group PATTERN: all processes whose names begin so
+# stop_group PREFIX: stops all processes whose names start with it
 stop_group() {
 	local names
 	mapfile -t names < <(list_process_names | grep "^$1")
@@ -255,8 +259,8 @@ await_keeper() {
 	done
 }
 
-# say_what_pulls: which images are available, and from where
-say_what_pulls() {
+# report_available_images: reports which images can be pulled, and from where
+report_available_images() {
 	local others
 	if [ -z "$report" ]; then
 		say "Images can be pulled from the disks that were already there."
@@ -275,42 +279,42 @@ say_what_pulls() {
 
 restore() {
 	local from disks contents outcome had=no
-	is_number "${flag[port]-1}" 1 65535 || refuse_words "--port ${flag[port]}: expected a number from 1 to 65535"
+	is_number "${flag[port]-1}" 1 65535 || usage_error "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
 	settle_account
 	[ -x "$dir/bin/packhouse-gateway" ] || install_missing run
 	settle_postgres
 	find_backup "$1"
-	open_folder
-	settle_registry
+	open_registry_directory
+	restore_configuration
 	start_database
-	if has_rows; then
+	if has_registry_data; then
 		had=yes
-		say_losses
+		print_lost_changes
 		confirm "The database of $dir will be replaced."
 	else
 		require_restore
 	fi
 	[ -z "$report" ] || "${as_owner[@]}" touch "$dir/run/restoring"
-	put_missing
-	replace_rows $had
+	restore_missing_files
+	replace_database $had
 	"${as_owner[@]}" touch "$dir/run/backup" # for `packhouse status`
 	rm -f "$dir"/run/{restoring,needs-restore}
 	unlock_registry
 	say "starting the registry"
-	bring_back "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
+	restart_registry "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
 		die "the database was restored, but the registry did not start: fix the error above, then run \`$up\`"
-	read_ports # which that has chosen
-	show_done "restored the database from the backup of $(about time)"
-	say_what_hooks_do
+	read_ports # deploy/up may have chosen new ones
+	show_done "restored the database from the backup of $(backup_field time)"
+	report_disabled_webhooks
 	await_keeper
 	if [ "$outcome" = absent ]; then
 		say "Some storage daemons are unreachable, and images on them cannot be pulled. Start them" \
 			"(\`packhouse status\` names them) before you run \`packhouse adopt\`."
 		return
 	fi
-	say_what_pulls
+	report_available_images
 	[ "$outcome" != adopt ] || say "Pushes are disabled. Check that this is the right backup, then run" \
 		"\`packhouse adopt\`: it enables pushes, and deletes the layers that were pushed after this backup."
 }

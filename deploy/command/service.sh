@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Starting and stopping: deploy/up and deploy/down do it.
+# `packhouse up` and `packhouse down`: wrappers around deploy/up and deploy/down that also manage the systemd service.
 
-# find_program NAME: the one that the registry runs, or that was built or installed
+# find_program NAME: prints the path of the registry's copy, or else of a built or installed one
 find_program() {
 	local file
 	for file in "$dir/bin/$1" "$root"/build/release/*/"$1" "$root/../../bin/$1" "$(command -v "$1")"; do
@@ -13,8 +13,9 @@ find_program() {
 	die "$1 is neither built nor installed"
 }
 
-# own_files DIR: what the account owns that runs the registry; of other disks only folders that deploy/up has made
-own_files() {
+# list_owned_files DIR: prints the paths that the service account owns. On other disks, that includes only directories
+# that deploy/up created.
+list_owned_files() {
 	local file name folder
 	for file in "$1"/{data,run,log,tls/server.{crt,key}}; do
 		[ ! -e "$file" ] || echo "$file"
@@ -25,7 +26,7 @@ own_files() {
 	done
 }
 
-# read_registry: what it was told, and its ports. People edit these files.
+# read_registry: reads and validates the saved options and ports, which operators may have edited
 read_registry() {
 	local number
 	read_options
@@ -35,8 +36,8 @@ read_registry() {
 	read_ports
 }
 
-# check_it_is_there: a registry whose disk is not mounted is not made anew in the place of it
-check_it_is_there() {
+# check_registry_mounted: prevents a new, empty registry in place of one whose disk is not mounted
+check_registry_mounted() {
 	[ "$dir" != /var/lib/packhouse ] || [ "$(id -u)" = 0 ] || die "run this command as root"
 	[ ! -e "$dir/packhouse.options" ] || return 0
 	[ ! -L "$dir" ] || die "$dir links to $(readlink "$dir"), which contains no registry: mount its disk"
@@ -45,27 +46,26 @@ check_it_is_there() {
 			"start with an empty registry, run rm $disks_file"
 }
 
-# take_over DIR: the machine's registry is the one in DIR from now on; nothing is moved
+# take_over DIR: makes the registry in DIR the machine's registry, through a symbolic link
 take_over() {
 	local from files
 	from=$(absolute_path "$1") || exit
 	[ -e "$from/packhouse.options" ] || die "--from $1: this directory contains no registry created by deploy/up"
-	[ "$(absolute_path "$dir")" != "$from" ] || return 0 # the last one was interrupted behind this
+	[ "$(absolute_path "$dir")" != "$from" ] || return 0 # an interrupted run got this far
 	[ ! -e "$dir" ] || rmdir "$dir" 2>/dev/null || die "--from $1: $dir already contains a registry"
 	settle_account
 	make_account
 	check_folder "$from"
 	program=packhouse "$root/deploy/down" --dir="$from" || exit
-	mapfile -t files < <(own_files "$from")
+	mapfile -t files < <(list_owned_files "$from")
 	chown -R "$owner_file" "${files[@]}" && mkdir -p "${dir%/*}" && ln -s "$from" "$dir" ||
 		die "cannot take over $from"
 	say "$dir is now a symbolic link to $from; do not delete $from"
 	dir=$from
 }
 
-# settle_defaults: sets `defaults`, the options in PACKHOUSE_UP, which /etc/default/packhouse may set for the first
-# start
-settle_defaults() {
+# read_default_options: sets `defaults` from PACKHOUSE_UP. /etc/default/packhouse is read only for the first start.
+read_default_options() {
 	# shellcheck source=/dev/null
 	has_source || [ -e "$dir/packhouse.options" ] || [ ! -r /etc/default/packhouse ] || . /etc/default/packhouse
 	read -ra defaults <<<"${PACKHOUSE_UP-}"
@@ -81,35 +81,34 @@ command_up() {
 	for word in "${options_given[@]}"; do
 		[[ $word = --@(dir|from)=* ]] || set -- "$@" "$word"
 	done
-	settle_defaults
+	read_default_options
 	if has_source; then
 		"$root/deploy/up" --dir="$dir" --detach "${defaults[@]}" "$@" || exit
 		return
 	fi
-	if [ -n "$from" ]; then take_over "$from"; else check_it_is_there; fi
+	if [ -n "$from" ]; then take_over "$from"; else check_registry_mounted; fi
 	program=packhouse "$root/deploy/up" --dir="$dir" --build-dir="$root/../../bin" --no-build \
 		--no-install --detach "${defaults[@]}" "$@" || exit
 	! has_units || enable_service ||
 		die "the registry is running, but packhouse.service could not be enabled and will not start at boot"
 }
 
-# enable_service: for the next boot; `systemctl status packhouse` says from now on that it runs
+# enable_service: enables packhouse.service for the next boot, and marks it as active
 enable_service() {
 	systemctl --quiet enable packhouse.service || return 1
 	! systemctl --quiet is-active packhouse.service || return 0
 	touch /run/packhouse.up && systemctl start packhouse.service
 }
 
-# bring_back OPTION…: starts the registry again with the programs that it has: saving and restoring it is no upgrade.
-# What it starts does not hold the lock of a backup (8).
-bring_back() {
+# restart_registry OPTION…: starts the registry with its current programs, because a backup or restore must not upgrade
+# it. The processes do not inherit the backup's lock (descriptor 8).
+restart_registry() {
 	[ ! -x "$dir/bin/packhouse-gateway" ] || set -- --build-dir "$dir/bin" --no-build --no-install "$@"
 	(command_up --no-wait "$@" >/dev/null) 8<&-
 }
 
-# end_retries: packhouse.service tries to start the registry until that succeeds, also while somebody stops or restores
-# it
-end_retries() {
+# stop_start_retries: packhouse.service would otherwise keep trying to start the registry during a stop or restore
+stop_start_retries() {
 	! has_units || systemctl kill packhouse.service 2>/dev/null || true
 }
 
@@ -118,10 +117,10 @@ command_down() {
 	local words options_given usage_line
 	parse_arguments print_synopsis 'packhouse down [--purge]' '[--dir DIR]' "$@"
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit
-	end_retries
+	stop_start_retries
 	program=packhouse "$root/deploy/down" --dir="$dir" ${flag[purge]+--purge} || exit
 	! has_units || systemctl --quiet disable --now packhouse.service
 	if [ -n "${flag[purge]-}" ] && ! has_source && [ "$(realpath -m /var/lib/packhouse)" = "$dir" ]; then
-		[ -e "$dir" ] || rm -f /var/lib/packhouse "$disks_file" # a link to it; that it was there
+		[ -e "$dir" ] || rm -f /var/lib/packhouse "$disks_file" # the link, and the marker of a first start
 	fi
 }

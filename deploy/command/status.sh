@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# What runs, what is stored where, and what is wrong with it. Each problem comes with what to do about it.
+# `packhouse status`: reports the processes, the disks and any problems, with a remedy for each problem.
 
 processes=() # lines of NAME STATE PID SINCE VERSION, separated by tabs
 problems=()  # lines of WHAT HELP
-hints=()     # likewise: nothing is broken yet
-nodes='{}'   # as packhouse-metadb tells them
+hints=()     # recommendations, in the same form
+nodes='{}'   # the output of `packhouse-metadb nodes --json`
 
 checks=()    # the pipes from which their findings are read
 
@@ -21,35 +21,35 @@ finish_checks() {
 		while IFS= read -r -u "$pipe" line; do
 			case ${line%% *} in
 			process) processes+=("${line#* }") ;;
-			problem) problems+=("${line#* }") ;;
-			hint) hints+=("${line#* }") ;;
+			report_problem) problems+=("${line#* }") ;;
+			report_hint) hints+=("${line#* }") ;;
 			nodes) nodes=${line#* } ;;
 			esac
 		done
 	done
 }
 
-problem() {
+report_problem() {
 	printf 'problem %s\t%s\n' "${1//[$'\t\n']/ }" "$2"
 }
 
-hint() {
+report_hint() {
 	printf 'hint %s\t%s\n' "${1//[$'\t\n']/ }" "$2"
 }
 
-# ask_metadb WORD…: gives up on a lost database server after seconds, where commands usually wait for it
-ask_metadb() {
+# run_metadb_briefly WORD…: times out after seconds if the database is unreachable, where commands usually wait
+run_metadb_briefly() {
 	run_clean PACKHOUSE_DATABASE_COMMAND_CONNECT_TIMEOUT=3s timeout 20 "$dir/bin/packhouse-metadb" "$@" \
 		"--config=$dir/packhouse.conf"
 }
 
-# version_of PID: that of the program that runs, which may be older than the one on the disk
-version_of() {
+# running_version PID: prints the version of the running program, which may be older than the file on disk
+running_version() {
 	"${as_owner[@]}" "/proc/$1/exe" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1
 }
 
-# reasons_of NAME: why it is not ready, or does only a part; nothing when all is well
-reasons_of() {
+# read_health_problems NAME: prints why the process is not ready or is degraded, or nothing if it is healthy
+read_health_problems() {
 	local said
 	if ! said=$(read_private "$1" /readyz) || [ -z "$said" ]; then
 		echo "not responding"
@@ -59,28 +59,29 @@ reasons_of() {
 }
 
 explain_stopped() {
-	if [[ $1 = storage-* ]] && ! has_folder "$1"; then
-		problem "$1 is not running, because $(link_of "$1") is missing" \
+	if [[ $1 = storage-* ]] && ! has_data_directory "$1"; then
+		report_problem "$1 is not running, because $(read_disk_link "$1") is missing" \
 			"mount its disk, then run \`packhouse up\`"
 	elif [ "$1" = postgres ] && "${as_owner[@]}" tail -n 20 "$dir/log/postgres.log" 2>/dev/null |
 		awk '/ready to accept/ { full = 0 } /No space left on device/ { full = 1 } END { exit !full }'; then
-		problem "postgres stopped because its disk was full" \
+		report_problem "postgres stopped because its disk was full" \
 			"free some space, then run \`packhouse up\`"
 	else
-		problem "$1 is not running" "start it with \`packhouse up\`; \`packhouse logs $1\` shows why it exited"
+		report_problem "$1 is not running" \
+			"start it with \`packhouse up\`; \`packhouse logs $1\` shows why it exited"
 	fi
 }
 
-explain_reasons() {
+explain_health_problems() {
 	local help="see \`packhouse logs $1 --problems\`"
 	case $2 in
 	*'packhouse-metadb adopt'*) help="if this is the right database, confirm it with \`packhouse adopt\`" ;;
 	*'no space left'*) help="add a disk with \`packhouse up --disk DIR\`" ;;
 	esac
-	problem "$1: $2" "$help"
+	report_problem "$1: $2" "$help"
 }
 
-look_at_process() {
+inspect_process() {
 	local name=$1 pid why state=ready
 	if ! pid=$(pid_of "$name"); then
 		printf 'process %s\tstopped\t\t\t\n' "$name"
@@ -90,84 +91,85 @@ look_at_process() {
 	if [ "$name" = postgres ]; then
 		pg_ready || why="not responding"
 	else
-		why=$(reasons_of "$name")
+		why=$(read_health_problems "$name")
 	fi
 	if [ -n "${why-}" ]; then
 		state=troubled
-		explain_reasons "$name" "$why"
+		explain_health_problems "$name" "$why"
 	fi
 	[ "$name" = postgres ] || why=$(why_restart "$name")
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
-		hint "$name needs a restart: $why" "run \`packhouse up\`, which performs a rolling restart"
+		report_hint "$name needs a restart: $why" "run \`packhouse up\`, which performs a rolling restart"
 	printf 'process %s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" \
-		"$(date -d "@$(stat -c %Y "/proc/$pid")" '+%F %T')" "$(version_of "$pid")"
+		"$(date -d "@$(stat -c %Y "/proc/$pid")" '+%F %T')" "$(running_version "$pid")"
 }
 
-look_at_writes() {
+inspect_writes() {
 	[ "$(metric_of "$1" packhouse_storage_poisoned)" != 1 ] ||
-		problem "a write to the disk of $1 has failed" \
+		report_problem "a write to the disk of $1 has failed" \
 			"check the kernel log, then replace the disk or restart the storage daemon"
 }
 
-look_at_processes() {
+inspect_processes() {
 	local i name names=()
 	runs_postgres && names+=(postgres)
 	runs_keeper && names+=(metadb)
 	for name in "${names[@]}" "${known[@]}"; do
-		start_check look_at_process "$name"
+		start_check inspect_process "$name"
 	done
 	for ((i = 1; i <= option[gateways]; i++)); do
-		start_check look_at_process "gateway-$i"
+		start_check inspect_process "gateway-$i"
 	done
 	for name in "${known[@]}"; do
-		start_check look_at_writes "$name"
+		start_check inspect_writes "$name"
 	done
 }
 
-look_at_keeper() {
+inspect_keeper() {
 	local lacking mode
 	runs_keeper && lacking=$(metric_of metadb packhouse_keeper_partitions_lacking) || return 0
 	((${lacking:-0} == 0)) ||
-		problem "$lacking of 16384 partitions are under-replicated" \
+		report_problem "$lacking of 16384 partitions are under-replicated" \
 			"the keeper repairs them automatically; if the number does not fall, a disk is missing or full"
 	mode=$(metric_of metadb packhouse_keeper_mode)
-	((${mode:-0} == 0)) || hint "writes are disabled: the registry is in read-only or maintenance mode" \
+	((${mode:-0} == 0)) || report_hint "writes are disabled: the registry is in read-only or maintenance mode" \
 		"a site administrator can end this mode in the web UI, at /admin"
 }
 
-# look_at_disks: also at those of other machines
-look_at_disks() {
+# inspect_disks: includes the disks of other hosts
+inspect_disks() {
 	local said name
-	if ! said=$(ask_metadb nodes --json 2>&1); then
+	if ! said=$(run_metadb_briefly nodes --json 2>&1); then
 		if process_runs postgres || ! runs_postgres; then
-			problem "cannot list the storage daemons: ${said:-no response within 20 seconds}" \
+			report_problem "cannot list the storage daemons: ${said:-no response within 20 seconds}" \
 				"check that PostgreSQL runs and is reachable"
 		fi
-		look_at_places
+		inspect_placement
 		return
 	fi
 	nodes=${said##*$'\n'} # after any warnings about settings
 	echo "nodes $nodes"
 	while IFS=$'\t' read -r name said; do
-		[[ " ${known[*]} " = *" $name "* ]] || problem "$name is unreachable" "start it on its host"
+		[[ " ${known[*]} " = *" $name "* ]] || report_problem "$name is unreachable" "start it on its host"
 	done < <(jq -r '.nodes[] | select((.heard or .state == "out") | not) | [.name, ""] | @tsv' <<<"$nodes")
 	while IFS=$'\t' read -r name said; do
-		hint "$name is $said% full" "add a disk with \`packhouse up --disk DIR\`, or delete unused images"
+		report_hint "$name is $said% full" \
+			"add a disk with \`packhouse up --disk DIR\`, or delete unused images"
 	done < <(jq -r '.nodes[] | select(.bytes > 0 and .used_bytes / .bytes > 0.85) |
 		[.name, (.used_bytes * 100 / .bytes | floor)] | @tsv' <<<"$nodes")
 	said=$(jq -r '.lost_blobs // 0' <<<"$nodes")
-	[ "$said" = 0 ] || problem "lost layers: $said. Images that use them cannot be pulled" \
+	[ "$said" = 0 ] || report_problem "lost layers: $said. Images that use them cannot be pulled" \
 		"push those images again; see \"Lost layers\" in the manual (troubleshooting.md)"
 	said=$(jq -r '.out_held_by // .moves.why_not // empty' <<<"$nodes")
-	[ -z "$said" ] || problem "$said" "see \`packhouse nodes\`"
+	[ -z "$said" ] || report_problem "$said" "see \`packhouse nodes\`"
 	said=$(jq -r '[.nodes[] | select(.enlarged).name] | join(" ")' <<<"$nodes")
-	[ -z "$said" ] || hint "the disk of ${said// /, } has grown, but its share of the data has not" \
+	[ -z "$said" ] || report_hint "the disk of ${said// /, } has grown, but its share of the data has not" \
 		"\`packhouse nodes admit $said\` rebalances the data by the new size"
-	look_at_places
+	inspect_placement
 }
 
 # PostgreSQL stops when it cannot create a WAL segment of 16 MiB, and needs several to start again.
-look_at_database_disk() {
+inspect_database_disk() {
 	local folder blocks size inodes free_inodes
 	runs_postgres || return 0
 	for folder in "$dir"/data/postgres{,/pg_wal}; do
@@ -180,7 +182,7 @@ look_at_database_disk() {
 		else
 			continue
 		fi
-		problem "the database's disk is full: $size free in $folder" \
+		report_problem "the database's disk is full: $size free in $folder" \
 			"free space or enlarge the disk, then run \`packhouse up\`; never delete files in $folder"
 		return
 	done
@@ -191,33 +193,33 @@ report_lines() {
 	local kind text
 	while read -r kind text; do
 		case $kind in
-		problem:) problem "$text" "$1" ;;
-		note:) hint "$text" "$2" ;;
+		problem:) report_problem "$text" "$1" ;;
+		note:) report_hint "$text" "$2" ;;
 		esac
-	done < <(ask_metadb "${@:3}" 2>/dev/null)
+	done < <(run_metadb_briefly "${@:3}" 2>/dev/null)
 }
 
-look_at_secrets() {
+inspect_secrets() {
 	report_lines "see \"Missing or lost key\" in the manual (secrets.md)" "\`packhouse secrets\`" secrets
 }
 
-look_at_forges() {
+inspect_forges() {
 	report_lines "\`packhouse sync --forges --dry-run\` shows the details" \
 		"see \"Skipped and truncated objects\" in the manual (forge-sync.md)" sync --status
 }
 
-look_at_places() {
+inspect_placement() {
 	local name devices=()
 	jq -e '.nodes and ([.nodes[].host] | unique | length) >= .replicas' <<<"$nodes" >/dev/null && return
 	for name in "${known[@]}"; do
 		devices+=("$("${as_owner[@]}" stat -L -c %d "$dir/data/$name" 2>/dev/null)")
 	done
 	((${#known[@]} < 2)) || (($(printf '%s\n' "${devices[@]}" | sort -u | wc -l) > 1)) ||
-		hint "all replicas are on one disk and would be lost together" \
+		report_hint "all replicas are on one disk and would be lost together" \
 			"use one disk per storage daemon: \`packhouse up --disk DIR --disk DIR --disk DIR\`"
 }
 
-# as_objects WORDS LINE…: a list of objects with these keys
+# as_objects KEYS LINE…: converts tab-separated lines to a JSON array of objects
 as_objects() {
 	printf '%s\n' "${@:2}" | jq -Rsc --arg keys "$1" '($keys | split(" ")) as $keys | split("\n") |
 		map(select(. != "") | split("\t") | [., $keys] | transpose | map({(.[1]): .[0]}) | add)'
@@ -245,12 +247,12 @@ print_status() {
 	[ ${#processes[@]} -eq 0 ] || {
 		printf '\nPROCESS\tSTATE\tPID\tSINCE\tVERSION\n'
 		printf '%s\n' "${processes[@]}"
-	} | align
+	} | align_columns
 	jq -r 'def gib: . / 1073741824 * 10 | round / 10 | tostring + " GiB";
 		if .nodes then [""], ["DISK", "STATE", "USED", "SIZE", "ZONE"], (.nodes[] |
 			[.name, if .heard then .state else "unreachable" end, (.used_bytes | gib), (.bytes | gib),
 			.zone])
-		else empty end | @tsv' <<<"$nodes" | align
+		else empty end | @tsv' <<<"$nodes" | align_columns
 	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
 		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
 		| "Daemons that share a file system each show a part of its free space.")' <<<"$nodes"
@@ -259,36 +261,37 @@ print_status() {
 	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'
 }
 
-# is_saved: by `packhouse backup`, or by an archive of all changes
-is_saved() {
+# has_recent_backup: succeeds if `packhouse backup` or WAL archiving has run in the last two days
+has_recent_backup() {
 	[ -n "$("${as_owner[@]}" find "$dir/run/backup" "$dir/data/postgres/pg_wal/archive_status" -mtime -2 \
 		'(' -name backup -o -name '*.done' ')' 2>/dev/null)" ]
 }
 
-look_at_backup() {
+inspect_backup() {
 	local what='there is no backup yet'
 	"${as_owner[@]}" test ! -e "$dir/run/backup" || what='the last backup is more than two days old'
-	hint "$what" "run \`packhouse backup DIR\` every night"
+	report_hint "$what" "run \`packhouse backup DIR\` every night"
 }
 
-# look_at_all: what nobody can answer is not asked for
-look_at_all() {
-	start_check look_at_database_disk
+# inspect_registry: runs the checks that are possible in the registry's current state
+inspect_registry() {
+	start_check inspect_database_disk
 	if [ -e "$dir/run/needs-restore" ]; then
-		start_check problem "a restore was interrupted, or is still running" "run \`packhouse restore\` again"
+		start_check report_problem "a restore was interrupted, or is still running" \
+			"run \`packhouse restore\` again"
 	elif [ ! -e "$dir/packhouse.conf" ]; then
-		start_check problem "packhouse.conf is missing: a restore or the first start has not finished" \
+		start_check report_problem "packhouse.conf is missing: a restore or the first start has not finished" \
 			"run the same \`packhouse restore\` or \`packhouse up\` again"
 	elif any_process_runs; then
 		settle_postgres
-		look_at_processes
-		start_check look_at_keeper
-		start_check look_at_disks
-		start_check look_at_secrets
-		! runs_keeper || start_check look_at_forges
-		is_joined || is_saved || start_check look_at_backup
+		inspect_processes
+		start_check inspect_keeper
+		start_check inspect_disks
+		start_check inspect_secrets
+		! runs_keeper || start_check inspect_forges
+		is_joined || has_recent_backup || start_check inspect_backup
 	else
-		start_check problem "the registry is not running" "start it with \`packhouse up\`"
+		start_check report_problem "the registry is not running" "start it with \`packhouse up\`"
 	fi
 	finish_checks
 }
@@ -297,7 +300,7 @@ status() {
 	read_environment
 	settle_account
 	read_registry
-	look_at_all
+	inspect_registry
 	if [ -n "${flag[json]-}" ]; then print_json; else print_status; fi | printable
 	[ ${#problems[@]} -eq 0 ]
 }

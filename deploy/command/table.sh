@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# What `packhouse` can. Its help, its man page, the completion of shells and the reading of its arguments are all made
-# from this table: the words of a command with its arguments, and in the next line what it does. [ ] may be left out, …
-# may be repeated.
+# The table of `packhouse` subcommands, from which the help, man page, shell completion and argument parsing are all
+# generated. Each entry is a synopsis, followed by a tab-indented description. [ ] marks what is optional and … what may
+# be repeated.
 
-# list_commands: COMMAND|WHAT-IT-DOES, one a line
+# list_commands: prints SYNOPSIS|DESCRIPTION, one command per line
 list_commands() {
 	paste -d '|' - - <<'TABLE' | sed 's/|\t/|/'
 up [OPTION]…
@@ -107,7 +107,7 @@ secrets [WORD]
 TABLE
 }
 
-say_usage() {
+print_usage() {
 	local commands
 	if [ $# -gt 0 ]; then
 		commands=$(list_commands | grep -E "^$1( |\|)") ||
@@ -126,7 +126,7 @@ say_usage() {
 	TEXT
 }
 
-# complete_words WORD…: what may stand at the place of the last one, for the shells' completion
+# complete_words WORD…: prints the candidates for the last word, for shell completion
 complete_words() {
 	local typed=${*:1:$#-1} line name
 	while IFS='|' read -r line _; do

@@ -39,8 +39,8 @@ open_backups() {
 	[ ${#backups[@]} -gt 0 ] || die "there is no backup in $1"
 }
 
-# about NAME: a field of the backup's about.json, or "null"
-about() {
+# backup_field NAME: a field of the backup's about.json, or "null"
+backup_field() {
 	jq -r ".$1" "$from/about.json" 2>/dev/null
 }
 
@@ -59,7 +59,7 @@ check_files() {
 			problem="it is damaged: ${problem%%$'\n'*}"
 			return 1
 		fi
-	elif [[ $(about format) = [0-9]* ]]; then
+	elif [[ $(backup_field format) = [0-9]* ]]; then
 		problem="it is incomplete: $marker is missing"
 		return 1
 	fi
@@ -68,7 +68,7 @@ check_files() {
 		[ -r "$from/$file" ] || return 1
 	done
 	problem="it is damaged: about.json is not valid"
-	[[ $(about cluster) = ?*-* ]] || return 1
+	[[ $(backup_field cluster) = ?*-* ]] || return 1
 	problem=$("$pg_bin/pg_restore" --file=/dev/null "$from/database.dump" 2>&1) && return
 	[[ $problem != *'unsupported version'* ]] ||
 		die "the dump in $(backup_name) needs a newer PostgreSQL than $pg_bin: $problem"
@@ -120,7 +120,7 @@ count_images() {
 			run_verifier packhouse-storage list-chunks "$copy" || exit 1
 		done >"$chunk_list"
 	fi
-	report=$("$pg_bin/pg_restore" --data-only --schema="$(about schema)" --file=- \
+	report=$("$pg_bin/pg_restore" --data-only --schema="$(backup_field schema)" --file=- \
 		--table={account,package,manifest,manifest_blob,manifest_child,tag,blob,chunk} "$from/database.dump" |
 		run_verifier packhouse-metadb verify-images "$chunk_list") ||
 		die "cannot list the images of $(backup_name)"
@@ -137,7 +137,7 @@ lacks_layers() {
 
 # promises_layers: earlier releases did not record whether a backup was made with --disks
 promises_layers() {
-	case $(about layers) in
+	case $(backup_field layers) in
 	all) true ;;
 	null) [ -d "$disks" ] ;;
 	*) false ;;
@@ -161,7 +161,7 @@ verify_backup() {
 			problem='it was taken without --disks or in a degraded registry, or other hosts hold layers'
 		fi
 	fi
-	jq -c --arg path "${archive:-$from}" --arg time "$(about 'time // ""')" --arg state "$state" \
+	jq -c --arg path "${archive:-$from}" --arg time "$(backup_field 'time // ""')" --arg state "$state" \
 		--arg problem "$problem" '{$path, $time, $state, $problem} + .' <<<"$report"
 }
 

@@ -10,8 +10,8 @@ options_given=()   # the same in command-line order, as --NAME=VALUE or --NAME
 words=()           # the operands
 usage_line=
 
-# refuse_words MESSAGE…: exits with a usage error
-refuse_words() {
+# usage_error MESSAGE…: exits with a usage error
+usage_error() {
 	[[ $usage_line != *'[OPTION]'* ]] || usage_line+=' (--help lists the options)'
 	die "$*; usage: $usage_line"
 }
@@ -23,7 +23,7 @@ looks_like_option() {
 
 # check_argument LABEL METAVAR: checks `value`. A path gets a form that no other program reads as an option.
 check_argument() {
-	[[ -n $value || $2 != @(DIR|FILE|ORG|USERNAME) ]] || refuse_words "$1 needs a value"
+	[[ -n $value || $2 != @(DIR|FILE|ORG|USERNAME) ]] || usage_error "$1 needs a value"
 	[[ $value != -?* || $2 != @(DIR|FILE|FROM|INVITATION) ]] || value=./$value
 }
 
@@ -33,18 +33,18 @@ take_option() {
 	name=${option#--}
 	taken=1
 	[[ $option =~ ^--[a-z][a-z-]*$ && " $1 " =~ [[\ ]$option(\ ([A-Z][A-Z=:]*))?(\]…|\]|\ ) ]] ||
-		refuse_words "unknown option $option"
+		usage_error "unknown option $option"
 	metavar=${BASH_REMATCH[2]} repeats=${BASH_REMATCH[3]}
 	if [ -z "$metavar" ]; then
-		[ "$2" = "$option" ] || refuse_words "$option takes no value"
+		[ "$2" = "$option" ] || usage_error "$option takes no value"
 		flag[$name]=yes
 		options_given+=("$option")
 		return
 	fi
 	if [ "$2" = "$option" ]; then
-		[ $# -ge 3 ] || refuse_words "$option needs a value"
+		[ $# -ge 3 ] || usage_error "$option needs a value"
 		! looks_like_option "$3" ||
-			refuse_words "$option needs a value (write $option=VALUE if the value starts with a dash)"
+			usage_error "$option needs a value (write $option=VALUE if the value starts with a dash)"
 		value=$3 taken=2
 	fi
 	check_argument "$option" "$metavar"
@@ -60,20 +60,20 @@ check_operands() {
 		rest=${rest/"${BASH_REMATCH[0]}"/}
 	done
 	while [[ $rest =~ \ --([a-z-]+)\ [A-Z]+ ]]; do
-		[ -n "${flag[${BASH_REMATCH[1]}]-}" ] || refuse_words "--${BASH_REMATCH[1]} is missing"
+		[ -n "${flag[${BASH_REMATCH[1]}]-}" ] || usage_error "--${BASH_REMATCH[1]} is missing"
 		rest=${rest/"${BASH_REMATCH[0]}"/}
 	done
 	read -ra metavars <<<"${rest#"${rest%%[[:upper:][]*}"}"
 	most=${#metavars[@]}
-	[[ ${metavars[${#words[@]}]-} != [[:upper:]]* ]] || refuse_words "${metavars[${#words[@]}]%…} is missing"
+	[[ ${metavars[${#words[@]}]-} != [[:upper:]]* ]] || usage_error "${metavars[${#words[@]}]%…} is missing"
 	if [[ $rest = *…* ]]; then
-		((${#words[@]} <= 99)) || refuse_words "too many arguments: the maximum is 99"
+		((${#words[@]} <= 99)) || usage_error "too many arguments: the maximum is 99"
 	elif ((${#words[@]} > most)); then
-		refuse_words "unexpected argument ${words[most]}"
+		usage_error "unexpected argument ${words[most]}"
 	fi
 	for i in "${!words[@]}"; do
 		value=${words[i]} metavar=${metavars[i < most ? i : most - 1]}
-		[ -n "$value" ] || refuse_words "an argument is empty" # such as a variable that a script did not set
+		[ -n "$value" ] || usage_error "an argument is empty" # such as a variable that a script did not set
 		check_argument "$metavar" "${metavar//[^[:upper:]]/}"
 		words[i]=$value
 	done

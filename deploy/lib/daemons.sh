@@ -1,24 +1,25 @@
 # shellcheck shell=bash
-# Which storage daemons there are to be, and on which disks.
+# Decides which storage daemons the cluster should have, and on which disks.
 #
-# --storage says how many. Each --disk has one of them, the others are below DIR/data. DIR/data/NAME is a daemon's
-# folder, or a link to the one on its disk. DIR/packhouse.options names all that were ever started and have not left.
+# --storage sets their number. Each --disk holds one daemon, and the others are under DIR/data. DIR/data/NAME is a
+# daemon's data directory, or a link to its directory on a disk. DIR/packhouse.options lists every daemon that has been
+# started and not removed.
 
-known=()              # these, in their order
-declare -A disk=()    # name to the folder that --disk gave it
-daemons=()            # those that are wanted
-leaving=()            # those of `known` that are not
-disks_given=()        # of --disk DIR, of --no-disk DIR: "+DIR", "-DIR", in their order
+known=()              # the daemons in DIR/packhouse.options, in order
+declare -A disk=()    # daemon name to the directory of its --disk
+daemons=()            # the daemons that should exist
+leaving=()            # the known daemons that are being removed
+disks_given=()        # "+DIR" for --disk and "-DIR" for --no-disk, in command-line order
 
-# first_names NUMBER: as daemons are called from the first start on, one a line
-first_names() {
+# list_default_names NUMBER: prints the daemon names of a new cluster, one per line
+list_default_names() {
 	seq -f 'storage-%g' "$1"
 }
 
-# new_name: sets `name`, the first that no daemon and no folder has
-new_name() {
+# allocate_daemon_name: sets `name` to the first one that no daemon or directory uses
+allocate_daemon_name() {
 	local i
-	i=$(first_daemon)
+	i=$(first_daemon_number)
 	while [[ " ${known[*]} " = *" storage-$i "* ]] || "${as_owner[@]}" test -e "$dir/data/storage-$i"; do
 		i=$((i + 1))
 	done
@@ -26,32 +27,32 @@ new_name() {
 	known+=("$name")
 }
 
-# link_of NAME: the folder on a disk to which its own is a link; fails when it is none
-link_of() {
+# read_disk_link NAME: prints the target of the daemon's data directory, or fails if that is not a link
+read_disk_link() {
 	"${as_owner[@]}" readlink "$dir/data/$1"
 }
 
-# find_on_disk FOLDER: sets `name`, the daemon that has or had this disk; fails when there is none
-find_on_disk() {
+# find_daemon_on_disk DIRECTORY: sets `name` to the daemon that uses or used this disk, or fails
+find_daemon_on_disk() {
 	for name in "${known[@]}"; do
 		[ "${disk[$name]-}" != "$1" ] || return 0
 	done
 	for name in "${known[@]}"; do
-		[[ $(link_of "$name") != "$1"/* ]] || return 0
+		[[ $(read_disk_link "$name") != "$1"/* ]] || return 0
 	done
 	return 1
 }
 
-# settle_disks: what --disk and --no-disk change
-settle_disks() {
+# apply_disk_options: applies --disk and --no-disk
+apply_disk_options() {
 	local word folder name
 	for word in "${disks_given[@]}"; do
 		folder=$(absolute_path "${word#?}") || exit
 		if [[ $word = +* ]]; then
-			find_on_disk "$folder" || new_name
+			find_daemon_on_disk "$folder" || allocate_daemon_name
 			check_disk "$folder"
 			disk[$name]=$folder
-		elif find_on_disk "$folder" && [ -n "${disk[$name]-}" ]; then
+		elif find_daemon_on_disk "$folder" && [ -n "${disk[$name]-}" ]; then
 			unset 'disk[$name]'
 			[ -n "${given[storage]+x}" ] || option[storage]=$((option[storage] - 1))
 		else
@@ -64,10 +65,10 @@ settle_disks() {
 				"disk, use --no-disk with one of: ${disk[*]}"
 		option[storage]=${#disk[@]}
 	fi
-	check_number storage "$(least_number)" 64
+	check_number storage "$(min_process_count)" 64
 }
 
-# check_disk FOLDER: refuses one that cannot be used, and says when it is no disk of its own
+# check_disk DIRECTORY: rejects an unusable directory, and warns if it shares a device with / or another disk
 check_disk() {
 	local other device
 	check_path_letters "$1"
@@ -83,16 +84,16 @@ check_disk() {
 	done
 }
 
-# choose_daemons: sets daemons and leaving. Those on disks stay; of the others the first ones.
+# choose_daemons: sets `daemons` and `leaving`. It keeps every daemon with a --disk, and then the oldest of the others.
 choose_daemons() {
 	local name names
 	daemons=("${!disk[@]}") leaving=()
 	for name in "${known[@]}"; do
 		((${#daemons[@]} < option[storage])) || break
-		[ -n "${disk[$name]-}" ] || link_of "$name" >/dev/null || daemons+=("$name")
+		[ -n "${disk[$name]-}" ] || read_disk_link "$name" >/dev/null || daemons+=("$name")
 	done
 	while ((${#daemons[@]} < option[storage])); do
-		new_name
+		allocate_daemon_name
 		daemons+=("$name")
 	done
 	((${#daemons[@]} == 0)) || mapfile -t daemons < <(printf '%s\n' "${daemons[@]}" | sort -V)
@@ -101,26 +102,26 @@ choose_daemons() {
 	done
 }
 
-# want_all: also those that were to leave
-want_all() {
+# keep_leaving_daemons: restores the options as if no daemon had been removed
+keep_leaving_daemons() {
 	local name folder
 	for name in "${leaving[@]}"; do
-		folder=$(link_of "$name") && disk[$name]=${folder%/*}
+		folder=$(read_disk_link "$name") && disk[$name]=${folder%/*}
 	done
 	option[storage]=$((option[storage] + ${#leaving[@]}))
 }
 
-# has_folder NAME: it has one, or gets one: not if that is on a disk that is not there
-has_folder() {
-	! link_of "$1" >/dev/null || "${as_owner[@]}" test -d "$dir/data/$1/"
+# has_data_directory NAME: succeeds unless the directory is a link to a disk that is not mounted
+has_data_directory() {
+	! read_disk_link "$1" >/dev/null || "${as_owner[@]}" test -d "$dir/data/$1/"
 }
 
 die_without_disk() {
-	die "$1 cannot start because $(link_of "$1") is missing: mount its disk. If the disk has failed, mount an" \
-		"empty one, remove $dir/data/$1 and run $up; the keeper then rebuilds the replicas"
+	die "$1 cannot start because $(read_disk_link "$1") is missing: mount its disk. If the disk has" \
+		"failed, mount an empty one, remove $dir/data/$1 and run $up; the keeper then rebuilds the replicas"
 }
 
-make_daemon_folder() {
+create_data_directory() {
 	local name=$1 folder
 	if [ -z "${disk[$name]-}" ] || "${as_owner[@]}" test -e "$dir/data/$name"; then
 		"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/$name" || die "cannot create $dir/data/$name"

@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# One registry on several hosts. The first one has keeper and database; others join it (command/join.sh) with storage
-# daemons, gateways and keepers of their own. DIR/packhouse.options remembers the part of each:
+# Runs one registry on several hosts. The first host has the keeper and the database. Other hosts join (command/join.sh)
+# with their own storage daemons, gateways and keepers. DIR/packhouse.options records each host's role:
 #
-#   hosts=ADDRESS   where the others reach this one: --hosts lets them in
-#   joined=N        it has joined another one. Its daemons are called storage-N01 and so on, so names are unique
-#   keeper=no       and runs no keeper
+#   hosts=ADDRESS   the address at which other hosts reach this one, from --hosts
+#   joined=N        this host has joined as number N; its daemons are storage-N01 and so on, so that names are unique
+#   keeper=no       this host runs no keeper
 #
-# Other hosts reach a PostgreSQL of ours over TLS only, each with a role of its own that owns nothing
-# (lib/hosts_database.sh). Between processes there are keys (lib/keys.sh).
+# Other hosts connect to the built-in PostgreSQL over TLS only, each with its own role that owns no objects
+# (lib/hosts_database.sh). Processes authenticate each other with cluster keys (lib/keys.sh).
 
-keeper_port=7000 # the first that is tried
+keeper_port=7000 # the first port to try
 
 is_joined() {
 	[ "${option[joined]}" != 0 ]
@@ -19,54 +19,54 @@ runs_keeper() {
 	[ "${option[keeper]}" = yes ]
 }
 
-# runs_postgres: the one of deploy/up; who has joined uses the database of the others
+# runs_postgres: only the first host runs the built-in PostgreSQL
 runs_postgres() {
 	! is_joined
 }
 
-# has_own_database: does the registry use an operator's PostgreSQL, which every host reaches alike?
-has_own_database() {
+# has_external_database: succeeds if the registry uses an external PostgreSQL, which all hosts reach alike
+has_external_database() {
 	[ -n "${setting[database.url]-}" ] && [[ ${setting[database.url]} != *"//$host_role"_* ]]
 }
 
-# least_number: of storage daemons and of gateways; who has joined may have only one kind
-least_number() {
+# min_process_count: the minimum of storage daemons and of gateways. A joined host may run only one kind.
+min_process_count() {
 	if is_joined; then echo 0; else echo 1; fi
 }
 
-# first_daemon: the number of the first storage daemon on this host
-first_daemon() {
+# first_daemon_number: the number of this host's first storage daemon
+first_daemon_number() {
 	echo $((option[joined] * 100 + 1))
 }
 
-# host_name: as the registry knows this host, by which it keeps copies apart
+# host_name: this host's name in the registry, which keeps replicas on different hosts
 host_name() {
 	echo "${setting[storage.zone]:-$(uname -n)}"
 }
 
-# name_for_others GATEWAY: each host has a gateway-1
-name_for_others() {
+# qualify_gateway_name GATEWAY: appends the host's name, because every host has a gateway-1
+qualify_gateway_name() {
 	if [ -n "${option[hosts]}" ]; then echo "$1@$(host_name)"; else echo "$1"; fi
 }
 
-# endpoint ADDRESS PORT
-endpoint() {
+# format_endpoint ADDRESS PORT
+format_endpoint() {
 	if [[ $1 = *:* ]]; then echo "[$1]:$2"; else echo "$1:$2"; fi
 }
 
-# is_own_address ADDRESS: one of this machine that others may reach
+# is_own_address ADDRESS: succeeds for a non-loopback address of this machine
 is_own_address() {
 	[[ $1 = *[.:]* && $1 != *[!0-9A-Fa-f.:]* ]] && ! is_loopback "$1" &&
 		grep -qxF -e "$(plain_address "$1")" <<<"$(list_own_addresses)"
 }
 
-# list_reachable: addresses of this machine that can be given to others, for messages
-list_reachable() {
+# list_reachable_addresses: prints the addresses that other hosts could use, for messages
+list_reachable_addresses() {
 	list_own_addresses | grep -vE '^(127\.|::1$|fe80:)' | paste -sd ' '
 }
 
-# free_keeper_port: one that others can be told, and that their firewalls can know
-free_keeper_port() {
+# find_free_keeper_port: prefers a predictable port, which firewall rules can name
+find_free_keeper_port() {
 	local port=$keeper_port
 	while port_is_taken "$port"; do
 		port=$((port + 1))
@@ -74,8 +74,8 @@ free_keeper_port() {
 	echo "$port"
 }
 
-# settle_hosts: --hosts ADDRESS is the address of storage daemons and keeper. What was set otherwise stays.
-settle_hosts() {
+# apply_hosts_option: binds the storage daemons and the keeper to the address of --hosts
+apply_hosts_option() {
 	local address=${given[hosts]-} key port before=${setting[keeper.bind]-} keepers=,${setting[keeper.announce]-},
 	[ -n "${given[hosts]+x}" ] || return 0
 	if [ -z "$address" ]; then
@@ -86,18 +86,19 @@ settle_hosts() {
 		return
 	fi
 	is_own_address "$address" ||
-		complain_of hosts "expected an address of this machine that other hosts can reach: $(list_reachable)"
+		complain_of hosts "expected an address of this machine that other hosts can reach:" \
+			"$(list_reachable_addresses)"
 	is_joined || [ -n "${setting[database.url]-}" ] || [ -n "$(pg_socket_folder)" ] ||
 		complain_of hosts "the path $dir is too long for PostgreSQL's Unix socket, which is required to add" \
 			"hosts"
 	port=${setting[keeper.bind]-}
 	port=${port##*:}
-	port=${port:-$(free_keeper_port)}
+	port=${port:-$(find_free_keeper_port)}
 	setting[storage.bind]=$address
 	setting[storage.zone]=$(host_name)
-	setting[keeper.bind]=$(endpoint "$address" "$port")
+	setting[keeper.bind]=$(format_endpoint "$address" "$port")
 	if [ -n "$before" ] && [ "$before" != "${setting[keeper.bind]}" ] && [[ $keepers = *",$before,"* ]]; then
-		keepers=${keepers/",$before,"/",${setting[keeper.bind]},"} # those of other hosts stay
+		keepers=${keepers/",$before,"/",${setting[keeper.bind]},"} # keep the other hosts' keepers
 		keepers=${keepers#,}
 		setting[keeper.announce]=${keepers%,}
 	elif ! is_joined; then
@@ -105,50 +106,51 @@ settle_hosts() {
 	fi
 }
 
-# list_joined: other hosts that belong to this registry, one a line
-list_joined() {
+# list_joined_hosts: prints the other hosts of this registry, one per line
+list_joined_hosts() {
 	local own
-	if ! has_own_database; then
-		query "SELECT DISTINCT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolcanlogin
+	if ! has_external_database; then
+		run_query "SELECT DISTINCT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolcanlogin
 			AND rolname LIKE '${host_role}\\_%' AND rolvaliduntil = 'infinity' ORDER BY 1"
 		return
 	fi
-	own=$(setting_now storage.zone) # it is no setting any more when --hosts is taken back
-	query "SELECT host FROM node WHERE retired_at IS NULL AND state <> 3 AND host <> '' AND host <> '$own'
+	own=$(read_applied_setting storage.zone) # --hosts '' has already unset the setting
+	run_query "SELECT host FROM node WHERE retired_at IS NULL AND state <> 3 AND host <> '' AND host <> '$own'
 		UNION SELECT split_part(name, '@', 2) FROM peer_key
 		WHERE kind = 1 AND name LIKE '%@%' AND split_part(name, '@', 2) <> '$own' ORDER BY 1"
 }
 
-# check_cut_off: --hosts '' is for a registry to which no other host belongs any more
-check_cut_off() {
+# check_no_hosts_remain: rejects --hosts '' while other hosts belong to the registry
+check_no_hosts_remain() {
 	local list
 	[ -n "$hosts_before" ] && [ -z "${option[hosts]}" ] && ! is_joined || return 0
-	process_runs postgres || has_own_database || list_noted | grep -qv ' out ' || return 0
-	list=$(settle_postgres && use_registry_database && list_joined) ||
+	process_runs postgres || has_external_database || list_saved_host_roles | grep -qv ' out ' || return 0
+	list=$(settle_postgres && use_registry_database && list_joined_hosts) ||
 		die "--hosts '': cannot check for other hosts because the database is not responding; run \`$up\` first"
 	[ -z "$list" ] ||
 		die "--hosts '' would disconnect ${list//$'\n'/, }: first run \`packhouse leave\` on each of these" \
 			"hosts, or \`packhouse leave HOST\` here for a host that is lost"
 }
 
-# leave_address: the others do not reach this host before they know its new address, so nothing here waits for them. One
-# that was restored had none yet.
-leave_address() {
+# stop_for_address_change: stops the cluster when --hosts changes. A rolling restart would wait forever for hosts that
+# do not know the new address yet. A restored registry may have joined hosts but no previous address.
+stop_for_address_change() {
 	[ -n "${option[hosts]}" ] && [ "$hosts_before" != "${option[hosts]}" ] && ! is_joined &&
-		{ [ -n "$hosts_before" ] || list_noted | grep -q ' joined '; } && any_process_runs || return 0
+		{ [ -n "$hosts_before" ] || list_saved_host_roles | grep -q ' joined '; } &&
+		any_process_runs || return 0
 	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still use" \
 		"another address need an invitation from \`packhouse invite --again\`"
 	stop_cluster
 }
 
-# check_joined: refuses what somebody has written into DIR/packhouse.options
-check_joined() {
+# check_join_options: validates `joined` and `keeper`, which may have been edited in DIR/packhouse.options
+check_join_options() {
 	check_number joined 0 99
 	[[ ${option[keeper]} = yes || ${option[keeper]} = no ]] || complain_of keeper "expected yes or no"
 }
 
-# learn_keepers: of hosts that have joined with one. Storage daemons announce themselves to all of them.
-learn_keepers() {
+# discover_keepers: adds the keepers of joined hosts to keeper.announce, so that daemons register with all
+discover_keepers() {
 	local place known_now=${setting[keeper.announce]-}
 	[ -n "${option[hosts]}" ] && use_registry_database || return 0
 	while read -r place; do
@@ -157,36 +159,36 @@ learn_keepers() {
 			[[ ,$known_now, != *",$place,"* ]] || continue
 		known_now+=,$place
 		say "adding the keeper at $place to keeper.announce"
-	done < <(query "SELECT split_part(place, ' ', 3) FROM keeper ORDER BY 1" 2>/dev/null)
+	done < <(run_query "SELECT split_part(place, ' ', 3) FROM keeper ORDER BY 1" 2>/dev/null)
 	setting[keeper.announce]=${known_now#,}
 }
 
-# use_registry_database: for query(); fails when it does not answer
+# use_registry_database: selects the registry's database for run_query, and fails if it does not respond
 use_registry_database() {
 	if [ -n "${setting[database.url]-}" ]; then
 		use_database "${setting[database.url]}"
 	else
 		process_runs postgres && use_database "$(pg_url_of_programs)"
-	fi && PGCONNECT_TIMEOUT=5 query 'SELECT 1' >/dev/null 2>&1
+	fi && PGCONNECT_TIMEOUT=5 run_query 'SELECT 1' >/dev/null 2>&1
 }
 
-# nothing_lacks: do all copies exist, and are all disks of other hosts there?
-nothing_lacks() {
+# is_fully_replicated: succeeds if no replica is missing and the daemons of other hosts are reachable
+is_fully_replicated() {
 	local list
 	if runs_keeper; then
 		[ "$(metric_of metadb packhouse_keeper_partitions_lacking)" = 0 ] || return 1
 	else
 		use_registry_database &&
-			[ "$(query 'SELECT count(*) FROM partition_owes WHERE urgent')" = 0 ] || return 1
+			[ "$(run_query 'SELECT count(*) FROM partition_owes WHERE urgent')" = 0 ] || return 1
 	fi
 	[ -n "${option[hosts]}" ] || return 0
-	# ours are asked themselves: while they get keys, they may look for the keeper where it was
+	# Local daemons are probed directly: while keys are being enabled, they may still use the keeper's old port.
 	list=$(list_nodes) && ! grep -vE "^($(tr ' ' '|' <<<"${known[*]}")) " <<<"$list" |
 		grep -qE '^[^ ]+ (active|draining) [a-z]+ false '
 }
 
-# are_known: has the registry heard of these storage daemons?
-are_known() {
+# are_registered NAME…: succeeds if all these storage daemons have registered
+are_registered() {
 	local name list
 	list=$(list_nodes) || return 1
 	for name in "$@"; do
@@ -194,11 +196,11 @@ are_known() {
 	done
 }
 
-# admit_disks: those of this host take part, and the registry knows that they fail together
+# admit_disks: admits this host's storage daemons, and records their host as a common failure domain
 admit_disks() {
 	local name list said waiting=() host
 	[ -n "${option[hosts]}" ] && ((${#daemons[@]} > 0)) || return 0
-	wait_until "${daemons[-1]}" 120 are_known "${daemons[@]}"
+	wait_until "${daemons[-1]}" 120 are_registered "${daemons[@]}"
 	host=$(host_name)
 	list=$(run_nodes --json)
 	for name in "${daemons[@]}"; do
@@ -208,12 +210,12 @@ admit_disks() {
 		! tr '{' '\n' <<<"$list" | grep -F "\"name\":\"$name\"" | grep -qF '"state":"waiting"' ||
 			waiting+=("$name")
 	done
-	is_joined && ((${#waiting[@]} > 0)) || return 0 # the first host's are in cluster.daemons
+	is_joined && ((${#waiting[@]} > 0)) || return 0 # cluster.daemons admits those of the first host
 	said=$(run_nodes admit "${waiting[@]}") || die "cannot admit ${waiting[*]}: $said"
 	say "admitted ${waiting[*]}; rebalancing continues in the background"
 }
 
-say_how_it_helps() {
+print_join_summary() {
 	cat <<-TEXT
 
 		This host has joined as $(host_name). Its processes: $(

@@ -1,32 +1,33 @@
 # shellcheck shell=bash
-# How other hosts reach the PostgreSQL of deploy/up: at the address of --hosts, over TLS, with a password each.
+# Gives other hosts access to the built-in PostgreSQL: at the address of --hosts, over TLS, with one password per host.
 #
-#   invited ──▶ a role that may log in until the invitation ends ──▶ accept(): a new password, for as long as it takes
-#          └──▶ a row with what the host has to know: it is given away once
+#   invite ──▶ a role that can log in until the invitation expires ──▶ accept(): a new password that never expires
+#         └──▶ a row with the secrets that the host needs, which accept() returns once
 #
-# These roles belong to packhouse_hosts, which owns nothing and reads and changes rows (database.serving_role). The rows
-# and functions are in the database "postgres", and roles are in none, so no dump has them. DIR/data/keys/hosts notes
-# the roles of hosts that have joined, for the day on which the database is lost.
+# These roles are members of packhouse_hosts, which owns no objects and can only read and change rows
+# (database.serving_role). No dump contains any of this: the rows and functions are in the database "postgres", and
+# roles are global. DIR/data/keys/hosts therefore records the roles, so that they can be recreated after a restore.
 
 host_role=packhouse_hosts
 
-# serves_hosts: is there a PostgreSQL of ours, for others, too?
+# serves_hosts: succeeds if other hosts connect to this host's built-in PostgreSQL
 serves_hosts() {
 	[ -n "${option[hosts]}" ] && runs_postgres && [ -z "${setting[database.url]-}" ]
 }
 
-# pg_listen: where PostgreSQL listens
+# pg_listen: prints listen_addresses
 pg_listen() {
 	if serves_hosts; then echo "127.0.0.1,${option[hosts]}"; else echo 127.0.0.1; fi
 }
 
-# pg_is_deaf: has the address of --hosts come after it, as after a boot? Then it listens on loopback only.
-pg_is_deaf() {
+# pg_missed_address: succeeds if PostgreSQL listens only on loopback, because the address of --hosts appeared after
+# PostgreSQL started. This can happen at boot.
+pg_missed_address() {
 	serves_hosts && is_own_address "${option[hosts]}" &&
 		(($(count_listeners "${ports[postgres]}") == 1))
 }
 
-# pg_tls: its settings for that. The certificate is known to each host, so nobody has to sign it.
+# pg_tls: prints the TLS settings. The certificate is self-signed, because every host pins it.
 pg_tls() {
 	serves_hosts || return 0
 	cat <<-TEXT
@@ -36,7 +37,7 @@ pg_tls() {
 	TEXT
 }
 
-# pg_hosts: who may log in from elsewhere, as pg_hba.conf has it
+# pg_hosts: prints the pg_hba.conf lines for other hosts
 pg_hosts() {
 	! serves_hosts || printf 'hostssl %s +'"$host_role"' all scram-sha-256\n' packhouse postgres
 }
@@ -50,7 +51,7 @@ make_database_certificate() {
 	"${as_owner[@]}" mv "$file.new" "$file.crt" || die "cannot write $file.crt"
 }
 
-# as_superuser DATABASE: runs the statements of stdin; none of them is in a log or among arguments
+# as_superuser DATABASE: runs the statements on stdin, which keeps them out of logs and command lines
 as_superuser() {
 	[ -n "$(pg_socket_folder)" ] ||
 		die "the path $dir is too long for PostgreSQL's Unix socket, which is required to add hosts"
@@ -58,8 +59,8 @@ as_superuser() {
 		-v ON_ERROR_STOP=1 -h "$(pg_socket_folder)" -p "${ports[postgres]}" -U postgres -d "$1" 9>&-)
 }
 
-# make_host_role: what all roles of hosts have in common
-make_host_role() {
+# create_host_role: creates the group role of all hosts, and the functions with which they join and leave
+create_host_role() {
 	serves_hosts || return 0
 	as_superuser postgres <<-SQL >/dev/null || die "cannot create the PostgreSQL role for other hosts"
 		SET client_min_messages = error;
@@ -85,7 +86,7 @@ make_host_role() {
 		SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS \$\$
 		DECLARE
 			its_role name;
-		BEGIN -- also those that it had before another invitation
+		BEGIN -- includes the host's roles from earlier invitations
 			FOR its_role IN SELECT r.rolname FROM pg_roles r, pg_roles own
 				WHERE own.rolname = session_user AND r.rolname LIKE '${host_role}\\_%'
 				AND (r.oid = own.oid OR shobj_description(r.oid, 'pg_authid')
@@ -101,22 +102,22 @@ make_host_role() {
 			EXECUTE format('ALTER ROLE %I IN DATABASE packhouse SET search_path = packhouse, public',
 				its_name);
 			EXECUTE format('ALTER ROLE %I IN DATABASE postgres SET log_min_duration_statement = -1',
-				its_name); -- it says its password there
+				its_name); -- accept() has the password as an argument
 		END \$\$;
 		COMMIT;
 	SQL
 }
 
-# say_no_secrets: statements after which none is in PostgreSQL's log
-say_no_secrets() {
+# print_disable_logging: prints statements that keep the following ones out of PostgreSQL's log
+print_disable_logging() {
 	printf 'SET %s;\n' "log_statement = 'none'" "log_min_error_statement = 'panic'" \
 		"log_min_duration_statement = -1"
 }
 
-# make_invited_role NAME PASSWORD UNTIL SECRETS: all of them without a quote
-make_invited_role() {
+# create_invited_role NAME PASSWORD UNTIL SECRETS: no argument may contain a quote
+create_invited_role() {
 	as_superuser postgres <<-SQL >/dev/null
-		$(say_no_secrets)
+		$(print_disable_logging)
 		BEGIN;
 		DELETE FROM packhouse.invitation i USING pg_roles r
 		WHERE r.rolname = i.role AND r.rolvaliduntil < now();
@@ -127,23 +128,23 @@ make_invited_role() {
 	SQL
 }
 
-# list_noted: roles of hosts, `ROLE invited|joined|out VERIFIER [HOST]` a line; out: it may log in no more. What
-# PostgreSQL keeps to check a password tells nobody that password.
-list_noted() {
+# list_saved_host_roles: prints `ROLE invited|joined|out VERIFIER [HOST]` for each role. A role that is out cannot log
+# in. The SCRAM verifier does not reveal the password.
+list_saved_host_roles() {
 	local verifier='SCRAM-SHA-256[$][A-Za-z0-9+/=:$]+'
 	"${as_owner[@]}" cat "$dir/data/keys/hosts" 2>/dev/null |
 		grep -xE "${host_role}_[a-z0-9_]+ (invited|joined|out) $verifier( [A-Za-z0-9._-]+)?"
 }
 
-# keep_host_roles: a database that was restored lacks the roles that are noted, or has them as they were, and gets them.
-# Then it is noted which there are. No host that is out comes back by that.
-keep_host_roles() {
+# sync_host_roles: applies the saved roles to the database, which may have been restored, and then saves the current
+# ones. It never re-enables a host that is out.
+sync_host_roles() {
 	local roles
 	serves_hosts || return 0
 	roles=$(as_superuser postgres <<-SQL
-		$(say_no_secrets)
+		$(print_disable_logging)
 		SET client_min_messages = error;
-		SET packhouse.noted = '$(list_noted)';
+		SET packhouse.noted = '$(list_saved_host_roles)';
 		DO \$\$
 		DECLARE
 			word text[];
@@ -173,11 +174,11 @@ keep_host_roles() {
 		ORDER BY rolname;
 	SQL
 	) || die "cannot read the roles of other hosts from PostgreSQL"
-	[ "$roles" = "$(list_noted)" ] || install_owned "$dir/data/keys/hosts" <<<"$roles"
+	[ "$roles" = "$(list_saved_host_roles)" ] || install_owned "$dir/data/keys/hosts" <<<"$roles"
 }
 
-# shut_out HOST: it cannot log in any more, and what it has open ends
-shut_out() {
+# revoke_database_access HOST: disables the host's roles and terminates its connections
+revoke_database_access() {
 	as_superuser postgres <<-SQL >/dev/null
 		DO \$\$
 		DECLARE

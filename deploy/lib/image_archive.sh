@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# Writing layers and their description as an OCI image layout in one tar file.
+# Writes the image's layers, configuration and manifest as an OCI image layout in one tar file.
 #
 # Reads: root, work, name, version, architecture.
 
 plain_tar=(tar --create --format=gnu --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner)
 
-# add_blob FILE: moves it to where its digest names it; prints the descriptor's `"digest": …, "size": …`
+# add_blob FILE: moves the file into the layout under its digest, and prints the descriptor's `"digest": …, "size": …`
 add_blob() {
 	local sum
 	sum=$(sha256sum "$1" | cut -d ' ' -f 1)
@@ -13,7 +13,7 @@ add_blob() {
 	mv "$1" "$layout/blobs/sha256/$sum"
 }
 
-# print_config IDS HISTORY: the image's description
+# print_config IDS HISTORY: prints the image configuration
 print_config() {
 	cat <<JSON
 {"architecture": "$architecture", "os": "linux", "created": "$(source_time +%Y-%m-%dT%H:%M:%SZ)",
@@ -24,7 +24,7 @@ print_config() {
 JSON
 }
 
-# write_archive FOLDER LAYER…: FOLDER.tar, of the layers' folders beside it
+# write_archive DIRECTORY LAYER…: writes DIRECTORY.tar from the layers' directories in $work
 write_archive() {
 	local layout=$1 layer ids='' layers='' history='' type=application/vnd.oci.image config manifest
 	shift
@@ -43,7 +43,7 @@ write_archive() {
 	printf '{"schemaVersion": 2, "mediaType": "%s", "config": %s, "layers": [%s]}\n' \
 		"$type.manifest.v1+json" "$config" "$layers" >"$work/manifest"
 	manifest=$(add_blob "$work/manifest")
-	# containerd takes the whole name, podman and skopeo the other one
+	# containerd reads the first annotation; podman and skopeo read the second.
 	cat >"$layout/index.json" <<JSON
 {"schemaVersion": 2, "manifests": [{"mediaType": "$type.manifest.v1+json", $manifest,
 "platform": {"architecture": "$architecture", "os": "linux"},

@@ -1,21 +1,21 @@
 # shellcheck shell=bash
-# What is in the image: files of Debian's packages in one layer, the programs in another. A new version of the programs
-# leaves the first one as it is, so nodes do not pull it again.
+# Assembles the image's two layers: Debian packages and the programs. A new version of the programs does not change the
+# first layer, so nodes do not pull it again.
 #
 # Reads: root, work, build_dir, program_paths.
 
 image_user=65532
 
-# library_packages: of all that the programs are linked with, and what that needs
-library_packages() {
+# list_library_packages: prints the packages of all libraries that the programs load
+list_library_packages() {
 	ldd "${program_paths[@]/#/$build_dir/}" | sed -nE 's/.*=> .*\/([^/ ]+) .*/\1/p' | packages_of_libraries
 }
 
-# fetch_packages FOLDER: the newest of each that apt knows; prints their files. Those that are there stay.
+# fetch_packages DIRECTORY: downloads the newest version of each package unless it is cached, and prints the paths
 fetch_packages() {
 	local packages wanted
-	mapfile -t packages < <((library_packages; list_packages image) | sort -u)
-	# 'ADDRESS' FILE SIZE HASH, but only of files that are not in this folder
+	mapfile -t packages < <((list_library_packages; list_packages image) | sort -u)
+	# apt prints 'URL' FILE SIZE HASH, but only for files that are not in the current directory.
 	wanted=$(cd "$work" && apt-get --print-uris -qq download "${packages[@]}") && [ -n "$wanted" ] || return 1
 	mapfile -t wanted < <(awk '{ print $2 }' <<<"$wanted" | sort)
 	mkdir -p "$1" && cd "$1" || return 1
@@ -25,14 +25,14 @@ fetch_packages() {
 	printf "$1/%s\n" "${wanted[@]}"
 }
 
-# Lists of packages may be missing, or name files that are no longer there.
-renew_lists() {
+# update_package_lists: apt's lists may be missing or outdated
+update_package_lists() {
 	local as_root=()
 	[ "$(id -u)" = 0 ] || as_root=(sudo)
 	"${as_root[@]}" apt-get update -qq >&2
 }
 
-# unpack_package FILE FOLDER: without what nobody reads there; with its record, as scanners look for it
+# unpack_package FILE DIRECTORY: omits documentation, and adds the dpkg record that vulnerability scanners read
 unpack_package() {
 	local package
 	package=$(dpkg-deb --field "$1" Package) || return 1
@@ -44,8 +44,8 @@ unpack_package() {
 	dpkg-deb --field "$1" >"$2/var/lib/dpkg/status.d/$package"
 }
 
-# What the packages' own scripts would do on a real system.
-settle_root() {
+# configure_root: does what the packages' maintainer scripts would do on a real system
+configure_root() {
 	local applet
 	cat usr/share/ca-certificates/mozilla/*.crt >etc/ssl/certs/ca-certificates.crt || return 1
 	for applet in $(usr/bin/busybox --list); do
@@ -63,12 +63,12 @@ make_packages_layer() {
 	ln -s usr/bin usr/sbin usr/lib usr/lib64 "$1"
 	say "downloading Debian packages"
 	fetch_packages "$root/build/debs" >"$work/files" ||
-		{ renew_lists && fetch_packages "$root/build/debs" >"$work/files"; } ||
+		{ update_package_lists && fetch_packages "$root/build/debs" >"$work/files"; } ||
 		die "apt-get could not download the packages"
 	while read -r file; do
 		unpack_package "$file" "$1" || die "could not unpack $file"
 	done <"$work/files"
-	(cd "$1" && settle_root) || die "could not prepare the image's root file system"
+	(cd "$1" && configure_root) || die "could not prepare the image's root file system"
 	chmod 1777 "$1/tmp"
 	check_libraries "$1"
 }
@@ -82,7 +82,7 @@ make_programs_layer() {
 	done
 }
 
-# check_libraries FOLDER: refuses an image in which a program would not start
+# check_libraries DIRECTORY: fails if the image lacks a library that one of its programs needs
 check_libraries() {
 	local library
 	for library in $(find "$1/usr" -type f \( -name '*.so*' -o -path '*/bin/*' \) -exec readelf -d {} + \

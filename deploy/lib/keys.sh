@@ -1,59 +1,61 @@
 # shellcheck shell=bash
-# The keys by which storage daemons, keeper and gateways know each other: DIR/data/keys, beside those that each daemon
-# has in its own folder.
+# Manages the cluster keys with which storage daemons, keepers and gateways authenticate each other. They are in
+# DIR/data/keys, except that each storage daemon has its key in its data directory.
 #
-# A cluster gets them as soon as other machines can reach it, unless it is told otherwise, and by --keys, in rolling
-# restarts. First all processes run with this version: gateways then have keys, and tell them to the database. Then the
-# keeper listens to daemons with keys at a new port and to those without at the old one, while the daemons are restarted
-# one by one. At last the old port is closed, and other machines are let in.
+# Keys are enabled by --keys, or automatically when other machines can first reach the cluster. A running cluster gets
+# them in rolling restarts:
+#
+#  1. All processes are upgraded to this version. The gateways now have keys and register them in the database.
+#  2. The keeper accepts daemons with keys on a new port and the others on the old port, while each daemon restarts.
+#  3. The old port is closed, and the processes start to listen on their public addresses.
 
 keeper_key=
-declare -A until_keys=() # settings that count instead of those that let other machines in, while the cluster gets keys
+declare -A until_keys=() # loopback values that override the public addresses until keys are enabled
 
 is_loopback() {
 	[[ $1 = 127.* || $1 = ::1 || $1 = \[::1\]* ]]
 }
 
-# is_reachable: can other machines speak with the keeper, or with storage daemons?
+# is_reachable: succeeds if other machines can connect to the keeper or the storage daemons
 is_reachable() {
 	! is_loopback "${setting[storage.bind]-127.0.0.1}" || ! is_loopback "${setting[keeper.bind]-127.0.0.1}"
 }
 
-# settle_keys WAS: was it reachable until now? Who begins to be, gets keys.
-settle_keys() {
+# enable_keys_if_exposed WAS_REACHABLE: turns on --keys for a cluster that is becoming reachable
+enable_keys_if_exposed() {
 	[ -z "${given[keys]+x}" ] && [ "$1" = no ] && is_reachable || return 0
 	option[keys]=yes
 }
 
-# make_keys: what is missing of the keeper's keys, and of the word by which it believes new daemons
-make_keys() {
+# ensure_keeper_keys: creates the keeper's key pair and the cluster token, if they are missing
+ensure_keeper_keys() {
 	local folder=$dir/data/keys
 	"${as_owner[@]}" mkdir -p -m 0700 "$folder" || die "cannot create the directory $folder"
 	keeper_key=$(run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$folder/metadb") ||
 		die "could not generate the keeper's key pair in $folder"
 	! is_joined || keeper_key=$("${as_owner[@]}" cat "$folder/keepers") || die "cannot read $folder/keepers"
-	make_token
+	ensure_cluster_token
 }
 
-make_token() {
+ensure_cluster_token() {
 	local file=$dir/data/keys/token
 	"${as_owner[@]}" test -s "$file" || od -An -N24 -tx1 /dev/urandom | tr -d ' \n' | install_owned "$file"
 }
 
-# make_gateway_keys: for gateways that have none yet, so that storage daemons know them when they start
-make_gateway_keys() {
+# ensure_gateway_keys: registers missing keys in advance, so that daemons accept the gateways at once
+ensure_gateway_keys() {
 	local i file
 	for ((i = 1; i <= option[gateways]; i++)); do
 		file=$dir/data/keys/gateway-$i
 		"${as_owner[@]}" test -e "$file" ||
-			run_clean "$dir/bin/packhouse-metadb" key add "$(name_for_others "gateway-$i")" \
+			run_clean "$dir/bin/packhouse-metadb" key add "$(qualify_gateway_name "gateway-$i")" \
 				"--config=$dir/packhouse.conf" \
 				"--cluster.key_file=$file" || die "could not generate the key pair of gateway-$i"
 	done
 }
 
-# write_keys: the settings for that, one a line
-write_keys() {
+# print_key_settings: prints the lines for packhouse.conf
+print_key_settings() {
 	echo "cluster.key_file = $dir/data/keys/metadb"
 	print_secrets_setting
 	[ "${option[keys]}" = yes ] || return 0
@@ -67,15 +69,15 @@ keeper_host() {
 	echo "${bind%:*}"
 }
 
-# keeper_for_keys: where daemons with keys find the keeper while others still have none
-keeper_for_keys() {
+# keyed_keeper_address: the keeper's address for daemons with keys, while other daemons have none
+keyed_keeper_address() {
 	local host
 	host=$(keeper_host)
 	[[ $host != 0.0.0.0 && $host != \[::\] ]] || host=127.0.0.1
 	echo "$host:${ports[metadb]}"
 }
 
-# daemons_lack_keys: was one that runs started without?
+# daemons_lack_keys: succeeds if a running storage daemon was started without keys
 daemons_lack_keys() {
 	local name
 	for name in $(list_process_names | grep '^storage-'); do
@@ -85,26 +87,26 @@ daemons_lack_keys() {
 	return 1
 }
 
-# setting_now KEY: as the programs were told at the last start
-setting_now() {
+# read_applied_setting KEY: prints the value in packhouse.conf, which is that of the last start
+read_applied_setting() {
 	"${as_owner[@]}" sed -n "s/^$1 = //p" "$dir/packhouse.conf"
 }
 
-# stay_private: other machines are let in when the cluster has keys
-stay_private() {
+# defer_public_addresses: keeps the processes on loopback until keys are enabled
+defer_public_addresses() {
 	local key now
 	for key in storage.bind keeper.bind keeper.announce; do
-		now=$(setting_now "$key")
+		now=$(read_applied_setting "$key")
 		! is_loopback "$now" || is_loopback "${setting[$key]-$now}" || until_keys[$key]=$now
 	done
-	[ -z "${until_keys[storage.bind]-}" ] || until_keys[storage.advertise]=$(setting_now storage.advertise)
+	[ -z "${until_keys[storage.bind]-}" ] || until_keys[storage.advertise]=$(read_applied_setting storage.advertise)
 }
 
-# bring_keys: after it the cluster is as --keys wants it, but for the port of daemons without keys
-bring_keys() {
+# roll_out_keys: performs steps 1 and 2 above, if --keys is on and a daemon runs without keys
+roll_out_keys() {
 	local bind
 	[ "${option[keys]}" = yes ] && daemons_lack_keys || return 0
-	stay_private
+	defer_public_addresses
 	if [ -z "${ports[metadb.open]-}" ]; then
 		option[keys]=no
 		write_config
@@ -121,69 +123,69 @@ bring_keys() {
 	until_keys=()
 }
 
-# only_ours_join: does the registry know no storage daemons but those of deploy/up?
-only_ours_join() {
+# all_daemons_are_local: succeeds if this deploy/up manages all of the registry's storage daemons
+all_daemons_are_local() {
 	local list
 	list=$(list_nodes) || die "cannot list the storage daemons: $(run_nodes)"
 	! cut -d ' ' -f 1 <<<"$list" | grep -vxF "$(printf '%s\n' "${known[@]}")" >/dev/null
 }
 
-# public_key FILE: of the pair in it, which is made if there is none
-public_key() {
+# print_public_key FILE: generates the key pair first if the file is missing
+print_public_key() {
 	run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$1" ||
 		die "cannot read or generate the key pair in $1"
 }
 
-# only_ours_run: has the registry neither storage daemons nor keepers elsewhere?
-only_ours_run() {
-	only_ours_join && use_registry_database && [ "$(query "SELECT count(DISTINCT (
+# all_processes_are_local: succeeds if no storage daemon or keeper runs elsewhere
+all_processes_are_local() {
+	all_daemons_are_local && use_registry_database && [ "$(run_query "SELECT count(DISTINCT (
 		split_part(place, ' ', 1), split_part(place, ' ', 2))) <= 1 FROM keeper")" = t ]
 }
 
-# count_listening FILE: how many storage daemons listen to a keeper with this key; all of them count as 65535
-count_listening() {
+# count_accepting_daemons FILE: prints how many daemons accept this keeper key, or 65535 for all
+count_accepting_daemons() {
 	run_clean "$dir/bin/packhouse-metadb" check --sample 1 --json "--config=$dir/packhouse.conf" \
 		"--cluster.key_file=$1" 2>&1 | sed -nE 's/.*"partitions": 1,.*/65535/p;
 		s/.* ([0-9]+) of [0-9]+ storage daemons answer$/\1/p'
 }
 
-# is_key_known FILE: do as many listen to that as to the key that the keeper has? One that is lost listens to none.
+# is_key_known FILE: succeeds if as many daemons accept this key as the current one. A lost daemon accepts neither.
 is_key_known() {
 	local next now
-	next=$(count_listening "$1")
+	next=$(count_accepting_daemons "$1")
 	((${next:-0} > 0)) || return 1
-	now=$(count_listening "$dir/data/keys/metadb")
+	now=$(count_accepting_daemons "$dir/data/keys/metadb")
 	[ -n "$now" ] && ((next >= now))
 }
 
-# begin_keeper_key: the next key is made, and with it another word by which new daemons are believed
-begin_keeper_key() {
+# begin_key_rotation: generates the keeper's next key and a new cluster token
+begin_key_rotation() {
 	! is_joined || die "--new-keeper-key: run this on the first host; this host receives the new key through" \
 		"\`packhouse invite --again\`"
 	"${as_owner[@]}" rm -f "$dir/data/keys/token"
-	make_token
-	public_key "$dir/data/keys/metadb.next" >/dev/null # at last: where it is, nothing of this is done again
+	ensure_cluster_token
+	print_public_key "$dir/data/keys/metadb.next" >/dev/null # last, because this file marks the step as done
 }
 
-# change_keeper_key: for --new-keeper-key, or to finish what it has begun. Storage daemons know both keys meanwhile.
-# With several hosts these are steps of several runs:
+# rotate_keeper_key: starts or resumes --new-keeper-key. Storage daemons accept both keys during the rotation.
+# With several hosts, each step is a separate run:
 #
-#   first host: makes the next key ─▶ others: an invitation brings it ─▶ their keepers take it ─▶ first host: likewise
+#   first host generates the key ─▶ invitations distribute it ─▶ other keepers switch ─▶ first host switches
 #
-# Then the old key is revoked. So it counts for nobody, also where settings still name it.
-change_keeper_key() {
+# The old key is then revoked, so that it is rejected even by processes whose settings still list it.
+rotate_keeper_key() {
 	local file=$dir/data/keys/metadb next begun=no
 	[ "${option[keys]}" = yes ] || return 0
 	if ! "${as_owner[@]}" test -e "$file.next"; then
 		[ "$new_keeper_key" = yes ] || return 0
-		begin_keeper_key
+		begin_key_rotation
 		begun=yes
 	fi
-	next=$(public_key "$file.next") || exit
+	next=$(print_public_key "$file.next") || exit
 	[[ ,$keeper_key, = *",$next,"* ]] || keeper_key+=,$next
 	write_config
 	start_cluster
-	if ! only_ours_run; then
+	if ! all_processes_are_local; then
 		if [ $begun = yes ] || ! is_key_known "$file.next"; then
 			say "the keeper continues to use its old key until all storage daemons know the new one; see" \
 				"deploy/docs/keys.md for the remaining steps"
@@ -192,27 +194,27 @@ change_keeper_key() {
 		is_joined || revoke_keeper_key "$file"
 	fi
 	say "switching the keeper to its new key"
-	! is_joined || stop_processes TERM 20 metadb # its settings stay as they are, so nothing else would restart it
+	! is_joined || stop_processes TERM 20 metadb # no setting changes, so nothing else would restart it
 	"${as_owner[@]}" mv "$file.next" "$file" || die "cannot replace $file"
 	is_joined || keeper_key=$next
 }
 
-# revoke_keeper_key FILE: while the next one is there, so that an interrupted change is finished by the next deploy/up
+# revoke_keeper_key FILE: runs while FILE.next still exists, so that deploy/up can resume an interrupted rotation
 revoke_keeper_key() {
 	local old
-	old=$(public_key "$1") || exit
+	old=$(print_public_key "$1") || exit
 	run_clean "$dir/bin/packhouse-metadb" key revoke "$old" "--config=$dir/packhouse.conf" \
 		"--cluster.key_file=$1.next" || die "could not revoke the keeper's old key"
 }
 
-# close_open_port: nobody without keys is left
+# close_open_port: closes the keeper's port for daemons without keys, once none is left
 close_open_port() {
 	[ "${option[keys]}" = yes ] && [ -n "${ports[metadb.open]-}" ] || return 0
 	unset "ports[metadb.open]"
 	settle_ports
 }
 
-say_what_keys_do() {
+warn_if_keys_disabled() {
 	[ "${option[keys]}" = no ] && is_reachable || return 0
 	say "WARNING: cluster keys are disabled, so any program that can reach the storage daemons' ports can read," \
 		"write and delete layers; enable them with $up --keys"

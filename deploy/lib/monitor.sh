@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Where the health and metrics of each process are. On 127.0.0.1 they have ports of their own; with --monitor
-# ADDRESS:PORT other machines find them there, too: the keeper at PORT, gateway-1 at PORT+1, storage-1 at PORT+65.
+# Assigns the health and metrics listeners. Each process has a port on 127.0.0.1. With --monitor ADDRESS:PORT, it also
+# listens on that address: the keeper on PORT, gateway-1 on PORT+1, and storage-1 on PORT+65.
 #
-# DIR/targets.json lists them as Prometheus reads it; the keeper shows it at /targets.
+# DIR/targets.json lists the listeners in Prometheus's service discovery format, and the keeper serves it at /targets.
 
-monitor_waits=no # its address is not there yet
+monitor_waits=no # yes while this machine lacks the address of --monitor
 
-# monitor_port NAME: of --monitor
+# monitor_port NAME: prints the process's port on the address of --monitor
 monitor_port() {
 	local first=${option[monitor]##*:}
 	case $1 in
@@ -16,15 +16,14 @@ monitor_port() {
 	esac
 }
 
-# private_of NAME: the addresses of its private listener, as the settings have them
-private_of() {
+# metrics_addresses NAME: prints the value of the process's *.private setting
+metrics_addresses() {
 	local list=127.0.0.1:${ports[$1.private]}
 	[ -z "${option[monitor]}" ] || [ $monitor_waits = yes ] || list+=",${option[monitor]%:*}:$(monitor_port "$1")"
 	echo "$list"
 }
 
-# check_monitor: refuses what is no address of this machine with room for the ports. An address that was given before
-# may come late after a boot: nobody's images wait for that.
+# check_monitor: validates --monitor. A saved address may appear late after a boot, which must not delay the registry.
 check_monitor() {
 	local address=${option[monitor]%:*} port=${option[monitor]##*:}
 	[ -n "${option[monitor]}" ] || return 0
@@ -39,8 +38,8 @@ check_monitor() {
 	monitor_waits=yes
 }
 
-# monitored: sets `names`, of all processes with a private listener
-monitored() {
+# find_monitored_processes: sets `names` to all processes with a health and metrics listener
+find_monitored_processes() {
 	local i
 	names=("${known[@]}")
 	! runs_keeper || names=(metadb "${names[@]}")
@@ -49,24 +48,24 @@ monitored() {
 	done
 }
 
-# check_monitor_ports: refuses those that somebody else has
+# check_monitor_ports: fails if another program uses one of the ports
 check_monitor_ports() {
 	local i port names
 	[ -n "${option[monitor]}" ] || return 0
-	monitored
+	find_monitored_processes
 	for i in "${names[@]}"; do
 		port=$(monitor_port "$i")
 		! port_is_lost "$port" || complain_of monitor "port $port, needed for $i, is $(name_holder "$port")"
 	done
 }
 
-# write_targets: with the labels that Prometheus gives to pods, by which alerts and dashboard name machine and process
+# write_targets: uses the labels of Kubernetes pods, which the alerts and the dashboard expect for host and process
 write_targets() {
 	local name names addresses host separator='['
 	host=$(uname -n)
-	monitored
+	find_monitored_processes
 	for name in "${names[@]}"; do
-		addresses=$(private_of "$name")
+		addresses=$(metrics_addresses "$name")
 		printf '%s{"targets": ["%s"], "labels": {"process": "%s", "pod": "%s", "namespace": "%s"}}' \
 			"$separator" "${addresses##*,}" "$name" "$name" "$host"
 		separator=$',\n'

@@ -151,7 +151,7 @@ read_options() {
 		esac
 	done <"$dir/packhouse.options"
 	((${#known[@]} > 0)) || ! is_number "${option[storage]}" 1 64 ||
-		mapfile -t known < <(first_names "${option[storage]}")
+		mapfile -t known < <(list_default_names "${option[storage]}")
 }
 
 # remember_setting KEY VALUE: one that was set before. Those that deploy/up gives itself never had an effect.
@@ -173,7 +173,7 @@ write_options() {
 			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes) ]] ||
 				echo "$name=${option[$name]}"
 		done
-		[ "${known[*]}" = "$(first_names "${option[storage]}" | paste -sd ' ')" ] ||
+		[ "${known[*]}" = "$(list_default_names "${option[storage]}" | paste -sd ' ')" ] ||
 			echo "daemons=$(paste -sd , < <(printf '%s\n' "${known[@]}"))"
 		for name in "${!disk[@]}"; do
 			echo "disk=$name=${disk[$name]}"
@@ -205,8 +205,8 @@ settle_options() {
 		[ -n "${given[$name]+x}" ] && [ "${given[$name]}" != "${option[$name]}" ] || continue
 		option[$name]=${given[$name]}
 	done
-	settle_hosts
-	settle_keys "$reachable"
+	apply_hosts_option
+	enable_keys_if_exposed "$reachable"
 }
 
 # complain_of OPTION WORD…: what is wrong with its value, and where that comes from
@@ -224,11 +224,11 @@ check_number() {
 
 check_options() {
 	check_number port 1 65535
-	check_joined
-	check_number storage "$(least_number)" 64
-	settle_disks
+	check_join_options
+	check_number storage "$(min_process_count)" 64
+	apply_disk_options
 	choose_daemons
-	check_number gateways "$(least_number)" 64
+	check_number gateways "$(min_process_count)" 64
 	check_number workers 1 256
 	check_number replicas 0 8
 	((option[replicas] <= option[storage])) ||

@@ -172,7 +172,7 @@ pg_ready() {
 
 # pg_recovery: does it still replay changes, after a crash or out of an archive? no, yes, or paused
 pg_recovery() {
-	(use_database "$(pg_url_of_programs)" && query "SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'no'
+	(use_database "$(pg_url_of_programs)" && run_query "SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'no'
 		WHEN pg_get_wal_replay_pause_state() = 'paused' THEN 'paused' ELSE 'yes' END") 2>/dev/null 9>&-
 }
 

@@ -1,19 +1,19 @@
 # shellcheck shell=bash
-# The notes of a release: how to upgrade, and what has changed since the one before, told by the commits' subjects.
+# Generates the release notes: upgrade steps, and the changes since the previous release, from the commit subjects.
 #
-# Reads: root, version, since (the commit of the release before; empty for the first one), since_name.
+# Reads: root, version, since (the commit of the previous release; empty for the first one), since_name.
 
-told_git=(git -C "$root" -c diff.renames=false -c core.quotePath=true)
+notes_git=(git -C "$root" -c diff.renames=false -c core.quotePath=true)
 
-# find_since: what the release before was, by its tag
-find_since() {
-	"${told_git[@]}" describe --tags --abbrev=0 --match 'v[0-9]*' --exclude "v$version" HEAD 2>/dev/null
+# find_previous_release: prints its tag
+find_previous_release() {
+	"${notes_git[@]}" describe --tags --abbrev=0 --match 'v[0-9]*' --exclude "v$version" HEAD 2>/dev/null
 }
 
-# list_changes: "new|other AREA SUBJECT" of each commit that changes programs or scripts. Who changes what users notice
-# changes the manual, too (CONTRIBUTING.md): that is new, all else is other.
+# list_changes: prints "new|other SUBJECT" for each commit that changes programs or scripts. A commit counts as new if
+# it also changes the manual, as CONTRIBUTING.md requires for user-visible changes.
 list_changes() {
-	"${told_git[@]}" log --no-merges --no-show-signature --format=$'\x01%s' --name-only \
+	"${notes_git[@]}" log --no-merges --no-show-signature --format=$'\x01%s' --name-only \
 		"${since:+$since..}HEAD" -- |
 		awk '
 		function tell() {
@@ -26,7 +26,7 @@ list_changes() {
 		END { tell() }'
 }
 
-# group_changes KIND: those of list_changes, in chapters, as a list in Markdown
+# group_changes KIND: formats the output of list_changes as Markdown lists, grouped by area
 group_changes() {
 	awk -v kind="$1" '
 	function chapter(area) {
@@ -54,21 +54,21 @@ group_changes() {
 
 # list_settings COMMIT
 list_settings() {
-	"${told_git[@]}" grep -h '^SETTING_' "$1" -- '*/settings_table.h' |
+	"${notes_git[@]}" grep -h '^SETTING_' "$1" -- '*/settings_table.h' |
 		sed -nE 's/^SETTING_[A-Z]+\([a-z0-9_]+, "([a-z0-9_.]+)".*/\1/p' | LC_ALL=C sort
 }
 
-# quote_names <NAMES: as Markdown has them
+# quote_names <NAMES: formats them as a list of Markdown code spans
 quote_names() {
 	# shellcheck disable=SC2016 # these are Markdown's
 	paste -sd , | sed -E 's/[^,]+/`&`/g; s/,/, /g'
 }
 
 has_changed() {
-	! "${told_git[@]}" diff --quiet "$since" HEAD -- "$@"
+	! "${notes_git[@]}" diff --quiet "$since" HEAD -- "$@"
 }
 
-# print_upgrade: the steps, with those that only some releases need
+# print_upgrade: prints the upgrade steps, including those that only some releases need
 print_upgrade() {
 	local scripts settings
 	cat <<-TEXT
@@ -83,7 +83,7 @@ print_upgrade() {
 		  \`helm upgrade packhouse packhouse-$version-chart.tgz\` with your existing values
 
 	TEXT
-	scripts=$("${told_git[@]}" diff --name-only --diff-filter=A "$since" HEAD -- metadb/schema/changes | wc -l)
+	scripts=$("${notes_git[@]}" diff --name-only --diff-filter=A "$since" HEAD -- metadb/schema/changes | wc -l)
 	((scripts == 0)) ||
 		echo "- **The database schema changes** (migrations: $scripts). The commands above migrate it" \
 			"automatically. If you start the programs yourself, back up the database and run" \

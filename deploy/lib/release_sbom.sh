@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# The list of what is in a release (CycloneDX): Debian's packages as they are in the image, with their versions and
-# licences, and which of them the programs are linked with.
+# Generates the release's SBOM in CycloneDX format: the image's Debian packages with their versions and licenses, and
+# which of them the programs link against.
 #
 # Reads: root, work, version, build_dir, program_paths.
 
@@ -9,7 +9,7 @@ image_blob() {
 	tar -xOf "$1" "blobs/${2/://}"
 }
 
-# unpack_records IMAGE FOLDER: Debian's records and copyright files of what is in the image's first layer
+# unpack_records IMAGE DIRECTORY: extracts the dpkg records and copyright files from the image's first layer
 unpack_records() {
 	local manifest layer
 	manifest=$(tar -xOf "$1" index.json | jq -r '.manifests[0].digest') &&
@@ -17,24 +17,24 @@ unpack_records() {
 		image_blob "$1" "$layer" | tar -xzf - -C "$2" ./var/lib/dpkg/status.d ./usr/share/doc
 }
 
-# list_licences FILE: as the file names them, if programs can read it
-list_licences() {
+# list_licenses FILE: prints the licenses of a machine-readable copyright file
+list_licenses() {
 	! grep -q '^Format: ' "$1" 2>/dev/null ||
 		sed -nE 's/^License: *([A-Za-z0-9.+-]+).*/\1/p' "$1" | LC_ALL=C sort -u
 }
 
-# list_records FOLDER: an object a package, with the fields of its record and its licences
+# list_records DIRECTORY: prints one JSON object per package, with its dpkg fields and licenses
 list_records() {
 	local file
 	for file in "$1"/var/lib/dpkg/status.d/*; do
 		# shellcheck disable=SC2016 # jq's variables
-		jq -Rn --arg licences "$(list_licences "$1/usr/share/doc/${file##*/}/copyright")" '
+		jq -Rn --arg licences "$(list_licenses "$1/usr/share/doc/${file##*/}/copyright")" '
 			[inputs | capture("^(?<key>[A-Z][A-Za-z-]*): (?<value>.*)$")] | from_entries |
 			.licences = ($licences | split("\n"))' "$file" || return 1
 	done
 }
 
-# list_tools: "PACKAGE VERSION" of what has built the programs: with the same ones they get the same bytes
+# list_tools: prints "PACKAGE VERSION" for the toolchain, which is needed to reproduce the build
 list_tools() {
 	local names
 	mapfile -t names < <(list_packages build | tr '|' '\n')
@@ -46,7 +46,7 @@ list_linked() {
 	readelf -d "${program_paths[@]/#/$build_dir/}" | sed -nE 's/.*\(NEEDED\).*\[(.*)\]/\1/p' | packages_of_libraries
 }
 
-# Makes the list of what list_records prints.
+# The jq program that turns the output of list_records into the SBOM.
 # shellcheck disable=SC2016 # jq's variables
 sbom_of_records='
 def reference: "pkg:deb/debian/\(.Package)@\(.Version | @uri)?arch=\(.Architecture)&distro=\($debian)" +

@@ -30,7 +30,7 @@ start_one() {
 	gateway-*) check_port_free "$name" $((option[port] + ${name#gateway-} - 1)) "choose another with --port" ;;
 	*) check_port_free "$name" "${ports[$name]}" "$(port_hint)" ;;
 	esac
-	[[ $name != storage-* ]] || make_daemon_folder "$name"
+	[[ $name != storage-* ]] || create_data_directory "$name"
 	note_start "$name"
 	command_of "$name"
 	start_process "$name" "${command[@]}"
@@ -53,7 +53,7 @@ bring_postgres() {
 	has=$("${as_owner[@]}" sed -nE 's/^max_connections = ([0-9]+)$/\1/p' \
 		"$dir/data/postgres/packhouse.conf")
 	where=$("${as_owner[@]}" sed -nE "s/^listen_addresses = '(.*)'$/\1/p" "$dir/data/postgres/packhouse.conf")
-	if [ "$where" != "$(pg_listen)" ] || pg_is_deaf; then
+	if [ "$where" != "$(pg_listen)" ] || pg_missed_address; then
 		say "restarting postgres to listen on $(pg_listen): requests may fail briefly"
 		stop_processes INT 60 postgres
 		pg_start
@@ -85,7 +85,7 @@ bring_keeper() {
 	! process_runs metadb || [ -n "$why" ] || return 0
 	! process_ready metadb || served=yes # not if an earlier start ended before there were storage daemons
 	# of a database that is the first host's, that one does it
-	{ is_joined && ! has_own_database; } || bring_schema || die_with_log migrate "failed"
+	{ is_joined && ! has_external_database; } || bring_schema || die_with_log migrate "failed"
 	make_secrets_key
 	if [ -n "$why" ]; then
 		say "restarting metadb: $why"
@@ -120,7 +120,7 @@ copies_are_whole() {
 		[ -z "$reached" ] || ((reached >= ${#known[@]} * $(wc -w <"/proc/$pid/task/$pid/children"))) ||
 			return 1
 	done
-	nothing_lacks
+	is_fully_replicated
 }
 
 # Looks twice: what was written without a daemon is noted some seconds later, and so does the keeper count. A daemon
@@ -186,7 +186,7 @@ bring_daemons() {
 		process_runs "$name" && continue
 		if [ -n "$(pids_of "$name")" ]; then
 			opening+=("$name")
-		elif has_folder "$name"; then
+		elif has_data_directory "$name"; then
 			start_one "$name"
 			fresh+=("$name")
 		fi
@@ -195,7 +195,7 @@ bring_daemons() {
 		await_opening "$name"
 		fresh+=("$name")
 	done
-	forget_removed
+	forget_removed_daemons
 	mapfile -t names < <(list_daemons)
 	for name in "${names[@]}"; do
 		[[ " ${fresh[*]} " != *" $name "* || " ${opening[*]} " = *" $name "* ]] || continue # started above

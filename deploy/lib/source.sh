@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Which version and commit these sources are: of a clone git knows it, of an archive the file .commit, into which
-# `git archive` and deploy/release write it.
+# Determines the version and commit of the sources. A clone asks git. A source archive has the file .commit, which `git
+# archive` and deploy/release fill in.
 
 source_version() {
 	sed -n 's/^project(packhouse VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt"
 }
 
-# source_commit: "HASH SECONDS TAG", as far as they are known; 1970 for what is neither a clone nor an archive of one
+# source_commit: prints "HASH SECONDS TAG", or "- 0" if the sources are neither a clone nor an archive of one
 source_commit() {
 	local line
 	if [ -e "$root/.git" ]; then
@@ -19,14 +19,14 @@ source_commit() {
 	echo "$line"
 }
 
-# source_time FORMAT: when the commit was made
+# source_time FORMAT: prints the commit time
 source_time() {
 	local seconds
 	read -r _ seconds _ < <(source_commit)
 	date -u -d "@${SOURCE_DATE_EPOCH:-$seconds}" "$1"
 }
 
-# source_revision: the commit; nothing when something was changed since, or nobody knows it
+# source_revision: prints the commit hash, or nothing if it is unknown or files have been modified
 source_revision() {
 	local revision
 	[ ! -e "$root/.git" ] || [ -z "$(git -C "$root" status --porcelain --untracked-files=no 2>&1)" ] || return 0
@@ -34,14 +34,14 @@ source_revision() {
 	[ "$revision" = - ] || echo "$revision"
 }
 
-# is_release: is this the commit with the tag of its version?
+# is_release: succeeds if this commit has the tag of its version
 is_release() {
 	local tag
 	read -r _ _ tag < <(source_commit)
 	[ "$tag" = "v$(source_version)" ]
 }
 
-# write_version VERSION FOLDER: into the sources there, wherever it stands
+# write_version VERSION DIRECTORY: replaces the version in every source file that contains it
 write_version() {
 	local plain=$2/deploy/kustomize/packhouse.yaml job
 	sed -i "s/^project(packhouse VERSION [0-9.]*/project(packhouse VERSION $1/" "$2/CMakeLists.txt" &&
@@ -49,7 +49,7 @@ write_version() {
 		sed -i -E "s/(app.kubernetes.io\/version:) .*/\1 \"$1\"/" "$plain" &&
 		sed -i -E "s/(\/packhouse:)[0-9]+\.[0-9]+\.[0-9]+/\1$1/" "$plain" \
 			"$2/deploy/docs/kubernetes.md" "$2/deploy/chart/examples/airgapped.yaml" || return 1
-	# The setup job's name ends with a sum of its pod, as the chart's template makes it.
+	# The setup job's name ends with a hash of its pod template, as in the chart.
 	job=$(sed -n '/^  name: packhouse-setup-/,/^---/p' "$plain" | sed '1,/^  template:/d; /^---/d; s/^    //')
 	job=$(printf %s "$job" | sha256sum)
 	sed -i -E "s/^(  name: packhouse-setup-)[0-9a-f]{8} /\1${job:0:8} /" "$plain"

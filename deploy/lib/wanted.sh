@@ -13,12 +13,12 @@ command_of() {
 	storage-*)
 		command=("$dir/bin/packhouse-storage" "--storage.name=$name" "--storage.dir=$dir/data/$name"
 			"--storage.port=${ports[$name]}" "--storage.bulk_port=${ports[$name.bulk]}"
-			"--storage.read_port=${ports[$name.read]-0}" "--storage.private=$(private_of "$name")")
+			"--storage.read_port=${ports[$name.read]-0}" "--storage.private=$(metrics_addresses "$name")")
 		;;
 	gateway-*)
-		command=("$dir/bin/packhouse-gateway" "--gateway.name=$(name_for_others "$name")"
+		command=("$dir/bin/packhouse-gateway" "--gateway.name=$(qualify_gateway_name "$name")"
 			"--gateway.port=$((option[port] + ${name#gateway-} - 1))"
-			"--gateway.private=$(private_of "$name")" "--gateway.handover=run/$name.handover"
+			"--gateway.private=$(metrics_addresses "$name")" "--gateway.handover=run/$name.handover"
 			"--cluster.key_file=$dir/data/keys/$name")
 		;;
 	esac

@@ -417,4 +417,4 @@ def test_restore_says_whether_other_hosts_hold_the_layers(places, message):
     report = json.dumps({"images": 1, "complete": 0, "incomplete": [{"lost": False}]})
     assert run("bash", "-c", f"""root={ROOT}; . $root/deploy/lib/common.sh; . $root/deploy/command/verify.sh
         . $root/deploy/command/restore.sh; run_nodes() {{ echo '{nodes}'; }}
-        known=(storage-2) report='{report}'; say_what_pulls""").startswith(message)
+        known=(storage-2) report='{report}'; report_available_images""").startswith(message)

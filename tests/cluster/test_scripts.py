@@ -57,7 +57,7 @@ def test_a_restored_registry_gets_nothing_that_leads_to_the_first(folder):
     backup = make_backup(folder, "/srv/first", f"port={port}", "storage=2", "disk=storage-1=/srv/disk1",
                          "set=database.url=postgresql://packhouse:pw@192.0.2.5/registry", "set=storage.bind=192.0.2.6",
                          "set=keeper.announce=192.0.2.6:7000", "set=gateway.blob_max=2G")
-    said = call(folder / "var", f"from={backup}; open_folder; settle_registry")
+    said = call(folder / "var", f"from={backup}; open_registry_directory; restore_configuration")
     assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
     assert "/srv/disk1 are not used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
@@ -77,7 +77,7 @@ def test_disks_that_survive_are_used(folder):
     copy = folder / "backup/disks/storage-1"
     copy.mkdir(parents=True)
     (copy / "layers").write_text("older", encoding="ascii")
-    words = f"from={backup} disks={copy.parent}; open_folder; settle_registry; put_missing"
+    words = f"from={backup} disks={copy.parent}; open_registry_directory; restore_configuration; restore_missing_files"
     call(home, words)
     assert (home / "data/storage-1/layers").read_text(encoding="ascii") == "here"
     call(home, words)  # once more changes nothing
@@ -102,7 +102,7 @@ def test_a_copy_that_was_cut_off_is_made_anew(folder):
     copy.mkdir()
     (copy / "segment").write_bytes(b"x" * 500)
     (copy / "gone").touch()
-    call(folder, f"copy_rest {disk} {copy} 1600000000")
+    call(folder, f"copy_while_stopped {disk} {copy} 1600000000")
     assert {path.name: path.stat().st_size for path in copy.iterdir()} == {"segment": 1000}
 
 
@@ -120,7 +120,7 @@ ONE_DISK = """
 def test_others_may_work_while_disks_are_copied(folder):
     """Which takes hours: only while a daemon stands still, nobody else may start or stop anything."""
     said = call(folder, ONE_DISK + """
-        copy_most() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
+        copy_while_running() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
         copy_disks "$dir/disks" """)
     assert "not alone while it runs\nalone while it stands still\n" in said
     assert (folder / "disks/storage-1").exists()
@@ -133,7 +133,7 @@ def test_the_same_disk_is_copied_each_time(folder):
         os.utime(folder / "disks" / name, (time.time() - age * 86400,) * 2)
     call(folder, ONE_DISK + """
         known=(storage-1 storage-2 storage-3)
-        copy_disks "$dir/disks"; forget_disks "$dir/disks" 7""")
+        copy_disks "$dir/disks"; expire_disk_copies "$dir/disks" 7""")
     assert sorted(path.name for path in (folder / "disks").iterdir()) == ["storage-2", "storage-4"]
 
 
@@ -169,7 +169,7 @@ def test_only_backups_are_forgotten(folder):
     for name in names:
         (folder / name).mkdir()
         os.utime(folder / name, (1e9, 1e9))
-    call(folder, f"forget_old {folder} 7")
+    call(folder, f"expire_backups {folder} 7")
     assert sorted(path.name for path in folder.iterdir()) == names[2:]
 
 
@@ -179,7 +179,7 @@ def test_a_backup_of_another_registry_is_left_alone(folder):
     backup, identity = folder / "backup/2026-01-02T030000Z", folder / "backup/disks/storage-1/identity"
     for path in backup, identity.parent:
         path.mkdir(parents=True)
-    words = f"query() {{ echo {one}; }}; check_place {backup.parent}"
+    words = f"run_query() {{ echo {one}; }}; check_destination {backup.parent}"
     (backup / "about.json").write_text(json.dumps({"cluster": one}), encoding="ascii")
     identity.write_text(f"node 0123\ncluster {one.replace('-', '')}\n", encoding="ascii")
     call(folder / "var", words)
@@ -196,15 +196,15 @@ def test_a_backup_of_another_registry_is_left_alone(folder):
 def test_a_registry_whose_disk_is_away_is_not_made_anew(folder):
     (folder / "var").symlink_to(folder / "disk/var")
     with pytest.raises(Failed, match="which contains no registry: mount its disk"):
-        call(folder / "var", "check_it_is_there")
+        call(folder / "var", "check_registry_mounted")
 
 
 def test_who_does_not_want_to_wait_for_disks_that_leave(folder):
     """apt and a nightly backup would wait for days."""
-    words = """mkdir -p "$dir/run"; leaving=(storage-2); have_joined() { true; }; await_left() { echo waited; exit; }
-        list_left() { echo storage-2 active true true 5; }; run_nodes() { :; }; """
-    assert "waited" in call(folder, words + "let_leave")
-    assert "waited" not in call(folder, words + "want_wait=no; let_leave")
+    words = """mkdir -p "$dir/run"; leaving=(storage-2); have_joined() { true; }; await_removal() { echo waited; exit; }
+        list_pending_removals() { echo storage-2 active true true 5; }; run_nodes() { :; }; """
+    assert "waited" in call(folder, words + "remove_unwanted_daemons")
+    assert "waited" not in call(folder, words + "want_wait=no; remove_unwanted_daemons")
 
 
 def test_units_and_shells_get_no_text_of_the_account(folder):
@@ -212,7 +212,7 @@ def test_units_and_shells_get_no_text_of_the_account(folder):
     (folder / "data").mkdir()
     (folder / "data/storage-1").symlink_to("/srv/disk1/storage-1.Ab12Cd")
     (folder / "data/storage-2").symlink_to("/srv\nExecStartPre=+/bin/true")
-    assert call(folder, "list_disk_folders").splitlines() == ["/srv/disk1/storage-1.Ab12Cd"]
+    assert call(folder, "list_disk_directories").splitlines() == ["/srv/disk1/storage-1.Ab12Cd"]
     (folder / "log").mkdir()
     for name in "gateway-1.log", "gateway-$(id).log", "metadb.log":
         (folder / "log" / name).touch()
@@ -243,20 +243,20 @@ def test_no_words_of_the_account_are_run(folder):
     words = f"dir[$(touch {folder}/run)]"
     call(folder, f"""
         read_private() {{ echo 'packhouse_keeper_mode {words.replace(" ", "${IFS}")}'; }}
-        look_at_keeper""")
+        inspect_keeper""")
     for line in f"gateways={words}", f"disk=$(touch {folder}/run)=/srv":
         (folder / "packhouse.options").write_text(line + "\n", encoding="ascii")
         with pytest.raises(Failed):
             call(folder, """
-                read_environment() { :; }; look_at_process() { :; }; any_process_runs() { true; }
-                settle_postgres() { :; }; look_at_keeper() { :; }; look_at_disks() { :; }; look_at_places() { :; }
-                (status); disks_given=(-/srv); read_options; settle_disks; false""")
+                read_environment() { :; }; inspect_process() { :; }; any_process_runs() { true; }
+                settle_postgres() { :; }; inspect_keeper() { :; }; inspect_disks() { :; }; inspect_placement() { :; }
+                (status); disks_given=(-/srv); read_options; apply_disk_options; false""")
     assert not (folder / "run").exists()
 
 
 def test_images_do_not_wait_for_an_address_for_metrics(folder):
     """It may come late after a boot. One that is given now must be there, and its ports free."""
-    words = "option[monitor]=192.0.2.7:9200 ports[metadb.private]=20001; check_monitor; private_of metadb"
+    words = "option[monitor]=192.0.2.7:9200 ports[metadb.private]=20001; check_monitor; metrics_addresses metadb"
     assert call(folder, words).splitlines()[-1] == "127.0.0.1:20001"
     with pytest.raises(Failed, match="this machine has no address 192.0.2.7"):
         call(folder, "given[monitor]=yes " + words)
@@ -290,7 +290,7 @@ def test_other_hosts_find_a_restored_one_at_its_old_address(folder):
                          "set=storage.bind=192.0.2.6", "set=keeper.bind=192.0.2.6:7001")
     (folder / "backup/2026-01-02T030000Z/packhouse.ports").write_text(f"postgres={port}\n", encoding="ascii")
     (folder / "backup/2026-01-02T030000Z/keys/postgres.crt").write_text("theirs", encoding="ascii")
-    words = f"is_own_address() {{ true; }}; from={backup}; open_folder; settle_registry"
+    words = f"is_own_address() {{ true; }}; from={backup}; open_registry_directory; restore_configuration"
     call(home, words)
     assert (home / "data/keys/postgres.crt").read_text(encoding="ascii") == "theirs"  # before PostgreSQL makes one
     options = (home / "packhouse.options").read_text(encoding="ascii")
@@ -307,7 +307,7 @@ def test_the_password_of_the_database_is_no_argument_in_an_invitation(folder):
     line = base64.b64encode(gzip.compress(json.dumps(said).encode())).decode()
     with pytest.raises(Failed, match="which all users of this machine could read"):
         call(folder, f"read_invitation {line}")
-    assert call(folder, f"read_invitation - <<<{line}; told database") == said["database"] + "\n"
+    assert call(folder, f"read_invitation - <<<{line}; invitation_field database") == said["database"] + "\n"
 
 
 def test_keepers_of_other_hosts_are_known_when_the_first_one_moves(folder):
@@ -316,7 +316,7 @@ def test_keepers_of_other_hosts_are_known_when_the_first_one_moves(folder):
         is_own_address() { true; }
         hosts=([1]=192.0.2.6:7000 [2]=192.0.2.8:7000)
         setting=([keeper.bind]=${hosts[1]} [keeper.announce]=${hosts[1]},${hosts[2]}) given[hosts]=192.0.2.7
-        settle_hosts
+        apply_hosts_option
         echo "${setting[keeper.announce]}" """)
     assert said == "192.0.2.7:7000,192.0.2.8:7000\n"
 

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
-# Requests of an import: eight at a time over few connections, and slower when a registry wants that.
+# The import's HTTP client. It sends eight requests at a time over few connections, and backs off at rate limits.
 #
-# Each side has a file of headers in $work: `there` is the registry that images come from, `api` tells about it, and
-# `here` is this one.
+# Each side has a file of request headers in $work: `there` is the source registry, `api` is the source's management
+# API, and `here` is this registry.
 
 longest_pause=21600 # seconds; Docker Hub counts pulls over six hours
 
-# read_pause STATUS AFTER REMAINING RESET: sets `pause`, the seconds for which a refusal wants us to wait; fails if
-# it is another refusal. AFTER is a number of seconds or a time, RESET a time.
-read_pause() {
+# parse_retry_delay STATUS AFTER REMAINING RESET: sets `pause` to the seconds to wait, or fails if the response is not a
+# rate limit. AFTER is a number of seconds or a time, and RESET is a time.
+parse_retry_delay() {
 	pause=$2
 	case $1 in
 	429) ;;
@@ -31,28 +31,28 @@ outlast_window() {
 	((waited + pause >= window)) || pause=$((window - waited))
 }
 
-# write_urls TO: URLs as curl reads them. Those of other registries have no quotes.
-write_urls() {
+# print_curl_config TO <URLS: skips URLs with characters that could break out of curl's quoting
+print_curl_config() {
 	awk -v to="$1" 'NF && !/["\\[:cntrl:][:space:]]/ {
 		count = split($0, word, "/")
 		printf "url = \"%s\"\noutput = \"%s\"\n", $0, to ~ /\/$/ ? to word[count] : to
 	}'
 }
 
-# ask_many SIDE TO [OPTION]…: each URL once
-ask_many() {
+# request_all SIDE TO [OPTION]… <URLS: requests each URL once, without retries
+request_all() {
 	local side=$1 to=$2 format options=()
 	shift 2
 	format='%{http_code}|%{url}|%header{docker-content-digest}|%header{link}|'
 	format+='%header{retry-after}|%header{x-retry-after}|%header{x-ratelimit-remaining}|%header{x-ratelimit-reset}|'
 	format+='%header{ratelimit-remaining}|'
 	[ "$side" != here ] || options=("${trust[@]}")
-	write_urls "$to" | curl -sgLZ --parallel-max 8 --connect-timeout 30 --speed-time 120 "${options[@]}" \
-		-H "@$work/$side" -w "$format%{errormsg}\n" -K - "$@" 2>/dev/null # its progress
+	print_curl_config "$to" | curl -sgLZ --parallel-max 8 --connect-timeout 30 --speed-time 120 "${options[@]}" \
+		-H "@$work/$side" -w "$format%{errormsg}\n" -K - "$@" 2>/dev/null # hides the progress meter
 }
 
-# fetch SIDE TO [OPTION]… <URLS: bodies go to the file TO, or to a folder TO/, named like the ends of their URLs.
-# Prints STATUS|URL|DIGEST|LINK|REASON for each. What may be better in a moment is asked for again, up to six times.
+# fetch SIDE TO [OPTION]… <URLS: writes the bodies to the file TO, or to the directory TO/ under each URL's last
+# segment. It prints STATUS|URL|DIGEST|LINK|REASON for each URL, and retries temporary failures up to six times.
 fetch() {
 	local side=$1 to=$2 urls again status url digest link after until left reset reason pause longest tries=0
 	local limit line refused waited=0 progress expired renewed=
@@ -62,20 +62,20 @@ fetch() {
 		again='' refused='' longest=0 progress='' expired=''
 		while IFS='|' read -r status url digest link after until left reset limit reason; do
 			line="$status|$url|$digest|$link|$reason"
-			if read_pause "$status" "${after:-$until}" "$left" "$reset"; then
+			if parse_retry_delay "$status" "${after:-$until}" "$left" "$reset"; then
 				((tries < 5)) || [ "$status" != 429 ] || [ "$side" = here ] || outlast_window "$limit"
 				((pause <= longest)) || longest=$pause
 			elif [[ $status = 000 || $status = 408 || $status = 5?? ]]; then
 				((longest > 1 << tries)) || longest=$((1 << tries))
 			elif [ "$status $side$renewed" = '401 there' ]; then
-				expired=yes # the bearer's time is over: once more with a new one
+				expired=yes # the bearer token has expired: retry once with a new one
 			else
 				printf '%s\n' "$line"
 				progress=yes
 				continue
 			fi
 			again+=$url$'\n' refused+=$line$'\n'
-		done < <(ask_many "$side" "$to" "$@" <<<"$urls")
+		done < <(request_all "$side" "$to" "$@" <<<"$urls")
 		urls=$again
 		if [ -z "$urls" ] || [[ $tries -ge 6 && -z $progress$expired ]]; then
 			printf %s "$refused"
@@ -98,8 +98,8 @@ pause_for() {
 	sleep "$1"
 }
 
-# list_pages SIDE URL: the bodies of a list, which names its next page in a header or, at Docker Hub, in itself.
-# Fails with `refusal`.
+# list_pages SIDE URL: prints all pages of a list, following the Link header or Docker Hub's `next` field. On failure,
+# it sets `refusal`.
 list_pages() {
 	local side=$1 url=$2 origin status='' link reason
 	origin=$(grep -oE '^https?://[^/]*' <<<"$url")
@@ -120,13 +120,13 @@ list_pages() {
 	done
 }
 
-# log_in URL: leaves headers for the repository of this URL. The registry says which kind it wants.
+# log_in URL: answers the source's authentication challenge for this URL, and saves the resulting headers
 log_in() {
 	local status answer realm='' service='' scope=''
 	[ ! -e "$work/fixed" ] || return 0
 	IFS='|' read -r status answer < <(curl -sg --retry 5 --connect-timeout 30 -m 60 -o /dev/null \
 		-w '%{http_code}|%header{www-authenticate}' "$1")
-	[[ $status != 000 && $status != 429 && $status != 5?? ]] || return 0 # that says nothing about the login
+	[[ $status != 000 && $status != 429 && $status != 5?? ]] || return 0 # no challenge was received
 	case ${answer,,} in
 	bearer*) ;;
 	basic*)

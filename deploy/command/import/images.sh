@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# What of a repository is missing here: tags, the manifests that they lead to, the layers of these.
+# Finds the tags, manifests and layers of a source repository that this registry lacks.
 #
-# The lists are files in $work, sorted as `join` wants them: `tags` has all tags there, `lead` what each leads to (TAG
-# DIGEST), `wanted` those of them that are to be copied. Of each `group` of these, `order` has all missing manifests,
-# parts before what needs them, and `blobs` the missing blobs (DIGEST SIZE).
+# The lists are files in $work, sorted for `join`. `tags` has all source tags, `lead` their digests (TAG DIGEST), and
+# `wanted` those to copy. For each `group` of wanted tags, `order` has the missing manifests, children first, and
+# `blobs` the missing blobs (DIGEST SIZE).
 
 oci=application/vnd.oci.image docker=application/vnd.docker.distribution.manifest
 accept="Accept: $oci.index.v1+json, $oci.manifest.v1+json, $docker.list.v2+json, $docker.v2+json"
@@ -13,7 +13,8 @@ sorted() {
 	LC_ALL=C sort -u "$@"
 }
 
-# list_digests SIDE REPOSITORY <REFERENCES: `REFERENCE DIGEST` of those that are there; all answers are in $work/told
+# list_digests SIDE REPOSITORY <REFERENCES: prints `REFERENCE DIGEST` for those that exist. $work/told has all
+# responses.
 list_digests() {
 	sed "s|^|$2/manifests/|" | fetch "$1" /dev/null -I -H "$accept" | tee "$work/told" |
 		sed -nE "s/^200\|.*\/([^|/]*)\|($digest_shape)\|.*/\1 \2/p" | sorted
@@ -32,20 +33,20 @@ list_tags() {
 	jq -r '.tags[]?' "$work/list" | grep -xE '[a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}' | sorted >"$work/tags"
 }
 
-# list_unclear: tags that seem to lead nowhere, without those that were deleted meanwhile
-list_unclear() {
+# list_unresolved_tags: prints the source tags without a digest, except those that were deleted meanwhile
+list_unresolved_tags() {
 	LC_ALL=C join -v 1 "$work/tags" "$work/lead" >"$work/unclear"
 	[ -s "$work/unclear" ] || return 0
 	list_tags || [[ $refusal != *'(404)' ]] || : >"$work/tags"
 	LC_ALL=C join "$work/unclear" "$work/tags"
 }
 
-# list_untold: tags that may be here: this registry did not answer. They stay as they are.
-list_untold() {
+# skip_unchecked_tags: reports the tags for which this registry did not respond, and leaves them unchanged
+skip_unchecked_tags() {
 	local tag
 	sed -nE 's/^(000|429|5..)\|[^|]*\/([^|]*)\|.*/\2/p' "$work/told" | sorted >"$work/untold"
 	while read -r tag; do
-		note failed "$package:$tag" "cannot look up this tag: this registry is not responding"
+		record_result failed "$package:$tag" "cannot look up this tag: this registry is not responding"
 	done <"$work/untold"
 }
 
@@ -55,30 +56,31 @@ describe_status() {
 	if [ "$1" = 412 ]; then echo "412: $policy"; else echo "$1"; fi
 }
 
-# compare: finds the tags to copy, and under the name `-` what was attached since to images that are here
-compare() {
+# find_wanted_tags: finds the tags to copy. New referrers of already imported images get the tag `-`.
+find_wanted_tags() {
 	local tag status
 	list_digests there "$there/$name" <"$work/tags" >"$work/lead"
 	sed -E 's/^([^|]*)\|[^|]*\/([^|]*)\|.*/\2 \1/' "$work/told" | sorted >"$work/statuses"
 	while read -r tag status; do
-		note failed "$package:$tag" "$host returned no digest for this tag ($(describe_status "$status"))"
-	done < <(list_unclear | LC_ALL=C join -a 1 - "$work/statuses")
+		record_result failed "$package:$tag" \
+			"$host returned no digest for this tag ($(describe_status "$status"))"
+	done < <(list_unresolved_tags | LC_ALL=C join -a 1 - "$work/statuses")
 	list_digests here "$here/$package" <"$work/tags" >"$work/ours"
-	list_untold
+	skip_unchecked_tags
 	LC_ALL=C comm -23 "$work/lead" "$work/ours" | LC_ALL=C join -v 1 - "$work/untold" >"$work/wanted"
 	LC_ALL=C comm -12 "$work/lead" "$work/ours" >"$work/same"
-	[ -n "${flag[replace]-}" ] || leave_newer
-	cut -d ' ' -f 2 "$work/same" | sorted | list_attached | list_missing manifests | sed 's/^/- /' >>"$work/wanted"
+	[ -n "${flag[replace]-}" ] || skip_locally_pushed
+	cut -d ' ' -f 2 "$work/same" | sorted | list_referrers | list_missing manifests | sed 's/^/- /' >>"$work/wanted"
 }
 
-# remember TAG DIGEST: where the import has left it
-remember() {
+# record_import TAG DIGEST: records the digest to which the import has set the tag
+record_import() {
 	echo "$package:$1 $2" >>"$led"
 }
 
-# leave_newer: a tag stays that was pushed here since: it leads elsewhere than the import has left it, also to an older
-# image. Where nobody knows of an import, it leads to an image that is not there.
-leave_newer() {
+# skip_locally_pushed: skips a tag that was pushed here after the import, even back to an older image: its digest
+# differs from the recorded one. Without a record, it skips tags whose digest the source lacks.
+skip_locally_pushed() {
 	local tag
 	LC_ALL=C join -o 2.1,2.2 "$work/wanted" "$work/ours" >"$work/changed"
 	awk -v start="$package:" 'index($1, start) == 1 { print substr($1, length(start) + 1), $2 }' "$led" \
@@ -90,45 +92,45 @@ leave_newer() {
 	awk 'FILENAME == ARGV[1] { known[$1] = $2; next } known[$1] != $2 { print $1 }' "$work/known" "$work/changed" \
 		>"$work/newer"
 	while read -r tag; do
-		note left "$package:$tag" "the tag was pushed to this registry after the last import; use --replace" \
-			"to overwrite it"
+		record_result left "$package:$tag" "the tag was pushed to this registry after the last import;" \
+			"use --replace to overwrite it"
 	done <"$work/newer"
 	LC_ALL=C join -v 1 "$work/wanted" "$work/newer" >"$work/rest"
 	mv "$work/rest" "$work/wanted"
 }
 
-# list_attached <DIGESTS: signatures and the like that refer to them, if the registry there tells that
-list_attached() {
+# list_referrers <DIGESTS: prints their signatures and other referrers, if the source has the referrers API
+list_referrers() {
 	sed "s|^|$there/$name/referrers/|" >"$work/urls"
 	rm -rf "$work/attached"
 	mkdir "$work/attached"
 	while [ -s "$work/urls" ] && [ ! -e "$work/no-referrers" ]; do
 		fetch there "$work/attached/" <"$work/urls" >"$work/answers"
 		if grep -E '^(000|429|5..)\|' "$work/answers" >"$work/unanswered"; then
-			note failed "$package" \
+			record_result failed "$package" \
 				"$host did not list the referrers of $(wc -l <"$work/unanswered") images"
-		elif ! grep -qE '^(200|401|403)\|' "$work/answers"; then # one repository may be closed to us
+		elif ! grep -qE '^(200|401|403)\|' "$work/answers"; then # access may be denied for one repository only
 			: >"$work/no-referrers"
 		fi
 		sed -nE 's/^200\|(https?:\/\/[^/]*)[^<]*<(\/[^>]*)>; *rel="?next.*/\1\2/p' "$work/answers" >"$work/urls"
 	done
-	find "$work/attached" -type f | list_parts
+	find "$work/attached" -type f | list_child_manifests
 }
 
-# list_parts <FILES: the manifests that these name
-list_parts() {
+# list_child_manifests <FILES: prints the digests that these indexes list
+list_child_manifests() {
 	xargs -r -d '\n' jq -r '.manifests[]?.digest' 2>/dev/null | grep -xE "$digest_shape" | sorted
 }
 
-# files_of <DIGESTS: manifests that could be read
-files_of() {
+# list_cached_manifests <DIGESTS: prints the paths of those that were downloaded
+list_cached_manifests() {
 	local digest
 	while read -r digest; do
 		[ ! -e "$cache/$digest" ] || echo "$cache/$digest"
 	done
 }
 
-# read_manifests <DIGESTS: into $cache, each once, because registries count it as a pull
+# read_manifests <DIGESTS: downloads each into $cache only once, because registries count that as a pull
 read_manifests() {
 	local digest status reason file
 	rm -rf "$work/new"
@@ -139,29 +141,29 @@ read_manifests() {
 		digest=${digest##*/}
 		file=$work/new/$digest
 		if [ "$status" != 200 ]; then
-			blame "$digest" "$(describe_status "$status") $reason"
+			record_failure "$digest" "$(describe_status "$status") $reason"
 		elif [ "$("${digest%%:*}sum" <"$file")" = "${digest#*:}  -" ]; then
 			mv "$file" "$cache/$digest"
 		else
-			blame "$digest" "the manifest does not match its digest"
+			record_failure "$digest" "the manifest does not match its digest"
 		fi
 	done
 }
 
-# gather: all that the tags of $work/group need and that is not here
-gather() {
+# find_missing_content: finds the manifests and blobs that the tags in $work/group need and this registry lacks
+find_missing_content() {
 	: >"$work/found"
 	: >"$work/children"
 	cut -d ' ' -f 2 "$work/group" | sorted >"$work/level"
 	while [ -s "$work/level" ]; do
 		read_manifests <"$work/level"
-		LC_ALL=C comm -13 <(sorted "$work/found") "$work/level" | list_attached >"$work/attachments"
-		files_of <"$work/level" | list_parts | tee -a "$work/children" >"$work/parts"
+		LC_ALL=C comm -13 <(sorted "$work/found") "$work/level" | list_referrers >"$work/attachments"
+		list_cached_manifests <"$work/level" | list_child_manifests | tee -a "$work/children" >"$work/parts"
 		cat "$work/level" >>"$work/found"
 		sorted "$work/parts" "$work/attachments" | list_missing manifests >"$work/level"
 	done
 	tac "$work/found" | awk '!seen[$0]++' >"$work/order"
-	files_of <"$work/order" | xargs -r -d '\n' jq -r '(.config, .layers[]?) | objects |
+	list_cached_manifests <"$work/order" | xargs -r -d '\n' jq -r '(.config, .layers[]?) | objects |
 		select((.mediaType // "" | test("\\.(foreign|nondistributable)\\.")) and (.urls // []) != [] | not) |
 		"\(.digest) \(.size)"' | grep -xE "($digest_shape) [0-9]{1,15}" | sorted -k 1,1 >"$work/parts"
 	cut -d ' ' -f 1 "$work/parts" | list_missing blobs | LC_ALL=C join - "$work/parts" >"$work/blobs"

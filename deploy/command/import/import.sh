@@ -1,16 +1,16 @@
 # shellcheck shell=bash
-# `packhouse import`: the images of another registry, with what that tells of them. The next time it copies what is new.
+# `packhouse import`: copies the images of another registry, with their settings. Later runs copy only what is new.
 #
 #   sources.sh ─▶ each repository: images.sh ─▶ copy.sh ─▶ report.sh
 #                                     └ a new one: settings.sh
 #
-# A tag that is here already costs one HEAD there and one here. Manifests stay in DIR/import until all is done, because
-# some registries allow only few pulls. DIR/import/led has where an import left each tag here: PACKAGE:TAG DIGEST,
-# and the last line counts.
+# A tag that is already imported costs one HEAD request on each side. Manifests are cached in DIR/import until an import
+# succeeds, because some registries allow few pulls. DIR/import/led records the digest to which an import set each tag,
+# as PACKAGE:TAG DIGEST; the last line for a tag counts.
 
 repository_shape='[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)+'
 
-# read_source SOURCE: sets `origin` and `host`, the registry, and `path`, what is wanted of it
+# read_source SOURCE: sets `origin` and `host` to the source registry, and `path` to the owner or repository
 read_source() {
 	local rest=${1#http://}
 	origin=https://
@@ -21,12 +21,13 @@ read_source() {
 	path=${rest#"$host"}
 	path=${path#/}
 	[[ $host =~ ^(localhost|[A-Za-z0-9-]+\.[A-Za-z0-9.-]+|[A-Za-z0-9.-]+:[0-9]+|localhost:[0-9]+)$ ]] ||
-		refuse_words "$1: expected HOST/OWNER or HOST/OWNER/NAME, such as ghcr.io/acme"
-	[[ $path =~ ^[A-Za-z0-9._/-]*$ ]] || refuse_words "$1: a source cannot have a tag; all tags are imported"
+		usage_error "$1: expected HOST/OWNER or HOST/OWNER/NAME, such as ghcr.io/acme"
+	[[ $path =~ ^[A-Za-z0-9._/-]*$ ]] || usage_error "$1: a source cannot have a tag; all tags are imported"
 	origin+=$host
 }
 
-# list_sources SOURCE…: what to import, an object a line in $work/repositories. `rest` is what follows the owner's name.
+# list_sources SOURCE…: writes one object per repository to $work/repositories. Its `rest` is the name without the
+# owner.
 list_sources() {
 	local source first='' hint unreachable
 	for source in "$@"; do
@@ -34,7 +35,7 @@ list_sources() {
 		read_source "$source"
 		if [ -z "$first" ]; then
 			first=$origin
-			settle_kind
+			detect_source_kind
 			read_login
 			there=$origin/v2
 			[ "$host" != docker.io ] || there=https://registry-1.docker.io/v2
@@ -42,18 +43,18 @@ list_sources() {
 				die "cannot reach $host: ${unreachable#curl: }"
 			check_login
 		fi
-		[ "$origin" = "$first" ] || refuse_words "$source: all sources must be on the same registry"
+		[ "$origin" = "$first" ] || usage_error "$source: all sources must be on the same registry"
 		[ "$kind" != github ] || path=${path,,}
 		"list_$kind" >"$work/listed"
 		jq -c --arg path "$path" 'select($path == "" or .name == $path or (.name | startswith($path + "/"))) |
 			.rest = if $path == "" then .name else (.name | sub("^[^/]*/"; "")) end' \
 			"$work/listed" >"$work/chosen"
-		[ -s "$work/chosen" ] || note failed "$source" "$hint"
+		[ -s "$work/chosen" ] || record_result failed "$source" "$hint"
 		cat "$work/chosen" >>"$work/repositories"
 	done
 }
 
-# name_package: sets `package` and `owner`, what $name is called here; fails with `refusal`
+# name_package: sets `package` and `owner`, the local name of $name. On failure, it sets `refusal`.
 name_package() {
 	package=$name
 	[ -z "${flag[to]-}" ] || package=${flag[to]}/$rest
@@ -69,21 +70,22 @@ name_package() {
 	return 1
 }
 
-# look_for_package: sets `place`, where the API has it, and `new` if it has no tag yet. Fails if a new one would be seen
-# by more people than may see it there, before that is settled.
-look_for_package() {
+# check_new_package: sets `place` to the package's API path, and `new` if it has no tag yet. It fails if the owner's
+# default visibility would briefly expose a new package more widely than the source does.
+check_new_package() {
 	local -A seen=([private]=0 [internal]=1 [public]=2)
 	local first=${first_visibility[$owner]-private}
-	place=${homes[$owner]-users/$owner}/packages/container/$(escaped "${package#*/}")
-	[[ $(ask GET "$place?include=tags" 2>/dev/null && jq '.tags | length' <<<"$answer") != [1-9]* ]] || return 0
+	place=${homes[$owner]-users/$owner}/packages/container/$(url_encode "${package#*/}")
+	[[ $(api_request GET "$place?include=tags" 2>/dev/null && jq '.tags | length' <<<"$answer") != [1-9]* ]] ||
+		return 0
 	new=yes
 	refusal="the source is $visibility, but new packages of $owner are $first by default:"
 	refusal+=" change the default visibility for the import"
 	((${seen[$first]} <= ${seen[${visibility:-public}]-0}))
 }
 
-# copy_tags: those of $work/wanted, fifty at a time. The latest version is last, because a package shows what its newest
-# tag says of itself.
+# copy_tags: copies $work/wanted, fifty tags at a time. The highest version is last, because a package displays the
+# metadata of its newest tag.
 copy_tags() {
 	local part count all bytes sum=0
 	all=$(wc -l <"$work/wanted")
@@ -92,10 +94,10 @@ copy_tags() {
 	for part in "$work"/part.*; do
 		[ -e "$part" ] || continue
 		mv "$part" "$work/group"
-		gather
+		find_missing_content
 		bytes=$(awk '{ sum += $2 } END { printf "%.0f", sum }' "$work/blobs")
 		sum=$((sum + bytes))
-		[ -n "${flag[dry-run]-}" ] || say "$package: $count of $all tags left; copying $(human "$bytes")"
+		[ -n "${flag[dry-run]-}" ] || say "$package: $count of $all tags left; copying $(format_size "$bytes")"
 		count=$((count - $(wc -l <"$work/group")))
 		if [ -n "${flag[dry-run]-}" ]; then cat "$work/blobs" >>"$work/all"; else copy_group; fi
 	done
@@ -103,34 +105,34 @@ copy_tags() {
 		"$package" "$name" "$(wc -l <"$work/tags")" "$all" "$sum" "$visibility" >>"$work/plan"
 }
 
-# import_repository: $name there
+# import_repository: imports the source repository $name
 import_repository() {
 	local package owner place as_token new=
 	if ! name_package; then
-		note left "$name" "$refusal"
+		record_result left "$name" "$refusal"
 		return
 	fi
-	if ! enter; then
-		note failed "$package" "$refusal"
+	if ! act_as_owner; then
+		record_result failed "$package" "$refusal"
 		[ -n "${flag[dry-run]-}" ] || return
 		: >"$work/here"
 	fi
 	as_token=${tokens[$owner]-}
-	[ -z "$project" ] || make_teams
+	[ -z "$project" ] || create_teams
 	if ! list_tags; then
-		# Registries list what somebody began to push, and it may have been deleted meanwhile.
-		[[ $refusal = *'(404)' ]] || note failed "$package" "$host: $refusal"
+		# A listed repository may have only an unfinished push, or may have been deleted meanwhile.
+		[[ $refusal = *'(404)' ]] || record_result failed "$package" "$host: $refusal"
 		return
 	fi
-	compare
+	find_wanted_tags
 	[ -n "${flag[dry-run]-}" ] || sed "s|^|$package:|" "$work/same" >>"$led"
 	sed "s|^\([^ ]*\) .*|same\|$package:\1\||" "$work/same" >>"$work/report"
 	if [ ! -s "$work/wanted" ]; then
 		return
-	elif [ -s "$work/ours" ] || look_for_package; then
+	elif [ -s "$work/ours" ] || check_new_package; then
 		copy_tags
 	else
-		note failed "$package" "$refusal"
+		record_result failed "$package" "$refusal"
 	fi
 }
 
@@ -139,7 +141,7 @@ end_import() {
 	for job in $(jobs -p); do
 		kill -- "-$job" 2>/dev/null
 	done
-	leave_owners
+	revoke_import_tokens
 	rm -rf "${scratch[@]}"
 }
 
@@ -150,7 +152,7 @@ import() {
 	umask 077
 	read_environment
 	url=${environment[PACKHOUSE_URL]}
-	settle_trust
+	choose_tls_options
 	here=$url/v2
 	mkdir -p "$cache" && exec 8>"$cache/lock" || die "cannot write to $cache"
 	flock -n 8 || die "another import is running"

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
-# What an import has done: lines WHAT|IMAGE|REASON in $work/report, and its words at the end.
+# Collects the import's results in $work/report, as RESULT|IMAGE|REASON, and prints the summary or the dry run's plan.
 
-# note WHAT IMAGE [REASON]: `copied`, `same`, `failed`, or `left` for what did not come along
-note() {
+# record_result RESULT IMAGE [REASON]: RESULT is `copied`, `same`, `failed`, or `left` for something skipped
+record_result() {
 	local reason=${*:3}
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
-# human BYTES
-human() {
+# format_size BYTES
+format_size() {
 	if (($1 < 1024)); then echo "$1 B"; else numfmt --to=iec-i --suffix B --format %.1f "$1" | sed 's/[A-Z]/ &/'; fi
 }
 
@@ -16,10 +16,10 @@ human() {
 list_notes() {
 	grep -q "^$1|" "$work/report" || return 0
 	printf '\n%s\n' "$2"
-	sed -nE "s/^$1\|([^|]*)\|(.*)/  \1\t\2/p" "$work/report" | sort -u | align
+	sed -nE "s/^$1\|([^|]*)\|(.*)/  \1\t\2/p" "$work/report" | sort -u | align_columns
 }
 
-# show_report: fails if something has failed
+# show_report: fails if any part of the import failed
 show_report() {
 	local copied same failed
 	copied=$(grep -c '^copied|' "$work/report")
@@ -39,7 +39,7 @@ show_report() {
 	((failed == 0))
 }
 
-# show_plan: what an import would do
+# show_plan: prints the result of --dry-run
 show_plan() {
 	local package from tags new size visibility same total
 	same=$(grep -c '^same|' "$work/report")
@@ -52,12 +52,12 @@ show_plan() {
 			{
 				printf 'PACKAGE\tFROM\tTAGS\tNEW\tSIZE\tVISIBILITY\n'
 				while IFS=$'\t' read -r package from tags new size visibility; do
-					printf '%s\t' "$package" "$from" "$tags" "$new" "$(human "$size")"
+					printf '%s\t' "$package" "$from" "$tags" "$new" "$(format_size "$size")"
 					echo "$visibility"
 				done <"$work/plan"
-			} | align
+			} | align_columns
 			total=$(sorted -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
-			printf '\n%s would be copied; shared layers are counted once.\n' "$(human "$total")"
+			printf '\n%s would be copied; shared layers are counted once.\n' "$(format_size "$total")"
 		else
 			echo "Nothing would be copied."
 		fi

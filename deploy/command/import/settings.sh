@@ -1,47 +1,47 @@
 # shellcheck shell=bash
-# What a new package is given besides its images: visibility, readme, repository, and who has access. A package that is
-# here already keeps what it has.
+# Applies the settings of a newly imported package: visibility, readme, source repository and team access. An existing
+# package keeps its settings.
 
-# change METHOD PATH [BODY]: a refusal is told in the report
-change() {
+# apply_change METHOD PATH [BODY]: retries at a rate limit, and adds any other error to the report
+apply_change() {
 	local said tries=60
-	until said=$(ask "$@" 2>&1 >/dev/null); do
+	until said=$(api_request "$@" 2>&1 >/dev/null); do
 		if [[ $said != *'(429)' ]] || ((tries-- == 0)); then
-			note left "$package" "${said#"$program: "}"
+			record_result left "$package" "${said#"$program: "}"
 			return
 		fi
 		sleep 1
 	done
 }
 
-# settle_package: where nothing is told, the rules of the organization decide
-settle_package() {
+# apply_package_settings: the organization's defaults apply to settings that the source does not expose
+apply_package_settings() {
 	local readme
-	[ -z "$visibility" ] || change PUT "$place/visibility" "$(json_of "visibility=$visibility")"
+	[ -z "$visibility" ] || apply_change PUT "$place/visibility" "$(json_object "visibility=$visibility")"
 	[ "$kind" != hub ] || read_hub_page
 	readme=$(jq -c '.readme | strings | select(. != "") | {content: @base64}' <<<"$about")
-	[ -z "$readme" ] || change PUT "$place/readme" "$readme"
+	[ -z "$readme" ] || apply_change PUT "$place/readme" "$readme"
 	[ -z "$source" ] || link_package
-	[ -z "$project" ] || give_teams
+	[ -z "$project" ] || grant_team_access
 }
 
-# link_package: to the source repository that it belongs to there; makes that, if there is none of this name
+# link_package: links the package to its source repository, which is created if necessary
 link_package() {
-	(ask GET "repos/$owner/$source") >/dev/null 2>&1 ||
-		change POST "${homes[$owner]/#users\/*/user}/repos" "$(jq -c .repository <<<"$about")"
-	change PUT "$place/repository" "$(json_of "repository=$owner/$source")"
-	[ "${inherits[$owner]}" != true ] || change PUT "$place/access/inherit" '{"inherit": true}'
+	(api_request GET "repos/$owner/$source") >/dev/null 2>&1 ||
+		apply_change POST "${homes[$owner]/#users\/*/user}/repos" "$(jq -c .repository <<<"$about")"
+	apply_change PUT "$place/repository" "$(json_object "repository=$owner/$source")"
+	[ "${inherits[$owner]}" != true ] || apply_change PUT "$place/access/inherit" '{"inherit": true}'
 }
 
-# The members of a Harbor project have a role on all its repositories: here they are in three teams that have it.
+# A Harbor project's members have a role on all its repositories. The import maps these roles to three teams.
 project_teams='[["admins", "admin", [1, 4]], ["developers", "write", [2]], ["guests", "read", [3, 5]]]'
 
-# make_teams: once, of the members in $work/members.PROJECT
-make_teams() {
+# create_teams: creates the teams from $work/members.PROJECT, once per project
+create_teams() {
 	local options=() group members=$work/members.$project
 	[ -e "$members" ] || return 0
 	if [[ ${homes[$owner]-} != orgs/* ]]; then
-		note left "$project" "project members were not imported: only organizations have teams"
+		record_result left "$project" "project members were not imported: only organizations have teams"
 		rm "$members"
 		return
 	fi
@@ -54,17 +54,17 @@ make_teams() {
 				{login: .entity_name}]}]}]}' \
 		"$members" >"$work/teams.json"
 	metadb sync --file "$work/teams.json" "${options[@]}" >&2 ||
-		note left "$project" "project members could not be imported"
+		record_result left "$project" "project members could not be imported"
 	while read -r group; do
-		note left "$project" "the group $group has access in Harbor: add its members to a team"
+		record_result left "$project" "the group $group has access in Harbor: add its members to a team"
 	done < <(jq -r '.[] | select(.entity_type == "g") | .entity_name' "$members")
 	rm "$members"
 }
 
-give_teams() {
+grant_team_access() {
 	local team role
 	[[ $place = orgs/* ]] || return 0
 	while read -r team role; do
-		change PUT "$place/access/teams/${project//[._]/-}-$team" "$(json_of "role=$role")"
+		apply_change PUT "$place/access/teams/${project//[._]/-}-$team" "$(json_object "role=$role")"
 	done < <(jq -r '.[] | "\(.[0]) \(.[1])"' <<<"$project_teams")
 }

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Which repositories a registry has, and what it tells of them. list_KIND prints an object for each:
+# Lists the repositories of a source registry, with their settings. list_KIND prints one JSON object for each:
 #
-#   name        as the registry has it, OWNER/NAME
+#   name        the name at the source, OWNER/NAME
 #   visibility, readme
-#   repository  {name, source_url, visibility, description} of the source that it is linked to
-#   project     at Harbor, whose members have access
+#   repository  {name, source_url, visibility, description} of the linked source repository
+#   project     the Harbor project, whose members have access
 
-# What the other side does not tell, or what has no meaning here.
+# What each kind of source does not expose, or has no equivalent in Packhouse.
 declare -A lost=(
 	[github]="per-package permissions and download counts, which GitHub's API does not expose"
 	[hub]="teams, collaborators and pull counts"
@@ -14,7 +14,7 @@ declare -A lost=(
 	[registry]="permissions, which the source registry does not expose"
 )
 
-# read_login: USER:PASSWORD, into files of headers; never among the arguments of a program
+# read_login: writes the USER:PASSWORD credentials to header files, which keeps them off command lines
 read_login() {
 	local login=${PACKHOUSE_IMPORT_LOGIN-}
 	if [ -n "${flag[login]-}" ]; then
@@ -52,7 +52,7 @@ check_login() {
 	esac
 }
 
-# log_in_hub: for ten minutes
+# log_in_hub: obtains a token for Docker Hub's API, which is valid for ten minutes
 log_in_hub() {
 	[ -s "$work/login" ] || return 0
 	sed 's/.* //' "$work/login" | base64 -d |
@@ -61,8 +61,8 @@ log_in_hub() {
 		jq -re '.access_token | strings | "Authorization: Bearer \(.)"' >"$work/api" 2>/dev/null
 }
 
-# settle_kind: of the registry, by its name or by what it answers; and where its API is
-settle_kind() {
+# detect_source_kind: sets `kind` from the host name or by probing, and `api` to the management API's URL
+detect_source_kind() {
 	kind=${flag[kind]-}
 	case $host in
 	ghcr.io) kind=${kind:-github} ;;
@@ -70,25 +70,25 @@ settle_kind() {
 	*) [ -n "$kind" ] || [ "$(curl -sg -m 30 "$origin/api/v2.0/ping")" != Pong ] || kind=harbor ;;
 	esac
 	kind=${kind:-registry}
-	[ -n "${lost[$kind]-}" ] || refuse_words "--kind $kind: expected github, hub, harbor or registry"
+	[ -n "${lost[$kind]-}" ] || usage_error "--kind $kind: expected github, hub, harbor or registry"
 	api=${flag[api]-}
 	case $kind$host in
 	githubghcr.io) api=${api:-https://api.github.com} ;;
-	github*) [ -n "$api" ] || refuse_words "--api is required, such as https://git.example.org/api/v3" ;;
+	github*) [ -n "$api" ] || usage_error "--api is required, such as https://git.example.org/api/v3" ;;
 	hub*) api=${api:-https://hub.docker.com} ;;
 	harbor*) api=${api:-$origin/api/v2.0} ;;
 	esac
 	api=${api%/}
 }
 
-# list_from URL: all pages into $work/list
+# list_from URL: writes all pages to $work/list
 list_from() {
 	list_pages api "$1" >"$work/list"
 }
 
 list_github() {
 	local owner=${path%%/*} all='packages?package_type=container&per_page=100'
-	[ -n "$owner" ] || refuse_words "the owner is missing: specify $host/OWNER"
+	[ -n "$owner" ] || usage_error "the owner is missing: specify $host/OWNER"
 	list_from "$api/orgs/$owner/$all" ||
 		{ [[ $refusal = *'(404)' ]] && list_from "$api/users/$owner/$all"; } ||
 		die "$api: $refusal; the credentials must be a token with the read:packages scope"
@@ -100,7 +100,7 @@ list_github() {
 
 list_hub() {
 	local owner=${path%%/*}
-	[ -n "$owner" ] || refuse_words "the owner is missing: specify $host/OWNER"
+	[ -n "$owner" ] || usage_error "the owner is missing: specify $host/OWNER"
 	if [[ $path = */* ]]; then # anonymous clients can list only the first 100 repositories
 		list_from "$api/v2/namespaces/$owner/repositories/${path#*/}" || [[ $refusal = *'(404)' ]]
 	else
@@ -110,7 +110,7 @@ list_hub() {
 		visibility: (if .is_private then "private" else "public" end)}' "$work/list"
 }
 
-# read_hub_page: the long description, which lists do not have
+# read_hub_page: fetches the full description, which the repository list omits
 read_hub_page() {
 	local text
 	log_in_hub
@@ -131,11 +131,12 @@ list_harbor() {
 	while read -r project upstream public; do
 		[ -z "$path" ] || [ "$project" = "${path%%/*}" ] || continue
 		if [ -z "$path" ] && [ "$upstream" != 0 ]; then
-			note left "$project" "is a proxy cache; importing $host/$project copies every upstream tag"
+			record_result left "$project" \
+				"is a proxy cache; importing $host/$project copies every upstream tag"
 			continue
 		fi
 		list_from "$api/projects/$project/members?page_size=100" ||
-			note left "$project" "cannot list the project members: $refusal"
+			record_result left "$project" "cannot list the project members: $refusal"
 		jq -sc 'add // []' "$work/list" >"$work/members.$project"
 		list_from "$api/projects/$project/repositories?page_size=100" || die "$api: $refusal"
 		jq -c --arg project "$project" --arg public "$public" '.[] | {name, readme: .description,
@@ -144,7 +145,7 @@ list_harbor() {
 	done <"$work/projects"
 }
 
-# Many registries do not list their repositories, or not to everybody: then the path is that of one.
+# list_registry: uses the catalog. Many registries have none, or restrict it; the path then names a single repository.
 list_registry() {
 	local check="check the name, or set PACKHOUSE_IMPORT_LOGIN"
 	[ ! -s "$work/login" ] || check="check the name, and that the credentials have access"

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# The number of copies, when the cluster runs already. The keeper's setting only counts for a new one.
+# Changes the replica count of an existing cluster. The setting cluster.replicas applies only to a new one.
 
-# await_copies: has the keeper told to make as many as the command line says, when all daemons have joined
-await_copies() {
+# apply_replica_count: waits until all storage daemons have joined, then passes --replicas to the keeper
+apply_replica_count() {
 	local begin=$SECONDS copies=${option[replicas]} said
 	[ "$first" = no ] && [ -n "${given[replicas]+x}" ] || return 0
 	((copies > 0)) || copies=$((${#daemons[@]} < 3 ? ${#daemons[@]} : 3))

@@ -3,7 +3,7 @@
 
 global_options=() # --json and --yes, if they came before the command
 
-# find_command WORD…: sets `synopsis`, and `name`, its words; fails when there is none
+# find_command WORD…: sets `synopsis` and `name`, the command's words, or fails if there is no such command
 find_command() {
 	local line
 	while IFS='|' read -r line _; do
@@ -17,16 +17,16 @@ find_command() {
 }
 
 print_command_help() {
-	say_usage "${name%% *}"
+	print_usage "${name%% *}"
 }
 
-# refuse_command WORD…: for words that start no line of the table
-refuse_command() {
+# reject_command WORD…: for words that start no line of the table
+reject_command() {
 	local subcommands
 	subcommands=$(complete_words "$1" '' | paste -sd ' ')
 	[ -n "$subcommands" ] || die "there is no command $1 (\`packhouse help\` lists the commands)"
 	if [[ $# = 2 && $2 = @(-h|--help) ]]; then
-		say_usage "$1"
+		print_usage "$1"
 		exit
 	fi
 	[[ ${2--} != -* ]] || die "$1 must be followed by one of: $subcommands"
@@ -58,7 +58,7 @@ run_metadb() {
 
 run_command() {
 	local synopsis name
-	find_command "$@" || refuse_command "$@"
+	find_command "$@" || reject_command "$@"
 	read -ra words <<<"$name"
 	parse_arguments print_command_help "packhouse $synopsis" '[--json] [--yes] [--dir DIR]' "${global_options[@]}" \
 		"${@:${#words[@]}+1}"
@@ -68,7 +68,7 @@ run_command() {
 	"${name// /_}" "${words[@]}"
 }
 
-# confirm QUESTION: before something is deleted for good
+# confirm WARNING: asks before an irreversible change, unless --yes was given
 confirm() {
 	local answer=
 	[ -z "${flag[yes]-}" ] || return 0
@@ -102,6 +102,6 @@ duration_option() {
 	fi
 	(($3 * unit <= 365 * 86400)) || limit=' (at most 365d)' # the maximum of that setting
 	is_number "$count" 1 "$3" ||
-		refuse_words "--$1 ${flag[$1]}: expected a number of $2 from 1 to $3, or a duration such as 2w$limit"
+		usage_error "--$1 ${flag[$1]}: expected a number of $2 from 1 to $3, or a duration such as 2w$limit"
 	echo $((10#$count))
 }

@@ -1,17 +1,17 @@
 # shellcheck shell=bash
-# Storage daemons that are not wanted any more leave:
+# Decommissions the storage daemons that the options no longer include:
 #
-#   nodes remove ─▶ copies are made elsewhere ─▶ struck off: nothing is left there ─▶ stopped, its folder deleted
+#   nodes remove ─▶ the keeper moves the replicas ─▶ it retires the empty daemon ─▶ stop it and delete its directory
 #
-# The keeper does the work, so this may be interrupted anywhere: the next deploy/up finds out what is left to do.
+# The keeper does the work, so deploy/up can be interrupted at any point. The next run resumes the removal.
 
-# run_nodes WORD...: what `packhouse-metadb nodes` says
+# run_nodes ARGUMENT…: runs `packhouse-metadb nodes`, with its errors on stdout
 run_nodes() {
 	run_clean "$dir/bin/packhouse-metadb" nodes "$@" "--config=$dir/packhouse.conf" 2>&1
 }
 
-# list_nodes: name, state, whether it leaves, whether it is heard, and places of each storage daemon that the registry
-# knows. Fails when nothing of that can be read: otherwise all would seem to have left
+# list_nodes: prints `NAME STATE LEAVES HEARD PLACES` for each registered storage daemon. It fails if the list is
+# unreadable or empty, because every daemon would otherwise appear to have been removed.
 list_nodes() {
 	local said
 	said=$(run_nodes --json) || return 1
@@ -19,31 +19,31 @@ list_nodes() {
 '.*"places":([0-9]*).*/\1 \2 \3 \4 \5/p' | grep .
 }
 
-# list_left: of those that leave the ones that the registry still knows, as list_nodes has them
-list_left() {
+# list_pending_removals: prints the lines of list_nodes for the daemons in `leaving`
+list_pending_removals() {
 	local list
 	list=$(list_nodes) || return 1
 	grep -E "^($(tr ' ' '|' <<<"${leaving[*]}")) " <<<"$list" || true
 }
 
-# Refuses at once, when the cluster runs, what could not come to an end. Whoever is new has to join before one can tell,
-# and another number of copies has to be known.
-check_leaving() {
+# check_removal: rejects an impossible removal early, if the cluster is running. The check is skipped while new daemons
+# have yet to join or the replica count is changing.
+check_removal() {
 	local name names list said
 	((${#leaving[@]} > 0)) && [ -z "${given[replicas]+x}" ] && process_ready metadb && have_joined || return 0
 	for name in "${daemons[@]}"; do
 		[ ! -e "$dir/run/$name.leaves" ] || return 0
 	done
-	list=$(list_left) || return 0
+	list=$(list_pending_removals) || return 0
 	mapfile -t names < <(cut -d ' ' -f 1 <<<"$list")
-	[ -z "$list" ] || said=$(run_nodes remove "${names[@]}" --dry-run) || refuse_leaving "$said"
+	[ -z "$list" ] || said=$(run_nodes remove "${names[@]}" --dry-run) || reject_removal "$said"
 }
 
-refuse_leaving() {
+reject_removal() {
 	die "cannot remove ${leaving[*]}: ${1#packhouse-metadb: nodes: }"
 }
 
-# have_joined: do all that are wanted take part, and are those heard that are to leave?
+# have_joined: succeeds if all desired daemons are admitted and all daemons to be removed are reachable
 have_joined() {
 	local list name
 	list=$(list_nodes) || return 1
@@ -55,24 +55,25 @@ have_joined() {
 	done
 }
 
-# holds_nothing NAME: it runs, has read its disk, and no chunk is there
-holds_nothing() {
+# is_daemon_empty NAME: succeeds if the daemon is running, has recovered its disk, and has no chunks
+is_daemon_empty() {
 	local state
 	process_runs "$1" && state=$(read_private "$1" /readyz) && [[ $state != *"recovering the disk"* ]] &&
 		[ "$(metric_of "$1" packhouse_storage_chunks)" = 0 ] &&
 		[ "$(metric_of "$1" packhouse_storage_bad_chunks)" = 0 ]
 }
 
-# end_daemon NAME: one that has left, or never joined. Its folder is deleted only if it holds nothing.
-end_daemon() {
+# delete_daemon NAME: stops a daemon that was removed or never joined. Its directory is deleted if it is empty, and
+# renamed otherwise.
+delete_daemon() {
 	local name=$1 begin=$SECONDS folder=$dir/data/$1 aside
-	until holds_nothing "$name" || ! process_runs "$name" || ((SECONDS - begin >= 60)); do
+	until is_daemon_empty "$name" || ! process_runs "$name" || ((SECONDS - begin >= 60)); do
 		sleep 0.5
 	done
-	if holds_nothing "$name"; then
+	if is_daemon_empty "$name"; then
 		stop_processes TERM 60 "$name"
-		# only one that deploy/up has made: another link may lead to more than the daemon's folder
-		folder=$(link_of "$name") && is_made_folder "$name" "$folder" && rm -rf "$folder"
+		# Follow only links that deploy/up created: another target may contain unrelated data.
+		folder=$(read_disk_link "$name") && is_made_folder "$name" "$folder" && rm -rf "$folder"
 		rm -rf "$dir/data/$name"
 	else
 		aside=$folder.left-$(date +%Y%m%d-%H%M%S)
@@ -84,11 +85,12 @@ end_daemon() {
 	rm -f "$dir/run/$name.started" "$dir/run/$name.leaves"
 }
 
-# await_left: others may work on the cluster meanwhile, and stop it
-await_left() {
+# await_removal: releases the cluster lock while it waits, so that other commands can run or stop the cluster
+await_removal() {
 	local list told=0 last=
 	exec 9>&-
-	while list=$(list_left) || die "cannot check the removal of ${leaving[*]}: run $up again to continue"; do
+	while list=$(list_pending_removals) ||
+		die "cannot check the removal of ${leaving[*]}: run $up again to continue"; do
 		[ -n "$list" ] || break
 		! grep -qE '^[^ ]+ [a-z]+ false' <<<"$list" ||
 			die "the removal of ${leaving[*]} was canceled by another command; run $up to start it again"
@@ -102,8 +104,8 @@ await_left() {
 	lock_cluster
 }
 
-# Lets those leave that are not wanted any more, when all others are ready.
-let_leave() {
+# remove_unwanted_daemons: removes the daemons in `leaving`, once all others are ready
+remove_unwanted_daemons() {
 	local name names marks list said begin=$SECONDS
 	((${#leaving[@]} > 0)) || return 0
 	if [[ $(read_private metadb /readyz) = *"packhouse-metadb adopt"* ]]; then
@@ -114,7 +116,7 @@ let_leave() {
 	until have_joined || ((SECONDS - begin >= 60)); do
 		sleep 1
 	done
-	list=$(list_left) || die "cannot remove ${leaving[*]} now: $(run_nodes)"
+	list=$(list_pending_removals) || die "cannot remove ${leaving[*]} now: $(run_nodes)"
 	mapfile -t names < <(cut -d ' ' -f 1 <<<"$list")
 	if [ -n "$list" ]; then
 		marks=("${names[@]/#/$dir/run/}")
@@ -122,30 +124,30 @@ let_leave() {
 		"${as_owner[@]}" touch "${marks[@]}"
 		if ! said=$(run_nodes remove "${names[@]}"); then
 			rm -f "${marks[@]}"
-			want_all
+			keep_leaving_daemons
 			write_options
-			refuse_leaving "$said"
+			reject_removal "$said"
 		fi
 		say "moving replicas to other storage daemons before removing ${names[*]}"
 		[ "$want_wait" = yes ] || return 0
-		await_left
+		await_removal
 	fi
 	for name in "${leaving[@]}"; do
-		end_daemon "$name"
+		delete_daemon "$name"
 	done
 	known=("${daemons[@]}")
 	leaving=()
 	write_options
 }
 
-# has_come NAME: it is ready, or the keeper refuses it
-has_come() {
+# is_ready_or_rejected NAME: succeeds if the daemon is ready or the keeper has rejected it
+is_ready_or_rejected() {
 	process_ready "$1" || [ "$(metric_of "$1" packhouse_storage_refused)" = 1 ]
 }
 
-# hears_of_removal NAME: one that the registry does not know. If it was known before, it is ready, and the keeper tells
-# it within some seconds.
-hears_of_removal() {
+# await_rejection NAME: for a daemon that is not registered. One that was removed from the registry starts as ready, and
+# the keeper rejects it within seconds.
+await_rejection() {
 	local begin=$SECONDS
 	until [ "$(metric_of "$1" packhouse_storage_refused)" = 1 ]; do
 		process_ready "$1" && ((SECONDS - begin < 60)) && ! list_nodes | grep -q "^$1 " || return 1
@@ -153,15 +155,15 @@ hears_of_removal() {
 	done
 }
 
-# Somebody has removed daemons of this cluster otherwise: they are not wanted any more, unless the command line says how
-# many there are to be.
-forget_removed() {
+# forget_removed_daemons: deletes local daemons that were removed with another command. If --storage was given, each is
+# replaced by an empty one.
+forget_removed_daemons() {
 	local name list
 	list=$(list_nodes) || return 0
 	for name in "${daemons[@]}"; do
-		! grep -q "^$name " <<<"$list" && hears_of_removal "$name" || continue
+		! grep -q "^$name " <<<"$list" && await_rejection "$name" || continue
 		say "$name was removed from the registry"
-		end_daemon "$name"
+		delete_daemon "$name"
 		if [ -n "${given[storage]+x}" ]; then
 			start_one "$name"
 			continue
@@ -174,8 +176,8 @@ forget_removed() {
 	done
 }
 
-# Whoever was to leave and is wanted again stays; who had left already begins anew.
-keep_wanted() {
+# cancel_removals: keeps daemons that the options include again. One that is already removed starts empty.
+cancel_removals() {
 	local name list said
 	for name in "${daemons[@]}"; do
 		[ -e "$dir/run/$name.leaves" ] || continue
@@ -185,7 +187,7 @@ keep_wanted() {
 				die "cannot cancel the removal of $name: ${said#packhouse-metadb: nodes: }"
 			rm -f "$dir/run/$name.leaves"
 		else
-			end_daemon "$name"
+			delete_daemon "$name"
 			start_one "$name"
 		fi
 	done

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The disks of storage daemons in a backup: DIR/disks/NAME is brought up to date each time.
+# `packhouse backup --disks`: updates DIR/disks/NAME, the backup's copy of a storage daemon's data directory.
 #
 # All backups in DIR share these copies, so a run never changes one in place. It builds the next version in
 # disks/.part/NAME, starting from hard links. Renaming .part to .new commits all daemons at once: from then on
@@ -14,7 +14,7 @@ list_disk_copies() {
 	find "$disks/" "$disks/.new" -mindepth 1 -maxdepth 1 -name 'storage-*' -printf '%f\n' 2>/dev/null | sort -u
 }
 
-# install_copies FOLDER: also finishes the work of an interrupted run
+# install_copies DIRECTORY: also finishes the work of an interrupted run
 install_copies() {
 	local copy
 	[ -d "$1/.new" ] || return 0
@@ -24,20 +24,20 @@ install_copies() {
 	sync "$1" && rmdir "$1/.new" || die "cannot write to $1"
 }
 
-# list_files FOLDER: with size and time, as `comm` wants them
+# list_files DIRECTORY: prints size, time and path of each file, sorted for `comm`
 list_files() {
 	(cd "$1" && find . -type f -printf '%s %T@ %p\n') | sed 's/\.[0-9]* / /' | LC_ALL=C sort
 }
 
-# drop_others FROM TO: copies that are of no file as it is now. One whose copying was interrupted is newer than its
-# original, and `cp -u` would leave it for ever.
-drop_others() {
+# delete_stale_files FROM TO: deletes files in TO that match no file in FROM. A partly copied file is newer than its
+# original, so `cp -u` would never replace it.
+delete_stale_files() {
 	LC_ALL=C comm -13 <(list_files "$1") <(list_files "$2") | cut -d ' ' -f 3- |
 		(cd "$2" && xargs -r -d '\n' rm -f --)
 }
 
-# copy_most FROM TO: while the daemon runs, so that files may go meanwhile
-copy_most() {
+# copy_while_running FROM TO: tolerates files that the running daemon deletes or replaces
+copy_while_running() {
 	local complaints
 	complaints=$(LC_ALL=C cp -au --remove-destination "$1/." "$2/" 2>&1 |
 		grep -vE 'No such file or directory$|replaced while being copied$')
@@ -45,16 +45,16 @@ copy_most() {
 	[ -z "$complaints" ]
 }
 
-# copy_rest FROM TO SECONDS: what was written since that time, and what has gone. A segment's size does not change when
-# something is appended to it, and its time may be that of its copy.
-copy_rest() {
-	drop_others "$1" "$2"
+# copy_while_stopped FROM TO SECONDS: copies every file modified since that time, and applies deletions. Size and time
+# cannot show a change: appending does not resize a segment, and its time may equal that of its copy.
+copy_while_stopped() {
+	delete_stale_files "$1" "$2"
 	(cd "$1" && find . -type f -newermt "@$3" -print0 | xargs -0r cp -a --remove-destination --parents -t "$2") &&
 		cp -au --remove-destination "$1/." "$2/"
 }
 
-# has_room FROM TO: for what the copy lacks. A disk that is filled to the end may be the database's, too.
-has_room() {
+# has_free_space FROM TO: leaves a reserve, because the destination may share a disk with the database
+has_free_space() {
 	local needed free
 	needed=$(($(du -skx "$1/" 2>/dev/null | cut -f 1) - $(du -skx "$2/" | cut -f 1)))
 	free=$(df --output=avail -k "$2" | tail -n 1)
@@ -73,9 +73,9 @@ list_stopped() {
 	done | paste -sd ' '
 }
 
-# is_well NAME: is no copy missing, so that this daemon may stand still for a moment? If the registry is degraded, it
-# sets `degraded` to the reason. The folder may be a link of the account, which must not lead to files of root.
-is_well() {
+# can_stop_daemon NAME: succeeds if the data is fully replicated, and otherwise sets `degraded` to the reason. It also
+# checks the directory's owner: the service account could replace it with a link to root's files.
+can_stop_daemon() {
 	local stopped
 	[ -z "$(list_stopped)" ] || flock -w 60 "$dir/.lock" true # deploy/up may be restarting it
 	stopped=$(list_stopped)
@@ -93,19 +93,19 @@ is_well() {
 	}
 }
 
-# copy_disk NAME FOLDER: most of it while the daemon runs, the rest while it stands still for a moment. Only then nobody
-# else may start or stop anything. Ctrl-C ends the copying, and the daemon starts again. One that is not well does not
-# take the place of its good copy.
+# copy_disk NAME DIRECTORY: copies most files while the daemon runs, and the rest while it is briefly stopped. Only the
+# second phase holds the registry lock. Ctrl-C aborts the copy and restarts the daemon. An unhealthy daemon never
+# replaces its good copy.
 copy_disk() {
 	local name=$1 from=$dir/data/$1 to=$2/.part/$1 begin copied=yes
-	is_well "$name" && mkdir -p "$to" || return 1
+	can_stop_daemon "$name" && mkdir -p "$to" || return 1
 	[ ! -d "$2/$name" ] || cp -al "$2/$name/." "$to/" 2>/dev/null ||
 		say "cannot create hard links in $2: the disk of $name is copied in full"
-	drop_others "$from" "$to"
-	has_room "$from" "$to" || return 1
+	delete_stale_files "$from" "$to"
+	has_free_space "$from" "$to" || return 1
 	begin=$(($(date +%s) - 2))
 	say "copying the disk of $name"
-	copy_most "$from" "$to" && is_well "$name" || return 1
+	copy_while_running "$from" "$to" && can_stop_daemon "$name" || return 1
 	lock_registry 600
 	read_registry
 	if ! process_runs "$name"; then
@@ -116,7 +116,7 @@ copy_disk() {
 	trap '' INT TERM HUP
 	stop_processes TERM 60 "$name"
 	trap : INT TERM HUP
-	copy_rest "$from" "$to" "$begin" || copied=no
+	copy_while_stopped "$from" "$to" "$begin" || copied=no
 	start_one "$name" 8<&-
 	wait_until "$name" 600 process_ready "$name"
 	trap - INT TERM HUP
@@ -125,8 +125,8 @@ copy_disk() {
 	[ $copied = yes ]
 }
 
-# gets_ready NAME: also one that is only busy at the moment
-gets_ready() {
+# await_ready NAME: allows a busy daemon some time to respond
+await_ready() {
 	local begin=$SECONDS
 	until process_ready "$1"; do
 		process_runs "$1" && ((SECONDS - begin < unready_limit)) || return 1
@@ -134,14 +134,14 @@ gets_ready() {
 	done
 }
 
-# choose_disks FOLDER: sets `names`: one daemon if that has all layers, if possible the same as last time; otherwise
-# all. Also sets `layers`.
+# choose_disks DIRECTORY: sets `names` and `layers`. It chooses one daemon that has all layers, preferably the same as
+# last time, or else all local daemons.
 choose_disks() {
 	local list name
 	list=$(run_nodes --json) || die "cannot list the storage daemons: $list"
 	names=() layers=all
 	while read -r name; do
-		gets_ready "$name" || continue # which it may be before the keeper hears it
+		await_ready "$name" || continue # it can be ready before its heartbeat reaches the keeper
 		[ ${#names[@]} -gt 0 ] && [ ! -d "$1/$name" ] || names=("$name")
 	done < <(jq -r '.nodes[] | select(.places == 16384) | .name' <<<"$list" |
 		grep -Fx "$(printf '%s\n' "${known[@]}")")
@@ -154,7 +154,7 @@ choose_disks() {
 	layers=some
 }
 
-# copy_disks FOLDER: updates the copies of all chosen daemons, or of none. In a degraded registry it updates none:
+# copy_disks DIRECTORY: updates the copies of all chosen daemons, or of none. In a degraded registry it updates none:
 # stopping another daemon could cause an outage, and a disk that lacks layers must not replace a complete copy.
 copy_disks() {
 	local name names
@@ -178,8 +178,8 @@ copy_disks() {
 	install_copies "$1"
 }
 
-# forget_disks FOLDER DAYS: copies that no run has updated for so long belong to no backup any more
-forget_disks() {
+# expire_disk_copies DIRECTORY DAYS: deletes copies that no run has updated for so long
+expire_disk_copies() {
 	local copy
 	[ ! -d "$1" ] || while IFS= read -r copy; do
 		say "deleting $copy: no backup of the last $2 days has updated it"

@@ -1,36 +1,36 @@
 # shellcheck shell=bash
-# What a restored registry lacks beside its database: settings, passwords, keys and layers. What is there stays.
+# Restores everything except the database: settings, passwords, keys and layers. Existing files are kept.
 #
-# The registry of the backup may still run, here or elsewhere. A copy of it gets none of its addresses, and its disks
-# only if it is in the same folder, so in its place.
+# The original registry may still be running, on this machine or another. A restored copy therefore gets none of its
+# addresses, and gets its disks only if it replaces the original in the same directory.
 
 # require_restore: until the rows are restored, deploy/up must not create an empty registry here
 require_restore() {
 	"${as_owner[@]}" touch "$dir/run/needs-restore" || die "cannot write to $dir/run"
 }
 
-# open_folder: makes the registry's folder, if there is none, and keeps others from starting anything there
-open_folder() {
+# open_registry_directory: creates the directory if necessary, and locks it
+open_registry_directory() {
 	check_path_letters "$dir"
 	check_is_ours "$dir"
 	make_account
 	check_folder "$dir"
 	mkdir -p "$dir" || die "cannot create the directory $dir"
-	end_retries
+	stop_start_retries
 	lock_registry 10
 	make_folders
 }
 
-# is_in_its_place: has the registry of the backup been in this folder, and at an address of this machine? There other
-# hosts look for it.
-is_in_its_place() {
-	[ "$(about dir)" = "$dir" ] && [ -n "${option[hosts]}" ] && is_own_address "${option[hosts]}"
+# replaces_original: succeeds if the backup's registry had this directory and an address of this machine, where its
+# other hosts will look for it
+replaces_original() {
+	[ "$(backup_field dir)" = "$dir" ] && [ -n "${option[hosts]}" ] && is_own_address "${option[hosts]}"
 }
 
-# leave_addresses: settings that lead to other machines, to another database, or other machines to this one
-leave_addresses() {
+# drop_original_addresses: drops the settings that connect this registry to other machines or databases
+drop_original_addresses() {
 	local key left=() others=(keeper.{bind,announce} storage.{bind,advertise})
-	if is_in_its_place; then others=(); else option[hosts]=''; fi
+	if replaces_original; then others=(); else option[hosts]=''; fi
 	for key in database.{url,serving_role,pooled} "${others[@]}"; do
 		[ -n "${setting[$key]+x}" ] || continue
 		unset 'setting[$key]'
@@ -46,12 +46,12 @@ leave_addresses() {
 	done
 }
 
-# leave_disks: to the registry of the backup, if this one is elsewhere
-leave_disks() {
+# drop_original_disks: leaves the disks to the original registry, if this one has another directory
+drop_original_disks() {
 	local name
-	if [ "$(about dir)" != "$dir" ]; then
+	if [ "$(backup_field dir)" != "$dir" ]; then
 		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} are not used, because they belong to the registry" \
-			"in $(about dir). To restore that registry, specify --dir $(about dir)"
+			"in $(backup_field dir). To restore that registry, specify --dir $(backup_field dir)"
 		disk=()
 		option[monitor]=
 		unset 'setting[gateway.public_url]'
@@ -62,9 +62,9 @@ leave_disks() {
 	done
 }
 
-# settle_registry: its settings, secrets, ports and keys, or those of the backup. The keys are there before PostgreSQL
-# starts, which would make itself another certificate than the one that other hosts know.
-settle_registry() {
+# restore_configuration: loads the existing settings, secrets, ports and keys, or takes the backup's. The keys must
+# exist before PostgreSQL starts, or it would get a new certificate that other hosts do not trust.
+restore_configuration() {
 	if [ -e "$dir/packhouse.options" ]; then
 		read_registry
 		[ -z "${setting[database.url]-}" ] ||
@@ -73,14 +73,14 @@ settle_registry() {
 	else
 		say "creating a registry in $dir"
 		dir=$from read_registry
-		[ "$(about dir)" = "$dir" ] || ports=() # in its own place other hosts find it by them
+		[ "$(backup_field dir)" = "$dir" ] || ports=() # other hosts expect the original's ports
 		read_ports
-		leave_disks
-		leave_addresses
+		drop_original_disks
+		drop_original_addresses
 		option[port]=${flag[port]-${option[port]}}
 		check_number port 1 65535
 		check_ports
-		[ "$(id -u)" != 0 ] || chown -Rh "$owner_file" "$dir/data" # the account may have another number here
+		[ "$(id -u)" != 0 ] || chown -Rh "$owner_file" "$dir/data" # the user ID may differ on this machine
 		require_restore
 		write_options
 	fi
@@ -92,13 +92,13 @@ settle_registry() {
 		settle_ports postgres metadb.private gateway-1.private
 		write_environment
 	fi
-	"${as_owner[@]}" test -e "$dir/data/keys" || put_folder "$from/keys" "$dir/data/keys"
-	put_secrets_keys
+	"${as_owner[@]}" test -e "$dir/data/keys" || restore_directory "$from/keys" "$dir/data/keys"
+	restore_secrets_keys
 }
 
-# put_secrets_keys: merges the backup's encryption keys with the registry's. They are the newer ones if they include
+# restore_secrets_keys: merges the backup's encryption keys with the registry's. They are the newer ones if they include
 # the registry's newest key.
-put_secrets_keys() {
+restore_secrets_keys() {
 	local saved own
 	[ -e "$from/keys/secrets" ] || return 0
 	saved=$(cat "$from/keys/secrets") && own=$(read_secrets_keys) || exit
@@ -109,8 +109,8 @@ put_secrets_keys() {
 	fi
 }
 
-# put_folder FROM TO: a copy that belongs to the account, in its place as soon as it is whole
-put_folder() {
+# restore_directory FROM TO: copies it as the service account, and renames it into place when it is complete
+restore_directory() {
 	local part
 	part=$(mktemp -d "$2.restoring-XXXXXX") || die "cannot write to ${2%/*}"
 	scratch+=("$part")
@@ -120,8 +120,8 @@ put_folder() {
 		die "cannot copy $1 to $2"
 }
 
-# find_folder NAME: sets `folder`, the one on its disk to which the lost link of a daemon led
-find_folder() {
+# find_data_directory NAME: sets `folder` to the daemon's directory on its disk, whose link was lost
+find_data_directory() {
 	local found=("${disk[$1]}/$1".??????)
 	folder=$(sed -n "s/^$1 //p" "$from/links")
 	[ -z "$folder" ] || [ ! -d "$folder" ] || return 0
@@ -131,38 +131,39 @@ find_folder() {
 		"the right one: ${found[*]}"
 }
 
-# put_disk NAME: a daemon's folder is there, or on its disk, or in the backup; otherwise it begins empty
-put_disk() {
+# restore_disk NAME: uses the daemon's existing directory, the one on its disk, or the backup's copy, in this order.
+# Without any, the daemon starts empty.
+restore_disk() {
 	local name=$1 folder copy
 	copy=$(disk_copy "$name")
-	! link_of "$name" >/dev/null && "${as_owner[@]}" test ! -e "$dir/data/$name" || return 0
+	! read_disk_link "$name" >/dev/null && "${as_owner[@]}" test ! -e "$dir/data/$name" || return 0
 	if [ -z "${disk[$name]-}" ]; then
 		[ -d "$copy" ] || return 0
 		say "copying the layers of $name ($(du -sh "$copy" | cut -f 1))"
-		put_folder "$copy" "$dir/data/$name"
+		restore_directory "$copy" "$dir/data/$name"
 		return
 	fi
-	if find_folder "$name"; then
+	if find_data_directory "$name"; then
 		say "found the layers of $name in $folder"
 		[ ! -e "$folder/LOCK" ] || flock -n "$folder/LOCK" true || die "a running storage daemon uses $folder"
 		[ "$(id -u)" != 0 ] || chown -Rh "$owner_file" "$folder"
 	elif [ -d "$copy" ]; then
 		say "copying the layers of $name ($(du -sh "$copy" | cut -f 1))"
 		folder=$(mktemp -u "${disk[$name]}/$name.XXXXXX")
-		put_folder "$copy" "$folder"
+		restore_directory "$copy" "$folder"
 	else
 		return 0
 	fi
 	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot create $dir/data/$name"
 }
 
-put_missing() {
+restore_missing_files() {
 	local name
 	if [ -d "$from/tls" ] && [ ! -e "$dir/tls" ]; then
-		put_folder "$from/tls" "$dir/tls"
+		restore_directory "$from/tls" "$dir/tls"
 		chown "$(id -un):$(id -gn)" "$dir/tls" "$dir/tls/ca.key"
 	fi
 	for name in "${known[@]}"; do
-		put_disk "$name"
+		restore_disk "$name"
 	done
 }

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# Asks the registry's REST API as the site administrator of DIR/packhouse.env, and prints answers as tables or JSON.
+# A client for the registry's REST API, and the output of responses as tables or JSON. Requests use the site
+# administrator's token from DIR/packhouse.env.
 
 declare -A environment=() # DIR/packhouse.env
-answer=                   # of the last question
-next_page=                # its path; '': there is none
-as_token=                 # of somebody else who asks
+answer=                   # the body of the last response
+next_page=                # the path of its next page, if any
+as_token=                 # a token to use instead of the administrator's
 
 read_environment() {
 	local name value
@@ -17,25 +18,25 @@ read_environment() {
 	done <"$dir/packhouse.env"
 }
 
-setting_of() {
+read_setting() {
 	sed -n "s/^${1//./\\.} = //p" "$dir/packhouse.conf"
 }
 
-# public_url: how people reach the registry
+# public_url: prints the URL at which users reach the registry
 public_url() {
 	local url
-	url=$(setting_of gateway.public_url)
+	url=$(read_setting gateway.public_url)
 	echo "${url:-${environment[PACKHOUSE_URL]}}"
 }
 
-# settle_trust: sets `trust`, options for curl. An operator's certificate is for the name that users know, and may come
-# from a CA that this machine does not know: it is trusted itself.
-settle_trust() {
+# choose_tls_options: sets `trust`, the TLS options for curl. An operator's certificate is issued for the public name,
+# possibly by a CA that this machine does not know, so curl trusts that certificate directly.
+choose_tls_options() {
 	local certificate name port=${environment[PACKHOUSE_URL]##*:}
 	trust=()
 	if [ -n "${environment[PACKHOUSE_CA]}" ]; then
 		trust=(--cacert "${environment[PACKHOUSE_CA]}")
-	elif certificate=$(setting_of gateway.tls_certificate) && [ -n "$certificate" ]; then
+	elif certificate=$(read_setting gateway.tls_certificate) && [ -n "$certificate" ]; then
 		name=$(openssl x509 -in "$certificate" -noout -ext subjectAltName 2>/dev/null |
 			sed -nE 's/^[^:]*DNS:([^,]*).*/\1/p')
 		name=${name/#\*/registry}
@@ -44,13 +45,13 @@ settle_trust() {
 	fi
 }
 
-# ask METHOD PATH [BODY]: sets `answer` and `next_page`; a refusal ends the program. No token among the arguments, which
-# everybody on the machine may read.
-ask() {
+# api_request METHOD PATH [BODY|@FILE]: sets `answer` and `next_page`, or exits on an error response. The token is
+# passed through a file descriptor, because all users of the machine can read command lines.
+api_request() {
 	local url status body=() trust token
 	read_environment
 	url=${environment[PACKHOUSE_URL]}
-	settle_trust
+	choose_tls_options
 	token=${as_token:-${environment[PACKHOUSE_ADMIN_TOKEN]}}
 	[ -n "$token" ] ||
 		die "this host has no administrator token: run this command on the host with the registry's database"
@@ -64,39 +65,39 @@ ask() {
 	answer=${answer%$'\n'*}
 	next_page=$(sed -nE 's/.*<[^>]*\/api\/v3\/([^>]*)>; rel="next".*/\1/p' <<<"${answer##*$'\n'}")
 	answer=${answer%$'\n'*}
-	[[ $status = 2?? ]] || die "$(explain_refusal) ($status)"
+	[[ $status = 2?? ]] || die "$(format_api_error) ($status)"
 }
 
-explain_refusal() {
+format_api_error() {
 	jq -r 'if .errors then [.errors[] | "\(.field // .resource): \(.message // .code)"] | join("; ")
 		else .message end | gsub("\n"; "\\n")' <<<"$answer" 2>/dev/null ||
 		echo "the registry rejected the request"
 }
 
-# ask_all PATH: a list with all its pages
-ask_all() {
+# api_get_all PATH: sets `answer` to the elements of all pages
+api_get_all() {
 	local list='' path=$1
 	[[ $path = *\?* ]] && path+='&per_page=100' || path+='?per_page=100'
 	while [ -n "$path" ]; do
-		ask GET "$path"
+		api_request GET "$path"
 		list+=$answer$'\n'
 		path=$next_page
 	done
 	answer=$(jq -sc add <<<"$list")
 }
 
-# escaped TEXT: for a path
-escaped() {
+# url_encode TEXT
+url_encode() {
 	jq -rn --arg text "$1" '$text | @uri'
 }
 
-# json_of NAME=VALUE…: an object of those that are not empty
-json_of() {
+# json_object NAME=VALUE…: prints an object with the non-empty values
+json_object() {
 	jq -nc '[$ARGS.positional[] | index("=") as $at | {(.[:$at]): .[$at + 1:]} | select(.[] != "")] | add // {}' \
 		--args "$@"
 }
 
-# show_list HEADINGS FILTER: the answer as it is, or what FILTER makes of each element: a list of texts
+# show_list HEADINGS FILTER: prints a table whose rows the jq FILTER selects, or with --json the response
 show_list() {
 	if [ -n "${flag[json]-}" ]; then
 		printable <<<"$answer"
@@ -105,11 +106,11 @@ show_list() {
 	{
 		tr ' ' '\t' <<<"$1"
 		jq -r ".[] | $2 | map(. // \"\" | tostring) | @tsv" <<<"$answer"
-	} | align
+	} | align_columns
 }
 
-# align: columns that are separated by tabs, as wide as they have to be
-align() {
+# align_columns: pads tab-separated columns to equal widths
+align_columns() {
 	printable | awk -F '\t' '
 		{
 			for (i = 1; i <= NF; i++) {
@@ -130,7 +131,7 @@ align() {
 		}'
 }
 
-# show_done TEXT…: what was done, or the answer for programs
+# show_done TEXT…: prints the text, or with --json the response
 show_done() {
 	if [ -n "${flag[json]-}" ]; then
 		echo "${answer:-null}"
