@@ -1,4 +1,4 @@
-# Alerts for Prometheus, which a PrometheusRule of the chart contains. Each has a section in deploy/docs/alerts.md.
+# Prometheus alerting rules. The chart installs them as a PrometheusRule. Each has a runbook in deploy/docs/alerts.md.
 groups:
 - name: packhouse
   rules:
@@ -7,8 +7,8 @@ groups:
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "No gateway of Packhouse answers Prometheus"
-      runbook: "Do gateways run, and does Prometheus reach them? `packhouse status`, or `kubectl get pods`"
+      summary: "Prometheus cannot scrape any Packhouse gateway"
+      runbook: "Check that the gateways are running (`packhouse status` or `kubectl get pods`) and that Prometheus can reach them"
       manual: "alerts.md#packhousegone"
   - alert: PackhouseKeeperGone
     expr: >-
@@ -17,24 +17,24 @@ groups:
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "No keeper looks after the copies in {{ $labels.namespace }}"
-      runbook: "Start the keeper: `packhouse up`, or look at its pod. Pushes and pulls go on, but no missing copy is made"
+      summary: "No keeper is available in {{ $labels.namespace }}"
+      runbook: "Start the keeper with `packhouse up`, or check its pod. Pushes and pulls continue, but repair and garbage collection have stopped"
       manual: "alerts.md#packhousekeepergone"
   - alert: PackhouseDatabaseFails
     expr: sum by (namespace) (rate(packhouse_process_database_failures_total[5m])) > 0
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "PostgreSQL does not answer the pods in {{ $labels.namespace }}"
-      runbook: "Look at PostgreSQL: does it run, has it room, does it allow enough connections?"
+      summary: "PostgreSQL queries are failing in {{ $labels.namespace }}"
+      runbook: "Check that PostgreSQL is running, has free disk space, and has not reached its connection limit"
       manual: "alerts.md#packhousedatabasefails"
   - alert: PackhouseDatabaseNotAdopted
     expr: min by (namespace) (packhouse_keeper_adopted) == 0
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "Pushes wait until somebody confirms the database in {{ $labels.namespace }}"
-      runbook: "It was restored, or a standby took over that may lack something. If you want to go on with it: `packhouse-metadb adopt`"
+      summary: "Pushes are rejected in {{ $labels.namespace }} until the database is adopted"
+      runbook: "The database was restored, or a promoted standby may lack recent commits. To continue with this database, run `packhouse adopt`"
       manual: "alerts.md#packhousedatabasenotadopted"
   - alert: PackhouseRequestsFail
     expr: >-
@@ -43,8 +43,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $value | humanize }} requests a second fail in {{ $labels.namespace }}"
-      runbook: "Lines with status=5 in the gateways' logs say why"
+      summary: "{{ $value | humanize }} requests per second are failing in {{ $labels.namespace }}"
+      runbook: "Search the gateway logs for status=5 to find the failed requests and their causes"
       manual: "alerts.md#packhouserequestsfail"
   - alert: PackhouseEventLoopBlocked
     expr: >-
@@ -61,40 +61,40 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "A storage daemon is silent in {{ $labels.namespace }}"
-      runbook: "Start it, or replace its disk. Nothing fails yet"
+      summary: "A storage daemon is unreachable in {{ $labels.namespace }}"
+      runbook: "Start the daemon, or replace its disk. With three replicas, no requests fail yet"
       manual: "alerts.md#packhousedaemonaway"
   - alert: PackhouseDaemonsAway
     expr: max by (namespace) (packhouse_keeper_nodes - packhouse_keeper_nodes_alive) > 1
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $value }} storage daemons are silent in {{ $labels.namespace }}"
-      runbook: "Start them at once: pushes fail, and some layers may not be found"
+      summary: "{{ $value }} storage daemons are unreachable in {{ $labels.namespace }}"
+      runbook: "Start the daemons immediately. Pushes fail, and some layers may be unavailable"
       manual: "alerts.md#packhousedaemonsaway"
   - alert: PackhouseDaemonOut
     expr: max by (namespace, why) (packhouse_keeper_out_held) == 1
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: "A storage daemon is silent for long in {{ $labels.namespace }}, and its copies are not made anew: {{ $labels.why }}"
-      runbook: "Bring its disk back, replace it, or give it up: `packhouse-metadb nodes out NAME`"
+      summary: "The replicas of an unreachable storage daemon are not being rebuilt in {{ $labels.namespace }}: {{ $labels.why }}"
+      runbook: "Bring the disk back, replace it, or mark it out with `packhouse nodes out NAME`"
       manual: "alerts.md#packhousedaemonout"
   - alert: PackhouseCopiesMissing
     expr: max by (namespace) (packhouse_keeper_partitions_lacking) > 0
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: "{{ $value }} partitions lack copies in {{ $labels.namespace }}"
-      runbook: "They are made by themselves. If it lasts, a storage daemon is away, or disks are full: `packhouse-metadb nodes`"
+      summary: "{{ $value }} partitions are under-replicated in {{ $labels.namespace }}"
+      runbook: "Repair is automatic. If it makes no progress, run `packhouse nodes` and look for an unreachable daemon or a full disk"
       manual: "alerts.md#packhousecopiesmissing"
   - alert: PackhouseTransactionStuck
     expr: max by (namespace, why) (packhouse_keeper_moves_stuck) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: "A write transaction does not end in {{ $labels.namespace }}: {{ $labels.why }}"
-      runbook: "End it with pg_terminate_backend(): until then no repair is finished"
+      summary: "A long-running write transaction is blocking repair in {{ $labels.namespace }}: {{ $labels.why }}"
+      runbook: "End the transaction with pg_terminate_backend(). Repair and rebalancing cannot complete while it is open"
       manual: "alerts.md#packhousetransactionstuck"
   - alert: PackhouseRolloutBlocked
     expr: max by (namespace) (packhouse_keeper_rollout_blocked) == 1
@@ -102,36 +102,36 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The keeper cannot update the storage pods in {{ $labels.namespace }}"
-      runbook: "The keeper's log names the storage pod that is not ready, or the error of the Kubernetes API"
+      runbook: "The keeper's log names the storage pod that is not ready, or shows the error from the Kubernetes API"
       manual: "alerts.md#packhouserolloutblocked"
   - alert: PackhouseForgeFails
     expr: max by (namespace, why) (packhouse_keeper_forge_failed) == 1
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: "A GitHub, GitLab or Gitea cannot be read in {{ $labels.namespace }}: {{ $labels.why }}"
-      runbook: "Is it up, has its token expired? Until it is read, nobody loses here what they have lost there"
+      summary: "Forge sync cannot read from GitHub, GitLab or Gitea in {{ $labels.namespace }}: {{ $labels.why }}"
+      runbook: "Check that the server is up and that the token has not expired. Until the sync succeeds, users who lost access on that server keep it in Packhouse"
       manual: "alerts.md#packhouseforgefails"
   - alert: PackhouseForgeHeld
     expr: max by (namespace, why) (packhouse_keeper_forge_held) == 1
     labels: {severity: warning}
     annotations:
-      summary: "Too much would be taken away at once in {{ $labels.namespace }}: {{ $labels.why }}"
-      runbook: "`packhouse sync --forges --dry-run` says who would lose what, and how to confirm it"
+      summary: "Forge sync is waiting for confirmation of a mass removal in {{ $labels.namespace }}: {{ $labels.why }}"
+      runbook: "Run `packhouse sync --forges --dry-run` to see the pending removals and how to confirm them"
       manual: "alerts.md#packhouseforgeheld"
   - alert: PackhouseLayersLost
     expr: sum by (namespace) (increase(packhouse_keeper_blobs_lost_total[1h])) > 0
     labels: {severity: critical}
     annotations:
-      summary: "Layers have no good copy any more in {{ $labels.namespace }}"
-      runbook: "`packhouse-metadb check` says of which images: push these again"
+      summary: "Layers have no intact replica in {{ $labels.namespace }}"
+      runbook: "Run `packhouse check` to count the lost layers, and push the affected images again"
       manual: "alerts.md#packhouselayerslost"
   - alert: PackhouseDataDamaged
     expr: increase(packhouse_storage_bad_copies_found_total[1d]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "Stored data was damaged on the disk of {{ $labels.namespace }}/{{ $labels.pod }}"
-      runbook: "It is repaired from another copy. If it happens again, replace the disk"
+      summary: "Corrupt data was found on the disk of {{ $labels.namespace }}/{{ $labels.pod }}"
+      runbook: "The data is repaired from another replica. If this happens again, replace the disk"
       manual: "alerts.md#packhousedatadamaged"
   - alert: PackhouseDiskFull
     expr: packhouse_storage_full == 1
@@ -139,7 +139,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} is full"
-      runbook: "Pushes fail: add a disk, or delete what nobody needs"
+      runbook: "Add a disk, or delete and purge unused images. Pushes fail if too few other disks have free space"
       manual: "alerts.md#packhousediskfull"
   - alert: PackhouseDiskFullSoon
     expr: predict_linear(packhouse_storage_room_bytes[6h], 3 * 86400) < 0 and packhouse_storage_full == 0
@@ -147,28 +147,28 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} will be full within three days"
-      runbook: "Add a disk, or delete what nobody needs, while there is time"
+      runbook: "Add a disk, or delete and purge unused images"
       manual: "alerts.md#packhousediskfullsoon"
   - alert: PackhouseDiskFails
     expr: packhouse_storage_poisoned == 1
     labels: {severity: critical}
     annotations:
       summary: "A write to the disk of {{ $labels.namespace }}/{{ $labels.pod }} has failed"
-      runbook: "Look at the kernel's log, and restart the storage daemon. If it comes back, replace the disk"
+      runbook: "Check the kernel log, and restart the storage daemon. If the error recurs, replace the disk"
       manual: "alerts.md#packhousediskfails"
   - alert: PackhouseModeOn
     expr: max by (namespace) (packhouse_keeper_mode) > 0
     for: 1d
     labels: {severity: warning}
     annotations:
-      summary: "Nobody can push in {{ $labels.namespace }}: read-only or maintenance mode has been on for a day"
-      runbook: "If somebody forgot it, a site administrator ends it at /admin"
+      summary: "Read-only or maintenance mode has been on for a day in {{ $labels.namespace }}"
+      runbook: "Pushes are rejected. If the mode is no longer needed, a site administrator can switch it off at /admin"
       manual: "alerts.md#packhousemodeon"
   - alert: PackhouseCertificateEnds
     expr: min by (namespace) (0 < packhouse_gateway_tls_certificate_end_seconds) < time() + 14 * 86400
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: "The certificate of {{ $labels.namespace }} ends on {{ $value | humanizeTimestamp }}"
-      runbook: "Put new files in its place: gateways read them by themselves. That of --tls is renewed by `packhouse up`"
+      summary: "The TLS certificate in {{ $labels.namespace }} expires on {{ $value | humanizeTimestamp }}"
+      runbook: "Replace the certificate files, which the gateways reload automatically. To renew a certificate generated by --tls, run `packhouse up`"
       manual: "alerts.md#packhousecertificateends"

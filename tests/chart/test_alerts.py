@@ -101,14 +101,14 @@ def test_each_alert_comes_when_it_should_and_alone(tmp_path):
 
 # By which alert's trouble each text of the dashboard's first panel is tried.
 SHOWN = {
-    "no gateway answers": "PackhouseGone",
-    "no keeper answers": "PackhouseKeeperGone",
-    "PostgreSQL does not answer": "PackhouseDatabaseFails",
-    "database waits for adopt": "PackhouseDatabaseNotAdopted",
-    "storage daemon is silent": "PackhouseDaemonAway",
-    "a disk is full": "PackhouseDiskFull",
-    "a disk fails": "PackhouseDiskFails",
-    "layers lost today": "PackhouseLayersLost",
+    "no gateway reachable": "PackhouseGone",
+    "no keeper reachable": "PackhouseKeeperGone",
+    "PostgreSQL queries failing": "PackhouseDatabaseFails",
+    "database not adopted": "PackhouseDatabaseNotAdopted",
+    "storage daemon unreachable": "PackhouseDaemonAway",
+    "disk full": "PackhouseDiskFull",
+    "disk write failed": "PackhouseDiskFails",
+    "layers lost in the last day": "PackhouseLayersLost",
 }
 
 
@@ -144,5 +144,5 @@ def test_the_manual_has_a_section_for_each_alert():
     for name, rule in ALERTS.items():
         assert rule["annotations"]["runbook"]
         assert rule["annotations"]["manual"] == f"alerts.md#{name.lower()}"
-        told = "- **See:**" in sections[name] and "- **Do:**" in sections[name]
+        told = "- **Diagnosis:**" in sections[name] and "- **Resolution:**" in sections[name]
         assert told or re.search(r"\(#packhouse\w+\)", sections[name]), name
