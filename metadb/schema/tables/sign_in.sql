@@ -23,7 +23,7 @@ CREATE TABLE issuer (
 -- gateway (gateway/oidc/oidc_accounts.h); 'null': an account must have been linked.
 --
 -- links: '' nobody; 'email' who has the address that the issuer has verified; 'subject' who has the login that is the
--- subject. Set by site admins for each issuer; deploy/docs/tokens.md tells the rule.
+-- subject. Set by site admins for each issuer; see deploy/docs/single-sign-on.md.
 CREATE TABLE issuer_sign_in (
 	issuer_id bigint PRIMARY KEY REFERENCES issuer,
 	client_id text COLLATE "C" NOT NULL CHECK (length(client_id) BETWEEN 1 AND 1024),
