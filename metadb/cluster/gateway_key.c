@@ -47,8 +47,8 @@ static void choose(struct gateway_key *g)
 			g->told = pair;
 			g->from_next = true;
 		} else if (!g->stuck) {
-			log_warn("this gateway's key is old, and a new one cannot be written "
-				 "beside it: replace the file",
+			log_warn("this gateway's key is due for rotation, but cluster.key_file "
+				 "cannot be rewritten; replace the file manually",
 				 "file=\"%s\" err=\"%s\"", g->file, err_text(rc));
 		}
 		g->stuck = rc < 0;
@@ -76,13 +76,13 @@ static void use(struct gateway_key *g)
 	int rc = g->from_next ? zkeys_advance(g->file) : 0;
 
 	if (rc < 0 && rc != -ENOENT) { /* another worker was faster */
-		log_error("this gateway keeps its old key", "file=\"%s\" err=\"%s\"", g->file,
-			  err_text(rc));
+		log_error("cannot rotate this gateway's key; the old key remains in use",
+			  "file=\"%s\" err=\"%s\"", g->file, err_text(rc));
 		return;
 	}
 	zkeys_use(&g->told);
 	g->state = KNOWN;
-	log_info("this gateway has a new key", NULL);
+	log_info("gateway key rotated", NULL);
 }
 
 static int take(void *arg, struct pg_rows *rows)
@@ -99,8 +99,8 @@ static int take(void *arg, struct pg_rows *rows)
 		return 0;
 	}
 	if (state == REVOKED && g->state != REVOKED)
-		log_error("this gateway's key was revoked: remove the file cluster.key_file, "
-			  "and it gets another one",
+		log_error("this gateway's key was revoked; delete cluster.key_file so that the "
+			  "gateway generates a new key",
 			  NULL);
 	g->state = state;
 	if (state != OLD || g->stuck)
@@ -117,7 +117,7 @@ static int64_t pause_ms(void *arg)
 
 /* The statement may write, but doing it twice is doing it once, as pollers want it. */
 static const struct poller_kind kind = {
-	.what = "the gateway's key to be known",
+	.what = "registration of the gateway's key",
 	.count = 1,
 	.bind = bind,
 	.take = take,

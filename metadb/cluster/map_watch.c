@@ -91,7 +91,8 @@ static void read_nodes(struct cluster_view *v, struct pg_rows *r)
 		copy_text(n->control, sizeof(n->control), pg_text(r, i, 5));
 		copy_text(n->bulk, sizeof(n->bulk), pg_text(r, i, 6));
 		if (!pg_null(r, i, 7) && peer_key_parse(pg_text(r, i, 7), &n->key) < 0)
-			log_error("a storage daemon's key cannot be read", "node=%u", n->id);
+			log_error("cannot parse a storage daemon's public key", "node=%u",
+				  n->id);
 		n->counts = pg_bool(r, i, 8);
 		v->node_count++;
 	}
@@ -104,10 +105,10 @@ static int read_map(struct cluster_view *v, struct pg_rows *r)
 	int rc = map_decode(parts.data, parts.len, epoch, &v->map);
 
 	if (rc < 0)
-		log_error("the cluster map cannot be read", "epoch=%lld", (long long)epoch);
+		log_error("cannot load the cluster map", "epoch=%lld", (long long)epoch);
 	else
-		log_info("cluster map", "epoch=%lld replicas=%u nodes=%zu", (long long)epoch,
-			 v->map.replicas, v->node_count);
+		log_info("cluster map loaded", "epoch=%lld replicas=%u nodes=%zu",
+			 (long long)epoch, v->map.replicas, v->node_count);
 	return rc;
 }
 

@@ -44,9 +44,10 @@ const char *layout_held_by(const struct layout *l, const struct plan *p, char te
 	if (l->old == NULL && l->writer == NULL)
 		return p->why_not;
 	if (l->old != NULL)
-		snprintf(text, HELD_MAX, "%s runs an older version", l->old);
+		snprintf(text, HELD_MAX, "%s runs an older release", l->old);
 	else
-		snprintf(text, HELD_MAX, "a write transaction does not end: %s", l->writer);
+		snprintf(text, HELD_MAX, "a long-running write transaction is still open: %s",
+			 l->writer);
 	return text;
 }
 
@@ -72,8 +73,8 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 		struct layout_node *n = node[i];
 
 		if (!n->heard && change->state == NODE_DRAINING && n->state != NODE_OUT) {
-			*why = "its daemon is silent, so nothing can be fetched from it. "
-			       "If the disk is lost, it has to be `out` first";
+			*why = "cannot drain an unreachable storage daemon (if its disk is "
+			       "lost, run `nodes out` first)";
 			*which = n;
 			return ERR_CONFLICT;
 		}

@@ -32,7 +32,8 @@ static int step(struct plan_input *in, struct plan_node *node, struct cluster_ma
 	out->move_count = 0;
 	out->left = places + p.move_count + p.left;
 	if (more && p.why_not == NULL && p.hosts < in->replicas)
-		out->why_not = "there are fewer hosts than copies, so some would fail together";
+		out->why_not = "there are fewer hosts than replicas, so some replicas would "
+			       "share a host";
 	if (out->why_not == NULL) {
 		rc = plan_table(in, p.moves, p.move_count, table->epoch, &next);
 		fill(in, node, &p);
@@ -40,7 +41,8 @@ static int step(struct plan_input *in, struct plan_node *node, struct cluster_ma
 		*table = next;
 	}
 	if (rc == ERR_CONFLICT) {
-		out->why_not = "other copies must move first: try again when they have";
+		out->why_not = "other replicas must be moved first; try again when rebalancing "
+			       "has finished";
 		rc = 0;
 	}
 	plan_free(&p);

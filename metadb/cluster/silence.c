@@ -42,8 +42,8 @@ static const char *several_hosts(const struct layout *l, const bool *missing,
 		if (missing[i] && !on_one_host(first, &l->node[i]))
 			return strcmp(first->zone, l->node[i].zone) == 0 &&
 					       is_whole_zone(l, missing, first->zone)
-				       ? "its whole zone is silent"
-				       : "others are missing that are not on its host";
+				       ? "its entire zone is unreachable"
+				       : "storage daemons on other hosts are also unreachable";
 	return NULL;
 }
 
@@ -59,8 +59,9 @@ static const char *too_large(const struct layout *l, const bool *missing)
 		gone += missing[i] ? (double)l->node[i].bytes : 0;
 		all += (double)l->node[i].bytes;
 	}
-	return count > 1 && gone * 4 > all ? "more than a quarter of all storage is missing"
-					   : NULL;
+	return count > 1 && gone * 4 > all
+		       ? "more than a quarter of the storage capacity is unreachable"
+		       : NULL;
 }
 
 /* Can the others take its copies? */
@@ -89,7 +90,7 @@ static int find_room(const struct layout *l, const bool *missing, struct arena *
 	if (rc == 0 && then.why_not != NULL)
 		*why_not = then.why_not;
 	else if (rc == 0 && then.hosts < l->replicas && then.hosts < now.hosts)
-		*why_not = "there would be fewer hosts than copies";
+		*why_not = "fewer hosts than replicas would remain";
 	if (rc == 0)
 		plan_free(&then);
 	plan_free(&now);
@@ -98,10 +99,10 @@ static int find_room(const struct layout *l, const bool *missing, struct arena *
 
 static const char *paused(const struct layout *l)
 {
-	return l->out_paused	? "an operator has paused that"
-	       : l->paused	? "an operator has paused all moves"
+	return l->out_paused	? "an operator has paused automatic marking out"
+	       : l->paused	? "an operator has paused rebalancing"
 	       : l->mode != 0	? "the registry is in read-only or maintenance mode"
-	       : l->old != NULL ? "an older version runs somewhere"
+	       : l->old != NULL ? "some processes still run an older release"
 				: NULL;
 }
 
@@ -138,7 +139,8 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 	if (out->held_by == NULL)
 		rc = find_room(l, missing, a, &out->held_by);
 	if (out->held_by == NULL && !counted)
-		out->held_by = "no keeper has heard most of the others for so long";
+		out->held_by = "no keeper has been in contact with a majority of the other "
+			       "daemons for all of keeper.out_after";
 	if (out->held_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

@@ -13,7 +13,7 @@ bool metadb_up(const struct metadb *db, FILE *why)
 		return true;
 	if (why != NULL)
 		fprintf(why,
-			"the database has schema %d, this program needs %d: "
+			"the database has schema version %d, but this program needs %d; run "
 			"`packhouse-metadb migrate`\n",
 			db->schema_seen, db->schema_needed);
 	return false;

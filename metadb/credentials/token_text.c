@@ -53,7 +53,7 @@ void token_make(char text[TOKEN_TEXT_LEN + 1])
 	memcpy(text, TOKEN_PREFIX, TOKEN_PREFIX_LEN);
 	while (at < BODY_LEN) {
 		if (RAND_bytes(random, sizeof(random)) != 1)
-			fatal("no random bytes for a token");
+			fatal("cannot generate random bytes for a token");
 		for (size_t i = 0; i < sizeof(random) && at < BODY_LEN; i++)
 			if (random[i] < 4 * 62)
 				text[at++] = ALPHABET[random[i] % 62];

@@ -45,7 +45,7 @@ void keeper_lease_begin(struct keeper_lease *lease, const char *address)
 
 	if (getrandom(&lease->incarnation, sizeof(lease->incarnation), 0) !=
 	    sizeof(lease->incarnation))
-		fatal("getrandom did not answer");
+		fatal("getrandom failed");
 	if (read_boot(boot) && read_network(network))
 		snprintf(lease->endpoint, sizeof(lease->endpoint), "%s %s %s", boot, network,
 			 address);

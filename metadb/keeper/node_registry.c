@@ -102,7 +102,8 @@ static void answer(struct node_registry *r, const struct zpeer *peer, uint64_t i
 	msg.head = frame_encode_reply(a, &reply, &msg.head_len);
 	rc = zsock_send(r->sock, &msg);
 	if (rc < 0) /* it asks again in a second */
-		log_debug("answer to a daemon not sent", "err=\"%s\"", err_text(rc));
+		log_debug("cannot send a response to a storage daemon", "err=\"%s\"",
+			  err_text(rc));
 	arena_free(a);
 }
 
@@ -110,10 +111,11 @@ static void note_refusal(struct daemon_entry *e, int rc)
 {
 	metric_inc(M_KEEPER_REFUSED);
 	if (e->refused != rc)
-		log_error("storage daemon refused", "name=%s uuid=%s why=\"%s\"",
+		log_error("storage daemon rejected", "name=%s uuid=%s why=\"%s\"",
 			  e->notice.name, e->notice.uuid,
-			  rc == ERR_CONFLICT ? "another live disk has this name"
-					     : "this disk was retired");
+			  rc == ERR_CONFLICT
+				  ? "another active disk has this name"
+				  : "this disk was removed from the cluster or replaced");
 	e->refused = rc;
 }
 
@@ -164,7 +166,7 @@ static void await_compare_all(struct daemon_entry *e)
 	size_t parts = cluster_parts(&k->cluster, a, e->id, &part);
 
 	if (parts > 0 && await_partitions_due(k->db, part, parts, 0, false) == 0) {
-		log_warn("a daemon may lack chunks: its partitions are compared",
+		log_warn("a storage daemon may be missing chunks; partition checks scheduled",
 			 "node=%u name=%s bad=%llu", e->id, e->notice.name,
 			 (unsigned long long)bad);
 		e->bad_compared = bad;
@@ -294,7 +296,7 @@ static struct daemon_entry *entry_of(struct node_registry *r, const char *uuid)
 		if (strcmp(r->entry[i]->heard.uuid, uuid) == 0)
 			return r->entry[i];
 	if (r->count == DAEMONS_MAX) {
-		log_error("more storage daemons than there may be", "limit=%d", DAEMONS_MAX);
+		log_error("too many storage daemons", "limit=%d", DAEMONS_MAX);
 		return NULL;
 	}
 	e = xcalloc(1, sizeof(*e));
@@ -354,7 +356,8 @@ static bool is_copy(struct daemon_entry *e, const struct wire_announce *m)
 		return false;
 	metric_inc(M_KEEPER_REFUSED);
 	if (e->copy != m->incarnation) {
-		log_error("two daemons run on copies of one disk: the younger is refused",
+		log_error("two storage daemons are running on clones of the same disk; "
+			  "rejecting the one that started later",
 			  "name=%s uuid=%s control=%s refused=%s", m->name, m->uuid,
 			  e->heard.control, m->control);
 		e->copy_since_ms = clock_now_ms();
@@ -389,7 +392,7 @@ static void refuse_stranger(struct node_registry *r, const struct zpeer *peer,
 
 	metric_inc(M_KEEPER_REFUSED);
 	if (log_ratelimit_allow(&limit, &suppressed))
-		log_warn("a storage daemon's key is not known, and it does not have this "
+		log_warn("rejected a storage daemon with an unknown key and without this "
 			 "keeper's cluster.token",
 			 "name=%s uuid=%s control=%s suppressed=%u", req->announce.name,
 			 req->announce.uuid, req->announce.control, suppressed);
@@ -417,7 +420,8 @@ static void take(struct node_registry *r, const struct zpeer *peer, const struct
 		/* It gets no row, and our uuid, by which it sees that it belongs to another
 		 * cluster. */
 		metric_inc(M_KEEPER_REFUSED);
-		log_debug("disk of another cluster", "name=%s uuid=%s", m->name, m->uuid);
+		log_debug("storage daemon belongs to another cluster", "name=%s uuid=%s",
+			  m->name, m->uuid);
 		answer(r, peer, req->id, 0, NULL, 0);
 		return;
 	}
@@ -471,11 +475,11 @@ static int open_for_all(struct node_registry *r)
 		return 0;
 	rc = zsock_router_add_open(r->sock, address, bound);
 	if (rc < 0)
-		log_error("cannot listen for storage daemons without keys",
+		log_error("cannot listen for storage daemons that have no cluster keys",
 			  "address=%s err=\"%s\"", address, err_text(rc));
 	else
-		log_warn("listening for storage daemons without keys, too", "address=%s",
-			 bound);
+		log_warn("also listening for storage daemons that have no cluster keys",
+			 "address=%s", bound);
 	return rc;
 }
 
@@ -498,8 +502,8 @@ int node_registry_open(struct keeper *k, struct node_registry **out)
 	}
 	log_info("listening for storage daemons", "address=%s", zsock_endpoint(r->sock));
 	if (!k->keyed && !address_is_loopback(settings()->keeper_bind))
-		log_warn("anybody who reaches this address may pass for a storage daemon; see "
-			 "\"Keys\" in the manual",
+		log_warn("cluster keys are not enabled, so any client that can reach this "
+			 "address can impersonate a storage daemon; see keys.md in the manual",
 			 "address=%s", settings()->keeper_bind);
 	rc = k->keyed ? open_for_all(r) : 0;
 	if (rc < 0)

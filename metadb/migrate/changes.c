@@ -50,7 +50,7 @@ int read_state(struct session *s, struct database_state *out)
 	memset(missing, 1, sizeof(missing));
 	if (out->is_new)
 		return 0;
-	rows = session_rows(s, "reading the schema's version",
+	rows = session_rows(s, "reading the schema version",
 			    "SELECT abs(version) FROM schema_version", NULL);
 	if (rows == NULL)
 		return session_error(s);
@@ -63,7 +63,7 @@ int check_age(const struct database_state *d)
 {
 	if (d->is_new || d->version >= SCHEMA_OLDEST)
 		return 0;
-	log_error("this database is older than the first release: it cannot be migrated",
+	log_error("cannot migrate a database that predates the first release",
 		  "has=%d oldest=%d", d->version, SCHEMA_OLDEST);
 	return ERR_PROTOCOL;
 }

@@ -71,7 +71,7 @@ static void add_grants(struct texts *t, struct session *s)
 		return;
 	role = PQescapeLiteral(s->pg, s->serving_role, strlen(s->serving_role));
 	if (role == NULL)
-		fatal("database.serving_role is no text: %s", PQerrorMessage(s->pg));
+		fatal("database.serving_role is not a valid string: %s", PQerrorMessage(s->pg));
 	add_own(t, xasprintf("SELECT role_serve(%s)", role));
 	PQfreemem(role);
 }
@@ -98,7 +98,7 @@ static int make_new(struct session *s)
 	add_own(&t, part_note(&part_functions));
 	add_own(&t, part_note(&part_triggers));
 	add_grants(&t, s);
-	return run_texts(s, "a new database", &t);
+	return run_texts(s, "creating the schema", &t);
 }
 
 /* Calls fn for each statement of a text in which they end with a line. */
@@ -201,7 +201,7 @@ static void log_need(void *arg, const char *text)
 	char quoted[1024];
 
 	(void)arg;
-	log_error("the database cannot be migrated", "text=%s",
+	log_error("cannot migrate the database", "text=%s",
 		  log_quote(quoted, sizeof(quoted), text, strlen(text)));
 }
 
@@ -239,7 +239,7 @@ static int migrate(struct session *s)
 		rc = put_settings(s);
 	if (rc == 0)
 		rc = run_changes(s, &d, true);
-	return rc < 0 ? rc : run_short(s, "the numbers", FINISH_SQL);
+	return rc < 0 ? rc : run_short(s, "recording the schema version", FINISH_SQL);
 }
 
 int schema_wait(const char *url, int64_t wait_ms)

@@ -27,7 +27,7 @@ static const char needs_sql[] =
 
 int each_need(struct session *s, void (*say)(void *arg, const char *text), void *arg)
 {
-	PGresult *rows = session_rows(s, "what is missing", needs_sql, NULL);
+	PGresult *rows = session_rows(s, "checking the requirements", needs_sql, NULL);
 	int count;
 
 	if (rows == NULL)

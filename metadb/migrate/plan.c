@@ -36,9 +36,8 @@ static int print_change(struct session *s, const struct schema_change *c, FILE *
 	print_title(c, out);
 	if (PQgetvalue(rows, 0, 0)[0] != '\0')
 		fprintf(out, "    %s %s\n",
-			schema_change_kind(c) == CHANGE_PLAIN
-				? "holds up, for a moment, who uses"
-				: "nobody waits while it works on",
+			schema_change_kind(c) == CHANGE_PLAIN ? "briefly blocks queries on"
+							      : "does not block queries on",
 			PQgetvalue(rows, 0, 0));
 	PQclear(rows);
 	return 0;
@@ -72,7 +71,7 @@ static int print_part(struct session *s, const struct schema_part *p, FILE *out)
 	rc = PQgetvalue(rows, 0, 0)[0] == 't' ? 0 : part_is_ours(s, p);
 	PQclear(rows);
 	if (rc == 0)
-		fprintf(out, "%s: replaced by this program's\n", p->name);
+		fprintf(out, "%s: will be replaced with this release's definitions\n", p->name);
 	return rc < 0 ? rc : !rc;
 }
 
@@ -91,11 +90,14 @@ static int print_grants(struct session *s, FILE *out)
 	count = PQgetvalue(rows, 0, 0)[0] == 't';
 	PQclear(rows);
 	if (count == 0) {
-		fprintf(out, "role %s: gets what gateways and keepers need\n", s->serving_role);
+		fprintf(out,
+			"role %s: will be granted the privileges that gateways and keepers "
+			"need\n",
+			s->serving_role);
 		return 1;
 	}
-	rows = session_rows(s, "the rights of database.serving_role", "SELECT role_lacks($1)",
-			    s->serving_role);
+	rows = session_rows(s, "checking the privileges of database.serving_role",
+			    "SELECT role_lacks($1)", s->serving_role);
 	if (rows == NULL)
 		return session_error(s);
 	count = PQntuples(rows);
@@ -118,9 +120,9 @@ static int print_needs(struct session *s, int count, FILE *out)
 	if (rc < 0)
 		return rc;
 	if (!server_tells_position(s))
-		fprintf(out, "note: this server does not tell its position in the write-ahead "
-			     "log. That a backup was restored is only seen if layers were "
-			     "pushed since\n");
+		fprintf(out, "note: this server does not report its write-ahead log position, "
+			     "so a restore from backup is detected only if layers were pushed "
+			     "after the backup\n");
 	return rc == 0 ? 0 : ERR_PROTOCOL;
 }
 
@@ -131,10 +133,11 @@ static int print_plan(struct session *s, const struct database_state *d, FILE *o
 	int count = 0;
 
 	if (d->is_new) {
-		fprintf(out, "the database is empty: all tables are made\n");
+		fprintf(out, "the database is empty: all tables will be created\n");
 		return 1;
 	}
-	fprintf(out, "the database has schema %d, this program's is %d\n", d->version, newest);
+	fprintf(out, "the database has schema version %d; this program has version %d\n",
+		d->version, newest);
 	if (d->version <= newest) {
 		int did[] = {print_changes(s, d, false, out),
 			     print_part(s, &part_functions, out),

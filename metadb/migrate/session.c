@@ -187,14 +187,14 @@ static int wait_for_others(const char *what, int64_t *since)
 {
 	if (*since == 0) {
 		*since = clock_now_ms();
-		log_warn("migration waits",
-			 "at=\"%s\" text=\"another transaction, such as a backup, has a table "
-			 "that it changes\"",
+		log_warn("migration is waiting for a lock",
+			 "at=\"%s\" text=\"another transaction, such as a backup, has locked a "
+			 "table that the migration changes\"",
 			 what);
 	} else if (clock_now_ms() - *since > PATIENCE_MS) {
 		log_error("migration failed",
-			  "at=\"%s\" text=\"another transaction has had a table for ten "
-			  "minutes: migrate again when it has ended\"",
+			  "at=\"%s\" text=\"another transaction has locked a table for ten "
+			  "minutes; run the migration again after that transaction ends\"",
 			  what);
 		return ERR_UNAVAILABLE;
 	}

@@ -89,8 +89,8 @@ static void take_rows(struct batch_query *f)
 		struct batch_item *item;
 
 		if (ord < 1 || ord > (int64_t)f->count) {
-			log_error("lookup answered out of range", "what=\"%s\"",
-				  f->batch->kind->what);
+			log_error("batched lookup returned a row number that is out of range",
+				  "what=\"%s\"", f->batch->kind->what);
 			continue;
 		}
 		item = f->item[ord - 1];

@@ -153,7 +153,7 @@ static const char *reason(struct pg_conn *c, char *buf, size_t size)
 {
 	size_t len;
 
-	snprintf(buf, size, "%s", c->pg == NULL ? "no memory" : PQerrorMessage(c->pg));
+	snprintf(buf, size, "%s", c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
 	len = strlen(buf);
 	while (len > 0 && buf[len - 1] == '\n')
 		buf[--len] = '\0';
@@ -213,8 +213,8 @@ static void on_timer(void *arg)
 	on_socket(c, WATCH_READ);
 	if (c->state != BUSY || timer_running(&c->timer))
 		return;
-	log_warn("PostgreSQL did not answer in time", "statement=\"%.60s\"", c->work->label);
-	pg_conn_abort(c, "no answer in time");
+	log_warn("PostgreSQL did not respond in time", "statement=\"%.60s\"", c->work->label);
+	pg_conn_abort(c, "timed out waiting for a response");
 }
 
 /* ---- errors and warnings ---- */
@@ -247,7 +247,7 @@ static void on_notice(void *arg, const PGresult *res)
 	/* The message is translated; its place in the source is not. */
 	if (field_is(res, PG_DIAG_SOURCE_FILE, "syncrep.c"))
 		c->not_replicated = true;
-	log_warn("PostgreSQL warns", "text=%s",
+	log_warn("warning from PostgreSQL", "text=%s",
 		 log_quote(quoted, sizeof(quoted), text == NULL ? "" : text,
 			   text == NULL ? 0 : strlen(text)));
 }
@@ -508,5 +508,5 @@ static void on_socket(void *arg, int ready)
 	if (PQstatus(c->pg) == CONNECTION_BAD || (c->state == BUSY && c->fatal))
 		lost(c);
 	else if (c->state == IDLE && c->read_only)
-		pg_conn_abort(c, "the server is a standby: it takes no writes");
+		pg_conn_abort(c, "the server is a read-only standby");
 }

@@ -65,7 +65,8 @@ static void failed(struct pg_connect *c)
 {
 	char text[400];
 
-	snprintf(text, sizeof(text), "%s", c->pg == NULL ? "no memory" : PQerrorMessage(c->pg));
+	snprintf(text, sizeof(text), "%s",
+		 c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
 	text[strcspn(text, "\n")] = '\0';
 	note(c, text);
 	drop(c);
@@ -171,11 +172,11 @@ static void try_next(struct pg_connect *c)
 			watch_for(c, WATCH_WRITE);
 			return;
 		}
-		note(c, c->pg == NULL ? "no memory" : PQerrorMessage(c->pg));
+		note(c, c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
 		drop(c);
 	}
 	if (c->count == 0)
-		note(c, "no address is known for the host of database.url");
+		note(c, "cannot resolve the host in database.url");
 	c->done(c->arg, NULL, c->why);
 }
 
@@ -195,11 +196,11 @@ static void on_timeout(void *arg)
 	char text[300];
 
 	if (c->pg == NULL) { /* still resolving: use the last known addresses */
-		note(c, "host names were not resolved in time");
+		note(c, "timed out resolving host names");
 		on_go(c);
 		return;
 	}
-	snprintf(text, sizeof(text), "%s%s%s: time-out while connecting",
+	snprintf(text, sizeof(text), "%s%s%s: timed out while connecting",
 		 c->address[c->next - 1].host == NULL ? "" : c->address[c->next - 1].host,
 		 c->address[c->next - 1].numeric[0] == '\0' ? "" : " ",
 		 c->address[c->next - 1].numeric);

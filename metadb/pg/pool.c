@@ -209,7 +209,7 @@ static void on_state(void *arg, bool up, const char *why)
 			timer_start(&p->idle, PG_IDLE_MS);
 		p->backoff_ms = BACKOFF_MIN_MS;
 		if (!p->was_up)
-			log_info("PostgreSQL connected", NULL);
+			log_info("connected to PostgreSQL", NULL);
 		p->was_up = true;
 		p->logged_down = false;
 	} else {
@@ -451,11 +451,14 @@ static void on_check(void *arg)
 	for (int i = 0; i < p->count; i++)
 		if (pg_conn_cut_off(p->slot[i].conn)) {
 			found = true;
-			pg_conn_abort(p->slot[i].conn, "packets are not acknowledged any more");
+			pg_conn_abort(p->slot[i].conn,
+				      "the server stopped acknowledging TCP packets");
 		}
 	for (int i = 0; i < p->count; i++) {
 		if (found && p->slot[i].job == NULL && pg_conn_idle(p->slot[i].conn))
-			pg_conn_abort(p->slot[i].conn, "as old as one that was cut off");
+			pg_conn_abort(
+				p->slot[i].conn,
+				"closed as a precaution after another connection was dropped");
 		runs = runs || (p->slot[i].job != NULL && p->slot[i].job->state == PG_JOB_RUNS);
 	}
 	if (runs)
@@ -470,7 +473,7 @@ static void on_silent(void *arg)
 
 	for (int i = 0; i < p->count; i++)
 		if (p->slot[i].up)
-			pg_conn_abort(p->slot[i].conn, "it does not answer any more");
+			pg_conn_abort(p->slot[i].conn, "the server stopped responding");
 }
 
 struct pg_pool *pg_pool_new(struct loop *l, const struct pg_conn_options *o, int connections,
@@ -567,7 +570,7 @@ void pg_job_end(struct pg_job *job)
 	if (slot != NULL) {
 		slot->job = NULL;
 		if (job->work.open_transaction)
-			pg_conn_abort(slot->conn, "transaction given up");
+			pg_conn_abort(slot->conn, "transaction canceled");
 		deferred_queue(&job->pool->look);
 	}
 	job_free(job);

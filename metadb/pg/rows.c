@@ -12,7 +12,7 @@
 static void mistake(struct pg_rows *r, const char *what, int row, int column)
 {
 	if (r->error == 0)
-		log_error("unexpected answer of PostgreSQL", "what=\"%s\" row=%d column=%d",
+		log_error("unexpected result from PostgreSQL", "what=\"%s\" row=%d column=%d",
 			  what, row, column);
 	r->error = ERR_PROTOCOL;
 }
@@ -105,7 +105,7 @@ const char *pg_text(struct pg_rows *r, int row, int column)
 	if (!cell(r, row, column, &m))
 		return "";
 	if (m.type != PG_TEXT) {
-		mistake(r, "not a text", row, column);
+		mistake(r, "not a string", row, column);
 		return "";
 	}
 	return m.value;

@@ -39,17 +39,17 @@ static void check_lists(const PQconninfoOption *parts)
 	int servers = elements(host != NULL ? host : address != NULL ? address : "");
 
 	if (servers > PG_SERVERS_MAX)
-		settings_wrong("database.url", "it names %d servers, at most %d are possible",
+		settings_wrong("database.url", "lists %d servers, but at most %d are supported",
 			       servers, PG_SERVERS_MAX);
 	if (address != NULL && elements(address) != servers)
 		settings_wrong("database.url",
-			       "%d hosts and %d of hostaddr: give each host one", servers,
-			       elements(address));
+			       "has %d hosts but %d hostaddr values; specify one for each host",
+			       servers, elements(address));
 	if (port != NULL && elements(port) != 1 && elements(port) != servers)
-		settings_wrong(
-			"database.url",
-			"%d hosts and %d ports: give one port for all, or each host its own",
-			servers, elements(port));
+		settings_wrong("database.url",
+			       "has %d hosts but %d ports; specify a single port, or one for "
+			       "each host",
+			       servers, elements(port));
 }
 
 void metadb_check_url(void)
@@ -59,7 +59,7 @@ void metadb_check_url(void)
 	PQconninfoOption *parts;
 
 	if (*url == '\0') {
-		settings_wrong("database.url", "it must be set, as " EXAMPLE);
+		settings_wrong("database.url", "must be set, for example to " EXAMPLE);
 		return;
 	}
 	parts = PQconninfoParse(url, &why);
@@ -68,13 +68,14 @@ void metadb_check_url(void)
 	     strstr(why, "query parameter") != NULL))
 		settings_wrong("database.url", "%.*s", (int)strcspn(why, "\n"), why);
 	else if (parts == NULL)
-		settings_wrong("database.url", "libpq cannot read it; give " EXAMPLE);
+		settings_wrong("database.url",
+			       "is not a valid connection URL; expected " EXAMPLE);
 	for (const PQconninfoOption *o = parts; o != NULL && o->keyword != NULL; o++)
 		if (strcmp(o->keyword, "dbname") == 0 && o->val != NULL &&
 		    strstr(o->val, " #") != NULL)
-			settings_wrong("database.url",
-				       "a comment stands behind it: give that a "
-				       "line of its own");
+			settings_wrong(
+				"database.url",
+				"is followed by a comment; move the comment to its own line");
 	check_lists(parts);
 	PQfreemem(why);
 	PQconninfoFree(parts);

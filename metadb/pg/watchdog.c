@@ -69,7 +69,7 @@ static void on_state(void *arg, bool up, const char *why)
 static void hang_up(struct pg_watchdog *s)
 {
 	if (!pg_conn_closed(s->conn))
-		pg_conn_abort(s->conn, "nothing more to ask");
+		pg_conn_abort(s->conn, "health check finished");
 }
 
 static void on_timer(void *arg)

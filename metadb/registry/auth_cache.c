@@ -235,7 +235,7 @@ static const struct batch_single one_unchanged = {
 
 /* An entry that has changed has no row. */
 const struct batch_kind auth_unchanged_kind = {
-	.what = "whether rights have changed",
+	.what = "the check for permission changes",
 	.sql = "SELECT ord FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bigint[]) "
 	       "WITH ORDINALITY AS q(read, until, token_id, package_id, ord) "
 	       "WHERE " AUTH_UNCHANGED("q.read", "q.until", "q.token_id", "q.package_id"),

@@ -152,7 +152,7 @@ static const struct batch_single single = {
 };
 
 const struct batch_kind lookup_authorize_kind = {
-	.what = "what the caller may do",
+	.what = "the authorization lookup",
 	.sql = "SELECT " CALLER_COLUMNS
 	       ", namespace_id, package_id, published, visibility, role, "
 	       "may_create, " MODE_COLUMN

@@ -143,7 +143,7 @@ static const struct batch_single find_one = {
 };
 
 const struct batch_kind lookup_blob_kind = {
-	.what = "where a blob is",
+	.what = "the blob lookup",
 	.sql = "SELECT ord, gen, size, lost, chunks FROM find_blob($1, $2, $3, $4)",
 	.max = 256,
 	.bind = bind_find,
@@ -212,8 +212,9 @@ int await_blob_find(struct metadb *db, struct arena *a, int64_t package_id,
 		if (rc < 0 || !with_chunks || out->chunks != NULL)
 			return rc;
 	}
-	log_error("chunks do not add up to their blob", "digest=%s gen=%lld size=%llu",
-		  digest_text(d, text), (long long)out->gen, (unsigned long long)out->size);
+	log_error("the chunk sizes of a blob do not add up to its size",
+		  "digest=%s gen=%lld size=%llu", digest_text(d, text), (long long)out->gen,
+		  (unsigned long long)out->size);
 	return ERR_CORRUPT;
 }
 

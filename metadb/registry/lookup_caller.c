@@ -74,7 +74,7 @@ static int take(struct batch_item *item, struct pg_rows *r, int row)
 }
 
 const struct batch_kind lookup_caller_kind = {
-	.what = "whose credential it is",
+	.what = "the credential lookup",
 	.sql = "SELECT " CALLER_COLUMNS ", " MODE_COLUMN " FROM find_callers($1, $2, $3)",
 	.max = 256,
 	.bind = bind,

@@ -104,7 +104,7 @@ static const struct batch_single find_one = {
 };
 
 const struct batch_kind lookup_manifest_kind = {
-	.what = "which manifest it is",
+	.what = "the manifest lookup",
 	.sql = "SELECT ord, id, algorithm, digest, kind, media_type, size "
 	       "FROM find_manifest($1, $2, $3, $4)",
 	.max = 256,

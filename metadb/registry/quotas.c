@@ -65,7 +65,7 @@ static int take_look(struct batch_item *item, struct pg_rows *r, int row)
 /* However many push at once, one statement adds up for all of them what has come meanwhile: for
  * each account and package once. */
 const struct batch_kind lookup_quota_kind = {
-	.what = "how much is used of a quota",
+	.what = "the quota lookup",
 	.sql = "WITH asked AS (SELECT * FROM unnest($1, $2) WITH ORDINALITY q(home, package, "
 	       "ord)), found AS MATERIALIZED (SELECT d.home, d.package, f.* FROM (SELECT "
 	       "DISTINCT home, package FROM asked) d, quota_find(d.home, d.package) f) "

@@ -52,7 +52,8 @@ static int read_active_key(void *arg, struct pg_rows *rows)
 		log_error("cannot decrypt secrets: cluster.secrets_key_file lacks the active "
 			  "key; copy the file from another host or from a backup",
 			  "key_id=%s err=\"%s\"", id,
-			  w->file_error != NULL ? w->file_error : "the file has other keys");
+			  w->file_error != NULL ? w->file_error
+						: "the file contains only other keys");
 	else if (!missing && w->key_missing)
 		log_info("cluster.secrets_key_file has the active key again", NULL);
 	w->key_missing = missing;

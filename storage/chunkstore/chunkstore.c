@@ -115,7 +115,8 @@ bool chunkstore_checkpoint_due(const struct chunkstore *s)
 void chunkstore_poison(struct chunkstore *s, const char *what, int rc)
 {
 	if (!atomic_exchange(&s->poisoned, true))
-		log_error("disk is poisoned: nothing is acknowledged any more",
+		log_error("disk sync failed; all writes are rejected until the daemon is "
+			  "restarted",
 			  "step=\"%s\" reason=\"%s\"", what, err_text(rc));
 }
 

@@ -81,7 +81,7 @@ static int write_batch(struct chunkstore *s)
 	if (rc < 0) {
 		s->cut = (struct log_position){open->super.segment, open->end};
 		s->next_seq = b->first_seq;
-		log_error("write failed, segment abandoned",
+		log_error("write failed; switching to a new segment",
 			  "segment=%llu offset=%llu reason=\"%s\"",
 			  (unsigned long long)s->cut.segment, (unsigned long long)s->cut.offset,
 			  err_text(rc));
@@ -148,7 +148,8 @@ int chunkstore_seal(struct segment *segment)
 		if (rc == 0)
 			segment->size = segment->end;
 		else
-			log_warn("rest of a segment not freed", "segment=%llu reason=\"%s\"",
+			log_warn("cannot free the unused space of a segment",
+				 "segment=%llu reason=\"%s\"",
 				 (unsigned long long)segment->super.segment, err_text(rc));
 	}
 	return rc;

@@ -317,13 +317,13 @@ static int remove_segment(struct chunkstore *s, struct segment *segment,
 	rc = s->disk->ops->unlink(s->disk, segment->super.segment);
 	failpoint(FP_COMPACT_UNLINKED);
 	if (rc < 0 && rc != -ENOENT) {
-		log_warn("segment not removed", "segment=%llu reason=\"%s\"",
+		log_warn("cannot remove a segment", "segment=%llu reason=\"%s\"",
 			 (unsigned long long)segment->super.segment, err_text(rc));
 		return rc;
 	}
 	rc = s->disk->ops->sync_names(s->disk);
 	if (rc < 0) {
-		chunkstore_poison(s, "sync of the segments' folder", rc);
+		chunkstore_poison(s, "sync of the segment directory", rc);
 		return ERR_POISONED;
 	}
 	segment_table_remove(&s->segments, segment);

@@ -70,7 +70,7 @@ int chunkstore_verify_copy(struct cursor *c, const struct index_entry *e,
 void chunkstore_report_bad(struct chunkstore *s, const struct maintenance_hooks *c,
 			   const struct index_entry *e, struct maintenance_report *out)
 {
-	log_warn("a stored copy is bad and leaves the index",
+	log_warn("corrupt replica removed from the index",
 		 "gen=%llu segment=%llu offset=%llu bytes=%u", (unsigned long long)e->key.gen,
 		 (unsigned long long)e->position.segment,
 		 (unsigned long long)e->position.offset, e->len);

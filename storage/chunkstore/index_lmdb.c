@@ -324,7 +324,7 @@ static off_t note_opening(const struct lmdb_base *b)
 	if (fd < 0)
 		return 0;
 	if (fstat(fd, &st) < 0 || write(fd, "x", 1) < 0)
-		log_warn("start not recorded beside the index", "reason=\"%s\"",
+		log_warn("cannot record the start attempt next to the index", "reason=\"%s\"",
 			 err_text(-errno));
 	close(fd);
 	return st.st_size;
@@ -346,7 +346,7 @@ static void base_trust(struct index_base *base)
 			mdb_txn_abort(txn);
 	}
 	if (rc != 0)
-		log_warn("index cannot be written", "reason=\"%s\"", mdb_strerror(rc));
+		log_warn("cannot write the index", "reason=\"%s\"", mdb_strerror(rc));
 	unlink(b->opening);
 }
 
@@ -384,14 +384,16 @@ int index_lmdb_open(const char *dir, struct index_base **out)
 	b->dir = xstrdup(dir);
 	b->opening = xasprintf("%s/opening", dir);
 	if (note_opening(b) >= DEATHS_MAX) {
-		log_error("the last starts died while opening the index: it is rebuilt", NULL);
+		log_error(
+			"the last starts crashed while opening the index; rebuilding the index",
+			NULL);
 		rc = env_wipe(b);
 	} else {
 		rc = env_open(b);
 	}
 	/* LMDB's own codes are negative: the files exist, but are not a usable index. */
 	if (rc < 0 || rc == EINVAL || rc == EIO) {
-		log_warn("index cannot be opened and is rebuilt", "reason=\"%s\"",
+		log_warn("cannot open the index; rebuilding it", "reason=\"%s\"",
 			 mdb_strerror(rc));
 		rc = env_wipe(b);
 	}

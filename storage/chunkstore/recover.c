@@ -45,7 +45,7 @@ static int load_segment(struct chunkstore *s, uint64_t id, bool *know_node)
 		return 0;
 	}
 	if (rc == ERR_CORRUPT || rc == -EIO) {
-		log_error("segment without a superblock is ignored",
+		log_error("ignoring a segment without a valid superblock",
 			  "segment=%llu reason=\"%s\"", (unsigned long long)id, err_text(rc));
 		note_stray(s, id);
 		return 0;
@@ -57,7 +57,7 @@ static int load_segment(struct chunkstore *s, uint64_t id, bool *know_node)
 		memcpy(s->identity.node, segment->super.node, CHUNKSTORE_UUID_SIZE);
 	*know_node = true;
 	if (memcmp(s->identity.node, segment->super.node, CHUNKSTORE_UUID_SIZE) != 0) {
-		log_error("segment of another disk is ignored", "segment=%llu",
+		log_error("ignoring a segment that belongs to another disk", "segment=%llu",
 			  (unsigned long long)id);
 		segment_release(segment);
 		note_stray(s, id);
@@ -85,7 +85,7 @@ static int load_segments(struct chunkstore *s, bool *know_node)
 		int synced = s->disk->ops->sync_names(s->disk);
 
 		if (synced < 0)
-			chunkstore_poison(s, "sync of the segments' folder", synced);
+			chunkstore_poison(s, "sync of the segment directory", synced);
 	}
 	return rc;
 }
@@ -110,7 +110,7 @@ static int load_identity_and_segments(struct chunkstore *s, const char *name)
 	rc = identity_save(s->disk, &made);
 	if (rc == 0 || !know_node)
 		return rc;
-	log_error("identity not saved", "reason=\"%s\"", err_text(rc));
+	log_error("cannot save the disk's identity file", "reason=\"%s\"", err_text(rc));
 	return 0;
 }
 
@@ -160,7 +160,7 @@ static int load_base(struct chunkstore *s, struct index_base *base, struct water
 		rc = count_base(s, base);
 	if (rc == 0)
 		return 0;
-	log_warn("index is rebuilt from the log", "reason=\"%s\"", err_text(rc));
+	log_warn("rebuilding the index from the log", "reason=\"%s\"", err_text(rc));
 	*mark = (struct watermark){0};
 	s->found.index_rebuilt = true;
 	s->good = s->bad = 0;
@@ -271,7 +271,7 @@ int chunkstore_recover(struct chunkstore *s, struct index_base *base, const char
 	failpoint(FP_RECOVER_REPLAYED);
 	/* So that the next start does not replay the same. */
 	if (s->unsaved > 0 && chunkstore_checkpoint(s) < 0)
-		log_warn("the next start replays the log again", "bytes=%llu",
-			 (unsigned long long)s->unsaved);
+		log_warn("checkpoint failed; the next start will replay the log again",
+			 "bytes=%llu", (unsigned long long)s->unsaved);
 	return 0;
 }

@@ -90,7 +90,7 @@ static void save(struct chunkstore *s, int64_t now)
 		       (unsigned long long)scrub->fresh.offset, (long long)scrub->fresh_at);
 	rc = s->disk->ops->save(s->disk, STATE_FILE, text, (size_t)len);
 	if (rc < 0)
-		log_warn("progress of the scrub not saved", "reason=\"%s\"", err_text(rc));
+		log_warn("cannot save the scrub progress", "reason=\"%s\"", err_text(rc));
 	scrub->saved_at = now;
 }
 

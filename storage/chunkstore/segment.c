@@ -32,7 +32,7 @@ int segment_create(struct disk *d, const struct superblock *super, uint64_t size
 	if (rc < 0) {
 		d->ops->close(file);
 		if (!*unsynced && d->ops->unlink(d, super->segment) < 0)
-			log_warn("unfinished segment not removed", "segment=%llu",
+			log_warn("cannot remove an unfinished segment", "segment=%llu",
 				 (unsigned long long)super->segment);
 		goto out;
 	}

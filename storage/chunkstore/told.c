@@ -34,7 +34,7 @@ static void load(struct chunkstore *s, const char *file, char text[TEXT_MAX])
 		text[len - 9] = '\0';
 		return;
 	}
-	log_warn("what keepers told this disk is not readable", "file=%s err=\"%s\"", file,
+	log_warn("cannot read a cluster state file", "file=%s err=\"%s\"", file,
 		 err_text(rc < 0 ? rc : ERR_CORRUPT));
 	text[0] = '\0';
 }
@@ -101,7 +101,7 @@ void key_list_load(struct chunkstore *s, unsigned char **held, struct peer_list 
 				   out) == 0)
 			return;
 	}
-	log_warn("the list of keys on this disk is not readable", "err=\"%s\"",
+	log_warn("cannot read the saved list of cluster keys", "err=\"%s\"",
 		 err_text(rc < 0 ? rc : ERR_CORRUPT));
 }
 

@@ -164,7 +164,7 @@ int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
 	for (unsigned i = 0; i < count; i++) {
 		int64_t left = deadline_ms - clock_now_ms();
 
-		rc[i] = task_wait(&q[i].waiter, "copies from another node",
+		rc[i] = task_wait(&q[i].waiter, "replication from another daemon",
 				  left > 0 ? left : 0);
 		rpc_cancel(&q[i].rpc);
 		result = rc[i] == -ECANCELED ? -ECANCELED : result;

@@ -24,7 +24,7 @@ int await_store_put(struct store_put *p)
 	waiter_init(&w);
 	store_put_on_quorum(p, on_put, &w);
 	/* A put has its own deadline. */
-	rc = task_wait(&w, "a quorum of storage", TASK_NO_TIMEOUT);
+	rc = task_wait(&w, "a write quorum", TASK_NO_TIMEOUT);
 	store_put_on_quorum(p, NULL, NULL);
 	return rc;
 }

@@ -147,12 +147,12 @@ static void open_new(struct store_client *c, const struct cluster_node *nodes, s
 			continue;
 		rc = node_open(c, &nodes[i], &n);
 		if (rc == ERR_DENIED) {
-			log_error("storage node wants to see a key: set cluster.key_file",
+			log_error("storage daemon requires a cluster key; set cluster.key_file",
 				  "node=%u control=%s", nodes[i].id, nodes[i].control);
 			continue;
 		}
 		if (rc < 0) {
-			log_error("storage node has no usable address",
+			log_error("storage daemon has no usable address",
 				  "node=%u control=%s bulk=%s err=\"%s\"", nodes[i].id,
 				  nodes[i].control, nodes[i].bulk, err_text(rc));
 			continue;
@@ -179,8 +179,9 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 	close_absent(c, nodes, count);
 	open_new(c, nodes, count);
 	if (newer) {
-		log_info("storage map", "epoch=%lld replicas=%u nodes=%zu",
-			 (long long)map->epoch, map->replicas, count);
+		log_info("storage client switched to a new cluster map",
+			 "epoch=%lld replicas=%u nodes=%zu", (long long)map->epoch,
+			 map->replicas, count);
 		put_on_map(c);
 	}
 }
@@ -274,7 +275,7 @@ void client_report_copy(struct store_client *c, enum store_copy_problem what,
 		return;
 	for (unsigned i = 0; i < 8; i++)
 		snprintf(hex + (size_t)2 * i, 3, "%02x", chunk->digest[i]);
-	log_warn(what == STORE_COPY_BAD ? "a stored copy is bad" : "a stored copy is missing",
+	log_warn(what == STORE_COPY_BAD ? "a replica is corrupt" : "a replica is missing",
 		 "node=%u digest=%s… gen=%llu reports=%u", n->self.id, hex,
 		 (unsigned long long)chunk->gen, c->problems);
 	c->problem_log_ms = now;

@@ -42,7 +42,7 @@ static void set_up(struct node *n, bool up, const char *why)
 	n->awaited_ms = !up && clock_now_ms() - n->pong_ms > 2 * ping_interval_ms(n)
 				? n->pong_ms + NODE_PATIENCE_MS
 				: 0;
-	log_info(up ? "storage node is up" : "storage node is down",
+	log_info(up ? "storage daemon is up" : "storage daemon is down",
 		 "node=%u address=%s why=\"%s\"", n->self.id, n->self.control, why);
 	if (up) {
 		rpc_pump(n);
@@ -80,17 +80,17 @@ static void update_state(struct node *n, int64_t now_ms)
 	int64_t silence = ping_interval_ms(n) - NODE_PING_MS + NODE_SILENCE_MS;
 
 	if (now_ms < n->again_ms)
-		set_up(n, false, "no socket");
+		set_up(n, false, "cannot create a socket");
 	else if (!is_connected(n))
-		set_up(n, false, "no connection");
+		set_up(n, false, "not connected");
 	else if (now_ms - n->pong_ms > silence)
-		set_up(n, false, "no answer to pings");
+		set_up(n, false, "no response to pings");
 	else if (n->wrong_daemon)
-		set_up(n, false, "another daemon answers there");
+		set_up(n, false, "a different daemon responds at this address");
 	else if (!(n->state & WIRE_READY))
 		set_up(n, false, "not ready");
 	else
-		set_up(n, true, "answers pings");
+		set_up(n, true, "responds to pings");
 	count_gain(n);
 }
 
@@ -104,7 +104,7 @@ static void on_pong(struct call *call, int rc, const struct wire_reply *reply, s
 		return;
 	wrong_daemon = !known_daemon(n, &reply->pong);
 	if (wrong_daemon && !n->wrong_daemon)
-		log_warn("another daemon answers at a storage node's address",
+		log_warn("a different storage daemon responds at this address",
 			 "node=%u address=%s expected=%s found=%s cluster=%s", n->self.id,
 			 n->self.control, n->self.uuid, reply->pong.uuid,
 			 reply->pong.cluster_uuid);
@@ -212,8 +212,8 @@ static bool is_short_of_files(struct node *n, int rc)
 	n->again_ms = clock_now_ms() + NODE_AGAIN_MS;
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	if (log_ratelimit_allow(&limit, &suppressed))
-		log_error("a storage node cannot be reached: too few open files are allowed "
-			  "(ulimit -n, LimitNOFILE= of systemd)",
+		log_error("cannot connect to a storage daemon: too many open files; raise the "
+			  "limit with ulimit -n or systemd's LimitNOFILE=",
 			  "node=%u limit=%llu err=\"%s\" suppressed=%u", n->self.id,
 			  (unsigned long long)files.rlim_cur, err_text(rc), suppressed);
 	return true;
@@ -315,7 +315,7 @@ static void renew_links(struct node *n)
 	close_links(n);
 	rc = open_links(n, bulk);
 	if (rc < 0 && !is_short_of_files(n, rc))
-		fatal("cannot connect again to %s: %s", n->self.control, err_text(rc));
+		fatal("cannot reconnect to %s: %s", n->self.control, err_text(rc));
 }
 
 bool node_renew(struct node *n, int64_t now_ms)
@@ -327,7 +327,7 @@ bool node_renew(struct node *n, int64_t now_ms)
 	if (!TAILQ_EMPTY(&n->rpcs) && now_ms - n->outdated_ms < NODE_RENEW_MS)
 		return false;
 	n->outdated_ms = 0;
-	set_up(n, false, "this process has another key");
+	set_up(n, false, "reconnecting with this process's new key");
 	renew_links(n);
 	return true;
 }

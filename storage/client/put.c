@@ -151,7 +151,7 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 		note_failure(p, rc);
 		metric_inc(M_STORE_PUT_FAILED);
 		if (rc != ERR_STALE_EPOCH && rc != ERR_PEER_GONE)
-			log_warn("a copy was not written",
+			log_warn("cannot write a replica",
 				 "rq=%s node=%u err=\"%s\" text=\"%s\"", p->rq, c->node,
 				 err_text(rc), reply == NULL ? "" : reply->text);
 	}

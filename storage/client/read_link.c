@@ -79,10 +79,10 @@ static void give_up(struct node *n, const char *why)
 
 	l->retry_ms = clock_now_ms() + (l->used ? AGAIN_MS : REFUSED_MS);
 	if (!l->used)
-		log_info(
-			"no connection to a storage node's read port: reads take the bulk port",
-			"node=%u address=%s port=%u why=\"%s\"", n->self.id, n->self.bulk,
-			l->port, why);
+		log_info("cannot connect to a storage daemon's read port; reading through its "
+			 "bulk port instead",
+			 "node=%u address=%s port=%u why=\"%s\"", n->self.id, n->self.bulk,
+			 l->port, why);
 	read_link_close(n);
 }
 
@@ -147,7 +147,7 @@ void read_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	l->begun_ms += paused_ms;
 	if (l->stream != NULL && !wire_stream_up(l->stream) &&
 	    now_ms - l->begun_ms > CONNECT_MS)
-		give_up(n, "no answer");
+		give_up(n, "no response");
 }
 
 static void on_sent(struct wire_stream_out *o)

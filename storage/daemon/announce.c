@@ -64,12 +64,12 @@ static void on_joined(struct commit *c)
 
 	a->joining = false;
 	if (a->join_result < 0) {
-		log_error("cannot store the cluster on the disk", "err=\"%s\"",
+		log_error("cannot save the cluster ID on the disk", "err=\"%s\"",
 			  err_text(a->join_result));
 		return;
 	}
 	uuid_text(a->cluster, a->server->cluster_uuid);
-	log_info("belongs to a cluster now", "cluster=%s", a->server->cluster_uuid);
+	log_info("disk joined a cluster", "cluster=%s", a->server->cluster_uuid);
 }
 
 static void note_cluster(struct announcer *a, const char *uuid)
@@ -78,8 +78,9 @@ static void note_cluster(struct announcer *a, const char *uuid)
 	bool other = s->cluster_uuid[0] != '\0' && strcmp(s->cluster_uuid, uuid) != 0;
 
 	if (other != s->wrong_cluster)
-		log_error(other ? "the keeper is of another cluster: serving nobody"
-				: "the keeper is of this disk's cluster again",
+		log_error(other ? "the keeper belongs to a different cluster than this disk; "
+				  "rejecting all requests"
+				: "the keeper belongs to this disk's cluster again",
 			  "mine=%s keeper=%s", s->cluster_uuid, uuid);
 	s->wrong_cluster = other;
 	if (s->cluster_uuid[0] != '\0' || a->joining || uuid_parse(uuid, a->cluster) < 0)
@@ -125,12 +126,12 @@ static void on_answer(struct call *c, int rc, const struct wire_reply *reply, st
 		s->refused = rc == ERR_DENIED;
 	}
 	if (rc < 0) {
-		log_debug("keeper did not take the announcement", "keeper=%s err=\"%s\"",
+		log_debug("the keeper did not accept the heartbeat", "keeper=%s err=\"%s\"",
 			  link_address(k->link), err_text(rc));
 		return;
 	}
 	if (!s->announced)
-		log_info("known to a keeper", "keeper=%s epoch=%lld node=%u",
+		log_info("registered with a keeper", "keeper=%s epoch=%lld node=%u",
 			 link_address(k->link), (long long)reply->epoch,
 			 reply->announced.node_id);
 	s->announced = true;
@@ -185,14 +186,14 @@ static void announce(struct keeper *k)
 	fill(k->announcer->server, &req.announce);
 	req.announce.filesystem = k->announcer->filesystem;
 	if (link_call(k->link, &k->call, &req, NULL, 0, ANNOUNCE_TIMEOUT_MS, on_answer) < 0)
-		log_debug("announcement not sent", "keeper=%s", link_address(k->link));
+		log_debug("cannot send a heartbeat", "keeper=%s", link_address(k->link));
 }
 
 static void on_change(void *arg, bool up)
 {
 	struct keeper *k = arg;
 
-	log_info(up ? "connected to a keeper" : "lost a keeper", "keeper=%s",
+	log_info(up ? "connected to a keeper" : "lost the connection to a keeper", "keeper=%s",
 		 link_address(k->link));
 	if (up)
 		announce(k);
@@ -228,7 +229,7 @@ static void renew_link(struct keeper *k)
 	link_close(k->link);
 	rc = open_link(k, address);
 	if (rc < 0)
-		fatal("cannot connect again to %s: %s", address, err_text(rc));
+		fatal("cannot reconnect to %s: %s", address, err_text(rc));
 }
 
 static void on_timer(void *arg)
@@ -269,7 +270,8 @@ static void add_keeper(struct announcer *a, const char *address)
 		rc = open_link(&a->keeper[i], address);
 	}
 	if (rc < 0)
-		log_warn("a keeper is left out", "keeper=%s err=\"%s\"", address, err_text(rc));
+		log_warn("cannot use a keeper's address; skipping it", "keeper=%s err=\"%s\"",
+			 address, err_text(rc));
 }
 
 static bool is_among(const char *address, const struct address *list, unsigned count)
@@ -293,7 +295,8 @@ static void on_found(void *arg, const struct address *address, unsigned count)
 		if (k->link == NULL || link_up(k->link) ||
 		    is_among(link_address(k->link), address, count))
 			continue;
-		log_info("a keeper is there no more", "keeper=%s", link_address(k->link));
+		log_info("keeper is no longer listed; disconnecting", "keeper=%s",
+			 link_address(k->link));
 		link_close(k->link);
 		k->link = NULL;
 	}

@@ -19,7 +19,7 @@ static void check_place_for(const char *dir)
 	const char *above = dirname(copy);
 
 	if (access(above, W_OK | X_OK) < 0)
-		settings_wrong("storage.dir", "%s: %s; make the folder first", above,
+		settings_wrong("storage.dir", "%s: %s; create the directory first", above,
 			       err_text(-errno));
 	free(copy);
 }
@@ -30,19 +30,19 @@ static void check_folder(void)
 	struct stat st;
 
 	if (*dir == '\0')
-		settings_wrong("storage.dir",
-			       "it must be set to a folder of the daemon's own, as "
-			       "/srv/packhouse/storage-1");
+		settings_wrong("storage.dir", "must be set to a directory that only this "
+					      "daemon uses, such as /srv/packhouse/storage-1");
 	else if (stat(dir, &st) < 0 && errno == ENOENT)
 		check_place_for(dir);
 	else if (stat(dir, &st) < 0)
 		settings_wrong("storage.dir", "%s", err_text(-errno));
 	else if (!S_ISDIR(st.st_mode))
-		settings_wrong("storage.dir", "it is no folder");
+		settings_wrong("storage.dir", "is not a directory");
 	else if (access(dir, R_OK | W_OK | X_OK) < 0)
-		settings_wrong("storage.dir",
-			       "%s; it must belong to the user who runs the daemon",
-			       err_text(-errno));
+		settings_wrong(
+			"storage.dir",
+			"%s; the directory must be owned by the user that runs the daemon",
+			err_text(-errno));
 }
 
 static void check_listeners(void)
@@ -69,19 +69,19 @@ static void check_advertised(void)
 {
 	if (address_is_any(settings()->storage_bind) &&
 	    settings()->storage_advertise[0] == '\0')
-		settings_wrong(
-			"storage.bind",
-			"%s is every address of this machine: say in storage.advertise at "
-			"which one others reach the daemon, as 192.0.2.7",
-			settings()->storage_bind);
+		settings_wrong("storage.bind",
+			       "%s is a wildcard address; set storage.advertise to the address "
+			       "at which other processes reach this daemon, such as 192.0.2.7",
+			       settings()->storage_bind);
 }
 
 void storage_check_settings(void)
 {
 	if (settings()->storage_name[0] == '\0')
-		settings_wrong("storage.name", "it must be set, as storage-1");
+		settings_wrong("storage.name", "must be set, for example to storage-1");
 	if (strlen(settings()->storage_zone) >= WIRE_NAME_MAX)
-		settings_wrong("storage.zone", "it has more than %d bytes", WIRE_NAME_MAX - 1);
+		settings_wrong("storage.zone", "must not be longer than %d bytes",
+			       WIRE_NAME_MAX - 1);
 	check_folder();
 	check_listeners();
 	check_advertised();

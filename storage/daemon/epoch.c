@@ -25,7 +25,8 @@ static void on_saved(struct commit *c)
 
 	save->server = NULL;
 	if (save->rc < 0)
-		log_error("the epoch of the cluster map is not saved: no keeper gets a list",
+		log_error("cannot save the cluster map epoch; keepers cannot list this disk's "
+			  "chunks until it is saved",
 			  "epoch=%lld err=\"%s\"", (long long)save->epoch, err_text(save->rc));
 	else if (s->epoch > save->epoch)
 		server_save_epoch(s);
@@ -46,7 +47,8 @@ void server_note_epoch(struct server *s, int64_t epoch)
 {
 	if (epoch <= s->epoch || epoch > MAP_EPOCH_MAX)
 		return;
-	log_info("newer epoch", "epoch=%lld was=%lld", (long long)epoch, (long long)s->epoch);
+	log_info("cluster map epoch advanced", "epoch=%lld was=%lld", (long long)epoch,
+		 (long long)s->epoch);
 	s->epoch = epoch;
 	server_save_epoch(s);
 }

@@ -38,8 +38,8 @@ static void run_save(struct commit *c, struct chunkstore *store)
 	int rc = key_list_save(store, &k->saving);
 
 	if (rc < 0)
-		log_error("the list of keys is not saved: until a keeper tells it, the next "
-			  "start knows an older one",
+		log_error("cannot save the list of cluster keys; after a restart, the daemon "
+			  "will use an older list until a keeper sends the current one",
 			  "err=\"%s\"", err_text(rc));
 }
 
@@ -85,7 +85,7 @@ void keyring_take(struct keyring *k, const struct peer_list *list)
 	k->held = copy;
 	k->list = *list;
 	k->list.packed = copy;
-	log_info("new list of keys", "keys=%u number=%lld", list->count,
+	log_info("received a new list of cluster keys", "keys=%u number=%lld", list->count,
 		 (long long)list->number);
 	if (k->saving.number == 0 && !k->server->draining)
 		save(k);
@@ -152,8 +152,9 @@ int keyring_open(struct server *s)
 		return rc;
 	if (!keyed) {
 		if (!address_is_loopback(settings()->storage_bind))
-			log_warn("anybody who reaches this daemon's ports may read, write and "
-				 "delete; see \"Keys\" in the manual",
+			log_warn("cluster keys are not enabled, so any client that can reach "
+				 "this daemon's ports can read, write and delete data; see "
+				 "keys.md in the manual",
 				 "address=%s", settings()->storage_bind);
 		return 0;
 	}
@@ -224,12 +225,13 @@ static void on_done(struct commit *c)
 	n->doing = WIRE_KEY_STAYS;
 	n->tries = 0;
 	if (n->rc < 0) {
-		log_error("this daemon keeps its old key", "file=\"%s\" err=\"%s\"", n->path,
-			  err_text(n->rc));
+		log_error("cannot rotate this daemon's key; the old key remains in use",
+			  "file=\"%s\" err=\"%s\"", n->path, err_text(n->rc));
 		explicit_bzero(&n->next, sizeof(n->next));
 	} else if (made) {
 		n->next = n->made;
-		log_info("a new key is made, and told to others before it is used", NULL);
+		log_info("generated a new key; it will be used once it has been distributed",
+			 NULL);
 	} else if (!n->server->draining) {
 		use(n);
 	}
@@ -247,13 +249,14 @@ static void on_timer(void *arg)
 		n->until_ms = 0;
 		rc = server_reopen(n->server);
 		if (rc == 0) {
-			log_info("this daemon has a new key", NULL);
+			log_info("storage daemon key rotated", NULL);
 			return;
 		}
 		if (rc != -EADDRINUSE) /* its own sockets take a moment to close */
 			fatal("cannot listen with the new key: %s", err_text(rc));
 		if (++n->tries == TRIES_MAX)
-			log_error("another program has taken this daemon's port",
+			log_error("cannot listen again: another program is using this daemon's "
+				  "port",
 				  "control=%s bulk=%s", n->server->control_address,
 				  n->server->bulk_address);
 	}

@@ -188,8 +188,9 @@ static void on_asker(void *arg, int ready)
 	if (fd == -EAGAIN || fd == -EINTR || fd == -ECONNABORTED)
 		return;
 	/* No descriptors are left: the event would come again at once, for ever. */
-	log_warn("new gateways on this machine read over the network", "err=\"%s\"",
-		 err_text(fd));
+	log_warn("cannot accept more local readers; new gateways on this machine will read "
+		 "over the network",
+		 "err=\"%s\"", err_text(fd));
 	watch_want(&l->watch, 0);
 }
 
@@ -202,8 +203,9 @@ struct local_reads *local_reads_open(struct server *s)
 		return NULL;
 	fd = local_listen(s->uuid);
 	if (fd < 0) {
-		log_warn("gateways on this machine read over the network", "err=\"%s\"",
-			 err_text(fd));
+		log_warn("local reads are unavailable; gateways on this machine will read over "
+			 "the network",
+			 "err=\"%s\"", err_text(fd));
 		return NULL;
 	}
 	l = xcalloc(1, sizeof(*l));

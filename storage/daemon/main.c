@@ -40,10 +40,10 @@
 #define DRAIN_TICK_MS	 50
 
 static const char usage[] =
-	"packhouse-storage [--config FILE] [--key=value]…\n"
-	"Serves the chunks of one disk (storage.dir).\n"
-	"packhouse-storage list-chunks DIR\n"
-	"Prints the intact chunks in a copy of a disk, without changing it.\n";
+	"usage: packhouse-storage [--config FILE] [--key=value]…\n"
+	"  Run the storage daemon for the disk in storage.dir.\n"
+	"usage: packhouse-storage list-chunks DIR\n"
+	"  List the intact chunks in a backup of a disk, without modifying it.\n";
 
 struct daemon {
 	struct server server;
@@ -81,7 +81,7 @@ static int await_store(struct server *s)
 	struct chunkstore_identity identity;
 	struct pg_position pg_position;
 
-	await_work(s->threads, "the disk to be recovered", open_store, &o);
+	await_work(s->threads, "disk recovery", open_store, &o);
 	if (o.rc < 0) {
 		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
 			  settings()->storage_dir, err_text(o.rc));
@@ -98,7 +98,7 @@ static int await_store(struct server *s)
 	uuid_text(identity.node, s->uuid);
 	uuid_text(identity.cluster, s->cluster_uuid);
 	server_begin_life(s);
-	log_info("disk is open",
+	log_info("disk opened",
 		 "uuid=%s cluster=%s chunks=%llu replayed=%llu bad=%llu clean=%d", s->uuid,
 		 s->cluster_uuid, (unsigned long long)s->stats.chunks,
 		 (unsigned long long)s->stats.replayed,
@@ -173,10 +173,11 @@ static int stop(struct daemon *d)
 	checkpointer_free(s->checkpointer);
 	rc = chunkstore_close(s->store);
 	if (rc < 0)
-		log_warn("the next start has to replay", "err=\"%s\"", err_text(rc));
+		log_warn("final checkpoint failed; the next start will replay the log",
+			 "err=\"%s\"", err_text(rc));
 	if (s->jobs > 0) {
 		/* Their clients notice that the connection is closed. */
-		log_warn("stopped with requests unanswered", "jobs=%zu", s->jobs);
+		log_warn("stopped with requests still in progress", "jobs=%zu", s->jobs);
 		return 0;
 	}
 	probe_close(d->probe);

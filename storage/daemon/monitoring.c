@@ -14,13 +14,14 @@ static bool ready(void *arg, FILE *why)
 	else if (s->draining)
 		fprintf(why, "stopping\n");
 	else if (s->wrong_cluster)
-		fprintf(why, "the keeper is of another cluster\n");
+		fprintf(why, "the keeper belongs to a different cluster\n");
 	else if (s->cluster_uuid[0] == '\0')
-		fprintf(why, "belongs to no cluster yet\n");
+		fprintf(why, "the disk has not joined a cluster yet\n");
 	else if (!s->announced)
-		fprintf(why, "no keeper has answered yet\n");
+		fprintf(why, "no keeper has responded yet\n");
 	else if (chunkstore_poisoned(s->store))
-		fprintf(why, "an fdatasync failed: restart to read the disk anew\n");
+		fprintf(why, "fdatasync failed; check the disk, then restart the daemon to "
+			     "recover it\n");
 	else
 		return true;
 	return false;
@@ -34,9 +35,9 @@ static bool settled(void *arg, FILE *why)
 	if (!ready(s, why))
 		return false;
 	if (s->owed == WIRE_OWED_UNKNOWN)
-		fprintf(why, "no keeper has found out yet whether copies are missing here\n");
+		fprintf(why, "no keeper has checked this disk for missing replicas yet\n");
 	else if (s->owed > 0)
-		fprintf(why, "copies of %u partitions are missing here\n", s->owed);
+		fprintf(why, "%u partitions on this disk need repair\n", s->owed);
 	return s->owed == 0;
 }
 

@@ -78,7 +78,7 @@ static void on_listed(struct work *work)
 	unsigned char *packed;
 
 	if (j->rc < 0) {
-		job_status(j, j->rc, "the index cannot be read");
+		job_status(j, j->rc, "cannot read the index");
 		return;
 	}
 	packed = arena_alloc(j->arena, l->count * WIRE_PAIR_BYTES + 1);
@@ -105,7 +105,7 @@ static void on_fenced(struct fence_list *list, int rc)
 
 	if (rc < 0 || j->server->draining) {
 		job_status(j, rc < 0 ? rc : ERR_UNAVAILABLE,
-			   rc < 0 ? "the epoch cannot be saved" : "is stopping");
+			   rc < 0 ? "cannot save the epoch" : "the daemon is stopping");
 		return;
 	}
 	j->work = (struct work){.run = run_list, .done = on_listed};
@@ -142,7 +142,7 @@ static void on_deleted(struct commit *c)
 
 	for (size_t i = 0; i < c->count; i++) {
 		if (d->ops[i].result < 0) {
-			job_status(j, d->ops[i].result, "not deleted");
+			job_status(j, d->ops[i].result, "delete failed");
 			return;
 		}
 	}
@@ -230,7 +230,7 @@ static void run_check(struct work *work)
 	if (j->rc == 0 || j->rc == ERR_NOT_FOUND)
 		return;
 	metric_inc(M_STORAGE_BAD);
-	log_warn("a copy was found bad when asked to verify it",
+	log_warn("verification found a corrupt replica",
 		 "rq=%s gen=%llu segment=%llu err=\"%s\"", j->req.rq,
 		 (unsigned long long)key.gen, (unsigned long long)piece.position.segment,
 		 err_text(j->rc));

@@ -41,8 +41,9 @@ static void run_read(struct work *work)
 			break;
 		bad = true;
 		metric_inc(M_STORAGE_BAD);
-		log_warn("a copy fails its check", "rq=%s gen=%llu segment=%llu err=\"%s\"",
-			 j->req.rq, (unsigned long long)g->piece.key.gen,
+		log_warn("a replica failed its integrity check during a read",
+			 "rq=%s gen=%llu segment=%llu err=\"%s\"", j->req.rq,
+			 (unsigned long long)g->piece.key.gen,
 			 (unsigned long long)g->piece.position.segment, err_text(j->rc));
 		chunkstore_drop_bad(j->server->store, &g->piece.key, &g->piece.position);
 	}
@@ -102,7 +103,7 @@ void on_get(struct job *j)
 
 	g->len = (j->req.get.length + CHUNK_BLOCK - 1) / CHUNK_BLOCK * CHUNK_BLOCK;
 	if (g->len == 0 || j->parts > 0) {
-		job_status(j, ERR_PROTOCOL, "not a read");
+		job_status(j, ERR_PROTOCOL, "invalid read request");
 		return;
 	}
 	j->state = g;

@@ -50,7 +50,7 @@ void on_reserve(struct job *j)
 	int rc = disk_refuses(s);
 
 	if (rc < 0)
-		job_status(j, rc, "takes no new bytes");
+		job_status(j, rc, "not accepting writes");
 	else if (j->req.reserve.len == 0)
 		job_status(j, ERR_PROTOCOL, "nothing to reserve");
 	else
@@ -139,7 +139,7 @@ static void on_committed(struct commit *c)
 	job_release_parts(j);
 	if (p->op.result == 0)
 		metric_add(M_STORAGE_BYTES_IN, p->op.len);
-	job_status(j, p->op.result, p->op.result < 0 ? "not written" : "");
+	job_status(j, p->op.result, p->op.result < 0 ? "write failed" : "");
 }
 
 static void on_verified(struct work *work)
@@ -152,7 +152,7 @@ static void on_verified(struct work *work)
 		return;
 	}
 	if (j->rc < 0) {
-		job_status(j, j->rc, "the bytes have another digest or checksum");
+		job_status(j, j->rc, "the data does not match its digest or checksum");
 		return;
 	}
 	p->op = (struct chunkstore_op){.kind = CHUNKSTORE_PUT,
@@ -178,12 +178,12 @@ void job_store_chunk(struct job *j, const struct wire_put *put)
 		len += j->part[i]->len;
 	}
 	if (len != pair->len) {
-		job_status(j, ERR_PROTOCOL, "payload and header differ in length");
+		job_status(j, ERR_PROTOCOL, "the payload length does not match the header");
 		return;
 	}
 	rc = disk_refuses(j->server);
 	if (rc < 0) {
-		job_status(j, rc, "takes no new bytes");
+		job_status(j, rc, "not accepting writes");
 		return;
 	}
 	p->told = put;

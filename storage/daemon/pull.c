@@ -115,7 +115,7 @@ TASK_ENTRY static void pull_main(void *arg)
 	if (rc == 0)
 		job_store_chunk(j, put);
 	else
-		job_status(j, rc, "could not be fetched from the peer");
+		job_status(j, rc, "cannot fetch the chunk from the peer");
 }
 
 void on_pull(struct job *j)

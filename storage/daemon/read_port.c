@@ -237,7 +237,7 @@ static void on_message(void *arg, struct zmsg *msg)
 		wire_stream_pause(r->stream, true);
 	if (!server_serves(s) || s->jobs > SERVER_JOBS_MAX) {
 		p->rc = ERR_UNAVAILABLE;
-		answer(p, "too busy, stopping, or in no cluster yet");
+		answer(p, "the daemon is overloaded, is stopping, or has not joined a cluster");
 	} else if (s->keyring != NULL) {
 		buf_claim_queue(s->pool, &p->claim, p->req.get.length, begin, p);
 	} else {
@@ -311,7 +311,7 @@ static void make_secret(const unsigned char own[STREAM_SECRET], const struct pee
 
 	if (HMAC(EVP_sha256(), own, STREAM_SECRET, key->bytes, sizeof(key->bytes), out, &len) ==
 	    NULL)
-		fatal("no HMAC for a client");
+		fatal("cannot compute the HMAC for a client");
 }
 
 static bool secret_of(void *arg, const struct peer_key *key, unsigned char out[STREAM_SECRET])
@@ -347,8 +347,8 @@ struct read_port *read_port_open(struct server *s)
 	struct read_port *port;
 
 	if (fd < 0) {
-		log_warn("gateways on other machines read over the bulk port, which costs them "
-			 "more",
+		log_warn("cannot listen on the read port; gateways on other machines will read "
+			 "through the bulk port, which uses more CPU",
 			 "address=%s storage.read_port=%u err=\"%s\"", host, number,
 			 err_text(fd));
 		return NULL;
@@ -358,7 +358,7 @@ struct read_port *read_port_open(struct server *s)
 	port->port = number;
 	port->door = (struct stream_door){secret_of, port};
 	if (RAND_bytes(port->secret, sizeof(port->secret)) != 1)
-		fatal("no random numbers");
+		fatal("cannot generate random bytes");
 	TAILQ_INIT(&port->readers);
 	watch_init(&port->watch, s->loop, fd, on_client, port);
 	timer_init(&port->look, s->loop, on_look, port);

@@ -50,7 +50,7 @@ struct reservations *reservations_new(struct loop *l, struct buf_pool *pool)
 
 	r->pool = pool;
 	if (getrandom(&r->next_id, sizeof(r->next_id), 0) != sizeof(r->next_id))
-		fatal("no random numbers");
+		fatal("cannot generate random bytes");
 	for (unsigned i = 0; i < BUCKETS; i++)
 		LIST_INIT(&r->bucket[i]);
 	TAILQ_INIT(&r->tickets);

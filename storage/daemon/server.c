@@ -194,7 +194,7 @@ static const char *refusal(struct server *s, const struct job *j, int *status)
 
 	if (s->keyring != NULL && !(o->who & 1u << keyring_kind(s->keyring, &j->key))) {
 		*status = ERR_DENIED;
-		return "the sender's key does not allow that";
+		return "the sender's key is not authorized for this operation";
 	}
 	*status = ERR_UNAVAILABLE;
 	if (j->req.op == WIRE_PING)
@@ -202,10 +202,10 @@ static const char *refusal(struct server *s, const struct job *j, int *status)
 	if (s->jobs > SERVER_JOBS_MAX)
 		return "too busy";
 	if (!server_serves(s))
-		return "belongs to no cluster yet, to another one, or is stopping";
+		return "the daemon is stopping, or has not joined this cluster";
 	if (o->writes && j->req.epoch < s->epoch) {
 		*status = ERR_STALE_EPOCH;
-		return "there is a newer map";
+		return "the sender's cluster map is out of date";
 	}
 	return NULL;
 }
@@ -218,7 +218,8 @@ static void dispatch(struct job *j, enum socket_kind kind)
 	int status;
 
 	if (o->handle == NULL || o->socket != kind) {
-		log_warn("request on a wrong socket", "op=%s", wire_op_name(j->req.op));
+		log_warn("request received on the wrong socket", "op=%s",
+			 wire_op_name(j->req.op));
 		job_drop(j);
 		return;
 	}

@@ -257,11 +257,12 @@ static const char *why_not(const struct board *b)
 		silent = silent || (b->disk[i].state == PLAN_ACTIVE && b->disk[i].silent);
 	}
 	if (active < b->in->replicas)
-		return "there are fewer active nodes than copies";
+		return "there are fewer active storage daemons than replicas";
 	if (all_placed(b))
 		return NULL;
-	return silent ? "a node is silent, and the others cannot take more copies"
-		      : "no node that could take more copies has room for them";
+	return silent ? "a storage daemon is unreachable, and the others cannot accept more "
+			"replicas"
+		      : "no eligible storage daemon has enough free space for more replicas";
 }
 
 static void plan(struct board *b, struct plan *out)

@@ -39,7 +39,7 @@ static int await_password_text(struct job *e, int64_t account_id)
 	unsigned char random[RANDOM_BYTES], hash[TOKEN_HASH_BYTES];
 
 	if (RAND_bytes(random, sizeof(random)) != 1)
-		fatal("no random bytes for a password's link");
+		fatal("cannot generate random bytes for a password link");
 	for (size_t i = 0; i < sizeof(random); i++)
 		snprintf(e->text + 2 * i, 3, "%02x", random[i]);
 	OPENSSL_cleanse(random, sizeof(random));
@@ -52,7 +52,7 @@ static int await_job(struct job *e, struct arena *a)
 	struct token_new wanted = {
 		.kind = TOKEN_PERSONAL,
 		.scopes = SCOPE_SITE_ADMIN,
-		.note = "made by packhouse-metadb admin-token",
+		.note = "created by packhouse-metadb admin-token",
 	};
 	struct account account;
 	struct token token;
@@ -84,12 +84,12 @@ static int complain(const struct job *e)
 	const char *why = err_text(e->rc);
 
 	if (e->rc == ERR_CONFLICT)
-		why = e->admit ? "there is an organization of that name, or the token is "
-				 "somebody else's"
-			       : "there is an organization of that name";
+		why = e->admit ? "the name belongs to an organization, or the token belongs to "
+				 "another account"
+			       : "the name belongs to an organization";
 	if (e->rc == ERR_DENIED)
-		why = "the token in the file was revoked: put another one there, which "
-		      "`packhouse-metadb admin-token --new` prints";
+		why = "the token in the file was revoked; replace it with the output of "
+		      "`packhouse-metadb admin-token --new`";
 	if (e->rc == ERR_NOT_FOUND)
 		why = "the account is suspended";
 	fprintf(stderr, "packhouse-metadb: %s for %s: %s\n",
@@ -116,8 +116,9 @@ static int run(struct job e, const char *login)
 	e.login = login_fold(a, login, strlen(login));
 	if (!login_valid(e.login, strlen(e.login)) || login_reserved(e.login)) {
 		fprintf(stderr,
-			"packhouse-metadb: --login %s: a login has 1 to %d of a-z, 0-9 and "
-			"single dashes inside, and is no word that paths need\n",
+			"packhouse-metadb: --login %s: a username must have 1 to %d characters "
+			"(a-z, 0-9 and single hyphens between them) and must not be a reserved "
+			"name\n",
 			login, LOGIN_MAX);
 		arena_free(a);
 		return 2;
@@ -127,7 +128,7 @@ static int run(struct job e, const char *login)
 	loop = loop_new();
 	e.db = metadb_open(loop, &options);
 	if (task_spawn(loop, "admin-token", NULL, job_main, &e) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!e.ended)
 		loop_turn(loop, 1000);
 	metadb_close(e.db);
@@ -149,8 +150,8 @@ static bool read_token(const char *path, char text[TOKEN_TEXT_LEN + 1])
 		const char *token = file.data + strspn(file.data, " \t\n");
 		size_t len = strcspn(token, " \t\n");
 
-		why = "there is no token in it; "
-		      "`packhouse-metadb admin-token --new` prints one";
+		why = "the file contains no token; generate one with `packhouse-metadb "
+		      "admin-token --new`";
 		found = token_shaped(token, len) &&
 			token[len + strspn(token + len, " \t\n")] == '\0';
 		snprintf(text, TOKEN_TEXT_LEN + 1, "%.*s", (int)len, token);

@@ -33,7 +33,7 @@ int keeper_adopt(void)
 	loop = loop_new();
 	e.db = metadb_open(loop, &options);
 	if (task_spawn(loop, "adopt", NULL, job_main, &e) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!e.ended)
 		loop_turn(loop, 1000);
 	metadb_close(e.db);
@@ -42,7 +42,8 @@ int keeper_adopt(void)
 		fprintf(stderr, "packhouse-metadb: adopt: %s\n", err_text(e.rc));
 		return EXIT_FAILURE;
 	}
-	puts(e.rc == 1 ? "adopted: everything is compared now"
-		       : "nothing to do: this PostgreSQL is the adopted one");
+	puts(e.rc == 1 ? "database adopted: writes are enabled, and the keeper is checking all "
+			 "partitions against it"
+		       : "nothing to do: this database is already adopted");
 	return EXIT_SUCCESS;
 }

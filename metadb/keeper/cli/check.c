@@ -140,7 +140,8 @@ static int await_nodes(struct check *k)
 			return 0;
 		if (clock_now_ms() > deadline) {
 			fprintf(stderr,
-				"packhouse-metadb: check: %zu of %zu storage daemons answer\n",
+				"packhouse-metadb: check: only %zu of %zu storage daemons are "
+				"reachable\n",
 				up, count);
 			return ERR_UNAVAILABLE;
 		}
@@ -171,7 +172,7 @@ static int await_catch_up(const struct check *k)
 			return 0;
 		if (!k->quiet && now - printed_ms >= PROGRESS_MS) {
 			fprintf(stderr,
-				"waiting for the repairs after `adopt`: %d comparisons left\n",
+				"waiting for the repairs after `adopt`: %d checks remaining\n",
 				left);
 			printed_ms = now;
 		}
@@ -258,7 +259,7 @@ int keeper_check(long sample, bool json)
 	k->db = metadb_open(k->loop, &options);
 	cluster_open(&k->cluster, k->loop, k->pool, k->db, "packhouse-metadb-check");
 	if (task_spawn(k->loop, "check", NULL, check_main, k) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!k->ended)
 		loop_turn(k->loop, 1000);
 	rc = k->rc;

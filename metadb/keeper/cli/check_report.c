@@ -79,7 +79,7 @@ void check_print(const struct check_report *r, bool json, FILE *out)
 		if (line[i].count > 0)
 			fprintf(out, "%-8s %s: %lld\n", line[i].warning ? "warning" : "FINDING",
 				line[i].name, (long long)line[i].count);
-	fprintf(out, "%lld findings; %lld partitions and %lld copies compared, epoch %lld\n",
+	fprintf(out, "%lld findings; %lld partitions and %lld replicas compared, epoch %lld\n",
 		(long long)check_findings(r), (long long)r->copy.partitions,
 		(long long)r->copy.copies, (long long)r->server.epoch);
 }

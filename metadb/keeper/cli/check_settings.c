@@ -16,13 +16,12 @@ static void check_daemons(void)
 	for (; *list != '\0'; list++)
 		count += *list == ',';
 	if (count > DAEMONS_MAX)
-		settings_wrong("cluster.daemons", "there are more than %d names", DAEMONS_MAX);
+		settings_wrong("cluster.daemons", "at most %d names are allowed", DAEMONS_MAX);
 	else if (count > 0 && settings()->cluster_replicas > count)
-		settings_wrong(
-			"cluster.replicas",
-			"cluster.daemons names %lld daemons only: each copy needs one of "
-			"its own",
-			(long long)count);
+		settings_wrong("cluster.replicas",
+			       "must not exceed the number of names in cluster.daemons (%lld), "
+			       "because each replica needs its own storage daemon",
+			       (long long)count);
 }
 
 void keeper_check_database(void)
@@ -34,10 +33,10 @@ static void check_keys(void)
 {
 	if (settings()->cluster_keeper_keys[0] != '\0' &&
 	    settings()->cluster_key_file[0] == '\0')
-		settings_wrong(
-			"cluster.key_file",
-			"with cluster.keeper_keys a keeper needs a file for its own keys, as "
-			"/etc/packhouse/keeper.key; it is made at the first start");
+		settings_wrong("cluster.key_file",
+			       "must be set when cluster.keeper_keys is set, for example to "
+			       "/etc/packhouse/keeper.key; the keeper creates the file when it "
+			       "first starts");
 }
 
 void keeper_check_settings(void)

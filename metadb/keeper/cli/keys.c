@@ -28,8 +28,8 @@ static bool is_told(const struct peer_key *own)
 
 	if (is_keepers(own, text))
 		return true;
-	log_error("cluster.keeper_keys lacks the key of this keeper: add it there, and restart "
-		  "the storage daemons one by one",
+	log_error("this keeper's public key is missing from cluster.keeper_keys; add it, then "
+		  "restart the storage daemons one at a time",
 		  "key=%s", text);
 	return false;
 }
@@ -44,8 +44,8 @@ int keeper_identify(bool *keyed)
 	if (rc < 0 || !*keyed)
 		return rc;
 	if (zkeys_own() == NULL) { /* `serve` refuses such settings, other subcommands do not */
-		log_error("cluster.keeper_keys is set, so cluster.key_file must name the file "
-			  "with this keeper's keys",
+		log_error("cluster.keeper_keys is set, so cluster.key_file must be set to this "
+			  "keeper's key file",
 			  NULL);
 		return ERR_DENIED;
 	}
@@ -102,7 +102,7 @@ static int run(struct key_command *c)
 	loop = loop_new();
 	c->db = metadb_open(loop, &options);
 	if (task_spawn(loop, "key", NULL, command_main, c) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!c->ended)
 		loop_turn(loop, 1000);
 	metadb_close(c->db);
@@ -120,9 +120,8 @@ static int complain(const char *what)
 static int load_own(struct peer_key *out)
 {
 	if (settings()->cluster_key_file[0] == '\0')
-		return complain(
-			"cluster.key_file is not set: it names the file with the keys of "
-			"a gateway or keeper, which is made if there is none");
+		return complain("cluster.key_file is not set; set it to the key file of a "
+				"gateway or keeper (the file is created if it does not exist)");
 	if (zkeys_open(settings()->cluster_key_file) < 0)
 		return EXIT_FAILURE;
 	*out = zkeys_own()->public;
@@ -153,7 +152,8 @@ static int prepare_keepers(struct key_command *c)
 	if (load_own(&own) != 0)
 		return EXIT_FAILURE;
 	return peer_key_same(&own, &c->key)
-		       ? complain("this keeper still has this key: give it another one first")
+		       ? complain("this keeper still uses the key; give the keeper a new key "
+				  "before you revoke this one")
 		       : 0;
 }
 
@@ -170,11 +170,11 @@ static int prepare(struct key_command *c, const char *what)
 	}
 	if (strcmp(c->word, "revoke") != 0)
 		return complain(
-			"list, rotate [tokens], add GATEWAY or revoke KEY; without a word it "
-			"prints the key in cluster.key_file");
+			"expected list, rotate [tokens], add GATEWAY or revoke KEY; without "
+			"arguments, `key` prints the public key in cluster.key_file");
 	if (what == NULL || peer_key_parse(what, &c->key) < 0)
-		return complain(
-			"revoke takes a public key of 64 digits, as `key list` shows it");
+		return complain("revoke requires a public key of 64 hex digits, as shown by "
+				"`key list`");
 	return prepare_keepers(c);
 }
 
@@ -192,16 +192,17 @@ int keeper_key(const char *word, const char *what)
 	if (rc < 0)
 		return complain(err_text(rc));
 	if (c.tokens)
-		puts("Bearer tokens that were signed until now count for two more minutes. "
-		     "Clients get new ones by themselves.");
+		puts("Signing keys replaced. Existing bearer tokens remain valid for two more "
+		     "minutes, and clients request new ones automatically.");
 	else if (strcmp(word, "rotate") == 0)
-		printf("%d keys are replaced one after the other; `key list` shows since when "
-		       "each is there\n",
+		printf("%d keys will be rotated one at a time; `key list` shows when each key "
+		       "was registered\n",
 		       rc);
 	else if (rc == 0 && strcmp(word, "list") != 0)
 		return complain(c.name != NULL
-					? "this key was revoked: remove the file, and a new "
-					  "one is made"
-					: "nobody has this key; `key list` shows all");
+					? "this key was revoked; delete cluster.key_file and "
+					  "run the command again to generate a new key"
+					: "no gateway or storage daemon has this key; `key "
+					  "list` shows the registered keys");
 	return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -20,42 +20,76 @@
 #define EXIT_USAGE 2
 
 static const char usage[] =
-	"packhouse-metadb COMMAND [--config FILE] [--key=value]…\n"
-	"  migrate [--dry-run] [--wait 10m]  brings the database to this version, or says\n"
-	"                            how; waits so long until PostgreSQL answers\n"
-	"  serve                     the keeper: storage daemons, epochs, keys\n"
-	"  admin-token --login NAME [--file FILE]  prints a new token of this site\n"
-	"                            administrator; or makes the one in the file valid\n"
-	"  admin-token --new         prints a token for such a file, not valid yet\n"
-	"  admin-password --login NAME  prints TEXT: who opens /setup#TEXT in a\n"
-	"                            browser chooses the password of this site administrator\n"
-	"  check [--sample N] [--json]  compares rows with rows and with copies; changes\n"
-	"                            nothing; status 0 clean, 1 findings, 2 cannot check\n"
+	"usage: packhouse-metadb COMMAND [--config FILE] [--key=value]…\n"
+	"  migrate [--dry-run] [--wait 10m]\n"
+	"      Create or upgrade the database schema. --dry-run prints the steps instead.\n"
+	"      --wait waits up to the given time for PostgreSQL to accept connections.\n"
+	"  serve\n"
+	"      Run the keeper, which maintains the cluster map and runs background jobs.\n"
+	"  admin-token --login NAME [--file FILE]\n"
+	"      Print a new token for the site administrator NAME. With --file, activate\n"
+	"      the token in FILE instead.\n"
+	"  admin-token --new\n"
+	"      Print an inactive token to store in a file for --file.\n"
+	"  admin-password --login NAME\n"
+	"      Print a code for setting the password of the site administrator NAME.\n"
+	"      To use it, open /setup#CODE on the registry in a browser.\n"
+	"  check [--sample N] [--json]\n"
+	"      Check the database and the stored replicas for consistency (read-only).\n"
+	"      --sample compares the replicas of only N partitions. Exit status: 0 if\n"
+	"      clean, 1 if there are findings, 2 if the check could not run.\n"
 	"  sync (--file FILE | --url URL) [--org LOGIN] [--token-file FILE] [--dry-run]\n"
-	"       [--prune] [--create-users]  gives organizations the members, teams and\n"
-	"                            repositories of a file or of an API like GitHub's\n"
-	"  sync --forges [--org LOGIN] [--dry-run] [--prune] [--removals N]  the same of the\n"
-	"                            GitHub, Gitea or GitLab that keeper.forges names\n"
-	"  sync --status [--org LOGIN]  prints problems and warnings of the last forge sync\n"
-	"  sync --export [--org LOGIN]  prints what there is, as such a file\n"
-	"  nodes [--json]            storage daemons, their places, and what moves\n"
+	"       [--prune] [--create-users]\n"
+	"      Import the members, teams and repositories of organizations from a file\n"
+	"      or from a GitHub-compatible API.\n"
+	"  sync --forges [--org LOGIN] [--dry-run] [--prune] [--removals N]\n"
+	"      Sync organizations with the GitHub, Gitea or GitLab servers listed in\n"
+	"      keeper.forges. --removals confirms up to N removals.\n"
+	"  sync --status [--org LOGIN]\n"
+	"      Print the problems and warnings of the last forge sync.\n"
+	"  sync --export [--org LOGIN]\n"
+	"      Print members, teams and repositories in the format that --file reads.\n"
+	"  nodes [--json]\n"
+	"      List the storage daemons and show the progress of rebalancing.\n"
 	"  nodes admit|drain|keep|out|remove NAME… [lose=N] [--dry-run] [--wait]\n"
-	"  nodes set NAME weight=N host=NAME | replicas N | pause [--out] 2h | resume\n"
-	"  key                       prints the public key in cluster.key_file\n"
-	"  key list | rotate | add GATEWAY | revoke KEY  keys of gateways and storage\n"
-	"                            daemons; `rotate` replaces all of them\n"
-	"  key rotate tokens         replaces those that sign bearer tokens, at once\n"
-	"  secrets [status]          shows whether the stored secrets are encrypted\n"
-	"  secrets rotate            adds a new key to cluster.secrets_key_file\n"
-	"  secrets decrypt | encrypt  stores them in plain text for an older release, or\n"
-	"                            resumes encryption\n"
-	"  verify-images CHUNKS      for `packhouse backup verify`: reads a dump's SQL from\n"
-	"                            stdin and prints which of its images are complete\n"
-	"  adopt                     after a restore or a failover: this server is the truth\n";
+	"      admit: add daemons to the cluster. drain: move their data to the others.\n"
+	"      keep: return them to service. out: rebuild their data from other replicas.\n"
+	"      remove: drain them, then remove them; lose=N accepts N lost layers.\n"
+	"      --wait returns when rebalancing has finished.\n"
+	"  nodes set NAME [weight=N] [host=NAME]\n"
+	"      Set a daemon's weight (a percentage of its disk size) or its host.\n"
+	"  nodes replicas N [--dry-run] [--wait]\n"
+	"      Change the number of replicas.\n"
+	"  nodes pause [--out] DURATION\n"
+	"      Pause rebalancing. With --out, pause only the automatic marking out of\n"
+	"      unreachable daemons.\n"
+	"  nodes resume\n"
+	"      Resume rebalancing and automatic marking out.\n"
+	"  key\n"
+	"      Print the public key in cluster.key_file.\n"
+	"  key list | rotate\n"
+	"      List or rotate the cluster keys of all gateways and storage daemons.\n"
+	"  key add GATEWAY\n"
+	"      Register the key in cluster.key_file for the gateway named GATEWAY.\n"
+	"  key revoke KEY\n"
+	"      Revoke a cluster key.\n"
+	"  key rotate tokens\n"
+	"      Immediately replace the keys that sign bearer tokens.\n"
+	"  secrets [status]\n"
+	"      Show whether the stored secrets are encrypted.\n"
+	"  secrets rotate\n"
+	"      Add a new encryption key to cluster.secrets_key_file.\n"
+	"  secrets decrypt | encrypt\n"
+	"      Store secrets in plain text before a downgrade, or resume encryption.\n"
+	"  verify-images CHUNKS\n"
+	"      Read a database dump as SQL from standard input and report which of its\n"
+	"      images are complete. Used by `packhouse backup verify`.\n"
+	"  adopt\n"
+	"      Confirm a restored or failed-over database and re-enable writes.\n";
 
 static int complain(const char *what, const char *word)
 {
-	fprintf(stderr, "packhouse-metadb: %s%s; all commands: --help\n", what, word);
+	fprintf(stderr, "packhouse-metadb: %s%s; see `packhouse-metadb --help`\n", what, word);
 	return EXIT_USAGE;
 }
 
@@ -79,21 +113,22 @@ static const char *check_sync(const struct sync_options *o)
 	if (o->status)
 		return o->export || o->file != NULL || o->url != NULL || o->removals != NULL ||
 				       o->prune
-			       ? "sync --status takes only --org"
+			       ? "sync --status accepts only --org"
 			       : NULL;
 	if (o->export && (o->file != NULL || o->url != NULL))
-		return "sync --export reads neither --file nor --url";
+		return "sync --export cannot be combined with --file or --url";
 	if (o->forges && (o->export || o->file != NULL || o->url != NULL || o->create_users))
-		return "sync --forges has all else from the file that keeper.forges names";
+		return "sync --forges cannot be combined with --export, --file, --url or "
+		       "--create-users";
 	if (o->removals != NULL &&
 	    (!o->forges || *o->removals == '\0' || strlen(o->removals) > 9 ||
 	     strspn(o->removals, "0123456789") != strlen(o->removals)))
-		return "--removals takes a number, with --forges: how much may be taken away";
+		return "--removals requires --forges and a number (the most removals to allow)";
 	if (!o->export && !o->forges && (o->file == NULL) == (o->url == NULL))
-		return "sync needs either --file FILE or --url URL, or --forges";
+		return "sync requires exactly one of --file FILE, --url URL and --forges";
 	if (o->url != NULL && strncmp(o->url, "http://", 7) != 0 &&
 	    strncmp(o->url, "https://", 8) != 0)
-		return "--url takes an http or https URL, as https://HOST/api/v3";
+		return "--url must be an http or https URL, such as https://HOST/api/v3";
 	return NULL;
 }
 
@@ -220,7 +255,7 @@ static int parse_command(const char *command, int *argc, char **argv, struct opt
 	int status = -1;
 
 	if (help == NULL)
-		status = complain(command[0] == '\0'  ? "a command is missing"
+		status = complain(command[0] == '\0'  ? "no command given"
 				  : command[0] == '-' ? "unknown option "
 						      : "unknown command ",
 				  command);
@@ -228,7 +263,8 @@ static int parse_command(const char *command, int *argc, char **argv, struct opt
 		status = complain(error, "");
 	else if (o->help)
 		status = printf("usage of packhouse-metadb %s:\n%s%s\n", command, help,
-				"Any setting as --key=value; --config FILE.") < 0;
+				"Settings are read from --config FILE and from --key=value "
+				"options.") < 0;
 	arena_free(a);
 	return status;
 }
@@ -245,7 +281,7 @@ int main(int argc, char **argv)
 	if (strncmp(command, "--", 2) == 0) {
 		/* --help, --version, --dump, --check */
 		settings_load(argc, argv, usage, keeper_check_settings);
-		return complain("the command must come first", "");
+		return complain("the command must be the first argument", "");
 	}
 	argc--;
 	argv++;
@@ -253,13 +289,15 @@ int main(int argc, char **argv)
 	if (status >= 0)
 		return status;
 	if (strncmp(command, "admin-", 6) == 0 && options.login == NULL && !options.new_token)
-		return complain(command, " needs --login NAME");
+		return complain(command, " requires --login NAME");
 	if (strcmp(command, "sync") == 0 && check_sync(&options.sync) != NULL)
 		return complain(check_sync(&options.sync), "");
 	if (sample_of(options.sample) < 0)
-		return complain("--sample takes a number of partitions, not ", options.sample);
+		return complain("--sample must be a number of partitions, not ",
+				options.sample);
 	if (time_of(options.wait) < 0)
-		return complain("--wait takes a time up to 30d, as 10m, not ", options.wait);
+		return complain("--wait must be a duration of at most 30d, such as 10m, not ",
+				options.wait);
 	if (strcmp(command, "serve") == 0)
 		check = keeper_check_settings;
 	else if (options.new_token || strcmp(command, "verify-images") == 0 ||

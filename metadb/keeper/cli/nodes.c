@@ -70,7 +70,8 @@ static int await_look(struct command *c)
 	rc = await_layout(c->db, c->arena, &c->layout);
 	if (rc == 0 && c->layout.map.epoch == 0)
 		return complain(REFUSED, "there is no cluster map yet: ",
-				"`packhouse-metadb serve` makes it when all daemons are there");
+				"the keeper creates it once all storage daemons in "
+				"cluster.daemons have registered");
 	plan_free(&c->plan);
 	return rc < 0 ? rc : layout_plan(&c->layout, &c->plan);
 }
@@ -96,15 +97,14 @@ static int try_change(struct command *c, const struct node_change *change,
 	for (size_t i = 0; i < c->names; i++) {
 		node[i] = find(c, o->word[i + 1]);
 		if (node[i] == NULL)
-			return complain(REFUSED, "no storage daemon has the name ",
-					o->word[i + 1]);
+			return complain(REFUSED, "unknown storage daemon: ", o->word[i + 1]);
 	}
 	plan_free(&c->plan);
 	rc = layout_try_change(&c->layout, node, c->names, change, &c->plan, &why, &which);
 	if (rc != ERR_CONFLICT)
 		return rc;
 	if (which == NULL)
-		return complain(REFUSED, "this could not come to an end: ", why);
+		return complain(REFUSED, "the change could not be completed: ", why);
 	snprintf(text, sizeof(text), "%s: ", why);
 	return complain(REFUSED, text, which->name);
 }
@@ -122,10 +122,11 @@ static int complain_of_loss(const struct command *c, const struct layout_node *n
 {
 	char text[256], count[32];
 
-	snprintf(text, sizeof(text),
-		 "%s: it may have the last copies of lost layers. Bring the disk back and say "
-		 "`nodes keep`, or give them up: `nodes remove NAME lose=N`, N is ",
-		 n->name);
+	snprintf(
+		text, sizeof(text),
+		"%s may hold the last replicas of lost layers. Reconnect the disk and run "
+		"`nodes keep`, or accept the loss with `nodes remove NAME lose=N`, where N is ",
+		n->name);
 	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost);
 	return complain(REFUSED, text, count);
 }
@@ -208,7 +209,8 @@ static int take_names(struct command *c, const struct action *action)
 	c->names--;
 	if (!action->leaves || end == last + 5 || *end != '\0' || c->lose < 0 || c->names == 0)
 		return complain(WRONG_USAGE,
-				"`remove NAME lose=N` takes the number of lost layers, not ",
+				"expected `remove NAME lose=N`, where N is the number of lost "
+				"layers, not ",
 				last);
 	return 0;
 }
@@ -249,9 +251,11 @@ static int await_set(struct command *c)
 	int rc;
 
 	if (o->words < 3)
-		return complain(WRONG_USAGE, "set takes a name, and weight=N or host=NAME", "");
+		return complain(WRONG_USAGE,
+				"set requires a daemon name followed by weight=N or host=NAME",
+				"");
 	if (n == NULL)
-		return complain(REFUSED, "no storage daemon has the name ", o->word[1]);
+		return complain(REFUSED, "unknown storage daemon: ", o->word[1]);
 	for (size_t i = 2; i < o->words; i++) {
 		const char *word = o->word[i];
 		char *end = NULL;
@@ -261,12 +265,13 @@ static int await_set(struct command *c)
 		else if (strncmp(word, "host=", 5) == 0 && strlen(word + 5) < NODE_NAME_MAX)
 			host = word + 5;
 		else
-			return complain(WRONG_USAGE, "set takes weight=N and host=NAME, not ",
-					word);
+			return complain(WRONG_USAGE,
+					"set accepts only weight=N and host=NAME, not ", word);
 		if (end != NULL && (*end != '\0' || weight < 1 || weight > WEIGHT_MAX))
-			return complain(
-				WRONG_USAGE,
-				"a weight is per cent of the disk's size, 1 to 10000: ", word);
+			return complain(WRONG_USAGE,
+					"the weight must be a percentage of the disk's size, "
+					"from 1 to 10000: ",
+					word);
 	}
 	rc = await_node_set(c->db, NULL, n->id, (unsigned)weight, host);
 	return rc < 0 ? rc : 0;
@@ -282,13 +287,14 @@ static int await_replicas(struct command *c)
 	int rc;
 
 	if (n < 1 || n > MAP_REPLICAS_MAX || *end != '\0')
-		return complain(WRONG_USAGE, "replicas takes a number from 1 to 8", "");
+		return complain(WRONG_USAGE, "replicas requires a number from 1 to 8", "");
 	plan_free(&c->plan);
 	rc = layout_try_replicas(&c->layout, (unsigned)n, &c->plan);
 	if (rc < 0)
 		return rc;
 	if (n > now && c->plan.why_not != NULL)
-		return complain(REFUSED, "this could not come to an end: ", c->plan.why_not);
+		return complain(REFUSED,
+				"the change could not be completed: ", c->plan.why_not);
 	if (o->dry_run) {
 		nodes_print_plan(&c->layout, &c->plan, o->json, stdout);
 		return 0;
@@ -309,7 +315,9 @@ static int await_pause(struct command *c)
 	int rc;
 
 	if (o->words != 2 || duration_parse(o->word[1], 0, &ms) < 0 || ms > PAUSE_MAX_MS)
-		return complain(WRONG_USAGE, "pause takes at most 366d, as ", DURATION_EXAMPLE);
+		return complain(WRONG_USAGE,
+				"pause requires a duration of at most 366d, such as ",
+				DURATION_EXAMPLE);
 	rc = o->out ? await_out_pause(c->db, NULL, ms) : await_moves_pause(c->db, NULL, ms);
 	return rc < 0 ? rc : 0;
 }
@@ -334,8 +342,10 @@ static int await_command(struct command *c)
 	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
 		if (strcmp(word, actions[i].word) != 0)
 			continue;
-		return o->words > 1 ? await_change_nodes(c, &actions[i])
-				    : complain(WRONG_USAGE, "names are missing after ", word);
+		return o->words > 1
+			       ? await_change_nodes(c, &actions[i])
+			       : complain(WRONG_USAGE,
+					  "expected one or more daemon names after ", word);
 	}
 	if (o->words == 0)
 		nodes_print(&c->layout, &c->plan, o->json, stdout);
@@ -351,8 +361,8 @@ static int await_command(struct command *c)
 		rc = await_resume(c);
 	else
 		rc = complain(WRONG_USAGE,
-			      "admit, drain, keep, out, remove, set, replicas, pause or "
-			      "resume, not ",
+			      "expected admit, drain, keep, out, remove, set, replicas, pause "
+			      "or resume, not ",
 			      word);
 	return rc;
 }
@@ -377,7 +387,7 @@ int keeper_nodes(const struct nodes_options *o)
 	loop = loop_new();
 	c.db = metadb_open(loop, &options);
 	if (task_spawn(loop, "nodes", NULL, command_main, &c) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!c.ended)
 		loop_turn(loop, 1000);
 	metadb_close(c.db);

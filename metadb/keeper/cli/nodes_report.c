@@ -16,8 +16,8 @@ static void find_silent(const struct layout *l, char text[HELD_MAX])
 
 	text[0] = '\0';
 	if (layout_silence(l, settings()->keeper_out_after, a, &s) == 0 && s.held_by != NULL)
-		snprintf(text, HELD_MAX, "%s is silent and not given up: %s", s.first,
-			 s.held_by);
+		snprintf(text, HELD_MAX, "%s is unreachable but has not been marked out: %s",
+			 s.first, s.held_by);
 	arena_free(a);
 }
 
@@ -57,12 +57,12 @@ static void print_sizes(const struct layout *l, FILE *out)
 		shared = shared || l->node[i].shares_filesystem;
 		if (l->node[i].enlarged)
 			fprintf(out,
-				"The disk of %s has grown: `nodes admit %s` gives it a larger "
-				"share of the data.\n",
+				"The disk of %s has grown. Run `nodes admit %s` to give it a "
+				"larger share of the data.\n",
 				l->node[i].name, l->node[i].name);
 	}
 	if (shared)
-		fputs("Daemons that share a file system each show a part of its free "
+		fputs("Daemons that share a file system each report a share of its free "
 		      "space.\n",
 		      out);
 }
@@ -76,8 +76,8 @@ static void print_progress(const struct layout *l, const struct plan *p, FILE *o
 		fputs("No rebalancing is in progress.\n", out);
 	else
 		fprintf(out,
-			"Rebalancing: %zu places left to copy (%zu in progress); %zu are "
-			"copied and wait for the next cluster map.\n",
+			"Rebalancing: %zu partition replicas left to copy (%zu in progress); "
+			"%zu are copied and waiting for the next cluster map.\n",
 			to_copy, copying, l->moves - copying);
 }
 
@@ -86,19 +86,19 @@ static void print_text(const struct layout *l, const struct plan *p, FILE *out)
 	char text[HELD_MAX], silent[HELD_MAX];
 	const char *held = layout_held_by(l, p, text);
 
-	fprintf(out, "%-20s %-9s %-7s %7s %10s %10s  %s\n", "NAME", "STATE", "HEARD", "PLACES",
-		"USED GiB", "SIZE GiB", "ZONE");
+	fprintf(out, "%-20s %-9s %-9s %10s %10s %10s  %s\n", "NAME", "STATE", "REACHABLE",
+		"PARTITIONS", "USED GiB", "SIZE GiB", "ZONE");
 	for (size_t i = 0; i < l->nodes; i++) {
 		const struct layout_node *n = &l->node[i];
 
-		fprintf(out, "%-20s %-9s %-7s %7u %10.1f %10.1f  %s\n", n->name,
+		fprintf(out, "%-20s %-9s %-9s %10u %10.1f %10.1f  %s\n", n->name,
 			n->leaves ? "leaving" : node_state_name(n->state),
 			n->heard ? "yes" : "no", layout_places(l, n->id),
 			(double)n->used / GIBIBYTE, (double)n->capacity / GIBIBYTE, n->zone);
 	}
-	fprintf(out, "%u copies of each of %d partitions", l->map.replicas, PARTITIONS);
+	fprintf(out, "%u replicas of each of %d partitions", l->map.replicas, PARTITIONS);
 	if (l->replicas != l->map.replicas)
-		fprintf(out, ", there are to be %u", l->replicas);
+		fprintf(out, " (changing to %u)", l->replicas);
 	fputs(".\n", out);
 	if (l->lost > 0)
 		fprintf(out, "Lost layers: %lld. Push the images that use them again.\n",
@@ -106,7 +106,7 @@ static void print_text(const struct layout *l, const struct plan *p, FILE *out)
 	print_sizes(l, out);
 	print_progress(l, p, out);
 	if (held != NULL)
-		fprintf(out, "Held up: %s.\n", held);
+		fprintf(out, "Rebalancing is blocked: %s.\n", held);
 	find_silent(l, silent);
 	if (silent[0] != '\0')
 		fprintf(out, "%s.\n", silent);
@@ -147,7 +147,7 @@ void nodes_print_plan(const struct layout *l, const struct plan *p, bool json, F
 			   out);
 	else
 		fprintf(out,
-			"%zu places would move, about %.1f GiB. The fullest disk would then "
-			"have %.2f times the mean.\n",
+			"%zu partition replicas would move (about %.1f GiB). The fullest disk "
+			"would then be %.2f times as full as the average.\n",
 			places, (double)used / GIBIBYTE, p->fullest_end);
 }

@@ -85,7 +85,8 @@ static int rotate(struct secrets_command *c)
 		return fail(c->file_error);
 	if (rc < 0)
 		return fail(arena_printf(c->arena, "cannot write %s: %s", path, err_text(rc)));
-	printf("Added key %s to %s. It is used once every gateway and keeper has this file.\n",
+	printf("Added key %s to %s. It becomes active once every gateway and keeper has this "
+	       "file.\n",
 	       c->ring.key[c->ring.count - 1].id, path);
 	return EXIT_SUCCESS;
 }
@@ -97,7 +98,8 @@ static void print_processes(struct secrets_command *c, const struct secrets_stat
 
 	if (waiting)
 		printf("note: key %s is not active yet: every gateway and keeper must have it, "
-		       "and older ones must have been stopped for a minute\n",
+		       "and all processes of older releases must have been stopped for a "
+		       "minute\n",
 		       newest);
 	for (int i = 0; i < s->process_count; i++) {
 		const struct secrets_process *p = &s->processes[i];
@@ -120,8 +122,9 @@ static int await_print_rows(struct secrets_command *c, bool active)
 
 	if (rc == -ENOKEY) {
 		printf("problem: the active encryption key is missing here: %s\n",
-		       c->file_error != NULL ? c->file_error
-					     : "cluster.secrets_key_file has other keys");
+		       c->file_error != NULL
+			       ? c->file_error
+			       : "cluster.secrets_key_file contains only other keys");
 		c->problems++;
 		return 0;
 	}
@@ -157,7 +160,7 @@ static int await_print_status(struct secrets_command *c)
 		       c->ring.key[i].id);
 	if (s.paused)
 		puts("note: encryption of secrets is paused until an older release has run, or "
-		     "until `secrets encrypt`");
+		     "until you run `secrets encrypt`");
 	else if (*s.key_id == '\0' && c->file_error != NULL)
 		printf("note: there is no key to encrypt secrets with: %s\n", c->file_error);
 	if (c->ring.bad_line != 0) {
@@ -218,7 +221,7 @@ int keeper_secrets(const char *word, const char *extra)
 	if (extra != NULL ||
 	    !(rotates || strcmp(c.word, "status") == 0 || strcmp(c.word, "decrypt") == 0 ||
 	      strcmp(c.word, "encrypt") == 0))
-		return fail("expected one of status, rotate, decrypt and encrypt");
+		return fail("expected status, rotate, decrypt or encrypt");
 	log_open("metadb", LOG_WARN);
 	c.arena = arena_new();
 	c.file_error = secrets_load_keys(c.arena, &c.ring);

@@ -38,17 +38,18 @@ static bool ready(void *arg, FILE *why)
 	else if (!metadb_up(k->db, why))
 		return false;
 	else if (k->schema_version < schema_version_needed())
-		fprintf(why, "the database has schema %d, this program needs %d\n",
+		fprintf(why, "the database has schema version %d, but this program needs %d\n",
 			k->schema_version, schema_version_needed());
 	else if (!k->reachable)
-		fprintf(why, "PostgreSQL does not answer\n");
+		fprintf(why, "PostgreSQL is unreachable\n");
 	else if (k->figures.epoch == 0)
-		fprintf(why, "no epoch yet: %lld of %zu storage daemons are registered\n",
+		fprintf(why,
+			"no cluster map yet: %lld of %zu storage daemons have registered\n",
 			(long long)k->figures.nodes, k->daemons);
 	else {
 		if (k->waits)
-			fprintf(why, "uploads, repairs and deletions wait for "
-				     "`packhouse-metadb adopt`\n");
+			fprintf(why, "uploads, repairs and deletions are suspended until you "
+				     "run `packhouse-metadb adopt`\n");
 		return true;
 	}
 	return false;
@@ -111,7 +112,7 @@ static void split_daemons(struct keeper *k)
 	for (char *name = strtok_r(text, ", ", &save); name != NULL;
 	     name = strtok_r(NULL, ", ", &save)) {
 		if (k->daemons == DAEMONS_MAX)
-			fatal("cluster.daemons names more than %d daemons", DAEMONS_MAX);
+			fatal("cluster.daemons lists more than %d daemons", DAEMONS_MAX);
 		k->daemon[k->daemons++] = name;
 	}
 }
@@ -136,7 +137,9 @@ static bool print_targets(void *keeper, FILE *out)
 		fwrite(text.data, 1, text.len, out);
 	else
 		fprintf(out, "%s\n",
-			*path == '\0' ? "set keeper.targets to a file with them" : why);
+			*path == '\0' ? "keeper.targets is not set; set it to a file that "
+					"lists the scrape targets"
+				      : why);
 	arena_free(a);
 	return known;
 }

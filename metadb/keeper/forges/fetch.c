@@ -226,7 +226,7 @@ static void add_header(struct fetch *f, const char *line)
 	struct curl_slist *more = curl_slist_append(f->headers, line);
 
 	if (more == NULL)
-		fatal("no memory for a header");
+		fatal("cannot allocate an HTTP header");
 	f->headers = more;
 }
 
@@ -254,10 +254,10 @@ struct fetch *fetch_open(const char *url, const char *token)
 	char line[1024];
 
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-		fatal("libcurl does not start");
+		fatal("cannot initialize libcurl");
 	f->curl = curl_easy_init();
 	if (f->curl == NULL)
-		fatal("libcurl does not start");
+		fatal("cannot initialize libcurl");
 	f->url = xstrdup(url);
 	f->page_size = SIZE_MAX;
 	for (size_t len = strlen(url); len > 0 && url[len - 1] == '/'; len--)
@@ -383,12 +383,13 @@ static long get_once(struct fetch *f, const char *url, const char *etag)
 	rc = curl_easy_perform(f->curl);
 	if (f->too_long) {
 		f->said.status = 200;
-		return fail(f, ERR_LIMIT, "%s: the answer has more than %d bytes", url,
+		return fail(f, ERR_LIMIT, "%s: the response is larger than %d bytes", url,
 			    FETCH_BYTES_MAX);
 	}
 	if (f->reach.refused[0] != '\0')
 		return fail(f, ERR_DENIED,
-			    "%s: %.64s is a private address: allow it by keeper.forge_networks",
+			    "%s: %.64s is a private address; add it to keeper.forge_networks "
+			    "to allow it",
 			    url, f->reach.refused);
 	if (rc != CURLE_OK)
 		return fail(f, ERR_UNAVAILABLE, "%s: %s", url, curl_easy_strerror(rc));
@@ -428,7 +429,7 @@ static int get(struct fetch *f, const char *url, const char *etag)
 		if (status < 0 || status == 200 || (status == 304 && *etag != '\0'))
 			return (int)status;
 		fail(f, 0, "%s: status %ld%s", url, status,
-		     status == 401     ? ": the token is wrong, or has expired"
+		     status == 401     ? ": the token is invalid or has expired"
 		     : f->said.limited ? ": rate limit exceeded"
 		     : lacks_scope(f)  ? ": the token's scopes are insufficient"
 				       : "");
@@ -547,7 +548,7 @@ static int get_json(struct fetch *f, const char *url, json_t **out)
 		return rc;
 	if (f->said.partial)
 		return fail(f, ERR_DENIED,
-			    "%s: the list is not whole: authorize the token for the "
+			    "%s: the list is incomplete; authorize the token for the "
 			    "organization's single sign-on",
 			    url);
 	if (rc == 304) {
@@ -581,7 +582,8 @@ int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **ou
 	if (rc < 0)
 		return rc;
 	arena_defer(a, drop, *out);
-	return json_is_object(*out) ? 0 : fail(f, ERR_PROTOCOL, "%s: an object is wanted", url);
+	return json_is_object(*out) ? 0
+				    : fail(f, ERR_PROTOCOL, "%s: expected a JSON object", url);
 }
 
 static void note_page_size(struct fetch *f, size_t size)
@@ -599,17 +601,17 @@ static int add_page(struct fetch *f, const char *url, json_t *list)
 		return rc;
 	f->elements += json_array_size(page);
 	if (!json_is_array(page) || json_array_extend(list, page) < 0)
-		rc = fail(f, ERR_PROTOCOL, "%s: a list is wanted", url);
+		rc = fail(f, ERR_PROTOCOL, "%s: expected a JSON array", url);
 	else if (json_array_size(page) == 0 && f->said.total > (long)json_array_size(list))
-		rc = fail(f, ERR_PROTOCOL, "%s: %zu are listed of %ld", url,
+		rc = fail(f, ERR_PROTOCOL, "%s: received only %zu of %ld entries", url,
 			  json_array_size(list), f->said.total);
 	else if (f->said.next[0] != '\0' || f->said.total > (long)json_array_size(list))
 		note_page_size(f, json_array_size(page));
 	json_decref(page);
 	if (f->pages != NULL && f->elements > FETCH_ELEMENTS_MAX) {
 		f->said.status = 0; /* not the fault of this list */
-		rc = fail(f, ERR_LIMIT, "%s: all lists together have more than %d elements",
-			  url, FETCH_ELEMENTS_MAX);
+		rc = fail(f, ERR_LIMIT, "%s: the lists have more than %d entries in total", url,
+			  FETCH_ELEMENTS_MAX);
 	}
 	return rc;
 }
@@ -654,8 +656,8 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 		}
 		if (url == NULL)
 			return fail(f, ERR_PROTOCOL,
-				    "the next page is elsewhere, where the token does not go: "
-				    "%.200s",
+				    "the next page is outside the API's URL, and the token is "
+				    "not sent there: %.200s",
 				    f->said.next);
 	}
 	return fail(f, ERR_LIMIT, "%s: more than %d pages", path, FETCH_PAGES_MAX);

@@ -56,7 +56,7 @@ int reader_skip(struct reader *r, int rc, const char *kind, const char *name)
 	if (r->forge == NULL && ((status != 403 && status != 451) || strcmp(kind, "team") == 0))
 		return rc;
 	reader_warn(r, kind, name,
-		    arena_printf(r->a, "cannot read its roles, which stay unchanged: %s",
+		    arena_printf(r->a, "cannot read its roles, so they are left unchanged: %s",
 				 fetch_why(r->f)));
 	return 0;
 }

@@ -53,8 +53,9 @@ static int check_owner(struct reader *r)
 		return fetch_reject(r->f, "the organization does not exist, or the token's "
 					  "user is not a member of it (status 404)");
 	if (rc == 0 && !json_is_true(json_object_get(may, "is_owner")))
-		rc = fetch_reject(r->f, "the token must be one of an owner of the "
-					"organization: others are shown a part of it");
+		rc = fetch_reject(r->f,
+				  "the token must belong to an owner of the organization, "
+				  "because other users see only part of it");
 	return rc;
 }
 

@@ -123,11 +123,13 @@ static int add_people(struct reader *r)
 	if (rc == 0)
 		rc = add_members(r, path, "member", others);
 	if (rc == 0 && json_object_size(r->members) == 0)
-		rc = fetch_reject(r->f, "it lists no owner: is the token one of a member?");
+		rc = fetch_reject(r->f, "the forge lists no owners; check that the token "
+					"belongs to a member of the organization");
 	json_object_foreach(others, login, role)
 		if (rc == 0 && json_object_get(r->members, login) != NULL)
-			rc = fetch_reject(r->f, "it lists owners among the members: is the "
-						"token one of a member?");
+			rc = fetch_reject(
+				r->f, "the forge lists owners as ordinary members; check that "
+				      "the token belongs to a member of the organization");
 	json_object_update(r->members, others);
 	json_decref(others);
 	return rc;
@@ -216,8 +218,8 @@ static void note_partial(struct reader *r, const char *why)
 	r->partial = true;
 	reader_warn(r, "organization", r->name,
 		    arena_printf(r->a,
-				 "%s, so unlisted repositories are not removed; "
-				 "use an owner's classic token with the scope repo",
+				 "%s, so unlisted repositories are not removed; use an owner's "
+				 "classic token with the repo scope",
 				 why));
 }
 
@@ -230,8 +232,9 @@ static int check_owner(struct reader *r)
 			      arena_printf(r->a, "user/memberships/orgs/%s", r->name), &found);
 
 	if (rc == 0 && strcmp(reader_text(found, "role"), "admin") != 0)
-		return fetch_reject(r->f, "the token must be one of an owner of the "
-					  "organization: others are shown a part of it");
+		return fetch_reject(r->f,
+				    "the token must belong to an owner of the organization, "
+				    "because other users see only part of it");
 	return rc == ERR_NOT_FOUND || rc == ERR_DENIED ? 1 : rc;
 }
 

@@ -243,7 +243,7 @@ static int add_project(struct gitlab *g, const json_t *from, json_t *names)
 
 	if (levels_there == NULL)
 		reader_warn(g->r, "repository", name,
-			    "cannot read its group, so its roles stay unchanged");
+			    "cannot read its group, so its roles are left unchanged");
 	rc = reader_skip(g->r, rc, "repository", name);
 	if (rc == 0)
 		json_array_append_new(
@@ -282,9 +282,9 @@ static int check_owner(struct gitlab *g)
 			  &member);
 	if (rc == ERR_NOT_FOUND || (rc == 0 && number_of(member, "access_level") < OWNER))
 		rc = fetch_reject(r->f,
-				  "the token must have the role Owner in the group, or be "
-				  "an administrator's with the scope admin_mode: "
-				  "other tokens see only a part of it");
+				  "the token must have the Owner role in the group, or be an "
+				  "administrator's token with the admin_mode scope, because "
+				  "other tokens see only part of the group");
 	return rc;
 }
 
@@ -296,7 +296,7 @@ static int read_groups(struct gitlab *g, const json_t *top)
 	int rc = add_group(g, top);
 
 	if (rc == 0 && json_array_size(r->teams) == 0 && json_object_size(r->members) == 0)
-		rc = fetch_reject(r->f, "it lists no member of the group");
+		rc = fetch_reject(r->f, "the forge lists no members for the group");
 	if (rc == 0)
 		rc = fetch_list(r->f, r->a,
 				arena_printf(r->a, "groups/%s/descendant_groups?" PAGE,

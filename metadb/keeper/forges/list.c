@@ -36,7 +36,7 @@ static const char *text_of(struct reading *r, size_t i, const json_t *entry, con
 	if (value == NULL)
 		return "";
 	if (!json_is_string(value) || json_string_length(value) > TEXT_MAX)
-		mistake(r, i, key, "a text of up to 1024 bytes is wanted");
+		mistake(r, i, key, "must be a string of at most 1024 bytes");
 	return r->why != NULL ? "" : arena_strdup(r->arena, json_string_value(value));
 }
 
@@ -56,10 +56,9 @@ static void check_keys(struct reading *r, size_t i, const json_t *entry)
 		if (!known)
 			mistake(r, i, key,
 				meant == NULL
-					? "there is no such key"
+					? "unknown key"
 					: arena_printf(r->arena,
-						       "there is no such key; do you mean %s?",
-						       meant));
+						       "unknown key; did you mean %s?", meant));
 	}
 }
 
@@ -73,7 +72,7 @@ static enum forge_kind kind_of(struct reading *r, size_t i, const json_t *entry)
 	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
 		if (strcasecmp(text, kinds[k]) == 0)
 			return (enum forge_kind)k;
-	mistake(r, i, "kind", "github, gitea, forgejo or gitlab is wanted");
+	mistake(r, i, "kind", "must be github, gitea, forgejo or gitlab");
 	return FORGE_GITHUB;
 }
 
@@ -90,7 +89,7 @@ static const char *url_of(struct reading *r, size_t i, const json_t *entry,
 		return "https://api.github.com";
 	if ((strncmp(text, "https://", 8) != 0 && strncmp(text, "http://", 7) != 0) ||
 	    strpbrk(text, " ?#@") != NULL)
-		mistake(r, i, "url", "a URL is wanted, as https://gitlab.example.org");
+		mistake(r, i, "url", "must be a URL, such as https://gitlab.example.org");
 	while (len > 0 && text[len - 1] == '/')
 		len--;
 	if (len >= end && strncmp(text + len - end, path[kind], end) == 0)
@@ -117,7 +116,7 @@ static void read_one(struct reading *r, size_t i, const json_t *entry, struct fo
 	out->organization = login_fold(r->arena, login, strlen(login));
 	if (!login_valid(out->organization, strlen(out->organization)))
 		mistake(r, i, "organization",
-			"the login of an organization of this registry is wanted");
+			"must be the name of an organization in this registry");
 	out->kind = kind_of(r, i, entry);
 	out->url = url_of(r, i, entry, out->kind);
 	out->name = text_of(r, i, entry, "name");
@@ -129,13 +128,14 @@ static void read_one(struct reading *r, size_t i, const json_t *entry, struct fo
 		mistake(r, i, "same_logins", "must be true or false, without quotes");
 	if (*out->issuer == '\0' && !out->same_logins)
 		mistake(r, i, "issuer",
-			"say how people are known: by the URL of the issuer through which "
-			"they sign in with their accounts there, or, if everybody has the "
-			"same login here and there, by \"same_logins\": true");
+			"is required to match forge users to accounts. Set it to the URL of "
+			"the identity provider that users sign in with, or set "
+			"\"same_logins\": true if every user has the same username in both "
+			"systems");
 	out->token_file = text_of(r, i, entry, "token_file");
 	if (*out->token_file == '\0')
 		mistake(r, i, "token_file",
-			"is missing: the file that has the token, and nothing else");
+			"is required; set it to a file that contains only the token");
 	out->place = place_of(r, out);
 }
 
@@ -145,7 +145,8 @@ static void read_all(struct reading *r, const json_t *document, struct forge_lis
 	size_t i;
 
 	if (!json_is_array(list)) {
-		r->why = "a list is wanted, as {\"forges\": [{\"organization\": \"acme\", …}]}";
+		r->why = "expected a list of forges, such as {\"forges\": [{\"organization\": "
+			 "\"acme\", …}]}";
 		return;
 	}
 	out->at = arena_alloc(r->arena, (json_array_size(list) + 1) * sizeof(*out->at));
@@ -153,7 +154,9 @@ static void read_all(struct reading *r, const json_t *document, struct forge_lis
 		read_one(r, i, each, &out->at[i]);
 		for (size_t k = 0; k < i; k++)
 			if (strcmp(out->at[k].organization, out->at[i].organization) == 0)
-				mistake(r, i, "organization", "has a forge already");
+				mistake(r, i, "organization",
+					"is listed more than once; an organization can have "
+					"only one forge");
 	}
 	out->count = r->why == NULL ? json_array_size(list) : 0;
 }
@@ -193,7 +196,8 @@ int forge_token_check(struct arena *a, const char *text, const char **out, const
 	*out = trimmed(a, text);
 	for (const char *c = *out; *c != '\0'; c++) {
 		if (*c <= ' ' || *c > '~') {
-			*why = "is no token: it has letters, digits and signs only";
+			*why = "is not a valid token; it must contain only printable ASCII "
+			       "characters without spaces";
 			return ERR_SYNTAX;
 		}
 	}
@@ -208,7 +212,7 @@ int forge_token_read(struct arena *a, const char *path, const char **out, const 
 	if (rc == 0)
 		rc = forge_token_check(a, text.data, out, why);
 	if (rc == 0 && **out == '\0') {
-		*why = "is empty: write the token into it, and nothing else";
+		*why = "is empty; it must contain the token and nothing else";
 		rc = ERR_SYNTAX;
 	}
 	return rc;

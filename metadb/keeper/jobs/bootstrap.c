@@ -27,8 +27,8 @@ static int await_schema(struct keeper *k)
 	if (rc < 0)
 		return rc;
 	if (version != k->schema_version && version < schema_version_needed())
-		log_warn("the database waits for `packhouse-metadb migrate`", "has=%d needs=%d",
-			 version, schema_version_needed());
+		log_warn("the database schema is out of date; run `packhouse-metadb migrate`",
+			 "has=%d needs=%d", version, schema_version_needed());
 	k->schema_version = version;
 	return version < schema_version_needed() ? ERR_UNAVAILABLE : 0;
 }
@@ -44,7 +44,8 @@ static int await_beat(struct keeper *k)
 					SILENCE_MS);
 
 	if (rc > 0)
-		log_info("claims of dead keepers ended", "claims=%d", rc);
+		log_info("released the partition claims of unresponsive keepers", "claims=%d",
+			 rc);
 	if (rc >= 0 && !k->waits && k->newest_reconnects == metadb_reconnects(k->db)) {
 		k->confirmed_position = k->newest_position;
 		keeper_note_position(k, &k->confirmed_position);
@@ -63,11 +64,11 @@ static int await_epoch(struct keeper *k)
 	rc = await_first_epoch(k->db, k->daemon, k->daemons,
 			       (unsigned)settings()->cluster_replicas);
 	if (rc == ERR_LIMIT)
-		log_error("cluster.replicas is more than there are daemons",
+		log_error("cluster.replicas exceeds the number of storage daemons",
 			  "replicas=%lld daemons=%zu", (long long)settings()->cluster_replicas,
 			  k->daemons);
 	if (rc == 1)
-		log_info("first epoch written", "daemons=%zu", k->daemons);
+		log_info("first cluster map created", "daemons=%zu", k->daemons);
 	return rc < 0 ? rc : 0;
 }
 
@@ -82,8 +83,8 @@ static int await_epoch_beyond(struct keeper *k)
 		return 0;
 	rc = await_epoch_pass(k->db, heard);
 	if (rc == 1)
-		log_warn("storage daemons know a newer epoch than PostgreSQL: its map goes on "
-			 "after that one",
+		log_warn("storage daemons have seen a newer cluster map than the database has; "
+			 "advancing the epoch past theirs",
 			 "epoch=%lld was=%lld", (long long)heard + 1,
 			 (long long)k->figures.epoch);
 	return rc < 0 ? rc : 0;
@@ -110,9 +111,9 @@ static bool heard_all(const struct keeper *k)
 static void log_status(const struct keeper *k, const struct server_status *now)
 {
 	if (now->behind)
-		log_error("PostgreSQL is older than storage daemons have seen it (a copy or a "
-			  "snapshot was put back): uploads, repairs and deletions wait for "
-			  "`packhouse-metadb adopt`",
+		log_error("the database is older than the state that the storage daemons last "
+			  "saw, as after a restore from a backup or snapshot; uploads, repairs "
+			  "and deletions are suspended until you run `packhouse-metadb adopt`",
 			  "adoption=%lld seen_adoption=%lld place=%lld seen_place=%lld "
 			  "gen=%lld seen_gen=%lld",
 			  (long long)now->position.adoption,
@@ -121,8 +122,8 @@ static void log_status(const struct keeper *k, const struct server_status *now)
 			  (long long)k->highest_position.wal_end, (long long)now->position.gen,
 			  (long long)k->highest_position.gen);
 	else
-		log_error("not the adopted PostgreSQL: uploads, repairs and deletions wait "
-			  "for `packhouse-metadb adopt`",
+		log_error("this PostgreSQL server has not been adopted; uploads, repairs and "
+			  "deletions are suspended until you run `packhouse-metadb adopt`",
 			  NULL);
 }
 
@@ -167,7 +168,8 @@ static int await_adoption(struct keeper *k)
 	if (rc < 0)
 		return rc;
 	if (now.failed_over)
-		log_info("PostgreSQL failed over to a standby that has everything: adopted",
+		log_info("PostgreSQL failed over to an up-to-date standby, which was adopted "
+			 "automatically",
 			 "adoption=%lld", (long long)now.position.adoption);
 	if (!now.adopted && heard && (!k->logged_waits || now.behind != k->behind))
 		log_status(k, &now);
@@ -176,13 +178,12 @@ static int await_adoption(struct keeper *k)
 	k->catching_up = k->catching_up || k->waits;
 	now.adopted = now.adopted && heard;
 	if (now.adopted && !k->adopted) {
-		log_info("this PostgreSQL is the adopted one", NULL);
+		log_info("this PostgreSQL server is adopted", NULL);
 		if (now.position.wal_end == 0)
-			log_warn(
-				"PostgreSQL does not tell its position in the write-ahead log: "
-				"that a backup was restored is only seen if layers were "
-				"pushed since",
-				NULL);
+			log_warn("PostgreSQL does not report its write-ahead log position; a "
+				 "restore from backup is detected only if layers were pushed "
+				 "after the backup",
+				 NULL);
 	}
 	k->adopted = now.adopted;
 	k->behind = now.behind;
@@ -310,7 +311,9 @@ int await_bootstrap_job(struct job *job)
 	int rc;
 
 	if (!*started && k->daemons == 0)
-		log_warn("cluster.daemons is empty: no first epoch will be written", NULL);
+		log_warn("cluster.daemons is empty, so the first cluster map will not be "
+			 "created",
+			 NULL);
 	*started = true;
 	rc = await_round(k);
 	if (k->figures.epoch == 0 || !k->reachable || k->waits)

@@ -142,9 +142,9 @@ static void tell(void *arg, enum sync_kind kind, const char *line)
 
 	log_quote(quoted, sizeof(quoted), line, strlen(line));
 	if (kind >= SYNC_SKIP)
-		log_debug("a forge is followed", "forge=%s what=%s", forge->place, quoted);
+		log_debug("forge sync report", "forge=%s what=%s", forge->place, quoted);
 	else
-		log_info("a forge is followed", "forge=%s what=%s", forge->place, quoted);
+		log_info("forge sync report", "forge=%s what=%s", forge->place, quoted);
 }
 
 /* Says once what is new about it. */
@@ -163,14 +163,16 @@ static void note(struct organization *o, const struct forge *forge, int rc,
 	if (rc < 0) {
 		set_why(o->failed, o->login, text);
 		if (strcmp(was, o->failed) != 0)
-			log_warn("a forge cannot be read: nothing is taken away",
+			log_warn("forge sync failed; nothing was removed",
 				 "org=%s forge=%s why=%s", o->login, forge->place, quoted);
 	} else if (came->held) {
-		snprintf(o->held, WHY_MAX, "%s: %zu of %zu members, %zu of %zu other rights",
-			 o->login, came->members.gone, came->members.had, came->grants.gone,
+		snprintf(o->held, WHY_MAX,
+			 "%s: %zu of %zu members, %zu of %zu other permissions", o->login,
+			 came->members.gone, came->members.had, came->grants.gone,
 			 came->grants.had);
 		if (strcmp(was, o->held) != 0)
-			log_warn("a forge would take away too much at once: nothing goes",
+			log_warn("forge sync would remove too many permissions at once; the "
+				 "removals need confirmation",
 				 "org=%s members=%zu of_members=%zu others=%zu of_others=%zu "
 				 "what=%s confirm=\"packhouse-metadb sync --forges --org %s "
 				 "--removals %zu\"",
@@ -246,7 +248,8 @@ static int await_next(struct following *f)
 	if (rc < 0)
 		set_why(trouble, path, why);
 	if (rc < 0 && strcmp(trouble, f->trouble) != 0)
-		log_warn("no forge is followed", "why=\"%s\"", trouble);
+		log_warn("cannot load the list of forges; forge sync is not running",
+			 "why=\"%s\"", trouble);
 	memcpy(f->trouble, trouble, sizeof(trouble));
 	login = arena_alloc(a, (list.count + 1) * sizeof(*login));
 	for (size_t i = 0; i < list.count; i++)

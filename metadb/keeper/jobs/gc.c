@@ -71,8 +71,9 @@ static int await_purge(struct keeper *k)
 	await_failpoint(FP_PURGE_DONE);
 	if (rc > 0) {
 		metric_add(M_KEEPER_PURGED, rc);
-		log_info("dead instances purged", "instances=%d copies=%zu nodes=%zu owing=%zu",
-			 rc, p.pairs, nodes, downs);
+		log_info("garbage collection purged deleted blobs from storage",
+			 "instances=%d copies=%zu nodes=%zu owing=%zu", rc, p.pairs, nodes,
+			 downs);
 	}
 out:
 	arena_free(a);
@@ -118,7 +119,8 @@ static int await_collect(struct keeper *k)
 		rc = await_versions_count(k->db);
 	await_failpoint(FP_COLLECT_DONE);
 	if (uploads.gone + manifests.gone + links.gone + blobs.gone > 0)
-		log_info("collected", "uploads=%lld manifests=%lld links=%lld blobs=%lld",
+		log_info("garbage collection removed unreferenced data",
+			 "uploads=%lld manifests=%lld links=%lld blobs=%lld",
 			 (long long)uploads.gone, (long long)manifests.gone,
 			 (long long)links.gone, (long long)blobs.gone);
 	if (rc < 0)
@@ -199,7 +201,7 @@ int await_retention_job(struct job *job)
 				  settings()->keeper_retention_interval, &run);
 	metric_add(M_KEEPER_RETENTION, run.versions);
 	if (run.images > 0)
-		log_info("rules have deleted versions", "images=%lld versions=%lld",
+		log_info("retention rules deleted versions", "images=%lld versions=%lld",
 			 (long long)run.images, (long long)run.versions);
 	return rc;
 }

@@ -124,7 +124,7 @@ static int await_switch(struct round *r)
 					settings()->keeper_trash_window);
 	await_failpoint(FP_MOVES_SWITCHED);
 	if (rc > 0) {
-		log_info("places have moved",
+		log_info("rebalancing switched partitions to their new replicas",
 			 "places=%zu under_way=%zu was_epoch=%lld replicas=%u", r->filled_count,
 			 r->layout.moves - r->filled_count, (long long)r->layout.map.epoch,
 			 r->replicas);
@@ -176,7 +176,7 @@ static int await_plan(struct round *r)
 		return rc;
 	note_left(r);
 	if (r->plan.why_not != k->why_not && r->plan.why_not != NULL)
-		log_warn("not all places can move where they should", "why=\"%s\"",
+		log_warn("rebalancing cannot move all replicas to their targets", "why=\"%s\"",
 			 r->plan.why_not);
 	k->why_not = r->plan.why_not;
 	/* Each partition has one move at a time: while all get one copy more, only what must
@@ -190,8 +190,8 @@ static int await_plan(struct round *r)
 		return 0;
 	rc = await_moves_begin(k->db, r->layout.map.epoch, r->plan.moves, r->plan.move_count);
 	if (rc > 0)
-		log_info("places begin to move", "places=%zu left=%zu", r->plan.move_count,
-			 r->plan.left);
+		log_info("rebalancing started moving replicas", "places=%zu left=%zu",
+			 r->plan.move_count, r->plan.left);
 	return rc;
 }
 
@@ -232,7 +232,7 @@ static int await_leave(struct round *r, const struct layout_node *n)
 		return await_rest(k, &rest);
 	rc = await_node_leave(k->db, n->id, rest.incarnation, epoch, 0);
 	if (rc > 0)
-		log_info("a storage daemon has left the cluster", "node=%u name=%s", n->id,
+		log_info("storage daemon removed from the cluster", "node=%u name=%s", n->id,
 			 n->name);
 	return rc;
 }
@@ -273,8 +273,8 @@ static void note_moves(const struct layout *l)
 static void note_writer(struct keeper *k, const char *writer)
 {
 	if (writer != NULL && k->writer[0] == '\0')
-		log_warn("a write transaction does not end: until then no partition is found "
-			 "whole, and no move is over",
+		log_warn("a long-running write transaction blocks the completion of repairs "
+			 "and rebalancing",
 			 "who=\"%s\"", writer);
 	snprintf(k->writer, sizeof(k->writer), "%s", writer == NULL ? "" : writer);
 	metric_set_why(M_KEEPER_MOVES_STUCK, writer == NULL ? NULL : k->writer);

@@ -61,7 +61,8 @@ static int await_count(struct keeper *k)
 				     after > 0 && after < BACK_MS ? after : BACK_MS);
 
 	if (rc > 0)
-		log_info("storage daemons that were given up are back", "daemons=%d", rc);
+		log_info("storage daemons that were marked out are active again", "daemons=%d",
+			 rc);
 	return rc;
 }
 
@@ -70,7 +71,8 @@ static int await_give_up(struct keeper *k, const struct silence *s)
 	int rc = await_nodes_give_up(k->db, s->out, s->count, settings()->keeper_out_after);
 
 	if (rc > 0)
-		log_warn("silent storage daemons are given up: their copies are made anew",
+		log_warn("unreachable storage daemons marked out; their replicas will be "
+			 "rebuilt on other daemons",
 			 "daemons=%d name=%s", rc, s->first);
 	return rc;
 }
@@ -82,12 +84,13 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 
 	if (rc != 0)
 		return rc;
-	await_work(k->planner, "who is given up", run_judge, &j);
+	await_work(k->planner, "the check for daemons to mark out", run_judge, &j);
 	if (j.rc < 0)
 		return j.rc;
 	metric_set_why(M_KEEPER_OUT_HELD, j.silence.held_by);
 	if (j.silence.held_by != k->out_held_by && j.silence.held_by != NULL)
-		log_warn("a storage daemon is silent for long, and is not given up",
+		log_warn("a storage daemon has been unreachable for longer than "
+			 "keeper.out_after but cannot be marked out",
 			 "name=%s why=\"%s\"", j.silence.first, j.silence.held_by);
 	k->out_held_by = j.silence.held_by;
 	return j.silence.count > 0 ? await_give_up(k, &j.silence) : 0;

@@ -69,7 +69,7 @@ static int await_drops(struct repair_job *f, const struct comparison *c)
 			metric_inc(c->drop[at].extra ? M_KEEPER_EXTRA : M_KEEPER_GARBAGE);
 			pair[count++] = c->drop[at].pair;
 		}
-		log_info("copies dropped", "node=%u partition=%u copies=%zu", node,
+		log_info("unneeded replicas deleted", "node=%u partition=%u copies=%zu", node,
 			 partition_of(pair[0].digest), count);
 		await_failpoint(FP_DROP_BEFORE);
 		rc = await_cluster_drop(&f->keeper->cluster, node, f->inventory.epoch, pair,
@@ -90,8 +90,8 @@ static int await_copies(struct repair_job *f, const struct comparison *c)
 	int rc = await_pulls(k->cluster.store, &k->paces, c->pull, c->pulls, f->end_ms, &made);
 
 	if (made > 0)
-		log_info("missing copies made", "partition=%u copies=%zu foreign=%zu", part,
-			 made, c->other_gen);
+		log_info("missing replicas repaired", "partition=%u copies=%zu foreign=%zu",
+			 part, made, c->other_gen);
 	return rc;
 }
 
@@ -127,7 +127,8 @@ static int await_lost(struct repair_job *f, uint16_t part, const struct comparis
 		return 0;
 	rc = await_blobs_mark_lost(f->keeper->db, lost, count);
 	if (rc > 0)
-		log_error("no good copy is left: blobs are lost until they are pushed again",
+		log_error("no intact replica remains; the affected blobs are lost until they "
+			  "are pushed again",
 			  "partition=%u chunks=%zu blobs=%d gen=%llu", part, count, rc,
 			  (unsigned long long)lost[0].gen);
 	metric_add(M_KEEPER_LOST, rc > 0 ? rc : 0);
@@ -286,7 +287,8 @@ static void await_repair_job(struct repair_job *f)
 	rc = await_partitions_finish(f->keeper->db, f->claim, f->claims);
 	await_failpoint(FP_SETTLE_DONE);
 	if (rc < 0 && rc != -ECANCELED)
-		log_warn("a comparison was not noted", "err=\"%s\"", err_text(rc));
+		log_warn("cannot record the result of a partition check", "err=\"%s\"",
+			 err_text(rc));
 }
 
 static void TASK_ENTRY repair_main(void *arg)

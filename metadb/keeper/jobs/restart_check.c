@@ -110,8 +110,9 @@ static int await_start(struct starts *s, struct holder *started)
 	rc = await_node_started(k->db, &started->life, s->epoch, s->due, s->dues, s->alike,
 				s->alikes);
 	if (rc == 1) {
-		log_info("a storage daemon has started", "node=%u to_compare=%zu alike=%zu",
-			 started->life.id, s->dues, s->alikes);
+		log_info("storage daemon started; partition checks scheduled",
+			 "node=%u to_compare=%zu alike=%zu", started->life.id, s->dues,
+			 s->alikes);
 		started->life.compared = true;
 	}
 	return rc < 0 ? rc : 0;
@@ -178,7 +179,8 @@ static int await_look(struct keeper *k, struct arena *a, uint16_t node)
 	if (rc < 0)
 		strays_forget(&k->strays, node);
 	else
-		log_debug("copies are where no place is: their partitions are compared",
+		log_debug("found replicas on a daemon that is not assigned to their "
+			  "partitions; partition checks scheduled",
 			  "node=%u partitions=%zu", node, parts);
 	return rc;
 }

@@ -107,7 +107,8 @@ static void report(struct rollout *state, const struct round *r)
 		if (r->rc < 0)
 			log_warn("cannot update the storage pods", "why=%s", quoted);
 		else
-			log_info("the update of the storage pods is waiting", "why=%s", quoted);
+			log_info("the rolling update of the storage pods is waiting", "why=%s",
+				 quoted);
 	}
 	memcpy(state->blocked, blocked, sizeof(blocked));
 	metric_set(M_KEEPER_ROLLOUT_BLOCKED, *blocked != '\0');

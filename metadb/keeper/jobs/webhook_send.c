@@ -160,10 +160,11 @@ static const char *plain(char *text, size_t size)
 static const char *reason(struct sending *s, CURLcode code)
 {
 	if (s->reach.refused[0] != '\0')
-		return arena_printf(s->arena,
-				    "%s is a private address, or one of the registry itself: "
-				    "an operator allows some by keeper.hook_networks",
-				    s->reach.refused);
+		return arena_printf(
+			s->arena,
+			"%s is a private address or an address of the registry; an operator "
+			"can allow private networks with keeper.hook_networks",
+			s->reach.refused);
 	if (s->why[0] == '\0')
 		return curl_easy_strerror(code);
 	return plain(s->why, strlen(s->why)); /* cut off, perhaps within a letter */

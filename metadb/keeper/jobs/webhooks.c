@@ -136,7 +136,7 @@ static void free_threads(void *state)
 static void init_delivery(struct job *job, struct hooks *h)
 {
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-		fatal("libcurl cannot be used");
+		fatal("cannot initialize libcurl");
 	if (cidr_list_parse(settings()->keeper_hook_networks, &h->allowed) < 0)
 		fatal("keeper.hook_networks was not checked by main()");
 	h->db = job->keeper->db;

@@ -81,7 +81,7 @@ static int await_blob(struct found_memory *m, struct cluster *c, struct metadb *
 	} else if (rc > 0) {
 		rc = await_blob_mark_found(db, gen);
 		if (rc > 0)
-			log_info("a lost blob is there again", "gen=%llu chunks=%d",
+			log_info("lost blob recovered", "gen=%llu chunks=%d",
 				 (unsigned long long)gen, count);
 	}
 	arena_free(a);

@@ -85,7 +85,7 @@ static int await_order(struct store_client *store, struct paces *paces, const st
 		made += each[i] == 0;
 		if (each[i] == 0)
 			continue;
-		log_warn("a missing copy could not be made",
+		log_warn("cannot repair a missing replica",
 			 "node=%u from=%u partition=%u gen=%llu err=\"%s\"", p->node, p->source,
 			 partition_of(chunk[i].digest), (unsigned long long)chunk[i].gen,
 			 err_text(each[i]));

@@ -108,7 +108,7 @@ static int await_user(struct sync *s, const char *login, int64_t *id)
 
 	if (!s->options->create_users || !login_valid(login, len) || login_reserved(login)) {
 		if (first)
-			sync_report(s, SYNC_SKIP, "user %s: there is none", login);
+			sync_report(s, SYNC_SKIP, "user %s: no such user", login);
 		return ERR_NOT_FOUND;
 	}
 	if (!first || !sync_report(s, SYNC_ADD, "user %s", login))
@@ -127,7 +127,8 @@ int await_sync_person(struct sync *s, const char *login, int64_t *id)
 	if (rc == ERR_NOT_FOUND)
 		return await_user(s, login, id);
 	if (rc == 0 && a.kind == ACCOUNT_ORGANIZATION) {
-		sync_report(s, SYNC_SKIP, "user %s: it is an organization", login);
+		sync_report(s, SYNC_SKIP, "user %s: the name belongs to an organization",
+			    login);
 		return ERR_NOT_FOUND;
 	}
 	if (rc == 0)

@@ -172,7 +172,7 @@ static int await_readings(struct reading *r, json_t **lost, struct followed *out
 		if (rc < 0 || settled)
 			return rc;
 	}
-	out->why = "its lists change while they are read";
+	out->why = "the forge's lists kept changing while they were being read";
 	return ERR_UNAVAILABLE;
 }
 
@@ -222,14 +222,16 @@ static int await_find(struct arena *a, const struct follow *w, int64_t *organiza
 	int rc = await_account_by_login(w->db, a, w->forge->organization, &org);
 
 	if (rc == ERR_NOT_FOUND || (rc == 0 && org.kind != ACCOUNT_ORGANIZATION)) {
-		*why = "this registry has no organization of that name";
+		*why = "no such organization in this registry";
 		return ERR_NOT_FOUND;
 	}
 	if (rc == 0 && *url != '\0')
 		rc = await_issuer_find(w->db, a, 0, url, &issuer);
 	if (rc < 0)
 		*why = rc == ERR_NOT_FOUND
-			       ? arena_printf(a, "this registry has no issuer %s", url)
+			       ? arena_printf(
+					 a, "the issuer %s is not configured in this registry",
+					 url)
 			       : err_text(rc);
 	*organization = org.id;
 	return rc;

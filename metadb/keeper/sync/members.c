@@ -40,7 +40,7 @@ static int await_set(struct members *t, const char *login, int64_t person, enum 
 		rc = await_membership_set(t->s->db, t->s->who, t->organization, person, role);
 	*done = rc == 0;
 	if (rc == ERR_CONFLICT)
-		skip(t, login, "nobody else owns it");
+		skip(t, login, "the organization would have no owner");
 	else if (rc == ERR_NOT_FOUND)
 		skip(t, login, "cannot be a member");
 	return rc == ERR_CONFLICT || rc == ERR_NOT_FOUND ? 0 : rc;
@@ -51,7 +51,7 @@ static bool last_owner(struct members *t, const struct role_row *now)
 {
 	if (now == NULL || now->role != MEMBERSHIP_OWNER || t->owners > 1)
 		return false;
-	skip(t, now->name, "nobody else owns it");
+	skip(t, now->name, "the organization would have no owner");
 	return true;
 }
 

@@ -42,9 +42,9 @@ static void tell_taken(struct names *n, const char *name, const char *login)
 {
 	sync_report(
 		n->s, SYNC_SKIP,
-		"user %s: would be %s here, who is not known by that name; if it is the same "
-		"person, a site admin says so: POST admin/users/%s/identities "
-		"{\"issuer\": null, \"subject\": \"%s\"}",
+		"user %s: maps to the existing account %s, which is not linked to that name; "
+		"if they are the same person, a site administrator can link them with POST "
+		"admin/users/%s/identities {\"issuer\": null, \"subject\": \"%s\"}",
 		name, login, login, name);
 }
 
@@ -151,7 +151,7 @@ static int await_learn_at_forge(struct names *n, const char *key, const struct w
 		sync_report(n->s, reserved ? SYNC_SKIP : SYNC_WAIT, "user %s: %s", one->name,
 			    reserved ? "the account with this name belongs to "
 				       "another user of the forge"
-				     : "has no account here yet");
+				     : "has no account in this registry yet");
 	}
 	json_object_set_new(n->login, key, json_string(found));
 	return 0;

@@ -55,7 +55,7 @@ int await_sync_organization(struct sync *s, const struct wanted_organization *w)
 	int rc = await_account_by_login(s->db, s->arena, w->login, &org);
 
 	if (rc == ERR_NOT_FOUND || (rc == 0 && org.kind != ACCOUNT_ORGANIZATION)) {
-		sync_report(s, SYNC_SKIP, "organization %s: there is none", w->login);
+		sync_report(s, SYNC_SKIP, "organization %s: no such organization", w->login);
 		return 0;
 	}
 	for (size_t i = 0; i < json_array_size(w->warnings); i++)

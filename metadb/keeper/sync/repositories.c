@@ -17,17 +17,18 @@ struct repositories {
 static int refused(struct repositories *t, const char *what, int rc)
 {
 	static const char *const why[] = {
-		[REPOSITORY_NAME_TAKEN] = "its name is taken",
-		[REPOSITORY_SOURCE_TAKEN] = "another repository has its source_url",
-		[REPOSITORY_USER_INTERNAL] = "it cannot be internal",
-		[REPOSITORY_OWNER_FOREIGN] = "it cannot be there",
-		[REPOSITORY_ACCOUNT_MISSING] = "there is none of that name",
-		[REPOSITORY_OWNED] = "the owner has every role",
-		[REPOSITORY_TEAM_FOREIGN] = "the team is another organization's",
+		[REPOSITORY_NAME_TAKEN] = "the name is already in use",
+		[REPOSITORY_SOURCE_TAKEN] = "another repository has the same source_url",
+		[REPOSITORY_USER_INTERNAL] =
+			"only organizations can have internal repositories",
+		[REPOSITORY_OWNER_FOREIGN] = "this owner cannot have the repository",
+		[REPOSITORY_ACCOUNT_MISSING] = "no such account",
+		[REPOSITORY_OWNED] = "the owner already has full access",
+		[REPOSITORY_TEAM_FOREIGN] = "the team belongs to another organization",
 	};
 
 	if (rc == ERR_NOT_FOUND)
-		sync_report(t->s, SYNC_SKIP, "%s: it is gone", what);
+		sync_report(t->s, SYNC_SKIP, "%s: no longer exists", what);
 	else if (rc > 0)
 		sync_report(t->s, SYNC_SKIP, "%s: %s", what, why[rc]);
 	return rc < 0 && rc != ERR_NOT_FOUND ? rc : 0;
@@ -160,7 +161,7 @@ static int team_id(const struct share *h, const char *slug, int64_t *id)
 			return 0;
 	if (*id != 0)
 		return 0;
-	sync_report(h->t->s, SYNC_SKIP, "team %s of %s: there is none", slug, h->repository);
+	sync_report(h->t->s, SYNC_SKIP, "team %s of %s: no such team", slug, h->repository);
 	return ERR_NOT_FOUND;
 }
 

@@ -53,7 +53,7 @@ int await_sync_status(struct sync *s)
 	int rc = forge_list_read(s->arena, path, &list, &why);
 
 	if (rc < 0) {
-		printf("%s: no forge is synchronized: %s: %s\n",
+		printf("%s: forge sync is not running: %s: %s\n",
 		       rc == -ENOENT ? "note" : "problem", path, why);
 		return 0;
 	}

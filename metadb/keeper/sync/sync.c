@@ -48,7 +48,7 @@ static int with_database(struct sync *s, int (*await_run)(struct sync *))
 	s->loop = loop;
 	s->db = metadb_open(loop, &options);
 	if (task_spawn(loop, "sync", NULL, job_main, &e) == NULL)
-		fatal("no room for a task");
+		fatal("cannot start a task");
 	while (!e.ended)
 		loop_turn(loop, 1000);
 	metadb_close(s->db);
@@ -127,7 +127,7 @@ static int gather_from(struct sync *s, struct fetch *f, json_t *organizations)
 	for (size_t i = 0; i < s->logins && rc == 0; i++) {
 		rc = forge_import(f, s->arena, s->login[i], organizations);
 		if (rc == ERR_NOT_FOUND && s->options->organization == NULL) {
-			sync_report(s, SYNC_SKIP, "organization %s: the API does not know it",
+			sync_report(s, SYNC_SKIP, "organization %s: not found in the API",
 				    s->login[i]);
 			rc = 0;
 		}
@@ -173,7 +173,7 @@ static int export(struct sync *s)
 	int rc = with_database(s, await_sync_export);
 
 	if (rc < 0)
-		complain(rc == ERR_NOT_FOUND ? s->options->organization : "the database",
+		complain(rc == ERR_NOT_FOUND ? s->options->organization : "database error",
 			 rc == ERR_NOT_FOUND ? "there is no such organization" : err_text(rc));
 	return rc;
 }
@@ -188,8 +188,9 @@ static int import(struct sync *s)
 		return rc;
 	rc = with_database(s, await_apply);
 	if (rc < 0)
-		complain(rc == ERR_NOT_FOUND ? o->organization : "the database",
-			 rc == ERR_NOT_FOUND ? "is not listed" : err_text(rc));
+		complain(rc == ERR_NOT_FOUND ? o->organization : "database error",
+			 rc == ERR_NOT_FOUND ? "the source does not list this organization"
+					     : err_text(rc));
 	printf("%s%zu added, %zu changed, %zu removed, %zu skipped\n",
 	       o->dry_run ? "dry run, nothing was written: " : "", s->added, s->changed,
 	       s->removed, s->skipped);
@@ -208,12 +209,11 @@ static int report(const struct sync_options *o, const struct forge *forge,
 	if (!f->held)
 		return 0;
 	fprintf(stderr,
-		"packhouse-metadb: sync: %s: %zu of %zu members and %zu of %zu other rights %s "
-		"at once, so nothing %s. If that is right: sync --forges --org %s "
-		"--removals %zu\n",
+		"packhouse-metadb: sync: %s: removing %zu of %zu members and %zu of %zu other "
+		"permissions at once needs confirmation, so nothing %s removed. To confirm, "
+		"run: sync --forges --org %s --removals %zu\n",
 		forge->organization, f->members.gone, f->members.had, f->grants.gone,
-		f->grants.had, o->dry_run ? "would go" : "were to go",
-		o->dry_run ? "would go" : "went", forge->organization,
+		f->grants.had, o->dry_run ? "would be" : "was", forge->organization,
 		f->members.gone + f->grants.gone);
 	return o->dry_run ? 0 : -EBUSY;
 }
@@ -270,8 +270,8 @@ static int await_forges(struct sync *s)
 		worst = rc < 0 ? rc : worst;
 	}
 	if (worst == 0 && !found)
-		worst = complain(path, only == NULL ? "lists no forge"
-						    : "has no forge of that organization");
+		worst = complain(path, only == NULL ? "lists no forges"
+						    : "lists no forge for this organization");
 	thread_pool_free(threads);
 	return worst;
 }
@@ -279,9 +279,8 @@ static int await_forges(struct sync *s)
 static int follow_forges(struct sync *s)
 {
 	if (settings()->keeper_forges[0] == '\0')
-		return complain("keeper.forges",
-				"is not set: it names the file that says which "
-				"organizations have a forge");
+		return complain("keeper.forges", "is not set; set it to the file that lists "
+						 "the forge of each organization");
 	return with_database(s, await_forges);
 }
 
@@ -289,7 +288,7 @@ static int print_status(struct sync *s)
 {
 	int rc = settings()->keeper_forges[0] == '\0' ? 0 : with_database(s, await_sync_status);
 
-	return rc < 0 ? complain("the database", err_text(rc)) : 0;
+	return rc < 0 ? complain("database error", err_text(rc)) : 0;
 }
 
 int keeper_sync(const struct sync_options *o)

@@ -64,21 +64,22 @@ static size_t place_of(const struct teams *t, const char *slug)
 static int refused(struct teams *t, const struct wanted_team *w, int rc)
 {
 	static const char *const why[] = {
-		[TEAM_ABSENT] = "it is gone",
-		[TEAM_NAME_TAKEN] = "its name is taken",
-		[TEAM_PARENT_ABSENT] = "its parent is not there",
-		[TEAM_PARENT_SECRET] = "its parent is secret",
-		[TEAM_PARENT_BELOW] = "its parent stands below it",
-		[TEAM_TOO_DEEP] = "it would stand too deep",
-		[TEAM_SECRET_NESTED] = "a secret team has neither parent nor children",
-		[TEAM_TOO_MANY] = "the organization has too many",
-		[TEAM_NAME_EMPTY] = "its name makes no slug",
+		[TEAM_ABSENT] = "the team no longer exists",
+		[TEAM_NAME_TAKEN] = "the name is already in use",
+		[TEAM_PARENT_ABSENT] = "the parent team does not exist",
+		[TEAM_PARENT_SECRET] = "the parent team is secret",
+		[TEAM_PARENT_BELOW] = "the parent team is one of its descendants",
+		[TEAM_TOO_DEEP] = "the team would be nested too deeply",
+		[TEAM_SECRET_NESTED] = "a secret team cannot have a parent or child teams",
+		[TEAM_TOO_MANY] = "the organization has too many teams",
+		[TEAM_NAME_EMPTY] = "no slug can be derived from the name",
 	};
 
 	if (rc <= 0)
 		return rc;
 	sync_report(t->s, SYNC_SKIP, "team %s/%s: %s", t->w->login, w->slug,
-		    rc <= TEAM_NAME_EMPTY && why[rc] != NULL ? why[rc] : "it is refused");
+		    rc <= TEAM_NAME_EMPTY && why[rc] != NULL ? why[rc]
+							     : "the change was rejected");
 	return 0;
 }
 
@@ -219,7 +220,7 @@ static int await_team(struct teams *t, size_t i, int depth)
 		if (above == t->w->teams || depth > TEAM_DEPTH_MAX) {
 			sync_report(t->s, SYNC_SKIP, "team %s/%s: its parent %s %s",
 				    t->w->login, w->slug, w->parent,
-				    depth > TEAM_DEPTH_MAX ? "stands below it"
+				    depth > TEAM_DEPTH_MAX ? "is one of its descendants"
 							   : "is not listed");
 			/* Members must still leave an existing team of a forge. */
 			t->done[i] = now == NULL || t->s->forge == NULL;

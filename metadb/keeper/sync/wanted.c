@@ -104,12 +104,12 @@ static void check_key(struct reading *r, const char *place, const json_t *object
 	for (const char *const *known = keys->known; *known != NULL; known++)
 		if (spelling_close(key, *known) && json_object_get(object, *known) == NULL)
 			mistake(r, below(r, place, key),
-				arena_printf(r->arena, "no such key; do you mean \"%s\"?",
+				arena_printf(r->arena, "unknown key; did you mean \"%s\"?",
 					     *known));
 	if (json_object_get(r->told, id) != NULL)
 		return;
 	json_object_set_new(r->told, id, json_true());
-	r->unknown = arena_printf(r->arena, "%s%s: not known, and left alone\n", r->unknown,
+	r->unknown = arena_printf(r->arena, "%s%s: unknown key, ignored\n", r->unknown,
 				  below(r, place, key));
 }
 
@@ -126,8 +126,9 @@ static void check_keys(struct reading *r, const char *place, const json_t *objec
 static const char *kind_of(const json_t *value)
 {
 	static const char *const kinds[] = {
-		[JSON_OBJECT] = "an object", [JSON_ARRAY] = "a list",  [JSON_STRING] = "a text",
-		[JSON_INTEGER] = "a number", [JSON_REAL] = "a number", [JSON_TRUE] = "true",
+		[JSON_OBJECT] = "an object", [JSON_ARRAY] = "a list",
+		[JSON_STRING] = "a string",  [JSON_INTEGER] = "a number",
+		[JSON_REAL] = "a number",    [JSON_TRUE] = "true",
 		[JSON_FALSE] = "false",	     [JSON_NULL] = "null",
 	};
 
@@ -147,10 +148,10 @@ static bool check_once(struct reading *r, json_t *seen, const char *place, const
 		return true;
 	mistake(r, place,
 		r->api ? "another entry has the same name"
-		       : arena_printf(r->arena,
-				      "%s stands in the list before, and differs: "
-				      "leave one of them",
-				      name));
+		       : arena_printf(
+				 r->arena,
+				 "%s is listed twice with different values; remove one entry",
+				 name));
 	return false;
 }
 
@@ -164,13 +165,13 @@ static const char *text_of(struct reading *r, const char *place, const json_t *o
 		return NULL;
 	if (!json_is_string(value)) {
 		mistake(r, below(r, place, key),
-			arena_printf(r->arena, "a text is wanted, not %s, as \"%s\": \"…\"",
+			arena_printf(r->arena, "must be a string, not %s; write \"%s\": \"…\"",
 				     kind_of(value), key));
 		return NULL;
 	}
 	if (json_string_length(value) > max) {
 		mistake(r, below(r, place, key),
-			arena_printf(r->arena, "it has more than %zu bytes", max));
+			arena_printf(r->arena, "is longer than %zu bytes", max));
 		return NULL;
 	}
 	return arena_strdup(r->arena, json_string_value(value));
@@ -219,10 +220,10 @@ static const json_t *list_of(struct reading *r, const char *place, const json_t 
 		return NULL;
 	if (!json_is_array(list)) {
 		mistake(r, below(r, place, key),
-			arena_printf(r->arena,
-				     "a list of objects is wanted, not %s, as "
-				     "[{\"%s\": \"…\"}]",
-				     kind_of(list), naming));
+			arena_printf(
+				r->arena,
+				"must be a list of objects, not %s; write [{\"%s\": \"…\"}]",
+				kind_of(list), naming));
 		return NULL;
 	}
 	json_array_foreach(list, i, each) {
@@ -231,8 +232,7 @@ static const json_t *list_of(struct reading *r, const char *place, const json_t 
 		else
 			mistake(r, element(r, place, key, i),
 				arena_printf(r->arena,
-					     "a list of objects is wanted, and this "
-					     "is %s; write {\"%s\": \"…\"}",
+					     "must be an object, not %s; write {\"%s\": \"…\"}",
 					     kind_of(each), naming));
 	}
 	return r->why == NULL ? list : NULL;
@@ -249,7 +249,7 @@ static int word_of(struct reading *r, const char *place, const json_t *object, c
 	if (strcasecmp(text, second) == 0)
 		return 1;
 	mistake(r, below(r, place, key),
-		arena_printf(r->arena, "%s or %s is wanted", first, second));
+		arena_printf(r->arena, "must be %s or %s", first, second));
 	return -1;
 }
 
@@ -283,7 +283,7 @@ static int permission_of(struct reading *r, const char *place, const json_t *obj
 		return role;
 	if (*text != '\0')
 		mistake(r, below(r, place, "permission"),
-			"pull, triage, push, maintain or admin is wanted");
+			"must be pull, triage, push, maintain or admin");
 	return ROLE_UNKNOWN;
 }
 
@@ -362,7 +362,8 @@ static void read_repository(struct reading *r, const char *place, const json_t *
 
 	f->name = required_text(r, place, object, "name", SOURCE_REPOSITORY_MAX);
 	if (!source_repository_valid(f->name, strlen(f->name))) {
-		mistake(r, below(r, place, "name"), "is no name of a repository, as web-site");
+		mistake(r, below(r, place, "name"),
+			"must be a valid repository name, such as web-site");
 		f->name = "";
 	}
 	f->description = description_of(r, place, object, REPOSITORY_DESCRIPTION_MAX);
@@ -371,8 +372,7 @@ static void read_repository(struct reading *r, const char *place, const json_t *
 	if (f->url != NULL && *f->url != '\0' &&
 	    source_url_normalise(r->arena, f->url, strlen(f->url), &f->source) < 0) {
 		mistake(r, below(r, place, "source_url"),
-			"is no address of a repository, as "
-			"https://git.example/acme/web");
+			"must be a repository URL, such as https://git.example/acme/web");
 		f->url = f->source = NULL;
 	}
 	if (visibility != NULL &&
@@ -380,7 +380,7 @@ static void read_repository(struct reading *r, const char *place, const json_t *
 		f->visibility = &out->visibility;
 	else if (visibility != NULL)
 		mistake(r, below(r, place, "visibility"),
-			"private, internal or public is wanted");
+			"must be private, internal or public");
 	read_roles(r, place, object, "collaborators", &collaborator_keys, permission_of,
 		   &out->people);
 	read_roles(r, place, object, "teams", &team_role_keys, permission_of, &out->teams);
@@ -397,7 +397,7 @@ static int base_role_of(struct reading *r, const char *place, const json_t *obje
 		return -1;
 	if (strcmp(text, "none") == 0 || repository_role_parse(text, &role) == 0)
 		return role;
-	mistake(r, below(r, place, "forge_permission"), "none, read, write or admin is wanted");
+	mistake(r, below(r, place, "forge_permission"), "must be none, read, write or admin");
 	return -1;
 }
 
@@ -462,7 +462,7 @@ static void read_organizations(struct reading *r, const json_t *document, struct
 	size_t i;
 
 	if (list == NULL) {
-		mistake(r, "organizations", "is missing: give [{\"login\": \"…\"}]");
+		mistake(r, "organizations", "is missing; write [{\"login\": \"…\"}]");
 		return;
 	}
 	seen = json_object();
@@ -507,10 +507,10 @@ int wanted_read(struct arena *a, const json_t *document, struct wanted *out, con
 	memset(out, 0, sizeof(*out));
 	if (!json_is_object(document))
 		mistake(&r, "the document",
-			"an object is wanted, as {\"format\": 1, \"organizations\": […]}");
+			"must be an object, such as {\"format\": 1, \"organizations\": […]}");
 	check_keys(&r, "", document, &document_keys);
 	if (!is_one(json_object_get(document, "format")))
-		mistake(&r, "format", "1 is wanted, as \"format\": 1");
+		mistake(&r, "format", "must be 1; write \"format\": 1");
 	if (r.why == NULL)
 		read_organizations(&r, document, out);
 	json_decref(r.told);

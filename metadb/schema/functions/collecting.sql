@@ -296,7 +296,7 @@ BEGIN	-- probes of an index each, whatever the tables' sizes were when the plan 
 			WHERE r.gen = g.gen LIMIT 1) r);
 	END IF;
 	IF needed THEN
-		RAISE EXCEPTION 'something needs a row of % that was to be deleted', TG_TABLE_NAME
+		RAISE EXCEPTION 'cannot delete a row of % that is still referenced', TG_TABLE_NAME
 			USING ERRCODE = 'foreign_key_violation';
 	END IF;
 	RETURN NULL;

@@ -59,7 +59,8 @@ BEGIN
 		IF (SELECT count(*) FROM hooks_of(account, package)) >= 20
 		   OR (SELECT count(*) FROM hook l LEFT JOIN package p ON p.id = l.package_id
 			WHERE l.account_id = account AND p.deleted_at IS NULL) >= 200 THEN
-			RAISE EXCEPTION 'there are 20 webhooks, or 200' USING ERRCODE = 'PH409';
+			RAISE EXCEPTION 'webhook limit reached: 20 per account or package, 200 in total'
+				USING ERRCODE = 'PH409';
 		END IF;
 		INSERT INTO hook (account_id, package_id, url, secret, events, format, form, insecure, active, origin,
 			since, creator_id, limited)
@@ -79,7 +80,7 @@ BEGIN
 		WHERE l.id = its_id AND l.account_id IS NOT DISTINCT FROM account
 		AND l.package_id IS NOT DISTINCT FROM package RETURNING * INTO h;
 		IF NOT FOUND THEN
-			RAISE EXCEPTION 'webhook % is gone', its_id USING ERRCODE = 'PH404';
+			RAISE EXCEPTION 'webhook % no longer exists', its_id USING ERRCODE = 'PH404';
 		END IF;
 		INSERT INTO hook_told VALUES (its_id);	-- what waited while it was off
 	END IF;

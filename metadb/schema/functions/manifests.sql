@@ -345,7 +345,7 @@ BEGIN
 	IF held < cardinality(blob_digs) OR cardinality(child_digs) > 0 OR cardinality(image_digs) > 0
 	   OR its_package IS NULL OR its_kind NOT IN (1, 2) THEN
 		IF its_kind NOT IN (1, 2) THEN
-			RAISE EXCEPTION 'a manifest of kind %', its_kind USING ERRCODE = 'check_violation';
+			RAISE EXCEPTION 'invalid manifest kind %', its_kind USING ERRCODE = 'check_violation';
 		END IF;
 		missing := references_missing(its_package, blob_algs, blob_digs, child_algs, child_digs);
 		IF missing.any_missing THEN

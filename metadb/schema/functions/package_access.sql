@@ -30,14 +30,14 @@ BEGIN
 	SELECT * INTO p FROM package WHERE id = which AND deleted_at IS NULL
 	AND published_at IS NOT NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'package % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	SELECT r.deleted_by INTO remover.account_id FROM repository r WHERE r.id = p.repository_id AND r.releasing;
 	IF FOUND THEN	-- the keeper has not come here yet
 		p := package_link_end(remover, p);
 	END IF;
 	IF person_role(who.account_id, p) <> 3 THEN
-		RAISE EXCEPTION 'account % is no admin of package %', who.account_id, which
+		RAISE EXCEPTION 'account % is not an admin of package %', who.account_id, which
 			USING ERRCODE = 'PH409';
 	END IF;
 	RETURN p;

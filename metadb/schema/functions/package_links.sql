@@ -12,7 +12,7 @@ BEGIN
 	PERFORM 1 FROM repository r WHERE r.id = NEW.repository_id AND r.deleted_at IS NULL
 	AND r.owner_id = NEW.namespace_id FOR KEY SHARE;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'repository % is not there to be linked', NEW.repository_id
+		RAISE EXCEPTION 'cannot link repository %: it does not exist', NEW.repository_id
 			USING ERRCODE = 'PH409';
 	END IF;
 	RETURN NEW;

@@ -20,11 +20,11 @@ BEGIN
 	END IF;
 	IF FOUND AND p.published_at IS NOT NULL AND NOT was_published
 	   AND p.publisher_id <> who.account_id THEN
-		RAISE EXCEPTION 'package % was published by somebody else', p.id
+		RAISE EXCEPTION 'package % was published by another account', p.id
 			USING ERRCODE = 'PH409';
 	END IF;
 	IF NOT FOUND AND known <> 0 THEN
-		RAISE EXCEPTION 'package % is gone', known USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'package % no longer exists', known USING ERRCODE = 'PH404';
 	END IF;
 	RETURN p;	-- all NULL: it is still to be made
 END $$;
@@ -39,7 +39,7 @@ BEGIN
 	SELECT a.default_visibility INTO begins FROM account a
 	WHERE a.id = in_namespace AND a.deleted_at IS NULL;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'namespace % is gone', in_namespace USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'namespace % no longer exists', in_namespace USING ERRCODE = 'PH404';
 	END IF;
 	INSERT INTO package (namespace_id, name, publisher_id, visibility)
 	VALUES (in_namespace, its_name, who.account_id, begins)
@@ -72,10 +72,10 @@ BEGIN
 	END IF;
 	SELECT * INTO p FROM package WHERE id = which AND deleted_at IS NULL;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'package % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	IF p.publisher_id <> who.account_id THEN
-		RAISE EXCEPTION 'package % was published by somebody else', which
+		RAISE EXCEPTION 'package % was published by another account', which
 			USING ERRCODE = 'PH409';
 	END IF;
 	RETURN false;
@@ -86,7 +86,7 @@ CREATE OR REPLACE FUNCTION package_home() RETURNS trigger LANGUAGE plpgsql SET s
 BEGIN
 	PERFORM FROM account WHERE id = NEW.namespace_id AND deleted_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'namespace % is gone', NEW.namespace_id USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'namespace % no longer exists', NEW.namespace_id USING ERRCODE = 'PH404';
 	END IF;
 	RETURN NEW;
 END $$;
@@ -137,7 +137,7 @@ BEGIN
 	UPDATE package SET deleted_at = NULL, deleted_by = NULL, collect_at = NULL, restored_at = now()
 	WHERE id = which AND deleted_at IS NOT NULL AND NOT emptied;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'package % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	PERFORM quota_admit(which, NULL);
 	PERFORM record(who, 'package.restore', p.namespace_id, which,
@@ -154,7 +154,7 @@ END $$;
 CREATE OR REPLACE FUNCTION package_name_free() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	IF package_aliased(NEW.namespace_id, NEW.name) <> NEW.id THEN
-		RAISE EXCEPTION 'the name of package % leads to another one', NEW.id
+		RAISE EXCEPTION 'the name of package % is an alias of another package', NEW.id
 			USING ERRCODE = 'PH409';
 	ELSIF alias_reserves(NEW.namespace_id, NEW.name, NEW.id) THEN
 		RAISE EXCEPTION 'the name of package % is reserved', NEW.id USING ERRCODE = 'PH423';

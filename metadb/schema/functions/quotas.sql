@@ -351,7 +351,7 @@ DECLARE
 		ELSE (SELECT p.namespace_id FROM package p WHERE p.id = which AND p.deleted_at IS NULL) END;
 BEGIN
 	IF NOT EXISTS (SELECT FROM account a WHERE a.id = home AND a.deleted_at IS NULL) THEN
-		RAISE EXCEPTION 'account or package % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'account or package % no longer exists', which USING ERRCODE = 'PH404';
 	ELSIF coalesce(its_bytes, its_warning, its_versions) IS NULL THEN
 		DELETE FROM quota q WHERE q.kind = its_kind AND q.id = which;
 	ELSE

@@ -19,7 +19,7 @@ DECLARE
 BEGIN
 	SELECT * INTO r FROM repository WHERE id = which AND deleted_at IS NULL FOR UPDATE;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'repository % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'repository % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	RETURN r;
 END $$;

@@ -36,7 +36,7 @@ END $$;
 CREATE OR REPLACE FUNCTION tag_stays() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	IF tag_rule(OLD.package_id, OLD.name) IS NOT NULL THEN
-		RAISE EXCEPTION 'the tag % of package % is fixed', OLD.name, OLD.package_id USING ERRCODE = 'PH423';
+		RAISE EXCEPTION 'the tag % of package % is immutable', OLD.name, OLD.package_id USING ERRCODE = 'PH423';
 	END IF;
 	RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
@@ -75,7 +75,7 @@ DECLARE
 BEGIN
 	IF cardinality(patterns) > 0 AND EXISTS (SELECT FROM tag t WHERE t.package_id = in_package AND NOT t.aside
 		AND t.name LIKE ANY (patterns)) THEN
-		RAISE EXCEPTION 'package % has a fixed tag', in_package USING ERRCODE = 'PH423';
+		RAISE EXCEPTION 'package % has an immutable tag', in_package USING ERRCODE = 'PH423';
 	END IF;
 END $$;
 
@@ -103,7 +103,7 @@ DECLARE
 BEGIN
 	SELECT a.kind INTO its_kind FROM account a WHERE a.id = which AND a.deleted_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
-		RAISE EXCEPTION 'account % is gone', which USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'account % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	INSERT INTO account_retention (account_id, fixed_tags, fixed_patterns, more)
 	VALUES (which, globs, patterns, rest::jsonb)

@@ -48,9 +48,9 @@ BEGIN
 	END IF;
 	IF server_has_everything(0, 0, true) AND (SELECT examined_timeline FROM cluster) <> server_timeline()
 	   OR adopted() THEN	-- a keeper adopted it between the two statements
-		RAISE EXCEPTION 'a keeper has not verified this server since the failover' USING ERRCODE = '57000';
+		RAISE EXCEPTION 'no keeper has verified this server since the failover' USING ERRCODE = '57000';
 	END IF;
-	RAISE EXCEPTION 'this server was not adopted: `packhouse-metadb adopt`' USING ERRCODE = 'PH503';
+	RAISE EXCEPTION 'this server has not been adopted; run `packhouse-metadb adopt`' USING ERRCODE = 'PH503';
 END $$;
 
 -- Is this server the one that was adopted? After a restore or a failover it is not, generation numbers may have gone
@@ -293,7 +293,7 @@ DECLARE
 	here name := current_schema();
 BEGIN
 	IF NOT EXISTS (SELECT FROM pg_roles r WHERE r.rolname = its_name) THEN
-		RAISE EXCEPTION 'database.serving_role: there is no role %: make it with CREATE ROLE … LOGIN', its_name;
+		RAISE EXCEPTION 'database.serving_role: role % does not exist; create it with CREATE ROLE … LOGIN', its_name;
 	ELSIF NOT has_schema_privilege(its_name, here, 'USAGE') THEN
 		RETURN NEXT format('GRANT USAGE ON SCHEMA %I TO %I', here, its_name);
 	END IF;

@@ -20,7 +20,7 @@ BEGIN
 	ELSIF cardinality(names) = 0 THEN
 		RETURN names;
 	ELSIF EXISTS (SELECT FROM unnest(names) AS n WHERE (length(n) BETWEEN 1 AND 128) IS NOT TRUE) THEN
-		RAISE EXCEPTION 'a tag has no name, or one of more than 128 characters'
+		RAISE EXCEPTION 'a tag name must have 1 to 128 characters'
 			USING ERRCODE = 'check_violation';
 	END IF;
 	WITH moved AS (
@@ -241,7 +241,8 @@ BEGIN
 	IF (g.only_if IS NOT NULL AND (there = ANY (g.only_if) OR
 		(there IS NOT NULL AND '*' = ANY (g.only_if))) IS NOT TRUE)
 	   OR there = ANY (g.unless) OR (there IS NOT NULL AND '*' = ANY (g.unless)) THEN
-		RAISE EXCEPTION 'there is %', coalesce(there, 'nothing') USING ERRCODE = 'PH412';
+		RAISE EXCEPTION 'precondition failed: the current digest is %', coalesce(there, 'none')
+			USING ERRCODE = 'PH412';
 	END IF;
 END $$;
 

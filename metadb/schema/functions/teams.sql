@@ -260,7 +260,7 @@ BEGIN
 	END IF;
 	FOREACH one IN ARRAY repositories LOOP
 		IF repository_team_set(who, one, id, its_role) <> 0 THEN
-			RAISE EXCEPTION 'repository % has gone to another owner', one USING ERRCODE = 'PH404';
+			RAISE EXCEPTION 'repository % was transferred to another owner', one USING ERRCODE = 'PH404';
 		END IF;
 	END LOOP;
 	status := kept_set(status, 2::smallint, id, fields);

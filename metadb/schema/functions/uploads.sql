@@ -121,7 +121,7 @@ BEGIN
 		RETURN;
 	END IF;
 	IF u.package_id <> into_package THEN
-		RAISE EXCEPTION 'upload % is of another package', its_id USING ERRCODE = 'PH404';
+		RAISE EXCEPTION 'upload % belongs to another package', its_id USING ERRCODE = 'PH404';
 	END IF;
 	IF u.quota_home IS NOT NULL THEN
 		noted := u.size;
@@ -147,7 +147,7 @@ BEGIN
 			USING ERRCODE = 'PH500';
 	END IF;
 	IF length(dig) IS DISTINCT FROM (CASE alg WHEN 1 THEN 32 WHEN 2 THEN 64 END) THEN
-		RAISE EXCEPTION 'upload %: this is no digest', its_id USING ERRCODE = 'PH500';
+		RAISE EXCEPTION 'upload %: invalid digest', its_id USING ERRCODE = 'PH500';
 	END IF;
 	-- Mostly blob and link are new; else blob_adopt() and link_protect() know what to do.
 	gen := u.gen;
@@ -317,7 +317,7 @@ BEGIN
 		FROM unnest(parts, digests, lens) AS c(part, digest, len);
 	END IF;
 	IF fine IS NOT TRUE THEN
-		RAISE EXCEPTION 'gen %: this is no chunk', of_gen USING ERRCODE = 'PH500';
+		RAISE EXCEPTION 'gen %: invalid chunk', of_gen USING ERRCODE = 'PH500';
 	END IF;
 	IF cardinality(digests) = 1 THEN
 		INSERT INTO chunk (gen, idx, part, len, epoch, digest)
@@ -391,7 +391,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	IF (its_len > 0 AND length(its_digest) = 32 AND its_part BETWEEN 0 AND 16383) IS NOT TRUE THEN
-		RAISE EXCEPTION 'gen %: this is no chunk', u.gen USING ERRCODE = 'PH500';
+		RAISE EXCEPTION 'gen %: invalid chunk', u.gen USING ERRCODE = 'PH500';
 	END IF;
 	INSERT INTO chunk (gen, idx, part, len, epoch, digest)
 	VALUES (u.gen, u.chunks - 1, its_part, its_len, its_epoch, its_digest);

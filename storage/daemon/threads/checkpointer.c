@@ -62,7 +62,8 @@ static void save_pg_position(struct checkpointer *u)
 		return;
 	rc = pg_position_save(u->store, &pg_position);
 	if (rc < 0)
-		log_warn("position of PostgreSQL not saved", "err=\"%s\"", err_text(rc));
+		log_warn("cannot save PostgreSQL's write-ahead log position", "err=\"%s\"",
+			 err_text(rc));
 	u->pg_position_saved_ms = clock_now_ms();
 }
 

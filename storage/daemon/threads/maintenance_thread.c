@@ -88,7 +88,7 @@ static void count(const struct maintenance_report *report)
 	metric_add(M_STORAGE_SCRUBBED, (int64_t)report->checked_bytes);
 	metric_add(M_STORAGE_SCRUBS, (int64_t)report->passes);
 	if (report->segments > 0)
-		log_info("compacted", "segments=%llu freed=%llu moved=%llu",
+		log_info("segments compacted", "segments=%llu freed=%llu moved=%llu",
 			 (unsigned long long)report->segments,
 			 (unsigned long long)report->freed_bytes,
 			 (unsigned long long)report->moved_bytes);
@@ -102,7 +102,7 @@ static int64_t next_time(const char *name, int rc)
 	if (rc == -EAGAIN)
 		return clock_now_us() + IDLE_US;
 	metric_inc(M_STORAGE_MAINTENANCE_FAILED);
-	log_warn("maintenance failed and is tried again", "chore=%s reason=\"%s\"", name,
+	log_warn("disk maintenance failed and will be retried", "chore=%s reason=\"%s\"", name,
 		 err_text(rc));
 	return clock_now_us() + PUT_OFF_US;
 }
