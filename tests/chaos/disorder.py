@@ -42,7 +42,7 @@ class Members:
 
     def has_left(self, name):
         """Its disk was proved to be empty, so it is of no use under this identity."""
-        found = re.findall(r"disk is open.* uuid=(\S+)", self.cluster.log(name))
+        found = re.findall(r"disk opened.* uuid=(\S+)", self.cluster.log(name))
         return bool(found) and number(
             self.cluster, "SELECT count(*) FROM node WHERE uuid = %s AND retired_at IS NOT NULL", found[-1]) > 0
 

@@ -177,7 +177,7 @@ def test_large_answers_come_through_tls(cluster, user, encrypted):
 def serving(cluster):
     """Gateway and keeper connect as a role that owns nothing. What is deleted may go at once."""
     role = "--database.serving_role=serving"
-    with pytest.raises(AssertionError, match="there is no role serving"):
+    with pytest.raises(AssertionError, match="role serving does not exist"):
         cluster.metadb("migrate", role)
     with cluster.database(superuser=True) as connection, connection.cursor() as cursor:
         cursor.execute("CREATE ROLE serving LOGIN PASSWORD 'secret'")

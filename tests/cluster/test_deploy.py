@@ -52,7 +52,7 @@ def test_folder(cluster):
 
 @pytest.mark.parametrize("options, complaint", [
     (["--replicas", "4"], "--replicas 4: cannot have more replicas than storage daemons (3)"),
-    (["--storage", "2"], "storage-3 cannot leave: this could not come to an end: there are fewer active nodes than"),
+    (["--storage", "2"], "storage-3 cannot leave: the change could not be completed: there are fewer active"),
     (["--disk", "/no/such/disk"], "--disk /no/such/disk: the directory does not exist; mount the disk first"),
     (["--no-disk", "/srv"], "--no-disk /srv: no storage daemon uses this disk"),
     (["--port", "1"], "--port"),
@@ -119,9 +119,9 @@ def test_servers_of_postgresql_fit_their_ports(cluster):
     check = [cluster.dir / "bin/packhouse-gateway", "--check"]
     assert run(*check, "--database.url=host=a,b port=5 dbname=x") == ""
     assert run(*check, "--database.url=postgresql://u:p@a:1,b:2/x") == ""
-    with pytest.raises(Failed, match="2 hosts and 3 ports: give one port for all, or each host its own"):
+    with pytest.raises(Failed, match="2 hosts but 3 ports; specify a single port, or one for each host"):
         run(*check, "--database.url=host=a,b port=1,2,3 dbname=x")
-    with pytest.raises(Failed, match="2 hosts and 1 of hostaddr: give each host one"):
+    with pytest.raises(Failed, match="2 hosts but 1 hostaddr values; specify one for each host"):
         run(*check, "--database.url=host=a,b hostaddr=127.0.0.1 dbname=x")
 
 
@@ -131,7 +131,7 @@ def test_what_always_worked_is_refused_by_no_check(cluster, tmp_path):
                "--gateway.issuer_keys_life=10s", "--gateway.issuer_keys_pause=30s") == ""
     daemon = [cluster.dir / "bin/packhouse-storage", "--check", "--storage.name=a"]
     assert run(*daemon, f"--storage.dir={tmp_path}/made-by-a-start/") == ""
-    with pytest.raises(Failed, match="none: No such file or directory; make the folder first"):
+    with pytest.raises(Failed, match="none: No such file or directory; create the directory first"):
         run(*daemon, f"--storage.dir={tmp_path}/none/disk")
 
 
@@ -285,7 +285,7 @@ def test_a_disk_joins_and_leaves(cluster, user, folder):
 
     up("--set", "keeper.reconcile_rate=10000")
     remembered = (cluster.dir / "packhouse.options").read_text(encoding="utf-8")
-    with pytest.raises(Failed, match="cannot remove storage-2 storage-3: .* fewer active nodes than copies"):
+    with pytest.raises(Failed, match="cannot remove storage-2 storage-3: .* fewer active storage daemons than"):
         up("--storage", 2, "--disk", disk)  # known when the new one has joined: all four stay
     wait_for("the disk gets nothing", lambda: nodes(cluster)["storage-4"]["places"] > 0)
 

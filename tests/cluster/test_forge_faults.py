@@ -126,7 +126,7 @@ def test_a_taken_normalized_login_is_named(world, gitea):
     ok(world.cluster.admin("POST", "admin/users", {"login": login}), 201)
     gitea.teams["Build"]["members"].append(name)
     assert world.follow(gitea) == []
-    assert f"skip user {name}: would be {login} here" in world.status(gitea)
+    assert f"skip user {name}: maps to the existing account {login}," in world.status(gitea)
     ok(world.cluster.admin("POST", f"admin/users/{login}/identities", {"issuer": None, "subject": name}), 201)
     assert f"add member {world.org} {login}: member" in world.follow(gitea)
 
@@ -167,7 +167,8 @@ def test_team_whose_slug_is_taken_gives_no_roles_to_the_other_team(world, gitea)
     gitea.team("-ops", "read", [world.a])
     gitea.team("ops", "admin", [world.b], ["web"])
     world.follow(gitea)
-    assert "ops" not in world.shares("web") and f"team {world.org}/ops: its name is taken" in world.status(gitea)
+    assert "ops" not in world.shares("web")
+    assert f"team {world.org}/ops: the name is already in use" in world.status(gitea)
 
 
 @pytest.mark.parametrize("responses", [

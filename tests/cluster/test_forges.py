@@ -82,7 +82,7 @@ def test_gitea_is_followed(world):
     assert sorted(world.follow(forge)) == sorted(f"remove member {world.org} {login}" for login in (world.b, world.c))
     assert world.members("/teams/build") == {world.d: "member"}
     forge.owner = False
-    with pytest.raises(Failed, match="must be one of an owner"):
+    with pytest.raises(Failed, match="must belong to an owner"):
         world.follow(forge)
     forge.close()
 
@@ -105,7 +105,7 @@ def test_gitlab_is_followed(world):
     lines = world.follow(forge, "--removals=9", name=top)
     assert f"remove member {world.org} {world.a}" in lines and world.a not in world.members()
     forge.level = 30
-    with pytest.raises(Failed, match="must have the role Owner"):
+    with pytest.raises(Failed, match="must have the Owner role"):
         world.follow(forge, name=top)
     forge.close()
 
@@ -146,13 +146,14 @@ def followed(cluster):
 
 
 @pytest.mark.parametrize("odd, words", [
-    (at("", 401, {"message": "Bad credentials"}), "token is wrong, or has expired"),
+    (at("", 401, {"message": "Bad credentials"}), "token is invalid or has expired"),
     (at("/repos", 500, {}), "status 500"), (at("/members", 404, {}), "status 404"),
-    (at("/members", 200, []), "lists no owner"), (at("/members", 200, [], X_Total_Count="7"), "0 are listed of 7"),
+    (at("/members", 200, []), "lists no owners"),
+    (at("/members", 200, [], X_Total_Count="7"), "only 0 of 7 entries"),
     (at("/members", 200, [], X_GitHub_SSO="partial-results; organizations=7"), "single sign-on"),
     (at("/repos", 200, b'[{"id": 1, "na'), "line 1"),
     (at("/repos", 403, {}, X_RateLimit_Remaining="0", X_RateLimit_Reset="99999999999"), "status 403"),
-    (at("", 200, {"role": "member"}), "must be one of an owner")])
+    (at("", 200, {"role": "member"}), "must belong to an owner")])
 def test_an_error_takes_nothing_away(followed, odd, words):
     world, forge = followed
     forge.odd = odd
@@ -204,10 +205,10 @@ def test_people_are_who_signs_in_by_it(cluster, world, github):
 
 
 @pytest.mark.parametrize("change, words", [
-    ({"kind": "svn"}, "github, gitea, forgejo or gitlab"), ({"same_logins": False}, "say how people are known"),
+    ({"kind": "svn"}, "github, gitea, forgejo or gitlab"), ({"same_logins": False}, "required to match forge users"),
     ({"same_logins": "true"}, "same_logins: must be true or false"),
-    ({"url": "git.example"}, "a URL is wanted"), ({"token_fil": "x"}, "do you mean token_file"),
-    ({"token_file": "/nowhere"}, "/nowhere"), ({"organization": "no-such-org"}, "no organization of that name")])
+    ({"url": "git.example"}, "must be a URL"), ({"token_fil": "x"}, "did you mean token_file"),
+    ({"token_file": "/nowhere"}, "/nowhere"), ({"organization": "no-such-org"}, "no such organization")])
 def test_mistakes_in_the_file(followed, change, words):
     world, forge = followed
     with pytest.raises(Failed) as failed:

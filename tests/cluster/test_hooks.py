@@ -234,7 +234,7 @@ def test_public_addresses_of_the_registry_are_refused(owner, org):
         last = tried(owner, f"orgs/{org}/hooks/{hook}")
         assert (last["status_code"], receiver.got) == (0, [])
         words = owner.get(f"orgs/{org}/hooks/{hook}/deliveries/{last['id']}")["response"]["payload"]
-        assert "203.0.113.7 is a private address, or one of the registry itself" in words
+        assert "203.0.113.7 is a private address or an address of the registry" in words
         ok(owner.ask("DELETE", f"orgs/{org}/hooks/{hook}"), 204)
     finally:
         receiver.close()

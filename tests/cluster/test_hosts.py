@@ -245,7 +245,7 @@ def test_a_stolen_host_knows_no_key_of_keepers_any_more(cluster, hosts, tmp_path
             cluster.metadb("check", "--sample", 1, f"--cluster.key_file={stolen}", f"--cluster.keeper_keys={new},{old}")
             return False
         except Failed as failed:
-            return " 0 of 3 storage daemons answer" in failed.output
+            return " 0 of 3 storage daemons are reachable" in failed.output
 
     wait_for("a storage daemon listens to the stolen key", is_refused)
     assert_clean(cluster)
@@ -283,7 +283,7 @@ def test_no_host_is_cut_off_unasked(cluster):
 def test_a_host_leaves(cluster, hosts):
     """Not as long as its disk is needed. Then nothing of it is left, and it can come back."""
     two = hosts[0]
-    with pytest.raises(Failed, match="cannot remove storage-201: .*fewer active nodes than copies"):
+    with pytest.raises(Failed, match="cannot remove storage-201: .*fewer active storage daemons than replicas"):
         two.packhouse("leave")
     cluster.query("UPDATE upload SET expires_at = now()")  # one that was refused when host-3 was lost would hold it
     change(cluster, "replicas", 2, replicas=2)

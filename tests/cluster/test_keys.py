@@ -163,9 +163,9 @@ def test_noise_harms_nobody(cluster, user):
 
 def test_a_key_that_nobody_knows_is_refused(cluster, tmp_path):
     """Of a keeper, which would find nothing to compare, and of a storage daemon without the token."""
-    with pytest.raises(Failed, match="cluster.keeper_keys lacks the key of this keeper"):
+    with pytest.raises(Failed, match="this keeper's public key is missing from cluster.keeper_keys"):
         cluster.metadb("check", f"--cluster.key_file={tmp_path}/key")
-    with pytest.raises(Failed, match="cluster.key_file must name the file"):
+    with pytest.raises(Failed, match="cluster.key_file must be set to this keeper's key file"):
         cluster.metadb("check", "--cluster.key_file=")
     environment, command = cluster.command("storage-3")
     owner = (cluster.dir / "data/storage-3").stat()
@@ -209,7 +209,7 @@ def test_a_revoked_key_is_good_for_nothing(cluster, user):
     (cluster.dir / "data/keys/gateway-1").unlink()
     cluster.up()
     user.registry().push_blob(f"{user.login}/again", random_bytes(1000))
-    with pytest.raises(Failed, match="nobody has this key"):
+    with pytest.raises(Failed, match="no gateway or storage daemon has this key"):
         cluster.metadb("key", "revoke", 64 * "0")
 
 

@@ -45,7 +45,7 @@ def dropped(cluster):
 def states(cluster, name):
     """What the gateway's only worker has taken a daemon for so far: up, down, up …"""
     node = number(cluster, "SELECT id FROM node WHERE name = %s", name)
-    return re.findall(rf'storage node is (up|down)" node={node} ', cluster.log("gateway-1"))
+    return re.findall(rf'storage daemon is (up|down)" node={node} ', cluster.log("gateway-1"))
 
 
 def push_past_the_comparison(cluster, registry, name):

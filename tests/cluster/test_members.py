@@ -173,7 +173,7 @@ def test_a_disk_that_was_copied(cluster, user):
     wait_until_whole(cluster)
     refused = cluster.metrics("metadb")["packhouse_keeper_announcements_refused_total"]
     with Beside(cluster, "storage-2", "copy"):
-        wait_for("nobody is told", lambda: "copies of one disk" in cluster.log("metadb"))
+        wait_for("nobody is told", lambda: "clones of the same disk" in cluster.log("metadb"))
         wait_for("the older one is not back in its place", lambda: number(cluster, where) == right)
         time.sleep(3)  # gateways hear of it
         for _ in range(20):
@@ -200,12 +200,12 @@ def test_a_write_transaction_that_never_ends(cluster):
             cluster.query("UPDATE keeper SET writer_since = now() - interval '1 hour' RETURNING 0")
             return cluster.metrics("metadb").get(f'packhouse_keeper_moves_stuck{{why="{who}"}}') == 1
         wait_for("nobody is told", is_named)
-        assert f"Held up: a write transaction does not end: {who}." in cluster.metadb("nodes")
+        assert f"blocked: a long-running write transaction is still open: {who}." in cluster.metadb("nodes")
         assert json.loads(cluster.metadb("nodes", "--json"))["moves"]["why_not"].endswith(who)
         assert number(cluster, "SELECT count(*) FROM partition_owes WHERE part = 7") == 1
     wait_until_whole(cluster)
     wait_for("it is still named", lambda: cluster.metrics("metadb").get("packhouse_keeper_moves_stuck") == 0)
-    assert "Held up" not in cluster.metadb("nodes")
+    assert "Rebalancing is blocked" not in cluster.metadb("nodes")
 
 
 def blobs_of_partition_0(count):
@@ -308,9 +308,9 @@ def test_a_dead_rack_is_left_to_operators(cluster):
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("storage-2")
     cluster.kill("storage-3")
-    said = r"storage-[23] is silent and not given up: others are missing that are not on its host"
+    said = r"storage-[23] is unreachable but has not been marked out: storage daemons on other hosts"
     wait_in_silence(cluster, ["storage-2", "storage-3"], "nobody is told", lambda: cluster.metrics("metadb").get(
-        'packhouse_keeper_out_held{why="others are missing that are not on its host"}') == 1
+        'packhouse_keeper_out_held{why="storage daemons on other hosts are also unreachable"}') == 1
         and re.search(said, cluster.metadb("nodes")))  # one of the two: which of their disks came first is chance
     cluster.up()
     wait_for("it is still held", lambda: cluster.metrics("metadb").get("packhouse_keeper_out_held") == 0)
@@ -334,7 +334,7 @@ def test_disks_join_and_leave(cluster, user):
         wait_in_silence(cluster, ["storage-5"], "a lost disk is not given up", lambda: number(
             cluster, "SELECT count(*) FROM node WHERE name = 'storage-5' AND state = 3") == 1)
         cluster.metadb("nodes", "out", "storage-5")
-        with pytest.raises(Failed, match="it may have the last copies of lost layers.*N is 1"):
+        with pytest.raises(Failed, match="may hold the last replicas of lost layers.*N is 1"):
             cluster.metadb("nodes", "remove", "storage-5", "--wait", timeout=1800)
         assert number(cluster, "SELECT count(*) FROM node WHERE name = 'storage-5' AND retired_at IS NULL") == 1
         cluster.query("UPDATE node SET seen_at = now() - interval '1 hour' WHERE name = 'storage-5' RETURNING 0")
@@ -353,7 +353,7 @@ def test_disks_join_and_leave(cluster, user):
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     assert_clean(cluster)
-    with pytest.raises(Failed, match="could not come to an end: there are fewer active nodes than copies"):
+    with pytest.raises(Failed, match="not be completed: there are fewer active storage daemons than replicas"):
         cluster.metadb("nodes", "drain", "storage-1")
 
 
@@ -377,5 +377,5 @@ def test_more_and_fewer_replicas(cluster, user):
     wait_until_whole(cluster)
     assert cluster.metrics("metadb")["packhouse_keeper_copies_made_total"] == 0
     assert_clean(cluster)
-    with pytest.raises(Failed, match="could not come to an end: there are fewer active nodes than copies"):
+    with pytest.raises(Failed, match="not be completed: there are fewer active storage daemons than replicas"):
         cluster.metadb("nodes", "replicas", "4")

@@ -116,7 +116,7 @@ def test_a_file_comes_to_be_and_stays(house, sync):
         f"add member {house.login}/core {people['ada']}: maintainer",
         f"add member {house.login}/core {people['bob']}: member",
         f"add repository {house.login}/Web", f"add team {house.login}/Web core: maintain",
-        f"add collaborator {house.login}/Web {people['carl']}: write", "skip user no-such-user: there is none",
+        f"add collaborator {house.login}/Web {people['carl']}: write", "skip user no-such-user: no such user",
         f"add repository {house.login}/tools", f"add team {house.login}/tools all: read"]
     web = house.repositories()["Web"]
     assert (web["visibility"], web["description"], web["source_url"]) == (
@@ -126,7 +126,7 @@ def test_a_file_comes_to_be_and_stays(house, sync):
     core = house.get(f"orgs/{house.login}/teams/core")
     assert core["parent"]["slug"] == "all" and (core["name"], core["description"]) == ("Core", "the middle")
     assert sync(everything(house), "--prune", summary="0 added, 0 changed, 0 removed, 1 skipped") == [
-        "skip user no-such-user: there is none"]
+        "skip user no-such-user: no such user"]
 
 
 def test_what_is_exported_is_what_is_there(house, sync, cluster):
@@ -219,7 +219,8 @@ def test_whoever_goes_and_stays_a_collaborator(house, sync):
 
 
 def test_the_last_owner_stays(house, sync):
-    owner, stays = house.owner.login, f"skip member {house.login} {house.owner.login}: nobody else owns it"
+    owner = house.owner.login
+    stays = f"skip member {house.login} {owner}: the organization would have no owner"
     for members in ([], [person(house, "ada")], [{"login": owner, "role": "member"}],
                     [{"login": "no-such-user", "role": "admin"}]):
         for options in (("--prune", "--dry-run"), ("--prune",)):
@@ -249,7 +250,7 @@ def test_one_organization_only(house, cluster, sync):
     assert other.repositories() == {}
     both["organizations"].append({"login": "no-such-org", "repositories": []})
     assert sync(both) == [f"add repository {other.login}/web", "skip organization no-such-org: there is none"]
-    with pytest.raises(Failed, match="is not listed"):
+    with pytest.raises(Failed, match="does not list this organization"):
         sync(both, "--org", "nobody-wants-it")
 
 
@@ -272,15 +273,15 @@ def test_what_is_refused_is_skipped(house, cluster, sync):
                                       {"slug": "lost", "parent": "nowhere"}, {"slug": "fine"}],
                         repositories=[{"name": "mine", "source_url": url}, {"name": "fine", "teams": [
                             {"slug": "none", "permission": "pull"}]}]))
-    assert f"skip repository {house.login}/mine: another repository has its source_url" in lines
+    assert f"skip repository {house.login}/mine: another repository has the same source_url" in lines
     assert f"skip team none of {house.login}/fine: there is none" in lines
     assert f"skip team {house.login}/lost: its parent nowhere is not listed" in lines
     assert f"add team {house.login}/fine" in lines and f"add repository {house.login}/fine" in lines
-    assert [line for line in lines if line.startswith("skip team") and "stands below it" in line]
+    assert [line for line in lines if line.startswith("skip team") and "is one of its descendants" in line]
 
 
 @pytest.mark.parametrize("options, words", [
-    ((), "either --file FILE or --url URL"), (("--file=/x", "--url=http://h"), "either --file FILE or --url URL"),
+    ((), "exactly one of --file FILE"), (("--file=/x", "--url=http://h"), "exactly one of --file FILE"),
     (("--url=ftp://h",), "http or https"), (("--file=/nowhere",), "/nowhere"),
     (("--file=/dev/null", "--what"), "--what"),
     (("--url=http://127.0.0.1:1", "--org=a", "--token-file=/nowhere"), "/nowhere"),
@@ -383,7 +384,7 @@ def test_a_token_from_a_file(house, sync, api, tmp_path):
     with pytest.raises(Failed, match="is empty"):
         sync(api.url, "--org", house.login, "--token-file", path)
     path.write_text("two words\n", encoding="utf-8")
-    with pytest.raises(Failed, match="is no token"):
+    with pytest.raises(Failed, match="is not a valid token"):
         sync(api.url, "--org", house.login, "--token-file", path)
 
 
@@ -401,14 +402,14 @@ def spoil(when):
 
 @pytest.mark.parametrize("odd, words", [
     (spoil("/r3/teams")(500, {}), "status 500"), (spoil("/r3/teams")(401, {}), "status 401"),
-    (spoil("/r3/teams")(404, {}), "status 404"), (spoil("/repos")(200, {"a": 1}), "a list is wanted"),
+    (spoil("/r3/teams")(404, {}), "status 404"), (spoil("/repos")(200, {"a": 1}), "expected a JSON array"),
     (spoil("/repos")(200, b"[1, 2"), "line 1"), (spoil("/repos")(200, b"["[:1] * 10000), "line 1"),
-    (spoil("/repos")(200, b" " * (8 * 1024 * 1024 + 1)), "has more than 8388608 bytes"),
-    (spoil("/repos")(200, [], Link='<http://127.0.0.2/next>; rel="next"'), "the next page is elsewhere"),
+    (spoil("/repos")(200, b" " * (8 * 1024 * 1024 + 1)), "is larger than 8388608 bytes"),
+    (spoil("/repos")(200, [], Link='<http://127.0.0.2/next>; rel="next"'), "the next page is outside"),
     (spoil("/repos")(302, [], Location="file:///etc/passwd"), "rotocol"),
     (spoil("/repos")(429, {}, Retry_After="3600"), "status 429"),
-    (spoil("/members")(200, []), "it lists no owner"),
-    (spoil("/members")(200, [{"login": "ada"}]), "it lists owners among the members"),
+    (spoil("/members")(200, []), "lists no owners"),
+    (spoil("/members")(200, [{"login": "ada"}]), "lists owners as ordinary members"),
     (spoil("/repos")(200, [{"name": 7}]), "status 404")])
 def test_nothing_is_changed_when_anything_is_missing(house, sync, api, odd, words):
     sync(everything(house))
@@ -444,7 +445,7 @@ def test_all_organizations_that_the_api_knows(house, cluster, sync, api):
     other = House(cluster)
     api.fill(house)
     lines = sync(api.url, "--dry-run")
-    assert f"skip organization {other.login}: the API does not know it" in lines
+    assert f"skip organization {other.login}: not found in the API" in lines
     assert f"add repository {house.login}/r0" in lines
 
 
@@ -486,9 +487,9 @@ def test_names_that_are_no_logins_here(cluster, house, sync):
     assert house.belong() == {house.owner.login: "admin", login: "member", house.people["ada"]: "member",
                               house.people["bob"]: "admin"}  # nothing was taken from him, either
     told = [line for line in lines if line.startswith("skip ")]
-    assert [line.split(", who")[0] for line in told] == [
-        f"skip user {first.replace('.', '_')}: would be {login} here",
-        f"skip user {taken}: would be {house.people['bob']} here"]
+    assert [line.split(", which")[0] for line in told] == [
+        f"skip user {first.replace('.', '_')}: maps to the existing account {login}",
+        f"skip user {taken}: maps to the existing account {house.people['bob']}"]
     # Again: he is known, and nothing is to be done.
     assert [line for line in sync(wanted(house, members=members), "--create-users", "--prune")
             if not line.startswith("skip ")] == []

@@ -16,31 +16,31 @@ pytestmark = pytest.mark.asan
 
 
 @pytest.mark.parametrize("document, words", [
-    ({"organizations": []}, "format: 1 is wanted"), ({"format": 1}, "organizations: is missing"),
-    ({"format": 1, "organizations": [7]}, "organizations[0]: a list of objects"),
+    ({"organizations": []}, "format: must be 1"), ({"format": 1}, "organizations: is missing"),
+    ({"format": 1, "organizations": [7]}, "organizations[0]: must be an object, not a number"),
     ({"format": 1, "organizations": [{"login": "a", "teams": [{}]}]}, "organizations[0].teams[0].slug: is missing"),
     ({"format": 1, "organizations": [{"login": "a", "repositories": [{"name": "a/b"}]}]},
-     "organizations[0].repositories[0].name: is no name"),
+     "organizations[0].repositories[0].name: must be a valid repository name"),
     ({"format": 1, "organizations": [{"login": "a", "repositories": [{"name": "a", "source_url": "x"}]}]},
-     "source_url: is no address"),
+     "source_url: must be a repository URL"),
     ({"format": 1, "organizations": [{"login": "a", "repositories": [
-        {"name": "a", "collaborators": [{"login": "b", "permission": "king"}]}]}]}, "permission: pull, triage"),
+        {"name": "a", "collaborators": [{"login": "b", "permission": "king"}]}]}]}, "permission: must be pull, triage"),
     ({"format": 1, "organizations": [{"login": "a", "teams": [{"slug": "a", "privacy": "x"}]}]}, "closed or secret"),
     ({"format": 1, "organizations": [{"login": "a", "members": [{"login": "b", "role": "owner"}]}]},
-     "organizations[0].members[0].role: member or admin"),
-    ([], "an object is wanted"),
+     "organizations[0].members[0].role: must be member or admin"),
+    ([], "the document: must be an object"),
     ({"format": 1, "organizations": [{"login": "a", "member": []}]},
-     'organizations[0].member: no such key; do you mean "members"?'),
+     'organizations[0].member: unknown key; did you mean "members"?'),
     ({"format": 1, "organizations": [{"login": "a", "repos": []}, {"login": "b", "repositries": []}]},
-     'organizations[1].repositries: no such key; do you mean "repositories"?'),
+     'organizations[1].repositries: unknown key; did you mean "repositories"?'),
     ({"format": 1, "organizations": [{"login": "a", "teams": [{"slug": "c"}, {"slug": "b", "members": ["ada"]}]}]},
-     'teams[1].members[0]: a list of objects is wanted, and this is a text; write {"login": "…"}'),
+     'teams[1].members[0]: must be an object, not a string; write {"login": "…"}'),
     ({"format": 1, "organizations": [{"login": "a", "members": {"ada": "admin"}}]},
-     "organizations[0].members: a list of objects is wanted, not an object"),
+     "organizations[0].members: must be a list of objects, not an object"),
     ({"format": 1, "organizations": [{"login": "a", "members": [{"login": 7}]}]},
-     "organizations[0].members[0].login: a text is wanted, not a number"),
+     "organizations[0].members[0].login: must be a string, not a number"),
     ({"format": 1, "organizations": [{"login": "a", "members": [{"login": "b", "role": "admin"}, {"login": "B"}]}]},
-     "organizations[0].members[1]: b stands in the list before")])
+     "organizations[0].members[1]: b is listed twice")])
 def test_files_that_are_wrong(sync, document, words):
     with pytest.raises(Failed) as failed:
         sync(document)
@@ -64,9 +64,9 @@ def test_other_keys_are_told_once_and_left_alone(house, cluster, tmp_path):
         {"name": "web", "teams": [{"slug": "one", "permission": "push", "permissions": {"push": True}}]}])
     path.write_text(json.dumps(document), encoding="utf-8")
     said = cluster.metadb("sync", f"--file={path}")
-    assert "organizations[0].id: not known, and left alone" in said
+    assert "organizations[0].id: unknown key, ignored" in said
     assert said.count(".url: not known") == 1 and f"add team {house.login}/two" in said
-    assert ".permissions: not known, and left alone" in said
+    assert ".permissions: unknown key, ignored" in said
 
 
 @pytest.mark.parametrize("encoding, ends", [("utf-8-sig", "\r\n"), ("utf-16", "\n"), ("utf-8", "\r")])

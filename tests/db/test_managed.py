@@ -129,7 +129,7 @@ class Managed(unittest.TestCase):
     def test_a_server_that_hides_its_log(self):
         role, base = self.given("hidden")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role};" + HIDE)
-        self.assertIn("does not tell its position", metadb(role, base, "migrate", "--dry-run")[0])
+        self.assertIn("does not report its write-ahead log position", metadb(role, base, "migrate", "--dry-run")[0])
         metadb(role, base, "migrate")
         # It is the adopted one, without a position, also when daemons know one of a server from before.
         self.assertEqual(sql(base, "SELECT adopted(), server_timeline()", role), ["t|0"])

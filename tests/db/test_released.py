@@ -221,8 +221,8 @@ class Released(unittest.TestCase):
         released("dry", RELEASED[0])
         before = schema("dry")
         said = migrate("dry", "--dry-run")
-        self.assertIn("holds up, for a moment, who uses account (", said)
-        self.assertIn("functions: replaced", said)
+        self.assertIn("briefly blocks queries on account (", said)
+        self.assertIn("functions: will be replaced", said)
         self.assertEqual(schema("dry"), before)
         self.assertIn("nothing to do", migrate("new", "--dry-run"))
 
@@ -240,7 +240,7 @@ class Released(unittest.TestCase):
         sql("hand", "CREATE OR REPLACE FUNCTION role_word(role smallint) RETURNS text LANGUAGE sql AS 'SELECT ''x'''")
         sql("hand", "ALTER TABLE package DISABLE TRIGGER package_words; ALTER ROLE CURRENT_USER IN DATABASE "
             f"{PREFIX}hand RESET enable_seqscan")
-        self.assertIn("functions: replaced", migrate("hand", "--dry-run"))
+        self.assertIn("functions: will be replaced", migrate("hand", "--dry-run"))
         migrate("hand")
         self.assert_like_new("hand")
 
@@ -251,7 +251,7 @@ class Released(unittest.TestCase):
         migrate("other")
         self.assertEqual(sql("other", "SELECT count(*) FROM pg_proc WHERE proname = 'role_word'"), ["0"])
         sql("other", "DELETE FROM schema_version; INSERT INTO schema_version (version, name) VALUES (110, 'earlier')")
-        self.assertIn("older than the first release", migrate("other", status=1))
+        self.assertIn("predates the first release", migrate("other", status=1))
 
     def test_whoever_needs_a_table_waits_for_a_moment_only(self):
         """Others have every table open, for reading and writing, as a backup and slow requests have."""

@@ -166,7 +166,7 @@ def test_a_drain_that_is_held_up_is_not_told_to_be_done(cluster):
         try:
             wait_for("it is not drained", lambda: number(cluster, "SELECT count(*) FROM node WHERE state = 2") == 1)
             cluster.query("UPDATE node SET seen_at = now() - interval '1 minute'")
-            assert "Held up: a node is silent" in cluster.metadb("nodes")
+            assert "Rebalancing is blocked: a storage daemon is unreachable" in cluster.metadb("nodes")
             with pytest.raises(subprocess.TimeoutExpired):
                 drain.wait(5)
         finally:

@@ -242,7 +242,9 @@ static void nothing_moves_to_a_disk_without_room(void **state)
 	assert_int_equal(places[2], 0);
 	assert_in_range(places[1], 1, 164);
 	assert_in_range(places[3], 1, PARTITIONS / 4);
-	assert_string_equal(p.why_not, "no node that could take more copies has room for them");
+	assert_string_equal(
+		p.why_not,
+		"no eligible storage daemon has enough free space for more replicas");
 	plan_free(&p);
 	cluster_end(c);
 }

@@ -101,7 +101,7 @@ static void a_lost_machine_is_given_up(void **state)
 	silence(&s, 5, HALF_HOUR);
 	assert_int_equal(judge(&s), 2);
 	s.node[5].bytes += 400000;
-	expect(&s, "more than a quarter of all storage is missing");
+	expect(&s, "more than a quarter of the storage capacity is unreachable");
 	end(&s);
 }
 
@@ -113,10 +113,10 @@ static void of_two_machines_none(void **state)
 	begin(&s);
 	silence(&s, 1, HALF_HOUR);
 	silence(&s, 6, 20000);
-	expect(&s, "others are missing that are not on its host");
+	expect(&s, "storage daemons on other hosts are also unreachable");
 	/* The other one is out, but not made up for. */
 	s.node[6].state = NODE_OUT;
-	expect(&s, "others are missing that are not on its host");
+	expect(&s, "storage daemons on other hosts are also unreachable");
 	s.node[6].heard = true;
 	assert_int_equal(judge(&s), 1);
 	end(&s);
@@ -131,7 +131,7 @@ static void a_dead_rack_moves_nothing(void **state)
 	s.node[0].zone = s.node[1].zone = "rack";
 	silence(&s, 0, 2 * HALF_HOUR);
 	silence(&s, 1, 2 * HALF_HOUR);
-	expect(&s, "its whole zone is silent");
+	expect(&s, "its entire zone is unreachable");
 	assert_string_equal(s.found.first, "a");
 	end(&s);
 }
@@ -145,12 +145,12 @@ static void the_others_need_room(void **state)
 	silence(&s, 0, HALF_HOUR);
 	for (int i = 0; i < NODES; i++)
 		s.node[i].used = 840000;
-	expect(&s, "no node that could take more copies has room for them");
+	expect(&s, "no eligible storage daemon has enough free space for more replicas");
 	for (int i = 0; i < NODES; i++) {
 		s.node[i].used = 300000;
 		s.node[i].host = i == 0 ? "x" : i < 5 ? "y" : "z";
 	}
-	expect(&s, "there would be fewer hosts than copies");
+	expect(&s, "fewer hosts than replicas would remain");
 	end(&s);
 }
 
@@ -162,16 +162,16 @@ static void operators_can_hold_it(void **state)
 	begin(&s);
 	silence(&s, 0, HALF_HOUR);
 	s.layout.out_paused = true;
-	expect(&s, "an operator has paused that");
+	expect(&s, "an operator has paused automatic marking out");
 	s.layout.out_paused = false;
 	s.layout.paused = true;
-	expect(&s, "an operator has paused all moves");
+	expect(&s, "an operator has paused rebalancing");
 	s.layout.paused = false;
 	s.layout.mode = 1;
 	expect(&s, "the registry is in read-only or maintenance mode");
 	s.layout.mode = 0;
 	s.layout.old = "storage-1";
-	expect(&s, "an older version runs somewhere");
+	expect(&s, "some processes still run an older release");
 	s.layout.old = NULL;
 	assert_int_equal(judge(&s), 1);
 	end(&s);
@@ -186,7 +186,8 @@ static void only_counted_silence_counts(void **state)
 	begin(&s);
 	silence(&s, 0, 10 * HALF_HOUR);
 	s.node[0].silent_ms = HALF_HOUR - 1;
-	expect(&s, "no keeper has heard most of the others for so long");
+	expect(&s, "no keeper has been in contact with a majority of the other daemons "
+		   "for all of keeper.out_after");
 	end(&s);
 }
 

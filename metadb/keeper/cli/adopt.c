@@ -42,8 +42,8 @@ int keeper_adopt(void)
 		fprintf(stderr, "packhouse-metadb: adopt: %s\n", err_text(e.rc));
 		return EXIT_FAILURE;
 	}
-	puts(e.rc == 1 ? "database adopted: writes are enabled, and the keeper is checking all "
-			 "partitions against it"
+	puts(e.rc == 1 ? "adopted: writes are enabled, and the keeper is checking "
+			 "all partitions against this database"
 		       : "nothing to do: this database is already adopted");
 	return EXIT_SUCCESS;
 }

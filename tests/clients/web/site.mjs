@@ -125,7 +125,7 @@ await tests({
 				await goToDisks(page);
 				await page.click("tr:has-text('storage-2') summary");
 				await page.click("tr:has-text('storage-2') >> button:text-is('Drain')");
-				await page.waitForSelector("dialog .wrong >> text=fewer active nodes than copies");
+				await page.waitForSelector("dialog .wrong >> text=storage daemons than replicas");
 				assert.ok(await page.isDisabled("dialog [type=submit]"));
 				await page.click("dialog >> text=Cancel");
 				assert.match(await words(page, "tr:has-text('storage-1')"), /Draining/);
