@@ -60,7 +60,7 @@ def test_a_gateway_waits_for_the_migration(cluster, released):
             except requests.ConnectionError:
                 return None
 
-        wait_for("the gateway does not know", lambda: why() is not None and "has schema 111" in why().text)
+        wait_for("the gateway does not know", lambda: why() is not None and "has schema version 111" in why().text)
         assert why().status_code == 503 and "`packhouse-metadb migrate`" in why().text
     finally:
         process.terminate()

@@ -249,7 +249,8 @@ def test_one_organization_only(house, cluster, sync):
     assert sync(both, "--org", house.login.upper()) == [f"add repository {house.login}/web"]
     assert other.repositories() == {}
     both["organizations"].append({"login": "no-such-org", "repositories": []})
-    assert sync(both) == [f"add repository {other.login}/web", "skip organization no-such-org: there is none"]
+    assert sync(both) == [f"add repository {other.login}/web",
+                          "skip organization no-such-org: no such organization"]
     with pytest.raises(Failed, match="does not list this organization"):
         sync(both, "--org", "nobody-wants-it")
 
@@ -274,7 +275,7 @@ def test_what_is_refused_is_skipped(house, cluster, sync):
                         repositories=[{"name": "mine", "source_url": url}, {"name": "fine", "teams": [
                             {"slug": "none", "permission": "pull"}]}]))
     assert f"skip repository {house.login}/mine: another repository has the same source_url" in lines
-    assert f"skip team none of {house.login}/fine: there is none" in lines
+    assert f"skip team none of {house.login}/fine: no such team" in lines
     assert f"skip team {house.login}/lost: its parent nowhere is not listed" in lines
     assert f"add team {house.login}/fine" in lines and f"add repository {house.login}/fine" in lines
     assert [line for line in lines if line.startswith("skip team") and "is one of its descendants" in line]

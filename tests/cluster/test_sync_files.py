@@ -53,7 +53,7 @@ def test_a_typo_removes_nobody(house, sync):
     before = house.belong()
     with pytest.raises(Failed) as failed:
         sync(wanted(house, member=[], teams=[{"slug": "new"}]), "--prune")
-    assert "organizations[0].member: no such key" in failed.value.output
+    assert "organizations[0].member: unknown key" in failed.value.output
     assert house.belong() == before and not house.get(f"orgs/{house.login}/teams")
 
 
@@ -65,7 +65,7 @@ def test_other_keys_are_told_once_and_left_alone(house, cluster, tmp_path):
     path.write_text(json.dumps(document), encoding="utf-8")
     said = cluster.metadb("sync", f"--file={path}")
     assert "organizations[0].id: unknown key, ignored" in said
-    assert said.count(".url: not known") == 1 and f"add team {house.login}/two" in said
+    assert said.count(".url: unknown key") == 1 and f"add team {house.login}/two" in said
     assert ".permissions: unknown key, ignored" in said
 
 
