@@ -54,7 +54,8 @@ static void TASK_ENTRY tell_main(void *arg)
 	int rc = await_tell(t);
 
 	if (rc < 0 && rc != -ECANCELED)
-		log_warn("damaged copies were not reported", "err=\"%s\"", err_text(rc));
+		log_warn("cannot schedule the repair of corrupt replicas", "err=\"%s\"",
+			 err_text(rc));
 	t->task = NULL;
 }
 

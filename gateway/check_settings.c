@@ -29,7 +29,8 @@ static void check_expiry(const struct tls *t)
 		return;
 	if (tls_expired(t))
 		settings_wrong("gateway.tls_certificate",
-			       "%s: clients refuse it; get a new one", complaint);
+			       "%s, so clients will reject it; install a valid certificate",
+			       complaint);
 	else
 		settings_warn("gateway.tls_certificate", "%s", complaint);
 }
@@ -45,8 +46,8 @@ static void check_certificate(void)
 		return;
 	if (*certificate == '\0' || *key == '\0') {
 		settings_wrong(*key == '\0' ? "gateway.tls_certificate" : "gateway.tls_key",
-			       "gateway.tls_certificate and gateway.tls_key go together: set "
-			       "%s, too",
+			       "gateway.tls_certificate and gateway.tls_key must be set "
+			       "together; also set %s",
 			       *key == '\0' ? "gateway.tls_key" : "gateway.tls_certificate");
 		return;
 	}
@@ -79,7 +80,7 @@ static void check_listeners(void)
 		size_t len = strcspn(at, ",");
 
 		if (count == most) {
-			settings_wrong("gateway.bind", "there are more than %d addresses",
+			settings_wrong("gateway.bind", "must not list more than %d addresses",
 				       LISTEN_MAX);
 			return;
 		}
@@ -97,7 +98,7 @@ static void check_blob_max(void)
 
 	if (settings()->gateway_blob_max > room)
 		settings_warn("gateway.blob_max",
-			      "gateway.blob_chunks allows blobs of %lld GiB only",
+			      "gateway.blob_chunks limits blobs to %lld GiB",
 			      (long long)(room >> 30));
 }
 
@@ -107,8 +108,8 @@ void gateway_check_settings(void)
 	metadb_check_url();
 	if (!cors_origins_fine(settings()->gateway_cors_origins))
 		settings_wrong("gateway.cors_origins",
-			       "give * or origins, separated by commas, without a path, as "
-			       "https://ui.example.org");
+			       "expected * or comma-separated origins without a path, such "
+			       "as https://ui.example.org");
 	check_certificate();
 	check_ca();
 	check_listeners();

@@ -50,7 +50,7 @@ static enum api_kind api_kind_of(struct slice path)
 	return API_WEB;
 }
 
-#define ALLOWED_WORDS "this path knows %s only"
+#define ALLOWED_WORDS "method not allowed: this path supports only %s"
 
 /* Add the header Allow; returns its value: the methods that the path has. */
 static const char *say_allowed(struct request *rq)
@@ -184,7 +184,7 @@ static void await_serve(struct request *rq)
 	if (rq->answer.status == 0 && !rq->answer.none && rc < 0)
 		reply_failure(rq, rc, "serving the request");
 	if (rq->answer.status == 0 && !rq->answer.none) {
-		log_error("no answer to a request", "route=%s", rq->match.route->pattern);
+		log_error("handler sent no response", "route=%s", rq->match.route->pattern);
 		reply_error_by_kind(rq, UNKNOWN, NULL);
 	}
 }
@@ -285,7 +285,7 @@ static bool refuse_unread(const struct worker *w)
 	unsigned held;
 
 	if (log_ratelimit_allow(&pace, &held))
-		log_warn("too many requests at once", "running=%u held_back=%u", w->requests,
+		log_warn("too many concurrent requests", "running=%u held_back=%u", w->requests,
 			 held);
 	return false;
 }

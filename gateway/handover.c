@@ -24,7 +24,7 @@ static int make_address(const char *path, struct sockaddr_un *un)
 {
 	*un = (struct sockaddr_un){.sun_family = AF_UNIX};
 	if (strlen(path) >= sizeof(un->sun_path)) {
-		log_error("gateway.handover: the path of a socket is shorter",
+		log_error("the socket path in gateway.handover is too long",
 			  "path=\"%s\" most=%zu", path, sizeof(un->sun_path) - 1);
 		return ERR_LIMIT;
 	}
@@ -41,8 +41,8 @@ static bool same_user(int fd)
 		return false;
 	if (peer.uid == geteuid())
 		return true;
-	log_warn("gateway.handover is for processes of the same user", "uid=%u pid=%d",
-		 (unsigned)peer.uid, (int)peer.pid);
+	log_warn("handover rejected: the other process runs as a different user",
+		 "uid=%u pid=%d", (unsigned)peer.uid, (int)peer.pid);
 	return false;
 }
 
@@ -109,7 +109,7 @@ int handover_ask(const char *path, int *channel, struct listen_set *users,
 	if (rc == 0)
 		rc = ask(*channel, &m, &files);
 	if (rc < 0) {
-		log_error("the gateway that runs does not hand its sockets over",
+		log_error("the running gateway did not hand over its sockets",
 			  "path=\"%s\" why=\"%s\" text=\"%s\"", path, err_text(rc),
 			  m.kind == CHANNEL_REFUSE ? m.text : "");
 		if (*channel >= 0)

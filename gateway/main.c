@@ -10,9 +10,11 @@
 #include "proto/settings/settings.h"
 
 static const char USAGE[] = "usage: packhouse-gateway [--config FILE] [--KEY=VALUE]...\n"
-			    "Serves the registry's users on gateway.bind and gateway.port.\n"
-			    "  --check   read the settings and say what is wrong\n"
-			    "  --dump    print all settings with their meaning\n";
+			    "Serves the registry, the REST API and the web UI on "
+			    "gateway.bind and gateway.port.\n"
+			    "  --check   validate the settings and exit\n"
+			    "  --dump    print all settings with their descriptions and "
+			    "exit\n";
 
 /* Besides its connections a worker needs files for database, storage and itself. */
 #define OTHER_FILES 500
@@ -27,7 +29,7 @@ int main(int argc, char **argv)
 	process_log_open(settings()->gateway_name);
 	files = process_raise_file_limit();
 	if (files < settings()->gateway_connections + OTHER_FILES)
-		log_warn("too few open files allowed for gateway.connections",
+		log_warn("the open file limit is too low for gateway.connections",
 			 "limit=%ld connections=%lld", files,
 			 (long long)settings()->gateway_connections);
 	fetch_setup();

@@ -97,7 +97,7 @@ static void start(struct worker_slot *w)
 	int rc = channel_pair(ends);
 
 	if (rc < 0)
-		fatal("no channel to a worker: %s", err_text(rc));
+		fatal("cannot create a channel to a worker: %s", err_text(rc));
 	w->pid = fork();
 	if (w->pid < 0)
 		fatal("cannot start a worker: %s", err_text(-errno));
@@ -153,7 +153,7 @@ static void log_death(const struct worker_slot *w, int status)
 			  WTERMSIG(status));
 	else
 		log_at(w->parent->stopping && WEXITSTATUS(status) == 0 ? LOG_INFO : LOG_ERROR,
-		       "worker ended", "worker=%d pid=%d code=%d", w->index, (int)w->pid,
+		       "worker exited", "worker=%d pid=%d code=%d", w->index, (int)w->pid,
 		       WEXITSTATUS(status));
 }
 
@@ -204,7 +204,7 @@ static void on_deadline(void *arg)
 {
 	struct parent *p = arg;
 
-	log_error("workers do not end", NULL);
+	log_error("workers did not exit in time; killing them", NULL);
 	p->exit_code = 1;
 	parent_tell_workers(p, SIGKILL);
 }
@@ -235,7 +235,7 @@ static void drain(void *arg)
 
 static void stop_at_once(struct parent *p)
 {
-	log_warn("stopping at once", NULL);
+	log_warn("stopping immediately", NULL);
 	parent_tell_workers(p, SIGKILL);
 	if (!p->stopping)
 		parent_end(p);
@@ -282,7 +282,7 @@ static void watch_signals(struct parent *p)
 	signal(SIGCHLD, SIG_DFL);
 	p->signal_fd = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 	if (p->signal_fd < 0)
-		fatal("no signals: %s", err_text(-errno));
+		fatal("cannot set up signal handling: %s", err_text(-errno));
 	watch_init(&p->signals, p->loop, p->signal_fd, on_signals, p);
 	watch_want(&p->signals, WATCH_READ);
 }

@@ -47,15 +47,17 @@ void parent_read_certificate(struct parent *p)
 	char why[TLS_WHY_MAX];
 
 	if (p->shared.tls == NULL) {
-		log_info("no certificate to read again", NULL);
+		log_info("no TLS certificate to reload", NULL);
 		return;
 	}
 	look(p, f->read);
 	if (tls_reload(p->shared.tls, why) < 0) {
-		log_error("the old certificate stays", "why=\"%s\"", why);
+		log_error("cannot reload the TLS certificate; the old certificate stays in "
+			  "use",
+			  "why=\"%s\"", why);
 		return;
 	}
-	log_info("certificate read again", "file=%s", p->set->gateway_tls_certificate);
+	log_info("TLS certificate reloaded", "file=%s", p->set->gateway_tls_certificate);
 	complain(p);
 	parent_tell_workers(p, SIGHUP);
 }
@@ -77,7 +79,8 @@ int parent_open_certificate(struct parent *p)
 {
 	const char *certificate = p->set->gateway_tls_certificate;
 	const char *key = p->set->gateway_tls_key;
-	char why[TLS_WHY_MAX] = "gateway.tls_certificate and gateway.tls_key go together";
+	char why[TLS_WHY_MAX] = "gateway.tls_certificate and gateway.tls_key must be set "
+				"together";
 
 	timer_init(&p->certificate.timer, p->loop, on_look, p);
 	if (certificate[0] == '\0' && key[0] == '\0')
@@ -92,7 +95,7 @@ int parent_open_certificate(struct parent *p)
 		timer_start(&p->certificate.timer, LOOK_MS);
 		return 0;
 	}
-	log_error("no certificate to serve with", "why=\"%s\"", why);
+	log_error("cannot load the TLS certificate", "why=\"%s\"", why);
 	return ERR_SYNTAX;
 }
 

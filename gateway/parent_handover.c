@@ -50,7 +50,7 @@ static void hand_over(struct parent *p, const struct channel_message *m)
 
 	if (m->len != p->listeners.count)
 		return;
-	log_info("a successor serves: draining", NULL);
+	log_info("the new gateway has taken over; draining", NULL);
 	reject_on_unserved(p, m->text);
 	probe_leave(p->probe);
 	for (unsigned i = 0; i < p->count; i++) {
@@ -85,7 +85,7 @@ static void on_successor_talks(void *arg, int ready)
 	else if (rc > 0 && m.kind == CHANNEL_TAKE)
 		hand_over(p, &m);
 	if (rc < 0) {
-		log_info("the successor is gone before it was ready", NULL);
+		log_info("the new gateway exited before it was ready", NULL);
 		forget_successor(s);
 	}
 }
@@ -100,9 +100,9 @@ static void on_successor(void *arg, int ready)
 	if (fd < 0)
 		return;
 	if (s->channel >= 0)
-		handover_refuse(s->channel, "a gateway that was started later takes over");
+		handover_refuse(s->channel, "a more recently started gateway is taking over");
 	forget_successor(s);
-	log_info("a successor gets ready", NULL);
+	log_info("a new gateway is preparing to take over", NULL);
 	s->channel = fd;
 	watch_init(&s->talk, p->loop, fd, on_successor_talks, p);
 	watch_want(&s->talk, WATCH_READ);
@@ -145,7 +145,8 @@ static void forget_predecessor(struct predecessor *b)
 
 static void abandon_takeover(struct parent *p, const char *why)
 {
-	log_error("not taking over: the gateway that runs goes on", "why=\"%s\"", why);
+	log_error("takeover aborted; the running gateway continues to serve", "why=\"%s\"",
+		  why);
 	parent_tell_workers(p, SIGTERM);
 	parent_end(p);
 	p->exit_code = 1;
@@ -156,7 +157,7 @@ static void take_over(struct parent *p)
 	struct predecessor *b = &p->predecessor;
 
 	if (parent_announce(p) < 0) {
-		abandon_takeover(p, "it would not be found");
+		abandon_takeover(p, "cannot write the pid file or open a listener");
 		return;
 	}
 	p->shared.wait = false;
@@ -169,7 +170,7 @@ static void take_over(struct parent *p)
 	}
 	/* Fails when the predecessor has ended meanwhile. */
 	(void)!channel_send(b->channel, CHANNEL_TAKE, b->taken, strlen(b->taken), SEND_MS);
-	log_info("taken over: serving", NULL);
+	log_info("takeover complete; serving", NULL);
 	forget_predecessor(b);
 }
 
@@ -219,7 +220,7 @@ static void on_predecessor(void *arg, int ready)
 	if (rc > 0 && m.kind == CHANNEL_REFUSE) {
 		abandon_takeover(p, m.text);
 	} else if (rc < 0) {
-		log_warn("the gateway that ran has ended", NULL);
+		log_warn("the previous gateway has exited", NULL);
 		take_over(p);
 	}
 }
@@ -257,8 +258,8 @@ int parent_open_sockets(struct parent *p)
 		p->private = listen_open_one(first, &private);
 		if (p->private < 0) {
 			rc = p->private;
-			log_error("cannot open the private listener", "address=%s why=\"%s\"",
-				  first, err_text(rc));
+			log_error("cannot open the health and metrics listener",
+				  "address=%s why=\"%s\"", first, err_text(rc));
 		}
 	}
 	note_taken(p, &users);

@@ -113,14 +113,14 @@ static void tasks(void *arg, FILE *out)
 		struct worker_slot *w = &p->slot[i];
 
 		if (w->pid != 0 && channel_send(w->channel, CHANNEL_DUMP, "", 0, SEND_MS) < 0)
-			fprintf(out, "worker %d takes no messages\n", w->index);
+			fprintf(out, "worker %d is not accepting messages\n", w->index);
 	}
 	for (unsigned i = 0; i < p->count; i++) {
 		struct worker_slot *w = &p->slot[i];
 
 		fprintf(out, "worker %d, pid %d\n", w->index, (int)w->pid);
 		if (w->pid != 0 && !collect(w, until_ms, out))
-			fprintf(out, "(not all was told in time)\n");
+			fprintf(out, "(incomplete: the worker did not respond in time)\n");
 	}
 }
 

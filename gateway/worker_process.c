@@ -121,15 +121,17 @@ static void describe_readiness(struct worker *w, FILE *why)
 	if (http_server_draining(w->server))
 		fprintf(why, CHANNEL_STOPPING);
 	if (metadb_up(w->metadb, why) && key_watch_signer(w->keys, time(NULL)) == NULL)
-		fprintf(why, "no key to sign tokens with yet\n");
+		fprintf(why, "no token signing key yet\n");
 	if (!metadb_adopted(w->metadb))
 		fprintf(why, CHANNEL_READS_ONLY
-			"PostgreSQL was replaced or put back: uploads and deletions wait for "
-			"`packhouse-metadb adopt`\n");
+			"PostgreSQL was restored or replaced: uploads and deletions are "
+			"disabled until you run `packhouse-metadb adopt`\n");
 	if (map_watch_view(w->map) == NULL)
 		fprintf(why, "no cluster map yet\n");
 	else if (!store_client_quorum_up(w->store))
-		fprintf(why, "%s%u storage nodes up, too few to write\n",
+		fprintf(why,
+			"%s%u storage daemons are reachable, too few for a write "
+			"quorum\n",
 			store_client_nodes_up(w->store) > 0 ? CHANNEL_READS_ONLY : "",
 			store_client_nodes_up(w->store));
 	else if (store_client_full(w->store))
@@ -231,7 +233,8 @@ static void send_dump(struct worker_process *p)
 	if (rc == 0)
 		rc = channel_send(p->channel, CHANNEL_DUMP_END, "", 0, SEND_MS);
 	if (rc < 0)
-		log_warn("tasks not told to the parent", "why=\"%s\"", err_text(rc));
+		log_warn("cannot send the task list to the parent process", "why=\"%s\"",
+			 err_text(rc));
 }
 
 /* SIGUSR1: the same dump into the log, for when the private listener does not answer. */
@@ -253,12 +256,12 @@ static void on_drain_time(void *arg)
 	struct worker_process *p = arg;
 
 	if (p->aborted) {
-		log_error("requests do not end", "connections=%u",
+		log_error("aborted requests did not finish; exiting", "connections=%u",
 			  http_server_count(p->worker.server));
 		_exit(1);
 	}
 	p->aborted = true;
-	log_warn("time to drain is over", "connections=%u",
+	log_warn("drain timeout reached; aborting the remaining requests", "connections=%u",
 		 http_server_count(p->worker.server));
 	timer_start(&p->drain, ABORT_GRACE_MS);
 	http_server_abort(p->worker.server);
@@ -319,7 +322,7 @@ static void on_channel(void *arg, int ready)
 	while ((rc = channel_receive(p->channel, &m)) > 0)
 		on_message(p, m.kind);
 	if (rc < 0) {
-		log_error("the parent is gone", NULL);
+		log_error("the parent process has exited", NULL);
 		_exit(1);
 	}
 }
@@ -331,7 +334,9 @@ static void on_reload(void *arg)
 	char why[TLS_WHY_MAX];
 
 	if (p->tls != NULL && tls_reload(p->tls, why) < 0)
-		log_error("the old certificate stays", "why=\"%s\"", why);
+		log_error("cannot reload the TLS certificate; the old certificate stays in "
+			  "use",
+			  "why=\"%s\"", why);
 }
 
 /* SIGHUP and SIGTERM were blocked since the fork: none is lost, and none kills a new worker. */
@@ -370,7 +375,7 @@ static void open_clients(struct worker_process *p)
 	w->downloads = download_counter_new(w->loop, w->metadb);
 	if (w->set->cluster_key_file[0] != '\0') {
 		if (zkeys_open(w->set->cluster_key_file) < 0)
-			fatal("cluster.key_file cannot be used");
+			fatal("cannot load cluster.key_file");
 		p->key = gateway_key_new(w->metadb, w->set->cluster_key_file,
 					 w->set->gateway_name);
 	}
@@ -413,7 +418,7 @@ static void set_up(struct worker_process *p, int index, int channel)
 	w->bufs = buf_pool_new(w->loop, (size_t)w->set->buffers_budget);
 	w->blobs = cache_new((size_t)w->set->gateway_blob_cache);
 	if (getrandom(w->id_seed, sizeof(w->id_seed), 0) != sizeof(w->id_seed))
-		fatal("no random bytes: %s", err_text(-errno));
+		fatal("cannot get random bytes: %s", err_text(-errno));
 	zsock_setup(ZMQ_THREADS);
 	watch_signals(p);
 	watch_init(&p->channel_watch, w->loop, channel, on_channel, p);
@@ -480,7 +485,7 @@ int worker_run(int index, const int *listeners, unsigned count, int channel,
 
 	/* Without its parent a worker would keep the port, unseen by health checks. */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
-		fatal("cannot follow the parent's death: %s", err_text(-errno));
+		fatal("cannot set the parent-death signal: %s", err_text(-errno));
 	set_up(&p, index, channel);
 	process_log_open(p.worker.name);
 	open_clients(&p);

@@ -37,7 +37,10 @@ const char *api_kept_text(struct request *rq, json_t *kept, int *status)
 	json_decref(kept);
 	if (text != NULL && strlen(text) > KEPT_MAX)
 		*status = reply_api_error(
-			rq, 413, "Together these fields have at most %d bytes", KEPT_MAX);
+			rq, 413,
+			"The descriptive fields of this resource must not exceed "
+			"%d bytes in total",
+			KEPT_MAX);
 	return text;
 }
 

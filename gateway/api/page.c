@@ -83,8 +83,8 @@ int api_after_read(struct request *rq, struct api_after *out)
 		return status;
 	if (request_query(rq, "page") != NULL)
 		return api_json_wrong(rq, "Page", "page",
-				      "must not be there: this list goes on by after, as the "
-				      "header Link says");
+				      "is not supported for this list; use the after cursor "
+				      "from the Link header");
 	if (text != NULL && *text != '\0' && cursor_read(rq->arena, text, &out->cursor) < 0)
 		return api_json_invalid(rq, "Page", "after", "invalid");
 	return 0;

@@ -20,7 +20,7 @@ static int await_own_account(struct request *rq, unsigned scopes)
 		return 0;
 	if (rq->caller->account_kind == ACCOUNT_ROBOT)
 		return reply_api_error(rq, 403,
-				       "A robot has no packages or settings of its own");
+				       "Robots have no packages or settings of their own");
 	if (!auth_has_scopes(rq, scopes))
 		return auth_refuse_scopes(rq, scopes);
 	return await_auth_check_restriction(rq, rq->caller->account_id, rq->caller->login);
@@ -126,7 +126,8 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 	if (need == NEED_SITE_ADMIN && !auth_site_admin(rq))
 		return reply_api_error(
 			rq, 403,
-			"Must be a site admin, with a token that has the scope site_admin");
+			"Must be a site administrator and use a token with the site_admin "
+			"scope");
 	if (need == NEED_ORG_ADMIN)
 		return await_organization(rq, MEMBERSHIP_OWNER, route_scopes(access));
 	if (need == NEED_ORG_MEMBER)
@@ -224,6 +225,6 @@ int await_request_refuse_name(struct request *rq, const char *name)
 		return status;
 	/* After other codes, clients repeat a push for a while. */
 	return reply_error_with(rq, reads ? 400 : 403, reads ? NAME_INVALID : DENIED, "[]",
-				"images are called OWNER/NAME here: use %s/%s/%s",
+				"image names must have the form OWNER/NAME: use %s/%s/%s",
 				host != NULL ? host + 3 : "", owner, name);
 }

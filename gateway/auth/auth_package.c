@@ -163,7 +163,7 @@ static int await_found(struct request *rq, struct package_check *c)
 		rc = await_auth_cached_lookup(rq, c);
 	}
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the caller's rights");
+		return reply_failure(rq, rc, "looking up the caller's permissions");
 	rc = await_request_mode(rq, c->found.caller.mode);
 	if (rc != 0)
 		return rc;

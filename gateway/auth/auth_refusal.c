@@ -94,24 +94,24 @@ int auth_refuse_401(struct request *rq, const struct route_access *access, bool 
 	if (!insufficient)
 		return refuse_401(rq, access, NULL, "authentication required");
 	return refuse_401(rq, access, "insufficient_scope",
-			  "the bearer token does not name what this needs: ask /token for the "
-			  "scope of this challenge");
+			  "the bearer token does not cover this request: request a new one "
+			  "from /token with the scope in the WWW-Authenticate header");
 }
 
 const char *auth_wrong_state(enum caller_state state)
 {
 	switch (state) {
 	case CALLER_EXPIRED:
-		return "the token provided has expired: make a new one and log in with it";
+		return "the token provided has expired: create a new token and log in again";
 	case CALLER_REVOKED:
-		return "the token provided was revoked: make a new one and log in with it";
+		return "the token provided was revoked: create a new token and log in again";
 	case CALLER_SUSPENDED:
-		return "the account of the token provided is suspended: a site admin can end "
-		       "that";
+		return "the account that owns this token is suspended: ask a site "
+		       "administrator to resume it";
 	case CALLER_DISABLED:
-		return "the token is disabled because its creator no longer has the permission "
-		       "to issue it: create a new token, or ask an owner or site admin to take "
-		       "it over";
+		return "the token is disabled because its creator no longer has the "
+		       "permission to issue it: create a new token, or ask an owner or site "
+		       "administrator to take it over";
 	default:
 		return "authentication required";
 	}
@@ -140,12 +140,12 @@ int auth_refuse_basic(struct request *rq, enum caller_state state)
 const char *auth_missing_role(struct request *rq, enum action action, bool for_repository)
 {
 	const char *role = role_name(action_role(action));
-	const char *who = "an admin of the package can give it to you";
+	const char *who = "a package admin can grant it";
 
 	if (for_repository)
-		who = "an admin of the package can give it to the repository of this token, "
-		      "under the package's Actions access";
-	return arena_printf(rq->arena, "this needs the role %s on the package %s: %s", role,
+		who = "a package admin can grant it to this token's repository under the "
+		      "package's Actions access";
+	return arena_printf(rq->arena, "you need the %s role on the package %s: %s", role,
 			    rq->repo.full, who);
 }
 
@@ -169,18 +169,17 @@ static const char *denial(struct request *rq, enum verdict verdict,
 	if (s->restriction == RESTRICTION_SSO)
 		return arena_printf(
 			rq->arena,
-			"the token provided is not authorized for the single sign-on "
-			"of %s: its owner can authorize it",
+			"the token provided is not authorized for single sign-on to %s: the "
+			"token's owner can authorize it",
 			rq->repo.namespace);
 	if (verdict == VERDICT_FORBIDDEN || (s->package_exists && s->may_create))
 		return auth_missing_role(rq, c->access->action,
 					 c->found.caller.repository_id != 0);
 	if (c->found.namespace_id == 0)
-		return arena_printf(
-			rq->arena,
-			"requested access to the resource is denied: there is no user and no "
-			"organization %s here",
-			rq->repo.namespace);
+		return arena_printf(rq->arena,
+				    "requested access to the resource is denied: no user or "
+				    "organization named %s exists",
+				    rq->repo.namespace);
 	return "requested access to the resource is denied";
 }
 
@@ -291,6 +290,6 @@ int auth_refuse_moved(struct request *rq, const struct package_check *c)
 	if (rq->api_kind == API_REST)
 		return redirect_to_package(rq, now, c->found.namespace_kind);
 	return reply_error_with(rq, 403, DENIED, access_detail(rq, c->access),
-				"the package %s is called %s now: use that name", rq->repo.full,
-				now);
+				"the package %s has moved to %s: use the new name",
+				rq->repo.full, now);
 }

@@ -51,8 +51,8 @@ const char *auth_why_not_create(struct request *rq, const char *owner,
 		return auth_restriction_words(s->restriction);
 	if (!s->may_create)
 		return arena_printf(rq->arena,
-				    "You may not create packages of %s: an owner of the "
-				    "organization can allow it",
+				    "You do not have permission to create packages in %s. "
+				    "An owner of the organization can allow it.",
 				    owner);
 	return auth_has_scopes(rq, SCOPE_WRITE_PACKAGES)
 		       ? NULL

@@ -104,7 +104,7 @@ static const char *claims_to_text(struct arena *a, const struct bearer_claims *c
 
 	json_decref(json);
 	if (text == NULL)
-		fatal("the claims of a bearer token cannot be written");
+		fatal("cannot serialize the claims of a bearer token");
 	return text;
 }
 

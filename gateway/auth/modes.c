@@ -29,7 +29,8 @@ static bool stops(const struct request *rq, enum registry_mode mode)
 
 static const char *mode_words(struct request *rq, const struct registry_modes *m)
 {
-	const char *what = "the registry is read-only: it can be pulled from and not changed";
+	const char *what = "the registry is read-only: pulls are allowed, but changes are "
+			   "rejected";
 	const char *message = m->read_only.message;
 
 	if (m->maintenance.on) {

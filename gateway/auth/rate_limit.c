@@ -56,7 +56,7 @@ static void tell(const struct rate_client *c, const char *who)
 
 	metric_inc(c->kind == RATE_CALLER ? M_RATE_CALLER : M_RATE_ADDRESS);
 	if (log_ratelimit_allow(&pace, &held))
-		log_warn("too many requests a minute", "%s held_back=%u", who, held);
+		log_warn("rate limit exceeded", "%s held_back=%u", who, held);
 }
 
 static int charge(struct request *rq, const struct rate_client *c, unsigned limit,
@@ -71,7 +71,8 @@ static int charge(struct request *rq, const struct rate_client *c, unsigned limi
 	tell(c, who);
 	reply_header(rq, "Retry-After", "%lld", (long long)rate_seconds(s.retry_after_ms));
 	return reply_error_by_kind(rq, TOOMANYREQUESTS,
-				   "too many requests: %s may make %u a minute", words, limit);
+				   "too many requests: the limit for %s is %u per minute",
+				   words, limit);
 }
 
 /* The bucket that the request counts for, and its size. False: there is no limit. */
@@ -109,7 +110,7 @@ int rate_limit(struct request *rq, int64_t account)
 	net = (struct client_net){{c.word[0], c.word[1]}};
 	return charge(rq, &c, limit,
 		      arena_printf(rq->arena, "address=%s", client_net_text(&net, text)),
-		      "without a valid credential an address");
+		      "unauthenticated requests from one address");
 }
 
 bool rate_limit_state(struct request *rq, int64_t account, struct rate_state *out)

@@ -43,7 +43,7 @@ struct rate_table *rate_table_new(void)
 	if (t == MAP_FAILED)
 		fatal("cannot map the rate limits: %s", err_text(-errno));
 	if (getrandom(t->key, sizeof(t->key), 0) != sizeof(t->key))
-		fatal("no random bytes: %s", err_text(-errno));
+		fatal("cannot get random bytes: %s", err_text(-errno));
 	return t;
 }
 

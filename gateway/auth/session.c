@@ -125,7 +125,7 @@ void session_random(char *text, size_t digits)
 	unsigned char random[RANDOM_BYTES];
 
 	if (RAND_bytes(random, sizeof(random)) != 1)
-		fatal("no random bytes for a session");
+		fatal("cannot get random bytes for a session");
 	for (size_t i = 0; i < digits / 2; i++) {
 		text[2 * i] = hex[random[i] >> 4];
 		text[1 + 2 * i] = hex[random[i] & 15];

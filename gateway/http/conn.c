@@ -193,8 +193,8 @@ static void refuse_head(struct http_conn *c, int status, const char *why)
 
 	assert(head_len > 0);
 	if (status != 503) /* 503 comes in masses, and dispatch.c has logged it */
-		log_info("request refused unread", "status=%d why=\"%s\" remote=%s", status,
-			 why, c->remote);
+		log_info("request rejected before dispatch", "status=%d why=\"%s\" remote=%s",
+			 status, why, c->remote);
 	metric_inc(M_HTTP_REFUSED);
 	if (c->transport->ops->writev(c->transport, iov, 2) < 0)
 		conn_free(c);
@@ -227,7 +227,7 @@ static void start_request(struct http_conn *c, const struct http_head *parsed)
 	if (!c->server->service.on_request(c->server->service.arg, &c->stream, a, head)) {
 		arena_free(a);
 		c->stream.task = NULL;
-		refuse_head(c, 503, "too many requests at once; try again");
+		refuse_head(c, 503, "too many concurrent requests; try again");
 	}
 }
 
@@ -245,7 +245,7 @@ static void take_head(struct http_conn *c, const char *data, size_t len)
 		len -= 2;
 	}
 	if (http_head_is_tls(data, len)) {
-		refuse_head(c, 400, "this port speaks plain HTTP, not TLS");
+		refuse_head(c, 400, "this port expects plain HTTP, not TLS");
 		return;
 	}
 	/* Half of such an empty line is not looked at yet. */
@@ -305,7 +305,7 @@ static void read_head(struct http_conn *c)
 	if (n == -EAGAIN || n == -EINTR)
 		return;
 	if (n == ERR_PROTOCOL) {
-		refuse_head(c, 400, "this port speaks TLS: use https");
+		refuse_head(c, 400, "this port expects TLS: use https");
 		return;
 	}
 	if (n <= 0) {
@@ -417,7 +417,7 @@ static void on_timer(void *arg)
 	if (c->state == CONN_HTTP2)
 		http2_on_time(c->http2);
 	else if (c->state == CONN_HEAD)
-		refuse_head(c, 408, "the request took too long to arrive");
+		refuse_head(c, 408, "timed out waiting for the request");
 	else if (c->state == CONN_IDLE && c->server->draining)
 		conn_linger(c, LINGER_DRAIN_MS);
 	else

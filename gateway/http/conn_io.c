@@ -113,7 +113,7 @@ static int await_write_all(struct http_conn *c, struct unsent *u)
 	int rc;
 
 	while ((rc = write_some(c, u)) == -EAGAIN) {
-		rc = await_transport(c, WATCH_WRITE, "the client to take bytes");
+		rc = await_transport(c, WATCH_WRITE, "the client to accept data");
 		if (rc < 0)
 			break;
 	}
@@ -220,7 +220,7 @@ static int64_t await_read(struct http_stream *s, void *data, size_t capacity)
 			break;
 		}
 		if (n == -EAGAIN) {
-			rc = await_transport(c, WATCH_READ, "the client to send bytes");
+			rc = await_transport(c, WATCH_READ, "the client to send data");
 			if (rc < 0)
 				return rc;
 		} else if (n < 0 && n != -EINTR) {
@@ -244,7 +244,7 @@ static int await_ready(struct http_stream *s)
 		return 1;
 	rc = await_say_continue(c);
 	if (rc == 0)
-		rc = await_transport(c, WATCH_READ, "the client to send bytes");
+		rc = await_transport(c, WATCH_READ, "the client to send data");
 	return rc < 0 ? rc : 1;
 }
 
@@ -270,7 +270,7 @@ static int print_head(struct http_conn *c, const struct reply_head *head, struct
 		p.keep = false;
 	len = http_print_head(&p, c->server->print, HTTP_PRINT_MAX);
 	if (len < 0) {
-		log_error("head of an answer is too large", "status=%d", head->status);
+		log_error("response headers are too large", "status=%d", head->status);
 		return len;
 	}
 	c->keep = p.keep;
@@ -327,7 +327,7 @@ static int await_write_parts(struct http_conn *c, const struct reply_head *head,
 		memcpy(c->unsent_head, all[0].iov_base, all[0].iov_len);
 		all[0].iov_base = c->unsent_head;
 	}
-	rc = await_transport(c, WATCH_WRITE, "the client to take bytes");
+	rc = await_transport(c, WATCH_WRITE, "the client to accept data");
 	if (rc == 0)
 		rc = await_write_all(c, &u);
 	free(c->unsent_head);
@@ -380,7 +380,7 @@ static int64_t await_send_ranges(struct http_conn *c, file_range_fn *next, void 
 		/* A short count means that the socket is full: to ask the source for more would
 		 * be work for nothing. */
 		if (n == -EAGAIN || (n > 0 && (size_t)n < from.len))
-			rc = await_transport(c, WATCH_WRITE, "the client to take bytes");
+			rc = await_transport(c, WATCH_WRITE, "the client to accept data");
 		else if (in_turn >= FILE_TURN)
 			rc = await_turn();
 		else

@@ -213,13 +213,13 @@ static int check_names(struct adapter *ad)
 		/* The parser accepts "Host : x"; a proxy that strips the blank would read
 		 * another head. */
 		if (!is_token(name))
-			return fail(ad, 400, "a header field has no proper name");
+			return fail(ad, 400, "invalid header field name");
 		for (unsigned k = 0; k < sizeof(singles) / sizeof(singles[0]); k++) {
 			if (!slice_is(name, singles[k]))
 				continue;
 			if ((seen & (1u << k)) != 0)
 				return fail(ad, 400,
-					    "a header field stands twice that may not");
+					    "a header field that must be unique is repeated");
 			seen |= 1u << k;
 		}
 	}
@@ -239,7 +239,7 @@ static int take_host(struct adapter *ad)
 	if (host == NULL && h->minor >= 1)
 		return fail(ad, 400, "the Host header is missing");
 	if (host != NULL && !host_ok(*host))
-		return fail(ad, 400, "the Host header names no host");
+		return fail(ad, 400, "invalid Host header");
 	/* The authority of an absolute target counts more (RFC 9112 §3.2.2). */
 	if (h->host.len == 0 && host != NULL)
 		h->host = *host;
@@ -278,13 +278,13 @@ static int take_request_line(struct adapter *ad, const char *data, size_t len)
 	else if (t->len > 8 && strncasecmp(t->data, "https://", 8) == 0)
 		rest = (struct slice){t->data + 8, t->len - 8};
 	else
-		return fail(ad, 400, "the target is neither a path nor an http URL");
+		return fail(ad, 400, "the request target must be a path or an http URL");
 	h->host = rest;
 	for (h->host.len = 0; h->host.len < rest.len; h->host.len++)
 		if (rest.data[h->host.len] == '/' || rest.data[h->host.len] == '?')
 			break;
 	if (!host_ok(h->host))
-		return fail(ad, 400, "the URL names no host");
+		return fail(ad, 400, "invalid host in the request URL");
 	*t = (struct slice){rest.data + h->host.len, rest.len - h->host.len};
 	if (t->len == 0 || t->data[0] != '/')
 		return fail(ad, 400, "the URL has no path");
@@ -299,7 +299,7 @@ static int take_length(struct adapter *ad, struct slice text)
 		return fail(ad, 400, "the Content-Length is out of range");
 	for (size_t i = 0; i < text.len; i++) {
 		if (text.data[i] < '0' || text.data[i] > '9')
-			return fail(ad, 400, "the Content-Length is no number");
+			return fail(ad, 400, "the Content-Length is not a number");
 		value = value * 10 + (text.data[i] - '0');
 	}
 	ad->head->content_length = value;
@@ -312,7 +312,8 @@ static int take_expectation(struct adapter *ad)
 	const struct slice *expect = http_head_field(h, "Expect");
 
 	if (expect != NULL && !slice_is(*expect, "100-continue"))
-		return fail(ad, 417, "the only expectation known here is 100-continue");
+		return fail(ad, 417,
+			    "unsupported Expect header: only 100-continue is supported");
 	h->expect_continue =
 		expect != NULL && h->minor >= 1 && (h->chunked || h->content_length > 0);
 	return 0;
@@ -326,11 +327,13 @@ static int take_framing(struct adapter *ad)
 
 	h->content_length = -1;
 	if (coding != NULL && length != NULL)
-		return fail(ad, 400, "Content-Length beside Transfer-Encoding");
+		return fail(ad, 400,
+			    "Content-Length cannot be combined with Transfer-Encoding");
 	if (coding != NULL && h->minor == 0)
-		return fail(ad, 400, "Transfer-Encoding in HTTP/1.0");
+		return fail(ad, 400, "Transfer-Encoding is not allowed in HTTP/1.0");
 	if (coding != NULL && !slice_is(*coding, "chunked"))
-		return fail(ad, 501, "the only Transfer-Encoding known here is chunked");
+		return fail(ad, 501,
+			    "unsupported Transfer-Encoding: only chunked is supported");
 	if (length != NULL && take_length(ad, *length) != 0)
 		return 1;
 	h->chunked = coding != NULL;
@@ -390,10 +393,10 @@ static int judge(struct adapter *ad, const char *data, size_t len)
 	struct http_head *h = ad->head;
 
 	if (ad->parser.http_major != 1 || ad->parser.http_minor > 1)
-		return fail(ad, 505, "only HTTP/1.0 and HTTP/1.1 are spoken here");
+		return fail(ad, 505, "unsupported HTTP version: use HTTP/1.0 or HTTP/1.1");
 	h->minor = ad->parser.http_minor;
 	if (ad->parser.method == HTTP_CONNECT)
-		return fail(ad, 501, "no tunnels here");
+		return fail(ad, 501, "the CONNECT method is not supported");
 	if (take_request_line(ad, data, len) != 0 || check_names(ad) != 0 ||
 	    take_host(ad) != 0 || take_framing(ad) != 0)
 		return 1;
@@ -438,7 +441,7 @@ static int judge_streamed(struct adapter *ad, bool body_follows)
 	const struct slice *length = http_head_field(h, "Content-Length");
 
 	if (slice_is(h->method_text, "CONNECT"))
-		return fail(ad, 501, "no tunnels here");
+		return fail(ad, 501, "the CONNECT method is not supported");
 	if (!is_token(h->method_text))
 		return fail(ad, 400, "the method is not well-formed");
 	if (h->target.len == 0 || (h->target.data[0] != '/' && !slice_is(h->target, "*")))
@@ -446,16 +449,16 @@ static int judge_streamed(struct adapter *ad, bool body_follows)
 	if (check_target(ad) != 0 || check_names(ad) != 0)
 		return 1;
 	if (http_head_field(h, "Transfer-Encoding") != NULL)
-		return fail(ad, 400, "Transfer-Encoding in HTTP/2");
+		return fail(ad, 400, "Transfer-Encoding is not allowed in HTTP/2");
 	if (host == NULL && h->host.len == 0)
-		return fail(ad, 400, "the authority is missing");
+		return fail(ad, 400, "the :authority pseudo-header is missing");
 	if (host != NULL && h->host.len > 0 &&
 	    (host->len != h->host.len || strncasecmp(host->data, h->host.data, host->len) != 0))
-		return fail(ad, 400, "the Host header is not the authority");
+		return fail(ad, 400, "the Host header does not match :authority");
 	if (h->host.len == 0)
 		h->host = *host;
 	if (!host_ok(h->host))
-		return fail(ad, 400, "the authority names no host");
+		return fail(ad, 400, "invalid host in :authority");
 	h->content_length = -1;
 	if (length != NULL && take_length(ad, *length) != 0)
 		return 1;

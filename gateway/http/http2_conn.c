@@ -179,8 +179,8 @@ static void answer_unread(struct http2_stream *s, int status, const char *why)
 	};
 
 	if (status != 503) /* 503 comes in masses, and dispatch.c has logged it */
-		log_info("request refused unread", "status=%d why=\"%s\" remote=%s", status,
-			 why, s->stream.remote);
+		log_info("request rejected before dispatch", "status=%d why=\"%s\" remote=%s",
+			 status, why, s->stream.remote);
 	metric_inc(M_HTTP_REFUSED);
 	s->stream.task = NULL;
 	s->text_part = (struct iovec){s->text, (size_t)len};
@@ -204,7 +204,7 @@ static void start_request(struct http2_stream *s, bool body_follows)
 	s->continue_due = head->expect_continue;
 	if (!service->on_request(service->arg, &s->stream, a, head)) {
 		arena_free(a);
-		answer_unread(s, 503, "too many requests at once; try again");
+		answer_unread(s, 503, "too many concurrent requests; try again");
 	}
 }
 
@@ -348,8 +348,9 @@ void http2_on_time(struct http2 *h)
 	if (h->over || h->ending_since_ms != 0) {
 		lose(h);
 	} else if (h->head_since_ms != 0) {
-		log_info("request refused unread",
-			 "why=\"it took too long to arrive\" remote=%s", h->conn->remote);
+		log_info("request rejected before dispatch",
+			 "why=\"timed out waiting for the request\" remote=%s",
+			 h->conn->remote);
 		metric_inc(M_HTTP_REFUSED);
 		http2_session_end(h, false);
 	} else if (h->draining && !h->refusing) {

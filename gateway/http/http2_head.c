@@ -76,7 +76,7 @@ static void add_pseudo(struct http2_head *h, struct slice name, struct slice val
 	else if (is(name, ":authority"))
 		h->head->host = keep(h, value);
 	else if (!is(name, ":scheme"))
-		fail(h, 400, "a pseudo-header field that is not known here");
+		fail(h, 400, "unknown pseudo-header field");
 }
 
 void http2_head_add(struct http2_head *h, struct slice name, struct slice value)
@@ -88,7 +88,7 @@ void http2_head_add(struct http2_head *h, struct slice name, struct slice value)
 		unsigned char c = (unsigned char)value.data[i];
 
 		if ((c < 0x20 && c != '\t') || c == 0x7f)
-			fail(h, 400, "a header field has characters that may not be there");
+			fail(h, 400, "a header field contains invalid characters");
 	}
 	if (h->status != 0)
 		return;

@@ -400,7 +400,7 @@ int http2_session_respond(struct http2_stream *s, const struct reply_head *head)
 	int rc;
 
 	if (head->count > ANSWER_FIELDS) {
-		log_error("head of an answer is too large", "status=%d", head->status);
+		log_error("response headers are too large", "status=%d", head->status);
 		return ERR_LIMIT;
 	}
 	snprintf(status, sizeof(status), "%d", head->status);

@@ -192,7 +192,7 @@ static int64_t await_direct(struct http2_stream *s, void *data, size_t capacity)
 
 	lend(s, data, capacity);
 	if (!http2_read(s->http2) && s->dest_len == 0 && !s->gone && !s->ended)
-		rc = await_change(s, true, "the client to send bytes");
+		rc = await_change(s, true, "the client to send data");
 	n = take_back(s);
 	return n > 0 ? n : rc;
 }
@@ -247,7 +247,7 @@ static int await_ready(struct http_stream *st)
 		say_continue(s);
 		if (http2_read(s->http2))
 			continue;
-		rc = await_change(s, true, "the client to send bytes");
+		rc = await_change(s, true, "the client to send data");
 		if (rc < 0)
 			return rc;
 	}
@@ -279,7 +279,7 @@ static int await_out(struct http2_stream *s)
 	while (!all_out(s)) {
 		if (s->gone)
 			return ERR_PEER_GONE;
-		rc = await_change(s, false, "the client to take bytes");
+		rc = await_change(s, false, "the client to accept data");
 		if (rc < 0 && !all_out(s) && !(rc == -ETIMEDOUT && others_are_served(s)))
 			return rc;
 	}

@@ -170,7 +170,7 @@ static void begin_handshake(struct http_server *s, struct http_conn *c)
 	oldest = TAILQ_FIRST(&s->handshaking);
 	metric_inc(M_HTTP_TURNED_OPENING);
 	if (log_ratelimit_allow(&s->handshakes_told, &held))
-		log_warn("too many handshakes at once: the oldest is ended",
+		log_warn("too many concurrent TLS handshakes; closing the oldest",
 			 "limit=%u remote=%s held_back=%u", s->limits.handshakes,
 			 oldest->remote, held);
 	conn_free(oldest);
@@ -253,8 +253,8 @@ static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 
 	if (fd < 0 &&
 	    (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
-		log_warn("cannot accept", "why=\"%s\" connections=%u", err_text(-errno),
-			 s->count);
+		log_warn("cannot accept a connection", "why=\"%s\" connections=%u",
+			 err_text(-errno), s->count);
 		timer_start(&s->pause, PAUSE_MS);
 		watch_listeners(s);
 		return -1;

@@ -40,9 +40,9 @@ struct conn_counts *conn_counts_new(unsigned workers, unsigned connections)
 	size = sizeof(*c) + (size_t)workers * places * sizeof(c->place[0]);
 	c = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (c == MAP_FAILED)
-		fatal("cannot map the counts of connections: %s", err_text(-errno));
+		fatal("cannot map the connection counters: %s", err_text(-errno));
 	if (getrandom(c->key, sizeof(c->key), 0) != sizeof(c->key))
-		fatal("no random bytes: %s", err_text(-errno));
+		fatal("cannot get random bytes: %s", err_text(-errno));
 	c->size = size;
 	c->workers = workers;
 	c->mask = places - 1;

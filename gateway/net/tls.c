@@ -84,7 +84,7 @@ static void set_up(SSL_CTX *ctx, struct tls *t)
 	    SSL_CTX_set_ciphersuites(ctx, CIPHERS_13) != 1 ||
 	    SSL_CTX_set_num_tickets(ctx, 0) != 1 ||
 	    SSL_CTX_set_tlsext_ticket_keys(ctx, t->ticket_keys, sizeof(t->ticket_keys)) != 1)
-		fatal("libssl lacks what TLS needs");
+		fatal("cannot initialize TLS with this libssl");
 	/* A client whose CPU has no instructions for AES has ChaCha20 first: then it counts. */
 	SSL_CTX_set_options(ctx,
 			    SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
@@ -107,7 +107,7 @@ static SSL_CTX *read_files(struct tls *t, char why[TLS_WHY_MAX])
 	bool good;
 
 	if (ctx == NULL)
-		fatal("libssl lacks what TLS needs");
+		fatal("cannot initialize TLS with this libssl");
 	set_up(ctx, t);
 	if (tls_files_read(t->certificate, t->key, &f, why) < 0) {
 		SSL_CTX_free(ctx);
@@ -119,7 +119,7 @@ static SSL_CTX *read_files(struct tls *t, char why[TLS_WHY_MAX])
 	tls_files_free(&f);
 	if (good)
 		return ctx;
-	snprintf(why, TLS_WHY_MAX, "%s: libssl does not take it: %s", t->certificate,
+	snprintf(why, TLS_WHY_MAX, "%s: libssl rejected the certificate: %s", t->certificate,
 		 ERR_reason_error_string(ERR_peek_error()));
 	ERR_clear_error();
 	SSL_CTX_free(ctx);
@@ -133,7 +133,7 @@ struct tls *tls_open(const char *certificate, const char *key, char why[TLS_WHY_
 	t->certificate = xstrdup(certificate);
 	t->key = xstrdup(key);
 	if (RAND_priv_bytes(t->ticket_keys, sizeof(t->ticket_keys)) != 1)
-		fatal("no random bytes");
+		fatal("cannot get random bytes");
 	t->ctx = read_files(t, why);
 	if (t->ctx != NULL)
 		return t;

@@ -50,22 +50,25 @@ static STACK_OF(X509) *
 	int count;
 
 	if (in == NULL || list == NULL)
-		fatal("no memory for certificates");
+		fatal("out of memory reading certificates");
 	ERR_clear_error();
 	while ((one = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL)
 		if (sk_X509_push(list, one) <= 0)
-			fatal("no memory for certificates");
+			fatal("out of memory reading certificates");
 	BIO_free(in);
 	count = sk_X509_num(list);
 	if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-		set_why(why, "%s: certificate number %d in it is damaged", path, count + 1);
+		set_why(why, "%s: certificate number %d in the file is corrupt", path,
+			count + 1);
 	else if (count == 0 && strstr(text, "PRIVATE KEY-----") != NULL)
 		set_why(why,
-			"%s: a key is in it, and no certificate; are the two files swapped?",
+			"%s: the file contains a key but no certificate; are the "
+			"certificate and key files swapped?",
 			path);
 	else if (count == 0)
 		set_why(why,
-			"%s: there is no -----BEGIN CERTIFICATE----- in it; give a PEM file",
+			"%s: no -----BEGIN CERTIFICATE----- line found; the file must be in "
+			"PEM format",
 			path);
 	else
 		return ERR_clear_error(), list;
@@ -85,25 +88,27 @@ static EVP_PKEY *read_key(const char *path, const char *text, char why[TLS_WHY_M
 	EVP_PKEY *key;
 
 	if (in == NULL)
-		fatal("no memory for a key");
+		fatal("out of memory reading a key");
 	key = PEM_read_bio_PrivateKey(in, NULL, refuse_pass_phrase, NULL);
 	BIO_free(in);
 	if (key != NULL)
 		return key;
 	if (strstr(text, "ENCRYPTED") != NULL)
 		set_why(why,
-			"%s: the key has a pass phrase; this takes it off: openssl pkey -in %s "
-			"-out NEW",
+			"%s: the key is protected by a passphrase; remove it with: openssl "
+			"pkey -in %s -out NEW",
 			path, path);
 	else if (strstr(text, "PRIVATE KEY-----") != NULL)
-		set_why(why, "%s: the key is damaged, or of an unknown kind", path);
+		set_why(why, "%s: the key is corrupt or of an unsupported type", path);
 	else if (strstr(text, "-----BEGIN CERTIFICATE") != NULL)
 		set_why(why,
-			"%s: a certificate is in it, and no key; are the two files swapped?",
+			"%s: the file contains a certificate but no key; are the "
+			"certificate and key files swapped?",
 			path);
 	else
 		set_why(why,
-			"%s: there is no -----BEGIN PRIVATE KEY----- in it; give a PEM file",
+			"%s: no -----BEGIN PRIVATE KEY----- line found; the file must be in "
+			"PEM format",
 			path);
 	return NULL;
 }
@@ -130,7 +135,7 @@ static void sort(STACK_OF(X509) * list, X509 *leaf)
 				continue;
 			(void)sk_X509_delete(list, i);
 			if (sk_X509_insert(list, one, done) <= 0)
-				fatal("no memory for certificates");
+				fatal("out of memory reading certificates");
 			break;
 		}
 		last = sk_X509_value(list, done);
@@ -155,7 +160,7 @@ static int read_both(struct arena *a, const char *certificate, const char *key,
 		return ERR_SYNTAX;
 	out->leaf = take_leaf(out->chain, out->key);
 	if (out->leaf == NULL)
-		return set_why(why, "%s: this key is that of no certificate in %s", key,
+		return set_why(why, "%s: the key does not match any certificate in %s", key,
 			       certificate);
 	sort(out->chain, out->leaf);
 	ERR_clear_error();

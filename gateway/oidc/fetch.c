@@ -30,7 +30,7 @@ struct fetch {
 void fetch_setup(void)
 {
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != 0)
-		fatal("libcurl cannot be used");
+		fatal("cannot initialize libcurl");
 }
 
 static bool is_here(const char *host)
@@ -151,17 +151,20 @@ static void fetch_run(void *arg)
 static int await_run(struct worker *w, struct arena *a, struct fetch *f, long most)
 {
 	if (!fetch_url_allowed(f->url)) {
-		log_warn("not fetched", "url=\"%s\" why=\"neither https nor here\"", f->url);
+		log_warn("outgoing request failed",
+			 "url=\"%s\" why=\"the URL must use https or a loopback host\"",
+			 f->url);
 		return ERR_UNAVAILABLE;
 	}
 	if (w->threads == NULL)
 		return -ECANCELED;
 	f->ca = w->set->gateway_outgoing_ca;
 	f->data = arena_alloc(a, f->max + 1);
-	await_work(w->threads, "another server", fetch_run, f);
+	await_work(w->threads, "an outgoing HTTP request", fetch_run, f);
 	if (f->status >= 200 && f->status <= most)
 		return (int)f->status;
-	log_warn("not fetched", "url=\"%s\" status=%ld why=\"%s\"", f->url, f->status, f->why);
+	log_warn("outgoing request failed", "url=\"%s\" status=%ld why=\"%s\"", f->url,
+		 f->status, f->why);
 	return ERR_UNAVAILABLE;
 }
 
@@ -176,7 +179,7 @@ int await_fetch(struct worker *w, struct arena *a, const char *url, size_t max,
 		return rc;
 	if (plain_text(a, f.data, f.len, out, &why) == 0)
 		return 0;
-	log_warn("not fetched", "url=\"%s\" why=\"%s\"", url, why);
+	log_warn("outgoing request failed", "url=\"%s\" why=\"%s\"", url, why);
 	return ERR_UNAVAILABLE;
 }
 

@@ -95,7 +95,7 @@ int await_issuer_description(struct worker *w, struct arena *a, const struct iss
 {
 	size_t len = strlen(i->url);
 	const char *slash = len > 0 && i->url[len - 1] == '/' ? "" : "/";
-	const char *issuer, *why = "it is not the description of this issuer";
+	const char *issuer, *why = "the document is for a different issuer";
 	struct slice text;
 	int rc;
 
@@ -109,8 +109,7 @@ int await_issuer_description(struct worker *w, struct arena *a, const struct iss
 		if (issuer != NULL && strcmp(issuer, i->url) == 0)
 			return 0;
 	}
-	log_warn("an issuer's description is of no use", "issuer=\"%s\" why=\"%s\"", i->url,
-		 why);
+	log_warn("invalid OIDC discovery document", "issuer=\"%s\" why=\"%s\"", i->url, why);
 	return ERR_UNAVAILABLE;
 }
 
@@ -151,8 +150,8 @@ static int await_described(struct worker *w, struct arena *a, const struct issue
 	if (out->authorization != NULL && out->token != NULL &&
 	    fetch_url_allowed(out->authorization) && fetch_url_allowed(out->token))
 		return 0;
-	log_warn("an issuer's description does not say where to sign in", "issuer=\"%s\"",
-		 i->url);
+	log_warn("OIDC discovery document has no usable authorization or token endpoint",
+		 "issuer=\"%s\"", i->url);
 	return ERR_UNAVAILABLE;
 }
 

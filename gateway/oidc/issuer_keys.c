@@ -123,7 +123,7 @@ static int await_keys_url(struct worker *w, struct arena *a, const struct issuer
 	*out = strict_json_text(json, "jwks_uri");
 	if (*out != NULL)
 		return 0;
-	log_warn("an issuer's description names no keys", "issuer=\"%s\"", i->url);
+	log_warn("OIDC discovery document has no jwks_uri", "issuer=\"%s\"", i->url);
 	return ERR_UNAVAILABLE;
 }
 
@@ -168,7 +168,7 @@ static int await_load(struct worker *w, const struct issuer *i, struct entry *e)
 	e->tried_ms = clock_now_ms();
 	rc = await_keys_text(w, a, i, &text);
 	if (rc == 0 && jwks_parse(a, text.data, text.len, &set, &why) < 0) {
-		log_warn("an issuer's keys are of no use", "issuer=\"%s\" why=\"%s\"", i->url,
+		log_warn("cannot use the issuer's key set", "issuer=\"%s\" why=\"%s\"", i->url,
 			 why);
 		rc = ERR_UNAVAILABLE;
 	}
@@ -247,6 +247,7 @@ int await_issuer_signed(struct worker *w, const struct issuer *i, const struct j
 	e->users++;
 	rc = await_signed(w, i, t, e);
 	e->users--;
-	*why = rc == ERR_NOT_FOUND ? "its issuer has no such key" : "its signature is wrong";
+	*why = rc == ERR_NOT_FOUND ? "the token's signing key is not in the issuer's key set"
+				   : "the token's signature is invalid";
 	return rc == ERR_NOT_FOUND ? ERR_DENIED : rc;
 }

@@ -136,9 +136,11 @@ static const struct {
 	EVP_PKEY *(*read)(struct arena *a, const json_t *jwk);
 	const char *wanted;
 } kinds[] = {
-	{"RSA", JWT_RS256, read_rsa, "n and e, in base64url, of 2048 to 8192 bits"},
-	{"EC", JWT_ES256, read_p256, "crv P-256 and a point x, y on it, in base64url"},
-	{"OKP", JWT_EDDSA, read_ed25519, "crv Ed25519 and its x, in base64url"},
+	{"RSA", JWT_RS256, read_rsa,
+	 "base64url-encoded n and e, with a modulus of 2048 to 8192 bits"},
+	{"EC", JWT_ES256, read_p256,
+	 "crv P-256 and a base64url-encoded point x, y on that curve"},
+	{"OKP", JWT_EDDSA, read_ed25519, "crv Ed25519 and a base64url-encoded x"},
 };
 
 /* False: the key is not usable, and *why says what a usable one has. */
@@ -148,7 +150,8 @@ static bool read_key(struct arena *a, const json_t *jwk, struct jwk *out, const 
 	const char *algorithm = strict_json_text(jwk, "alg");
 	const char *kid = strict_json_text(jwk, "kid");
 
-	*why = "kty RSA, EC or OKP, use sig or none, and a kid that is not too long";
+	*why = "kty RSA, EC or OKP, use set to sig or absent, and a kid within the length "
+	       "limit";
 	if (type == NULL || (use != NULL && strcmp(use, "sig") != 0) ||
 	    (kid != NULL && strlen(kid) > JWT_TEXT_MAX))
 		return false;
@@ -156,7 +159,8 @@ static bool read_key(struct arena *a, const json_t *jwk, struct jwk *out, const 
 		if (strcmp(type, kinds[i].type) != 0)
 			continue;
 		out->algorithm = kinds[i].algorithm;
-		*why = arena_printf(a, "alg %s or none", jwt_algorithm_name(out->algorithm));
+		*why = arena_printf(a, "alg set to %s or absent",
+				    jwt_algorithm_name(out->algorithm));
 		if (algorithm != NULL &&
 		    strcmp(algorithm, jwt_algorithm_name(out->algorithm)) != 0)
 			return false;
@@ -177,12 +181,13 @@ const char *jwks_secret(struct arena *a, const json_t *set)
 	json_array_foreach(keys, i, one)
 		if (json_object_get(one, "d") != NULL || json_object_get(one, "k") != NULL)
 			return arena_printf(a,
-					    "keys[%zu] is secret: whoever has it can make "
-					    "tokens. Give the public key, without %s, and "
-					    "do not use this one any more",
+					    "keys[%zu] is a secret key, which can be used "
+					    "to forge tokens. Replace the key at the "
+					    "issuer, and provide only a public key, without "
+					    "%s",
 					    i,
 					    json_object_get(one, "k") != NULL
-						    ? "k, of kty RSA, EC or OKP"
+						    ? "k (kty must be RSA, EC or OKP)"
 						    : "d, p, q, dp, dq and qi");
 	return NULL;
 }
@@ -202,8 +207,7 @@ static struct jwks *read_set(struct arena *a, const json_t *keys, const char **w
 		if (read_key(a, one, &set->key[set->count], &why))
 			set->count++;
 		else if (*wanted == NULL)
-			*wanted = arena_printf(a, "keys[%zu] does not have what it needs: %s",
-					       i, why);
+			*wanted = arena_printf(a, "keys[%zu] requires %s", i, why);
 	}
 	return set;
 }
@@ -216,21 +220,23 @@ int jwks_parse(struct arena *a, const char *text, size_t len, struct jwks **out,
 	json_t *json, *keys;
 
 	*out = NULL;
-	*why = "it is too long";
+	*why = "the key set is too large";
 	if (len > JWKS_TEXT_MAX ||
 	    strict_json_object(a, text, len, SET_VALUES_MAX, &json, why) < 0)
 		return ERR_SYNTAX;
 	keys = json_object_get(json, "keys");
 	*why = json_object_get(json, "kty") != NULL
-		       ? "it is a key, not a set of them: write {\"keys\": [ … ]} around it"
-		       : "it has no list `keys`: a JSON Web Key Set is {\"keys\": [{\"kty\": "
-			 "\"RSA\", \"n\": …, \"e\": …}]}";
+		       ? "expected a key set but got a single key; wrap it in {\"keys\": [ "
+			 "… ]}"
+		       : "the `keys` list is missing; a JSON Web Key Set has the form "
+			 "{\"keys\": [{\"kty\": \"RSA\", \"n\": …, \"e\": …}]}";
 	if (!json_is_array(keys))
 		return ERR_SYNTAX;
 	set = read_set(a, keys, &wanted);
 	if (set->count == 0) {
-		*why = arena_printf(a, "it has no key for RS256, ES256 or EdDSA: %s",
-				    wanted != NULL ? wanted : "its list is empty");
+		*why = arena_printf(
+			a, "the key set has no usable key for RS256, ES256 or EdDSA: %s",
+			wanted != NULL ? wanted : "the list is empty");
 		jwks_free(set);
 		return ERR_SYNTAX;
 	}

@@ -76,11 +76,11 @@ static int read_header(const json_t *header, struct jwt *out, const char **why)
 {
 	const char *algorithm, *type;
 
-	*why = "its algorithm is none of RS256, ES256 and EdDSA";
+	*why = "the token's algorithm must be RS256, ES256 or EdDSA";
 	if (!read_text(header, "alg", JWT_TEXT_MAX, &algorithm) || algorithm == NULL ||
 	    jwt_algorithm_parse(algorithm, &out->algorithm) < 0)
 		return ERR_SYNTAX;
-	*why = "its header has what is not understood";
+	*why = "the token's header has an invalid or unsupported field";
 	if (!read_text(header, "typ", JWT_TEXT_MAX, &type) ||
 	    (type != NULL && strcasecmp(type, "JWT") != 0) ||
 	    !read_text(header, "kid", JWT_TEXT_MAX, &out->kid) ||
@@ -95,7 +95,7 @@ int jwt_parse(struct arena *a, const char *text, size_t len, struct jwt *out, co
 	struct slice part[3];
 
 	memset(out, 0, sizeof(*out));
-	*why = "it is no JSON Web Token";
+	*why = "the token is not a valid JSON Web Token";
 	if (len > JWT_MAX || !split(text, len, part) ||
 	    read_object(a, part[0], HEADER_VALUES_MAX, &header) < 0 ||
 	    base64_decode(a, BASE64_URL, part[2].data, part[2].len, &out->signature) < 0 ||
@@ -140,15 +140,16 @@ static int judge_times(const json_t *claims, int64_t now, const char **why)
 	int64_t exp = 0, nbf = 0, iat = 0;
 	bool has_exp, has_nbf, has_iat;
 
-	*why = "one of exp, nbf and iat is no time, or exp or iat is missing";
+	*why = "the token's exp or iat claim is missing, or exp, nbf or iat is not a valid "
+	       "time";
 	if (!read_time(claims, "exp", &exp, &has_exp) ||
 	    !read_time(claims, "nbf", &nbf, &has_nbf) ||
 	    !read_time(claims, "iat", &iat, &has_iat) || !has_exp || !has_iat)
 		return ERR_DENIED;
-	*why = "it has expired";
+	*why = "the token has expired";
 	if (exp + JWT_SKEW_S <= now)
 		return ERR_DENIED;
-	*why = "it is not valid yet";
+	*why = "the token is not valid yet";
 	return nbf > now + JWT_SKEW_S || iat > now + JWT_SKEW_S ? ERR_DENIED : 0;
 }
 
@@ -156,14 +157,14 @@ int jwt_judge(const struct jwt *t, const struct jwt_expected *e, const char **wh
 {
 	const char *issuer, *subject;
 
-	*why = "its issuer is another one";
+	*why = "the token is from a different issuer";
 	if (!read_text(t->claims, "iss", ISSUER_MAX, &issuer) || issuer == NULL ||
 	    strcmp(issuer, e->issuer) != 0)
 		return ERR_DENIED;
-	*why = "it is for another audience";
+	*why = "the token is for a different audience";
 	if (!has_audience(json_object_get(t->claims, "aud"), e->audience))
 		return ERR_DENIED;
-	*why = "its subject is missing";
+	*why = "the token has no subject";
 	if (!read_text(t->claims, "sub", JWT_TEXT_MAX, &subject) || subject == NULL ||
 	    *subject == '\0')
 		return ERR_DENIED;
@@ -186,10 +187,10 @@ int jwt_judge_id(const struct jwt *t, const char *client_id, const char *nonce,
 	const json_t *azp = json_object_get(t->claims, "azp");
 	const char *its_nonce = strict_json_text(t->claims, "nonce");
 
-	*why = "it is for another sign-in";
+	*why = "the token's nonce belongs to a different sign-in";
 	if (its_nonce == NULL || strcmp(its_nonce, nonce) != 0)
 		return ERR_DENIED;
-	*why = "it was issued to another client";
+	*why = "the token was issued to a different client";
 	if (azp == NULL)
 		return json_is_array(aud) && json_array_size(aud) > 1 ? ERR_DENIED : 0;
 	return json_is_string(azp) && strcmp(json_string_value(azp), client_id) == 0

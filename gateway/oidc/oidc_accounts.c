@@ -46,7 +46,7 @@ int oidc_accounts_check(struct arena *a, const json_t *creates, const char **fie
 	if (json_is_null(creates))
 		return 0;
 	*field = "creates";
-	*why = "creates is null, or an object of match, login, name and email";
+	*why = "must be null or an object with match, login, name and email";
 	if (!keys_fine(creates))
 		return ERR_SYNTAX;
 	*field = "creates.match";
@@ -54,14 +54,15 @@ int oidc_accounts_check(struct arena *a, const json_t *creates, const char **fie
 	       "write numbers and booleans in quotes";
 	if (!oidc_match_valid(json_object_get(creates, "match")))
 		return ERR_SYNTAX;
-	*why = "login, name and email are texts, with {claim} for a claim's";
+	*why = "login, name and email must be strings, in which {claim} stands for the "
+	       "value of a claim";
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		*field = arena_printf(a, "creates.%s", texts[i]);
 		if (!text_fine(creates, texts[i], i == 0))
 			return ERR_SYNTAX;
 	}
 	*field = "creates.login";
-	*why = "the login of all of them would be the same: put a {claim} in it";
+	*why = "login must contain a {claim}, or every user would get the same username";
 	login = strict_json_text(creates, "login");
 	return strchr(login, '{') != NULL ? 0 : ERR_SYNTAX;
 }
@@ -83,24 +84,25 @@ int oidc_accounts_apply(struct arena *a, const json_t *creates, const json_t *cl
 {
 	const char *text;
 
-	*why = "no account is linked to who you are there, and its rules make none for you";
+	*why = "no account is linked to your identity, and the issuer's rules do not create "
+	       "one for you";
 	if (!json_is_object(creates) ||
 	    !oidc_match_fits(a, json_object_get(creates, "match"), claims))
 		return ERR_NOT_FOUND;
-	*why = "it does not say of what an account's login is made here";
+	*why = "the ID token lacks a claim that is needed to build your username";
 	text = oidc_filled_in(a, strict_json_text(creates, "login"), claims);
 	if (text == NULL)
 		return ERR_SYNTAX;
 	out->outside = login_fold(a, text, strlen(text));
 	out->login = login_from_outside(a, text, strlen(text));
 	*why = arena_printf(a,
-			    "the login that it gives you, %.*s, is none here: it has letters, "
-			    "digits and single hyphens between them, %d at most; dots and "
-			    "underscores count as hyphens",
+			    "the resulting username %.*s is invalid: a username has at most "
+			    "%d letters, digits and single inner hyphens (dots and "
+			    "underscores count as hyphens)",
 			    SHOWN_MAX, text, LOGIN_MAX);
 	if (!login_valid(out->login, strlen(out->login)))
 		return ERR_SYNTAX;
-	*why = arena_printf(a, "the login %.*s is reserved here", SHOWN_MAX, out->login);
+	*why = arena_printf(a, "the username %.*s is reserved", SHOWN_MAX, out->login);
 	if (login_reserved(out->login))
 		return ERR_SYNTAX;
 	out->name = extra(a, creates, "name", claims, NAME_MAX_BYTES);

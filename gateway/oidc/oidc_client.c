@@ -85,16 +85,19 @@ static int await_id_token(struct worker *w, struct arena *a, const struct issuer
 		return rc;
 	fine = strict_json_object(a, body.data, body.len, ANSWER_VALUES, &json, why) == 0;
 	if (rc >= 400) {
-		*why = arena_printf(a, "it takes the code for none of its%s",
+		*why = arena_printf(a,
+				    "the identity provider rejected the authorization code%s",
 				    fine ? error_of(a, json) : "");
-		log_warn("an issuer refuses a code", "issuer=\"%s\" status=%d error=\"%s\"",
-			 i->url, rc, fine ? error_of(a, json) : "");
+		log_warn("identity provider rejected an authorization code",
+			 "issuer=\"%s\" status=%d error=\"%s\"", i->url, rc,
+			 fine ? error_of(a, json) : "");
 		return ERR_DENIED;
 	}
 	*text = rc == 200 && fine ? strict_json_text(json, "id_token") : NULL;
 	if (*text != NULL)
 		return 0;
-	log_warn("an issuer gives no ID token", "issuer=\"%s\" status=%d", i->url, rc);
+	log_warn("identity provider returned no ID token", "issuer=\"%s\" status=%d", i->url,
+		 rc);
 	return ERR_UNAVAILABLE;
 }
 
@@ -110,7 +113,7 @@ int await_oidc_client_token(struct worker *w, struct arena *a, const struct issu
 		return rc;
 	if (jwt_parse(a, text, strlen(text), out, why) < 0)
 		return ERR_DENIED;
-	*why = "its issuer is not to sign like that";
+	*why = "the token's signature algorithm is not allowed for its issuer";
 	if ((i->algorithms & out->algorithm) == 0)
 		return ERR_DENIED;
 	rc = await_issuer_signed(w, i, out, why);

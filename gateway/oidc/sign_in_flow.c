@@ -44,7 +44,7 @@ static const char *code_over(struct arena *a, const char *key, const char *purpo
 
 	if (HMAC(EVP_sha256(), key, SIGN_IN_KEY_LEN, (const unsigned char *)text, strlen(text),
 		 code, &len) == NULL)
-		fatal("no HMAC for a sign-in");
+		fatal("cannot compute the HMAC for a sign-in");
 	return base64_encode(a, BASE64_URL, code, sizeof(code));
 }
 

@@ -127,14 +127,14 @@ static int add_fragment(struct arena *a, json_t *document, const struct openapi_
 	const char *twice;
 
 	if (!json_is_object(part)) {
-		*why = arena_printf(a, "%s is no JSON object: line %d: %s", f->name, error.line,
-				    error.text);
+		*why = arena_printf(a, "%s is not a JSON object: line %d: %s", f->name,
+				    error.line, error.text);
 		json_decref(part);
 		return ERR_SYNTAX;
 	}
 	twice = merge(document, part, MERGED_LEVELS);
 	if (twice != NULL)
-		*why = arena_printf(a, "%s: %s stands in another fragment as well", f->name,
+		*why = arena_printf(a, "%s: %s is also defined in another fragment", f->name,
 				    twice);
 	json_decref(part);
 	return twice == NULL ? 0 : ERR_SYNTAX;

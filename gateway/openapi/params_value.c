@@ -116,7 +116,7 @@ const char *params_words(struct arena *a, const json_t *schema)
 		return "true or false";
 	if (has_type(schema, "integer"))
 		return arena_printf(
-			a, "a whole number%s%s", range(a, schema, "minimum", "maximum", ""),
+			a, "an integer%s%s", range(a, schema, "minimum", "maximum", ""),
 			params_is_duration(schema) ? ", or a duration with its unit" : "");
 	if (params_is_list(schema))
 		return words_of_list(a, schema);

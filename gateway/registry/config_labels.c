@@ -39,6 +39,6 @@ void await_config_labels(struct request *rq, const struct manifest *m, struct la
 	if (rc == 0 && job.text.len > 0)
 		rc = await_compute(job.text.len, parse_labels, &job);
 	if (rc < 0)
-		log_info("a config's labels were not read", "digest=%s why=\"%s\"",
+		log_info("cannot read the labels of an image config", "digest=%s why=\"%s\"",
 			 digest_str(rq->arena, d), err_text(rc));
 }

@@ -18,35 +18,37 @@ struct field {
 };
 
 static const struct field DESCRIPTOR[] = {
-	{"mediaType", TEXT, "a text, as \"" MEDIA_OCI_MANIFEST "\""},
-	{"digest", TEXT, "a text, as \"sha256:\" and 64 hexadecimal digits"},
-	{"size", INTEGER, "a number of bytes, as 1234"},
-	{"urls", TEXTS, "a list of texts, as [\"https://example.com/layer\"]"},
-	{"data", TEXT, "the content in base64, as \"e30=\""},
-	{"artifactType", TEXT, "a text, as \"application/vnd.example+json\""},
-	{"platform", OBJECT, "an object, as {\"os\": \"linux\", \"architecture\": \"arm64\"}"},
+	{"mediaType", TEXT, "a string such as \"" MEDIA_OCI_MANIFEST "\""},
+	{"digest", TEXT, "\"sha256:\" followed by 64 hexadecimal digits"},
+	{"size", INTEGER, "a number of bytes, such as 1234"},
+	{"urls", TEXTS, "a list of strings such as [\"https://example.com/layer\"]"},
+	{"data", TEXT, "base64-encoded content such as \"e30=\""},
+	{"artifactType", TEXT, "a string such as \"application/vnd.example+json\""},
+	{"platform", OBJECT,
+	 "an object such as {\"os\": \"linux\", \"architecture\": "
+	 "\"arm64\"}"},
 };
 
 static const struct field PLATFORM[] = {
-	{"architecture", TEXT, "a text, as \"arm64\""},
-	{"os", TEXT, "a text, as \"linux\""},
-	{"variant", TEXT, "a text, as \"v8\""},
-	{"os.version", TEXT, "a text, as \"10.0.20348.2340\""},
-	{"os.features", TEXTS, "a list of texts, as [\"win32k\"]"},
-	{"features", TEXTS, "a list of texts, as [\"sse4\"]"},
+	{"architecture", TEXT, "a string such as \"arm64\""},
+	{"os", TEXT, "a string such as \"linux\""},
+	{"variant", TEXT, "a string such as \"v8\""},
+	{"os.version", TEXT, "a string such as \"10.0.20348.2340\""},
+	{"os.features", TEXTS, "a list of strings such as [\"win32k\"]"},
+	{"features", TEXTS, "a list of strings such as [\"sse4\"]"},
 };
 
 const char *descriptor_misfit(struct arena *a, const char *path, const json_t *json,
 			      const char *wanted)
 {
 	static const char *const is[] = {
-		[JSON_OBJECT] = "an object", [JSON_ARRAY] = "a list",
-		[JSON_STRING] = "a text",    [JSON_INTEGER] = "a number",
-		[JSON_REAL] = "a fraction",  [JSON_TRUE] = "true",
-		[JSON_FALSE] = "false",	     [JSON_NULL] = "null",
+		[JSON_OBJECT] = "an object",	  [JSON_ARRAY] = "a list",
+		[JSON_STRING] = "a string",	  [JSON_INTEGER] = "a number",
+		[JSON_REAL] = "a decimal number", [JSON_TRUE] = "true",
+		[JSON_FALSE] = "false",		  [JSON_NULL] = "null",
 	};
 
-	return arena_printf(a, "%s is %s, and must be %s", path,
+	return arena_printf(a, "%s is %s, but must be %s", path,
 			    json == NULL ? "missing" : is[json_typeof(json)], wanted);
 }
 
@@ -80,9 +82,10 @@ static int check(struct arena *a, const json_t *json, const char *path,
 		if (fits(value, fields[i].kind))
 			continue;
 		if (fields[i].kind == TEXTS && json_is_array(value))
-			*complaint =
-				arena_printf(a, "%s.%s holds what is no text, and must be %s",
-					     path, fields[i].name, fields[i].wanted);
+			*complaint = arena_printf(
+				a,
+				"%s.%s contains a value that is not a string, but must be %s",
+				path, fields[i].name, fields[i].wanted);
 		else
 			*complaint = descriptor_misfit(
 				a, arena_printf(a, "%s.%s", path, fields[i].name), value,
@@ -102,8 +105,8 @@ int descriptor_annotations(struct arena *a, json_t *json, const char *path,
 	if (json == NULL || json_is_null(json))
 		return 0;
 	if (!json_is_object(json)) {
-		*complaint = descriptor_misfit(a, path, json,
-					       "an object of texts, as {\"key\": \"value\"}");
+		*complaint = descriptor_misfit(
+			a, path, json, "an object of strings such as {\"key\": \"value\"}");
 		return ERR_SYNTAX;
 	}
 	json_object_foreach_safe(json, next, key, value)
@@ -113,7 +116,7 @@ int descriptor_annotations(struct arena *a, json_t *json, const char *path,
 		} else if (!json_is_string(value)) {
 			*complaint = descriptor_misfit(
 				a, arena_printf(a, "%s[\"%.100s\"]", path, key), value,
-				"a text, as \"value\"");
+				"a string such as \"value\"");
 			return ERR_SYNTAX;
 		}
 	}
@@ -158,17 +161,17 @@ static int take(struct arena *a, const json_t *json, const char *path, struct ma
 	};
 	if (digest == NULL || digest_parse(digest, strlen(digest), &out->digest) < 0)
 		*complaint = arena_printf(a,
-					  "%s.digest is %s, and must be \"sha256:\" and 64 "
-					  "hexadecimal digits",
-					  path, digest == NULL ? "missing" : "no valid digest");
+					  "%s.digest is %s, but must be \"sha256:\" "
+					  "followed by 64 hexadecimal digits",
+					  path, digest == NULL ? "missing" : "invalid");
 	else if (*out->media_type != '\0' && !descriptor_type_sane(out->media_type))
-		*complaint = arena_printf(a, "%s.mediaType is no media type", path);
+		*complaint = arena_printf(a, "%s.mediaType is not a valid media type", path);
 	else if (out->size < 0)
-		*complaint = arena_printf(a, "%s.size is less than 0", path);
+		*complaint = arena_printf(a, "%s.size must not be negative", path);
 	else if (data != NULL && /* our decoder does without padding, clients' do not */
 		 (strlen(data) % 4 != 0 ||
 		  base64_decode(a, BASE64_STANDARD, data, strlen(data), &embedded) < 0))
-		*complaint = arena_printf(a, "%s.data is not in base64", path);
+		*complaint = arena_printf(a, "%s.data is not valid base64", path);
 	else
 		return 0;
 	return ERR_SYNTAX;

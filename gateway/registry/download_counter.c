@@ -40,7 +40,7 @@ static bool any(const struct download_table *t)
 static void lose(int64_t pulls, const char *why)
 {
 	metric_add(M_DOWNLOADS_LOST, pulls);
-	log_warn("pulls are not counted", "pulls=%lld why=\"%s\"", (long long)pulls, why);
+	log_warn("dropping download counts", "pulls=%lld why=\"%s\"", (long long)pulls, why);
 }
 
 static int await_append(struct download_counter *c)
@@ -60,9 +60,10 @@ static void TASK_ENTRY append_main(void *arg)
 	int rc = await_append(c);
 
 	if (rc < 0 && rc != -ECANCELED && !c->waits)
-		log_warn("counted pulls wait for the database", "err=\"%s\"", err_text(rc));
+		log_warn("cannot write download counts to the database; will retry",
+			 "err=\"%s\"", err_text(rc));
 	if (rc >= 0 && c->waits)
-		log_info("counted pulls wait no longer", NULL);
+		log_info("writing download counts to the database again", NULL);
 	c->waits = rc < 0;
 	c->full = c->full && rc < 0;
 	c->task = NULL;
@@ -102,7 +103,7 @@ void download_counter_add(struct download_counter *c, const struct manifest_info
 		if (c->full)
 			metric_inc(M_DOWNLOADS_LOST);
 		else
-			lose(1, "too many wait for the database");
+			lose(1, "too many counts are waiting for the database");
 		c->full = true;
 	}
 	if (c->task != NULL)
@@ -128,7 +129,7 @@ struct download_counter *download_counter_new(struct loop *l, struct metadb *db)
 	c->open = download_table_new();
 	c->batch = download_table_new();
 	if (getrandom(&c->source, sizeof(c->source), 0) != sizeof(c->source))
-		fatal("no random bytes: %s", err_text(-errno));
+		fatal("cannot get random bytes: %s", err_text(-errno));
 	timer_init(&c->timer, l, on_gathered, c);
 	return c;
 }
@@ -147,7 +148,7 @@ void download_counter_free(struct download_counter *c)
 		loop_turn(c->loop, 10);
 	left = download_table_pulls(c->open) + download_table_pulls(c->batch);
 	if (left > 0)
-		lose(left, "the gateway ends without the database");
+		lose(left, "the database is unavailable at shutdown");
 	download_table_free(c->open);
 	download_table_free(c->batch);
 	free(c);

@@ -31,7 +31,7 @@ struct download_table *download_table_new(void)
 	struct download_table *t = xcalloc(1, sizeof(*t));
 
 	if (getrandom(t->key, sizeof(t->key), 0) != sizeof(t->key))
-		fatal("no random bytes: %s", err_text(-errno));
+		fatal("cannot get random bytes: %s", err_text(-errno));
 	t->tags = arena_new();
 	return t;
 }

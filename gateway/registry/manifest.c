@@ -169,10 +169,9 @@ static int decide_by_members(struct reading *r, const char *outside)
 		r->m->kind = said;
 		r->m->media_type = media_manifest_type(outside, strlen(outside));
 	} else if (r->m->kind == MANIFEST_NONE) {
-		return complain(r,
-				"neither mediaType nor Content-Type tells whether this is an "
-				"image manifest or an index, nor does it have config or "
-				"manifests");
+		return complain(r, "cannot determine whether this is an image manifest or an "
+				   "index: neither mediaType nor Content-Type identifies it, "
+				   "and it has no config or manifests field");
 	} else {
 		outside = r->m->kind == MANIFEST_INDEX ? MEDIA_OCI_INDEX : MEDIA_OCI_MANIFEST;
 		r->m->media_type = media_manifest_type(outside, strlen(outside));
@@ -193,7 +192,7 @@ static int decide_type(struct reading *r, const char *content_type)
 
 	if (inside == NULL)
 		return complain_misfit(r, "mediaType", type,
-				       "a text, as \"" MEDIA_OCI_MANIFEST "\"");
+				       "a string such as \"" MEDIA_OCI_MANIFEST "\"");
 	if (json_integer_value(json_object_get(r->json, "schemaVersion")) == 1 ||
 	    media_manifest_kind(inside, strlen(inside)) == MANIFEST_SCHEMA1 ||
 	    (*inside == '\0' && said == MANIFEST_SCHEMA1 &&
@@ -204,16 +203,17 @@ static int decide_type(struct reading *r, const char *content_type)
 	if (*inside == '\0')
 		return decide_by_members(r, outside);
 	if (media_type_length(inside, strlen(inside)) != strlen(inside))
-		return complain(r, "mediaType has more in it than a media type");
+		return complain(r, "mediaType must be a plain media type, without parameters");
 	r->m->kind = media_manifest_kind(inside, strlen(inside));
 	r->m->media_type = media_manifest_type(inside, strlen(inside));
 	r->m->media_type_given = true;
 	if (r->m->kind == MANIFEST_NONE)
-		return complain(r, "this mediaType is not that of a manifest or an index");
+		return complain(r, "mediaType is not a supported manifest or index type");
 	if (said != MANIFEST_NONE &&
 	    media_manifest_type(outside, strlen(outside)) != r->m->media_type)
 		return complain(r,
-				"the Content-Type is not the manifest's mediaType, which is %s",
+				"the Content-Type header does not match the manifest's "
+				"mediaType, %s",
 				r->m->media_type);
 	return 0;
 }
@@ -229,8 +229,8 @@ static const char *wrong_encoding(struct arena *a, const char *body, size_t len)
 		return why;
 	return plain.data == body
 		       ? NULL
-		       : "it begins with a byte-order mark, which JSON does not have; "
-			 "save it as UTF-8 without one";
+		       : "JSON must not begin with a byte-order mark; save it as UTF-8 "
+			 "without one";
 }
 
 int manifest_parse(struct arena *a, const char *content_type, const char *body, size_t len,
@@ -245,7 +245,7 @@ int manifest_parse(struct arena *a, const char *content_type, const char *body, 
 	rc = strict_json_object(a, body, len, MANIFEST_VALUES_MAX, &json, &why);
 	if (rc < 0) {
 		encoding = wrong_encoding(a, body, len);
-		complain(&r, "the manifest cannot be read: %s",
+		complain(&r, "cannot parse the manifest: %s",
 			 encoding != NULL ? encoding : why);
 		return rc;
 	}
@@ -254,7 +254,7 @@ int manifest_parse(struct arena *a, const char *content_type, const char *body, 
 	if (rc < 0)
 		return rc;
 	if (json_integer_value(json_object_get(json, "schemaVersion")) != 2)
-		return complain(&r, "schemaVersion is not 2");
+		return complain(&r, "schemaVersion must be 2");
 	rc = out->kind == MANIFEST_INDEX ? read_index(&r) : read_image(&r);
 	if (rc < 0)
 		return rc;

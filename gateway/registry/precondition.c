@@ -21,8 +21,8 @@ static bool read_header(struct request *rq, const char *name, bool strong,
 			     etag_list(rq->arena, text, strong, out, count) == 0))
 		return true;
 	*status = reply_error(rq, REQUEST_INVALID,
-			      "%s is * or a list of digests in quotes, in one line, as "
-			      "\"sha256:…\"",
+			      "%s must be a single header containing * or a list of quoted "
+			      "digests, such as \"sha256:…\"",
 			      name);
 	return false;
 }
@@ -67,19 +67,20 @@ int await_precondition_refuse(struct request *rq, const struct reference *ref)
 	int rc = await_manifest_find(rq->worker->metadb, rq->arena, rq->package_id, ref, &m);
 
 	if (rc < 0 && rc != ERR_NOT_FOUND)
-		return reply_failure(rq, rc, "looking up what is there");
+		return reply_failure(rq, rc, "looking up the current manifest");
 	if (rc ==
 	    ERR_NOT_FOUND) /* or its package is so new that this request does not know it */
-		return reply_error(rq, PRECONDITION_FAILED,
-				   request_header(rq, "If-Match") != NULL
-					   ? "there is no %s, and If-Match asks for one"
-					   : "somebody has made %s a moment ago",
-				   what);
+		return reply_error(
+			rq, PRECONDITION_FAILED,
+			request_header(rq, "If-Match") != NULL
+				? "If-Match precondition failed: %s does not exist"
+				: "precondition failed: %s was just created by another request",
+			what);
 	there = digest_str(rq->arena, &m.digest);
 	reply_header(rq, "ETag", "\"%s\"", there);
-	what = ref->is_digest ? arena_printf(rq->arena, "%s is there", what)
-			      : arena_printf(rq->arena, "the tag %s leads to %s", what, there);
+	what = ref->is_digest ? arena_printf(rq->arena, "%s already exists", what)
+			      : arena_printf(rq->arena, "the tag %s points to %s", what, there);
 	return reply_error_with(rq, 412, PRECONDITION_FAILED,
 				arena_printf(rq->arena, "{\"digest\":\"%s\"}", there),
-				"%s, and If-Match or If-None-Match rules that out", what);
+				"If-Match or If-None-Match precondition failed: %s", what);
 }

@@ -26,8 +26,8 @@ static const char *whose(struct request *rq, const struct quota *q)
  * sum that grows, or does not, one finds out which layers the others have. */
 static const char *has_of(struct request *rq, const struct quota *q, int64_t used)
 {
-	return q->of_package ? arena_printf(rq->arena, "has %s of", bytes_text(rq, used))
-			     : "may have";
+	return q->of_package ? arena_printf(rq->arena, "uses %s of", bytes_text(rq, used))
+			     : "is limited to";
 }
 
 int await_quota_refuse(struct request *rq, uint64_t bytes, uint64_t begun, bool now)
@@ -43,10 +43,10 @@ int await_quota_refuse(struct request *rq, uint64_t bytes, uint64_t begun, bool 
 	if ((room > 0 || begun > 0) && room >= 0 && bytes <= (uint64_t)room)
 		return 0;
 	return reply_error(rq, DENIED,
-			   "%s is full: it %s %s%s%s. Delete versions, or ask for a "
+			   "quota exceeded: %s %s %s%s%s. Delete versions, or ask for a "
 			   "larger quota",
 			   whose(rq, &q), has_of(rq, &q, q.used - (int64_t)begun),
-			   bytes_text(rq, q.bytes), whole == 0 ? "" : ", and this layer has ",
+			   bytes_text(rq, q.bytes), whole == 0 ? "" : ", and this layer needs ",
 			   whole == 0 ? "" : bytes_text(rq, (int64_t)whole));
 }
 
@@ -60,7 +60,7 @@ int await_quota_exceeded(struct request *rq, const char *what)
 				   rq->repo.namespace);
 	return reply_error(
 		rq, DENIED,
-		"%s is full: it %s %s, and this %s does not fit. Delete versions, or "
+		"quota exceeded: %s %s %s, and this %s does not fit. Delete versions, or "
 		"ask for a larger quota",
 		whose(rq, &q), has_of(rq, &q, q.used), bytes_text(rq, q.bytes), what);
 }
@@ -80,8 +80,8 @@ int await_quota_refuse_version(struct request *rq, const struct digest *d)
 	if (rc == 0)
 		return 0;
 	return reply_error(rq, DENIED,
-			   "%s is full: it may have %lld versions. Delete some, or ask for a "
-			   "larger quota",
+			   "quota exceeded: %s is limited to %lld versions. Delete "
+			   "versions, or ask for a larger quota",
 			   rq->repo.full, (long long)q.versions);
 }
 
@@ -92,7 +92,7 @@ void await_quota_warn(struct request *rq)
 	if (await_quota(rq->worker->metadb, rq->namespace_id, rq->package_id, false, &q) < 0 ||
 	    q.warn < 0 || q.used <= q.warn)
 		return;
-	reply_warning(rq, "%s has %s%s%s%s", whose(rq, &q), q.of_package ? "" : "more than ",
+	reply_warning(rq, "%s uses %s%s%s%s", whose(rq, &q), q.of_package ? "" : "more than ",
 		      bytes_text(rq, q.of_package ? q.used : q.warn), q.bytes < 0 ? "" : " of ",
 		      q.bytes < 0 ? "" : bytes_text(rq, q.bytes));
 }

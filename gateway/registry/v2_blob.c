@@ -279,7 +279,7 @@ int v2_blob_get(struct request *rq)
 
 	if (digest_parse(text, strlen(text), &d) < 0)
 		return reply_error(rq, DIGEST_INVALID,
-				   "this is not a digest that is known here");
+				   "invalid digest, or unsupported digest algorithm");
 	cached = request_is(rq, METHOD_GET) && request_header(rq, "Range") == NULL &&
 		 blob_cache_find(rq, &d, &bytes);
 	rc = await_row(rq, &d, cached ? &bytes : NULL, &blob);

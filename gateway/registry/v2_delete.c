@@ -26,7 +26,9 @@ static int refuse_needed(struct request *rq, const char *what, const struct dige
 	reply_header(rq, "Allow", "GET, HEAD");
 	return reply_error_with(
 		rq, 405, DENIED, arena_printf(rq->arena, "{\"neededBy\":\"%s\"}", text),
-		"%s %s of this package needs it: delete that first", what, text);
+		"cannot delete: %s %s in this package references it and must be deleted "
+		"first",
+		what, text);
 }
 
 /* A digest's content never changes, so its precondition can be checked before the change. */
@@ -59,7 +61,8 @@ int v2_manifest_delete(struct request *rq)
 	if (reference_parse(rq->arena, text, strlen(text), &ref) < 0)
 		return digest_shaped(text, strlen(text))
 			       ? reply_error(rq, DIGEST_INVALID,
-					     "the reference is not a digest that is known here")
+					     "the reference is an invalid digest, or uses an "
+					     "unsupported digest algorithm")
 			       : reply_error(rq, MANIFEST_UNKNOWN, NULL);
 	rc = precondition_read(rq, &ref, &precondition);
 	if (rc != 0)
@@ -89,7 +92,7 @@ int v2_blob_delete(struct request *rq)
 
 	if (digest_parse(text, strlen(text), &d) < 0)
 		return reply_error(rq, DIGEST_INVALID,
-				   "this is not a digest that is known here");
+				   "invalid digest, or unsupported digest algorithm");
 	await_failpoint(FP_DELETE_BEFORE);
 	rc = await_link_delete(rq->worker->metadb, &who, rq->package_id, &d, &needed_by);
 	await_failpoint(FP_DELETE_DONE);

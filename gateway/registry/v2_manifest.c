@@ -30,8 +30,8 @@
 static int refuse_tag(struct request *rq)
 {
 	return reply_error(rq, TAG_INVALID,
-			   "a tag has 1 to %d letters, digits, '_', '.' and '-', and "
-			   "begins with none of the last two",
+			   "invalid tag: a tag must be 1 to %d letters, digits, '_', '.' or "
+			   "'-', and must not begin with '.' or '-'",
 			   TAG_MAX);
 }
 
@@ -43,7 +43,8 @@ static int refuse_reference(struct request *rq, const char *text, bool writing)
 {
 	if (digest_shaped(text, strlen(text)))
 		return reply_error(rq, DIGEST_INVALID,
-				   "the reference is not a digest that is known here");
+				   "the reference is an invalid digest, or uses an "
+				   "unsupported digest algorithm");
 	return writing ? refuse_tag(rq) : reply_error(rq, MANIFEST_UNKNOWN, NULL);
 }
 
@@ -301,7 +302,8 @@ static void warn_of_size(struct request *rq, const char *path, const struct mani
 			 const struct size_mismatch *odd)
 {
 	reply_warning(rq,
-		      "%s.size is %lld, but %s has %lld bytes: many clients refuse to pull it",
+		      "%s.size is %lld, but %s has %lld bytes; many clients will fail to "
+		      "pull this manifest",
 		      path, (long long)ref->size, digest_str(rq->arena, &odd->digest),
 		      (long long)odd->size);
 }
@@ -313,8 +315,8 @@ static void warn(struct request *rq, const struct manifest *m, const struct mani
 
 	if (m->untyped != NULL)
 		reply_warning(rq,
-			      "%s.mediaType is missing or no media type: many clients "
-			      "refuse to pull it",
+			      "%s.mediaType is missing or invalid; many clients will fail "
+			      "to pull this manifest",
 			      m->untyped);
 	for (size_t i = 0; i < put->size_mismatches_count && i < WARNED_MAX; i++) {
 		const struct size_mismatch *odd = &put->size_mismatches[i];
@@ -410,7 +412,8 @@ static int await_body(struct request *rq, const struct reference *ref, struct ma
 	int rc = await_body_all(rq, max, &job->body);
 
 	if (rc == ERR_LIMIT)
-		return reply_error(rq, SIZE_INVALID, "a manifest has at most %zu bytes", max);
+		return reply_error(rq, SIZE_INVALID, "a manifest must not exceed %zu bytes",
+				   max);
 	job->arena = compute_arena(rq->arena, job->body.len);
 	job->content_type = request_header(rq, "Content-Type");
 	job->algorithm = ref->is_digest ? ref->digest.algorithm : DIGEST_SHA256;
@@ -419,7 +422,8 @@ static int await_body(struct request *rq, const struct reference *ref, struct ma
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the manifest");
 	if (ref->is_digest && !digest_equal(&job->digest, &ref->digest))
-		return reply_error(rq, DIGEST_INVALID, "the body is %s",
+		return reply_error(rq, DIGEST_INVALID,
+				   "digest mismatch: the manifest's digest is %s",
 				   digest_str(rq->arena, &job->digest));
 	/* Storing a large manifest is an expensive statement. */
 	if (job->body.len >= COMPUTE_MIN_BYTES)

@@ -107,11 +107,12 @@ int v2_referrers_list(struct request *rq)
 
 	if (digest_parse(text, strlen(text), &q.subject) < 0)
 		return reply_error(rq, DIGEST_INVALID,
-				   "this is not a digest that is known here");
+				   "invalid digest, or unsupported digest algorithm");
 	if (q.artifact_type != NULL && !printable(q.artifact_type))
 		return reply_error(rq, REQUEST_INVALID, "artifactType is not a media type");
 	if (read_last(request_query(rq, "last"), &q.after) < 0)
-		return reply_error(rq, PAGINATION_INVALID, "last must be taken from a Link");
+		return reply_error(rq, PAGINATION_INVALID,
+				   "last must be a value from a Link header");
 	if (rq->package_id != 0)
 		rc = await_referrers_list(rq->worker->metadb, rq->arena, &q, &list);
 	if (rc < 0)

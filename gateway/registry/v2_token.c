@@ -237,7 +237,7 @@ int v2_token_post(struct request *rq)
 	rc = await_body_all(rq, FORM_MAX, &body);
 	if (rc == ERR_LIMIT)
 		return reply_error_with(rq, 413, REQUEST_INVALID, NULL,
-					"a form has at most %d bytes", FORM_MAX);
+					"the form must not exceed %d bytes", FORM_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the form");
 	rc = uri_query_parse(rq->arena, body, &form);
@@ -245,7 +245,7 @@ int v2_token_post(struct request *rq)
 		return reply_error(rq, REQUEST_INVALID, "the form has more than %d parameters",
 				   URI_QUERY_MAX);
 	if (rc < 0)
-		return reply_error(rq, REQUEST_INVALID, "the body is not a form");
+		return reply_error(rq, REQUEST_INVALID, "the request body is not a valid form");
 	text = uri_query_get(&form, "grant_type", 0);
 	if (text == NULL || strcmp(text, "password") != 0)
 		return reply_error(rq, REQUEST_INVALID, "grant_type must be password");

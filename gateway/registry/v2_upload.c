@@ -90,7 +90,7 @@ static int reply_storage_failure(struct request *rq, int rc, const char *doing)
 
 static int reject_size(struct request *rq)
 {
-	return reply_too_large(rq, "a blob has at most %lld bytes here (gateway.blob_max)",
+	return reply_too_large(rq, "a blob must not exceed %lld bytes (gateway.blob_max)",
 			       (long long)rq->worker->set->gateway_blob_max);
 }
 
@@ -104,10 +104,10 @@ static int reject_slow(struct request *rq, const struct upload *u)
 	add_session_headers(rq, u);
 	return reply_error(
 		rq, TIMEOUT,
-		whole ? "a request of an upload may take %lld s here "
-			"(gateway.upload_timeout); it goes on at byte %llu"
-		      : "no byte came for %lld s (gateway.progress_timeout); the upload "
-			"goes on at byte %llu",
+		whole ? "the upload request took longer than %lld s "
+			"(gateway.upload_timeout); resume at byte %llu"
+		      : "no data received for %lld s (gateway.progress_timeout); resume at "
+			"byte %llu",
 		(long long)(whole ? set->gateway_upload_timeout
 				  : set->gateway_progress_timeout) /
 			1000,
@@ -127,7 +127,7 @@ static int await_reject_offset(struct request *rq, const struct upload *u, const
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the upload");
 	add_session_headers(rq, &now);
-	return reply_error(rq, RANGE_INVALID, "the upload stands at byte %llu%s",
+	return reply_error(rq, RANGE_INVALID, "upload offset mismatch: resume at byte %llu%s",
 			   (unsigned long long)now.size, advice);
 }
 
@@ -146,13 +146,13 @@ static int await_reject_limit(struct request *rq, const struct upload *u, uint64
 	int rc = await_discard(rq, u);
 
 	if (rc < 0)
-		return reply_failure(rq, rc, "ending the upload");
+		return reply_failure(rq, rc, "canceling the upload");
 	if (size > (uint64_t)rq->worker->set->gateway_blob_max)
 		return reject_size(rq);
 	return reply_too_large(
 		rq,
-		"a blob has at most %lld chunks here (gateway.blob_chunks): one for each %zu "
-		"bytes, and one more for each request it is pushed in",
+		"a blob must not exceed %lld chunks (gateway.blob_chunks); an upload uses "
+		"one chunk per %zu bytes, plus one per request",
 		(long long)rq->worker->set->gateway_blob_chunks, (size_t)CHUNK_MAX);
 }
 
@@ -208,14 +208,13 @@ static int await_check_request(struct request *rq, const struct upload *u)
 		if (n > 0)
 			return await_reject_offset(
 				rq, u,
-				", not where it did when it got this Location: go on with the "
-				"one of this answer, or say where the bytes belong with "
-				"Content-Range");
+				". The upload URL is out of date: use the Location of this "
+				"response, or specify the offset with Content-Range");
 	}
 	switch (check_fit(rq, u)) {
 	case FIT_BAD_RANGE:
 		return reply_error_with(rq, 400, BLOB_UPLOAD_INVALID, NULL,
-					"Content-Range must be first-last");
+					"Content-Range must have the form FIRST-LAST");
 	case FIT_WRONG_OFFSET:
 		return await_reject_offset(rq, u, "");
 	case FIT_WRONG_LENGTH:
@@ -228,7 +227,8 @@ static int await_check_request(struct request *rq, const struct upload *u)
 	}
 	status = await_quota_refuse(rq, (uint64_t)(length > 0 ? length : 0), u->size, true);
 	if (status == 403 && u->size > 0 && (rc = await_discard(rq, u)) < 0)
-		log_info("an upload above a quota was not ended", "err=\"%s\"", err_text(rc));
+		log_info("cannot cancel an upload that exceeds a quota", "err=\"%s\"",
+			 err_text(rc));
 	return status;
 }
 
@@ -303,7 +303,8 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 
 	if (p->receive_rc < 0) {
 		if (rc < 0 && rc != p->receive_rc)
-			log_info("rest of an upload not recorded", "why=\"%s\"", err_text(rc));
+			log_info("cannot record the progress of an interrupted upload",
+				 "why=\"%s\"", err_text(rc));
 		if (rc == 0 && p->receive_rc == -ETIMEDOUT && rq->fault == -ETIMEDOUT)
 			return reject_slow(rq, u);
 		return reply_storage_failure(rq, p->receive_rc, doing[STEP_RECEIVE]);
@@ -331,8 +332,9 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 		return reply_storage_failure(rq, rc, doing[p->step]);
 	rc = await_discard(rq, u);
 	if (rc < 0)
-		return reply_failure(rq, rc, "ending the upload");
-	return reply_error(rq, DIGEST_INVALID, "the uploaded content is %s",
+		return reply_failure(rq, rc, "canceling the upload");
+	return reply_error(rq, DIGEST_INVALID,
+			   "digest mismatch: the digest of the uploaded content is %s",
 			   digest_str(rq->arena, &p->actual));
 }
 
@@ -409,7 +411,7 @@ static int parse_digest(struct request *rq, const char *text, struct digest *out
 {
 	if (digest_parse(text, strlen(text), out) < 0)
 		return reply_error(rq, DIGEST_INVALID,
-				   "this is not a digest that is known here");
+				   "invalid digest, or unsupported digest algorithm");
 	return 0;
 }
 
@@ -470,8 +472,9 @@ int v2_upload_start(struct request *rq)
 		if (strcmp(algorithm, "sha512") == 0)
 			d.algorithm = DIGEST_SHA512;
 		else if (strcmp(algorithm, "sha256") != 0)
-			return reply_error(rq, DIGEST_INVALID,
-					   "digests are sha256 or sha512 here");
+			return reply_error(
+				rq, DIGEST_INVALID,
+				"unsupported digest algorithm: use sha256 or sha512");
 	}
 
 	/* Fail before the client sends its bytes, and without leaving a session behind. */
@@ -528,5 +531,5 @@ int v2_upload_cancel(struct request *rq)
 
 	if (rc == ERR_NOT_FOUND)
 		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
-	return rc < 0 ? reply_failure(rq, rc, "ending the upload") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "canceling the upload") : reply(rq, 204);
 }

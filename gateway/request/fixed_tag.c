@@ -19,21 +19,21 @@ const char *await_fixed_tag_words(struct request *rq, const char *const *names, 
 				    "%s to change fixed_tags",
 				    rq->repo.full, rq->repo.namespace);
 	if (rc < 0 || why.name == NULL)
-		return "a rule of the package or its owner fixes a tag";
+		return "the tag is immutable under a rule of the package or its owner";
 	if (why.of_package)
 		return arena_printf(
 			rq->arena,
-			"the tag %s is fixed by the package's rule %s: it is neither "
-			"moved nor deleted. Admins of the package can change the rule",
+			"the tag %s is immutable under the package's rule %s and cannot be "
+			"moved or deleted. A package admin can change the rule",
 			why.name, why.rule);
 	if (why.followed)
 		return arena_printf(rq->arena,
-				    "the tag %s is immutable by the rule %s of the package's "
-				    "former owner, who can remove the rule",
+				    "the tag %s is immutable under the rule %s of the "
+				    "package's former owner, who can remove the rule",
 				    why.name, why.rule);
 	return arena_printf(rq->arena,
-			    "the tag %s is fixed by the rule %s of %s: it is neither moved nor "
-			    "deleted. Owners of %s can change the rule",
+			    "the tag %s is immutable under the rule %s of %s and cannot be "
+			    "moved or deleted. An owner of %s can change the rule",
 			    why.name, why.rule, rq->repo.namespace, rq->repo.namespace);
 }
 

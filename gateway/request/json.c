@@ -98,7 +98,8 @@ int await_api_json(struct request *rq, json_t **out)
 				       "Unsupported Media Type: send application/json");
 	rc = await_body_all(rq, API_BODY_MAX, &body);
 	if (rc == ERR_LIMIT)
-		return reply_api_error(rq, 413, "The body has at most %d bytes", API_BODY_MAX);
+		return reply_api_error(rq, 413, "The request body must not exceed %d bytes",
+				       API_BODY_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the body");
 	if (plain_text(rq->arena, body.data, body.len, &body, &why) < 0)
@@ -127,7 +128,7 @@ int api_json_reply(struct request *rq, int status, json_t *json)
 
 	json_decref(json);
 	if (text == NULL)
-		return reply_failure(rq, ERR_CORRUPT, "writing the answer");
+		return reply_failure(rq, ERR_CORRUPT, "writing the response");
 	return api_json_reply_text(rq, status, text, strlen(text));
 }
 
@@ -171,7 +172,7 @@ static int await_reply_job(struct reply_job *job, size_t bytes)
 	if (rc == 0)
 		return job->status;
 	json_decref(job->json);
-	return reply_failure(job->rq, rc, "writing the answer");
+	return reply_failure(job->rq, rc, "writing the response");
 }
 
 /* A callback of json_dump_callback() that stops it once the text is known to be large. */

@@ -31,7 +31,7 @@ int page_read(struct request *rq, bool (*valid)(const char *, size_t), struct pa
 		return reply_error(rq, PAGINATION_INVALID, "n must be a number");
 	if (*out->last != '\0' && !valid(out->last, strlen(out->last)))
 		return reply_error(rq, PAGINATION_INVALID,
-				   "last must be a name from such a list");
+				   "last must be a name from a previous page");
 	return 0;
 }
 

@@ -24,7 +24,7 @@ int api_params_load(void)
 	int rc = openapi_merge(a, openapi_fragments, openapi_count, &document, &why);
 
 	if (rc < 0) {
-		log_error("the description of /api/v3 is broken", "why=\"%s\"", why);
+		log_error("cannot load the OpenAPI description of /api/v3", "why=\"%s\"", why);
 	} else {
 		table = params_table(document);
 		json_decref(document);
@@ -122,16 +122,18 @@ static int refuse_unknown(struct request *rq, const json_t *operation, const cha
 		known = arena_printf(rq->arena, "%s%s%s", known, *known != '\0' ? ", " : "",
 				     field);
 	return api_json_wrong(
-		rq, RESOURCE, name, "is not known here, and nothing was done: this takes %s%s",
-		*known != '\0' ? known : "no parameters",
+		rq, RESOURCE, name,
+		"unknown parameter, so nothing was changed. Accepted "
+		"parameters: %s%s",
+		*known != '\0' ? known : "none",
 		meant != NULL ? arena_printf(rq->arena, ". Did you mean %s?", meant) : "");
 }
 
 static int refuse_twice(struct request *rq, const char *name)
 {
 	return api_json_wrong(rq, RESOURCE, name,
-			      "is said twice, and not alike: say it once, in the query or in "
-			      "the body");
+			      "is given twice with different values; send it once, in "
+			      "either the query or the body");
 }
 
 /* A request on its way to one object. */
@@ -204,8 +206,7 @@ static int check_other(struct reading *r, const char *name, const json_t *value)
 static int refuse_typo(struct request *rq, const char *path, const char *meant)
 {
 	return api_json_wrong(rq, RESOURCE, path,
-			      "is not known here, and nothing was done: the field is called %s",
-			      meant);
+			      "unknown field, so nothing was changed. Did you mean %s?", meant);
 }
 
 static int check_typo(struct reading *r, const char *name)
@@ -380,9 +381,9 @@ static int refuse_secrets(struct request *rq, const json_t *operation)
 		    json_object_get(field_of(operation, name), "x-query") == NULL)
 			return reply_api_error(
 				rq, 400,
-				"%s is never taken out of a URL, which proxies and "
-				"browsers keep: send it in the body, and a credential in "
-				"the header Authorization",
+				"%s is not accepted in a URL, because proxies and browsers "
+				"record URLs. Send it in the request body, or send "
+				"credentials in the Authorization header.",
 				name);
 	}
 	return 0;
@@ -399,8 +400,8 @@ static int check_registry(struct request *rq)
 		if (strcmp(rq->query.pairs[i].name, "ns") != 0)
 			return reply_error(
 				rq, REQUEST_INVALID,
-				"%s is not known here, and nothing was deleted: this "
-				"takes no parameters",
+				"unknown parameter %s, so nothing was deleted: this request "
+				"accepts no parameters",
 				rq->query.pairs[i].name);
 	return 0;
 }

@@ -49,7 +49,8 @@ void reply_header(struct request *rq, const char *name, const char *fmt, ...)
 	value = arena_vprintf(rq->arena, fmt, args);
 	va_end(args);
 	if (!value_sane(value)) {
-		log_error("header with a control character dropped", "header=%s", name);
+		log_error("dropped a response header that contains a control character",
+			  "header=%s", name);
 		return;
 	}
 	add_field(rq, name, value);
@@ -84,7 +85,7 @@ void reply_warning(struct request *rq, const char *fmt, ...)
 static void add_type(struct request *rq, const char *type)
 {
 	if (!value_sane(type)) {
-		log_error("type with a control character replaced", NULL);
+		log_error("replaced a content type that contains a control character", NULL);
 		type = "application/octet-stream";
 	}
 	add_field(rq, "Content-Type", type);

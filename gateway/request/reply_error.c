@@ -294,8 +294,9 @@ static int client_fault(struct request *rq, int rc)
 	if (rc == -ETIMEDOUT)
 		return error_by_kind(rq, 408, TIMEOUT, NULL);
 	if (rc == ERR_LIMIT)
-		return error_by_kind(rq, 413, SIZE_INVALID, "the body is too large");
-	return error_by_kind(rq, 400, REQUEST_INVALID, "the body is not framed as HTTP says");
+		return error_by_kind(rq, 413, SIZE_INVALID, "the request body is too large");
+	return error_by_kind(rq, 400, REQUEST_INVALID,
+			     "the request body has invalid HTTP framing");
 }
 
 /* Errors that do not go away by waiting: an operator must act. */
@@ -305,13 +306,13 @@ static bool alarming(int rc)
 }
 
 static const char not_adopted[] =
-	"the registry's database was put back or replaced: pulls go on, uploads and deletions "
-	"wait until an operator has adopted it with `packhouse-metadb adopt`";
+	"the registry's database was restored or replaced: pulls still work, but uploads "
+	"and deletions are disabled until an operator runs `packhouse-metadb adopt`";
 
 /* "no space left on device": where docker reads that it does not try again. */
 static const char no_room[] =
-	"no space left on device: the disks of this registry are full; pulls go on, and pushes "
-	"when an operator adds room or something is deleted";
+	"no space left on device: the registry's disks are full; pulls still work, but "
+	"pushes fail until an operator adds capacity or data is deleted";
 
 /* What to tell the user about a failure that lasts; NULL: the usual "try again". */
 static const char *excuse(const struct request *rq, int rc)
@@ -332,7 +333,7 @@ int reply_failure(struct request *rq, int rc, const char *doing)
 	assert(rc < 0);
 	if (rq->answer.head_sent) {
 		if (rc != rq->fault && rc != -ECANCELED && rc != ERR_PEER_GONE)
-			log_warn("answer broken off", "while=\"%s\" why=\"%s\"", doing,
+			log_warn("response aborted", "while=\"%s\" why=\"%s\"", doing,
 				 err_text(rc));
 		rq->stream->ops->cut(rq->stream);
 		return rq->answer.status;
@@ -342,7 +343,7 @@ int reply_failure(struct request *rq, int rc, const char *doing)
 	status = client_fault(rq, rc);
 	if (status >= 0)
 		return status;
-	log_line(alarming(rc) ? LOG_ERROR : LOG_WARN, "request given up",
+	log_line(alarming(rc) ? LOG_ERROR : LOG_WARN, "request failed",
 		 "while=\"%s\" why=\"%s\"", doing, err_text(rc));
 	status = error_by_kind(rq, 503, UNAVAILABLE, excuse(rq, rc));
 	rq->answer.why = arena_printf(rq->arena, "%s: %s", doing, err_text(rc));

@@ -53,7 +53,7 @@ int gzip_pack(struct arena *a, const void *data, size_t len, struct slice *out)
 		return ERR_LIMIT;
 	if (deflateInit2(&z, LEVEL, Z_DEFLATED, GZIP_FORMAT, MEMORY, Z_DEFAULT_STRATEGY) !=
 	    Z_OK)
-		fatal("zlib cannot begin");
+		fatal("cannot initialize zlib");
 	room = deflateBound(&z, len);
 	to = arena_alloc(a, room);
 	z.next_in = (unsigned char *)(uintptr_t)data;
@@ -61,7 +61,7 @@ int gzip_pack(struct arena *a, const void *data, size_t len, struct slice *out)
 	z.next_out = to;
 	z.avail_out = (unsigned)room;
 	if (deflate(&z, Z_FINISH) != Z_STREAM_END)
-		fatal("zlib has not packed %zu bytes into %zu", len, room);
+		fatal("zlib could not compress %zu bytes into %zu", len, room);
 	*out = (struct slice){(const char *)to, z.total_out};
 	deflateEnd(&z);
 	return 0;

@@ -32,8 +32,9 @@ static int check_bounds(struct arena *a, const char *text, size_t len, size_t ma
 		} else if (c == '{' || c == '[') {
 			values++;
 			if (++depth > STRICT_JSON_DEPTH) {
-				*why = arena_printf(a, "it is nested too deep, at most %d",
-						    STRICT_JSON_DEPTH);
+				*why = arena_printf(
+					a, "the JSON is nested more than %d levels deep",
+					STRICT_JSON_DEPTH);
 				return ERR_LIMIT;
 			}
 		} else if (c == '}' || c == ']') {
@@ -43,7 +44,7 @@ static int check_bounds(struct arena *a, const char *text, size_t len, size_t ma
 			values++;
 		}
 		if (values > max_values) {
-			*why = arena_printf(a, "it holds too many values, at most %zu",
+			*why = arena_printf(a, "the JSON contains more than %zu values",
 					    max_values);
 			return ERR_LIMIT;
 		}
@@ -65,7 +66,7 @@ static int load(struct arena *a, const char *text, size_t len, size_t max_values
 	if (rc < 0)
 		return rc;
 	if (!json_is_object(json)) {
-		*why = "it is not a JSON object";
+		*why = "expected a JSON object";
 		return ERR_SYNTAX;
 	}
 	*out = json;

@@ -73,7 +73,8 @@ static void TASK_ENTRY report_left(void *arg)
 				     s->inflight.lefts);
 
 	if (rc < 0)
-		log_info("chunks without rows stay until everything is compared",
+		log_info("cannot record orphaned chunks; the next full reconciliation will "
+			 "delete them",
 			 "upload=%s chunks=%zu err=\"%s\"", s->u->id, s->inflight.lefts,
 			 err_text(rc));
 	stream_free(s);
@@ -239,7 +240,7 @@ static void TASK_ENTRY record_rest(void *arg)
 		if (rc == 0)
 			rc = await_upload_stream_record(s);
 	}
-	log_info("upload recorded after its client went away",
+	log_info("upload progress recorded after the client disconnected",
 		 "upload=%s size=%llu recorded=\"%s\"", s->u->id,
 		 (unsigned long long)s->u->size, rc < 0 ? err_text(rc) : "all");
 	stream_end(s);

@@ -98,7 +98,7 @@ int web_asset_get(struct request *rq)
 	if (found == NULL && strchr(file, '/') == NULL)
 		found = find(file);
 	if (found == NULL || !web_language_known(language, strlen(language)))
-		return reply_error_by_kind(rq, NOT_FOUND, "the web pages have no such file");
+		return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 	if (*rq->worker->set->gateway_web_folder != '\0')
 		return reply_from_folder(rq, type, found);
 	reply_header(rq, "Cache-Control", "%s",

@@ -73,7 +73,7 @@ static void on_resolved(void *arg, const struct resolved *found)
 		if (found[i].count > 0)
 			p->found = found[i];
 		if (missing && !p->missing)
-			log_warn("a host name is not found: looking again", "name=%s", p->name);
+			log_warn("cannot resolve a host name; will retry", "name=%s", p->name);
 		p->missing = missing;
 	}
 	tell(n);

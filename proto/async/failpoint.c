@@ -85,7 +85,7 @@ static void leave_mark(const char *name)
 	len = snprintf(line, sizeof(line), "%d %s %s\n", (int)getpid(), log_proc(), log_rq());
 	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
 	if (fd < 0 || write(fd, line, (size_t)len) != len)
-		log_warn("mark of a failpoint not left", "point=%s err=\"%s\"", name,
+		log_warn("cannot write the failpoint marker", "point=%s err=\"%s\"", name,
 			 err_text(-errno));
 	if (fd >= 0)
 		close(fd);

@@ -81,7 +81,7 @@ struct loop *loop_new(void)
 
 	l->base = event_base_new();
 	if (l->base == NULL)
-		fatal("cannot make an event loop: %s", err_text(-errno));
+		fatal("cannot create an event loop: %s", err_text(-errno));
 	TAILQ_INIT(&l->deferred);
 	timer_init(&l->lag_timer, l, on_lag_timer, l);
 	return l;
@@ -203,7 +203,7 @@ void timer_init(struct timer *t, struct loop *l, void (*fn)(void *), void *arg)
 	t->arg = arg;
 	t->ev = event_new(l->base, -1, 0, on_timer_event, t);
 	if (t->ev == NULL)
-		fatal("cannot make a timer");
+		fatal("cannot create a timer");
 }
 
 void timer_start(struct timer *t, int64_t ms)

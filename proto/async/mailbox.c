@@ -57,7 +57,7 @@ struct mailbox *mailbox_new(struct loop *l, void (*fn)(void *arg, struct mailbox
 
 	m->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	if (m->fd < 0)
-		fatal("cannot make a mailbox: %s", err_text(-errno));
+		fatal("cannot create a mailbox: %s", err_text(-errno));
 	m->fn = fn;
 	m->arg = arg;
 	watch_init(&m->watch, l, m->fd, on_mail, m);

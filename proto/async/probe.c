@@ -141,8 +141,8 @@ static bool comes_from_here(struct evhttp_request *rq)
  * reach. */
 static void on_tasks(struct evhttp_request *rq, void *arg)
 {
-	static const char refusal[] = "tasks are told to this machine only: ask at 127.0.0.1 "
-				      "or [::1]\n";
+	static const char refusal[] = "the task list is available only on loopback: use "
+				      "127.0.0.1 or [::1]\n";
 	struct probe *p = arg;
 
 	if (!comes_from_here(rq)) {
@@ -160,7 +160,7 @@ static struct probe *probe_new(struct loop *l, const struct probe_hooks *hooks, 
 	p->arg = arg;
 	p->http = evhttp_new(loop_event_base(l));
 	if (p->http == NULL)
-		fatal("cannot make a private listener");
+		fatal("cannot create the health and metrics listener");
 	evhttp_set_allowed_methods(p->http, EVHTTP_REQ_GET);
 	evhttp_set_max_headers_size(p->http, HEAD_MAX);
 	evhttp_set_max_body_size(p->http, 0);
@@ -204,7 +204,7 @@ static void take_socket(struct probe *p, int fd)
 	struct evhttp_bound_socket *s = evhttp_accept_socket_with_handle(p->http, fd);
 
 	if (s == NULL)
-		fatal("cannot use the socket of the private listener");
+		fatal("cannot use the socket of the health and metrics listener");
 	assert(p->sockets < PROBE_SOCKETS_MAX);
 	p->socket[p->sockets++] = s;
 }
@@ -230,8 +230,8 @@ int probe_listen(struct probe *p, const char *addresses, bool beside)
 			continue;
 		}
 		log_line(family_missing(fd) ? LOG_WARN : LOG_ERROR,
-			 "cannot open the private listener", "address=%s why=\"%s\"", address,
-			 err_text(fd));
+			 "cannot open the health and metrics listener", "address=%s why=\"%s\"",
+			 address, err_text(fd));
 		rc = fd;
 		if (!family_missing(fd))
 			return rc;

@@ -101,12 +101,13 @@ struct resolve *resolve_begin(struct loop *l, const char *const *name, unsigned 
 	r->count = count;
 	r->ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (r->ended < 0)
-		fatal("cannot make an eventfd");
+		fatal("cannot create an eventfd");
 	for (unsigned i = 0; i < count; i++)
 		r->name[i] = name[i] != NULL ? xstrdup(name[i]) : NULL;
 	rc = start_thread(r);
 	if (rc != 0) {
-		log_warn("no thread to look up names", "err=\"%s\"", strerror(rc));
+		log_warn("cannot start a thread to resolve host names", "err=\"%s\"",
+			 strerror(rc));
 		r->holders = 1;
 		let_go(r);
 		return NULL;

@@ -179,7 +179,7 @@ struct task *task_spawn(struct loop *l, const char *name, const char *rq, void (
 	t->wait_since_ms = clock_now_ms();
 	snprintf(t->rq, sizeof(t->rq), "%s", rq != NULL ? rq : "");
 	if (getcontext(&t->context) < 0)
-		fatal("cannot make a task: %s", err_text(-errno));
+		fatal("cannot create a task: %s", err_text(-errno));
 	t->context.uc_stack.ss_sp = stack;
 	t->context.uc_stack.ss_size = TASK_STACK_SIZE;
 	t->context.uc_link = NULL;
@@ -322,7 +322,7 @@ void task_dump(FILE *out, int64_t now_ms)
 		fprintf(out, "%-24s rq=%-16s waits for %s, %lld ms%s\n", t->name,
 			t->rq[0] != '\0' ? t->rq : "-", t->wait_name,
 			(long long)(now_ms - t->wait_since_ms),
-			t->cancelled ? ", cancelled" : "");
+			t->cancelled ? ", canceled" : "");
 }
 
 void task_shutdown(void)

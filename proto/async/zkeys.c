@@ -72,12 +72,12 @@ static void make_pair(char text[FILE_BYTES])
 	char z85[2][Z85_TEXT], hex[2][PEER_KEY_TEXT];
 
 	if (zmq_curve_keypair(z85[0], z85[1]) < 0)
-		fatal("libzmq made no key");
+		fatal("libzmq could not generate a key pair");
 	for (int i = 0; i < 2; i++) {
 		struct peer_key key = {.set = true};
 
 		if (zmq_z85_decode(key.bytes, z85[i]) == NULL)
-			fatal("libzmq made no key");
+			fatal("libzmq could not generate a key pair");
 		peer_key_print(&key, hex[i]);
 	}
 	snprintf(text, FILE_BYTES, "public %s\nsecret %s\n", hex[0], hex[1]);
@@ -167,21 +167,21 @@ int zkeys_open(const char *path)
 	int rc = zkeys_load(path, &pair);
 
 	if (rc == -EOPNOTSUPP) {
-		log_error("this process has no keys: its libzmq was built without CURVE, which "
-			  "needs libsodium; install Debian's libzmq5",
+		log_error("cannot load the cluster key: libzmq was built without CURVE "
+			  "support, which requires libsodium; install Debian's libzmq5",
 			  NULL);
 		return rc;
 	}
 	if (rc < 0) {
-		log_error("this process has no keys: they are in a file that its first start "
-			  "makes, so its folder must be there",
+		log_error("cannot read or create the cluster key file; its directory must "
+			  "exist",
 			  "file=\"%s\" err=\"%s\"", path, err_text(rc));
 		return rc;
 	}
 	zkeys_use(&pair);
 	explicit_bzero(&pair.secret, sizeof(pair.secret));
 	peer_key_print(&pair.public, text);
-	log_info("this process has a key", "key=%s", text);
+	log_info("cluster key loaded", "key=%s", text);
 	return 0;
 }
 
@@ -261,7 +261,7 @@ void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key 
 	door.socket = zmq_socket(zsock_context(), ZMQ_REP);
 	if (door.socket == NULL || zmq_bind(door.socket, "inproc://zeromq.zap.01") < 0 ||
 	    zmq_getsockopt(door.socket, ZMQ_FD, &fd, &size) < 0)
-		fatal("cannot judge clients of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot set up ZeroMQ authentication: %s", zmq_strerror(zmq_errno()));
 	watch_init(&door.watch, l, fd, on_request, NULL);
 	watch_want(&door.watch, WATCH_READ);
 	on_request(NULL, 0);
@@ -270,7 +270,7 @@ void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key 
 static void set(void *socket, int option, const void *value, size_t len)
 {
 	if (zmq_setsockopt(socket, option, value, len) < 0)
-		fatal("this libzmq cannot encrypt: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot enable ZeroMQ encryption: %s", zmq_strerror(zmq_errno()));
 }
 
 /* If nobody judged them, ZeroMQ would let everybody in. */

@@ -92,7 +92,7 @@ void zsock_teardown(void)
 static void set_int(struct zsock *z, int option, int value)
 {
 	if (zmq_setsockopt(z->socket, option, &value, sizeof(value)) < 0)
-		fatal("cannot set a socket option of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot set a ZeroMQ socket option: %s", zmq_strerror(zmq_errno()));
 }
 
 static int get_int(void *socket, int option)
@@ -101,7 +101,7 @@ static int get_int(void *socket, int option)
 	size_t size = sizeof(value);
 
 	if (zmq_getsockopt(socket, option, &value, &size) < 0)
-		fatal("cannot read a socket option of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot read a ZeroMQ socket option: %s", zmq_strerror(zmq_errno()));
 	return value;
 }
 
@@ -119,7 +119,8 @@ static void apply_options(struct zsock *z, const struct zsock_options *o)
 	set_int(z, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
 	set_int(z, ZMQ_IPV6, 1);
 	if (zmq_setsockopt(z->socket, ZMQ_MAXMSGSIZE, &max, sizeof(max)) < 0)
-		fatal("cannot bound the messages of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot set the ZeroMQ message size limit: %s",
+		      zmq_strerror(zmq_errno()));
 	if (z->router) {
 		set_int(z, ZMQ_ROUTER_MANDATORY, 1);
 	} else {
@@ -351,7 +352,7 @@ static void on_again(void *arg)
 	if (rc == 0 || rc == -ENOENT) /* which it has given up */
 		rc = connect_dealer(z);
 	if (rc < 0)
-		fatal("cannot connect again to %s: %s", z->endpoint, err_text(rc));
+		fatal("cannot reconnect to %s: %s", z->endpoint, err_text(rc));
 }
 
 /* The error of a socket that could not be made: too few files may be open. */
@@ -360,7 +361,7 @@ static int socket_error(void)
 	int error = zmq_errno();
 
 	if (error != EMFILE && error != ENFILE)
-		fatal("cannot make a socket of ZeroMQ: %s", zmq_strerror(error));
+		fatal("cannot create a ZeroMQ socket: %s", zmq_strerror(error));
 	return -error;
 }
 
@@ -405,7 +406,7 @@ static int start_monitor(struct zsock *z)
 	if (z->monitor == NULL || zmq_socket_monitor(z->socket, name, LINK_EVENTS) < 0)
 		return socket_error();
 	if (zmq_connect(z->monitor, name) < 0)
-		fatal("cannot watch the links of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot monitor ZeroMQ connections: %s", zmq_strerror(zmq_errno()));
 	watch_socket(z, z->monitor, &z->monitor_watch, on_monitor);
 	/* The fd signals new events only after the pipe was found empty once. */
 	while (receive_event(z))
@@ -420,7 +421,7 @@ static void last_endpoint(struct zsock *z, char out[ADDRESS_TEXT_MAX])
 	size_t size = sizeof(text);
 
 	if (zmq_getsockopt(z->socket, ZMQ_LAST_ENDPOINT, text, &size) < 0)
-		fatal("cannot read an endpoint of ZeroMQ: %s", zmq_strerror(zmq_errno()));
+		fatal("cannot read a ZeroMQ endpoint: %s", zmq_strerror(zmq_errno()));
 	snprintf(out, ADDRESS_TEXT_MAX, "%.*s", ADDRESS_TEXT_MAX - 1,
 		 strncmp(text, "tcp://", 6) == 0 ? text + 6 : text);
 }

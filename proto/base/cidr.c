@@ -65,7 +65,7 @@ static int net_read(const char *word, struct cidr *out, char *why, size_t size)
 		*slash++ = '\0';
 	if (address_read(text, out) < 0)
 		return refuse(why, size, word,
-			      " is no address or network: give numeric ones, as 10.0.0.0/8 or "
+			      " is not a numeric address or network, such as 10.0.0.0/8 or "
 			      "192.0.2.7");
 	if (slash == NULL)
 		return 0;
@@ -73,15 +73,16 @@ static int net_read(const char *word, struct cidr *out, char *why, size_t size)
 	if (digits == 0 || digits > 3 || slash[digits] != '\0' ||
 	    strtoul(slash, NULL, 10) > out->bits)
 		return refuse(why, size, word,
-			      out->v6 ? ": behind the slash stands a number of bits up to 128, "
-					"as 2001:db8::/32"
-				      : ": behind the slash stands a number of bits up to 32, "
-					"as 10.0.0.0/8");
+			      out->v6 ? ": the prefix length must be a number up to 128, as "
+					"in 2001:db8::/32"
+				      : ": the prefix length must be a number up to 32, as "
+					"in 10.0.0.0/8");
 	out->bits = (unsigned)strtoul(slash, NULL, 10);
 	if (clear_behind(out))
 		return 0;
 	snprintf(why, size,
-		 "%.48s has bits behind its prefix: the network is %s/%u, the address alone %s",
+		 "%.48s has host bits set: use %s/%u for the network, or %s for the single "
+		 "address",
 		 word, inet_ntop(out->v6 ? AF_INET6 : AF_INET, out->address, net, sizeof(net)),
 		 out->bits, text);
 	return ERR_SYNTAX;
@@ -97,7 +98,7 @@ int cidr_list_read(const char *text, struct cidr_list *out, char *why, size_t si
 		int rc;
 
 		if (out->count == CIDR_MAX) {
-			snprintf(why, size, "there are more than %d networks", CIDR_MAX);
+			snprintf(why, size, "must not list more than %d networks", CIDR_MAX);
 			return ERR_LIMIT;
 		}
 		snprintf(word, sizeof(word), "%.*s", (int)len, text);

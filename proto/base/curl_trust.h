@@ -29,7 +29,7 @@ MUST_CHECK static inline int curl_trust_only(struct arena *a, CURL *c, const cha
 		return rc;
 	blob.data = (void *)text.data;
 	blob.len = text.len;
-	*why = "libcurl takes no certificates out of a file's text";
+	*why = "libcurl does not support loading CA certificates from memory";
 	/* Without CURLOPT_CAPATH = NULL libcurl would also trust its own folder of CAs. */
 	return curl_easy_setopt(c, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK &&
 			       curl_easy_setopt(c, CURLOPT_CAPATH, NULL) == CURLE_OK &&

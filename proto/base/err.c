@@ -15,21 +15,21 @@ static const struct {
 	{ERR_UNAVAILABLE, "unavailable"},
 	{ERR_NOT_FOUND, "not found"},
 	{ERR_CONFLICT, "conflict"},
-	{ERR_CORRUPT, "stored bytes failed a check"},
-	{ERR_BAD_DIGEST, "bytes do not match their digest"},
+	{ERR_CORRUPT, "stored data is corrupt"},
+	{ERR_BAD_DIGEST, "data does not match its digest"},
 	{ERR_STALE_EPOCH, "cluster map is out of date"},
-	{ERR_FULL, "disk is at its floor of free space"},
-	{ERR_POISONED, "disk failed a sync and accepts nothing"},
+	{ERR_FULL, "disk has reached its minimum free space"},
+	{ERR_POISONED, "disk failed a sync and rejects writes"},
 	{ERR_PROTOCOL, "protocol violation"},
 	{ERR_UNKNOWN_OUTCOME, "outcome of the commit is unknown"},
-	{ERR_LIMIT, "over the limit"},
+	{ERR_LIMIT, "limit exceeded"},
 	{ERR_SYNTAX, "syntax error"},
 	{ERR_DENIED, "denied"},
-	{ERR_PEER_GONE, "peer went away"},
-	{ERR_NOT_ADOPTED, "PostgreSQL is another one than before and was not adopted"},
-	{ERR_STALE_RIGHTS, "the rights have changed meanwhile"},
-	{ERR_PRECONDITION, "a condition of the request does not hold"},
-	{ERR_FIXED_TAG, "a rule fixes the tag"},
+	{ERR_PEER_GONE, "peer disconnected"},
+	{ERR_NOT_ADOPTED, "PostgreSQL was restored or replaced and has not been adopted"},
+	{ERR_STALE_RIGHTS, "permissions changed during the request"},
+	{ERR_PRECONDITION, "precondition failed"},
+	{ERR_FIXED_TAG, "tag is immutable"},
 };
 
 const char *err_text(int code)
@@ -60,7 +60,7 @@ void fatal(const char *fmt, ...)
 static void *must(void *memory, size_t size)
 {
 	if (memory == NULL && size > 0)
-		fatal("out of memory asking for %zu bytes", size);
+		fatal("out of memory allocating %zu bytes", size);
 	return memory;
 }
 
@@ -94,6 +94,6 @@ char *xasprintf(const char *fmt, ...)
 	n = vasprintf(&text, fmt, args);
 	va_end(args);
 	if (n < 0)
-		fatal("out of memory formatting a text");
+		fatal("out of memory formatting a string");
 	return text;
 }

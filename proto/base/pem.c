@@ -30,8 +30,8 @@ int pem_file(struct arena *a, const char *path, struct slice *out, const char **
 	if (memmem(bytes.data, bytes.len, "B\0E\0G\0I\0N", 9) != NULL)
 		return ERR_SYNTAX;
 	*why = arena_printf(a,
-			    "there is no line -----BEGIN … in it, so it is no PEM file; of DER "
-			    "makes one: openssl x509 -inform DER -in %s -out NEW",
+			    "not a PEM file (no -----BEGIN … line); to convert a DER file, "
+			    "run: openssl x509 -inform DER -in %s -out NEW",
 			    path);
 	return ERR_SYNTAX;
 }

@@ -44,7 +44,7 @@ static int read_utf8(struct arena *a, struct slice in, struct slice *out, const 
 
 		len = utf8_length_in(in.data + i, in.len - i);
 		if (c == '\0')
-			return refuse(a, in.data, i, "a NUL is no text", why);
+			return refuse(a, in.data, i, "unexpected NUL byte", why);
 		if (len == 0)
 			return refuse(a, in.data, i, arena_printf(a, "0x%02X is not UTF-8", c),
 				      why);
@@ -108,7 +108,7 @@ static int read_utf16(struct arena *a, struct slice in, size_t high, struct slic
 		uint32_t c = take_utf16(in, high, &i);
 
 		if (c == 0)
-			return refuse(a, text, used, "this is no character of UTF-16", why);
+			return refuse(a, text, used, "invalid UTF-16 character", why);
 		used += put_utf8(text + used, c);
 	}
 	*out = (struct slice){text, used};
@@ -128,8 +128,8 @@ static int read_big(struct arena *a, struct slice in, struct slice *out, const c
 /* Longer marks first: the one of UTF-32 begins like the one of UTF-16. */
 static const struct beginning BEGINNINGS[] = {
 	{3, "\xef\xbb\xbf", read_utf8, NULL},
-	{4, "\xff\xfe\0\0", NULL, "it is UTF-32; " SAVE_AS},
-	{4, "\0\0\xfe\xff", NULL, "it is UTF-32; " SAVE_AS},
+	{4, "\xff\xfe\0\0", NULL, "the text is UTF-32; " SAVE_AS},
+	{4, "\0\0\xfe\xff", NULL, "the text is UTF-32; " SAVE_AS},
 	{2, "\xff\xfe", read_little, NULL},
 	{2, "\xfe\xff", read_big, NULL},
 };
@@ -141,9 +141,9 @@ static const char *without_mark(struct slice in)
 
 	if (in.len >= 4 && ((s[0] == '\0' && s[1] == '\0' && s[2] == '\0' && s[3] != '\0') ||
 			    (s[0] != '\0' && s[1] == '\0' && s[2] == '\0' && s[3] == '\0')))
-		return "it is UTF-32 without a byte-order mark; " SAVE_AS;
+		return "the text is UTF-32 without a byte-order mark; " SAVE_AS;
 	if (in.len >= 2 && (s[0] == '\0') != (s[1] == '\0'))
-		return "it is UTF-16 without a byte-order mark; " SAVE_AS;
+		return "the text is UTF-16 without a byte-order mark; " SAVE_AS;
 	return NULL;
 }
 
@@ -220,7 +220,7 @@ int plain_text_bytes(struct arena *a, const char *path, size_t max, struct slice
 	if (bytes != NULL)
 		arena_defer(a, free, bytes);
 	if (rc == ERR_LIMIT)
-		*why = arena_printf(a, "it has more than %zu bytes", max);
+		*why = arena_printf(a, "the file is larger than %zu bytes", max);
 	else if (rc < 0)
 		*why = arena_strdup(a, err_text(rc));
 	*out = (struct slice){bytes, len};

@@ -57,7 +57,7 @@ static const char *cause_of(struct arena *a, struct slice read, const json_error
 	switch (json_error_code(error)) {
 	case json_error_null_character:
 	case json_error_null_byte_in_key:
-		return "\\u0000 is not allowed in a text";
+		return "\\u0000 is not allowed in a string";
 	case json_error_premature_end_of_input:
 		return "unexpected end of input";
 	case json_error_duplicate_key:

@@ -26,7 +26,8 @@ void settings_check_listeners(const struct settings_listener *l, size_t count)
 		for (size_t k = 0; k < i; k++) {
 			if (!same_place(&l[i].at, &l[k].at) || strcmp(l[i].key, l[k].key) == 0)
 				continue;
-			settings_wrong(l[i].key, "port %u is that of %s, too; choose another",
+			settings_wrong(l[i].key,
+				       "port %u is also used by %s; choose another port",
 				       l[i].at.port, l[k].key);
 			return;
 		}
@@ -69,6 +70,6 @@ void settings_check_pidfile(void)
 	if (slash != NULL)
 		snprintf(folder, sizeof(folder), "%.*s/", (int)(slash - path), path);
 	if (access(folder, W_OK | X_OK) < 0)
-		settings_wrong("pidfile", "no file can be made in %s: %s", folder,
+		settings_wrong("pidfile", "cannot create a file in %s: %s", folder,
 			       err_text(-errno));
 }

@@ -81,7 +81,7 @@ const char *form_level(struct arena *a, const char *value, const char **why)
 	for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
 		if (strcasecmp(value, levels[i][0]) == 0)
 			return levels[i][1];
-	return refuse(why, "give debug, info, warn or error");
+	return refuse(why, "expected debug, info, warn or error");
 }
 
 const char *form_log_format(struct arena *a, const char *value, const char **why)
@@ -91,7 +91,7 @@ const char *form_log_format(struct arena *a, const char *value, const char **why
 		return "json";
 	if (strcasecmp(value, "text") == 0 || strcasecmp(value, "logfmt") == 0)
 		return "text";
-	return refuse(why, "give text or json");
+	return refuse(why, "expected text or json");
 }
 
 /* In a URI the password is before the last '@'; after it " #" begins a comment. */
@@ -111,11 +111,11 @@ static const char *take_name(struct arena *a, const char *word, const char **why
 {
 	(void)a;
 	if (strlen(word) > NAME_BYTES_MAX)
-		return refuse(why, "a name has at most 63 bytes, as storage-1");
+		return refuse(why, "expected a name of at most 63 bytes, such as storage-1");
 	for (const char *c = word; *c != '\0'; c++)
 		if (iscntrl((unsigned char)*c) || *c == '"' || *c == '\'')
-			return refuse(why, "give a name of letters, digits and '-', as "
-					   "storage-1");
+			return refuse(why,
+				      "expected letters, digits and '-', such as storage-1");
 	return word;
 }
 
@@ -123,7 +123,8 @@ const char *form_name(struct arena *a, const char *value, const char **why)
 {
 	value = setting_value_bare(a, value);
 	if (strpbrk(value, SEPARATORS) != NULL)
-		return refuse(why, "a name has no blanks and no commas, as storage-1");
+		return refuse(why,
+			      "expected a name without spaces or commas, such as storage-1");
 	return take_name(a, value, why);
 }
 
@@ -144,7 +145,7 @@ const char *form_names(struct arena *a, const char *value, const char **why)
 			size_t more = strcspn(++other, ",");
 
 			if (more == len && memcmp(other, at, len) == 0)
-				return refuse(why, arena_printf(a, "%.*s stands there twice",
+				return refuse(why, arena_printf(a, "%.*s is listed twice",
 								(int)len, at));
 			other += more;
 		}
@@ -175,15 +176,17 @@ static const char *take_host(struct arena *a, const char *word, const char **why
 	if (host != NULL)
 		return host;
 	if (address_parse(word, &address) == 0)
-		return refuse(why, arena_printf(a,
-						"give the address alone, as %s: its port is "
-						"another setting",
-						address.host));
+		return refuse(
+			why, arena_printf(a,
+					  "expected an address without a port, such as %s; the "
+					  "port is a separate setting",
+					  address.host));
 	if (strstr(word, "://") != NULL)
-		return refuse(why, "give an address, not a URL, as 192.0.2.7");
+		return refuse(why, "expected an address such as 192.0.2.7, not a URL");
 	return refuse(why, arena_printf(a,
-					"%s is no numeric address: names are not looked up; "
-					"give one of this machine, as 192.0.2.7 or ::1",
+					"%s is not a numeric address, and host names are "
+					"not resolved; use an address of this machine, such "
+					"as 192.0.2.7 or ::1",
 					word));
 }
 
@@ -202,8 +205,8 @@ const char *form_peer_host(struct arena *a, const char *value, const char **why)
 		return value;
 	value = form_host(a, value, why);
 	if (value != NULL && address_is_any(value))
-		return refuse(why, "it is told to others: give one address of this machine, as "
-				   "192.0.2.7");
+		return refuse(why, "this address is advertised to other hosts, so it must "
+				   "be a specific address of this machine, such as 192.0.2.7");
 	return value;
 }
 
@@ -219,8 +222,8 @@ const char *form_hosts(struct arena *a, const char *value, const char **why)
 	const char *list = take_list(a, value, take_listener, why);
 
 	if (list != NULL && *list == '\0')
-		return refuse(why, "give an address of this machine, as 127.0.0.1; all of "
-				   "them: 0.0.0.0,::");
+		return refuse(why, "expected an address of this machine, such as 127.0.0.1, "
+				   "or 0.0.0.0,:: for all addresses");
 	return list;
 }
 
@@ -234,12 +237,13 @@ const char *form_endpoint(struct arena *a, const char *value, const char **why)
 	if (address_parse(value, &address) == 0)
 		return value;
 	if (strstr(value, "://") != NULL)
-		return refuse(why, "give address and port, not a URL, as 127.0.0.1:7000");
+		return refuse(why,
+			      "expected an address and port such as 127.0.0.1:7000, not a URL");
 	if (numeric(a, value) != NULL)
-		return refuse(why, "the port is missing: give both, as 127.0.0.1:7000 or "
-				   "[::1]:7000");
-	return refuse(why, "give a numeric address and a port up to 65535, as 127.0.0.1:7000 "
-			   "or [::1]:7000");
+		return refuse(why, "the port is missing; expected an address and port such "
+				   "as 127.0.0.1:7000 or [::1]:7000");
+	return refuse(why, "expected a numeric address and a port up to 65535, such as "
+			   "127.0.0.1:7000 or [::1]:7000");
 }
 
 static const char *take_endpoint(struct arena *a, const char *word, const char **why)
@@ -257,9 +261,10 @@ const char *form_listeners(struct arena *a, const char *value, const char **why)
 	const char *list = take_list(a, value, take_endpoint, why);
 
 	if (list != NULL && *list == '\0')
-		return refuse(why, "give an address of this machine and a port, as "
+		return refuse(why, "expected an address of this machine and a port, such as "
 				   "127.0.0.1:7002");
-	return elements(list) > LISTENERS_MAX ? refuse(why, "give up to 8") : list;
+	return elements(list) > LISTENERS_MAX ? refuse(why, "expected at most 8 addresses")
+					      : list;
 }
 
 const char *form_endpoint_if_any(struct arena *a, const char *value, const char **why)
@@ -274,8 +279,8 @@ static const char *take_key(struct arena *a, const char *word, const char **why)
 	char text[PEER_KEY_TEXT];
 
 	if (peer_key_parse(word, &key) < 0)
-		return refuse(why, "a key has 64 digits from 0 to f, as `packhouse-metadb key` "
-				   "prints it");
+		return refuse(why, "expected a key of 64 hexadecimal digits, as printed by "
+				   "`packhouse-metadb key`");
 	peer_key_print(&key, text);
 	return arena_strdup(a, text);
 }
@@ -293,13 +298,14 @@ static const char *take_peer(struct arena *a, const char *word, const char **why
 	if (strncasecmp(word, "localhost:", 10) == 0)
 		word = arena_printf(a, "127.0.0.1:%s", word + 10);
 	if (strstr(word, "://") != NULL)
-		return refuse(why, "give host and port, not a URL, as 192.0.2.7:7000");
+		return refuse(why,
+			      "expected a host and port such as 192.0.2.7:7000, not a URL");
 	if (address_parse(word, &address) < 0 && address_parse_name(word, &address.port) < 0)
-		return refuse(why, "give an address or a host name, and a port up to 65535, as "
-				   "192.0.2.7:7000, [2001:db8::7]:7000 or "
+		return refuse(why, "expected an address or host name and a port up to "
+				   "65535, such as 192.0.2.7:7000, [2001:db8::7]:7000 or "
 				   "keeper.example.org:7000");
 	if (address.port == 0)
-		return refuse(why, "port 0 is nobody's: give the other side's, as "
+		return refuse(why, "cannot connect to port 0; use the peer's port, as in "
 				   "192.0.2.7:7000");
 	return word;
 }
@@ -309,7 +315,8 @@ const char *form_endpoints(struct arena *a, const char *value, const char **why)
 	const char *list = take_list(a, value, take_peer, why);
 
 	return elements(list) > ENDPOINTS_MAX
-		       ? refuse(why, "give up to 16; one name may stand for more")
+		       ? refuse(why, "expected at most 16 entries; one host name may "
+				     "resolve to several addresses")
 		       : list;
 }
 
@@ -341,14 +348,13 @@ const char *form_url(struct arena *a, const char *value, const char **why)
 		return value;
 	tls = strncasecmp(value, "https://", 8) == 0;
 	if (!tls && strncasecmp(value, "http://", 7) != 0)
-		return refuse(why,
-			      strstr(value, "://") != NULL
-				      ? "give an http or https URL, as "
-					"https://registry.example.org"
-				      : "https:// or http:// is missing: give the whole URL, "
-					"as https://registry.example.org");
+		return refuse(why, strstr(value, "://") != NULL
+					   ? "expected an http or https URL, such as "
+					     "https://registry.example.org"
+					   : "https:// or http:// is missing; expected a full "
+					     "URL such as https://registry.example.org");
 	if (!authority_fine(value + (tls ? 8 : 7)))
-		return refuse(why, "give scheme, host and port only, as "
+		return refuse(why, "expected only a scheme, host and port, such as "
 				   "https://registry.example.org:5000");
 	return arena_printf(a, tls ? "https://%s" : "http://%s", value + (tls ? 8 : 7));
 }
@@ -369,7 +375,7 @@ static const char *take_origin(struct arena *a, const char *word, const char **w
 	if (len > 0 && origin[len - 1] == '/')
 		origin[--len] = '\0';
 	if (strchr(strstr(origin, "://") + 3, '/') != NULL)
-		return refuse(why, "give * or origins, which have no path, as "
+		return refuse(why, "expected * or origins without a path, such as "
 				   "https://ui.example.org");
 	for (char *c = origin; *c != '\0'; c++)
 		*c = (char)tolower((unsigned char)*c);

@@ -45,7 +45,7 @@ static void say_of(const char *key, const char *fmt, va_list args)
 	const char *place;
 
 	if (row == NULL)
-		fatal("%s is no setting", key);
+		fatal("%s is not a setting", key);
 	place = now == NULL ? NULL : now->places[row - SETTING_ROWS];
 	if (place != NULL)
 		fprintf(stderr, "%s: ", place);
@@ -55,7 +55,7 @@ static void say_of(const char *key, const char *fmt, va_list args)
 		setting_row_print(stderr, row);
 	}
 	if (place == NULL && row->kind != SETTING_KIND_TEXT)
-		fputs(", which is the default", stderr);
+		fputs(" (the default)", stderr);
 	fputs(": ", stderr);
 	vfprintf(stderr, fmt, args);
 	fputc('\n', stderr);
@@ -105,8 +105,8 @@ static void warn_of_comment(struct arena *a, const struct setting_row *row, cons
 		comment = comment || (setting_blank(at) > 0 && at[setting_blank(at)] == '#');
 	if (comment)
 		settings_warn(row->key,
-			      "what begins with # is taken as a part of the value; comments "
-			      "stand on lines of their own, or behind a value in quotes");
+			      "the # and the text after it are part of the value; put a "
+			      "comment on its own line, or after a quoted value");
 }
 
 static void apply(struct reading *r, const char *place, const char *key, const char *value)
@@ -146,17 +146,17 @@ static void read_line(struct reading *r, const char *place, char *text)
 	end = separator(r->arena, text);
 	if (end == NULL) {
 		mistake(r, place,
-			*text == '[' ? "there are no sections: write whole keys, as "
-				       "gateway.port = 5000"
-				     : "write it as `key = value`, as gateway.port = 5000");
+			*text == '[' ? "sections are not supported; write the full key, as "
+				       "in gateway.port = 5000"
+				     : "expected `key = value`, such as gateway.port = 5000");
 		return;
 	}
 	*end = '\0';
 	key = setting_value_trim(r->arena, text);
 	row = setting_row_find(key);
 	if (row != NULL && r->places[row - SETTING_ROWS] != NULL)
-		fprintf(stderr, "%s: %s stands in %s, too; this line counts\n", place, row->key,
-			r->places[row - SETTING_ROWS]);
+		fprintf(stderr, "%s: %s is also set in %s; this line takes precedence\n", place,
+			row->key, r->places[row - SETTING_ROWS]);
 	apply(r, place, key, end + 1);
 }
 
@@ -193,8 +193,9 @@ static void warn_of_name(const char *name, const char *shown)
 		if (near == NULL)
 			continue;
 		fprintf(stderr,
-			"environment, %s: no setting, and left alone; do you mean %s?\n", shown,
-			near);
+			"environment, %s: ignored because it is not a setting; did you mean "
+			"%s?\n",
+			shown, near);
 		return;
 	}
 }
@@ -269,7 +270,7 @@ static void apply_flag(struct reading *r, const struct flag *f)
 	if (f->value != NULL)
 		apply(r, place, f->key, f->value);
 	else if (setting_row_find(f->key) != NULL)
-		mistake(r, place, "it needs a value, as --gateway.port=5000");
+		mistake(r, place, "a value is required, as in --gateway.port=5000");
 	else if (settings_set(f->key, "", why, sizeof(why)) < 0)
 		mistake(r, place, why);
 }
@@ -286,7 +287,7 @@ static int read_flags(struct reading *r, int argc, char **argv, bool values)
 		if (strcmp(f.key, "config") == 0) {
 			r->config = f.value;
 			if (!values && (f.value == NULL || *f.value == '\0'))
-				mistake(r, "flag --config", "it needs a file");
+				mistake(r, "flag --config", "a file name is required");
 		} else if (!take_switch(r, &f) && values) {
 			apply_flag(r, &f);
 		}
@@ -313,8 +314,9 @@ static void load(struct reading *r, int argc, char **argv, const char *usage,
 		mistake(r, argv[rest], "unexpected argument; --help lists the options");
 	if (r->mistakes == 0 && (r->help || r->version)) {
 		if (r->help)
-			printf("%s\nAny setting as --key=value; --config FILE, "
-			       "--check, --dump.\n",
+			printf("%s\n"
+			       "Any setting can be given as --key=value. Common options: "
+			       "--config FILE, --check, --dump.\n",
 			       usage);
 		else
 			puts("packhouse " PACKHOUSE_VERSION);

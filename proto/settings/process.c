@@ -53,7 +53,9 @@ void process_log_open(const char *name)
 	enum log_level level;
 
 	if (log_level_parse(settings()->log_level, &level) < 0) {
-		fprintf(stderr, "log.level: \"%s\" is none of debug, info, warn, error\n",
+		fprintf(stderr,
+			"log.level: \"%s\" is invalid; expected debug, info, warn "
+			"or error\n",
 			settings()->log_level);
 		exit(2);
 	}
@@ -79,8 +81,7 @@ long process_raise_file_limit(void)
 		return 0;
 	r.rlim_cur = r.rlim_max;
 	if (setrlimit(RLIMIT_NOFILE, &r) < 0)
-		log_warn("cannot raise the limit of open files", "why=\"%s\"",
-			 err_text(-errno));
+		log_warn("cannot raise the open file limit", "why=\"%s\"", err_text(-errno));
 	return (long)r.rlim_cur;
 }
 

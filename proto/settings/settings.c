@@ -58,14 +58,13 @@ bool setting_row_secret(const struct setting_row *row)
 static void print_wanted(FILE *out, const struct setting_row *row)
 {
 	static const char *const wanted[] = {
-		[SETTING_KIND_INT] = "a whole number",
-		[SETTING_KIND_SIZE] = "a size such as 512K, 64M or 10G",
-		[SETTING_KIND_TIME] =
-			"a time with its unit such as 500ms, 30s, 10m, 24h or 30d",
+		[SETTING_KIND_INT] = "an integer",
+		[SETTING_KIND_SIZE] = "a size (512K, 64M, 10G)",
+		[SETTING_KIND_TIME] = "a duration with a unit (500ms, 30s, 10m, 24h, 30d)",
 		[SETTING_KIND_BOOL] = "on or off",
 	};
 
-	fprintf(out, "give %s, as %s = ", wanted[row->kind], row->key);
+	fprintf(out, "expected %s, for example %s = ", wanted[row->kind], row->key);
 	if (row->kind == SETTING_KIND_BOOL)
 		fputs(row->number != 0 ? "off" : "on", out);
 	else
@@ -78,14 +77,14 @@ static int complain(char *why, size_t size, int rc, const struct setting_row *ro
 	FILE *out = fmemopen(why, size, "w");
 
 	if (out == NULL)
-		fatal("no memory for a message");
+		fatal("out of memory formatting a message");
 	fputs(row->key, out);
 	if (*value == '\0')
 		fputs(" is empty", out);
 	else if (!setting_row_secret(row))
 		fprintf(out, " = %.200s", value);
 	if (rc == ERR_LIMIT) {
-		fputs(" is out of range: from ", out);
+		fputs(" is out of range: must be from ", out);
 		setting_number_print(out, row->kind, row->min);
 		fputs(" to ", out);
 		setting_number_print(out, row->kind, row->max);
@@ -217,7 +216,7 @@ static bool meant(const char *key, const char *name)
 
 static void name_near(char *why, size_t size, const char *key)
 {
-	const char *before = "; do you mean ";
+	const char *before = "; did you mean ";
 
 	snprintf(why, size, "unknown setting %.100s", key);
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
@@ -230,7 +229,7 @@ static void name_near(char *why, size_t size, const char *key)
 		before = " or ";
 	}
 	if (*before == ';')
-		snprintf(why + strlen(why), size - strlen(why), "; --dump lists them all");
+		snprintf(why + strlen(why), size - strlen(why), "; --dump lists all settings");
 	else
 		snprintf(why + strlen(why), size - strlen(why), "?");
 }
@@ -313,10 +312,11 @@ static void print_without_links(FILE *out, const char *text)
 
 void settings_dump(FILE *out)
 {
-	fputs("# Sizes: 512K, 64M or 10G, also written 64 MB or 64 MiB, always of 1024.\n"
-	      "# Times: 500ms, 30s, 10m, 24h or 30d, also written 5 min or 1h30m.\n"
-	      "# Switches: on or off, also written yes, no, true or false.\n"
-	      "# Comments stand behind a #; a text that holds one stands in quotes.\n\n",
+	fputs("# Sizes: 512K, 64M or 10G; also 64 MB or 64 MiB. All units are powers of "
+	      "1024.\n"
+	      "# Durations: 500ms, 30s, 10m, 24h or 30d; also 5 min or 1h30m.\n"
+	      "# Booleans: on or off; also yes, no, true or false.\n"
+	      "# A # starts a comment. Put a value that contains # in quotes.\n\n",
 	      out);
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];

@@ -92,7 +92,7 @@ def test_push_to_a_stranger(docker, registry, site, logged_in, loaded):
 def test_push_without_an_owner(docker, registry, logged_in, loaded):
     docker("tag", loaded, f"{registry}/alone:v1")
     right = f"{registry}/{logged_in.login}/alone"
-    with pytest.raises(Failed, match=f"denied: images are called OWNER/NAME here: use {right}"):
+    with pytest.raises(Failed, match=f"denied: image names must have the form OWNER/NAME: use {right}"):
         docker("push", f"{registry}/alone:v1")
 
 

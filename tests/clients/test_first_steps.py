@@ -104,7 +104,7 @@ def test_workflows(steps):
         steps.push(by_hand)
     with steps.logged_in(steps.workflow()):
         steps.push(new)
-        with pytest.raises(Failed, match="needs the role write.*an admin of the package can give it"):
+        with pytest.raises(Failed, match="need the write role.*a package admin can grant it"):
             steps.push(by_hand)
     assert steps.package("from-workflow")["repository"]["full_name"] == f"{steps.org}/site"
     listed = steps.ada.get(f"orgs/{steps.org}/packages/container/from-workflow/access/actions")

@@ -32,7 +32,7 @@ def test_what_is_wrong_with_a_push_is_shown(site, visitor, tool, image):
     tool("login", *site.options(), "-u", visitor.login, "-p", visitor.token, site.registry)
     loaded = tool("pull", "-q", image).split()[-1]
     for name, words in ((f"{tool.name}-alone", f"use {site.registry}/{visitor.login}/{tool.name}-alone"),
-                        ("nobody-of-that-name/x", "there is no user and no organization nobody-of-that-name")):
+                        ("nobody-of-that-name/x", "no user or organization named nobody-of-that-name")):
         with pytest.raises(Failed, match=words):
             tool("push", *site.options(), loaded, f"docker://{site.registry}/{name}:v1")
     tool("rmi", "-f", loaded)

@@ -146,7 +146,7 @@ def test_grants(world):
 def test_only_the_organizations_people_while_it_is_not_public(world):
     path = f"/access/users/{world.cid.login}"
     body = refused(world.call(world.bob, "PUT", path, {"role": "read"}), 422,
-                   f"does not belong to the organization {world.org}")
+                   f"is not a member of the organization {world.org}")
     assert body["errors"][0]["field"] == "member"
     ok(world.call(world.bob, "PUT", "/visibility", {"visibility": "public"}), 200)
     ok(world.call(world.bob, "PUT", path, {"role": "write"}), 204)
@@ -174,7 +174,7 @@ def test_teams(world):
     assert world.pushes(world.cid) == 403
     world.bob.registry().push_image(f"{world.bob.login}/own", "v1", [b"a layer"])
     refused(world.call(world.bob, "PUT", "/access/teams/web", {"role": "read"}, package="own", below="user"), 422,
-            "Teams have roles on packages of their organization only")
+            "A team can have roles only on packages of its own organization")
 
 
 def test_lists_page_by_page(world):
@@ -200,7 +200,7 @@ def test_lists_page_by_page(world):
 def test_inherited_access(world):
     world.repository("Site", cid=3)
     ok(world.call(world.ann, "PUT", f"/access/users/{world.bob.login}", {"role": "write"}), 204)
-    refused(world.call(world.ann, "PUT", "/access/inherit", {"inherit": True}), 422, "linked to no repository")
+    refused(world.call(world.ann, "PUT", "/access/inherit", {"inherit": True}), 422, "not linked to a repository")
     ok(world.call(world.ann, "PUT", "/repository", {"owner": world.org, "repo": "site"}), 200)
     assert world.pulls(world.cid) == 403
     assert ok(world.call(world.ann, "PUT", "/access/inherit", {"inherit": True}), 200).json()["inherits"] is True
@@ -211,7 +211,7 @@ def test_inherited_access(world):
     for method, path in (("PUT", "users/" + world.bob.login), ("DELETE", "users/" + world.bob.login),
                          ("PUT", "teams/web"), ("DELETE", "teams/web")):
         refused(world.call(world.ann, method, f"/access/{path}", {"role": "read"} if method == "PUT" else None), 409,
-                "remove inherited access first")
+                "Turn off inherited access first")
     ok(world.call(world.ann, "PUT", f"/access/actions/{world.org}/site", {"role": "read"}), 204)
     assert ok(world.call(world.ann, "PUT", "/access/inherit", {"inherit": False}), 200).json()["inherits"] is False
     said = world.access()
@@ -233,9 +233,9 @@ def test_links(world):
     assert ok(world.call(world.bob, "GET", "/repository"), 200).json() == said
     assert ok(world.call(world.bob, "GET"), 200).json()["repository"]["full_name"] == f"{world.org}/site"
     refused(world.call(world.bob, "PUT", "/repository", {"repository": f"{world.org}/docs"}), 403,
-            f"the role write on the repository {world.org}/docs")
+            f"the write role on the repository {world.org}/docs")
     refused(world.call(world.bob, "PUT", "/repository", {"repository": f"{world.other}/theirs"}), 422,
-            f"does not belong to {world.org}")
+            f"must belong to {world.org}")
     for name in (f"{world.other}/hidden", f"{world.org}/none", "none", "/x", "x/", "a/b/c"):
         refused(world.call(world.bob, "PUT", "/repository", {"repository": name}), 422, "Validation Failed")
     for wrong in ({}, {"owner": world.org}, {"repository": 7}, {"repo": "site"}):
@@ -261,7 +261,7 @@ def test_workflows_and_codespaces(world):
     world.repository("hidden", owner=world.other)
     for kind, body in (("actions", {"role": "write"}), ("codespaces", None)):
         ok(world.call(world.bob, "PUT", f"/access/{kind}/{world.org.upper()}/Site", body), 204)
-        refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/theirs", body), 422, "does not belong")
+        refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/theirs", body), 422, "must belong")
         refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/hidden", body), 404, "Not Found")
         refused(world.call(world.bob, "PUT", f"/access/{kind}/nobody-here/x", body), 404, "Not Found")
         refused(world.call(world.bob, "DELETE", f"/access/{kind}/{world.other}/theirs"), 404, "Not Found")
@@ -282,7 +282,8 @@ def test_visibility(world):
     said = ok(world.call(world.bob, "PUT", "/visibility", {"visibility": "public"}), 200).json()
     assert said["visibility"] == "public"
     ok(anybody.manifest(f"{world.org}/app", "v1"), 200)
-    refused(world.call(world.bob, "PUT", "/visibility", {"visibility": "private"}), 403, f"by an owner of {world.org}")
+    refused(world.call(world.bob, "PUT", "/visibility", {"visibility": "private"}), 403,
+            f"requires an owner of {world.org}")
     ok(world.call(world.ann, "PUT", "/visibility", {"visibility": "internal"}), 200)
     assert anybody.manifest(f"{world.org}/app", "v1").status_code == 401 and world.pulls(world.cid) == 200
     ok(world.call(world.bob, "PUT", "/visibility", {"visibility": "private"}), 200)
@@ -318,7 +319,7 @@ def test_rename(world):
     assert said.json()["name"] == "app/server" and said.history[0].status_code == 307
     body = refused(world.call(world.bob, "POST", "/rename", {"name": "app/server"}, package="lib"), 422, "Validation")
     assert body["errors"][0]["code"] == "already_exists"
-    refused(world.call(world.bob, "POST", "/rename", {"name": "app"}, package="lib"), 422, "leads to it")
+    refused(world.call(world.bob, "POST", "/rename", {"name": "app"}, package="lib"), 422, "as an alias")
     for wrong in ({}, {"name": ""}, {"name": "App"}, {"name": "a//b"}, {"name": "a" * 300}, {"name": 7},
                   {"name": "../x"}):
         refused(world.call(world.bob, "POST", "/rename", wrong, package="lib"), 422, "Validation Failed")
@@ -333,7 +334,7 @@ def test_transfer(world):
     """Whose it is no more does not see it any more; the old name leads there, and can be taken back."""
     world.team("web", None, world.bob)
     ok(world.call(world.ann, "PUT", "/access/teams/web", {"role": "read"}), 204)
-    for owner, status, words in ((world.other, 403, f"create packages of {world.other}"),
+    for owner, status, words in ((world.other, 403, f"create packages in {world.other}"),
                                  ("nobody-here", 422, "Validation"), (None, 422, "Validation"), (7, 422, "Validation")):
         refused(world.call(world.bob, "POST", "/transfer", {"new_owner": owner}), status, words)
     said = ok(world.call(world.ann, "POST", "/transfer", {"new_owner": world.other.upper()}), 200).json()
@@ -413,7 +414,7 @@ def test_nobody_raises_his_own_rights(world):
     world.enroll(world.cid.login)
     for role in ("read", "write"):
         ok(world.call(world.ann, "PUT", f"/access/users/{world.cid.login}", {"role": role}), 204)
-        tried(world.cid, world.cid.login, 403, "needs the role admin")
+        tried(world.cid, world.cid.login, 403, "need the admin role")
     ok(world.call(world.ann, "DELETE", f"/access/users/{world.cid.login}"), 204)
     tried(world.ann, world.ann.login, 404, "Package not found.", below=f"orgs/{world.other}")
     tried(world.ann, world.ann.login, 404, "Package not found.", below=f"users/{world.ann.login}")

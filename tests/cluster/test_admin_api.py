@@ -74,7 +74,7 @@ def test_organization_and_memberships(cluster, user):
     ok(rest(cluster, "DELETE", path, owner), 204)
     refused(rest(cluster, "GET", path, owner), 404, "Not Found")
     last = rest(cluster, "DELETE", f"orgs/acme-1/memberships/{user.login}", owner)
-    refused(last, 403, "without an owner")
+    refused(last, 403, "the last owner")
     refused(rest(cluster, "PUT", "orgs/acme-1/memberships/nobody-here", owner, json={}), 404, "Not Found")
 
 
@@ -135,7 +135,7 @@ def test_bodies_that_are_none(cluster):
         refused(rest(cluster, "POST", "admin/users", token, data=data.encode("latin-1")), 400, "Problems parsing JSON")
     refused(rest(cluster, "POST", "admin/users", token, data="<a/>", headers={"Content-Type": "text/xml"}), 415,
             "Unsupported Media Type")
-    refused(rest(cluster, "POST", "admin/users", token, data=b" " * (2 << 20)), 413, "at most")
+    refused(rest(cluster, "POST", "admin/users", token, data=b" " * (2 << 20)), 413, "must not exceed")
     refused(rest(cluster, "GET", "no/such/path", token), 404, "")
     assert "current_user_url" in ok(rest(cluster, "GET", "", token), 200).json()
 
@@ -254,8 +254,8 @@ def test_read_only_stops_every_change_and_no_pull(cluster, user, switches):
         for method, path in [*changing_routes(name), ("PATCH", place), ("PUT", place), ("DELETE", place)]:
             callers = (cluster.anonymous(gateway), user.registry(gateway)) if path.startswith("/v2") else ()
             for registry in callers:
-                refused_by_mode(registry.call(method, path, data=b"x"), 'is read-only: it can be pulled from and not '
-                                'changed: moving "disks"')
+                refused_by_mode(registry.call(method, path, data=b"x"), 'is read-only: pulls are allowed, but changes '
+                                'are rejected: moving "disks"')
             if not callers:
                 refused_by_mode(requests.request(method, cluster.url(gateway) + path, timeout=120, json={},
                                                  headers={"Authorization": f"token {token}"}), 'moving "disks"')

@@ -63,7 +63,7 @@ def test_every_program_rejects_bad_options(cluster):
     for program in programs.glob("packhouse-*"):
         check_syntax([program], "")
         assert_refused("unknown setting bogus", program, "--version", "--bogus")
-        assert_refused("--config: it needs a file", program, "--config", "-b")
+        assert_refused("--config: a file name is required", program, "--config", "-b")
         assert_refused("--dump: unexpected argument", program, "--", "--dump")
         assert "gateway.port = 5000" in run(program, "--dump", "--")
 
@@ -85,7 +85,7 @@ def test_every_program_rejects_bad_options(cluster):
     (["sync", "--file", "--dry-run"], "--file needs a value"),
     (["check", "--json=yes"], "--json takes no value"),
     (["check", "--", "--json"], "unexpected argument --json"),
-    (["check", "--gateway.prot", "1"], "do you mean gateway.port"),
+    (["check", "--gateway.prot", "1"], "did you mean gateway.port"),
 ])
 def test_usage_errors(cluster, tmp_path, words, message):
     assert_refused(message, PACKHOUSE, "--dir", cluster.dir, *words, cwd=tmp_path)

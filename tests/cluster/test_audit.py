@@ -117,8 +117,8 @@ def test_it_is_searched(log, phrase, wanted):
 @pytest.mark.parametrize("params, word", [
     ({"phrase": "hashed_token:x"}, "SHA-256"), ({"phrase": "token_last_eight:x"}, "last eight"),
     ({"phrase": "ada"}, "qualifier"), ({"phrase": "country:de"}, "country"), ({"phrase": "created:x"}, "time"),
-    ({"phrase": "x" * 2000}, "at most"), ({"after": "x"}, "after"), ({"before": "-1"}, "before"),
-    ({"after": "9" * 30}, "after"), ({"after": "1", "before": "1"}, "both"), ({"per_page": "0"}, "per_page"),
+    ({"phrase": "x" * 2000}, "must not exceed"), ({"after": "x"}, "after"), ({"before": "-1"}, "before"),
+    ({"after": "9" * 30}, "after"), ({"after": "1", "before": "1"}, "combined"), ({"per_page": "0"}, "per_page"),
     ({"per_page": "many"}, "per_page"), ({"order": "up"}, "order"), ({"include": "all,git"}, "include")])
 def test_what_is_no_question_is_refused(log, params, word):
     answer = log.ask(f"orgs/{log.org}/audit-log", params=params)

@@ -94,10 +94,11 @@ def test_two_killed(cluster, user):
     assert not registry.has_blob(f"{user.login}/half", digest_of(data))
 
     # a load balancer goes on with what can be pulled, as long as there is something
-    wait_for("it is not said what is missing", lambda: "reads only: 1 storage nodes up" in readiness(cluster).text)
+    wait_for("it is not said what is missing",
+             lambda: "reads only: 1 storage daemons are reachable" in readiness(cluster).text)
     assert readiness(cluster).status_code == 200
     cluster.kill("storage-2")
-    wait_for("it is not said that none is left", lambda: ": 0 storage nodes up" in readiness(cluster).text)
+    wait_for("it is not said that none is left", lambda: ": 0 storage daemons are reachable" in readiness(cluster).text)
     assert readiness(cluster).status_code == 200  # a client hears 503 and when to come back, not a closed port
     assert user.registry().call("GET", f"/v2/{name}/blobs/{digest_of(layers[0])}").status_code == 503
 

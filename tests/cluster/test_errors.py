@@ -300,14 +300,14 @@ def test_manifests_that_are_none(owner):
     name, registry = f"{owner.login}/image", owner.registry()
     good = owner.manifest
     for data, media, words in (
-            (b"", MANIFEST, "cannot be read"),
+            (b"", MANIFEST, "cannot parse"),
             (good, INDEX, "Content-Type"),
             (good.replace(b'"layers"', b'"manifests": [], "layers"'), MANIFEST, "manifests"),
             (b'{"schemaVersion":1}', "application/vnd.docker.distribution.manifest.v1+json", "schema version 1")):
         assert words in error_of(registry.put_manifest(name, "bad", data, media), 400, "MANIFEST_INVALID")
     error_of(registry.put_manifest(name, NOWHERE, good), 400, "DIGEST_INVALID")
     error_of(registry.put_manifest(name, "-bad", good), 400, "TAG_INVALID")
-    for data, limit in ((b" " * (5 << 20), str(4 << 20)), (b'{"a":' * 33 + b"1" + b"}" * 33, "at most 32")):
+    for data, limit in ((b" " * (5 << 20), str(4 << 20)), (b'{"a":' * 33 + b"1" + b"}" * 33, "more than 32")):
         assert limit in error_of(registry.put_manifest(name, "big", data), 413, "SIZE_INVALID")
     assert registry.tags(name) == ["v1"]
 
@@ -350,7 +350,7 @@ def test_a_push_without_an_owner_is_told_the_name(cluster, owner):
                                        ("PUT", "manifests/v1", 403, "DENIED"),
                                        ("GET", "manifests/v1", 400, "NAME_INVALID")):
         said = error_of(registry.call(method, f"/v2/alpine/{path}"), status, code)
-        assert said == f"images are called OWNER/NAME here: use {host}/{owner.login}/alpine"
+        assert said == f"image names must have the form OWNER/NAME: use {host}/{owner.login}/alpine"
     said = error_of(cluster.anonymous().call("GET", "/v2/alpine/manifests/v1"), 400, "NAME_INVALID")
     assert f"{host}/OWNER/alpine" in said
 
@@ -359,7 +359,7 @@ def test_a_push_to_nobody(owner):
     registry, name = owner.registry(), "nobody-of-that-name/app"
     assert registry.call("HEAD", f"/v2/{name}/blobs/{NOWHERE}").status_code == 404
     said = error_of(registry.call("POST", f"/v2/{name}/blobs/uploads/"), 403, "DENIED")
-    assert "there is no user and no organization nobody-of-that-name here" in said
+    assert "no user or organization named nobody-of-that-name exists" in said
 
 
 def test_the_status_line_says_why(cluster, owner):

@@ -29,11 +29,11 @@ def test_people(world):
     assert about(world, world.bob)["explanation"] == "admin: granted directly"
     assert about(world, world.cid)["explanation"] == f"none: not a member of {world.org}, the package is private"
     world.enroll(world.cid.login)
-    assert about(world, world.cid)["explanation"] == "none: nothing was granted, the package is private"
+    assert about(world, world.cid)["explanation"] == "none: no role was granted, and the package is private"
     top, below = world.team("web"), world.team("front", None, world.cid)
     world.cluster.query("INSERT INTO team_path VALUES (%s, %s, 1) RETURNING 1", below, top)
     ok(world.call(world.ann, "PUT", "/access/teams/web", {"role": "read"}), 204)
-    assert about(world, world.cid)["explanation"] == f"read: team web of {world.org}, above the team front"
+    assert about(world, world.cid)["explanation"] == f"read: team web of {world.org}, a parent of the team front"
     ok(world.call(world.ann, "PUT", "/access/teams/front", {"role": "write"}), 204)
     said = about(world, world.cid)
     assert said["explanation"] == f"write: team front of {world.org}" and said["role"] == "write"
@@ -51,7 +51,8 @@ def test_what_does_not_count(world):
     stranger = world.cluster.new_user()
     assert told(world, stranger)["explanation"] == "read: the package is public"
     ok(world.call(world.ann, "PUT", "/visibility", {"visibility": "internal"}), 200)
-    assert told(world, stranger)["explanation"] == "read: the package is internal, for every account"
+    assert told(world, stranger)["explanation"] == (
+        "read: the package is internal, so every signed-in account can read it")
     said = about(world, world.cid)
     assert said["role"] == "read" and world.pushes(world.cid) == 403
     assert said["reasons"][0] == {"role": "write", "effective": False, "text": (
@@ -67,12 +68,12 @@ def test_through_the_repository(world):
     ok(world.call(world.ann, "PUT", "/repository", {"repository": f"{world.org}/site"}), 200)
     ok(world.call(world.ann, "PUT", "/access/inherit", {"inherit": True}), 200)
     where = f"repository {world.org}/site"
-    assert about(world, world.bob)["explanation"] == f"write: through {where}, with the role maintain there"
+    assert about(world, world.bob)["explanation"] == f"write: through {where}, with the maintain role on it"
     assert about(world, world.cid)["explanation"] == (
-        f"read: member of {world.org}, whose members have the role read on {where}")
+        f"read: member of {world.org}, whose members have the read role on {where}")
     world.cluster.query("INSERT INTO repository_team VALUES (%s, %s, 5) RETURNING 1", site, team)
     assert about(world, world.cid)["explanation"] == (
-        f"admin: team web of {world.org}, through {where}, with the role admin there")
+        f"admin: team web of {world.org}, through {where}, with the admin role on it")
     world.cluster.query("UPDATE account SET base_role = 0 WHERE login = %s RETURNING 1", world.org)
     world.cluster.query("DELETE FROM repository_team WHERE team_id = %s RETURNING 1", team)
     assert about(world, world.cid)["explanation"] == (
@@ -96,7 +97,7 @@ def test_who_may_ask(world):
     world.enroll(world.cid.login)
     ok(world.call(world.ann, "PUT", f"/access/users/{world.cid.login}", {"role": "write"}), 204)
     assert told(world, world.cid, f"?user={world.cid.login.upper()}")["explanation"] == "write: granted directly"
-    refused(world.call(world.cid, "GET", f"/access/explain?user={world.bob.login}"), 403, "needs the role admin")
+    refused(world.call(world.cid, "GET", f"/access/explain?user={world.bob.login}"), 403, "requires the admin role")
     assert told(world, world.bob, f"?user={world.cid.login}")["role"] == "write"
     weak = world.cluster.new_token(world.bob.login, ["read:packages"])
     refused(world.call(weak, "GET", f"/access/explain?user={world.cid.login}"), 403, "write:packages")
@@ -125,7 +126,7 @@ def test_tokens(world):
     said, may = actions(world, world.bob, weak)
     assert said["token"]["scopes"] == "read:packages" and said["token"]["state"] == "active"
     assert said["role"] == "admin" and said["account"]["explanation"] == "admin: granted directly"
-    assert may["pull"] == (True, "by the role admin")
+    assert may["pull"] == (True, "allowed by the admin role")
     assert may["push"] == (False, "the token does not have the scope write:packages")
     assert world.cluster.query("SELECT last_used_at FROM token WHERE id = %s", weak) == [(None,)]
     _text, limited = token_of(world, world.bob, "write:packages", limited=True)
@@ -137,7 +138,7 @@ def test_tokens(world):
     assert said["token"]["state"] == "revoked" and may["pull"] == (False, "the token was revoked")
     world.cluster.query("UPDATE account SET sso_required = true WHERE login = %s RETURNING 1", world.org)
     said, may = actions(world, world.cluster.env["PACKHOUSE_ADMIN_TOKEN"], weak)
-    assert may["pull"] == (False, f"the token is not authorized for the single sign-on of {world.org}")
+    assert may["pull"] == (False, f"the token is not authorized for single sign-on to {world.org}")
 
 
 def test_tokens_of_workflows(world):
@@ -145,11 +146,11 @@ def test_tokens_of_workflows(world):
     _text, token = token_of(world, world.cid, "write:packages", kind=3, repository_id=site)
     said, may = actions(world, world.ann, token)
     assert said["token"]["repository"] == f"{world.org}/site" and "account" not in said
-    assert may["push"] == (False, "this needs the role write, and it has the role none")
+    assert may["push"] == (False, "this action requires the write role, but the token's role is none")
     ok(world.call(world.ann, "PUT", f"/access/actions/{world.org}/site", {"role": "admin"}), 204)
     said, may = actions(world, world.ann, token)
-    assert may["push"] == (True, "by the role admin")
-    assert may["settings"] == (False, "tokens that act for a repository change no settings")
+    assert may["push"] == (True, "allowed by the admin role")
+    assert may["settings"] == (False, "repository tokens cannot change package settings")
 
 
 def test_whose_tokens(world):

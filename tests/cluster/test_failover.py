@@ -79,7 +79,7 @@ class Standby:
 def assert_refused(answer):
     assert answer.status_code == 503, answer.text
     assert answer.json()["errors"][0]["code"] == "UNAVAILABLE" and answer.headers["Retry-After"] == "5"
-    assert "until an operator has adopted it" in answer.json()["errors"][0]["message"]
+    assert "until an operator runs `packhouse-metadb adopt`" in answer.json()["errors"][0]["message"]
 
 
 def forget_without_asking(cluster, manifest):

@@ -46,9 +46,9 @@ def test_a_fixed_tag_stays(owner, org):
     denied(registry.call("DELETE", f"/v2/{name}/manifests/1.0"), "1.0")
     denied(registry.call("DELETE", f"/v2/{name}/manifests/{digest_of(first)}"), "1.0")
     version = owner.get(f"{path}/tags/1.0")["version_id"]
-    refused(owner.ask("PUT", f"{path}/tags/1.0", {"digest": digest_of(second)}), 403, "the tag 1.0 is fixed")
+    refused(owner.ask("PUT", f"{path}/tags/1.0", {"digest": digest_of(second)}), 403, "the tag 1.0 is immutable")
     for more in ("/tags/1.0", f"/versions/{version}", ""):
-        refused(owner.ask("DELETE", path + more), 403, "the tag 1.0 is fixed by the rule ?.* of")
+        refused(owner.ask("DELETE", path + more), 403, "the tag 1.0 is immutable under the rule ?.* of")
     for dry in (True, False):
         wanted = {"kinds": ["image"], "force": True, "dry_run": dry}
         said = ok(owner.ask("POST", f"{path}/versions/delete", wanted), 200).json()
@@ -66,7 +66,7 @@ def test_who_sets_rules(cluster, owner, org):
     member.registry().push_image(f"{org}/own", "x", [b"own"])
     path = f"orgs/{org}/packages/container/own"
     ok(member.ask("PUT", f"{path}/retention", {"fixed_tags": ["x"]}), 200)
-    refused(owner.ask("DELETE", f"{path}/tags/x"), 403, "Admins of the package can change the rule")
+    refused(owner.ask("DELETE", f"{path}/tags/x"), 403, "A package admin can change the rule")
     for wrong in (["a b"], [""], [7], ["*" * 9]):
         invalid(member.ask("PUT", f"{path}/retention", {"fixed_tags": wrong}), "fixed_tags", "invalid")
     refused(member.ask("PUT", f"{path}/retention", {"fixed_tags": [], "fixed_tag": ["x"]}), 422)

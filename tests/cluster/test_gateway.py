@@ -21,7 +21,7 @@ from harness.run import run, wait_for
 pytestmark = pytest.mark.asan
 
 PING = b"GET /v2/ HTTP/1.1\r\nHost: localhost\r\n\r\n"
-WAITS = "waits for the client to send bytes"
+WAITS = "waits for the client to send data"
 FEW = 900  # connections of one address; the slow clients of one test are 800
 RUNNING = 50  # requests at a worker
 SECONDS = float(os.environ.get("PACKHOUSE_TEST_SECONDS", "5"))
@@ -152,7 +152,7 @@ def test_no_pull_is_lost_to_a_count_when_the_gateway_stops(cluster, user):
         "SELECT coalesce(sum(d.downloads), 0)::bigint FROM package p, LATERAL ("
         "SELECT downloads FROM download WHERE package_id = p.id UNION ALL "
         "SELECT downloads FROM download_package WHERE package_id = p.id) d WHERE p.name = 'counted'")
-    told = re.findall(r'msg="pulls are not counted" pulls=(\d+)', cluster.log("gateway-1")[old_log:])
+    told = re.findall(r'msg="dropping download counts" pulls=(\d+)', cluster.log("gateway-1")[old_log:])
     assert counted <= len(answered) <= counted + sum(map(int, told))
 
 
@@ -350,10 +350,10 @@ def test_requests_over_the_limit_are_told_at_once(cluster, user):
         connection.close()
     told = [answer for answer in answers if answer.startswith(b"HTTP/1.1 503 ")]
     assert RUNNING <= len(told) <= 2 * RUNNING
-    assert all(b"too many requests at once" in answer and b"\r\nRetry-After: 5\r\n" in answer for answer in told)
+    assert all(b"too many concurrent requests" in answer and b"\r\nRetry-After: 5\r\n" in answer for answer in told)
     assert sum(answer.startswith(b"HTTP/1.1 200 ") for answer in answers) == 3 * RUNNING - len(told)
     wait_for("requests still run", lambda: cluster.metrics()[running] == 0)
-    assert cluster.log("gateway-1").count('msg="too many requests at once"') in (1, 2)
+    assert cluster.log("gateway-1").count('msg="too many concurrent requests"') in (1, 2)
 
 
 def test_drips_do_not_stop_a_push(cluster, user):

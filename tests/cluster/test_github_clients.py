@@ -281,7 +281,7 @@ def test_who_am_i(cluster, owner):
                                       "__typename": "User", "createdAt": me["created_at"]}
     for query, words in (("{viewer{repositories}}", "'repositories' doesn't exist on type 'User'"),
                          ("{organization{login}}", "'organization' doesn't exist"), ("{viewer{login}", "Parse error"),
-                         ("mutation{viewer{login}}", "no mutation"), (7, "must be a string"),
+                         ("mutation{viewer{login}}", "not mutation"), (7, "must be a string"),
                          ("{viewer{login " + "#" * 20000 + "\n}}", "16 KiB")):
         [mistake] = graphql(cluster, owner.token, {"query": query})["errors"]
         assert words in mistake["message"], (query, mistake)

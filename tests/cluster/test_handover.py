@@ -79,7 +79,7 @@ def test_a_successor_that_never_gets_ready_changes_nothing(cluster):
     assert cluster.is_ready(NAME) and all(is_served(cluster) for _ in range(50))
     successor.kill()
     successor.wait()
-    await_words(cluster, "the successor is gone before it was ready", since)
+    await_words(cluster, "the new gateway exited before it was ready", since)
     assert cluster.pid(NAME) == before and cluster.is_ready(NAME) and all(is_served(cluster) for _ in range(50))
 
 
@@ -89,7 +89,7 @@ def test_the_later_of_two_successors_takes_over(cluster):
     await_words(cluster, "getting ready to take over", since)
     before = replace(cluster)
     assert first.wait(timeout=120) == 1
-    assert "a gateway that was started later takes over" in cluster.log(NAME)[since:]
+    assert "a more recently started gateway is taking over" in cluster.log(NAME)[since:]
     wait_for("the predecessor does not end", lambda: not is_alive(before))
     assert is_served(cluster)
 
@@ -127,4 +127,4 @@ def test_sockets_go_to_the_same_user_only(cluster):
             assert stranger.recv(100) == b""
         except (BrokenPipeError, ConnectionResetError):
             pass
-    await_words(cluster, "for processes of the same user", since)
+    await_words(cluster, "runs as a different user", since)

@@ -42,7 +42,7 @@ def test_email_match_signs_in_only_after_the_account_confirms(cluster, providers
     provider, user, browser = providers(CREATES, links="email"), cluster.new_user(), Browser(cluster)
     identity = claim_address_of(user, provider)
     answer = browser.sign_in(provider, "?return_to=/acme")
-    told(answer, 403, f"ask a site admin to link it: issuer {provider.url}, subject 77")
+    told(answer, 403, f"ask a site administrator to link it: issuer {provider.url}, subject 77")
     assert answer.headers["Refresh"] == f"0; url={browser.base}/login/link?return_to=/acme"
     assert user.login not in answer.text and identities(cluster, user, provider) == []
     assert ok(browser.call("GET", REQUEST), 200).json() == {
@@ -80,7 +80,7 @@ def test_confirmation_needs_both_proofs_in_one_browser(cluster, providers):
     refused(with_token, 403, "")
     # Neither the confirmation page nor the provider's response can be forwarded.
     refused(victims.call("GET", REQUEST), 404, "no such identity request")
-    told(victims.land(*attackers.begin(provider)), 400, "not begun in this browser")
+    told(victims.land(*attackers.begin(provider)), 400, "not started in this browser")
     own = claim_address_of(victim, provider, "victim")
     told(victims.sign_in(provider), 403, "must confirm")
     refused(victims.call("POST", REQUEST, forged), 404, "no such identity request")

@@ -32,9 +32,9 @@ def test_who_was_imported_is_known_by_a_verified_address(cluster, providers):  #
     said = {"sub": f"new {known.login}", "preferred_username": known.login, "email": f"{known.login}@Example.org"}
     for verified in (None, False, "no"):
         provider.person = {**said, "email_verified": verified}
-        told(browser.sign_in(provider), 403, f"the login {known.login} is taken")
+        told(browser.sign_in(provider), 403, f"the username {known.login} is already taken")
     provider.person = {**said, "email_verified": True}
-    linked(arrive(browser, provider), known.login, f"it has the address that you have there: {said['email']}")
+    linked(arrive(browser, provider), known.login, f"because the email address matches: {said['email']}")
     assert whoami(browser) == known.login
     assert browser.sign_in(provider).status_code == 303  # he is told once
     [(by,)] = cluster.query("SELECT detail->>'by' FROM audit WHERE action = 'user.identity_add' AND"
@@ -69,7 +69,7 @@ def test_site_admins_are_linked_by_hand(cluster, providers):  # noqa: F811
     admin = cluster.new_user()
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
     provider.person = {"sub": "x", "preferred_username": admin.login}
-    told(Browser(cluster).sign_in(provider), 403, "is a site admin's")
+    told(Browser(cluster).sign_in(provider), 403, "belongs to a site administrator")
     link(cluster, admin.login, provider, admin.login)
     assert Browser(cluster).sign_in(provider).status_code == 303
 
@@ -80,7 +80,7 @@ def test_an_issuer_that_is_trusted_with_logins(cluster, providers):  # noqa: F81
     provider.person = {"sub": "x", "preferred_username": f"{known.login}@evil.example"}
     told(Browser(cluster).sign_in(provider), 403, "no account is linked")
     provider.person = {"sub": "x", "preferred_username": known.login.replace("-", ".").upper()}
-    linked(arrive(Browser(cluster), provider), known.login, "it has the login that you have there")
+    linked(arrive(Browser(cluster), provider), known.login, "because the username matches")
     suspended = cluster.new_user()
     ok(cluster.admin("PUT", f"users/{suspended.login}/suspended"), 204)
     provider.person = {"sub": "x", "preferred_username": suspended.login}
@@ -100,7 +100,7 @@ def test_dots_and_underscores_are_hyphens_here(cluster, provider):  # noqa: F811
     assert browser.sign_in(provider).status_code == 303 and whoami(browser) == login
     # Somebody else whose name comes to the same gets nothing, and both are named.
     provider.person = {**provider.person, "sub": "another one", "preferred_username": f"{first}_{last}"}
-    told(Browser(cluster).sign_in(provider), 403, f"{first}_{last} would be {login} here, and the login {login} is")
+    told(Browser(cluster).sign_in(provider), 403, f"{first}_{last} maps to the username {login}, and {login} is")
     names = {one["subject"]: one["issuer"] for one in
              ok(cluster.admin("GET", f"admin/users/{login}/identities"), 200).json()}
     assert names == {f"subject of {login}": provider.url, f"{first}.{last}@corp.example": None}

@@ -77,7 +77,7 @@ def test_blob(user, shape):
         answer = registry.finish_upload(place, data, digest_of(data))
     else:
         answer = registry.call("POST", f"/v2/{name}/blobs/uploads/?digest={digest_of(data)}", data=data)
-    too_large(answer, f"{9 * MIB} bytes here (gateway.blob_max)")
+    too_large(answer, f"{9 * MIB} bytes (gateway.blob_max)")
     if shape != "whole":
         gone(registry, place)
     most = data[:-1]
@@ -91,7 +91,7 @@ def test_chunks(user, last):
     for _ in range(5):
         place = ok(registry.call("PATCH", place, data=b"crumb"), 202).headers["Location"]
     if last == "PATCH":
-        too_large(registry.call("PATCH", place, data=b"crumb"), "at most 5 chunks")
+        too_large(registry.call("PATCH", place, data=b"crumb"), "not exceed 5 chunks")
     else:
         too_large(registry.finish_upload(place, b"crumb", digest_of(b"crumb" * 6)), "5 chunks")
     gone(registry, place)
@@ -108,7 +108,7 @@ def test_manifest(user):
 
 def test_nesting(user):
     answer = user.registry().put_manifest(f"{user.login}/deep", "v1", b'{"a":' * 32 + b"{}" + b"}" * 32)
-    refused(answer, 413, "SIZE_INVALID", "at most 32")
+    refused(answer, 413, "SIZE_INVALID", "more than 32")
 
 
 def stalls(user, place, data, sent):
@@ -126,7 +126,7 @@ def test_no_progress(user, impatient):
     answer = stalls(user, place, data, 5 * MIB + 77).answer()
     assert time.monotonic() - began > 2.9
     assert answer.status == 408 and f"byte {5 * MIB + 77}".encode() in answer.body
-    assert b"no byte came for 3 s" in answer.body and answer.headers["Range"] == f"0-{5 * MIB + 76}"
+    assert b"no data received for 3 s" in answer.body and answer.headers["Range"] == f"0-{5 * MIB + 76}"
     stands = range_of(ok(registry.call("GET", place), 204))
     assert stands == 5 * MIB + 77
     ok(registry.finish_upload(place, data[stands:], digest_of(data)), 201)
@@ -148,7 +148,7 @@ def test_too_long(user, impatient):
         time.sleep(0.02)
     answer = slow.answer()
     assert time.monotonic() - began > 3.9
-    assert answer.status == 408 and b"may take 4 s here (gateway.upload_timeout)" in answer.body
+    assert answer.status == 408 and b"longer than 4 s (gateway.upload_timeout)" in answer.body
     stands = range_of(ok(registry.call("GET", place), 204))
     assert MIB <= stands <= sent and answer.headers["Range"] == f"0-{stands - 1}"
     ok(registry.finish_upload(place, data[stands:], digest_of(data)), 201)
@@ -192,7 +192,7 @@ def test_account(cluster, user):
     assert "RateLimit-Limit" in ok(ask(), 200).headers
     allowed, answer = until_refused(ask)
     assert allowed >= CALLER - 3
-    refused(answer, 429, "TOOMANYREQUESTS", f"an account may make {CALLER} a minute")
+    refused(answer, 429, "TOOMANYREQUESTS", f"an account is {CALLER} per minute")
     headers = answer.headers
     assert (headers["RateLimit-Limit"], headers["RateLimit-Remaining"]) == (str(CALLER), "0")
     assert headers["RateLimit-Policy"] == f"{CALLER};w=60" and int(headers["RateLimit-Reset"]) == 60
@@ -214,7 +214,7 @@ def test_account(cluster, user):
     ok(cluster.new_user().registry().call("GET", "/v2/"), 200)
     wait_for("it may never ask again", lambda: ask().status_code == 200)
     assert cluster.metrics()['packhouse_gateway_rate_refusals_total{by="caller"}'] >= 4
-    assert 'msg="too many requests a minute"' in cluster.log("gateway-1")
+    assert 'msg="rate limit exceeded"' in cluster.log("gateway-1")
 
 
 class Source:
@@ -237,7 +237,7 @@ class Source:
     def exhaust(self):
         allowed, answer = until_refused(self.ask)
         assert allowed >= ADDRESS - 1 and '"code":"TOOMANYREQUESTS"' in answer.text, answer.text
-        assert f"an address may make {ADDRESS} a minute" in answer.text
+        assert f"one address is {ADDRESS} per minute" in answer.text
 
     def is_refused(self, *question):
         """It is, unless tokens have come meanwhile: then once they are used."""

@@ -88,7 +88,7 @@ def test_who_pushes_what_some_cannot_pull_is_warned(shelf):
             (shelf.image(layers=[short]), f"layers[0].size is 5, but {there}"),
             (shelf.image(layers=[descriptor(shelf.layer, LAYER), unsized]), f"layers[1].size is 0, but {there}"),
             (shelf.image(layers=[untyped]), "layers[0].mediaType is missing"),
-            (shelf.image(layers=[descriptor(shelf.layer, "tar")]), "layers[0].mediaType is missing or no media type"),
+            (shelf.image(layers=[descriptor(shelf.layer, "tar")]), "layers[0].mediaType is missing or invalid"),
             (shelf.image(config={**descriptor(shelf.config, CONFIG), "size": 1}), "config.size is 1, but")):
         warning = ok(shelf.put("odd", data), 201).headers["Warning"]
         assert warning.startswith('299 - "' + said) and warning.endswith('"'), warning
@@ -121,7 +121,7 @@ def test_a_member_of_the_wrong_kind_is_named(shelf):
     data = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [
         child, child, {**child, "platform": {"os": "linux", "architecture": "arm", "variant": 7}}]}).encode()
     message = refused(shelf.put("v2", data, INDEX), 400, "MANIFEST_INVALID")["message"]
-    assert message == 'manifests[2].platform.variant is a number, and must be a text, as "v8"'
+    assert message == 'manifests[2].platform.variant is a number, but must be a string such as "v8"'
 
 
 def test_a_manifest_without_type_is_what_its_members_make_it(shelf):

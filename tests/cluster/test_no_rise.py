@@ -71,8 +71,8 @@ class World:
         who = who or self.bob
         digest = self.push(who, package)
         path = f"orgs/{self.org}/packages/container/{package}"
-        refused(who.ask("GET", f"{path}/access"), 403, "needs the role admin")
-        refused(who.ask("PUT", f"{path}/visibility", {"visibility": "public"}), 403, "needs the role admin")
+        refused(who.ask("GET", f"{path}/access"), 403, "need the admin role")
+        refused(who.ask("PUT", f"{path}/visibility", {"visibility": "public"}), 403, "need the admin role")
         assert who.registry().call("DELETE", f"/v2/{self.org}/{package}/manifests/{digest}").status_code == 403
 
     def actions(self):
@@ -101,8 +101,8 @@ def test_a_label_gives_a_workflow_what_its_pusher_has(world):
     world.is_writer()
     workflow = Person.__new__(Person)
     workflow.cluster, workflow.token = world.cluster, world.workflow_token()
-    refused(workflow.ask("PUT", f"{world.app}/visibility", {"visibility": "public"}), 403, "needs the role admin")
-    refused(workflow.ask("PUT", f"{world.app}/access/actions/{world.org}/bobs", {"role": "admin"}), 403, "role admin")
+    refused(workflow.ask("PUT", f"{world.app}/visibility", {"visibility": "public"}), 403, "need the admin role")
+    refused(workflow.ask("PUT", f"{world.app}/access/actions/{world.org}/bobs", {"role": "admin"}), 403, "admin role")
 
 
 def test_a_tag_gives_no_more_than_a_push(world):
@@ -111,7 +111,7 @@ def test_a_tag_gives_no_more_than_a_push(world):
     tags = f"{world.app}/tags"
     world.do(world.ann, "PUT", f"{tags}/v2", {"digest": digest})
     assert world.do(world.ann, "GET", f"{world.app}/access")["repository"] is None and world.actions() == {}
-    refused(world.bob.ask("DELETE", f"{tags}/v2"), 403, "needs the role admin")
+    refused(world.bob.ask("DELETE", f"{tags}/v2"), 403, "need the admin role")
     world.do(world.bob, "PUT", f"{tags}/v2", {"digest": digest})
     assert world.do(world.ann, "GET", f"{world.app}/access")["inherits"] is False
     assert world.actions() == {"bobs": "write"}
@@ -172,7 +172,7 @@ def test_a_label_changes_no_link(world):
     world.do(world.ann, "PUT", f"{world.app}/access/inherit", {"inherit": True})
     world.push(world.bob, "app", "v2", world.source("bobs"))
     world.is_writer()
-    refused(world.bob.ask("PUT", f"{world.app}/repository", {"owner": world.org, "repo": "bobs"}), 403, "role admin")
+    refused(world.bob.ask("PUT", f"{world.app}/repository", {"owner": world.org, "repo": "bobs"}), 403, "admin role")
     himself = f"repos/{world.org}/site/collaborators/{world.bob.login}"
     refused(world.bob.ask("PUT", himself, {"permission": "admin"}), 403)
     refused(world.bob.ask("POST", f"repos/{world.org}/site/workflow-tokens", {}), 403, "admin")
@@ -205,7 +205,7 @@ def test_names_that_lead_to_it(world):
     for name in ("tool", "app"):
         world.bob.registry().push_image(f"{world.bob.login}/{name}", "v1", [b"his"])
         answer = world.bob.ask("POST", f"user/packages/container/{name}/transfer", {"new_owner": world.org})
-        refused(answer, 422, "Validation Failed" if name == "tool" else "leads to it")
+        refused(answer, 422, "Validation Failed" if name == "tool" else "as an alias")
     world.bob.registry().push_image(f"{world.org}/his", "v1", [b"his"])
     mine = f"orgs/{world.org}/packages/container/his"
     for name in ("tool", "app"):

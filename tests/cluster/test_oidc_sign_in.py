@@ -121,7 +121,7 @@ def test_nothing_but_the_subject_leads_to_an_account(cluster, providers):
     # Nor when accounts are made: the login is his.
     ok(cluster.admin("PUT", provider.path + "/sign-in", {
         "client_id": provider.client_id, "creates": {"match": {"sub": "*"}, "login": "{preferred_username}"}}), 200)
-    told(browser.sign_in(provider), 403, f"the login {known.login} is taken")
+    told(browser.sign_in(provider), 403, f"the username {known.login} is already taken")
     made = link(cluster, known.login, provider, provider.person["sub"])
     assert browser.sign_in(provider).status_code == 303 and whoami(browser) == known.login
     again = refused(cluster.admin("POST", f"admin/users/{cluster.new_user().login}/identities", {
@@ -130,7 +130,7 @@ def test_nothing_but_the_subject_leads_to_an_account(cluster, providers):
     # With the link end the sessions that it opened.
     ok(cluster.admin("DELETE", f"admin/users/{known.login}/identities/{made['id']}"), 204)
     refused(browser.call("GET", "user"), 401, "")
-    told(browser.sign_in(provider), 403, "is taken")
+    told(browser.sign_in(provider), 403, "is already taken")
     refused(cluster.admin("DELETE", f"admin/users/{known.login}/identities/{made['id']}"), 404, "Not Found")
 
 
@@ -144,11 +144,11 @@ def test_a_link_is_of_one_issuer(cluster, providers):
 
 
 @pytest.mark.parametrize("claims, words", [
-    ({"preferred_username": "Login"}, "the login login is reserved"), ({"preferred_username": "a--b"}, "none here"),
-    ({"preferred_username": "../x"}, "none here"), ({"preferred_username": "x" * 40}, "none here"),
-    ({"preferred_username": None}, "of what an account's login is made"), ({"groups": ["other"]}, "no account is"),
-    ({"groups": None}, "no account is linked"), ({"preferred_username": ["x"]}, "of what an account's login is made"),
-    ({"sub": "x" * 256}, "its subject is missing")])
+    ({"preferred_username": "Login"}, "the username login is reserved"), ({"preferred_username": "a--b"}, "is invalid"),
+    ({"preferred_username": "../x"}, "is invalid"), ({"preferred_username": "x" * 40}, "is invalid"),
+    ({"preferred_username": None}, "needed to build your username"), ({"groups": ["other"]}, "no account is"),
+    ({"groups": None}, "no account is linked"), ({"preferred_username": ["x"]}, "needed to build your username"),
+    ({"sub": "x" * 256}, "has no subject")])
 def test_accounts_that_are_not_made(cluster, provider, claims, words):
     newcomer(cluster, provider, **claims)
     told(Browser(cluster).sign_in(provider), 403, words)
@@ -176,13 +176,13 @@ def test_accounts_that_may_not(cluster, provider):
     place, answer = browser.begin(provider)
     ok(cluster.admin("PATCH", provider.path, {"enabled": False}), 200)
     refused(browser.call("GET", "user"), 401, "")
-    told(browser.land(place, answer), 404, "nobody signs in")
-    told(browser.get(f"/login/oidc/{provider.id}"), 404, "nobody signs in")
+    told(browser.land(place, answer), 404, "not enabled for this issuer")
+    told(browser.get(f"/login/oidc/{provider.id}"), 404, "not enabled for this issuer")
     ok(cluster.admin("PATCH", provider.path, {"enabled": True}), 200)
     assert browser.sign_in(provider).status_code == 303
     ok(cluster.admin("DELETE", provider.path + "/sign-in"), 204)
     refused(browser.call("GET", "user"), 401, "")
-    told(browser.get(f"/login/oidc/{provider.id}"), 404, "nobody signs in")
+    told(browser.get(f"/login/oidc/{provider.id}"), 404, "not enabled for this issuer")
     # Whoever is gone is somebody new.
     ok(cluster.admin("PUT", provider.path + "/sign-in", {
         "client_id": provider.client_id, "client_secret": provider.client_secret, "creates": CREATES}), 200)
@@ -198,22 +198,22 @@ def test_a_state_is_good_for_once_and_one_browser(cluster, provider):
     newcomer(cluster, provider)
     browser, other = Browser(cluster), Browser(cluster)
     place, answer = browser.begin(provider)
-    told(other.land(place, answer), 400, "not begun in this browser")
+    told(other.land(place, answer), 400, "not started in this browser")
     other.begin(provider)  # he has a key of his own
-    told(other.land(place, answer), 400, "not begun in this browser")
+    told(other.land(place, answer), 400, "not started in this browser")
     for bent in ({"state": answer["state"][:-1] + ("A" if answer["state"][-1] != "A" else "B")}, {"state": ""},
                  {"state": "x" * 2000}, {"state": answer["state"].replace(".", "_")}):
-        told(browser.land(place, {**answer, **bent}), 400, "not begun in this browser")
-    told(browser.get(f"{place}?code=x"), 400, "not begun in this browser")
-    told(browser.get(f"{place}?state=a&state=b"), 400, "state is there twice")
+        told(browser.land(place, {**answer, **bent}), 400, "not started in this browser")
+    told(browser.get(f"{place}?code=x"), 400, "not started in this browser")
+    told(browser.get(f"{place}?state=a&state=b"), 400, "state is repeated")
     assert provider.forms == []
     assert browser.land(place, answer).status_code == 303
-    told(browser.land(place, answer), 400, "used already")
+    told(browser.land(place, answer), 400, "already used")
     assert len(provider.forms) == 1
     # A code that was used, with a state that was not.
     place, fresh = browser.begin(provider)
     told(browser.land(place, {**fresh, "code": answer["code"]}), 403, "invalid_grant")
-    told(browser.land(place, fresh), 400, "used already")
+    told(browser.land(place, fresh), 400, "already used")
 
 
 def test_somebody_elses_code_opens_nothing(cluster, provider):
@@ -232,25 +232,25 @@ def test_issuers_are_not_mixed_up(cluster, providers):
     browser = Browser(cluster)
     place, answer = browser.begin(honest)
     evil_place, _ = browser.begin(evil)
-    told(browser.land(evil_place, answer), 400, "not begun in this browser")
-    told(browser.land(place, {**answer, "iss": evil.url}), 400, "another issuer")
+    told(browser.land(evil_place, answer), 400, "not started in this browser")
+    told(browser.land(place, {**answer, "iss": evil.url}), 400, "a different identity provider")
     # A token of the one is none of the other, though the same key has signed it.
     place, answer = browser.begin(honest)
     honest.claims = {"iss": evil.url}
-    told(browser.land(place, answer), 403, "its issuer is another one")
+    told(browser.land(place, answer), 403, "from a different issuer")
     assert evil.forms == []
 
 
 def test_refusals_of_the_issuer_are_told(cluster, provider):
     browser = Browser(cluster)
-    for error, words in (("access_denied", "did not let you in: access_denied"),
-                         ("<script>", "did not let you in: for a reason of its own")):
+    for error, words in (("access_denied", "rejected the sign-in: access_denied"),
+                         ("<script>", "rejected the sign-in: unspecified error")):
         place, answer = browser.begin(provider)
         told(browser.land(place, {"state": answer["state"], "error": error}), 403, words)
     place, answer = browser.begin(provider)
-    told(browser.land(place, {"state": answer["state"]}), 400, "has no code")
+    told(browser.land(place, {"state": answer["state"]}), 400, "has no authorization code")
     place, answer = browser.begin(provider)
-    told(browser.land(place, {"state": answer["state"], "code": "x" * 5000}), 400, "has no code")
+    told(browser.land(place, {"state": answer["state"], "code": "x" * 5000}), 400, "has no authorization code")
     provider.client_secret = "another one"
     newcomer(cluster, provider)
     told(browser.sign_in(provider), 403, "invalid_client")
@@ -262,12 +262,12 @@ def test_tokens_that_are_not_believed(cluster, provider, key):
     stranger = Key("ES256", key.kid)
     for words, header, signed_by, claims in (
             ("algorithm", {"alg": "none"}, None, {}), ("algorithm", {"alg": "HS256"}, None, {}),
-            ("to sign like that", {"alg": "RS256"}, None, {}), ("signature", None, stranger, {}),
-            ("another sign-in", None, None, {"nonce": "other"}), ("another sign-in", None, None, {"nonce": None}),
-            ("another audience", None, None, {"aud": "jobs"}), ("another audience", None, None, {"aud": None}),
-            ("another client", None, None, {"aud": [provider.client_id, "else"]}),
-            ("another client", None, None, {"azp": "else"}),
-            ("issuer is another", None, None, {"iss": provider.url + "/"}),
+            ("algorithm is not allowed", {"alg": "RS256"}, None, {}), ("signature", None, stranger, {}),
+            ("different sign-in", None, None, {"nonce": "other"}), ("different sign-in", None, None, {"nonce": None}),
+            ("different audience", None, None, {"aud": "jobs"}), ("different audience", None, None, {"aud": None}),
+            ("different client", None, None, {"aud": [provider.client_id, "else"]}),
+            ("different client", None, None, {"azp": "else"}),
+            ("different issuer", None, None, {"iss": provider.url + "/"}),
             ("expired", None, None, {"exp": now - 61}), ("not valid yet", None, None, {"iat": now + 300}),
             ("subject", None, None, {"sub": ""})):
         provider.header, provider.key, provider.claims = header, signed_by, claims
@@ -277,7 +277,7 @@ def test_tokens_that_are_not_believed(cluster, provider, key):
     provider.spoil = lambda answer: taken.append(answer["id_token"]) or answer
     assert browser.sign_in(provider).status_code == 303
     provider.spoil = lambda answer: {**answer, "id_token": taken[0]}  # of the sign-in before
-    told(browser.sign_in(provider), 403, "another sign-in")
+    told(browser.sign_in(provider), 403, "different sign-in")
     provider.spoil = lambda answer: {**answer, "id_token": taken[0].rsplit(".", 1)[0] + "."}
     told(browser.sign_in(provider), 403, "signature")
     # Nor is it the token of a job.
@@ -293,7 +293,7 @@ def test_answers_that_are_none(cluster, provider, said):
     newcomer(cluster, provider)
     provider.spoil = lambda _: said
     answer = Browser(cluster).sign_in(provider)
-    told(answer, 503, f"{provider.url}, through which you sign in, does not answer as it should")
+    told(answer, 503, f"{provider.url} is unreachable or returned an invalid response")
     assert answer.headers["Retry-After"] == "5"
 
 
@@ -302,7 +302,7 @@ def test_an_issuer_that_is_down(cluster, provider, providers):
     browser = Browser(cluster)
     place, answer = browser.begin(provider)
     provider.broken = True
-    told(browser.land(place, answer), 503, "does not answer as it should")
+    told(browser.land(place, answer), 503, "returned an invalid response")
     down, huge, strange, lying = providers(), providers(), providers(), providers()
     down.broken = True
     huge.description = lambda: {"x": "y" * 70000}
@@ -311,11 +311,11 @@ def test_an_issuer_that_is_down(cluster, provider, providers):
     lying.description = lambda: {**Provider.description(lying), "issuer": provider.url}
     for one in (down, huge, strange, lying):
         for _ in range(5):
-            told(browser.get(f"/login/oidc/{one.id}"), 503, "does not answer as it should")
+            told(browser.get(f"/login/oidc/{one.id}"), 503, "returned an invalid response")
         assert one.asked["/.well-known/openid-configuration"] <= 4  # once a worker and gateway
     down.close()
     ok(cluster.admin("PATCH", down.path, {"algorithms": ["ES256", "EdDSA"]}), 200)
-    told(browser.get(f"/login/oidc/{down.id}"), 503, "does not answer as it should")
+    told(browser.get(f"/login/oidc/{down.id}"), 503, "returned an invalid response")
     lying.description = lambda: Provider.description(lying)
     ok(cluster.admin("PATCH", lying.path, {"algorithms": ["ES256", "EdDSA"]}), 200)
     assert browser.get(f"/login/oidc/{lying.id}").status_code == 303
@@ -347,8 +347,8 @@ def test_nobody_is_sent_elsewhere(cluster, provider, path):
     browser = Browser(cluster)
     for place in (f"/login/oidc/{provider.id}", "/orgs/acme/sso"):
         answer = browser.get(f"{place}?{urlencode({'return_to': path})}")
-        told(answer, 400, "return_to is a path of this registry")
-    told(browser.get(f"/login/oidc/{provider.id}?return_to=/&return_to=/a"), 400, "there twice")
+        told(answer, 400, "return_to must be a path on this registry")
+    told(browser.get(f"/login/oidc/{provider.id}?return_to=/&return_to=/a"), 400, "is repeated")
 
 
 def test_ids_that_are_none(cluster):
@@ -440,7 +440,7 @@ def signed_in(cluster, provider, login):
 def test_single_sign_on_from_end_to_end(cluster, provider, house):
     org, member = house.org, house.member
     sso, token_id = f"orgs/{org}/sso", ok(rest(cluster, "GET", "user/tokens", member.token), 200).json()[0]["id"]
-    refused(rest(cluster, "GET", sso, house.token), 404, "names no issuer")
+    refused(rest(cluster, "GET", sso, house.token), 404, "has no identity provider")
     named = ok(rest(cluster, "PUT", sso, house.token, json={"issuer": provider.url}), 200).json()
     assert named == {"issuer": provider.url, "login_url": f"{cluster.url()}/orgs/{org}/sso", "required": False}
     # The owner signs in, authorizes her token, and only then requires it of everybody.
@@ -527,7 +527,7 @@ def test_another_issuer_is_another_proof(cluster, provider, providers, house):
     ok(cluster.admin("DELETE", f"admin/users/{member.login}/identities/{made['id']}"), 204)
     refused(rest(cluster, "GET", f"orgs/{org}/members", member.token), 403, "SAML enforcement")
     ok(cluster.admin("DELETE", other.path), 204)
-    refused(cluster.admin("GET", sso), 404, "names no issuer")
+    refused(cluster.admin("GET", sso), 404, "has no identity provider")
     for wrong in (other.url, "x", 7, None):
         refused(cluster.admin("PUT", sso, {"issuer": wrong}), 422, "Validation Failed")
 

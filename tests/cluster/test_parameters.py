@@ -88,8 +88,8 @@ def test_whatever_deletes_refuses_what_it_does_not_know(shelf):
                          ("DELETE", f"{shelf.package}/tags/v1"), ("POST", f"{version}/purge"),
                          ("DELETE", f"orgs/{shelf.login}/members/{member.login}"),
                          ("PUT", f"orgs/{shelf.login}/outside_collaborators/{member.login}")):
-        only(shelf.owner.ask(method, f"{path}?dry_run=true"), "dry_run", "nothing was done")
-        only(shelf.owner.ask(method, path, {"dry_run": True}), "dry_run", "nothing was done")
+        only(shelf.owner.ask(method, f"{path}?dry_run=true"), "dry_run", "nothing was changed")
+        only(shelf.owner.ask(method, path, {"dry_run": True}), "dry_run", "nothing was changed")
     only(shelf.owner.ask("DELETE", f"{version}?forced=true"), "forced", "dependents, dry_run, force, popular")
     assert len(shelf.versions()) == 3
     assert shelf.owner.get(f"orgs/{shelf.login}/memberships/{member.login}")["role"] == "member"
@@ -107,7 +107,7 @@ def test_no_right_is_lost_or_given_by_a_slip(shelf):
     member = shelf.cluster.new_user()
     place = f"orgs/{shelf.login}/memberships/{member.login}"
     ok(shelf.owner.ask("PUT", place, {"role": "admin"}), 200)
-    only(shelf.owner.ask("PUT", place, {"rol": "admin"}), "rol", "this takes role")
+    only(shelf.owner.ask("PUT", place, {"rol": "admin"}), "rol", "Accepted parameters: role")
     only(shelf.owner.ask("PUT", f"{place}?role=member", {"role": "admin"}), "role", "twice")
     assert shelf.owner.get(place)["role"] == "admin"
     ok(shelf.owner.ask("PUT", f"{place}?role=member"), 200)
@@ -136,7 +136,8 @@ def test_what_is_made_public_by_the_query_is_as_careful(shelf):
     place = f"repos/{shelf.login}/shy"
     ok(shelf.owner.ask("POST", f"orgs/{shelf.login}/repos", {"name": "shy"}), 201)
     for query in ("private=false", "visibility=public"):
-        only(shelf.owner.ask("PATCH", f"{place}?{query}", {"visibilty": "internal"}), "visibilty", "nothing was done")
+        only(shelf.owner.ask("PATCH", f"{place}?{query}", {"visibilty": "internal"}), "visibilty",
+             "nothing was changed")
     assert shelf.owner.get(place)["private"] is True
 
 
@@ -172,7 +173,7 @@ def test_no_token_is_made_by_a_typo(shelf):
         only(shelf.owner.ask("POST", place, {"scope": ["read:packages"]}), "scope", "called scopes")
         ok(shelf.owner.ask("POST", place, {**made, "note_url": "x", "fingerprint": "x", "client_id": "x"}), 201)
     admin = f"admin/users/{shelf.owner.login}/authorizations"
-    only(shelf.cluster.admin("POST", admin, {**made, "limit": []}), "limit", "called limits")
+    only(shelf.cluster.admin("POST", admin, {**made, "limit": []}), "limit", "mean limits?")
     for kind in ("workflow", "codespace"):
         only(shelf.owner.ask("POST", f"{code}/{kind}-tokens", {"expires_at": end}), "expires_at", "called expires_in")
         ok(shelf.owner.ask("POST", f"{code}/{kind}-tokens", {"repository_ids": [1]}), 201)
@@ -183,7 +184,7 @@ def test_secrets_are_not_taken_out_of_a_url_nor_logged(shelf):
     for method, path in (("GET", "user?access_token="), ("POST", "session?login=x&password="),
                          ("PUT", "user/password?old_password="), ("POST", "session?login=x&pass%77ord="),
                          ("GET", "users?x[client_secret]=")):
-        refused(shelf.owner.ask(method, path + secret), 400, "never taken out of a URL")
+        refused(shelf.owner.ask(method, path + secret), 400, "not accepted in a URL")
     requests.get(f"{shelf.cluster.url()}/v2/?token={secret}", timeout=60)
     requests.get(f"{shelf.cluster.url()}/nowhere?password={secret}&%", timeout=60)
     marker = f"last-{shelf.login}"
@@ -198,13 +199,13 @@ def test_the_registry_deletes_nothing_with_words_that_it_does_not_know(shelf):
     headers = {"Authorization": f"Bearer {shelf.owner.token}"}
     place = f"{shelf.cluster.url()}/v2/{name}/manifests/{shelf.digests[0]}"
     answer = requests.delete(f"{place}?dry_run=true", headers=headers, timeout=60)
-    assert answer.status_code == 400 and "dry_run is not known here" in answer.json()["errors"][0]["message"]
+    assert answer.status_code == 400 and "unknown parameter dry_run" in answer.json()["errors"][0]["message"]
     ok(registry.manifest(name, shelf.digests[0]), 200)
 
 
 @pytest.mark.parametrize("method, path, body, field, words", [
     ("PUT", "{package}/visibility", {"visibility": "open"}, "visibility", "private, internal or public"),
-    ("POST", "{package}/versions/delete", {"keep": -1}, "keep", "a whole number (0 to 1000000)"),
+    ("POST", "{package}/versions/delete", {"keep": -1}, "keep", "an integer (0 to 1000000)"),
     ("POST", "{package}/versions/delete", {"older_than": "x"}, "older_than", "2026-01-31T12:00:00Z"),
     ("POST", "orgs/{org}/teams", {"name": "x", "privacy": "open"}, "privacy", "secret or closed"),
     ("GET", "{package}/versions?state=x", None, "state", "active or deleted"),

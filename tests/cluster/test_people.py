@@ -124,7 +124,7 @@ def test_leaving_and_being_sent_away(cluster, owner, org):
     refused(member.ask("GET", f"orgs/{org}/members"), 404)
     ok(owner.ask("DELETE", f"orgs/{org}/members/{other.login}"), 204)
     refused(owner.ask("DELETE", f"orgs/{org}/members/{other.login}"), 404)
-    refused(owner.ask("DELETE", f"orgs/{org}/members/{owner.login}"), 403, "without an owner")
+    refused(owner.ask("DELETE", f"orgs/{org}/members/{owner.login}"), 403, "the last owner")
 
 
 def test_another_login(cluster, owner):

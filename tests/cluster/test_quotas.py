@@ -36,20 +36,20 @@ def test_a_full_organization(cluster, owner, org):
     registry.push_image(name, "1", [random_bytes(20000)])
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1000}), 200)
     wait_for("the quota is not enforced", lambda: registry.call("POST", begin).status_code == 403)
-    denied(registry.call("POST", begin), f"{org} is full", "may have 1.0 kB")
+    denied(registry.call("POST", begin), f"quota exceeded: {org} ", "is limited to 1.0 kB")
 
     quota = {"size": 50000, "warn_size": 10000}
     assert ok(cluster.admin("PUT", f"orgs/{org}/quota", quota), 200).json()["size"] == 50000
     denied(registry.call("POST", f"{begin}?digest={digest_of(layer)}", data=layer),
-           "may have 50.0 kB, and this layer has 40.0 kB")
-    denied(registry.finish_upload(registry.start_upload(name), layer, digest_of(layer)), f"{org} is full")
+           "is limited to 50.0 kB, and this layer needs 40.0 kB")
+    denied(registry.finish_upload(registry.start_upload(name), layer, digest_of(layer)), f"quota exceeded: {org} ")
     # The length of a layer that comes in parts is known at its end.
     place = ok(registry.call("PATCH", registry.start_upload(name), data=iter([layer])), 202).headers["Location"]
-    denied(registry.finish_upload(place, b"", digest_of(layer)), f"{org} is full")
+    denied(registry.finish_upload(place, b"", digest_of(layer)), f"quota exceeded: {org} ")
     ok(registry.call("GET", place), 404)  # its bytes go at once
     answer = registry.put_manifest(name, "2", ok(registry.manifest(name, "1"), 200).content)
     # How much all have is not for everybody who pushes to one of them.
-    assert f"{org} has more than 10.0 kB of 50.0 kB" in ok(answer, 201).headers["Warning"]
+    assert f"{org} uses more than 10.0 kB of 50.0 kB" in ok(answer, 201).headers["Warning"]
 
     ok(owner.ask("DELETE", f"orgs/{org}/packages/container/app"), 204)  # a deletion never fails for it
     wait_for("usage is not recalculated", lambda: owner.get(f"orgs/{org}/quota")["used_size"] == 0)
@@ -89,7 +89,7 @@ def test_a_package_has_so_many_versions(owner, org):
     ok(owner.ask("PUT", f"orgs/{org}/packages/container/counted/quota", {"versions": 1}), 200)
     others = (first + b" " * number for number in itertools.count(1))
     wait_for("the quota is not enforced", lambda: registry.put_manifest(name, "2", next(others)).status_code == 403)
-    denied(registry.put_manifest(name, "2", next(others)), f"{name} is full", "1 versions")
+    denied(registry.put_manifest(name, "2", next(others)), f"quota exceeded: {name} ", "1 versions")
     ok(registry.put_manifest(name, "2", first), 201)
 
 

@@ -79,7 +79,7 @@ def a_site(cluster):
 def suggested(answer, field, meant):
     [error] = refused(answer, 422, "Validation Failed")["errors"]
     assert error["field"] == field, answer.text
-    assert error["message"].endswith((f"called {meant}", f"mean {meant}?")), answer.text
+    assert error["message"].endswith(f"mean {meant}?"), answer.text
 
 
 def test_every_put_that_replaces_a_document_needs_a_body(site):
@@ -96,7 +96,7 @@ def test_a_quota_is_removed_only_on_purpose(site):
     path = f"orgs/{site.org}/quota"
     assert ok(site.owner.ask("PUT", f"{path}?size=1000000"), 200).json()["size"] == 1000000
     refused(site.owner.ask("PUT", path), 400)
-    refused(site.owner.ask("PUT", path, {"used_size": 1}), 422, "called size")
+    refused(site.owner.ask("PUT", path, {"used_size": 1}), 422, "set size")
     assert site.owner.get(path)["size"] == 1000000
     assert ok(site.owner.ask("PUT", path, {"size": 2000000, "used_size": 1}), 200).json()["size"] == 2000000
     assert ok(site.owner.ask("PUT", path, {}), 200).json()["size"] is None
@@ -198,7 +198,7 @@ def test_events_are_added_and_removed(site):
                           ["package_change", "quota"]),
                          ({"events": ["package", "quota"], "remove_events": ["quota"]}, ["package"])):
         assert sorted(ok(site.owner.ask("PATCH", path, body), 200).json()["events"]) == events
-    for body, words in (({"add_events": ["push"]}, "add_events: must be some of"),
+    for body, words in (({"add_events": ["push"]}, "add_events: must contain only"),
                         ({"remove_events": ["package"]}, "at least one event"),
                         ({"events": ["*"], "remove_events": ["quota"]}, "has no effect")):
         refused(site.owner.ask("PATCH", path, body), 422, words)

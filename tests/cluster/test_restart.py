@@ -133,7 +133,7 @@ def drain(cluster, name, answer):
     wait_for("it does not drain", lambda: cluster.log(name)[told:].count('msg="draining"') == 2)
     data = answer.content
     wait_for("it does not end", lambda: not is_alive(pid))
-    assert "time to drain is over" not in cluster.log(name)[told:]
+    assert "drain timeout reached" not in cluster.log(name)[told:]
     return data
 
 

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 MIB = 1 << 20
 BROKEN = (requests.ConnectionError, requests.exceptions.ChunkedEncodingError)
 UPLOADS = int(os.environ.get("PACKHOUSE_TEST_UPLOADS", "16"))
-LEFT = 'msg="upload recorded after its client went away"'
+LEFT = 'msg="upload progress recorded after the client disconnected"'
 KILL_EVERY = float(os.environ.get("PACKHOUSE_TEST_KILL_EVERY", "3"))
 
 
@@ -186,10 +186,10 @@ def test_gateway_stopped_while_storage_is_slow(cluster, user):
             parent = cluster.pid("gateway-1")
             os.kill(parent, signal.SIGTERM)
             wait_for("the drain does not time out",
-                     lambda: 'msg="time to drain is over"' in cluster.log("gateway-1")[since:])
+                     lambda: 'msg="drain timeout reached;' in cluster.log("gateway-1")[since:])
             assert stands_at(two, place) == 0
         wait_for("the gateway is still running", lambda: not is_alive(parent))
-        if "requests do not end" not in cluster.log("gateway-1")[since:]:
+        if "aborted requests did not finish" not in cluster.log("gateway-1")[since:]:
             break
         cluster.up()
     assert cluster.log("gateway-1")[since:].count(LEFT) == 1

@@ -72,7 +72,7 @@ def test_a_person_signs_in_and_out(cluster, person):
     assert "Max-Age=0" in out.headers["Set-Cookie"]
     browser.session.cookies.set("packhouse", value)
     refused(browser.call("GET", "user"), 401, "")
-    refused(rest(cluster, "DELETE", "session", person.token), 403, "no session")
+    refused(rest(cluster, "DELETE", "session", person.token), 403, "not authenticated with a session")
 
 
 def test_the_session_says_who_is_signed_in(cluster, person):
@@ -107,8 +107,8 @@ def test_a_site_admin_confirms_who_he_is(cluster, person):
                "RETURNING kind")
     assert cluster.query(session.format("created_at = created_at - interval '6 minutes'"), person.login) == [(5,)]
     assert elevation() == {"expires_at": None, "needs_password": True}
-    refused(browser.call("POST", "session/elevation", {}), 403, "Give your password")
-    refused(browser.call("POST", "session/elevation", {"password": "wrong"}), 403, "Wrong password")
+    refused(browser.call("POST", "session/elevation", {}), 403, "Enter your password")
+    refused(browser.call("POST", "session/elevation", {"password": "wrong"}), 403, "Incorrect password")
     made = ok(browser.call("POST", "session/elevation", {"password": PASSWORD}), 201).json()
     assert elevation()["expires_at"] == made["expires_at"]
     [found] = ok(browser.call("GET", f"admin/users?q={person.login}&per_page=1"), 200).json()
@@ -157,7 +157,7 @@ def test_every_wrong_way_is_answered_alike(cluster, person):
         (person.login, "wrong horse battery"), ("nobody-there", PASSWORD), (without.login, PASSWORD),
         ("a--b", PASSWORD),        (gone.login, PASSWORD), ("acme", "x"), (person.login, "x" * 300))]
     for answer in answers:
-        refused(answer, 401, "Wrong login or password")
+        refused(answer, 401, "Incorrect username or password")
         assert answer.content == answers[0].content and "Set-Cookie" not in answer.headers
     for wrong in ({}, {"login": person.login}, {"password": "x"}, {"login": 1, "password": "x"}):
         refused(Browser(cluster).call("POST", "session", wrong), 422, "Validation Failed")
@@ -170,7 +170,7 @@ def test_changes_from_other_sites_have_no_session(cluster, person):
     refused(browser.call("POST", "user/tokens", {}, site=None, Origin="https://evil.example"), 401, "Requires")
     ok(browser.call("POST", "user/tokens", {}, site=None, Origin=browser.base), 201)
     ok(browser.call("POST", "user/tokens", {"scopes": ["write:packages"]}), 201)
-    refused(Browser(cluster).sign_in(person.login, site="cross-site"), 403, "another site")
+    refused(Browser(cluster).sign_in(person.login, site="cross-site"), 403, "Cross-site")
 
 
 def test_what_a_browser_adds_by_itself_changes_nothing(cluster, person):
@@ -257,7 +257,7 @@ def test_a_new_password_ends_all_other_sessions(cluster, person):
     ok(first.call("PUT", "user/password", {"old_password": PASSWORD, "password": new}), 204)
     ok(first.call("GET", "user"), 200)
     refused(second.call("GET", "user"), 401, "")
-    refused(Browser(cluster).sign_in(person.login), 401, "Wrong login")
+    refused(Browser(cluster).sign_in(person.login), 401, "Incorrect username")
     ok(Browser(cluster).sign_in(person.login, new), 201)
     [(secret,)] = cluster.query("SELECT p.secret FROM account_password p JOIN account a ON a.id = p.account_id"
                                 " WHERE a.login = %s", person.login)
@@ -268,22 +268,22 @@ def test_what_sets_a_password_does_so_once(cluster, person):
     browser = signed_in(cluster, person)
     used = set_up(cluster, person.login, "a password by an admin")
     refused(browser.call("GET", "user"), 401, "")
-    refused(rest(cluster, "PUT", "password", json={"setup_token": used, "password": PASSWORD}), 403, "not any more")
+    refused(rest(cluster, "PUT", "password", json={"setup_token": used, "password": PASSWORD}), 403, "already used")
     first = ok(cluster.admin("POST", f"admin/users/{person.login}/password-setup"), 201).json()["setup_token"]
     second = ok(cluster.admin("POST", f"admin/users/{person.login}/password-setup"), 201).json()["setup_token"]
-    refused(rest(cluster, "PUT", "password", json={"setup_token": first, "password": PASSWORD}), 403, "not any more")
+    refused(rest(cluster, "PUT", "password", json={"setup_token": first, "password": PASSWORD}), 403, "already used")
     cluster.query("UPDATE password_setup SET ends_at = now() RETURNING 1")
-    refused(rest(cluster, "PUT", "password", json={"setup_token": second, "password": PASSWORD}), 403, "not any more")
+    refused(rest(cluster, "PUT", "password", json={"setup_token": second, "password": PASSWORD}), 403, "already used")
     ok(Browser(cluster).sign_in(person.login, "a password by an admin"), 201)
     refused(cluster.admin("POST", "admin/users/nobody-here/password-setup"), 404, "Not Found")
 
 
 def test_whoever_guesses_waits(cluster, person):
     for _ in range(10):
-        refused(Browser(cluster).sign_in(person.login, "wrong horse battery"), 401, "Wrong login")
+        refused(Browser(cluster).sign_in(person.login, "wrong horse battery"), 401, "Incorrect username")
     for password in ("wrong horse battery", PASSWORD):
         answer = Browser(cluster, 2).sign_in(person.login, password)
-        refused(answer, 429, "Too many wrong passwords")
+        refused(answer, 429, "Too many failed password attempts")
         assert 0 < int(answer.headers["Retry-After"]) <= 900
     cluster.query("UPDATE sign_in_try SET until = now() - interval '1 second' WHERE login = %s RETURNING 1",
                   person.login)

@@ -41,7 +41,7 @@ def fail_from(cluster, address, login, times):
 def test_one_network_cannot_lock_an_account_for_others(cluster, person, addresses, neighbour, other):
     for address in addresses:
         fail_from(cluster, address, person.login, 101)
-    refused(sign_in_from(cluster, neighbour, person.login), 429, "Too many wrong passwords")
+    refused(sign_in_from(cluster, neighbour, person.login), 429, "Too many failed password attempts")
     ok(sign_in_from(cluster, other, person.login), 201)
 
 
@@ -50,7 +50,7 @@ def test_distributed_guessing_is_limited_and_leaves_open_sessions_usable(cluster
     browser = signed_in(cluster, person)
     for number in range(10):
         fail_from(cluster, f"192.0.2.{number}", person.login, 10)
-    refused(sign_in_from(cluster, "198.51.100.1", person.login), 429, "Too many wrong passwords")
+    refused(sign_in_from(cluster, "198.51.100.1", person.login), 429, "Too many failed password attempts")
     ok(browser.call("POST", "session/elevation", {"password": PASSWORD}), 201)
     ok(browser.call("PUT", "user/password", {"old_password": PASSWORD, "password": "another horse battery"}), 204)
 
@@ -63,8 +63,8 @@ def test_guessing_with_a_session_is_limited_per_address(cluster, person):
     ok(browser.call("POST", "session/elevation", {"password": PASSWORD}), 201)  # resets the count
     refused(browser.call("PUT", "user/password", change), 403, "old password")
     fail_from(cluster, "127.0.0.1", counter, 101)
-    refused(browser.call("PUT", "user/password", change), 429, "Too many wrong passwords")
-    refused(browser.call("POST", "session/elevation", {"password": PASSWORD}), 429, "Too many wrong passwords")
+    refused(browser.call("PUT", "user/password", change), 429, "Too many failed password attempts")
+    refused(browser.call("POST", "session/elevation", {"password": PASSWORD}), 429, "Too many failed password attempts")
     ok(browser.call("POST", "session/elevation", {"password": PASSWORD}, **{"X-Forwarded-For": "192.0.2.1"}), 201)
 
 

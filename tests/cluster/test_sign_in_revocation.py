@@ -97,4 +97,4 @@ def test_sign_in_that_overlaps_a_password_change_opens_no_session(cluster, perso
             wait_for("the sign-in neither waits nor ends", lambda: attempt.done() or cluster.query(
                 "SELECT 1 FROM pg_stat_activity WHERE %s = ANY (pg_blocking_pids(pid))", connection.get_backend_pid()))
             cursor.execute("COMMIT")
-        refused(attempt.result(), 401, "Wrong login or password")
+        refused(attempt.result(), 401, "Incorrect username or password")

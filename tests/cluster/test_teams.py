@@ -152,7 +152,7 @@ def test_nobody_gets_more_than_he_has(co):
 
 def test_only_owners_bring_in_others(co):
     co.make(co.ann, "crew")
-    refused(co.put(co.ann, "crew", co.zoe), 403, "no member")
+    refused(co.put(co.ann, "crew", co.zoe), 403, "not a member")
     refused(co.zoe.ask("GET", co.path), 404)
     assert ok(co.put(co.owner, "crew", co.zoe), 200).json()["role"] == "member"
     assert co.zoe.get("user/memberships/orgs")[0]["role"] == "member"

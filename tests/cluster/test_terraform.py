@@ -140,7 +140,7 @@ def test_who_makes_repositories(plan):
     """Of what an organization says of its members these rules are kept, not only remembered."""
     place, own = f"orgs/{plan.login}", {"name": f"own-{plan.member.login}"}
     ok(plan.owner.ask("PATCH", place, {"members_can_create_public_repositories": False}), 200)
-    refused(plan.member.ask("POST", f"{place}/repos", {**own, "private": False}), 403, "leaves them to its owners")
+    refused(plan.member.ask("POST", f"{place}/repos", {**own, "private": False}), 403, "only owners may create")
     ok(plan.member.ask("POST", f"{place}/repos", own), 201)
     refused(plan.member.ask("PATCH", f"repos/{plan.login}/{own['name']}", {"private": False}), 403)
     ok(plan.owner.ask("PATCH", f"repos/{plan.login}/{own['name']}", {"private": False}), 200)

@@ -375,7 +375,7 @@ def test_expired_certificate_is_served_with_a_warning(cluster, files):
         for name, data in good.items():
             (files / name).write_bytes(data)
     cluster.kill("gateway-1", signal.SIGHUP)
-    wait_for("the good one is not read", lambda: re.search(r"has expired.*certificate read again",
+    wait_for("the good one is not read", lambda: re.search(r"has expired.*certificate reloaded",
                                                            cluster.log("gateway-1"), re.S))
 
 
@@ -422,15 +422,15 @@ def test_files_as_people_save_them(cluster, files, saved, certificate, key):
 
 @pytest.mark.parametrize("flags, words", [
     (["--gateway.tls_certificate={files}/none"], "none: No such file or directory"),
-    (["--gateway.tls_certificate={files}/names"], "it is no PEM file"),
+    (["--gateway.tls_certificate={files}/names"], "not a PEM file"),
     (["--gateway.tls_certificate={files}/saved/server.der"], "openssl x509 -inform DER"),
-    (["--gateway.tls_certificate={files}/saved/unmarked.crt"], "it is UTF-16 without a byte-order mark"),
-    (["--gateway.tls_certificate={files}/saved/cut.crt"], "certificate number 1 in it is damaged"),
-    (["--gateway.tls_certificate={files}/server.key"], "are the two files swapped?"),
-    (["--gateway.tls_key={files}/ca.key"], "this key is that of no certificate in {files}/server.crt"),
-    (["--gateway.tls_key={files}/saved/locked.key"], "the key has a pass phrase"),
-    (["--gateway.tls_key="], "go together"),
-    (["--gateway.outgoing_ca={files}/server.key"], "gateway.outgoing_ca = {files}/server.key: a key is in it"),
+    (["--gateway.tls_certificate={files}/saved/unmarked.crt"], "is UTF-16 without a byte-order mark"),
+    (["--gateway.tls_certificate={files}/saved/cut.crt"], "certificate number 1 in the file is corrupt"),
+    (["--gateway.tls_certificate={files}/server.key"], "are the certificate and key files swapped?"),
+    (["--gateway.tls_key={files}/ca.key"], "the key does not match any certificate in {files}/server.crt"),
+    (["--gateway.tls_key={files}/saved/locked.key"], "the key is protected by a passphrase"),
+    (["--gateway.tls_key="], "must be set together"),
+    (["--gateway.outgoing_ca={files}/server.key"], "gateway.outgoing_ca = {files}/server.key: the file contains a key"),
 ], ids=["no-file", "not-pem", "der", "unmarked", "cut", "swapped", "other-key", "pass-phrase", "no-key", "no-ca"])
 def test_a_start_and_a_check_refuse_unusable_files(cluster, files, saved, flags, words):
     assert saved
@@ -443,7 +443,7 @@ def test_a_start_and_a_check_refuse_unusable_files(cluster, files, saved, flags,
 def test_an_expired_certificate_fails_a_check_and_keeps_nobody_from_starting(cluster, saved):
     flag = f"--gateway.tls_certificate={saved}/old.crt"
     checked, started = gateway(cluster, flag, "--check"), gateway(cluster, flag)
-    assert len(checked) == 1 and "the certificate has expired: clients refuse it" in checked[0], checked
+    assert len(checked) == 1 and "the certificate has expired, so clients will reject it" in checked[0], checked
     assert "the certificate has expired" in started[0] and 'msg="cannot listen"' in started[-1], started
 
 
@@ -467,6 +467,6 @@ def test_handshakes_are_bounded(cluster, user):
     assert many[-1] not in closed and all(connection.recv(100) == b"" for connection in closed)
     data = random_bytes(100000)
     assert user.registry().push_blob(f"{user.login}/beside", data) == digest_of(data)
-    assert 'msg="too many handshakes at once: the oldest is ended"' in cluster.log("gateway-1")
+    assert 'msg="too many concurrent TLS handshakes; closing the oldest"' in cluster.log("gateway-1")
     for connection in many:
         connection.close()

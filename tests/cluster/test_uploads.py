@@ -177,4 +177,4 @@ def test_a_refused_upload_leaves_no_copies(cluster, user):
     assert (answer.status_code, answer.json()["errors"][0]["code"]) == (400, "DIGEST_INVALID")
     ok(registry.call("POST", f"/v2/{name}/blobs/uploads/?digest={digest_of(b'other')}", data=random_bytes(5000)), 400)
     wait_for_copies(cluster, "storage-1", "storage-2", "storage-3")
-    assert "chunks without rows" not in cluster.log("gateway-1")
+    assert "cannot record orphaned chunks" not in cluster.log("gateway-1")

@@ -142,7 +142,7 @@ def test_an_organization_says_who_manages_it(house):
             assert answer.json()["message"] == said[person]["actions"]["manage"]["reason"]
     ok(house.owner.ask("PATCH", path, {"members_can_create_packages": False}), 200)
     reason = house.writer.get(f"{path}?include=viewer")["viewer"]["actions"]["create_package"]["reason"]
-    assert reason.startswith(f"You may not create packages of {house.login}")
+    assert reason.startswith(f"You do not have permission to create packages in {house.login}")
     assert "viewer" not in house.owner.get(path)
     invalid(house.owner.ask("GET", f"{path}?include=all"), "include", "invalid")
 

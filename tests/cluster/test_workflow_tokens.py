@@ -115,7 +115,7 @@ def test_admins_make_tokens_for_workflows(cluster, owner):
     ok(rest(cluster, "DELETE", "installation/token", made["token"]), 204)
     assert pull(cluster, made["token"], "acme/by-hand") == 401
     refused(rest(cluster, "DELETE", "installation/token", made["token"]), 401, "Bad credentials")
-    refused(rest(cluster, "DELETE", "installation/token", owner.token), 403, "workflows")
+    refused(rest(cluster, "DELETE", "installation/token", owner.token), 403, "only workflow")
 
 
 def test_what_they_read_besides_packages(cluster, owner):
@@ -170,7 +170,7 @@ def test_who_may_make_them(cluster, owner):
     narrow = cluster.new_token(owner.login, ["repo", "read:packages"])
     ok(rest(cluster, "POST", path, narrow, json={}), 201)
     refused(rest(cluster, "POST", path, narrow, json={"permissions": {"packages": "write"}}), 403, "a scope")
-    refused(rest(cluster, "POST", path, owner.token, json={"actor": other.login}), 403, "Only site admins")
+    refused(rest(cluster, "POST", path, owner.token, json={"actor": other.login}), 403, "Only site administrators")
     made = ok(cluster.admin("POST", path, {"actor": other.login, "permissions": {"packages": "write"}}), 201).json()
     assert made["actor"]["login"] == other.login
     limited = ok(rest(cluster, "POST", "user/tokens", owner.token, json={
@@ -237,7 +237,7 @@ def test_the_first_rule_that_matches_decides(cluster, issuer):
     assert less["scope"] == "read:packages" and push(cluster, less["access_token"], "acme/less") == 403
     not_believed(exchange(cluster, github(issuer, ref="x"), scope="write:packages"), "invalid_scope", "scope")
     for wrong in ({"owner_id": "43"}, {"owner_id": None}, {"owner_id": ["43"]}, {"owner_id": {"x": "42"}}):
-        not_believed(exchange(cluster, github(issuer, **wrong)), "invalid_request", "no rule")
+        not_believed(exchange(cluster, github(issuer, **wrong)), "invalid_request", "none of the issuer's rules")
     not_believed(exchange(cluster, github(issuer, repository="acme/none")), "invalid_target", "acme/none")
     not_believed(exchange(cluster, github(issuer, repository="acme/a/b")), "invalid_target", "OWNER/NAME")
 
@@ -247,8 +247,8 @@ def test_tokens_that_are_not_believed(cluster, issuer, keys):
     for words, claims in (("audience", {"aud": "else"}), ("audience", {"aud": None}), ("expired", {"exp": now - 61}),
                           ("not valid yet", {"nbf": now + 300}), ("not valid yet", {"iat": now + 300}),
                           ("missing", {"iat": None}), ("missing", {"exp": None}), ("subject", {"sub": ""}),
-                          ("not known here", {"iss": "https://nobody.example"}), ("not known here", {"iss": None}),
-                          ("not known here", {"iss": issuer.url + "/"})):
+                          ("not registered", {"iss": "https://nobody.example"}), ("not registered", {"iss": None}),
+                          ("not registered", {"iss": issuer.url + "/"})):
         not_believed(exchange(cluster, github(issuer, **claims)), "invalid_request", words)
     token = github(issuer)
     head, body, signature = token.split(".")
@@ -261,7 +261,7 @@ def test_tokens_that_are_not_believed(cluster, issuer, keys):
     stranger = Key("RS256", keys["RS256"].kid)
     not_believed(exchange(cluster, github(issuer, stranger)), "invalid_request", "signature")
     for text in ("x", "a.b.c", "." * 3, "x" * 17000, token + "."):
-        not_believed(exchange(cluster, text), "invalid_request", "no JSON Web Token")
+        not_believed(exchange(cluster, text), "invalid_request", "not a valid JSON Web Token")
 
 
 def test_forms_that_are_none(cluster, issuer):
@@ -274,12 +274,12 @@ def test_forms_that_are_none(cluster, issuer):
     for wrong in ("59", "86401", "x", "1e3", "-60", "9" * 30):
         not_believed(exchange(cluster, token, expires_in=wrong), "invalid_request", "expires_in")
     not_believed(exchange(cluster, token, scope="write:packages read:packages"), "invalid_scope", "scope")
-    not_believed(exchange(cluster, [token, token]), "invalid_request", "twice")
-    not_believed(exchange(cluster, token, scopes="read:packages"), "invalid_request", "the parameter is called scope")
+    not_believed(exchange(cluster, [token, token]), "invalid_request", "is repeated")
+    not_believed(exchange(cluster, token, scopes="read:packages"), "invalid_request", "did you mean scope?")
     ok(exchange(cluster, token, audience="x", resource="https://x", client_id="x"), 200)
     url = f"{cluster.url()}/api/v3/oidc/token"
-    not_believed(requests.post(url, data="%zz", timeout=60), "invalid_request", "no form")
-    not_believed(requests.post(url, data='{"grant_type": []}', timeout=60), "invalid_request", "no form")
+    not_believed(requests.post(url, data="%zz", timeout=60), "invalid_request", "must be a form")
+    not_believed(requests.post(url, data='{"grant_type": []}', timeout=60), "invalid_request", "must be a form")
     assert requests.post(url, data="x" * 40000, timeout=60).status_code == 413
     said = requests.post(url, json={"grant_type": GRANT, "subject_token": token, "subject_token_type": JWT,
                                     "expires_in": 60}, timeout=60)
@@ -297,11 +297,11 @@ def test_keys_are_kept_and_asked_for_anew(cluster, issuer):
     assert issuer.asked["/keys"] == 2
     unknown = github(issuer, Key("EdDSA", "nobody's"))
     for _ in range(20):
-        not_believed(exchange(cluster, unknown), "invalid_request", "no such key")
+        not_believed(exchange(cluster, unknown), "invalid_request", "not in the issuer's key set")
     assert issuer.asked["/keys"] < 20
     issuer.broken = True
     time.sleep(1.1)
-    not_believed(exchange(cluster, unknown), "invalid_request", "no such key")
+    not_believed(exchange(cluster, unknown), "invalid_request", "not in the issuer's key set")
     ok(exchange(cluster, github(issuer)), 200)
 
 
@@ -331,7 +331,7 @@ def test_issuers(cluster, issuer, keys):
     assert again["errors"][0]["code"] == "already_exists"
     path = f"admin/issuers/{issuer.id}"
     assert ok(cluster.admin("PATCH", path, {"algorithms": ["ES256"]}), 200).json()["rules"] == shown["rules"]
-    not_believed(exchange(cluster, github(issuer)), "invalid_request", "sign like that")
+    not_believed(exchange(cluster, github(issuer)), "invalid_request", "algorithm is not allowed")
     ok(exchange(cluster, github(issuer, keys["ES256"])), 200)
     # Keys that are given are the only ones, and nobody is asked.
     given = {"keys": [keys["EdDSA"].jwk()]}
@@ -339,14 +339,14 @@ def test_issuers(cluster, issuer, keys):
     assert changed["jwks"] == given and changed["jwks_url"] is None
     issuer.asked.clear()
     ok(exchange(cluster, github(issuer, keys["EdDSA"])), 200)
-    not_believed(exchange(cluster, github(issuer, keys["ES256"])), "invalid_request", "no such key")
+    not_believed(exchange(cluster, github(issuer, keys["ES256"])), "invalid_request", "not in the issuer's key set")
     assert issuer.asked == {}
     changed = ok(cluster.admin("PATCH", path, {"jwks_url": issuer.url + "/keys"}), 200).json()
     assert changed["jwks"] is None
     ok(exchange(cluster, github(issuer, keys["ES256"])), 200)
     assert issuer.asked == {"/keys": 1}
     ok(cluster.admin("PATCH", path, {"enabled": False}), 200)
-    not_believed(exchange(cluster, github(issuer, keys["ES256"])), "invalid_request", "not known here")
+    not_believed(exchange(cluster, github(issuer, keys["ES256"])), "invalid_request", "not registered")
     ok(cluster.admin("DELETE", path), 204)
     for method in ("GET", "PATCH", "DELETE"):
         refused(cluster.admin(method, path, {}), 404, "Not Found")
@@ -354,9 +354,9 @@ def test_issuers(cluster, issuer, keys):
 
 def test_a_private_key_is_not_kept(cluster, keys):
     public = keys["EdDSA"].jwk()
-    for more, words in (({"d": "AAAA"}, "Give the public key, without d"), ({"kty": "oct", "k": "AAAA"}, "without k")):
+    for more, words in (({"d": "AAAA"}, "only a public key, without d"), ({"kty": "oct", "k": "AAAA"}, "without k")):
         body = {"issuer": "https://issuer.example", "audience": "x", "jwks": {"keys": [public, {**public, **more}]}}
-        refused(cluster.admin("POST", "admin/issuers", body), 422, "keys[1] is secret")
+        refused(cluster.admin("POST", "admin/issuers", body), 422, "keys[1] is a secret key")
         refused(cluster.admin("POST", "admin/issuers", body), 422, words)
     assert ok(cluster.admin("GET", "admin/issuers"), 200).json() == []
 

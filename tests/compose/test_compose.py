@@ -183,7 +183,7 @@ def test_env_file_sets_port_url_and_settings(project, settings):
 
 def test_misspelled_setting_is_found_without_stopping_the_registry(project, settings):
     settings.write_text("PACKHOUSE_GATEWAY_BLOB_MAXX=20G\n")
-    with pytest.raises(Failed, match="do you mean gateway.blob_max"):
+    with pytest.raises(Failed, match="did you mean gateway.blob_max"):
         project.compose("run", "--rm", "setup")
     project.pull(*project.push("checked"))
 

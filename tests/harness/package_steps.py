@@ -294,7 +294,7 @@ class Steps:
     def put_back(self, package):
         """None, or why it cannot be."""
         if self.place in self.world.live:
-            return Refusal(409, "another package's now")
+            return Refusal(409, "another package uses")
         package.state, package.restored = State.LIVE, True
         self.world.gone.remove(package)
         self.world.begun.pop(self.place, None)

@@ -318,11 +318,11 @@ static void keys_that_do_not_count(void **state)
 static void refused_sets_say_what_is_wanted(void **state)
 {
 	static const char *const rows[][2] = {
-		{"{}", "a JSON Web Key Set is {\"keys\": ["},
-		{"{\"kty\":\"RSA\"}", "write {\"keys\": [ … ]} around it"},
-		{"{\"keys\":[]}", "its list is empty"},
+		{"{}", "a JSON Web Key Set has the form {\"keys\": ["},
+		{"{\"kty\":\"RSA\"}", "wrap it in {\"keys\": [ … ]}"},
+		{"{\"keys\":[]}", "the list is empty"},
 		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"}]}",
-		 "keys[0] does not have what it needs: n and e"},
+		 "keys[0] requires base64url-encoded n and e"},
 		{"{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-384\"}]}", "crv P-256"},
 		{"{\"keys\":[{\"kty\":\"OKP\",\"alg\":\"RS256\"}]}", "alg EdDSA or none"},
 	};

@@ -171,21 +171,22 @@ static void members_of_the_wrong_kind(void **state)
 		const char *more, *words;
 	} cases[] = {
 		{"\"platform\":{\"variant\":7}",
-		 "manifests[1].platform.variant is a number, and must be a text, as \"v8\""},
+		 "manifests[1].platform.variant is a number, but must be a string such as \"v8\""},
 		{"\"platform\":{\"os\":[]}", "manifests[1].platform.os is a list"},
 		{"\"platform\":{\"architecture\":true}", "platform.architecture is true"},
-		{"\"platform\":{\"os.version\":10.0}", "platform.os.version is a fraction"},
-		{"\"platform\":{\"os.features\":\"a\"}", "platform.os.features is a text"},
+		{"\"platform\":{\"os.version\":10.0}",
+		 "platform.os.version is a decimal number"},
+		{"\"platform\":{\"os.features\":\"a\"}", "platform.os.features is a string"},
 		{"\"platform\":{\"features\":[1]}", "platform.features holds"},
 		{"\"platform\":7", "manifests[1].platform is a number"},
 		{"\"mediaType\":{}", "manifests[1].mediaType is an object"},
-		{"\"size\":\"5\"", "manifests[1].size is a text, and must be a number"},
-		{"\"size\":5.0", "manifests[1].size is a fraction"},
+		{"\"size\":\"5\"", "manifests[1].size is a string, but must be a number"},
+		{"\"size\":5.0", "manifests[1].size is a decimal number"},
 		{"\"urls\":{}", "manifests[1].urls is an object"},
 		{"\"urls\":[{}]", "manifests[1].urls holds"},
 		{"\"data\":[]", "manifests[1].data is a list"},
-		{"\"data\":\"e30\\n\"", "manifests[1].data is not in base64"},
-		{"\"data\":\"e30\"", "manifests[1].data is not in base64"},
+		{"\"data\":\"e30\\n\"", "manifests[1].data is not valid base64"},
+		{"\"data\":\"e30\"", "manifests[1].data is not valid base64"},
 		{"\"artifactType\":1", "manifests[1].artifactType is a number"},
 		{"\"annotations\":[]", "manifests[1].annotations is a list"},
 		{"\"annotations\":{\"k\":1}", "manifests[1].annotations[\"k\"] is a number"},
@@ -287,10 +288,10 @@ static void type_is_the_registrys_own(void **state)
 			       TYPED("application/vnd.OCI.image.index.v1+json")),
 			 0);
 	assert_string_equal(m.media_type, MEDIA_OCI_INDEX);
-	refuse(NULL, TYPED(MEDIA_OCI_INDEX ";\\r\\nX-Split: yes"), "more in it");
-	refuse(NULL, TYPED(MEDIA_OCI_INDEX "; charset=utf-8"), "more in it");
-	refuse(NULL, TYPED(MEDIA_OCI_INDEX " "), "more in it");
-	refuse(NULL, TYPED(MEDIA_OCI_INDEX "\\n"), "not that of a manifest");
+	refuse(NULL, TYPED(MEDIA_OCI_INDEX ";\\r\\nX-Split: yes"), "without parameters");
+	refuse(NULL, TYPED(MEDIA_OCI_INDEX "; charset=utf-8"), "without parameters");
+	refuse(NULL, TYPED(MEDIA_OCI_INDEX " "), "without parameters");
+	refuse(NULL, TYPED(MEDIA_OCI_INDEX "\\n"), "not a supported manifest");
 }
 
 static void types_of_layers(void **state)
@@ -315,9 +316,9 @@ static void types_of_layers(void **state)
 static void malformed(void **state)
 {
 	(void)state;
-	refuse(MEDIA_OCI_MANIFEST, "", "cannot be read");
-	refuse(MEDIA_OCI_MANIFEST, "[]", "not a JSON object");
-	refuse(MEDIA_OCI_MANIFEST, IMAGE "x", "cannot be read");
+	refuse(MEDIA_OCI_MANIFEST, "", "cannot parse");
+	refuse(MEDIA_OCI_MANIFEST, "[]", "expected a JSON object");
+	refuse(MEDIA_OCI_MANIFEST, IMAGE "x", "cannot parse");
 	refuse(MEDIA_OCI_MANIFEST, "{\"schemaVersion\":3}", "schemaVersion");
 	refuse(MEDIA_OCI_MANIFEST, "{\"schemaVersion\":2}", "config is missing");
 	refuse(MEDIA_OCI_MANIFEST, "{\"schemaVersion\":2," CONFIG ",\"layers\":[{}]}",
@@ -329,7 +330,7 @@ static void malformed(void **state)
 	       ",\"layers\":[{\"mediaType\":\"a/b\",\"size\":1,\"digest\":\"sha256:12\"}]}",
 	       "digest");
 	refuse("text/plain", "{\"schemaVersion\":2,\"mediaType\":\"text/plain\"}",
-	       "not that of");
+	       "not a supported");
 }
 
 /* As editors and shells of Windows save a file. */
@@ -338,12 +339,12 @@ static void files_in_other_encodings(void **state)
 	static const char wide[] = "\xff\xfe{\0}";
 
 	(void)state;
-	refuse(MEDIA_OCI_MANIFEST, "\xef\xbb\xbf" IMAGE, "begins with a byte-order mark");
+	refuse(MEDIA_OCI_MANIFEST, "\xef\xbb\xbf" IMAGE, "not begin with a byte-order mark");
 	assert_int_equal(manifest_parse(arena, NULL, wide, sizeof(wide), &m), ERR_SYNTAX);
-	assert_non_null(strstr(m.complaint, "begins with a byte-order mark"));
+	assert_non_null(strstr(m.complaint, "not begin with a byte-order mark"));
 	refuse(MEDIA_OCI_MANIFEST, "{\"a\":\"\xe9\"}", "0xE9 is not UTF-8");
-	refuse(MEDIA_OCI_MANIFEST, "{\"a\":\"\\u0000\"}", "\\u0000 is not allowed in a text");
-	refuse(MEDIA_OCI_MANIFEST, "{\"\\u0000\":1}", "\\u0000 is not allowed in a text");
+	refuse(MEDIA_OCI_MANIFEST, "{\"a\":\"\\u0000\"}", "\\u0000 is not allowed in a string");
+	refuse(MEDIA_OCI_MANIFEST, "{\"\\u0000\":1}", "\\u0000 is not allowed in a string");
 }
 
 static void schema1(void **state)
@@ -361,11 +362,11 @@ static void bounds(void **state)
 
 	(void)state;
 	memset(deep, '[', 100);
-	refuse_as(ERR_LIMIT, MEDIA_OCI_MANIFEST, deep, "nested too deep, at most 32");
+	refuse_as(ERR_LIMIT, MEDIA_OCI_MANIFEST, deep, "nested more than 32 levels");
 	memcpy(wide, "{\"a\":[0", 7);
 	for (size_t i = 7; i < many; i += 2)
 		memcpy(wide + i, ",0", 2);
-	refuse_as(ERR_LIMIT, MEDIA_OCI_MANIFEST, wide, "too many values");
+	refuse_as(ERR_LIMIT, MEDIA_OCI_MANIFEST, wide, "contains more than");
 }
 
 #define CASE(fn) cmocka_unit_test_setup_teardown(fn, open_arena, close_arena)

@@ -107,8 +107,8 @@ static void refused(void **state)
 		struct openapi_fragment parts[2];
 		const char *word;
 	} cases[] = {
-		{{FRAGMENT("a", "{}"), FRAGMENT("b", "{")}, "b is no JSON object"},
-		{{FRAGMENT("a", "[]"), FRAGMENT("b", "{}")}, "a is no JSON object"},
+		{{FRAGMENT("a", "{}"), FRAGMENT("b", "{")}, "b is not a JSON object"},
+		{{FRAGMENT("a", "[]"), FRAGMENT("b", "{}")}, "a is not a JSON object"},
 		{{FRAGMENT("a", "{\"info\":1,\"info\":2}"), FRAGMENT("b", "{}")}, "a is no"},
 		{{FRAGMENT("a", "{\"openapi\":\"3\"}"), FRAGMENT("b", "{\"openapi\":\"3\"}")},
 		 "openapi"},

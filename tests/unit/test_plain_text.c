@@ -65,24 +65,24 @@ static void what_is_no_text_is_refused_with_its_cause(void **state)
 		{BYTES("ab\ncd\r\ne\xe9"), "line 3, byte 2: 0xE9 is not UTF-8; save"},
 		{BYTES("ab\rc\xc3"), "line 2, byte 2: 0xC3 is not UTF-8"},
 		{BYTES("\xef\xbb\xbf\xe9"), "line 1, byte 1: 0xE9 is not UTF-8"},
-		{BYTES("abcd\0"), "line 1, byte 5: a NUL is no text"},
-		{BYTES("a\0b\0"), "it is UTF-16 without a byte-order mark"},
-		{BYTES("\0a\0b"), "it is UTF-16 without a byte-order mark"},
-		{BYTES("a\0\0\0"), "it is UTF-32 without a byte-order mark"},
-		{BYTES("\0\0\0a"), "it is UTF-32 without a byte-order mark"},
-		{BYTES("\xff\xfe\0\0a\0\0\0"), "it is UTF-32; save"},
-		{BYTES("\0\0\xfe\xff\0\0\0a"), "it is UTF-32; save"},
+		{BYTES("abcd\0"), "line 1, byte 5: unexpected NUL byte"},
+		{BYTES("a\0b\0"), "the text is UTF-16 without a byte-order mark"},
+		{BYTES("\0a\0b"), "the text is UTF-16 without a byte-order mark"},
+		{BYTES("a\0\0\0"), "the text is UTF-32 without a byte-order mark"},
+		{BYTES("\0\0\0a"), "the text is UTF-32 without a byte-order mark"},
+		{BYTES("\xff\xfe\0\0a\0\0\0"), "the text is UTF-32; save"},
+		{BYTES("\0\0\xfe\xff\0\0\0a"), "the text is UTF-32; save"},
 		{BYTES("\xff\xfe"
 		       "a\0b"),
-		 "line 1, byte 2: this is no character of UTF-16"},
-		{BYTES("\xff\xfe\n\0\x3d\xd8"), "line 2, byte 1: this is no character"},
+		 "line 1, byte 2: invalid UTF-16 character"},
+		{BYTES("\xff\xfe\n\0\x3d\xd8"), "line 2, byte 1: invalid UTF-16 character"},
 		{BYTES("\xff\xfe\x3d\xd8"
 		       "a\0"),
-		 "this is no character of UTF-16"},
-		{BYTES("\xff\xfe\x33\xdc"), "this is no character of UTF-16"},
+		 "invalid UTF-16 character"},
+		{BYTES("\xff\xfe\x33\xdc"), "invalid UTF-16 character"},
 		{BYTES("\xff\xfe"
 		       "a\0\0\0"),
-		 "this is no character of UTF-16"},
+		 "invalid UTF-16 character"},
 	};
 
 	for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
@@ -141,7 +141,7 @@ static void files_have_a_bound(void **state)
 	assert_int_equal(out.len, len);
 	assert_int_equal(strlen(out.data), len);
 	assert_int_equal(read_back(*state, bytes, len, len - 1, &out, &why), ERR_LIMIT);
-	assert_string_equal(why, "it has more than 299999 bytes");
+	assert_string_equal(why, "the file is larger than 299999 bytes");
 	assert_int_equal(read_back(*state, bytes, 10, 10, &out, &why), 0);
 	assert_int_equal(read_back(*state, bytes, 11, 10, &out, &why), ERR_LIMIT);
 	assert_int_equal(plain_text_file(*state, "/tmp", 10, &out, &why), -EISDIR);

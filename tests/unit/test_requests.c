@@ -493,7 +493,7 @@ static void too_many_requests(void **state)
 	client_asks("GET", "/v2/a/b/thing");
 	assert_got(" 503 Service Unavailable");
 	assert_got("\r\nRetry-After: 5\r\n");
-	assert_got("too many requests at once");
+	assert_got("too many concurrent requests");
 	assert_got("\r\nConnection: close\r\n");
 	assert_true(fake.fin);
 	assert_int_equal(handled, 1);

@@ -182,31 +182,32 @@ static void clear_spellings_are_taken(void **state)
 static void slips_are_named_with_what_is_right(void **state)
 {
 	static const char *const rows[][2] = {
-		{"\ngateway.prot = 1", ":2: unknown setting gateway.prot; do you mean "
+		{"\ngateway.prot = 1", ":2: unknown setting gateway.prot; did you mean "
 				       "gateway.port?"},
-		{"storage.minfree = 1G", "do you mean storage.min_free?"},
-		{"[gateway]", "write whole keys, as gateway.port = 5000"},
-		{"gateway port 5", "write it as `key = value`"},
-		{"gateway.port =", "gateway.port is empty: give a whole number"},
-		{"gateway.port = 5,000", "give a whole number, as gateway.port = 5000"},
-		{"gateway.head_timeout = 5M", "give a time with its unit"},
+		{"storage.minfree = 1G", "did you mean storage.min_free?"},
+		{"[gateway]", "write the full key, as in gateway.port = 5000"},
+		{"gateway port 5", "expected `key = value`"},
+		{"gateway.port =", "gateway.port is empty: expected an integer"},
+		{"gateway.port = 5,000",
+		 "expected an integer, for example gateway.port = 5000"},
+		{"gateway.head_timeout = 5M", "expected a duration with a unit"},
 		{"gateway.http2 = maybe", "give on or off"},
-		{"log.level = loud", "give debug, info, warn or error"},
-		{"gateway.bind = 0.0.0.0:80", "give the address alone, as 0.0.0.0"},
-		{"gateway.bind = r.example", "r.example is no numeric address"},
+		{"log.level = loud", "expected debug, info, warn or error"},
+		{"gateway.bind = 0.0.0.0:80", "without a port, such as 0.0.0.0"},
+		{"gateway.bind = r.example", "r.example is not a numeric address"},
 		{"gateway.private = 127.0.0.1", "the port is missing"},
-		{"gateway.trusted_proxies = 10.0.0.0/33", "a number of bits up to 32"},
-		{"gateway.trusted_proxies = 10.0.0.5/8", "the network is 10.0.0.0/8"},
+		{"gateway.trusted_proxies = 10.0.0.0/33", "must be a number up to 32"},
+		{"gateway.trusted_proxies = 10.0.0.5/8", "use 10.0.0.0/8 for the network"},
 		{"gateway.public_url = r.example", "https:// or http:// is missing"},
-		{"gateway.public_url = https://u@r.example", "scheme, host and port only"},
-		{"storage.advertise = ::", "give one address of this machine"},
-		{"storage.private = 127.0.0.1:1,x:2", "give a numeric address and a port"},
-		{"gateway.private = *:70000", "give a numeric address and a port"},
-		{"storage.name = a b", "a name has no blanks"},
-		{"cluster.daemons = a,b,a", "a stands there twice"},
-		{"keeper.announce = 127.0.0.1:0", "port 0 is nobody's"},
-		{"keeper.announce = keeper.example", "give an address or a host name, and"},
-		{"keeper.announce = 10.0.0.256:7000", "give an address or a host name, and"},
+		{"gateway.public_url = https://u@r.example", "only a scheme, host and port"},
+		{"storage.advertise = ::", "a specific address of this machine"},
+		{"storage.private = 127.0.0.1:1,x:2", "expected a numeric address and a port"},
+		{"gateway.private = *:70000", "expected a numeric address and a port"},
+		{"storage.name = a b", "a name without spaces"},
+		{"cluster.daemons = a,b,a", "a is listed twice"},
+		{"keeper.announce = 127.0.0.1:0", "cannot connect to port 0"},
+		{"keeper.announce = keeper.example", "an address or host name and a port"},
+		{"keeper.announce = 10.0.0.256:7000", "an address or host name and a port"},
 		{"keeper.announce = tcp://keeper:7000", "not a URL"},
 	};
 	char said[4096];
@@ -217,7 +218,7 @@ static void slips_are_named_with_what_is_right(void **state)
 		assert_said(said, rows[i][1]);
 	}
 	assert_int_equal(refused("", 0, "--gateway.port", NULL, said), 2);
-	assert_said(said, "flag --gateway.port: it needs a value");
+	assert_said(said, "flag --gateway.port: a value is required");
 	assert_int_equal(refused("", 0, "serve", NULL, said), 2);
 	assert_said(said, "serve: unexpected argument");
 	setenv("PACKHOUSE_GATEWAY_PORT", "many", 1);
@@ -244,7 +245,7 @@ static void a_comment_that_stays_in_a_value_is_reported(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
 		assert_int_equal(refused(lines[i], strlen(lines[i]), NULL, NULL, said), 0);
-		assert_said(said, "what begins with # is taken as a part");
+		assert_said(said, "the # and the text after it are part");
 	}
 	assert_int_equal(refused(CLEAR, strlen(CLEAR), NULL, NULL, said), 0);
 	assert_string_equal(said, "");
@@ -258,9 +259,9 @@ static void doubts_are_told_and_refuse_nothing(void **state)
 	(void)state;
 	setenv("PACKHOUSE_GATEWAY_PROT", "1", 1);
 	assert_int_equal(refused(TEXT, strlen(TEXT), NULL, NULL, said), 0);
-	assert_said(said, "storage.zone = rack #3: what begins with # is taken as a part");
+	assert_said(said, "storage.zone = rack #3: the # and the text after it are part");
 	assert_said(said, ":3: gateway.port stands in");
-	assert_said(said, "PACKHOUSE_GATEWAY_PROT: no setting, and left alone");
+	assert_said(said, "PACKHOUSE_GATEWAY_PROT: ignored because it is not a setting");
 	unsetenv("PACKHOUSE_GATEWAY_PROT");
 }
 

@@ -182,7 +182,7 @@ static void accounts(void **state)
 	assert_int_equal(
 		apply("{\"groups\":\"dev\",\"preferred_username\":\"ada/b\"}", &p, &why),
 		ERR_SYNTAX);
-	assert_non_null(strstr(why, "none here"));
+	assert_non_null(strstr(why, "is invalid"));
 	assert_int_equal(
 		apply("{\"groups\":\"dev\",\"preferred_username\":\"Ada.L@b.c\"}", &p, &why),
 		0);

@@ -59,8 +59,9 @@ int avatar_get(struct request *rq)
 	size_t digits = strspn(id, "0123456789");
 
 	if (digits == 0 || digits > ID_DIGITS || id[digits] != '\0' || id[0] == '0')
-		return reply_error_by_kind(rq, NOT_FOUND,
-					   "pictures have the number of an account");
+		return reply_error_by_kind(
+			rq, NOT_FOUND,
+			"avatar not found: the path must end with a numeric account ID");
 	reply_header(rq, "Cache-Control", "public, max-age=31536000, immutable");
 	reply_header(rq, "Content-Security-Policy", "default-src 'none'");
 	reply_header(rq, "ETag", "\"" AVATAR_VERSION "\"");

@@ -38,8 +38,8 @@ static int await_set(struct request *rq, const struct account *user, enum member
 	rc = await_membership_set(rq->worker->metadb, &who, rq->org->account.id, user->id,
 				  role);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 403,
-				       "The organization would be left without an owner");
+		return reply_api_error(
+			rq, 403, "Cannot remove or demote the last owner of the organization");
 	return rc < 0 ? api_org_refused(rq, rc, "changing a membership") : 0;
 }
 
@@ -125,7 +125,8 @@ int api_outsider_put(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 403, "%s is not a member of the %s organization.",
 				       user.login, rq->org->account.login);
-	return rc < 0 ? api_org_refused(rq, rc, "making an outside collaborator")
+	return rc < 0 ? api_org_refused(rq, rc,
+					"converting a member to an outside collaborator")
 		      : reply(rq, 204);
 }
 
@@ -148,7 +149,7 @@ int api_outsider_delete(struct request *rq)
 			"You cannot specify an organization member to remove as "
 			"an outside collaborator.");
 	if (rc < 0 && rc != ERR_NOT_FOUND)
-		return api_org_refused(rq, rc, "ending an outside collaborator");
+		return api_org_refused(rq, rc, "removing an outside collaborator");
 	return reply(rq, 204);
 }
 

@@ -97,7 +97,7 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 	if (rc == 0)
 		rc = await_auth_changes_stopped(rq, &mode);
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up what the caller may do");
+		return reply_failure(rq, rc, "looking up the caller's permissions");
 	create = auth_why_not_create(rq, a->login, &found.permissions);
 	manage = auth_why_not_owner(rq, a->login, s->role, s->restriction, SCOPE_ADMIN_ORG);
 	actions = json_object();

@@ -108,7 +108,7 @@ int api_package_usage(struct request *rq)
 	if (rc == 0)
 		rc = await_sharing_visible(rq, &u, &sharing);
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the storage used");
+		return reply_failure(rq, rc, "looking up storage usage");
 	return await_reply(rq, &of, wanted, api_usage_json(&u, sharing));
 }
 
@@ -127,7 +127,7 @@ int api_version_usage(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Package version not found.");
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the storage used");
+		return reply_failure(rq, rc, "looking up storage usage");
 	return api_json_reply(rq, 200, api_usage_json(&u, sharing));
 }
 
@@ -165,7 +165,7 @@ static int await_account(struct request *rq, int64_t id)
 	rc = await_usage(rq->worker->metadb, USAGE_ACCOUNT, id, 0, &u);
 	if (rc < 0) {
 		json_decref(largest);
-		return reply_failure(rq, rc, "looking up the storage used");
+		return reply_failure(rq, rc, "looking up storage usage");
 	}
 	json = api_usage_json(&u, auth_site_admin(rq));
 	if (largest != NULL)

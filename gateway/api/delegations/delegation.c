@@ -58,7 +58,8 @@ int api_delegation_list(struct request *rq)
 	};
 	rc = await_delegation_list(rq->worker->metadb, rq->arena, &q, &found);
 	if (rc == ERR_NOT_FOUND)
-		return api_json_wrong(rq, RESOURCE, "creator", "no account has this login");
+		return api_json_wrong(rq, RESOURCE, "creator",
+				      "must be the username of an existing account");
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing delegations");
 	api_page_link(rq, &page, found.total);

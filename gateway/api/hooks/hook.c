@@ -188,8 +188,8 @@ static size_t find_event(const char *const *events, size_t count, const char *wo
 static int refuse_events(struct request *rq, const char *field)
 {
 	return api_json_wrong(rq, "Hook", field,
-			      "must be some of package, registry_package, package_change, "
-			      "quota and *");
+			      "must contain only package, registry_package, package_change, "
+			      "quota or *");
 }
 
 /* Adds or removes the events that are listed in a field of the body. */
@@ -220,8 +220,9 @@ static int edit_events(struct request *rq, const json_t *body, const char *field
 			memmove(events + at, events + at + 1, (--count - at) * sizeof(*events));
 	}
 	if (!add && i > 0 && find_event(events, count, "*") < count)
-		return api_json_wrong(rq, "Hook", field,
-				      "has no effect while events contains *: set events");
+		return api_json_wrong(
+			rq, "Hook", field,
+			"has no effect while events contains *; set events instead");
 	h->events = events;
 	h->events_count = count;
 	return 0;
@@ -261,8 +262,9 @@ static int await_store(struct request *rq, struct subject *s)
 	rc = await_hook_set(rq->worker->metadb, &who, &s->at, &s->hook);
 	if (rc == ERR_CONFLICT)
 		return api_json_refuse(rq, "Hook", "url", "custom",
-				       "there are 20 webhooks here already, or 200 with those "
-				       "of packages");
+				       "the webhook limit is reached (20 per account or "
+				       "package, 200 per account including its packages); "
+				       "delete a webhook first");
 	if (rc == 0)
 		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->hook.id, s->base,
 				    &s->hook, &s->json);
@@ -330,7 +332,7 @@ int api_hooks_post(struct request *rq)
 		return status;
 	rc = s.hook.format == HOOK_GITHUB ? await_say_hello(rq, &s) : 0;
 	if (rc < 0)
-		return reply_failure(rq, rc, "saying hello to a webhook");
+		return reply_failure(rq, rc, "sending a ping to a webhook");
 	reply_header(rq, "Location", "%s/%lld", s.base, (long long)s.hook.id);
 	return show(rq, 201, s.json);
 }
@@ -420,11 +422,11 @@ int api_hook_ping(struct request *rq)
 		return status;
 	if (s.hook.format != HOOK_GITHUB)
 		return api_json_refuse(rq, "Hook", "format", "custom",
-				       "Harbor's format has no ping, and receivers refuse what "
-				       "they do not know: push an image, or send a message "
-				       "again");
+				       "the Harbor format has no ping event, and receivers "
+				       "reject unknown events; to test the webhook, push an "
+				       "image or redeliver an event");
 	rc = await_say_hello(rq, &s);
-	return rc < 0 ? reply_failure(rq, rc, "saying hello to a webhook") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "sending a ping to a webhook") : reply(rq, 204);
 }
 
 int api_hook_deliveries(struct request *rq)
@@ -442,7 +444,7 @@ int api_hook_deliveries(struct request *rq)
 				   page.cursor.id != 0 ? page.cursor.id : INT64_MAX, page.size,
 				   &s.json, &last);
 	if (rc < 0)
-		return reply_failure(rq, rc, "listing what a webhook was told");
+		return reply_failure(rq, rc, "listing webhook deliveries");
 	return api_after_reply(rq, json_loads(s.json, 0, NULL),
 			       last == 0 ? NULL : &(struct cursor){.id = last});
 }
@@ -469,7 +471,8 @@ int api_hook_delivery(struct request *rq)
 				 &viewer, &s.json);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a message") : show(rq, 200, s.json);
+	return rc < 0 ? reply_failure(rq, rc, "looking up a webhook delivery")
+		      : show(rq, 200, s.json);
 }
 
 int api_hook_attempt(struct request *rq)
@@ -482,6 +485,6 @@ int api_hook_attempt(struct request *rq)
 	rc = await_hook_redeliver(rq->worker->metadb, s.hook.id, delivery_id(rq));
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "sending a message again")
+	return rc < 0 ? reply_failure(rq, rc, "redelivering a webhook event")
 		      : api_json_reply(rq, 202, json_object());
 }

@@ -86,8 +86,8 @@ static int await_restore(struct request *rq, const struct account *owner)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
-			"Its name is another package's now: delete or rename that "
-			"one first");
+			"Cannot restore the package because another package uses its name. "
+			"Delete or rename that package first.");
 	if (rc == ERR_DENIED)
 		return settings_refuse_quota(rq, "package", owner->login);
 	return rc < 0 ? reply_failure(rq, rc, "restoring the package") : reply(rq, 204);

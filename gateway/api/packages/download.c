@@ -42,7 +42,8 @@ const char *api_popular_words(struct request *rq, bool versions)
 {
 	return arena_printf(rq->arena,
 			    "Publicly visible %s with more than %d downloads cannot be "
-			    "deleted. Owners of %s may, with the parameter popular=true.",
+			    "deleted. An owner of %s can override this with the parameter "
+			    "popular=true.",
 			    versions ? "package versions" : "packages with a version",
 			    DOWNLOADS_POPULAR, rq->repo.namespace);
 }

@@ -51,15 +51,15 @@ static int await_person(struct request *rq, const char *login)
 	if (!others && strcmp(login, rq->caller->login) != 0)
 		return reply_api_error(
 			rq, 403,
-			"To ask about others needs the role admin on the package "
-			"and the scope write:packages: an admin of the package can "
-			"give it to you");
+			"Checking the access of another user or token requires the admin "
+			"role on the package and the write:packages scope. A package admin "
+			"can grant the role.");
 	rc = await_explain_person(rq->worker->metadb, rq->arena, rq->package_id, login,
 				  api_package_viewer(rq), &e);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, "explaining somebody's access");
+		return reply_failure(rq, rc, "explaining a user's access");
 	return api_json_reply(rq, 200, person_json(rq, &e, others));
 }
 
@@ -118,7 +118,7 @@ static int await_token(struct request *rq, int64_t id)
 				  api_package_viewer(rq), &e);
 	if (rc < 0 && rc != ERR_NOT_FOUND) {
 		json_decref(json);
-		return reply_failure(rq, rc, "explaining somebody's access");
+		return reply_failure(rq, rc, "explaining a user's access");
 	}
 	if (rc == 0)
 		json_object_set_new(json, "account",
@@ -140,6 +140,6 @@ int api_access_explain(struct request *rq)
 						: login_fold(rq->arena, login, strlen(login)));
 	id = strtoll(token, &end, 10);
 	if (login != NULL || *token == '\0' || *end != '\0' || id <= 0)
-		return reply_api_error(rq, 400, "Ask about a user or about a token, by its id");
+		return reply_api_error(rq, 400, "Specify either a user or a numeric token ID");
 	return await_token(rq, id);
 }

@@ -14,7 +14,7 @@ static const char *team_text(struct arena *a, const struct explanation *e,
 
 	if (strcmp(r->through, r->team) == 0)
 		return text;
-	return arena_printf(a, "%s, above the team %s", text, r->team);
+	return arena_printf(a, "%s, a parent of the team %s", text, r->team);
 }
 
 static const char *reason_text(struct arena *a, const struct explanation *e,
@@ -30,16 +30,15 @@ static const char *reason_text(struct arena *a, const struct explanation *e,
 	case REASON_TEAM:
 		return team_text(a, e, r);
 	case REASON_REPOSITORY:
-		return arena_printf(a, "through repository %s, with the role %s there",
+		return arena_printf(a, "through repository %s, with the %s role on it",
 				    e->repository, r->repository_role);
 	case REASON_REPOSITORY_TEAM:
-		return arena_printf(a, "%s, through repository %s, with the role %s there",
+		return arena_printf(a, "%s, through repository %s, with the %s role on it",
 				    team_text(a, e, r), e->repository, r->repository_role);
 	case REASON_BASE:
-		return arena_printf(a,
-				    "member of %s, whose members have the role %s on "
-				    "repository %s",
-				    e->namespace.login, r->repository_role, e->repository);
+		return arena_printf(
+			a, "member of %s, whose members have the %s role on repository %s",
+			e->namespace.login, r->repository_role, e->repository);
 	}
 	return "";
 }
@@ -66,10 +65,11 @@ static const char *nothing_text(struct arena *a, const struct explanation *e, bo
 	if (e->account.suspended_at != 0)
 		return "the account is suspended";
 	if (!e->insider)
-		return arena_printf(a, "not a member of %s, the package is %s",
+		return arena_printf(a, "not a member of %s, and the package is %s",
 				    e->namespace.login, visibility);
 	if (!e->inherits)
-		return arena_printf(a, "nothing was granted, the package is %s", visibility);
+		return arena_printf(a, "no role was granted, and the package is %s",
+				    visibility);
 	return arena_printf(a,
 			    "no role on the repository%s%s, from which access is inherited, "
 			    "and the package is %s",
@@ -101,7 +101,9 @@ void explain_person(struct arena *a, const struct explanation *e, bool names,
 	if (e->visibility == VISIBILITY_PUBLIC)
 		add(out, ROLE_READ, true, "the package is public");
 	else if (e->visibility == VISIBILITY_INTERNAL && active)
-		add(out, ROLE_READ, true, "the package is internal, for every account");
+		add(out, ROLE_READ, true,
+		    "the package is internal, so every signed-in "
+		    "account can read it");
 	for (size_t i = 0; i < out->count && out->sentence == NULL; i++) {
 		const struct explain_line *l = &out->line[i];
 
@@ -127,7 +129,7 @@ static const char *state_text(enum caller_state state)
 	case CALLER_DISABLED:
 		return "the creator of the token no longer has the permission to issue it";
 	default:
-		return "the account of the token is gone";
+		return "the token's account was deleted";
 	}
 }
 
@@ -137,7 +139,7 @@ static const char *allowed_text(struct arena *a, const struct token_explanation 
 	const struct permissions *s = &t->permissions;
 
 	if (s->role >= action_role(action))
-		return arena_printf(a, "by the role %s", role_name(s->role));
+		return arena_printf(a, "allowed by the %s role", role_name(s->role));
 	return arena_printf(a, "the package is %s", visibility_name(s->visibility));
 }
 
@@ -151,19 +153,18 @@ const char *explain_action(struct arena *a, const struct token_explanation *t,
 	if (t->state != CALLER_ACTIVE)
 		return state_text(t->state);
 	if (action == ACTION_SETTINGS && *t->repository != '\0')
-		return "tokens that act for a repository change no settings";
+		return "repository tokens cannot change package settings";
 	*allowed = verdict == VERDICT_ALLOWED;
 	if (*allowed)
 		return allowed_text(a, t, action);
 	if (t->permissions.restriction == RESTRICTION_LIMITS)
 		return "the token is limited to other packages";
 	if (t->permissions.restriction == RESTRICTION_SSO)
-		return arena_printf(a,
-				    "the token is not authorized for the single sign-on of %s",
+		return arena_printf(a, "the token is not authorized for single sign-on to %s",
 				    namespace);
 	if (verdict == VERDICT_SCOPE)
 		return arena_printf(a, "the token does not have the scope %s",
 				    scope_names(action_scopes(action), scopes, sizeof(scopes)));
-	return arena_printf(a, "this needs the role %s, and it has the role %s",
+	return arena_printf(a, "this action requires the %s role, but the token's role is %s",
 			    role_name(action_role(action)), role_name(t->permissions.role));
 }

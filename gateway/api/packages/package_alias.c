@@ -25,8 +25,8 @@ static int await_alias_end(struct request *rq, int64_t namespace_id, int64_t pac
 	if (rc == ERR_FIXED_TAG)
 		return reply_api_error(rq, 403,
 				       "This former name has immutable tags and cannot be "
-				       "freed. Remove the matching fixed_tags rule first.");
-	return rc < 0 ? reply_failure(rq, rc, "ending a former name") : reply(rq, 204);
+				       "released. Remove the matching fixed_tags rule first.");
+	return rc < 0 ? reply_failure(rq, rc, "removing a package alias") : reply(rq, 204);
 }
 
 static int await_namespace(struct request *rq, const char *param, struct account *out)

@@ -27,8 +27,8 @@ int api_package_delete(struct request *rq)
 const char *api_purge_words(struct request *rq, const char *owner)
 {
 	return arena_printf(rq->arena,
-			    "Only owners of %s delete for good what can be restored, and no "
-			    "workflow does",
+			    "Only owners of %s can permanently delete packages and "
+			    "versions. Workflow tokens cannot do this.",
 			    owner);
 }
 
@@ -92,8 +92,8 @@ int api_package_restore(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
-			"The name %s is another package's now: delete or rename that "
-			"one first",
+			"Cannot restore the package because another package uses the name "
+			"%s. Delete or rename that package first.",
 			rq->repo.full);
 	if (rc == ERR_DENIED)
 		return settings_refuse_quota(rq, "package", rq->repo.namespace);

@@ -108,9 +108,10 @@ int api_package_link_put(struct request *rq)
 	change.subject = arena_printf(rq->arena, "%s/%s", owner, repo);
 	rc = await_package_link(rq->worker->metadb, &who, rq->package_id, owner, repo);
 	if (rc == SETTINGS_UNKNOWN)
-		return api_json_wrong(rq, "Package", "repository",
-				      "must be a repository that you may see: %s is none",
-				      change.subject);
+		return api_json_wrong(
+			rq, "Package", "repository",
+			"repository %s does not exist, or you do not have access to it",
+			change.subject);
 	status = await_settings_end(rq, rc, &change);
 	return status != 0 ? status : await_link_reply(rq);
 }
@@ -141,7 +142,7 @@ static int await_token_there(struct request *rq, const char *login, const char *
 		rc = await_authorize(rq->worker->metadb, &p.credential, login, name, NULL,
 				     &found);
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up rights in the new namespace");
+		return reply_failure(rq, rc, "looking up permissions in the new namespace");
 	if (found.permissions.restriction != RESTRICTION_NONE)
 		return auth_refuse_restricted(rq, found.permissions.restriction, login);
 	return 0;
@@ -194,7 +195,7 @@ int api_package_transfer(struct request *rq)
 	rc = await_package_transfer(rq->worker->metadb, &who, rq->package_id, login);
 	if (rc == SETTINGS_UNKNOWN)
 		return api_json_wrong(rq, "Package", "new_owner",
-				      "must be the login of a user or an organization");
+				      "must be the name of an existing user or organization");
 	status = await_settings_end(rq, rc, &change);
 	return status != 0 ? status : await_api_package_reply(rq);
 }

@@ -24,15 +24,15 @@ const char *settings_words(struct request *rq, enum settings_refusal why,
 	switch (why) {
 	case SETTINGS_OUTSIDER:
 		return arena_printf(rq->arena,
-				    "%s does not belong to the organization %s, whose package "
-				    "is not public",
+				    "Cannot grant access: %s is not a member of the "
+				    "organization %s, and the package is not public",
 				    c->subject, c->there);
 	case SETTINGS_NO_TEAMS:
-		return "Teams have roles on packages of their organization only";
+		return "A team can have roles only on packages of its own organization";
 	case SETTINGS_ELSEWHERE:
 		return arena_printf(
 			rq->arena,
-			"The repository %s does not belong to %s, as the package does",
+			"The repository %s must belong to %s, the owner of the package",
 			c->subject, c->there);
 	case SETTINGS_POLICY:
 		return arena_printf(rq->arena,
@@ -43,12 +43,14 @@ const char *settings_words(struct request *rq, enum settings_refusal why,
 		return "Only packages of organizations can be internal";
 	case SETTINGS_OWNERS_ONLY:
 		return arena_printf(rq->arena,
-				    "What is public is made %s by an owner of %s only",
+				    "Changing a public package to %s requires an owner of %s",
 				    visibility_name(c->visibility), c->there);
 	case SETTINGS_ALIAS:
-		return "That name was another package's and leads to it";
+		return "The name is reserved as an alias of a package that was renamed or "
+		       "transferred";
 	default:
-		return "The package is linked to no repository that it could inherit from";
+		return "The package cannot inherit access because it is not linked to a "
+		       "repository";
 	}
 }
 
@@ -59,8 +61,8 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_INHERITS:
 		return reply_api_error(
 			rq, 409,
-			"The package inherits access from its repository: remove "
-			"inherited access first");
+			"The package inherits access from its repository. Turn off "
+			"inherited access first.");
 	case SETTINGS_UNKNOWN:
 		return reply_api_error(rq, 404, "Not Found");
 	case SETTINGS_OWNERS_ONLY:
@@ -68,13 +70,13 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_NO_WRITER:
 		return reply_api_error(
 			rq, 403,
-			"This needs the role write on the repository %s: an admin "
-			"of the repository can give it to you",
+			"You need the write role on the repository %s. A repository admin "
+			"can grant it.",
 			c->subject);
 	case SETTINGS_NO_CREATOR:
 		return reply_api_error(rq, 403,
-				       "You may not create packages of %s: an owner of the "
-				       "organization can allow it",
+				       "You do not have permission to create packages in "
+				       "%s. An owner of the organization can allow it.",
 				       c->there);
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");

@@ -266,9 +266,9 @@ int api_tag_list(struct request *rq)
 	int status = read_order(rq, &wanted);
 
 	if (status == 0 && wanted.sort >= BY_VERSION && api_after_wanted(rq))
-		status = api_json_wrong(rq, "Tag", "after",
-					"must not be there with this order, whose pages "
-					"have numbers");
+		status =
+			api_json_wrong(rq, "Tag", "after",
+				       "cannot be used with this sort order; use page instead");
 	if (status == 0)
 		status = await_api_package(rq, &package);
 	if (status == 0)

@@ -65,9 +65,9 @@ static int refuse_needed(struct request *rq, const struct version_effects *found
 
 	return reply_api_error(
 		rq, 409,
-		"The index %s (tags: %s)%s of this package needs this version and "
-		"would break: delete that first, or let this deletion wait for it "
-		"(dependents=defer), or delete both (dependents=cascade)",
+		"This version is referenced by the index %s (tags: %s)%s. Delete the index "
+		"first, defer this deletion until the index is deleted (dependents=defer), "
+		"or delete both (dependents=cascade).",
 		digest_str(rq->arena, &first->digest), first->tags,
 		found->count == 1 ? ""
 				  : arena_printf(rq->arena, " and %zu more", found->count - 1));
@@ -144,8 +144,8 @@ int api_version_delete(struct request *rq)
 	if (rc == VERSION_MANY)
 		return reply_api_error(
 			rq, 400,
-			"More than %d versions would go: delete those that need this "
-			"one a few at a time",
+			"This request would delete more than %d versions. Delete the "
+			"versions that depend on this one in smaller batches first.",
 			VERSION_EFFECTS_MAX);
 	if (rc == ERR_CONFLICT && found.count > 0)
 		return refuse_needed(rq, &found);
@@ -179,8 +179,8 @@ int api_version_purge(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
-			"The index %s of this package, which is there or can be "
-			"restored, needs this version: delete that for good first",
+			"This version is referenced by the index %s, which is active or can "
+			"still be restored. Permanently delete the index first.",
 			digest_str(rq->arena, &needed_by));
 	return end_change(rq, rc, "purging a version");
 }

@@ -197,12 +197,12 @@ static int read_sort(struct request *rq, enum version_sort *out, bool *reversed)
 	if (direction != NULL && !*reversed && strcmp(direction, "desc") != 0)
 		return invalid(rq, "direction");
 	if (*reversed && *out == VERSIONS_BY_AGE)
-		return api_json_wrong(rq, "PackageVersion", "direction",
-				      "must be desc where the newest come first");
+		return api_json_wrong(
+			rq, "PackageVersion", "direction",
+			"must be desc for a list that is always sorted newest first");
 	if (*out != VERSIONS_BY_AGE && api_after_wanted(rq))
 		return api_json_wrong(rq, "PackageVersion", "after",
-				      "must not be there with this order, whose pages have "
-				      "numbers");
+				      "cannot be used with this sort order; use page instead");
 	return 0;
 }
 
@@ -221,7 +221,7 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 				  &(struct list_part){page.offset, page.size}, &found, &total);
 	if (rc == ERR_LIMIT)
 		return api_json_wrong(rq, "PackageVersion", "sort",
-				      "must be created: these are more than %d versions",
+				      "must be created for a list of more than %d versions",
 				      VERSION_COUNT_EXACT);
 	if (rc < 0)
 		return reply_failure(rq, rc, "sorting versions");
@@ -319,7 +319,7 @@ int await_api_attached(struct request *rq, const struct version *v,
 		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count,
 					     VERSION_TEXTS_MAX, &found);
 	if (rc < 0)
-		return reply_failure(rq, rc, "listing what is attached to a version");
+		return reply_failure(rq, rc, "listing the referrers of a version");
 	leave_out_deleted(&found);
 	return await_page_job(
 		(struct page_job){.rq = rq, .found = &found, .package = package, .list = out});

@@ -31,7 +31,7 @@ static int await_obstacles(struct request *rq, int64_t version, struct obstacles
 					  &out->limits);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Package not found.");
-	return rc < 0 ? reply_failure(rq, rc, "looking up what the caller may do") : 0;
+	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's permissions") : 0;
 }
 
 static const char *why_not(struct request *rq, const struct obstacles *o, enum action action)

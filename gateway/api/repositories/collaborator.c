@@ -112,7 +112,7 @@ int api_collaborator_permission(struct request *rq)
 		return status;
 	if (a.id != rq->caller->account_id && r->role < REPOSITORY_WRITE)
 		return reply_api_error(rq, 403,
-				       "You must have the role write on the repository %s/%s",
+				       "You must have the write role on the repository %s/%s",
 				       r->owner.login, r->name);
 	if (role == REPOSITORY_NONE && r->visibility != VISIBILITY_PRIVATE)
 		role = REPOSITORY_READ;
@@ -162,7 +162,7 @@ int api_collaborator_delete(struct request *rq)
 	if (r->role < REPOSITORY_ADMIN &&
 	    (a.id != rq->caller->account_id || r->role == REPOSITORY_NONE))
 		return reply_api_error(rq, 403,
-				       "You must have the role admin on the repository %s/%s",
+				       "You must have the admin role on the repository %s/%s",
 				       r->owner.login, r->name);
 	return await_set(rq, &a, REPOSITORY_NONE);
 }

@@ -127,19 +127,20 @@ int api_repository_refused(struct request *rq, int rc, const char *doing)
 		return api_json_invalid(rq, RESOURCE, "source_url", "already_exists");
 	case REPOSITORY_USER_INTERNAL:
 		return api_json_wrong(rq, RESOURCE, "visibility",
-				      "must be private or public: only an organization has "
-				      "internal repositories");
+				      "must be private or public, because only "
+				      "organizations can have internal repositories");
 	case REPOSITORY_OWNER_FOREIGN:
 		return reply_api_error(
 			rq, 403,
-			"You may have no such repositories there: you are no member, or "
-			"the organization leaves them to its owners "
-			"(members_can_create_repositories)");
+			"You cannot create this repository in the organization. Either you "
+			"are not a member, or only owners may create such repositories "
+			"(members_can_create_repositories).");
 	case REPOSITORY_ACCOUNT_MISSING:
 		return reply_api_error(rq, 404, "Not Found");
 	case REPOSITORY_OWNED:
 		return api_json_wrong(rq, RESOURCE, "username",
-				      "must not be the owner, who may everything already");
+				      "must not be the repository's owner, who already has "
+				      "full access");
 	case REPOSITORY_TEAM_FOREIGN:
 		return api_json_wrong(rq, RESOURCE, "team_slug",
 				      "must be a team of the organization that the repository "
@@ -233,9 +234,7 @@ static int await_check_source(struct request *rq, const struct account *owner,
 	if (role == MEMBERSHIP_OWNER)
 		return 0;
 	return reply_api_error(
-		rq, 403,
-		"Only owners of the organization %s may say where the source of a "
-		"repository is (source_url)",
+		rq, 403, "Only owners of the organization %s can set a repository's source_url",
 		owner->login);
 }
 
@@ -359,7 +358,7 @@ int api_repo_delete(struct request *rq)
 static int refuse_heir(struct request *rq)
 {
 	return api_json_wrong(rq, RESOURCE, "new_owner",
-			      "must be your own login, or that of an organization");
+			      "must be your own username or the name of an organization");
 }
 
 /* The new owner; the caller's token must be usable there, too. */

@@ -70,7 +70,8 @@ static int await_note_left_out(struct request *rq, const struct repository_filte
 		return 0;
 	rc = await_sso_hidden_organizations(rq->worker->metadb, rq->arena, f, &ids, &count);
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up where the token counts");
+		return reply_failure(rq, rc,
+				     "looking up the token's single sign-on authorizations");
 	for (size_t i = 0; i < count; i++)
 		list = arena_printf(rq->arena, "%s%s%lld", list, i == 0 ? "" : ",",
 				    (long long)ids[i]);
@@ -224,10 +225,8 @@ static void choose_type(struct request *rq, struct repository_filter *f, int *st
 
 	if (request_query(rq, "visibility") != NULL ||
 	    request_query(rq, "affiliation") != NULL) {
-		*status =
-			api_json_wrong(rq, "Repository", "type",
-				       "must not stand beside visibility or affiliation, which "
-				       "say the same");
+		*status = api_json_wrong(rq, "Repository", "type",
+					 "cannot be combined with visibility or affiliation");
 		return;
 	}
 	f->visibilities = choose(rq, "type", visibilities, ALL_VISIBILITIES, status);

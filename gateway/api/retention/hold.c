@@ -27,7 +27,7 @@ int api_hold_list(struct request *rq)
 	count = await_retention_holds(rq->worker->metadb, rq->arena, rq->package_id,
 				      page.offset, page.size, &found, &total);
 	if (count < 0)
-		return reply_failure(rq, count, "listing what clusters run");
+		return reply_failure(rq, count, "listing holds");
 	list = json_array();
 	for (int i = 0; i < count; i++)
 		json_array_append_new(list,
@@ -50,8 +50,9 @@ static int read_digests(struct request *rq, const json_t *list, struct digest **
 		const char *text = json_string_value(json_array_get(list, i));
 
 		if (text == NULL || digest_parse(text, strlen(text), &(*out)[i]) < 0)
-			return api_json_wrong(rq, "Hold", "digests",
-					      "digests[%zu] must be like sha256:9f86d08…", i);
+			return api_json_wrong(
+				rq, "Hold", "digests",
+				"digests[%zu] must be a digest such as sha256:9f86d08…", i);
 	}
 	return 0;
 }
@@ -64,8 +65,8 @@ static const char *cluster(struct request *rq, int *status)
 	/* Whoever may pull a public package could keep its owner from cleaning up. */
 	if (rq->permissions.role < ROLE_READ)
 		*status = reply_api_error(rq, 403,
-					  "You need a role on %s/%s, not only access to a "
-					  "public package, to say what runs.",
+					  "You need a role on %s/%s to create holds. Public "
+					  "read access is not sufficient.",
 					  rq->repo.namespace, rq->repo.name);
 	else if (strlen(name) > 100)
 		*status = api_json_wrong(rq, "Hold", "cluster", "must have at most 100 bytes");
@@ -103,7 +104,7 @@ int api_hold_put(struct request *rq)
 				       "on this package. Reuse one of those names, or ask an "
 				       "admin of the package to remove some");
 	if (rc < 0)
-		return reply_failure(rq, rc, "noting what a cluster runs");
+		return reply_failure(rq, rc, "storing a hold");
 	unknown = json_array();
 	for (size_t i = 0; i < misses; i++)
 		json_array_append_new(unknown,

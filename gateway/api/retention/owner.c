@@ -43,7 +43,7 @@ int await_api_retention_fill(struct request *rq, const struct retention_owner *o
 	int rc = await_retention(rq->worker->metadb, rq->arena, of, &text);
 
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the rules");
+		return reply_failure(rq, rc, "looking up retention rules");
 	stored = json_loads(text, 0, NULL);
 	json_object_update_missing(document, stored);
 	json_decref(stored);

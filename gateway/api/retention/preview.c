@@ -217,7 +217,7 @@ static int await_answer(struct request *rq, struct preview *p)
 	}
 	if (rc == 0 && more)
 		cursor = json_sprintf("%lld.%s", (long long)p->below, p->name);
-	status = rc < 0 ? reply_failure(rq, rc, "trying the rules")
+	status = rc < 0 ? reply_failure(rq, rc, "previewing retention rules")
 			: await_api_json_reply(rq, 200,
 					       json_pack("{s:o, s:O, s:O, s:O}", "at",
 							 time_json(rq, p->at), "packages",
@@ -260,8 +260,8 @@ int api_retention_preview(struct request *rq)
 	while ((slot = free_slot(task_caller()->id)) == NULL) {
 		if (clock_now_ms() > end || await_sleep(50) < 0) {
 			reply_header(rq, "Retry-After", "5");
-			return reply_api_error(rq, 503,
-					       "Many try rules at this moment; try again");
+			return reply_api_error(
+				rq, 503, "Too many concurrent retention previews; try again");
 		}
 	}
 	*slot = task_caller()->id;

@@ -54,7 +54,7 @@ static int await_set(struct request *rq, const struct subject *of)
 	if (status == 0 && json_object_get(body, "used_size") != NULL &&
 	    json_object_get(body, "size") == NULL)
 		status = api_json_wrong(rq, "Quota", "used_size",
-					"is read-only: the limit is called size");
+					"is read-only; set size to change the limit");
 	if (status == 0)
 		status = read_bound(rq, body, "size", &q.bytes);
 	if (status == 0)
@@ -84,7 +84,8 @@ int api_package_quota_put(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the owner");
 	if (!u.owned && !auth_site_admin(rq))
-		return reply_api_error(rq, 403, "Only owners of %s set quotas of its packages",
+		return reply_api_error(rq, 403,
+				       "Only owners of %s can set quotas on its packages",
 				       rq->repo.namespace);
 	return await_set(rq, &(struct subject){rq->namespace_id, rq->package_id});
 }

@@ -17,7 +17,7 @@ static int await_show(struct request *rq, const struct retention_owner *of)
 	const char *document;
 	int rc = await_retention(rq->worker->metadb, rq->arena, of, &document);
 
-	return rc < 0 ? reply_failure(rq, rc, "looking up the rules")
+	return rc < 0 ? reply_failure(rq, rc, "looking up retention rules")
 		      : api_json_reply_text(rq, 200, document, strlen(document));
 }
 
@@ -55,11 +55,11 @@ int api_retention_put(struct request *rq)
 				 rest_of(rq, body));
 	if (of.package_id != 0)
 		status = await_settings_end(
-			rq, rc, &(struct settings_change){.doing = "setting the rules"});
+			rq, rc, &(struct settings_change){.doing = "setting retention rules"});
 	else if (rc == ERR_NOT_FOUND)
 		status = reply_api_error(rq, 404, "Not Found");
 	else if (rc < 0)
-		status = reply_failure(rq, rc, "setting the rules");
+		status = reply_failure(rq, rc, "setting retention rules");
 	return status != 0 ? status : await_show(rq, &of);
 }
 

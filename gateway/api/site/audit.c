@@ -119,7 +119,7 @@ static int read_page(struct request *rq, struct view *v)
 	if (status != 0)
 		return status;
 	if (after != 0 && before != 0)
-		return reply_api_error(rq, 422, "after and before cannot both be given");
+		return reply_api_error(rq, 422, "after and before cannot be combined");
 	v->size = v->size < most ? v->size : most;
 	v->backwards = before != 0;
 	v->nothing = kind == 2; /* there are no Git events here */
@@ -197,7 +197,7 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	if (rc == 0 && (p.last_eight != NULL || p.hashed != NULL))
 		rc = await_audit_token(db, rq->arena, p.last_eight,
 				       p.hashed == NULL ? NULL : &p.hash, &v->q);
-	return rc < 0 ? reply_failure(rq, rc, "looking up what a phrase names") : 0;
+	return rc < 0 ? reply_failure(rq, rc, "resolving the names in an audit log search") : 0;
 }
 
 static json_t *text_or_null(const char *text)
@@ -310,7 +310,7 @@ static int reply_lines(struct request *rq, const json_t *list)
 	FILE *out = open_memstream(&text, &len);
 
 	if (out == NULL)
-		return reply_failure(rq, ERR_FULL, "writing the answer");
+		return reply_failure(rq, ERR_FULL, "writing the response");
 	json_array_foreach(list, i, one) {
 		json_dumpf(one, out, JSON_COMPACT);
 		fputc('\n', out);
@@ -389,7 +389,8 @@ static int await_stream(struct request *rq, struct view *v)
 	int rc = 0;
 
 	if (streams >= STREAMS_MAX)
-		return reply_api_error(rq, 503, "Too many read the audit log at this moment");
+		return reply_api_error(rq, 503,
+				       "Too many concurrent audit log requests; try again");
 	reply_start(rq, 200, LINES, REPLY_UNTIL_END);
 	if (request_is(rq, METHOD_HEAD))
 		return 200;

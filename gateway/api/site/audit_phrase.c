@@ -110,7 +110,10 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 		if (strcmp(key, known[i].key) != 0)
 			continue;
 		if (*known[i].to != NULL) {
-			*why = arena_printf(a, "the phrase says twice what %s: is", key);
+			*why = arena_printf(
+				a,
+				"the search phrase contains the qualifier %s: more than once",
+				key);
 			return ERR_SYNTAX;
 		}
 		*known[i].to = strcmp(key, "action") == 0 ? read_action(a, value) : value;
@@ -118,13 +121,15 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 	}
 	if (strcmp(key, "created") == 0) {
 		*why = arena_printf(a,
-				    "the phrase has no time that is known here: %s; it is like "
-				    "created:>=2026-01-31 or created:2026-01-01..2026-01-31",
+				    "invalid time in the search phrase: %s; use a form such "
+				    "as created:>=2026-01-31 or "
+				    "created:2026-01-01..2026-01-31",
 				    value);
 		return ERR_SYNTAX;
 	}
 	*why = arena_printf(
-		a, "the phrase has a qualifier that is not known here: %s; known are ", key);
+		a, "unknown qualifier in the search phrase: %s; the valid qualifiers are ",
+		key);
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
 		*why = arena_printf(a, "%s%s, ", *why, known[i].key);
 	*why = arena_printf(a, "%screated", *why);
@@ -134,17 +139,18 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 /* The error does not repeat the value: it may be a whole token. */
 static int check_token(struct arena *a, struct audit_phrase *out, const char **why)
 {
-	*why = "token_last_eight: is followed by the last eight characters of a token, letters "
-	       "and digits; a whole one does not belong into a URL";
+	*why = "token_last_eight: must be followed by the last eight characters of a token "
+	       "(letters and digits); never put a complete token in a URL";
 	if (out->last_eight != NULL && !token_hint_shaped(out->last_eight))
 		return ERR_SYNTAX;
-	*why = "hashed_token: is followed by the SHA-256 of a token in base64: printf %s "
-	       "TOKEN | openssl dgst -sha256 -binary | base64";
+	*why = "hashed_token: must be followed by the base64-encoded SHA-256 hash of a "
+	       "token; compute it with: printf %s TOKEN | openssl dgst -sha256 -binary | "
+	       "base64";
 	if (out->hashed != NULL && (base64_decode(a, BASE64_STANDARD, out->hashed,
 						  strlen(out->hashed), &out->hash) < 0 ||
 				    out->hash.len != HASH_BYTES))
 		return ERR_SYNTAX;
-	*why = "token_last_eight: and hashed_token: do not go together";
+	*why = "token_last_eight: and hashed_token: cannot be combined";
 	return out->last_eight != NULL && out->hashed != NULL ? ERR_SYNTAX : 0;
 }
 
@@ -166,7 +172,8 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 {
 	memset(out, 0, sizeof(*out));
 	if (strlen(text) > AUDIT_PHRASE_MAX) {
-		*why = arena_printf(a, "the phrase has at most %d bytes", AUDIT_PHRASE_MAX);
+		*why = arena_printf(a, "the search phrase must not exceed %d bytes",
+				    AUDIT_PHRASE_MAX);
 		return ERR_SYNTAX;
 	}
 	for (const char *at = text + strspn(text, " \t"); *at != '\0';
@@ -175,14 +182,15 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 		const char *key = arena_memdup(a, at, len), *value;
 
 		if (len == 0 || at[len] != ':') {
-			*why = "the phrase has words without a qualifier; it is like "
-			       "actor:ada action:package";
+			*why = "every search term needs a qualifier, for example actor:ada "
+			       "action:package";
 			return ERR_SYNTAX;
 		}
 		at += len + 1;
 		value = read_value(a, &at);
 		if (value == NULL) {
-			*why = arena_printf(a, "the phrase has no value for %s:", key);
+			*why = arena_printf(
+				a, "the search phrase has no value for the qualifier %s:", key);
 			return ERR_SYNTAX;
 		}
 		if (take(a, key, value, out, why) < 0)

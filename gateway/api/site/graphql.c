@@ -67,7 +67,7 @@ static int take_operation(struct reading *r)
 	if (kind == NULL)
 		return 0;
 	if (strcmp(kind, "query") != 0)
-		return mistake(r, "Only queries are answered here, no %s", kind);
+		return mistake(r, "Only query operations are supported, not %s", kind);
 	(void)take_name(r);
 	if (!take(r, '('))
 		return 0;

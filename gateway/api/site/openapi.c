@@ -24,7 +24,7 @@ static int make_document(struct arena *a)
 	int rc = openapi_merge(a, openapi_fragments, openapi_count, &json, &why);
 
 	if (rc < 0) {
-		log_error("the description of /api/v3 is broken", "why=\"%s\"", why);
+		log_error("cannot load the OpenAPI description of /api/v3", "why=\"%s\"", why);
 		return ERR_CORRUPT;
 	}
 	json_object_set_new(json_object_get(json, "info"), "version",

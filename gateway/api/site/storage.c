@@ -33,7 +33,7 @@ static int await_state(struct request *rq, struct storage_state *s, struct map_s
 
 	*map = (struct map_summary){0};
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the storage");
+		return reply_failure(rq, rc, "looking up the storage status");
 	if (view != NULL) {
 		storage_state_count(s, rq->arena, &view->map);
 		*map = (struct map_summary){view->map.epoch, view->map.replicas};
@@ -81,10 +81,10 @@ static int await_moves(struct request *rq, json_t **out, int64_t *lost)
 	int rc = await_layout(rq->worker->metadb, rq->arena, &l.layout);
 
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up what moves");
+		return reply_failure(rq, rc, "looking up the rebalancing status");
 	*lost = l.layout.lost;
 	if (l.layout.map.epoch > 0)
-		await_work(rq->worker->threads, "a plan of places", run_plan, &l);
+		await_work(rq->worker->threads, "a rebalancing plan", run_plan, &l);
 	if (l.rc == 0)
 		*out = json_pack(
 			"{s:I, s:I, s:I, s:s?}", "under_way", (json_int_t)l.layout.moves,
@@ -93,7 +93,7 @@ static int await_moves(struct request *rq, json_t **out, int64_t *lost)
 			layout_held_by(&l.layout, &l.plan, why));
 	plan_free(&l.plan);
 	layout_fini(&l.layout);
-	return l.rc < 0 ? reply_failure(rq, l.rc, "planning what moves") : 0;
+	return l.rc < 0 ? reply_failure(rq, l.rc, "planning rebalancing") : 0;
 }
 
 static json_t *node_json(const struct storage_node *n)
@@ -123,7 +123,7 @@ static int await_days(struct request *rq, unsigned replicas, json_t **out)
 	int rc = await_storage_days(rq->worker->metadb, rq->arena, &day, &count);
 
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up how full the disks were");
+		return reply_failure(rq, rc, "looking up the disk usage history");
 	*out = json_array();
 	for (size_t i = 0; i < count && replicas > 0; i++)
 		json_array_append_new(*out,

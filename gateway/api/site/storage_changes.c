@@ -18,7 +18,7 @@
 #include "proto/async/thread_pool.h"
 
 #define RESOURCE      "StorageNode"
-#define COULD_NOT_END "This could not come to an end: %s"
+#define COULD_NOT_END "This change could not be completed: %s"
 
 struct trial {
 	struct request *rq;
@@ -105,8 +105,8 @@ static int refuse_loss(struct trial *t)
 		return 0;
 	return reply_api_error(
 		t->rq, 409,
-		"It may have the last copies of lost layers. Bring the disk back, "
-		"or give them up with \"lose\": %lld",
+		"This disk may hold the last replicas of lost layers. Bring the disk back "
+		"online, or accept the loss with \"lose\": %lld",
 		(long long)t->layout.lost);
 }
 
@@ -139,11 +139,11 @@ static int await_change(struct trial *t, const json_t *body, bool dry_run)
 	status = read_share(t, body);
 	if (status != 0)
 		return status;
-	await_work(rq->worker->threads, "a plan of places", run_trial, t);
+	await_work(rq->worker->threads, "a rebalancing plan", run_trial, t);
 	if (t->rc == ERR_CONFLICT)
 		return reply_api_error(rq, 409, COULD_NOT_END, t->why);
 	if (t->rc < 0)
-		return reply_failure(rq, t->rc, "planning where places go");
+		return reply_failure(rq, t->rc, "planning partition placement");
 	t->node->leaves = t->changes_state ? t->change.leaves : t->node->leaves;
 	status = refuse_loss(t);
 	if (status != 0)
@@ -171,7 +171,7 @@ int api_storage_node_patch(struct request *rq)
 	dry_run = json_is_true(json_object_get(body, "dry_run"));
 	rc = await_layout(rq->worker->metadb, rq->arena, &t.layout);
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the storage");
+		return reply_failure(rq, rc, "looking up the storage status");
 	status = await_change(&t, body, dry_run);
 	plan_free(&t.plan);
 	layout_fini(&t.layout);
@@ -214,15 +214,15 @@ static int await_spread(struct request *rq, const struct actor *who, struct spre
 		return reply_api_error(rq, 409, "There is no cluster map yet");
 	if (s->zone_copies != NULL)
 		s->layout.zone_copies = (unsigned)json_integer_value(s->zone_copies);
-	await_work(rq->worker->threads, "a plan of copies", run_spread, s);
+	await_work(rq->worker->threads, "a replication plan", run_spread, s);
 	if (s->rc < 0)
-		return reply_failure(rq, s->rc, "planning copies");
+		return reply_failure(rq, s->rc, "planning a change of the replica count");
 	if (s->replicas > s->layout.map.replicas && s->plan.why_not != NULL)
 		return reply_api_error(rq, 409, COULD_NOT_END, s->plan.why_not);
 	if (dry_run)
 		return reply_plan(rq, &s->layout, &s->plan);
 	rc = await_spread_set(rq->worker->metadb, who, s);
-	return rc < 0 ? reply_failure(rq, rc, "changing the number of copies") : 0;
+	return rc < 0 ? reply_failure(rq, rc, "changing the replica count") : 0;
 }
 
 /* For how long something stays as it is. 0, or the status of an error answer. */
@@ -237,7 +237,7 @@ static int await_pauses(struct request *rq, const struct actor *who, const json_
 		rc = await_moves_pause(db, who, json_integer_value(moves) * 1000);
 	if (rc >= 0 && out != NULL)
 		rc = await_out_pause(db, who, json_integer_value(out) * 1000);
-	return rc < 0 ? reply_failure(rq, rc, "pausing moves") : 0;
+	return rc < 0 ? reply_failure(rq, rc, "pausing rebalancing") : 0;
 }
 
 int api_storage_patch(struct request *rq)
@@ -255,7 +255,7 @@ int api_storage_patch(struct request *rq)
 	s.zone_copies = json_object_get(body, "zone_copies");
 	if (s.replicas > 0 || s.zone_copies != NULL) {
 		rc = await_layout(rq->worker->metadb, rq->arena, &s.layout);
-		status = rc < 0 ? reply_failure(rq, rc, "looking up the storage")
+		status = rc < 0 ? reply_failure(rq, rc, "looking up the storage status")
 				: await_spread(rq, &who, &s, dry_run);
 		plan_free(&s.plan);
 		layout_fini(&s.layout);

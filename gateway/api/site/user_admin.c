@@ -81,7 +81,7 @@ static int await_address(struct request *rq, const json_t *body, const struct ac
 		return api_json_invalid(rq, "User", "email", "already_exists");
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "changing an address") : 0;
+	return rc < 0 ? reply_failure(rq, rc, "changing an email address") : 0;
 }
 
 /*
@@ -113,7 +113,8 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 	if (status != 0)
 		return status;
 	if (login == NULL)
-		return reply_accepted(rq, kind, a.login, "The account has another address now");
+		return reply_accepted(rq, kind, a.login,
+				      "The account's email address was changed");
 	rc = await_account_rename(rq->worker->metadb, &who, a.id, login);
 	if (rc == ERR_CONFLICT)
 		return api_json_invalid(rq, resource, "login", "already_exists");
@@ -121,7 +122,7 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
 		return reply_failure(rq, rc, "renaming an account");
-	return reply_accepted(rq, kind, login, "The account has another login now");
+	return reply_accepted(rq, kind, login, "The account was renamed");
 }
 
 int api_admin_user_rename(struct request *rq)
@@ -142,7 +143,8 @@ static int reply_changed(struct request *rq, int rc, const char *doing)
 	if (rc == ERR_DENIED)
 		return reply_api_error(
 			rq, 403,
-			"Another site admin must do this: nobody can do it to themselves");
+			"You cannot do this to your own account. Ask another site "
+			"administrator.");
 	return rc < 0 ? reply_failure(rq, rc, doing) : reply(rq, 204);
 }
 
@@ -159,8 +161,8 @@ int api_admin_user_delete(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
-			"The organization %s would be left without an owner: give it "
-			"another one, or delete it first",
+			"This user is the only owner of the organization %s. Add another "
+			"owner or delete the organization first.",
 			sole);
 	return reply_changed(rq, rc, "deleting a user");
 }
@@ -206,7 +208,7 @@ static int await_promote(struct request *rq, bool wanted)
 		return status;
 	return reply_changed(rq,
 			     await_site_admin_set(rq->worker->metadb, &who, user.id, wanted),
-			     "changing a site admin");
+			     "changing a user's site administrator status");
 }
 
 int api_user_promote(struct request *rq)

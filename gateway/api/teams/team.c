@@ -80,7 +80,7 @@ static int await_add_viewer(struct request *rq, enum team_power power, json_t *j
 	int rc = await_auth_changes_stopped(rq, &why);
 
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up what the caller may do");
+		return reply_failure(rq, rc, "looking up the caller's permissions");
 	if (why == NULL && power < TEAM_MAINTAINS)
 		why = "You must be a maintainer of the team";
 	else if (why == NULL)

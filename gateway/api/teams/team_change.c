@@ -29,27 +29,29 @@ static int refuse_answer(struct request *rq, int answer)
 	} words[] = {
 		[TEAM_ABSENT] = {404, NULL, NULL, "Not Found"},
 		[TEAM_NAME_TAKEN] = {422, "name", "already_exists",
-				     "another team of the organization is called so in URLs"},
+				     "another team in the organization has the same slug"},
 		[TEAM_PARENT_ABSENT] = {422, "parent_team_id", "missing",
-					"must be the id of a team of the organization"},
+					"must be the ID of a team in the organization"},
 		[TEAM_PARENT_FOREIGN] = {403, NULL, NULL,
 					 "You must be a maintainer of the parent team"},
-		[TEAM_PARENT_SECRET] = {422, "parent_team_id", "invalid",
-					"is a secret team, and only closed ones have children"},
+		[TEAM_PARENT_SECRET] =
+			{422, "parent_team_id", "invalid",
+			 "is a secret team; only closed teams can have child teams"},
 		[TEAM_PARENT_BELOW] = {422, "parent_team_id", "invalid",
-				       "must be neither the team itself nor one below it"},
+				       "must not be the team itself or one of its descendants"},
 		[TEAM_TOO_DEEP] = {422, "parent_team_id", "invalid",
-				   "stands too deep: trees have at most 32 levels"},
+				   "would nest teams more than 32 levels deep"},
 		[TEAM_SECRET_NESTED] = {422, "privacy", "invalid",
 					"must be closed for a team with a parent or children"},
 		[TEAM_NO_MEMBER] = {422, "maintainers", "invalid",
-				    "must be logins of members of the organization"},
+				    "must be usernames of members of the organization"},
 		[TEAM_TOO_MANY] = {403, NULL, NULL, "The organization has too many teams"},
 		[TEAM_NAME_EMPTY] = {422, "name", "invalid",
-				     "must have a letter or a digit that can stand in a URL"},
+				     "must contain at least one ASCII letter or digit"},
 		[TEAM_FOREIGN] = {403, NULL, NULL, "You must be a maintainer of the team"},
 		[TEAM_HAS_CHILDREN] = {403, NULL, NULL,
-				       "Only an owner deletes a team with child teams"},
+				       "Only an organization owner can delete a team that "
+				       "has child teams"},
 	};
 
 	if (answer == ERR_NOT_FOUND)
@@ -92,8 +94,8 @@ static int await_parent_slug(struct request *rq, const json_t *body, struct team
 		return reply_failure(rq, rc, "looking up the parent team");
 	if (rc == ERR_NOT_FOUND || (w->parent_given && w->parent_id != t.self.id))
 		return api_json_wrong(rq, RESOURCE, field,
-				      "must be a team of the organization, the same as "
-				      "parent_team_id where both are said");
+				      "must be a team in the organization, and must match "
+				      "parent_team_id if both are given");
 	w->parent_given = true;
 	w->parent_id = t.self.id;
 	return 0;
@@ -176,8 +178,8 @@ static int await_repository(struct request *rq, const char *full, int64_t *id)
 		return reply_failure(rq, rc, "looking up a repository");
 	if (rc == ERR_NOT_FOUND || (r.role < REPOSITORY_ADMIN && !rq->org->site))
 		return api_json_wrong(rq, RESOURCE, "repo_names",
-				      "must be repositories of the organization of which you "
-				      "are an admin, such as %s/NAME",
+				      "must be repositories in the organization on which "
+				      "you have the admin role, such as %s/NAME",
 				      org->login);
 	*id = r.id;
 	return 0;

@@ -109,7 +109,7 @@ static int await_both(struct request *rq, struct team *t, struct account *user)
 		return request_is(rq, METHOD_PUT)
 			       ? api_json_wrong(
 					 rq, RESOURCE, "username",
-					 "must be a person, or a robot of the organization")
+					 "must be a user, or a robot of the organization")
 			       : reply_api_error(rq, 404, "Not Found");
 	return status;
 }
@@ -143,7 +143,9 @@ static int await_set(struct request *rq, const struct team *t, const struct acco
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
-			rq, 403, "%s is no member of %s: only an owner may add them to a team",
+			rq, 403,
+			"%s is not a member of %s, so only an owner can add them "
+			"to a team",
 			user->login, t->organization);
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403, "You must be a maintainer of the team");

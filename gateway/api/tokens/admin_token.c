@@ -79,9 +79,9 @@ static int read_last_eight(struct request *rq, const char **out)
 		return 0;
 	return api_json_wrong(
 		rq, RESOURCE, "token_last_eight",
-		"the last eight characters of a token, letters and digits. A whole "
-		"token does not belong into a URL, which others may have kept: end "
-		"it with POST /api/v3/credentials/revoke");
+		"must be the last eight characters of a token (letters and digits). URLs "
+		"may be logged, so if you sent a complete token, revoke it with POST "
+		"/api/v3/credentials/revoke");
 }
 
 static int read_search(struct request *rq, struct token_search *q)
@@ -211,13 +211,12 @@ static int read_credentials(struct request *rq, const json_t *body,
 	*count = 0;
 	if (json_array_size(list) == 0 || json_array_size(list) > LEAKED_TOKENS_MAX)
 		return api_json_wrong(rq, RESOURCE, "credentials",
-				      "a list of 1 to %d tokens as they were found",
-				      LEAKED_TOKENS_MAX);
+				      "must be a list of 1 to %d tokens", LEAKED_TOKENS_MAX);
 	hash = arena_alloc(rq->arena, sizeof(*hash) * json_array_size(list));
 	json_array_foreach(list, i, one) {
 		if (!json_is_string(one))
 			return api_json_wrong(rq, RESOURCE, "credentials",
-					      "each of them is a text");
+					      "must contain only strings");
 		if (token_shaped(json_string_value(one), json_string_length(one)))
 			token_hash(json_string_value(one), json_string_length(one),
 				   hash[(*count)++]);
@@ -246,7 +245,7 @@ int api_credentials_revoke(struct request *rq)
 	rc = await_leaked_tokens_revoke(rq->worker->metadb, rq->arena, &who, hash, count, &ids,
 					&found);
 	if (rc < 0)
-		return reply_failure(rq, rc, "revoking tokens that were found");
+		return reply_failure(rq, rc, "revoking leaked tokens");
 	if (rq->caller == NULL || !auth_site_admin(rq))
 		return api_json_reply(rq, 202, json_object());
 	status = await_shown(rq, ids, found, &list);

@@ -67,7 +67,7 @@ int api_identity_create(struct request *rq)
 	if (status != 0)
 		return status;
 	if (strlen(subject) > IDENTITY_SUBJECT_MAX)
-		return api_json_wrong(rq, RESOURCE, "subject", "at most %d bytes",
+		return api_json_wrong(rq, RESOURCE, "subject", "must not exceed %d bytes",
 				      IDENTITY_SUBJECT_MAX);
 	if (issuer == NULL)
 		subject = login_fold(rq->arena, subject, strlen(subject));
@@ -77,8 +77,8 @@ int api_identity_create(struct request *rq)
 	if (rc == IDENTITY_NO_ISSUER)
 		return api_json_wrong(
 			rq, RESOURCE, "issuer",
-			"the URL of an issuer that admin/issuers lists, or null when "
-			"the subject is a name by which sync knows somebody");
+			"must be the URL of an issuer listed in admin/issuers, or null if "
+			"the subject is a name used by forge sync");
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
 	if (rc == IDENTITY_ADDED)
@@ -102,5 +102,5 @@ int api_identity_delete(struct request *rq)
 	rc = await_identity_remove(rq->worker->metadb, &who, user.id, id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "ending an identity") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "unlinking an identity") : reply(rq, 204);
 }

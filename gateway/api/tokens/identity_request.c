@@ -72,7 +72,7 @@ int api_identity_request_confirm(struct request *rq)
 	if (rc == ERR_DENIED)
 		return reply_api_error(
 			rq, 403,
-			"This account cannot confirm the identity; sign in to the "
-			"account that has its email address, or ask a site admin");
+			"This account cannot confirm the identity; sign in to the account "
+			"that has its email address, or ask a site administrator");
 	return rc < 0 ? reply_failure(rq, rc, "linking an identity") : reply(rq, 204);
 }

@@ -85,10 +85,12 @@ static int read_algorithms(struct request *rq, const json_t *list, unsigned *out
 		if (!json_is_string(name) ||
 		    jwt_algorithm_parse(json_string_value(name), &one) < 0)
 			return refuse_field(rq, "algorithms",
-					    "algorithms are RS256, ES256 and EdDSA");
+					    "must contain only RS256, ES256 or EdDSA");
 		*out |= one;
 	}
-	return *out != 0 ? 0 : refuse_field(rq, "algorithms", "there must be one at least");
+	return *out != 0
+		       ? 0
+		       : refuse_field(rq, "algorithms", "must contain at least one algorithm");
 }
 
 /* One of jwks and jwks_url, or neither: setting one removes the other. */
@@ -97,7 +99,7 @@ static int read_keys(struct request *rq, const json_t *body, struct issuer *out)
 	const json_t *jwks = json_object_get(body, "jwks");
 	int status = 0;
 	const char *url = api_json_text(rq, body, RESOURCE, "jwks_url", false, &status);
-	const char *why = "it must be a JSON object of at most 64 KiB", *secret;
+	const char *why = "must be a JSON object of at most 64 KiB", *secret;
 	struct jwks *set;
 
 	if (status != 0)
@@ -108,16 +110,16 @@ static int read_keys(struct request *rq, const json_t *body, struct issuer *out)
 		out->jwks = "";
 	if (url != NULL) {
 		if (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX)
-			return refuse_field(rq, "jwks_url",
-					    "it must be an https URL, as "
-					    "https://issuer.example/keys");
+			return refuse_field(
+				rq, "jwks_url",
+				"must be an https URL, such as https://issuer.example/keys");
 		out->jwks_url = url;
 		out->jwks = "";
 	}
 	if (jwks == NULL || json_is_null(jwks))
 		return 0;
 	if (url != NULL)
-		return refuse_field(rq, "jwks", "give jwks or jwks_url");
+		return refuse_field(rq, "jwks", "cannot be combined with jwks_url");
 	secret = jwks_secret(rq->arena, jwks);
 	if (secret != NULL)
 		return refuse_field(rq, "jwks", secret);
@@ -139,7 +141,7 @@ static int read_rules(struct request *rq, const json_t *rules, struct issuer *ou
 	if (oidc_rules_check(rq->arena, rules, &field, &why) < 0)
 		return refuse_field(rq, field, why);
 	out->rules = to_store(rq, rules, ISSUER_RULES_MAX);
-	return out->rules != NULL ? 0 : refuse_field(rq, "rules", "they have 64 KiB at most");
+	return out->rules != NULL ? 0 : refuse_field(rq, "rules", "must not exceed 64 KiB");
 }
 
 /*
@@ -158,7 +160,7 @@ static int read_issuer(struct request *rq, const json_t *body, bool required,
 	if (audience != NULL)
 		out->audience = audience;
 	if (*out->audience == '\0' || strlen(out->audience) > ISSUER_URL_MAX)
-		return refuse_field(rq, "audience", "it has 1 to 1024 bytes");
+		return refuse_field(rq, "audience", "must be 1 to 1024 bytes long");
 	if (enabled != NULL && !json_is_boolean(enabled))
 		return api_json_invalid(rq, RESOURCE, "enabled", "invalid");
 	if (enabled != NULL)
@@ -234,7 +236,7 @@ int api_issuer_create(struct request *rq)
 	if (status != 0)
 		return status;
 	if (!fetch_url_allowed(wanted.url) || strlen(wanted.url) > ISSUER_URL_MAX)
-		return refuse_field(rq, "issuer", "it must be an https URL");
+		return refuse_field(rq, "issuer", "must be an https URL");
 	status = read_issuer(rq, body, true, &wanted);
 	if (status != 0)
 		return status;
@@ -242,7 +244,7 @@ int api_issuer_create(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return api_json_invalid(rq, RESOURCE, "issuer", "already_exists");
 	if (rc < 0)
-		return reply_failure(rq, rc, "making an issuer");
+		return reply_failure(rq, rc, "creating an issuer");
 	return await_reply_issuer(rq, 201, id);
 }
 
@@ -275,7 +277,8 @@ int api_issuer_patch(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 409, "Somebody else has changed it meanwhile");
+		return reply_api_error(rq, 409,
+				       "The issuer was changed by another request; try again");
 	if (rc < 0)
 		return reply_failure(rq, rc, "changing an issuer");
 	return await_reply_issuer(rq, 200, wanted.id);

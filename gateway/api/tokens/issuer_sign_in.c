@@ -88,14 +88,15 @@ static int read_urls(struct request *rq, const json_t *body, struct issuer_sign_
 	if (status != 0)
 		return status;
 	if ((authorization == NULL) != (token == NULL))
-		return refuse_field(rq, "token_url", "give both URLs, or none of them");
+		return refuse_field(rq, "token_url",
+				    "authorization_url and token_url must be set together");
 	out->authorization_url = authorization == NULL ? "" : authorization;
 	out->token_url = token == NULL ? "" : token;
 	if (authorization != NULL &&
 	    (!fetch_url_allowed(authorization) || strlen(authorization) > ISSUER_URL_MAX))
-		return refuse_field(rq, "authorization_url", "it must be an https URL");
+		return refuse_field(rq, "authorization_url", "must be an https URL");
 	if (token != NULL && (!fetch_url_allowed(token) || strlen(token) > ISSUER_URL_MAX))
-		return refuse_field(rq, "token_url", "it must be an https URL");
+		return refuse_field(rq, "token_url", "must be an https URL");
 	return 0;
 }
 
@@ -121,19 +122,21 @@ static int read_scopes(struct request *rq, const json_t *list, struct issuer_sig
 		return 0;
 	out->scopes = "";
 	if (json_array_size(list) > SCOPE_COUNT)
-		return refuse_field(rq, "scopes", "they are 20 at most");
+		return refuse_field(rq, "scopes", "must not contain more than 20 scopes");
 	json_array_foreach(list, i, one) {
 		const char *text = json_string_value(one);
 
 		if (!scope_fine(text))
-			return refuse_field(rq, "scopes", "a scope is visible ASCII");
+			return refuse_field(rq, "scopes",
+					    "must contain only printable ASCII characters");
 		openid |= strcmp(text, "openid") == 0;
 		out->scopes = arena_printf(rq->arena, "%s%s%s", out->scopes,
 					   *out->scopes == '\0' ? "" : " ", text);
 		if (strlen(out->scopes) > ISSUER_SIGN_IN_SCOPES_MAX)
-			return refuse_field(rq, "scopes", "they have 1024 bytes at most");
+			return refuse_field(rq, "scopes",
+					    "must not exceed 1024 bytes in total");
 	}
-	return openid ? 0 : refuse_field(rq, "scopes", "openid must be one of them");
+	return openid ? 0 : refuse_field(rq, "scopes", "must include openid");
 }
 
 static int read_creates(struct request *rq, const json_t *creates, struct issuer_sign_in *out)
@@ -147,11 +150,11 @@ static int read_creates(struct request *rq, const json_t *creates, struct issuer
 		return refuse_field(rq, field, why);
 	text = json_print(rq->arena, creates);
 	if (text == NULL)
-		return refuse_field(rq, "creates", "it is no JSON that can be kept");
+		return refuse_field(rq, "creates", "cannot be stored as JSON");
 	out->creates = text;
 	return strlen(text) <= ISSUER_SIGN_IN_CREATES_MAX
 		       ? 0
-		       : refuse_field(rq, "creates", "it has 16 KiB at most");
+		       : refuse_field(rq, "creates", "must not exceed 16 KiB");
 }
 
 static int read_links(struct request *rq, const json_t *body, struct issuer_sign_in *out)
@@ -166,8 +169,9 @@ static int read_links(struct request *rq, const json_t *body, struct issuer_sign
 	    strcmp(out->links, "subject") == 0)
 		return status;
 	return refuse_field(rq, "links",
-			    "email, for who has the address that the issuer has verified; "
-			    "subject, for who has the login that is the subject; or null");
+			    "must be email (link to the account with the verified email "
+			    "address), subject (link to the account whose username equals "
+			    "the subject) or null");
 }
 
 /* The secret stays if the body does not have it; null removes it. */
@@ -189,15 +193,15 @@ static int read_body(struct request *rq, const json_t *body, struct issuer_sign_
 	if (status != 0)
 		return status;
 	if (strlen(out->client_id) > CLIENT_MAX)
-		return api_json_wrong(rq, RESOURCE, "client_id", "at most %d bytes",
+		return api_json_wrong(rq, RESOURCE, "client_id", "must not exceed %d bytes",
 				      CLIENT_MAX);
 	if (out->subject_claim == NULL)
 		out->subject_claim = "sub";
 	if (*out->subject_claim == '\0' || strlen(out->subject_claim) > CLAIM_NAME_MAX)
 		return api_json_wrong(
 			rq, RESOURCE, "subject_claim",
-			"the name of a claim, like sub, or a JSON pointer to one, "
-			"of at most %d bytes",
+			"must be a claim name such as sub, or a JSON pointer to a claim, of "
+			"at most %d bytes",
 			CLAIM_NAME_MAX);
 	status = read_links(rq, body, out);
 	if (status == 0)
@@ -227,7 +231,7 @@ int api_issuer_sign_in_put(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, "setting how people sign in");
+		return reply_failure(rq, rc, "configuring single sign-on for an issuer");
 	return await_reply_sign_in(rq, id);
 }
 
@@ -242,5 +246,6 @@ int api_issuer_sign_in_delete(struct request *rq)
 	rc = await_issuer_sign_in_unset(rq->worker->metadb, &who, id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "ending how people sign in") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "disabling single sign-on for an issuer")
+		      : reply(rq, 204);
 }

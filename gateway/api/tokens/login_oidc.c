@@ -32,7 +32,7 @@
 
 static int refuse_begun(struct request *rq, const char *why)
 {
-	return reply_error_by_kind(rq, REQUEST_INVALID, "%s: begin to sign in again", why);
+	return reply_error_by_kind(rq, REQUEST_INVALID, "%s; start the sign-in again", why);
 }
 
 /* The issuer {id}, if people may sign in through it: 0, or the status of an error answer. */
@@ -49,7 +49,7 @@ static int await_issuer(struct request *rq, struct issuer *issuer, struct issuer
 		rc = await_issuer_sign_in_find(rq->worker->metadb, rq->arena, id, issuer, s);
 	if (rc == ERR_NOT_FOUND || (rc == 0 && !issuer->enabled))
 		return reply_error_by_kind(rq, NOT_FOUND,
-					   "nobody signs in through this issuer");
+					   "single sign-on is not enabled for this issuer");
 	return rc < 0 ? reply_failure(rq, rc, "looking up the issuer") : 0;
 }
 
@@ -57,7 +57,8 @@ static int await_issuer(struct request *rq, struct issuer *issuer, struct issuer
 static const char *parameter(struct request *rq, const char *name, int *status)
 {
 	if (*status == 0 && uri_query_get(&rq->query, name, 1) != NULL)
-		*status = reply_error_by_kind(rq, REQUEST_INVALID, "%s is there twice", name);
+		*status = reply_error_by_kind(rq, REQUEST_INVALID,
+					      "the parameter %s is repeated", name);
 	return request_query(rq, name);
 }
 
@@ -102,10 +103,10 @@ static const char *callback_url(struct request *rq, int64_t issuer_id)
 static int refuse_issuer(struct request *rq, const struct issuer *i, int rc)
 {
 	if (rc != ERR_UNAVAILABLE)
-		return reply_failure(rq, rc, "asking an issuer");
+		return reply_failure(rq, rc, "contacting an identity provider");
 	return reply_error_by_kind(
 		rq, UNAVAILABLE,
-		"%s, through which you sign in, does not answer as it should; "
+		"the identity provider %s is unreachable or returned an invalid response; "
 		"try again",
 		i->url);
 }
@@ -120,8 +121,7 @@ static int read_return(struct request *rq, const char **out)
 	if (status == 0 && !sign_in_return_allowed(*out))
 		return reply_error_by_kind(
 			rq, REQUEST_INVALID,
-			"return_to is a path of this registry, of %d bytes at "
-			"most",
+			"return_to must be a path on this registry of at most %d bytes",
 			SIGN_IN_RETURN_MAX);
 	return status;
 }
@@ -195,8 +195,9 @@ int login_org_sso(struct request *rq)
 	if (rc == 0)
 		rc = await_sso_issuer(rq->worker->metadb, rq->arena, org.id, &issuer);
 	if (rc == ERR_NOT_FOUND)
-		return reply_error_by_kind(rq, NOT_FOUND,
-					   "no such organization has single sign-on");
+		return reply_error_by_kind(
+			rq, NOT_FOUND,
+			"the organization does not exist or does not use single sign-on");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
 	return send_to(rq, arena_printf(rq->arena, "%s/login/oidc/%lld?return_to=%s",
@@ -218,14 +219,14 @@ static int await_resumed(struct request *rq, const struct issuer *i, const char 
 	if (key != NULL && state != NULL)
 		rc = sign_in_resume(rq->arena, key, i->id, state, (int64_t)time(NULL), flow);
 	if (rc == -ETIMEDOUT)
-		return refuse_begun(rq, "this sign-in took too long");
+		return refuse_begun(rq, "the sign-in request has expired");
 	if (rc < 0)
-		return refuse_begun(rq, "this sign-in was not begun in this browser");
+		return refuse_begun(rq, "this sign-in was not started in this browser");
 	token_hash(state, strlen(state), hash);
 	rc = await_sign_in_state_use(rq->worker->metadb, hash, (SIGN_IN_LIFE_S + 120) * 1000LL);
 	if (rc == ERR_CONFLICT)
-		return refuse_begun(rq, "this answer was used already");
-	return rc < 0 ? reply_failure(rq, rc, "noting a sign-in") : 0;
+		return refuse_begun(rq, "the identity provider's response was already used");
+	return rc < 0 ? reply_failure(rq, rc, "recording a sign-in") : 0;
 }
 
 /* Reads the callback's parameters: 0, or the status of an error answer. */
@@ -241,16 +242,18 @@ static int read_answer(struct request *rq, const struct issuer *i, struct oidc_a
 		return status;
 	/* RFC 9207 */
 	if (iss != NULL && strcmp(iss, i->url) != 0)
-		return refuse_begun(rq, "this is the answer of another issuer");
+		return refuse_begun(rq, "the response came from a different identity provider");
 	if (error != NULL) {
 		len = strspn(error, "abcdefghijklmnopqrstuvwxyz_");
 		if (error[len] != '\0' || len > ERROR_MAX)
-			error = "for a reason of its own";
-		return reply_error_by_kind(rq, DENIED, "%s did not let you in: %s", i->url,
-					   error);
+			error = "unspecified error";
+		return reply_error_by_kind(rq, DENIED,
+					   "the identity provider %s rejected the sign-in: %s",
+					   i->url, error);
 	}
 	if (out->code == NULL || *out->code == '\0' || strlen(out->code) > OIDC_CODE_MAX)
-		return refuse_begun(rq, "the issuer's answer has no code");
+		return refuse_begun(
+			rq, "the identity provider's response has no authorization code");
 	return 0;
 }
 
@@ -274,7 +277,7 @@ static int read_claims(struct request *rq, const struct issuer *i,
 
 	if (creates == NULL)
 		return reply_failure(rq, ERR_CORRUPT,
-				     "reading whom an issuer makes accounts for");
+				     "reading an issuer's account creation rules");
 	arena_defer(rq->arena, (void (*)(void *))json_decref, creates);
 	*out = (struct identity_claims){.issuer_id = i->id};
 	out->subject = oidc_claim_text(rq->arena, t->claims, s->subject_claim);
@@ -282,8 +285,8 @@ static int read_claims(struct request *rq, const struct issuer *i,
 	    strlen(out->subject) > IDENTITY_SUBJECT_MAX)
 		return reply_error_by_kind(
 			rq, DENIED,
-			"the claim %s, by which people are known here, is no "
-			"text of 1 to %d bytes in what %s says of you",
+			"the claim %s, which identifies users, must be a string of 1 to %d "
+			"bytes in the ID token from %s",
 			s->subject_claim, IDENTITY_SUBJECT_MAX, i->url);
 	/* An address is never used as a login: ada@elsewhere need not be ada here. */
 	if (strchr(out->subject, '@') == NULL)
@@ -305,8 +308,8 @@ static int refuse_unknown(struct request *rq, const struct issuer *i,
 			  const struct identity_claims *c, const char *why)
 {
 	return reply_error_by_kind(rq, DENIED,
-				   "%s knows you, but %s. A site admin can link an account to "
-				   "you there: issuer %s, subject %s",
+				   "%s authenticated you, but %s. A site administrator can "
+				   "link an account to your identity: issuer %s, subject %s",
 				   i->url, why, i->url, c->subject);
 }
 
@@ -320,11 +323,12 @@ static int refuse_taken(struct request *rq, const struct issuer *i,
 	if (strcmp(c->outside, holder) == 0)
 		return refuse_unknown(
 			rq, i, c,
-			arena_printf(rq->arena, "the login %s is taken here", holder));
+			arena_printf(rq->arena, "the username %s is already taken", holder));
 	return refuse_unknown(rq, i, c,
 			      arena_printf(rq->arena,
-					   "%s would be %s here, and the login %s is taken by "
-					   "somebody who is not known to be you",
+					   "your name %s maps to the username %s, and %s is "
+					   "an existing account that is not linked to your "
+					   "identity",
 					   c->outside, holder, holder));
 }
 
@@ -353,9 +357,10 @@ static int await_request_link(struct request *rq, const struct issuer *i,
 	reply_header(rq, "Refresh", "0; url=%s", page);
 	return reply_error_by_kind(
 		rq, DENIED,
-		"An account with your email address exists, and must confirm the link. "
-		"Sign in to it another way in this browser, and confirm at %s within %d "
-		"minutes. Or ask a site admin to link it: issuer %s, subject %s",
+		"An account with your email address already exists, and its owner must "
+		"confirm the link. Sign in to that account by another method in this "
+		"browser, and confirm at %s within %d minutes. Alternatively, ask a site "
+		"administrator to link it: issuer %s, subject %s",
 		page, SIGN_IN_LIFE_S / 60, i->url, c->subject);
 }
 
@@ -367,11 +372,12 @@ static int reply_linked(struct request *rq, const struct issuer *i,
 	bool by_email = strcmp(e->linked, "email") == 0;
 	const char *text = arena_printf(
 		rq->arena,
-		"You are signed in as %s. This account was here before; from now on %s opens "
-		"it for you, because it has the %s that you have there: %s.\n\n"
-		"If it is not yours, sign out and tell a site admin: issuer %s, subject %s.\n\n"
-		"Go on to %s%s\n",
-		e->login, i->url, by_email ? "address" : "login",
+		"You are signed in as %s. This existing account is now linked to your "
+		"identity at %s, because the %s matches: %s.\n\n"
+		"If this is not your account, sign out and contact a site administrator: "
+		"issuer %s, subject %s.\n\n"
+		"Continue to %s%s\n",
+		e->login, i->url, by_email ? "email address" : "username",
 		by_email ? c->address : c->subject, i->url, c->subject, request_origin(rq),
 		return_to);
 
@@ -400,7 +406,7 @@ static int await_open(struct request *rq, const struct issuer *i,
 		break;
 	case IDENTITY_ISSUER_ENDED:
 		return reply_error_by_kind(rq, NOT_FOUND,
-					   "nobody signs in through this issuer");
+					   "single sign-on is not enabled for this issuer");
 	case IDENTITY_UNKNOWN:
 		return *entered.linked != '\0' ? await_request_link(rq, i, c, return_to)
 					       : refuse_unknown(rq, i, c, why);
@@ -408,13 +414,14 @@ static int await_open(struct request *rq, const struct issuer *i,
 		return refuse_taken(rq, i, c, entered.login);
 	case IDENTITY_SITE_ADMIN:
 		return refuse_unknown(rq, i, c,
-				      "the matching account is a site admin's, and those are "
-				      "never linked automatically");
+				      "the matching account belongs to a site "
+				      "administrator, and such accounts are never linked "
+				      "automatically");
 	case IDENTITY_OTHER_SUBJECT:
 		return refuse_unknown(
 			rq, i, c,
-			"the matching account is already linked to another of its "
-			"users");
+			"the matching account is already linked to another user of this "
+			"identity provider");
 	case IDENTITY_SUSPENDED:
 		return reply_error_by_kind(rq, DENIED, "your account is suspended");
 	default:
@@ -451,8 +458,8 @@ int login_oidc_callback(struct request *rq)
 	answer.flow = &flow;
 	rc = await_oidc_client_token(rq->worker, rq->arena, &i, &s, &answer, &t, &why);
 	if (rc == ERR_DENIED)
-		return reply_error_by_kind(rq, DENIED, "%s did not prove who you are: %s",
-					   i.url, why);
+		return reply_error_by_kind(
+			rq, DENIED, "cannot verify your identity with %s: %s", i.url, why);
 	if (rc < 0)
 		return refuse_issuer(rq, &i, rc);
 	status = read_claims(rq, &i, &s, &t, &claims, &why);

@@ -101,11 +101,11 @@ static int check_names(struct request *rq, const struct uri_query *form)
 		const char *meant = api_params_meant(rq, name);
 
 		if (meant != NULL)
-			return refuse_oauth(rq, "invalid_request",
-					    arena_printf(rq->arena,
-							 "%s is not known here: the parameter "
-							 "is called %s",
-							 name, meant));
+			return refuse_oauth(
+				rq, "invalid_request",
+				arena_printf(rq->arena,
+					     "unknown parameter %s; did you mean %s?", name,
+					     meant));
 	}
 	return 0;
 }
@@ -122,7 +122,8 @@ static int await_read(struct request *rq, struct exchange *x)
 
 	rc = await_body_all(rq, FORM_MAX, &body);
 	if (rc == ERR_LIMIT)
-		return reply_api_error(rq, 413, "The body has at most %d bytes", FORM_MAX);
+		return reply_api_error(rq, 413, "The request body must not exceed %d bytes",
+				       FORM_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the form");
 	if (plain_text(rq->arena, body.data, body.len, &body, &cause) < 0)
@@ -142,14 +143,15 @@ static int await_read(struct request *rq, struct exchange *x)
 		return refuse_oauth(
 			rq, "invalid_request",
 			arena_printf(rq->arena,
-				     "the body is no form, nor a JSON object of texts: %s",
+				     "the request body must be a form or a JSON object of "
+				     "strings: %s",
 				     why));
 	if (!take(&form, "grant_type", &x->grant_type) ||
 	    !take(&form, "subject_token", &x->subject_token) ||
 	    !take(&form, "subject_token_type", &x->subject_token_type) ||
 	    !take(&form, "requested_token_type", &x->requested_token_type) ||
 	    !take(&form, "scope", &x->scope) || !take(&form, "expires_in", &x->expires_in))
-		return refuse_oauth(rq, "invalid_request", "a parameter is there twice");
+		return refuse_oauth(rq, "invalid_request", "a parameter is repeated");
 	return check_names(rq, &form);
 }
 
@@ -162,8 +164,8 @@ static int check_types(struct request *rq, const struct exchange *x)
 		return refuse_oauth(rq, "unsupported_grant_type", "grant_type must be " GRANT);
 	if (*x->subject_token == '\0')
 		return refuse_oauth(rq, "invalid_request",
-				    "subject_token is missing: the JWT that the job got from "
-				    "its platform");
+				    "subject_token is missing; it must be the JWT that the "
+				    "CI platform issued to the job");
 	if (strcmp(x->subject_token_type, TYPE_JWT) != 0 &&
 	    strcmp(x->subject_token_type, TYPE_ID) != 0)
 		return refuse_oauth(rq, "invalid_request",
@@ -171,7 +173,7 @@ static int check_types(struct request *rq, const struct exchange *x)
 	if (*x->requested_token_type != '\0' &&
 	    strcmp(x->requested_token_type, TYPE_ACCESS) != 0)
 		return refuse_oauth(rq, "invalid_request",
-				    "requested_token_type can be " TYPE_ACCESS " only");
+				    "requested_token_type must be " TYPE_ACCESS);
 	return 0;
 }
 
@@ -189,12 +191,14 @@ static int await_verify(struct request *rq, const char *text, struct jwt *t,
 	rc = url == NULL ? ERR_NOT_FOUND
 			 : await_issuer_find(rq->worker->metadb, rq->arena, 0, url, issuer);
 	if (rc == ERR_NOT_FOUND || (rc == 0 && !issuer->enabled))
-		return refuse_oauth(rq, "invalid_request", "its issuer is not known here");
+		return refuse_oauth(rq, "invalid_request",
+				    "the token's issuer is not registered or is disabled");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the issuer");
 	if ((issuer->algorithms & t->algorithm) == 0)
-		return refuse_oauth(rq, "invalid_request",
-				    "its issuer is not to sign like that");
+		return refuse_oauth(
+			rq, "invalid_request",
+			"the token's signature algorithm is not allowed for its issuer");
 	rc = await_issuer_signed(rq->worker, issuer, t, &why);
 	if (rc < 0 && rc != ERR_DENIED)
 		return reply_failure(rq, rc, "getting the issuer's keys");
@@ -217,19 +221,21 @@ static int await_target(struct request *rq, const struct jwt *t, const struct is
 	rc = oidc_rules_apply(rq->arena, rules, t->claims, grant);
 	if (rc == ERR_NOT_FOUND)
 		return refuse_oauth(rq, "invalid_request",
-				    "no rule of its issuer matches its claims; a site admin "
-				    "sees and sets the rules under admin/issuers");
+				    "the token's claims match none of the issuer's rules; a "
+				    "site administrator can view and change the rules at "
+				    "admin/issuers");
 	if (rc < 0)
 		return refuse_oauth(rq, "invalid_target",
-				    "the rule that matches leads to no OWNER/NAME");
+				    "the matching rule does not produce a valid OWNER/NAME");
 	rc = await_repository_find(rq->worker->metadb, rq->arena, 0, grant->owner,
 				   grant->repository, out);
 	if (rc == ERR_NOT_FOUND)
-		return refuse_oauth(rq, "invalid_target",
-				    arena_printf(rq->arena,
-						 "the rule that matches leads to %s/%s, and "
-						 "there is no such repository here",
-						 grant->owner, grant->repository));
+		return refuse_oauth(
+			rq, "invalid_target",
+			arena_printf(rq->arena,
+				     "the matching rule selects the repository %s/%s, which "
+				     "does not exist",
+				     grant->owner, grant->repository));
 	return rc < 0 ? reply_failure(rq, rc, "looking up the repository") : 0;
 }
 
@@ -243,8 +249,8 @@ static int read_scope(struct request *rq, const char *scope, bool *write)
 	else if (strcmp(scope, "write:packages") != 0 || !*write)
 		return refuse_oauth(
 			rq, "invalid_scope",
-			"scope can be read:packages, or write:packages where a rule "
-			"gives it");
+			"scope must be read:packages, or write:packages if the matching "
+			"rule allows writing");
 	return 0;
 }
 
@@ -316,13 +322,14 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &nobody, NULL, &wanted, text,
 			       &made);
 	if (rc < 0)
-		return reply_failure(rq, rc, "making a token");
+		return reply_failure(rq, rc, "creating a token");
 	if (rc == TOKEN_NO_ISSUER)
-		return refuse_oauth(rq, "invalid_request", "its issuer is not known here");
+		return refuse_oauth(rq, "invalid_request",
+				    "the token's issuer is not registered or is disabled");
 	if (rc != TOKEN_MADE)
 		return refuse_oauth(rq, "invalid_target",
 				    rc == TOKEN_TOO_MANY
-					    ? "too many tokens act for the repository already"
+					    ? "the repository has too many active tokens"
 					    : "the repository's owner is suspended");
 	return reply_exchanged(rq, text, seconds, grant.write, &repository);
 }

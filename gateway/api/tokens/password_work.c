@@ -72,7 +72,7 @@ static int await_hash_job(struct worker *w, struct hash_job *job)
 {
 	if (w->hashers == NULL)
 		return ERR_UNAVAILABLE;
-	await_work(w->hashers, "a password's hash", hash_job_run, job);
+	await_work(w->hashers, "a password hash", hash_job_run, job);
 	return 0;
 }
 
@@ -115,7 +115,7 @@ int await_password_verify(struct request *rq, struct password_attempt *attempt)
 	if (rc <= 0)
 		return rc == 0 ? 0 : reply_failure(rq, rc, "checking a password");
 	reply_header(rq, "Retry-After", "%d", rc);
-	return reply_api_error(rq, 429, "Too many wrong passwords; try again later");
+	return reply_api_error(rq, 429, "Too many failed password attempts; try again later");
 }
 
 int await_password_hash(struct request *rq, const char *password,

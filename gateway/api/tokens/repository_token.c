@@ -63,8 +63,9 @@ static int await_own_repository(struct request *rq, struct repository *out)
 
 static int refuse_permissions(struct request *rq, bool may_write)
 {
-	return api_json_wrong(rq, RESOURCE, "permissions", "{\"packages\": \"read\"}%s",
-			      may_write ? ", or \"write\"" : "; a codespace only reads");
+	return api_json_wrong(rq, RESOURCE, "permissions", "must be {\"packages\": \"read\"}%s",
+			      may_write ? " or {\"packages\": \"write\"}"
+					: ", because codespace tokens are read-only");
 }
 
 /* permissions: {packages: read or write}; read when it is absent. */
@@ -115,10 +116,11 @@ static int await_read_actor(struct request *rq, const json_t *body, struct accou
 		return reply_failure(rq, rc, "looking up the actor");
 	if (rc == ERR_NOT_FOUND || out->kind == ACCOUNT_ORGANIZATION || out->suspended_at != 0)
 		return api_json_wrong(rq, RESOURCE, "actor",
-				      "the login of a person or robot that is here and not "
-				      "suspended");
+				      "must be the username of an existing user or robot "
+				      "that is not suspended");
 	if (out->id != rq->caller->account_id && !auth_site_admin(rq))
-		return reply_api_error(rq, 403, "Only site admins name another actor");
+		return reply_api_error(rq, 403,
+				       "Only site administrators can specify another actor");
 	return 0;
 }
 
@@ -181,8 +183,8 @@ int api_installation_token_delete(struct request *rq)
 	int rc;
 
 	if (rq->caller == NULL || rq->caller->repository_id == 0)
-		return reply_api_error(rq, 403,
-				       "This is for tokens of workflows and codespaces");
+		return reply_api_error(
+			rq, 403, "This endpoint accepts only workflow and codespace tokens");
 	rc = await_token_revoke_valid(rq->worker->metadb, &who, rq->caller->account_id, 0,
 				      rq->caller->token_id);
 	if (rc < 0 && rc != ERR_NOT_FOUND)

@@ -122,8 +122,8 @@ static const char *read_name(struct request *rq, const json_t *body, int *status
 	if (login_valid(name, strlen(name)))
 		return name;
 	*status = api_json_wrong(rq, RESOURCE, "name",
-				 "1 to %d letters, digits and single hyphens between them, "
-				 "like ci; the login is then ORGANIZATION+NAME",
+				 "must be 1 to %d letters, digits and single inner hyphens, "
+				 "such as ci; the robot's username will be ORGANIZATION+NAME",
 				 ROBOT_NAME_MAX);
 	return NULL;
 }
@@ -153,7 +153,7 @@ int api_robot_create(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return api_json_invalid(rq, RESOURCE, "name", "already_exists");
 	if (rc < 0)
-		return reply_failure(rq, rc, "making a robot");
+		return reply_failure(rq, rc, "creating a robot");
 	status = await_find(rq, &org, name, &made);
 	return status != 0 ? status : api_json_reply(rq, 201, robot_json(rq, &org, &made));
 }

@@ -27,7 +27,7 @@
 static int refuse_sign_in(struct request *rq)
 {
 	reply_challenge_basic(rq);
-	return reply_api_error(rq, 401, "Wrong login or password");
+	return reply_api_error(rq, 401, "Incorrect username or password");
 }
 
 static int await_open(struct request *rq, const char *login, const struct password_row *row)
@@ -57,7 +57,7 @@ static int await_admitted(struct request *rq)
 	int status = await_session_admit(rq);
 
 	if (status == 0 && !session_origin_allowed(rq))
-		return reply_api_error(rq, 403, "This request comes from another site");
+		return reply_api_error(rq, 403, "Cross-site request rejected");
 	return status;
 }
 
@@ -90,7 +90,9 @@ int api_session_delete(struct request *rq)
 	int rc;
 
 	if (rq->caller->kind != TOKEN_SESSION)
-		return reply_api_error(rq, 403, "There is no session to end");
+		return reply_api_error(rq, 403,
+				       "Cannot sign out because the request was not "
+				       "authenticated with a session");
 	rc = await_token_revoke_valid(rq->worker->metadb, &who, rq->caller->account_id,
 				      TOKEN_SESSION, rq->caller->token_id);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
@@ -107,7 +109,7 @@ static int await_confirmed(struct request *rq, const char *password)
 	int status = await_password_verify(rq, &attempt);
 
 	return status != 0 || attempt.correct ? status
-					      : reply_api_error(rq, 403, "Wrong password");
+					      : reply_api_error(rq, 403, "Incorrect password");
 }
 
 /* Explains why the session cannot be elevated without a password. */
@@ -122,14 +124,13 @@ static int await_refuse_elevation(struct request *rq)
 	if (!e.auth_time_missing)
 		return reply_api_error(
 			rq, 403,
-			"Give your password, or sign in again; through a provider, "
-			"add prompt=login to its login URL");
+			"Enter your password or sign in again. With an identity provider, "
+			"add prompt=login to its login URL.");
 	return reply_api_error(
 		rq, 403,
-		"Your provider did not report when you authenticated (auth_time). "
-		"Sign in again with prompt=login in its login URL, or give your "
-		"password. If you have none, the operator can run `packhouse user "
-		"password %s`",
+		"Your identity provider did not report when you authenticated (auth_time). "
+		"Sign in again with prompt=login in its login URL, or enter your password. "
+		"If you have no password, the operator can run `packhouse user password %s`",
 		rq->caller->login);
 }
 
@@ -144,7 +145,9 @@ int api_session_elevate(struct request *rq)
 	if (status != 0)
 		return status;
 	if (rq->caller->kind != TOKEN_SESSION || !rq->caller->site_admin)
-		return reply_api_error(rq, 403, "This is for the session of a site admin");
+		return reply_api_error(
+			rq, 403,
+			"This endpoint requires a site administrator's browser session");
 	password = api_json_text(rq, body, RESOURCE, "password", false, &status);
 	if (status == 0 && password != NULL)
 		status = await_confirmed(rq, password);
@@ -232,8 +235,8 @@ static int await_new_password(struct request *rq, const json_t *body,
 	if (status != 0)
 		return status;
 	if (strlen(password) < PASSWORD_MIN || strlen(password) > PASSWORD_MAX)
-		return api_json_wrong(rq, RESOURCE, "password", "%d to %d bytes", PASSWORD_MIN,
-				      PASSWORD_MAX);
+		return api_json_wrong(rq, RESOURCE, "password", "must be %d to %d bytes long",
+				      PASSWORD_MIN, PASSWORD_MAX);
 	return await_password_hash(rq, password, secret);
 }
 
@@ -256,7 +259,9 @@ int api_user_password_put(struct request *rq)
 	if (status != 0)
 		return status;
 	if (!old.correct)
-		return reply_api_error(rq, 403, "The old password is wrong, or none is set");
+		return reply_api_error(
+			rq, 403,
+			"The old password is incorrect, or the account has no password");
 	status = await_new_password(rq, body, secret);
 	if (status != 0)
 		return status;
@@ -264,7 +269,9 @@ int api_user_password_put(struct request *rq)
 	change.before = old.row.secret;
 	rc = await_password_store(rq->worker->metadb, &who, &change);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 403, "The old password is wrong, or none is set");
+		return reply_api_error(
+			rq, 403,
+			"The old password is incorrect, or the account has no password");
 	return rc < 0 ? reply_failure(rq, rc, "setting a password") : reply(rq, 204);
 }
 
@@ -288,18 +295,18 @@ int api_password_put(struct request *rq)
 	token_hash(text, strlen(text), hash);
 	rc = await_password_setup_find(rq->worker->metadb, hash, &change.account_id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 403,
-				       "That setup_token sets no password, or not any more");
+		return reply_api_error(
+			rq, 403, "The setup_token is invalid, has expired or was already used");
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up who may set a password");
+		return reply_failure(rq, rc, "looking up a password setup token");
 	status = await_new_password(rq, body, secret);
 	if (status != 0)
 		return status;
 	change.secret = secret;
 	rc = await_password_store(rq->worker->metadb, &nobody, &change);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 403,
-				       "That setup_token sets no password, or not any more");
+		return reply_api_error(
+			rq, 403, "The setup_token is invalid, has expired or was already used");
 	return rc < 0 ? reply_failure(rq, rc, "setting a password") : reply(rq, 204);
 }
 
@@ -327,7 +334,7 @@ int api_admin_password_setup(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, "letting a password be set");
+		return reply_failure(rq, rc, "creating a password setup token");
 	reply_header(rq, "Cache-Control", "no-store");
 	return api_json_reply(
 		rq, 201,

@@ -144,7 +144,8 @@ int api_user_token_sso_delete(struct request *rq)
 				org.id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "withdrawing an authorization") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "revoking a single sign-on authorization")
+		      : reply(rq, 204);
 }
 
 static json_t *credential_json(struct request *rq, const struct sso_credential *c)
@@ -212,7 +213,8 @@ int api_org_credential_delete(struct request *rq)
 	rc = await_sso_withdraw(rq->worker->metadb, &who, 0, token, org.id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "withdrawing an authorization") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "revoking a single sign-on authorization")
+		      : reply(rq, 204);
 }
 
 /* With `tokens` also the first of those that are authorized. */
@@ -226,7 +228,8 @@ static int await_reply_sso(struct request *rq, bool tokens)
 	int status, rc = await_sso_issuer(rq->worker->metadb, rq->arena, org->id, &issuer);
 
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "The organization names no issuer");
+		return reply_api_error(rq, 404,
+				       "The organization has no identity provider configured");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
 	status = tokens ? await_credentials(rq, org->id, NULL, &first, &list, &total) : 0;
@@ -260,13 +263,14 @@ static int await_name_issuer(struct request *rq, const char *url)
 
 	if (rc == ERR_SYNTAX)
 		return api_json_wrong(rq, "Organization", "issuer",
-				      "the URL of an issuer through which people sign in here; "
-				      "a site admin sets one up under admin/issuers");
+				      "must be the URL of an issuer that has single sign-on "
+				      "enabled; a site administrator can configure one at "
+				      "admin/issuers");
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409, "%s requires single sign-on: set sso_required to false first",
 			rq->org->account.login);
-	return rc < 0 ? api_org_refused(rq, rc, "naming an organization's issuer") : 0;
+	return rc < 0 ? api_org_refused(rq, rc, "setting an organization's issuer") : 0;
 }
 
 int api_org_sso_put(struct request *rq)

@@ -31,7 +31,7 @@ static const char *scope_words(struct arena *a, unsigned scopes)
 
 int api_token_refuse_scopes(struct request *rq, unsigned allowed)
 {
-	return api_json_wrong(rq, RESOURCE, "scopes", "a list of any of %s",
+	return api_json_wrong(rq, RESOURCE, "scopes", "must be a list of scopes from: %s",
 			      scope_words(rq->arena, allowed));
 }
 
@@ -68,8 +68,8 @@ static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 		return status;
 	if (api_json_time_parse(text, out) < 0 || *out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
-				      "a time in the future, like %s; omit it for the longest "
-				      "lifetime possible",
+				      "must be a time in the future, such as %s; omit it "
+				      "for the longest lifetime allowed",
 				      api_json_time(rq->arena, now + 90 * 86400));
 	return 0;
 }
@@ -96,8 +96,9 @@ static bool read_limit(struct request *rq, const json_t *json, struct token_limi
 static int refuse_limits(struct request *rq, const char *path)
 {
 	return api_json_wrong(rq, RESOURCE, path,
-			      "a list of {\"namespace\": \"acme\", \"package\": \"web\"}, "
-			      "package null for all of a namespace, which must be there");
+			      "must be a list of objects such as {\"namespace\": \"acme\", "
+			      "\"package\": \"web\"}; the namespace must exist, and a null "
+			      "package selects all of its packages");
 }
 
 static int read_limits(struct request *rq, const json_t *body, struct token_new *out)
@@ -202,8 +203,8 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 	switch (v) {
 	case TOKEN_BEYOND_SCOPES:
 		return reply_api_error(rq, 403,
-				       "A token cannot be given a scope that the "
-				       "credential it is made with does not have");
+				       "A token cannot have a scope that the credential "
+				       "used to create it lacks");
 	case TOKEN_BEYOND_LIFETIME:
 		return reply_api_error(
 			rq, 403,
@@ -212,15 +213,16 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 			api_json_time(rq->arena, rq->caller->expires_at));
 	case TOKEN_BEYOND_LIMITS:
 		return reply_api_error(rq, 403,
-				       "A token cannot reach beyond the limits of the "
-				       "token that it is made with");
+				       "A token cannot have access to more packages than "
+				       "the token used to create it");
 	case TOKEN_NO_NAMESPACE:
 		return refuse_limits(rq, "limits");
 	case TOKEN_TOO_MANY:
 		return reply_api_errors(rq, 422,
 					"[{\"resource\":\"" RESOURCE "\",\"field\":"
 					"\"account\",\"code\":\"unprocessable\"}]",
-					"There are %d valid tokens already: revoke some",
+					"The limit of %d active tokens is reached. Revoke a "
+					"token first.",
 					TOKENS_MAX);
 	case TOKEN_MAKER_INVALID:
 		reply_challenge_basic(rq);
@@ -244,7 +246,7 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &who, &bounds, wanted, text, out);
 	if (rc < 0)
-		return reply_failure(rq, rc, "making a token");
+		return reply_failure(rq, rc, "creating a token");
 	return rc == TOKEN_MADE ? 0 : refuse_verdict(rq, (enum token_verdict)rc);
 }
 
@@ -271,7 +273,9 @@ int api_token_id(struct request *rq, const char *param, int64_t *out)
 int api_token_creator(struct request *rq)
 {
 	if (rq->caller->kind != TOKEN_PERSONAL && rq->caller->kind != TOKEN_SESSION)
-		return reply_api_error(rq, 403, "Only people manage credentials of their own");
+		return reply_api_error(rq, 403,
+				       "Only users can manage their own credentials, with a "
+				       "personal access token or a session");
 	if (!auth_has_scopes(rq, SCOPE_USER) && !auth_site_admin(rq))
 		return reply_api_error(rq, 403,
 				       "The token provided does not have the scope user");

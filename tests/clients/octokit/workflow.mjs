@@ -44,7 +44,7 @@ assert.deepEqual((await app.getAllPackageVersionsForPackageOwnedByOrg(ours)).dat
 	all.map(version => version.name));
 
 await mayNot(app, theirs, 404, /^Package (version )?not found\.$/); // which does not list its repository
-await mayNot(await workflowOf("other", "write"), ours, 403, /role admin/);
+await mayNot(await workflowOf("other", "write"), ours, 403, /admin role/);
 await mayNot(await workflowOf("app", "read"), ours, 403, /(delete|write):packages scope/);
 await refused(app.listPackagesForOrganization({org: given.org, package_type: "container"}), 403,
 	/^Resource not accessible by integration$/);

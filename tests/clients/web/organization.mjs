@@ -45,7 +45,7 @@ await tests({
 				await go(page, PEOPLE);
 				const select = `tr:has(a[href="/${login}"]) select`;
 				await page.selectOption(select, "member");
-				await page.waitForSelector("text=would be left without an owner");
+				await page.waitForSelector("text=Cannot remove or demote the last owner");
 				assert.equal(await page.inputValue(select), "admin");
 			},
 			{login, refused: answer => answer.status() === 403},
@@ -313,7 +313,7 @@ await tests({
 					[["package.purge", "wrong"]],
 				);
 				await go(page, `${SETTINGS}/audit-log?phrase=nonsense`);
-				assert.match(await words(page, "[role=alert]"), /without a qualifier/);
+				assert.match(await words(page, "[role=alert]"), /needs a qualifier/);
 				assert.equal(await page.inputValue("[name=phrase]"), "nonsense");
 			},
 			{login, refused: answer => answer.status() === 422},

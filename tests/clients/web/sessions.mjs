@@ -85,7 +85,7 @@ await tests({
 				await page.fill("#login", guessed);
 				await page.fill("#password", PASSWORD);
 				await page.click("form.card button");
-				await page.waitForSelector("text=/Too many wrong passwords.*Try again in \\d+ minutes/");
+				await page.waitForSelector("text=/Too many failed password attempts.*Try again in \\d+ minutes/");
 				await page.fill("#login", login);
 				await page.click("form.card button");
 				await page.waitForURL(given.url + "/");
@@ -128,7 +128,7 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				await page.fill("#again", "a wrong password");
 				await page.press("#again", "Enter");
-				await again.locator("text=Wrong login or password").waitFor();
+				await again.locator("text=Incorrect username or password").waitFor();
 				await page.fill("#again", PASSWORD);
 				await page.press("#again", "Enter");
 				await page.waitForSelector(`main a[href="/${stranger}"]`);

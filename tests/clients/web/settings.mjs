@@ -48,7 +48,7 @@ await tests({
 				await page.click("#access button:text-is('Add')");
 				assert.match(
 					await words(page, "#access .wrong:not(:empty)"),
-					/does not belong to the organization/,
+					/is not a member of the organization/,
 				);
 				await page.fill("#explained", stranger);
 				await page.click("#why button:text-is('Check')");
