@@ -168,14 +168,14 @@ def test_no_token_is_made_by_a_typo(shelf):
     made, end = {"scopes": ["read:packages"]}, "2999-01-01T00:00:00Z"
     for place in ("user/tokens", f"{robot}/tokens"):
         for name in ("expire_at", "expiresAt", "expires", "expires_in"):
-            only(shelf.owner.ask("POST", place, {**made, name: end}), name, "called expires_at")
-        only(shelf.owner.ask("POST", f"{place}?expire_at={end}", made), "expire_at", "called expires_at")
-        only(shelf.owner.ask("POST", place, {"scope": ["read:packages"]}), "scope", "called scopes")
+            only(shelf.owner.ask("POST", place, {**made, name: end}), name, "mean expires_at?")
+        only(shelf.owner.ask("POST", f"{place}?expire_at={end}", made), "expire_at", "mean expires_at?")
+        only(shelf.owner.ask("POST", place, {"scope": ["read:packages"]}), "scope", "mean scopes?")
         ok(shelf.owner.ask("POST", place, {**made, "note_url": "x", "fingerprint": "x", "client_id": "x"}), 201)
     admin = f"admin/users/{shelf.owner.login}/authorizations"
     only(shelf.cluster.admin("POST", admin, {**made, "limit": []}), "limit", "mean limits?")
     for kind in ("workflow", "codespace"):
-        only(shelf.owner.ask("POST", f"{code}/{kind}-tokens", {"expires_at": end}), "expires_at", "called expires_in")
+        only(shelf.owner.ask("POST", f"{code}/{kind}-tokens", {"expires_at": end}), "expires_at", "mean expires_in?")
         ok(shelf.owner.ask("POST", f"{code}/{kind}-tokens", {"repository_ids": [1]}), 201)
 
 

@@ -192,7 +192,7 @@ def test_invalid_setting_stops_the_start(project, settings):
     settings.write_text("PACKHOUSE_GATEWAY_BLOB_MAX=large\n")
     with pytest.raises(Failed, match="setup"):
         project.up()
-    assert "gateway.blob_max = large: give a size" in project.compose("logs", "setup")
+    assert "gateway.blob_max = large: expected a size" in project.compose("logs", "setup")
 
 
 def test_commands_refuse_what_would_damage_a_running_registry(project):

@@ -324,7 +324,8 @@ static void refused_sets_say_what_is_wanted(void **state)
 		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"}]}",
 		 "keys[0] requires base64url-encoded n and e"},
 		{"{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-384\"}]}", "crv P-256"},
-		{"{\"keys\":[{\"kty\":\"OKP\",\"alg\":\"RS256\"}]}", "alg EdDSA or none"},
+		{"{\"keys\":[{\"kty\":\"OKP\",\"alg\":\"RS256\"}]}",
+		 "alg set to EdDSA or absent"},
 	};
 	struct jwks *one;
 	const char *why;

@@ -109,7 +109,7 @@ static void refused(void **state)
 	} cases[] = {
 		{{FRAGMENT("a", "{}"), FRAGMENT("b", "{")}, "b is not a JSON object"},
 		{{FRAGMENT("a", "[]"), FRAGMENT("b", "{}")}, "a is not a JSON object"},
-		{{FRAGMENT("a", "{\"info\":1,\"info\":2}"), FRAGMENT("b", "{}")}, "a is no"},
+		{{FRAGMENT("a", "{\"info\":1,\"info\":2}"), FRAGMENT("b", "{}")}, "a is not"},
 		{{FRAGMENT("a", "{\"openapi\":\"3\"}"), FRAGMENT("b", "{\"openapi\":\"3\"}")},
 		 "openapi"},
 		{{FRAGMENT("a", "{\"paths\":{\"/p\":{\"get\":{}}}}"),
@@ -117,7 +117,7 @@ static void refused(void **state)
 		 "get"},
 		{{FRAGMENT("a", "{\"components\":{\"schemas\":{\"S\":{}}}}"),
 		  FRAGMENT("b", "{\"components\":{\"schemas\":{\"S\":{}}}}")},
-		 "b: S stands"},
+		 "b: S is also defined"},
 	};
 	struct arena *a = arena_new();
 

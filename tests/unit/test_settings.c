@@ -191,7 +191,7 @@ static void slips_are_named_with_what_is_right(void **state)
 		{"gateway.port = 5,000",
 		 "expected an integer, for example gateway.port = 5000"},
 		{"gateway.head_timeout = 5M", "expected a duration with a unit"},
-		{"gateway.http2 = maybe", "give on or off"},
+		{"gateway.http2 = maybe", "expected on or off"},
 		{"log.level = loud", "expected debug, info, warn or error"},
 		{"gateway.bind = 0.0.0.0:80", "without a port, such as 0.0.0.0"},
 		{"gateway.bind = r.example", "r.example is not a numeric address"},
@@ -223,7 +223,7 @@ static void slips_are_named_with_what_is_right(void **state)
 	assert_said(said, "serve: unexpected argument");
 	setenv("PACKHOUSE_GATEWAY_PORT", "many", 1);
 	assert_int_equal(refused("", 0, NULL, NULL, said), 2);
-	assert_said(said, "environment, PACKHOUSE_GATEWAY_PORT: gateway.port = many: give");
+	assert_said(said, "environment, PACKHOUSE_GATEWAY_PORT: gateway.port = many: expected");
 	unsetenv("PACKHOUSE_GATEWAY_PORT");
 }
 
@@ -260,7 +260,7 @@ static void doubts_are_told_and_refuse_nothing(void **state)
 	setenv("PACKHOUSE_GATEWAY_PROT", "1", 1);
 	assert_int_equal(refused(TEXT, strlen(TEXT), NULL, NULL, said), 0);
 	assert_said(said, "storage.zone = rack #3: the # and the text after it are part");
-	assert_said(said, ":3: gateway.port stands in");
+	assert_said(said, ":3: gateway.port is also set in");
 	assert_said(said, "PACKHOUSE_GATEWAY_PROT: ignored because it is not a setting");
 	unsetenv("PACKHOUSE_GATEWAY_PROT");
 }
@@ -357,7 +357,7 @@ static void both_spellings_in_one_source_are_reported(void **state)
 
 	(void)state;
 	assert_int_equal(refused(file, strlen(file), NULL, NULL, said), 0);
-	assert_said(said, ":2: storage.floor stands in");
+	assert_said(said, ":2: storage.floor is also set in");
 	assert_taken(file, "storage.floor = 2G");
 	setenv("PACKHOUSE_STORAGE_FLOOR", "1G", 1);
 	setenv("PACKHOUSE_STORAGE_MIN_FREE", "2G", 1);
