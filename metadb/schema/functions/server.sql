@@ -293,7 +293,8 @@ DECLARE
 	here name := current_schema();
 BEGIN
 	IF NOT EXISTS (SELECT FROM pg_roles r WHERE r.rolname = its_name) THEN
-		RAISE EXCEPTION 'database.serving_role: role % does not exist; create it with CREATE ROLE … LOGIN', its_name;
+		RAISE EXCEPTION 'database.serving_role: role % does not exist; create it with CREATE ROLE … LOGIN',
+			its_name;
 	ELSIF NOT has_schema_privilege(its_name, here, 'USAGE') THEN
 		RETURN NEXT format('GRANT USAGE ON SCHEMA %I TO %I', here, its_name);
 	END IF;
