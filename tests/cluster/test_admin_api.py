@@ -161,8 +161,8 @@ def test_site_admins_change_disks(cluster, user):
     disk = "manage/v1/storage/nodes/storage-1"
     before = ok(cluster.admin("GET", disk), 200).json()
     assert before["state"] == "active" and not before["remove"] and before["weight"] == 100 and before["host"] == ""
-    refused(cluster.admin("PATCH", disk, {"state": "draining"}), 409, "there are fewer active nodes than copies")
-    refused(cluster.admin("PATCH", disk, {"remove": True}), 409, "there are fewer active nodes than copies")
+    refused(cluster.admin("PATCH", disk, {"state": "draining"}), 409, "fewer active storage daemons than replicas")
+    refused(cluster.admin("PATCH", disk, {"remove": True}), 409, "fewer active storage daemons than replicas")
     refused(cluster.admin("PATCH", disk, {"state": "gone"}), 422, "")
     refused(cluster.admin("PATCH", disk, {"wieght": 50}), 422, "wieght")
     refused(cluster.admin("PATCH", disk + "0", {"weight": 50}), 404, "Not Found")
@@ -352,5 +352,5 @@ def test_a_token_that_was_kept_first(cluster, tmp_path):
     with pytest.raises(Failed, match="was revoked"):
         cluster.metadb("admin-token", "--login", "keeps-tokens", "--file", file)
     file.write_text(token[:-1], encoding="ascii")
-    with pytest.raises(Failed, match="there is no token in it"):
+    with pytest.raises(Failed, match="the file contains no token"):
         cluster.metadb("admin-token", "--login", "keeps-tokens", "--file", file)

@@ -80,7 +80,7 @@ def test_every_program_rejects_bad_options(cluster):
     (["restore", "--", "--yes"], r"backup in \S*/--yes"),
     (["restore", "saved", "--port", "x"], "--port x: expected a number from 1 to 65535"),
     (["backup", "saved", "--keep", "365d"], "from 1 to 364, or a duration such as 2w;"),
-    (["nodes", "admit", "--", "--json"], "no storage daemon has the name --json"),
+    (["nodes", "admit", "--", "--json"], "unknown storage daemon: --json"),
     (["nodes", "pause", "1h", "--dry-run"], "--dry-run is not available for pause"),
     (["sync", "--file", "--dry-run"], "--file needs a value"),
     (["check", "--json=yes"], "--json takes no value"),
