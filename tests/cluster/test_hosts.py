@@ -245,7 +245,7 @@ def test_a_stolen_host_knows_no_key_of_keepers_any_more(cluster, hosts, tmp_path
             cluster.metadb("check", "--sample", 1, f"--cluster.key_file={stolen}", f"--cluster.keeper_keys={new},{old}")
             return False
         except Failed as failed:
-            return " 0 of 3 storage daemons are reachable" in failed.output
+            return " 0 of 3 storage daemons answer" in failed.output
 
     wait_for("a storage daemon listens to the stolen key", is_refused)
     assert_clean(cluster)
