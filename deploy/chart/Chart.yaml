@@ -1,6 +1,6 @@
 apiVersion: v2
 name: packhouse
-description: A container registry that stores each layer three times
+description: A self-hosted OCI container registry with built-in replicated storage
 type: application
 version: 0.1.0
 appVersion: 0.1.0

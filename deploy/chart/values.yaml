@@ -4,7 +4,7 @@
 fullnameOverride: "" # the prefix of all object names; it cannot change after installation
 
 image:
-  repository: localhost/packhouse # built by deploy/image; host it in another registry than this one
+  repository: localhost/packhouse # built by deploy/image; host it in a different registry, because this one needs it to start
   tag: "" # default: the chart's appVersion
   digest: "" # sha256:…; takes precedence over the tag
   pullPolicy: IfNotPresent # also applies to PostgreSQL, so a change restarts it
@@ -13,17 +13,19 @@ image:
 # The URL at which clients reach the registry. Default: https:// and the host of the ingress or route.
 publicUrl: ""
 
-# Settings of the programs, by name or alias, such as gateway.blob_max: 20Gi
+# Packhouse settings, by name or alias, such as gateway.blob_max: 20Gi. The manual lists them in settings.md.
 settings: {}
 
 storage:
-  replicas: 3 # storage daemons, each with its own volume
-  size: 50Gi # can be increased later
+  replicas: 3 # the number of storage daemons, each with its own volume
+  size: 50Gi # of each volume; can be increased later
   storageClassName: "" # default: the cluster's default class
   zones: [] # zone names; each zone gets `replicas` daemons. Choose them before installation
   zoneLabel: topology.kubernetes.io/zone # the node label that holds the zone; "" allows any node
-  spread: preferred # required: at most one daemon per node
-  updateStrategy: "" # OnDelete: the keepers restart the daemons; RollingUpdate: Kubernetes does. Default: OnDelete if secrets.create
+  spread: preferred # preferred: separate nodes if possible; required: at most one daemon per node
+  # OnDelete: the keepers restart outdated daemons one at a time. RollingUpdate: Kubernetes restarts them.
+  # Default: OnDelete, or RollingUpdate if secrets.create is false.
+  updateStrategy: ""
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}
@@ -39,14 +41,14 @@ storage:
 
 gateway:
   replicas: 2
-  workers: 2 # processes per gateway
+  workers: 2 # worker processes per gateway
   drain: 10m # how long a stopping gateway waits for running pushes and pulls
   drainDelay: 5s # how long load balancers need to notice that a gateway is stopping
   autoscaling:
     enabled: false
     min: 2
     max: 10
-    cpu: 70 # target, in percent of the request
+    cpu: 70 # target CPU utilization, in percent of the CPU request
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}
@@ -61,7 +63,7 @@ gateway:
   extraVolumeMounts: []
 
 keeper:
-  replicas: 2 # keepers share the background work
+  replicas: 2 # keepers share the background work, such as repair and garbage collection
   forgesSecret: "" # a Secret with forges.json and tokens, to sync organizations from GitHub, GitLab or Gitea
   resources:
     requests: {cpu: 50m, memory: 64Mi}
@@ -72,15 +74,15 @@ keeper:
   priorityClassName: ""
   podAnnotations: {}
   podLabels: {}
-  extraEnv: [] # this and the next two also apply to the setup job, which connects to the database
+  extraEnv: [] # extraEnv, extraVolumes and extraVolumeMounts also apply to the setup job, which connects to the database
   extraVolumes: []
   extraVolumeMounts: []
 
 database:
   existingSecret: "" # a Secret with the URL of an external PostgreSQL; without it, the chart runs one PostgreSQL pod
-  key: url
+  key: url # the key of the URL in that Secret
   caSecret: "" # a Secret whose ca.crt signed the external server's certificate
-  embedded:
+  embedded: # the bundled PostgreSQL; a change restarts it
     image: docker.io/library/postgres:17.6-bookworm
     size: 10Gi
     storageClassName: ""
@@ -108,7 +110,7 @@ tls:
 ingress:
   enabled: false
   className: nginx
-  host: "" # announced as https://HOST; for an ingress without TLS, set publicUrl to http://HOST
+  host: "" # the public URL becomes https://HOST; for an ingress without TLS, set publicUrl to http://HOST
   tlsSecretName: ""
   annotations: {}
 
@@ -135,12 +137,12 @@ preflight: # jobs that check the images, settings and Secrets before an upgrade 
 
 networkPolicy:
   enabled: true
-  monitoringNamespace: monitoring # may read metrics
+  monitoringNamespace: monitoring # the namespace whose pods may scrape metrics
 
 backup: # scheduled database dumps, on a separate volume
   enabled: false
   schedule: "0 3 * * *"
-  keep: 7 # days; deleted layers are retained one day longer
+  keep: 7 # days for which dumps are kept; deleted layers are retained one day longer
   size: 20Gi
   storageClassName: ""
   image: "" # needs a pg_dump at least as new as the server; default: database.embedded.image
@@ -157,20 +159,20 @@ backup: # scheduled database dumps, on a separate volume
   extraVolumes: []
   extraVolumeMounts: []
 
-outgoing: # connections to identity providers and webhook receivers
+outgoing: # connections to identity providers, webhook receivers and forges
   caSecret: "" # a Secret whose ca.crt replaces the system's CAs
 
 running: # periodically reports the images that run in this cluster, so that retention rules keep them
-  enabled: false # requires publicUrl; the job may list the pods of all namespaces
+  enabled: false # requires a public URL; the job gets permission to list the pods of all namespaces
   schedule: "17 */6 * * *"
-  cluster: kubernetes # the name under which it reports
+  cluster: kubernetes # the name of this cluster in the registry's holds
   tokenSecret: "" # a Secret whose `token` has read:packages and a role on the packages
   caSecret: "" # a Secret whose ca.crt signed the certificate at publicUrl, if that is a private CA
 
-monitoring: # the first two require the Prometheus operator
-  serviceMonitor: false # metrics of all pods
-  rules: false # alerts
-  dashboard: false # a ConfigMap for Grafana's sidecar
+monitoring: # serviceMonitor and rules require the Prometheus operator
+  serviceMonitor: false # a ServiceMonitor that scrapes all pods
+  rules: false # a PrometheusRule with the alerts
+  dashboard: false # a ConfigMap with the dashboard, for Grafana's sidecar
   labels: {} # labels that the operator and the sidecar select, such as release: prometheus
 
 # The user and group of all pods. Set it to null on OpenShift, which assigns them.

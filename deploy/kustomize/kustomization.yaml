@@ -3,6 +3,6 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - packhouse.yaml
-images: # where your nodes find them
+images: # set newName to the repository from which your nodes pull the image
 - name: localhost/packhouse
   newName: localhost/packhouse

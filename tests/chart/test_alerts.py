@@ -1,6 +1,6 @@
-"""The chart's alerts and its dashboard: they ask for metrics that there are, and each alert comes when it should.
+"""The chart's alerts and dashboard query only metrics that exist, and each alert fires under its condition.
 
-promtool plays the metrics of two hours; tests/runner/get_promtool fetches it.
+promtool evaluates the rules against two hours of simulated metrics. tests/runner/get_promtool installs it.
 """
 
 import json
@@ -17,8 +17,8 @@ PROMTOOL = ROOT / "build/promtool/usr/bin/promtool"
 ALERTS = {rule["alert"]: rule for rule in yaml.safe_load((CHART / "alerts.yaml").read_text())["groups"][0]["rules"]}
 METRIC = r"packhouse_[a-z0-9_]+"
 
-# A registry that is well, a value a minute; a gateway without TLS.
-WELL = {
+# The metrics of a healthy registry without TLS, with one sample per minute.
+HEALTHY = {
     "packhouse_gateway_requests_running": "1x130",
     'packhouse_gateway_requests_total{class="2xx"}': "0+600x130",
     'packhouse_gateway_requests_total{class="5xx"}': "0x130",
@@ -43,9 +43,9 @@ WELL = {
     "packhouse_storage_bad_copies_found_total": "0x130",
     "packhouse_storage_room_bytes": "1000000000000x130",
 }
-WRONG = {
-    "PackhouseGone": {name: None for name in WELL},
-    "PackhouseKeeperGone": {name: None for name in WELL if "keeper" in name},
+FAULTS = {
+    "PackhouseGone": {name: None for name in HEALTHY},
+    "PackhouseKeeperGone": {name: None for name in HEALTHY if "keeper" in name},
     "PackhouseDatabaseFails": {"packhouse_process_database_failures_total": "0+3x130"},
     "PackhouseDatabaseNotAdopted": {"packhouse_keeper_adopted": "0x130"},
     "PackhouseRequestsFail": {'packhouse_gateway_requests_total{class="5xx"}': "0+10x130"},
@@ -68,8 +68,8 @@ WRONG = {
 }
 
 
-def play(name, series):
-    """Nothing but the alert of this name has come after two hours, or after a day if it waits for so long."""
+def make_rule_test(name, series):
+    """Expects only the named alert to fire after two hours, or after a day if its `for` is that long."""
     minutes = 1500 if ALERTS.get(name, {}).get("for") == "1d" else 120
 
     def named(metric):
@@ -83,7 +83,7 @@ def play(name, series):
                          for metric, values in series.items() if values]}
 
 
-def play_all(folder, tests):
+def run_rule_tests(folder, tests):
     file = folder / "tests.yaml"
     file.write_text(json.dumps({"rule_files": [str(CHART / "alerts.yaml")], "tests": tests}))
     done = subprocess.run([PROMTOOL, "test", "rules", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -91,15 +91,15 @@ def play_all(folder, tests):
     assert done.returncode == 0, done.stdout
 
 
-def test_each_alert_comes_when_it_should_and_alone(tmp_path):
-    assert WRONG.keys() == ALERTS.keys()
+def test_each_fault_fires_only_its_alert(tmp_path):
+    assert FAULTS.keys() == ALERTS.keys()
     if not PROMTOOL.exists():
         pytest.skip("promtool is not installed")
-    tests = [play(name, {**WELL, **changed}) for name, changed in WRONG.items()]
-    play_all(tmp_path, [*tests, play("nothing is wrong", WELL)])
+    tests = [make_rule_test(name, {**HEALTHY, **changed}) for name, changed in FAULTS.items()]
+    run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)])
 
 
-# By which alert's trouble each text of the dashboard's first panel is tried.
+# Each text of the dashboard's first panel, and the alert whose fault must produce it.
 SHOWN = {
     "no gateway reachable": "PackhouseGone",
     "no keeper reachable": "PackhouseKeeperGone",
@@ -112,24 +112,24 @@ SHOWN = {
 }
 
 
-def test_the_dashboard_says_what_is_wrong(tmp_path):
+def test_dashboard_status_panel_names_the_fault(tmp_path):
     if not PROMTOOL.exists():
         pytest.skip("promtool is not installed")
     panel = json.loads((CHART / "dashboard.json").read_text())["panels"][0]
     texts = panel["fieldConfig"]["defaults"]["mappings"][0]["options"]
     codes = {shown["text"]: int(code) for code, shown in texts.items()}
     assert codes.keys() == SHOWN.keys() | {"read-only or maintenance"}
-    well = {**WELL, "packhouse_keeper_mode": "0x130"}
-    tries = [("none", None, {})] + [(text, codes[text], WRONG[alert]) for text, alert in SHOWN.items()]
+    well = {**HEALTHY, "packhouse_keeper_mode": "0x130"}
+    tries = [("none", None, {})] + [(text, codes[text], FAULTS[alert]) for text, alert in SHOWN.items()]
     tries.append(("mode", codes["read-only or maintenance"], {"packhouse_keeper_mode": "1x130"}))
     expr = "min(" + " or ".join(target["expr"].replace("$namespace", "here") for target in panel["targets"]) + ")"
-    tests = [{**play(name, {**well, **changed}), "promql_expr_test": [
+    tests = [{**make_rule_test(name, {**well, **changed}), "promql_expr_test": [
         {"expr": expr, "eval_time": "2h", "exp_samples": [{"labels": "{}", "value": code}] if code else []}]}
         for name, code, changed in tries]
-    play_all(tmp_path, tests)
+    run_rule_tests(tmp_path, tests)
 
 
-def test_alerts_and_dashboard_ask_for_metrics_that_there_are():
+def test_alerts_and_dashboard_query_only_existing_metrics():
     table = (ROOT / "proto/base/metrics_table.h").read_text(encoding="utf-8")
     asked = re.findall(METRIC, (CHART / "alerts.yaml").read_text() + (CHART / "dashboard.json").read_text())
     assert len(asked) > 20
@@ -137,7 +137,7 @@ def test_alerts_and_dashboard_ask_for_metrics_that_there_are():
 
 
 def test_the_manual_has_a_section_for_each_alert():
-    """The alert names it, and has the most important line itself: for whoever has only the alert."""
+    """Each alert links to its section, and includes the first step for operators who see only the alert."""
     text = (ROOT / "deploy/docs/alerts.md").read_text(encoding="utf-8")
     sections = dict(re.findall(r"^## (Packhouse\w+)\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL))
     assert sections.keys() == ALERTS.keys()

@@ -1,6 +1,6 @@
-"""The Helm chart, rendered without a cluster, and what is made of it for kustomize.
+"""Tests of the Helm chart's rendered objects and of the kustomize manifests. No cluster is needed.
 
-Tests of what Helm renders are skipped where tests/runner/get_tools could not install it.
+Tests that run Helm are skipped if tests/runner/get_tools could not install it.
 """
 
 import json
@@ -36,10 +36,10 @@ def render(version, example, *more):
     return done.stdout
 
 
-def refusal_of(*values):
-    """What Helm says to `--set VALUE`…"""
+def render_error(*values):
+    """Helm's error message for `--set VALUE`…, which must be rejected."""
     done = run_helm(VERSIONS[-1], "template", "packhouse", CHART, *(f"--set={value}" for value in values))
-    assert done.returncode != 0, "it was accepted"
+    assert done.returncode != 0, "Helm accepted the values"
     return done.stderr
 
 
@@ -53,40 +53,40 @@ def find(objects, kind, name):
 
 
 def check_objects(objects):
-    """Schemas of today's API, and rules.py."""
+    """Validates the objects against the current Kubernetes API schemas and rules.py."""
     assert (SCHEMAS / "made-for").exists(), "tests/runner/get_npm schemas did not install them"
     done = subprocess.run(["node", ROOT / "tests/chart/schemas/validate.cjs", SCHEMAS], input=json.dumps(objects),
                           stdout=subprocess.PIPE, text=True, timeout=120, check=True)
     complaints = done.stdout.splitlines()
     for thing in objects:
-        for rule in (rules.restricted, rules.ours):
+        for rule in (rules.check_pod_security, rules.check_chart_rules):
             complaints += [f"{thing['kind']} {thing['metadata']['name']}: {text}" for text in rule(thing)]
     assert not complaints, "\n".join(complaints)
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_helm_finds_nothing_to_complain_of(version):
+def test_helm_lint_passes(version):
     done = run_helm(version, "lint", "--strict", CHART)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_an_example_is_rendered_twice_alike_and_its_objects_are_valid(example):
+def test_example_renders_valid_objects_deterministically(example):
     text = render(VERSIONS[-1], example)
     assert text == render(VERSIONS[-1], example), "an upgrade with the same values would change something"
     objects = objects_of(text)
-    assert objects == objects_of(render(VERSIONS[0], example)), "Helm 3 makes something else than Helm 4"
+    assert objects == objects_of(render(VERSIONS[0], example)), "Helm 3 and Helm 4 render different objects"
     check_objects(objects)
 
 
-def test_the_values_for_argo_cd_are_valid(tmp_path):
+def test_argo_cd_values_are_valid(tmp_path):
     application = yaml.safe_load((CHART / "examples/argo-cd.yaml").read_text())
     values = tmp_path / "values.json"
     values.write_text(json.dumps(application["spec"]["source"]["helm"]["valuesObject"]))
     check_objects(objects_of(render(VERSIONS[-1], None, "--values", values)))
 
 
-def test_objects_for_monitoring_are_valid():
+def test_monitoring_objects_are_valid():
     objects = objects_of(render(VERSIONS[-1], None, *(f"--set=monitoring.{name}=true" for name in (
         "serviceMonitor", "rules", "dashboard")), "--set=monitoring.labels.release=prometheus"))
     check_objects(objects)
@@ -95,31 +95,33 @@ def test_objects_for_monitoring_are_valid():
     assert names == [("ConfigMap", "prometheus"), ("PrometheusRule", "prometheus"), ("ServiceMonitor", "prometheus")]
 
 
-def test_a_backup_is_worth_what_the_disks_still_have():
+def test_deletion_delay_exceeds_backup_retention():
     objects = objects_of(render(VERSIONS[-1], None, "--set=backup.enabled=true", "--set=backup.keep=30"))
     check_objects(objects)
     keeper = rules.pod_of(find(objects, "Deployment", "packhouse-keeper"))["spec"]["containers"][0]
     assert "--keeper.trash_window=31d" in keeper["args"]
-    assert "backup.keep decides" in refusal_of("backup.enabled=true", r"settings.keeper\.trash_window=1d")
+    assert "chart value backup.keep" in render_error("backup.enabled=true", r"settings.keeper\.trash_window=1d")
 
 
-def test_other_servers_may_have_certificates_of_ones_own_ca():
+def test_outgoing_ca_is_mounted_in_gateways_and_keepers():
     objects = objects_of(render(VERSIONS[-1], None, "--set=outgoing.caSecret=ours"))
     check_objects(objects)
-    for name in ("gateway", "keeper"):  # which sends to webhooks
+    for name in ("gateway", "keeper"):  # the keeper delivers webhooks
         pod = rules.pod_of(find(objects, "Deployment", f"packhouse-{name}"))["spec"]
         assert "--gateway.outgoing_ca=/etc/packhouse/outgoing/ca.crt" in pod["containers"][0]["args"]
         assert {"name": "outgoing-ca", "secret": {"secretName": "ours"}} in pod["volumes"]
-    assert "outgoing.caSecret decides" in refusal_of("outgoing.caSecret=ours", r"settings.gateway\.outgoing_ca=/x")
+    assert "chart value outgoing.caSecret" in render_error(
+        "outgoing.caSecret=ours", r"settings.gateway\.outgoing_ca=/x")
 
 
-def test_a_job_tells_which_images_run():
+def test_running_images_job_requires_url_and_token():
     needed = ("--set=running.enabled=true", "--set=publicUrl=https://registry.example.org",
               "--set=running.tokenSecret=pull")
     check_objects(objects_of(render(VERSIONS[-1], None, *needed)))
     check_objects(objects_of(render(VERSIONS[-1], None, *needed, "--set=running.caSecret=ours")))
-    assert "needs publicUrl" in refusal_of("running.enabled=true", "running.tokenSecret=pull")
-    assert "needs running.tokenSecret" in refusal_of("running.enabled=true", "publicUrl=https://registry.example.org")
+    assert "requires publicUrl" in render_error("running.enabled=true", "running.tokenSecret=pull")
+    assert "requires running.tokenSecret" in render_error(
+        "running.enabled=true", "publicUrl=https://registry.example.org")
 
 
 @pytest.mark.parametrize("values, secret, created", [
@@ -137,7 +139,7 @@ def test_gateways_and_keepers_get_the_encryption_key(values, secret, created):
     assert ("- encryption\n" in text) == created
 
 
-def test_the_keeper_finds_its_forges():
+def test_forges_secret_is_mounted_in_the_keeper():
     objects = objects_of(render(VERSIONS[-1], None, "--set=keeper.forgesSecret=forges"))
     check_objects(objects)
     pod = rules.pod_of(find(objects, "Deployment", "packhouse-keeper"))["spec"]
@@ -146,7 +148,7 @@ def test_the_keeper_finds_its_forges():
 
 
 CURL = """#!/bin/sh
-# Kubernetes has two pages of pods, the registry says 200, or 403 of what is public
+# A fake curl: Kubernetes returns two pages of pods, and the registry returns 200, or 403 for the public package
 for word; do
     case $word in
     @*.json) body=$(cat "${word#@}") ;;
@@ -158,8 +160,8 @@ done
 """
 
 
-def test_each_package_is_told_of_all_that_runs(tmp_path):
-    """A node names an image by one of its names only; and a pod may have a label `continue`."""
+def test_running_images_job_reports_all_digests_to_each_package(tmp_path):
+    """A node reports only one name per image. A pod label named `continue` must not disturb the paging."""
     one, two = ("sha256:" + letter * 64 for letter in "ab")
     host = "registry.example.org"
     pages = {"first": ({"continue": "next"},
@@ -186,26 +188,26 @@ def test_each_package_is_told_of_all_that_runs(tmp_path):
     assert all(json.loads(body) == {"digests": [one, two]} for _, body in told)
 
 
-def test_plain_manifests_are_valid_and_those_of_the_chart():
+def test_kustomize_manifests_are_valid_and_match_the_chart():
     objects = objects_of(PLAIN.read_text(encoding="utf-8"))
     check_objects(objects)
     assert objects == objects_of(render(VERSIONS[-1], None, "--no-hooks")), (
         "regenerate it: helm template packhouse deploy/chart --no-hooks >deploy/kustomize/packhouse.yaml")
 
 
-def test_a_fault_in_an_object_is_found():
+def test_validation_detects_invalid_objects():
     objects = objects_of(PLAIN.read_text(encoding="utf-8"))
     spec = find(objects, "Deployment", "packhouse-gateway")["spec"]
     spec["template"]["spec"]["containers"][0]["readynessProbe"] = {}
     spec["template"]["spec"]["securityContext"]["runAsNonRoot"] = False
     with pytest.raises(AssertionError) as found:
         check_objects(objects)
-    assert "readynessProbe: there is no such field" in str(found.value)
+    assert "readynessProbe: unknown field" in str(found.value)
     assert "the pod may run as root" in str(found.value)
 
 
 def test_selectors_never_change():
-    """Kubernetes refuses to change them, so an upgrade would fail."""
+    """Selectors are immutable, so a change would make upgrades fail."""
     objects = objects_of(PLAIN.read_text(encoding="utf-8"))
     for kind, component in (("Deployment", "gateway"), ("Deployment", "keeper"), ("StatefulSet", "storage"),
                             ("StatefulSet", "database")):
@@ -228,20 +230,20 @@ def test_only_gateways_are_open_to_other_pods():
     assert open_ports == {component: [5000] if component == "gateway" else [] for component in pods}
 
 
-def test_a_value_that_there_is_not_is_refused():
-    assert "'gatway' not allowed" in refusal_of("gatway.replicas=2")
-    assert "'replica' not allowed" in refusal_of("storage.replica=2")
-    assert "/ingress/host" in refusal_of("ingress.enabled=true")
+def test_unknown_or_incomplete_values_are_rejected():
+    assert "'gatway' not allowed" in render_error("gatway.replicas=2")
+    assert "'replica' not allowed" in render_error("storage.replica=2")
+    assert "/ingress/host" in render_error("ingress.enabled=true")
 
 
-def test_a_setting_that_there_is_not_is_refused():
-    assert "there is no setting gateway.prot" in refusal_of(r"settings.gateway\.prot=1")
-    assert "gateway.port" in refusal_of(r"settings.gateway\.port=1")
-    assert "Secret of the keys" in refusal_of(r"settings.cluster\.token=word")
+def test_unknown_reserved_or_invalid_settings_are_rejected():
+    assert "unknown setting gateway.prot" in render_error(r"settings.gateway\.prot=1")
+    assert "gateway.port" in render_error(r"settings.gateway\.port=1")
+    assert "Secret with the cluster keys" in render_error(r"settings.cluster\.token=word")
     for drain in ("61m", "1h0m1s", "2 hours"):
-        assert "at most 1h" in refusal_of(f"gateway.drain={drain}")
-    assert "give a number from 1 to 64" in refusal_of(r"settings.keeper\.reconcile_tasks=900")
-    assert "blob_max = large: give a number" in refusal_of(r"settings.gateway\.blob_max=large")
+        assert "the maximum is 1h" in render_error(f"gateway.drain={drain}")
+    assert "expected a number from 1 to 64" in render_error(r"settings.keeper\.reconcile_tasks=900")
+    assert "blob_max = large: expected a number" in render_error(r"settings.gateway\.blob_max=large")
 
 
 def test_a_setting_restarts_only_the_programs_that_read_it():
@@ -275,19 +277,19 @@ def test_an_alias_renders_like_its_key(version):
 
 
 def test_an_alias_is_checked_like_its_key():
-    assert "storage.floor and storage.min_free are the same setting" in refusal_of(
+    assert "storage.floor and storage.min_free are the same setting" in render_error(
         r"settings.storage\.floor=1G", r"settings.storage\.min_free=2G")
-    assert "gateway.metrics_bind cannot be set here" in refusal_of(r"settings.gateway\.metrics_bind=:1")
-    assert "backup.keep decides" in refusal_of("backup.enabled=true", r"settings.keeper\.deletion_delay=1d")
+    assert "gateway.metrics_bind cannot be set here" in render_error(r"settings.gateway\.metrics_bind=:1")
+    assert "chart value backup.keep" in render_error("backup.enabled=true", r"settings.keeper\.deletion_delay=1d")
 
 
-def test_a_volume_grows_without_a_change_of_its_stateful_set():
+def test_volume_resize_changes_only_the_claims():
     before = objects_of(render(VERSIONS[-1], None))
     after = objects_of(render(VERSIONS[-1], None, "--set=storage.size=70Gi"))
     assert {thing["kind"] for old, thing in zip(before, after) if old != thing} == {"PersistentVolumeClaim"}
 
 
-def test_the_chart_has_the_version_of_the_programs():
+def test_chart_version_matches_the_programs():
     version = re.search(r"^project\(packhouse VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M).group(1)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
     assert chart["appVersion"] == version

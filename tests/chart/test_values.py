@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 import rules
-from test_chart import CHART, VERSIONS, check_objects, find, objects_of, refusal_of, render, run_helm
+from test_chart import CHART, VERSIONS, check_objects, find, objects_of, render, render_error, run_helm
 
 HELM = VERSIONS[-1]
 INGRESS = ("--set=ingress.enabled=true", "--set=ingress.host=registry.example.org")
@@ -132,8 +132,8 @@ def test_service_node_port_and_load_balancer_address():
     objects = objects_with(service={"type": "LoadBalancer", "nodePort": 30500, "loadBalancerIP": "192.0.2.7"})
     service = find(objects, "Service", "packhouse-gateway")["spec"]
     assert (service["ports"][0]["nodePort"], service["loadBalancerIP"]) == (30500, "192.0.2.7")
-    assert "requires service.type" in refusal_of("service.nodePort=30500")
-    assert "requires service.type" in refusal_of("service.loadBalancerIP=192.0.2.7")
+    assert "requires service.type" in render_error("service.nodePort=30500")
+    assert "requires service.type" in render_error("service.loadBalancerIP=192.0.2.7")
 
 
 def test_extra_environment_volumes_and_affinity():
@@ -174,7 +174,7 @@ def test_storage_affinity_keeps_the_rules_for_zones_and_spread():
 def test_fullname_override_renames_every_object():
     objects = objects_with(fullnameOverride="registry", backup={"enabled": True})
     assert all(thing["metadata"]["name"].startswith(("registry-", "data-registry-")) for thing in objects)
-    assert "more than 36 characters" in refusal_of("fullnameOverride=" + "a" * 37)
+    assert "more than 36 characters" in render_error("fullnameOverride=" + "a" * 37)
 
 
 def test_backup_volume_has_a_consumer_at_once():
@@ -193,8 +193,8 @@ def test_numeric_image_tag(flag):
 
 
 def test_malformed_image_and_schedule_are_rejected():
-    assert "move the tag to image.tag" in refusal_of("image.repository=mirror.example.org:5000/packhouse:1")
-    assert "/backup/schedule" in refusal_of("backup.schedule=daily")
+    assert "move the tag to image.tag" in render_error("image.repository=mirror.example.org:5000/packhouse:1")
+    assert "/backup/schedule" in render_error("backup.schedule=daily")
     render(HELM, None, "--set=image.repository=mirror.example.org:5000/packhouse", "--set=backup.schedule=@daily")
 
 
@@ -234,5 +234,5 @@ def test_interrupted_restore_resumes_the_pods_and_asks_to_be_repeated(tmp_path):
 
 
 def test_numeric_variable_is_rejected_and_a_missing_certificate_is_mentioned(tmp_path):
-    assert "/gateway/extraEnv/0/value" in refusal_of("gateway.extraEnv[0].name=A", "gateway.extraEnv[0].value=1")
+    assert "/gateway/extraEnv/0/value" in render_error("gateway.extraEnv[0].name=A", "gateway.extraEnv[0].value=1")
     assert "has no TLS Secret" in notes(tmp_path, *INGRESS)

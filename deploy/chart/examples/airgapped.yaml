@@ -1,4 +1,5 @@
-# Both images come from a registry inside, and no pod may talk to Kubernetes. So make the Secrets yourself:
+# An air-gapped cluster: both images come from an internal registry, and no pod may use the Kubernetes API.
+# The chart therefore cannot create its Secrets. Create them before you install:
 #
 #   PASSWORD=$(openssl rand -hex 24)
 #   kubectl -n packhouse create secret generic packhouse-database --from-literal=password=$PASSWORD \

@@ -1,4 +1,4 @@
-# An Application of Argo CD. Nothing has to be ignored: what is rendered is the same each time.
+# An Argo CD Application. It needs no ignoreDifferences, because the chart always renders the same objects.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:

@@ -1,4 +1,4 @@
-# PostgreSQL by the operator CloudNativePG. It makes the Secret of this cluster, which has to be applied first:
+# An external PostgreSQL that CloudNativePG manages. Apply this Cluster first; the operator then creates the Secret below.
 #
 #   apiVersion: postgresql.cnpg.io/v1
 #   kind: Cluster

@@ -1,4 +1,4 @@
-# Users come by a Gateway called public, which speaks TLS.
+# Clients connect through a Gateway API Gateway named "public", which terminates TLS.
 route:
   enabled: true
   host: registry.example.org

@@ -1,4 +1,4 @@
-# Users come by ingress-nginx, whose certificate cert-manager renews. The chart sets what large layers need.
+# Clients connect through ingress-nginx, with a certificate from cert-manager. The chart adds the annotations for large layers.
 ingress:
   enabled: true
   className: nginx
@@ -7,4 +7,4 @@ ingress:
   annotations:
     cert-manager.io/cluster-issuer: letsencrypt
 settings:
-  gateway.trusted_proxies: 10.244.0.0/16 # the pods of ingress-nginx: logs and limits then go by users' addresses
+  gateway.trusted_proxies: 10.244.0.0/16 # the ingress-nginx pods, so that logs and rate limits use the clients' addresses

@@ -1,4 +1,4 @@
-# Three disks on three nodes, a PostgreSQL with standbys of your own, and nginx in front.
+# Three volumes on three nodes, an external PostgreSQL with standbys, and ingress-nginx.
 image:
   repository: mirror.example.org/packhouse
 ingress:
@@ -18,5 +18,5 @@ database:
   existingSecret: packhouse-postgresql # kubectl create secret generic packhouse-postgresql --from-literal=url=postgresql://…?sslmode=verify-full
   caSecret: packhouse-postgresql-ca
 settings:
-  gateway.trusted_proxies: 10.244.0.0/16 # the pods of ingress-nginx
+  gateway.trusted_proxies: 10.244.0.0/16 # the ingress-nginx pods
   gateway.blob_max: 20G

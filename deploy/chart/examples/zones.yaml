@@ -1,4 +1,4 @@
-# Two disks in each of three zones: each layer is in all of them.
+# Two storage daemons in each of three zones. Every layer has a replica in each zone.
 storage:
   replicas: 2
   zones: [zone-a, zone-b, zone-c]

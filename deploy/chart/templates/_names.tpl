@@ -1,4 +1,4 @@
-{{/* Names and labels. Selectors never change, for Kubernetes refuses that. */}}
+{{/* Names and labels. Selectors must never change, because they are immutable in Kubernetes. */}}
 
 {{- define "packhouse.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-packhouse" .Release.Name) (contains "packhouse" .Release.Name) -}}
@@ -36,17 +36,17 @@ app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 {{- .Values.database.existingSecret | default (printf "%s-database" (include "packhouse.name" .)) }}
 {{- end }}
 
-{{/* Nothing: the registry has no keys. */}}
+{{/* The name of the Secret with the cluster keys. Empty if the registry has no cluster keys. */}}
 {{- define "packhouse.clusterSecret" -}}
 {{- ternary (printf "%s-cluster" (include "packhouse.name" .)) .Values.secrets.cluster .Values.secrets.create }}
 {{- end }}
 
-{{/* Nothing: secrets in the database are not encrypted. */}}
+{{/* The name of the Secret with the encryption key. Empty if secrets in the database are not encrypted. */}}
 {{- define "packhouse.encryptionSecret" -}}
 {{- .Values.secrets.encryption | default (ternary (printf "%s-encryption" (include "packhouse.name" .)) "" .Values.secrets.create) }}
 {{- end }}
 
-{{/* The StatefulSets of storage daemons: a JSON object of names and zones. */}}
+{{/* The StatefulSets of storage daemons: a JSON object that maps each name to its zone. */}}
 {{- define "packhouse.storageSets" -}}
 {{- $name := include "packhouse.name" . -}}
 {{- $sets := dict -}}

@@ -1,4 +1,4 @@
-{{/* What all pods have in common: the rules of Pod Security "restricted" and more. */}}
+{{/* Fragments that all pods share, including the settings that the Pod Security level "restricted" requires. */}}
 
 {{/* (dict "root" $ "component" "gateway" "values" .Values.gateway), optionally with "annotations" */}}
 {{- define "packhouse.podMetadata" -}}
@@ -71,14 +71,14 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ include "packhouse.containerSecurity" . }}
 {{- end }}
 
-{{/* For what runs a moment. */}}
+{{/* Resources for short-lived containers. */}}
 {{- define "packhouse.smallResources" -}}
 resources:
   requests: {cpu: 10m, memory: 32Mi}
   limits: {memory: 128Mi}
 {{- end }}
 
-{{/* A pod waits until the Secret is there. */}}
+{{/* The database URL. The pod does not start until the Secret exists. */}}
 {{- define "packhouse.databaseUrl" -}}
 - name: PACKHOUSE_DATABASE_URL
   valueFrom: {secretKeyRef: {name: {{ include "packhouse.databaseSecret" . }}, key: {{ .Values.database.key }}}}
@@ -88,7 +88,7 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* By which pods know each other. */}}
+{{/* Variables from the Secret with the cluster keys, with which pods authenticate each other. */}}
 {{- define "packhouse.keys" -}}
 {{- with include "packhouse.clusterSecret" . -}}
 - name: PACKHOUSE_CLUSTER_KEEPER_KEYS
@@ -98,7 +98,7 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* A variable, so that commands in the pod see it too; a volume, so that a new key arrives without a restart. */}}
+{{/* The encryption key. Its path is a variable so that commands in the pod find it, and it is mounted so that a new key needs no restart. */}}
 {{- define "packhouse.encryptionEnv" -}}
 {{- if include "packhouse.encryptionSecret" . -}}
 - {name: PACKHOUSE_CLUSTER_SECRETS_KEY_FILE, value: /etc/packhouse/encryption/keys}
@@ -132,7 +132,7 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* Whom gateways and keepers trust when they ask other servers. */}}
+{{/* The CA that gateways and keepers trust for outgoing requests. */}}
 {{- define "packhouse.outgoingSetting" -}}
 {{- if .Values.outgoing.caSecret -}}
 - --gateway.outgoing_ca=/etc/packhouse/outgoing/ca.crt
@@ -152,7 +152,7 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* Brings the database to this version, or waits until another pod has; several at once are safe. */}}
+{{/* An init container that migrates the database, or waits until another pod has done so. Concurrent migrations are safe. */}}
 {{- define "packhouse.migrate" -}}
 - name: migrate
   {{- include "packhouse.container" .root | nindent 2 }}

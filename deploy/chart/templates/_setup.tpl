@@ -1,4 +1,4 @@
-{{/* The pod that makes the Secrets: the administrator's last. Pods do not wait for the encryption key, so it is first. */}}
+{{/* The pod that creates the Secrets. The encryption key comes first because other pods do not wait for it, and the administrator's token comes last. */}}
 {{- define "packhouse.setupPod" -}}
 {{- $ := .root }}
 {{- $name := include "packhouse.name" $ }}

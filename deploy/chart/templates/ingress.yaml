@@ -3,7 +3,7 @@
 {{- $who := dict "root" $ "component" "gateway" }}
 {{- $annotations := dict }}
 {{- if eq .Values.ingress.className "nginx" }}
-{{- /* Without these, layers above 1 MiB are refused, and long pushes and pulls are cut. */}}
+{{- /* Without these annotations, ingress-nginx rejects layers above 1 MiB and interrupts long pushes and pulls. */}}
 {{- range $key, $value := dict "proxy-body-size" "0" "proxy-request-buffering" "off" "proxy-buffering" "off" "proxy-read-timeout" "900" "proxy-send-timeout" "900" }}
 {{- $_ := set $annotations (printf "nginx.ingress.kubernetes.io/%s" $key) $value }}
 {{- end }}

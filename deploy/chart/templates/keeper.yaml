@@ -1,7 +1,7 @@
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "keeper" "values" .Values.keeper }}
 {{- $rollout := eq (include "packhouse.updateStrategy" .) "OnDelete" }}
-# Storage daemons announce themselves to each keeper, and reach it before it is ready.
+# Storage daemons register with every keeper, and must reach a keeper before it is ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -2,7 +2,7 @@
 {{- $labels := include "packhouse.labels" (dict "root" $ "component" "monitoring") | fromYaml }}
 {{- $found := merge (deepCopy .Values.monitoring.labels) $labels }}
 {{- if .Values.monitoring.serviceMonitor }}
-# All pods of the registry, also while they are not ready; those without the port are left out.
+# Selects all pods of the registry that have a metrics port, including those that are not ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $name := include "packhouse.name" . }}
-{{- /* of each component its ports, and who may connect: components, the namespace of the monitoring, or everybody */}}
+{{- /* For each component, its ports and their allowed clients: other components, the monitoring namespace, or "everybody". */}}
 {{- $rules := dict
   "keeper" (dict "7000" (list "storage") "9090" (list "monitoring"))
   "storage" (dict "7001" (list "gateway" "keeper" "storage") "7002" (list "gateway" "keeper" "storage") "7003" (list "gateway" "keeper") "9090" (list "monitoring"))

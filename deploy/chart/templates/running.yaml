@@ -1,9 +1,9 @@
 {{- if .Values.running.enabled }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "running" "values" dict }}
-{{- $url := include "packhouse.publicUrl" . | required "running.enabled needs publicUrl, under which nodes pull" }}
-{{- $secret := required "running.enabled needs running.tokenSecret" .Values.running.tokenSecret }}
-# Tells the registry which of its images run in this cluster: no rule deletes them.
+{{- $url := include "packhouse.publicUrl" . | required "running.enabled requires publicUrl, the URL from which nodes pull images" }}
+{{- $secret := required "running.enabled requires running.tokenSecret" .Values.running.tokenSecret }}
+# Reports the images that run in this cluster to the registry, so that retention rules do not delete them.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

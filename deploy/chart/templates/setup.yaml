@@ -1,8 +1,8 @@
 {{- if .Values.secrets.create }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "setup" "values" dict }}
-# Makes what is secret, once, through the API: so nothing differs at an upgrade, and an uninstall leaves it beside the
-# volumes whose passwords it holds.
+# Creates the Secrets once, through the Kubernetes API. They are not part of the release, so an upgrade does not change
+# them, and an uninstall keeps them together with the volumes whose passwords they hold.
 {{- $rules := list
   (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "create"))
   (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "get") "resourceNames" (list (print $name "-admin"))) }}
@@ -16,7 +16,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-setup-{{ $pod | sha256sum | trunc 8 }} # a Job cannot be changed
+  name: {{ $name }}-setup-{{ $pod | sha256sum | trunc 8 }} # a Job is immutable
   labels: {{- include "packhouse.labels" $who | nindent 4 }}
 spec:
   backoffLimit: 20

@@ -7,7 +7,7 @@
 {{- fail (printf "these values would remove the storage daemons of %s: restore the previous fullnameOverride and storage.zones, or run `packhouse-metadb nodes remove` for its daemons and delete that StatefulSet first" .metadata.name) }}
 {{- end }}
 {{- end }}
-# Only a StatefulSet's word for who its pods are: nobody connects to this name.
+# The headless Service that a StatefulSet requires. No client connects to it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,7 +21,7 @@ spec:
 {{- range $set, $zone := include "packhouse.storageSets" . | fromJson }}
 {{- range $i := until (int $.Values.storage.replicas) }}
 ---
-# The StatefulSet finds its volumes made, so that they may grow: its own template cannot be changed.
+# The chart creates the claims so that they can be resized: a StatefulSet's claim template is immutable.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -46,7 +46,7 @@ metadata:
 spec:
   replicas: {{ $.Values.storage.replicas }}
   serviceName: {{ $name }}-storage
-  podManagementPolicy: Parallel # the first map needs all daemons
+  podManagementPolicy: Parallel # the first cluster map requires all daemons
   {{- if eq (include "packhouse.updateStrategy" $) "OnDelete" }}
   updateStrategy: {type: OnDelete, rollingUpdate: null} # the keepers replace outdated pods
   {{- end }}
@@ -110,8 +110,8 @@ spec:
         - {name: read, containerPort: 7003, protocol: TCP}
         - {name: private, containerPort: 9090, protocol: TCP}
         {{- include "packhouse.probes" dict | nindent 8 }}
-        # Ready again only when it has all copies that it missed, so that updates and drained nodes wait before the next
-        # daemon. Gateways do not go by that: they use every daemon that answers.
+        # A daemon is ready only after its missing replicas are repaired, so that updates and node drains wait before they stop
+        # the next one. Gateways ignore readiness and use every daemon that responds.
         readinessProbe:
           httpGet: {path: /settledz, port: private}
           periodSeconds: 5

@@ -1,8 +1,8 @@
 /*
- * Reads a list of Kubernetes' objects as JSON from stdin and prints what is wrong with them, a line each.
+ * Reads a JSON list of Kubernetes objects from stdin, and prints one line for each validation error.
  *
- * The validators of kubernetes-models find wrong types and missing fields, but pass over fields that there are not. So they
- * get the objects behind proxies, which note what they ask for: a field that nobody asks for does not exist.
+ * The validators of kubernetes-models detect wrong types and missing fields, but ignore unknown fields. The objects are
+ * therefore wrapped in proxies that record each access: a field that the validator never reads is unknown.
  */
 const { createRequire } = require("node:module");
 const { resolve } = require("node:path");
@@ -27,17 +27,17 @@ function unknownFields(seen) {
   return seen
     .filter(({ value, asked }) => !Array.isArray(value) && asked.size > 0)
     .flatMap(({ value, path, asked }) =>
-      Object.keys(value).filter((key) => !asked.has(key)).map((key) => `${path}/${key}: there is no such field`));
+      Object.keys(value).filter((key) => !asked.has(key)).map((key) => `${path}/${key}: unknown field`));
 }
 
 function modelOf(object) {
   const [group, version] = object.apiVersion.includes("/") ? object.apiVersion.split("/") : ["", object.apiVersion];
-  const rooms = {
+  const packages = {
     "gateway.networking.k8s.io": "@kubernetes-models/gateway-api",
     "monitoring.coreos.com": "@kubernetes-models/prometheus-operator",
   };
-  const room = rooms[group] ?? "kubernetes-models";
-  return installed([room, group, version, object.kind].filter(Boolean).join("/"))[object.kind];
+  const name = packages[group] ?? "kubernetes-models";
+  return installed([name, group, version, object.kind].filter(Boolean).join("/"))[object.kind];
 }
 
 function complaintsOf(object) {
@@ -46,7 +46,7 @@ function complaintsOf(object) {
   try {
     const Model = modelOf(object);
     new Model(object).validate();
-    // Those of the Gateway API look at a copy: of them only types are known.
+    // The Gateway API validators work on a copy, so only their type checks apply.
     if (!object.apiVersion.startsWith("gateway.")) Model.prototype.validate.call(watched(object, "", seen));
   } catch (error) {
     complaints.push(error.message);
