@@ -2,13 +2,13 @@ name: Log in to Packhouse
 description: Logs docker, podman or buildah in to a Packhouse registry, without a stored secret
 inputs:
   registry:
-    description: Name of the registry, as registry.example.org
+    description: Host name of the registry, such as registry.example.org
     required: true
   audience:
-    description: Audience that the registry expects in the job's token; the registry's name if it is not given
+    description: Audience that the registry expects in the job's OIDC token. Defaults to the registry's host name
     default: ""
   expires-in:
-    description: Seconds until the login ends, 60 to 86400
+    description: Lifetime of the login in seconds, from 60 to 86400
     default: "3600"
 runs:
   using: composite

@@ -1,10 +1,10 @@
 #!/bin/sh
-# login.sh: a job of GitHub Actions (action.yml) or GitLab CI (gitlab.yml, which has a copy of this) changes the token
-# that its forge signs for one of the registry, and logs docker, podman or buildah in.
+# login.sh: exchanges a CI job's OIDC token for a registry token, and logs in with docker, podman or buildah.
+# GitHub Actions runs it through action.yml. For GitLab CI, gitlab.yml contains a copy.
 #
-# PACKHOUSE            the registry, as registry.example.org
-# PACKHOUSE_AUDIENCE   for whom GitHub signs, if not for that name
-# PACKHOUSE_LIFE       seconds that the login lasts, 3600 without it
+# PACKHOUSE            the registry's host name, such as registry.example.org
+# PACKHOUSE_AUDIENCE   the audience to request from GitHub (default: the host name)
+# PACKHOUSE_LIFE       the lifetime of the login in seconds (default: 3600)
 set -eu
 
 die() {
@@ -12,32 +12,32 @@ die() {
 	exit 1
 }
 
-# field NAME: a text of the JSON object in stdin
-field() {
+# json_string NAME: prints a string field of the JSON object on stdin
+json_string() {
 	tr -d '\n' | sed -nE "s/.*\"$1\" *: *\"(([^\"\\]|\\\\.)*)\".*/\1/p"
 }
 
-# GitHub keeps it out of the job's log from now on.
-hide() {
+# mask_secret VALUE: makes GitHub Actions mask the value in the job's log
+mask_secret() {
 	[ -z "${GITHUB_ACTIONS-}" ] || echo "::add-mask::$1"
 }
 
-# ask_github: signs a token for this job. Its own secret goes through stdin: command lines can be read by others.
-ask_github() {
+# request_github_token: prints the job's OIDC token. The credential goes through stdin to keep it out of `ps`.
+request_github_token() {
 	[ -n "${ACTIONS_ID_TOKEN_REQUEST_URL-}" ] ||
-		die "the job has no token of its forge: GitHub Actions wants 'permissions: {id-token: write}'," \
-			"GitLab CI 'extends: .packhouse'"
+		die "the job has no OIDC token: in GitHub Actions, add 'permissions: {id-token: write}';" \
+			"in GitLab CI, add 'extends: .packhouse'"
 	printf 'Authorization: Bearer %s\n' "$ACTIONS_ID_TOKEN_REQUEST_TOKEN" |
 		curl -sS --retry 5 --max-time 60 -G -H @- --data-urlencode "audience=$audience" \
-			"$ACTIONS_ID_TOKEN_REQUEST_URL" | field value
+			"$ACTIONS_ID_TOKEN_REQUEST_URL" | json_string value
 }
 
-# post URL FORM: Docker's own image has no curl, but wget
+# post URL FORM: falls back to wget, because the official docker image has no curl
 post() {
 	if command -v curl >/dev/null; then
 		printf %s "$2" | curl -sS --retry 5 --max-time 60 --data @- "$1"
 	else
-		timeout 60 wget -q -O - --post-data "$2" "$1" # busybox 1.35 dies of wget -T
+		timeout 60 wget -q -O - --post-data "$2" "$1" # wget -T crashes BusyBox 1.35
 	fi
 }
 
@@ -58,22 +58,22 @@ log_in() {
 		printf %s "$token" | "$tool" "$@" "$host" || die "$tool could not log in"
 		return
 	done
-	die "neither docker nor podman nor buildah is here"
+	die "cannot log in: docker, podman or buildah must be installed"
 }
 
 url=${PACKHOUSE:-}
 url=${url%/}
 case $url in *://*) ;; *) url=https://$url ;; esac
 host=${url#*://}
-case $host in '' | */*) die "'${PACKHOUSE-}' is no registry: give its name only, as registry.example.org" ;; esac
+case $host in '' | */*) die "invalid registry '${PACKHOUSE-}': expected a host like registry.example.org" ;; esac
 audience=${PACKHOUSE_AUDIENCE:-$host}
 
 signed=${PACKHOUSE_JWT-}
-[ -n "$signed" ] || signed=$(ask_github)
-[ -n "$signed" ] || die "GitHub has signed no token"
-hide "$signed"
-said=$(exchange) || die "$url did not answer, or refused the job's token"
-token=$(printf %s "$said" | field access_token)
-[ -n "$token" ] || die "$url refused the job's token: $(printf %s "$said" | field error_description)"
-hide "$token"
+[ -n "$signed" ] || signed=$(request_github_token)
+[ -n "$signed" ] || die "GitHub returned no OIDC token"
+mask_secret "$signed"
+response=$(exchange) || die "$url did not respond, or rejected the job's token"
+token=$(printf %s "$response" | json_string access_token)
+[ -n "$token" ] || die "$url rejected the job's token: $(printf %s "$response" | json_string error_description)"
+mask_secret "$token"
 log_in

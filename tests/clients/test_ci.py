@@ -111,11 +111,11 @@ def test_what_the_log_says_when_a_job_gets_no_login(http_site, forge, tmp_path):
     runner = job_of_github(tmp_path, forge, "podman")
     registry = {"registry": f"http://{http_site.registry}"}
     for words, given, variables in (
-            ("wants 'permissions: {id-token: write}'", registry, {"ACTIONS_ID_TOKEN_REQUEST_URL": ""}),
-            ("signed no token", registry, {"ACTIONS_ID_TOKEN_REQUEST_TOKEN": "x"}),
-            ("refused the job's token: ", {**registry, "audience": "else"}, {}),
+            ("add 'permissions: {id-token: write}'", registry, {"ACTIONS_ID_TOKEN_REQUEST_URL": ""}),
+            ("returned no OIDC token", registry, {"ACTIONS_ID_TOKEN_REQUEST_TOKEN": "x"}),
+            ("rejected the job's token: ", {**registry, "audience": "else"}, {}),
             ("expires_in", {**registry, "expires-in": "5"}, {}),
-            ("'localhost/acme/app' is no registry", {"registry": "localhost/acme/app"}, {})):
+            ("invalid registry 'localhost/acme/app'", {"registry": "localhost/acme/app"}, {})):
         status, log = run_action(runner, given, **variables)
         assert status == 1 and words in log, log
 
