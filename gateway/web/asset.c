@@ -1,8 +1,8 @@
 /*
- * GET /assets/HASH/LANGUAGE/FILE.
+ * Serves GET /assets/HASH/LANGUAGE/FILE.
  *
- * The hash is the same for all files. A page of another version, which a gateway served that is
- * being replaced, gets the files of this one; nobody keeps them then.
+ * All files share one hash. During an upgrade, a page from another version may request a
+ * different hash. It receives the files of this version, marked as not cacheable.
  */
 #include "gateway/web/asset.h"
 
@@ -19,7 +19,7 @@
 
 #define FILE_MAX 1048576
 
-static const struct web_asset *find(const char *name)
+static const struct web_asset *find_asset(const char *name)
 {
 	for (size_t i = 0; i < web_asset_count; i++)
 		if (strcmp(web_assets[i].name, name) == 0)
@@ -44,7 +44,7 @@ const char *web_assets_path(struct request *rq, const char *language)
 			    *folder != '\0' ? "folder" : web_assets_hash, language);
 }
 
-/* Adds a file of the folder to what `out` has; a developer's disk is not waited for. */
+/* Appends a file of gateway.web_folder to `out`. Blocking I/O is fine in development. */
 static int add_file(struct request *rq, const char *name, struct slice *out)
 {
 	const char *path =
@@ -67,7 +67,7 @@ static int add_file(struct request *rq, const char *name, struct slice *out)
 	return n < 0 ? -EIO : 0;
 }
 
-/* The files that it was made of at the build, as they are now. */
+/* Serves the current contents of the asset's source files. */
 static int reply_from_folder(struct request *rq, const char *type,
 			     const struct web_asset *asset)
 {
@@ -89,14 +89,15 @@ static int reply_from_folder(struct request *rq, const char *type,
 int web_asset_get(struct request *rq)
 {
 	const char *language = request_param(rq, "language"), *file = request_param(rq, "file");
-	const struct web_asset *found = find(arena_printf(rq->arena, "%s/%s", language, file));
+	const struct web_asset *found =
+		find_asset(arena_printf(rq->arena, "%s/%s", language, file));
 	const char *ending = strrchr(file, '.');
 	const char *type = ending != NULL && strcmp(ending, ".css") == 0
 				   ? "text/css; charset=utf-8"
 				   : "text/javascript; charset=utf-8";
 
 	if (found == NULL && strchr(file, '/') == NULL)
-		found = find(file);
+		found = find_asset(file);
 	if (found == NULL || !web_language_known(language, strlen(language)))
 		return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 	if (*rq->worker->set->gateway_web_folder != '\0')

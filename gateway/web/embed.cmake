@@ -1,10 +1,10 @@
-# Turns the files of the web pages into a C array, plain and packed: cmake -DOUT=FILE -DDIR=DIR -P embed.cmake
+# Embeds the web UI in a C array, uncompressed and gzipped: cmake -DOUT=FILE -DDIR=DIR -P embed.cmake
 #
-# Each request costs a page more than its bytes. So a page loads core.js, which all have in common, and one script, in which
-# stand its texts, text/NAME.LANGUAGE.js, and the other modules that it imports. Comments are left out.
+# An extra request slows a page more than extra bytes do. Each page therefore loads only the shared core.js and one script,
+# which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments are removed.
 cmake_minimum_required(VERSION 3.25)
 
-# These scripts are no modules: they end the one that they are named for, and use what stands there.
+# behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
 set(behind_core frame)
 set(behind_health disks)
 set(behind_package markdown)
@@ -23,7 +23,7 @@ function(sources variable name language)
 endfunction()
 
 # script VARIABLE NAME LANGUAGE: their text without comments. An imported module becomes a function that is called at once and
-# answers with what the module exports, so that each keeps names of its own. `import {a as b}` is not understood.
+# returns its exports, so that each module keeps its own scope. `import {a as b}` is not supported.
 function(script variable name language)
 	sources(files ${name} ${language})
 	set(text "")
@@ -53,7 +53,7 @@ function(script variable name language)
 	set(${variable} "${text}" PARENT_SCOPE)
 endfunction()
 
-# add NAME SOURCES TEXT: a file that is served, and what it was made of
+# add NAME SOURCES TEXT: adds an asset and records its source files
 set(work "${OUT}.files")
 file(REMOVE_RECURSE "${work}")
 set(names "")
@@ -82,7 +82,7 @@ foreach(language ${languages})
 	endforeach()
 endforeach()
 
-# bytes VARIABLE FILE: what stands in it, as C has it
+# bytes VARIABLE FILE: the file's contents as a C initializer list
 function(bytes variable file)
 	file(READ "${file}" hex HEX)
 	string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," list "${hex}")

@@ -1,10 +1,10 @@
 /*
- * The web pages: each is a head that names a script, and nothing else. The script asks
- * /api/v3, so pages have no rights and no data of their own, and the status is 200 also where
- * there is nothing: an address never betrays what exists.
+ * Serves the HTML of the web UI. Each page is only a head that loads a script, which then calls
+ * /api/v3. Pages have no permissions or data of their own. The status is 200 even if the
+ * resource does not exist, so a URL never reveals what exists.
  *
- * The head also names what the script is going to ask for, so that scripts and data come at
- * the same time. Language and colours are cookies, because a script would set them too late.
+ * The head preloads the first API requests of the script, so that scripts and data load in
+ * parallel. The language and the theme are cookies, because a script would apply them too late.
  */
 #include <string.h>
 
@@ -25,13 +25,13 @@
 	"fill='none' stroke='%%23fff' stroke-width='1.4' d='M1.5 4.4L8 8l6.5-3.6M8 "    \
 	"8v7.4'/%%3E%%3C/svg%%3E"
 
-/* The browser asks twice if this is not exactly what fetch() asks. */
+/* A preload must match the fetch() exactly, or the browser sends the request twice. */
 #define PRELOAD(path)                                                                       \
 	"<link rel=\"preload\" as=\"fetch\" crossorigin=\"anonymous\" href=\"/api/v3/" path \
 	"\">\n"
 
 /* The value of a cookie that our scripts set, if it is one word; "" otherwise. */
-static const char *chosen(struct request *rq, const char *name)
+static const char *preference_cookie(struct request *rq, const char *name)
 {
 	const char *list = request_header(rq, "Cookie"), *at;
 	size_t len;
@@ -44,10 +44,10 @@ static const char *chosen(struct request *rq, const char *name)
 	return len > LANGUAGE_MAX ? "" : arena_memdup(rq->arena, at, len);
 }
 
-/* The first language of the browser's list that there are texts for; browsers sort it. */
+/* Returns the first supported language; browsers sort their list by preference. */
 static const char *language_of(struct request *rq)
 {
-	const char *word = chosen(rq, "packhouse-language");
+	const char *word = preference_cookie(rq, "packhouse-language");
 	const char *list = request_header(rq, "Accept-Language");
 
 	if (*word != '\0' && web_language_known(word, strlen(word)))
@@ -64,8 +64,8 @@ static const char *language_of(struct request *rq)
 }
 
 /*
- * `data`: a path below /api/v3, escaped for URL and HTML; "": none. With a query the page asks
- * for something else, which only its script knows.
+ * `data`: a path below /api/v3, escaped for URL and HTML; "" for none. A page with a query
+ * string preloads no data, because only its script knows which request it will send.
  */
 static const char *preload(struct request *rq, const char *data)
 {
@@ -96,10 +96,11 @@ static const char *preload(struct request *rq, const char *data)
 	"</html>\n"
 /* clang-format on */
 
-/* `data`: what the script asks at once, as preload() has it. */
+/* `data`: the script's first API requests, in the format of preload(). */
 static int reply_page(struct request *rq, const char *script, const char *data)
 {
-	const char *language = language_of(rq), *colours = chosen(rq, "packhouse-colours");
+	const char *language = language_of(rq),
+		   *colours = preference_cookie(rq, "packhouse-colours");
 	const char *assets = web_assets_path(rq, language);
 	const char *text = arena_printf(rq->arena, PAGE, language, colours, assets, assets,
 					preload(rq, data), assets, script);
@@ -130,7 +131,7 @@ int web_setup_get(struct request *rq)
 
 int web_identity_link_get(struct request *rq)
 {
-	return reply_page(rq, "link", "");
+	return reply_page(rq, "identity_link", "");
 }
 
 int web_help_get(struct request *rq)
@@ -143,7 +144,7 @@ int web_search_get(struct request *rq)
 	return reply_page(rq, "search", "");
 }
 
-/* What site admins see is not preloaded: they may have to confirm who they are first. */
+/* Administration pages preload nothing, because the session may need elevation first. */
 int web_health_get(struct request *rq)
 {
 	return reply_page(rq, "health", "");
@@ -227,8 +228,8 @@ int web_owner_get(struct request *rq)
 }
 
 /*
- * The package NAME in REST, with these parts; "": there can be none. Escaped twice, as scripts
- * have it, for proxies that decode paths.
+ * Returns the REST path of the package NAME with these parts, or "" for an invalid name. The
+ * name is escaped twice, as the scripts do, for proxies that decode paths.
  */
 static const char *package_path(struct request *rq, const char *name, const char *parts)
 {
@@ -351,8 +352,8 @@ int web_settings_get(struct request *rq)
 }
 
 /*
- * GitHub's addresses lead to ours. What is below /users/ is found there also when it belongs to
- * an organization, and the page then goes to its own address.
+ * Redirects GitHub's package URLs. The target is below /users/, which also resolves packages of
+ * organizations; the page then moves to its canonical URL.
  */
 int web_github_get(struct request *rq)
 {
@@ -372,7 +373,7 @@ int web_github_get(struct request *rq)
 	return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);
 }
 
-/* A page of the organization {org}; `data`: what it asks at once below /orgs/{org}. */
+/* A page of the organization {org}; `data`: its first API request, below /orgs/{org}. */
 static int reply_organization_page(struct request *rq, const char *script, const char *data)
 {
 	const char *org = request_param(rq, "org");
@@ -405,7 +406,7 @@ int web_team_get(struct request *rq)
 
 int web_rules_get(struct request *rq)
 {
-	return reply_organization_page(rq, "rules", "");
+	return reply_organization_page(rq, "package_defaults", "");
 }
 
 int web_robots_get(struct request *rq)
@@ -442,5 +443,5 @@ int web_sso_get(struct request *rq)
 
 int web_audit_log_get(struct request *rq)
 {
-	return reply_organization_page(rq, "log", "/audit-log?after=&amp;per_page=50");
+	return reply_organization_page(rq, "audit_log", "/audit-log?after=&amp;per_page=50");
 }

@@ -1,4 +1,5 @@
-// Who may do what with a package: people, teams, and repositories by their workflows and codespaces. The end of settings.js.
+// The access sections of a package's settings: users, teams, Actions, Codespaces and the access check. embed.cmake
+// appends this file to settings.js.
 
 const ROLES = ["read", "write", "admin"].map(role => /** @type {[string, string]} */ ([role, s.roles[role]]));
 
@@ -39,7 +40,7 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	const add = (/** @type {Event} */ event) => {
 		event.preventDefault();
 		fill(wrong);
-		busy(submit, () => save(() => grant(pathOf(input.value.trim()), withRole ? role.value : null))).catch(
+		whileBusy(submit, () => save(() => grant(pathOf(input.value.trim()), withRole ? role.value : null))).catch(
 			error => fill(wrong, error.message),
 		);
 	};
@@ -55,7 +56,7 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 function personFinder(id, teams) {
 	const inside = about.owner.type === "Organization" && about.visibility !== "public",
 		label = teams ? s.who : s.person;
-	return finder({id, required: true, placeholder: label, "aria-label": label}, async (text, read) => {
+	return autocompleteField({id, required: true, placeholder: label, "aria-label": label}, async (text, read) => {
 		const [people, groups] = await Promise.all([
 			read(`${inside ? `orgs/${owner}/members` : "users"}?per_page=8&q=${text}`),
 			teams ? read(`orgs/${owner}/teams?per_page=8&q=${text}`) : [],
@@ -108,7 +109,7 @@ function access() {
 	/** @param {boolean} inherit */
 	const turn = inherit => {
 		draw(); // as it is, until it is changed
-		ask(
+		showDialog(
 			inherit ? s.asIn(repository.full_name) : s.ownList,
 			el("p", null, inherit ? s.inheritWhy(repository.full_name) : s.ownWhy),
 			t.save,
@@ -148,7 +149,7 @@ function why() {
 				class: "line",
 				submit: (/** @type {Event} */ event) => {
 					event.preventDefault();
-					busy(submit, async () => {
+					whileBusy(submit, async () => {
 						const {data} = await api(
 							`${path}/access/explain?user=${encodeURIComponent(input.value.trim())}`,
 						);

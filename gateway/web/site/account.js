@@ -1,20 +1,20 @@
-// /settings/profile: name and mail address; /settings/security: password, and browsers that are signed in.
+// /settings/profile (name and email address) and /settings/security (password and sessions).
 import {
 	accountTabs,
 	ago,
 	api,
 	ApiError,
-	ask,
-	busy,
 	el,
 	fill,
-	leadTo,
+	loadInto,
 	page,
-	part,
-	say,
+	redirectTo,
+	showDialog,
+	showToast,
 	signInAddress,
 	t,
 	table,
+	whileBusy,
 } from "./core.js";
 
 /**
@@ -36,7 +36,7 @@ function form(fields, action, work) {
 			submit: (/** @type {Event} */ event) => {
 				event.preventDefault();
 				fill(wrong);
-				busy(button, () => work(new FormData(made))).catch(error => fill(wrong, error.message));
+				whileBusy(button, () => work(new FormData(made))).catch(error => fill(wrong, error.message));
 			},
 		},
 		fields,
@@ -63,7 +63,7 @@ async function profile() {
 			t.save,
 			async said => {
 				await api("user", {method: "PATCH", body: Object.fromEntries(said)});
-				say(t.saved);
+				showToast(t.saved);
 			},
 		),
 	];
@@ -88,7 +88,7 @@ function password() {
 			const body = {old_password: said.get("old"), password: said.get("new")};
 			await api("user/password", {method: "PUT", body});
 			made.reset();
-			say(s.passwordChanged);
+			showToast(s.passwordChanged);
 			drawSessions();
 		},
 	);
@@ -112,21 +112,21 @@ const SYSTEMS = {
 };
 
 /** @param {string} agent @param {Record<string, RegExp>} names */
-function named(agent, names) {
+function firstMatch(agent, names) {
 	return Object.entries(names).find(([, pattern]) => pattern.test(agent))?.[0];
 }
 
 /** @param {string} agent */
 function browserOf(agent) {
-	const name = named(agent, BROWSERS),
-		system = named(agent, SYSTEMS);
+	const name = firstMatch(agent, BROWSERS),
+		system = firstMatch(agent, SYSTEMS);
 	return name && system ? s.onSystem(name, system) : (name ?? (agent.slice(0, 80) || s.unknownBrowser));
 }
 
 const sessions = el("div");
 
 function drawSessions() {
-	return part(sessions, async () => sessionTable((await api("user/sessions?per_page=100")).data));
+	return loadInto(sessions, async () => sessionTable((await api("user/sessions?per_page=100")).data));
 }
 
 /** @param {Api.Session} session */
@@ -136,11 +136,11 @@ function row(session) {
 		{
 			type: "button",
 			click: () =>
-				busy(end, async () => {
+				whileBusy(end, async () => {
 					await api(`user/sessions/${session.id}`, {method: "DELETE"});
-					say(s.ended);
+					showToast(s.ended);
 					await drawSessions();
-				}).catch(error => say(error.message)),
+				}).catch(error => showToast(error.message)),
 		},
 		s.end,
 	);
@@ -161,7 +161,7 @@ function row(session) {
 
 async function signOutEverywhere() {
 	const endAll = () => api("user/sessions", {method: "DELETE"});
-	await ask(s.signOutAllTitle, el("p", null, s.signOutAllWhy), s.signOutAll, endAll, {danger: true});
+	await showDialog(s.signOutAllTitle, el("p", null, s.signOutAllWhy), s.signOutAll, endAll, {danger: true});
 	location.assign("/login");
 }
 
@@ -169,7 +169,7 @@ async function signOutEverywhere() {
 function sessionTable(all) {
 	const others = all.filter(one => !one.current);
 	const endOthers = () =>
-		ask(
+		showDialog(
 			s.endOthersTitle,
 			el("p", null, s.endOthersWhy),
 			s.endOthers,
@@ -181,7 +181,7 @@ function sessionTable(all) {
 			},
 			{danger: true},
 		).then(() => {
-			say(s.ended);
+			showToast(s.ended);
 			drawSessions();
 		});
 	return [
@@ -206,7 +206,7 @@ function sessionTable(all) {
 
 const here = location.pathname === "/settings/security" ? "security" : "profile";
 page(t.accountPages[here], async ({user}) => {
-	if (user === null) return leadTo(signInAddress());
+	if (user === null) return redirectTo(signInAddress());
 	const title = [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs(here)];
 	if (here === "profile") return [title, await profile()];
 	await drawSessions();

@@ -1,6 +1,6 @@
-// The frame of the site admins' pages. They confirm who they are first; then their session may act for a
-// site admin, for a while.
-import {api, ApiError, ask, busy, el, fill, icon, leadTo, list, nothingHere, page, signInAddress, t} from "./core.js";
+// The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
+// permissions for a limited time.
+import {api, ApiError, el, fill, icon, list, notFoundPage, page, redirectTo, showDialog, signInAddress, t, whileBusy} from "./core.js";
 
 export {a};
 
@@ -51,7 +51,7 @@ export async function admin(path, options) {
 		const state = (await api("session")).data;
 		if (state.user?.elevation?.expires_at !== null) throw error;
 		const password = passwordField();
-		await ask(
+		await showDialog(
 			a.confirm,
 			[el("label", {for: "confirm"}, t.password), password, reauthentication(state, "_blank")],
 			a.confirmIt,
@@ -116,7 +116,7 @@ export function changeMenu(name, ...choices) {
 }
 
 /** @param {import("./core.js").Session} state */
-function gate(state) {
+function elevationForm(state) {
 	const password = passwordField(),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		button = el("button", {type: "submit", class: "main wide"}, a.confirmIt);
@@ -131,7 +131,7 @@ function gate(state) {
 				submit: (/** @type {Event} */ event) => {
 					event.preventDefault();
 					fill(wrong);
-					busy(button, async () => {
+					whileBusy(button, async () => {
 						await elevate(password);
 						location.reload();
 					}).catch(error => fill(wrong, error.message));
@@ -151,9 +151,9 @@ function gate(state) {
 export function adminPage(draw) {
 	page(`${SECTIONS[location.pathname]} · ${a.title}`, async state => {
 		const {user} = state;
-		if (user === null) return leadTo(signInAddress());
-		if (!user.elevation) return nothingHere();
-		if (user.elevation.expires_at === null && user.elevation.needs_password) return gate(state);
+		if (user === null) return redirectTo(signInAddress());
+		if (!user.elevation) return notFoundPage();
+		if (user.elevation.expires_at === null && user.elevation.needs_password) return elevationForm(state);
 		if (user.elevation.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
 		return [
 			el("div", {class: "title"}, el("h1", null, a.title)),

@@ -1,4 +1,4 @@
-// /admin/hooks: webhooks that are told of all packages of the registry.
+// /admin/hooks: the registry-wide webhooks, which receive the events of all packages.
 import {admin, adminPage} from "./admin.js";
 import {el} from "./core.js";
 import {drawHooks, loadHooks} from "./hook.js";

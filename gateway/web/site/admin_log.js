@@ -1,4 +1,4 @@
-// /admin/audit-log: who did what in the whole registry.
+// /admin/audit-log: the audit log of the whole registry.
 import {adminPage} from "./admin.js";
 import {auditLog} from "./audit.js";
 

@@ -1,4 +1,4 @@
-// /admin/packages: all packages, whoever may see them.
+// /admin/packages: lists all packages, regardless of their visibility.
 import {a, adminPage, findField, pageOf, pages} from "./admin.js";
 import {el, t} from "./core.js";
 import {packageTable} from "./listing.js";

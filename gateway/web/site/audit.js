@@ -1,5 +1,5 @@
-// An audit log: of an organization, or of everything. Who may read it is the API's to say.
-import {ago, api, busy, el, icon, list, say, t, table} from "./core.js";
+// The audit log table with search and export, shared by the organization and administration pages.
+import {ago, api, el, icon, list, showToast, t, table, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -89,7 +89,7 @@ export async function auditLog(path) {
 	}
 	const all = el(
 		"button",
-		{type: "button", click: () => busy(all, () => download(path, phrase)).catch(error => say(error.message))},
+		{type: "button", click: () => whileBusy(all, () => download(path, phrase)).catch(error => showToast(error.message))},
 		icon("down"),
 		phrase === "" ? log.download : log.downloadFound,
 	);

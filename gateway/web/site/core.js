@@ -1,5 +1,5 @@
-// What every page uses: elements, the API, copying, dialogs, tables, time and size, and the frame around a page.
-// The texts (t) stand before it, in the language of the page: text.en.js says how they come there.
+// Helpers for all pages: DOM construction, API requests, the clipboard, dialogs, tables, and time and size formatting.
+// embed.cmake prepends the shared texts (t) in the page's language, and appends frame.js.
 
 export {t};
 
@@ -26,12 +26,12 @@ export function el(name, attributes, ...children) {
 		else if (value !== false && value !== null && value !== undefined)
 			made.setAttribute(key, value === true ? "" : value);
 	}
-	made.append(...fine(children));
+	made.append(...toNodes(children));
 	return made;
 }
 
 /** @param {(Child | Child[])[]} children @returns {(Node | string)[]} */
-function fine(children) {
+function toNodes(children) {
 	return /** @type {any[]} */ (children.flat(3))
 		.filter(child => child !== null && child !== undefined && child !== false)
 		.map(child => (child instanceof Node ? child : String(child)));
@@ -52,7 +52,7 @@ export function table(headings, rows, attributes) {
 
 /** Puts new children in the place of the old ones. @param {Element} place @param {...(Child | Child[])} children */
 export function fill(place, ...children) {
-	place.replaceChildren(...fine(children));
+	place.replaceChildren(...toNodes(children));
 }
 
 const ICONS = {
@@ -134,7 +134,7 @@ export class ApiError extends Error {
 }
 
 /** What a refusal says: the API's own sentences. @param {Response} answer @param {any} body */
-function refusal(answer, body) {
+function errorFromResponse(answer, body) {
 	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
 	const text =
@@ -173,7 +173,7 @@ export async function api(path, options = {}) {
 		await signInAgain();
 		return api(path, options);
 	}
-	if (!answer.ok) throw refusal(answer, data);
+	if (!answer.ok) throw errorFromResponse(answer, data);
 	const links = answer.headers.get("Link") ?? "";
 	return {
 		status: answer.status,
@@ -224,7 +224,7 @@ async function signInAgain() {
 			password.closest("dialog").close();
 			resolve(null);
 		};
-		ask(
+		showDialog(
 			t.sessionEnded,
 			[
 				el("p", null, t.sessionEndedWhy),
@@ -255,7 +255,7 @@ export function signInAddress() {
 }
 
 /** Never done: until the page there has come, this one is busy. @param {string} address @returns {Promise<null>} */
-export function leadTo(address) {
+export function redirectTo(address) {
 	location.replace(address);
 	return new Promise(() => null);
 }
@@ -263,7 +263,7 @@ export function leadTo(address) {
 // What a click does
 
 /** A message that goes by itself, and that screen readers say. @param {string} text */
-export function say(text) {
+export function showToast(text) {
 	fill(live, text);
 	clearTimeout(Number(live.dataset.timer));
 	live.dataset.timer = String(setTimeout(() => fill(live), 6000));
@@ -295,10 +295,10 @@ export function copyButton(text, label, then) {
 			"aria-label": label,
 			title: label,
 			click: async () => {
-				if (!(await copy(text))) return say(t.copyFailed);
+				if (!(await copy(text))) return showToast(t.copyFailed);
 				then?.();
 				fill(button, icon("done"));
-				say(t.copied);
+				showToast(t.copied);
 				setTimeout(() => fill(button, icon("copy")), 1500);
 			},
 		},
@@ -320,7 +320,7 @@ export function command(text, then) {
  *   there, each with a line about it
  * @returns {HTMLInputElement[]} the field first
  */
-export function finder(attributes, find) {
+export function autocompleteField(attributes, find) {
 	const found = el("datalist", {id: `${attributes.id}-found`});
 	let timer = 0;
 	const read = async (/** @type {string} */ path) => (await api(path, {anonymous: true})).data;
@@ -350,7 +350,7 @@ export function finder(attributes, find) {
 }
 
 /** While it runs, the button says so and does not run again. @param {HTMLButtonElement} button @param {() => any} work */
-export async function busy(button, work) {
+export async function whileBusy(button, work) {
 	if (button.getAttribute("aria-busy") === "true") return undefined;
 	button.setAttribute("aria-busy", "true");
 	try {
@@ -366,7 +366,7 @@ export async function busy(button, work) {
  * @param {{danger?: boolean, cancelled?: () => void}} [options]
  * @returns {Promise<any>} what the work gave; for ever pending when it was cancelled
  */
-export function ask(title, content, action, work, options = {}) {
+export function showDialog(title, content, action, work, options = {}) {
 	return new Promise(resolve => {
 		const wrong = el("p", {class: "wrong", role: "alert"});
 		const button = el("button", {type: "submit", class: options.danger ? "danger" : "main"}, action);
@@ -385,7 +385,7 @@ export function ask(title, content, action, work, options = {}) {
 					submit: (/** @type {Event} */ event) => {
 						event.preventDefault();
 						fill(wrong);
-						busy(button, async () => {
+						whileBusy(button, async () => {
 							resolve(await work());
 							dialog.close();
 						}).catch(error => fill(wrong, error.message));
@@ -411,7 +411,7 @@ export function ask(title, content, action, work, options = {}) {
  * A part of a page: shows what `load` gives, or what went wrong with a button that tries again.
  * @param {Element} place @param {() => Promise<any>} load
  */
-export async function part(place, load) {
+export async function loadInto(place, load) {
 	place.setAttribute("aria-busy", "true");
 	try {
 		fill(place, await load());
@@ -425,7 +425,7 @@ export async function part(place, load) {
 				el("p", null, failed.message ?? String(error)),
 				failed.signOn
 					? el("a", {class: "button main", href: signOnAddress(failed.signOn)}, t.signIn)
-					: el("button", {type: "button", click: () => part(place, load)}, t.tryAgain),
+					: el("button", {type: "button", click: () => loadInto(place, load)}, t.tryAgain),
 			),
 		);
 		if (!(error instanceof ApiError)) console.error(error);
@@ -434,13 +434,13 @@ export async function part(place, load) {
 }
 
 /** For catch(): null where there is nothing that one may see. @param {any} error */
-export function missing(error) {
+export function nullIfNotFound(error) {
 	if (error.status === 404 || error.status === 401) return null;
 	throw error;
 }
 
 /** "Nothing here, or you may not see it": also what an address of a private package shows. */
-export async function nothingHere() {
+export async function notFoundPage() {
 	const {user} = await session;
 	return el(
 		"div",

@@ -1,5 +1,5 @@
 // The list of delegations, shared by the pages of an organization, of one's own account and of the registry.
-import {ago, ask, el, icon, t, table} from "./core.js";
+import {ago, el, icon, showDialog, t, table} from "./core.js";
 import {pages} from "./organization.js";
 
 /** @typedef {typeof import("./core.js").api} Call */
@@ -82,7 +82,7 @@ export function drawDelegations(place, {data, last}, mayChange, call) {
 	});
 	/** @param {"take-over" | "revoke"} action */
 	const confirm = action =>
-		ask(
+		showDialog(
 			texts.confirm[action](selected().length),
 			el("p", null, texts.effect[action]),
 			texts.actions[action],

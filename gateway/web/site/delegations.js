@@ -1,13 +1,13 @@
 // /organizations/ORG/settings/delegations, and /settings/delegations for one's own packages and repositories.
-import {accountTabs, api, el, leadTo, page, part, signInAddress, t} from "./core.js";
+import {accountTabs, api, el, loadInto, page, redirectTo, signInAddress, t} from "./core.js";
 import {drawDelegations, loadDelegations} from "./delegation.js";
 import {org, organizationPage} from "./organization.js";
 
 if (location.pathname === "/settings/delegations")
 	page(t.accountPages.delegations, async ({user, read_only}) => {
-		if (user === null) return leadTo(signInAddress());
+		if (user === null) return redirectTo(signInAddress());
 		const content = el("div");
-		await part(content, async () => drawDelegations("user", await loadDelegations("user", api), read_only === null, api));
+		await loadInto(content, async () => drawDelegations("user", await loadDelegations("user", api), read_only === null, api));
 		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("delegations"), content];
 	});
 else

@@ -1,23 +1,22 @@
-// /organizations/ORG/settings/deleted and, for one's own, /settings/deleted: packages that can be restored, and deleting them
-// for good.
+// /organizations/ORG/settings/deleted and /settings/deleted: lists deleted packages, and restores or purges them.
 import {
 	accountTabs,
 	ago,
 	api,
 	ApiError,
-	ask,
-	busy,
 	el,
 	fill,
 	icon,
-	leadTo,
 	list,
+	loadInto,
 	page,
-	part,
-	say,
+	redirectTo,
+	showDialog,
+	showToast,
 	signInAddress,
 	t,
 	table,
+	whileBusy,
 } from "./core.js";
 import {org, organizationPage} from "./organization.js";
 
@@ -31,7 +30,7 @@ const path = `${own ? "user" : `orgs/${org}`}/deleted-packages`;
 /** @param {Api.Package} one @param {Scene} scene */
 function purge(one, {again}) {
 	const name = el("input", {id: "name", required: true, autocomplete: "off", autocapitalize: "none"});
-	return ask(
+	return showDialog(
 		texts.purgeTitle(one.name),
 		[
 			el("p", null, texts.purgeWhy),
@@ -54,10 +53,10 @@ function row(one, scene) {
 		{
 			type: "button",
 			click: () =>
-				busy(restore, () =>
+				whileBusy(restore, () =>
 					api(`${path}/${one.id}/restore`, {method: "POST"}).then(
 						() => {
-							say(texts.restored(one.name));
+							showToast(texts.restored(one.name));
 							return scene.again();
 						},
 						error => fill(wrong, error.message),
@@ -111,11 +110,11 @@ function draw({data, next}, scene) {
 
 if (own)
 	page(t.accountPages.deleted, async ({user, read_only}) => {
-		if (user === null) return leadTo(signInAddress());
+		if (user === null) return redirectTo(signInAddress());
 		const content = el("div"),
 			mayChange = read_only === null;
 		const again = () =>
-			part(content, async () => draw(await load(), {mine: user.login, mayChange, manages: mayChange, again}));
+			loadInto(content, async () => draw(await load(), {mine: user.login, mayChange, manages: mayChange, again}));
 		await again();
 		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("deleted"), content];
 	});

@@ -1,5 +1,6 @@
-// Deleting versions: nobody confirms what he has not seen. What goes, what waits for an index, what is refused, and why.
-import {api, ApiError, ask, busy, command, count, el, fill, say, t} from "./core.js";
+// The dialogs that delete, bulk-delete and purge versions. Before a deletion, a dry run shows which versions will be
+// deleted, deferred or kept, and why.
+import {api, ApiError, command, count, el, fill, showDialog, showToast, t, whileBusy} from "./core.js";
 
 const SHOWN = 50;
 const IDS_MAX = 1000; // in one request
@@ -82,7 +83,7 @@ async function preview(path, versions) {
 async function warnings(path, versions) {
 	/** @type {Api.VersionQuery} */
 	const query = {kinds: [...IMAGE_KINDS, "child"], dry_run: true};
-	const {refused} = await runFor(path, query, versions);
+	const {refused} = await bulkDeleteVersions(path, query, versions);
 	const guarded = refused.filter(one => one.code === "held" || one.code === "protected");
 	return guarded.length > 0 && el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy));
 }
@@ -92,9 +93,9 @@ export async function deletion(path, versions) {
 	const effects = await preview(path, versions);
 	const refused = new Set(effects.refused.map(one => one.id)),
 		left = versions.filter(one => !refused.has(one.id));
-	if (left.length === 0) return void ask(t.nothingToDelete, effectsOf(effects), t.close, async () => undefined);
+	if (left.length === 0) return void showDialog(t.nothingToDelete, effectsOf(effects), t.close, async () => undefined);
 	const failed = /** @type {string[]} */ ([]);
-	ask(
+	showDialog(
 		t.deleteTitle,
 		[await warnings(path, left), effectsOf(effects), el("p", {class: "quiet"}, t.partsStay)],
 		t.deleteVersions(left.length),
@@ -117,7 +118,7 @@ export async function deletion(path, versions) {
 /** Deletes a deleted version for good. @param {string} path @param {Api.PackageVersion} version @param {string} name of its package */
 export function purge(path, version, name) {
 	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
-	ask(
+	showDialog(
 		t.purgeTitle,
 		[
 			el("p", null, el("code", null, version.name.slice(0, 19)), " ", t.purgeWhy),
@@ -133,7 +134,7 @@ export function purge(path, version, name) {
 }
 
 /** @param {FormData} form */
-function rulesOf(form) {
+function conditionsOf(form) {
 	const days = (/** @type {string} */ name) =>
 		Number(form.get(name)) > 0 &&
 		new Date(Date.now() - Number(form.get(name)) * 86400000).toISOString().replace(/\.\d+/, "");
@@ -153,7 +154,7 @@ function rulesOf(form) {
 }
 
 /** Page by page. @param {string} path @param {Api.VersionQuery} rules @param {(effects: Effects) => boolean} goesOn */
-async function run(path, rules, goesOn) {
+async function bulkDelete(path, rules, goesOn) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};
 	let cursor = null;
@@ -179,14 +180,14 @@ async function run(path, rules, goesOn) {
 }
 
 /**
- * Like run(), but restricted to these versions; sends no request if there are none.
+ * Like bulkDelete(), but restricted to these versions; sends no request if there are none.
  * @param {string} path @param {Api.VersionQuery} rules @param {{id: number}[]} versions
  */
-async function runFor(path, rules, versions) {
+async function bulkDeleteVersions(path, rules, versions) {
 	const ids = versions.map(one => one.id).sort((a, b) => b - a),
 		results = [];
 	for (let at = 0; at < ids.length; at += IDS_MAX)
-		results.push(await run(path, {...rules, ids: ids.slice(at, at + IDS_MAX)}, () => true));
+		results.push(await bulkDelete(path, {...rules, ids: ids.slice(at, at + IDS_MAX)}, () => true));
 	return {deleted: results.flatMap(one => one.deleted), refused: results.flatMap(one => one.refused)};
 }
 
@@ -233,8 +234,8 @@ export function cleanUp(path) {
 		{
 			type: "button",
 			click: () =>
-				busy(look, async () => {
-					const rules = rulesOf(new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))));
+				whileBusy(look, async () => {
+					const rules = conditionsOf(new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))));
 					stopped = false;
 					fill(
 						seen,
@@ -250,7 +251,7 @@ export function cleanUp(path) {
 							t.stop,
 						),
 					);
-					const effects = await run(path, {...rules, dry_run: true}, so => {
+					const effects = await bulkDelete(path, {...rules, dry_run: true}, so => {
 						fill(
 							/** @type {Element} */ (seen),
 							t.looking(so.deleted.length),
@@ -287,17 +288,17 @@ export function cleanUp(path) {
 		stopped = true; // a preview that is still running is of other conditions
 		fill(seen);
 	});
-	ask(
+	showDialog(
 		t.cleanUp,
 		[fields, look, seen],
 		t.deleteThese,
 		async () => {
 			if (previewed === null) throw new ApiError(t.lookFirst, 0);
-			return runFor(path, previewed.rules, previewed.versions);
+			return bulkDeleteVersions(path, previewed.rules, previewed.versions);
 		},
 		{danger: true},
 	).then(effects => {
-		say(t.deleted(effects.deleted.length));
+		showToast(t.deleted(effects.deleted.length));
 		setTimeout(() => location.reload(), 1000);
 	});
 }

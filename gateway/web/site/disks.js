@@ -1,5 +1,5 @@
-// The disks of the registry, and how they join and leave. It is the end of health.js, which is served with it in one file,
-// and uses what stands there.
+// The table of storage daemons, and the dialogs that admit, drain, mark out and remove them. embed.cmake appends this
+// file to health.js, whose scope it shares.
 
 /** @typedef {keyof typeof h.changes} Change */
 
@@ -13,12 +13,12 @@ const CHANGES = [
 ];
 
 /** Says what would be copied, or why it cannot be, before anything changes. @param {Api.StorageNode} node @param {typeof CHANGES[0]} change */
-function askFor({name}, [word, body, , danger]) {
+function confirmStateChange({name}, [word, body, , danger]) {
 	const words = h.changes[word],
 		path = `manage/v1/storage/nodes/${encodeURIComponent(name)}`,
 		joins = word === "admit", // its size is known when it has joined, and what it gets follows from that
 		plan = el("p", {role: "status"}, !joins && h.planning);
-	ask(words.question(name), [el("p", null, words.why), plan], words.name, () => admin(path, {method: "PATCH", body}), {
+	showDialog(words.question(name), [el("p", null, words.why), plan], words.name, () => admin(path, {method: "PATCH", body}), {
 		danger,
 	}).then(() => location.reload());
 	if (joins) return;
@@ -37,7 +37,7 @@ function nodeMenu(node) {
 	return changeMenu(
 		node.name,
 		CHANGES.filter(([, , fits]) => fits(node)).map(change =>
-			el("button", {type: "button", click: () => askFor(node, change)}, h.changes[change[0]].name),
+			el("button", {type: "button", click: () => confirmStateChange(node, change)}, h.changes[change[0]].name),
 		),
 	);
 }

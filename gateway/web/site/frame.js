@@ -1,11 +1,11 @@
-// The frame around each page: header, menu of the account, keys. It is the end of core.js, which is served with it in one
-// file, and uses what stands there.
+// The layout of every page: header, account menu and keyboard shortcuts. embed.cmake appends this file to core.js,
+// whose scope it shares.
 
 const live = el("div", {class: "live", role: "status", "aria-live": "polite"});
 const main = el("main", {id: "main", tabindex: "-1"});
 
 /** Cookies, so that the gateway knows them when it sends the next page. @param {string} name @param {string} value */
-function remember(name, value) {
+function setPreference(name, value) {
 	document.cookie = `packhouse-${name}=${value}; path=/; max-age=31536000; samesite=lax`;
 }
 
@@ -32,7 +32,7 @@ export function savedChoice(label, choices, now, save) {
 		try {
 			await save(value);
 			now = value;
-			say(t.saved);
+			showToast(t.saved);
 		} catch (error) {
 			select.value = now;
 			fill(wrong, /** @type {Error} */ (error).message);
@@ -60,7 +60,7 @@ function preferences() {
 				],
 				language,
 				value => {
-					remember("language", value);
+					setPreference("language", value);
 					location.reload();
 				},
 			),
@@ -78,7 +78,7 @@ function preferences() {
 				],
 				root.dataset.colours ?? "",
 				value => {
-					remember("colours", value);
+					setPreference("colours", value);
 					root.dataset.colours = value;
 				},
 			),
@@ -135,7 +135,7 @@ function accountMenu({user, organizations}) {
  * acme/w: names of packages there that have such a word.
  * @param {string} words @param {(path: string) => Promise<any>} read @returns {Promise<[string, string][]>}
  */
-async function completed(words, read) {
+async function suggestPackages(words, read) {
 	const [, owner, name] = /^([a-z\d-]+)\/(.*)$/.exec(decodeURIComponent(words).toLowerCase()) ?? [];
 	if (!owner) return [];
 	const query = new URLSearchParams({owner, per_page: "10", ...(name && {q: name})});
@@ -156,7 +156,7 @@ function header(state) {
 			"form",
 			{class: "search", role: "search", action: "/search"},
 			icon("find"),
-			finder(
+			autocompleteField(
 				{
 					id: "search",
 					name: "q",
@@ -166,7 +166,7 @@ function header(state) {
 					value: words,
 					maxlength: "256",
 				},
-				completed,
+				suggestPackages,
 			),
 			el("kbd", null, "/"),
 		),
@@ -186,7 +186,7 @@ export async function page(title, draw) {
 	document.title = title === "" ? "Packhouse" : `${title} · Packhouse`;
 	fill(document.body, el("a", {class: "skip", href: "#main"}, t.skip), top, main, live);
 	let lost = false;
-	await part(main, async () => {
+	await loadInto(main, async () => {
 		if (lost) return location.reload();
 		const state = await session.catch(error => {
 			lost = true;
@@ -210,7 +210,7 @@ const KEYS = "packhouse-keys";
 function showKeys() {
 	const off = localStorage.getItem(KEYS) === "off";
 	const box = el("input", {type: "checkbox", checked: !off});
-	ask(
+	showDialog(
 		t.keys,
 		[
 			el(

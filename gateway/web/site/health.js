@@ -1,11 +1,11 @@
-// /admin: is all well? Then the disks, and the modes in which users wait.
+// /admin: storage health, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
-import {ago, ask, count, el, fill, icon, size, t, table} from "./core.js";
+import {ago, count, el, fill, icon, showDialog, size, t, table} from "./core.js";
 
 /** Storage and its daemons, as the API has them. @typedef {Required<Api.Storage>} Storage */
 
 /** @param {Storage} storage @param {Api.StorageNode[]} nodes */
-function copiesOf(storage, nodes) {
+function replicaStatus(storage, nodes) {
 	const short = Object.entries(storage.copies_short).filter(([, parts]) => parts > 0);
 	if (short.length === 0) return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
 	return [
@@ -15,7 +15,7 @@ function copiesOf(storage, nodes) {
 }
 
 /** What is wrong, the worst first; nothing: all is well. @param {Storage} storage @param {Api.StorageNode[]} nodes @returns {string[]} */
-function troubles(storage, nodes) {
+function storageProblems(storage, nodes) {
 	const silent = nodes.filter(node => !node.heard).length;
 	return [
 		storage.epoch === 0 && h.noStorage,
@@ -28,7 +28,7 @@ function troubles(storage, nodes) {
 }
 
 /** Copies on their way to another disk, and what holds them up. @param {Storage} storage */
-function movesOf({moves}) {
+function rebalancingStatus({moves}) {
 	return (
 		moves.under_way + moves.left > 0 && [
 			el("dt", null, h.moves),
@@ -40,7 +40,7 @@ function movesOf({moves}) {
 const DAY = 86400000;
 
 /** How much more there is than some weeks ago, as a line and in words; and when the disks are full if that goes on. @param {Storage} storage */
-function trend({days, used_bytes, usable_bytes}) {
+function growthTrend({days, used_bytes, usable_bytes}) {
 	const at = days.map(one => Date.parse(one.day) / DAY),
 		used = days.map(one => one.used_bytes);
 	const span = at[at.length - 1] - at[0],
@@ -86,7 +86,7 @@ function modeRow(name, message) {
 	/** @param {Api.ModeWanted} body */
 	const set = body => admin(`manage/v1/${name}`, {method: "POST", body});
 	const begin = () =>
-		ask(
+		showDialog(
 			words.question,
 			[
 				el("p", null, words.why),
@@ -96,7 +96,7 @@ function modeRow(name, message) {
 			() => set({enabled: true, [`${name.replace("-", "_")}_mode_message`]: field.value.trim()}),
 		).then(() => location.reload());
 	const end = () =>
-		ask(words.endQuestion, el("p", null, h.endWhy), h.end, () => set({enabled: false})).then(() =>
+		showDialog(words.endQuestion, el("p", null, h.endWhy), h.end, () => set({enabled: false})).then(() =>
 			location.reload(),
 		);
 	return el(
@@ -120,7 +120,7 @@ adminPage(async ({read_only, maintenance}) => {
 	// an old disk that was replaced need not answer; nor a daemon that waits to be admitted, or was emptied
 	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove),
 		inUse = wanted.filter((/** @type {Api.StorageNode} */ node) => node.places > 0),
-		wrong = troubles(storage, inUse);
+		wrong = storageProblems(storage, inUse);
 	return [
 		el(
 			"div",
@@ -142,8 +142,8 @@ adminPage(async ({read_only, maintenance}) => {
 				h.disksAnswer(wanted.filter((/** @type {Api.StorageNode} */ node) => node.heard).length, wanted.length),
 			),
 			el("dt", null, h.copies),
-			el("dd", null, copiesOf(storage, inUse)),
-			movesOf(storage),
+			el("dd", null, replicaStatus(storage, inUse)),
+			rebalancingStatus(storage),
 			el("dt", null, h.room),
 			el(
 				"dd",
@@ -152,7 +152,7 @@ adminPage(async ({read_only, maintenance}) => {
 				" ",
 				el("span", {class: "quiet"}, h.fullest(`${storage.fullest}%`)),
 			),
-			trend(storage),
+			growthTrend(storage),
 		),
 		el("section", null, el("h2", null, h.disks), nodeTable(nodes)),
 		el(

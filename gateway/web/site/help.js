@@ -1,5 +1,5 @@
-// /help: how people use this registry, with its own address and their own login in each command. documentation_url of the
-// API's errors leads to #status-NUMBER.
+// /help: usage instructions, with the registry's address and the viewer's username filled into each command. The
+// documentation_url of an API error points to #status-NUMBER on this page.
 import {api, command, copyButton, count, el, page, size, t} from "./core.js";
 
 /** `code` and [words](address) become elements. @param {string} text */

@@ -1,5 +1,5 @@
-// Webhooks, as several pages have them: what there is, one with what it was told, and the form for either.
-import {ago, api, ask, busy, el, icon, say, t, table, words} from "./core.js";
+// The webhook list, delivery log and edit form, shared by all webhook pages.
+import {ago, api, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
 /** @typedef {typeof api} Call what asks the API */
@@ -15,7 +15,7 @@ export async function loadHooks(place, call = api) {
 }
 
 /** @param {string[]} events */
-function wordsOf(events) {
+function describeEvents(events) {
 	const all = events.includes("*");
 	return [
 		(all || events.some(one => one.endsWith("package"))) && texts.published,
@@ -68,7 +68,7 @@ function edit(place, old, call) {
 		active = box(texts.active, old?.active ?? true),
 		insecure = box(texts.insecure, old?.config.insecure_ssl === "1");
 	const older = old?.events.includes("registry_package") && !all ? ["registry_package"] : [];
-	return ask(
+	return showDialog(
 		old ? texts.change : texts.add,
 		[
 			el("div", {class: "field"}, el("label", {for: "url"}, texts.url), url),
@@ -116,17 +116,17 @@ function row(hook) {
 			"td",
 			{class: "wide"},
 			el("a", {class: "name", href: `?hook=${hook.id}`}, el("bdi", null, hook.config.url)),
-			el("span", {class: "about"}, wordsOf(hook.events)),
+			el("span", {class: "about"}, describeEvents(hook.events)),
 		),
 		el("td", null, !hook.active && el("span", {class: "soon"}, hook.disabled ? texts.disabled : texts.off)),
 	);
 }
 
 /** What was sent and what came back, and sending it again. @param {string} path @param {Required<Api.HookDelivery> & {response: {payload: string}}} message the whole one @param {Call} call */
-function show(path, message, call) {
+function showDelivery(path, message, call) {
 	const part = (/** @type {string} */ title, /** @type {string} */ text) =>
 		text !== "" && el("div", null, el("h3", null, title), el("pre", {tabindex: "0"}, text));
-	ask(
+	showDialog(
 		`${message.event} · ${message.status}`,
 		[part(texts.answer, message.response.payload), part(texts.sent, JSON.stringify(message.request.payload, null, 2))],
 		texts.again,
@@ -135,16 +135,16 @@ function show(path, message, call) {
 }
 
 /** @param {string} own @param {Api.HookDelivery} message @param {Call} call */
-function messageRow(own, message, call) {
+function deliveryRow(own, message, call) {
 	const path = `${own}/deliveries/${message.id}`;
 	const open = el(
 		"button",
 		{
 			type: "button",
 			click: () =>
-				busy(open, () => call(path)).then(
-					found => found && show(path, found.data, call),
-					error => say(error.message),
+				whileBusy(open, () => call(path)).then(
+					found => found && showDelivery(path, found.data, call),
+					error => showToast(error.message),
 				),
 		},
 		texts.open,
@@ -160,34 +160,34 @@ function messageRow(own, message, call) {
 }
 
 /** @param {string} place @param {Hook} hook @param {Api.HookDelivery[]} told @param {boolean} mayChange @param {Call} call */
-function one(place, hook, told, mayChange, call) {
+function hookDetails(place, hook, told, mayChange, call) {
 	const own = `${place}/hooks/${hook.id}`;
 	const ping = el(
 		"button",
 		{
 			type: "button",
 			click: () =>
-				busy(ping, () => call(`${own}/pings`, {method: "POST"})).then(
+				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"})).then(
 					() => location.reload(),
-					error => say(error.message),
+					error => showToast(error.message),
 				),
 		},
 		texts.ping,
 	);
 	const remove = () =>
-		ask(texts.deleteTitle, el("p", null, el("bdi", null, hook.config.url)), texts.delete, () => call(own, {method: "DELETE"}), {
+		showDialog(texts.deleteTitle, el("p", null, el("bdi", null, hook.config.url)), texts.delete, () => call(own, {method: "DELETE"}), {
 			danger: true,
 		}).then(() => location.assign(location.pathname));
 	return [
 		mayChange &&
 			el("button", {type: "button", click: () => edit(place, hook, call).then(() => location.reload())}, texts.change),
 		el("p", {class: "lead"}, el("bdi", null, hook.config.url)),
-		el("p", {class: "quiet"}, wordsOf(hook.events), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
+		el("p", {class: "quiet"}, describeEvents(hook.events), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
 		hook.disabled && el("p", null, texts.disabledWhy),
 		told.length > 0
 			? table(
 					[texts.when, texts.event, texts.answer, ""],
-					told.map(message => messageRow(own, message, call)),
+					told.map(message => deliveryRow(own, message, call)),
 				)
 			: el("p", {class: "quiet"}, texts.nothingTold),
 		mayChange &&
@@ -202,7 +202,7 @@ function one(place, hook, told, mayChange, call) {
 
 /** The action of the page, and its content. @param {string} place @param {any} found @param {boolean} mayChange @param {Call} [call] @returns {any[]} */
 export function drawHooks(place, {hooks, hook, told}, mayChange, call = api) {
-	if (hook) return one(place, hook, told, mayChange, call);
+	if (hook) return hookDetails(place, hook, told, mayChange, call);
 	const add = () => edit(place, null, call).then(({data}) => location.assign(`?hook=${data.id}`));
 	return [
 		mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),

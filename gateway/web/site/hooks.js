@@ -1,5 +1,5 @@
-// Webhooks of an organization, of oneself (/settings/hooks), and of one package (NAME/hooks).
-import {accountTabs, el, fill, icon, leadTo, missing, nothingHere, page, part, signInAddress, t} from "./core.js";
+// The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
+import {accountTabs, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
 import {packageHere} from "./listing.js";
 import {drawHooks, loadHooks} from "./hook.js";
 import {org, organizationPage} from "./organization.js";
@@ -17,7 +17,7 @@ if (!OWN && here === null)
 	);
 else
 	page(here ? `${here.full} · ${title}` : title, async ({user, read_only}) => {
-		if (user === null) return leadTo(signInAddress());
+		if (user === null) return redirectTo(signInAddress());
 		const action = el("div"),
 			content = el("div"),
 			heading = here ? here.heading(title) : el("h1", null, t.settings);
@@ -26,10 +26,10 @@ else
 			fill(action, first);
 			return rest;
 		};
-		if (here === null) await part(content, async () => draw(await loadHooks(place)));
+		if (here === null) await loadInto(content, async () => draw(await loadHooks(place)));
 		else {
-			const found = await loadHooks(place).catch(error => (error.status === 403 ? error.message : missing(error)));
-			if (found === null) return nothingHere();
+			const found = await loadHooks(place).catch(error => (error.status === 403 ? error.message : nullIfNotFound(error)));
+			if (found === null) return notFoundPage();
 			fill(content, typeof found === "string" ? el("div", {class: "empty"}, icon("lock"), el("p", null, found)) : draw(found));
 		}
 		return [el("div", {class: "title"}, heading, action), here === null && accountTabs("hooks"), content];

@@ -1,6 +1,6 @@
-// /admin/issuers: who else may say who somebody is: for people who sign in, and for CI jobs.
+// /admin/issuers: configures OIDC identity providers for user sign-in and for CI jobs.
 import {a, admin, adminPage} from "./admin.js";
-import {api, ApiError, ask, choice, command, el, icon, missing, say, table} from "./core.js";
+import {api, ApiError, choice, command, el, icon, nullIfNotFound, showDialog, showToast, table} from "./core.js";
 
 const EVERYBODY = {match: {sub: "*"}, login: "{preferred_username}", name: "{name}", email: "{email}"};
 
@@ -46,7 +46,7 @@ function edit(issuer) {
 		),
 		el("p", {class: "quiet"}, i.rulesWhy),
 	);
-	ask(issuer ? issuer.issuer : i.newIssuer, fields, issuer ? a.save : i.addIssuer, async () => {
+	showDialog(issuer ? issuer.issuer : i.newIssuer, fields, issuer ? a.save : i.addIssuer, async () => {
 		const body = {audience: valueOf(fields, "audience"), rules: rulesOf(valueOf(fields, "rules"))};
 		return issuer
 			? admin(`admin/issuers/${issuer.id}`, {method: "PATCH", body})
@@ -57,7 +57,7 @@ function edit(issuer) {
 /** How people sign in through it. @param {Api.Issuer} issuer */
 async function editSignIn(issuer) {
 	const path = `admin/issuers/${issuer.id}/sign-in`,
-		now = (await api(path).catch(missing))?.data;
+		now = (await api(path).catch(nullIfNotFound))?.data;
 	let links = now?.links ?? "",
 		verifies = now?.verifies_email ?? false,
 		creates = !now?.creates ? "" : JSON.stringify(now.creates) === JSON.stringify(EVERYBODY) ? "all" : "rule";
@@ -119,7 +119,7 @@ async function editSignIn(issuer) {
 		),
 		el("p", {class: "quiet"}, i.verifiesWhy),
 	);
-	await ask(i.signInBy(issuer.issuer), fields, a.save, () => {
+	await showDialog(i.signInBy(issuer.issuer), fields, a.save, () => {
 		const secret = valueOf(fields, "secret");
 		return admin(path, {
 			method: "PUT",
@@ -145,13 +145,13 @@ function menu(issuer, signsIn) {
 	const path = `admin/issuers/${issuer.id}`;
 	/** @param {string} text @param {string} why @param {() => Promise<any>} work @param {boolean} danger */
 	const sure = (text, why, work, danger) => () =>
-		ask(`${text}?`, [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, work, {
+		showDialog(`${text}?`, [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, work, {
 			danger,
 		}).then(() => location.reload());
 	/** @type {[string, () => any][]} */
 	const choices = [
 		[i.editIssuer, () => edit(issuer)],
-		[signsIn ? i.editSignIn : i.addSignIn, () => editSignIn(issuer).catch(error => say(error.message))],
+		[signsIn ? i.editSignIn : i.addSignIn, () => editSignIn(issuer).catch(error => showToast(error.message))],
 		issuer.enabled
 			? [
 					i.disable,

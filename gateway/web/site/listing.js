@@ -1,4 +1,4 @@
-// Packages and versions, as several pages show them
+// Table rows, labels and URL parsing for packages and versions, shared by several pages.
 import {ago, count, el, icon, size, t, table} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */

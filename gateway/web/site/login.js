@@ -1,5 +1,6 @@
-// /login, and /setup#TEXT: the first password. What stands behind # is in no log and no Referer.
-import {api, ApiError, busy, el, fill, page, t} from "./core.js";
+// /login, and /setup#TOKEN, which sets a password. The token is in the URL fragment so that it appears in no log and no
+// Referer header.
+import {api, ApiError, el, fill, page, t, whileBusy} from "./core.js";
 
 /** Only a path of this registry. "/.//host" becomes "//host", which is none: what counts is the path that comes out. */
 function returnAddress() {
@@ -32,7 +33,7 @@ function form(title, content, action, work) {
 			submit: (/** @type {Event} */ event) => {
 				event.preventDefault();
 				fill(wrong);
-				busy(button, work).catch(error => fill(wrong, error.message));
+				whileBusy(button, work).catch(error => fill(wrong, error.message));
 			},
 		},
 		el("h1", null, title),

@@ -1,6 +1,6 @@
-// The part of Markdown that READMEs are mostly written in, as elements: headings, paragraphs, lists, quotes, code,
-// tables, emphasis and links. HTML in it stays text, and a picture becomes a link: no request leaves the registry.
-// It is the end of package.js.
+// Renders a subset of Markdown as DOM elements: headings, paragraphs, lists, quotes, code, tables, emphasis and links.
+// HTML is shown as text and images become links, so a README causes no request to another host. embed.cmake appends
+// this file to package.js.
 
 // Each has a limit, and so has what is searched: a README may be written to keep a browser busy. Expressions for whole
 // lines must take one step a letter.

@@ -1,6 +1,6 @@
-// What the pages of an organization share: the heading, the pages that concern the viewer, lists with numbered pages, and
-// the field that finds people.
-import {api, el, fill, finder, icon, leadTo, missing, nothingHere, page, part, signInAddress, t} from "./core.js";
+// Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
+// and teams.
+import {api, autocompleteField, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
@@ -40,13 +40,13 @@ const OWNERS = {
 };
 
 /** What the API says about the viewer and the organization. */
-const viewer = async () => (await api(`orgs/${org}?include=viewer`).catch(missing))?.data.viewer;
+const viewer = async () => (await api(`orgs/${org}?include=viewer`).catch(nullIfNotFound))?.data.viewer;
 
 /**
  * Is the viewer a member, or an owner? The session says so, but for site admins and whoever is in very many organizations.
  * @param {import("./core.js").Session} state
  */
-async function standing({user, organizations, owned_organizations, sign_on_needed}) {
+async function membershipOf({user, organizations, owned_organizations, sign_on_needed}) {
 	const member = [...organizations, ...sign_on_needed].includes(org);
 	if (member || !(user?.site_admin || organizations.length >= 100))
 		return {member, owner: owned_organizations.includes(org)};
@@ -79,23 +79,23 @@ export function organizationTabs(owner, here) {
  */
 export function organizationPage(here, load, draw, nameOf) {
 	page(`${texts.places[here]} · ${org}`, async state => {
-		if (state.user === null) return leadTo(signInAddress());
+		if (state.user === null) return redirectTo(signInAddress());
 		const mine = state.user.login,
 			mayChange = state.read_only === null;
 		/** @type {Promise<any> | null} */
 		let begun = load();
 		begun.catch(() => null);
-		const {member, owner} = await standing(state),
+		const {member, owner} = await membershipOf(state),
 			absent = await begun?.then(
 				() => false,
 				error => error.status === 404,
 			);
-		if (!member || absent) return nothingHere();
+		if (!member || absent) return notFoundPage();
 		const action = el("div"),
 			content = el("div"),
 			name = el("bdi");
 		const again = () =>
-			part(content, async () => {
+			loadInto(content, async () => {
 				const loading = begun ?? load();
 				begun = null;
 				const data = await loading;
@@ -175,7 +175,7 @@ export function searchField(part, label) {
 
 /** A field that finds teams by a part of their name, and holds their names in URLs. @param {string} id */
 export function teamField(id) {
-	return finder({id, maxlength: "100"}, async (words, read) => {
+	return autocompleteField({id, maxlength: "100"}, async (words, read) => {
 		const teams = await read(`orgs/${org}/teams?per_page=8${words && `&q=${words}`}`);
 		return teams.map((/** @type {Api.Team} */ team) => [team.slug, team.name]);
 	});
@@ -183,7 +183,7 @@ export function teamField(id) {
 
 /** A field that finds people by a part of login or name. @param {string} id @param {string} among a list of the API */
 export function personField(id, among = "users") {
-	return finder({id, name: id, required: true, maxlength: "80"}, async (words, read) => {
+	return autocompleteField({id, name: id, required: true, maxlength: "80"}, async (words, read) => {
 		if (words === "") return [];
 		const people = await read(`${among}?per_page=8&q=${words}`);
 		return people

@@ -1,4 +1,4 @@
-// PKG/package/NAME: what a package is and who may see it, how to get it, what is newest, what it is for, numbers.
+// PKG/package/NAME: the overview of a package, with its pull command, newest tags, README and statistics.
 import {
 	ago,
 	api,
@@ -9,11 +9,11 @@ import {
 	el,
 	fill,
 	icon,
-	leadTo,
-	missing,
-	nothingHere,
+	loadInto,
+	notFoundPage,
+	nullIfNotFound,
 	page,
-	part,
+	redirectTo,
 	t,
 	table,
 } from "./core.js";
@@ -35,14 +35,14 @@ const CLIENTS = {
 };
 
 /** Of the newest tag that is no pre-release by its name, else of the newest. @param {Version[]} versions */
-function bestOf(versions) {
+function defaultTag(versions) {
 	const tags = versions.flatMap(version => tagsOf(version).map(tag => ({tag, version})));
 	return tags.find(({tag}) => /^v?\d+(\.\d+)*$/.test(tag)) ?? tags.find(({tag}) => tag === "latest") ?? tags[0];
 }
 
 /** @param {Version[]} versions @param {Required<Api.PackageFull>} about */
 function pullCommand(versions, about) {
-	const best = bestOf(versions),
+	const best = defaultTag(versions),
 		place = el("div", {class: "pull"});
 	if (!best) return null;
 	let client = localStorage.getItem(CLIENT) ?? "docker";
@@ -134,7 +134,7 @@ function tagTable(versions) {
 }
 
 /** Only http and https become links. @param {string} url @param {string} text */
-function outside(url, text) {
+function externalLink(url, text) {
 	return /^https?:\/\//i.test(url) ? el("a", {href: url, rel: "noopener noreferrer nofollow"}, text) : text;
 }
 
@@ -155,7 +155,7 @@ function facts(about) {
 			fact(t.pullsInMonth, pulls(about.downloads)),
 			fact(t.lastPull, about.last_downloaded_at && ago(about.last_downloaded_at)),
 			fact(t.lastChange, ago(about.updated_at)),
-			fact(t.source, about.repository && outside(about.repository.html_url, about.repository.full_name)),
+			fact(t.source, about.repository && externalLink(about.repository.html_url, about.repository.full_name)),
 			fact(t.licence, about.licenses && el("bdi", null, about.licenses)),
 			fact(
 				t.youMay,
@@ -205,19 +205,19 @@ function newest(about) {
 }
 
 page(full, async () => {
-	const found = await api(`${path}?include=viewer,tags,readme,downloads`).catch(missing);
+	const found = await api(`${path}?include=viewer,tags,readme,downloads`).catch(nullIfNotFound);
 	if (found === null) {
 		// what belongs to a package stands at its own address
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
-		return shorter === location.pathname ? nothingHere() : leadTo(shorter + location.search);
+		return shorter === location.pathname ? notFoundPage() : redirectTo(shorter + location.search);
 	}
 	const about = found.data,
 		text = el("section", {class: "readme"}),
 		own = new URL(about.html_url).pathname;
 	// from a former name, or GitHub's address
-	if (decodeURIComponent(own) !== decodeURIComponent(location.pathname)) return leadTo(own);
+	if (decodeURIComponent(own) !== decodeURIComponent(location.pathname)) return redirectTo(own);
 	const shown = about.readme || about.viewer.role === "admin";
-	if (shown) part(text, async () => readme(about));
+	if (shown) loadInto(text, async () => readme(about));
 	return [
 		el(
 			"div",

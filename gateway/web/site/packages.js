@@ -1,5 +1,5 @@
-// / and /OWNER: lists of packages, last changed first. Filters and place stand in the address.
-import {choice, command, el, finder, icon, list, page, signInAddress, signOnAddress, t} from "./core.js";
+// / and /OWNER: package lists, most recently updated first. The filters and the page cursor are kept in the URL.
+import {autocompleteField, choice, command, el, icon, list, page, signInAddress, signOnAddress, t} from "./core.js";
 import {packageTable} from "./listing.js";
 import {organizationTabs, personField} from "./organization.js";
 
@@ -28,7 +28,7 @@ function request() {
 /** What one may choose among the packages. It counts when a field is left, or by Enter. @param {string} mine */
 function filters(mine) {
 	const [creator, people] = personField("creator");
-	const repository = finder(
+	const repository = autocompleteField(
 		{
 			id: "repository",
 			name: "repository",
@@ -111,7 +111,7 @@ function firstPush(login, place) {
 }
 
 /** @param {import("./core.js").Session} state */
-function nothing({user, organizations}) {
+function emptyState({user, organizations}) {
 	if (["q", ...FILTERS].some(name => asked.get(name)))
 		return el(
 			"div",
@@ -146,7 +146,7 @@ function isNewcomer({user, organizations}, packages) {
 }
 
 /** @param {import("./core.js").Session} state */
-function places({user, organizations}) {
+function ownerLinks({user, organizations}) {
 	if (user === null || owner !== null) return null;
 	return el(
 		"nav",
@@ -156,7 +156,7 @@ function places({user, organizations}) {
 }
 
 /** Organizations that hide their packages until one has signed in through them. @param {import("./core.js").Session} state */
-function hidden({sign_on_needed}) {
+function ssoNotices({sign_on_needed}) {
 	return sign_on_needed
 		.filter(org => owner === null || org === owner)
 		.map(org =>
@@ -171,7 +171,7 @@ function hidden({sign_on_needed}) {
 }
 
 /** The other pages of an organization, for its members. @param {import("./core.js").Session} state */
-function ofOrganization({organizations, owned_organizations}) {
+function organizationNavigation({organizations, owned_organizations}) {
 	if (owner === null || !organizations.includes(owner)) return null;
 	return organizationTabs(owned_organizations.includes(owner), "packages");
 }
@@ -194,12 +194,12 @@ page(owner === null && !asked.get("q") ? "" : heading, async state => {
 				),
 			),
 		),
-		places(state),
-		ofOrganization(state),
+		ownerLinks(state),
+		organizationNavigation(state),
 		state.user !== null && (data.length > 0 || asked.size > 0) && filters(state.user.login),
-		hidden(state),
+		ssoNotices(state),
 		data.length > 0 && isNewcomer(state, data) && firstPush(state.user?.login ?? "", state.user?.login ?? ""),
-		data.length > 0 ? packageTable(data, owner === null) : nothing(state),
+		data.length > 0 ? packageTable(data, owner === null) : emptyState(state),
 		(next !== null || asked.get("after")) &&
 			el(
 				"nav",

@@ -1,6 +1,5 @@
-// /orgs/ORG/people: the members of an organization and their roles; for owners also those who are no members, and have a
-// role on one of its repositories.
-import {api, ask, choice, el, icon, list, savedChoice, t, table} from "./core.js";
+// /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators.
+import {api, choice, el, icon, list, savedChoice, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, personField, searchField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -33,7 +32,7 @@ function nameOf(person) {
 /** @param {Api.Account} person @param {Scene} scene */
 function remove(person, {mine, again}) {
 	const own = person.login === mine;
-	return ask(
+	return showDialog(
 		own ? texts.leaveTitle(org) : texts.removeTitle(person.login, org),
 		el("p", null, own ? texts.leaveWhy : texts.removeWhy),
 		own ? texts.leave : texts.remove,
@@ -88,7 +87,7 @@ function add({again}) {
 			texts.rolesWhy[value],
 		),
 	);
-	return ask(
+	return showDialog(
 		texts.addTitle(org),
 		[
 			el("div", {class: "field"}, el("label", {for: "login"}, texts.login), login, found),

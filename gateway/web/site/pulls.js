@@ -1,4 +1,4 @@
-// How often a package or a version was pulled in the last days.
+// The chart of daily pulls of a package or a version.
 import {count, el, t} from "./core.js";
 
 /** @typedef {{day: string, download_count: number}} Day */

@@ -1,5 +1,5 @@
-// How much an account or a package may have: a dialog that shows and sets it.
-import {ask, el, t} from "./core.js";
+// The dialog that shows and sets the quota of an account or a package.
+import {el, showDialog, t} from "./core.js";
 
 const GB = 1e9;
 
@@ -24,7 +24,7 @@ export async function askQuota(path, call) {
 		const {value} = /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`));
 		return value === "" ? null : Math.round(Number(value) * unit);
 	};
-	return ask(texts.title, [fields, el("p", {class: "quiet"}, texts.why)], t.save, () =>
+	return showDialog(texts.title, [fields, el("p", {class: "quiet"}, texts.why)], t.save, () =>
 		call(`${path}/quota`, {
 			method: "PUT",
 			body: {size: number("size", GB), warn_size: number("warn", GB), versions: number("versions", 1)},

@@ -1,5 +1,5 @@
-// /organizations/ORG/settings/robots: accounts for programs. With ?robot=NAME one of them, and its tokens.
-import {ago, api, ask, el, icon, savedChoice, t, table} from "./core.js";
+// /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows one robot and its tokens.
+import {ago, api, el, icon, savedChoice, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages} from "./organization.js";
 import {tokenManager} from "./token.js";
 
@@ -8,7 +8,7 @@ const path = `orgs/${org}/robots`;
 const own = `${path}/${encodeURIComponent(name ?? "")}`;
 
 /** @param {Api.Robot} robot */
-function mayMake(robot) {
+function packageCreationChoice(robot) {
 	return savedChoice(
 		texts.makesOf(robot.login),
 		Object.entries(texts.makesChoices),
@@ -24,7 +24,7 @@ function row(robot) {
 		{"data-row": true},
 		el("td", null, el("a", {class: "name", href: `?robot=${robot.name}`}, robot.login)),
 		el("td", {class: "wide"}, el("span", {class: "about"}, el("bdi", null, robot.description))),
-		el("td", null, mayMake(robot)),
+		el("td", null, packageCreationChoice(robot)),
 		el("td", {class: "time"}, ago(robot.updated_at)),
 	);
 }
@@ -39,7 +39,7 @@ function add() {
 		}),
 		about = el("input", {id: "about", maxlength: "1000", autocomplete: "off"}),
 		makes = el("input", {type: "checkbox"});
-	return ask(
+	return showDialog(
 		texts.add,
 		[
 			el(
@@ -67,7 +67,7 @@ function add() {
 
 /** @param {Api.Robot} robot */
 function remove(robot) {
-	return ask(
+	return showDialog(
 		texts.deleteTitle(robot.login),
 		el("p", null, texts.deleteWhy),
 		texts.deleteIt,

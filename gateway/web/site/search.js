@@ -1,5 +1,6 @@
-// /search?q=…: packages, people and organizations. With a slash, as in acme/w, it is the name of a package that is looked for.
-import {api, el, icon, leadTo, list, page, t} from "./core.js";
+// /search?q=…: searches packages, users and organizations. A query with a slash, such as acme/w, searches the packages
+// of one owner.
+import {api, el, icon, list, page, redirectTo, t} from "./core.js";
 import {packageTable} from "./listing.js";
 
 const ROWS = 30;
@@ -13,7 +14,7 @@ function address(after) {
 }
 
 /** Packages, where the next ones begin, and accounts: only by words, since a name with a slash is a package's. */
-async function found() {
+async function runSearch() {
 	const after = asked.get("after") ?? "";
 	const query = new URLSearchParams({after, per_page: String(ROWS), ...(name && {q: name})});
 	if (owner) {
@@ -49,9 +50,9 @@ page(words === "" ? search.title : words, async state => {
 		el("h1", null, words === "" ? search.title : el("bdi", null, words)),
 	);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
-	const {data, next, accounts} = await found();
+	const {data, next, accounts} = await runSearch();
 	const whole = data.find((/** @type {Api.Package} */ one) => `${one.owner.login}/${one.name}` === words.toLowerCase());
-	if (whole && data.length === 1) return leadTo(new URL(whole.html_url).pathname);
+	if (whole && data.length === 1) return redirectTo(new URL(whole.html_url).pathname);
 	if (data.length + accounts.length === 0 && next === null && !asked.get("after"))
 		return el(
 			"div",

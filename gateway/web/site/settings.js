@@ -1,21 +1,21 @@
-// PKG/NAME/settings: each section changes one thing, at once, and says so itself.
+// PKG/NAME/settings: the settings of a package. Each section saves its own changes and reports the result.
 import {
 	ago,
 	api,
 	ApiError,
-	ask,
-	busy,
+	autocompleteField,
 	choice,
 	el,
 	fill,
-	finder,
 	icon,
-	missing,
-	nothingHere,
+	notFoundPage,
+	nullIfNotFound,
 	page,
 	savedChoice,
-	say,
+	showDialog,
+	showToast,
 	t,
+	whileBusy,
 	words,
 } from "./core.js";
 import {packageHere, readmeOf, visibilityMark} from "./listing.js";
@@ -52,14 +52,14 @@ async function save(work) {
 	if (about.access === null) return location.reload(); // that was the caller's own right to be here
 	draw();
 	document.getElementById(focused || "")?.focus();
-	say(t.saved);
+	showToast(t.saved);
 }
 
 /** A button that does something at once; what goes wrong stands below. @param {string} text @param {() => Promise<any>} work */
 function button(text, work, attributes = {}) {
 	const made = el(
 		"button",
-		{type: "button", click: () => busy(made, work).catch(error => say(error.message)), ...attributes},
+		{type: "button", click: () => whileBusy(made, work).catch(error => showToast(error.message)), ...attributes},
 		text,
 	);
 	return made;
@@ -84,7 +84,7 @@ function confirmation() {
 /** @param {string} id */
 function repositoryFinder(id) {
 	const inOrganization = about.owner.type === "Organization";
-	return finder({id, required: true, placeholder: s.repositoryLike, "aria-label": s.repository}, async (text, read) => {
+	return autocompleteField({id, required: true, placeholder: s.repositoryLike, "aria-label": s.repository}, async (text, read) => {
 		const list = inOrganization ? `orgs/${owner}/repos` : "user/repos";
 		const repositories = await read(`${list}?per_page=10&sort=full_name&q=${text}`);
 		return repositories.map((/** @type {Api.Repository} */ one) => [one.full_name, one.description ?? ""]);
@@ -95,12 +95,12 @@ function source() {
 	const {repository} = about;
 	const connect = () => {
 		const [input, found] = repositoryFinder("repository");
-		ask(s.source, [el("p", null, s.connectWhy), field(s.repository, input, found)], t.save, () =>
+		showDialog(s.source, [el("p", null, s.connectWhy), field(s.repository, input, found)], t.save, () =>
 			api(`${path}/repository`, {method: "PUT", body: {repository: input.value.trim()}}),
 		).then(() => save());
 	};
 	const disconnect = () =>
-		ask(
+		showDialog(
 			`${s.disconnect}?`,
 			el("p", null, s.disconnectWhy(repository.full_name)),
 			s.disconnect,
@@ -123,10 +123,10 @@ function readme() {
 		const found = (await api(`${path}?include=readme`)).data.readme,
 			now = found && readmeOf(found);
 		const text = el("textarea", {id: "readme-text", rows: "18", spellcheck: "false"}, now?.own ? now.text : "");
-		ask(s.readme, [el("p", {class: "quiet"}, s.readmeHow), field(s.readmeText, text)], t.save, () => {
+		showDialog(s.readme, [el("p", {class: "quiet"}, s.readmeHow), field(s.readmeText, text)], t.save, () => {
 			const letters = Array.from(new TextEncoder().encode(text.value), byte => String.fromCharCode(byte));
 			return api(`${path}/readme`, {method: "PUT", body: {content: btoa(letters.join(""))}});
-		}).then(() => say(t.saved));
+		}).then(() => showToast(t.saved));
 	};
 	return el("div", {class: "line"}, el("span", {class: "quiet"}, s.readmeWhy), button(s.readmeEdit, edit));
 }
@@ -140,7 +140,7 @@ function names() {
 			value: name,
 			spellcheck: "false",
 		});
-		ask(s.rename.replace(/ ?…/, ""), [el("p", null, s.renameWhy), field(s.newName, input)], t.save, () =>
+		showDialog(s.rename.replace(/ ?…/, ""), [el("p", null, s.renameWhy), field(s.newName, input)], t.save, () =>
 			api(`${path}/rename`, {method: "POST", body: {name: input.value.trim()}}),
 		).then(({data}) => {
 			// only names that begin with `package` have settings below /package/
@@ -149,7 +149,7 @@ function names() {
 		});
 	};
 	const end = (/** @type {Api.PackageAlias} */ alias) =>
-		ask(
+		showDialog(
 			`${s.end(`${alias.owner}/${alias.name}`)}?`,
 			el("p", null, s.endWhy),
 			s.endIt,
@@ -208,7 +208,7 @@ function visibility() {
 				);
 			}),
 		);
-		ask(t.visibility, [choices, typed], t.save, async () => {
+		showDialog(t.visibility, [choices, typed], t.save, async () => {
 			check();
 			await api(`${path}/visibility`, {method: "PUT", body: {visibility: wanted()}});
 		}).then(() => save());
@@ -236,7 +236,7 @@ function ownership() {
 			() => undefined,
 		);
 		select.id = "new-owner";
-		ask(
+		showDialog(
 			s.transfer.replace(/ ?…/, ""),
 			[el("p", null, s.transferWhy), field(s.newOwner, select), typed],
 			t.save,
@@ -290,7 +290,7 @@ function deletion() {
 	];
 	const remove = () => {
 		const [typed, check] = confirmation();
-		ask(
+		showDialog(
 			`${s.deleteIt}?`,
 			[el("p", null, facts), el("p", null, s.deleteWhy), reason && el("p", {class: "soon"}, reason), typed],
 			s.deleteIt,
@@ -317,8 +317,8 @@ function deletion() {
 }
 
 page(`${full} · ${t.settings.toLowerCase()}`, async state => {
-	const found = await api(SHOWN).catch(missing);
-	if (found === null) return nothingHere();
+	const found = await api(SHOWN).catch(nullIfNotFound);
+	if (found === null) return notFoundPage();
 	about = found.data;
 	owners = state.user === null ? [] : [state.user.login, ...state.organizations];
 	const {allowed, reason} = about.viewer.actions.settings;

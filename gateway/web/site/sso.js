@@ -1,5 +1,6 @@
-// /organizations/ORG/settings/sso: where members sign in, whether they have to, and the tokens that are authorized.
-import {ago, api, command, el, missing, savedChoice, session, t, table} from "./core.js";
+// /organizations/ORG/settings/sso: an organization's identity provider, single sign-on requirement and authorized
+// tokens.
+import {ago, api, command, el, nullIfNotFound, savedChoice, session, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, rule} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -10,7 +11,7 @@ const authorizations = `orgs/${org}/credential-authorizations`;
 /** The first tokens come with the issuer. */
 const load = async () => {
 	const [found, later, {sign_in}] = await Promise.all([
-		api(`${path}?include=authorized_tokens`).catch(missing),
+		api(`${path}?include=authorized_tokens`).catch(nullIfNotFound),
 		new URLSearchParams(location.search).has("page") ? numbered(authorizations, 100) : null,
 		session,
 	]);

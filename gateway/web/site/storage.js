@@ -1,27 +1,27 @@
-// How much storage packages use, and the rules that keep them tidy: of an organization, of oneself (/settings/storage), and
-// of one package (NAME/storage). Rules are drafts until they are saved, and a preview tells what they would do.
+// Storage usage and retention rules of an organization, a user (/settings/storage) or a package (PKG/NAME/storage).
+// Edited rules are a draft, which can be previewed, until they are saved.
 import {
 	accountTabs,
 	ago,
 	api,
-	ask,
-	busy,
 	choice,
 	count,
 	el,
 	fill,
 	icon,
-	leadTo,
-	missing,
-	nothingHere,
+	loadInto,
+	notFoundPage,
+	nullIfNotFound,
 	page,
-	part,
-	say,
+	redirectTo,
 	session,
+	showDialog,
+	showToast,
 	signInAddress,
 	size,
 	t,
 	table,
+	whileBusy,
 	words,
 } from "./core.js";
 import {packageHere} from "./listing.js";
@@ -52,7 +52,7 @@ const list = text => text.split(/[\s,]+/).filter(Boolean);
 // Storage used
 
 /** 12 GB of 50 GB. @param {any} used */
-function sum(used) {
+function usageSummary(used) {
 	return el(
 		"p",
 		{class: "line"},
@@ -74,12 +74,12 @@ function quota(used) {
 	};
 	return (
 		mayChange &&
-		el("button", {type: "button", click: () => change().catch(error => say(error.message))}, texts.quota)
+		el("button", {type: "button", click: () => change().catch(error => showToast(error.message))}, texts.quota)
 	);
 }
 
 /** @param {Required<Api.StorageUsed>["packages"][0][]} packages the largest ones */
-function largest(packages) {
+function largestPackages(packages) {
 	const home = `/${OWN ? "users" : "orgs"}/${OWN ? mine : org}/packages/container/`;
 	return (
 		packages.length > 0 &&
@@ -109,7 +109,7 @@ function largest(packages) {
 // Rules
 
 /** "newest 3 by version of each minor version, or pulled within 30d" @param {Record<string, any>} keep */
-function kept(keep) {
+function describeKeep(keep) {
 	const newest =
 		keep.newest !== undefined &&
 		texts.newest(count(keep.newest)) +
@@ -126,12 +126,12 @@ function kept(keep) {
 }
 
 /** @param {Rule} one */
-function taken(one) {
+function describeMatch(one) {
 	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(" ");
 }
 
 /** Asks for a rule, with the one before in the fields. @param {Rule | null} old @returns {Promise<Rule>} */
-function askRule(old) {
+function editRule(old) {
 	const keep = old?.keep ?? {pushed_within: "30d"};
 	const per = choice(texts.per, Object.entries(texts.perChoices), keep.per ?? "rule", () => undefined),
 		order = choice(texts.order, Object.entries(texts.orderChoices), keep.order ?? "pushed", () => undefined);
@@ -157,7 +157,7 @@ function askRule(old) {
 		el("label", null, group, texts.groupSuffixes),
 	);
 	const text = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`)).value.trim();
-	return ask(old === null ? texts.add : texts.change, [fields, el("p", {class: "quiet"}, texts.how)], texts.apply, async () => {
+	return showDialog(old === null ? texts.add : texts.change, [fields, el("p", {class: "quiet"}, texts.how)], texts.apply, async () => {
 		const newest = text("newest"),
 			tags = list(text("tags"));
 		return {
@@ -178,7 +178,7 @@ function askRule(old) {
 }
 
 /** What rules would do, of all pages; of very many packages those of the first minute. @param {Record<string, any>} draft */
-async function foresee(draft) {
+async function previewRules(draft) {
 	const end = Date.now() + 60000,
 		found = {gone: 0, bytes: 0, images: 0, cursor: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
 	do {
@@ -197,8 +197,8 @@ async function foresee(draft) {
 	return found;
 }
 
-/** What goes stands first. @param {Awaited<ReturnType<typeof foresee>>} found */
-function effects({gone, bytes, images, cursor, going, staying}) {
+/** What goes stands first. @param {Awaited<ReturnType<typeof previewRules>>} found */
+function previewResults({gone, bytes, images, cursor, going, staying}) {
 	const rows = [...going, ...staying].slice(0, SHOWN);
 	return [
 		el("p", null, el("strong", null, texts.goes(gone, size(bytes))), cursor !== null && ` ${texts.andMore}`),
@@ -237,7 +237,7 @@ async function showHolds() {
 	const end = (/** @type {string} */ cluster) =>
 		api(`${path}/holds/${encodeURIComponent(cluster)}`, {method: "DELETE"}).then(
 			() => location.reload(),
-			error => say(error.message),
+			error => showToast(error.message),
 		);
 	const rows = [...clusters].map(([cluster, {images, until}]) =>
 		el(
@@ -249,7 +249,7 @@ async function showHolds() {
 			el("td", {class: "act"}, el("button", {type: "button", click: () => end(cluster)}, texts.endHold)),
 		),
 	);
-	return ask(
+	return showDialog(
 		texts.holds,
 		[
 			el("p", {class: "quiet"}, rows.length > 0 ? texts.holdsWhy : texts.noHolds),
@@ -281,8 +281,8 @@ function editor(now, mayChange) {
 								"tr",
 								null,
 								el("td", null, el("bdi", null, one.name)),
-								el("td", null, taken(one)),
-								el("td", {class: "wide"}, kept(one.keep)),
+								el("td", null, describeMatch(one)),
+								el("td", {class: "wide"}, describeKeep(one.keep)),
 								el(
 									"td",
 									{class: "act"},
@@ -300,7 +300,7 @@ function editor(now, mayChange) {
 		draft.rules.splice(place, 1, ...made);
 		changed();
 	};
-	const edit = (/** @type {number} */ place) => askRule(draft.rules[place] ?? null).then(made => put(place, made));
+	const edit = (/** @type {number} */ place) => editRule(draft.rules[place] ?? null).then(made => put(place, made));
 	/** Tags of one kind, with blanks between them. @param {"fixed_tags" | "protect"} key */
 	const tags = key =>
 		field(key, texts[key], {
@@ -317,10 +317,10 @@ function editor(now, mayChange) {
 		{
 			type: "button",
 			click: () =>
-				busy(look, async () => {
+				whileBusy(look, async () => {
 					const at = new Date(Date.now() + Number(days.value) * 86400000).toISOString().replace(/\.\d+/, "");
 					const body = {...draft, kept: OF_PACKAGE, ...(days.value !== "0" && {at})};
-					fill(seen, effects(await foresee(body)));
+					fill(seen, previewResults(await previewRules(body)));
 					fill(wrong);
 				}).catch(error => fill(wrong, error.message)),
 		},
@@ -332,7 +332,7 @@ function editor(now, mayChange) {
 			type: "button",
 			class: "main",
 			click: () =>
-				busy(save, async () => {
+				whileBusy(save, async () => {
 					// Somebody else may have changed the rest since it was loaded.
 					const body = Object.fromEntries(
 						Object.entries(draft).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(/** @type {any} */ (now)[key])),
@@ -341,7 +341,7 @@ function editor(now, mayChange) {
 					draft = structuredClone(now);
 					fill(wrong);
 					changed();
-					say(t.saved);
+					showToast(t.saved);
 				}).catch(error => fill(wrong, error.message)),
 		},
 		t.save,
@@ -356,7 +356,7 @@ function editor(now, mayChange) {
 			{class: "line"},
 			el("button", {type: "button", click: () => edit(draft.rules.length)}, texts.add),
 			OF_PACKAGE &&
-				el("button", {type: "button", click: () => showHolds().catch(error => say(error.message))}, texts.holds),
+				el("button", {type: "button", click: () => showHolds().catch(error => showToast(error.message))}, texts.holds),
 		),
 		tags("protect"),
 		tags("fixed_tags"),
@@ -388,20 +388,20 @@ function inheritedRules(owner, owned) {
 /** @param {any} used @param {boolean} mayChange @param {HTMLElement} [inherited] */
 function draw(used, mayChange, inherited) {
 	return [
-		rule(texts.storage, texts.storageWhy, [sum(used), quota(used)]),
-		!OF_PACKAGE && largest(used.packages),
+		rule(texts.storage, texts.storageWhy, [usageSummary(used), quota(used)]),
+		!OF_PACKAGE && largestPackages(used.packages),
 		el("section", {class: "part"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)),
 	];
 }
 
 if (OWN || here !== null)
 	page(here ? `${here.full} · ${texts.storage.toLowerCase()}` : t.accountPages.storage, async ({user, read_only, owned_organizations}) => {
-		if (user === null) return leadTo(signInAddress());
+		if (user === null) return redirectTo(signInAddress());
 		mine = user.login;
 		const content = el("div");
 		if (here !== null) {
-			const found = await load().catch(error => (error.status === 403 ? error.message : missing(error)));
-			if (found === null) return nothingHere();
+			const found = await load().catch(error => (error.status === 403 ? error.message : nullIfNotFound(error)));
+			if (found === null) return notFoundPage();
 			fill(
 				content,
 				typeof found === "string"
@@ -410,7 +410,7 @@ if (OWN || here !== null)
 			);
 			return [el("div", {class: "title"}, here.heading(texts.storage.toLowerCase())), content];
 		}
-		await part(content, async () => draw(await load(), read_only === null));
+		await loadInto(content, async () => draw(await load(), read_only === null));
 		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("storage"), content];
 	});
 else organizationPage("storage", load, (found, {manages}) => [null, ...draw(found, manages)]);

@@ -1,5 +1,5 @@
-// /orgs/ORG/teams/SLUG: one team: its people, and the repositories and packages that it was given.
-import {api, ApiError, ask, el, finder, savedChoice, t, table} from "./core.js";
+// /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
+import {api, ApiError, autocompleteField, el, savedChoice, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, personField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -21,9 +21,9 @@ const load = async () => {
 };
 
 /** Takes something from the team after a question. @param {string} what @param {Team} team @param {string} address @param {Scene} scene */
-function removal(what, team, address, {again}) {
+function removeButton(what, team, address, {again}) {
 	const remove = () =>
-		ask(
+		showDialog(
 			texts.removeTitle(what, team.name),
 			el("p", null, texts.removeWhy),
 			texts.remove,
@@ -61,7 +61,7 @@ function memberRow(member, team, scene) {
 					? el("span", {class: "quiet"}, texts.inherited)
 					: texts.roles[/** @type {Role} */ (member.role)],
 		),
-		el("td", {class: "act"}, manages && removal(member.login, team, address, scene)),
+		el("td", {class: "act"}, manages && removeButton(member.login, team, address, scene)),
 	);
 }
 
@@ -80,7 +80,7 @@ function repositoryRow(repository, team, scene) {
 		el(
 			"td",
 			{class: "act"},
-			scene.manages && removal(repository.name, team, `/repos/${repository.full_name}`, scene),
+			scene.manages && removeButton(repository.name, team, `/repos/${repository.full_name}`, scene),
 		),
 	);
 }
@@ -105,7 +105,7 @@ function packageRow({package: one, role}) {
 }
 
 /** Radio buttons for one of these. @param {string} legend @param {[string, string][]} choices */
-function roleQuestion(legend, choices) {
+function roleChoices(legend, choices) {
 	return el(
 		"fieldset",
 		null,
@@ -119,11 +119,11 @@ function roleQuestion(legend, choices) {
 /** @param {Team} team @param {Scene} scene */
 function addMember(team, {again}) {
 	const [login, found] = personField("login", `orgs/${org}/members`),
-		role = roleQuestion(
+		role = roleChoices(
 			texts.role,
 			ROLES.map(([value]) => [value, texts.rolesWhy[value]]),
 		);
-	return ask(
+	return showDialog(
 		texts.addTitle(team.name),
 		[
 			el("div", {class: "field"}, el("label", {for: "login"}, texts.login), login, found),
@@ -141,12 +141,12 @@ function addMember(team, {again}) {
 
 /** @param {Scene} scene */
 function addRepository({again}) {
-	const role = roleQuestion(texts.role, PERMISSIONS);
-	const [name, found] = finder({id: "repository", required: true, maxlength: "100"}, async (words, read) => {
+	const role = roleChoices(texts.role, PERMISSIONS);
+	const [name, found] = autocompleteField({id: "repository", required: true, maxlength: "100"}, async (words, read) => {
 		const repositories = await read(`orgs/${org}/repos?per_page=8${words && `&q=${words}`}`);
 		return repositories.map((/** @type {Api.Repository} */ one) => [one.name, one.description ?? ""]);
 	});
-	return ask(
+	return showDialog(
 		texts.addRepository,
 		[el("div", {class: "field"}, el("label", {for: "repository"}, texts.repository), name, found), role],
 		texts.save,
@@ -162,7 +162,7 @@ function addRepository({again}) {
 function change(team) {
 	const name = el("input", {id: "name", required: true, maxlength: "100", value: team.name}),
 		about = el("input", {id: "about", maxlength: "1000", value: team.description ?? ""});
-	return ask(
+	return showDialog(
 		texts.changeTitle,
 		[
 			el("div", {class: "field"}, el("label", {for: "name"}, texts.name), name),
@@ -175,7 +175,7 @@ function change(team) {
 
 /** @param {Team} team */
 function remove(team) {
-	return ask(
+	return showDialog(
 		texts.deleteTitle(team.name),
 		el("p", null, texts.deleteWhy),
 		texts.deleteIt,

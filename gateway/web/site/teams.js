@@ -1,5 +1,5 @@
-// /orgs/ORG/teams: the teams that the viewer sees, and making one.
-import {api, ask, el, icon, t, table} from "./core.js";
+// /orgs/ORG/teams: lists the teams that the viewer can see, and creates teams.
+import {api, el, icon, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, searchField, teamField} from "./organization.js";
 
 const part = new URLSearchParams(location.search).get("q") ?? "";
@@ -42,7 +42,7 @@ function add() {
 			),
 		),
 	);
-	return ask(
+	return showDialog(
 		texts.add,
 		[
 			el("div", {class: "field"}, el("label", {for: "name"}, texts.name), name),
@@ -71,7 +71,7 @@ function add() {
 	).then(({data}) => location.assign(`/orgs/${org}/teams/${data.slug}`));
 }
 
-function nothing() {
+function emptyState() {
 	if (part !== "")
 		return el(
 			"div",
@@ -89,7 +89,7 @@ organizationPage(
 	({data, last}, {mayChange}) => [
 		mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),
 		(data.length > 0 || part !== "") && el("div", {class: "filters"}, searchField(part, texts.find)),
-		data.length > 0 ? table([[texts.team], [""]], data.map(row)) : nothing(),
+		data.length > 0 ? table([[texts.team], [""]], data.map(row)) : emptyState(),
 		pages(last),
 	],
 );

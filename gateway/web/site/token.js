@@ -1,5 +1,6 @@
-// Tokens of people and of robots: their table, three questions that make a new one, and the one time that its text is shown.
-import {ago, api, ApiError, ask, busy, command, copyButton, el, fill, icon, say, t, table} from "./core.js";
+// Token management, shared by users and robots: the token table, the creation form, and the one-time display of a new
+// token.
+import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, t, table, whileBusy} from "./core.js";
 
 /**
  * Whose tokens: `path` in the API, the login for docker, and the scopes that they may have beside those of packages.
@@ -15,7 +16,7 @@ const RIGHTS = {
 };
 
 /** @param {string[]} scopes */
-function rightsOf(scopes) {
+function describeScopes(scopes) {
 	const found = Object.entries(RIGHTS).find(
 		([, all]) => all.length === scopes.length && all.every(scope => scopes.includes(scope)),
 	);
@@ -23,14 +24,14 @@ function rightsOf(scopes) {
 }
 
 /** @param {Api.Token} token */
-function endOf(token) {
+function expirationOf(token) {
 	if (token.expires_at === null) return t.endNever;
 	const soon = new Date(token.expires_at).getTime() - Date.now() < 14 * DAY;
 	return el("span", {class: soon ? "soon" : ""}, ago(token.expires_at));
 }
 
 /** @param {Api.Token} token */
-function useOf(token) {
+function lastUseOf(token) {
 	const since = new Date(token.last_used_at ?? token.created_at).getTime(),
 		old = Date.now() - since > 90 * DAY;
 	return el("span", {class: old ? "soon" : ""}, token.last_used_at === null ? t.never : ago(token.last_used_at));
@@ -39,7 +40,7 @@ function useOf(token) {
 /** @param {Api.Token} token @param {Holder} holder @param {any} [more] stands below its name */
 function tokenRow(token, holder, more) {
 	const revoke = () =>
-		ask(
+		showDialog(
 			t.revokeTitle,
 			el("p", null, t.revokeWhy(token.note || `…${token.token_last_eight}`)),
 			t.revoke,
@@ -47,7 +48,7 @@ function tokenRow(token, holder, more) {
 			{danger: true},
 		).then(() => {
 			line.remove();
-			say(t.revoked);
+			showToast(t.revoked);
 		});
 	const places = token.limits.map(limit =>
 		limit.package ? `${limit.namespace}/${limit.package}` : `${limit.namespace}/…`,
@@ -65,11 +66,11 @@ function tokenRow(token, holder, more) {
 		el(
 			"td",
 			null,
-			rightsOf(token.scopes),
+			describeScopes(token.scopes),
 			places.length > 0 && el("span", {class: "about"}, t.onlyAt, places.join(", ")),
 		),
-		el("td", {class: "time", "data-label": t.end}, endOf(token)),
-		el("td", {class: "time", "data-label": t.use}, useOf(token)),
+		el("td", {class: "time", "data-label": t.end}, expirationOf(token)),
+		el("td", {class: "time", "data-label": t.use}, lastUseOf(token)),
 		el("td", {class: "act"}, el("button", {type: "button", click: revoke}, t.revoke)),
 	);
 	return line;
@@ -81,7 +82,7 @@ function tokenTable(rows) {
 }
 
 /** @param {string} legend @param {string} name @param {[string, any][]} choices @param {string} now */
-function question(legend, name, choices, now) {
+function radioGroup(legend, name, choices, now) {
 	return el(
 		"fieldset",
 		null,
@@ -104,7 +105,7 @@ function limitsOf(text) {
 }
 
 /** @param {FormData} form */
-function wantedBy(form) {
+function tokenRequestOf(form) {
 	const days = Number(form.get("ends")),
 		date = String(form.get("date")),
 		may = String(form.get("may"));
@@ -121,7 +122,7 @@ function wantedBy(form) {
 }
 
 /** The one time that the text is there. @param {string} text @param {string} login @param {string} note */
-function made(text, login, note) {
+function revealToken(text, login, note) {
 	let copied = false;
 	const field = el("input", {
 		readonly: true,
@@ -196,8 +197,8 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 			submit: (/** @type {Event} */ event) => {
 				event.preventDefault();
 				fill(wrong);
-				busy(button, async () =>
-					done((await api(path, {method: "POST", body: wantedBy(new FormData(form))})).data),
+				whileBusy(button, async () =>
+					done((await api(path, {method: "POST", body: tokenRequestOf(new FormData(form))})).data),
 				).catch(error => fill(wrong, error.message));
 			},
 		},
@@ -214,7 +215,7 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 				value: asked.get("description") ?? "",
 			}),
 		),
-		question(
+		radioGroup(
 			t.may,
 			"may",
 			[
@@ -226,7 +227,7 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 			right ?? (wanted.length > 0 ? "scopes" : "push"),
 		),
 		scopes,
-		question(
+		radioGroup(
 			t.end,
 			"ends",
 			[
@@ -237,7 +238,7 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 			],
 			"90",
 		),
-		question(
+		radioGroup(
 			t.where,
 			"where",
 			[
@@ -291,7 +292,7 @@ export function tokenManager(holder, tokens, {empty, open, asked, more}) {
 			newToken(
 				holder,
 				token => {
-					fill(place, made(token.token, holder.login, token.note));
+					fill(place, revealToken(token.token, holder.login, token.note));
 					const table = rows.querySelector("tbody");
 					if (table) table.prepend(draw(token));
 					else fill(rows, tokenTable([draw(token)]));

@@ -1,5 +1,5 @@
-// /settings/tokens: one's own tokens, and where they count for organizations with single sign-on.
-import {accountTabs, api, busy, el, fill, leadTo, page, part, signInAddress, signOnAddress, t} from "./core.js";
+// /settings/tokens: the user's tokens and their single sign-on authorizations.
+import {accountTabs, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
 import {tokenManager} from "./token.js";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log"];
@@ -22,7 +22,7 @@ function authorization(token, {organization: org, login_url, signed_in, authoriz
 				type: "button",
 				class: "link",
 				click: () =>
-					busy(one, () =>
+					whileBusy(one, () =>
 						api(`user/tokens/${token.id}/sso/${org}`, {method: counts ? "DELETE" : "PUT"}).then(
 							() => draw(!counts),
 							error => fill(wrong, error.message),
@@ -38,22 +38,22 @@ function authorization(token, {organization: org, login_url, signed_in, authoriz
 }
 
 /** The same of a token that was made just now: it is authorized nowhere. @param {Api.Token} token */
-function made(token) {
+function newTokenAuthorizations(token) {
 	const place = el("div");
-	part(place, async () =>
+	loadInto(place, async () =>
 		(await api("user/sso")).data.map((/** @type {Api.TokenSso} */ one) => authorization(token, {...one, authorized: false})),
 	);
 	return place;
 }
 
 page(t.tokens, async ({user}) => {
-	if (user === null) return leadTo(signInAddress());
+	if (user === null) return redirectTo(signInAddress());
 	const {data} = await api("user/tokens?per_page=100&include=sso");
 	const [button, place, rows] = tokenManager({path: "user/tokens", login: user.login, others: OTHERS}, data, {
 		empty: t.needToken,
 		open: data.length === 0 || location.pathname.endsWith("/new"),
 		asked: new URLSearchParams(location.search),
-		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : made(token)),
+		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : newTokenAuthorizations(token)),
 	});
 	return [el("div", {class: "title"}, el("h1", null, t.tokens), button), accountTabs("tokens"), place, rows];
 });

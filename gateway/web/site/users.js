@@ -1,12 +1,12 @@
-// /admin/users: everybody with an account. New ones get a link with which they choose a password.
+// /admin/users: lists, creates and manages users. A new user receives a link with which to set a password.
 import {a, admin, adminPage, changeMenu, findField, pageOf, pages} from "./admin.js";
-import {ago, ask, choice, command, el, part, say, session, t, table} from "./core.js";
+import {ago, choice, command, el, loadInto, session, showDialog, showToast, t, table} from "./core.js";
 import {askQuota} from "./quota.js";
 
 /** A link that works once: whoever opens it chooses the password. @param {string} login */
 async function showLink(login) {
 	const {data} = await admin(`admin/users/${login}/password-setup`, {method: "POST", body: {}});
-	await ask(
+	await showDialog(
 		u.linkFor(login),
 		[
 			el("p", null, u.linkWhy(Math.round(data.expires_in / 86400))),
@@ -36,7 +36,7 @@ function newUser() {
 		field("user-name", t.name, {maxlength: "255"}),
 	);
 	const value = (/** @type {string} */ name) => fields.querySelector(`#user-${name}`).value.trim();
-	ask(u.newUser, fields, u.makeUser, () =>
+	showDialog(u.newUser, fields, u.makeUser, () =>
 		admin("admin/users", {
 			method: "POST",
 			body: {login: value("login"), email: value("email") || null, name: value("name") || null},
@@ -45,7 +45,7 @@ function newUser() {
 		.then(({data}) => showLink(data.login))
 		.then(
 			() => location.reload(),
-			error => say(error.message),
+			error => showToast(error.message),
 		);
 }
 
@@ -58,7 +58,7 @@ async function editIdentities(login) {
 	const identityRow = ({id, issuer, subject}) => {
 		const remove = () => admin(`${path}/${id}`, {method: "DELETE"});
 		const click = () =>
-			ask(u.unlinkQuestion, el("p", null, u.unlinkWhy), t.remove, remove, {danger: true}).then(draw);
+			showDialog(u.unlinkQuestion, el("p", null, u.unlinkWhy), t.remove, remove, {danger: true}).then(draw);
 		return el(
 			"tr",
 			null,
@@ -67,14 +67,14 @@ async function editIdentities(login) {
 		);
 	};
 	const draw = () =>
-		part(linked, async () => {
+		loadInto(linked, async () => {
 			const {data} = await admin(`${path}?per_page=100`);
 			return data.length > 0
 				? table([u.subject, ["", "act"]], data.map(identityRow))
 				: el("p", {class: "quiet"}, u.noIdentity);
 		});
 	await draw();
-	if (issuers.length === 0) return ask(u.identitiesOf(login), linked, t.close, async () => null);
+	if (issuers.length === 0) return showDialog(u.identitiesOf(login), linked, t.close, async () => null);
 	const provider = choice(
 			u.provider,
 			issuers.map(({issuer}) => [issuer, issuer]),
@@ -82,7 +82,7 @@ async function editIdentities(login) {
 			() => null,
 		),
 		subject = field("identity-subject", u.subject, {required: true, maxlength: "255", spellcheck: "false"});
-	await ask(
+	await showDialog(
 		u.identitiesOf(login),
 		[linked, el("p", null, u.identityWarning(login)), provider, subject],
 		u.linkIdentity,
@@ -92,11 +92,11 @@ async function editIdentities(login) {
 				body: {issuer: provider.value, subject: subject.querySelector("input").value.trim()},
 			}),
 	);
-	return say(t.saved);
+	return showToast(t.saved);
 }
 
 /** @param {Api.User} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
-function changesOf({login, suspended_at, site_admin}) {
+function userActions({login, suspended_at, site_admin}) {
 	return [
 		[u.signOut, u.signOutQuestion(login), u.signOutWhy, "DELETE", `admin/users/${login}/sessions`],
 		suspended_at === null
@@ -115,7 +115,7 @@ function menu(user) {
 		user.suspended_at === null &&
 			el(
 				"button",
-				{type: "button", click: () => showLink(user.login).catch(error => say(error.message))},
+				{type: "button", click: () => showLink(user.login).catch(error => showToast(error.message))},
 				u.passwordLink,
 			),
 		el(
@@ -124,20 +124,20 @@ function menu(user) {
 				type: "button",
 				click: () =>
 					askQuota(`users/${user.login}`, admin).then(
-						() => say(t.saved),
-						error => say(error.message),
+						() => showToast(t.saved),
+						error => showToast(error.message),
 					),
 			},
 			u.quota,
 		),
 		el("button", {type: "button", click: () => editIdentities(user.login)}, u.identities),
-		changesOf(user).map(([text, question, why, method, path, danger]) =>
+		userActions(user).map(([text, question, why, method, path, danger]) =>
 			el(
 				"button",
 				{
 					type: "button",
 					click: () =>
-						ask(question, el("p", null, why), text, () => admin(path, {method, body: {}}), {
+						showDialog(question, el("p", null, why), text, () => admin(path, {method, body: {}}), {
 							danger,
 						}).then(() => location.reload()),
 				},

@@ -1,5 +1,6 @@
-// PKG/NAME/ID: one version: its tags, how to pull it, its platforms or layers, how it runs, and what is attached to it.
-import {ago, api, ask, command, el, missing, nothingHere, page, size, t} from "./core.js";
+// PKG/NAME/ID: the details of a version: tags, pull commands, platforms or layers, configuration and attached
+// artifacts.
+import {ago, api, command, el, notFoundPage, nullIfNotFound, page, showDialog, size, t} from "./core.js";
 import {packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {pulls} from "./pulls.js";
 
@@ -22,14 +23,14 @@ function addTag() {
 		el("p", null, t.addTagWhy),
 		el("div", {class: "field"}, el("label", {for: "tag"}, t.tag), input),
 	];
-	ask(t.addTag, content, t.addTag, () =>
+	showDialog(t.addTag, content, t.addTag, () =>
 		api(`${path}/tags/${encodeURIComponent(input.value)}`, {method: "PUT", body: {version_id: Number(id)}}),
 	).then(() => location.reload());
 }
 
 /** @param {string} tag */
 function removeTag(tag) {
-	ask(
+	showDialog(
 		t.removeTag(tag),
 		el("p", null, t.removeTagWhy),
 		t.remove,
@@ -195,8 +196,8 @@ function facts(version, downloads) {
 }
 
 page(full, async state => {
-	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads`).catch(missing);
-	if (found === null) return nothingHere();
+	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads`).catch(nullIfNotFound);
+	if (found === null) return notFoundPage();
 	const contents = found.data,
 		version = contents.version,
 		names = tagsOf(version),

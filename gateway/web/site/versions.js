@@ -1,8 +1,8 @@
-// PKG/NAME/versions: tags, all versions, deleted ones; deleting after one has seen what goes. The address has all of it.
+// PKG/NAME/versions: lists a package's tags, all its versions, or its deleted versions. The view, filter and page are
+// kept in the URL.
 import {
 	ago,
 	api,
-	busy,
 	choice,
 	copyButton,
 	count,
@@ -10,13 +10,14 @@ import {
 	fill,
 	icon,
 	list,
-	missing,
-	nothingHere,
+	loadInto,
+	notFoundPage,
+	nullIfNotFound,
 	page,
-	part,
-	say,
+	showToast,
 	t,
 	table,
+	whileBusy,
 } from "./core.js";
 import {packageHere, platformsOf, sizeOf, tagsOf, versionsOf} from "./listing.js";
 
@@ -104,15 +105,15 @@ function nameOf(version, versions) {
 
 /** @param {Version} version */
 async function restore(version) {
-	await api(`${path}/versions/${version.id}/restore`, {method: "POST"}).catch(missing); // somebody else was faster
-	say(t.restored);
+	await api(`${path}/versions/${version.id}/restore`, {method: "POST"}).catch(nullIfNotFound); // somebody else was faster
+	showToast(t.restored);
 	location.reload();
 }
 
 let purges = false; // may the viewer delete for good, as owners may?
 
 /** What the tag has led to, for those who want to know; `#history` has it open. */
-function changes() {
+function tagHistory() {
 	const place = el("section");
 	const read = async () => {
 		const {data} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
@@ -146,7 +147,7 @@ function changes() {
 			open: location.hash === "#history",
 			toggle: () => {
 				history.replaceState(null, "", fold.open ? "#history" : location.pathname + location.search);
-				if (fold.open && !place.hasChildNodes()) part(place, read);
+				if (fold.open && !place.hasChildNodes()) loadInto(place, read);
 			},
 		},
 		el("summary", null, t.historyOf(tag)),
@@ -160,7 +161,7 @@ function lastCell(version) {
 	if (view !== "deleted") return copyButton(`${location.host}/${full}@${version.name}`, t.copyByDigest);
 	const button = el(
 		"button",
-		{type: "button", click: () => busy(button, () => restore(version)).catch(error => say(error.message))},
+		{type: "button", click: () => whileBusy(button, () => restore(version)).catch(error => showToast(error.message))},
 		t.restore,
 	);
 	if (version.deferred) return el("span", {class: "quiet", title: t.deferredWhy}, t.deferred);
@@ -224,8 +225,8 @@ function versionTable(versions, deletes) {
 			class: "danger",
 			disabled: true,
 			click: () =>
-				busy(button, async () => (await deleting()).deletion(path, chosen())).catch(error =>
-					say(error.message),
+				whileBusy(button, async () => (await deleting()).deletion(path, chosen())).catch(error =>
+					showToast(error.message),
 				),
 		},
 		t.deleteChosen(0),
@@ -263,7 +264,7 @@ function versionTable(versions, deletes) {
 	return [rows, deletes && el("div", {class: "below"}, button)];
 }
 
-function finder() {
+function searchForm() {
 	return el(
 		"form",
 		{class: "find", role: "search"},
@@ -278,7 +279,7 @@ function finder() {
 	);
 }
 
-function nothing() {
+function emptyState() {
 	return el(
 		"div",
 		{class: "empty"},
@@ -293,7 +294,7 @@ function nothing() {
 }
 
 /** How many a tab has: "tags=412, versions=10000, deleted=1000+". @param {string} counts @param {string} view */
-function counted(counts, view) {
+function tabCount(counts, view) {
 	const [, number, more] = new RegExp(`${view === "all" ? "versions" : view}=(\\d+)(\\+?)`).exec(counts) ?? [];
 	return number && [" ", el("span", {class: "count"}, count(Number(number)), more)];
 }
@@ -302,8 +303,8 @@ function counted(counts, view) {
 const deleting = () => import("./deletion.js");
 
 page(`${full} · ${t.versions}`, async state => {
-	const found = await versions().catch(missing);
-	if (found === null) return nothingHere();
+	const found = await versions().catch(nullIfNotFound);
+	if (found === null) return notFoundPage();
 	const admin = found.role === "admin" && state.read_only === null,
 		{data, next} = found;
 	purges = [state.user?.login, ...state.owned_organizations].includes(owner);
@@ -330,7 +331,7 @@ page(`${full} · ${t.versions}`, async state => {
 							"aria-current": one === view && sought + tag === "" && "page",
 						},
 						t.views[one],
-						counted(found.counts, one),
+						tabCount(found.counts, one),
 					),
 				),
 			),
@@ -342,13 +343,13 @@ page(`${full} · ${t.versions}`, async state => {
 					order,
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
-			finder(),
+			searchForm(),
 			admin &&
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
 		),
-		data.length === 0 ? nothing() : versionTable(data, admin && view !== "deleted"),
+		data.length === 0 ? emptyState() : versionTable(data, admin && view !== "deleted"),
 		pages(next, found.nextPage ?? 0),
-		tag !== "" && changes(),
+		tag !== "" && tagHistory(),
 	];
 });

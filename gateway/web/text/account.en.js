@@ -1,4 +1,4 @@
-// The texts in English that only site/account.js has.
+// The English texts of site/account.js.
 
 const s = {
 	profileWhy: "Your name is shown next to your username. Other users can search for either.",

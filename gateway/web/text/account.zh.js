@@ -1,4 +1,4 @@
-// The texts in Chinese that only site/account.js has.
+// The Chinese texts of site/account.js.
 
 const s = {
 	profileWhy: "其他人会在您的用户名旁看到您的姓名，并可以用两者找到您。",

@@ -1,4 +1,4 @@
-// The texts of the site admins' pages in English.
+// The English texts of site/admin.js.
 
 const a = {
 	title: "Administration",

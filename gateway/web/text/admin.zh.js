@@ -1,4 +1,4 @@
-// The texts of the site admins' pages in Chinese.
+// The Chinese texts of site/admin.js.
 
 const a = {
 	title: "站点管理",

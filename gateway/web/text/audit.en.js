@@ -1,4 +1,4 @@
-// The texts of audit logs in English.
+// The English texts of site/audit.js.
 
 const log = {
 	find: "Search the audit log",

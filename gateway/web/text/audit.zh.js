@@ -1,4 +1,4 @@
-// The texts of audit logs in Chinese.
+// The Chinese texts of site/audit.js.
 
 const log = {
 	find: "必须全部满足的条件",

@@ -1,4 +1,4 @@
-// The texts in English that several pages have. They stand before core.js, in one file with it (gateway/web/README.md).
+// The English texts that several pages share. embed.cmake prepends this file to site/core.js.
 
 /** @param {number} n @param {string} one @param {string} more */
 export const plural = (n, one, more) => `${n.toLocaleString("en")} ${n === 1 ? one : more}`;

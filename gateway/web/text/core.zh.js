@@ -1,4 +1,4 @@
-// The texts in Chinese, with the names of core.en.js.
+// The Chinese texts that several pages share. embed.cmake prepends this file to site/core.js.
 
 /** @param {Record<string, string>} texts by a word of the API */
 export const words = texts => texts;

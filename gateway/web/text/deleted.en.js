@@ -1,4 +1,4 @@
-// The texts in English of site/deleted.js.
+// The English texts of site/deleted.js.
 const texts = {
 	package: "Package",
 	deleted: "Deleted",

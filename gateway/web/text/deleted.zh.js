@@ -1,4 +1,4 @@
-// The texts in Chinese of site/deleted.js.
+// The Chinese texts of site/deleted.js.
 const texts = {
 	package: "软件包",
 	deleted: "删除时间",

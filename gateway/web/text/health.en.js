@@ -1,4 +1,4 @@
-// The texts of /admin in English.
+// The English texts of site/health.js.
 import {plural} from "./core.js";
 
 const h = {

@@ -1,4 +1,4 @@
-// The texts of /admin in Chinese.
+// The Chinese texts of site/health.js.
 
 const h = {
 	allWell: "一切正常",

@@ -1,4 +1,4 @@
-// The texts of the help page in English: `code` and [words](address) are marked.
+// The English texts of site/help.js. They may contain `code` and [label](URL) markup.
 
 const help = {
 	title: "Help",

@@ -1,4 +1,4 @@
-// The texts of the help page in Chinese, with the names of help.en.js.
+// The Chinese texts of site/help.js. They may contain `code` and [label](URL) markup.
 
 const help = {
 	title: "帮助",

@@ -1,4 +1,4 @@
-// The texts in English of site/hook.js.
+// The English texts of site/hook.js.
 const texts = {
 	add: "Add webhook",
 	change: "Edit webhook",

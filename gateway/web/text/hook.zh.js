@@ -1,4 +1,4 @@
-// The texts in Chinese of site/hook.js.
+// The Chinese texts of site/hook.js.
 const texts = {
 	add: "新建 Webhook",
 	change: "更改 Webhook",

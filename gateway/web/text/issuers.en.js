@@ -1,4 +1,4 @@
-// The texts of /admin/issuers in English.
+// The English texts of site/issuers.js.
 
 const i = {
 	issuer: "Issuer",

@@ -1,4 +1,4 @@
-// The texts of /admin/issuers in Chinese.
+// The Chinese texts of site/issuers.js.
 
 const i = {
 	issuer: "签发者",

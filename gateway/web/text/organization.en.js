@@ -1,4 +1,4 @@
-// The texts in English of site/organization.js.
+// The English texts of site/organization.js.
 const texts = {
 	places: {
 		packages: "Packages",

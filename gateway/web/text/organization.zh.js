@@ -1,4 +1,4 @@
-// The texts in Chinese of site/organization.js.
+// The Chinese texts of site/organization.js.
 const texts = {
 	places: {
 		packages: "软件包",

@@ -1,4 +1,4 @@
-// The texts in English of site/packages.js.
+// The English texts of site/packages.js.
 const texts = {
 	hidden: (/** @type {string} */ org) =>
 		`${org} requires single sign-on. Its private and internal packages are hidden until you sign in.`,

@@ -1,4 +1,4 @@
-// The texts in Chinese of site/packages.js.
+// The Chinese texts of site/packages.js.
 const texts = {
 	hidden: (/** @type {string} */ org) => `${org} 要求单点登录：其非公开的软件包已隐藏。`,
 	repository: "代码仓库",

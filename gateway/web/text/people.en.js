@@ -1,4 +1,4 @@
-// The texts in English of site/people.js.
+// The English texts of site/people.js.
 const texts = {
 	add: "Add member",
 	addTitle: (/** @type {string} */ org) => `Add a member to ${org}`,

@@ -1,4 +1,4 @@
-// The texts in Chinese of site/people.js.
+// The Chinese texts of site/people.js.
 const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ org) => `向 ${org} 添加成员`,

@@ -1,4 +1,4 @@
-// The texts in English of site/quota.js.
+// The English texts of site/quota.js.
 const texts = {
 	title: "Quota",
 	most: "Storage limit (GB)",

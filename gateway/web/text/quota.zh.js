@@ -1,4 +1,4 @@
-// The texts in Chinese of site/quota.js.
+// The Chinese texts of site/quota.js.
 const texts = {
 	title: "配额",
 	most: "上限（GB）",

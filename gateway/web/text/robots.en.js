@@ -1,4 +1,4 @@
-// The texts in English of site/robots.js.
+// The English texts of site/robots.js.
 const texts = {
 	add: "New robot",
 	name: "Name",

@@ -1,4 +1,4 @@
-// The texts in Chinese of site/robots.js.
+// The Chinese texts of site/robots.js.
 const texts = {
 	add: "新建机器人",
 	name: "名称",

@@ -1,4 +1,4 @@
-// The texts of the search page in English.
+// The English texts of site/search.js.
 
 const search = {
 	title: "Search",

@@ -1,4 +1,4 @@
-// The texts of the search page in Chinese.
+// The Chinese texts of site/search.js.
 
 const search = {
 	title: "搜索",

@@ -1,4 +1,4 @@
-// The texts in English that only site/settings.js has.
+// The English texts of site/settings.js.
 import {plural} from "./core.js";
 
 const s = {

@@ -1,4 +1,4 @@
-// The texts in Chinese that only site/settings.js has.
+// The Chinese texts of site/settings.js.
 
 const s = {
 	change: "更改…",

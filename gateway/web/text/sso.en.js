@@ -1,4 +1,4 @@
-// The texts in English of site/sso.js.
+// The English texts of site/sso.js.
 const texts = {
 	issuer: "Identity provider",
 	issuerWhy:

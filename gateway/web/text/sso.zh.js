@@ -1,4 +1,4 @@
-// The texts in Chinese of site/sso.js.
+// The Chinese texts of site/sso.js.
 const texts = {
 	issuer: "身份提供方",
 	issuerWhy: "组织成员在此登录。由站点管理员设置。更换后，下面的所有授权都会失效。",

@@ -1,4 +1,4 @@
-// The texts in English of site/storage.js.
+// The English texts of site/storage.js.
 import {plural} from "./core.js";
 
 const texts = {

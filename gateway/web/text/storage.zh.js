@@ -1,4 +1,4 @@
-// The texts in Chinese of site/storage.js.
+// The Chinese texts of site/storage.js.
 const texts = {
 	storage: "存储",
 	storageWhy: "所有未删除版本的层，每个层只计算一次。",

@@ -1,4 +1,4 @@
-// The texts in English of site/team.js.
+// The English texts of site/team.js.
 const texts = {
 	add: "Add member",
 	addTitle: (/** @type {string} */ team) => `Add a member to ${team}`,

@@ -1,4 +1,4 @@
-// The texts in Chinese of site/team.js.
+// The Chinese texts of site/team.js.
 const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ team) => `向 ${team} 添加成员`,

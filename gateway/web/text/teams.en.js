@@ -1,4 +1,4 @@
-// The texts in English of site/teams.js.
+// The English texts of site/teams.js.
 const texts = {
 	add: "New team",
 	name: "Name",

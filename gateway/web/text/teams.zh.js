@@ -1,4 +1,4 @@
-// The texts in Chinese of site/teams.js.
+// The Chinese texts of site/teams.js.
 const texts = {
 	add: "新建团队",
 	name: "名称",

@@ -1,4 +1,4 @@
-// The texts in English of site/tokens.js.
+// The English texts of site/tokens.js.
 const texts = {
 	authorized: (/** @type {string} */ org) => `Authorized for ${org}`,
 	notAuthorized: (/** @type {string} */ org) => `Not authorized for ${org}`,

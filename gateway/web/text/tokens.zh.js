@@ -1,4 +1,4 @@
-// The texts in Chinese of site/tokens.js.
+// The Chinese texts of site/tokens.js.
 const texts = {
 	authorized: (/** @type {string} */ org) => `已授权用于 ${org}`,
 	notAuthorized: (/** @type {string} */ org) => `未授权用于 ${org}`,

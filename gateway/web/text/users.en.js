@@ -1,4 +1,4 @@
-// The texts of /admin/users in English.
+// The English texts of site/users.js.
 
 const u = {
 	findUser: "Search by username or name",

@@ -1,4 +1,4 @@
-// The texts of /admin/users in Chinese.
+// The Chinese texts of site/users.js.
 
 const u = {
 	findUser: "用户名或姓名的一部分",

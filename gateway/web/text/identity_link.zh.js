@@ -1,4 +1,4 @@
-// The texts of /login/link in Chinese.
+// The Chinese texts of site/identity_link.js.
 
 const n = {
 	title: "关联您的账号",

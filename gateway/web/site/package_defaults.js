@@ -1,5 +1,6 @@
-// /organizations/ORG/settings/packages: the rules for new packages. Each one counts as soon as it is chosen.
-import {api, el, fill, savedChoice, say, t} from "./core.js";
+// /organizations/ORG/settings/packages: an organization's defaults and policies for packages. Each change is saved
+// immediately.
+import {api, el, fill, savedChoice, showToast, t} from "./core.js";
 import {org, organizationPage, rule} from "./organization.js";
 
 const VISIBILITIES = ["private", "internal", "public"];
@@ -24,7 +25,7 @@ function visibilities(about, again) {
 		);
 		try {
 			await save({package_visibilities: chosen});
-			say(t.saved);
+			showToast(t.saved);
 			await again();
 		} catch (error) {
 			fill(wrong, /** @type {Error} */ (error).message);

@@ -1,4 +1,4 @@
-// /organizations/ORG/settings/audit-log: who did what in the organization.
+// /organizations/ORG/settings/audit-log: the audit log of an organization.
 import {auditLog} from "./audit.js";
 import {org, organizationPage} from "./organization.js";
 

@@ -1,4 +1,4 @@
-// The texts in Chinese of site/rules.js.
+// The Chinese texts of site/package_defaults.js.
 const texts = {
 	makers: "谁可以创建软件包",
 	makersWhy: "以新名称推送软件包即创建它。",

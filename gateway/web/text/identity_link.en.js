@@ -1,4 +1,4 @@
-// The texts of /login/link in English.
+// The English texts of site/identity_link.js.
 
 const n = {
 	title: "Link your account",

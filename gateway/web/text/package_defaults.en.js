@@ -1,4 +1,4 @@
-// The texts in English of site/rules.js.
+// The English texts of site/package_defaults.js.
 const texts = {
 	makers: "Package creation",
 	makersWhy: "Choose who can create a package by pushing to a new name.",

@@ -1,5 +1,5 @@
 // /login/link: confirms the link between a provider's identity and the existing account with the same email address.
-import {api, busy, el, fill, missing, page, signInAddress, t} from "./core.js";
+import {api, el, fill, nullIfNotFound, page, signInAddress, t, whileBusy} from "./core.js";
 
 /** @param {Api.IdentityRequest} request */
 function details({issuer, username, subject, email}) {
@@ -31,7 +31,7 @@ function confirmation({issuer, subject}, login, providerUrl) {
 	};
 	const button = el(
 		"button",
-		{type: "button", class: "main wide", click: () => busy(button, link).catch(error => fill(wrong, error.message))},
+		{type: "button", class: "main wide", click: () => whileBusy(button, link).catch(error => fill(wrong, error.message))},
 		n.link(login),
 	);
 	return [el("p", null, n.warning(login)), wrong, button, el("a", {class: "button wide", href: "/"}, t.cancel)];
@@ -39,7 +39,7 @@ function confirmation({issuer, subject}, login, providerUrl) {
 
 page(n.title, async ({user, sign_in: ways}) => {
 	/** @type {Api.IdentityRequest | undefined} */
-	const request = (await api("session/identity-request", {anonymous: true}).catch(missing))?.data;
+	const request = (await api("session/identity-request", {anonymous: true}).catch(nullIfNotFound))?.data;
 	if (!request)
 		return el(
 			"div",
