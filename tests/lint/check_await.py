@@ -33,4 +33,4 @@ def check(tree):
             if wait is None or function.name.startswith("await_") or function.name in entries:
                 continue
             yield (path, function.line, f"{function.name}() may suspend, because it calls {wait.group(1)}(): "
-                   f"call it await_{function.name}, or mark it TASK_ENTRY if a task starts there")
+                   f"rename it to await_{function.name}, or mark it TASK_ENTRY if a task starts there")

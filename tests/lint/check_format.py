@@ -15,6 +15,6 @@ def check(tree):
                                    result.stderr, flags=re.M):
         if path not in seen:  # one line a file is enough
             seen.add(path)
-            yield path, int(number), "not as clang-format makes it: clang-format-14 -i " + path
+            yield path, int(number), "incorrect formatting: run clang-format-14 -i " + path
     if result.returncode != 0 and not seen:
         yield ".clang-format", 1, "clang-format-14 failed: " + result.stderr.strip()[-300:]

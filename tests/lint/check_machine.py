@@ -31,4 +31,4 @@ def check(tree):
         for number, line in tree.lines(path):
             found = pattern.search(line)
             if found:
-                yield path, number, f"names {found.group(0)}: take it from the machine at run time, or from an option"
+                yield path, number, f"{found.group(0)} is machine-specific: detect it at run time or use an option"

@@ -7,4 +7,4 @@ def check(tree):
     for path in tree.paths:
         first = path.split("/")[0]
         if first not in TOP and not first.startswith("."):
-            yield path, 1, f"{first} does not belong to the top level: put it into one of its folders"
+            yield path, 1, f"{first} is not allowed at the top level: move it into an existing directory"

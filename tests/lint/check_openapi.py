@@ -30,9 +30,9 @@ def compare(operations, routes):
              if path.startswith(PREFIX) and method != "HEAD"}  # wherever GET is
     described = {(method.upper(), path) for path, method, _operation, _item in operations}
     for method, path in known - described:
-        yield f"{FOLDER}/README.md", 1, f"{method} {PREFIX}{path} is in the route table: describe it in a fragment"
+        yield f"{FOLDER}/README.md", 1, f"{method} {PREFIX}{path} is a route but has no OpenAPI operation: add one"
     for method, path in described - known:
-        yield f"{FOLDER}/README.md", 1, f"{method} {PREFIX}{path} is described: the route table does not have it"
+        yield f"{FOLDER}/README.md", 1, f"{method} {PREFIX}{path} has an OpenAPI operation but is not a route"
 
 
 def references(document_of, document):
@@ -50,7 +50,7 @@ def references(document_of, document):
         try:
             document_of.follow(document, pointer)
         except KeyError:
-            yield f"{FOLDER}/README.md", 1, f"{pointer} leads nowhere"
+            yield f"{FOLDER}/README.md", 1, f"$ref {pointer} cannot be resolved"
 
 
 def parameters(document_of, document):
@@ -66,7 +66,7 @@ def parameters(document_of, document):
         found = {one["name"] for one in told if one["in"] == "path" and one.get("required") is True}
         for word in named ^ found:
             yield (f"{FOLDER}/README.md", 1,
-                   f"{method} {path}: {word} is a word of the path or a parameter, and must be both")
+                   f"{method} {path}: {word} must appear both in the path and as a required path parameter")
 
 
 def answers(document_of, document):
@@ -75,12 +75,12 @@ def answers(document_of, document):
         what = f"{method} {path}"
         name = operation.get("operationId")
         if not name or name in seen:
-            yield f"{FOLDER}/README.md", 1, f"{what}: give it an operationId of its own"
+            yield f"{FOLDER}/README.md", 1, f"{what}: operationId is missing or not unique"
         seen.add(name)
         if not operation.get("summary"):
-            yield f"{FOLDER}/README.md", 1, f"{what}: give it a summary"
+            yield f"{FOLDER}/README.md", 1, f"{what}: summary is missing"
         if not any(status.startswith("2") for status in operation["responses"]):
-            yield f"{FOLDER}/README.md", 1, f"{what}: which answer says that it is done?"
+            yield f"{FOLDER}/README.md", 1, f"{what}: no 2xx response is described"
 
 
 def fields(document_of, document, schema):
@@ -108,6 +108,6 @@ def github(document_of, document):
     for kind in ("ignored", "only"):
         for key, names in document["x-github"][kind].items():
             if key not in known:
-                yield f"{FOLDER}/github.json", 1, f"{kind}: {key} is no operation"
+                yield f"{FOLDER}/github.json", 1, f"{kind}: {key} is not an operation"
             for name in set(names) & known.get(key, set()):
-                yield f"{FOLDER}/github.json", 1, f"{kind}: {name} of {key} is described: it does something"
+                yield f"{FOLDER}/github.json", 1, f"{kind}: {name} of {key} is a supported field: remove it here"

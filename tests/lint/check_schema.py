@@ -1,4 +1,4 @@
-"""metadb/schema tells what the database is today: each object once, in pieces, without numbers of former scripts."""
+"""metadb/schema defines each object once, lists every file in `order`, and cites no removed migration by number."""
 
 import re
 
@@ -16,29 +16,29 @@ def check(tree):
     today = [FOLDER + name for name in order]
     for path in files:
         if path not in today and "/changes/" not in path:
-            yield FOLDER + "order", 1, f"does not name {path[len(FOLDER):]}: a new database would lack it"
+            yield FOLDER + "order", 1, f"does not list {path[len(FOLDER):]}: new databases would not include it"
         yield from check_triggers(tree, path)
     yield from check_once(tree, today)
     for path in tree.select(".sql", ".c", ".h", ".md", ".py"):
         for number, line in tree.lines(path):
             if NUMBER.search(line) and not path.startswith("tests/lint/"):
-                yield path, number, "names a former script by its number: name the function, or the file of today"
+                yield path, number, "refers to a removed migration by number: name the function or current file"
 
 
 def check_triggers(tree, path):
     text = tree.text(path)
     for found in TRIGGERED.finditer(text):
         yield (path, text.count("\n", 0, found.start()) + 1,
-               "SET search_path FROM CURRENT: whoever changes the table may have another one")
+               "trigger function needs SET search_path FROM CURRENT: the caller's search path may differ")
 
 
 def check_once(tree, paths):
-    """Functions may share a name when they take something else."""
+    """Overloaded functions may share a name."""
     seen = {}
     for path in paths:
         text = tree.text(path)
         for found in OBJECT.finditer(text):
             words = " ".join(found[0].split())
             if words in seen:
-                yield path, text.count("\n", 0, found.start()) + 1, f"{words} stands in {seen[words]} as well"
+                yield path, text.count("\n", 0, found.start()) + 1, f"{words} is also defined in {seen[words]}"
             seen[words] = path

@@ -14,4 +14,4 @@ def check(tree):
         for number, line in tree.lines(path):
             found = WORDS.search(line)
             if found:
-                yield path, number, f'"{found.group(0)}" marks unfinished work: finish it, or say what is the case'
+                yield path, number, f'"{found.group(0)}" marks unfinished work: finish it or reword the text'

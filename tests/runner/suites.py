@@ -191,8 +191,12 @@ def print_summary(suites, jobs, seconds):
 
 
 def parse(words):
-    usage = (f"usage: tests/run [SUITE...]\n  quick (the default)\n  all: {' '.join(ALL)}\n"
-             f"  by name only: {' '.join(BY_NAME + SOAKS)}")
+    usage = ("usage: tests/run [SUITE...]\n\n"
+             "Installs missing packages, builds Packhouse and runs the given test suites (see tests/README.md).\n\n"
+             "  quick  the default: lint, unit and database tests, and the shorter cluster tests\n"
+             f"  all    these suites: {' '.join(ALL)}\n\n"
+             f"Suites that are not part of all: {' '.join(BY_NAME)}\n"
+             f"Long-running suites: {' '.join(SOAKS)}")
     for word in words:
         if word in ("-h", "--help"):
             print(usage, file=sys.stderr)
