@@ -1,4 +1,4 @@
-/* What libssl wants from the socket, as errno and events. */
+/* Translates libssl's I/O conditions into errno values and socket events. */
 #include "tests/bench/load/secure.h"
 
 #include <errno.h>

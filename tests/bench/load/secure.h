@@ -1,6 +1,6 @@
 /*
- * TLS over a connected socket that does not block. The server's certificate is checked as any
- * client does. Any thread, one at a time for each connection.
+ * TLS client over a connected, non-blocking socket, with normal certificate verification. Any
+ * thread may use a connection, but only one at a time.
  */
 #pragma once
 
