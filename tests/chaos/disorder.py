@@ -1,4 +1,4 @@
-"""Several things go wrong at once, disks join and leave meanwhile, and then everything settles."""
+"""Injects concurrent faults and membership changes, then waits for the cluster to recover."""
 
 import json
 import random

@@ -1,4 +1,4 @@
-"""The processes of a cluster, to be killed, paused and started again at any time, each with a clock of its own."""
+"""Kills, pauses and restarts the processes of a cluster, and skews the clock of each one."""
 
 import contextlib
 import os

@@ -1,6 +1,6 @@
-"""Seven scenarios, a minute each: whatever happens, nothing that was acknowledged is missing, wrong, or back.
+"""Seven fault scenarios of one minute each. No acknowledged write may be lost, corrupted or undone.
 
-PACKHOUSE_TEST_SECONDS: how long each; PACKHOUSE_TEST_SEED: the same chances again.
+PACKHOUSE_TEST_SECONDS sets the duration of each scenario, and PACKHOUSE_TEST_SEED the random seed.
 """
 
 import os
@@ -24,7 +24,7 @@ SCENARIOS = {
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
-def test_scenario(processes, members, user, seed, scenario):
+def test_scenario_loses_no_acknowledged_write(processes, members, user, seed, scenario):
     troubles = [getattr(members if name == "change" else processes, name) for name in SCENARIOS[scenario]]
     with Witnesses(user, 6, f"{seed}-{scenario}") as load:
         load.await_more(pushed=6)

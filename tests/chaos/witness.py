@@ -1,6 +1,6 @@
-"""Clients that know every write that was acknowledged, also when the database was put back.
+"""Clients that record every acknowledged write, also across database restores.
 
-A write that was not acknowledged may have been done, or be done later: it may show, and need not.
+An unacknowledged write may take effect at any later time, or never.
 """
 
 import contextlib

@@ -1,7 +1,7 @@
-"""An hour of disks that join and leave, kills, stopped processes, cut cables and databases that are put back: nothing
-that was acknowledged is missing, and everything settles.
+"""An hour of membership changes, kills, pauses, network partitions and database restores. No acknowledged write may
+be lost, and the cluster must recover.
 
-PACKHOUSE_TEST_SECONDS: how long; PACKHOUSE_TEST_SEED: the same chances again.
+PACKHOUSE_TEST_SECONDS sets the duration, and PACKHOUSE_TEST_SEED the random seed.
 """
 
 import os
@@ -49,7 +49,7 @@ def restore(cluster, processes):
     cluster.metadb("adopt")
 
 
-def test_members(cluster, processes, members, user, seed):
+def test_membership_changes_and_faults_lose_no_acknowledged_write(cluster, processes, members, user, seed):
     chance = random.Random(seed)
     end = time.monotonic() + SECONDS
     troubles = [processes.crash, processes.pause, processes.cut, members.change]
