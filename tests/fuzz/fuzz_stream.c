@@ -1,6 +1,6 @@
 /*
- * What comes over a connection of proto/wire/stream.h, cut in two: whole messages are
- * delivered, within their limits, and anything else ends the connection.
+ * Feeds the input in two parts to a connection of proto/wire/stream.h. Complete messages within
+ * the limits are delivered, and anything else closes the connection.
  */
 #include <stdint.h>
 #include <sys/socket.h>
