@@ -1,8 +1,7 @@
 /*
- * A clock that is wrong, and is set while the program runs. Preloaded into one program
- * (LD_PRELOAD), it adds to the time of day as many milliseconds as CLOCK_SKEW says: a file of
- * eight bytes, mapped, so that a change counts at once. Clocks that only measure how long
- * something takes are left alone, as a real correction leaves them.
+ * An LD_PRELOAD library that skews the wall clock of one program. CLOCK_SKEW names an
+ * eight-byte file that holds the offset in milliseconds. The file is mapped, so a change takes
+ * effect immediately. Monotonic clocks are not affected, as with a real clock adjustment.
  */
 #include <dlfcn.h>
 #include <fcntl.h>
