@@ -1,4 +1,4 @@
-"""A release of the chart on the cluster of KUBECONFIG, in a namespace of its own, and a load on it."""
+"""Installs a release of the chart in its own namespace on the cluster of KUBECONFIG, and generates load on it."""
 
 import json
 import os

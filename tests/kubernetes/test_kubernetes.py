@@ -71,7 +71,7 @@ def test_storage_daemons_join_and_leave(release):
     assert active_daemons(release) == [f"packhouse-storage-{i}" for i in range(4)]
 
 
-def test_an_empty_disk_takes_the_place_of_a_dead_one(release):
+def test_empty_disk_replaces_a_dead_one(release):
     with Load(release):
         release.kubectl("delete", "statefulset", "packhouse-storage", "--cascade=orphan")
         release.kubectl("delete", "pvc", "data-packhouse-storage-1", "--wait=false")
@@ -80,7 +80,7 @@ def test_an_empty_disk_takes_the_place_of_a_dead_one(release):
     assert release.requested_sizes() == {"2Gi"}
 
 
-def test_what_was_pushed_outlives_an_uninstall(release):
+def test_images_survive_an_uninstall(release):
     assert release.ask("push", "stays") == "push 201"
     call("helm", "uninstall", "packhouse", "-n", release.namespace, "--wait")
     release.upgrade()
