@@ -1,5 +1,5 @@
 # The storage network against real daemons: one ctest a case, named net_CASE.
-add_executable(test_net test_net.c net.c connections.c copies.c fences.c files.c first_use.c local.c new_map.c spares.c
+add_executable(test_net test_net.c net.c connections.c copies.c fences.c files.c lazy_connect.c local.c map_change.c spares.c
 	verifying.c)
 target_link_libraries(test_net PRIVATE packhouse_storage_client)
 target_compile_definitions(test_net PRIVATE

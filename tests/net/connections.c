@@ -1,4 +1,4 @@
-/* The kernel's table of TCP connections. */
+/* Finds connections in the kernel's TCP table. */
 #include "tests/net/net.h"
 
 unsigned net_connection(unsigned port, enum net_connection_state state)

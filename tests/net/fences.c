@@ -1,4 +1,4 @@
-/* Lists stay true: what was decided before a list neither deletes nor writes after it. */
+/* Fencing: after a daemon answers a LIST, it rejects writes and deletions from older epochs. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>

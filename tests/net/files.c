@@ -1,5 +1,4 @@
-/* Reading as a gateway does that lets the kernel send bytes out of the files of this machine.
- */
+/* Zero-copy reads, in which the kernel sends bytes directly from a local daemon's files. */
 #include <string.h>
 #include <unistd.h>
 

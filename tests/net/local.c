@@ -1,4 +1,4 @@
-/* Reading the disks of this machine's daemons directly. */
+/* Direct reads from the disks of local storage daemons. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <string.h>

@@ -99,7 +99,7 @@ unsigned char net_byte(uint32_t seed, uint32_t offset);
 enum net_connection_state { NET_CONNECTED = 1, NET_CONNECTING = 2 };
 unsigned net_connection(unsigned port, enum net_connection_state state);
 
-/* fences.c, files.c, first_use.c, local.c, new_map.c, spares.c, verifying.c: cases. */
+/* fences.c, files.c, lazy_connect.c, local.c, map_change.c, spares.c, verifying.c: cases. */
 void await_net_fences(struct net *net);
 void await_net_files(struct net *net);
 void await_net_few_files(struct net *net);

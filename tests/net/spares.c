@@ -1,4 +1,4 @@
-/* Cases in which not every node has a place: members, spares, and the others. */
+/* Clusters with more nodes than replicas: members, spares and the remaining nodes. */
 #include <signal.h>
 
 #include "tests/net/net.h"

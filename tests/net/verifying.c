@@ -1,4 +1,4 @@
-/* Daemons store nothing but the bytes that a chunk is named after. */
+/* Daemons store a chunk only if its bytes match its digest and checksums. */
 #include "proto/base/crc32c.h"
 #include "tests/net/net.h"
 

@@ -1,5 +1,4 @@
-/* Connections for payload: made when there is some, and without one a daemon is as good as
- * gone. */
+/* Payload connections open on first use. A daemon that accepts none counts as unreachable. */
 #include <netinet/in.h>
 #include <string.h>
 #include <sys/resource.h>

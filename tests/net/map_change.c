@@ -1,5 +1,4 @@
-/* Cases in which daemons refuse a write, because there is a newer map, and it goes on under
- * that. */
+/* Writes that daemons reject because the map is outdated are retried with the new map. */
 #include <signal.h>
 
 #include "proto/base/metrics.h"
