@@ -1,7 +1,7 @@
 /*
- * fill_store DIR NAME SEGMENT_SIZE FIRST_GEN CHUNKS: writes copies straight to the disk of a
- * storage daemon that does not run. Chunk i has the eight bytes of that number, and 64 chunks
- * have a generation together. stdin has a byte for each partition: '1' if it is kept here.
+ * fill_store DIR NAME SEGMENT_SIZE FIRST_GEN CHUNKS: writes replicas directly to the disk of a
+ * stopped storage daemon. Chunk i contains the number i as eight bytes, and each generation has
+ * 64 chunks. Standard input has one byte per partition: '1' if this disk stores it.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,8 @@
-"""What it costs to compare ten million chunks in three copies on thirty disks, and to restart one of their daemons.
+"""The cost of reconciling ten million chunks with three replicas on thirty disks, and of restarting one daemon.
 
-PACKHOUSE_TEST_CHUNKS, PACKHOUSE_TEST_DISKS: how many. Rows are made by SQL, and copies by `fill_store`, which writes as
-a storage daemon does. Figures are told; what is asserted is that all is found whole, and that a restart reads no rows.
+PACKHOUSE_TEST_CHUNKS and PACKHOUSE_TEST_DISKS set the sizes. SQL creates the rows, and `fill_store` writes the
+replicas as a storage daemon would. The test prints its measurements. It asserts only that all data is fully
+replicated and that a restart reads no rows.
 """
 
 import os
@@ -107,7 +108,7 @@ def cluster(start_cluster):
     return made
 
 
-def test_what_comparing_costs(cluster):
+def test_reconciliation_cost(cluster):
     wait_until_whole(cluster, HOURS)
     measure(cluster, f"{CHUNKS} chunks on {DISKS} disks compared", lambda: cluster.query(
         "SELECT 0 FROM partitions_due(ARRAY(SELECT generate_series(0, 16383)::smallint), 0, true)"))

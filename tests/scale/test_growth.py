@@ -1,7 +1,7 @@
-"""Disks join and leave, one is in another zone, and chunks get more copies, while 40 clients push and 40 pull: none is
-refused anything, no more is copied than the change needs, and then each chunk is on as many disks as it should be.
+"""Disks join and leave, one of them in another zone, and the replica count rises, while 40 clients push and 40 pull.
+No request fails, no more data is copied than necessary, and every chunk ends with the configured number of replicas.
 
-PACKHOUSE_TEST_CLIENTS: how many push, and as many pull.
+PACKHOUSE_TEST_CLIENTS sets the number of clients of each kind.
 """
 
 import collections

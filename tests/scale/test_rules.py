@@ -1,8 +1,7 @@
-"""Rules for 100,000 packages with a million versions: all pages of a preview, then the keeper follows them while others
-push.
+"""Retention rules on 100,000 packages with a million versions: a complete preview, then a keeper run during pushes.
 
-Times are told, with those of the longest statements. What is asserted are the pages of the database that a statement
-touches on average, and that what goes is what was foreseen. PACKHOUSE_TEST_PACKAGES: how many packages.
+The test prints timings, including those of the longest statements. It asserts the average number of database pages
+per statement, and that the deletions match the preview. PACKHOUSE_TEST_PACKAGES sets the number of packages.
 """
 
 import json
@@ -109,7 +108,7 @@ def follow(cluster, user):
     return found
 
 
-def test_rules_for_everything(cluster):
+def test_retention_at_scale_matches_the_preview(cluster):
     people, _ = populate(cluster, PACKAGES, PACKAGES)
     ada, user = people["ada"], people["eve"].user
     ok(ada.ask("PUT", "orgs/big/packages/container/referrers/retention", FIRST), 200)
