@@ -1,4 +1,4 @@
-/* The states in the order of their discovery, and a hash table of them. */
+/* See all_orders.h. States are stored in order of discovery and indexed by a hash table. */
 #include "tests/unit/all_orders.h"
 
 #include <assert.h>

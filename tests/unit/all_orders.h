@@ -1,8 +1,8 @@
 /*
- * Tries all orders of events: from the first state on, every event that could come next, and
- * what it leads to, until nothing new appears or harm is done.
+ * A small model checker. Starting from an initial state, it applies every possible next event
+ * until it finds no new state or an invariant is violated.
  *
- * A state is a struct of bytes only (no padding), so that equal states have equal bytes.
+ * A state is a struct of bytes without padding, so that equal states have equal bytes.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* Moves go through plan_table(), which refuses what does not fit the table. */
+/* See plan_cluster.h. Moves pass through plan_table(), which rejects invalid ones. */
 #include "tests/unit/plan_cluster.h"
 
 #include <setjmp.h>

@@ -1,5 +1,4 @@
-/* A cluster of storage nodes for tests of the planner: the moves it asks for are made at once.
- */
+/* A simulated cluster for planner tests, in which planned moves complete immediately. */
 #pragma once
 
 #include "metadb/cluster/planner/plan.h"

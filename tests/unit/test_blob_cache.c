@@ -1,5 +1,4 @@
-/* gateway/transfer/blob_cache.h: only bytes that have their digest are cached, and no large
- * ones. */
+/* gateway/transfer/blob_cache.h: only small blobs that match their digest are cached. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -41,7 +40,7 @@ static struct digest add(struct slice bytes, struct slice digest_from)
 	return d;
 }
 
-static void only_what_was_checked(void **state)
+static void only_verified_blobs_are_cached(void **state)
 {
 	static const char large[BLOB_CACHED_MAX + 1];
 	const struct slice good = {"layer", 5}, bad = {"lbyer", 5},
@@ -62,7 +61,7 @@ static void only_what_was_checked(void **state)
 	cache_free(worker.blobs);
 }
 
-static void none_at_all(void **state)
+static void size_zero_disables_the_cache(void **state)
 {
 	const struct slice good = {"layer", 5};
 	struct digest d;
@@ -77,8 +76,8 @@ static void none_at_all(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(only_what_was_checked),
-					   cmocka_unit_test(none_at_all)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(only_verified_blobs_are_cached),
+					   cmocka_unit_test(size_zero_disables_the_cache)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

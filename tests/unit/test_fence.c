@@ -1,4 +1,4 @@
-/* Lists wait for writes that came before them, and for their epoch on the disk. */
+/* A LIST waits for earlier writes, and until its epoch is stored on disk. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Answers whose bytes come out of a file; without sockets (http_fake.h). */
+/* HTTP responses whose body is sent from a file, tested without sockets (http_fake.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -57,7 +57,7 @@ static void use_digits(uint64_t from, uint64_t len, uint64_t end)
 	assert_int_equal(fflush(digits.file), 0);
 }
 
-static void bytes_of_a_file_behind_the_head(void **state)
+static void file_body_follows_the_headers(void **state)
 {
 	(void)state;
 	use_digits(15, 30, 30);
@@ -72,7 +72,7 @@ static void bytes_of_a_file_behind_the_head(void **state)
 	fclose(digits.file);
 }
 
-static void a_slow_reader_of_a_file(void **state)
+static void slow_client_receives_the_file(void **state)
 {
 	(void)state;
 	use_digits(0, 50, 50);
@@ -90,7 +90,7 @@ static void a_slow_reader_of_a_file(void **state)
 	fclose(digits.file);
 }
 
-static void a_file_that_ends_early(void **state)
+static void file_is_shorter_than_announced(void **state)
 {
 	(void)state;
 	use_digits(90, 30, 30); /* the file has 10 more */
@@ -103,7 +103,7 @@ static void a_file_that_ends_early(void **state)
 	fclose(digits.file);
 }
 
-static void the_reader_of_a_file_leaves(void **state)
+static void client_disconnects_during_the_file(void **state)
 {
 	(void)state;
 	use_digits(0, 99, 99);
@@ -122,10 +122,10 @@ int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, fake_set_up, fake_tear_down)
 	const struct CMUnitTest tests[] = {
-		CASE(bytes_of_a_file_behind_the_head),
-		CASE(a_slow_reader_of_a_file),
-		CASE(a_file_that_ends_early),
-		CASE(the_reader_of_a_file_leaves),
+		CASE(file_body_follows_the_headers),
+		CASE(slow_client_receives_the_file),
+		CASE(file_is_shorter_than_announced),
+		CASE(client_disconnects_during_the_file),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Log lines as JSON: texts, numbers, escapes, and lines that are too long. */
+/* JSON log lines: strings, numbers, escaping and truncation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@ static void check(const char *line, const char *fmt, const char *wanted)
 	assert_string_equal(out, wanted);
 }
 
-static void test_pairs(void **state)
+static void test_fields_become_json_members(void **state)
 {
 	(void)state;
 	check("ts=2026-01-02T03:04:05.678Z level=info msg=\"segment sealed\" segment=17 id=42",
@@ -36,7 +36,7 @@ static void test_pairs(void **state)
 }
 
 /* What clients send comes out as the same text, whatever it is. */
-static void test_escapes(void **state)
+static void test_strings_are_escaped(void **state)
 {
 	static const char text[] = "a\"b\\ c=d\n\x01\xff\xc3\xa4";
 	char quoted[64], line[128];
@@ -50,7 +50,7 @@ static void test_escapes(void **state)
 }
 
 /* At any size it is an object of whole pairs. */
-static void test_cut(void **state)
+static void test_long_lines_are_truncated(void **state)
 {
 	static const char line[] = "a=\"one\" b=\"two \\\"x\\\"\" c=\"three";
 	char out[64];
@@ -69,9 +69,9 @@ static void test_cut(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_pairs),
-		cmocka_unit_test(test_escapes),
-		cmocka_unit_test(test_cut),
+		cmocka_unit_test(test_fields_become_json_members),
+		cmocka_unit_test(test_strings_are_escaped),
+		cmocka_unit_test(test_long_lines_are_truncated),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,4 @@
-/* Comparing mapped bytes with their checksums, also where the file has no such bytes any more.
- */
+/* Checksum verification of memory-mapped chunks, including files that were truncated. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -63,7 +62,7 @@ static struct mapping map(void)
 	return m;
 }
 
-static void good_bytes_and_a_flipped_bit(void **state)
+static void checksum_detects_a_flipped_bit(void **state)
 {
 	struct mapping m = map();
 	unsigned char other = bytes[WIRE_BLOCK + 9] ^ 4;
@@ -79,7 +78,7 @@ static void good_bytes_and_a_flipped_bit(void **state)
 	mapping_close(&m);
 }
 
-static void a_file_that_was_cut(void **state)
+static void truncated_file_is_detected(void **state)
 {
 	struct mapping m = map();
 
@@ -117,9 +116,9 @@ static void other_faults_are_fatal(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(good_bytes_and_a_flipped_bit, set_up,
+		cmocka_unit_test_setup_teardown(checksum_detects_a_flipped_bit, set_up,
 						tear_down),
-		cmocka_unit_test_setup_teardown(a_file_that_was_cut, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(truncated_file_is_detected, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(other_faults_are_fatal, set_up, tear_down),
 	};
 

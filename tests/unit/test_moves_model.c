@@ -1,16 +1,16 @@
 /*
- * All orders of events around a chunk that moves from disk to disk.
+ * Model-checks every order of events while a chunk moves between disks.
  *
- * Comparisons repair and delete copies, orders to daemons arrive late, a daemon restarts. There
- * must never be fewer copies than the map wants. Each of four rules is needed for that: without
- * it some order of events loses a copy.
+ * Reconciliation repairs and deletes replicas, requests to daemons arrive late, and a daemon
+ * restarts. There must never be fewer replicas than the map requires. Each of four rules is
+ * necessary: without it, some order of events loses a replica.
  *
- *   F1  a DEL carries the epoch of the comparison that decided it
- *   F2  a LIST carries its epoch, too, and the daemon refuses orders of older ones from then on
- *   F3  a LIST is answered after the writes that were taken before it have ended
- *   F4  its epoch is on the disk before that
+ *   F1  A DEL carries the epoch of the reconciliation that decided it.
+ *   F2  A LIST also carries its epoch, and the daemon then rejects requests of older epochs.
+ *   F3  A LIST is answered only after all previously accepted writes have finished.
+ *   F4  The epoch of a LIST is on disk before the LIST is answered.
  *
- * storage/client/admin.h has the first, storage/daemon/fence.h the others.
+ * storage/client/admin.h implements F1, and storage/daemon/fence.h the others.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -244,7 +244,7 @@ static bool loses(unsigned with, unsigned copies, unsigned epochs)
 	return all_orders(&first, sizeof(first), events, has_too_few);
 }
 
-static void copies_are_never_too_few(void **state)
+static void replica_count_never_drops_below_the_target(void **state)
 {
 	(void)state;
 	assert_false(loses(ALL, 1, 3));
@@ -262,7 +262,7 @@ static void each_rule_is_needed(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(copies_are_never_too_few),
+		cmocka_unit_test(replica_count_never_drops_below_the_target),
 		cmocka_unit_test(each_rule_is_needed),
 	};
 

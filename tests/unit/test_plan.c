@@ -1,4 +1,7 @@
-/* The planner: what moves when a cluster changes, where to, and in which order. */
+/*
+ * The rebalancing planner: which replicas move when the cluster changes, where, and in what
+ * order.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -84,7 +87,7 @@ static void a_new_node_takes_its_share_and_nothing_else_moves(void **state)
 	grow(30, 3, 30, 1034);
 }
 
-static void a_drained_node_gives_its_places_to_all(void **state)
+static void drained_node_spreads_its_replicas_over_all_others(void **state)
 {
 	(void)state;
 	shrink(10, 0, 100, 1000);
@@ -94,7 +97,7 @@ static void a_drained_node_gives_its_places_to_all(void **state)
 }
 
 /* They have no more partitions in common than others. */
-static void of_two_nodes_that_came_together_one_leaves(void **state)
+static void one_of_two_nodes_added_together_leaves(void **state)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
 
@@ -108,7 +111,7 @@ static void of_two_nodes_that_came_together_one_leaves(void **state)
 	expect(c, 200, 1000);
 }
 
-static void unequal_disks_are_filled_to_one_level(void **state)
+static void unequal_disks_are_filled_to_the_same_level(void **state)
 {
 	struct plan_cluster *c = cluster_new();
 
@@ -122,7 +125,7 @@ static void unequal_disks_are_filled_to_one_level(void **state)
 	expect(c, 267, 1200);
 }
 
-static void zones_that_appear_get_a_copy_each(void **state)
+static void each_new_zone_gets_a_replica(void **state)
 {
 	struct plan_cluster *c = equal_nodes(9, 1);
 
@@ -136,7 +139,7 @@ static void zones_that_appear_get_a_copy_each(void **state)
 	cluster_end(c);
 }
 
-static void copies_are_on_different_hosts(void **state)
+static void replicas_are_on_different_hosts(void **state)
 {
 	static const char *const host[] = {"a", "a", "a", "b", "b", "c", "d", "d"};
 	struct plan_cluster *c = equal_nodes(8, 1);
@@ -149,7 +152,7 @@ static void copies_are_on_different_hosts(void **state)
 	cluster_end(c);
 }
 
-static void a_small_zone_is_spared_with_more_copies_in_others(void **state)
+static void small_zone_is_relieved_by_more_replicas_in_others(void **state)
 {
 	struct plan_cluster *c = equal_nodes(7, 3); /* 3, 2, 2 */
 	uint32_t places[CLUSTER_NODES];
@@ -188,7 +191,7 @@ static void small_differences_move_nothing(void **state)
 }
 
 /* What is missing comes first, and of that, what has the fewest copies left. */
-static void the_most_urgent_move_first(void **state)
+static void most_urgent_move_comes_first(void **state)
 {
 	struct plan_cluster *c = equal_nodes(8, 0);
 	struct plan p;
@@ -220,7 +223,7 @@ static void the_most_urgent_move_first(void **state)
 	cluster_end(c);
 }
 
-static void nothing_moves_to_a_disk_without_room(void **state)
+static void nothing_moves_to_a_full_disk(void **state)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	uint64_t place = c->node[0].bytes / PARTITIONS;
@@ -249,7 +252,7 @@ static void nothing_moves_to_a_disk_without_room(void **state)
 	cluster_end(c);
 }
 
-static void a_full_disk_gives_places_away(void **state)
+static void full_disk_sheds_replicas(void **state)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	struct plan p;
@@ -270,7 +273,7 @@ static void a_full_disk_gives_places_away(void **state)
 
 /* Others have filled it, whatever size it counts with: it gets nothing back while that is so.
  */
-static void a_disk_that_others_fill_gives_places_away(void **state)
+static void disk_filled_by_other_data_sheds_replicas(void **state)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	uint32_t places[CLUSTER_NODES];
@@ -302,7 +305,7 @@ static void a_disk_that_others_fill_gives_places_away(void **state)
 }
 
 /* It counts with the size that it was admitted with, but takes what a full one cannot have. */
-static void an_enlarged_disk_has_room(void **state)
+static void enlarged_disk_gains_capacity(void **state)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	struct plan p;
@@ -399,7 +402,7 @@ static void replicas_that_were_lowered_by_mistake(void **state)
 }
 
 /* Of three disks one is dead: with two copies each, the others have all of them. */
-static void fewer_replicas_leave_out_who_is_silent(void **state)
+static void lowering_replicas_drops_unreachable_nodes(void **state)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
 	struct cluster_map fewer;
@@ -418,7 +421,7 @@ static void fewer_replicas_leave_out_who_is_silent(void **state)
 }
 
 /* With as many copies as nodes, the one more can only go to where another one still leaves. */
-static void one_copy_more_does_not_go_to_a_member(void **state)
+static void added_replica_does_not_go_to_a_member(void **state)
 {
 	struct plan_cluster *c = equal_nodes(4, 0);
 	struct plan_move leaving = {.to = 4};
@@ -442,7 +445,7 @@ static void one_copy_more_does_not_go_to_a_member(void **state)
 }
 
 /* A new chunk goes at once to where its partition moves. */
-static void the_first_spare_succeeds_a_node_that_is_out(void **state)
+static void first_spare_replaces_a_node_that_is_out(void **state)
 {
 	static const char *const host[] = {"a", "b", "c", "d", "d", "e", "e", "e"};
 	struct plan_cluster *c = equal_nodes(8, 1);
@@ -481,24 +484,24 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_node_takes_its_share_and_nothing_else_moves),
-		cmocka_unit_test(a_drained_node_gives_its_places_to_all),
-		cmocka_unit_test(of_two_nodes_that_came_together_one_leaves),
-		cmocka_unit_test(unequal_disks_are_filled_to_one_level),
-		cmocka_unit_test(zones_that_appear_get_a_copy_each),
-		cmocka_unit_test(copies_are_on_different_hosts),
-		cmocka_unit_test(a_small_zone_is_spared_with_more_copies_in_others),
+		cmocka_unit_test(drained_node_spreads_its_replicas_over_all_others),
+		cmocka_unit_test(one_of_two_nodes_added_together_leaves),
+		cmocka_unit_test(unequal_disks_are_filled_to_the_same_level),
+		cmocka_unit_test(each_new_zone_gets_a_replica),
+		cmocka_unit_test(replicas_are_on_different_hosts),
+		cmocka_unit_test(small_zone_is_relieved_by_more_replicas_in_others),
 		cmocka_unit_test(small_differences_move_nothing),
-		cmocka_unit_test(the_most_urgent_move_first),
-		cmocka_unit_test(nothing_moves_to_a_disk_without_room),
-		cmocka_unit_test(a_full_disk_gives_places_away),
-		cmocka_unit_test(a_disk_that_others_fill_gives_places_away),
-		cmocka_unit_test(an_enlarged_disk_has_room),
+		cmocka_unit_test(most_urgent_move_comes_first),
+		cmocka_unit_test(nothing_moves_to_a_full_disk),
+		cmocka_unit_test(full_disk_sheds_replicas),
+		cmocka_unit_test(disk_filled_by_other_data_sheds_replicas),
+		cmocka_unit_test(enlarged_disk_gains_capacity),
 		cmocka_unit_test(a_disk_of_unknown_size_is_not_emptied),
 		cmocka_unit_test(replicas_are_raised_and_lowered),
 		cmocka_unit_test(replicas_that_were_lowered_by_mistake),
-		cmocka_unit_test(fewer_replicas_leave_out_who_is_silent),
-		cmocka_unit_test(one_copy_more_does_not_go_to_a_member),
-		cmocka_unit_test(the_first_spare_succeeds_a_node_that_is_out),
+		cmocka_unit_test(lowering_replicas_drops_unreachable_nodes),
+		cmocka_unit_test(added_replica_does_not_go_to_a_member),
+		cmocka_unit_test(first_spare_replaces_a_node_that_is_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

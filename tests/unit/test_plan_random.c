@@ -1,7 +1,6 @@
 /*
- * The planner on random clusters: the rules are kept, no fewer moves would do, no disk could be
- * filled less, and it makes no difference how many moves are made at a time. And on input that
- * makes no sense.
+ * The planner on random clusters and on invalid input. Plans obey the placement rules, use the
+ * fewest moves, balance disk usage, and do not depend on the number of concurrent moves.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -187,7 +186,7 @@ static void check_change(uint64_t seed)
 	cluster_end(c);
 }
 
-static void random_clusters(void **state)
+static void plans_for_random_clusters_are_optimal(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= CLUSTERS; seed++)
@@ -275,7 +274,7 @@ static void check_moves(const struct plan_input *in, const struct plan *p)
 	}
 }
 
-static void odd_inputs_do_no_harm(void **state)
+static void invalid_input_is_harmless(void **state)
 {
 	unsigned planned = 0;
 
@@ -304,9 +303,9 @@ static void odd_inputs_do_no_harm(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(random_clusters),
+		cmocka_unit_test(plans_for_random_clusters_are_optimal),
 		cmocka_unit_test(the_same_input_gives_the_same_plan),
-		cmocka_unit_test(odd_inputs_do_no_harm),
+		cmocka_unit_test(invalid_input_is_harmless),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

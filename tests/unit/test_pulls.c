@@ -1,4 +1,4 @@
-/* Until when missing copies are ordered. Each order is fulfilled at once. */
+/* The deadline for starting repairs of missing replicas. Each repair completes immediately. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -38,7 +38,7 @@ static bool is_made(bool last, int64_t late_ms)
 	return made == 1;
 }
 
-static void last_copies_begin_a_little_later_than_others_but_not_for_ever(void **state)
+static void last_replica_repairs_get_a_later_but_bounded_deadline(void **state)
 {
 	(void)state;
 	assert_true(is_made(false, -60000));
@@ -51,7 +51,7 @@ static void last_copies_begin_a_little_later_than_others_but_not_for_ever(void *
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(last_copies_begin_a_little_later_than_others_but_not_for_ever),
+		cmocka_unit_test(last_replica_repairs_get_a_later_but_bounded_deadline),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

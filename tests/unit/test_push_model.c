@@ -1,16 +1,17 @@
 /*
- * All orders of events around a push while its place moves from one disk to another one, and
- * the old disk is removed.
+ * Model-checks every order of events during a push, while its partition moves to another disk
+ * and the old disk is removed.
  *
- * A pushed chunk must not be lost with the old disk, and a partition must not pass for whole
- * while the new member lacks it. Each of three rules is needed for that:
+ * The pushed chunk must not be lost with the old disk, and the partition must not count as
+ * fully replicated while the new member lacks the chunk. Each of three rules is necessary:
  *
- *   F2       a LIST carries its epoch, and the daemon refuses writes of older ones from then on
- *   F3       a LIST is answered after the writes that were taken before it have ended
- *   SETTLED  a partition is found whole only after the end of the transactions that began
- * before its nodes were listed
+ *   F2       A LIST carries its epoch, and the daemon then rejects writes of older epochs.
+ *   F3       A LIST is answered only after all previously accepted writes have finished.
+ *   SETTLED  A partition counts as fully replicated only after the end of all transactions
+ *            that began before its nodes were listed.
  *
- * storage/daemon/fence.h has the first two, metadb/keeper/replication/inventory.c the last.
+ * storage/daemon/fence.h implements F2 and F3, and metadb/keeper/replication/inventory.c
+ * implements SETTLED.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -180,7 +181,7 @@ static bool fails(unsigned with)
 	return all_orders(&first, sizeof(first), events, is_lost_or_forgotten);
 }
 
-static void a_push_is_neither_lost_nor_forgotten(void **state)
+static void pushed_chunk_is_neither_lost_nor_left_under_replicated(void **state)
 {
 	(void)state;
 	assert_false(fails(ALL));
@@ -197,7 +198,7 @@ static void each_rule_is_needed(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_push_is_neither_lost_nor_forgotten),
+		cmocka_unit_test(pushed_chunk_is_neither_lost_nor_left_under_replicated),
 		cmocka_unit_test(each_rule_is_needed),
 	};
 

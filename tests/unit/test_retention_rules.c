@@ -1,4 +1,4 @@
-/* metadb/retention/rules.h: documents as users write them, and what is wrong with others. */
+/* metadb/retention/rules.h: parsing and validation of retention documents. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ static int read_text(struct arena *a, const char *text, struct retention_rules *
 	return retention_rules_read(a, document, out, field, words);
 }
 
-static void a_document(void **state)
+static void valid_document_is_parsed(void **state)
 {
 	struct arena *a = arena_new();
 	const char *field, *words;
@@ -60,7 +60,7 @@ static void a_document(void **state)
 #define TAGGED(keep)	   RULE("\"tags\": [\"*\"], \"keep\": {" keep "}")
 #define WITH_RULE(members) RULE(members ", \"keep\": {\"newest\": 1}")
 
-static void what_is_wrong(void **state)
+static void invalid_documents_are_rejected(void **state)
 {
 	static const struct {
 		const char *text, *field, *words;
@@ -181,7 +181,7 @@ static const char *series_text(struct arena *a, const struct retention_rule *r, 
 			    s.variant.data, s.early ? "/early" : "");
 }
 
-static void what_is_counted_together(void **state)
+static void tags_are_grouped_into_series(void **state)
 {
 	static const struct {
 		const char *tag, *minor, *prefix;
@@ -225,10 +225,10 @@ static void what_is_counted_together(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_document),
-		cmocka_unit_test(what_is_wrong),
+		cmocka_unit_test(valid_document_is_parsed),
+		cmocka_unit_test(invalid_documents_are_rejected),
 		cmocka_unit_test(durations_are_exact_and_stored_rounded_up),
-		cmocka_unit_test(what_is_counted_together),
+		cmocka_unit_test(tags_are_grouped_into_series),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

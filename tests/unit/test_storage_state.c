@@ -1,4 +1,4 @@
-/* metadb/cluster/storage_state.c: which partitions lack copies, and what fits. */
+/* metadb/cluster/storage_state.c: under-replicated partitions and usable capacity. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +13,7 @@
 
 #define NODES 4
 
-static void counts(void **state)
+static void replicas_and_capacity_are_counted(void **state)
 {
 	struct storage_node node[NODES];
 	struct map_node wanted[NODES];
@@ -69,7 +69,7 @@ static void daemons_on_one_filesystem_pool_their_space(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(counts),
+		cmocka_unit_test(replicas_and_capacity_are_counted),
 		cmocka_unit_test(daemons_on_one_filesystem_pool_their_space)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

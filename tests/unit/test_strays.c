@@ -1,4 +1,4 @@
-/* metadb/keeper/replication/strays.c: copies where no place is. */
+/* Detection of stray replicas, on disks that are not members of their partition. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ static struct cluster_map one_member(void)
 	return map;
 }
 
-static void each_copy_is_found_once(void **state)
+static void each_stray_is_found_once(void **state)
 {
 	static const bool is_short[PARTITIONS];
 	struct cluster_map map = one_member();
@@ -50,7 +50,7 @@ static void each_copy_is_found_once(void **state)
 }
 
 /* While their member is down each push brings more of them, and comparing ends nothing. */
-static void what_stands_in_is_found_afterwards(void **state)
+static void replicas_on_spares_are_found_after_repair(void **state)
 {
 	static bool is_short[PARTITIONS];
 	struct cluster_map map = one_member();
@@ -74,8 +74,8 @@ static void what_stands_in_is_found_afterwards(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_copy_is_found_once),
-		cmocka_unit_test(what_stands_in_is_found_afterwards),
+		cmocka_unit_test(each_stray_is_found_once),
+		cmocka_unit_test(replicas_on_spares_are_found_after_repair),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

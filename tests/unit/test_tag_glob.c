@@ -1,4 +1,4 @@
-/* proto/model/tag_glob.h: what fits a glob, and that patterns of SQL are made of it. */
+/* proto/model/tag_glob.h: matching of tag globs, and their conversion to SQL patterns. */
 #include <fnmatch.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 #include "proto/base/arena.h"
 #include "proto/model/tag_glob.h"
 
-static void patterns(void **state)
+static void globs_convert_to_sql_patterns(void **state)
 {
 	static const char *const pair[][2] = {
 		{"v?.*", "v_.%"},     {"a_b", "a\\_b"},
@@ -43,7 +43,7 @@ static bool matches(const char *glob, const char *tag)
 	return tag_glob_matches(glob, &index);
 }
 
-static void fitting(void **state)
+static void globs_match_tags(void **state)
 {
 	static const struct {
 		const char *glob, *tag;
@@ -108,8 +108,8 @@ static void invalid_tag_lengths_match_nothing(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(patterns),
-		cmocka_unit_test(fitting),
+		cmocka_unit_test(globs_convert_to_sql_patterns),
+		cmocka_unit_test(globs_match_tags),
 		cmocka_unit_test(agrees_with_fnmatch_for_every_length),
 		cmocka_unit_test(invalid_tag_lengths_match_nothing),
 	};

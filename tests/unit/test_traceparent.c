@@ -1,4 +1,4 @@
-/* The header `traceparent`: what is taken of it, and what is ignored. */
+/* Parsing of the `traceparent` header. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 #define TRACE  "4bf92f3577b34da6a3ce929d0e0e4736"
 #define PARENT "00f067aa0ba902b7"
 
-static void test_taken(void **state)
+static void test_valid_header_is_parsed(void **state)
 {
 	static const char *const texts[] = {
 		"00-" TRACE "-" PARENT "-01",
@@ -28,7 +28,7 @@ static void test_taken(void **state)
 	}
 }
 
-static void test_ignored(void **state)
+static void test_invalid_header_is_ignored(void **state)
 {
 	static const char *const texts[] = {
 		"",
@@ -56,8 +56,8 @@ static void test_ignored(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_taken),
-		cmocka_unit_test(test_ignored),
+		cmocka_unit_test(test_valid_header_is_parsed),
+		cmocka_unit_test(test_invalid_header_is_ignored),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

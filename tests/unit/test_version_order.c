@@ -1,4 +1,4 @@
-/* proto/model/version_order.h: what people take for the newer version stands higher. */
+/* proto/model/version_order.h: version tags sort in the order that users expect. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,7 +30,7 @@ static void assert_rising(int (*compare)(const char *, const char *), const char
 		}
 }
 
-static void every_pair(void **state)
+static void every_pair_of_examples_is_ordered(void **state)
 {
 	(void)state;
 	assert_rising(version_order, rising, COUNT(rising));
@@ -66,7 +66,7 @@ static void semver_precedence(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_pair),
+		cmocka_unit_test(every_pair_of_examples_is_ordered),
 		cmocka_unit_test(prereleases_precede_releases_and_variants),
 		cmocka_unit_test(semver_precedence),
 	};

@@ -1,5 +1,4 @@
-/* Two ends of a connection on one loop: messages arrive whole, and only between those who may.
- */
+/* Both ends of a stream connection on one event loop: framing, TLS and authentication. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -181,7 +180,7 @@ static void exchange(bool tls)
 	fclose(file);
 }
 
-static void messages_arrive_whole(void **state)
+static void messages_arrive_complete(void **state)
 {
 	struct wire_stream_out question = {.done = count_sent};
 
@@ -196,7 +195,7 @@ static void messages_arrive_whole(void **state)
 	close_both();
 }
 
-static void with_a_secret_they_speak_tls(void **state)
+static void shared_secret_enables_tls(void **state)
 {
 	struct stream_side side = client_side(9, 7);
 	struct wire_stream_out question = {.done = count_sent};
@@ -211,7 +210,7 @@ static void with_a_secret_they_speak_tls(void **state)
 	close_both();
 }
 
-static void strangers_are_refused(void **state)
+static void unknown_peers_are_rejected(void **state)
 {
 	struct stream_side wrong_secret = client_side(9, 8), unknown = client_side(8, 7);
 
@@ -255,7 +254,7 @@ static SSL *server_with_certificate(SSL_CTX *ctx, int fd)
 }
 
 /* Who does not know the secret cannot play the server with a certificate of its own. */
-static void a_certificate_is_no_secret(void **state)
+static void certificate_cannot_replace_the_shared_secret(void **state)
 {
 	struct stream_side side = client_side(9, 7);
 	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
@@ -290,7 +289,7 @@ static void expect_end(const void *bytes, size_t len)
 	close(fds[1]);
 }
 
-static void lengths_have_limits(void **state)
+static void message_lengths_are_limited(void **state)
 {
 	(void)state;
 	expect_end("\0\0\0\0\1\0\0\0", 8);	   /* no header */
@@ -298,7 +297,7 @@ static void lengths_have_limits(void **state)
 	expect_end("\1\0\0\0\xff\xff\xff\xff", 8); /* a payload of 4 GiB */
 }
 
-static void a_paused_one_does_not_read(void **state)
+static void paused_stream_does_not_read(void **state)
 {
 	struct wire_stream_out out[2] = {{.done = count_sent}, {.done = count_sent}};
 
@@ -324,7 +323,7 @@ static void a_paused_one_does_not_read(void **state)
 	close_both();
 }
 
-static void nobody_listens(void **state)
+static void refused_connection_ends_the_stream(void **state)
 {
 	struct sockaddr_storage at;
 	socklen_t len;
@@ -362,13 +361,13 @@ static int tear_down(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(messages_arrive_whole),
-		cmocka_unit_test(with_a_secret_they_speak_tls),
-		cmocka_unit_test(strangers_are_refused),
-		cmocka_unit_test(a_certificate_is_no_secret),
-		cmocka_unit_test(lengths_have_limits),
-		cmocka_unit_test(a_paused_one_does_not_read),
-		cmocka_unit_test(nobody_listens),
+		cmocka_unit_test(messages_arrive_complete),
+		cmocka_unit_test(shared_secret_enables_tls),
+		cmocka_unit_test(unknown_peers_are_rejected),
+		cmocka_unit_test(certificate_cannot_replace_the_shared_secret),
+		cmocka_unit_test(message_lengths_are_limited),
+		cmocka_unit_test(paused_stream_does_not_read),
+		cmocka_unit_test(refused_connection_ends_the_stream),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

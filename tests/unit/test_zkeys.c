@@ -1,4 +1,4 @@
-/* Connections with keys: who is refused, and that nobody can read or change what others say. */
+/* ZeroMQ connections with keys: authentication, confidentiality and integrity. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -149,7 +149,7 @@ static void await_received(unsigned count)
 	}
 }
 
-static void test_a_message_says_whose_it_is(void **state)
+static void test_message_identifies_its_sender(void **state)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &client_pair, right_key);
 
@@ -162,7 +162,7 @@ static void test_a_message_says_whose_it_is(void **state)
 	zsock_close(z);
 }
 
-static void test_a_stranger_comes_in_once_he_is_known(void **state)
+static void test_client_is_accepted_once_its_key_is_authorized(void **state)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &wrong_pair, right_key);
 
@@ -193,7 +193,7 @@ static void test_the_next_key_of_the_server_is_tried(void **state)
 	zsock_close(z);
 }
 
-static void test_clients_without_keys_beside(void **state)
+static void test_clients_with_and_without_keys_coexist(void **state)
 {
 	struct zsock *with = connect_to(zsock_endpoint(router), &client_pair, right_key);
 	struct zsock *without;
@@ -318,7 +318,7 @@ static void test_one_changed_bit_ends_the_connection(void **state)
 	relay_close(&relay);
 }
 
-static void test_a_pair_is_made_once_and_for_its_owner_only(void **state)
+static void test_key_pair_is_created_once_and_private_to_its_owner(void **state)
 {
 	struct zkey_pair again;
 	struct stat file;
@@ -337,7 +337,7 @@ static void test_a_pair_is_made_once_and_for_its_owner_only(void **state)
 	assert_int_equal(zkeys_load(path, &again), -ENOENT);
 }
 
-static void test_the_next_pair_lies_beside_the_old_one(void **state)
+static void test_next_key_pair_is_stored_beside_the_current_one(void **state)
 {
 	struct zkey_pair old, next, again;
 	char path[128];
@@ -379,22 +379,23 @@ static int remove_directory(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_a_message_says_whose_it_is, setup,
+		cmocka_unit_test_setup_teardown(test_message_identifies_its_sender, setup,
 						teardown),
-		cmocka_unit_test_setup_teardown(test_a_stranger_comes_in_once_he_is_known,
-						setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			test_client_is_accepted_once_its_key_is_authorized, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_a_client_without_a_key_is_refused, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(test_the_next_key_of_the_server_is_tried, setup,
 						teardown),
-		cmocka_unit_test_setup_teardown(test_clients_without_keys_beside, setup,
-						teardown),
+		cmocka_unit_test_setup_teardown(test_clients_with_and_without_keys_coexist,
+						setup, teardown),
 		cmocka_unit_test_setup_teardown(test_one_changed_bit_ends_the_connection, setup,
 						teardown),
-		cmocka_unit_test_setup_teardown(test_a_pair_is_made_once_and_for_its_owner_only,
-						setup, teardown),
-		cmocka_unit_test_setup_teardown(test_the_next_pair_lies_beside_the_old_one,
-						setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			test_key_pair_is_created_once_and_private_to_its_owner, setup,
+			teardown),
+		cmocka_unit_test_setup_teardown(
+			test_next_key_pair_is_stored_beside_the_current_one, setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, make_directory, remove_directory);
