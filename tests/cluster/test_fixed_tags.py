@@ -1,6 +1,6 @@
 """Tags that a rule fixes: what clients are told who would move or delete one.
 
-tests/db/test_fixed_tags.c has every way to do so.
+tests/db/test_immutable_tags.c has every way to do so.
 """
 
 import pytest

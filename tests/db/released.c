@@ -1,4 +1,4 @@
-/* See released.h. The dumps are made with --inserts, so that a connection is all they need. */
+/* See released.h. The dumps use --inserts, so loading one needs only a connection. */
 #include "tests/db/released.h"
 
 #include <libpq-fe.h>

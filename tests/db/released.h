@@ -1,4 +1,4 @@
-/* Databases that released programs made: released/NUMBER.sql.gz. */
+/* Loads the database dumps of released versions, released/NUMBER.sql.gz. */
 #pragma once
 
 /* Fills the empty database with what the released schema of that number held. */

@@ -1,5 +1,4 @@
-/* Connections as they really break: servers that are silent, moved or read-only, a process that
- * stood still. */
+/* Connection failures: unresponsive, moved and read-only servers, and a paused process. */
 #include <dlfcn.h>
 #include <netdb.h>
 #include <pthread.h>
@@ -132,7 +131,7 @@ static int taken_by(int listener)
 
 /* It takes connections and says nothing: the next one gets its turn, and is the first from then
  * on. */
-H_TEST(each_host_has_its_own_time_out)
+H_TEST(each_host_has_its_own_timeout)
 {
 	char *silent = xstrdup("/tmp/packhouse-silent-XXXXXX");
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -163,7 +162,7 @@ H_TEST(each_host_has_its_own_time_out)
 	free(hosts);
 }
 
-H_TEST(a_slow_name_lookup_holds_nobody_up)
+H_TEST(slow_dns_does_not_block_the_event_loop)
 {
 	char *hosts = xasprintf("%s,%s", SLOW, folder), *url;
 	struct metadb *db = open_at(&url, hosts, "", PATIENT_MS);
@@ -177,7 +176,7 @@ H_TEST(a_slow_name_lookup_holds_nobody_up)
 }
 
 /* Or every command would fail that meets a slow name or a busy server. */
-H_TEST(work_waits_for_the_end_of_the_first_attempt_to_connect)
+H_TEST(queries_wait_for_the_first_connection_attempt)
 {
 	char *hosts = xasprintf("%s,%s", SLOW, folder), *url;
 	struct metadb *db = open_at(&url, hosts, "", PATIENT_MS);
@@ -190,7 +189,7 @@ H_TEST(work_waits_for_the_end_of_the_first_attempt_to_connect)
 }
 
 /* The primary's name cannot be resolved: its standby is no substitute. */
-H_TEST(the_only_known_of_several_servers_must_take_writes)
+H_TEST(only_resolvable_host_must_accept_writes)
 {
 	char *url, *hosts = xasprintf(SLOW ",%s", folder);
 	struct metadb *db =
@@ -205,7 +204,7 @@ H_TEST(the_only_known_of_several_servers_must_take_writes)
 }
 
 /* Nobody waits for a lookup at the end. */
-H_TEST(closing_does_not_wait_for_a_name)
+H_TEST(closing_does_not_wait_for_dns)
 {
 	char *url;
 	struct metadb *db;
@@ -238,7 +237,7 @@ H_TEST(options_of_the_url_are_kept)
 }
 
 /* A restored database has lost what was set for the role in it. */
-H_TEST(what_plans_need_comes_with_the_connection)
+H_TEST(planner_settings_are_set_per_connection)
 {
 	char *url, text[100];
 	struct metadb *db;
@@ -260,7 +259,7 @@ H_TEST(what_plans_need_comes_with_the_connection)
 	close_at(db, url);
 }
 
-H_TEST(other_warnings_are_no_unknown_outcome)
+H_TEST(unrelated_warning_does_not_make_a_commit_uncertain)
 {
 	await_h_sql("CREATE FUNCTION warn() RETURNS integer LANGUAGE plpgsql AS "
 		    "'BEGIN RAISE WARNING ''the disk is warm''; RETURN 1; END'");
@@ -268,7 +267,7 @@ H_TEST(other_warnings_are_no_unknown_outcome)
 }
 
 /* A pgbouncer takes no settings with the connection. */
-H_TEST(the_server_gives_up_first_behind_a_pooler)
+H_TEST(server_times_out_first_behind_a_pooler)
 {
 	char *url, text[100];
 	struct metadb *db;
@@ -283,7 +282,7 @@ H_TEST(the_server_gives_up_first_behind_a_pooler)
 }
 
 /* The watchdog asks several times, and is answered within the same millisecond. */
-H_TEST(a_slow_statement_is_no_silence)
+H_TEST(slow_statement_is_not_a_stall)
 {
 	char *url;
 	struct metadb *db = open_at(&url, folder, "", PATIENT_MS);
@@ -297,7 +296,7 @@ H_TEST(a_slow_statement_is_no_silence)
 }
 
 /* Nor is one that runs while names are looked up. */
-H_TEST(a_slow_name_lookup_is_no_silence)
+H_TEST(slow_dns_is_not_a_stall)
 {
 	char *url, *hosts = xasprintf(SLOW ",%s", folder);
 	struct metadb *db = open_at(&url, hosts, "", PATIENT_MS);
@@ -344,7 +343,7 @@ H_TEST(the_rest_of_a_tls_record_is_read)
 }
 
 /* What came meanwhile is read before anybody is called silent. */
-H_TEST(a_process_that_stood_still_blames_nobody)
+H_TEST(paused_process_does_not_report_a_stall)
 {
 	char *url;
 	struct metadb *db = open_through_tls(&url, 3000);
@@ -363,7 +362,7 @@ H_TEST(a_process_that_stood_still_blames_nobody)
 }
 
 /* As of a server that was the primary when the connection was made. */
-H_TEST(a_connection_that_takes_no_changes_is_replaced)
+H_TEST(read_only_connection_is_replaced)
 {
 	char *url, *sql = xasprintf("ALTER DATABASE %s SET default_transaction_read_only = on",
 				    database);
@@ -410,7 +409,7 @@ static void await_all_connected(void)
 	arena_free(a);
 }
 
-H_TEST(connections_that_nobody_needs_are_closed)
+H_TEST(idle_connections_are_closed)
 {
 	char nothing[4];
 	int64_t start = clock_now_ms();
@@ -431,7 +430,7 @@ H_TEST(connections_that_nobody_needs_are_closed)
 }
 
 /* Four are opened at once; then a job has to wait for longer than it takes to answer most. */
-H_TEST(jobs_that_wait_for_long_get_more_connections)
+H_TEST(pool_grows_when_jobs_wait)
 {
 	char nothing[8];
 	int64_t start = clock_now_ms();
@@ -445,22 +444,22 @@ H_TEST(jobs_that_wait_for_long_get_more_connections)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_host_has_its_own_time_out),
-		cmocka_unit_test(a_slow_name_lookup_holds_nobody_up),
-		cmocka_unit_test(work_waits_for_the_end_of_the_first_attempt_to_connect),
-		cmocka_unit_test(the_only_known_of_several_servers_must_take_writes),
-		cmocka_unit_test(closing_does_not_wait_for_a_name),
+		cmocka_unit_test(each_host_has_its_own_timeout),
+		cmocka_unit_test(slow_dns_does_not_block_the_event_loop),
+		cmocka_unit_test(queries_wait_for_the_first_connection_attempt),
+		cmocka_unit_test(only_resolvable_host_must_accept_writes),
+		cmocka_unit_test(closing_does_not_wait_for_dns),
 		cmocka_unit_test(options_of_the_url_are_kept),
-		cmocka_unit_test(what_plans_need_comes_with_the_connection),
-		cmocka_unit_test(other_warnings_are_no_unknown_outcome),
-		cmocka_unit_test(the_server_gives_up_first_behind_a_pooler),
-		cmocka_unit_test(a_slow_statement_is_no_silence),
-		cmocka_unit_test(a_slow_name_lookup_is_no_silence),
+		cmocka_unit_test(planner_settings_are_set_per_connection),
+		cmocka_unit_test(unrelated_warning_does_not_make_a_commit_uncertain),
+		cmocka_unit_test(server_times_out_first_behind_a_pooler),
+		cmocka_unit_test(slow_statement_is_not_a_stall),
+		cmocka_unit_test(slow_dns_is_not_a_stall),
 		cmocka_unit_test(the_rest_of_a_tls_record_is_read),
-		cmocka_unit_test(a_process_that_stood_still_blames_nobody),
-		cmocka_unit_test(a_connection_that_takes_no_changes_is_replaced),
-		cmocka_unit_test(connections_that_nobody_needs_are_closed),
-		cmocka_unit_test(jobs_that_wait_for_long_get_more_connections),
+		cmocka_unit_test(paused_process_does_not_report_a_stall),
+		cmocka_unit_test(read_only_connection_is_replaced),
+		cmocka_unit_test(idle_connections_are_closed),
+		cmocka_unit_test(pool_grows_when_jobs_wait),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);

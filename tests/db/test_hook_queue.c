@@ -1,4 +1,4 @@
-/* Webhooks of many: who waits costs nobody else anything. */
+/* The webhook queue at scale: a backlog does not slow down other webhooks. */
 #include "metadb/core/pg_tx.h"
 #include "metadb/hooks/hooks.h"
 #include "tests/db/harness.h"
@@ -30,7 +30,7 @@ static void await_cheap_claim(struct pg_tx *tx, int64_t most)
 
 /* Of 3,000 webhooks that have something to send, those that have waited longest lead to one
  * receiver. */
-H_TEST(a_claim_costs_the_same_however_many_wait)
+H_TEST(claim_cost_is_independent_of_the_backlog)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
@@ -83,7 +83,7 @@ H_TEST(the_first_of_2000_messages_is_found_by_index)
 }
 
 /* Its claim ends by itself. */
-H_TEST(what_a_keeper_took_that_has_died_is_sent_by_another_one)
+H_TEST(deliveries_of_a_dead_keeper_are_taken_over)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -108,7 +108,7 @@ H_TEST(what_a_keeper_took_that_has_died_is_sent_by_another_one)
 }
 
 /* Somebody has changed 300 packages before somebody else changes one. */
-H_TEST(owners_take_turns_to_be_told_of)
+H_TEST(owners_are_served_round_robin)
 {
 	struct arena *a = arena_new();
 
@@ -167,10 +167,10 @@ H_TEST(a_version_with_thousands_of_tags_is_restored)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_claim_costs_the_same_however_many_wait),
+		cmocka_unit_test(claim_cost_is_independent_of_the_backlog),
 		cmocka_unit_test(the_first_of_2000_messages_is_found_by_index),
-		cmocka_unit_test(what_a_keeper_took_that_has_died_is_sent_by_another_one),
-		cmocka_unit_test(owners_take_turns_to_be_told_of),
+		cmocka_unit_test(deliveries_of_a_dead_keeper_are_taken_over),
+		cmocka_unit_test(owners_are_served_round_robin),
 		cmocka_unit_test(a_version_with_thousands_of_tags_is_restored),
 	};
 

@@ -1,5 +1,8 @@
-/* Webhooks: each change is told, also one whose transaction ends late; messages about a package
- * wait for each other; a receiver that is away keeps only its own waiting. */
+/*
+ * Webhook events and deliveries. Every change is delivered, even from a transaction that
+ * commits late. Deliveries for a package keep their order, and an unreachable receiver delays
+ * only its own deliveries.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -131,7 +134,7 @@ H_TEST(a_late_transaction_is_not_lost)
 }
 
 /* It may take hours, or be one of another database. */
-H_TEST(nobody_waits_for_who_does_not_write_the_log)
+H_TEST(transactions_without_audit_rows_do_not_delay_events)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *long_one = pg_tx_new(h_db, a, PG_WRITE);
@@ -168,7 +171,7 @@ H_TEST(messages_are_sent_while_others_are_written)
 	arena_free(a);
 }
 
-H_TEST(what_fails_is_sent_again_in_order)
+H_TEST(failed_deliveries_are_retried_in_order)
 {
 	struct arena *a = arena_new();
 	struct hook_message m, again;
@@ -208,7 +211,7 @@ static void await_time_passes(void)
 }
 
 /* Thousands of messages that wait are not read again for each message of somebody else. */
-H_TEST(what_cannot_be_sent_is_not_looked_through_each_time)
+H_TEST(blocked_deliveries_are_not_rescanned)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -232,7 +235,7 @@ H_TEST(what_cannot_be_sent_is_not_looked_through_each_time)
 	arena_free(a);
 }
 
-H_TEST(what_is_refused_holds_up_nobody_for_long)
+H_TEST(rejected_delivery_is_dropped_after_four_attempts)
 {
 	struct arena *a = arena_new();
 	struct hook_message m = {0};
@@ -253,7 +256,7 @@ H_TEST(what_is_refused_holds_up_nobody_for_long)
 }
 
 /* Somebody has many webhooks, somebody else one: all places are not for the first. */
-H_TEST(many_webhooks_of_one_person_leave_room_for_others)
+H_TEST(one_owner_cannot_occupy_all_senders)
 {
 	struct arena *a = arena_new();
 	struct actor owner_before = owner, crowd = {.account_id = await_h_user("crowd")};
@@ -290,7 +293,7 @@ H_TEST(many_webhooks_of_one_person_leave_room_for_others)
 	arena_free(a);
 }
 
-H_TEST(a_receiver_of_many_people_is_not_asked_by_all_at_once)
+H_TEST(shared_receiver_gets_limited_concurrency)
 {
 	struct arena *a = arena_new();
 	struct actor before = owner;
@@ -313,7 +316,7 @@ H_TEST(a_receiver_of_many_people_is_not_asked_by_all_at_once)
 	arena_free(a);
 }
 
-H_TEST(a_ping_finds_a_receiver_that_is_back)
+H_TEST(ping_detects_a_recovered_receiver)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -365,7 +368,7 @@ static void await_note(const char *action, const char *text, const char *tags)
 	arena_free(a);
 }
 
-H_TEST(a_restored_tag_is_told)
+H_TEST(restored_tag_is_delivered)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -380,7 +383,7 @@ H_TEST(a_restored_tag_is_told)
 	arena_free(a);
 }
 
-H_TEST(who_is_suspended_hears_nothing)
+H_TEST(suspended_account_gets_no_deliveries)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -427,7 +430,7 @@ H_TEST(a_push_with_many_tags_and_a_large_manifest)
 	arena_free(a);
 }
 
-H_TEST(a_queue_has_an_end)
+H_TEST(queue_length_is_limited)
 {
 	await_h_sql("INSERT INTO hook_delivery (hook_id, package_id, event, payload) "
 		    "SELECT h.id, 1, 'package', '{}' FROM hook h, generate_series(1, 2000)");
@@ -473,7 +476,7 @@ H_TEST(log_of_one_owner_is_limited_in_bytes)
 }
 
 /* Receivers' addresses are secrets themselves. */
-H_TEST(webhooks_are_not_told_of_webhooks)
+H_TEST(webhook_changes_create_no_events)
 {
 	struct hook_place all = {owner.account_id, 0}, one = {owner.account_id, package};
 	struct arena *a = arena_new();
@@ -502,7 +505,7 @@ H_TEST(addresses_of_the_registry_are_known)
 	await_h_sql("DELETE FROM node WHERE name IN ('near', 'far')");
 }
 
-H_TEST(an_account_has_so_many_webhooks)
+H_TEST(webhooks_per_account_are_limited)
 {
 	struct hook_place place = {owner.account_id, package};
 	const char *event = "package";
@@ -528,7 +531,7 @@ H_TEST(an_account_has_so_many_webhooks)
 }
 
 /* A receiver that has trouble of its own for an hour gets it afterwards. */
-H_TEST(errors_of_a_receiver_are_no_refusals)
+H_TEST(server_errors_are_retried_longer_than_rejections)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -554,7 +557,7 @@ H_TEST(errors_of_a_receiver_are_no_refusals)
 	arena_free(a);
 }
 
-H_TEST(other_changes_and_other_words)
+H_TEST(package_change_events_and_harbor_format)
 {
 	struct hook_place registry = {0, 0};
 	struct arena *a = arena_new();
@@ -583,7 +586,7 @@ H_TEST(other_changes_and_other_words)
 }
 
 /* An organization's has no package. */
-H_TEST(a_quota_that_is_nearly_used_up)
+H_TEST(quota_warning_creates_an_event)
 {
 	struct arena *a = arena_new();
 	struct hook_message m;
@@ -607,25 +610,25 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_tag_is_one_event),
 		cmocka_unit_test(a_late_transaction_is_not_lost),
-		cmocka_unit_test(nobody_waits_for_who_does_not_write_the_log),
+		cmocka_unit_test(transactions_without_audit_rows_do_not_delay_events),
 		cmocka_unit_test(messages_are_sent_while_others_are_written),
-		cmocka_unit_test(what_fails_is_sent_again_in_order),
-		cmocka_unit_test(what_cannot_be_sent_is_not_looked_through_each_time),
-		cmocka_unit_test(what_is_refused_holds_up_nobody_for_long),
-		cmocka_unit_test(many_webhooks_of_one_person_leave_room_for_others),
-		cmocka_unit_test(a_receiver_of_many_people_is_not_asked_by_all_at_once),
-		cmocka_unit_test(a_ping_finds_a_receiver_that_is_back),
-		cmocka_unit_test(a_restored_tag_is_told),
-		cmocka_unit_test(who_is_suspended_hears_nothing),
+		cmocka_unit_test(failed_deliveries_are_retried_in_order),
+		cmocka_unit_test(blocked_deliveries_are_not_rescanned),
+		cmocka_unit_test(rejected_delivery_is_dropped_after_four_attempts),
+		cmocka_unit_test(one_owner_cannot_occupy_all_senders),
+		cmocka_unit_test(shared_receiver_gets_limited_concurrency),
+		cmocka_unit_test(ping_detects_a_recovered_receiver),
+		cmocka_unit_test(restored_tag_is_delivered),
+		cmocka_unit_test(suspended_account_gets_no_deliveries),
 		cmocka_unit_test(a_push_with_many_tags_and_a_large_manifest),
-		cmocka_unit_test(a_queue_has_an_end),
+		cmocka_unit_test(queue_length_is_limited),
 		cmocka_unit_test(log_of_one_owner_is_limited_in_bytes),
-		cmocka_unit_test(webhooks_are_not_told_of_webhooks),
+		cmocka_unit_test(webhook_changes_create_no_events),
 		cmocka_unit_test(addresses_of_the_registry_are_known),
-		cmocka_unit_test(an_account_has_so_many_webhooks),
-		cmocka_unit_test(errors_of_a_receiver_are_no_refusals),
-		cmocka_unit_test(other_changes_and_other_words),
-		cmocka_unit_test(a_quota_that_is_nearly_used_up),
+		cmocka_unit_test(webhooks_per_account_are_limited),
+		cmocka_unit_test(server_errors_are_retried_longer_than_rejections),
+		cmocka_unit_test(package_change_events_and_harbor_format),
+		cmocka_unit_test(quota_warning_creates_an_event),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -1,4 +1,4 @@
-/* Whom storage daemons listen to: the list that keepers tell them. */
+/* The list of authorized cluster keys that keepers send to storage daemons. */
 #include "metadb/cluster/cluster_rows.h"
 #include "metadb/cluster/keys.h"
 #include "tests/db/harness.h"
@@ -24,7 +24,7 @@ static enum peer_kind await_kind(unsigned char first, int64_t *number)
 	return kind;
 }
 
-H_TEST(keys_are_told_until_they_are_revoked)
+H_TEST(keys_are_listed_until_revoked)
 {
 	struct peer_key gateway = key_of(9), disk = key_of(3);
 	struct node_announcement n = {.uuid = "00000000-0000-4000-8000-000000000005",
@@ -66,7 +66,7 @@ H_TEST(keys_are_told_until_they_are_revoked)
 }
 
 /* A stolen host had it: storage daemons refuse it, although their own settings name it. */
-H_TEST(a_key_that_keepers_had_is_revoked)
+H_TEST(former_keeper_key_is_revoked)
 {
 	struct peer_key keeper = key_of(5);
 	struct arena *a = arena_new();
@@ -113,7 +113,7 @@ static bool await_told(unsigned char first)
 
 /* 1: not told yet, 2: good, 3: old. The old one goes when all workers have had time to notice.
  */
-H_TEST(a_gateway_gets_a_new_key)
+H_TEST(gateway_key_is_rotated)
 {
 	int64_t number;
 
@@ -138,7 +138,7 @@ H_TEST(a_gateway_gets_a_new_key)
 	assert_int_equal(await_kind(0x22, &number), PEER_GATEWAY);
 }
 
-H_TEST(a_storage_daemon_gets_a_new_key)
+H_TEST(storage_daemon_key_is_rotated)
 {
 	struct node_announcement n = {.uuid = "00000000-0000-4000-8000-000000000006",
 				      .name = "storage-6",
@@ -170,10 +170,10 @@ H_TEST(a_storage_daemon_gets_a_new_key)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(keys_are_told_until_they_are_revoked),
-		cmocka_unit_test(a_gateway_gets_a_new_key),
-		cmocka_unit_test(a_storage_daemon_gets_a_new_key),
-		cmocka_unit_test(a_key_that_keepers_had_is_revoked),
+		cmocka_unit_test(keys_are_listed_until_revoked),
+		cmocka_unit_test(gateway_key_is_rotated),
+		cmocka_unit_test(storage_daemon_key_is_rotated),
+		cmocka_unit_test(former_keeper_key_is_revoked),
 		cmocka_unit_test(
 			hosts_that_are_invited_at_two_places_have_numbers_of_their_own),
 	};

@@ -1,4 +1,7 @@
-/* Repositories, people and organizations with more packages than one transaction lets go of. */
+/*
+ * Deleting and transferring repositories and accounts that have more packages than one
+ * transaction processes.
+ */
 #include <string.h>
 
 #include "metadb/accounts/account_changes.h"
@@ -18,7 +21,7 @@ static int64_t ann, bea, carl, org;
 static struct actor as_ann, as_carl;
 
 /* ann owns org, bea is a member. carl is none, but an admin of each repository below. */
-H_TEST(people)
+H_TEST(set_up_accounts)
 {
 	struct account made;
 
@@ -141,7 +144,7 @@ static void await_ended(const char *name, int64_t repository, int64_t admin)
 }
 
 /* A keeper that is killed has done some batches, and nothing of the next. */
-H_TEST(a_large_repository_is_deleted_at_once)
+H_TEST(large_repository_deletion_takes_effect_immediately)
 {
 	int64_t id = await_repository_with(org, "large", MANY), package, again;
 	struct package_detail detail;
@@ -193,7 +196,7 @@ H_TEST(settings_do_not_wait_for_the_keeper)
 }
 
 /* Who has left the organization gets nothing there any more, late as it may come. */
-H_TEST(who_has_left_gets_no_packages)
+H_TEST(former_member_gets_no_packages)
 {
 	int64_t dora = await_h_user("dora");
 	int64_t id = await_repository_with(org, "left", BATCH + 5);
@@ -225,7 +228,7 @@ static const char *await_columns(const char *owner, const char *name)
 	return arena_strdup(mem, pg_text(pg_tx_rows(tx, 0), 0, 0));
 }
 
-H_TEST(a_large_repository_goes_to_another_owner)
+H_TEST(large_repository_is_transferred)
 {
 	int64_t id = await_repository_with(org, "moving", MANY), package, taken;
 	struct repository r;
@@ -410,11 +413,11 @@ static int teardown(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(people),
-		cmocka_unit_test(a_large_repository_is_deleted_at_once),
+		cmocka_unit_test(set_up_accounts),
+		cmocka_unit_test(large_repository_deletion_takes_effect_immediately),
 		cmocka_unit_test(settings_do_not_wait_for_the_keeper),
-		cmocka_unit_test(who_has_left_gets_no_packages),
-		cmocka_unit_test(a_large_repository_goes_to_another_owner),
+		cmocka_unit_test(former_member_gets_no_packages),
+		cmocka_unit_test(large_repository_is_transferred),
 		cmocka_unit_test(no_statement_grows_with_the_packages),
 	};
 

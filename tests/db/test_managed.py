@@ -1,7 +1,7 @@
-"""PostgreSQL as a managed service gives it away: test_managed.py PACKHOUSE-METADB
+"""Migration on a PostgreSQL that is restricted like a managed service: test_managed.py PACKHOUSE-METADB
 
-Runs in with_postgres --own, whose superuser is postgres. The role that migrates owns nothing; `migrate --dry-run` says
-what it lacks, and that is enough.
+Runs in with_postgres --own, whose superuser is postgres. The migrating role owns nothing. `migrate --dry-run` lists
+the privileges that it lacks, and those must suffice.
 """
 
 import os
@@ -49,7 +49,7 @@ class Managed(unittest.TestCase):
             f"GRANT CONNECT ON DATABASE {name}_base TO {name}")
         return name, f"{name}_base"
 
-    def test_one_schema_is_enough_and_the_dry_run_asks_for_it(self):
+    def test_dry_run_lists_sufficient_privileges_for_one_schema(self):
         role, base = self.given("guest")
         said, _ = metadb(role, base, "migrate", "--dry-run", status=1)
         advice = re.search(r"missing: the role guest may make tables in no schema .* run (.*)", said)[1]
@@ -61,7 +61,7 @@ class Managed(unittest.TestCase):
         self.assertEqual(sql(base, "SELECT relnamespace::regnamespace FROM pg_class WHERE relname = 'package'"), [role])
         self.assertRegex(metadb(role, base, "admin-token", "--login", "ann")[0], "^ph_")
 
-    def test_new_tables_come_where_the_old_ones_are(self):
+    def test_new_tables_are_created_in_the_existing_schema(self):
         role, base = self.given("moved")
         sql(base, f"CREATE SCHEMA old AUTHORIZATION {role}; ALTER ROLE {role} SET search_path = old")
         metadb(role, base, "migrate")
@@ -86,7 +86,7 @@ class Managed(unittest.TestCase):
         said, _ = metadb("server", base, "migrate", "--dry-run", status=1)
         self.assertIn("the tables belong to the role owner", said)
 
-    def test_a_serving_role_looks_into_the_owner_s_schema(self):
+    def test_serving_role_finds_the_owner_schema(self):
         """It is called like the owner, whom nobody lets change other roles."""
         role, base = self.given("host")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role}; CREATE ROLE waiter LOGIN;"
@@ -104,7 +104,7 @@ class Managed(unittest.TestCase):
         metadb(role, base, "migrate", "--database.serving_role=waiter")
         self.assertEqual(sql(base, "SHOW search_path; SHOW enable_seqscan", "waiter"), [role, "off"])
 
-    def test_names_of_schema_and_role_are_free(self):
+    def test_any_schema_and_role_names_work(self):
         role, base = self.given("plain")
         sql(base, f'ALTER ROLE {role} RENAME TO "Svc.Box"; CREATE SCHEMA "Svc.Box" AUTHORIZATION "Svc.Box";'
             "CREATE ROLE helper LOGIN")
@@ -116,7 +116,7 @@ class Managed(unittest.TestCase):
         sql(base, "INSERT INTO account (login, kind) VALUES ('acme', 2);"
             "INSERT INTO repository (owner_id, name) SELECT id, 'site' FROM account", "Svc.Box")
 
-    def test_repositories_are_found_by_names_in_capitals_whatever_the_language(self):
+    def test_repository_lookup_ignores_case_in_every_locale(self):
         """In Turkish the small letter of I has no dot."""
         role, base = self.given("turkish", "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr-TR'")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role}")
@@ -126,7 +126,7 @@ class Managed(unittest.TestCase):
         self.assertEqual(sql(base, "SELECT lower('SITE') = 'site', repository_named(NULL, 'acme', 'SITE', true) ="
                              " (SELECT id FROM repository)", role), ["f|t"])
 
-    def test_a_server_that_hides_its_log(self):
+    def test_migration_works_when_the_wal_position_is_hidden(self):
         role, base = self.given("hidden")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role};" + HIDE)
         self.assertIn("does not report its write-ahead log position", metadb(role, base, "migrate", "--dry-run")[0])

@@ -1,4 +1,7 @@
-/* `packhouse-metadb nodes`, when one disk died and another was replaced that may be good. */
+/*
+ * `packhouse-metadb nodes` in a cluster with one dead disk and one replaced disk that may be
+ * intact.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -71,7 +74,7 @@ static int setup(void **state)
 }
 
 /* Or the alert for one that is away would last as long as a layer is lost. */
-H_TEST(a_replaced_disk_is_no_silent_daemon)
+H_TEST(replaced_disk_is_not_reported_as_unreachable)
 {
 	struct cluster_figures figures = {0};
 
@@ -81,7 +84,7 @@ H_TEST(a_replaced_disk_is_no_silent_daemon)
 }
 
 /* What it wanted to look at others look at. */
-H_TEST(a_keeper_that_is_gone_is_noticed)
+H_TEST(missing_keeper_is_detected)
 {
 	struct cluster_figures figures = {0};
 	int64_t both;
@@ -112,7 +115,7 @@ static void other_commands_neither_wait_for_a_dead_disk_nor_complain_of_it(void 
 	assert_int_equal(count("retired_at IS NOT NULL"), 0);
 }
 
-static void what_is_given_up_with_one_disk_is_not_with_others(void **state)
+static void accepted_data_loss_applies_to_one_disk_only(void **state)
 {
 	struct nodes_options o = {
 		.word = {"remove", "storage-4", "lose=1"}, .words = 3, .wait = true};
@@ -124,7 +127,7 @@ static void what_is_given_up_with_one_disk_is_not_with_others(void **state)
 }
 
 /* With two copies of each chunk one of three disks can leave, whichever; two cannot. */
-static void what_is_named_together_is_one_plan(void **state)
+static void disks_named_together_get_one_plan(void **state)
 {
 	struct nodes_options o = {
 		.word = {"drain", "storage-1", "storage-2"}, .words = 2, .dry_run = true};
@@ -148,7 +151,7 @@ static void await_disks_change(void *arg __attribute__((unused)))
 }
 
 /* An empty one had taken its place, because the right volume was not mounted. */
-static void the_right_disk_gets_its_place_back(void **state)
+static void replaced_disk_can_return_to_service(void **state)
 {
 	struct nodes_options o = {.word = {"keep", "storage-2.6"}, .words = 2};
 
@@ -163,7 +166,7 @@ static void the_right_disk_gets_its_place_back(void **state)
 }
 
 /* What the dry run says follows when it is admitted. */
-H_TEST(a_plan_knows_the_size_of_a_disk_that_waits)
+H_TEST(plan_includes_the_size_of_a_waiting_disk)
 {
 	struct node_change admit = {NODE_ACTIVE, false, true, NULL};
 	struct arena *a = arena_new();
@@ -233,14 +236,14 @@ H_TEST(a_map_and_its_moves_are_read_together)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_replaced_disk_is_no_silent_daemon),
-		cmocka_unit_test(a_keeper_that_is_gone_is_noticed),
+		cmocka_unit_test(replaced_disk_is_not_reported_as_unreachable),
+		cmocka_unit_test(missing_keeper_is_detected),
 		cmocka_unit_test(
 			other_commands_neither_wait_for_a_dead_disk_nor_complain_of_it),
-		cmocka_unit_test(what_is_given_up_with_one_disk_is_not_with_others),
-		cmocka_unit_test(what_is_named_together_is_one_plan),
-		cmocka_unit_test(the_right_disk_gets_its_place_back),
-		cmocka_unit_test(a_plan_knows_the_size_of_a_disk_that_waits),
+		cmocka_unit_test(accepted_data_loss_applies_to_one_disk_only),
+		cmocka_unit_test(disks_named_together_get_one_plan),
+		cmocka_unit_test(replaced_disk_can_return_to_service),
+		cmocka_unit_test(plan_includes_the_size_of_a_waiting_disk),
 		cmocka_unit_test(a_map_and_its_moves_are_read_together),
 	};
 

@@ -1,4 +1,4 @@
-/* Connections keep the plan that they made first. By then a table may have been empty. */
+/* Cached query plans stay efficient, even if they were created while a table was empty. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +26,7 @@ static bool await_uses(struct pg_tx *tx, const char *sql, const char *index)
 }
 
 /* What each pull asks. */
-H_TEST(lookups_by_key_go_by_the_key_from_the_beginning)
+H_TEST(key_lookups_use_the_index_from_the_start)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_READ);
@@ -63,7 +63,7 @@ static long await_pages(struct pg_tx *tx, const char *sql)
 
 /* Who pushes a layer asks whether it is there. The answer "no" took all links of the package.
  */
-H_TEST(a_large_package_says_at_once_that_it_lacks_a_blob)
+H_TEST(missing_blob_in_a_large_package_is_detected_cheaply)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
@@ -116,7 +116,7 @@ static const char functions[] =
 /* Of rows that were read, not of time: a bad plan reads more than a hundred millions. */
 #define MOST "2000000"
 
-H_TEST(plans_from_an_empty_list_stay_good)
+H_TEST(plans_from_an_empty_work_list_stay_efficient)
 {
 	await_h_sql(functions);
 	await_h_sql("INSERT INTO node (uuid, name, zone, control, bulk, state) "
@@ -138,9 +138,9 @@ H_TEST(plans_from_an_empty_list_stay_good)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(lookups_by_key_go_by_the_key_from_the_beginning),
-		cmocka_unit_test(a_large_package_says_at_once_that_it_lacks_a_blob),
-		cmocka_unit_test(plans_from_an_empty_list_stay_good),
+		cmocka_unit_test(key_lookups_use_the_index_from_the_start),
+		cmocka_unit_test(missing_blob_in_a_large_package_is_detected_cheaply),
+		cmocka_unit_test(plans_from_an_empty_work_list_stay_efficient),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

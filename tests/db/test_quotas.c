@@ -1,4 +1,4 @@
-/* What counts against a quota: each blob once, from its commit on, until no version has it. */
+/* Quota accounting: each blob counts once, from its commit until no version references it. */
 #include <string.h>
 
 #include "metadb/core/pg_tx.h"
@@ -56,7 +56,7 @@ static int64_t await_image(int64_t package, const char *text, const char *layer)
 	return put.manifest_id;
 }
 
-H_TEST(without_a_quota_nothing_is_noted)
+H_TEST(nothing_is_recorded_without_a_quota)
 {
 	struct quota q;
 
@@ -120,7 +120,7 @@ H_TEST(a_mount_counts)
 	await_h_sql("UPDATE package_blob SET deleted_at = NULL");
 }
 
-H_TEST(an_upload_counts_before_it_is_over)
+H_TEST(unfinished_upload_counts)
 {
 	struct package_target target = {.namespace_id = owner.account_id, .name = "begun"};
 	struct upload_chunk chunk = h_chunk("123456");
@@ -134,7 +134,7 @@ H_TEST(an_upload_counts_before_it_is_over)
 	assert_int_equal(await_now(0).used, 0);
 }
 
-H_TEST(uploads_of_others_cost_nothing)
+H_TEST(other_uploads_do_not_slow_the_check)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
@@ -150,7 +150,7 @@ H_TEST(uploads_of_others_cost_nothing)
 	arena_free(a);
 }
 
-H_TEST(a_look_costs_the_same_however_much_was_pushed)
+H_TEST(check_cost_is_independent_of_usage)
 {
 	int64_t before = await_now(0).used;
 	struct arena *a = arena_new();
@@ -168,7 +168,7 @@ H_TEST(a_look_costs_the_same_however_much_was_pushed)
 }
 
 /* What was added up stays in the index until the oldest transaction ends. */
-H_TEST(a_look_costs_the_same_beside_a_long_transaction)
+H_TEST(check_cost_is_independent_of_long_transactions)
 {
 	static const char entries[] =
 		"SELECT pg_stat_get_xact_tuples_returned('quota_change_since'::regclass)";
@@ -196,7 +196,7 @@ H_TEST(a_look_costs_the_same_beside_a_long_transaction)
 	arena_free(a);
 }
 
-H_TEST(what_comes_while_sums_are_made_counts_once)
+H_TEST(push_during_a_recount_counts_once)
 {
 	int64_t before = await_now(0).used;
 	struct arena *a = arena_new();
@@ -221,7 +221,7 @@ H_TEST(what_comes_while_sums_are_made_counts_once)
 	arena_free(a);
 }
 
-H_TEST(a_restored_database_counts_anew)
+H_TEST(restored_database_is_recounted)
 {
 	int64_t before = await_now(0).used;
 
@@ -233,7 +233,7 @@ H_TEST(a_restored_database_counts_anew)
 	assert_int_equal(await_now(0).used, before + 8);
 }
 
-H_TEST(passing_warn_size_is_told_once)
+H_TEST(warning_threshold_is_reported_once)
 {
 	static const char told[] =
 		"SELECT count(*) FROM audit WHERE action = 'user.quota_warned'";
@@ -255,7 +255,7 @@ H_TEST(passing_warn_size_is_told_once)
 }
 
 /* Pushes that ask while PostgreSQL does not answer. */
-H_TEST(the_last_sum_is_better_than_none)
+H_TEST(cached_usage_is_used_when_the_query_fails)
 {
 	int64_t used = await_now(0).used;
 	struct quota q;
@@ -268,7 +268,7 @@ H_TEST(the_last_sum_is_better_than_none)
 }
 
 /* Plans are kept from the time when few blobs had been pushed. */
-H_TEST(adding_up_costs_no_more_in_a_registry_that_has_grown)
+H_TEST(recount_cost_is_independent_of_registry_size)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
@@ -416,7 +416,7 @@ H_TEST(versions_are_counted)
 	await_bound(0, 100, -1);
 }
 
-H_TEST(of_two_the_one_counts_that_leaves_less)
+H_TEST(tighter_of_two_quotas_applies)
 {
 	int64_t package = await_h_blob(owner.account_id, "small", "123");
 
@@ -438,18 +438,18 @@ H_TEST(of_two_the_one_counts_that_leaves_less)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(without_a_quota_nothing_is_noted),
+		cmocka_unit_test(nothing_is_recorded_without_a_quota),
 		cmocka_unit_test(a_blob_counts_once_from_its_commit_on),
 		cmocka_unit_test(a_mount_counts),
-		cmocka_unit_test(an_upload_counts_before_it_is_over),
-		cmocka_unit_test(uploads_of_others_cost_nothing),
-		cmocka_unit_test(a_look_costs_the_same_however_much_was_pushed),
-		cmocka_unit_test(a_look_costs_the_same_beside_a_long_transaction),
-		cmocka_unit_test(what_comes_while_sums_are_made_counts_once),
-		cmocka_unit_test(a_restored_database_counts_anew),
-		cmocka_unit_test(passing_warn_size_is_told_once),
-		cmocka_unit_test(the_last_sum_is_better_than_none),
-		cmocka_unit_test(adding_up_costs_no_more_in_a_registry_that_has_grown),
+		cmocka_unit_test(unfinished_upload_counts),
+		cmocka_unit_test(other_uploads_do_not_slow_the_check),
+		cmocka_unit_test(check_cost_is_independent_of_usage),
+		cmocka_unit_test(check_cost_is_independent_of_long_transactions),
+		cmocka_unit_test(push_during_a_recount_counts_once),
+		cmocka_unit_test(restored_database_is_recounted),
+		cmocka_unit_test(warning_threshold_is_reported_once),
+		cmocka_unit_test(cached_usage_is_used_when_the_query_fails),
+		cmocka_unit_test(recount_cost_is_independent_of_registry_size),
 		cmocka_unit_test(a_lost_blob_that_is_pushed_again_counts_once),
 		cmocka_unit_test(sums_from_before_manifests_counted_are_recounted),
 		cmocka_unit_test(a_restore_that_is_undone_before_the_recount_frees_its_bytes),
@@ -458,7 +458,7 @@ int main(void)
 		cmocka_unit_test(
 			a_version_that_is_purged_before_it_was_counted_frees_its_bytes),
 		cmocka_unit_test(versions_are_counted),
-		cmocka_unit_test(of_two_the_one_counts_that_leaves_less),
+		cmocka_unit_test(tighter_of_two_quotas_applies),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

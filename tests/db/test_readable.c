@@ -1,6 +1,6 @@
 /*
- * What may somebody read? Lists find it by walks, find_rights() for one package at a time: in
- * random worlds they agree, for every credential and every list.
+ * Package lists and find_rights() compute read access in different ways. On random data they
+ * must agree, for every credential and every list.
  */
 #include <stdio.h>
 
@@ -219,7 +219,7 @@ static void await_world(int seed)
 	arena_free(a); /* rolls back */
 }
 
-H_TEST(lists_are_what_rights_allow)
+H_TEST(lists_match_per_package_permissions)
 {
 	for (int seed = 1; seed <= WORLDS; seed++)
 		await_world(seed);
@@ -227,7 +227,8 @@ H_TEST(lists_are_what_rights_allow)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(lists_are_what_rights_allow)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(lists_match_per_package_permissions)};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);
 }

@@ -1,6 +1,7 @@
-"""Databases that released programs made become what a new one is, and lose nothing: test_released.py PACKHOUSE-METADB
+"""Databases of released versions migrate to the schema of a new database without losing data: test_released.py
+PACKHOUSE-METADB
 
-Runs in with_postgres. released/NUMBER.sql.gz holds rows in every table.
+Runs in with_postgres. released/NUMBER.sql.gz has rows in every table.
 """
 
 import contextlib
@@ -134,7 +135,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql(name, "SELECT version FROM schema_version WHERE version > 111 OR version < 0 ORDER BY 1"),
                          sql("new", "SELECT version FROM schema_version ORDER BY 1"))
 
-    def test_it_ends_like_a_new_one_and_nothing_is_lost(self):
+    def test_migrated_database_matches_a_new_one_and_keeps_all_rows(self):
         for dump in RELEASED:
             with self.subTest(dump.name):
                 released("old", dump)
@@ -174,7 +175,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("creators", "SELECT creator_id, hook_enabled(h) FROM hook h ORDER BY id"),
                          ["1|t", "265|f", "|t"])
 
-    def test_a_dump_of_data_alone_comes_back_whole(self):
+    def test_data_only_dump_restores_completely(self):
         """Whoever puts it back has no search_path, and triggers run."""
         released("source", RELEASED[0])
         migrate("source")
@@ -183,7 +184,7 @@ class Released(unittest.TestCase):
         columns = {table: "*" for table in sql("source", TABLES) if table != "rights_change"}
         self.assertEqual(rows("target", columns), rows("source", columns))
 
-    def test_it_may_be_interrupted_anywhere(self):
+    def test_migration_can_be_interrupted_at_any_point(self):
         released("cut", RELEASED[0])
         ended, pause = None, 0.02
         while ended != 0:
@@ -197,7 +198,7 @@ class Released(unittest.TestCase):
                     self.assertEqual(ended, 0)
         self.assert_like_new("cut")
 
-    def test_several_at_once(self):
+    def test_concurrent_migrations_succeed(self):
         """Who waits for his turn must not hold up an index that the first one makes."""
         released("several", RELEASED[0])
         programs = [subprocess.Popen(command("several"), stderr=subprocess.DEVNULL) for _ in range(3)]
@@ -209,7 +210,7 @@ class Released(unittest.TestCase):
                 program.wait()
         self.assert_like_new("several")
 
-    def test_who_waits_for_his_turn_is_in_no_long_transaction(self):
+    def test_waiting_migration_holds_no_long_transaction(self):
         """CREATE INDEX CONCURRENTLY waits for the end of one that it has met in the middle of a statement."""
         create("turn")
         with held("turn", "SELECT pg_advisory_xact_lock(1885430635, 1)"):
@@ -217,7 +218,7 @@ class Released(unittest.TestCase):
             await_other("turn", "state = 'idle' AND query = 'ROLLBACK'")
         self.assertEqual(program.wait(600), 0)
 
-    def test_a_dry_run_tells_and_writes_nothing(self):
+    def test_dry_run_reports_and_writes_nothing(self):
         released("dry", RELEASED[0])
         before = schema("dry")
         said = migrate("dry", "--dry-run")
@@ -226,7 +227,7 @@ class Released(unittest.TestCase):
         self.assertEqual(schema("dry"), before)
         self.assertIn("nothing to do", migrate("new", "--dry-run"))
 
-    def test_a_number_that_is_missing_among_others_is_made_up_for(self):
+    def test_skipped_migration_is_applied(self):
         create("gap")
         migrate("gap")
         sql("gap", "DELETE FROM schema_version WHERE version = 134; DROP TABLE repository_alias")
@@ -234,7 +235,7 @@ class Released(unittest.TestCase):
         migrate("gap")
         self.assert_like_new("gap")
 
-    def test_what_somebody_changed_by_hand_is_put_right(self):
+    def test_manual_schema_changes_are_corrected(self):
         create("hand")
         migrate("hand")
         sql("hand", "CREATE OR REPLACE FUNCTION role_word(role smallint) RETURNS text LANGUAGE sql AS 'SELECT ''x'''")
@@ -244,7 +245,7 @@ class Released(unittest.TestCase):
         migrate("hand")
         self.assert_like_new("hand")
 
-    def test_a_newer_one_is_left_alone_and_one_from_before_the_release_refused(self):
+    def test_newer_schema_is_untouched_and_prerelease_schema_is_rejected(self):
         create("other")
         migrate("other")
         sql("other", "INSERT INTO schema_version (version, name) VALUES (9999, 'later'); DROP FUNCTION role_word")
@@ -253,7 +254,7 @@ class Released(unittest.TestCase):
         sql("other", "DELETE FROM schema_version; INSERT INTO schema_version (version, name) VALUES (110, 'earlier')")
         self.assertIn("predates the first release", migrate("other", status=1))
 
-    def test_whoever_needs_a_table_waits_for_a_moment_only(self):
+    def test_migration_blocks_other_sessions_only_briefly(self):
         """Others have every table open, for reading and writing, as a backup and slow requests have."""
         released("busy", RELEASED[0])
         tables = ", ".join(sql("busy", TABLES))

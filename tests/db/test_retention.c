@@ -499,7 +499,7 @@ static void await_bulk(int of)
 	arena_free(a);
 }
 
-H_TEST(random_steps)
+H_TEST(deletions_match_previews_after_random_changes)
 {
 	int steps = number("PACKHOUSE_TEST_STEPS", 600);
 	char tag[32];
@@ -552,7 +552,7 @@ H_TEST(random_steps)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(random_steps),
+		cmocka_unit_test(deletions_match_previews_after_random_changes),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

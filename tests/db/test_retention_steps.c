@@ -1,5 +1,7 @@
-/* However much there is for rules to do, they do it in short transactions: also what goes along
- * with one image, and what clusters ran once. */
+/*
+ * Retention works in short transactions, even when an image has many dependent versions or many
+ * holds have expired.
+ */
 #include <string.h>
 
 #include "metadb/core/pg_tx.h"
@@ -67,7 +69,7 @@ static void await_foreseen(struct retention_freed *out)
 	"pushed_by, bytes, variety, created_at, subject_algorithm, subject_digest) "    \
 	"SELECT m.package_id, 1, sha256(convert_to("
 
-H_TEST(what_goes_along_goes_step_by_step)
+H_TEST(dependent_versions_are_deleted_in_batches)
 {
 	struct retention_freed freed;
 	struct retention_run run;
@@ -100,7 +102,7 @@ H_TEST(what_goes_along_goes_step_by_step)
 }
 
 /* A round begins once they are gone. */
-H_TEST(holds_that_have_ended_go_step_by_step)
+H_TEST(expired_holds_are_deleted_in_batches)
 {
 	static const char *const holds = "SELECT count(*) FROM retention_hold";
 	struct retention_run run;
@@ -142,8 +144,8 @@ H_TEST(a_step_reads_few_of_thousands_of_reports)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_goes_along_goes_step_by_step),
-		cmocka_unit_test(holds_that_have_ended_go_step_by_step),
+		cmocka_unit_test(dependent_versions_are_deleted_in_batches),
+		cmocka_unit_test(expired_holds_are_deleted_in_batches),
 		cmocka_unit_test(a_step_reads_few_of_thousands_of_reports),
 	};
 

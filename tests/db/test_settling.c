@@ -1,5 +1,6 @@
-/* A partition counts as whole only when nobody can write any more who began before the
- * comparison. And nobody waits for somebody who waits for him.
+/*
+ * A partition counts as fully replicated only after all writers that began before its
+ * reconciliation have finished. Rows are locked in an order that avoids deadlocks.
  */
 #include <libpq-fe.h>
 #include <stdlib.h>
@@ -65,7 +66,7 @@ H_TEST(a_transaction_of_another_database_is_not_waited_for)
 }
 
 /* Until it ends no partition is whole: operators are told whose it is. */
-H_TEST(a_write_transaction_that_does_not_end_is_named)
+H_TEST(long_write_transaction_is_reported)
 {
 	static const char named[] =
 		"SELECT count(*) FROM pg_stat_activity WHERE stuck_writer() = "
@@ -106,7 +107,7 @@ static void retry(void *rc)
 
 /* While a retry waits for the first row, more of them come to wait, and the last one is first
  * in the table. Whoever locks them as they lie there can wait for ever. */
-H_TEST(what_waits_is_locked_in_the_order_of_its_key)
+H_TEST(pending_rows_are_locked_in_key_order)
 {
 	uint16_t part[] = {1, 3, 5};
 	struct arena *a = arena_new();
@@ -145,7 +146,7 @@ H_TEST(what_waits_is_locked_in_the_order_of_its_key)
 
 /* Somebody pays one debt, and tries to pay another, while a retry waits for him. What is paid
  * does not come back: the debt of a disk that was replaced nobody could pay any more. */
-H_TEST(what_is_paid_during_a_retry_stays_paid)
+H_TEST(repair_completed_during_a_retry_stays_completed)
 {
 	uint16_t part[] = {1, 3};
 	struct arena *a = arena_new();
@@ -221,9 +222,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_push_that_has_read_an_older_epoch_is_waited_for),
 		cmocka_unit_test(a_transaction_of_another_database_is_not_waited_for),
-		cmocka_unit_test(a_write_transaction_that_does_not_end_is_named),
-		cmocka_unit_test(what_waits_is_locked_in_the_order_of_its_key),
-		cmocka_unit_test(what_is_paid_during_a_retry_stays_paid),
+		cmocka_unit_test(long_write_transaction_is_reported),
+		cmocka_unit_test(pending_rows_are_locked_in_key_order),
+		cmocka_unit_test(repair_completed_during_a_retry_stays_completed),
 		cmocka_unit_test(settling_locks_and_inserts_in_key_order),
 	};
 

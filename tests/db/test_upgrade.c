@@ -1,4 +1,4 @@
-/* From the released schema, which others use meanwhile, to this program's. */
+/* Migration from the released schema while other sessions use the database. */
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -90,7 +90,7 @@ static void await_others_go_on(void *arg)
 }
 
 /* An ALTER TABLE that waits for the backup would keep everybody from that table. */
-static void others_go_on_while_it_waits(void **state)
+static void waiting_migration_does_not_block_other_sessions(void **state)
 {
 	static char url[512]; /* h_db reads it as long as it lives */
 	struct metadb_options o = {.url = url,
@@ -117,7 +117,7 @@ static void others_go_on_while_it_waits(void **state)
 	assert_int_equal(status, 0);
 }
 
-H_TEST(what_was_there_is_known)
+H_TEST(existing_rows_are_migrated)
 {
 	struct audit_query q = {.action = "manifest.push", .count = 1, .bytes = 1000};
 	struct arena *a = arena_new();
@@ -163,8 +163,8 @@ H_TEST(old_aliases_resolve_until_their_creator_leaves)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(others_go_on_while_it_waits),
-		cmocka_unit_test(what_was_there_is_known),
+		cmocka_unit_test(waiting_migration_does_not_block_other_sessions),
+		cmocka_unit_test(existing_rows_are_migrated),
 		cmocka_unit_test(old_aliases_resolve_until_their_creator_leaves),
 	};
 

@@ -1,5 +1,7 @@
-/* Storage used by packages, accounts and the registry: what keepers keep is what a statement
- * over all rows says, after whatever happened, in whatever order it was counted. */
+/*
+ * The storage usage that keepers maintain for packages, accounts and the registry equals a full
+ * recount, after any changes and in any order of counting.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -153,7 +155,7 @@ static void await_collect_all(void)
 	await_collect_links();
 }
 
-H_TEST(makes_users)
+H_TEST(set_up_users)
 {
 	static const char *const login[USERS] = {"ann", "bob", "cid"};
 
@@ -214,7 +216,7 @@ H_TEST(each_blob_counts_once)
 	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 15);
 }
 
-H_TEST(a_push_that_is_not_over_does_not_count)
+H_TEST(unfinished_push_does_not_count)
 {
 	int64_t package = await_h_blob(user[2].account_id, "begun", "begun layer");
 
@@ -223,7 +225,7 @@ H_TEST(a_push_that_is_not_over_does_not_count)
 }
 
 /* A keeper that finds nothing to do writes nothing. */
-H_TEST(what_is_counted_is_not_counted_again)
+H_TEST(version_is_not_counted_twice)
 {
 	assert_int_equal(await_h_int("SELECT (NOT usage_fold(1000) AND "
 				     "pg_current_xact_id_if_assigned() IS NULL)::int"),
@@ -232,7 +234,7 @@ H_TEST(what_is_counted_is_not_counted_again)
 
 /* A version is deleted and purged before a keeper has looked even once. Another one that has
  * the same blob can still be restored. */
-H_TEST(what_is_purged_uncounted_leaves_nothing)
+H_TEST(purge_before_counting_leaves_no_usage)
 {
 	static const char *const layer[] = {"purged layer", "kept layer"};
 	struct collected c;
@@ -359,7 +361,7 @@ static void await_step(void)
 		await_h_sql("SELECT usage_fold(3)");
 }
 
-H_TEST(random_steps)
+H_TEST(usage_matches_a_recount_after_random_changes)
 {
 	for (int i = 0; i < STEPS; i++) {
 		await_step();
@@ -369,7 +371,7 @@ H_TEST(random_steps)
 }
 
 /* A database that is older than the sums, and pushes that go on while keepers count it. */
-H_TEST(what_was_there_before_is_counted_in_batches)
+H_TEST(existing_versions_are_counted_in_batches)
 {
 	await_h_sql("UPDATE package_blob SET counted_in = NULL, counted_for = NULL");
 	await_h_sql("TRUNCATE usage_sum, usage_share, usage_due, usage_change, usage_place");
@@ -407,7 +409,7 @@ static void take_part(void *arg)
 }
 
 /* Nothing is lost between those who push, delete and count at the same time. */
-H_TEST(at_the_same_time)
+H_TEST(concurrent_counting_is_correct)
 {
 	struct party p[] = {{COUNTS}, {COUNTS}, {DELETES}, {PUSHES}, {PUSHES}, {PUSHES}};
 
@@ -417,7 +419,7 @@ H_TEST(at_the_same_time)
 
 /* Rules delete the newest versions first, and for each it is asked who else has its layers. An
  * index that misses images deletes rows that never were versions. */
-H_TEST(what_is_gone_is_not_passed_over_each_time)
+H_TEST(deleted_versions_are_not_rescanned)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
@@ -439,15 +441,15 @@ H_TEST(what_is_gone_is_not_passed_over_each_time)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(makes_users),
+		cmocka_unit_test(set_up_users),
 		cmocka_unit_test(each_blob_counts_once),
-		cmocka_unit_test(a_push_that_is_not_over_does_not_count),
-		cmocka_unit_test(what_is_counted_is_not_counted_again),
-		cmocka_unit_test(what_is_purged_uncounted_leaves_nothing),
-		cmocka_unit_test(random_steps),
-		cmocka_unit_test(what_was_there_before_is_counted_in_batches),
-		cmocka_unit_test(at_the_same_time),
-		cmocka_unit_test(what_is_gone_is_not_passed_over_each_time),
+		cmocka_unit_test(unfinished_push_does_not_count),
+		cmocka_unit_test(version_is_not_counted_twice),
+		cmocka_unit_test(purge_before_counting_leaves_no_usage),
+		cmocka_unit_test(usage_matches_a_recount_after_random_changes),
+		cmocka_unit_test(existing_versions_are_counted_in_batches),
+		cmocka_unit_test(concurrent_counting_is_correct),
+		cmocka_unit_test(deleted_versions_are_not_rescanned),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

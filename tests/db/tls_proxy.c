@@ -1,4 +1,4 @@
-/* Answers are collected until the server pauses, so that they fill the records. */
+/* See tls_proxy.h. Responses are buffered until the server pauses, so that records are full. */
 #include "tests/db/tls_proxy.h"
 
 #include <arpa/inet.h>

@@ -1,6 +1,6 @@
 /*
- * Speaks TLS in front of a PostgreSQL on a Unix socket, on a thread. Its records are as large
- * as TLS allows, 16 KiB, which PostgreSQL's own are not before version 17.
+ * A TLS proxy, on its own thread, in front of PostgreSQL's Unix socket. It sends records of the
+ * maximum size, 16 KiB, which PostgreSQL itself does not do before version 17.
  */
 #pragma once
 

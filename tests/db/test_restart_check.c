@@ -1,4 +1,7 @@
-/* Daemons start, disks are replaced: what is compared then, and the map after it. */
+/*
+ * Daemon restarts and disk replacements: which partitions are reconciled, and the resulting
+ * map.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,7 +15,7 @@ static int64_t await_due_count(void)
 }
 
 /* In an empty registry nothing is compared. */
-H_TEST(makes_a_blob)
+H_TEST(set_up_a_blob)
 {
 	await_h_blob(await_h_user("alice"), "package", "bytes");
 }
@@ -36,7 +39,7 @@ static int await_started(const struct node_life *n, int64_t epoch)
 	return await_node_started(h_db, n, epoch, part, 2, alike, 2);
 }
 
-H_TEST(a_start_makes_due_once)
+H_TEST(restart_schedules_one_reconciliation)
 {
 	const char *const names[] = {"storage-1", "storage-2"};
 	struct arena *a = arena_new();
@@ -73,7 +76,7 @@ H_TEST(a_start_makes_due_once)
 }
 
 /* It was up and failed its orders, so they wait; a new start ends the waiting. */
-H_TEST(a_start_makes_old_debts_due_at_once)
+H_TEST(restart_schedules_pending_repairs_immediately)
 {
 	struct node_life start = {.incarnation = 3};
 	struct arena *a = arena_new();
@@ -93,7 +96,7 @@ H_TEST(a_start_makes_old_debts_due_at_once)
 	arena_free(a);
 }
 
-H_TEST(an_empty_disk_takes_the_place_of_a_silent_one)
+H_TEST(empty_disk_replaces_an_unreachable_one)
 {
 	struct node_announcement fresh = notice(2);
 	struct arena *a = arena_new();
@@ -134,7 +137,7 @@ H_TEST(an_empty_disk_takes_the_place_of_a_silent_one)
 }
 
 /* Daemons refuse writes under older epochs than they know. */
-H_TEST(the_map_goes_on_after_what_daemons_know)
+H_TEST(map_epoch_advances_past_that_of_the_daemons)
 {
 	struct node_announcement fresh = notice(1);
 
@@ -156,11 +159,11 @@ H_TEST(the_map_goes_on_after_what_daemons_know)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(makes_a_blob),
-		cmocka_unit_test(a_start_makes_due_once),
-		cmocka_unit_test(a_start_makes_old_debts_due_at_once),
-		cmocka_unit_test(an_empty_disk_takes_the_place_of_a_silent_one),
-		cmocka_unit_test(the_map_goes_on_after_what_daemons_know),
+		cmocka_unit_test(set_up_a_blob),
+		cmocka_unit_test(restart_schedules_one_reconciliation),
+		cmocka_unit_test(restart_schedules_pending_repairs_immediately),
+		cmocka_unit_test(empty_disk_replaces_an_unreachable_one),
+		cmocka_unit_test(map_epoch_advances_past_that_of_the_daemons),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

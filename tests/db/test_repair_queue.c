@@ -1,4 +1,4 @@
-/* What storage daemons are told that they lack. */
+/* The list of under-replicated partitions that keepers send to storage daemons. */
 #include "metadb/cluster/cluster_rows.h"
 #include "metadb/cluster/partitions.h"
 #include "tests/db/harness.h"
@@ -25,7 +25,7 @@ static struct node_debt await_debt(struct arena *a, struct node_debts *last)
 }
 
 /* A fresh cluster has no map: nobody waits for copies there. */
-H_TEST(without_a_map_nobody_lacks_anything)
+H_TEST(nothing_is_under_replicated_without_a_map)
 {
 	struct node_announcement n = notice(1);
 	struct arena *a = arena_new();
@@ -76,7 +76,7 @@ H_TEST(what_a_daemon_lacks_is_known_at_the_second_look_after_its_start)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(without_a_map_nobody_lacks_anything),
+		cmocka_unit_test(nothing_is_under_replicated_without_a_map),
 		cmocka_unit_test(
 			what_a_daemon_lacks_is_known_at_the_second_look_after_its_start),
 	};

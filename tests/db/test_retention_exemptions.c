@@ -1,5 +1,7 @@
-/* What looks old to rules and stays all the same: it has come back, is about images that are
- * elsewhere, or nobody could say that it is needed. */
+/*
+ * Old images that retention rules must keep: restored or re-pushed images, signatures of images
+ * stored elsewhere, and images whose use could not be reported.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -79,7 +81,7 @@ static bool await_survives(int64_t id)
 	return await_lives(id);
 }
 
-H_TEST(rules_take_what_is_old)
+H_TEST(rules_delete_old_images)
 {
 	static const char *const rules =
 		"{\"protect\": [\"last\"], \"rules\": [{\"name\": \"all\", \"tags\": [\"*\"], "
@@ -99,7 +101,7 @@ H_TEST(rules_take_what_is_old)
 	assert_false(await_survives(old));
 }
 
-H_TEST(what_is_restored_stays)
+H_TEST(restored_image_is_kept)
 {
 	int64_t id = await_push("{restored}", "restored", NULL);
 
@@ -109,7 +111,7 @@ H_TEST(what_is_restored_stays)
 	assert_true(await_survives(id));
 }
 
-H_TEST(what_is_pushed_again_is_new)
+H_TEST(repeated_push_resets_the_age)
 {
 	int64_t tagged = await_push("{again}", "again", NULL), id;
 
@@ -125,7 +127,7 @@ H_TEST(what_is_pushed_again_is_new)
 }
 
 /* Of an index that is built each night one platform may not change. */
-H_TEST(what_is_pushed_again_does_not_go_with_its_old_index)
+H_TEST(repushed_image_is_not_deleted_with_its_old_index)
 {
 	int64_t image = await_push("{part}", NULL, NULL);
 	int64_t before = await_push_index("[yesterday]", "nightly", "{part}");
@@ -137,7 +139,7 @@ H_TEST(what_is_pushed_again_does_not_go_with_its_old_index)
 	await_push_index("[today]", "nightly", "{part}");
 }
 
-H_TEST(what_is_tagged_again_is_new)
+H_TEST(new_tag_resets_the_age)
 {
 	struct digest d = h_digest("{promoted}");
 	struct tag_put put = {.name = "promoted", .digest = &d, .pusher_role = ROLE_ADMIN};
@@ -149,7 +151,7 @@ H_TEST(what_is_tagged_again_is_new)
 	assert_true(await_survives(id));
 }
 
-H_TEST(signatures_of_images_elsewhere_stay)
+H_TEST(signatures_of_external_images_are_kept)
 {
 	struct digest image = h_digest("elsewhere");
 	char tag[80] = "sha256-";
@@ -165,7 +167,7 @@ H_TEST(signatures_of_images_elsewhere_stay)
 	assert_true(await_survives(by_tag));
 }
 
-H_TEST(a_restored_package_has_time)
+H_TEST(restored_package_gets_a_grace_period)
 {
 	int64_t id = await_push("{in it}", "in-it", NULL);
 
@@ -179,7 +181,7 @@ H_TEST(a_restored_package_has_time)
 
 /* A registry that was away, or came back from a backup: what clusters run has not been said
  * for as long. */
-H_TEST(rules_wait_after_an_absence)
+H_TEST(rules_wait_after_downtime)
 {
 	int64_t id = await_push("{away}", "away", NULL);
 	struct retention_run run;
@@ -199,7 +201,7 @@ H_TEST(rules_wait_after_an_absence)
 }
 
 /* Otherwise a round over many packages would rest most of the time. */
-H_TEST(packages_where_nothing_goes_need_no_call_of_their_own)
+H_TEST(packages_without_deletions_share_one_call)
 {
 	int64_t id = await_push("{one of many}", "one-of-many", NULL);
 	struct retention_run run;
@@ -220,7 +222,7 @@ H_TEST(packages_where_nothing_goes_need_no_call_of_their_own)
 }
 
 /* Nor does its round end early, and begin anew much later. */
-H_TEST(a_keeper_that_is_long_at_one_package_is_not_taken_for_dead)
+H_TEST(slow_keeper_is_not_considered_dead)
 {
 	struct retention_run run;
 
@@ -253,7 +255,7 @@ static void race(void *arg)
 }
 
 /* Whoever is told that it stays can rely on it. */
-H_TEST(what_a_cluster_reports_at_that_moment_stays)
+H_TEST(concurrently_reported_hold_is_respected)
 {
 	struct race r[] = {{.rules = true}, {.rules = false}};
 	struct arena *a = arena_new();
@@ -273,7 +275,7 @@ H_TEST(what_a_cluster_reports_at_that_moment_stays)
 	arena_free(a);
 }
 
-H_TEST(a_package_runs_in_so_many_clusters)
+H_TEST(clusters_per_package_are_limited)
 {
 	struct digest d = h_digest("{last}");
 	struct arena *a = arena_new();
@@ -338,20 +340,20 @@ H_TEST(the_previous_release_deletes_only_what_was_not_used_meanwhile)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(rules_take_what_is_old),
-		cmocka_unit_test(what_is_restored_stays),
-		cmocka_unit_test(what_is_pushed_again_is_new),
-		cmocka_unit_test(what_is_pushed_again_does_not_go_with_its_old_index),
-		cmocka_unit_test(what_is_tagged_again_is_new),
-		cmocka_unit_test(signatures_of_images_elsewhere_stay),
-		cmocka_unit_test(rules_wait_after_an_absence),
-		cmocka_unit_test(packages_where_nothing_goes_need_no_call_of_their_own),
-		cmocka_unit_test(a_keeper_that_is_long_at_one_package_is_not_taken_for_dead),
-		cmocka_unit_test(what_a_cluster_reports_at_that_moment_stays),
-		cmocka_unit_test(a_package_runs_in_so_many_clusters),
+		cmocka_unit_test(rules_delete_old_images),
+		cmocka_unit_test(restored_image_is_kept),
+		cmocka_unit_test(repeated_push_resets_the_age),
+		cmocka_unit_test(repushed_image_is_not_deleted_with_its_old_index),
+		cmocka_unit_test(new_tag_resets_the_age),
+		cmocka_unit_test(signatures_of_external_images_are_kept),
+		cmocka_unit_test(rules_wait_after_downtime),
+		cmocka_unit_test(packages_without_deletions_share_one_call),
+		cmocka_unit_test(slow_keeper_is_not_considered_dead),
+		cmocka_unit_test(concurrently_reported_hold_is_respected),
+		cmocka_unit_test(clusters_per_package_are_limited),
 		cmocka_unit_test(an_image_with_too_many_levels_of_referrers_stays),
 		cmocka_unit_test(the_previous_release_deletes_only_what_was_not_used_meanwhile),
-		cmocka_unit_test(a_restored_package_has_time),
+		cmocka_unit_test(restored_package_gets_a_grace_period),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -1,4 +1,4 @@
-/* Fixed tags: nothing moves or deletes one, by whichever way; everything else goes on. */
+/* No operation moves or deletes an immutable tag, and other tags are not affected. */
 #include <string.h>
 
 #include "metadb/accounts/account_changes.h"
@@ -66,7 +66,7 @@ static int await_remove(int64_t version, enum version_mode mode, bool dry)
 	return rc;
 }
 
-H_TEST(makes_a_package_with_a_rule)
+H_TEST(set_up_package_with_an_immutable_tag)
 {
 	owner.account_id = await_h_user("owner");
 	other.account_id = await_h_user("other");
@@ -75,7 +75,7 @@ H_TEST(makes_a_package_with_a_rule)
 	await_fix(false, "?.*", "_.%");
 }
 
-H_TEST(a_push_does_not_move_it)
+H_TEST(push_cannot_move_the_tag)
 {
 	int64_t version;
 
@@ -89,7 +89,7 @@ H_TEST(a_push_does_not_move_it)
 	assert_int_equal(await_push("{3}", "1.1", NULL), ERR_FIXED_TAG);
 }
 
-H_TEST(nothing_else_moves_or_deletes_it)
+H_TEST(no_other_operation_moves_or_deletes_the_tag)
 {
 	const char *any[] = {"*"};
 	struct manifest_precondition there = {
@@ -123,7 +123,7 @@ static struct fixed_tag await_why(struct arena *a, const char *name, const char 
 	return why;
 }
 
-H_TEST(it_can_be_said_why)
+H_TEST(blocking_tag_and_rule_are_reported)
 {
 	struct arena *a = arena_new();
 	struct fixed_tag why = await_why(a, "1.0", "{2}");
@@ -140,7 +140,7 @@ H_TEST(it_can_be_said_why)
 }
 
 /* cosign adds to what it has signed by moving a tag. */
-H_TEST(tags_of_signatures_are_never_fixed)
+H_TEST(signature_tags_are_never_immutable)
 {
 	static const char tag[] =
 		"sha256-0123456789012345678901234567890123456789012345678901234567890123.sig";
@@ -155,7 +155,7 @@ H_TEST(tags_of_signatures_are_never_fixed)
 }
 
 /* An admin who is no owner would take the package out of reach of the owner's rules. */
-H_TEST(only_owners_give_it_away)
+H_TEST(only_owners_can_transfer_the_package)
 {
 	assert_int_equal(await_package_grant_set(h_db, &owner, package, "other", ROLE_ADMIN),
 			 0);
@@ -171,7 +171,7 @@ H_TEST(only_owners_give_it_away)
 }
 
 /* What an account had goes with it, and what was deleted with its package can be collected. */
-H_TEST(a_deleted_account_takes_it_along)
+H_TEST(deleting_the_account_deletes_immutable_tags)
 {
 	struct collected c = {.seen = 1};
 	struct actor admin = {.account_id = await_h_user("admin")};
@@ -189,13 +189,13 @@ H_TEST(a_deleted_account_takes_it_along)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(makes_a_package_with_a_rule),
-		cmocka_unit_test(a_push_does_not_move_it),
-		cmocka_unit_test(nothing_else_moves_or_deletes_it),
-		cmocka_unit_test(it_can_be_said_why),
-		cmocka_unit_test(tags_of_signatures_are_never_fixed),
-		cmocka_unit_test(only_owners_give_it_away),
-		cmocka_unit_test(a_deleted_account_takes_it_along),
+		cmocka_unit_test(set_up_package_with_an_immutable_tag),
+		cmocka_unit_test(push_cannot_move_the_tag),
+		cmocka_unit_test(no_other_operation_moves_or_deletes_the_tag),
+		cmocka_unit_test(blocking_tag_and_rule_are_reported),
+		cmocka_unit_test(signature_tags_are_never_immutable),
+		cmocka_unit_test(only_owners_can_transfer_the_package),
+		cmocka_unit_test(deleting_the_account_deletes_immutable_tags),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);
