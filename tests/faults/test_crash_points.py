@@ -51,7 +51,7 @@ class Patcher(Client):
 
 
 def unreached(points):
-    """Places do not move here, and keys stay: test_moves.py and test_new_keys.py have those points."""
+    """Places do not move here, and keys stay: test_moves.py and test_key_rotation.py have those points."""
     return [name for name in names()
             if not name.startswith(("keeper.moves.", "storage.key.")) and not points.is_reached(name)]
 

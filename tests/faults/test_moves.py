@@ -1,7 +1,7 @@
-"""Places that move from disk to disk, while keepers and daemons are held between two steps. One copy of each chunk.
+"""Rebalancing with one replica per chunk, while keepers and daemons are paused at failpoints.
 
-A third of all places moves for each word about storage-3, which is most of what these tests cost. So they come in an
-order in which each finds that disk as it needs it; alone, each sees to that itself.
+Each command for storage-3 moves a third of all partitions, which dominates the run time. The tests are therefore
+ordered so that each finds that disk in the state it needs. A test that runs alone sets up that state itself.
 """
 
 import hashlib
@@ -103,7 +103,7 @@ def put_database_back(cluster):
     cluster.metadb("adopt")
 
 
-def test_a_late_deletion_by_an_older_map(cluster, user, points):
+def test_late_deletion_from_an_older_map_loses_no_data(cluster, user, points):
     """A keeper deletes an additional copy; meanwhile its place has come back, and the others were deleted."""
     data, name = random_bytes(200_000), f"{user.login}/late"
     user.registry().push_blob(name, data)
@@ -157,7 +157,7 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
     assert status == 0 and report["clean"], report
 
 
-def test_a_drain_that_is_held_up_is_not_told_to_be_done(cluster):
+def test_blocked_drain_is_not_reported_as_complete(cluster):
     """Without a keeper nobody hears the daemons, so no place has a disk to go to. A script would pull this one."""
     cluster.kill("metadb")
     cluster.query("UPDATE node SET seen_at = now() + interval '1 hour'")
@@ -174,11 +174,11 @@ def test_a_drain_that_is_held_up_is_not_told_to_be_done(cluster):
             cluster.metadb("nodes", "keep", "storage-3")
 
 
-def test_all_die_around_a_new_map_while_a_disk_is_emptied(cluster, user, points):
+def test_crashes_around_a_map_change_during_a_drain(cluster, user, points):
     die_around_a_new_map(cluster, user, points, "drain", "storage.get.before", "keeper.moves.switch")
 
 
-def test_a_disk_goes_back_in_time_before_it_gets_places(cluster, user, points):
+def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points):
     """It was proved to have everything that moves there; then an older copy of it was put in its place."""
     layers, home = [random_bytes(1000 + size) for size in range(20)], cluster.dir / "data/storage-3"
     user.registry().push_image(f"{user.login}/past", "v1", layers)
@@ -205,7 +205,7 @@ def test_a_disk_goes_back_in_time_before_it_gets_places(cluster, user, points):
     assert status == 0 and report["clean"], report
 
 
-def test_a_disk_comes_back_after_its_blobs_were_deleted(cluster, user):
+def test_returning_disk_drops_deleted_blobs(cluster, user):
     """Others have got its places, and nobody remembers what it has: that goes."""
     cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
     registry, name, data = user.registry(), f"{user.login}/month", bytes_at(cluster, "storage-3")
@@ -223,12 +223,12 @@ def test_a_disk_comes_back_after_its_blobs_were_deleted(cluster, user):
     assert status == 0 and report["clean"], report
 
 
-def test_all_die_around_a_new_map_while_a_disk_is_filled(cluster, user, points):
+def test_crashes_around_a_map_change_during_a_join(cluster, user, points):
     cluster.metadb("nodes", "drain", "storage-3", "--wait", timeout=600)
     die_around_a_new_map(cluster, user, points, "keep", "storage.pull.fetched", "keeper.moves.switched")
 
 
-def test_postgresql_is_put_back_to_before_a_deletion(cluster, user):
+def test_database_is_restored_to_before_a_deletion(cluster, user):
     """The disk that had the blob was emptied meanwhile: what is deleted and not purged has moved with all else."""
     registry, name, data = user.registry(), f"{user.login}/trash", random_bytes(200_000)
     cluster.restart("metadb", flags=["--keeper.trash_window=1h"])
@@ -251,7 +251,7 @@ def test_postgresql_is_put_back_to_before_a_deletion(cluster, user):
     assert status == 0 and report["clean"], report
 
 
-def test_postgresql_is_put_back_to_before_a_disk_joined(cluster, user):
+def test_database_is_restored_to_before_a_disk_joined(cluster, user):
     """What moved there is lost to it, until that disk is heard: its daemon tells what it holds."""
     registry, name = user.registry(), f"{user.login}/joined"
     layers = [random_bytes(1000 + size) for size in range(9)]

@@ -1,4 +1,4 @@
-"""A storage daemon dies while it gets a new key: it has one that others know at any moment."""
+"""A storage daemon that crashes at any point of a key rotation still has a key that its peers accept."""
 
 import pytest
 from conftest import SETTINGS
@@ -19,7 +19,7 @@ def daemons_keys(cluster):
 
 
 @pytest.mark.parametrize("point", ["storage.key.made", "storage.key.replaced"])
-def test_a_daemon_dies_while_it_gets_a_new_key(cluster, points, point):
+def test_daemon_survives_a_crash_during_key_rotation(cluster, points, point):
     user, before = cluster.new_user(), daemons_keys(cluster)
     assert len(before) == 3
     points.set(point, "crash once by storage-2")
