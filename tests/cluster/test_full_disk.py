@@ -6,7 +6,7 @@ import pytest
 import requests
 
 from harness import places
-from harness.beside import Beside
+from harness.extra_daemon import Beside
 from harness.disasters import SmallDisk
 from harness.load import Load
 from harness.members import change

@@ -13,7 +13,7 @@ import threading
 import pytest
 
 from harness.cluster import ROOT
-from harness.elsewhere import DockerRegistry, Front
+from harness.source_registry import DockerRegistry, Front
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import Failed, run, wait_for
 

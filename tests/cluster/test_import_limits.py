@@ -3,7 +3,7 @@
 import os
 
 from harness.cluster import ROOT
-from harness.elsewhere import DockerRegistry, Front
+from harness.source_registry import DockerRegistry, Front
 from harness.registry import random_bytes
 from harness.run import run
 

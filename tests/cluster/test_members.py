@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from harness.beside import Beside
+from harness.extra_daemon import Beside
 from harness.load import Load, Resting
 from harness.members import assert_even, change
 from harness.registry import digest_of, ok, random_bytes

@@ -13,7 +13,7 @@ import pytest
 
 from conftest import SETTINGS
 from harness import places
-from harness.beside import Beside
+from harness.extra_daemon import Beside
 from harness.failpoints import names
 from harness.registry import digest_of, ok, random_bytes
 from harness.standbys import first_server

@@ -1,4 +1,4 @@
-"""A folder that looks like a clone with a running registry, for commands as the manual has them."""
+"""A directory that imitates a clone with a running registry, in which the manual's commands run as printed."""
 
 import pathlib
 import re

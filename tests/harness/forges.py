@@ -1,7 +1,7 @@
-"""A GitHub, a Gitea and a GitLab as far as members, teams and repositories are asked for, on 127.0.0.1.
+"""Mocks of the member, team and repository APIs of GitHub, Gitea and GitLab, on 127.0.0.1.
 
-Each answers in the form that its maker describes: docs.github.com/rest, Gitea's swagger, docs.gitlab.com/api. Lists
-have two elements a page, whatever is asked for, and each answer an ETag.
+Responses follow docs.github.com/rest, Gitea's Swagger description and docs.gitlab.com/api. Lists have two elements
+per page, regardless of the requested size, and every response has an ETag.
 """
 
 import hashlib

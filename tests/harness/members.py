@@ -1,4 +1,4 @@
-"""Storage daemons that join and leave, by `packhouse-metadb nodes`."""
+"""Adds and removes storage daemons with `packhouse-metadb nodes`."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""An HTTP server of a test's own, which answers as the test wants."""
+"""A mock HTTP server whose responses the test defines."""
 
 import contextlib
 import http.server

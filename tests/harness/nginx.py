@@ -1,4 +1,4 @@
-"""Debian's nginx before a gateway: https with a certificate of its own, another name, and decoded slashes."""
+"""Debian's nginx in front of a gateway, with HTTPS, its own certificate, another host name and decoded slashes."""
 
 import os
 import pathlib

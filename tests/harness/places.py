@@ -1,4 +1,4 @@
-"""The cluster map as bytes: who is a member of which partition, and new epochs that tests write by hand."""
+"""Reads the members of each partition from the binary cluster map, and writes new epochs for tests."""
 
 import struct
 

@@ -1,4 +1,4 @@
-"""PostgreSQL servers that take over from each other, as a tool for high availability has them do it."""
+"""Runs PostgreSQL standbys and promotes them, as a high-availability tool would."""
 
 import re
 import signal

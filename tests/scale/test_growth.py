@@ -10,7 +10,7 @@ import os
 import pytest
 
 from harness import places
-from harness.beside import Beside
+from harness.extra_daemon import Beside
 from harness.load import Load
 from harness.members import assert_even, change
 from harness.registry import random_bytes

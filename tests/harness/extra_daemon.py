@@ -1,4 +1,4 @@
-"""A storage daemon that deploy/up does not know of."""
+"""Runs an additional storage daemon that deploy/up does not manage."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Another registry to import from: docker-registry behind a front that speaks for GitHub, Docker Hub and Harbor."""
+"""A source registry for imports: docker-registry behind a proxy that imitates GitHub, Docker Hub and Harbor."""
 
 import base64
 import collections
