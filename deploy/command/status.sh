@@ -21,8 +21,8 @@ finish_checks() {
 		while IFS= read -r -u "$pipe" line; do
 			case ${line%% *} in
 			process) processes+=("${line#* }") ;;
-			report_problem) problems+=("${line#* }") ;;
-			report_hint) hints+=("${line#* }") ;;
+			problem) problems+=("${line#* }") ;;
+			hint) hints+=("${line#* }") ;;
 			nodes) nodes=${line#* } ;;
 			esac
 		done
