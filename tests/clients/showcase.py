@@ -1,4 +1,4 @@
-"""A package as people have it after some weeks, for the picture in README.md."""
+"""Creates a realistic package for the screenshot in README.md."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""Jobs of GitHub Actions and GitLab CI log in by what deploy/ci has for them, run here as a runner would."""
+"""The login scripts in deploy/ci for GitHub Actions and GitLab CI, run as a CI runner would run them."""
 
 import re
 import shutil
@@ -94,7 +94,7 @@ def job_of_github(folder, forge, *programs, **variables):
                   **variables)
 
 
-def test_a_job_of_github_pushes(http_site, forge, docker, docker_archive, tmp_path):
+def test_github_job_logs_in_and_pushes(http_site, forge, docker, docker_archive, tmp_path):
     runner = job_of_github(tmp_path, forge, "docker", DOCKER_HOST=docker.socket)
     status, log = run_action(runner, {"registry": f"http://{http_site.registry}"})
     assert status == 0, log
@@ -107,7 +107,7 @@ def test_a_job_of_github_pushes(http_site, forge, docker, docker_archive, tmp_pa
     assert status == 0, log
 
 
-def test_what_the_log_says_when_a_job_gets_no_login(http_site, forge, tmp_path):
+def test_failed_login_is_explained_in_the_job_log(http_site, forge, tmp_path):
     runner = job_of_github(tmp_path, forge, "podman")
     registry = {"registry": f"http://{http_site.registry}"}
     for words, given, variables in (
@@ -128,7 +128,7 @@ def gitlab_job(http_site, forge):
 
 
 @pytest.mark.parametrize("tool", ["podman", "buildah"])
-def test_a_job_of_gitlab_is_logged_in_and_out(http_site, forge, tool, tmp_path):
+def test_gitlab_job_logs_in_and_out(http_site, forge, tool, tmp_path):
     template, variables = gitlab_job(http_site, forge)
     runner = Runner(tmp_path, "sh", "curl", "sed", "tr", tool, **variables)
     status, log = runner.run("\n".join(template["before_script"]))
@@ -139,7 +139,7 @@ def test_a_job_of_gitlab_is_logged_in_and_out(http_site, forge, tool, tmp_path):
     assert runner.run(f"{tool} login --get-login {http_site.registry}")[0] != 0
 
 
-def test_a_job_of_gitlab_in_dockers_image(http_site, forge, docker, tmp_path):
+def test_gitlab_job_logs_in_with_busybox_and_no_curl(http_site, forge, docker, tmp_path):
     """Which has busybox, and no curl."""
     template, variables = gitlab_job(http_site, forge)
     runner = Runner(tmp_path, "docker", DOCKER_HOST=docker.socket, **variables)
@@ -152,7 +152,7 @@ def test_a_job_of_gitlab_in_dockers_image(http_site, forge, docker, tmp_path):
     assert http_site.registry not in (runner.home / ".docker/config.json").read_text()
 
 
-def test_the_template_for_gitlab_has_the_same_script():
+def test_gitlab_template_contains_the_same_script():
     [script] = yaml.safe_load((CI / "gitlab.yml").read_text(encoding="utf-8"))[".packhouse"]["before_script"]
     wanted = (CI / "login.sh").read_text(encoding="utf-8")
     assert script == f"sh <<'LOGIN'\n{wanted}LOGIN\n", "copy login.sh into gitlab.yml, between sh and LOGIN"

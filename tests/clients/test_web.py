@@ -1,6 +1,6 @@
-"""The web pages in a real browser: what people do with them, how they look, and what goes wrong.
+"""The web UI in a real browser: user flows, appearance and error handling.
 
-The programs are web/*.mjs; they drive Debian's Chromium by playwright-core.
+The scenarios are in web/*.mjs. They drive Debian's Chromium with playwright-core.
 """
 
 import base64
@@ -185,7 +185,7 @@ class World:
 
 @pytest.fixture(scope="module")
 def browser(cluster, work):
-    """browser("ways") runs ways.mjs and returns what it said."""
+    """browser("user_flows") runs user_flows.mjs and returns what it said."""
     assert_installed(INSTALLED)
     world, folder = World(cluster), work / "web"
     folder.mkdir()
@@ -205,12 +205,12 @@ def browser(cluster, work):
 
 
 @pytest.mark.parametrize("program", [
-    "sessions", "rights", "ways", "addresses", "settings", "organization", "looks", "site", "trouble", "forgery"])
-def test_pages(browser, program):
+    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures", "cross_origin"])
+def test_browser_scenario(browser, program):
     print(browser(program))
 
 
-def test_identities(browser, cluster):
+def test_identity_linking_and_elevation(browser, cluster):
     member, provider = cluster.new_user(), Provider([Key("ES256", "identities")])
     set_password(cluster, member.login)
     provider.person = {"sub": "subject-77", "preferred_username": "<b>name</b>",
@@ -230,27 +230,27 @@ def proxied(cluster):
         yield url
 
 
-def test_addresses_behind_a_proxy(browser, proxied):
-    print(browser("addresses", url=proxied))
+def test_urls_work_behind_a_proxy(browser, proxied):
+    print(browser("urls", url=proxied))
 
 
-def test_plain_http_by_name(browser, cluster):
-    print(browser("reach", url=f"http://registry.test:{cluster.port}"))
+def test_ui_works_over_plain_http_with_a_host_name(browser, cluster):
+    print(browser("transports", url=f"http://registry.test:{cluster.port}"))
 
 
-def test_https_by_a_proxy(browser, proxied):
-    print(browser("reach", url=proxied))
+def test_ui_works_behind_an_https_proxy(browser, proxied):
+    print(browser("transports", url=proxied))
 
 
-def test_https(browser, https_site):
+def test_ui_works_over_https(browser, https_site):
     cluster = https_site.cluster
     user = cluster.new_user()
     set_password(cluster, user.login)
     user.registry().push_image(f"{user.login}/team/app", "v1", [b"own"])
-    print(browser("reach", url=cluster.env["PACKHOUSE_URL"], login=user.login))
+    print(browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login))
 
 
-def test_picture(browser):
+def test_picture_for_the_readme(browser):
     """build/package.png is how the page looks now; tests/clients/README.md says how it gets into README.md."""
     picture = ROOT / "build/package.png"
     picture.unlink(missing_ok=True)
@@ -260,7 +260,7 @@ def test_picture(browser):
 
 
 @pytest.mark.quick
-def test_files_are_packed_and_kept(cluster):
+def test_assets_are_compressed_and_cacheable(cluster):
     page = requests.get(cluster.url() + "/login", timeout=300, headers={"Accept-Language": "fr, zh-TW;q=0.8, en;q=0.5"})
     assert '<html lang="zh"' in page.text
     policy = page.headers["Content-Security-Policy"]

@@ -1,4 +1,4 @@
-// Webhooks as GitHub's clients make them, told to GitHub's library for receivers, which verifies each message.
+// Creates webhooks with Octokit, and verifies each delivery with GitHub's receiver library.
 import assert from "node:assert/strict";
 import {createServer} from "node:http";
 import {createNodeMiddleware, Webhooks} from "@octokit/webhooks";

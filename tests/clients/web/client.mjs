@@ -1,5 +1,5 @@
-// What the programs share: Debian's Chromium, and pages that note whatever goes wrong on them. What they are to work with
-// comes as JSON in the first argument.
+// Helpers for the browser scenarios. They launch Debian's Chromium and fail a test on any unexpected page error. The
+// fixtures are passed as JSON in the first argument.
 import assert from "node:assert/strict";
 import {chromium} from "playwright-core";
 
@@ -19,7 +19,7 @@ const browser = await chromium.launch({
 	],
 });
 
-// Refusals are looked at by their status; a preload is used late on a busy machine, and looks.mjs sees that it is used.
+// Refusals are looked at by their status; a preload is used late on a busy machine, and appearance.mjs sees that it is used.
 const HARMLESS = /Failed to load resource|preloaded using link preload but not used within/;
 
 /**

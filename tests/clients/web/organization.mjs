@@ -1,4 +1,4 @@
-// The pages of an organization: its people and teams, as owners, members and strangers have them.
+// The pages of an organization, as seen by owners, members and non-members.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {given, go, open, settled, tests, words} from "./client.mjs";
@@ -16,7 +16,7 @@ async function andAgain(page, act) {
 }
 
 await tests({
-	async "a person is found while one types, added, and becomes an owner"() {
+	async "a user is autocompleted, added and promoted to owner"() {
 		await open(
 			async page => {
 				await go(page, PEOPLE);
@@ -39,7 +39,7 @@ await tests({
 		);
 	},
 
-	async "the last owner stays one, and reads why"() {
+	async "demoting the last owner fails with an explanation"() {
 		await open(
 			async page => {
 				await go(page, PEOPLE);
@@ -52,7 +52,7 @@ await tests({
 		);
 	},
 
-	async "a team is made, and gets people and a repository"() {
+	async "a team is created and given a member and a repository"() {
 		await open(
 			async page => {
 				await go(page, TEAMS);
@@ -76,7 +76,7 @@ await tests({
 		);
 	},
 
-	async "a team's page has the packages that name it"() {
+	async "a team's page lists the packages that it has access to"() {
 		await open(
 			async page => {
 				await go(page, `${TEAMS}/${given.team}`);
@@ -88,7 +88,7 @@ await tests({
 		);
 	},
 
-	async "rules for new packages count at once, and say why they cannot"() {
+	async "package settings are saved immediately, and invalid ones are explained"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/packages`);
@@ -105,7 +105,7 @@ await tests({
 		);
 	},
 
-	async "a robot gets a token, and goes"() {
+	async "a robot is created, given a token and deleted"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/robots`);
@@ -131,7 +131,7 @@ await tests({
 		);
 	},
 
-	async "rules are written, tried for a day to come, and saved"() {
+	async "retention rules are edited, previewed for a future date and saved"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/storage`);
@@ -166,7 +166,7 @@ await tests({
 		);
 	},
 
-	async "a package's images say why they stay"() {
+	async "the retention preview gives the reason for each image"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${given.org}/packages/container/many/settings`);
@@ -194,7 +194,7 @@ await tests({
 		);
 	},
 
-	async "an owner bounds a package, and sees what clusters run"() {
+	async "an owner sets a package quota and views cluster holds"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${given.org}/packages/container/many/storage`);
@@ -213,7 +213,7 @@ await tests({
 		);
 	},
 
-	async "a webhook is made, says why nobody answers, and goes"() {
+	async "a webhook is created, shows a failed delivery and is deleted"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/hooks`);
@@ -271,7 +271,7 @@ await tests({
 		);
 	},
 
-	async "a deleted package comes back, another goes for good"() {
+	async "deleted packages are restored and purged"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/deleted`);
@@ -292,7 +292,7 @@ await tests({
 		);
 	},
 
-	async "the audit log is searched, and comes as a file"() {
+	async "the audit log is searched and exported"() {
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/audit-log`);
@@ -320,7 +320,7 @@ await tests({
 		);
 	},
 
-	async "what single sign-on hides is said, with the way there"() {
+	async "pages that require single sign-on link to it"() {
 		await open(
 			async page => {
 				const {guarded} = given,
@@ -339,7 +339,7 @@ await tests({
 		);
 	},
 
-	async "a member sees who is there, and changes only what they maintain"() {
+	async "a member sees the people and can change only teams that they maintain"() {
 		await open(
 			async page => {
 				await go(page, PEOPLE);
@@ -367,7 +367,7 @@ await tests({
 		);
 	},
 
-	async "a stranger sees nothing of it"() {
+	async "a non-member gets the not-found page"() {
 		await open(
 			async page => {
 				for (const address of [PEOPLE, TEAMS, `${TEAMS}/none`, "/orgs/no-such-organization/people"]) {

@@ -1,4 +1,4 @@
-// The picture of README.md: the page of a package.
+// Takes the screenshot of a package page for README.md.
 import assert from "node:assert/strict";
 import {given, go, open, tests, words} from "./client.mjs";
 

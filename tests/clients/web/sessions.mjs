@@ -1,4 +1,4 @@
-// How sessions begin and end: by password and through an issuer; tries without end; sessions that end while one types.
+// Sign-in with a password or an identity provider, limits on password attempts, and sessions that expire during input.
 import assert from "node:assert/strict";
 import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
 
@@ -17,7 +17,7 @@ async function endSession(page) {
 }
 
 await tests({
-	async "a wrong password says so, and the browser opens no window of its own"() {
+	async "a wrong password shows an error and no browser login prompt"() {
 		await open(
 			async page => {
 				await go(page, `/login?return_to=${encodeURIComponent("/settings/tokens")}`);
@@ -41,7 +41,7 @@ await tests({
 		);
 	},
 
-	async "an address of another site is not where one comes back to"() {
+	async "return_to cannot redirect to another site"() {
 		for (const elsewhere of [
 			"https://example.org/",
 			"//example.org/",
@@ -60,7 +60,7 @@ await tests({
 			});
 	},
 
-	async "an issuer signs in somebody who had no account, and leads back"() {
+	async "an identity provider signs in a new user and returns to the original page"() {
 		await open(
 			async page => {
 				await go(page, "/settings/tokens/new?description=by-issuer");
@@ -74,7 +74,7 @@ await tests({
 		);
 	},
 
-	async "whoever guesses passwords waits, and reads how long"() {
+	async "repeated wrong passwords are limited, and the wait is shown"() {
 		const guessed = `nobody-${login}`;
 		await open(
 			async page => {
@@ -95,7 +95,7 @@ await tests({
 		);
 	},
 
-	async "a session that ends keeps the page and what was typed"() {
+	async "an expired session keeps the page and its input"() {
 		await open(
 			async (page, _requests, context) => {
 				await go(page, "/settings/tokens/new");
@@ -112,7 +112,7 @@ await tests({
 		);
 	},
 
-	async "a session that ends keeps a dialog and what was typed, also for whoever does not go on at once"() {
+	async "an expired session keeps a dialog's input, even after a canceled sign-in"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${house}/people`);
@@ -142,7 +142,7 @@ await tests({
 		);
 	},
 
-	async "a session that ends while one types interrupts no word"() {
+	async "an expired session does not interrupt autocompletion"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${house}/people`);
@@ -161,7 +161,7 @@ await tests({
 		);
 	},
 
-	async "who has no password goes on through the issuer, in another window"() {
+	async "a user without a password signs in again through the provider in another window"() {
 		await open(
 			async (page, _requests, context) => {
 				await go(page, "/login?return_to=/settings/tokens/new");

@@ -1,4 +1,4 @@
-// Settings of a package: each section changes what it says, refuses in the API's words, and the way back is there.
+// Package settings: each section saves its change, shows the API's error message on failure, and can be undone.
 import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
@@ -13,7 +13,7 @@ async function confirm(page, fields) {
 }
 
 await tests({
-	async "whoever is no admin reads what it takes"() {
+	async "a non-admin sees which role is required"() {
 		await open(
 			async page => {
 				await go(page, at("web"));
@@ -26,7 +26,7 @@ await tests({
 		);
 	},
 
-	async "source and access"() {
+	async "a repository is linked, and access is inherited, granted and checked"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${org}/packages/container/package/plain`);
@@ -86,7 +86,7 @@ await tests({
 		);
 	},
 
-	async "a package comes back to its owner"() {
+	async "a user restores a deleted package"() {
 		await open(
 			async page => {
 				await go(page, "/settings/deleted");
@@ -99,7 +99,7 @@ await tests({
 		);
 	},
 
-	async "visibility and name"() {
+	async "visibility is changed, the package is renamed and its alias is removed"() {
 		await open(
 			async page => {
 				await go(page, at("plain"));
@@ -128,7 +128,7 @@ await tests({
 		);
 	},
 
-	async "a package goes elsewhere, is deleted, and comes back"() {
+	async "a package is transferred, deleted and restored"() {
 		await open(
 			async page => {
 				await go(page, at("team%2Fplain"));

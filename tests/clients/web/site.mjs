@@ -1,4 +1,4 @@
-// What belongs to the whole registry: help, search, and the site admins' pages.
+// Registry-wide pages: help, search and administration.
 import assert from "node:assert/strict";
 import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
 
@@ -15,7 +15,7 @@ async function goToDisks(page) {
 }
 
 await tests({
-	async "help has one's own commands, and the API's errors lead there"() {
+	async "help shows personalized commands, and API errors link to it"() {
 		await open(
 			async page => {
 				await go(page, "/");
@@ -80,7 +80,7 @@ await tests({
 		);
 	},
 
-	async "a site admin sees whether all is well, and nobody else does"() {
+	async "only site admins can open the administration pages"() {
 		await open(
 			async page => {
 				await goToDisks(page);
@@ -113,7 +113,7 @@ await tests({
 		);
 	},
 
-	async "a disk changes after one has read what that does, or why it cannot"() {
+	async "a disk state change shows its plan or its error before confirmation"() {
 		await open(
 			async page => {
 				await page.route("**/manage/v1/storage?*", async route => {
@@ -141,7 +141,7 @@ await tests({
 		);
 	},
 
-	async "from a new user to their password, and out again"() {
+	async "a user is created, sets a password and is suspended"() {
 		const name = `new-${login}`;
 		await open(
 			async page => {
@@ -178,7 +178,7 @@ await tests({
 		);
 	},
 
-	async "who signed in a while ago gives the password again, also in the middle of something"() {
+	async "elevation asks for the password again, also during an action"() {
 		const message = "moving disks";
 		await open(
 			async page => {

@@ -1,4 +1,5 @@
-// Each page as people have it: small, dark, in Chinese, by keyboard, with hostile texts; and what it costs to load.
+// Every page on a small screen, in the dark theme, in Chinese, by keyboard and with hostile texts, and the size and
+// request count of each page.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {given, go, open, settled, tests, words} from "./client.mjs";
@@ -51,7 +52,7 @@ async function unharmed(page) {
 }
 
 await tests({
-	async "no page has a fault of accessibility, is wider than its window, or is harmed by texts"() {
+	async "pages are accessible, fit the window and escape hostile texts"() {
 		for (const [width, colorScheme, locale, who] of [
 			[1280, "light", "en", login],
 			[1280, "light", "en", given.admin],
@@ -80,7 +81,7 @@ await tests({
 			);
 	},
 
-	async "language and colours are chosen, and stay"() {
+	async "the chosen language and theme persist"() {
 		await open(
 			async page => {
 				await go(page, "/");
@@ -99,7 +100,7 @@ await tests({
 		);
 	},
 
-	async "all by keyboard"() {
+	async "the UI can be used by keyboard"() {
 		await open(
 			async page => {
 				await go(page, `/${org}`);
@@ -122,7 +123,7 @@ await tests({
 		);
 	},
 
-	async "what a page costs"() {
+	async "pages stay within their size and request budgets"() {
 		for (const who of [null, login, given.admin])
 			await open(
 				async (page, requests, context) => {
@@ -173,7 +174,7 @@ await tests({
 			);
 	},
 
-	async "on a phone a version's page is reached from the list"() {
+	async "the version page is reachable from the list on a phone"() {
 		await open(
 			async page => {
 				await go(page, `${PACKAGE}/web/versions`);

@@ -1,4 +1,4 @@
-// Ways through the pages: from a list to a pull command, deleting after a preview, restoring, cleaning up, tokens.
+// Common user flows: finding a pull command, deleting after a preview, restoring, bulk deletion, tags and tokens.
 import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
@@ -23,7 +23,7 @@ async function call(page, method, path, body) {
 const rows = page => page.locator("tbody tr[data-row]").count();
 
 await tests({
-	async "from a search to the pull command, on the clipboard"() {
+	async "a search leads to a pull command that can be copied"() {
 		await open(
 			async page => {
 				await page.keyboard.press("/");
@@ -47,7 +47,7 @@ await tests({
 		);
 	},
 
-	async "packages are found by repository and creator, and the address keeps it"() {
+	async "repository and creator filters work and are kept in the URL"() {
 		await open(
 			async page => {
 				await go(page, `/${org}`);
@@ -96,7 +96,7 @@ await tests({
 		);
 	},
 
-	async "deleting shows first what goes, and it can be restored"() {
+	async "a deletion is previewed and can be undone"() {
 		await open(
 			async page => {
 				await go(page, `${VERSIONS}?tag=v09`);
@@ -198,7 +198,7 @@ await tests({
 		);
 	},
 
-	async "what a stopped preview has not shown is not deleted"() {
+	async "a stopped preview does not allow deletion"() {
 		await open(
 			async page => {
 				await go(page, VERSIONS);
@@ -222,7 +222,7 @@ await tests({
 		);
 	},
 
-	async "a version gets a tag, and loses it"() {
+	async "a tag is added and removed"() {
 		await open(
 			async page => {
 				await go(page, `/orgs/${org}/packages/container/package/web`);
@@ -250,7 +250,7 @@ await tests({
 		);
 	},
 
-	async "a token is made, works, and is revoked"() {
+	async "a token is created, used and revoked"() {
 		await open(
 			async page => {
 				await go(page, "/settings/tokens/new?scopes=read:packages&description=build-3");

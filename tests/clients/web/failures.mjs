@@ -1,5 +1,5 @@
-// When things go wrong: slow answers, none, errors, a registry that is read-only, and others who were faster. Each part of a
-// page says so, and goes on when it is over.
+// Slow responses, network failures, server errors, read-only mode and concurrent changes. The affected part of the page
+// reports the problem and recovers afterward.
 import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
@@ -23,7 +23,7 @@ async function hold(page, address, method) {
 }
 
 await tests({
-	async "while the registry takes its time a page says that it works, and no second click counts"() {
+	async "a slow request shows a busy state and ignores repeated clicks"() {
 		await open(
 			async (page, requests) => {
 				const list = await hold(page, /[/]api[/].*[/]versions[?]/, "GET");
@@ -48,7 +48,7 @@ await tests({
 		);
 	},
 
-	async "what fails says why in its place, and can be tried again"() {
+	async "a failed request shows its error in place and can be retried"() {
 		await open(
 			async page => {
 				for (const [what, selector, then] of [
@@ -71,7 +71,7 @@ await tests({
 		);
 	},
 
-	async "without a network nothing typed is lost"() {
+	async "input is kept while the network is down"() {
 		await open(
 			async (page, _requests, context) => {
 				await go(page, `${PACKAGE}/package/many`);
@@ -92,7 +92,7 @@ await tests({
 		);
 	},
 
-	async "what somebody else did meanwhile is no riddle"() {
+	async "concurrent deletions and restores cause no error"() {
 		await open(
 			async page => {
 				const change = (method, path) =>
@@ -123,7 +123,7 @@ await tests({
 		);
 	},
 
-	async "while the registry is read-only the pages say so, and go on afterwards"() {
+	async "read-only mode is shown, and changes work again afterward"() {
 		const message = "moving to other disks";
 		const readOnly = (other, enabled) =>
 			other.evaluate(

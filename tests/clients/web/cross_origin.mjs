@@ -1,5 +1,5 @@
-// Pages of other origins, on a server of this program: of another port (the same site, whose cookies the browser sends) and of
-// another site. They can change nothing, read nothing that is private, frame nothing, and sign nobody in.
+// Cross-origin protection. This program serves pages from another port (the same site, so the browser sends cookies)
+// and from another site. They must not change data, read private data, frame a page or sign a user in.
 import assert from "node:assert/strict";
 import {createServer} from "node:http";
 import {given, go, open, PASSWORD, tests} from "./client.mjs";
@@ -46,7 +46,7 @@ async function whoIs(context) {
 }
 
 await tests({
-	async "they change nothing, and read nothing, with somebody's session"() {
+	async "other origins cannot read or write with the user's session"() {
 		await open(
 			async (page, _requests, context) => {
 				const state = () =>
@@ -92,7 +92,7 @@ await tests({
 		);
 	},
 
-	async "nor with a token that somebody once gave the browser's own password window"() {
+	async "other origins cannot use credentials that the browser has cached"() {
 		await open(
 			async (page, _requests, context) => {
 				const notes = async () =>
@@ -124,7 +124,7 @@ await tests({
 		);
 	},
 
-	async "they frame no page"() {
+	async "other origins cannot frame a page"() {
 		await open(
 			async (page, _requests, context) => {
 				for (const origin of OTHERS)
@@ -150,7 +150,7 @@ await tests({
 		);
 	},
 
-	async "they sign nobody in: not by a password, not with what an issuer said of somebody else"() {
+	async "other origins cannot sign a user in with a password or an OIDC callback"() {
 		const {sign_in} = await (await fetch(`${API}/session`)).json();
 		let callback = sign_in.issuers.find(one => one.issuer === issuer).url;
 		for (let step = 0; step < 2; step++)

@@ -1,4 +1,4 @@
-// Who sees what: a first password, one's own account, public packages without one, private ones that look like none.
+// Password setup, account settings and package visibility. A private package is indistinguishable from a missing one.
 import assert from "node:assert/strict";
 import {given, go, open, PASSWORD, settled, signIn, tests, words} from "./client.mjs";
 
@@ -23,7 +23,7 @@ await tests({
 		});
 	},
 
-	async "name, password and sessions"() {
+	async "a user changes their name and password and revokes a session"() {
 		const changed = `${PASSWORD}, changed`;
 		await open(
 			async other => {
@@ -57,7 +57,7 @@ await tests({
 		);
 	},
 
-	async "without an account one sees what is public, and nothing else"() {
+	async "anonymous users see only public packages"() {
 		await open(
 			async page => {
 				await go(page, "/");
@@ -82,7 +82,7 @@ await tests({
 		);
 	},
 
-	async "a stranger with an account sees no more of what is private"() {
+	async "a signed-in user without access sees no private package"() {
 		await open(
 			async page => {
 				await go(page, PRIVATE);

@@ -1,5 +1,5 @@
-// The same by every way to a registry: plain http by a name, where browsers have no clipboard and say less of where a request
-// comes from; https; a proxy with another address.
+// The UI works over HTTPS, behind a proxy with another address, and over plain HTTP with a host name, where browsers
+// offer no clipboard API and send fewer origin headers.
 import assert from "node:assert/strict";
 import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
 
@@ -7,7 +7,7 @@ const {login} = given;
 const {host} = new URL(given.url);
 
 await tests({
-	async "one signs in, copies the command that is true here, changes something, and signs out"() {
+	async "a user signs in, copies the pull command, changes a tag and signs out"() {
 		await open(
 			async page => {
 				await go(page, `/users/${login}/packages/container/package/team%2Fapp`);

@@ -1,5 +1,5 @@
-// Addresses: those of the API and of GitHub lead to their pages, and each state of a page has one. Also behind a proxy that
-// decodes them.
+// URLs: those in API responses and GitHub's lead to the right page, and each state of a page has its own URL. Also runs
+// behind a proxy that decodes paths.
 import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
@@ -12,7 +12,7 @@ const titled = (page, title) =>
 const ask = (page, path) => page.evaluate(async one => (await fetch(`/api/v3/${one}`)).json(), path);
 
 await tests({
-	async "every address of a package in the API, and each of GitHub's, leads to its page"() {
+	async "package URLs from the API and from GitHub open the package page"() {
 		await open(
 			async page => {
 				const [{id}] = await ask(page, `orgs/${org}/packages/container/package/versions`);
@@ -40,7 +40,7 @@ await tests({
 		);
 	},
 
-	async "so does every other address in it"() {
+	async "all other URLs in API responses open their pages"() {
 		await open(
 			async page => {
 				const {name} = await ask(page, `orgs/${house}/teams/${team}`);
@@ -61,7 +61,7 @@ await tests({
 		);
 	},
 
-	async "back, forward, reload and a new window keep filter, order and place"() {
+	async "back, forward, reload and a new window keep the filter, order and page"() {
 		await open(
 			async (page, _requests, context) => {
 				await go(page, `/${org}`);
