@@ -1,4 +1,4 @@
-"""`packhouse backup` and `restore`: taken while images are pushed, and brought back, with the disks and without."""
+"""`packhouse backup` during pushes, and `packhouse restore` with and without the original disks."""
 
 import contextlib
 import fcntl
@@ -69,7 +69,7 @@ def is_clean(cluster):
 
 
 @pytest.mark.quick
-def test_everything_is_deleted_and_comes_back(cluster, folder):
+def test_restore_recovers_deleted_images(cluster, folder):
     """Each image that was whole at the moment of the backup can be pulled; what came later is told, and gone."""
     user = cluster.new_user(("write:packages", "delete:packages"))
     registry = user.registry()
@@ -113,7 +113,7 @@ def test_everything_is_deleted_and_comes_back(cluster, folder):
     wait_for("only what the database knows is stored", lambda: is_clean(cluster))
 
 
-def test_a_damaged_backup_changes_nothing(cluster, folder, tmp_path):
+def test_damaged_backup_changes_nothing(cluster, folder, tmp_path):
     damaged = shutil.copytree(next(folder.glob("20*")), tmp_path / "damaged")
     with open(damaged / "database.dump", "r+b") as file:
         file.truncate(file.seek(0, os.SEEK_END) // 2)
@@ -138,7 +138,7 @@ def group_of(restore):
 
 @pytest.mark.parametrize("interrupt", [group_of, subprocess.Popen.terminate, subprocess.Popen.kill],
                          ids=["ctrl-c", "its process is ended", "its process is killed"])
-def test_an_interrupted_restore_holds_nobody_up(cluster, folder, interrupt):
+def test_interrupted_restore_blocks_no_requests(cluster, folder, interrupt):
     """It waits for somebody who reads the old rows. Pushes and pulls go on meanwhile, and when it was ended there."""
     user = cluster.new_user()
     layers = [random_bytes(1000)]
@@ -181,7 +181,7 @@ def test_an_interrupted_restore_changes_nothing(cluster, folder):
         cursor.execute("DROP EVENT TRIGGER wait; DROP SCHEMA test CASCADE")
 
 
-def test_a_copy_that_was_cut_off_is_made_anew(cluster, folder):
+def test_truncated_file_is_copied_again(cluster, folder):
     """It is newer than its original. The folder may be given as one sees it from here."""
     disk, = (folder / "disks").iterdir()
     segment = max(disk.rglob("*"), key=lambda path: path.stat().st_size if path.is_file() else 0)
@@ -208,7 +208,7 @@ def lose_system_disk(cluster):
             path.unlink()
 
 
-def test_into_nothing(cluster, folder):
+def test_restore_into_an_empty_directory_is_isolated_from_the_original(cluster, folder):
     """As on another machine; but the first registry still runs, and hears nothing of the second, even if its settings
     lead there. What survives of the second one's disks is used."""
     backup = max(folder.glob("20*"))
@@ -242,7 +242,7 @@ def test_into_nothing(cluster, folder):
         other.down(purge=True)
 
 
-def test_a_registry_with_other_disks_is_left_alone(cluster, folder):
+def test_backup_and_restore_reject_another_registry(cluster, folder):
     about = max(folder.glob("20*")) / "about.json"
     about.write_text(json.dumps({**json.loads(about.read_text(encoding="utf-8")),
                                  "cluster": "00000000-0000-4000-8000-000000000000"}), encoding="utf-8")

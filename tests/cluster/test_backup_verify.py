@@ -411,7 +411,7 @@ def test_a_compose_backup_is_verified_by_its_checksums(tmp_path):
     (16384, "Images can be pulled from the storage daemons on other hosts (storage-201)."),
     (0, "Warning: only 0 of 1 images are complete."),
 ])
-def test_restore_says_whether_other_hosts_hold_the_layers(places, message):
+def test_restore_reports_whether_other_hosts_hold_the_layers(places, message):
     nodes = json.dumps({"nodes": [{"name": "storage-2", "heard": True, "places": 16384},
                                   {"name": "storage-201", "heard": True, "places": places}]})
     report = json.dumps({"images": 1, "complete": 0, "incomplete": [{"lost": False}]})

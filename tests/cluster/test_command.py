@@ -1,4 +1,4 @@
-"""`packhouse`: people and tokens, what it says of the registry, and how it takes its words."""
+"""The `packhouse` command: users, tokens, status, logs and argument errors."""
 
 import contextlib
 import json
@@ -19,7 +19,7 @@ def command(cluster):
     return lambda *words, **options: run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words, **options)
 
 
-def test_from_nothing_to_a_push(cluster, packhouse):
+def test_new_user_and_token_can_push(cluster, packhouse):
     said = packhouse("user", "add", "cmd-ada", "--email=cmd-ada@example.org", "--name", "Ada of the tests")
     assert re.search(r"^  http://localhost:\d+/setup#\w+$", said, flags=re.M)
     packhouse("org", "add", "cmd-acme", "--owner", "cmd-ada")
@@ -50,7 +50,7 @@ def test_from_nothing_to_a_push(cluster, packhouse):
     assert "cmd-acme" not in packhouse("org", "list")
 
 
-def test_status_says_that_all_is_well(cluster, packhouse):
+def test_status_reports_a_healthy_registry(cluster, packhouse):
     """Which it is some seconds after the tests before this one, and not while a process stands still."""
     def when_well(*options):
         said = []
@@ -71,7 +71,7 @@ def test_status_says_that_all_is_well(cluster, packhouse):
 
 
 @pytest.mark.parametrize("names", [[], ["postgres", "gateway-1", "metadb"], ["keeper"]])
-def test_logs_are_in_the_order_of_time(packhouse, names):
+def test_logs_are_merged_chronologically(packhouse, names):
     """Also PostgreSQL's, which writes the time otherwise."""
     lines = packhouse("logs", *names, "--lines", "500").splitlines()
     times = [found["time"].replace(" ", "T") for found in map(
@@ -96,13 +96,13 @@ def test_logs_are_in_the_order_of_time(packhouse, names):
     (["logs", "--lines", "all"], "--lines all: expected a number"),
     (["user", "add", "a b"], "login: must be text"),
 ])
-def test_wrong_words_are_told(packhouse, words, complaint):
+def test_invalid_arguments_are_reported(packhouse, words, complaint):
     with pytest.raises(Failed) as failed:
         packhouse(*words)
     assert complaint in failed.value.output
 
 
-def test_one_table_has_all(packhouse):
+def test_help_man_page_and_completion_cover_every_command(packhouse):
     """Help, man page and completion have each command, and each has its function."""
     commands = {tuple(line.split("  ")[1].split(" ")) for line in packhouse("help").splitlines()
                 if re.match("  [a-z]", line)}
@@ -118,6 +118,6 @@ def test_one_table_has_all(packhouse):
     assert "--email" in packhouse("complete", "user", "add", "").splitlines()
 
 
-def test_no_registry_is_told(tmp_path):
+def test_missing_registry_is_reported(tmp_path):
     with pytest.raises(Failed, match=f"there is no registry in {tmp_path}: create one with `packhouse up`"):
         run(ROOT / "deploy/packhouse", "--dir", tmp_path, "status")

@@ -1,4 +1,4 @@
-"""Connections to PostgreSQL: forgotten on the way, encrypted in large pieces, and by a role that owns nothing."""
+"""Connections to PostgreSQL: dropped by a firewall, with large TLS records, and with a role that owns no objects."""
 
 import os
 import pathlib
@@ -38,7 +38,7 @@ def ports_towards(port):
     return {int(near.split(":")[1], 16) for near, far, state in rows if state == "01" and far.endswith(f":{port:04X}")}
 
 
-def test_a_firewall_forgets_connections(cluster, user):
+def test_connections_dropped_by_a_firewall_are_replaced(cluster, user):
     """What is sent on them vanishes, and nobody is told. New ones work."""
     if not may_lay():
         pytest.skip("only root in a network of its own can lose packets")
@@ -162,7 +162,7 @@ def answers(registry):
         return False
 
 
-def test_large_answers_come_through_tls(cluster, user, encrypted):
+def test_large_results_are_read_over_tls(cluster, user, encrypted):
     """OpenSSL takes a whole record from the socket, libpq a part of it: the rest does not wait for more to come."""
     name, config = f"{user.login}/large", b"{}"
     plain, registry = user.registry(), Registry(encrypted, user.login, user.token)
@@ -196,7 +196,7 @@ def serving(cluster):
     return address
 
 
-def test_a_role_that_owns_nothing_serves(cluster, user, serving):
+def test_role_without_ownership_can_run_the_registry(cluster, user, serving):
     """From the first push until the keeper has taken away what was deleted."""
     registry, layer = user.registry(), random_bytes(3000)
     registry.push_image(f"{user.login}/served", "v1", [layer])

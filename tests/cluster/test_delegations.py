@@ -360,7 +360,7 @@ def test_alias_shows_its_target_without_revealing_a_private_name(m):
     assert [one["detail"] for one in m.owner.get(m.delegations)] == [f"{m.owner.login}/app"]
 
 
-def test_command(cluster, m, receiver):
+def test_command_manages_delegations(cluster, m, receiver):
     def packhouse(*words):
         return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "delegation", *words, "--org", m.org)
 

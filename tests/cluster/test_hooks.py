@@ -1,4 +1,4 @@
-"""Webhooks: what a receiver gets, verified as GitHub's libraries do it; and what is never asked."""
+"""Webhook deliveries, verified as GitHub's libraries verify them, and the addresses that are never contacted."""
 
 import contextlib
 import copy
@@ -75,7 +75,7 @@ def tried(owner, path):
     return owner.get(f"{path}/deliveries")[0]
 
 
-def test_a_push_is_told_once(cluster, owner, org):
+def test_push_is_delivered_once(cluster, owner, org):
     receiver, registry, name = Receiver(), owner.registry(), f"{org}/team/app"
     config = {"url": receiver.url, "content_type": "json", "secret": SECRET}
     wanted = {"name": "web", "events": ["package"], "config": config}
@@ -114,7 +114,7 @@ def test_a_push_is_told_once(cluster, owner, org):
     receiver.close()
 
 
-def test_as_githubs_clients_have_it(owner, org):
+def test_webhook_api_is_compatible_with_github_clients(owner, org):
     """Without a content type messages are forms, and `config` has an address of its own."""
     receiver, config = Receiver(), {"insecure_ssl": "0", "format": "github", "secret": "********"}
     wanted = {"config": {"url": receiver.url, "secret": SECRET}}
@@ -133,7 +133,7 @@ def test_as_githubs_clients_have_it(owner, org):
     receiver.close()
 
 
-def test_whose_they_are_is_not_said_by_the_query(cluster, owner):
+def test_query_string_cannot_select_the_webhook_owner(cluster, owner):
     """Webhooks of the registry are told of all private packages."""
     receiver = Receiver()
     wanted = {"config": {"url": receiver.url}}
@@ -147,7 +147,7 @@ def test_whose_they_are_is_not_said_by_the_query(cluster, owner):
     receiver.close()
 
 
-def test_a_receiver_that_never_stops_has_heard_it(owner, org):
+def test_endless_response_body_counts_as_delivered(owner, org):
     receiver = Receiver()
     receiver.status, receiver.talks = 200, True
     hook = ok(owner.ask("POST", f"orgs/{org}/hooks", {"config": {"url": f"{receiver.url}/me@work"}}), 201).json()
@@ -157,7 +157,7 @@ def test_a_receiver_that_never_stops_has_heard_it(owner, org):
     receiver.close()
 
 
-def test_many_webhooks_of_one_owner_leave_room_for_others(cluster, owner, org):
+def test_one_owner_cannot_occupy_all_senders(cluster, owner, org):
     """Their receiver takes its time: it is asked by some of them at once, never by all senders."""
     slow, other, person, crowd = Receiver(), Receiver(), Person(cluster), 20
     hooks = [ok(owner.ask("POST", f"orgs/{org}/hooks", {"config": {"url": slow.url}}), 201).json()["id"]
@@ -179,7 +179,7 @@ def test_many_webhooks_of_one_owner_leave_room_for_others(cluster, owner, org):
     other.close()
 
 
-def test_a_quota_that_is_nearly_used_up(cluster, owner, org):
+def test_quota_warning_is_delivered_once(cluster, owner, org):
     """Each is told once, though pushes go on."""
     receiver, registry, bound = Receiver(), owner.registry(), {"warn_size": 10000}
     config = {"url": receiver.url, "content_type": "json"}
@@ -200,7 +200,7 @@ def test_a_quota_that_is_nearly_used_up(cluster, owner, org):
     receiver.close()
 
 
-def test_harbors_format_has_no_ping(owner, org):
+def test_harbor_format_has_no_ping(owner, org):
     """Its receivers refuse what they do not know."""
     receiver = Receiver()
     wanted = {"config": {"url": receiver.url, "format": "harbor", "secret": "Bearer x"}}
@@ -241,7 +241,7 @@ def test_public_addresses_of_the_registry_are_refused(owner, org):
         run("ip", "address", "del", "203.0.113.7/32", "dev", "lo")
 
 
-def test_who_may_and_what_is_wrong(cluster, owner, org):
+def test_webhook_permissions_and_validation(cluster, owner, org):
     refused(Person(cluster).ask("GET", f"orgs/{org}/hooks"), 404)
     good = {"url": "http://127.0.0.1:1/"}
     for config, field in (({}, "url"), ({"url": "ftp://example.org/"}, "url"),

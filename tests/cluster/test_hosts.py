@@ -1,6 +1,7 @@
-"""One registry on three hosts, each with a network of its own: `packhouse invite`, `join` and `leave`, and a host that
-is lost, stolen, restored or moved. The first one is that of the tests; the others are at the end of cables, on one
-bridge."""
+"""One registry on three hosts: `packhouse invite`, `join` and `leave`, and a host that is lost, compromised,
+restored or moved. The first host uses the test's network namespace. The others have their own, connected by a
+bridge.
+"""
 
 import base64
 import contextlib
@@ -143,7 +144,7 @@ def changed(invitation, **values):
 
 
 @pytest.mark.quick
-def test_what_cannot_join_is_told_why(cluster, hosts):
+def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts):
     """And the invitation is still good."""
     two = hosts[0]
     good, disk = invite(cluster, "--keeper"), ["--disk", two.disks[0]]
@@ -218,7 +219,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
             elsewhere.pull_image(client.package, digest)
 
 
-def test_a_stolen_host_knows_no_key_of_keepers_any_more(cluster, hosts, tmp_path):
+def test_keeper_key_is_rotated_after_a_host_is_compromised(cluster, hosts, tmp_path):
     """host-3 had a keeper. The others get another key, while all goes on."""
     two, three = hosts
     stolen = shutil.copy(three.dir / "data/keys/metadb", tmp_path / "stolen")
@@ -275,12 +276,12 @@ def test_hosts_share_the_keys_that_encrypt_secrets(cluster, hosts):
     first(cluster, "secrets", "encrypt")
 
 
-def test_no_host_is_cut_off_unasked(cluster):
+def test_up_refuses_to_disconnect_a_joined_host(cluster):
     with pytest.raises(Failed, match="would disconnect host-2: first run `packhouse leave` on each"):
         up(cluster, "--hosts", "")
 
 
-def test_a_host_leaves(cluster, hosts):
+def test_host_leaves_once_its_disk_is_not_needed(cluster, hosts):
     """Not as long as its disk is needed. Then nothing of it is left, and it can come back."""
     two = hosts[0]
     with pytest.raises(Failed, match="cannot remove storage-201: .*fewer active storage daemons than replicas"):
@@ -304,7 +305,7 @@ def test_a_host_leaves(cluster, hosts):
     assert "storage-401" in cluster.metadb("nodes")
 
 
-def test_an_address_that_comes_late(cluster, hosts):
+def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
     """PostgreSQL begins without it, after a boot, and serves the other hosts as soon as it is there."""
     cluster.stop()
     run("ip", "address", "delete", f"{FIRST}/24", "dev", "bridge")
@@ -329,7 +330,7 @@ def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path
     first(cluster, "adopt")
 
 
-def test_the_first_host_gets_another_address(cluster, hosts):
+def test_first_host_changes_its_address(cluster, hosts):
     two = hosts[0]
     run("ip", "address", "delete", f"{FIRST}/24", "dev", "bridge")
     run("ip", "address", "add", f"{NEXT}/24", "dev", "bridge")
@@ -339,7 +340,7 @@ def test_the_first_host_gets_another_address(cluster, hosts):
         node["heard"] for node in json.loads(two.packhouse("nodes", "--json"))["nodes"]))
 
 
-def test_too_long_a_path_is_told_before_anything_is_made(cluster):
+def test_overlong_path_is_rejected_before_any_change(cluster):
     folder = pathlib.Path("/var/tmp") / ("a" * 100)
     with pytest.raises(Failed, match="is too long for PostgreSQL's Unix socket"):
         run(ROOT / "deploy/up", "--dir", folder, *cluster.common[2:], "--hosts", NEXT)

@@ -1,4 +1,4 @@
-"""`packhouse import`: another registry's images come whole, once, with what its API tells of them."""
+"""`packhouse import` copies another registry's images completely and only once, with the metadata from its API."""
 
 import base64
 import contextlib
@@ -98,7 +98,7 @@ def push_all_kinds(registry, name):
 
 
 @pytest.mark.quick
-def test_everything_comes_and_once(cluster, docker_registry, front, move):
+def test_all_images_are_imported_once(cluster, docker_registry, front, move):
     house = House(cluster, "moved-all")
     tags, sbom = push_all_kinds(docker_registry.registry, "all/kinds")
     front.referrers[tags["1"]] = [descriptor(sbom, MANIFEST)]
@@ -125,7 +125,7 @@ def test_everything_comes_and_once(cluster, docker_registry, front, move):
     assert {one["note"] for one in tokens} == {"test"}  # that of the import has ended with it
 
 
-def test_what_failed_comes_the_next_time(cluster, docker_registry, front, move):
+def test_failed_images_are_imported_by_the_next_run(cluster, docker_registry, front, move):
     """A layer whose connection broke goes on in its middle; what is refused is told, and does not hold up the rest."""
     house = House(cluster, "moved-later")
     registry = docker_registry.registry
@@ -149,7 +149,7 @@ def test_what_failed_comes_the_next_time(cluster, docker_registry, front, move):
     assert not [path for method, path in front.asked if method == "GET" and "/manifests/" in path]
 
 
-def test_an_end_in_the_middle_leaves_nothing_behind(cluster, docker_registry, front, move):
+def test_interrupted_import_leaves_no_tokens_or_processes(cluster, docker_registry, front, move):
     """Neither tokens nor programs that go on copying; and the next import does the rest."""
     house = House(cluster, "moved-halfway")
     docker_registry.registry.push_image("half/way", "1", [random_bytes(100)])
@@ -182,7 +182,7 @@ def runs_with(word):
     return False
 
 
-def test_what_was_pushed_here_since_stays(cluster, docker_registry, front, move):
+def test_locally_pushed_tag_is_not_overwritten(cluster, docker_registry, front, move):
     house = House(cluster, "moved-on")
     there = docker_registry.registry
     for tag in ("kept", "followed"):
@@ -198,7 +198,7 @@ def test_what_was_pushed_here_since_stays(cluster, docker_registry, front, move)
     assert house.registry.manifest("moved-on/app", "kept").content == there.manifest("on/app", "kept").content
 
 
-def test_a_tag_that_went_back_here_stays(cluster, docker_registry, front, move):
+def test_locally_rolled_back_tag_is_not_overwritten(cluster, docker_registry, front, move):
     """Also to an image that the other registry has: who goes back to it does not want the newer one at night."""
     house = House(cluster, "moved-back")
     there = docker_registry.registry
@@ -217,7 +217,7 @@ def test_a_tag_that_went_back_here_stays(cluster, docker_registry, front, move):
     assert house.registry.manifest("moved-back/app", "production").content == newest
 
 
-def test_old_images_may_be_deleted_there(cluster, docker_registry, front, move):
+def test_tag_is_updated_after_the_source_deletes_its_old_image(cluster, docker_registry, front, move):
     """Who keeps only the newest there has moved its tag, and nobody has pushed here: the tag follows."""
     house = House(cluster, "moved-pruned")
     there = docker_registry.registry
@@ -229,7 +229,7 @@ def test_old_images_may_be_deleted_there(cluster, docker_registry, front, move):
     assert house.registry.manifest("moved-pruned/app", "latest").content == newer
 
 
-def test_what_is_deleted_there_meanwhile_is_no_failure(cluster, docker_registry, front, move):
+def test_deletion_at_the_source_does_not_fail_the_import(cluster, docker_registry, front, move):
     """Nor is a repository to which somebody only began to push."""
     house = House(cluster, "moved-gone")
     there = docker_registry.registry
@@ -245,7 +245,7 @@ def test_what_is_deleted_there_meanwhile_is_no_failure(cluster, docker_registry,
     assert house.registry.manifest("moved-gone/app", "kept").content == kept
 
 
-def test_signatures_are_not_given_up_for_one_error(cluster, docker_registry, front, move):
+def test_signatures_are_retried_after_an_error(cluster, docker_registry, front, move):
     house = House(cluster, "moved-signed")
     there = docker_registry.registry
     for name in ("a", "b"):
@@ -268,7 +268,7 @@ def test_signatures_are_not_given_up_for_one_error(cluster, docker_registry, fro
         assert len(found) == 1, name
 
 
-def test_a_pause_is_told_in_two_ways(cluster, docker_registry, front, move):
+def test_retry_after_is_honored_as_seconds_and_as_a_date(cluster, docker_registry, front, move):
     """As seconds, and as the time when it is over; and after it the token may be over, too."""
     house = House(cluster, "moved-slowly")
     docker_registry.registry.push_image("slowly/app", "1", [random_bytes(100)])
@@ -277,7 +277,7 @@ def test_a_pause_is_told_in_two_ways(cluster, docker_registry, front, move):
     assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
 
 
-def test_a_tag_stays_while_this_registry_does_not_tell_of_it(cluster, docker_registry, front, move, tmp_path):
+def test_tag_is_kept_when_the_local_lookup_fails(cluster, docker_registry, front, move, tmp_path):
     """It may have been pushed here."""
     house = House(cluster, "moved-untold")
     docker_registry.registry.push_image("untold/app", "1", [random_bytes(100)])
@@ -295,7 +295,7 @@ def test_a_tag_stays_while_this_registry_does_not_tell_of_it(cluster, docker_reg
     assert house.registry.manifest("moved-untold/app", "1").content == pushed
 
 
-def test_this_registry_says_why_it_refuses_a_layer(cluster, docker_registry, front, move):
+def test_rejected_layer_is_reported_with_the_reason(cluster, docker_registry, front, move):
     house = House(cluster, "moved-full")
     large = random_bytes(200_000)
     docker_registry.registry.push_image("full/app", "1", [large])
@@ -307,7 +307,7 @@ def test_this_registry_says_why_it_refuses_a_layer(cluster, docker_registry, fro
     assert re.search(r"could not be copied: this registry: .*quota.* \(\d+\)", failed.value.output)
 
 
-def test_a_suspended_owner_holds_nothing_up(cluster, docker_registry, front, move):
+def test_suspended_owner_does_not_block_the_import(cluster, docker_registry, front, move):
     house = House(cluster, "moved-anyway")
     other = cluster.new_user(())
     ok(cluster.admin("PUT", f"orgs/moved-anyway/memberships/{other.login}", {"role": "admin"}), 200)
@@ -316,7 +316,7 @@ def test_a_suspended_owner_holds_nothing_up(cluster, docker_registry, front, mov
     assert "Copied 1 tags." in move(f"{front.url}/anyway", "--to", house.login)
 
 
-def test_a_layer_with_addresses_comes_along(cluster, docker_registry, front, move):
+def test_distributable_layer_with_urls_is_copied(cluster, docker_registry, front, move):
     """Only those of a kind that may not be passed on are left to their addresses."""
     house = House(cluster, "moved-addresses")
     registry, layer = docker_registry.registry, random_bytes(100)
@@ -328,7 +328,7 @@ def test_a_layer_with_addresses_comes_along(cluster, docker_registry, front, mov
     assert house.registry.manifest("moved-addresses/app", "plain").content == data
 
 
-def test_a_registry_without_a_list_wants_names(cluster, docker_registry, front, move):
+def test_source_without_a_catalog_requires_names(cluster, docker_registry, front, move):
     house = House(cluster, "moved-unlisted")
     docker_registry.registry.push_image("unlisted/app", "1", [random_bytes(100)])
     front.refuse = lambda method, path: (404, {}) if "_catalog" in path else None
@@ -345,7 +345,7 @@ def test_a_registry_without_a_list_wants_names(cluster, docker_registry, front, 
     assert "Nothing would be copied.\nTags that are already imported: 1." in move(*arguments, "--dry-run")
 
 
-def test_github_tells_visibility_and_repositories(cluster, docker_registry, front, move):
+def test_github_visibility_and_repositories_are_imported(cluster, docker_registry, front, move):
     house = House(cluster, "moved-hubbers")
     for name in ("web", "tools/cli"):
         docker_registry.registry.push_image(f"octo/{name}", "1", [random_bytes(100)])
@@ -367,7 +367,7 @@ def test_github_tells_visibility_and_repositories(cluster, docker_registry, fron
     assert (made["visibility"], made["description"], made["source_url"]) == ("private", "The shop", source["html_url"])
 
 
-def test_docker_hub_tells_visibility_and_readme(cluster, docker_registry, front, move):
+def test_docker_hub_visibility_and_readme_are_imported(cluster, docker_registry, front, move):
     house = House(cluster, "moved-whales")
     for name in ("shown", "hidden"):
         docker_registry.registry.push_image(f"whales/{name}", "1", [random_bytes(100)])
@@ -386,7 +386,7 @@ def test_docker_hub_tells_visibility_and_readme(cluster, docker_registry, front,
     assert house.package("hidden")["visibility"] == "private"
 
 
-def test_harbor_tells_who_has_access(cluster, docker_registry, front, move):
+def test_harbor_permissions_are_imported(cluster, docker_registry, front, move):
     house = House(cluster, "moved-ships")
     people = [cluster.new_user(()).login for _ in range(2)]
     docker_registry.registry.push_image("fleet/app", "1", [random_bytes(100)])
@@ -491,7 +491,7 @@ def test_a_six_hour_rate_limit_is_waited_out(cluster, docker_registry, front, mo
     (["127.0.0.1:1/acme", "--kind", "quay"], "expected github, hub, harbor or registry"),
     (["127.0.0.1:1/acme", "--kind", "github"], "--api is required"),
 ])
-def test_wrong_words_are_told(move, words, complaint):
+def test_invalid_arguments_are_reported(move, words, complaint):
     with pytest.raises(Failed) as failed:
         move(*words)
     assert complaint in failed.value.output

@@ -1,4 +1,4 @@
-"""`packhouse import` into a registry that limits the requests of its users: it waits for its turn."""
+"""`packhouse import` into a registry that has rate limits."""
 
 import os
 
@@ -10,7 +10,7 @@ from harness.run import run
 TAKES_LONG = True
 
 
-def test_an_import_waits_for_its_turn(cluster, tmp_path):
+def test_import_waits_out_the_local_rate_limit(cluster, tmp_path):
     run(ROOT / "deploy/up", *cluster.common, "--set", "gateway.rate_per_caller=60", timeout=300)
     there = DockerRegistry(tmp_path)
     front = Front(there.url)

@@ -1,4 +1,4 @@
-"""Keys between processes: a cluster gets them while it works; then strangers are refused everything."""
+"""Cluster keys: enabling, rotating, revoking and disabling them online, and rejecting unauthenticated peers."""
 
 import contextlib
 import pathlib
@@ -98,7 +98,7 @@ def miss_a_copy(cluster, user, up):
         up.send_signal(signal.SIGCONT)
 
 
-def test_a_cluster_that_lets_others_in_gets_keys_while_it_works(cluster, user):
+def test_keys_are_enabled_without_downtime(cluster, user):
     """Also when the last daemon without one lacks copies. The keeper's own key is replaced, too."""
     assert all(map(speaks_without_key, addresses(cluster)))
     before, keeper = cluster.pid("gateway-1"), cluster.metadb("key")
@@ -122,14 +122,14 @@ def test_a_cluster_that_lets_others_in_gets_keys_while_it_works(cluster, user):
     assert "nothing to restart" in run(ROOT / "deploy/up", *cluster.common, timeout=900)
 
 
-def test_who_has_no_key_is_refused(cluster):
+def test_peer_without_a_key_is_rejected(cluster):
     places = addresses(cluster)
     assert len(places) == 7 and (not may_lay() or {host for host, _ in places} == {HERE})
     assert not any(map(speaks_without_key, places))
     assert "metadb.open" not in cluster.ports()
 
 
-def test_layers_come_encrypted(cluster, user):
+def test_layer_reads_are_encrypted(cluster, user):
     """Through the ports for reads, which hang up on who speaks openly."""
     data, registry = random_bytes(300_000), user.registry()
     digest = registry.push_blob(f"{user.login}/layer", data)
@@ -150,7 +150,7 @@ def test_layers_come_encrypted(cluster, user):
             assert len(heard) < 20  # at most an alert of TLS
 
 
-def test_noise_harms_nobody(cluster, user):
+def test_garbage_on_cluster_ports_is_harmless(cluster, user):
     greeting = GREETING % b"CURVE".ljust(20, b"\0")
     for address in addresses(cluster):
         for noise in (b"GET / HTTP/1.0\r\n\r\n", random_bytes(10_000), greeting + b"\x04\xc8\x05HELLO" + bytes(194),
@@ -161,7 +161,7 @@ def test_noise_harms_nobody(cluster, user):
     wait_for("the gateway misses a daemon", lambda: reached(cluster) == 6)
 
 
-def test_a_key_that_nobody_knows_is_refused(cluster, tmp_path):
+def test_unknown_key_is_rejected(cluster, tmp_path):
     """Of a keeper, which would find nothing to compare, and of a storage daemon without the token."""
     with pytest.raises(Failed, match="this keeper's public key is missing from cluster.keeper_keys"):
         cluster.metadb("check", f"--cluster.key_file={tmp_path}/key")
@@ -183,7 +183,7 @@ def test_a_key_that_nobody_knows_is_refused(cluster, tmp_path):
         process.wait(120)
 
 
-def test_a_daemon_knows_its_clients_while_keepers_are_away(cluster):
+def test_daemon_authenticates_clients_while_keepers_are_down(cluster):
     cluster.kill("metadb")
     environment, command = cluster.command("storage-1")
     cluster.kill("storage-1")
@@ -193,14 +193,14 @@ def test_a_daemon_knows_its_clients_while_keepers_are_away(cluster):
     cluster.up()
 
 
-def test_a_daemon_gets_a_new_key(cluster):
+def test_daemon_key_is_rotated(cluster):
     cluster.kill("storage-2")
     (cluster.dir / "data/storage-2/key").unlink()
     cluster.up()
     wait_for("the gateway does not reach it", lambda: reached(cluster) == 6)
 
 
-def test_a_revoked_key_is_good_for_nothing(cluster, user):
+def test_revoked_key_is_rejected_on_open_connections(cluster, user):
     """Also on connections that are open. The gateway's next start makes another one."""
     keys = dict(reversed(line.split()[:2]) for line in cluster.metadb("key", "list").splitlines())
     cluster.metadb("key", "revoke", keys["gateway"])
@@ -213,7 +213,7 @@ def test_a_revoked_key_is_good_for_nothing(cluster, user):
         cluster.metadb("key", "revoke", 64 * "0")
 
 
-def test_a_storage_daemon_whose_key_is_revoked_counts_as_silent(cluster, user):
+def test_daemon_with_a_revoked_key_counts_as_unreachable(cluster, user):
     """Nobody waits for it. With another key, and the token, it takes part again."""
     wait_for("the gateway does not reach all", lambda: reached(cluster) == 6)  # or 4 may be others than are meant
     keys = {line.split()[3]: line.split()[0] for line in cluster.metadb("key", "list").splitlines()}
@@ -228,7 +228,7 @@ def test_a_storage_daemon_whose_key_is_revoked_counts_as_silent(cluster, user):
                                      if line.split()[1] == "storage")
 
 
-def test_all_get_new_keys_while_it_works(cluster, user):
+def test_all_keys_are_rotated_without_downtime(cluster, user):
     """One storage daemon after the other; the gateway's old key goes when all its workers have noticed."""
     def keys():
         return {tuple(line.split()[:2]) for line in cluster.metadb("key", "list").splitlines()}
@@ -247,7 +247,7 @@ def test_all_get_new_keys_while_it_works(cluster, user):
     assert len(keys()) == len(before) + 1
 
 
-def test_a_cluster_gives_its_keys_up_while_it_works(cluster, user):
+def test_keys_are_disabled_without_downtime(cluster, user):
     """What a daemon missed in its restart comes from those that still want to see a key."""
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)

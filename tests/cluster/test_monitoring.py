@@ -1,4 +1,4 @@
-"""What other programs watch: one address lists all processes, logs are JSON, requests belong to traces."""
+"""Monitoring interfaces: service discovery, JSON logs and trace IDs."""
 
 import json
 import os
@@ -21,7 +21,7 @@ def monitored_cluster(request):
     made.down(purge=not getattr(request.session, "packhouse_failed", False))
 
 
-def test_one_address_lists_all_processes(cluster):
+def test_discovery_endpoint_lists_all_processes(cluster):
     answer = requests.get(cluster.env["PACKHOUSE_TARGETS_URL"], timeout=60)
     assert answer.headers["Content-Type"] == "application/json"
     found = {one["labels"]["process"]: one["targets"] for one in answer.json()}
@@ -40,7 +40,7 @@ def rows_of(cluster):
     return [json.loads(line) for log in logs for line in log.split("\n")[:-1]]
 
 
-def test_lines_are_json_and_name_the_trace(cluster):
+def test_log_lines_are_json_with_the_trace_id(cluster):
     trace, parent = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
     answer = requests.get(f'{cluster.url()}/v2/"x"', headers={"traceparent": f"00-{trace}-{parent}-01"}, timeout=60)
 

@@ -167,7 +167,7 @@ def test_site_admin_needs_the_scope_to_remove_a_member(world):
     world.do(world.bob, "DELETE", f"orgs/{world.org}/members/{world.bob.login}")
 
 
-def test_private_repository_is_hidden_from_who_cannot_see_it(world):
+def test_private_repository_is_hidden_from_callers_without_access(world):
     ann, full_name = world.ann, f"{world.org}/hidden-source"
     world.do(ann, "PATCH", f"orgs/{world.org}", {"default_repository_permission": "none"})
     world.do(ann, "POST", f"orgs/{world.org}/repos", {"name": "hidden-source", "private": True})

@@ -1,4 +1,4 @@
-"""REST without an account: what is public can be read, and nobody learns what else there is."""
+"""Anonymous REST requests can read public packages, and reveal nothing about other packages."""
 
 import pytest
 
@@ -39,7 +39,7 @@ def test_a_public_package_is_read_without_an_account(cluster, org):
         refused(rest(cluster, method, base + path, json=body), 401, "Requires authentication")
 
 
-def test_what_is_not_public_looks_like_nothing(cluster, org):
+def test_non_public_package_is_indistinguishable_from_a_missing_one(cluster, org):
     for path in ("", "/versions", "/tags/v1"):
         answers = [rest(cluster, "GET", f"orgs/{org}/packages/container/{name}{path}")
                    for name in ("internal", "private", "missing")]
@@ -48,7 +48,7 @@ def test_what_is_not_public_looks_like_nothing(cluster, org):
             assert answer.content == answers[0].content
 
 
-def test_an_ended_session_reads_as_nobody(cluster, org):
+def test_expired_session_reads_anonymously(cluster, org):
     """Browsers go on sending its cookie."""
     ended = {"Cookie": "packhouse=s" + "0" * 64}
     base = f"orgs/{org}/packages/container"
@@ -59,7 +59,7 @@ def test_an_ended_session_reads_as_nobody(cluster, org):
     refused(rest(cluster, "GET", f"{base}/public", "ph_wrong"), 401, "Bad credentials")
 
 
-def test_pages_of_other_sites_read_nothing_without_a_token(cluster, org):
+def test_cross_origin_reads_require_a_token(cluster, org):
     """Or each page that somebody opens in a private network could read what is public there."""
     user = cluster.new_user(("read:packages",))
     page = {"Origin": "https://page.example", "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "cors"}
@@ -88,7 +88,7 @@ def test_a_search_finds_public_packages(cluster, org):
     assert ok(rest(cluster, "GET", f"{path}priv"), 200).json() == []
 
 
-def test_a_setting_closes_it(start_cluster):
+def test_public_reads_setting_disables_anonymous_access(start_cluster):
     cluster = start_cluster(storage=1, settings={"gateway.public_reads": "off"})
     org = make_organization(cluster)
     for path in ("packages", f"orgs/{org}/packages/container/public"):

@@ -1,4 +1,4 @@
-"""Pushes above a quota are refused at once, with what is full; deletions make room."""
+"""Pushes above a quota are rejected with an error that names the quota, and deletions free quota."""
 
 import concurrent.futures
 import itertools
@@ -30,7 +30,7 @@ def denied(answer, *words):
     assert all(word in error["message"] for word in words), error
 
 
-def test_a_full_organization(cluster, owner, org):
+def test_full_organization_rejects_pushes(cluster, owner, org):
     name, registry, layer = f"{org}/app", owner.registry(), random_bytes(40000)
     begin = f"/v2/{name}/blobs/uploads/"
     registry.push_image(name, "1", [random_bytes(20000)])
@@ -57,7 +57,7 @@ def test_a_full_organization(cluster, owner, org):
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {}), 200)
 
 
-def test_pushes_at_once_bring_one_layer_too_many_each_at_most(cluster, owner):
+def test_concurrent_pushes_exceed_the_quota_by_at_most_one_layer_each(cluster, owner):
     """Over two gateways, whose workers do not know of each other."""
     org, pushes, size, bound = f"rush-{owner.login}", 8, 10000, 200000
     cluster.new_organization(org, owner.login)
@@ -83,7 +83,7 @@ def test_pushes_at_once_bring_one_layer_too_many_each_at_most(cluster, owner):
     assert bound - size < used <= bound + pushes * size
 
 
-def test_a_package_has_so_many_versions(owner, org):
+def test_version_quota_is_enforced(owner, org):
     registry, name = owner.registry(), f"{org}/counted"
     first = registry.push_image(name, "1", [b"first"])
     ok(owner.ask("PUT", f"orgs/{org}/packages/container/counted/quota", {"versions": 1}), 200)
@@ -93,7 +93,7 @@ def test_a_package_has_so_many_versions(owner, org):
     ok(registry.put_manifest(name, "2", first), 201)
 
 
-def test_who_sets_them(cluster, owner, org):
+def test_accounts_cannot_set_their_own_quota(cluster, owner, org):
     """Not whom they bind."""
     member = Person(cluster)
     enroll(cluster, org, member.login)

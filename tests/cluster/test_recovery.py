@@ -1,4 +1,4 @@
-"""The database goes back to a moment, and to a newer PostgreSQL, by the commands of the manual's pages."""
+"""Point-in-time recovery and PostgreSQL upgrades, with the commands in the manual."""
 
 import os
 import pathlib
@@ -41,7 +41,7 @@ def await_doubts(cluster):
     wait_for("it waits for a word", lambda: cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0)
 
 
-def test_back_to_a_moment(start_cluster, folder):
+def test_point_in_time_recovery(start_cluster, folder):
     if not shutil.which("pgbackrest"):
         pytest.skip("pgbackrest is not installed")
     cluster = start_cluster()
@@ -73,7 +73,7 @@ def test_back_to_a_moment(start_cluster, folder):
     registry.push_image(f"{user.login}/late", "v1", [random_bytes(1000)])
 
 
-def test_to_a_newer_postgresql(start_cluster, folder):
+def test_postgresql_major_upgrade(start_cluster, folder):
     """Debian has one version: tests/runner/get_tools brings the other, and both are seen in Debian's folder."""
     newer = ROOT / "build/postgres/18"
     if not newer.exists():
@@ -120,7 +120,7 @@ def test_a_refused_upgrade_changes_nothing(folder):
     assert (data / "postgres/PG_VERSION").exists() and not (data / "postgres.old").exists()
 
 
-def test_no_argument_has_the_password_of_the_database():
+def test_database_password_is_never_a_process_argument():
     """Also in a folder whose path is too long for a socket: everybody on the machine may read arguments."""
     said = run("bash", "-c", 'root=$0 dir=/ as_owner=(echo) pg_bin=/bin; for name in common postgres; do'
                ' . "$0/deploy/lib/$name.sh"; done; . "$0/deploy/command/database.sh"; pg_bin=/bin;'

@@ -1,4 +1,4 @@
-"""The database and the disk of a released version: new programs open them whole."""
+"""The current programs open the database and the disk of a released version without loss."""
 
 import gzip
 import shutil
@@ -67,7 +67,7 @@ def test_a_gateway_waits_for_the_migration(cluster, released):
         process.wait(120)
 
 
-def test_its_images_tokens_and_packages_are_there(cluster, released):
+def test_released_images_tokens_and_packages_are_preserved(cluster, released):
     assert "0112_kept_fields" in cluster.metadb("migrate", "--dry-run")
     cluster.metadb("migrate")
     cluster.metadb("adopt")  # another server has the database now

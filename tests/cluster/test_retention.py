@@ -1,4 +1,6 @@
-"""Rules that delete images are tried, then followed by the keeper. tests/db/test_retention.c has what goes."""
+"""Retention rules are previewed, then applied by the keeper. tests/db/test_retention.c checks which images they
+delete.
+"""
 
 import copy
 import datetime
@@ -55,7 +57,7 @@ def run_rules(cluster, done):
     wait_for("the retention rules are not applied", is_done)
 
 
-def test_rules_are_tried_and_then_followed(cluster, owner, org):
+def test_rules_are_previewed_and_then_applied(cluster, owner, org):
     registry, name, path = owner.registry(), f"{org}/app", f"orgs/{org}/packages/container/app"
     images = {tag: registry.push_image(name, tag, [tag.encode() * 100])
               for tag in ("latest", "pr-1", "pr-2", "pr-3", "platform")}
@@ -92,7 +94,7 @@ def test_rules_are_tried_and_then_followed(cluster, owner, org):
     ok(owner.ask("PUT", f"orgs/{org}/retention", {"rules": []}), 200)
 
 
-def test_what_a_change_leaves_out_stays(owner, org):
+def test_update_keeps_omitted_fields(owner, org):
     path = f"orgs/{org}/retention"
     ok(owner.ask("PUT", path, {"fixed_tags": ["*.*.*"]}), 200)
     ok(owner.ask("PUT", path, RULES), 200)
@@ -101,7 +103,7 @@ def test_what_a_change_leaves_out_stays(owner, org):
     ok(owner.ask("PUT", path, {"fixed_tags": [], "rules": []}), 200)
 
 
-def test_a_long_preview_comes_in_pages(owner, org):
+def test_long_preview_is_paginated(owner, org):
     registry, seen, cursor = owner.registry(), [], None
     for number in range(3):
         registry.push_image(f"{org}/page{number}", "x", [b"page"])
@@ -116,7 +118,7 @@ def test_a_long_preview_comes_in_pages(owner, org):
     assert seen == [["page0", "page1", "page2"], ["page1", "page2"], ["page2"]] and cursor is None
 
 
-def test_a_token_changes_no_more_than_it_may(cluster, owner):
+def test_rule_changes_respect_token_scopes_and_limits(cluster, owner):
     """Rules delete images; and those of an account are about all of its packages."""
     pushes = Person(cluster, ("write:packages",))
     rules = {"rules": [{"name": "x", "tags": ["*"], "keep": {"newest": 0}}]}
@@ -134,7 +136,7 @@ def test_a_token_changes_no_more_than_it_may(cluster, owner):
         refused(limited.ask(method, f"user/{path}", body), 403, "limited to")
 
 
-def test_who_may_what(cluster, owner, org):
+def test_rules_require_the_right_role(cluster, owner, org):
     member = Person(cluster)
     enroll(cluster, org, member.login)
     owner.registry().push_image(f"{org}/open", "x", [b"open"])

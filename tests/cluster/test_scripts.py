@@ -1,4 +1,4 @@
-"""Functions of deploy's scripts by themselves, on folders of their own: what they take over, copy and refuse."""
+"""Unit tests of the shell functions in deploy/, each in its own directory."""
 
 import base64
 import gzip
@@ -52,7 +52,7 @@ def make_backup(folder, home, *options):
     return shlex.quote(str(backup))
 
 
-def test_a_restored_registry_gets_nothing_that_leads_to_the_first(folder):
+def test_restored_registry_keeps_no_address_of_the_original(folder):
     port = free_ports(1)
     backup = make_backup(folder, "/srv/first", f"port={port}", "storage=2", "disk=storage-1=/srv/disk1",
                          "set=database.url=postgresql://packhouse:pw@192.0.2.5/registry", "set=storage.bind=192.0.2.6",
@@ -68,7 +68,7 @@ def test_a_restored_registry_gets_nothing_that_leads_to_the_first(folder):
     assert "unbound variable" not in said
 
 
-def test_disks_that_survive_are_used(folder):
+def test_restore_reuses_surviving_disks(folder):
     """The system's disk is lost, and with it the links to the daemons' folders."""
     disk, home = folder / "disk", folder / "var"
     (disk / "storage-1.Ab12Cd").mkdir(parents=True)
@@ -93,7 +93,7 @@ def test_disks_that_survive_are_used(folder):
     assert (home / "data/storage-1/layers").read_text(encoding="ascii") == "older"
 
 
-def test_a_copy_that_was_cut_off_is_made_anew(folder):
+def test_truncated_file_is_copied_again(folder):
     """It is newer than its original."""
     disk, copy = folder / "disk", folder / "copy"
     disk.mkdir()
@@ -117,7 +117,7 @@ ONE_DISK = """
 """
 
 
-def test_others_may_work_while_disks_are_copied(folder):
+def test_disk_copy_holds_the_lock_only_while_a_daemon_is_paused(folder):
     """Which takes hours: only while a daemon stands still, nobody else may start or stop anything."""
     said = call(folder, ONE_DISK + """
         copy_while_running() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
@@ -126,7 +126,7 @@ def test_others_may_work_while_disks_are_copied(folder):
     assert (folder / "disks/storage-1").exists()
 
 
-def test_the_same_disk_is_copied_each_time(folder):
+def test_backup_copies_the_same_disk_each_time(folder):
     """Others would fill the backup's disk by and by. What was not copied for long belongs to no backup any more."""
     for name, age in ("storage-2", 0), ("storage-3", 8), ("storage-4", 6):
         (folder / "disks" / name).mkdir(parents=True)
@@ -137,7 +137,7 @@ def test_the_same_disk_is_copied_each_time(folder):
     assert sorted(path.name for path in (folder / "disks").iterdir()) == ["storage-2", "storage-4"]
 
 
-def test_a_busy_daemon_is_no_reason_to_copy_another_disk(folder):
+def test_busy_daemon_does_not_change_the_disk_to_copy(folder):
     (folder / "disks/storage-2").mkdir(parents=True)
     call(folder, ONE_DISK + """
         known=(storage-1 storage-2) unready_limit=600
@@ -147,7 +147,7 @@ def test_a_busy_daemon_is_no_reason_to_copy_another_disk(folder):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may read what the registry's account may not")
-def test_only_what_the_account_has_is_copied(folder):
+def test_backup_copies_only_directories_of_the_service_account(folder):
     with pytest.raises(Failed, match="/secret: it is not owned by packhouse"):
         call(folder, ONE_DISK + """
             mkdir "$dir/secret"; rmdir "$dir/data/storage-1"; ln -s "$dir/secret" "$dir/data/storage-1"
@@ -155,7 +155,7 @@ def test_only_what_the_account_has_is_copied(folder):
     assert not (folder / "disks").exists()
 
 
-def test_a_copy_without_room_is_not_begun(folder):
+def test_disk_copy_does_not_start_without_free_space(folder):
     (folder / "disks").mkdir()
     with pytest.raises(Failed, match="needs another .*, but only 5.0K is free"):
         call(folder, ONE_DISK + """
@@ -164,7 +164,7 @@ def test_a_copy_without_room_is_not_begun(folder):
     assert not list((folder / "disks").iterdir())
 
 
-def test_only_backups_are_forgotten(folder):
+def test_expiry_deletes_only_backups(folder):
     names = ["2020-01-02T030000Z", "2020-01-02T030001Z.part", "2020-01-03T030000Z", "2020-Zagreb", "notes"]
     for name in names:
         (folder / name).mkdir()
@@ -173,7 +173,7 @@ def test_only_backups_are_forgotten(folder):
     assert sorted(path.name for path in folder.iterdir()) == names[2:]
 
 
-def test_a_backup_of_another_registry_is_left_alone(folder):
+def test_backup_of_another_registry_is_not_touched(folder):
     """The nightly command runs also where a new, empty registry is in the place of one that was lost."""
     one, other = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
     backup, identity = folder / "backup/2026-01-02T030000Z", folder / "backup/disks/storage-1/identity"
@@ -193,13 +193,13 @@ def test_a_backup_of_another_registry_is_left_alone(folder):
         call(folder, words)
 
 
-def test_a_registry_whose_disk_is_away_is_not_made_anew(folder):
+def test_registry_with_a_missing_disk_is_not_reinitialized(folder):
     (folder / "var").symlink_to(folder / "disk/var")
     with pytest.raises(Failed, match="which contains no registry: mount its disk"):
         call(folder / "var", "check_registry_mounted")
 
 
-def test_who_does_not_want_to_wait_for_disks_that_leave(folder):
+def test_waiting_for_draining_disks_can_be_skipped(folder):
     """apt and a nightly backup would wait for days."""
     words = """mkdir -p "$dir/run"; leaving=(storage-2); have_joined() { true; }; await_removal() { echo waited; exit; }
         list_pending_removals() { echo storage-2 active true true 5; }; run_nodes() { :; }; """
@@ -207,7 +207,7 @@ def test_who_does_not_want_to_wait_for_disks_that_leave(folder):
     assert "waited" not in call(folder, words + "want_wait=no; remove_unwanted_daemons")
 
 
-def test_units_and_shells_get_no_text_of_the_account(folder):
+def test_service_account_cannot_inject_text_into_units_or_shells(folder):
     """It may name links and logs as it likes."""
     (folder / "data").mkdir()
     (folder / "data/storage-1").symlink_to("/srv/disk1/storage-1.Ab12Cd")
@@ -220,7 +220,7 @@ def test_units_and_shells_get_no_text_of_the_account(folder):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root has another account for the registry")
-def test_the_account_cannot_replace_programs_and_settings(folder):
+def test_service_account_cannot_replace_programs_or_settings(folder):
     """Nor make root write elsewhere, by links in its own folders."""
     call(folder / "var", "make_account; make_folders; write_options; database_password=x;"
                          "settle_ports postgres metadb metadb.private gateway-1.private; write_config")
@@ -238,7 +238,7 @@ def test_the_account_cannot_replace_programs_and_settings(folder):
     assert mine.read_text(encoding="ascii") == "mine" and mine.stat().st_uid == 0
 
 
-def test_no_words_of_the_account_are_run(folder):
+def test_service_account_cannot_inject_commands(folder):
     """Bash runs commands in what it takes for a number, or for a key."""
     words = f"dir[$(touch {folder}/run)]"
     call(folder, f"""
@@ -254,7 +254,7 @@ def test_no_words_of_the_account_are_run(folder):
     assert not (folder / "run").exists()
 
 
-def test_images_do_not_wait_for_an_address_for_metrics(folder):
+def test_missing_metrics_address_does_not_block_startup(folder):
     """It may come late after a boot. One that is given now must be there, and its ports free."""
     words = "option[monitor]=192.0.2.7:9200 ports[metadb.private]=20001; check_monitor; metrics_addresses metadb"
     assert call(folder, words).splitlines()[-1] == "127.0.0.1:20001"
@@ -266,7 +266,7 @@ def test_images_do_not_wait_for_an_address_for_metrics(folder):
             call(folder, f"option[monitor]=127.0.0.1:{port}; look_at_sockets; look_at_holders; check_monitor_ports")
 
 
-def test_no_password_is_among_the_arguments_of_a_check(folder):
+def test_settings_check_has_no_password_in_its_arguments(folder):
     program = folder / "program"
     program.write_text("#!/bin/sh\necho \"$@\"; cat\n", encoding="ascii")
     program.chmod(0o755)
@@ -283,7 +283,7 @@ def test_no_password_becomes_an_argument(folder, url):
     assert "secret" not in failed.value.output
 
 
-def test_other_hosts_find_a_restored_one_at_its_old_address(folder):
+def test_restored_host_keeps_its_address_and_ports(folder):
     """With the ports that they know. Elsewhere the first one may still run."""
     home, port = folder / "var", free_ports(2)
     backup = make_backup(folder, home, f"port={port + 1}", "storage=1", "keys=yes", "hosts=192.0.2.6",
@@ -301,7 +301,7 @@ def test_other_hosts_find_a_restored_one_at_its_old_address(folder):
     assert f"postgres={port}\n" not in (folder / "other/packhouse.ports").read_text(encoding="ascii")
 
 
-def test_the_password_of_the_database_is_no_argument_in_an_invitation(folder):
+def test_invitation_keeps_the_database_password_out_of_arguments(folder):
     """With an operator's PostgreSQL the line has it, and it stays valid."""
     said = {"number": "2", "made": "1", "keeper": "no", "certificate": "", "database": "postgresql://a:secret@db/x"}
     line = base64.b64encode(gzip.compress(json.dumps(said).encode())).decode()
@@ -310,7 +310,7 @@ def test_the_password_of_the_database_is_no_argument_in_an_invitation(folder):
     assert call(folder, f"read_invitation - <<<{line}; invitation_field database") == said["database"] + "\n"
 
 
-def test_keepers_of_other_hosts_are_known_when_the_first_one_moves(folder):
+def test_other_keepers_stay_configured_when_the_first_host_moves(folder):
     """Storage daemons announce themselves to all of them."""
     said = call(folder, """
         is_own_address() { true; }
@@ -321,7 +321,7 @@ def test_keepers_of_other_hosts_are_known_when_the_first_one_moves(folder):
     assert said == "192.0.2.7:7000,192.0.2.8:7000\n"
 
 
-def test_no_password_is_among_the_arguments_of_postgresql_in_the_manual():
+def test_manual_keeps_passwords_out_of_postgresql_arguments():
     """Everybody on the machine may read arguments: pg_basebackup runs for hours."""
     for page in (ROOT / "deploy/docs").glob("*.md"):
         for line in page.read_text(encoding="utf-8").splitlines():
@@ -329,7 +329,7 @@ def test_no_password_is_among_the_arguments_of_postgresql_in_the_manual():
                                  r".*(password *=|://[^/ ]*:[^/ ]*@|\$PACKHOUSE_DATABASE_URL)", line), line
 
 
-def test_the_address_of_the_database_comes_by_standard_input(folder):
+def test_database_url_is_passed_on_standard_input(folder):
     """With its password. Other settings stand among the arguments."""
     said = call(folder, """
         parse_up_options --set log.level=debug --set database.url=- <<<'postgresql://a:secret@db/x'

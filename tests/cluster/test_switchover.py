@@ -1,5 +1,6 @@
-"""A standby takes over from PostgreSQL while images are pushed and pulled: pushes go on by themselves where nothing can
-be missing, and wait for an operator where something can. The tests follow one another: each fails over once more."""
+"""PostgreSQL failover under load. Pushes resume automatically if no commit can be missing, and otherwise wait for an
+operator. The tests run in order, and each one fails over again.
+"""
 
 import signal
 import time
@@ -72,7 +73,7 @@ def assert_pushes_go_on(cluster, load, begin):
 
 
 @pytest.mark.quick
-def test_a_clean_switchover(cluster, servers):
+def test_clean_switchover_resumes_pushes(cluster, servers):
     """No commit waits for the standby, but a primary that is shut down waits until it has everything."""
     standby = servers.new_standby()
     with Load(cluster.new_user(), clients=3, largest=64 << 10) as load:
@@ -85,7 +86,7 @@ def test_a_clean_switchover(cluster, servers):
 
 
 @pytest.mark.quick
-def test_clients_are_not_sent_to_an_operator_before_the_keeper_has_decided(cluster, servers):
+def test_errors_do_not_request_an_operator_before_the_keeper_decides(cluster, servers):
     registry, name = servers.user.registry(), f"{servers.user.login}/undecided"
     registry.push_image(name, "v1", [random_bytes(3000)])
     standby = servers.new_standby()
@@ -101,7 +102,7 @@ def test_clients_are_not_sent_to_an_operator_before_the_keeper_has_decided(clust
     wait_for("uploads do not resume", lambda: registry.call("POST", f"/v2/{name}/blobs/uploads/").status_code == 202)
 
 
-def test_a_crash_with_a_synchronous_standby(cluster, servers):
+def test_synchronous_failover_resumes_pushes(cluster, servers):
     standby = servers.new_standby()
     servers.primary.commits_wait(True)
     wait_for("the keeper does not see it", lambda: number(cluster, "SELECT replicated::integer FROM cluster") == 1)
@@ -142,7 +143,7 @@ def assert_waits(cluster, registry, name):
     wait_for("its log does not say so", lambda: COMMAND in cluster.log("metadb"))
 
 
-def test_a_crash_with_an_asynchronous_standby(cluster, servers):
+def test_asynchronous_failover_waits_for_an_operator(cluster, servers):
     """The last images are on the old primary only."""
     user = cluster.new_user()
     registry, name = user.registry(), f"{user.login}/failover"
@@ -183,7 +184,7 @@ def await_position(cluster):
     wait_for("no daemon hears of it", lambda: announcements() > last + 2 * cluster.storage)
 
 
-def test_a_keeper_that_starts_after_the_failover(cluster, servers):
+def test_keeper_started_after_a_failover_consults_the_storage_daemons(cluster, servers):
     """The standby was synchronous and takes itself for complete; only storage daemons know better."""
     user = cluster.new_user()
     registry, name = user.registry(), f"{user.login}/late"
@@ -211,7 +212,7 @@ def test_a_keeper_that_starts_after_the_failover(cluster, servers):
     wait_until_whole(cluster)
 
 
-def test_the_old_primary_comes_back_alone(cluster, servers):
+def test_returning_old_primary_is_detected(cluster, servers):
     """It takes itself for the adopted one: only storage daemons know that another one followed it."""
     registry, name = servers.user.registry(), f"{servers.user.login}/alone"
     registry.push_image(name, "v1", [random_bytes(3000)])

@@ -72,7 +72,7 @@ def test_tags_in_the_order_of_version_numbers(cluster):
 
 
 def test_a_tag_says_what_it_leads_to(package):
-    """An index: test_contents.py."""
+    """An index: test_version_contents.py."""
     facts = ("kind", "platforms", "compressed_size")
     for tag in package.owner.get(f"{package.path}/tags"):
         version = package.owner.get(f"{package.path}/versions/{tag['version_id']}")

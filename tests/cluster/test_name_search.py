@@ -1,4 +1,4 @@
-"""People, organizations, members, teams and repositories by a part of their names."""
+"""Searching users, organizations, members, teams and repositories by part of their name."""
 
 import itertools
 
@@ -42,7 +42,7 @@ def house(cluster):
     return House(cluster)
 
 
-def test_accounts_by_login_and_name(house):
+def test_accounts_are_found_by_username_and_name(house):
     people = house.found(f"users?q={house.word}&per_page=1")
     assert set(people) == {house.login, *house.people}
     assert house.found(f"organizations?q={house.word.upper()}") == [house.login]
@@ -51,7 +51,7 @@ def test_accounts_by_login_and_name(house):
     assert f"q={house.word}" in links(answer)["next"]
 
 
-def test_members(house):
+def test_members_are_found_by_partial_name(house):
     path = f"orgs/{house.login}/members?q={house.word}&per_page=2"
     assert house.found(path) == house.people
     assert house.found(f"{path}&role=admin") == [house.people[1]]
@@ -59,13 +59,13 @@ def test_members(house):
     invalid(house.owner.ask("GET", f"{path}&page=2"), "page", "invalid")
 
 
-def test_teams(house):
+def test_teams_are_found_by_partial_name(house):
     path = f"orgs/{house.login}/teams"
     assert house.found(f"{path}?q={house.word}&per_page=1", "name") == [f"{house.word} one", f"two {house.word}"]
     assert house.found(f"{path}?q=OTHER", "slug") == ["other"] and len(house.found(f"{path}?q=", "slug")) == 3
 
 
-def test_repositories(house):
+def test_repositories_are_found_by_partial_name(house):
     path = f"orgs/{house.login}/repos?sort=full_name"
     wanted = [f"{house.word}-one", f"two-{house.word}"]
     for size in (1, 2, 3):
@@ -77,12 +77,12 @@ def test_repositories(house):
     assert stranger.get(f"{path}&q={house.word}") == []
 
 
-def test_a_part_has_a_length(house):
+def test_overlong_query_is_rejected(house):
     for path in ("users", f"orgs/{house.login}/members", f"orgs/{house.login}/teams", f"orgs/{house.login}/repos"):
         invalid(house.owner.ask("GET", f"{path}?q={'a' * 129}"), "q", "invalid")
 
 
-def test_all_in_one_search(house):
+def test_combined_search_finds_packages_and_accounts(house):
     house.owner.registry().push_image(f"{house.login}/{house.word}", "v1", [b"found"])
     found = house.owner.get(f"search?q={house.word}")
     assert [one["name"] for one in found["packages"]] == [house.word]
@@ -92,7 +92,7 @@ def test_all_in_one_search(house):
     invalid(house.owner.ask("GET", "search"), "q", "missing_field")
 
 
-def test_a_phrase_is_measured_in_characters(house):
+def test_query_length_is_counted_in_characters(house):
     for path in (f"search?q={'软' * 256}", f"packages?q={'软' * 256}", f"users?q={'软' * 128}"):
         ok(house.owner.ask("GET", path), 200)
     invalid(house.owner.ask("GET", f"search?q={'软' * 257}"), "q", "invalid")

@@ -1,4 +1,4 @@
-"""What is in a version: platforms, layers, history, config, the manifest; and what belongs to it."""
+"""The contents of a version in the REST API: platforms, layers, history, config, manifest and related versions."""
 
 import itertools
 import json
@@ -90,7 +90,7 @@ def test_the_manifest_is_the_one_that_was_pushed(package):
         assert ok(package.owner.ask("GET", path), 200).content == manifest
 
 
-def test_versions_by_what_they_belong_to(package):
+def test_versions_are_filtered_by_related_version(package):
     def listed(query):
         return [one["name"] for one in walk(package.owner, f"{package.path}?per_page=1&{query}")]
 
@@ -103,7 +103,7 @@ def test_versions_by_what_they_belong_to(package):
         invalid(package.owner.ask("GET", f"{package.path}?{query}"), field, "invalid")
 
 
-def test_a_page_of_large_signatures_is_short(package):
+def test_page_of_large_signatures_is_bounded(package):
     """Their annotations are read with them: a hundred of 4 MB each would fill a worker."""
     subject = descriptor(package.images[1], MANIFEST)
     pushed = [digest_of(package.push("none", subject=subject, annotations={"text": letter * 1500000}))
@@ -113,7 +113,7 @@ def test_a_page_of_large_signatures_is_short(package):
     assert [one["name"] for one in walk(package.owner, path)] == pushed
 
 
-def test_what_is_no_image_has_no_config(package):
+def test_non_image_artifact_has_no_config(package):
     """A chart's config is its own, and a type that is an image's may lead to anything."""
     for kind, config in (("application/vnd.cncf.helm.config.v1+json", b'{"name":"shop"}'), (CONFIG, b"no JSON"),
                          (CONFIG, b'{"config":[],"history":{"a":1},"created":7}')):
@@ -125,7 +125,7 @@ def test_what_is_no_image_has_no_config(package):
         assert said["config"] is None and said["labels"] == {} and said["history"] == [] and said["built_at"] is None
 
 
-def test_a_version_that_only_an_index_keeps_is_not_listed(cluster):
+def test_version_with_deferred_deletion_is_not_listed(cluster):
     """As in all lists: only admins see who deleted it, and which tags it had."""
     package = Package(cluster)
     kept, gone = package.images

@@ -1,4 +1,6 @@
-"""Request bodies and files as editors save them give the result of the clean text, or an error with the cause."""
+"""Request bodies and files with a byte-order mark, CRLF, UTF-16 or a trailing comma either work like the plain text
+or fail with an error that names the cause.
+"""
 
 import json
 import re

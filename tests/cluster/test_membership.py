@@ -1,4 +1,6 @@
-"""Storage daemons that come, stay away, or are there twice; and epochs of the map that only some know."""
+"""Cluster membership: storage daemons that join, leave, are unreachable or are cloned, and map epochs that only some
+processes know.
+"""
 
 import contextlib
 import hashlib
@@ -47,7 +49,7 @@ def lost(cluster, data):
     return number(cluster, "SELECT lost_at IS NOT NULL FROM blob WHERE digest = decode(%s, 'hex')", digest_of(data)[7:])
 
 
-def test_daemons_that_are_heard_are_noted(cluster):
+def test_heartbeats_are_recorded_in_one_statement(cluster):
     """All in one statement; who says something else than its row registers again."""
     cluster.query("UPDATE node SET seen_at = now() - interval '1 day', incarnation = CASE name WHEN 'storage-1' THEN 5"
                   " ELSE incarnation END RETURNING id")
@@ -55,7 +57,7 @@ def test_daemons_that_are_heard_are_noted(cluster):
         cluster, "SELECT count(*) FROM node WHERE seen_at > now() - interval '1 hour' AND incarnation <> 5") == 3)
 
 
-def test_an_epoch_that_only_a_writer_knows(cluster, user):
+def test_unknown_epoch_from_a_writer_does_not_block_writes(cluster, user):
     """Or one wrong number would stop all writes until the daemons are restarted."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("metadb")  # daemons believe keepers
@@ -92,7 +94,7 @@ def push_lost(cluster, user):
     return data
 
 
-def test_a_daemon_that_came_once(cluster, user):
+def test_absent_daemon_outside_the_map_blocks_nothing(cluster, user):
     """Nobody waits for it: what is deleted is owed to nobody, and a lost blob is known to be lost."""
     with Beside(cluster, "storage-4", "storage-4"):
         wait_for("the daemon is not known", lambda: number(
@@ -119,7 +121,7 @@ def places(cluster):
     return {node["name"]: node["places"] for node in json.loads(cluster.metadb("nodes", "--json"))["nodes"]}
 
 
-def test_fewer_copies_while_a_disk_is_silent(cluster, user):
+def test_lowering_replicas_loses_nothing_while_a_disk_is_unreachable(cluster, user):
     """The new map does not name it, but it may have the last copy of something: nothing is lost before it is heard."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("storage-3")
@@ -151,7 +153,7 @@ def test_fewer_copies_while_a_disk_is_silent(cluster, user):
     assert_clean(cluster)
 
 
-def test_a_lost_blob_whose_copies_are_there_again(cluster, user):
+def test_lost_blob_is_recovered_when_its_replicas_return(cluster, user):
     data, registry, name = random_bytes(9_000_000), user.registry(), f"{user.login}/found"
     registry.push_blob(name, data)
     wait_until_whole(cluster)
@@ -163,7 +165,7 @@ def test_a_lost_blob_whose_copies_are_there_again(cluster, user):
     assert_clean(cluster)
 
 
-def test_a_disk_that_was_copied(cluster, user):
+def test_cloned_disk_is_rejected(cluster, user):
     """Two daemons that run on copies of one disk: the younger is refused, and the keeper says so."""
     where = "SELECT control FROM node WHERE name = 'storage-2'"
     right = number(cluster, where)
@@ -187,7 +189,7 @@ def test_a_disk_that_was_copied(cluster, user):
     assert_clean(cluster)
 
 
-def test_a_write_transaction_that_never_ends(cluster):
+def test_long_write_transaction_blocks_reconciliation_and_is_reported(cluster):
     """Nothing is found whole before its end, and operators are told whose it is."""
     name = cluster.query("SELECT current_database()")[0][0]
     with contextlib.closing(cluster.database(superuser=True, name=name)) as holder, holder.cursor() as cursor:
@@ -219,7 +221,7 @@ def blobs_of_partition_0(count):
     return found
 
 
-def test_a_restart_is_no_reason_to_read_many_rows(cluster, user):
+def test_restart_skips_large_partitions_that_match_other_replicas(cluster, user):
     """Where a disk has what the other members have, and that is much, nothing is compared."""
     for data in (*blobs_of_partition_0(64), b"alone"):  # the last one is in partition 16051
         user.registry().push_blob(f"{user.login}/restart", data)
@@ -234,7 +236,7 @@ def test_a_restart_is_no_reason_to_read_many_rows(cluster, user):
     assert after[1] > before[1]
 
 
-def test_postgresql_is_put_back_to_before_a_disk_was_replaced(cluster, user):
+def test_database_is_restored_to_before_a_disk_replacement(cluster, user):
     """Daemons know a newer map than it, and it does not know one of the disks."""
     registry, name = user.registry(), f"{user.login}/before"
     layers = [random_bytes(size) for size in (1000, 5_000_000)]
@@ -270,7 +272,7 @@ def test_postgresql_is_put_back_to_before_a_disk_was_replaced(cluster, user):
     assert_clean(cluster)
 
 
-def test_disks_that_were_replaced_and_are_good(cluster, user):
+def test_data_on_replaced_but_intact_disks_is_recoverable(cluster, user):
     """A cable was pulled, and two pods began with empty volumes: what only the old disks have is not lost for good."""
     cluster.kill("storage-1")
     data = random_bytes(200_000)
@@ -303,7 +305,7 @@ def wait_in_silence(cluster, names, what, happened):
     wait_for(what, look)
 
 
-def test_a_dead_rack_is_left_to_operators(cluster):
+def test_majority_outage_starts_no_rebalancing(cluster):
     """Two of three are silent: nothing moves, and the keeper says why."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("storage-2")
@@ -319,7 +321,7 @@ def test_a_dead_rack_is_left_to_operators(cluster):
 
 
 @pytest.mark.quick
-def test_disks_join_and_leave(cluster, user):
+def test_disks_join_and_leave_without_failed_requests(cluster, user):
     """Three, five, four, three, while images are pushed and pulled: nobody is refused anything. One of them dies. One
     leaves while an upload rests that has chunks there."""
     with Beside(cluster, "storage-4", "storage-4"), Load(user, clients=1, largest=300_000, kind=Resting) as load:
@@ -357,7 +359,7 @@ def test_disks_join_and_leave(cluster, user):
         cluster.metadb("nodes", "drain", "storage-1")
 
 
-def test_more_and_fewer_replicas(cluster, user):
+def test_replica_count_changes_without_failed_requests(cluster, user):
     """Nobody who pushes or pulls is refused anything. Lowered by mistake, no copy is made to have as many again."""
     with Load(user, clients=1, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3)

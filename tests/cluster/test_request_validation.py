@@ -1,4 +1,6 @@
-"""A missing body or a misspelt field is an error on every route; what GitHub's clients send is accepted."""
+"""A missing body or a misspelled field is an error on every route, but the requests of GitHub's clients are
+accepted.
+"""
 
 import re
 

@@ -1,6 +1,6 @@
-"""Programs of a released version and today's serve one registry, one after the other and side by side.
+"""Released and current programs serve one registry, in turn and at the same time.
 
-soak/upgrade builds the released ones, and says where they are.
+tests/soak/upgrade builds the released programs and passes their location.
 """
 
 import itertools
@@ -45,7 +45,7 @@ def up(cluster, root):
     return run(pathlib.Path(root) / "deploy/up", *cluster.common, timeout=900)
 
 
-def test_nobody_notices_a_migration(cluster, user):
+def test_migration_fails_no_request(cluster, user):
     """Functions and triggers are replaced several times: what may fail does so for a moment."""
     with Load(user, clients=4, largest=1 << 16) as load:
         load.await_more(pushed=5, pulled=5)
@@ -97,7 +97,7 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, dry_run):
         gateway.wait(120)
 
 
-def test_programs_are_replaced_and_come_back(cluster, user):
+def test_upgrade_and_downgrade_reject_no_request(cluster, user):
     """Connections to a gateway of the first release may break while it is restarted; no request is refused."""
     with Load(user, clients=4, largest=1 << 16, breaks=True) as load:
         for root in (TODAY, RELEASED, TODAY):
@@ -108,7 +108,7 @@ def test_programs_are_replaced_and_come_back(cluster, user):
     assert load.counts()["refused"] == 0
 
 
-def test_released_programs_come_back_after_encryption(cluster, user):
+def test_downgrade_works_after_secrets_are_encrypted(cluster, user):
     """Without `secrets decrypt`, and with bearer tokens that an encrypted key has signed."""
     def encrypted():
         cluster.query("UPDATE secret_process SET since = '-infinity'")

@@ -1,6 +1,6 @@
-"""Tags that a rule fixes: what clients are told who would move or delete one.
+"""Immutable tags: the errors that clients receive when they try to move or delete one.
 
-tests/db/test_immutable_tags.c has every way to do so.
+tests/db/test_immutable_tags.c covers every operation that could do so.
 """
 
 import pytest
@@ -31,7 +31,7 @@ def denied(answer, *words):
     assert all(word in error["message"] for word in words), error
 
 
-def test_a_fixed_tag_stays(owner, org):
+def test_immutable_tag_cannot_be_moved_or_deleted(owner, org):
     name, path = f"{org}/app", f"orgs/{org}/packages/container/app"
     registry = owner.registry()
     first = registry.push_image(name, "1.0", [b"first"])
@@ -58,7 +58,7 @@ def test_a_fixed_tag_stays(owner, org):
     ok(owner.ask("DELETE", path), 204)
 
 
-def test_who_sets_rules(cluster, owner, org):
+def test_setting_immutable_tags_requires_permission(cluster, owner, org):
     member = Person(cluster)
     enroll(cluster, org, member.login)
     refused(member.ask("PUT", f"orgs/{org}/retention", {"fixed_tags": ["x"]}), 403)

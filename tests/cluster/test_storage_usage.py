@@ -1,4 +1,4 @@
-"""How much storage packages, organizations and users use, as REST tells."""
+"""The storage usage of packages, organizations and users in the REST API."""
 
 import json
 
@@ -60,7 +60,7 @@ def test_each_layer_counts_once(cluster, owner, org):
     until(owner, f"orgs/{org}/storage", size=one + two + len(COMMON), deleted_size=0)
 
 
-def test_only_owners_learn_what_other_packages_have(cluster, owner, org):
+def test_only_owners_see_the_size_shared_with_other_packages(cluster, owner, org):
     """An admin of one package could find out what is in private ones by pushing guesses."""
     member = Person(cluster)
     enroll(cluster, org, member.login)

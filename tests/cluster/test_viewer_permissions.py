@@ -1,4 +1,6 @@
-"""What REST says beforehand about who may do what: the same as what then happens, in the same words."""
+"""The permissions that the REST API reports for the caller (include=viewer) match the outcome of each action,
+including its error message.
+"""
 
 import base64
 import itertools
@@ -49,7 +51,7 @@ def allowed(viewer):
     return {name for name, one in viewer["actions"].items() if one["allowed"]}
 
 
-def test_a_package_says_what_each_may_do(house):
+def test_package_reports_the_allowed_actions_of_each_caller(house):
     everything = {"push", "delete", "restore", "purge", "settings", "make_private", "make_internal", "make_public"}
     people = house.owner, house.admin, house.writer, house.stranger
     owner, admin, writer, stranger = (house.viewer(one) for one in people)
@@ -65,7 +67,7 @@ def test_a_package_says_what_each_may_do(house):
     invalid(house.owner.ask("GET", f"{house.path}open?include=viewer,all"), "include", "invalid")
 
 
-def test_settings_come_with_the_package(house):
+def test_package_includes_its_settings_for_admins(house):
     """For whoever may change them."""
     path = f"{house.path}open?include=access,aliases"
     ok(house.owner.ask("POST", f"{house.path}open/rename", {"name": "opened"}), 200)
@@ -78,7 +80,7 @@ def test_settings_come_with_the_package(house):
         assert whole["access"] is None and whole["aliases"] is None
 
 
-def test_the_reason_is_what_the_refusal_says(house):
+def test_reported_reason_matches_the_error_message(house):
     for person in (house.writer, house.stranger, Person(house.cluster, ("read:packages",))):
         said = house.viewer(person)["actions"]
         for action, method, more, body in (
@@ -92,7 +94,7 @@ def test_the_reason_is_what_the_refusal_says(house):
     assert answer["message"] == house.viewer(house.admin)["actions"]["make_private"]["reason"]
 
 
-def test_without_an_account(house):
+def test_anonymous_caller_is_told_to_authenticate(house):
     """What is public says that an account is missing for everything else."""
     anonymous = house.cluster.anonymous()
     path = f"/api/v3/{house.path}open"
@@ -106,7 +108,7 @@ def test_without_an_account(house):
     assert allowed(ok(anonymous.call("GET", f"{version}?include=viewer"), 200).json()["viewer"]) == set()
 
 
-def test_a_rule_of_the_organization_stands_in_the_way(cluster):
+def test_organization_policy_is_reported_as_the_reason(cluster):
     house = House(cluster)
     rules = {"package_visibilities": ["private"], "default_package_visibility": "private"}
     ok(house.owner.ask("PATCH", f"orgs/{house.login}", rules), 200)
@@ -115,7 +117,7 @@ def test_a_rule_of_the_organization_stands_in_the_way(cluster):
     assert not said["allowed"] and said["reason"] == answer["message"]
 
 
-def test_a_version_says_whether_it_may_go(house):
+def test_version_reports_whether_it_can_be_deleted(house):
     [only] = house.owner.get(f"{house.path}shut/versions")
     said = house.owner.get(f"{house.path}shut/versions/{only['id']}?include=viewer")["viewer"]
     assert said["role"] == "admin" and allowed(said) == {"tag"}
@@ -129,7 +131,7 @@ def test_a_version_says_whether_it_may_go(house):
         assert "viewer" not in house.owner.get(path)
 
 
-def test_an_organization_says_who_manages_it(house):
+def test_organization_reports_who_can_manage_it(house):
     path = f"orgs/{house.login}"
     people = house.owner, house.writer, house.stranger
     said = {person: person.get(f"{path}?include=viewer")["viewer"] for person in people}
@@ -147,7 +149,7 @@ def test_an_organization_says_who_manages_it(house):
     invalid(house.owner.ask("GET", f"{path}?include=all"), "include", "invalid")
 
 
-def test_a_package_with_its_page_in_one_request(house):
+def test_package_page_needs_one_request(house):
     path = f"{house.path}open"
     ok(house.owner.ask("POST", f"orgs/{house.login}/repos", {"name": "source", "private": True}), 201)
     ok(house.owner.ask("PUT", f"repos/{house.login}/source/readme", {"content": "IyBPcGVu"}), 200)
@@ -164,7 +166,7 @@ def test_a_package_with_its_page_in_one_request(house):
     assert house.owner.get(f"{house.path}shut?include=readme")["readme"] is None
 
 
-def test_a_readme_needs_the_same_rights_as_its_repository(house):
+def test_repository_readme_requires_access_to_the_repository(house):
     """A token without the scope repo shows a package, and not the readme of its private repository."""
     house = House(house.cluster)
     ok(house.owner.ask("POST", f"orgs/{house.login}/repos", {"name": "source", "private": True}), 201)
@@ -179,7 +181,7 @@ def test_a_readme_needs_the_same_rights_as_its_repository(house):
         assert (requests.get(f"{base}/repos/{house.login}/source/readme", **ask).status_code == 200) == readable
 
 
-def test_a_package_has_a_readme_of_its_own(house):
+def test_package_readme_overrides_the_repository_readme(house):
     """It comes before that of the linked repository, and goes with an empty text."""
     house = House(house.cluster)
     path, source = f"{house.path}open/readme", f"repos/{house.login}/source/readme"

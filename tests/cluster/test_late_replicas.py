@@ -1,4 +1,4 @@
-"""Bytes are under way for so long that everything else is settled before they come."""
+"""A chunk reaches a storage daemon only after its partition has been reconciled."""
 
 import contextlib
 import hashlib
@@ -67,7 +67,7 @@ def push_past_the_comparison(cluster, registry, name):
     return sent
 
 
-def test_a_copy_that_comes_after_the_comparison(cluster, user):
+def test_replica_written_after_reconciliation_is_removed(cluster, user):
     """Nobody has noted that a spare would get one, and it would stay there for a week."""
     registry, name = user.registry(), f"{user.login}/late"
     for _ in range(20):  # gateways connect to a daemon when there is something for it

@@ -1,4 +1,4 @@
-"""Organizations whose members, teams and repositories are kept at a GitHub, a Gitea or a GitLab."""
+"""Forge sync: an organization's members, teams and repositories mirror those in GitHub, Gitea or GitLab."""
 
 import pytest
 
@@ -32,7 +32,7 @@ def github(world):
     forge.close()
 
 
-def test_github_is_followed(world, github):
+def test_sync_with_github(world, github):
     stays = world.cluster.new_user(()).login  # whom the forge does not know
     enroll(world.cluster, world.org, stays)
     world.follow(github, name=github.name)
@@ -64,7 +64,7 @@ def test_github_is_followed(world, github):
         world.b) == [(None, f"127.0.0.1/{github.name}")]
 
 
-def test_gitea_is_followed(world):
+def test_sync_with_gitea(world):
     forge = Gitea(world.org)
     forge.team("Owners", "owner", [world.owner.login, world.a])
     forge.team("Build", "none", [world.b, world.c, world.d], units={"repo.code": "write", "repo.wiki": "admin"},
@@ -87,7 +87,7 @@ def test_gitea_is_followed(world):
     forge.close()
 
 
-def test_gitlab_is_followed(world):
+def test_sync_with_gitlab(world):
     """Levels count in all groups below, and guests are nobody."""
     forge, top = GitLab(), f"{world.org}-there"
     forge.groups = {top: {world.owner.login: 50, world.a: 20, world.b: 10}, f"{top}/back": {world.a: 30, world.c: 40},
@@ -110,7 +110,7 @@ def test_gitlab_is_followed(world):
     forge.close()
 
 
-def test_too_many_at_once(world, github):
+def test_mass_removal_needs_confirmation(world, github):
     """Nobody loses anything until somebody confirms it; who is new comes all the same."""
     github.teams, github.repositories, last = {}, {}, github.members.pop()
     world.follow(github, name=github.name)
@@ -154,7 +154,7 @@ def followed(cluster):
     (at("/repos", 200, b'[{"id": 1, "na'), "line 1"),
     (at("/repos", 403, {}, X_RateLimit_Remaining="0", X_RateLimit_Reset="99999999999"), "status 403"),
     (at("", 200, {"role": "member"}), "must belong to an owner")])
-def test_an_error_takes_nothing_away(followed, odd, words):
+def test_forge_error_removes_no_access(followed, odd, words):
     world, forge = followed
     forge.odd = odd
     with pytest.raises(Failed) as failed:
@@ -165,7 +165,7 @@ def test_an_error_takes_nothing_away(followed, odd, words):
     assert world.b in world.members()
 
 
-def test_a_page_that_shifts_takes_nothing_away(followed):
+def test_list_change_during_paging_removes_no_access(followed):
     """Somebody leaves while a list is read, so that another one is on none of its pages."""
     world, forge = followed
     forge.members.append(world.b)
@@ -183,7 +183,7 @@ def test_a_page_that_shifts_takes_nothing_away(followed):
     forge.members.remove(world.b)
 
 
-def test_only_allowed_private_addresses_are_asked(followed):
+def test_only_allowed_private_addresses_are_contacted(followed):
     world, forge = followed
     forge.asked.clear()
     with pytest.raises(Failed, match="127.0.0.1 is a private address"):
@@ -191,7 +191,7 @@ def test_only_allowed_private_addresses_are_asked(followed):
     assert not forge.asked
 
 
-def test_people_are_who_signs_in_by_it(cluster, world, github):
+def test_users_are_matched_by_oidc_subject(cluster, world, github):
     """By the issuer's subject. The same login there is somebody else."""
     issuer = f"https://{world.org}.example"
     ok(cluster.admin("POST", "admin/issuers", {"issuer": issuer, "audience": "x"}), 201)
@@ -209,14 +209,14 @@ def test_people_are_who_signs_in_by_it(cluster, world, github):
     ({"same_logins": "true"}, "same_logins: must be true or false"),
     ({"url": "git.example"}, "must be a URL"), ({"token_fil": "x"}, "did you mean token_file"),
     ({"token_file": "/nowhere"}, "/nowhere"), ({"organization": "no-such-org"}, "no such organization")])
-def test_mistakes_in_the_file(followed, change, words):
+def test_invalid_sync_file_is_reported(followed, change, words):
     world, forge = followed
     with pytest.raises(Failed) as failed:
         world.follow(forge, **change)
     assert words in str(failed.value), failed.value
 
 
-def test_the_keeper_follows(cluster, world, github):
+def test_keeper_syncs_in_the_background(cluster, world, github):
     """Who leaves there pulls no more here; who comes here for the first time has what waits."""
     new = f"{world.org}-new"
     github.members.append(new)
