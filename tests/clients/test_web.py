@@ -185,7 +185,7 @@ class World:
 
 @pytest.fixture(scope="module")
 def browser(cluster, work):
-    """browser("user_flows") runs user_flows.mjs and returns what it said."""
+    """browser("user_flows") runs user_flows.mjs and returns its output."""
     assert_installed(INSTALLED)
     world, folder = World(cluster), work / "web"
     folder.mkdir()
@@ -205,7 +205,8 @@ def browser(cluster, work):
 
 
 @pytest.mark.parametrize("program", [
-    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures", "cross_origin"])
+    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
+    "cross_origin"])
 def test_browser_scenario(browser, program):
     print(browser(program))
 
