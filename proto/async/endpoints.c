@@ -1,4 +1,7 @@
-/* A name that is not found keeps its last addresses. */
+/*
+ * Periodically resolves a list of host names. A name that fails to resolve keeps its last
+ * addresses.
+ */
 #include "proto/async/endpoints.h"
 
 #include <stdlib.h>
@@ -7,14 +10,14 @@
 #include "proto/async/resolve.h"
 #include "proto/base/log.h"
 
-#define LOOK_MS	 30000
-#define HURRY_MS 2000
+#define RESOLVE_MS 30000
+#define HURRY_MS   2000
 
-struct place {
+struct endpoint {
 	char *name; /* NULL: the address is numeric */
 	uint16_t port;
 	struct resolved found;
-	bool missing; /* it was not found last time */
+	bool missing; /* the last lookup failed */
 };
 
 struct endpoints {
@@ -22,13 +25,14 @@ struct endpoints {
 	void (*on_found)(void *arg, const struct address *address, unsigned count);
 	void *arg;
 	unsigned count;
-	struct place place[RESOLVE_NAMES_MAX];
-	struct resolve *look; /* that runs */
+	struct endpoint endpoint[RESOLVE_NAMES_MAX];
+	struct resolve *lookup; /* in progress, or NULL */
 	struct timer timer;
-	int64_t due_ms; /* when the timer ends */
+	int64_t due_ms; /* when the timer fires */
 };
 
-static bool has(const struct address *address, unsigned count, const struct address *wanted)
+static bool contains_address(const struct address *address, unsigned count,
+			     const struct address *wanted)
 {
 	for (unsigned i = 0; i < count; i++)
 		if (address[i].port == wanted->port &&
@@ -37,24 +41,24 @@ static bool has(const struct address *address, unsigned count, const struct addr
 	return false;
 }
 
-static void tell(struct endpoints *n)
+static void report_addresses(struct endpoints *n)
 {
 	struct address address[ENDPOINTS_MAX];
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < n->count; i++)
-		for (unsigned k = 0; k < n->place[i].found.count && count < ENDPOINTS_MAX;
+		for (unsigned k = 0; k < n->endpoint[i].found.count && count < ENDPOINTS_MAX;
 		     k++) {
-			struct address a = {.port = n->place[i].port};
+			struct address a = {.port = n->endpoint[i].port};
 
-			memcpy(a.host, n->place[i].found.numeric[k], sizeof(a.host));
-			if (!has(address, count, &a))
+			memcpy(a.host, n->endpoint[i].found.numeric[k], sizeof(a.host));
+			if (!contains_address(address, count, &a))
 				address[count++] = a;
 		}
 	n->on_found(n->arg, address, count);
 }
 
-static void look_in(struct endpoints *n, int64_t ms)
+static void schedule_lookup(struct endpoints *n, int64_t ms)
 {
 	n->due_ms = clock_now_ms() + ms;
 	timer_start(&n->timer, ms);
@@ -64,10 +68,10 @@ static void on_resolved(void *arg, const struct resolved *found)
 {
 	struct endpoints *n = arg;
 
-	n->look = NULL;
-	look_in(n, LOOK_MS);
+	n->lookup = NULL;
+	schedule_lookup(n, RESOLVE_MS);
 	for (unsigned i = 0; i < n->count; i++) {
-		struct place *p = &n->place[i];
+		struct endpoint *p = &n->endpoint[i];
 		bool missing = p->name != NULL && found[i].count == 0;
 
 		if (found[i].count > 0)
@@ -76,7 +80,7 @@ static void on_resolved(void *arg, const struct resolved *found)
 			log_warn("cannot resolve a host name; will retry", "name=%s", p->name);
 		p->missing = missing;
 	}
-	tell(n);
+	report_addresses(n);
 }
 
 static void on_timer(void *arg)
@@ -86,25 +90,25 @@ static void on_timer(void *arg)
 	bool any = false;
 
 	for (unsigned i = 0; i < n->count; i++) {
-		name[i] = n->place[i].name;
+		name[i] = n->endpoint[i].name;
 		any = any || name[i] != NULL;
 	}
 	if (!any)
 		return;
-	n->look = resolve_begin(n->loop, name, n->count, on_resolved, n);
-	if (n->look == NULL)
-		look_in(n, HURRY_MS);
+	n->lookup = resolve_begin(n->loop, name, n->count, on_resolved, n);
+	if (n->lookup == NULL)
+		schedule_lookup(n, HURRY_MS);
 }
 
 void endpoints_hurry(struct endpoints *n)
 {
 	if (timer_running(&n->timer) && n->due_ms > clock_now_ms() + HURRY_MS)
-		look_in(n, HURRY_MS);
+		schedule_lookup(n, HURRY_MS);
 }
 
-static void add(struct endpoints *n, const char *text)
+static void add_endpoint(struct endpoints *n, const char *text)
 {
-	struct place *p = &n->place[n->count++];
+	struct endpoint *p = &n->endpoint[n->count++];
 	struct address address;
 
 	if (address_parse(text, &address) == 0) {
@@ -135,10 +139,10 @@ struct endpoints *endpoints_new(struct loop *l, const char *list,
 	for (char *word = strtok_r(words, ",", &save); word != NULL;
 	     word = strtok_r(NULL, ",", &save)) {
 		assert(n->count < RESOLVE_NAMES_MAX);
-		add(n, word);
+		add_endpoint(n, word);
 	}
 	free(words);
-	tell(n);
+	report_addresses(n);
 	on_timer(n);
 	return n;
 }
@@ -147,9 +151,9 @@ void endpoints_free(struct endpoints *n)
 {
 	if (n == NULL)
 		return;
-	resolve_cancel(n->look);
+	resolve_cancel(n->lookup);
 	timer_fini(&n->timer);
 	for (unsigned i = 0; i < n->count; i++)
-		free(n->place[i].name);
+		free(n->endpoint[i].name);
 	free(n);
 }

@@ -1,7 +1,7 @@
 /*
- * The addresses behind a list of host names and ports. Names are looked up again and again,
- * because a server that is replaced may have another address. A name has several where servers
- * share one, as behind a headless Service of Kubernetes. Loop thread only.
+ * Tracks the addresses of a list of host names and ports. Names are resolved periodically,
+ * because a replaced server may get a new address. One name can have several addresses, as with
+ * a Kubernetes headless Service. Loop thread only.
  */
 #pragma once
 
@@ -12,12 +12,14 @@
 
 struct endpoints;
 
-/* "HOST:PORT,…" as it was checked. on_found() gets all addresses, for the first time before
- * this returns, and after each look. */
+/*
+ * `list` is a validated "HOST:PORT,…". on_found() receives all addresses, once before this
+ * function returns and again after each lookup.
+ */
 struct endpoints *endpoints_new(struct loop *l, const char *list,
 				void (*on_found)(void *arg, const struct address *address,
 						 unsigned count),
 				void *arg);
 void endpoints_free(struct endpoints *n);
-/* The next look is soon: a server is missing. */
+/* Schedules the next lookup early. Call it when a server is unreachable. */
 void endpoints_hurry(struct endpoints *n);

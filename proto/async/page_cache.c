@@ -1,6 +1,6 @@
 /*
- * The bytes are sent to nowhere: none is copied, and the kernel reads in large steps, which
- * costs a quarter of what readahead(2) does.
+ * Prefetches a file range by sending it to /dev/null. No data is copied and the kernel reads in
+ * large steps, which costs a quarter as much as readahead(2).
  */
 #include "proto/async/page_cache.h"
 
@@ -8,11 +8,11 @@
 #include <pthread.h>
 #include <sys/sendfile.h>
 
-static int nowhere;
+static int dev_null;
 
-static void open_nowhere(void)
+static void open_dev_null(void)
 {
-	nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	dev_null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 }
 
 void page_cache_fetch(int fd, uint64_t offset, size_t len)
@@ -21,8 +21,8 @@ void page_cache_fetch(int fd, uint64_t offset, size_t len)
 	off_t at = (off_t)offset;
 	ssize_t n = 1;
 
-	pthread_once(&once, open_nowhere);
+	pthread_once(&once, open_dev_null);
 	(void)posix_fadvise(fd, at, (off_t)len, POSIX_FADV_SEQUENTIAL);
 	for (; len > 0 && n > 0; len -= (size_t)n)
-		n = sendfile(nowhere, fd, &at, len);
+		n = sendfile(dev_null, fd, &at, len);
 }

@@ -1,5 +1,7 @@
-/* Bytes of an open file: brought into the page cache, from where the kernel sends them without
- * a copy, and without waiting for a disk. */
+/*
+ * Prefetches file ranges into the page cache, so that the kernel can later send them without
+ * copying or waiting for the disk.
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -13,11 +15,10 @@ struct file_range {
 };
 
 /*
- * Where the bytes of a longer run are, from its byte `at` on: good ones, which are in the page
- * cache. That is true now, so use them at once, and ask again after every wait. False: there
- * are none.
+ * Locates valid data in the page cache, starting at byte `at` of a longer sequence. The result
+ * is valid only until the next wait, so use it immediately. Returns false if there is none.
  */
 typedef bool file_range_fn(void *arg, uint64_t at, struct file_range *out);
 
-/* Returns when they are there, or cannot be read. For threads that may wait. */
+/* Blocks until the range is cached or cannot be read. Do not call it on the event loop. */
 void page_cache_fetch(int fd, uint64_t offset, size_t len);

@@ -1,5 +1,7 @@
-/* The thread and the loop share a lookup, and the last of them frees it: so cancelling never
- * waits for a DNS that does not answer. */
+/*
+ * Resolves host names on a detached thread. The thread and the loop each hold a reference to
+ * the lookup, so canceling never waits for an unresponsive DNS server.
+ */
 #include "proto/async/resolve.h"
 
 #include <netdb.h>
@@ -24,7 +26,7 @@ struct resolve {
 	struct resolved found[RESOLVE_NAMES_MAX];
 };
 
-static void let_go(struct resolve *r)
+static void resolve_unref(struct resolve *r)
 {
 	if (atomic_fetch_sub(&r->holders, 1) > 1)
 		return;
@@ -36,7 +38,7 @@ static void let_go(struct resolve *r)
 
 /* ---- on the thread ---- */
 
-static void look_up(const char *name, struct resolved *found)
+static void resolve_name(const char *name, struct resolved *found)
 {
 	const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 	struct addrinfo *list = NULL;
@@ -57,9 +59,9 @@ static void *resolve_main(void *arg)
 
 	for (unsigned i = 0; i < r->count; i++)
 		if (r->name[i] != NULL)
-			look_up(r->name[i], &r->found[i]);
+			resolve_name(r->name[i], &r->found[i]);
 	(void)eventfd_write(r->ended, 1);
-	let_go(r);
+	resolve_unref(r);
 	return NULL;
 }
 
@@ -72,7 +74,7 @@ static void on_ended(void *arg, int ready)
 	(void)ready;
 	watch_fini(&r->watch);
 	r->done(r->arg, r->found);
-	let_go(r);
+	resolve_unref(r);
 }
 
 static int start_thread(struct resolve *r)
@@ -109,7 +111,7 @@ struct resolve *resolve_begin(struct loop *l, const char *const *name, unsigned 
 		log_warn("cannot start a thread to resolve host names", "err=\"%s\"",
 			 strerror(rc));
 		r->holders = 1;
-		let_go(r);
+		resolve_unref(r);
 		return NULL;
 	}
 	watch_init(&r->watch, l, r->ended, on_ended, r);
@@ -122,5 +124,5 @@ void resolve_cancel(struct resolve *r)
 	if (r == NULL)
 		return;
 	watch_fini(&r->watch);
-	let_go(r);
+	resolve_unref(r);
 }

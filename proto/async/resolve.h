@@ -1,6 +1,6 @@
 /*
- * Addresses of host names, looked up on a thread of their own, so that a slow or silent DNS
- * does not stop the event loop. Loop thread only.
+ * Asynchronous host name resolution. Lookups run on a separate thread, so that slow DNS does
+ * not block the event loop. Loop thread only.
  */
 #pragma once
 
@@ -8,19 +8,19 @@
 #include "proto/base/address.h"
 
 #define RESOLVE_NAMES_MAX     16
-#define RESOLVE_ADDRESSES_MAX 16 /* of a name; the others are left out */
+#define RESOLVE_ADDRESSES_MAX 16 /* per name; further addresses are ignored */
 
 struct resolved {
-	unsigned count; /* 0: the name was not found, or DNS did not answer */
+	unsigned count; /* 0 if the name does not exist or DNS did not respond */
 	char numeric[RESOLVE_ADDRESSES_MAX][ADDRESS_HOST_MAX];
 };
 
 struct resolve;
 
 /*
- * Looks up these names; a NULL among them has no addresses. done() is called from the loop,
- * once, with an element for each name; the lookup is over then. NULL: there is no thread
- * (logged).
+ * Resolves the names; a NULL entry yields no addresses. The loop calls done() once, with one
+ * result per name, and then frees the lookup. Logs an error and returns NULL if no thread can
+ * be started.
  */
 struct resolve *resolve_begin(struct loop *l, const char *const *name, unsigned count,
 			      void (*done)(void *arg, const struct resolved *found), void *arg);

@@ -1,7 +1,10 @@
 /*
- * ZeroMQ asks about each client that has proved to have a key: ZAP, a request of eight frames
- * over inproc. "300" closes the connection without a word, and the client tries again; after
- * "400" it never would. The answer's user id comes back with each message of that client.
+ * Manages the process's CURVE key pair and authenticates ZeroMQ clients.
+ *
+ * For each client that has proved possession of a key, ZeroMQ sends a ZAP request of eight
+ * frames over inproc. The reply "300" closes the connection silently, and the client retries;
+ * after "400" it would never retry. The reply's user ID is attached to every message from that
+ * client.
  */
 #include "proto/async/zkeys.h"
 
@@ -21,15 +24,15 @@
 #define FILE_MAX   4096
 #define FILE_FORM  "public %64s secret %64s"
 /* Frames: version, id, domain, address, identity, mechanism, credentials, and what follows. */
-#define ASKED  8
-#define ID_MAX 255
+#define ZAP_FRAMES 8
+#define ID_MAX	   255
 
 static struct {
 	void *socket;
 	struct watch watch;
 	bool (*known)(void *arg, const struct peer_key *key);
 	void *arg;
-} door;
+} zap;
 
 static struct zkey_pair own;
 
@@ -67,7 +70,7 @@ static int read_pair(const char *path, struct zkey_pair *out)
 	return rc;
 }
 
-static void make_pair(char text[FILE_BYTES])
+static void generate_pair(char text[FILE_BYTES])
 {
 	char z85[2][Z85_TEXT], hex[2][PEER_KEY_TEXT];
 
@@ -85,7 +88,7 @@ static void make_pair(char text[FILE_BYTES])
 	explicit_bzero(hex, sizeof(hex));
 }
 
-/* Under a name of its own first: whoever links it to `path` first has made the pair of all. */
+/* Writes a temporary file and links it to `path`. If processes race, the first link wins. */
 static int write_pair(const char *path)
 {
 	char *temporary = xasprintf("%s.%d", path, (int)getpid());
@@ -96,7 +99,7 @@ static int write_pair(const char *path)
 	if (rc == 0) {
 		size_t len;
 
-		make_pair(text);
+		generate_pair(text);
 		len = strlen(text);
 		if (write(fd, text, len) != (ssize_t)len || fsync(fd) < 0)
 			rc = errno != 0 ? -errno : -EIO;
@@ -110,8 +113,8 @@ static int write_pair(const char *path)
 	return rc;
 }
 
-/* Whoever deleted a key because a thief may have it means its successor as well. */
-static void forget_next(const char *path)
+/* A key may have been deleted because it was compromised, so its successor is deleted too. */
+static void delete_successor(const char *path)
 {
 	char *next = xasprintf("%s.next", path);
 
@@ -125,7 +128,7 @@ int zkeys_load(const char *path, struct zkey_pair *out)
 
 	if (rc != -ENOENT)
 		return rc;
-	forget_next(path);
+	delete_successor(path);
 	rc = zmq_has("curve") ? write_pair(path) : -EOPNOTSUPP;
 	return rc < 0 ? rc : read_pair(path, out);
 }
@@ -139,7 +142,7 @@ int zkeys_next(const char *path, struct zkey_pair *out)
 	return rc;
 }
 
-static int sync_folder_of(const char *path)
+static int sync_parent_directory(const char *path)
 {
 	char *copy = xstrdup(path);
 	int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -154,7 +157,7 @@ static int sync_folder_of(const char *path)
 int zkeys_advance(const char *path)
 {
 	char *next = xasprintf("%s.next", path);
-	int rc = rename(next, path) < 0 ? -errno : sync_folder_of(path);
+	int rc = rename(next, path) < 0 ? -errno : sync_parent_directory(path);
 
 	free(next);
 	return rc;
@@ -185,68 +188,72 @@ int zkeys_open(const char *path)
 	return 0;
 }
 
-/* One frame; its length, of which at most `size` bytes are kept. -1: there is none. */
-static int take_frame(void *buf, size_t size)
+/*
+ * Receives one frame and stores at most `size` bytes. Returns its length, or -1 if there is
+ * none.
+ */
+static int receive_frame(void *buf, size_t size)
 {
 	int rc;
 
 	do {
-		rc = zmq_recv(door.socket, buf, size, ZMQ_DONTWAIT);
+		rc = zmq_recv(zap.socket, buf, size, ZMQ_DONTWAIT);
 	} while (rc < 0 && zmq_errno() == EINTR);
 	return rc;
 }
 
-static void give_frame(const void *data, size_t len, bool more)
+static void send_frame(const void *data, size_t len, bool more)
 {
-	while (zmq_send(door.socket, data, len, ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0)) < 0)
+	while (zmq_send(zap.socket, data, len, ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0)) < 0)
 		if (zmq_errno() != EINTR)
-			return; /* the client has gone */
+			return; /* the client has disconnected */
 }
 
-/* Without keys a client has no name. Such clients only reach sockets that want none. */
-static bool judge(const char *mechanism, const struct peer_key *key, char name[PEER_KEY_TEXT])
+/* Clients without a key get an empty name. They can reach only sockets that require no key. */
+static bool authorize_client(const char *mechanism, const struct peer_key *key,
+			     char name[PEER_KEY_TEXT])
 {
 	name[0] = '\0';
 	if (strcmp(mechanism, "NULL") == 0)
 		return true;
-	if (strcmp(mechanism, "CURVE") != 0 || !key->set || !door.known(door.arg, key))
+	if (strcmp(mechanism, "CURVE") != 0 || !key->set || !zap.known(zap.arg, key))
 		return false;
 	peer_key_print(key, name);
 	return true;
 }
 
-static bool answer_one(void)
+static bool handle_zap_request(void)
 {
-	char frame[ASKED][ID_MAX + 1] = {{0}}, name[PEER_KEY_TEXT];
+	char frame[ZAP_FRAMES][ID_MAX + 1] = {{0}}, name[PEER_KEY_TEXT];
 	struct peer_key key = {.set = false};
-	int len[ASKED] = {0}, more = 1;
+	int len[ZAP_FRAMES] = {0}, more = 1;
 	size_t size = sizeof(more);
 	const char *status;
 
-	for (int i = 0; more; i = i < ASKED - 1 ? i + 1 : i) {
-		len[i] = take_frame(frame[i], ID_MAX);
-		if (len[i] < 0 || zmq_getsockopt(door.socket, ZMQ_RCVMORE, &more, &size) < 0)
+	for (int i = 0; more; i = i < ZAP_FRAMES - 1 ? i + 1 : i) {
+		len[i] = receive_frame(frame[i], ID_MAX);
+		if (len[i] < 0 || zmq_getsockopt(zap.socket, ZMQ_RCVMORE, &more, &size) < 0)
 			return false;
 	}
 	if (len[6] == PEER_KEY_BYTES) {
 		memcpy(key.bytes, frame[6], PEER_KEY_BYTES);
 		key.set = true;
 	}
-	status = judge(frame[5], &key, name) ? "200" : "300";
-	give_frame("1.0", 3, true);
-	give_frame(frame[1], (size_t)(len[1] < ID_MAX ? len[1] : ID_MAX), true);
-	give_frame(status, 3, true);
-	give_frame("", 0, true);
-	give_frame(name, strlen(name), true);
-	give_frame("", 0, false);
+	status = authorize_client(frame[5], &key, name) ? "200" : "300";
+	send_frame("1.0", 3, true);
+	send_frame(frame[1], (size_t)(len[1] < ID_MAX ? len[1] : ID_MAX), true);
+	send_frame(status, 3, true);
+	send_frame("", 0, true);
+	send_frame(name, strlen(name), true);
+	send_frame("", 0, false);
 	return true;
 }
 
-/* The fd tells of new requests only after the socket was found empty. */
+/* The fd signals new requests only after the socket has been drained. */
 static void on_request(void *arg, int ready)
 {
 	(void)arg, (void)ready;
-	while (answer_one())
+	while (handle_zap_request())
 		;
 }
 
@@ -256,14 +263,14 @@ void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key 
 	size_t size = sizeof(int);
 	int fd = -1;
 
-	door.known = known;
-	door.arg = arg;
-	door.socket = zmq_socket(zsock_context(), ZMQ_REP);
-	if (door.socket == NULL || zmq_bind(door.socket, "inproc://zeromq.zap.01") < 0 ||
-	    zmq_getsockopt(door.socket, ZMQ_FD, &fd, &size) < 0)
+	zap.known = known;
+	zap.arg = arg;
+	zap.socket = zmq_socket(zsock_context(), ZMQ_REP);
+	if (zap.socket == NULL || zmq_bind(zap.socket, "inproc://zeromq.zap.01") < 0 ||
+	    zmq_getsockopt(zap.socket, ZMQ_FD, &fd, &size) < 0)
 		fatal("cannot set up ZeroMQ authentication: %s", zmq_strerror(zmq_errno()));
-	watch_init(&door.watch, l, fd, on_request, NULL);
-	watch_want(&door.watch, WATCH_READ);
+	watch_init(&zap.watch, l, fd, on_request, NULL);
+	watch_want(&zap.watch, WATCH_READ);
 	on_request(NULL, 0);
 }
 
@@ -273,19 +280,19 @@ static void set(void *socket, int option, const void *value, size_t len)
 		fatal("cannot enable ZeroMQ encryption: %s", zmq_strerror(zmq_errno()));
 }
 
-/* If nobody judged them, ZeroMQ would let everybody in. */
-void zkeys_want(void *socket)
+/* Requires a ZAP handler. Without one, ZeroMQ would accept every client. */
+void zkeys_setup_server(void *socket)
 {
 	static const char domain[] = "packhouse";
 	int yes = 1;
 
-	assert(own.public.set && door.socket != NULL);
+	assert(own.public.set && zap.socket != NULL);
 	set(socket, ZMQ_ZAP_DOMAIN, domain, sizeof(domain) - 1);
 	set(socket, ZMQ_CURVE_SERVER, &yes, sizeof(yes));
 	set(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
 }
 
-void zkeys_show(void *socket, const struct peer_key *server)
+void zkeys_setup_client(void *socket, const struct peer_key *server)
 {
 	assert(own.public.set);
 	set(socket, ZMQ_CURVE_SERVERKEY, server->bytes, sizeof(server->bytes));
@@ -295,9 +302,9 @@ void zkeys_show(void *socket, const struct peer_key *server)
 
 void zkeys_close(void)
 {
-	if (door.socket == NULL)
+	if (zap.socket == NULL)
 		return;
-	watch_fini(&door.watch);
-	zmq_close(door.socket);
-	door.socket = NULL;
+	watch_fini(&zap.watch);
+	zmq_close(zap.socket);
+	zap.socket = NULL;
 }

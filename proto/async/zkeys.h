@@ -1,8 +1,9 @@
 /*
- * Keys of ZeroMQ connections (CURVE): who this process is, and who may connect to it.
+ * Cluster keys for ZeroMQ connections (CURVE): this process's identity and the authentication
+ * of its clients.
  *
- * Each process has a pair of its own, which never leaves its machine. With CURVE both sides of
- * a connection prove who they are, and every byte is encrypted. Loop thread only.
+ * Each process has its own key pair, which never leaves its machine. CURVE authenticates both
+ * sides of a connection and encrypts all traffic. Loop thread only.
  */
 #pragma once
 
@@ -15,31 +16,35 @@ struct zkey_pair {
 };
 
 /*
- * The pair in this file, which is made if there is none, with mode 0600. Of several processes
- * that make it at the same time all get the same. -errno; ERR_SYNTAX: the file has no pair;
- * -EOPNOTSUPP: this libzmq cannot encrypt. Any thread, as the next two.
+ * Loads the key pair from a file, creating it with mode 0600 if necessary. Processes that
+ * create it concurrently all get the same pair. Returns -errno, ERR_SYNTAX if the file is
+ * invalid, or -EOPNOTSUPP if libzmq lacks CURVE. This and the next two functions may run on any
+ * thread.
  */
 int zkeys_load(const char *path, struct zkey_pair *out) MUST_CHECK;
 
 /*
- * The pair that is to take the place of the one in this file: it lies beside it, in PATH.next,
- * and is made if there is none. Others can be told its public key before it is used.
+ * Loads or creates the pair's successor in PATH.next, so that its public key can be distributed
+ * before it is used.
  */
 int zkeys_next(const char *path, struct zkey_pair *out) MUST_CHECK;
-/* It does so now, durably. -ENOENT: there is none, or another process was faster. */
+/*
+ * Durably replaces the pair with its successor. Returns -ENOENT if there is none, or if another
+ * process has already done so.
+ */
 int zkeys_advance(const char *path) MUST_CHECK;
 
-/* Who this process is, on all connections that are opened from now on. */
+/* Sets this process's key pair for all connections opened from now on. */
 void zkeys_use(const struct zkey_pair *own);
-/* The same with the pair in a file, which is made if there is none. Errors are logged. */
+/* Loads or creates the pair in a file, and calls zkeys_use(). Logs errors. */
 int zkeys_open(const char *path) MUST_CHECK;
-/* NULL: nobody has said that yet. */
+/* Returns NULL if no pair has been set. */
 const struct zkey_pair *zkeys_own(void);
 
 /*
- * Who may connect to this process's sockets that want keys. A client that is refused tries
- * again all the time: it may be known later. After zsock_setup(), and before the first such
- * socket.
+ * Sets the callback that authorizes clients of sockets that require keys. A rejected client
+ * keeps retrying, because its key may be admitted later. Call this after zsock_setup() and
+ * before creating the first such socket.
  */
 void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key *key),
 		 void *arg);

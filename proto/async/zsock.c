@@ -339,7 +339,7 @@ static int connect_dealer(struct zsock *z)
 {
 	if (z->handler.server_key != NULL) {
 		z->server = *z->handler.server_key(z->arg, z->attempt++);
-		zkeys_show(z->socket, &z->server);
+		zkeys_setup_client(z->socket, &z->server);
 	}
 	return open_at(z, z->endpoint, zmq_connect);
 }
@@ -437,7 +437,7 @@ int zsock_router(struct loop *l, struct buf_pool *pool, const char *address,
 		return rc;
 	z->keyed = o->keyed;
 	if (o->keyed)
-		zkeys_want(z->socket);
+		zkeys_setup_server(z->socket);
 	rc = open_at(z, address, zmq_bind);
 	if (rc < 0) {
 		zsock_close(z);

@@ -1,11 +1,15 @@
-/* Shared by the files that know ZeroMQ. */
+/*
+ * Internal interface between the files that call libzmq.
+ */
 #pragma once
 
 #include "proto/base/peer_key.h"
 
 void *zsock_context(void);
-/* Clients of the addresses that this socket is bound to from now on are judged; after
- * zkeys_admit(). */
-void zkeys_want(void *socket);
-/* The socket's next connection is to a server with this key, and shows it ours. */
-void zkeys_show(void *socket, const struct peer_key *server);
+/*
+ * Requires client keys on the addresses that this socket binds from now on. Call it after
+ * zkeys_admit().
+ */
+void zkeys_setup_server(void *socket);
+/* Makes the socket's next connection expect this server key and present our own. */
+void zkeys_setup_client(void *socket, const struct peer_key *server);

@@ -1,10 +1,9 @@
 /*
- * log_json(): log lines for log.format=json.
+ * Converts log lines to JSON for log.format=json.
  *
- * The line is read again instead of being built twice: what callers pass is a format, and all
- * values from outside are quoted by log_quote().
- *
- * A value without quotes ends where the next ` key=` begins, so a text with blanks stays whole.
+ * The finished text line is parsed, because callers pass a format string instead of separate
+ * fields. log_quote() has quoted all external values. An unquoted value ends at the next `
+ * key=`, so it may contain spaces.
  */
 #include <stdio.h>
 #include <string.h>
@@ -38,7 +37,7 @@ static bool is_key_char(char c)
 	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
 }
 
-/* The length of a `key=` at the beginning, without its `=`; 0: there is none. */
+/* Returns the length of a leading `key=` without the `=`, or 0 if there is none. */
 static size_t key_length(const char *at, const char *end)
 {
 	const char *p = at;
@@ -48,8 +47,8 @@ static size_t key_length(const char *at, const char *end)
 	return p < end && *p == '=' ? (size_t)(p - at) : 0;
 }
 
-/* Takes a value, and moves *at behind it. `quoted`: it is still escaped. */
-static struct text take_value(const char **at, const char *end, bool *quoted)
+/* Reads a value and advances *at past it. If *quoted is set, the value is still escaped. */
+static struct text read_value(const char **at, const char *end, bool *quoted)
 {
 	const char *begin = *at, *p = begin;
 
@@ -84,7 +83,9 @@ static bool is_number(const char *fmt, struct text key)
 	return false;
 }
 
-/* One character of a value, or one escape of log_quote(); returns how many bytes that was. */
+/*
+ * Writes one character or one log_quote() escape. Returns the number of input bytes consumed.
+ */
 static size_t put_char(struct output *o, const char *at, size_t len, bool quoted)
 {
 	char code[8];
@@ -124,7 +125,8 @@ static void put_pair(struct output *o, struct text key, struct text value, bool 
 
 size_t log_json(const char *line, size_t len, const char *fmt, char *out, size_t size)
 {
-	struct output o = {.at = out, .size = size - 1}; /* room for the last brace */
+	struct output o = {.at = out,
+			   .size = size - 1}; /* reserve a byte for the closing brace */
 	const char *at = line, *end = line + len;
 
 	put(&o, "{", 1);
@@ -137,7 +139,7 @@ size_t log_json(const char *line, size_t len, const char *fmt, char *out, size_t
 			key = (struct text){at, n};
 			at += n + 1;
 		}
-		value = take_value(&at, end, &quoted);
+		value = read_value(&at, end, &quoted);
 		put_pair(&o, key, value, quoted,
 			 value.len > 0 && !quoted && is_number(fmt, key));
 		if (o.full) {

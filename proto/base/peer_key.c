@@ -1,4 +1,7 @@
-/* A packed list is searched where it lies: it came sorted, or was not taken. */
+/*
+ * Parses and formats public keys, and searches packed key lists. A list must be sorted to be
+ * accepted, so it is searched in place.
+ */
 #include "proto/base/peer_key.h"
 
 #include <stdio.h>
@@ -39,7 +42,7 @@ bool peer_key_same(const struct peer_key *a, const struct peer_key *b)
 	       (!a->set || memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0);
 }
 
-static int compare(const void *a, const void *b)
+static int compare_keys(const void *a, const void *b)
 {
 	return memcmp(a, b, PEER_KEY_BYTES);
 }
@@ -52,23 +55,23 @@ int peer_list_read(int64_t number, const void *packed, size_t len, struct peer_l
 	if (number < 0 || len % PEER_ENTRY_BYTES != 0 || count > PEER_LIST_MAX)
 		return ERR_PROTOCOL;
 	for (size_t i = 1; i < count; i++, entry += PEER_ENTRY_BYTES)
-		if (compare(entry, entry + PEER_ENTRY_BYTES) >= 0)
+		if (compare_keys(entry, entry + PEER_ENTRY_BYTES) >= 0)
 			return ERR_PROTOCOL;
 	*out = (struct peer_list){number, packed, (unsigned)count};
 	return 0;
 }
 
-static const unsigned char *find(const struct peer_list *list, const struct peer_key *key)
+static const unsigned char *find_entry(const struct peer_list *list, const struct peer_key *key)
 {
 	return !key->set || list->count == 0 ? NULL
 					     : bsearch(key->bytes, list->packed, list->count,
-						       PEER_ENTRY_BYTES, compare);
+						       PEER_ENTRY_BYTES, compare_keys);
 }
 
-/* A list has no keepers: they are named by cluster.keeper_keys. */
+/* Keepers are never on the list; cluster.keeper_keys names them. */
 enum peer_kind peer_list_kind(const struct peer_list *list, const struct peer_key *key)
 {
-	const unsigned char *entry = find(list, key);
+	const unsigned char *entry = find_entry(list, key);
 
 	if (entry == NULL || entry[PEER_KEY_BYTES] > PEER_DAEMON)
 		return PEER_NOBODY;
@@ -77,7 +80,7 @@ enum peer_kind peer_list_kind(const struct peer_list *list, const struct peer_ke
 
 bool peer_list_revoked(const struct peer_list *list, const struct peer_key *key)
 {
-	const unsigned char *entry = find(list, key);
+	const unsigned char *entry = find_entry(list, key);
 
 	return entry != NULL && entry[PEER_KEY_BYTES] == PEER_NOBODY;
 }

@@ -1,6 +1,6 @@
 /*
- * Public keys by which processes of a cluster know each other (Curve25519). As text they are
- * 64 hexadecimal digits. Pure functions; any thread.
+ * The Curve25519 public keys that identify the processes of a cluster. Their text form is 64
+ * hexadecimal digits. Pure functions; any thread.
  */
 #pragma once
 
@@ -14,21 +14,21 @@
 
 struct peer_key {
 	unsigned char bytes[PEER_KEY_BYTES];
-	bool set; /* false: none, the connection is neither encrypted nor checked */
+	bool set; /* false: no key, so no encryption or authentication */
 };
 
-/* Reads 64 digits, which may be followed by a comma or the end. ERR_SYNTAX */
+/* Parses 64 digits followed by a comma or the end of the string. Returns 0 or ERR_SYNTAX. */
 int peer_key_parse(const char *text, struct peer_key *out) MUST_CHECK;
-/* "" for none. */
+/* Writes "" if the key is not set. */
 void peer_key_print(const struct peer_key *key, char text[PEER_KEY_TEXT]);
 bool peer_key_same(const struct peer_key *a, const struct peer_key *b);
 
-/* What its process may ask of storage daemons: storage/daemon/server.c. */
+/* Determines which storage operations a peer may request (storage/daemon/server.c). */
 enum peer_kind { PEER_NOBODY, PEER_GATEWAY, PEER_DAEMON, PEER_KEEPER };
 
 /*
- * Keys of gateways and storage daemons, as keepers tell them to daemons. A later list has a
- * greater number. Packed: a key and its kind, PEER_ENTRY_BYTES each, in ascending order.
+ * The keys of gateways and storage daemons, which keepers distribute to daemons. A newer list
+ * has a higher number. Each entry is a key and its kind (PEER_ENTRY_BYTES), in ascending order.
  */
 #define PEER_ENTRY_BYTES (PEER_KEY_BYTES + 1)
 #define PEER_LIST_MAX	 4096
@@ -38,9 +38,9 @@ struct peer_list {
 	unsigned count;
 };
 
-/* Takes it from outside, without a copy. ERR_PROTOCOL */
+/* Validates a received list and references it without copying. Returns 0 or ERR_PROTOCOL. */
 int peer_list_read(int64_t number, const void *packed, size_t len,
 		   struct peer_list *out) MUST_CHECK;
-/* PEER_NOBODY: it is not on the list, or stands there as revoked. */
+/* Returns PEER_NOBODY if the key is absent or revoked. */
 enum peer_kind peer_list_kind(const struct peer_list *list, const struct peer_key *key);
 bool peer_list_revoked(const struct peer_list *list, const struct peer_key *key);

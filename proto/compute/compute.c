@@ -54,7 +54,7 @@ void compute_close(void)
 }
 
 /* Moves the caller's tickets to the end of the queue, and wakes the new first one. */
-static void pass_on(uint64_t caller)
+static void yield_to_next_caller(uint64_t caller)
 {
 	struct ticket_list own = TAILQ_HEAD_INITIALIZER(own);
 	struct ticket *t, *next;
@@ -90,7 +90,7 @@ int await_compute(size_t bytes, void (*run)(void *), void *arg)
 		run(arg);
 	TAILQ_REMOVE(&queue, &mine, link);
 	if (rc == 0)
-		pass_on(mine.caller);
+		yield_to_next_caller(mine.caller);
 	return rc == -ETIMEDOUT ? ERR_UNAVAILABLE : rc;
 }
 

@@ -1,4 +1,7 @@
-/* The hash is part of the protocol between keepers and storage daemons: it never changes. */
+/*
+ * Computes partition checksums. The hash is part of the protocol between keepers and storage
+ * daemons, and must never change.
+ */
 #include "proto/model/partition_sum.h"
 
 #include <endian.h>

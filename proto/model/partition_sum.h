@@ -1,9 +1,8 @@
 /*
- * How many copies of a partition somebody has, and a sum over their names (digest, gen). Two
- * sets of copies with equal sums are the same: that needs no list of either.
- *
- * The order of additions does not matter, and what is taken away leaves no trace. Pure; any
- * thread.
+ * A count and checksum of the chunk replicas in a partition, computed over their names (digest,
+ * gen). Two sets with equal sums are considered identical, so they can be compared without
+ * listing them. The sum is independent of order, and a removal exactly undoes an addition.
+ * Pure; any thread.
  */
 #pragma once
 

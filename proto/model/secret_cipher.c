@@ -1,4 +1,7 @@
-/* Nonces are random, which is safe for 2^32 values per key. */
+/*
+ * Encrypts and decrypts stored secrets with AES-256-GCM, and parses key files. Nonces are
+ * random, which is safe for 2^32 values per key.
+ */
 #include "proto/model/secret_cipher.h"
 
 #include <openssl/evp.h>

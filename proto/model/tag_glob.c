@@ -1,12 +1,15 @@
-/* See tag_glob.h. Tags have letters, digits, and _.- only. */
+/*
+ * Matches tags against globs, and converts globs to SQL patterns. Tags contain only letters,
+ * digits and _.- characters.
+ */
 #include "proto/model/tag_glob.h"
 
 #include <string.h>
 
 #include "proto/base/arena.h"
 
-#define GLOB_MAX      128 /* as tags */
-#define WILDCARDS_MAX 8	  /* each makes comparing slower */
+#define GLOB_MAX      128 /* the maximum length of a tag */
+#define WILDCARDS_MAX 8	  /* each one slows down matching */
 
 const char *tag_glob_like(struct arena *a, const char *glob)
 {

@@ -1,12 +1,16 @@
-/* Globs for tags: * is any text, ? one character. Pure; any thread. */
+/*
+ * Glob patterns for tags: * matches any string and ? one character. Pure; any thread.
+ */
 #pragma once
 
 #include <stdbool.h>
 
 struct arena;
 
-/* The same as a pattern for LIKE of SQL; NULL: no tag can match it, or it has too many
- * wildcards. */
+/*
+ * Converts a glob to an SQL LIKE pattern. Returns NULL if it can match no tag or has too many
+ * wildcards.
+ */
 const char *tag_glob_like(struct arena *a, const char *glob);
 
 /* A set of positions in a tag, one bit for each of its at most 128 characters. */

@@ -1,4 +1,7 @@
-/* Both texts are walked together: numbers are compared as numbers, all else by its letters. */
+/*
+ * Compares version strings by scanning both in parallel. Digit sequences are compared as
+ * numbers, and everything else by character.
+ */
 #include "proto/model/version_order.h"
 
 #include <stdbool.h>
@@ -12,27 +15,29 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* Of V1.2 and v1.2. */
-static const char *behind_v(const char *text)
+/* Skips the prefix of V1.2 or v1.2. */
+static const char *skip_v_prefix(const char *text)
 {
 	return text + (*text == 'v' || *text == 'V');
 }
 
 static bool is_version(const char *text)
 {
-	return is_digit(*behind_v(text));
+	return is_digit(*skip_v_prefix(text));
 }
 
-/* A word behind a hyphen makes a version less: 1.2-rc1. A number there is a later build, and
- * makes it more, like anything else. */
-static int rank(const char *c)
+/*
+ * A word after a hyphen sorts lower (1.2-rc1). A number there is a later build and sorts
+ * higher, like any other suffix.
+ */
+static int suffix_rank(const char *c)
 {
 	if (*c == '-')
 		return is_digit(c[1]) ? 2 : 0;
 	return *c == '\0' ? 1 : 2 + (unsigned char)*c;
 }
 
-/* Compares the numbers at *a and *b, of any length, and moves behind them. */
+/* Compares the numbers at *a and *b, of any length, and advances past them. */
 static int compare_numbers(const char **a, const char **b)
 {
 	size_t a_len, b_len;
@@ -77,14 +82,14 @@ static bool enter_prerelease(const char **text)
 
 int version_order(const char *a, const char *b)
 {
-	const char *x = behind_v(a), *y = behind_v(b);
+	const char *x = skip_v_prefix(a), *y = skip_v_prefix(b);
 	int order = is_version(a) - is_version(b);
 
 	if (order != 0 || !is_version(a))
 		return order != 0 ? order : strcmp(a, b);
 	while (order == 0 && (*x != '\0' || *y != '\0')) {
 		if (!is_digit(*x) || !is_digit(*y)) {
-			order = rank(x++) - rank(y++);
+			order = suffix_rank(x++) - suffix_rank(y++);
 			continue;
 		}
 		order = compare_numbers(&x, &y);
@@ -100,8 +105,10 @@ static bool semver_ends(const char *c)
 	return *c == '\0' || *c == '_';
 }
 
-/* Compares one pre-release identifier of each text; if they are equal, moves behind them.
- * Numbers are lower than words, and words are compared in ASCII order. */
+/*
+ * Compares one pre-release identifier of each string, and advances past them if they are equal.
+ * Numbers are lower than words, and words are compared in ASCII order.
+ */
 static int compare_identifiers(const char **a, const char **b)
 {
 	size_t a_len = strcspn(*a, "._"), b_len = strcspn(*b, "._");
@@ -122,8 +129,8 @@ int semver_order(const char *a, const char *b)
 
 	if (order != 0 || !is_version(a))
 		return order;
-	a = behind_v(a);
-	b = behind_v(b);
+	a = skip_v_prefix(a);
+	b = skip_v_prefix(b);
 	while (order == 0 && (is_digit(*a) || is_digit(*b))) {
 		order = compare_numbers(&a, &b); /* a missing number counts as 0 */
 		a += *a == '.' && is_digit(a[1]);

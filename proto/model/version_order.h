@@ -1,6 +1,6 @@
 /*
- * The order of version numbers: 1.10 after 1.9, 2.0-rc1 before 2.0, and names that are no
- * versions ("latest") before all that are. Pure; any thread.
+ * Version ordering: 1.10 sorts after 1.9, 2.0-rc1 before 2.0, and non-version names such as
+ * "latest" before all versions. Pure; any thread.
  */
 #pragma once
 

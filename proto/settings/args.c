@@ -8,7 +8,7 @@
 #include "proto/settings/rows.h"
 #include "proto/settings/settings.h"
 
-/* "-", "-5" and "- some text" do not. */
+/* False for "-", "-5" and "- some text". */
 static bool looks_like_option(const char *word)
 {
 	return word[0] == '-' && (word[1] == '-' || (isalpha((unsigned char)word[1]) &&
@@ -54,7 +54,7 @@ static const struct command_option *find_option(struct arena *a, const struct co
 }
 
 /* Stores the option at argv[*i], and moves *i to its value if that is the next word. */
-static const char *take_option(struct arena *a, const struct command_option *o,
+static const char *read_option(struct arena *a, const struct command_option *o,
 			       const char *value, int argc, char **argv, int *i)
 {
 	if (o->is_set != NULL) {
@@ -104,7 +104,7 @@ const char *args_take(struct arena *a, struct command_syntax *s, int *argc, char
 			continue;
 		words = args_split_flag(*argc, argv, i, &f);
 		if ((option = find_option(a, s, f.key)) != NULL) {
-			error = take_option(a, option, f.value, *argc, argv, &i);
+			error = read_option(a, option, f.value, *argc, argv, &i);
 		} else if (is_setting_flag(f.key) && f.value == NULL) {
 			error = arena_printf(a, "--%s needs a value", f.key);
 		} else if (is_setting_flag(f.key) ||

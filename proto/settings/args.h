@@ -20,7 +20,7 @@ struct command_option {
 struct command_syntax {
 	const char *command;
 	const struct command_option *options; /* ends with a NULL name */
-	const char **operands;		      /* room for operands_max */
+	const char **operands;		      /* has operands_max elements */
 	size_t operands_max;
 	size_t operand_count;
 };

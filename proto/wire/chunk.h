@@ -1,4 +1,7 @@
-/* Sizes of a chunk, and the messages that write and read one; wire.h has their headers. */
+/*
+ * Chunk size limits, and the messages that write and read a chunk. wire.h defines their
+ * headers.
+ */
 #pragma once
 
 #include <stdint.h>
@@ -13,10 +16,10 @@
 #define WIRE_BLOCKS_MAX (WIRE_CHUNK_MAX / WIRE_BLOCK)
 #define WIRE_INLINE_MAX ((uint32_t)256 * 1024) /* longer PUTs need a RESERVE */
 
-/* What the sender of a chunk notes of each block while it hashes it. */
+/* Per-block checksums that the sender records while it hashes a chunk. */
 struct wire_block_sums {
 	uint32_t crc[WIRE_BLOCKS_MAX];			  /* taken before the block is hashed */
-	struct sha256_midstate midstate[WIRE_BLOCKS_MAX]; /* behind each whole block */
+	struct sha256_midstate midstate[WIRE_BLOCKS_MAX]; /* after each complete block */
 };
 
 /* Reserve memory for a chunk. The ticket is valid for one PUT, for a few seconds. */
@@ -31,24 +34,27 @@ struct wire_release {
 	uint64_t ticket;
 };
 
-/* Payload: the chunk. Answered when it is durable. Without `crc` the daemon hashes it. */
+/*
+ * The payload is the chunk. The daemon replies once it is durable, and hashes it if `crc` is
+ * absent.
+ */
 struct wire_put {
 	struct wire_pair pair;
 	uint64_t ticket;	       /* 0: inline, at most WIRE_INLINE_MAX */
 	uint32_t crc[WIRE_BLOCKS_MAX]; /* of each block, taken before the digest */
 	unsigned crcs;		       /* 0, or all */
-	/* NULL, or one for each whole block: with them it can hash the blocks side by side. */
+	/* NULL, or one per complete block, which lets the daemon hash blocks in parallel. */
 	const struct sha256_midstate *midstates;
 };
 
-/* Blocks of a chunk: begins on a WIRE_BLOCK; ends on one, or with the chunk. */
+/* Reads a range that starts on a WIRE_BLOCK boundary and ends on one or at the chunk's end. */
 struct wire_get {
 	struct wire_pair pair; /* gen: preferred; any generation has the same bytes */
 	uint32_t offset, length;
 };
 /* Payload: one frame. */
 struct wire_got {
-	uint64_t gen;		    /* of the copy that was read */
+	uint64_t gen;		    /* of the replica that was read */
 	uint32_t total;		    /* length of the whole chunk */
 	uint32_t crc[WIRE_CRC_MAX]; /* of each block in the payload */
 	unsigned crcs;

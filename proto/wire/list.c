@@ -1,8 +1,8 @@
 /*
- * Little-endian whatever the machine:
+ * Packs and unpacks the partition sums of a LIST reply. The format is always little-endian:
  *
- *      0         2             6                  14
- *      | part    | count       | sum              |
+ *     0      2       6     14
+ *     | part | count | sum |
  */
 #include "proto/wire/list.h"
 

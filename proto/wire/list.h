@@ -1,8 +1,7 @@
 /*
- * LIST: which copies a daemon has of some partitions, or only their number and sum.
- *
- * Sums are packed like pairs, 14 bytes for each partition that has any copies, in order of
- * their numbers. Pure functions; any thread.
+ * The LIST operation, which returns the replicas that a daemon holds in a range of partitions,
+ * or only their counts and checksums. Sums are packed like pairs: 14 bytes for each non-empty
+ * partition, in partition order. Pure functions; any thread.
  */
 #pragma once
 
@@ -16,20 +15,20 @@ struct wire_sums {
 	unsigned count; /* at most PARTITIONS */
 };
 
-/* Pairs of partitions that follow one another, in order of (digest, gen). */
+/* Requests the pairs of consecutive partitions, ordered by (digest, gen). */
 struct wire_list {
 	uint32_t partition;
 	unsigned partitions;	/* at least 1 */
 	unsigned limit;		/* 1…WIRE_PAIRS_MAX */
 	struct wire_pair after; /* all 0: from the start */
-	bool sums;		/* asks for sums of all these partitions instead of pairs */
+	bool sums;		/* request sums instead of pairs */
 };
 struct wire_listed {
 	struct wire_pairs pairs;
 	unsigned partitions; /* covered, of those requested; older daemons: 1 */
 	bool more;
 	uint64_t incarnation;
-	bool summed; /* these are the sums, and no pairs; older daemons: never */
+	bool summed; /* has sums instead of pairs; never set by older daemons */
 	struct wire_sums sums;
 };
 
@@ -38,5 +37,5 @@ struct partition_sum wire_sum_at(const struct wire_sums *sums, unsigned i, uint1
 /* Write sum number i into an array with WIRE_SUM_BYTES for each. */
 void wire_sum_pack(unsigned char *packed, unsigned i, uint16_t part,
 		   const struct partition_sum *sum);
-/* Are they of partitions that there are, each once, in order? */
+/* True if the partition numbers are valid and strictly ascending. */
 bool wire_sums_valid(const struct wire_sums *sums);

@@ -1,6 +1,6 @@
 /*
- * A descriptor travels beside a message (SCM_RIGHTS), and the kernel tells who is at the other
- * end (SO_PEERCRED).
+ * The Unix socket transport for local reads. File descriptors are passed with SCM_RIGHTS, and
+ * peers are authenticated with SO_PEERCRED.
  */
 #include "proto/wire/local.h"
 
@@ -10,11 +10,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* A new form of the messages gets a new number: then versions that differ do not meet. */
+/*
+ * Increment the number when the message format changes, so that incompatible versions do not
+ * connect.
+ */
 #define NAME_FORMAT "packhouse-storage-2-%s"
 #define BACKLOG	    128
 
-static socklen_t address_of(const char *uuid, struct sockaddr_un *out)
+static socklen_t socket_address(const char *uuid, struct sockaddr_un *out)
 {
 	int len;
 
@@ -40,7 +43,7 @@ static int open_socket(void)
 	return fd < 0 ? -errno : fd;
 }
 
-static int give_up(int fd, int rc)
+static int close_and_fail(int fd, int rc)
 {
 	close(fd);
 	return rc;
@@ -49,27 +52,27 @@ static int give_up(int fd, int rc)
 int local_listen(const char *uuid)
 {
 	struct sockaddr_un address;
-	socklen_t len = address_of(uuid, &address);
+	socklen_t len = socket_address(uuid, &address);
 	int fd = open_socket();
 
 	if (fd < 0)
 		return fd;
 	if (bind(fd, (struct sockaddr *)&address, len) < 0 || listen(fd, BACKLOG) < 0)
-		return give_up(fd, -errno);
+		return close_and_fail(fd, -errno);
 	return fd;
 }
 
 int local_connect(const char *uuid)
 {
 	struct sockaddr_un address;
-	socklen_t len = address_of(uuid, &address);
+	socklen_t len = socket_address(uuid, &address);
 	int fd = open_socket();
 
 	if (fd < 0)
 		return fd;
 	if (connect(fd, (struct sockaddr *)&address, len) < 0)
-		return give_up(fd, -errno);
-	return is_trusted(fd) ? fd : give_up(fd, ERR_DENIED);
+		return close_and_fail(fd, -errno);
+	return is_trusted(fd) ? fd : close_and_fail(fd, ERR_DENIED);
 }
 
 int local_accept(int listener)
@@ -78,11 +81,11 @@ int local_accept(int listener)
 
 	if (fd < 0)
 		return -errno;
-	return is_trusted(fd) ? fd : give_up(fd, ERR_DENIED);
+	return is_trusted(fd) ? fd : close_and_fail(fd, ERR_DENIED);
 }
 
-/* Room for one descriptor beside a message. */
-union beside {
+/* Control buffer for one file descriptor. */
+union control {
 	struct cmsghdr head;
 	char bytes[CMSG_SPACE(sizeof(int))];
 };
@@ -91,16 +94,16 @@ int local_send(int fd, const void *message, size_t size, int descriptor)
 {
 	struct iovec part = {(void *)(uintptr_t)message, size};
 	struct msghdr m = {.msg_iov = &part, .msg_iovlen = 1};
-	union beside beside = {0};
+	union control control = {0};
 	ssize_t sent;
 
 	if (descriptor >= 0) {
-		m.msg_control = &beside;
-		m.msg_controllen = sizeof(beside);
-		beside.head.cmsg_level = SOL_SOCKET;
-		beside.head.cmsg_type = SCM_RIGHTS;
-		beside.head.cmsg_len = CMSG_LEN(sizeof(int));
-		memcpy(CMSG_DATA(&beside.head), &descriptor, sizeof(int));
+		m.msg_control = &control;
+		m.msg_controllen = sizeof(control);
+		control.head.cmsg_level = SOL_SOCKET;
+		control.head.cmsg_type = SCM_RIGHTS;
+		control.head.cmsg_len = CMSG_LEN(sizeof(int));
+		memcpy(CMSG_DATA(&control.head), &descriptor, sizeof(int));
 	}
 	do {
 		sent = sendmsg(fd, &m, MSG_NOSIGNAL);
@@ -111,11 +114,11 @@ int local_send(int fd, const void *message, size_t size, int descriptor)
 int local_receive(int fd, void *message, size_t size, int *descriptor)
 {
 	struct iovec part = {message, size};
-	union beside beside = {0};
+	union control control = {0};
 	struct msghdr m = {.msg_iov = &part,
 			   .msg_iovlen = 1,
-			   .msg_control = &beside,
-			   .msg_controllen = sizeof(beside)};
+			   .msg_control = &control,
+			   .msg_controllen = sizeof(control)};
 	struct cmsghdr *c;
 	ssize_t got;
 

@@ -1,14 +1,12 @@
 /*
- * Where a copy's bytes are, asked by a process on the daemon's machine.
+ * Local reads: a process on the daemon's machine requests the location of a replica. The daemon
+ * replies with a file descriptor, an offset and the CRC32C of each block, and the client reads
+ * the file itself. This avoids most of the cost of a large read.
  *
- * The daemon answers with a descriptor of the file, a position in it and the CRC32C of each
- * block; whoever asked reads the bytes itself. That saves most of what a large read costs.
- * Messages are datagrams of a Unix socket, and plain structs, since both sides run on one
- * machine.
- *
- * The socket has an abstract name with the daemon's uuid: it exists where processes share a
- * network namespace, and needs no folder. Anybody may connect to such a name, so each side
- * makes sure that the other runs as the same user, or as root.
+ * Messages are plain structs sent as Unix socket datagrams, since both sides run on one
+ * machine. The socket has an abstract name with the daemon's UUID, so it is visible within one
+ * network namespace and needs no directory. Any process can connect to such a name, so each
+ * side verifies that the other runs as the same user or as root.
  */
 #pragma once
 
@@ -17,11 +15,11 @@
 #define LOCAL_BLOCKS (WIRE_CHUNK_MAX / WIRE_BLOCK)
 
 struct local_question {
-	uint64_t id;	       /* 0: no question, only `reads` and `bytes` */
+	uint64_t id;	       /* 0: only reports `reads` and `bytes` */
 	struct wire_pair pair; /* gen: preferred; any generation has the same bytes */
-	/* Bytes of it that will be read next: the answer comes when they are in memory. */
+	/* The range to be read next. The daemon replies once it is in memory. */
 	uint32_t offset, length;
-	/* Read on this machine since the last message. */
+	/* Local reads since the last message. */
 	uint64_t reads;
 	uint64_t bytes;
 };
@@ -29,21 +27,28 @@ struct local_question {
 /* With a descriptor if status is 0. */
 struct local_answer {
 	uint64_t id;
-	int64_t status;	 /* 0 or enum err; then the rest means nothing */
-	uint64_t gen;	 /* of the copy */
+	int64_t status;	 /* 0, or an enum err; other fields are then invalid */
+	uint64_t gen;	 /* of the replica */
 	uint64_t offset; /* of its first byte */
 	uint32_t total;	 /* length of the chunk */
 	uint32_t crc[LOCAL_BLOCKS];
 };
 
-/* Both return a descriptor that does not block, or -errno. */
+/* Both return a non-blocking descriptor, or -errno. */
 int local_listen(const char *uuid) MUST_CHECK;
 int local_connect(const char *uuid) MUST_CHECK;
-/* -EAGAIN: nobody waits. ERR_DENIED: that was somebody else's process. */
+/*
+ * Returns -EAGAIN if no connection is pending, or ERR_DENIED if the peer runs as another user.
+ */
 int local_accept(int listener) MUST_CHECK;
 
-/* descriptor: -1 for none; it stays the caller's. -EAGAIN: the other side does not read. */
+/*
+ * `descriptor` is -1 for none, and remains owned by the caller. Returns -EAGAIN if the socket
+ * is full.
+ */
 int local_send(int fd, const void *message, size_t size, int descriptor) MUST_CHECK;
-/* *descriptor: -1, or the caller's to close. -EAGAIN; ERR_PEER_GONE; ERR_PROTOCOL: not a
- * message of that size. */
+/*
+ * *descriptor is -1, or must be closed by the caller. Returns 0, -EAGAIN, ERR_PEER_GONE, or
+ * ERR_PROTOCOL if the message has the wrong size.
+ */
 int local_receive(int fd, void *message, size_t size, int *descriptor) MUST_CHECK;

@@ -1,11 +1,13 @@
 /*
- *   CONNECTING ──▶ SHAKING (TLS only) ──▶ UP ──▶ ENDED
+ * The state machine of a message stream:
  *
- * Whatever happens, step() tries everything that is possible now: so it does not matter whether
- * TLS has to read in order to write, or holds bytes that make no socket readable.
+ *     CONNECTING ──▶ HANDSHAKING (TLS only) ──▶ UP ──▶ ENDED
  *
- * Of a message exactly the missing bytes of its lengths, header or payload are asked for: none
- * of the next one has to be kept, and payload lands where it stays.
+ * On every event, step() attempts all possible I/O. It therefore does not matter whether TLS
+ * must read in order to write, or has buffered data that does not make the socket readable.
+ *
+ * Each read requests exactly the missing bytes of the current lengths, header or payload. No
+ * part of the next message needs buffering, and the payload is read into its final location.
  */
 #include "proto/wire/stream.h"
 
@@ -20,16 +22,17 @@
 
 #include "proto/settings/settings.h"
 
-/* Received in one turn of the loop, before others have theirs. */
+/* Bytes to receive before yielding to the event loop. */
 #define TURN_BYTES ((size_t)2 << 20)
-/* Without an answer of the other side's kernel for so long, or with a peer that does not read,
- * the connection ends. */
-#define SILENCE_MS peer_timeout_ms(20000)
-/* Then TLS takes a new key; AES-GCM is safe for some 380 GiB in such records (RFC 8446 §5.5).
+/* The connection is closed if the peer does not acknowledge or read data for this long. */
+#define TIMEOUT_MS peer_timeout_ms(20000)
+/*
+ * Bytes after which the TLS key is updated. AES-GCM is safe for about 380 GiB in records of
+ * this size (RFC 8446 §5.5).
  */
 #define KEY_BYTES ((uint64_t)64 << 30)
 
-enum state { CONNECTING, SHAKING, UP, ENDED };
+enum state { CONNECTING, HANDSHAKING, UP, ENDED };
 
 struct wire_stream {
 	struct buf_pool *pool;
@@ -39,16 +42,16 @@ struct wire_stream {
 	enum state state;
 	bool paused;
 	bool busy;   /* one of its callbacks may be running */
-	bool closed; /* in such a callback */
+	bool closed; /* closed from such a callback */
 	int fd;
 	struct watch watch;
 	struct deferred again;
 	struct stream_side side;
-	struct ssl_st *tls; /* NULL: without */
+	struct ssl_st *tls; /* NULL without TLS */
 	bool blocked;	    /* the socket has to become writable first */
-	uint64_t keyed;	    /* bytes sent under the same key of TLS */
+	uint64_t keyed;	    /* bytes sent with the current TLS key */
 	TAILQ_HEAD(, wire_stream_out) out;
-	/* The message that is arriving: so many bytes of it are here. */
+	/* The incoming message, of which `have` bytes have arrived. */
 	size_t have, head_len, payload_len;
 	unsigned char lead[STREAM_LEAD + STREAM_HEAD_MAX];
 	unsigned char *payload;
@@ -62,8 +65,8 @@ static int system_failure(struct wire_stream *s)
 	return -EAGAIN;
 }
 
-/* Bytes that were received, or why there are none. */
-static ssize_t take(struct wire_stream *s, void *to, size_t len)
+/* Returns the number of bytes received, or a negative error. */
+static ssize_t read_bytes(struct wire_stream *s, void *to, size_t len)
 {
 	ssize_t n;
 
@@ -75,8 +78,8 @@ static ssize_t take(struct wire_stream *s, void *to, size_t len)
 	return n > 0 ? n : n < 0 && errno == EAGAIN ? -EAGAIN : ERR_PEER_GONE;
 }
 
-/* Likewise for bytes that were sent. */
-static ssize_t give(struct wire_stream *s, const void *from, size_t len, bool more)
+/* Returns the number of bytes sent, or a negative error. */
+static ssize_t write_bytes(struct wire_stream *s, const void *from, size_t len, bool more)
 {
 	ssize_t n;
 
@@ -86,29 +89,29 @@ static ssize_t give(struct wire_stream *s, const void *from, size_t len, bool mo
 	return n >= 0 ? n : system_failure(s);
 }
 
-static ssize_t give_file(struct wire_stream *s, const struct wire_stream_out *o, size_t from)
+static ssize_t write_file(struct wire_stream *s, const struct wire_stream_out *o, size_t from)
 {
 	off_t at = (off_t)(o->offset + from);
 	ssize_t n;
 
 	assert(s->tls == NULL);
 	n = sendfile(s->fd, o->fd, &at, o->len - from);
-	/* The file is shorter than it was. */
+	/* 0 means that the file was truncated. */
 	return n > 0 ? n : n == 0 ? ERR_CORRUPT : system_failure(s);
 }
 
-static ssize_t give_next(struct wire_stream *s, const struct wire_stream_out *o)
+static ssize_t write_next(struct wire_stream *s, const struct wire_stream_out *o)
 {
 	size_t from = o->sent - o->lead_len;
 
 	if (o->sent < o->lead_len)
-		return give(s, o->lead + o->sent, o->lead_len - o->sent, o->len > 0);
+		return write_bytes(s, o->lead + o->sent, o->lead_len - o->sent, o->len > 0);
 	if (o->bytes == NULL)
-		return give_file(s, o, from);
-	return give(s, (const char *)o->bytes + from, o->len - from, false);
+		return write_file(s, o, from);
+	return write_bytes(s, (const char *)o->bytes + from, o->len - from, false);
 }
 
-static void finish(struct wire_stream *s, struct wire_stream_out *o)
+static void finish_message(struct wire_stream *s, struct wire_stream_out *o)
 {
 	TAILQ_REMOVE(&s->out, o, link);
 	free(o->lead);
@@ -131,18 +134,18 @@ static int send_queued(struct wire_stream *s)
 
 		if (o->sent == 0)
 			renew_key(s);
-		n = give_next(s, o);
+		n = write_next(s, o);
 		if (n < 0)
 			return (int)n;
 		o->sent += (size_t)n;
 		s->keyed += (size_t)n;
 		if (o->sent == o->lead_len + o->len)
-			finish(s, o);
+			finish_message(s, o);
 	}
 	return 0;
 }
 
-static uint32_t number_at(const unsigned char *bytes)
+static uint32_t read_le32(const unsigned char *bytes)
 {
 	uint32_t n;
 
@@ -152,8 +155,8 @@ static uint32_t number_at(const unsigned char *bytes)
 
 static int read_lengths(struct wire_stream *s)
 {
-	s->head_len = number_at(s->lead);
-	s->payload_len = number_at(s->lead + sizeof(uint32_t));
+	s->head_len = read_le32(s->lead);
+	s->payload_len = read_le32(s->lead + sizeof(uint32_t));
 	if (s->head_len == 0 || s->head_len > STREAM_HEAD_MAX ||
 	    s->payload_len > s->payload_max)
 		return ERR_PROTOCOL;
@@ -174,7 +177,7 @@ static void deliver(struct wire_stream *s)
 	s->handler->on_message(s->arg, &msg);
 }
 
-/* So many more bytes are here. */
+/* Accounts for `n` received bytes, and delivers the message once it is complete. */
 static int note_received(struct wire_stream *s, size_t n)
 {
 	size_t head_end;
@@ -198,10 +201,11 @@ static ssize_t receive_some(struct wire_stream *s)
 	size_t head_end = STREAM_LEAD + s->head_len;
 
 	if (s->have < STREAM_LEAD)
-		return take(s, s->lead + s->have, STREAM_LEAD - s->have);
+		return read_bytes(s, s->lead + s->have, STREAM_LEAD - s->have);
 	if (s->have < head_end)
-		return take(s, s->lead + s->have, head_end - s->have);
-	return take(s, s->payload + (s->have - head_end), head_end + s->payload_len - s->have);
+		return read_bytes(s, s->lead + s->have, head_end - s->have);
+	return read_bytes(s, s->payload + (s->have - head_end),
+			  head_end + s->payload_len - s->have);
 }
 
 static int receive(struct wire_stream *s)
@@ -223,7 +227,7 @@ static int receive(struct wire_stream *s)
 	return 0;
 }
 
-static int connected(struct wire_stream *s)
+static int finish_connecting(struct wire_stream *s)
 {
 	struct sockaddr_storage peer;
 	socklen_t len = sizeof(peer);
@@ -240,7 +244,7 @@ static int connected(struct wire_stream *s)
 		}
 		if (s->side.door != NULL || s->side.key.set)
 			s->tls = stream_tls_new(s->fd, &s->side);
-		s->state = SHAKING;
+		s->state = HANDSHAKING;
 	}
 	rc = s->tls == NULL ? 0 : stream_tls_begin(s->tls, &s->blocked);
 	if (rc < 0)
@@ -260,7 +264,7 @@ static void destroy(struct wire_stream *s)
 	close(s->fd);
 	s->state = ENDED;
 	while ((o = TAILQ_FIRST(&s->out)) != NULL)
-		finish(s, o);
+		finish_message(s, o);
 	free(s->payload);
 	free(s);
 }
@@ -279,7 +283,7 @@ static void step(void *arg)
 		return;
 	s->busy = true;
 	if (s->state != UP)
-		rc = connected(s);
+		rc = finish_connecting(s);
 	if (s->state == UP)
 		rc = receive(s);
 	if (s->state == UP && (rc == 0 || rc == -EAGAIN))
@@ -307,12 +311,12 @@ static void set_options(int fd)
 	const struct {
 		int level, name, value;
 	} options[] = {{IPPROTO_TCP, TCP_NODELAY, 1},
-		       {IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_MS},
+		       {IPPROTO_TCP, TCP_USER_TIMEOUT, TIMEOUT_MS},
 		       {SOL_SOCKET, SO_KEEPALIVE, 1},
-		       {IPPROTO_TCP, TCP_KEEPIDLE, SILENCE_MS / 2000},
-		       {IPPROTO_TCP, TCP_KEEPINTVL, SILENCE_MS / 4000}};
+		       {IPPROTO_TCP, TCP_KEEPIDLE, TIMEOUT_MS / 2000},
+		       {IPPROTO_TCP, TCP_KEEPINTVL, TIMEOUT_MS / 4000}};
 
-	/* Other kinds of sockets, in tests, have none of them. */
+	/* Errors are ignored, because tests use sockets that lack these options. */
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
 		(void)setsockopt(fd, options[i].level, options[i].name, &options[i].value,
 				 sizeof(options[i].value));
@@ -365,7 +369,7 @@ void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 	memcpy(o->lead, lengths, sizeof(lengths));
 	memcpy(o->lead + sizeof(lengths), head, head_len);
 	TAILQ_INSERT_TAIL(&s->out, o, link);
-	/* While it waits for the socket, a watch goes on; while it is busy, step() does. */
+	/* If the stream is blocked, the watch resumes sending. If it is busy, step() does. */
 	if (s->state == UP && !s->busy && !s->blocked)
 		deferred_queue(&s->again);
 }

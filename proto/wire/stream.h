@@ -1,10 +1,10 @@
 /*
- * Messages over one TCP connection, without ZeroMQ: for answers with many bytes.
+ * Messages over a plain TCP connection, without ZeroMQ, for large replies.
  *
- *   | length of the header: u32 | of the payload: u32 | header | payload |   little-endian
+ *     | header length: u32 | payload length: u32 | header | payload |     little-endian
  *
- * The kernel sends payload out of files, and received bytes are copied once. Between processes
- * with keys the connection speaks TLS (stream_tls.h). Loop thread only.
+ * The kernel sends payloads directly from files, and received data is copied once. Processes
+ * with cluster keys use TLS (stream_tls.h). Loop thread only.
  */
 #pragma once
 
@@ -24,30 +24,37 @@
 struct wire_stream;
 
 struct wire_stream_handler {
-	/* As in struct zsock_handler: the callee takes over the parts, of which there is one
-	 * at most; head lives during the call. */
+	/*
+	 * As in struct zsock_handler: the callee takes ownership of the parts (at most one),
+	 * and the head is valid only during the call.
+	 */
 	void (*on_message)(void *arg, struct zmsg *msg);
-	/* It is connected. */
+	/* The connection is established. */
 	void (*on_up)(void *arg);
-	/* It has ended, or never came up: close it. Nothing follows. */
+	/* The connection has ended or failed. Close the stream; no callbacks follow. */
 	void (*on_end)(void *arg, int why);
 };
 
 struct wire_stream_options {
-	size_t payload_max; /* of what the other side sends; more ends the connection */
-	/* With whom to speak TLS; the secret belongs to this process's key if there is no door.
-	 * NULL: with nobody. It is copied. */
+	size_t payload_max; /* a larger incoming payload closes the connection */
+	/*
+	 * TLS parameters, which are copied, or NULL for no TLS. On a client, the secret belongs
+	 * to this process's key.
+	 */
 	const struct stream_side *side;
 };
 
-/* A message on its way out, embedded in its owner. */
+/* An outgoing message, embedded in its owner. */
 struct wire_stream_out {
-	/* Payload: in memory, or if `bytes` is NULL in a file, which TLS cannot do. */
+	/* The payload is in memory or, if `bytes` is NULL, in a file (not with TLS). */
 	const void *bytes;
 	int fd;
 	uint64_t offset;
 	size_t len;
-	/* It was sent, or never will be. May run before wire_stream_send() returns. */
+	/*
+	 * Called when the message is sent or dropped, possibly before wire_stream_send()
+	 * returns.
+	 */
 	void (*done)(struct wire_stream_out *o);
 	/* The rest is private to stream.c. */
 	unsigned char *lead; /* both lengths, and the header */
@@ -55,15 +62,15 @@ struct wire_stream_out {
 	TAILQ_ENTRY(wire_stream_out) link;
 };
 
-/* Takes over a socket that does not block, and is connected or about to be. */
+/* Takes ownership of a non-blocking socket that is connected or connecting. */
 struct wire_stream *wire_stream_new(struct loop *l, struct buf_pool *pool, int fd,
 				    const struct wire_stream_options *o,
 				    const struct wire_stream_handler *h, void *arg);
-/* Also from its own callbacks. Messages that were not sent are done then. */
+/* May be called from the stream's own callbacks. Calls done() for unsent messages. */
 void wire_stream_close(struct wire_stream *s);
 
 bool wire_stream_up(const struct wire_stream *s);
-/* Messages leave in the order in which they were sent. */
+/* Queues a message. Messages are sent in order. */
 void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 		      struct wire_stream_out *o);
 /* Stop and resume reading (back-pressure). */

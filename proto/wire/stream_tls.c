@@ -1,4 +1,7 @@
-/* All connections of a process share one context, which stays. */
+/*
+ * TLS-PSK for message streams, using libssl. All connections of a process share one context,
+ * which is never freed.
+ */
 #include "proto/wire/stream_tls.h"
 
 #include <pthread.h>
@@ -7,14 +10,15 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
-#define READ_AHEAD ((size_t)64 * 1024) /* of a socket in one system call */
-/* Secrets of this kind go with SHA-256 only. */
+#define READ_AHEAD ((size_t)64 * 1024) /* bytes read per system call */
+/* These PSK callbacks work only with SHA-256 cipher suites. */
 #define CIPHERS "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"
 
 static SSL_CTX *context;
 
-static unsigned tell_secret(SSL *ssl, const char *hint, char *identity, unsigned identity_max,
-			    unsigned char *secret, unsigned secret_max)
+static unsigned provide_client_psk(SSL *ssl, const char *hint, char *identity,
+				   unsigned identity_max, unsigned char *secret,
+				   unsigned secret_max)
 {
 	const struct stream_side *side = SSL_get_app_data(ssl);
 
@@ -26,8 +30,8 @@ static unsigned tell_secret(SSL *ssl, const char *hint, char *identity, unsigned
 	return STREAM_SECRET;
 }
 
-static unsigned find_secret(SSL *ssl, const char *identity, unsigned char *secret,
-			    unsigned secret_max)
+static unsigned find_server_psk(SSL *ssl, const char *identity, unsigned char *secret,
+				unsigned secret_max)
 {
 	struct stream_side *side = SSL_get_app_data(ssl);
 	struct peer_key key = {.set = false};
@@ -39,7 +43,7 @@ static unsigned find_secret(SSL *ssl, const char *identity, unsigned char *secre
 	return STREAM_SECRET;
 }
 
-static void make_context(void)
+static void create_context(void)
 {
 	SSL_CTX *ctx = SSL_CTX_new(TLS_method());
 
@@ -47,13 +51,13 @@ static void make_context(void)
 	    SSL_CTX_set_ciphersuites(ctx, CIPHERS) != 1 || SSL_CTX_set_num_tickets(ctx, 0) != 1)
 		fatal("libssl does not support TLS 1.3");
 	SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-	/* An idle connection holds no buffers; a retried write may come from another place. */
+	/* Idle connections hold no buffers, and a retried write may use another buffer. */
 	SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
 				      SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_read_ahead(ctx, 1);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_AHEAD);
-	SSL_CTX_set_psk_client_callback(ctx, tell_secret);
-	SSL_CTX_set_psk_server_callback(ctx, find_secret);
+	SSL_CTX_set_psk_client_callback(ctx, provide_client_psk);
+	SSL_CTX_set_psk_server_callback(ctx, find_server_psk);
 	context = ctx;
 }
 
@@ -62,7 +66,7 @@ struct ssl_st *stream_tls_new(int fd, struct stream_side *side)
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	SSL *ssl;
 
-	pthread_once(&once, make_context);
+	pthread_once(&once, create_context);
 	ssl = SSL_new(context);
 	if (ssl == NULL || SSL_set_fd(ssl, fd) != 1)
 		fatal("out of memory");
@@ -72,7 +76,7 @@ struct ssl_st *stream_tls_new(int fd, struct stream_side *side)
 		return ssl;
 	}
 	SSL_set_connect_state(ssl);
-	/* No certificate is trusted, so nobody gets by with one instead of the secret. */
+	/* No CA is trusted, so a server cannot substitute a certificate for the secret. */
 	SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
 	return ssl;
 }
@@ -82,8 +86,8 @@ void stream_tls_free(struct ssl_st *ssl)
 	SSL_free(ssl);
 }
 
-/* After a call that moved nothing. */
-static int failure(SSL *ssl, int rc, bool *blocked)
+/* Maps a failed libssl call to an error code. */
+static int map_ssl_error(SSL *ssl, int rc, bool *blocked)
 {
 	int why = SSL_get_error(ssl, rc);
 
@@ -97,7 +101,7 @@ int stream_tls_begin(struct ssl_st *ssl, bool *blocked)
 
 	ERR_clear_error();
 	rc = SSL_do_handshake(ssl);
-	return rc == 1 ? 0 : failure(ssl, rc, blocked);
+	return rc == 1 ? 0 : map_ssl_error(ssl, rc, blocked);
 }
 
 ssize_t stream_tls_read(struct ssl_st *ssl, void *to, size_t len, bool *blocked)
@@ -106,7 +110,7 @@ ssize_t stream_tls_read(struct ssl_st *ssl, void *to, size_t len, bool *blocked)
 
 	ERR_clear_error();
 	rc = SSL_read(ssl, to, (int)len);
-	return rc > 0 ? rc : failure(ssl, rc, blocked);
+	return rc > 0 ? rc : map_ssl_error(ssl, rc, blocked);
 }
 
 ssize_t stream_tls_write(struct ssl_st *ssl, const void *from, size_t len, bool *blocked)
@@ -115,7 +119,7 @@ ssize_t stream_tls_write(struct ssl_st *ssl, const void *from, size_t len, bool 
 
 	ERR_clear_error();
 	rc = SSL_write(ssl, from, (int)len);
-	return rc > 0 ? rc : failure(ssl, rc, blocked);
+	return rc > 0 ? rc : map_ssl_error(ssl, rc, blocked);
 }
 
 bool stream_tls_renew(struct ssl_st *ssl)

@@ -1,4 +1,6 @@
-/* What pair.c and lanes.c share. */
+/*
+ * Constants shared by the SHA-256 kernels.
+ */
 #pragma once
 
 #include <stdint.h>

@@ -1,4 +1,7 @@
-/* FIPS 180-4, 6.2.2, where each word is a vector with a lane for each state. */
+/*
+ * The 16-lane SHA-256 kernel: FIPS 180-4, 6.2.2, with each word as a vector of one lane per
+ * state.
+ */
 #include "proto/model/sha256/lanes.h"
 
 #ifdef __x86_64__
@@ -109,7 +112,7 @@ bool sha256_lanes_add(uint32_t state[][8], const unsigned char *const *data, siz
 
 	if (!__builtin_cpu_supports("avx512f") || !__builtin_cpu_supports("avx512bw"))
 		return false;
-	/* Lanes that nobody needs repeat the first ones. */
+	/* Unused lanes repeat the first ones. */
 	for (size_t lane = 0; lane < SHA256_LANES; lane++) {
 		from[lane] = data[lane % lanes];
 		for (int i = 0; i < 8; i++)

@@ -1,5 +1,5 @@
 /*
- * Up to 16 SHA-256 states, each over bytes of its own, for about the time of three. Needs
+ * Advances up to 16 SHA-256 states over different data in about the time of three. Requires
  * AVX-512.
  */
 #pragma once
@@ -9,10 +9,15 @@
 #include <stdint.h>
 
 #define SHA256_LANES 16
-/* Fewer take as long as all. A CPU with SHA instructions hashes them faster one by one. */
+/*
+ * Fewer lanes take as long as 16. Below this count, a CPU with SHA instructions is faster
+ * hashing them one by one.
+ */
 #define SHA256_LANES_WORTH 8
 
-/* Compress `blocks` × 64 bytes of data[i] into state[i], for 1…16 `lanes`. False: this CPU
- * cannot, and nothing is changed. Any thread. */
+/*
+ * Compresses `blocks` × 64 bytes of data[i] into state[i], for 1 to 16 `lanes`. Returns false
+ * and changes nothing if the CPU lacks AVX-512. Any thread.
+ */
 bool sha256_lanes_add(uint32_t state[][8], const unsigned char *const *data, size_t lanes,
 		      size_t blocks);

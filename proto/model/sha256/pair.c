@@ -1,5 +1,7 @@
-/* Two ways: with the CPU's SHA instructions, and with AVX-512, which is all that Intel's server
- * processors have before Ice Lake. */
+/*
+ * The two-state SHA-256 kernel. One implementation uses the SHA instructions. The other uses
+ * AVX-512, for Intel server processors before Ice Lake, which lack them.
+ */
 #include "proto/model/sha256/pair.h"
 
 #ifdef __x86_64__
@@ -239,7 +241,7 @@ WITH_AVX512 static void add_with_avx512(uint32_t a[8], uint32_t b[8], const unsi
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static sha256_pair_add *ways[3];
 
-static void look(void)
+static void detect_cpu_features(void)
 {
 	unsigned a, b, c, d, count = 0;
 
@@ -253,7 +255,7 @@ static void look(void)
 
 sha256_pair_add *const *sha256_pair_ways(void)
 {
-	pthread_once(&once, look);
+	pthread_once(&once, detect_cpu_features);
 	return ways;
 }
 
