@@ -44,7 +44,7 @@ add_custom_command(OUTPUT ${web_c}
 # From a request to its answer.
 packhouse_library(packhouse_requests
 	dispatch.c
-	request/cors.c request/fixed_tag.c request/head.c request/reply.c request/reply_error.c request/request.c request/request_body.c
+	request/cors.c request/immutable_tag.c request/head.c request/reply.c request/reply_error.c request/request.c request/request_body.c
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
@@ -74,7 +74,7 @@ packhouse_program(packhouse-gateway
 	api/tokens/login_oidc.c api/tokens/oidc.c api/tokens/repository_token.c api/tokens/robot.c
 	api/tokens/session.c api/tokens/session_state.c api/tokens/sso.c api/tokens/token.c api/tokens/user_token.c
 	auth/auth.c auth/auth_cached.c auth/auth_caller.c auth/auth_credential.c auth/auth_package.c
-	auth/auth_refusal.c auth/auth_repository.c auth/auth_why_not.c auth/modes.c auth/moved.c auth/rate_limit.c
+	auth/auth_refusal.c auth/auth_repository.c auth/auth_denial_reason.c auth/modes.c auth/moved.c auth/rate_limit.c
 	auth/redirect.c
 	auth/session.c
 	net/listen.c

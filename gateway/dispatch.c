@@ -178,7 +178,7 @@ static void await_serve(struct request *rq)
 	if (rc == 0)
 		rc = rq->match.route->handler(rq);
 	if (rq->cached_auth != NULL)
-		await_auth_cached_answer(rq);
+		await_auth_cached_recheck(rq);
 	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL)
 		await_moved_reply(rq);
 	if (rq->answer.status == 0 && !rq->answer.none && rc < 0)

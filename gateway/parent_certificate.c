@@ -1,8 +1,9 @@
 /*
- * The users' certificate. It is read again on SIGHUP, and when its files have changed: a Secret
- * of Kubernetes and most tools that renew certificates replace them without a signal. If it is
- * good the workers are told to read it, too. Otherwise all go on with the old one, which
- * workers that are started later inherit.
+ * Loads the TLS certificate, and reloads it on SIGHUP or when its files change. Kubernetes
+ * Secrets and most renewal tools replace the files without sending a signal.
+ *
+ * If the new certificate is valid, the parent signals the workers to load it too. Otherwise the
+ * old one stays in use, and workers that start later inherit it.
  */
 #include <signal.h>
 #include <string.h>
@@ -12,11 +13,13 @@
 #include "gateway/parent_private.h"
 #include "proto/base/log.h"
 
-/* Changed files are read when they were the same twice in a row: one is written after the
- * other. */
-#define LOOK_MS 3000
+/*
+ * Changed files are loaded only after two identical polls, because the certificate and the key
+ * are written one after the other.
+ */
+#define POLL_MS 3000
 
-static void complain(const struct parent *p)
+static void warn_if_invalid(const struct parent *p)
 {
 	const char *complaint = tls_complaint(p->shared.tls);
 
@@ -24,8 +27,10 @@ static void complain(const struct parent *p)
 		log_warn(complaint, "file=%s", p->set->gateway_tls_certificate);
 }
 
-/* Another file, or another text in it; zeros for one that is away. */
-static struct file_state state_of(const char *path)
+/*
+ * Returns values that change when the file is replaced or modified, or zeros if it is missing.
+ */
+static struct file_state stat_file(const char *path)
 {
 	struct stat s;
 
@@ -35,10 +40,10 @@ static struct file_state state_of(const char *path)
 				   s.st_mtim.tv_nsec};
 }
 
-static void look(const struct parent *p, struct file_state state[static 2])
+static void stat_files(const struct parent *p, struct file_state state[static 2])
 {
-	state[0] = state_of(p->set->gateway_tls_certificate);
-	state[1] = state_of(p->set->gateway_tls_key);
+	state[0] = stat_file(p->set->gateway_tls_certificate);
+	state[1] = stat_file(p->set->gateway_tls_key);
 }
 
 void parent_read_certificate(struct parent *p)
@@ -50,7 +55,7 @@ void parent_read_certificate(struct parent *p)
 		log_info("no TLS certificate to reload", NULL);
 		return;
 	}
-	look(p, f->read);
+	stat_files(p, f->read);
 	if (tls_reload(p->shared.tls, why) < 0) {
 		log_error("cannot reload the TLS certificate; the old certificate stays in "
 			  "use",
@@ -58,21 +63,21 @@ void parent_read_certificate(struct parent *p)
 		return;
 	}
 	log_info("TLS certificate reloaded", "file=%s", p->set->gateway_tls_certificate);
-	complain(p);
+	warn_if_invalid(p);
 	parent_tell_workers(p, SIGHUP);
 }
 
-static void on_look(void *arg)
+static void on_poll(void *arg)
 {
 	struct parent *p = arg;
 	struct certificate_files *f = &p->certificate;
 	struct file_state now[2];
 
-	look(p, now);
+	stat_files(p, now);
 	if (memcmp(now, f->read, sizeof(now)) != 0 && memcmp(now, f->seen, sizeof(now)) == 0)
 		parent_read_certificate(p);
 	memcpy(f->seen, now, sizeof(now));
-	timer_start(&f->timer, LOOK_MS);
+	timer_start(&f->timer, POLL_MS);
 }
 
 int parent_open_certificate(struct parent *p)
@@ -82,17 +87,17 @@ int parent_open_certificate(struct parent *p)
 	char why[TLS_WHY_MAX] = "gateway.tls_certificate and gateway.tls_key must be set "
 				"together";
 
-	timer_init(&p->certificate.timer, p->loop, on_look, p);
+	timer_init(&p->certificate.timer, p->loop, on_poll, p);
 	if (certificate[0] == '\0' && key[0] == '\0')
 		return 0;
-	look(p, p->certificate.read);
+	stat_files(p, p->certificate.read);
 	if (certificate[0] != '\0' && key[0] != '\0')
 		p->shared.tls = tls_open(certificate, key, why);
 	if (p->shared.tls != NULL) {
 		if (p->set->gateway_http2)
 			tls_offer_http2(p->shared.tls);
-		complain(p);
-		timer_start(&p->certificate.timer, LOOK_MS);
+		warn_if_invalid(p);
+		timer_start(&p->certificate.timer, POLL_MS);
 		return 0;
 	}
 	log_error("cannot load the TLS certificate", "why=\"%s\"", why);

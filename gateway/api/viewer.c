@@ -1,4 +1,6 @@
-/* One action of `viewer`. */
+/*
+ * Formats one action of a `viewer` object.
+ */
 #include "gateway/api/viewer.h"
 
 void api_viewer_add(json_t *actions, const char *action, const char *why, const char *with)

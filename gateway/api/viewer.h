@@ -1,10 +1,13 @@
-/* `viewer`, which says what the caller may do to a thing, for pages that show buttons. */
+/*
+ * The `viewer` object, which lists the caller's allowed actions so that the web UI can enable
+ * its buttons.
+ */
 #pragma once
 
 #include <jansson.h>
 
 /*
- * Adds {"allowed", "reason"} for an action. `why`: the reason of a refusal, NULL: it is
- * allowed. `with`: the parameters with which it is allowed all the same, or NULL.
+ * Adds {"allowed", "reason"} for an action. `why` is the reason for denial, or NULL if the
+ * action is allowed. `with` names the parameters that override the denial, or is NULL.
  */
 void api_viewer_add(json_t *actions, const char *action, const char *why, const char *with);

@@ -109,9 +109,9 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 	if (rc != 0)
 		return rc;
 	if (!auth_caller_valid(&c) && !access->allow_invalid &&
-	    !auth_forgets_session(rq, access))
+	    !auth_ignores_ended_session(rq, access))
 		return auth_refuse_invalid(rq, access, c.state);
-	rc = auth_note_caller(rq, &c);
+	rc = auth_set_caller(rq, &c);
 	if (rc != 0)
 		return rc;
 	if (p->scoped && access->catalog &&
@@ -119,7 +119,7 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 		return auth_refuse_401(rq, access, true);
 	if (need == NEED_VALID)
 		return 0;
-	if (rq->caller == NULL && !auth_note_anonymous(rq))
+	if (rq->caller == NULL && !auth_set_anonymous(rq))
 		return auth_refuse_401(rq, access, false);
 	if (excludes_repository_token(rq, access))
 		return reply_api_error(rq, 403, "Resource not accessible by integration");
@@ -207,7 +207,7 @@ static int await_own_namespace(struct request *rq, const char **out)
 		return rate_limit(rq, 0);
 	if (c.state == CALLER_ACTIVE)
 		*out = arena_memdup(rq->arena, c.login, strcspn(c.login, "+")); /* a robot's */
-	return auth_note_caller(rq, &c);
+	return auth_set_caller(rq, &c);
 }
 
 int await_request_refuse_name(struct request *rq, const char *name)

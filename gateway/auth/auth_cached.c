@@ -1,4 +1,7 @@
-/* The steps of auth_cached.h; await_auth_cached_lookup() has the first two. */
+/*
+ * Implements cached authorization as described in auth_cached.h. await_auth_cached_lookup()
+ * performs the first two steps.
+ */
 #include "gateway/auth/auth_cached.h"
 
 #include <string.h>
@@ -9,7 +12,7 @@
 #include "metadb/registry/uploads.h"
 #include "proto/base/metrics.h"
 
-/* The session that the client names, as it was when the client got its Location. */
+/* Finds the cached upload session, in the version that the client's Location names. */
 static bool find_upload(struct request *rq, struct authorization *found)
 {
 	const char *version = request_query(rq, "v"); /* registry/v2_upload.c */
@@ -21,7 +24,7 @@ static bool find_upload(struct request *rq, struct authorization *found)
 	       found->upload.account_id == found->caller.account_id;
 }
 
-static bool suffices(const struct request *rq, const struct package_check *c)
+static bool cached_permissions_suffice(const struct request *rq, const struct package_check *c)
 {
 	struct permissions s = c->found.permissions;
 
@@ -36,44 +39,48 @@ static bool suffices(const struct request *rq, const struct package_check *c)
 	return access_decide(&s, c->access->action, c->access->creates) == VERDICT_ALLOWED;
 }
 
-/* REST is for more than packages: what else a caller may do is not checked by the cache. */
+/* REST is excluded, because the cache does not track permissions on anything but packages. */
 static bool may_cache(const struct request *rq, const struct package_check *c)
 {
 	return rq->api_kind == API_REGISTRY &&
 	       (c->access->allow_cached_auth || !c->access->upload_session);
 }
 
-/* Does the handler end in a statement that checks the rights? A mount has a second package. */
-static bool checks_itself(const struct request *rq, const struct package_check *c)
+/*
+ * True if the handler's statement validates the permissions. A mount involves a second package.
+ */
+static bool handler_validates_cache(const struct request *rq, const struct package_check *c)
 {
 	return c->access->allow_cached_auth && request_query(rq, "mount") == NULL;
 }
 
-/* Into c->found; false: look the rights up. That a cached upload is still there, only such a
- * statement can tell. */
+/*
+ * Fills c->found from the cache. Returns false if a lookup is needed. A cached upload session
+ * is used only if the handler's statement will verify that it still exists.
+ */
 static bool find_cached(struct request *rq, struct package_check *c,
 			struct auth_snapshot *snapshot)
 {
 	if (may_cache(rq, c) && !rq->bypass_auth_cache &&
 	    auth_cache_get(rq->worker->metadb, &c->presented->credential, rq->repo.namespace,
 			   rq->repo.name, &c->found, snapshot) &&
-	    suffices(rq, c) &&
+	    cached_permissions_suffice(rq, c) &&
 	    (!c->access->upload_session ||
-	     (checks_itself(rq, c) && find_upload(rq, &c->found))))
+	     (handler_validates_cache(rq, c) && find_upload(rq, &c->found))))
 		return true;
 	memset(&c->found, 0, sizeof(c->found));
 	return false;
 }
 
-/* 0: c->found has the rights; ERR_STALE_RIGHTS: look them up. */
-static int await_cached(struct request *rq, struct package_check *c)
+/* Returns 0 if c->found has valid permissions, or ERR_STALE_RIGHTS if a lookup is needed. */
+static int await_use_cache(struct request *rq, struct package_check *c)
 {
 	struct auth_snapshot *snapshot = arena_alloc(rq->arena, sizeof(*snapshot));
 	int rc;
 
 	if (!find_cached(rq, c, snapshot))
 		return ERR_STALE_RIGHTS;
-	if (checks_itself(rq, c)) {
+	if (handler_validates_cache(rq, c)) {
 		rq->cached_auth = snapshot;
 		return 0;
 	}
@@ -92,7 +99,7 @@ static int await_cached(struct request *rq, struct package_check *c)
 int await_auth_cached_lookup(struct request *rq, struct package_check *c)
 {
 	const char *session = c->access->upload_session ? request_param(rq, "session") : NULL;
-	int rc = await_cached(rq, c);
+	int rc = await_use_cache(rq, c);
 
 	if (rc != ERR_STALE_RIGHTS)
 		return rc;
@@ -111,7 +118,7 @@ void auth_cached_confirmed(struct request *rq)
 	rq->cached_auth = NULL;
 }
 
-static int await_bypass(struct request *rq)
+static int await_authorize_uncached(struct request *rq)
 {
 	rq->cached_auth = NULL;
 	rq->bypass_auth_cache = true;
@@ -122,7 +129,7 @@ int await_auth_refresh(struct request *rq)
 {
 	if (rq->cached_auth != NULL)
 		metric_inc(M_HTTP_DOUBTED);
-	return await_bypass(rq);
+	return await_authorize_uncached(rq);
 }
 
 int await_auth_cached_run(struct request *rq,
@@ -140,15 +147,15 @@ int await_auth_cached_run(struct request *rq,
 	return status;
 }
 
-void await_auth_cached_answer(struct request *rq)
+void await_auth_cached_recheck(struct request *rq)
 {
 	typeof(rq->answer) answer = rq->answer;
 
-	/* Without a reader, or about a failure of ours: it tells nothing about the package. */
+	/* No response, or a server error, reveals nothing about the package. */
 	if (answer.none || answer.status >= 500)
 		return;
 	assert(!answer.head_sent);
 	memset(&rq->answer, 0, sizeof(rq->answer));
-	if (await_bypass(rq) == 0)
+	if (await_authorize_uncached(rq) == 0)
 		rq->answer = answer;
 }

@@ -1,4 +1,7 @@
-/* What is known of a caller once their credential has been looked up. */
+/*
+ * Records the authenticated caller in the request, and checks its scopes and token
+ * restrictions.
+ */
 #include "gateway/auth/auth_private.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/request/reply.h"
@@ -34,7 +37,7 @@ bool auth_may(const struct request *rq, enum action action)
 	return access_decide(&rq->permissions, action, true) == VERDICT_ALLOWED;
 }
 
-int auth_note_caller(struct request *rq, const struct caller *c)
+int auth_set_caller(struct request *rq, const struct caller *c)
 {
 	if (c->state != CALLER_ACTIVE)
 		return rate_limit(rq, 0);
@@ -43,11 +46,11 @@ int auth_note_caller(struct request *rq, const struct caller *c)
 	rq->caller_name = rq->caller->login;
 	rq->token_id = rq->caller->token_id;
 	if (rq->match.route->access.free_when_authenticated)
-		rq->rate_counted = true; /* so that nothing counts it */
+		rq->rate_counted = true; /* exempt from rate limits */
 	return rate_limit(rq, c->account_id);
 }
 
-bool auth_note_anonymous(struct request *rq)
+bool auth_set_anonymous(struct request *rq)
 {
 	if (!rq->match.route->access.allow_anonymous || !rq->worker->set->gateway_public_reads)
 		return false;
@@ -57,7 +60,7 @@ bool auth_note_anonymous(struct request *rq)
 	return true;
 }
 
-bool auth_forgets_session(struct request *rq, const struct route_access *access)
+bool auth_ignores_ended_session(struct request *rq, const struct route_access *access)
 {
 	return access->allow_anonymous && request_header(rq, "Authorization") == NULL;
 }

@@ -1,7 +1,6 @@
 /*
- * The credential that a request presents: a personal access token is looked up by its hash, a
- * bearer token of ours by the ids in it, after its signature was checked. A cookie stands for
- * its session.
+ * Extracts the credential from a request. A personal access token is identified by its hash, a
+ * bearer token by the IDs in its signed claims, and a session by its cookie.
  */
 #include <string.h>
 #include <strings.h>
@@ -14,8 +13,9 @@
 #include "gateway/request/worker.h"
 #include "metadb/credentials/key_watch.h"
 
-/* The key that a token names; loaded when it is a new one. */
-static int await_key(struct request *rq, int64_t id, int64_t now, struct signing_key *out)
+/* Finds a token's signing key, and reloads the keys if it is unknown. */
+static int await_find_signing_key(struct request *rq, int64_t id, int64_t now,
+				  struct signing_key *out)
 {
 	const struct signing_key *k = key_watch_find(rq->worker->keys, id, now);
 
@@ -32,8 +32,8 @@ static int await_key(struct request *rq, int64_t id, int64_t now, struct signing
 	return 0;
 }
 
-static int await_compact(struct request *rq, const char *token,
-			 struct presented_credential *out)
+static int await_verify_bearer(struct request *rq, const char *token,
+			       struct presented_credential *out)
 {
 	int64_t now = (int64_t)time(NULL);
 	struct signing_key key;
@@ -42,7 +42,7 @@ static int await_compact(struct request *rq, const char *token,
 
 	if (bearer_key_wanted(rq->arena, token, &id) < 0)
 		return ERR_DENIED;
-	rc = await_key(rq, id, now, &key);
+	rc = await_find_signing_key(rq, id, now, &key);
 	if (rc < 0)
 		return rc;
 	rc = bearer_cache_verify(rq->worker->bearer_cache, rq->arena, id, key.public, token,
@@ -58,7 +58,7 @@ static int await_compact(struct request *rq, const char *token,
 	return 0;
 }
 
-static int await_header(struct request *rq, struct presented_credential *out)
+static int await_parse_credential(struct request *rq, struct presented_credential *out)
 {
 	const char *text = request_header(rq, "Authorization");
 	struct auth_header h;
@@ -69,7 +69,7 @@ static int await_header(struct request *rq, struct presented_credential *out)
 	if (auth_header_parse(rq->arena, text, text == NULL ? 0 : strlen(text), &h) < 0)
 		return ERR_DENIED;
 	if (h.kind == AUTH_KIND_COMPACT)
-		return await_compact(rq, h.secret, out);
+		return await_verify_bearer(rq, h.secret, out);
 	if (h.kind == AUTH_KIND_NONE) {
 		session_credential(rq, &out->credential);
 		return 0;
@@ -93,7 +93,7 @@ int await_auth_credential(struct request *rq, struct presented_credential *out)
 		return 0;
 	}
 	memset(out, 0, sizeof(*out));
-	rc = await_header(rq, out);
+	rc = await_parse_credential(rq, out);
 	if (rc < 0)
 		return rc;
 	kept = arena_alloc(rq->arena, sizeof(*kept));

@@ -158,7 +158,7 @@ static int await_found(struct request *rq, struct package_check *c)
 	int rc = await_auth_cached_lookup(rq, c);
 
 	if (rc == 0 && !auth_caller_valid(&c->found.caller) &&
-	    auth_forgets_session(rq, c->access)) {
+	    auth_ignores_ended_session(rq, c->access)) {
 		c->presented = &nobody;
 		rc = await_auth_cached_lookup(rq, c);
 	}
@@ -169,7 +169,7 @@ static int await_found(struct request *rq, struct package_check *c)
 		return rc;
 	if (!auth_caller_valid(&c->found.caller))
 		return auth_refuse_invalid(rq, c->access, c->found.caller.state);
-	return auth_note_caller(rq, &c->found.caller);
+	return auth_set_caller(rq, &c->found.caller);
 }
 
 int await_auth_package(struct request *rq, const struct route_access *access,
@@ -186,7 +186,7 @@ int await_auth_package(struct request *rq, const struct route_access *access,
 		rc = await_token_scope(rq, &c, &actions);
 	if (rc != 0)
 		return rc;
-	if (rest && rq->caller == NULL && !(is_public(rq, &c) && auth_note_anonymous(rq)))
+	if (rest && rq->caller == NULL && !(is_public(rq, &c) && auth_set_anonymous(rq)))
 		return auth_refuse_401(rq, access, false);
 	if (rest && !rest_finds(rq, &c))
 		return reply_api_error(rq, 404, "Package not found.");

@@ -35,17 +35,17 @@ int await_auth_repository(struct request *rq, const struct route_access *access)
 /*
  * Where the route is for anybody, sets rq->caller to one with the account 0. False: it is not.
  */
-bool auth_note_anonymous(struct request *rq);
+bool auth_set_anonymous(struct request *rq);
 /*
  * An invalid credential is the cookie of a session that has ended, which browsers go on
  * sending: does it count as none here?
  */
-bool auth_forgets_session(struct request *rq, const struct route_access *access);
+bool auth_ignores_ended_session(struct request *rq, const struct route_access *access);
 /*
  * Sets rq->caller and counts the request for the rate limits: 0, or the status of an error
  * answer.
  */
-int auth_note_caller(struct request *rq, const struct caller *c) MUST_CHECK;
+int auth_set_caller(struct request *rq, const struct caller *c) MUST_CHECK;
 
 /* The bit of a bearer token that an action needs. */
 unsigned auth_action_bit(enum action action);
@@ -74,7 +74,8 @@ int auth_refuse_moved(struct request *rq, const struct package_check *check);
 /* REST: 403, the credential lacks these scopes. */
 int auth_refuse_scopes(struct request *rq, unsigned scopes);
 
-/* The messages of these refusals, which auth_why_not.c tells before anybody is refused. */
+/* The messages of these refusals, which auth_denial_reason.c tells before anybody is refused.
+ */
 const char *auth_missing_role(struct request *rq, enum action action, bool for_repository);
 const char *auth_missing_scopes(struct request *rq, unsigned scopes);
 const char *auth_missing_action_scopes(struct request *rq, enum action action);

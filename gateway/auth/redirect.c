@@ -1,12 +1,14 @@
-/* The new path is the pattern of the route, filled with the current names. */
+/*
+ * Builds REST redirects by filling the route's pattern with the current names.
+ */
 #include "gateway/auth/redirect.h"
 
 #include <string.h>
 
 #include "gateway/request/reply.h"
 
-/* Appends the pattern, with the request's parameters for its {words}. */
-static const char *fill(struct request *rq, const char *so_far, const char *pattern)
+/* Appends the pattern, replacing each {name} with the request's parameter. */
+static const char *expand_pattern(struct request *rq, const char *so_far, const char *pattern)
 {
 	while (*pattern != '\0') {
 		size_t plain = strcspn(pattern, "{"), word;
@@ -52,10 +54,10 @@ int redirect_to_package(struct request *rq, const char *now, enum account_kind k
 			     kind == ACCOUNT_ORGANIZATION ? "orgs" : "users", (int)(name - now),
 			     now, uri_escape(rq->arena, name + 1, ""));
 
-	return redirect(rq, fill(rq, path, strstr(pattern, mark) + strlen(mark)));
+	return redirect(rq, expand_pattern(rq, path, strstr(pattern, mark) + strlen(mark)));
 }
 
 int redirect_to_route(struct request *rq)
 {
-	return redirect(rq, fill(rq, "", rq->match.route->pattern));
+	return redirect(rq, expand_pattern(rq, "", rq->match.route->pattern));
 }

@@ -74,7 +74,7 @@ static int bind_beside(int fd, const struct sockaddr_storage *ss, socklen_t len,
 		       const void *listen_set)
 {
 	const struct listen_set *given = listen_set;
-	int rc = listener_one_family(fd, ss);
+	int rc = listener_set_v6only(fd, ss);
 
 	if (rc == 0)
 		rc = bind(fd, (const struct sockaddr *)ss, len);

@@ -1,4 +1,7 @@
-/* A BIO of libcrypto that only writes; its data is the struct below. */
+/*
+ * A write-only libcrypto BIO that sends TLS records to a socket, with MSG_MORE when more
+ * follow.
+ */
 #include "gateway/net/tls_socket.h"
 
 #include <errno.h>
@@ -29,8 +32,8 @@ static int write_record(BIO *bio, const char *data, int len)
 	return (int)n;
 }
 
-/* libssl flushes after handshake messages: nothing is kept here. */
-static long control(BIO *bio, int what, long number, void *pointer)
+/* libssl flushes after handshake messages. This BIO buffers nothing, so a flush succeeds. */
+static long control_bio(BIO *bio, int what, long number, void *pointer)
 {
 	(void)bio;
 	(void)number;
@@ -38,18 +41,18 @@ static long control(BIO *bio, int what, long number, void *pointer)
 	return what == BIO_CTRL_FLUSH;
 }
 
-static int destroy(BIO *bio)
+static int destroy_bio(BIO *bio)
 {
 	free(BIO_get_data(bio));
 	return 1;
 }
 
-static void make_method(void)
+static void create_bio_method(void)
 {
 	method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "records to a socket");
 	if (method == NULL || BIO_meth_set_write(method, write_record) != 1 ||
-	    BIO_meth_set_ctrl(method, control) != 1 ||
-	    BIO_meth_set_destroy(method, destroy) != 1)
+	    BIO_meth_set_ctrl(method, control_bio) != 1 ||
+	    BIO_meth_set_destroy(method, destroy_bio) != 1)
 		fatal("out of memory");
 }
 
@@ -59,7 +62,7 @@ struct bio_st *tls_socket_new(int fd, const bool *more_follow)
 	struct out *o = xmalloc(sizeof(*o));
 	BIO *bio;
 
-	pthread_once(&once, make_method);
+	pthread_once(&once, create_bio_method);
 	bio = BIO_new(method);
 	if (bio == NULL)
 		fatal("out of memory");

@@ -1,10 +1,14 @@
-/* Where libssl writes its records: to a socket that may be told that more follow. */
+/*
+ * A BIO that lets the kernel combine several TLS records into one packet.
+ */
 #pragma once
 
 #include <stdbool.h>
 
 struct bio_st;
 
-/* *more_follow is looked at for each record, and must live as long as the BIO. Then the kernel
- * fills its packets instead of sending each record in one of its own. */
+/*
+ * While *more_follow is true, the kernel fills packets instead of sending one per record. It is
+ * read for each record and must outlive the BIO.
+ */
 struct bio_st *tls_socket_new(int fd, const bool *more_follow);

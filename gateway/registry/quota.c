@@ -1,12 +1,14 @@
-/* See quota.h. */
+/*
+ * Enforces quotas on pushes, and formats the quota errors and warnings.
+ */
 #include "gateway/registry/quota.h"
 
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/quotas.h"
 
-/* With one decimal, in units of 1000. */
-static const char *bytes_text(struct request *rq, int64_t n)
+/* Formats a size with one decimal, in units of 1000. */
+static const char *format_bytes(struct request *rq, int64_t n)
 {
 	static const char *const unit[] = {"bytes", "kB", "MB", "GB", "TB", "PB"};
 	double x = (double)n;
@@ -17,20 +19,22 @@ static const char *bytes_text(struct request *rq, int64_t n)
 	return arena_printf(rq->arena, i == 0 ? "%.0f %s" : "%.1f %s", x, unit[i]);
 }
 
-static const char *whose(struct request *rq, const struct quota *q)
+static const char *quota_subject(struct request *rq, const struct quota *q)
 {
 	return q->of_package ? rq->repo.full : rq->repo.namespace;
 }
 
-/* How much all packages of an account have is nobody's business who pushes to one of them: by a
- * sum that grows, or does not, one finds out which layers the others have. */
-static const char *has_of(struct request *rq, const struct quota *q, int64_t used)
+/*
+ * An account's total usage is not shown. A pusher who watched whether it grows could learn
+ * which layers the account's other packages contain.
+ */
+static const char *usage_phrase(struct request *rq, const struct quota *q, int64_t used)
 {
-	return q->of_package ? arena_printf(rq->arena, "uses %s of", bytes_text(rq, used))
+	return q->of_package ? arena_printf(rq->arena, "uses %s of", format_bytes(rq, used))
 			     : "is limited to";
 }
 
-int await_quota_refuse(struct request *rq, uint64_t bytes, uint64_t begun, bool now)
+int await_quota_check_size(struct request *rq, uint64_t bytes, uint64_t begun, bool now)
 {
 	uint64_t whole = bytes + begun;
 	struct quota q;
@@ -39,15 +43,16 @@ int await_quota_refuse(struct request *rq, uint64_t bytes, uint64_t begun, bool 
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a quota");
-	room = quota_room(&q); /* what has begun is in there */
+	room = quota_room(&q); /* already accounts for `begun` */
 	if ((room > 0 || begun > 0) && room >= 0 && bytes <= (uint64_t)room)
 		return 0;
 	return reply_error(rq, DENIED,
 			   "quota exceeded: %s %s %s%s%s. Delete versions, or ask for a "
 			   "larger quota",
-			   whose(rq, &q), has_of(rq, &q, q.used - (int64_t)begun),
-			   bytes_text(rq, q.bytes), whole == 0 ? "" : ", and this layer needs ",
-			   whole == 0 ? "" : bytes_text(rq, (int64_t)whole));
+			   quota_subject(rq, &q), usage_phrase(rq, &q, q.used - (int64_t)begun),
+			   format_bytes(rq, q.bytes),
+			   whole == 0 ? "" : ", and this layer needs ",
+			   whole == 0 ? "" : format_bytes(rq, (int64_t)whole));
 }
 
 int await_quota_exceeded(struct request *rq, const char *what)
@@ -62,10 +67,11 @@ int await_quota_exceeded(struct request *rq, const char *what)
 		rq, DENIED,
 		"quota exceeded: %s %s %s, and this %s does not fit. Delete versions, or "
 		"ask for a larger quota",
-		whose(rq, &q), has_of(rq, &q, q.used), bytes_text(rq, q.bytes), what);
+		quota_subject(rq, &q), usage_phrase(rq, &q, q.used), format_bytes(rq, q.bytes),
+		what);
 }
 
-int await_quota_refuse_version(struct request *rq, const struct digest *d)
+int await_quota_check_versions(struct request *rq, const struct digest *d)
 {
 	struct quota q;
 	int rc;
@@ -92,7 +98,8 @@ void await_quota_warn(struct request *rq)
 	if (await_quota(rq->worker->metadb, rq->namespace_id, rq->package_id, false, &q) < 0 ||
 	    q.warn < 0 || q.used <= q.warn)
 		return;
-	reply_warning(rq, "%s uses %s%s%s%s", whose(rq, &q), q.of_package ? "" : "more than ",
-		      bytes_text(rq, q.of_package ? q.used : q.warn), q.bytes < 0 ? "" : " of ",
-		      q.bytes < 0 ? "" : bytes_text(rq, q.bytes));
+	reply_warning(rq, "%s uses %s%s%s%s", quota_subject(rq, &q),
+		      q.of_package ? "" : "more than ",
+		      format_bytes(rq, q.of_package ? q.used : q.warn),
+		      q.bytes < 0 ? "" : " of ", q.bytes < 0 ? "" : format_bytes(rq, q.bytes));
 }

@@ -12,7 +12,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/precondition.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/deletes.h"
@@ -77,9 +77,10 @@ int v2_manifest_delete(struct request *rq)
 	if (rc == ERR_CONFLICT && ref.is_digest)
 		return refuse_needed(rq, "the index", &needed_by);
 	if (rc == ERR_FIXED_TAG)
-		return reply_error(rq, DENIED, "%s",
-				   await_fixed_tag_words(rq, &ref.tag, !ref.is_digest,
-							 ref.is_digest ? &ref.digest : NULL));
+		return reply_error(
+			rq, DENIED, "%s",
+			await_immutable_tag_message(rq, &ref.tag, !ref.is_digest,
+						    ref.is_digest ? &ref.digest : NULL));
 	return rc < 0 ? reply_failure(rq, rc, "deleting the manifest") : reply(rq, 202);
 }
 

@@ -15,7 +15,7 @@
 #include "gateway/registry/manifest.h"
 #include "gateway/registry/precondition.h"
 #include "gateway/registry/quota.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
@@ -366,8 +366,9 @@ static int await_record(struct request *rq, const struct manifest *m,
 		return await_quota_exceeded(rq, "manifest");
 	if (rc == ERR_FIXED_TAG)
 		return reply_error(rq, DENIED, "%s",
-				   await_fixed_tag_words(rq, wanted->tags, wanted->tags_count,
-							 &wanted->digest));
+				   await_immutable_tag_message(rq, wanted->tags,
+							       wanted->tags_count,
+							       &wanted->digest));
 	if (rc < 0)
 		return rc == ERR_PRECONDITION
 			       ? rc
@@ -449,7 +450,7 @@ int v2_manifest_put(struct request *rq)
 	if (rc == 0)
 		rc = await_body(rq, &ref, &job);
 	if (rc == 0)
-		rc = await_quota_refuse_version(rq, &job.digest);
+		rc = await_quota_check_versions(rq, &job.digest);
 	if (rc != 0)
 		return rc;
 	if (job.parse_rc < 0)

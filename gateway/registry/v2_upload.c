@@ -25,7 +25,7 @@
 #include "gateway/registry/mount.h"
 #include "gateway/registry/quota.h"
 #include "gateway/registry/range.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/chunk_fill.h"
@@ -225,7 +225,7 @@ static int await_check_request(struct request *rq, const struct upload *u)
 	case FIT_OK:
 		break;
 	}
-	status = await_quota_refuse(rq, (uint64_t)(length > 0 ? length : 0), u->size, true);
+	status = await_quota_check_size(rq, (uint64_t)(length > 0 ? length : 0), u->size, true);
 	if (status == 403 && u->size > 0 && (rc = await_discard(rq, u)) < 0)
 		log_info("cannot cancel an upload that exceeds a quota", "err=\"%s\"",
 			 err_text(rc));
@@ -462,8 +462,8 @@ int v2_upload_start(struct request *rq)
 	if (status == 0 && digest == NULL && mount != NULL)
 		status = await_try_mount(rq, mount, &d);
 	if (status == 0)
-		status = await_quota_refuse(rq, (uint64_t)(length > 0 ? length : 0), 0,
-					    digest != NULL);
+		status = await_quota_check_size(rq, (uint64_t)(length > 0 ? length : 0), 0,
+						digest != NULL);
 	if (status != 0)
 		return status;
 	if (length > rq->worker->set->gateway_blob_max)
@@ -488,7 +488,8 @@ int v2_upload_start(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_error(rq, NAME_UNKNOWN, NULL);
 	if (rc == ERR_FIXED_TAG)
-		return reply_error(rq, DENIED, "%s", await_fixed_tag_words(rq, NULL, 0, NULL));
+		return reply_error(rq, DENIED, "%s",
+				   await_immutable_tag_message(rq, NULL, 0, NULL));
 	if (rc < 0)
 		return reply_failure(rq, rc == ERR_STALE_RIGHTS ? ERR_UNAVAILABLE : rc,
 				     "starting the upload");

@@ -1,4 +1,6 @@
-/* Codes of the registry's error body: ERROR_CODE(code, usual status, usual text). */
+/*
+ * The registry's error codes: ERROR_CODE(code, default status, default message).
+ */
 /* clang-format off */
 ERROR_CODE(BLOB_UNKNOWN,          404, "blob unknown to registry")
 ERROR_CODE(BLOB_UPLOAD_INVALID,   400, "blob upload invalid")

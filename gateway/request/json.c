@@ -144,7 +144,7 @@ int api_json_reply_text(struct request *rq, int status, const char *text, size_t
 	if (status == 200 && reads && api_head_same(rq, text, len))
 		return reply(rq, 304);
 	if (reads && gzip_accepted(request_header(rq, "Accept-Encoding")) &&
-	    gzip_pack(rq->arena, text, len, &body) == 0)
+	    gzip_compress(rq->arena, text, len, &body) == 0)
 		reply_header(rq, "Content-Encoding", "gzip");
 	return reply_bytes(rq, status, "application/json; charset=utf-8", body.data, body.len);
 }

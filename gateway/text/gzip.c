@@ -1,4 +1,6 @@
-/* Each answer is packed at once, by zlib. */
+/*
+ * Parses Accept-Encoding, and compresses a response in a single zlib call.
+ */
 #include "gateway/text/gzip.h"
 
 #include <stdint.h>
@@ -10,10 +12,10 @@
 
 #define BLANKS	    " \t"
 #define LEVEL	    1
-#define GZIP_FORMAT (15 + 16) /* zlib.h: a window of 32 KiB, with gzip's head and end */
+#define GZIP_FORMAT (15 + 16) /* zlib.h: 32 KiB window, gzip header and trailer */
 #define MEMORY	    8	      /* zlib's default */
 
-/* "q=0", also with zeros behind a point, refuses an encoding. */
+/* A weight of "q=0" or "q=0.0…" rejects an encoding. */
 static bool is_refused(const char *weight, size_t len)
 {
 	size_t i = strspn(weight, BLANKS ";");
@@ -43,25 +45,25 @@ bool gzip_accepted(const char *header)
 	return any;
 }
 
-int gzip_pack(struct arena *a, const void *data, size_t len, struct slice *out)
+int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *out)
 {
 	z_stream z = {0};
 	unsigned char *to;
-	size_t room;
+	size_t bound;
 
-	if (len < GZIP_LEAST || len > GZIP_MOST)
+	if (len < GZIP_MIN_BYTES || len > GZIP_MAX_BYTES)
 		return ERR_LIMIT;
 	if (deflateInit2(&z, LEVEL, Z_DEFLATED, GZIP_FORMAT, MEMORY, Z_DEFAULT_STRATEGY) !=
 	    Z_OK)
 		fatal("cannot initialize zlib");
-	room = deflateBound(&z, len);
-	to = arena_alloc(a, room);
+	bound = deflateBound(&z, len);
+	to = arena_alloc(a, bound);
 	z.next_in = (unsigned char *)(uintptr_t)data;
 	z.avail_in = (unsigned)len;
 	z.next_out = to;
-	z.avail_out = (unsigned)room;
+	z.avail_out = (unsigned)bound;
 	if (deflate(&z, Z_FINISH) != Z_STREAM_END)
-		fatal("zlib could not compress %zu bytes into %zu", len, room);
+		fatal("zlib could not compress %zu bytes into %zu", len, bound);
 	*out = (struct slice){(const char *)to, z.total_out};
 	deflateEnd(&z);
 	return 0;

@@ -1,6 +1,5 @@
 /*
- * Compressed answers: does the client take them (RFC 9110 §12.5.3), and packing one. Any
- * thread.
+ * Response compression: content negotiation (RFC 9110 §12.5.3) and gzip encoding. Any thread.
  */
 #pragma once
 
@@ -11,13 +10,13 @@
 #include "proto/base/err.h"
 
 /*
- * Below the first it is not worth it; above the second a worker would be busy for too long.
- * Level 1 packs JSON nearly as well as higher ones: 18 kB become 2 kB in 0.2 ms.
+ * Smaller bodies are not worth compressing, and larger ones would block the worker too long.
+ * Level 1 compresses JSON nearly as well as higher levels: 18 kB to 2 kB in 0.2 ms.
  */
-#define GZIP_LEAST ((size_t)1000)
-#define GZIP_MOST  ((size_t)1024 * 1024)
+#define GZIP_MIN_BYTES ((size_t)1000)
+#define GZIP_MAX_BYTES ((size_t)1024 * 1024)
 
-/* A value of Accept-Encoding, or NULL for none. */
+/* `header` is the value of Accept-Encoding, or NULL. */
 bool gzip_accepted(const char *header);
-/* The packed bytes, in the arena. ERR_LIMIT: `len` is not between the two above. */
-int gzip_pack(struct arena *a, const void *data, size_t len, struct slice *out) MUST_CHECK;
+/* Compresses into the arena. Returns ERR_LIMIT if `len` is outside the limits above. */
+int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *out) MUST_CHECK;

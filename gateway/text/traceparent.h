@@ -1,5 +1,7 @@
-/* The header `traceparent` (W3C Trace Context), by which a trace of many programs finds this
- * one's log lines. */
+/*
+ * The `traceparent` header (W3C Trace Context), which links the gateway's log lines to a
+ * distributed trace.
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -9,5 +11,5 @@ struct traceparent {
 	char parent_id[17]; /* of the caller's span */
 };
 
-/* False when it is missing (NULL) or not as the standard has it: it is ignored then. */
+/* Returns false if the header is missing (NULL) or invalid. It is then ignored. */
 bool traceparent_parse(const char *text, struct traceparent *out);

@@ -1,4 +1,6 @@
-/* Digests as keys of an LRU cache. */
+/*
+ * Implements the small-blob cache as an LRU cache keyed by digest.
+ */
 #include "gateway/transfer/blob_cache.h"
 
 #include <string.h>
@@ -32,7 +34,7 @@ void blob_cache_add(struct request *rq, const struct digest *d, struct slice byt
 	digest_of(d->algorithm, bytes.data, bytes.len, &is);
 	if (!digest_equal(&is, d))
 		return;
-	a = arena_new(); /* the request needs the entry no longer, and may take long */
+	a = arena_new(); /* temporary, so that a long request does not pin the entry */
 	memcpy(cache_add(rq->worker->blobs, a, key, cache_digest_key(d, key), bytes.len),
 	       bytes.data, bytes.len);
 	arena_free(a);

@@ -1,10 +1,10 @@
 /*
- * The worker's cache of small blobs, by digest: configs and small layers that are pulled again
- * and again. Its budget is gateway.blob_cache.
+ * The worker's cache of frequently pulled configs and small layers, keyed by digest and limited
+ * by gateway.blob_cache.
  *
- * Bytes of a digest never change, so nothing ever makes an entry wrong. It says nothing about
- * rights: whoever uses one knows from PostgreSQL that the package has the blob, or a manifest
- * that names it.
+ * A digest's content never changes, so entries need no invalidation. The cache does no
+ * authorization. Callers must first confirm in PostgreSQL that the package has the blob, or a
+ * manifest that references it.
  */
 #pragma once
 

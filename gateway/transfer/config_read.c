@@ -1,7 +1,6 @@
 /*
- * A config is one chunk of a few KiB, mostly pushed a moment ago. An image is often pushed
- * under several tags, so a cache holds the configs read last: the bytes of a digest never
- * change.
+ * Reads image configs from storage. A config is one chunk of a few KiB, usually pushed just
+ * before it is read. Configs are cached because an image is often pushed under several tags.
  */
 #include "gateway/transfer/config_read.h"
 
@@ -14,37 +13,37 @@
 #include "proto/async/buf.h"
 #include "proto/settings/settings.h"
 
-/* The longest wait for a piece, so that slow storage does not hold up who wants the labels of
- * an image only.
+/*
+ * Timeout for each read, so that slow storage does not block a request that only needs labels.
  */
 #define CONFIG_WAIT_MS peer_timeout_ms(2000)
 
-/* Memory for a config, of the one budget. */
-struct room {
+/* Memory reserved for a config from the process's buffer budget. */
+struct reservation {
 	struct buf_pool *pool;
 	size_t bytes;
 };
 
-static void give_back(void *arg)
+static void release_reservation(void *arg)
 {
-	struct room *room = arg;
+	struct reservation *reservation = arg;
 
-	buf_unreserve(room->pool, room->bytes);
+	buf_unreserve(reservation->pool, reservation->bytes);
 }
 
-/* Room for its text, in the arena; NULL: there is none now. */
-static char *await_room(struct request *rq, size_t bytes)
+/* Reserves and allocates memory in the arena. Returns NULL if the budget is exhausted. */
+static char *await_reserve_buffer(struct request *rq, size_t bytes)
 {
-	struct room *room = arena_alloc(rq->arena, sizeof(*room));
+	struct reservation *reservation = arena_alloc(rq->arena, sizeof(*reservation));
 
-	*room = (struct room){rq->worker->bufs, bytes};
-	if (await_reserve(room->pool, bytes, CONFIG_WAIT_MS) < 0)
+	*reservation = (struct reservation){rq->worker->bufs, bytes};
+	if (await_reserve(reservation->pool, bytes, CONFIG_WAIT_MS) < 0)
 		return NULL;
-	arena_defer(rq->arena, give_back, room);
+	arena_defer(rq->arena, release_reservation, reservation);
 	return arena_alloc(rq->arena, bytes);
 }
 
-static int await_text(struct request *rq, const struct chunk_list *list, char *to)
+static int await_read_chunks(struct request *rq, const struct chunk_list *list, char *to)
 {
 	struct blob_source source = blob_source_of(rq, list);
 	struct store_bytes piece;
@@ -74,8 +73,8 @@ int await_config_read(struct request *rq, const struct digest *d, size_t max, st
 	rc = await_blob_find(rq->worker->metadb, rq->arena, rq->package_id, d, true, &blob);
 	if (rc < 0 || blob.size == 0 || blob.size > max)
 		return 0;
-	text = await_room(rq, blob.size);
-	rc = text == NULL ? ERR_FULL : await_text(rq, blob.chunks, text);
+	text = await_reserve_buffer(rq, blob.size);
+	rc = text == NULL ? ERR_FULL : await_read_chunks(rq, blob.chunks, text);
 	if (rc < 0)
 		return rc;
 	*out = (struct slice){text, blob.size};

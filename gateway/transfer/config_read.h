@@ -1,13 +1,15 @@
-/* The text of an image's config, out of storage or from a cache. */
+/*
+ * Reads an image's config from the blob cache or from storage.
+ */
 #pragma once
 
 #include "gateway/request/request.h"
 #include "proto/model/digest.h"
 
 /*
- * For a manifest of the request's package, or one that is being pushed to it: whether the
- * package has the blob is checked when the manifest is stored. Empty: it was not found, or it
- * has more than `max` bytes. It lives as long as the arena.
+ * For a manifest that is in the request's package or being pushed to it. Whether the package
+ * has the blob is checked when the manifest is stored. *out is empty if the config is missing
+ * or larger than `max`, and lives as long as the request's arena.
  */
 int await_config_read(struct request *rq, const struct digest *d, size_t max,
 		      struct slice *out) MUST_CHECK;

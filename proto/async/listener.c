@@ -1,11 +1,13 @@
-/* What all listening sockets have in common. Each kind binds in its own way. */
+/*
+ * Common setup of listening TCP sockets. The caller can supply its own bind function.
+ */
 #include "proto/async/listener.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <unistd.h>
 
-static int bind_plainly(int fd, const struct sockaddr_storage *at, socklen_t len,
+static int bind_default(int fd, const struct sockaddr_storage *at, socklen_t len,
 			const void *arg)
 {
 	(void)arg;
@@ -21,7 +23,7 @@ int listener_open(const struct sockaddr_storage *at, socklen_t len, int backlog,
 	if (fd < 0)
 		return -errno;
 	if (bind_at == NULL)
-		bind_at = bind_plainly;
+		bind_at = bind_default;
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) == 0 &&
 	    bind_at(fd, at, len, arg) == 0 && listen(fd, backlog) == 0)
 		return fd;
@@ -30,7 +32,7 @@ int listener_open(const struct sockaddr_storage *at, socklen_t len, int backlog,
 	return rc;
 }
 
-int listener_one_family(int fd, const struct sockaddr_storage *at)
+int listener_set_v6only(int fd, const struct sockaddr_storage *at)
 {
 	int one = 1;
 

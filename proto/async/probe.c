@@ -180,7 +180,7 @@ static struct probe *probe_new(struct loop *l, const struct probe_hooks *hooks, 
 static int bind_private(int fd, const struct sockaddr_storage *ss, socklen_t len,
 			const void *beside)
 {
-	int one = 1, rc = listener_one_family(fd, ss);
+	int one = 1, rc = listener_set_v6only(fd, ss);
 
 	if (rc == 0 && *(const bool *)beside)
 		rc = setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof(one));

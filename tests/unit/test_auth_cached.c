@@ -178,14 +178,14 @@ static void a_mistake_is_told_to_who_may_push(void **state)
 {
 	(void)state;
 	rq.answer.status = 400;
-	await_auth_cached_answer(&rq);
+	await_auth_cached_recheck(&rq);
 	assert_int_equal(rq.answer.status, 400);
 	assert_int_equal(lookups, 1);
 	refusal = 404;
-	await_auth_cached_answer(&rq);
+	await_auth_cached_recheck(&rq);
 	assert_int_equal(rq.answer.status, 404);
 	rq.answer.status = 503;
-	await_auth_cached_answer(&rq);
+	await_auth_cached_recheck(&rq);
 	assert_int_equal(rq.answer.status, 503);
 	assert_int_equal(lookups, 2);
 }

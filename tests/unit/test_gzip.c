@@ -33,7 +33,7 @@ static void headers(void **state)
 static void packs(void **state)
 {
 	struct arena *a = arena_new();
-	size_t len = GZIP_MOST;
+	size_t len = GZIP_MAX_BYTES;
 	char *text = arena_alloc(a, len), *back = arena_alloc(a, len);
 	uint32_t random = 1;
 	struct slice packed;
@@ -44,9 +44,9 @@ static void packs(void **state)
 		random = random * 1103515245u + 12345u;
 		text[i] = (char)(i < len / 2 ? random >> 24 : 'a');
 	}
-	assert_int_equal(gzip_pack(a, text, GZIP_LEAST - 1, &packed), ERR_LIMIT);
-	assert_int_equal(gzip_pack(a, text, GZIP_MOST + 1, &packed), ERR_LIMIT);
-	assert_int_equal(gzip_pack(a, text, len, &packed), 0);
+	assert_int_equal(gzip_compress(a, text, GZIP_MIN_BYTES - 1, &packed), ERR_LIMIT);
+	assert_int_equal(gzip_compress(a, text, GZIP_MAX_BYTES + 1, &packed), ERR_LIMIT);
+	assert_int_equal(gzip_compress(a, text, len, &packed), 0);
 	assert_true(packed.len < len * 3 / 4);
 	assert_int_equal(inflateInit2(&z, 15 + 16), Z_OK);
 	z.next_in = (unsigned char *)(uintptr_t)packed.data;

@@ -171,7 +171,8 @@ static void members_of_the_wrong_kind(void **state)
 		const char *more, *words;
 	} cases[] = {
 		{"\"platform\":{\"variant\":7}",
-		 "manifests[1].platform.variant is a number, but must be a string such as \"v8\""},
+		 "manifests[1].platform.variant is a number, but must be a string "
+		 "such as \"v8\""},
 		{"\"platform\":{\"os\":[]}", "manifests[1].platform.os is a list"},
 		{"\"platform\":{\"architecture\":true}", "platform.architecture is true"},
 		{"\"platform\":{\"os.version\":10.0}",

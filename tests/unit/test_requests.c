@@ -48,7 +48,7 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 	return reply_error(rq, UNAUTHORIZED, NULL);
 }
 
-void await_auth_cached_answer(struct request *rq)
+void await_auth_cached_recheck(struct request *rq)
 {
 	(void)rq;
 	fail_msg("no route here allows cached rights");

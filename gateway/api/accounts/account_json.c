@@ -1,4 +1,7 @@
-/* Nobody forks, follows or stars anything here: such counts are 0. */
+/*
+ * Builds GitHub-compatible JSON for users and organizations. Packhouse has no forks, followers
+ * or stars, so those counts are always 0.
+ */
 #include "gateway/api/accounts/account_json.h"
 
 #include <string.h>

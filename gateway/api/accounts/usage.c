@@ -1,4 +1,7 @@
-/* GET …/storage of a package, an organization and a user: how much storage they use. */
+/*
+ * Handlers of GET …/storage, which report the storage usage of a package, a version, an
+ * organization or a user.
+ */
 #include "gateway/api/accounts/usage.h"
 
 #include "gateway/api/accounts/account.h"
@@ -14,9 +17,9 @@
 
 #define LARGEST 30 /* packages that are listed */
 
-static json_t *bytes_json(int64_t n, bool told)
+static json_t *bytes_json(int64_t n, bool visible)
 {
-	return told && n >= 0 ? json_integer(n) : json_null();
+	return visible && n >= 0 ? json_integer(n) : json_null();
 }
 
 json_t *api_usage_json(const struct usage *u, bool others)
@@ -28,15 +31,15 @@ json_t *api_usage_json(const struct usage *u, bool others)
 			 "complete", u->complete);
 }
 
-/* A workflow acts for a person, but knows only what its repository may. */
-static int64_t person(const struct request *rq)
+/* Returns 0 for a workflow token, which has only its repository's access, not its user's. */
+static int64_t acting_user_id(const struct request *rq)
 {
 	return rq->caller->repository_id == 0 ? rq->caller->account_id : 0;
 }
 
 enum more { MORE_QUOTA = 1, MORE_RETENTION = 2, MORE_PACKAGES = 4 };
 
-/* The words of `include`. 0, or the status of an error answer. */
+/* Parses the `include` parameter. Returns 0, or the status of an error response. */
 static int read_include(struct request *rq, unsigned words, unsigned *out)
 {
 	static const char *const names[] = {"quota", "retention", "packages"};
@@ -44,10 +47,12 @@ static int read_include(struct request *rq, unsigned words, unsigned *out)
 	return api_query_words(rq, "Storage", "include", names, words, out);
 }
 
-/* How much there may be, and the rules, for a page that shows all. 0, or the status of an error
- * answer. */
-static int await_add(struct request *rq, const struct retention_owner *of, unsigned wanted,
-		     json_t *json)
+/*
+ * Adds the quota and the retention rules if they were requested. Returns 0, or the status of an
+ * error response.
+ */
+static int await_add_included(struct request *rq, const struct retention_owner *of,
+			      unsigned wanted, json_t *json)
 {
 	const char *document;
 	struct quota q;
@@ -65,11 +70,11 @@ static int await_add(struct request *rq, const struct retention_owner *of, unsig
 	return rc < 0 ? reply_failure(rq, rc, "looking up quota and rules") : 0;
 }
 
-/* Takes the reference. */
-static int await_reply(struct request *rq, const struct retention_owner *of, unsigned wanted,
-		       json_t *json)
+/* Takes ownership of `json`. */
+static int await_reply_usage(struct request *rq, const struct retention_owner *of,
+			     unsigned wanted, json_t *json)
 {
-	int status = await_add(rq, of, wanted, json);
+	int status = await_add_included(rq, of, wanted, json);
 
 	if (status != 0) {
 		json_decref(json);
@@ -104,12 +109,13 @@ int api_package_usage(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_usage(rq->worker->metadb, USAGE_PACKAGE, rq->package_id, person(rq), &u);
+	rc = await_usage(rq->worker->metadb, USAGE_PACKAGE, rq->package_id, acting_user_id(rq),
+			 &u);
 	if (rc == 0)
 		rc = await_sharing_visible(rq, &u, &sharing);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up storage usage");
-	return await_reply(rq, &of, wanted, api_usage_json(&u, sharing));
+	return await_reply_usage(rq, &of, wanted, api_usage_json(&u, sharing));
 }
 
 int api_version_usage(struct request *rq)
@@ -120,8 +126,8 @@ int api_version_usage(struct request *rq)
 	int rc = request_param_number(rq, "package_version_id", &id) ? 0 : ERR_NOT_FOUND;
 
 	if (rc == 0)
-		rc = await_usage_of_version(rq->worker->metadb, rq->package_id, id, person(rq),
-					    &u);
+		rc = await_usage_of_version(rq->worker->metadb, rq->package_id, id,
+					    acting_user_id(rq), &u);
 	if (rc == 0)
 		rc = await_sharing_visible(rq, &u, &sharing);
 	if (rc == ERR_NOT_FOUND)
@@ -131,8 +137,8 @@ int api_version_usage(struct request *rq)
 	return api_json_reply(rq, 200, api_usage_json(&u, sharing));
 }
 
-/* The largest ones. 0, or the status of an error answer. */
-static int await_largest(struct request *rq, int64_t account_id, json_t **out)
+/* Lists the account's largest packages. Returns 0, or the status of an error response. */
+static int await_list_largest(struct request *rq, int64_t account_id, json_t **out)
 {
 	struct package_usage *found;
 	int count, status = auth_require_scopes(rq, SCOPE_READ_PACKAGES);
@@ -151,7 +157,7 @@ static int await_largest(struct request *rq, int64_t account_id, json_t **out)
 	return 0;
 }
 
-static int await_account(struct request *rq, int64_t id)
+static int await_reply_account_usage(struct request *rq, int64_t id)
 {
 	json_t *json, *largest = NULL;
 	struct usage u;
@@ -159,7 +165,7 @@ static int await_account(struct request *rq, int64_t id)
 	int rc, status = read_include(rq, 3, &wanted);
 
 	if (status == 0 && (wanted & MORE_PACKAGES) != 0)
-		status = await_largest(rq, id, &largest);
+		status = await_list_largest(rq, id, &largest);
 	if (status != 0)
 		return status;
 	rc = await_usage(rq->worker->metadb, USAGE_ACCOUNT, id, 0, &u);
@@ -170,7 +176,7 @@ static int await_account(struct request *rq, int64_t id)
 	json = api_usage_json(&u, auth_site_admin(rq));
 	if (largest != NULL)
 		json_object_set_new(json, "packages", largest);
-	return await_reply(rq, &(struct retention_owner){.account_id = id}, wanted, json);
+	return await_reply_usage(rq, &(struct retention_owner){.account_id = id}, wanted, json);
 }
 
 int api_org_usage(struct request *rq)
@@ -178,7 +184,7 @@ int api_org_usage(struct request *rq)
 	struct account org;
 	int status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 
-	return status != 0 ? status : await_account(rq, org.id);
+	return status != 0 ? status : await_reply_account_usage(rq, org.id);
 }
 
 int api_user_usage(struct request *rq)
@@ -186,10 +192,10 @@ int api_user_usage(struct request *rq)
 	struct account user;
 	int status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 
-	return status != 0 ? status : await_account(rq, user.id);
+	return status != 0 ? status : await_reply_account_usage(rq, user.id);
 }
 
 int api_own_usage(struct request *rq)
 {
-	return await_account(rq, rq->caller->account_id);
+	return await_reply_account_usage(rq, rq->caller->account_id);
 }

@@ -1,4 +1,6 @@
-/* Storage used, as JSON. */
+/*
+ * Formats storage usage as JSON.
+ */
 #pragma once
 
 #include <jansson.h>
@@ -6,7 +8,7 @@
 #include "metadb/packages/usage.h"
 
 /*
- * others: whether other packages or accounts have the same layers, too. Only who may know of
- * all of these is told: somebody else could find out in this way what is in private packages.
+ * `others` adds how much is shared with other packages or accounts. Set it only for a caller
+ * who can see all of them, because those figures reveal which layers private packages contain.
  */
 json_t *api_usage_json(const struct usage *u, bool others);

@@ -1,20 +1,20 @@
 /*
- * Clients write what they like into a config: of a member of another type nothing is shown.
- * Source: OCI image-spec config.md.
+ * Extracts labels, build history and runtime settings from an image config (OCI image-spec,
+ * config.md). Configs are not validated on push, so fields of the wrong type are omitted.
  */
 #include "gateway/api/contents/config.h"
 
 #include <stdbool.h>
 
-/* A new reference to a text, or null. */
-static json_t *text_of(const json_t *object, const char *key)
+/* Returns a new reference to a string field, or JSON null. */
+static json_t *get_string(const json_t *object, const char *key)
 {
 	json_t *value = json_object_get(object, key);
 
 	return json_is_string(value) ? json_incref(value) : json_null();
 }
 
-static json_t *labels_of(const json_t *config)
+static json_t *labels_json(const json_t *config)
 {
 	const char *key;
 	json_t *labels = json_object(), *value;
@@ -25,7 +25,7 @@ static json_t *labels_of(const json_t *config)
 	return labels;
 }
 
-/* Steps that made a layer; the others only changed the config. */
+/* Counts the build steps that created a layer. The others only changed the config. */
 static size_t count_layers(const json_t *history)
 {
 	size_t i, count = 0;
@@ -37,12 +37,12 @@ static size_t count_layers(const json_t *history)
 }
 
 /*
- * The steps of the build. `layer` is the index of what a step made, if there are as many layers
- * as steps that say that they made one.
+ * Lists the build steps. `layer` is the index of the layer that a step created. It is set only
+ * if the number of such steps equals the number of layers.
  */
-static json_t *history_of(const json_t *said, const json_t *layers)
+static json_t *history_json(const json_t *parsed, const json_t *layers)
 {
-	const json_t *history = json_object_get(said, "history");
+	const json_t *history = json_object_get(parsed, "history");
 	bool fits = count_layers(history) == json_array_size(layers);
 	json_t *list = json_array(), *step;
 	size_t i, layer = 0;
@@ -52,9 +52,9 @@ static json_t *history_of(const json_t *said, const json_t *layers)
 
 		json_array_append_new(list,
 				      json_pack("{s:o, s:o, s:o, s:o}", "created_at",
-						text_of(step, "created"), "created_by",
-						text_of(step, "created_by"), "comment",
-						text_of(step, "comment"), "layer",
+						get_string(step, "created"), "created_by",
+						get_string(step, "created_by"), "comment",
+						get_string(step, "comment"), "layer",
 						fits && !empty ? json_integer((json_int_t)layer)
 							       : json_null()));
 		layer += !empty;
@@ -62,13 +62,13 @@ static json_t *history_of(const json_t *said, const json_t *layers)
 	return list;
 }
 
-void contents_config_add(json_t *answer, const json_t *said, const json_t *layers)
+void contents_config_add(json_t *answer, const json_t *parsed, const json_t *layers)
 {
-	json_t *config = json_object_get(said, "config");
+	json_t *config = json_object_get(parsed, "config");
 
 	json_object_set_new(answer, "config",
 			    json_is_object(config) ? json_incref(config) : json_null());
-	json_object_set_new(answer, "labels", labels_of(config));
-	json_object_set_new(answer, "built_at", text_of(said, "created"));
-	json_object_set_new(answer, "history", history_of(said, layers));
+	json_object_set_new(answer, "labels", labels_json(config));
+	json_object_set_new(answer, "built_at", get_string(parsed, "created"));
+	json_object_set_new(answer, "history", history_json(parsed, layers));
 }

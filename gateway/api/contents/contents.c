@@ -1,10 +1,10 @@
 /*
- * GET …/versions/ID/contents and …/versions/ID/manifest, for pages and scripts that have a
- * session or a token for REST, which do not count at /v2. They are no pulls.
+ * Handlers of GET …/versions/ID/contents and …/versions/ID/manifest. They serve the web UI and
+ * scripts whose REST credentials are not valid at /v2, and do not count as pulls.
  *
- * A manifest was checked when it was pushed (gateway/registry/manifest.h), so its members have
- * the right types. Of an index only the first CHILDREN_MAX manifests are shown, because the
- * size of each is added up; versions?parent= has all of them.
+ * Manifests are validated on push (gateway/registry/manifest.h), so their fields have the right
+ * types. Only the first CHILDREN_MAX manifests of an index are listed, because the size of each
+ * must be computed. versions?parent= lists all of them.
  */
 #include <string.h>
 
@@ -28,10 +28,13 @@
 #define CHILDREN_MAX  100
 #define CONFIG_MAX    ((size_t)1024 * 1024)
 #define CONFIG_VALUES 65536
-#define JSON_VALUES   200000 /* more than a manifest of the largest size that is taken has */
+#define JSON_VALUES   200000 /* more than the largest accepted manifest can contain */
 
-/* The live version of the path and the bytes of its manifest: 0, or the status of an error. */
-static int await_manifest(struct request *rq, struct version *v, struct slice *bytes)
+/*
+ * Loads the active version named in the path, and its manifest. Returns 0, or the status of an
+ * error response.
+ */
+static int await_load_manifest(struct request *rq, struct version *v, struct slice *bytes)
 {
 	struct metadb *db = rq->worker->metadb;
 	struct manifest_info m = {.package_id = rq->package_id};
@@ -52,12 +55,12 @@ int api_version_manifest(struct request *rq)
 {
 	struct version v;
 	struct slice bytes;
-	int status = await_manifest(rq, &v, &bytes);
+	int status = await_load_manifest(rq, &v, &bytes);
 
 	return status != 0 ? status : await_api_json_reply_text(rq, 200, bytes);
 }
 
-/* {"digest", "media_type", "size"} as a descriptor says them. */
+/* Converts a descriptor to {"digest", "media_type", "size"}. */
 static json_t *descriptor_json(const json_t *d)
 {
 	const char *type = json_string_value(json_object_get(d, "mediaType"));
@@ -91,24 +94,24 @@ static const struct version *find_child(const struct version_list *all, const js
 }
 
 /*
- * A manifest of an index. Of one that is not here (an index may be sparse) only that is known;
- * one that is deleted and stays for this index is no version any more.
+ * Describes one manifest of an index. If it is missing (a sparse index), only its descriptor is
+ * known. If it was deleted and is retained only for this index, it has no version ID.
  */
 static json_t *child_json(struct request *rq, const json_t *d, const struct version *v)
 {
-	struct platform said = platform_read(rq->arena, json_object_get(d, "platform"));
+	struct platform declared = platform_read(rq->arena, json_object_get(d, "platform"));
 	json_t *annotations = json_object_get(d, "annotations");
 	json_t *json = descriptor_json(d);
 	bool sized = v != NULL && v->compressed >= 0;
 
-	if (said.text == NULL && v != NULL)
-		said = (struct platform){v->platform, v->os};
+	if (declared.text == NULL && v != NULL)
+		declared = (struct platform){v->platform, v->os};
 	json_object_set_new(json, "version_id",
 			    v != NULL && v->deleted_at == 0 ? json_integer(v->id)
 							    : json_null());
 	json_object_set_new(json, "kind",
 			    v != NULL ? json_string(version_kinds[v->variety]) : json_null());
-	json_object_set_new(json, "platform", platform_json(rq->arena, &said));
+	json_object_set_new(json, "platform", platform_json(rq->arena, &declared));
 	json_object_set_new(json, "compressed_size",
 			    sized ? json_integer(v->compressed) : json_null());
 	json_object_set_new(json, "annotations",
@@ -117,9 +120,9 @@ static json_t *child_json(struct request *rq, const json_t *d, const struct vers
 	return json;
 }
 
-/* The versions behind the first manifests of an index. */
-static int await_children(struct request *rq, const struct digest *index, const json_t *list,
-			  struct version_list *out)
+/* Loads the versions of the first CHILDREN_MAX manifests of an index. */
+static int await_load_children(struct request *rq, const struct digest *index,
+			       const json_t *list, struct version_list *out)
 {
 	struct metadb *db = rq->worker->metadb;
 	int64_t ids[CHILDREN_MAX];
@@ -142,27 +145,28 @@ static int await_children(struct request *rq, const struct digest *index, const 
 	return rc < 0 ? rc : await_versions_with_ids(db, rq->arena, ids, count, 0, out);
 }
 
-/* Adds `manifests`, which images do not have, and how many there are. */
-static int await_manifests_into(struct request *rq, const struct version *v,
-				const json_t *manifest, json_t *answer)
+/* Adds `manifests` (empty for an image) and `manifest_count`. */
+static int await_add_manifests(struct request *rq, const struct version *v,
+			       const json_t *manifest, json_t *answer)
 {
-	const json_t *said = json_object_get(manifest, "manifests");
+	const json_t *declared = json_object_get(manifest, "manifests");
 	struct version_list children = {0};
 	json_t *list;
-	int rc = json_array_size(said) == 0 ? 0
-					    : await_children(rq, &v->digest, said, &children);
+	int rc = json_array_size(declared) == 0
+			 ? 0
+			 : await_load_children(rq, &v->digest, declared, &children);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing the manifests of an index");
 	list = json_array();
-	for (size_t i = 0; i < json_array_size(said) && i < CHILDREN_MAX; i++) {
-		const json_t *d = json_array_get(said, i);
+	for (size_t i = 0; i < json_array_size(declared) && i < CHILDREN_MAX; i++) {
+		const json_t *d = json_array_get(declared, i);
 
 		json_array_append_new(list, child_json(rq, d, find_child(&children, d)));
 	}
 	json_object_set_new(answer, "manifests", list);
 	json_object_set_new(answer, "manifest_count",
-			    json_integer((json_int_t)json_array_size(said)));
+			    json_integer((json_int_t)json_array_size(declared)));
 	return 0;
 }
 
@@ -178,7 +182,7 @@ static void parse_config(void *arg)
 	struct slice text = job->text;
 	const char *why;
 
-	/* Only the strict parser keeps whole numbers whole, and some configs it refuses. */
+	/* Only the strict parser preserves integers, but it rejects some configs. */
 	if (strict_json_object(job->arena, text.data, text.len, CONFIG_VALUES, job->out, &why) <
 		    0 &&
 	    loose_json_object(job->arena, text.data, text.len, CONFIG_VALUES, job->out, &why) <
@@ -186,8 +190,8 @@ static void parse_config(void *arg)
 		*job->out = NULL;
 }
 
-/* The config of an image; *out is NULL for what has none that can be shown. */
-static int await_config(struct request *rq, const json_t *manifest, json_t **out)
+/* Loads an image's config. *out is NULL if there is no config that can be shown. */
+static int await_load_config(struct request *rq, const json_t *manifest, json_t **out)
 {
 	const json_t *config = json_object_get(manifest, "config");
 	const char *type = json_string_value(json_object_get(config, "mediaType"));
@@ -209,9 +213,9 @@ static int await_config(struct request *rq, const json_t *manifest, json_t **out
 
 enum { VERSION = 1, ATTACHED = 2, DOWNLOADS = 4 };
 
-/* What a page of the version shows as well, each as a request of its own would answer it. */
-static int await_include(struct request *rq, unsigned wanted, const struct version *v,
-			 json_t *answer)
+/* Adds the parts requested with `include`, each as its own endpoint would return it. */
+static int await_add_included(struct request *rq, unsigned wanted, const struct version *v,
+			      json_t *answer)
 {
 	struct package_detail package;
 	json_t *part = NULL, *viewer = NULL;
@@ -249,14 +253,14 @@ int api_version_contents(struct request *rq)
 	int rc, status = api_query_words(rq, "PackageVersion", "include", parts, 3, &wanted);
 
 	if (status == 0)
-		status = await_manifest(rq, &v, &bytes);
+		status = await_load_manifest(rq, &v, &bytes);
 	if (status != 0)
 		return status;
 	rc = await_json_object(rq, bytes, JSON_VALUES, &manifest, &why);
 	if (rc < 0)
 		return reply_failure(rq, rc == ERR_SYNTAX || rc == ERR_LIMIT ? ERR_CORRUPT : rc,
 				     "reading a manifest");
-	status = await_config(rq, manifest, &config);
+	status = await_load_config(rq, manifest, &config);
 	if (status != 0)
 		return status;
 	layers = layers_json(manifest);
@@ -267,9 +271,9 @@ int api_version_contents(struct request *rq)
 			   json_is_object(annotations) ? json_incref(annotations)
 						       : json_object());
 	contents_config_add(answer, config, layers);
-	status = await_manifests_into(rq, &v, manifest, answer);
+	status = await_add_manifests(rq, &v, manifest, answer);
 	if (status == 0)
-		status = await_include(rq, wanted, &v, answer);
+		status = await_add_included(rq, wanted, &v, answer);
 	if (status == 0)
 		return await_api_json_reply(rq, 200, answer);
 	json_decref(answer);

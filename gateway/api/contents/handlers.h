@@ -1,4 +1,6 @@
-/* The handlers of this room, for gateway/route_table.c. */
+/*
+ * Handlers for version contents and tag history, for gateway/route_table.c.
+ */
 #pragma once
 
 struct request;

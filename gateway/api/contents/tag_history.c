@@ -1,6 +1,7 @@
 /*
- * GET …/tags/{tag}/history: what the tag has led to, and who moved it, for everybody who can
- * read the package. The audit log knows it, for as long as that is kept.
+ * Handler of GET …/tags/{tag}/history, which lists the digests that a tag has pointed to and
+ * who moved it. Any reader of the package may call it. The data comes from the audit log and is
+ * subject to its retention.
  */
 #include <string.h>
 
@@ -13,10 +14,10 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/audit_log.h"
 
-#define ROOM ((size_t)1024 * 1024) /* bytes of details that a page reads */
+#define DETAIL_BYTES_MAX ((size_t)1024 * 1024) /* bytes of event details read per page */
 
-/* What an event did to its tags; NULL: nothing. */
-static const char *change_of(const char *event)
+/* Maps an audit event to its effect on tags, or NULL if it has none. */
+static const char *event_to_change(const char *event)
 {
 	static const char *const changes[][2] = {
 		{"manifest.push", "set"},	{"manifest.restore", "set"},
@@ -32,13 +33,13 @@ static const char *change_of(const char *event)
 
 static void add_entry(struct request *rq, json_t *list, const struct audit_entry *e)
 {
-	const char *change = change_of(e->action);
+	const char *change = event_to_change(e->action);
 	struct person_brief who = {.id = e->actor == NULL ? 0 : e->actor_id, .login = e->actor};
 	json_t *detail, *digest;
 
 	if (change == NULL)
 		return;
-	if (rq->permissions.role == ROLE_NONE) /* as with who has pushed a version */
+	if (rq->permissions.role == ROLE_NONE) /* hidden, like a version's pusher */
 		who.id = 0;
 	detail = json_loads(e->detail, 0, NULL);
 	digest = json_object_get(detail, "digest");
@@ -51,8 +52,9 @@ static void add_entry(struct request *rq, json_t *list, const struct audit_entry
 
 int api_tag_history(struct request *rq)
 {
-	struct audit_query q = {
-		.package_id = rq->package_id, .tag = request_param(rq, "tag"), .bytes = ROOM};
+	struct audit_query q = {.package_id = rq->package_id,
+				.tag = request_param(rq, "tag"),
+				.bytes = DETAIL_BYTES_MAX};
 	struct audit_list found;
 	struct api_after after;
 	json_t *list;

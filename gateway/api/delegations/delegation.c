@@ -81,7 +81,7 @@ static unsigned scopes_needed(const char *id, bool revoke)
 	return scopes;
 }
 
-static int await_change(struct request *rq, bool revoke)
+static int await_change_delegations(struct request *rq, bool revoke)
 {
 	struct actor who = auth_actor(rq);
 	const char *ids[API_PAGE_MAX];
@@ -127,10 +127,10 @@ static int await_change(struct request *rq, bool revoke)
 
 int api_delegation_revoke(struct request *rq)
 {
-	return await_change(rq, true);
+	return await_change_delegations(rq, true);
 }
 
 int api_delegation_take_over(struct request *rq)
 {
-	return await_change(rq, false);
+	return await_change_delegations(rq, false);
 }

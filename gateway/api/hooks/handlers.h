@@ -1,4 +1,6 @@
-/* The handlers of webhooks, for gateway/route_table.c: gateway/api/hooks/hook.c */
+/*
+ * Webhook handlers (hook.c), for gateway/route_table.c.
+ */
 #pragma once
 
 struct request;

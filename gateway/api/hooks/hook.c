@@ -1,6 +1,6 @@
 /*
- * …/hooks of an organization, a user, a package and the registry, with GitHub's JSON. What is
- * sent, and when, is the keeper's (metadb/hooks).
+ * Handlers of …/hooks for an organization, a user, a package and the registry, with GitHub's
+ * JSON. They manage webhook settings; the keeper sends the deliveries (metadb/hooks).
  */
 #include <string.h>
 
@@ -18,16 +18,16 @@
 #define URL_MAX	   2048
 #define SECRET_MAX 255
 
-/* One hook of a place, or its place alone. */
+/* The owner that a request refers to and, if the path names one, the webhook. */
 struct subject {
 	struct hook_place at;
-	const char *base; /* the address of the list */
+	const char *base; /* URL of the webhook list */
 	struct hook hook;
 	const char *json;
 };
 
-/* The address of the list: the path without the segments that the pattern has behind /hooks. */
-static const char *base_of(struct request *rq)
+/* Returns the URL of the webhook list: the request path without the segments after /hooks. */
+static const char *hook_list_url(struct request *rq)
 {
 	const char *rest = strstr(rq->match.route->pattern, "/hooks") + strlen("/hooks");
 	struct slice path, query;
@@ -41,20 +41,20 @@ static const char *base_of(struct request *rq)
 			    path.data);
 }
 
-/* 0, or the status of an error answer. */
-static int await_place(struct request *rq, struct subject *s)
+/* Returns 0, or the status of an error response. */
+static int await_find_owner(struct request *rq, struct subject *s)
 {
 	struct retention_owner of;
 	int status = await_api_retention_owner(rq, &of);
 
-	*s = (struct subject){.at = {of.account_id, of.package_id}, .base = base_of(rq)};
+	*s = (struct subject){.at = {of.account_id, of.package_id}, .base = hook_list_url(rq)};
 	return status;
 }
 
-static int await_hook(struct request *rq, struct subject *s)
+static int await_find_hook(struct request *rq, struct subject *s)
 {
 	int64_t id = 0;
-	int rc, status = await_place(rq, s);
+	int rc, status = await_find_owner(rq, s);
 
 	if (status != 0)
 		return status;
@@ -67,7 +67,7 @@ static int await_hook(struct request *rq, struct subject *s)
 	return rc < 0 ? reply_failure(rq, rc, "looking up a webhook") : 0;
 }
 
-static int show(struct request *rq, int status, const char *json)
+static int reply_hook_json(struct request *rq, int status, const char *json)
 {
 	return api_json_reply_text(rq, status, json, strlen(json));
 }
@@ -77,7 +77,7 @@ int api_hooks_list(struct request *rq)
 	struct api_page page;
 	struct subject s;
 	int64_t total = 0;
-	int rc, status = await_place(rq, &s);
+	int rc, status = await_find_owner(rq, &s);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
@@ -88,10 +88,10 @@ int api_hooks_list(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing webhooks");
 	api_page_link(rq, &page, total);
-	return show(rq, 200, s.json);
+	return reply_hook_json(rq, 200, s.json);
 }
 
-/* An @ in the path is none: some receivers have their names there. */
+/* An @ in the path is not a user name; some receivers use one there. */
 static bool has_user_name(const char *url)
 {
 	const char *host = strstr(url, "://") + 3;
@@ -106,7 +106,9 @@ static bool url_valid(const char *url)
 	       strpbrk(url, " \t\r\n#\"<>\\") == NULL && !has_user_name(url);
 }
 
-/* It becomes a header in Harbor's format: a line end would begin another one. */
+/*
+ * The Harbor format sends the secret as a header, so a line break would inject another header.
+ */
 static bool secret_valid(const char *secret)
 {
 	size_t len = strlen(secret);
@@ -125,7 +127,9 @@ static int refuse_config(struct request *rq, const char *path, const char *name,
 			      why);
 }
 
-/* The members of `config`; what is missing stays. Harbor's messages are always JSON. */
+/*
+ * Applies the fields of `config`; omitted ones are unchanged. The Harbor format is always JSON.
+ */
 static int read_config(struct request *rq, const json_t *config, const char *path,
 		       struct hook *h)
 {
@@ -249,8 +253,8 @@ static int read_events(struct request *rq, const json_t *body, struct hook *h)
 	return status;
 }
 
-/* 0, or the status of an error answer. */
-static int await_store(struct request *rq, struct subject *s)
+/* Returns 0, or the status of an error response. */
+static int await_store_hook(struct request *rq, struct subject *s)
 {
 	struct actor who = auth_actor(rq);
 	int rc, status = auth_require_scopes(
@@ -273,8 +277,8 @@ static int await_store(struct request *rq, struct subject *s)
 	return rc < 0 ? reply_failure(rq, rc, "storing a webhook") : 0;
 }
 
-/* Changes it by the body. 0, or the status of an error answer. */
-static int await_change(struct request *rq, struct subject *s)
+/* Updates the webhook from the request body. Returns 0, or the status of an error response. */
+static int await_update_hook(struct request *rq, struct subject *s)
 {
 	const json_t *active, *config;
 	const char *word;
@@ -302,10 +306,10 @@ static int await_change(struct request *rq, struct subject *s)
 	    s->hook.active)
 		return api_json_wrong(rq, "Hook", "disabled",
 				      "is read-only: to stop deliveries, set active to false");
-	return await_store(rq, s);
+	return await_store_hook(rq, s);
 }
 
-static int await_say_hello(struct request *rq, const struct subject *s)
+static int await_send_ping(struct request *rq, const struct subject *s)
 {
 	struct actor who = auth_actor(rq);
 
@@ -316,47 +320,47 @@ static int await_say_hello(struct request *rq, const struct subject *s)
 
 int api_hooks_post(struct request *rq)
 {
-	static const char *const usual[] = {"package"};
+	static const char *const default_events[] = {"package"};
 	struct subject s;
-	int rc, status = await_place(rq, &s);
+	int rc, status = await_find_owner(rq, &s);
 
 	if (status != 0)
 		return status;
-	s.hook = (struct hook){.events = usual,
+	s.hook = (struct hook){.events = default_events,
 			       .events_count = 1,
 			       .format = HOOK_GITHUB,
-			       .form = true, /* as at GitHub */
+			       .form = true, /* GitHub's default */
 			       .active = true};
-	status = await_change(rq, &s);
+	status = await_update_hook(rq, &s);
 	if (status != 0)
 		return status;
-	rc = s.hook.format == HOOK_GITHUB ? await_say_hello(rq, &s) : 0;
+	rc = s.hook.format == HOOK_GITHUB ? await_send_ping(rq, &s) : 0;
 	if (rc < 0)
 		return reply_failure(rq, rc, "sending a ping to a webhook");
 	reply_header(rq, "Location", "%s/%lld", s.base, (long long)s.hook.id);
-	return show(rq, 201, s.json);
+	return reply_hook_json(rq, 201, s.json);
 }
 
 int api_hook_get(struct request *rq)
 {
 	struct subject s;
-	int status = await_hook(rq, &s);
+	int status = await_find_hook(rq, &s);
 
-	return status != 0 ? status : show(rq, 200, s.json);
+	return status != 0 ? status : reply_hook_json(rq, 200, s.json);
 }
 
 int api_hook_patch(struct request *rq)
 {
 	struct subject s;
-	int status = await_hook(rq, &s);
+	int status = await_find_hook(rq, &s);
 
 	if (status == 0)
-		status = await_change(rq, &s);
-	return status != 0 ? status : show(rq, 200, s.json);
+		status = await_update_hook(rq, &s);
+	return status != 0 ? status : reply_hook_json(rq, 200, s.json);
 }
 
-/* Only its `config`, for GitHub's clients. */
-static int show_config(struct request *rq, const struct subject *s)
+/* Responds with only the webhook's `config`, for GitHub's clients. */
+static int reply_hook_config(struct request *rq, const struct subject *s)
 {
 	json_t *hook = json_loads(s->json, 0, NULL);
 	json_t *config = json_incref(json_object_get(hook, "config"));
@@ -368,31 +372,31 @@ static int show_config(struct request *rq, const struct subject *s)
 int api_hook_config_get(struct request *rq)
 {
 	struct subject s;
-	int status = await_hook(rq, &s);
+	int status = await_find_hook(rq, &s);
 
-	return status != 0 ? status : show_config(rq, &s);
+	return status != 0 ? status : reply_hook_config(rq, &s);
 }
 
 int api_hook_config_patch(struct request *rq)
 {
 	struct subject s;
 	json_t *body;
-	int status = await_hook(rq, &s);
+	int status = await_find_hook(rq, &s);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
 		status = read_config(rq, body, "", &s.hook);
 	if (status == 0)
-		status = await_store(rq, &s);
-	return status != 0 ? status : show_config(rq, &s);
+		status = await_store_hook(rq, &s);
+	return status != 0 ? status : reply_hook_config(rq, &s);
 }
 
 int api_hook_remove(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	struct subject s;
-	int rc, status = await_hook(rq, &s);
+	int rc, status = await_find_hook(rq, &s);
 
 	if (status != 0)
 		return status;
@@ -400,10 +404,10 @@ int api_hook_remove(struct request *rq)
 	return rc < 0 ? reply_failure(rq, rc, "deleting a webhook") : reply(rq, 204);
 }
 
-/* Like await_hook(), for requests that send a message. */
-static int await_enabled_hook(struct request *rq, struct subject *s)
+/* Like await_find_hook(), for requests that send a message. */
+static int await_find_enabled_hook(struct request *rq, struct subject *s)
 {
-	int status = await_hook(rq, s);
+	int status = await_find_hook(rq, s);
 
 	if (status != 0 || !s->hook.disabled)
 		return status;
@@ -416,7 +420,7 @@ static int await_enabled_hook(struct request *rq, struct subject *s)
 int api_hook_ping(struct request *rq)
 {
 	struct subject s;
-	int rc, status = await_enabled_hook(rq, &s);
+	int rc, status = await_find_enabled_hook(rq, &s);
 
 	if (status != 0)
 		return status;
@@ -425,7 +429,7 @@ int api_hook_ping(struct request *rq)
 				       "the Harbor format has no ping event, and receivers "
 				       "reject unknown events; to test the webhook, push an "
 				       "image or redeliver an event");
-	rc = await_say_hello(rq, &s);
+	rc = await_send_ping(rq, &s);
 	return rc < 0 ? reply_failure(rq, rc, "sending a ping to a webhook") : reply(rq, 204);
 }
 
@@ -434,7 +438,7 @@ int api_hook_deliveries(struct request *rq)
 	struct api_after page;
 	struct subject s;
 	int64_t last = 0;
-	int rc, status = await_hook(rq, &s);
+	int rc, status = await_find_hook(rq, &s);
 
 	if (status == 0)
 		status = api_after_read(rq, &page);
@@ -449,7 +453,7 @@ int api_hook_deliveries(struct request *rq)
 			       last == 0 ? NULL : &(struct cursor){.id = last});
 }
 
-/* {delivery_id}, or 0, which none has. */
+/* Returns {delivery_id}, or 0, which matches no delivery. */
 static int64_t delivery_id(struct request *rq)
 {
 	int64_t id = 0;
@@ -461,7 +465,7 @@ int api_hook_delivery(struct request *rq)
 {
 	struct actor viewer = auth_actor(rq);
 	struct subject s;
-	int rc, status = await_hook(rq, &s);
+	int rc, status = await_find_hook(rq, &s);
 
 	if (status == 0)
 		status = auth_require_scopes(rq, SCOPE_READ_PACKAGES);
@@ -472,13 +476,13 @@ int api_hook_delivery(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	return rc < 0 ? reply_failure(rq, rc, "looking up a webhook delivery")
-		      : show(rq, 200, s.json);
+		      : reply_hook_json(rq, 200, s.json);
 }
 
 int api_hook_attempt(struct request *rq)
 {
 	struct subject s;
-	int rc, status = await_enabled_hook(rq, &s);
+	int rc, status = await_find_enabled_hook(rq, &s);
 
 	if (status != 0)
 		return status;

@@ -4,7 +4,7 @@
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/auth/auth.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/packages.h"
@@ -20,7 +20,7 @@ int api_package_delete(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Package not found.");
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_fixed_tag(rq, NULL, 0, NULL);
+		return await_reject_immutable_tag(rq, NULL, 0, NULL);
 	return rc < 0 ? reply_failure(rq, rc, "deleting the package") : reply(rq, 204);
 }
 

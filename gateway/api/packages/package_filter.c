@@ -1,4 +1,7 @@
-/* Messages are GitHub's. */
+/*
+ * Checks the scope and parses the filters that all package lists share. The error messages
+ * match GitHub's.
+ */
 #include "gateway/api/packages/package_filter.h"
 
 #include <string.h>
@@ -18,8 +21,8 @@ int api_package_filter_scope(struct request *rq)
 }
 
 /*
- * Only GitHub's type `container` has packages here. Its type `docker` belongs to an older
- * registry of GitHub.
+ * All packages have GitHub's type `container`. The type `docker` refers to GitHub's older
+ * registry.
  */
 int api_package_filter_type(struct request *rq, bool needed, bool *none)
 {

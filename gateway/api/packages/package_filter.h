@@ -1,16 +1,21 @@
-/* What all lists of packages require and read: a scope, package_type and visibility. */
+/*
+ * The scope check and the package_type and visibility filters that all package lists share.
+ */
 #pragma once
 
 #include <stdbool.h>
 
 #include "gateway/request/request.h"
 
-/* 0, or the status of an error answer (403): the token needs the scope read:packages. */
+/* Requires the read:packages scope. Returns 0, or the status of an error response (403). */
 int api_package_filter_scope(struct request *rq) MUST_CHECK;
 /*
- * package_type; *none: a type of GitHub without packages here. 0, or the status of an error
- * answer (422).
+ * Parses package_type. *none is set for a valid GitHub type that Packhouse does not store.
+ * Returns 0, or the status of an error response (422).
  */
 int api_package_filter_type(struct request *rq, bool needed, bool *none) MUST_CHECK;
-/* visibility, as bits 1 << enum visibility. 0, or the status of an error answer (422). */
+/*
+ * Parses visibility into bits (1 << enum visibility). Returns 0, or the status of an error
+ * response (422).
+ */
 int api_package_filter_visibility(struct request *rq, unsigned *out) MUST_CHECK;

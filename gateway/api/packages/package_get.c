@@ -1,9 +1,9 @@
 /*
- * GET …/packages/container/NAME. With `include` the answer has all that the page of a package
- * shows: each part is what a request of its own would answer.
+ * Handlers of GET …/packages/container/NAME and …/readme.
  *
- * …/readme is the text below the package's tags: its own, or else that of its linked
- * repository.
+ * With `include`, the response contains everything that the package's web page shows, each part
+ * as its own endpoint would return it. The readme is the package's own or, if it has none, that
+ * of its linked repository.
  */
 #include "gateway/api/packages/download.h"
 #include "gateway/api/packages/handlers.h"
@@ -18,15 +18,16 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-static json_t *own_json(struct request *rq, const struct package_detail *d, const char *text)
+static json_t *package_readme_json(struct request *rq, const struct package_detail *d,
+				   const char *text)
 {
 	return api_readme_json(rq, arena_printf(rq->arena, "%s/readme", api_package_url(rq, d)),
 			       text);
 }
 
-/* "" if the package is linked to none, or the caller may not read the repository. */
-static int await_of_repository(struct request *rq, const struct package_detail *d,
-			       const char **text)
+/* Leaves *text unchanged if no repository is linked or the caller cannot read it. */
+static int await_load_repository_readme(struct request *rq, const struct package_detail *d,
+					const char **text)
 {
 	const struct repository_brief *r = &d->repository;
 	int rc = ERR_NOT_FOUND;
@@ -38,8 +39,11 @@ static int await_of_repository(struct request *rq, const struct package_detail *
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Null: neither, or not for the caller. 0, or the status of an error answer. */
-static int await_readme(struct request *rq, const struct package_detail *d, json_t **out)
+/*
+ * *out is JSON null if there is no readme that the caller can read. Returns 0, or the status of
+ * an error response.
+ */
+static int await_load_readme(struct request *rq, const struct package_detail *d, json_t **out)
 {
 	const struct repository_brief *r = &d->repository;
 	const char *text = "";
@@ -47,11 +51,11 @@ static int await_readme(struct request *rq, const struct package_detail *d, json
 	bool own = rc == 0 && *text != '\0';
 
 	if (rc == 0 && !own)
-		rc = await_of_repository(rq, d, &text);
+		rc = await_load_repository_readme(rq, d, &text);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the readme");
 	if (own)
-		*out = own_json(rq, d, text);
+		*out = package_readme_json(rq, d, text);
 	else if (*text == '\0')
 		*out = json_null();
 	else
@@ -67,7 +71,7 @@ int api_package_readme_get(struct request *rq)
 	int status = await_api_package(rq, &d);
 
 	if (status == 0)
-		status = await_readme(rq, &d, &json);
+		status = await_load_readme(rq, &d, &json);
 	if (status != 0)
 		return status;
 	return json_is_null(json) ? reply_api_error(rq, 404, "Not Found")
@@ -88,15 +92,16 @@ int api_package_readme_put(struct request *rq)
 	status = await_settings_end(rq, rc, &change);
 	if (status == 0)
 		status = await_api_package(rq, &d);
-	return status != 0 ? status : api_json_reply(rq, 200, own_json(rq, &d, text));
+	return status != 0 ? status
+			   : api_json_reply(rq, 200, package_readme_json(rq, &d, text));
 }
 
 enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, PARTS };
 static const char *const part_names[] = {"viewer",    "tags",	"readme",
 					 "downloads", "access", "aliases"};
 
-static int await_part(struct request *rq, int part, const struct package_detail *d,
-		      json_t **out)
+static int await_load_included_part(struct request *rq, int part,
+				    const struct package_detail *d, json_t **out)
 {
 	*out = json_null();
 	if ((part == ACCESS || part == ALIASES) && !auth_may(rq, ACTION_SETTINGS))
@@ -107,7 +112,7 @@ static int await_part(struct request *rq, int part, const struct package_detail 
 	case TAGS:
 		return await_api_newest_tags(rq, d, out);
 	case README:
-		return await_readme(rq, d, out);
+		return await_load_readme(rq, d, out);
 	case ACCESS:
 		return await_api_access(rq, d, out);
 	case ALIASES:
@@ -132,7 +137,7 @@ int api_package_get(struct request *rq)
 	for (int i = 0; i < PARTS && status == 0; i++) {
 		if ((wanted & (1u << i)) == 0)
 			continue;
-		status = await_part(rq, i, &d, &part);
+		status = await_load_included_part(rq, i, &d, &part);
 		if (status == 0)
 			json_object_set_new(json, part_names[i], part);
 	}

@@ -6,5 +6,5 @@
 
 /* Does the request have a parameter that only lists with cursors support? */
 bool api_package_query_wanted(struct request *rq);
-/* Answers with the packages that *q and the parameters of the request select. */
+/* Responds with the packages that match *q and the request's parameters. */
 int await_api_package_query(struct request *rq, struct package_query *q, bool whole) MUST_CHECK;

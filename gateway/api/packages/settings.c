@@ -2,7 +2,7 @@
 #include "gateway/api/packages/settings.h"
 
 #include "gateway/auth/auth_cached.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "metadb/packages/package_settings.h"
@@ -104,7 +104,7 @@ int await_settings_end(struct request *rq, int rc, const struct settings_change 
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Package not found.");
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_fixed_tag(rq, NULL, 0, NULL);
+		return await_reject_immutable_tag(rq, NULL, 0, NULL);
 	if (rc == ERR_DENIED)
 		return settings_refuse_quota(rq, "package", c->there);
 	if (rc != ERR_CONFLICT)

@@ -5,7 +5,7 @@
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/auth/auth.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -106,7 +106,7 @@ int api_tag_put(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(rq, 404, "Package not found.");
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_fixed_tag(rq, &name, 1, put.digest);
+		return await_reject_immutable_tag(rq, &name, 1, put.digest);
 	if (rc < 0)
 		return reply_failure(rq, rc, "setting a tag");
 	return await_tag_reply(rq, rc == TAG_CREATED ? 201 : 200);
@@ -121,6 +121,6 @@ int api_tag_delete(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Tag not found.");
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_fixed_tag(rq, &name, 1, NULL);
+		return await_reject_immutable_tag(rq, &name, 1, NULL);
 	return rc < 0 ? reply_failure(rq, rc, "deleting a tag") : reply(rq, 204);
 }

@@ -1,7 +1,7 @@
 /*
- * GET …/tags: numbered pages by name or age; pages with cursors for any length and for finding
- * a part of a name; and orders for which all names are read: by version number and by
- * downloads.
+ * Handler of GET …/tags. It has three modes: numbered pages sorted by name or age; cursor
+ * pages, for lists of any length and for substring search; and in-memory sorting by version
+ * number or downloads, which reads all tag names.
  */
 #include "gateway/api/packages/tag_list.h"
 
@@ -47,9 +47,9 @@ static json_t *tag_json(struct request *rq, const struct tag *t,
 		"fixed_by", t->fixed_by);
 }
 
-/* The versions of the tags, each once. */
-static int await_versions(struct request *rq, const struct tag_list *found,
-			  struct version_list *out)
+/* Loads the distinct versions that the tags point to. */
+static int await_load_versions(struct request *rq, const struct tag_list *found,
+			       struct version_list *out)
 {
 	int64_t *ids = arena_alloc(rq->arena, (found->count + 1) * sizeof(*ids));
 	size_t count = 0;
@@ -69,7 +69,7 @@ int await_api_tags_json(struct request *rq, const struct tag_list *found,
 			const struct package_detail *package, json_t **out)
 {
 	struct version_list versions;
-	int rc = await_versions(rq, found, &versions);
+	int rc = await_load_versions(rq, found, &versions);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the versions of tags");
@@ -80,7 +80,7 @@ int await_api_tags_json(struct request *rq, const struct tag_list *found,
 
 		while (k < versions.count && versions.version[k].id != found->tag[i].version)
 			k++;
-		if (k == versions.count) { /* tag and version have gone meanwhile */
+		if (k == versions.count) { /* deleted since the tags were read */
 			json_decref(json);
 			continue;
 		}
@@ -106,10 +106,10 @@ enum tag_sort { BY_NAME, BY_AGE, BY_VERSION, BY_DOWNLOADS, BY_LAST_DOWNLOAD, SOR
 struct tag_order_wanted {
 	enum tag_sort sort;
 	bool descending;
-	const char *part; /* of the name; NULL: any */
+	const char *part; /* substring of the name, or NULL */
 };
 
-/* By name upwards, otherwise the newest or the most first, unless direction says otherwise. */
+/* The default direction is ascending by name, and descending for all other orders. */
 static int read_order(struct request *rq, struct tag_order_wanted *out)
 {
 	static const char *const sorts[] = {"name", "updated", "version", "downloads",
@@ -140,8 +140,8 @@ static int await_reply_numbered(struct request *rq, const struct api_page *page,
 	return status != 0 ? status : api_page_reply(rq, page, list, found->total);
 }
 
-static int await_numbered(struct request *rq, const struct tag_order_wanted *w,
-			  const struct package_detail *package)
+static int await_list_by_page(struct request *rq, const struct tag_order_wanted *w,
+			      const struct package_detail *package)
 {
 	bool by_age = w->sort == BY_AGE;
 	struct tag_list found;
@@ -157,8 +157,8 @@ static int await_numbered(struct request *rq, const struct tag_order_wanted *w,
 		      : await_reply_numbered(rq, &page, &found, package);
 }
 
-static int await_after(struct request *rq, const struct tag_order_wanted *w,
-		       const struct package_detail *package)
+static int await_list_by_cursor(struct request *rq, const struct tag_order_wanted *w,
+				const struct package_detail *package)
 {
 	struct tag_query q = {.package_id = rq->package_id,
 			      .order = w->sort == BY_AGE ? TAGS_BY_AGE : TAGS_BY_NAME,
@@ -211,7 +211,7 @@ struct sort_job {
 	size_t count;
 };
 
-/* Keeps the tags with that part in their names, and sorts them. */
+/* Filters the tags by substring and sorts them. */
 static void sort_keys(void *arg)
 {
 	struct sort_job *job = arg;
@@ -225,9 +225,9 @@ static void sort_keys(void *arg)
 	job->count = kept;
 }
 
-/* For orders that no index has: all keys are read. */
-static int await_sorted(struct request *rq, struct tag_order_wanted *w,
-			const struct package_detail *package)
+/* For orders without a database index: reads all keys and sorts them in memory. */
+static int await_list_sorted_in_memory(struct request *rq, struct tag_order_wanted *w,
+				       const struct package_detail *package)
 {
 	struct metadb *db = rq->worker->metadb;
 	const char *name[API_PAGE_MAX];
@@ -277,8 +277,8 @@ int api_tag_list(struct request *rq)
 		return status;
 	api_viewer_role_header(rq);
 	if (wanted.sort >= BY_VERSION)
-		return await_sorted(rq, &wanted, &package);
+		return await_list_sorted_in_memory(rq, &wanted, &package);
 	return wanted.part != NULL || api_after_wanted(rq)
-		       ? await_after(rq, &wanted, &package)
-		       : await_numbered(rq, &wanted, &package);
+		       ? await_list_by_cursor(rq, &wanted, &package)
+		       : await_list_by_page(rq, &wanted, &package);
 }

@@ -1,4 +1,6 @@
-/* Tags as REST shows them, with what they lead to. */
+/*
+ * JSON representations of tags and the versions that they point to.
+ */
 #pragma once
 
 #include <jansson.h>
@@ -7,9 +9,9 @@
 #include "metadb/packages/package_detail.h"
 #include "metadb/packages/tags.h"
 
-/* The array of a list: 0, or the status of an error answer. */
+/* Builds the JSON array for a list of tags. Returns 0, or the status of an error response. */
 int await_api_tags_json(struct request *rq, const struct tag_list *found,
 			const struct package_detail *package, json_t **out) MUST_CHECK;
-/* Likewise the first page of the newest. */
+/* Builds the same array for the first page of the newest tags. */
 int await_api_newest_tags(struct request *rq, const struct package_detail *package,
 			  json_t **out) MUST_CHECK;

@@ -8,7 +8,7 @@
 #include "gateway/api/packages/version.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
-#include "gateway/request/fixed_tag.h"
+#include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -78,7 +78,7 @@ static int await_refuse_fixed(struct request *rq, int64_t id)
 	struct version v;
 	int rc = await_version_find(rq->worker->metadb, rq->arena, rq->package_id, id, &v);
 
-	return await_refuse_fixed_tag(rq, NULL, 0, rc < 0 ? NULL : &v.digest);
+	return await_reject_immutable_tag(rq, NULL, 0, rc < 0 ? NULL : &v.digest);
 }
 
 static int end_change(struct request *rq, int rc, const char *doing)

@@ -1,6 +1,7 @@
 /*
- * What is refused, and the words of the refusal, come from where the action itself gets them:
- * so a page that shows this is right about what a click would do.
+ * Builds the `viewer` object, which lists the actions available to the caller. It uses the same
+ * checks and messages as the actions themselves, so the web UI predicts their results
+ * correctly.
  */
 #include "gateway/api/packages/viewer.h"
 
@@ -15,13 +16,13 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-/* What stands in the way of every change, and of some. */
+/* Conditions other than permissions that can block a change. */
 struct obstacles {
-	const char *mode; /* NULL: changes are possible */
+	const char *mode; /* why the registry rejects changes, or NULL */
 	struct package_limits limits;
 };
 
-static int await_obstacles(struct request *rq, int64_t version, struct obstacles *out)
+static int await_load_obstacles(struct request *rq, int64_t version, struct obstacles *out)
 {
 	int64_t person = rq->caller->repository_id == 0 ? rq->caller->account_id : 0;
 	int rc = await_auth_changes_stopped(rq, &out->mode);
@@ -34,17 +35,18 @@ static int await_obstacles(struct request *rq, int64_t version, struct obstacles
 	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's permissions") : 0;
 }
 
-static const char *why_not(struct request *rq, const struct obstacles *o, enum action action)
+static const char *denial_reason(struct request *rq, const struct obstacles *o,
+				 enum action action)
 {
 	return o->mode != NULL ? o->mode : auth_why_not(rq, action);
 }
 
-/* Some deletions need a parameter that says that they are meant. */
+/* Some deletions are allowed only with a confirming parameter. */
 static void add_delete(struct request *rq, json_t *actions, const struct obstacles *o,
 		       bool of_version)
 {
 	const struct package_limits *l = &o->limits;
-	const char *why = why_not(rq, o, ACTION_DELETE), *with = NULL;
+	const char *why = denial_reason(rq, o, ACTION_DELETE), *with = NULL;
 
 	if (why == NULL && l->popular) {
 		why = api_popular_words(rq, of_version);
@@ -60,7 +62,7 @@ static void add_delete(struct request *rq, json_t *actions, const struct obstacl
 static void add_settings(struct request *rq, json_t *actions, const struct obstacles *o)
 {
 	static const char *const names[] = {"make_private", "make_internal", "make_public"};
-	const char *settings = why_not(rq, o, ACTION_SETTINGS);
+	const char *settings = denial_reason(rq, o, ACTION_SETTINGS);
 
 	api_viewer_add(actions, "settings", settings, NULL);
 	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++) {
@@ -75,8 +77,8 @@ static void add_settings(struct request *rq, json_t *actions, const struct obsta
 	}
 }
 
-/* Why the person has the role, null for tokens of repositories. 0, or an error. */
-static int await_explanation(struct request *rq, json_t **out)
+/* Explains the user's role; JSON null for repository tokens. Returns 0 or an error. */
+static int await_explain_role(struct request *rq, json_t **out)
 {
 	bool names = auth_may(rq, ACTION_SETTINGS) || auth_site_admin(rq);
 	struct explain_text text;
@@ -95,15 +97,15 @@ static int await_explanation(struct request *rq, json_t **out)
 	return 0;
 }
 
-/* Whoever sees the package may at least read it. */
-static const char *role_of(const struct request *rq)
+/* A caller who can see the package has at least the read role. */
+static const char *caller_role_name(const struct request *rq)
 {
 	return role_name(rq->permissions.role == ROLE_NONE ? ROLE_READ : rq->permissions.role);
 }
 
 void api_viewer_role_header(struct request *rq)
 {
-	reply_header(rq, "X-Package-Role", "%s", role_of(rq));
+	reply_header(rq, "X-Package-Role", "%s", caller_role_name(rq));
 }
 
 int await_api_package_viewer(struct request *rq, json_t **out)
@@ -111,26 +113,26 @@ int await_api_package_viewer(struct request *rq, json_t **out)
 	struct obstacles o;
 	json_t *actions, *explanation;
 	const char *purge;
-	int rc, status = await_obstacles(rq, 0, &o);
+	int rc, status = await_load_obstacles(rq, 0, &o);
 
 	if (status != 0)
 		return status;
-	rc = await_explanation(rq, &explanation);
+	rc = await_explain_role(rq, &explanation);
 	if (rc < 0)
 		return reply_failure(rq, rc, "explaining the caller's access");
 	actions = json_object();
-	purge = why_not(rq, &o, ACTION_DELETE);
-	api_viewer_add(actions, "push", why_not(rq, &o, ACTION_PUSH), NULL);
+	purge = denial_reason(rq, &o, ACTION_DELETE);
+	api_viewer_add(actions, "push", denial_reason(rq, &o, ACTION_PUSH), NULL);
 	add_delete(rq, actions, &o, false);
-	api_viewer_add(actions, "restore", why_not(rq, &o, ACTION_RESTORE), NULL);
+	api_viewer_add(actions, "restore", denial_reason(rq, &o, ACTION_RESTORE), NULL);
 	api_viewer_add(actions, "purge",
 		       purge == NULL && !o.limits.owner
 			       ? api_purge_words(rq, rq->repo.namespace)
 			       : purge,
 		       NULL);
 	add_settings(rq, actions, &o);
-	*out = json_pack("{s:s, s:o, s:o}", "role", role_of(rq), "explanation", explanation,
-			 "actions", actions);
+	*out = json_pack("{s:s, s:o, s:o}", "role", caller_role_name(rq), "explanation",
+			 explanation, "actions", actions);
 	return 0;
 }
 
@@ -138,13 +140,13 @@ int await_api_version_viewer(struct request *rq, int64_t version, json_t **out)
 {
 	struct obstacles o;
 	json_t *actions;
-	int status = await_obstacles(rq, version, &o);
+	int status = await_load_obstacles(rq, version, &o);
 
 	if (status != 0)
 		return status;
 	actions = json_object();
-	api_viewer_add(actions, "tag", why_not(rq, &o, ACTION_PUSH), NULL);
+	api_viewer_add(actions, "tag", denial_reason(rq, &o, ACTION_PUSH), NULL);
 	add_delete(rq, actions, &o, true);
-	*out = json_pack("{s:s, s:o}", "role", role_of(rq), "actions", actions);
+	*out = json_pack("{s:s, s:o}", "role", caller_role_name(rq), "actions", actions);
 	return 0;
 }

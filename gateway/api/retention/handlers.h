@@ -1,4 +1,6 @@
-/* The handlers of rules that keep packages tidy, for gateway/route_table.c. */
+/*
+ * Handlers for retention rules, holds and quotas, for gateway/route_table.c.
+ */
 #pragma once
 
 struct request;

@@ -1,4 +1,7 @@
-/* …/holds of a package: images that clusters run, which no rule deletes. */
+/*
+ * Handlers of a package's …/holds. A hold protects an image that a cluster runs from deletion
+ * by retention rules.
+ */
 #include "metadb/retention/holds.h"
 
 #include <string.h>
@@ -38,7 +41,7 @@ int api_hold_list(struct request *rq)
 	return api_page_reply(rq, &page, list, total);
 }
 
-/* 0, or the status of an error answer. */
+/* Returns 0, or the status of an error response. */
 static int read_digests(struct request *rq, const json_t *list, struct digest **out)
 {
 	size_t n = json_array_size(list);
@@ -57,12 +60,12 @@ static int read_digests(struct request *rq, const json_t *list, struct digest **
 	return 0;
 }
 
-/* The cluster's name, or NULL with the status of an error answer. */
+/* Returns the cluster's name, or NULL with the status of an error response in *status. */
 static const char *cluster(struct request *rq, int *status)
 {
 	const char *name = request_param(rq, "cluster");
 
-	/* Whoever may pull a public package could keep its owner from cleaning up. */
+	/* Otherwise anyone who can pull a public package could block its cleanup. */
 	if (rq->permissions.role < ROLE_READ)
 		*status = reply_api_error(rq, 403,
 					  "You need a role on %s/%s to create holds. Public "

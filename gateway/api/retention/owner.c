@@ -1,4 +1,7 @@
-/* See owner.h. One handler serves the addresses below orgs/, users/ and user/. */
+/*
+ * Resolves the owner that a request refers to, so that one handler can serve the routes below
+ * orgs/, users/ and user/.
+ */
 #include "gateway/api/retention/owner.h"
 
 #include <string.h>
@@ -9,8 +12,8 @@
 #include "gateway/request/worker.h"
 #include "metadb/retention/stored.h"
 
-/* The route says so: an address may have any word in its query, or in a package's name. */
-static bool about_registry(const struct request *rq)
+/* Checks the route pattern, because a URL can contain any word in a query or package name. */
+static bool is_admin_route(const struct request *rq)
 {
 	static const char admin[] = "/api/v3/admin/";
 
@@ -23,7 +26,7 @@ int await_api_retention_owner(struct request *rq, struct retention_owner *out)
 	int status;
 
 	*out = (struct retention_owner){rq->namespace_id, rq->package_id};
-	if (rq->package_id != 0 || about_registry(rq))
+	if (rq->package_id != 0 || is_admin_route(rq))
 		return 0;
 	if (request_param_maybe(rq, "org") != NULL)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &a);
@@ -35,8 +38,8 @@ int await_api_retention_owner(struct request *rq, struct retention_owner *out)
 	return status;
 }
 
-int await_api_retention_fill(struct request *rq, const struct retention_owner *of,
-			     json_t *document)
+int await_api_retention_fill_omitted(struct request *rq, const struct retention_owner *of,
+				     json_t *document)
 {
 	const char *text;
 	json_t *stored;

@@ -1,10 +1,10 @@
 /*
- * POST …/retention/preview: what rules would delete, now or on a day to come, and why the rest
- * stays. Nothing is stored or deleted.
+ * Handler of POST …/retention/preview, a dry run that reports which images the rules would
+ * delete, now or at a future time, and why the others are kept.
  *
- * A page goes on where the one before has ended, in the order of package names. The cursor is
- * IMAGE.PACKAGE: images of this package with lower ids follow; 0: the packages behind it. Each
- * page judges its packages anew.
+ * Pages are ordered by package name. The cursor has the form IMAGE.PACKAGE: the next page
+ * starts with that package's images of lower ID or, if IMAGE is 0, with the next package. Each
+ * page evaluates its packages again.
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,35 +19,35 @@
 #include "metadb/retention/stored.h"
 #include "proto/async/task.h"
 
-/* Each page of a large package has all of its images judged, so there must be few pages. */
-#define PAGE_IMAGES   10000 /* in an answer */
-#define PAGE_LOOKED   10000 /* that are judged for it, about */
-#define TURN_IMAGES   500   /* written without letting others work */
-#define PAGE_PACKAGES 300
+/* Every page evaluates all images of a package, so pages are large to keep their number low. */
+#define PAGE_IMAGES    10000 /* listed per response */
+#define PAGE_EVALUATED 10000 /* approximate number evaluated per response */
+#define TURN_IMAGES    500   /* formatted before yielding to the event loop */
+#define PAGE_PACKAGES  300
 
-/* Each may take 30 MB, and much of PostgreSQL's time: so many in this process. */
-#define AT_ONCE		   4
-#define AT_ONCE_PER_CALLER 2
-#define WAIT_MS		   30000
+/* Concurrent previews per process. Each can use 30 MB and significant PostgreSQL time. */
+#define CONCURRENT_MAX	      4
+#define CONCURRENT_PER_CALLER 2
+#define WAIT_MS		      30000
 
 /* The callers of the running previews; 0: the slot is free. */
-static uint64_t running[AT_ONCE];
+static uint64_t running[CONCURRENT_MAX];
 
 struct preview {
 	struct retention_owner of;
 	struct retention_rules rules;
 	struct retention_draft draft;
 	int64_t at;
-	bool kept; /* also what stays */
-	/* where the page begins, and then where the next one does */
+	bool kept; /* also list the images that are kept */
+	/* The start of this page; updated to the start of the next one. */
 	int64_t below;
 	const char *name;
-	size_t listed, looked, packages;
+	size_t listed, evaluated, packages;
 	json_t *images, *found;
 };
 
-/* Without any member of the document the stored rules are tried. */
-static int await_draft(struct request *rq, json_t *body, struct preview *p)
+/* If the body has no rule fields, the stored rules are previewed. */
+static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 {
 	static const char *const members[] = {"fixed_tags", "protect", "minimum_age", "rules"};
 	const char *field, *words;
@@ -58,7 +58,7 @@ static int await_draft(struct request *rq, json_t *body, struct preview *p)
 		any = any || json_object_get(body, members[i]) != NULL;
 	if (!any)
 		return 0;
-	status = await_api_retention_fill(rq, &p->of, body);
+	status = await_api_retention_fill_omitted(rq, &p->of, body);
 	if (status != 0)
 		return status;
 	if (retention_rules_read(rq->arena, body, &p->rules, &field, &words) < 0)
@@ -83,9 +83,9 @@ static int read_cursor(struct request *rq, const json_t *body, struct preview *p
 	return 0;
 }
 
-static int await_wish(struct request *rq, json_t *body, struct preview *p)
+static int await_read_request(struct request *rq, json_t *body, struct preview *p)
 {
-	int status = await_draft(rq, body, p);
+	int status = await_read_draft(rq, body, p);
 	const char *at;
 
 	if (status == 0)
@@ -130,12 +130,12 @@ static json_t *image_json(struct request *rq, const char *package,
 			 i->rule != NULL ? i->rule->name : NULL, "tag", i->tag);
 }
 
-/* The images of one package, from the newest of this page on. 0, or an error. */
-static int await_package(struct request *rq, struct preview *p, int64_t package_id,
-			 const char *name)
+/* Evaluates one package and lists its images, starting at the cursor. Returns 0 or an error. */
+static int await_preview_package(struct request *rq, struct preview *p, int64_t package_id,
+				 const char *name)
 {
 	struct arena *a = arena_new();
-	const struct retention_image **goes;
+	const struct retention_image **to_delete;
 	struct retention_course course;
 	struct retention_freed freed;
 	size_t n = 0, i;
@@ -145,7 +145,7 @@ static int await_package(struct request *rq, struct preview *p, int64_t package_
 	const struct retention_case *c = &course.verdict;
 
 	p->at = c->at;
-	goes = arena_alloc(a, (c->count + 1) * sizeof(*goes));
+	to_delete = arena_alloc(a, (c->count + 1) * sizeof(*to_delete));
 	for (i = 0; rc == 0 && i < c->count && p->listed < PAGE_IMAGES; i++) {
 		const struct retention_image *image = &c->image[i];
 
@@ -153,7 +153,7 @@ static int await_package(struct request *rq, struct preview *p, int64_t package_
 			continue;
 		last = image->id;
 		if (image->why == RETENTION_GOES)
-			goes[n++] = image;
+			to_delete[n++] = image;
 		if (image->why != RETENTION_GOES && !p->kept)
 			continue;
 		json_array_append_new(p->images, image_json(rq, name, image));
@@ -161,9 +161,10 @@ static int await_package(struct request *rq, struct preview *p, int64_t package_
 			rc = await_sleep(0);
 	}
 	p->below = i < c->count ? last : 0;
-	p->looked += c->count;
+	p->evaluated += c->count;
 	if (rc == 0)
-		rc = await_retention_freed(rq->worker->metadb, package_id, goes, n, &freed);
+		rc = await_retention_freed(rq->worker->metadb, package_id, to_delete, n,
+					   &freed);
 	if (rc == 0 && c->count > 0)
 		json_array_append_new(
 			p->found, json_pack("{s:s, s:I, s:I, s:I, s:I}", "name", name, "images",
@@ -174,34 +175,34 @@ static int await_package(struct request *rq, struct preview *p, int64_t package_
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static bool full(const struct preview *p)
+static bool page_is_full(const struct preview *p)
 {
-	return p->listed >= PAGE_IMAGES || p->looked >= PAGE_LOOKED ||
+	return p->listed >= PAGE_IMAGES || p->evaluated >= PAGE_EVALUATED ||
 	       p->packages >= PAGE_PACKAGES;
 }
 
-/* The owner's packages by name. *more: there are others behind this page. */
-static int await_packages(struct request *rq, struct preview *p, bool *more)
+/* Evaluates the owner's packages in name order. *more is set if another page follows. */
+static int await_preview_packages(struct request *rq, struct preview *p, bool *more)
 {
 	const char *name;
 	int64_t id;
 	int rc = 0;
 
-	for (*more = true; rc == 0 && *more && !full(p); p->packages++) {
+	for (*more = true; rc == 0 && *more && !page_is_full(p); p->packages++) {
 		rc = await_retention_package(rq->worker->metadb, rq->arena, p->of.account_id,
 					     p->name, p->below != 0, &id, &name);
 		*more = rc == 0 && id != 0;
 		if (!*more)
 			break;
 		if (strcmp(name, p->name) != 0)
-			p->below = 0; /* the one before is gone */
+			p->below = 0; /* the cursor's package was deleted */
 		p->name = name;
-		rc = await_package(rq, p, id, name);
+		rc = await_preview_package(rq, p, id, name);
 	}
 	return rc;
 }
 
-static int await_answer(struct request *rq, struct preview *p)
+static int await_reply_preview(struct request *rq, struct preview *p)
 {
 	json_t *cursor = json_null();
 	bool more = false;
@@ -210,10 +211,10 @@ static int await_answer(struct request *rq, struct preview *p)
 	p->images = json_array();
 	p->found = json_array();
 	if (p->of.package_id != 0) {
-		rc = await_package(rq, p, p->of.package_id, rq->repo.name);
+		rc = await_preview_package(rq, p, p->of.package_id, rq->repo.name);
 		more = p->below != 0;
 	} else {
-		rc = await_packages(rq, p, &more);
+		rc = await_preview_packages(rq, p, &more);
 	}
 	if (rc == 0 && more)
 		cursor = json_sprintf("%lld.%s", (long long)p->below, p->name);
@@ -230,17 +231,17 @@ static int await_answer(struct request *rq, struct preview *p)
 }
 
 /* Returns a slot of running[] that the caller may take, or NULL. */
-static uint64_t *free_slot(uint64_t caller)
+static uint64_t *find_free_slot(uint64_t caller)
 {
 	uint64_t *slot = NULL;
 	int own = 0;
 
-	for (int i = 0; i < AT_ONCE; i++) {
+	for (int i = 0; i < CONCURRENT_MAX; i++) {
 		own += running[i] == caller;
 		if (running[i] == 0)
 			slot = &running[i];
 	}
-	return own < AT_ONCE_PER_CALLER ? slot : NULL;
+	return own < CONCURRENT_PER_CALLER ? slot : NULL;
 }
 
 int api_retention_preview(struct request *rq)
@@ -254,10 +255,10 @@ int api_retention_preview(struct request *rq)
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
-		status = await_wish(rq, body, &p);
+		status = await_read_request(rq, body, &p);
 	if (status != 0)
 		return status;
-	while ((slot = free_slot(task_caller()->id)) == NULL) {
+	while ((slot = find_free_slot(task_caller()->id)) == NULL) {
 		if (clock_now_ms() > end || await_sleep(50) < 0) {
 			reply_header(rq, "Retry-After", "5");
 			return reply_api_error(
@@ -265,7 +266,7 @@ int api_retention_preview(struct request *rq)
 		}
 	}
 	*slot = task_caller()->id;
-	status = await_answer(rq, &p);
+	status = await_reply_preview(rq, &p);
 	*slot = 0;
 	return status;
 }

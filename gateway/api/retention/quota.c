@@ -1,4 +1,6 @@
-/* …/quota of a package, an organization and a user: how much they may have. */
+/*
+ * Handlers of …/quota, which read and set the quota of a package, an organization or a user.
+ */
 #include "metadb/registry/quotas.h"
 
 #include "gateway/api/accounts/account.h"
@@ -11,15 +13,15 @@
 
 struct subject {
 	int64_t account_id;
-	int64_t package_id; /* 0: of the account */
+	int64_t package_id; /* 0 for the account's quota */
 };
 
-static json_t *bound_json(int64_t n)
+static json_t *limit_json(int64_t n)
 {
 	return n < 0 ? json_null() : json_integer(n);
 }
 
-static int await_show(struct request *rq, const struct subject *of)
+static int await_reply_quota(struct request *rq, const struct subject *of)
 {
 	struct quota q;
 	int rc = await_quota_get(rq->worker->metadb, of->account_id, of->package_id, &q);
@@ -27,14 +29,14 @@ static int await_show(struct request *rq, const struct subject *of)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a quota");
 	return api_json_reply(rq, 200,
-			      json_pack("{s:o, s:o, s:o, s:o}", "size", bound_json(q.bytes),
-					"warn_size", bound_json(q.warn), "versions",
-					bound_json(q.versions), "used_size",
-					bound_json(q.used)));
+			      json_pack("{s:o, s:o, s:o, s:o}", "size", limit_json(q.bytes),
+					"warn_size", limit_json(q.warn), "versions",
+					limit_json(q.versions), "used_size",
+					limit_json(q.used)));
 }
 
-/* null, which is -1, or a number. 0, or the status of an error answer. */
-static int read_bound(struct request *rq, const json_t *body, const char *field, int64_t *out)
+/* Reads a limit; null becomes -1. Returns 0, or the status of an error response. */
+static int read_limit(struct request *rq, const json_t *body, const char *field, int64_t *out)
 {
 	const json_t *value = json_object_get(body, field);
 
@@ -44,7 +46,7 @@ static int read_bound(struct request *rq, const json_t *body, const char *field,
 	return api_json_invalid(rq, "Quota", field, "invalid");
 }
 
-static int await_set(struct request *rq, const struct subject *of)
+static int await_set_quota(struct request *rq, const struct subject *of)
 {
 	struct actor who = auth_actor(rq);
 	struct quota q = {0};
@@ -56,25 +58,25 @@ static int await_set(struct request *rq, const struct subject *of)
 		status = api_json_wrong(rq, "Quota", "used_size",
 					"is read-only; set size to change the limit");
 	if (status == 0)
-		status = read_bound(rq, body, "size", &q.bytes);
+		status = read_limit(rq, body, "size", &q.bytes);
 	if (status == 0)
-		status = read_bound(rq, body, "warn_size", &q.warn);
+		status = read_limit(rq, body, "warn_size", &q.warn);
 	if (status == 0)
-		status = read_bound(rq, body, "versions", &q.versions);
+		status = read_limit(rq, body, "versions", &q.versions);
 	if (status != 0)
 		return status;
 	rc = await_quota_set(rq->worker->metadb, &who, of->account_id, of->package_id, &q);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "setting a quota") : await_show(rq, of);
+	return rc < 0 ? reply_failure(rq, rc, "setting a quota") : await_reply_quota(rq, of);
 }
 
 int api_package_quota_get(struct request *rq)
 {
-	return await_show(rq, &(struct subject){rq->namespace_id, rq->package_id});
+	return await_reply_quota(rq, &(struct subject){rq->namespace_id, rq->package_id});
 }
 
-/* Whoever a package's quota binds, its admins, does not change it. */
+/* A package's quota limits its admins, so being a package admin is not enough to change it. */
 int api_package_quota_put(struct request *rq)
 {
 	int64_t person = rq->caller->repository_id == 0 ? rq->caller->account_id : 0;
@@ -87,11 +89,11 @@ int api_package_quota_put(struct request *rq)
 		return reply_api_error(rq, 403,
 				       "Only owners of %s can set quotas on its packages",
 				       rq->repo.namespace);
-	return await_set(rq, &(struct subject){rq->namespace_id, rq->package_id});
+	return await_set_quota(rq, &(struct subject){rq->namespace_id, rq->package_id});
 }
 
-static int await_account(struct request *rq, const char *param, enum account_kind kind,
-			 int (*await_do)(struct request *, const struct subject *))
+static int await_with_account(struct request *rq, const char *param, enum account_kind kind,
+			      int (*await_do)(struct request *, const struct subject *))
 {
 	struct account a;
 	int status = await_api_account(rq, param, kind, &a);
@@ -101,25 +103,25 @@ static int await_account(struct request *rq, const char *param, enum account_kin
 
 int api_org_quota_get(struct request *rq)
 {
-	return await_account(rq, "org", ACCOUNT_ORGANIZATION, await_show);
+	return await_with_account(rq, "org", ACCOUNT_ORGANIZATION, await_reply_quota);
 }
 
 int api_org_quota_put(struct request *rq)
 {
-	return await_account(rq, "org", ACCOUNT_ORGANIZATION, await_set);
+	return await_with_account(rq, "org", ACCOUNT_ORGANIZATION, await_set_quota);
 }
 
 int api_user_quota_get(struct request *rq)
 {
-	return await_account(rq, "username", ACCOUNT_USER, await_show);
+	return await_with_account(rq, "username", ACCOUNT_USER, await_reply_quota);
 }
 
 int api_user_quota_put(struct request *rq)
 {
-	return await_account(rq, "username", ACCOUNT_USER, await_set);
+	return await_with_account(rq, "username", ACCOUNT_USER, await_set_quota);
 }
 
 int api_own_quota_get(struct request *rq)
 {
-	return await_show(rq, &(struct subject){rq->caller->account_id, 0});
+	return await_reply_quota(rq, &(struct subject){rq->caller->account_id, 0});
 }

@@ -1,4 +1,7 @@
-/* …/retention of a package, an organization and a user: the rules as they are written. */
+/*
+ * Handlers of …/retention, which read and set the retention rules of a package, an organization
+ * or a user.
+ */
 #include <string.h>
 
 #include "gateway/api/packages/settings.h"
@@ -12,7 +15,7 @@
 #include "gateway/text/json_print.h"
 #include "metadb/retention/stored.h"
 
-static int await_show(struct request *rq, const struct retention_owner *of)
+static int await_reply_rules(struct request *rq, const struct retention_owner *of)
 {
 	const char *document;
 	int rc = await_retention(rq->worker->metadb, rq->arena, of, &document);
@@ -21,8 +24,8 @@ static int await_show(struct request *rq, const struct retention_owner *of)
 		      : api_json_reply_text(rq, 200, document, strlen(document));
 }
 
-/* The members that PostgreSQL only keeps. */
-static const char *rest_of(struct request *rq, const json_t *body)
+/* Serializes the fields that PostgreSQL stores without interpreting them. */
+static const char *serialize_rules(struct request *rq, const json_t *body)
 {
 	json_t *rest = retention_rules_to_store(body);
 	const char *text = json_print(rq->arena, rest);
@@ -43,7 +46,7 @@ int api_retention_put(struct request *rq)
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
-		status = await_api_retention_fill(rq, &of, body);
+		status = await_api_retention_fill_omitted(rq, &of, body);
 	if (status != 0)
 		return status;
 	if (retention_rules_read(rq->arena, body, &rules, &field, &words) < 0)
@@ -52,7 +55,7 @@ int api_retention_put(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_retention_set(rq->worker->metadb, &who, &of, &rules.fixed,
-				 rest_of(rq, body));
+				 serialize_rules(rq, body));
 	if (of.package_id != 0)
 		status = await_settings_end(
 			rq, rc, &(struct settings_change){.doing = "setting retention rules"});
@@ -60,7 +63,7 @@ int api_retention_put(struct request *rq)
 		status = reply_api_error(rq, 404, "Not Found");
 	else if (rc < 0)
 		status = reply_failure(rq, rc, "setting retention rules");
-	return status != 0 ? status : await_show(rq, &of);
+	return status != 0 ? status : await_reply_rules(rq, &of);
 }
 
 int api_retention_get(struct request *rq)
@@ -68,5 +71,5 @@ int api_retention_get(struct request *rq)
 	struct retention_owner of;
 	int status = await_api_retention_owner(rq, &of);
 
-	return status != 0 ? status : await_show(rq, &of);
+	return status != 0 ? status : await_reply_rules(rq, &of);
 }

@@ -49,7 +49,7 @@ int await_api_retention_may_set(struct request *rq, const struct retention_owner
 	if (!deletes) {
 		json_t *stored = json_object();
 
-		status = await_api_retention_fill(rq, of, stored);
+		status = await_api_retention_fill_omitted(rq, of, stored);
 		if (status == 0 && protects_less(rq, wanted, stored))
 			deletes = await_retention_other_rules(rq->worker->metadb, of);
 		json_decref(stored);

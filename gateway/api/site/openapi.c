@@ -36,7 +36,7 @@ static int make_document(struct arena *a)
 	document.len = strlen(document.text);
 	digest_of(DIGEST_SHA256, document.text, document.len, &digest);
 	digest_text(&digest, document.digest);
-	if (gzip_pack(a, document.text, document.len, &document.packed) == 0)
+	if (gzip_compress(a, document.text, document.len, &document.packed) == 0)
 		document.packed.data = memcpy(xmalloc(document.packed.len),
 					      document.packed.data, document.packed.len);
 	return 0;

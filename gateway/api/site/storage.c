@@ -1,6 +1,7 @@
 /*
- * /api/v3/manage/v1/storage and …/nodes: daemons, disks and copies, as the database knows them.
- * Storage daemons announce themselves to the keeper; without it all seem silent.
+ * Handlers of GET /api/v3/manage/v1/storage and …/nodes, which report the state of storage
+ * daemons, disks and replicas from the database. The keeper records the daemons' heartbeats, so
+ * all daemons appear unreachable while no keeper runs.
  */
 #include <jansson.h>
 
@@ -26,7 +27,8 @@ struct map_summary {
 };
 
 /* 0, or the status of an error response. */
-static int await_state(struct request *rq, struct storage_state *s, struct map_summary *map)
+static int await_load_state(struct request *rq, struct storage_state *s,
+			    struct map_summary *map)
 {
 	int rc = await_storage_state(rq->worker->metadb, rq->arena, s);
 	const struct cluster_view *view = map_watch_view(rq->worker->map);
@@ -41,7 +43,9 @@ static int await_state(struct request *rq, struct storage_state *s, struct map_s
 	return 0;
 }
 
-/* {"0": …, "1": …} up to one less than there should be. */
+/*
+ * Builds {"0": …, "1": …}, keyed by remaining replicas, up to one less than the replica count.
+ */
 static json_t *copies_json(struct request *rq, const struct storage_state *s, unsigned replicas)
 {
 	json_t *json = json_object();
@@ -52,14 +56,14 @@ static json_t *copies_json(struct request *rq, const struct storage_state *s, un
 	return json;
 }
 
-/* null once it is over. */
+/* Returns JSON null if the time has passed. */
 static json_t *until_json(struct request *rq, int64_t seconds)
 {
 	return seconds <= (int64_t)time(NULL) ? json_null()
 					      : json_string(api_json_time(rq->arena, seconds));
 }
 
-struct look {
+struct plan_job {
 	struct layout layout;
 	struct plan plan;
 	int rc;
@@ -67,16 +71,18 @@ struct look {
 
 static void run_plan(void *arg)
 {
-	struct look *l = arg;
+	struct plan_job *l = arg;
 
 	l->rc = layout_plan(&l->layout, &l->plan);
 }
 
-/* What moves now, what is to follow, and the number of lost blobs. 0, or the status of an error
- * answer. */
-static int await_moves(struct request *rq, json_t **out, int64_t *lost)
+/*
+ * Reports running and queued rebalancing moves, and the number of lost blobs. Returns 0, or the
+ * status of an error response.
+ */
+static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 {
-	struct look l = {.rc = 0};
+	struct plan_job l = {.rc = 0};
 	char why[HELD_MAX];
 	int rc = await_layout(rq->worker->metadb, rq->arena, &l.layout);
 
@@ -115,8 +121,11 @@ static json_t *nodes_json(const struct storage_state *s)
 	return list;
 }
 
-/* What layers took on each day, each counted once. 0, or the status of an error answer. */
-static int await_days(struct request *rq, unsigned replicas, json_t **out)
+/*
+ * Reports the daily size of all layers, without replication. Returns 0, or the status of an
+ * error response.
+ */
+static int await_daily_usage_json(struct request *rq, unsigned replicas, json_t **out)
 {
 	struct storage_day *day;
 	size_t count;
@@ -132,8 +141,8 @@ static int await_days(struct request *rq, unsigned replicas, json_t **out)
 	return 0;
 }
 
-/* 0, or the status of an error answer. */
-static int await_packages(struct request *rq, json_t **out)
+/* Returns 0, or the status of an error response. */
+static int await_package_usage_json(struct request *rq, json_t **out)
 {
 	struct usage u;
 	int rc = await_usage(rq->worker->metadb, USAGE_REGISTRY, 0, 0, &u);
@@ -155,13 +164,13 @@ int api_storage_get(struct request *rq)
 	int status = api_query_words(rq, "Storage", "include", parts, 3, &wanted);
 
 	if (status == 0)
-		status = await_state(rq, &s, &map);
+		status = await_load_state(rq, &s, &map);
 	if (status == 0 && (wanted & 2) != 0)
-		status = await_days(rq, map.replicas, &days);
+		status = await_daily_usage_json(rq, map.replicas, &days);
 	if (status == 0 && (wanted & 4) != 0)
-		status = await_packages(rq, &packages);
+		status = await_package_usage_json(rq, &packages);
 	if (status == 0)
-		status = await_moves(rq, &moves, &lost);
+		status = await_moves_json(rq, &moves, &lost);
 	if (status != 0) {
 		json_decref(days);
 		json_decref(packages);
@@ -188,7 +197,7 @@ int api_storage_node_list(struct request *rq)
 {
 	struct map_summary map;
 	struct storage_state s;
-	int status = await_state(rq, &s, &map);
+	int status = await_load_state(rq, &s, &map);
 
 	return status != 0 ? status : api_json_reply(rq, 200, nodes_json(&s));
 }
@@ -198,7 +207,7 @@ int api_storage_node_get(struct request *rq)
 	const char *name = request_param(rq, "node");
 	struct map_summary map;
 	struct storage_state s;
-	int status = await_state(rq, &s, &map);
+	int status = await_load_state(rq, &s, &map);
 
 	for (size_t i = 0; status == 0 && i < s.nodes; i++)
 		if (strcmp(s.node[i].name, name) == 0)

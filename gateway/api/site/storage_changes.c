@@ -1,7 +1,7 @@
 /*
- * PATCH below /api/v3/manage/v1/storage: disks join and leave. The same as `packhouse-metadb
- * nodes`: a change is planned first, and refused when it could not come to an end; then it is
- * rows, and the keeper does the rest.
+ * PATCH handlers below /api/v3/manage/v1/storage, which add and remove disks and change the
+ * replica count, like `packhouse-metadb nodes`. Each change is planned first, and rejected if
+ * it could not be completed. It is then written to the database, and the keeper carries it out.
  */
 #include <jansson.h>
 #include <string.h>
@@ -17,10 +17,10 @@
 #include "metadb/cluster/silence.h"
 #include "proto/async/thread_pool.h"
 
-#define RESOURCE      "StorageNode"
-#define COULD_NOT_END "This change could not be completed: %s"
+#define RESOURCE	"StorageNode"
+#define CANNOT_COMPLETE "This change could not be completed: %s"
 
-struct trial {
+struct node_update {
 	struct request *rq;
 	struct layout layout;
 	struct layout_node *node;
@@ -28,16 +28,16 @@ struct trial {
 	bool changes_state;
 	unsigned weight;
 	const char *host;
-	int64_t lose; /* blobs whose last copies may go with a dead disk */
-	/* the answer */
+	int64_t lose; /* blobs that may be lost with a dead disk */
+	/* Results of planning. */
 	struct plan plan;
 	const char *why;
 	int rc;
 };
 
-static void run_trial(void *arg)
+static void plan_node_update(void *arg)
 {
-	struct trial *t = arg;
+	struct node_update *t = arg;
 	const struct layout_node *which;
 
 	t->rc = t->changes_state ? layout_try_change(&t->layout, &t->node, 1, &t->change,
@@ -45,7 +45,7 @@ static void run_trial(void *arg)
 				 : layout_plan(&t->layout, &t->plan);
 }
 
-static struct layout_node *find(struct layout *l, const char *name)
+static struct layout_node *find_node(struct layout *l, const char *name)
 {
 	for (size_t i = 0; i < l->nodes; i++)
 		if (strcmp(l->node[i].name, name) == 0)
@@ -53,8 +53,8 @@ static struct layout_node *find(struct layout *l, const char *name)
 	return NULL;
 }
 
-/* What the body wants of its state. The description knows which words there are. */
-static void read_state(struct trial *t, const json_t *body)
+/* Reads the requested state, which was validated against the OpenAPI description. */
+static void read_state(struct node_update *t, const json_t *body)
 {
 	const char *state = json_string_value(json_object_get(body, "state"));
 	bool leaves = json_is_true(json_object_get(body, "remove"));
@@ -72,8 +72,8 @@ static void read_state(struct trial *t, const json_t *body)
 	t->lose = json_integer_value(json_object_get(body, "lose"));
 }
 
-/* Its share of places, and whom it fails with. */
-static int read_share(struct trial *t, const json_t *body)
+/* Reads the node's weight and host (its failure domain). */
+static int read_weight_and_host(struct node_update *t, const json_t *body)
 {
 	struct layout_node *n = t->node;
 	int status = 0;
@@ -98,8 +98,11 @@ static int reply_plan(struct request *rq, const struct layout *l, const struct p
 					(json_int_t)p->usable_bytes));
 }
 
-/* 0, or the status of an answer: what was lost may be on a dead disk alone. */
-static int refuse_loss(struct trial *t)
+/*
+ * Rejects the removal of a dead disk that may hold the only replicas of lost blobs. Returns 0,
+ * or the status of an error response.
+ */
+static int refuse_loss(struct node_update *t)
 {
 	if (!layout_leaves_dead(&t->layout, t->node) || t->layout.lost <= t->lose)
 		return 0;
@@ -110,8 +113,8 @@ static int refuse_loss(struct trial *t)
 		(long long)t->layout.lost);
 }
 
-/* 1: it has left. */
-static int await_write(struct trial *t)
+/* Returns 1 if the node was removed, otherwise 0 or an error. */
+static int await_store_node_update(struct node_update *t)
 {
 	struct metadb *db = t->rq->worker->metadb;
 	int rc = 0;
@@ -125,23 +128,23 @@ static int await_write(struct trial *t)
 	return await_node_leave(db, t->node->id, 0, t->layout.map.epoch, t->lose);
 }
 
-static int await_change(struct trial *t, const json_t *body, bool dry_run)
+static int await_update_node(struct node_update *t, const json_t *body, bool dry_run)
 {
 	struct request *rq = t->rq;
 	int rc, status;
 
-	t->node = find(&t->layout, request_param(rq, "node"));
+	t->node = find_node(&t->layout, request_param(rq, "node"));
 	if (t->node == NULL)
 		return reply_api_error(rq, 404, "Not Found");
 	if (t->layout.map.epoch == 0)
 		return reply_api_error(rq, 409, "There is no cluster map yet");
 	read_state(t, body);
-	status = read_share(t, body);
+	status = read_weight_and_host(t, body);
 	if (status != 0)
 		return status;
-	await_work(rq->worker->threads, "a rebalancing plan", run_trial, t);
+	await_work(rq->worker->threads, "a rebalancing plan", plan_node_update, t);
 	if (t->rc == ERR_CONFLICT)
-		return reply_api_error(rq, 409, COULD_NOT_END, t->why);
+		return reply_api_error(rq, 409, CANNOT_COMPLETE, t->why);
 	if (t->rc < 0)
 		return reply_failure(rq, t->rc, "planning partition placement");
 	t->node->leaves = t->changes_state ? t->change.leaves : t->node->leaves;
@@ -150,7 +153,7 @@ static int await_change(struct trial *t, const json_t *body, bool dry_run)
 		return status;
 	if (dry_run)
 		return reply_plan(rq, &t->layout, &t->plan);
-	rc = await_write(t);
+	rc = await_store_node_update(t);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
@@ -161,7 +164,7 @@ static int await_change(struct trial *t, const json_t *body, bool dry_run)
 int api_storage_node_patch(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct trial t = {.rq = rq, .change = {.who = &who}};
+	struct node_update t = {.rq = rq, .change = {.who = &who}};
 	bool dry_run = false;
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
@@ -172,30 +175,31 @@ int api_storage_node_patch(struct request *rq)
 	rc = await_layout(rq->worker->metadb, rq->arena, &t.layout);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the storage status");
-	status = await_change(&t, body, dry_run);
+	status = await_update_node(&t, body, dry_run);
 	plan_free(&t.plan);
 	layout_fini(&t.layout);
 	return status;
 }
 
-/* How many copies there are to be, and where. */
-struct spread {
+/* A requested change of the replica count or of the replicas per zone. */
+struct replication_update {
 	struct layout layout;
-	unsigned replicas;	   /* 0: as many as now */
-	const json_t *zone_copies; /* NULL: as now */
+	unsigned replicas;	   /* 0: unchanged */
+	const json_t *zone_copies; /* NULL: unchanged */
 	struct plan plan;
 	int rc;
 };
 
-static void run_spread(void *arg)
+static void plan_replication(void *arg)
 {
-	struct spread *s = arg;
+	struct replication_update *s = arg;
 
 	s->rc = s->replicas > 0 ? layout_try_replicas(&s->layout, s->replicas, &s->plan)
 				: layout_plan(&s->layout, &s->plan);
 }
 
-static int await_spread_set(struct metadb *db, const struct actor *who, const struct spread *s)
+static int await_store_replication(struct metadb *db, const struct actor *who,
+				   const struct replication_update *s)
 {
 	int rc = s->replicas > 0 ? await_replicas_set(db, who, s->replicas) : 0;
 
@@ -204,9 +208,9 @@ static int await_spread_set(struct metadb *db, const struct actor *who, const st
 	return rc;
 }
 
-/* 0, or the status of an answer. */
-static int await_spread(struct request *rq, const struct actor *who, struct spread *s,
-			bool dry_run)
+/* Plans and applies the change. Returns 0, or the status of the response that was sent. */
+static int await_update_replication(struct request *rq, const struct actor *who,
+				    struct replication_update *s, bool dry_run)
 {
 	int rc;
 
@@ -214,19 +218,22 @@ static int await_spread(struct request *rq, const struct actor *who, struct spre
 		return reply_api_error(rq, 409, "There is no cluster map yet");
 	if (s->zone_copies != NULL)
 		s->layout.zone_copies = (unsigned)json_integer_value(s->zone_copies);
-	await_work(rq->worker->threads, "a replication plan", run_spread, s);
+	await_work(rq->worker->threads, "a replication plan", plan_replication, s);
 	if (s->rc < 0)
 		return reply_failure(rq, s->rc, "planning a change of the replica count");
 	if (s->replicas > s->layout.map.replicas && s->plan.why_not != NULL)
-		return reply_api_error(rq, 409, COULD_NOT_END, s->plan.why_not);
+		return reply_api_error(rq, 409, CANNOT_COMPLETE, s->plan.why_not);
 	if (dry_run)
 		return reply_plan(rq, &s->layout, &s->plan);
-	rc = await_spread_set(rq->worker->metadb, who, s);
+	rc = await_store_replication(rq->worker->metadb, who, s);
 	return rc < 0 ? reply_failure(rq, rc, "changing the replica count") : 0;
 }
 
-/* For how long something stays as it is. 0, or the status of an error answer. */
-static int await_pauses(struct request *rq, const struct actor *who, const json_t *body)
+/*
+ * Pauses rebalancing and automatic marking out, as requested. Returns 0, or the status of an
+ * error response.
+ */
+static int await_set_pauses(struct request *rq, const struct actor *who, const json_t *body)
 {
 	const json_t *moves = json_object_get(body, "moves_paused_for");
 	const json_t *out = json_object_get(body, "out_paused_for");
@@ -243,7 +250,7 @@ static int await_pauses(struct request *rq, const struct actor *who, const json_
 int api_storage_patch(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct spread s = {.rc = 0};
+	struct replication_update s = {.rc = 0};
 	bool dry_run;
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
@@ -256,11 +263,11 @@ int api_storage_patch(struct request *rq)
 	if (s.replicas > 0 || s.zone_copies != NULL) {
 		rc = await_layout(rq->worker->metadb, rq->arena, &s.layout);
 		status = rc < 0 ? reply_failure(rq, rc, "looking up the storage status")
-				: await_spread(rq, &who, &s, dry_run);
+				: await_update_replication(rq, &who, &s, dry_run);
 		plan_free(&s.plan);
 		layout_fini(&s.layout);
 	}
 	if (status == 0 && !dry_run)
-		status = await_pauses(rq, &who, body);
+		status = await_set_pauses(rq, &who, body);
 	return status != 0 ? status : api_storage_get(rq);
 }

@@ -30,6 +30,6 @@ int api_team_repo_put(struct request *rq);    /* PUT, the same path */
 int api_team_repo_delete(struct request *rq); /* DELETE, the same path */
 int api_repo_team_list(struct request *rq);   /* GET /api/v3/repos/{owner}/{repo}/teams */
 
-/* What a team has: gateway/api/teams/team_package.c */
+/* A team's packages and repositories: gateway/api/teams/team_package.c */
 int api_team_package_list(struct request *rq); /* GET …/{team_slug}/packages */
 int api_team_repo_list(struct request *rq);    /* GET …/{team_slug}/repos */

@@ -1,6 +1,6 @@
 /*
- * Teams as GitHub's REST shows them, shared by the handlers of teams, their members and their
- * repositories.
+ * JSON representations and lookups of teams, shared by the handlers for teams, their members
+ * and their repositories.
  */
 #pragma once
 
@@ -15,24 +15,26 @@ json_t *api_team_json(struct request *rq, const struct team *t);
 /* The URL of a team in REST. */
 const char *api_team_url(struct request *rq, const struct team *t);
 
-/* Answers with the current state of a team of the organization, with counts. */
+/* Responds with the current state of one of the organization's teams, including counts. */
 int await_api_team_reply(struct request *rq, int status, int64_t id);
 
 /*
- * The team {team_slug} or {team_id}, for routes with NEED_ORG_…: 0, or the status of an
- * error answer, 404 also when the caller does not see the team.
+ * Finds the team {team_slug} or {team_id}, for routes with NEED_ORG_…. Returns 0, or the status
+ * of an error response. A team that the caller cannot see gives 404.
  */
 int await_api_team(struct request *rq, struct team *out, enum team_power *power) MUST_CHECK;
 
 /*
- * A page of the members of a team, and how many there are. role: TEAM_NONE for all. 0, or the
- * status of an error answer.
+ * Loads a page of a team's members and their total. TEAM_NONE selects all roles. Returns 0, or
+ * the status of an error response.
  */
 int await_api_team_members(struct request *rq, const struct team *t, enum team_role role,
 			   const struct api_page *page, json_t **json,
 			   int64_t *total) MUST_CHECK;
-/* Likewise its repositories and packages, with those of the teams above it, that the caller can
- * read. Without the scope read:packages there are no packages. */
+/*
+ * The same for the team's repositories and packages that the caller can read, including
+ * inherited ones. The package list is empty without the read:packages scope.
+ */
 int await_api_team_repositories(struct request *rq, const struct team *t,
 				const struct api_page *page, json_t **json,
 				int64_t *total) MUST_CHECK;

@@ -1,6 +1,6 @@
 /*
- * Lists of the packages and repositories on which a team has a role, also by the teams above
- * it. The admins of a package change that in its access list.
+ * Lists the packages and repositories on which a team has a role, directly or through a parent
+ * team. Package admins change these roles in the package's access list.
  */
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
@@ -35,7 +35,7 @@ int await_api_team_packages(struct request *rq, const struct team *t,
 	return 0;
 }
 
-static int await_list(struct request *rq, bool packages)
+static int await_reply_list(struct request *rq, bool packages)
 {
 	enum team_power power;
 	struct api_page page;
@@ -56,10 +56,10 @@ static int await_list(struct request *rq, bool packages)
 
 int api_team_package_list(struct request *rq)
 {
-	return await_list(rq, true);
+	return await_reply_list(rq, true);
 }
 
 int api_team_repo_list(struct request *rq)
 {
-	return await_list(rq, false);
+	return await_reply_list(rq, false);
 }

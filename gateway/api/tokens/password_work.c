@@ -1,4 +1,7 @@
-/* See password_work.h. */
+/*
+ * Verifies and hashes passwords on the worker's hashing thread, within the limits described in
+ * password_work.h.
+ */
 #include "gateway/api/tokens/password_work.h"
 
 #include <string.h>
@@ -23,7 +26,7 @@ struct hash_job {
 };
 
 /* An IPv4 address, or an IPv6 /48: one site usually controls that many addresses. */
-static struct client_net client_of(const char *address)
+static struct client_net client_network(const char *address)
 {
 	struct client_net net;
 
@@ -77,7 +80,8 @@ static int await_hash_job(struct worker *w, struct hash_job *job)
 }
 
 /* Returns 0, the seconds to wait after too many failed attempts, or an error. */
-static int await_attempt(struct request *rq, const char *address, struct password_attempt *at)
+static int await_check_attempt(struct request *rq, const char *address,
+			       struct password_attempt *at)
 {
 	struct metadb *db = rq->worker->metadb;
 	const char *counter =
@@ -101,7 +105,7 @@ static int await_attempt(struct request *rq, const char *address, struct passwor
 int await_password_verify(struct request *rq, struct password_attempt *attempt)
 {
 	const char *address = session_wanted(rq).address;
-	struct client_net client = client_of(address);
+	struct client_net client = client_network(address);
 	int rc, status;
 
 	if (strlen(attempt->password) > PASSWORD_MAX)
@@ -110,7 +114,7 @@ int await_password_verify(struct request *rq, struct password_attempt *attempt)
 	status = slot_acquire(rq, &client);
 	if (status != 0)
 		return status;
-	rc = await_attempt(rq, address, attempt);
+	rc = await_check_attempt(rq, address, attempt);
 	slot_release(rq->worker, &client);
 	if (rc <= 0)
 		return rc == 0 ? 0 : reply_failure(rq, rc, "checking a password");
@@ -121,7 +125,7 @@ int await_password_verify(struct request *rq, struct password_attempt *attempt)
 int await_password_hash(struct request *rq, const char *password,
 			char secret[PASSWORD_SECRET_MAX])
 {
-	struct client_net client = client_of(session_wanted(rq).address);
+	struct client_net client = client_network(session_wanted(rq).address);
 	struct hash_job job = {.password = password, .out = secret};
 	int rc, status = slot_acquire(rq, &client);
 

@@ -1,6 +1,6 @@
 /*
- * GET /api/v3/session: who is signed in, how people sign in, and whether the registry is
- * read-only. All that the frame of a web page needs, in one request.
+ * Handler of GET /api/v3/session. It returns everything that the web UI's page frame needs in
+ * one request: the current user, the available sign-in methods and the registry's mode.
  */
 #include <string.h>
 
@@ -17,8 +17,8 @@
 #define ISSUERS_MAX	  20
 #define ORGANIZATIONS_MAX 100
 
-/* login.example.org: what people know the issuer by. */
-static const char *host_of(struct arena *a, const char *url)
+/* Returns the issuer's host name, such as login.example.org, for display. */
+static const char *url_host(struct arena *a, const char *url)
 {
 	const char *host = strstr(url, "://");
 
@@ -33,7 +33,7 @@ static json_t *issuers_json(struct request *rq, const struct issuer_list *found)
 	for (size_t i = 0; i < found->count; i++)
 		json_array_append_new(list,
 				      json_pack("{s:s, s:s, s:s}", "name",
-						host_of(rq->arena, found->item[i].url),
+						url_host(rq->arena, found->item[i].url),
 						"issuer", found->item[i].url, "url",
 						arena_printf(rq->arena, "%s/login/oidc/%lld",
 							     request_base_url(rq),
@@ -50,14 +50,14 @@ static bool is_listed(const struct account_list *l, int64_t id)
 }
 
 /*
- * Logins of organizations: `all` of which the credential shows everything, those that the
- * person `owns`, and those that are `hidden` until one signs in through their issuer.
+ * Organization names: `all` that the credential has full access to, those that the user `owns`,
+ * and those that are `hidden` until the user signs in through their identity provider.
  */
 struct organizations {
 	json_t *all, *owns, *hidden;
 };
 
-static int await_organizations(struct request *rq, const struct organizations *out)
+static int await_list_organizations(struct request *rq, const struct organizations *out)
 {
 	struct metadb *db = rq->worker->metadb;
 	struct account_list found, with_hidden = {.count = 0};
@@ -86,8 +86,10 @@ static int await_organizations(struct request *rq, const struct organizations *o
 	return rc;
 }
 
-/* Of a site admin's session: may it act as such, and what does that take? Otherwise null. */
-static int await_elevation(struct request *rq, json_t *user)
+/*
+ * For a site administrator's session, adds whether it is elevated and what elevation requires.
+ */
+static int await_add_elevation(struct request *rq, json_t *user)
 {
 	struct session_elevation e;
 	int rc;
@@ -116,7 +118,7 @@ int api_session_get(struct request *rq)
 	json_t *user = json_null();
 	struct issuer_list issuers;
 	struct registry_modes now;
-	int rc = await_organizations(rq, &orgs);
+	int rc = await_list_organizations(rq, &orgs);
 
 	if (rc == 0)
 		rc = await_issuer_sign_in_list(rq->worker->metadb, rq->arena, ISSUERS_MAX,
@@ -126,7 +128,7 @@ int api_session_get(struct request *rq)
 	if (rc == 0 && c != NULL) {
 		user = json_pack("{s:I, s:s, s:b, s:n}", "id", (json_int_t)c->account_id,
 				 "login", c->login, "site_admin", c->site_admin, "elevation");
-		rc = await_elevation(rq, user);
+		rc = await_add_elevation(rq, user);
 	}
 	if (rc < 0) {
 		json_decref(orgs.all);

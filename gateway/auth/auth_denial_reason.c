@@ -1,6 +1,6 @@
 /*
- * What the caller may not do, and why, before they try: with the messages of the refusals that
- * they would get (auth_refusal.c).
+ * Predicts whether an action would be denied, without attempting it. Returns the same messages
+ * as an actual denial (auth_refusal.c).
  */
 #include "gateway/auth/auth_private.h"
 

@@ -1,12 +1,14 @@
-/* See fixed_tag.h. */
-#include "gateway/request/fixed_tag.h"
+/*
+ * Builds the error message for a change that an immutable tag prevents.
+ */
+#include "gateway/request/immutable_tag.h"
 
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/retention/stored.h"
 
-const char *await_fixed_tag_words(struct request *rq, const char *const *names, size_t count,
-				  const struct digest *d)
+const char *await_immutable_tag_message(struct request *rq, const char *const *names,
+					size_t count, const struct digest *d)
 {
 	struct fixed_tag why;
 	int rc = await_fixed_tag(rq->worker->metadb, rq->arena, rq->package_id, names, count, d,
@@ -37,8 +39,8 @@ const char *await_fixed_tag_words(struct request *rq, const char *const *names, 
 			    why.name, why.rule, rq->repo.namespace, rq->repo.namespace);
 }
 
-int await_refuse_fixed_tag(struct request *rq, const char *const *names, size_t count,
-			   const struct digest *d)
+int await_reject_immutable_tag(struct request *rq, const char *const *names, size_t count,
+			       const struct digest *d)
 {
-	return reply_api_error(rq, 403, "%s", await_fixed_tag_words(rq, names, count, d));
+	return reply_api_error(rq, 403, "%s", await_immutable_tag_message(rq, names, count, d));
 }
