@@ -49,11 +49,11 @@ while read -r owner name; do
 		case $status in
 		200) told=$((told + 1)) ;;
 		# It is deleted, or public and the token has no role on it: that may stay so.
-		403 | 404) echo "$owner/$name: rules may delete it: $(cat /tmp/answer)" >&2 ;;
+		403 | 404) echo "$owner/$name: not protected from retention rules: $(cat /tmp/answer)" >&2 ;;
 		*) echo "$owner/$name: $status $(cat /tmp/answer)" >&2 && failed=1 ;;
 		esac
 	done
 done </tmp/ours
-echo "$(wc -l </tmp/ours) packages of $1 run here"
+echo "this cluster runs $(wc -l </tmp/ours) packages from $1"
 [ "$told" -gt 0 ] || [ ! -s /tmp/ours ] || failed=1
 exit $failed

@@ -19,7 +19,7 @@ ask() {
 }
 
 refuse() {
-	echo "Kubernetes does not $1: $answer" >&2
+	echo "cannot $1; the Kubernetes API returned: $answer" >&2
 	exit 1
 }
 
@@ -29,7 +29,7 @@ is_there() {
 	case $status in
 	200) ;;
 	404) return 1 ;;
-	*) refuse "show the Secret $1" ;;
+	*) refuse "read the Secret $1" ;;
 	esac
 }
 
@@ -45,9 +45,9 @@ make() {
 		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
 	JSON
 	case $status in
-	201) echo "made the Secret $secret" ;;
-	409) echo "the Secret $secret is there" ;;
-	*) refuse "make the Secret $secret" ;;
+	201) echo "created the Secret $secret" ;;
+	409) echo "the Secret $secret already exists" ;;
+	*) refuse "create the Secret $secret" ;;
 	esac
 }
 
@@ -81,7 +81,7 @@ encryption)
 	;;
 admin)
 	if is_there "$secret"; then
-		echo "the Secret $secret is there"
+		echo "the Secret $secret already exists"
 		exit
 	fi
 	packhouse-metadb migrate --wait 10m

@@ -4,7 +4,7 @@
 fullnameOverride: "" # the prefix of all object names; it cannot change after installation
 
 image:
-  repository: localhost/packhouse # built by deploy/image; host it in a different registry, because this one needs it to start
+  repository: localhost/packhouse # built by deploy/image; host it in another registry, because Packhouse cannot serve its own image before it starts
   tag: "" # default: the chart's appVersion
   digest: "" # sha256:…; takes precedence over the tag
   pullPolicy: IfNotPresent # also applies to PostgreSQL, so a change restarts it
@@ -165,9 +165,9 @@ outgoing: # connections to identity providers, webhook receivers and forges
 running: # periodically reports the images that run in this cluster, so that retention rules keep them
   enabled: false # requires a public URL; the job gets permission to list the pods of all namespaces
   schedule: "17 */6 * * *"
-  cluster: kubernetes # the name of this cluster in the registry's holds
+  cluster: kubernetes # the name under which the registry records this cluster's running images
   tokenSecret: "" # a Secret whose `token` has read:packages and a role on the packages
-  caSecret: "" # a Secret whose ca.crt signed the certificate at publicUrl, if that is a private CA
+  caSecret: "" # if a private CA signed the certificate at publicUrl, a Secret with that CA's ca.crt
 
 monitoring: # serviceMonitor and rules require the Prometheus operator
   serviceMonitor: false # a ServiceMonitor that scrapes all pods

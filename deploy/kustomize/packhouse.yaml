@@ -1062,7 +1062,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-4158c1be # a Job is immutable
+  name: packhouse-setup-c14d7148 # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
@@ -1125,7 +1125,7 @@ spec:
           }
           
           refuse() {
-          	echo "Kubernetes does not $1: $answer" >&2
+          	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
@@ -1135,7 +1135,7 @@ spec:
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "show the Secret $1" ;;
+          	*) refuse "read the Secret $1" ;;
           	esac
           }
           
@@ -1151,9 +1151,9 @@ spec:
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
-          	201) echo "made the Secret $secret" ;;
-          	409) echo "the Secret $secret is there" ;;
-          	*) refuse "make the Secret $secret" ;;
+          	201) echo "created the Secret $secret" ;;
+          	409) echo "the Secret $secret already exists" ;;
+          	*) refuse "create the Secret $secret" ;;
           	esac
           }
           
@@ -1187,7 +1187,7 @@ spec:
           	;;
           admin)
           	if is_there "$secret"; then
-          		echo "the Secret $secret is there"
+          		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
@@ -1238,7 +1238,7 @@ spec:
           }
           
           refuse() {
-          	echo "Kubernetes does not $1: $answer" >&2
+          	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
@@ -1248,7 +1248,7 @@ spec:
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "show the Secret $1" ;;
+          	*) refuse "read the Secret $1" ;;
           	esac
           }
           
@@ -1264,9 +1264,9 @@ spec:
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
-          	201) echo "made the Secret $secret" ;;
-          	409) echo "the Secret $secret is there" ;;
-          	*) refuse "make the Secret $secret" ;;
+          	201) echo "created the Secret $secret" ;;
+          	409) echo "the Secret $secret already exists" ;;
+          	*) refuse "create the Secret $secret" ;;
           	esac
           }
           
@@ -1300,7 +1300,7 @@ spec:
           	;;
           admin)
           	if is_there "$secret"; then
-          		echo "the Secret $secret is there"
+          		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
@@ -1351,7 +1351,7 @@ spec:
           }
           
           refuse() {
-          	echo "Kubernetes does not $1: $answer" >&2
+          	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
@@ -1361,7 +1361,7 @@ spec:
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "show the Secret $1" ;;
+          	*) refuse "read the Secret $1" ;;
           	esac
           }
           
@@ -1377,9 +1377,9 @@ spec:
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
-          	201) echo "made the Secret $secret" ;;
-          	409) echo "the Secret $secret is there" ;;
-          	*) refuse "make the Secret $secret" ;;
+          	201) echo "created the Secret $secret" ;;
+          	409) echo "the Secret $secret already exists" ;;
+          	*) refuse "create the Secret $secret" ;;
           	esac
           }
           
@@ -1413,7 +1413,7 @@ spec:
           	;;
           admin)
           	if is_there "$secret"; then
-          		echo "the Secret $secret is there"
+          		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
@@ -1464,7 +1464,7 @@ spec:
           }
           
           refuse() {
-          	echo "Kubernetes does not $1: $answer" >&2
+          	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
@@ -1474,7 +1474,7 @@ spec:
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "show the Secret $1" ;;
+          	*) refuse "read the Secret $1" ;;
           	esac
           }
           
@@ -1490,9 +1490,9 @@ spec:
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
-          	201) echo "made the Secret $secret" ;;
-          	409) echo "the Secret $secret is there" ;;
-          	*) refuse "make the Secret $secret" ;;
+          	201) echo "created the Secret $secret" ;;
+          	409) echo "the Secret $secret already exists" ;;
+          	*) refuse "create the Secret $secret" ;;
           	esac
           }
           
@@ -1526,7 +1526,7 @@ spec:
           	;;
           admin)
           	if is_there "$secret"; then
-          		echo "the Secret $secret is there"
+          		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
@@ -1578,7 +1578,7 @@ spec:
           }
           
           refuse() {
-          	echo "Kubernetes does not $1: $answer" >&2
+          	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
@@ -1588,7 +1588,7 @@ spec:
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "show the Secret $1" ;;
+          	*) refuse "read the Secret $1" ;;
           	esac
           }
           
@@ -1604,9 +1604,9 @@ spec:
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
-          	201) echo "made the Secret $secret" ;;
-          	409) echo "the Secret $secret is there" ;;
-          	*) refuse "make the Secret $secret" ;;
+          	201) echo "created the Secret $secret" ;;
+          	409) echo "the Secret $secret already exists" ;;
+          	*) refuse "create the Secret $secret" ;;
           	esac
           }
           
@@ -1640,7 +1640,7 @@ spec:
           	;;
           admin)
           	if is_there "$secret"; then
-          		echo "the Secret $secret is there"
+          		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m

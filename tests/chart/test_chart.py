@@ -180,8 +180,8 @@ def test_running_images_job_reports_all_digests_to_each_package(tmp_path):
     command = ["sh", "-c", script.replace("@FOLDER@", str(tmp_path)), "running", f"https://{host}", "prod"]
     done = subprocess.run(command, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE, text=True, timeout=300, check=False)
-    assert (done.returncode, done.stdout) == (0, f"3 packages of https://{host} run here\n"), done.stderr
-    assert "acme/open: rules may delete it" in done.stderr
+    assert (done.returncode, done.stdout) == (0, f"this cluster runs 3 packages from https://{host}\n"), done.stderr
+    assert "acme/open: not protected from retention rules" in done.stderr
     told = [line.split(" ", 1) for line in (tmp_path / "told").read_text().splitlines()]
     assert [address.split("/container/")[1] for address, _ in told] == [
         "open/holds/prod", "prod%2Fapp/holds/prod", "test/holds/prod"]

@@ -125,7 +125,8 @@ def test_route_to_a_tls_port_has_a_backend_tls_policy(tmp_path):
     assert not policies(*ROUTE, "--set=route.backendTls.enabled=false")
     older = "--api-versions=gateway.networking.k8s.io/v1/HTTPRoute"
     assert not policies(*ROUTE, older)
-    assert "no BackendTLSPolicy" in notes(tmp_path, "--values", CHART / "examples/gateway-api.yaml", ROUTE[1], older)
+    text = notes(tmp_path, "--values", CHART / "examples/gateway-api.yaml", ROUTE[1], older)
+    assert "does not support BackendTLSPolicy" in text
 
 
 def test_service_node_port_and_load_balancer_address():
