@@ -1,7 +1,6 @@
 /*
- * Cached authorization as handlers use it: when the cache is asked, when the rights are looked
- * up again, and that a change is made once or not at all. The lookup and the cache are the
- * test's own.
+ * The authorization cache as handlers use it: when it is consulted, when permissions are looked
+ * up again, and that a write happens at most once. The lookup and the cache are mocks.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -135,7 +134,7 @@ static int await_change(struct request *r, void *arg)
 	return r->cached_auth != NULL ? ERR_STALE_RIGHTS : c->last;
 }
 
-static void a_change_is_repeated_once(void **state)
+static void write_is_retried_once(void **state)
 {
 	struct change c = {.last = 0}, never = {.last = ERR_STALE_RIGHTS};
 	int rc;
@@ -150,7 +149,7 @@ static void a_change_is_repeated_once(void **state)
 	assert_int_equal(never.calls, 2);
 }
 
-static void what_was_confirmed_is_not_looked_up(void **state)
+static void confirmed_entry_is_not_looked_up_again(void **state)
 {
 	struct change c = {.last = ERR_CONFLICT};
 	int rc;
@@ -163,7 +162,7 @@ static void what_was_confirmed_is_not_looked_up(void **state)
 	assert_int_equal(lookups, 0);
 }
 
-static void who_may_not_any_more_changes_nothing(void **state)
+static void revoked_caller_changes_nothing(void **state)
 {
 	struct change c = {.last = 0};
 	int rc;
@@ -174,7 +173,7 @@ static void who_may_not_any_more_changes_nothing(void **state)
 	assert_int_equal(c.calls, 1);
 }
 
-static void a_mistake_is_told_to_who_may_push(void **state)
+static void request_error_is_reported_to_an_authorized_caller(void **state)
 {
 	(void)state;
 	rq.answer.status = 400;
@@ -190,7 +189,7 @@ static void a_mistake_is_told_to_who_may_push(void **state)
 	assert_int_equal(lookups, 2);
 }
 
-static void the_cache_only_allows(void **state)
+static void cache_only_grants_and_a_miss_is_looked_up(void **state)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
@@ -208,7 +207,7 @@ static void the_cache_only_allows(void **state)
 	assert_int_equal(kept, 1);
 }
 
-static void some_requests_always_look_up(void **state)
+static void some_requests_bypass_the_cache(void **state)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
@@ -234,7 +233,7 @@ static void some_requests_always_look_up(void **state)
 }
 
 /* Without a statement of its own the request asks whether the rights hold. */
-static void others_ask_first(void **state)
+static void requests_without_a_statement_validate_the_entry_first(void **state)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
@@ -267,13 +266,13 @@ static void others_ask_first(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		CASE(a_change_is_repeated_once),
-		CASE(what_was_confirmed_is_not_looked_up),
-		CASE(who_may_not_any_more_changes_nothing),
-		CASE(a_mistake_is_told_to_who_may_push),
-		CASE(the_cache_only_allows),
-		CASE(some_requests_always_look_up),
-		CASE(others_ask_first),
+		CASE(write_is_retried_once),
+		CASE(confirmed_entry_is_not_looked_up_again),
+		CASE(revoked_caller_changes_nothing),
+		CASE(request_error_is_reported_to_an_authorized_caller),
+		CASE(cache_only_grants_and_a_miss_is_looked_up),
+		CASE(some_requests_bypass_the_cache),
+		CASE(requests_without_a_statement_validate_the_entry_first),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

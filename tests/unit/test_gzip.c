@@ -1,4 +1,4 @@
-/* gateway/text/gzip.h: which clients get packed answers, and that they can unpack them. */
+/* gateway/text/gzip.h: Accept-Encoding negotiation and response compression. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 
 #include "gateway/text/gzip.h"
 
-static void headers(void **state)
+static void accept_encoding_is_negotiated(void **state)
 {
 	static const char *const yes[] = {
 		"gzip",	       "gzip, deflate, br", "br;q=1.0,GZIP ;q=0.5",
@@ -30,7 +30,7 @@ static void headers(void **state)
 			fail_msg("%s is taken", no[i]);
 }
 
-static void packs(void **state)
+static void compressed_output_decompresses(void **state)
 {
 	struct arena *a = arena_new();
 	size_t len = GZIP_MAX_BYTES;
@@ -61,7 +61,8 @@ static void packs(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(headers), cmocka_unit_test(packs)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(accept_encoding_is_negotiated),
+					   cmocka_unit_test(compressed_output_decompresses)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
