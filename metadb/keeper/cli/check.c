@@ -139,8 +139,7 @@ static int await_nodes(struct check *k)
 		if (count > 0 && up == count)
 			return 0;
 		if (clock_now_ms() > deadline) {
-			/* deploy/lib/keys.sh parses this line, as do released versions of it.
-			 */
+			/* deploy/lib/keys.sh parses this line, in older releases too. */
 			fprintf(stderr,
 				"packhouse-metadb: check: %zu of %zu storage daemons answer\n",
 				up, count);

@@ -1,6 +1,6 @@
 /*
- * Keys: who this keeper is, and the subcommand key. Nobody needs to know a secret key, so none
- * is ever printed.
+ * Loads the keeper's cluster key and implements the `key` subcommand, which never prints a
+ * secret key.
  */
 #include "metadb/keeper/cli/keys.h"
 
@@ -15,18 +15,18 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-static bool is_keepers(const struct peer_key *key, char text[PEER_KEY_TEXT])
+static bool is_keeper_key(const struct peer_key *key, char text[PEER_KEY_TEXT])
 {
 	peer_key_print(key, text);
 	return strstr(settings()->cluster_keeper_keys, text) != NULL;
 }
 
-/* Storage daemons refuse a keeper whose key they were not told. */
-static bool is_told(const struct peer_key *own)
+/* Storage daemons reject a keeper whose key is not in cluster.keeper_keys. */
+static bool check_own_key_listed(const struct peer_key *own)
 {
 	char text[PEER_KEY_TEXT];
 
-	if (is_keepers(own, text))
+	if (is_keeper_key(own, text))
 		return true;
 	log_error("this keeper's public key is missing from cluster.keeper_keys; add it, then "
 		  "restart the storage daemons one at a time",
@@ -43,21 +43,21 @@ int keeper_identify(bool *keyed)
 		rc = zkeys_open(settings()->cluster_key_file);
 	if (rc < 0 || !*keyed)
 		return rc;
-	if (zkeys_own() == NULL) { /* `serve` refuses such settings, other subcommands do not */
+	if (zkeys_own() == NULL) { /* only `serve` checks this in advance */
 		log_error("cluster.keeper_keys is set, so cluster.key_file must be set to this "
 			  "keeper's key file",
 			  NULL);
 		return ERR_DENIED;
 	}
-	return is_told(&zkeys_own()->public) ? 0 : ERR_DENIED;
+	return check_own_key_listed(&zkeys_own()->public) ? 0 : ERR_DENIED;
 }
 
 struct key_command {
 	const char *word;
 	const char *name; /* of a gateway */
 	struct peer_key key;
-	bool keepers; /* had this key, which is revoked */
-	bool tokens;  /* the keys that sign them are replaced, not those of processes */
+	bool keepers; /* the key to revoke is a keeper key */
+	bool tokens;  /* rotate the token signing keys, not the cluster keys */
 	struct metadb *db;
 	bool ended;
 	int rc;
@@ -93,7 +93,7 @@ static void TASK_ENTRY command_main(void *arg)
 	c->ended = true;
 }
 
-static int run(struct key_command *c)
+static int run_with_database(struct key_command *c)
 {
 	struct metadb_options options;
 	struct loop *loop;
@@ -110,54 +110,59 @@ static int run(struct key_command *c)
 	return c->rc;
 }
 
-static int complain(const char *what)
+static int print_error(const char *what)
 {
 	fprintf(stderr, "packhouse-metadb: key: %s\n", what);
 	return EXIT_FAILURE;
 }
 
-/* The public key in cluster.key_file. */
-static int load_own(struct peer_key *out)
+/* Loads the public key in cluster.key_file. */
+static int load_own_key(struct peer_key *out)
 {
 	if (settings()->cluster_key_file[0] == '\0')
-		return complain("cluster.key_file is not set; set it to the key file of a "
-				"gateway or keeper (the file is created if it does not exist)");
+		return print_error(
+			"cluster.key_file is not set; set it to the key file of a "
+			"gateway or keeper (the file is created if it does not exist)");
 	if (zkeys_open(settings()->cluster_key_file) < 0)
 		return EXIT_FAILURE;
 	*out = zkeys_own()->public;
 	return 0;
 }
 
-static int print_own(void)
+static int print_own_key(void)
 {
 	char text[PEER_KEY_TEXT];
 	struct peer_key own;
 
-	if (load_own(&own) != 0)
+	if (load_own_key(&own) != 0)
 		return EXIT_FAILURE;
 	peer_key_print(&own, text);
 	puts(text);
 	return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Storage daemons would refuse the keeper that still has it. */
-static int prepare_keepers(struct key_command *c)
+/*
+ * Prevents revoking this keeper's current key, because storage daemons would then reject the
+ * keeper.
+ */
+static int check_keeper_revocation(struct key_command *c)
 {
 	char text[PEER_KEY_TEXT];
 	struct peer_key own;
 
-	c->keepers = is_keepers(&c->key, text);
+	c->keepers = is_keeper_key(&c->key, text);
 	if (!c->keepers)
 		return 0;
-	if (load_own(&own) != 0)
+	if (load_own_key(&own) != 0)
 		return EXIT_FAILURE;
 	return peer_key_same(&own, &c->key)
-		       ? complain("this keeper still uses the key; give the keeper a new key "
-				  "before you revoke this one")
+		       ? print_error(
+				 "this keeper still uses the key; give the keeper a new key "
+				 "before you revoke this one")
 		       : 0;
 }
 
-static int prepare(struct key_command *c, const char *what)
+static int parse_arguments(struct key_command *c, const char *what)
 {
 	bool rotate = strcmp(c->word, "rotate") == 0;
 
@@ -166,16 +171,16 @@ static int prepare(struct key_command *c, const char *what)
 		return 0;
 	if (strcmp(c->word, "add") == 0 && what != NULL) {
 		c->name = what;
-		return load_own(&c->key);
+		return load_own_key(&c->key);
 	}
 	if (strcmp(c->word, "revoke") != 0)
-		return complain(
+		return print_error(
 			"expected list, rotate [tokens], add GATEWAY or revoke KEY; without "
 			"arguments, `key` prints the public key in cluster.key_file");
 	if (what == NULL || peer_key_parse(what, &c->key) < 0)
-		return complain("revoke requires a public key of 64 hex digits, as shown by "
-				"`key list`");
-	return prepare_keepers(c);
+		return print_error("revoke requires a public key of 64 hex digits, as shown by "
+				   "`key list`");
+	return check_keeper_revocation(c);
 }
 
 int keeper_key(const char *word, const char *what)
@@ -185,12 +190,12 @@ int keeper_key(const char *word, const char *what)
 
 	log_open("metadb", LOG_WARN);
 	if (word == NULL)
-		return print_own();
-	if (prepare(&c, what) != 0)
+		return print_own_key();
+	if (parse_arguments(&c, what) != 0)
 		return EXIT_FAILURE;
-	rc = run(&c);
+	rc = run_with_database(&c);
 	if (rc < 0)
-		return complain(err_text(rc));
+		return print_error(err_text(rc));
 	if (c.tokens)
 		puts("Signing keys replaced. Existing bearer tokens remain valid for two more "
 		     "minutes, and clients request new ones automatically.");
@@ -199,10 +204,10 @@ int keeper_key(const char *word, const char *what)
 		       "was registered\n",
 		       rc);
 	else if (rc == 0 && strcmp(word, "list") != 0)
-		return complain(c.name != NULL
-					? "this key was revoked; delete cluster.key_file and "
-					  "run the command again to generate a new key"
-					: "no gateway or storage daemon has this key; `key "
-					  "list` shows the registered keys");
+		return print_error(
+			c.name != NULL ? "this key was revoked; delete cluster.key_file and "
+					 "run the command again to generate a new key"
+				       : "no gateway or storage daemon has this key; `key "
+					 "list` shows the registered keys");
 	return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,15 +1,16 @@
-/* Who this keeper is for storage daemons, and the subcommand key. */
+/* The keeper's identity toward storage daemons, and the `key` subcommand. */
 #pragma once
 
 #include <stdbool.h>
 
 #include "proto/base/err.h"
 
-/* Loads the keys of this keeper, if it has any. *keyed: storage daemons need keys, too. */
+/* Loads this keeper's key pair, if it has one. Sets *keyed if cluster keys are enabled. */
 int keeper_identify(bool *keyed) MUST_CHECK;
 
 /*
- * The subcommand: its exit status. word: list, rotate, add or revoke; what: `tokens`, a
- * gateway's name, or a key. Without a word it prints the public key in cluster.key_file.
+ * Runs the subcommand and returns its exit status. `word` is list, rotate, add or revoke, and
+ * `what` is "tokens", a gateway's name or a key. If `word` is NULL, prints the public key in
+ * cluster.key_file.
  */
 int keeper_key(const char *word, const char *what);

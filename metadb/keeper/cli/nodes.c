@@ -1,8 +1,8 @@
 /*
- * The subcommand nodes. It needs only the database: keepers do what its rows say.
+ * The `nodes` subcommand. It only writes to the database; keepers carry out the changes.
  *
- * A change is planned before it is written, and refused when it could not come to an end. All
- * names of one command are one plan, so that nothing moves twice.
+ * A change is planned before it is written, and is rejected if it could not complete. All nodes
+ * in one command are planned together, so that no data moves twice.
  */
 #include "metadb/keeper/cli/nodes.h"
 
@@ -35,24 +35,24 @@ static const struct action {
 
 struct command {
 	const struct nodes_options *options;
-	size_t names; /* behind the action, with other words */
-	int64_t lose; /* blobs whose last copies may go with a dead disk */
+	size_t names; /* node names that follow the action */
+	int64_t lose; /* blobs that may be lost with a dead disk */
 	struct metadb *db;
 	bool ended;
 	int status;
-	/* of this look at the cluster */
+	/* The latest snapshot of the cluster: */
 	struct arena *arena;
 	struct layout layout;
 	struct plan plan;
 };
 
-static int complain(int status, const char *what, const char *word)
+static int print_error(int status, const char *what, const char *word)
 {
 	fprintf(stderr, "packhouse-metadb: nodes: %s%s\n", what, word);
 	return status;
 }
 
-static void forget(struct command *c)
+static void free_snapshot(struct command *c)
 {
 	plan_free(&c->plan);
 	layout_fini(&c->layout);
@@ -60,23 +60,23 @@ static void forget(struct command *c)
 	c->arena = NULL;
 }
 
-static int await_look(struct command *c)
+static int await_load_snapshot(struct command *c)
 {
 	int rc;
 
 	if (c->arena != NULL)
-		forget(c);
+		free_snapshot(c);
 	c->arena = arena_new();
 	rc = await_layout(c->db, c->arena, &c->layout);
 	if (rc == 0 && c->layout.map.epoch == 0)
-		return complain(REFUSED, "there is no cluster map yet: ",
-				"the keeper creates it once all storage daemons in "
-				"cluster.daemons have registered");
+		return print_error(REFUSED, "there is no cluster map yet: ",
+				   "the keeper creates it once all storage daemons in "
+				   "cluster.daemons have registered");
 	plan_free(&c->plan);
 	return rc < 0 ? rc : layout_plan(&c->layout, &c->plan);
 }
 
-static struct layout_node *find(struct command *c, const char *name)
+static struct layout_node *find_node(struct command *c, const char *name)
 {
 	for (size_t i = 0; i < c->layout.nodes; i++)
 		if (strcmp(c->layout.node[i].name, name) == 0)
@@ -84,7 +84,7 @@ static struct layout_node *find(struct command *c, const char *name)
 	return NULL;
 }
 
-/* What the plan is after this change; refused if it cannot come to an end. */
+/* Plans the change, and rejects it if it could not complete. */
 static int try_change(struct command *c, const struct node_change *change,
 		      struct layout_node **node)
 {
@@ -95,21 +95,21 @@ static int try_change(struct command *c, const struct node_change *change,
 	int rc;
 
 	for (size_t i = 0; i < c->names; i++) {
-		node[i] = find(c, o->word[i + 1]);
+		node[i] = find_node(c, o->word[i + 1]);
 		if (node[i] == NULL)
-			return complain(REFUSED, "unknown storage daemon: ", o->word[i + 1]);
+			return print_error(REFUSED, "unknown storage daemon: ", o->word[i + 1]);
 	}
 	plan_free(&c->plan);
 	rc = layout_try_change(&c->layout, node, c->names, change, &c->plan, &why, &which);
 	if (rc != ERR_CONFLICT)
 		return rc;
 	if (which == NULL)
-		return complain(REFUSED, "the change could not be completed: ", why);
+		return print_error(REFUSED, "the change could not be completed: ", why);
 	snprintf(text, sizeof(text), "%s: ", why);
-	return complain(REFUSED, text, which->name);
+	return print_error(REFUSED, text, which->name);
 }
 
-/* Is this command about that disk? */
+/* True if the command names this node. */
 static bool is_named(const struct command *c, const struct layout_node *n)
 {
 	for (size_t i = 0; i < c->names; i++)
@@ -118,7 +118,7 @@ static bool is_named(const struct command *c, const struct layout_node *n)
 	return false;
 }
 
-static int complain_of_loss(const struct command *c, const struct layout_node *n)
+static int print_loss_error(const struct command *c, const struct layout_node *n)
 {
 	char text[256], count[32];
 
@@ -128,43 +128,47 @@ static int complain_of_loss(const struct command *c, const struct layout_node *n
 		"`nodes keep`, or accept the loss with `nodes remove NAME lose=N`, where N is ",
 		n->name);
 	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost);
-	return complain(REFUSED, text, count);
+	return print_error(REFUSED, text, count);
 }
 
-/* A dead disk leaves when nothing is lost with it, or when that was said of this one. Another
- * command says nothing about it, and does not wait for it. */
-static int await_leave_dead(struct command *c, const struct layout_node *n, bool *leaving)
+/*
+ * Removes a dead disk if no blobs are lost, or if the command accepts the loss for this disk.
+ * Commands that do not name the disk neither report it nor wait for it.
+ */
+static int await_remove_dead_node(struct command *c, const struct layout_node *n, bool *leaving)
 {
 	bool named = is_named(c, n);
 	int64_t lose = named ? c->lose : 0;
 	int rc;
 
 	if (c->layout.lost > lose)
-		return named ? complain_of_loss(c, n) : 0;
+		return named ? print_loss_error(c, n) : 0;
 	*leaving = true;
 	rc = await_node_leave(c->db, n->id, 0, c->layout.map.epoch, lose);
 	return rc < 0 ? rc : 0;
 }
 
-/* Looks at the cluster. `leaving`: there is somebody left who is to leave, and can. */
-static int await_leaving(struct command *c, bool *leaving)
+/* Reloads the layout. Sets *leaving if a node is still to be removed and can be. */
+static int await_pending_removals(struct command *c, bool *leaving)
 {
-	int rc = await_look(c);
+	int rc = await_load_snapshot(c);
 
 	*leaving = false;
 	for (size_t i = 0; rc == 0 && i < c->layout.nodes; i++) {
 		const struct layout_node *n = &c->layout.node[i];
 
 		if (layout_leaves_dead(&c->layout, n))
-			rc = await_leave_dead(c, n, leaving);
+			rc = await_remove_dead_node(c, n, leaving);
 		else
 			*leaving = *leaving || n->leaves;
 	}
 	return rc;
 }
 
-/* Has a disk of this command places that it is to give up? They are in no plan while the others
- * are silent or full. */
+/*
+ * True if a node that the command is emptying still has places. The plan omits those while the
+ * other nodes are unreachable or full.
+ */
 static bool is_emptying(const struct command *c)
 {
 	for (size_t i = 0; i < c->layout.nodes; i++) {
@@ -177,12 +181,12 @@ static bool is_emptying(const struct command *c)
 	return false;
 }
 
-/* Until nothing moves any more, and nobody is left who was to be emptied or to leave. */
-static int await_end(struct command *c)
+/* Waits until rebalancing has finished and all nodes have been drained or removed. */
+static int await_rebalanced(struct command *c)
 {
 	for (;;) {
 		bool leaving;
-		int rc = await_leaving(c, &leaving);
+		int rc = await_pending_removals(c, &leaving);
 
 		if (rc != 0)
 			return rc;
@@ -195,8 +199,8 @@ static int await_end(struct command *c)
 	}
 }
 
-/* remove storage-3 lose=17 */
-static int take_names(struct command *c, const struct action *action)
+/* Parses arguments such as `remove storage-3 lose=17`. */
+static int parse_names(struct command *c, const struct action *action)
 {
 	const struct nodes_options *o = c->options;
 	const char *last = o->word[o->words - 1];
@@ -208,10 +212,11 @@ static int take_names(struct command *c, const struct action *action)
 	c->lose = strtoll(last + 5, &end, 10);
 	c->names--;
 	if (!action->leaves || end == last + 5 || *end != '\0' || c->lose < 0 || c->names == 0)
-		return complain(WRONG_USAGE,
-				"expected `remove NAME lose=N`, where N is the number of lost "
-				"layers, not ",
-				last);
+		return print_error(
+			WRONG_USAGE,
+			"expected `remove NAME lose=N`, where N is the number of lost "
+			"layers, not ",
+			last);
 	return 0;
 }
 
@@ -221,7 +226,7 @@ static int await_change_nodes(struct command *c, const struct action *action)
 	struct node_change change = {action->state, action->leaves, action->measure, NULL};
 	struct layout_node *node[NODES_WORDS_MAX];
 	bool leaving;
-	int rc = take_names(c, action);
+	int rc = parse_names(c, action);
 
 	if (rc == 0)
 		rc = try_change(c, &change, node);
@@ -233,9 +238,9 @@ static int await_change_nodes(struct command *c, const struct action *action)
 	}
 	rc = await_nodes_apply(c->db, node, c->names, &change);
 	if (rc == 0 && o->wait)
-		rc = await_end(c);
+		rc = await_rebalanced(c);
 	else if (rc == 0)
-		rc = await_leaving(c, &leaving);
+		rc = await_pending_removals(c, &leaving);
 	if (rc == 0)
 		nodes_print(&c->layout, &c->plan, o->json, stdout);
 	return rc;
@@ -245,17 +250,17 @@ static int await_change_nodes(struct command *c, const struct action *action)
 static int await_set(struct command *c)
 {
 	const struct nodes_options *o = c->options;
-	const struct layout_node *n = o->words < 3 ? NULL : find(c, o->word[1]);
+	const struct layout_node *n = o->words < 3 ? NULL : find_node(c, o->word[1]);
 	const char *host = NULL;
 	long weight = 0;
 	int rc;
 
 	if (o->words < 3)
-		return complain(WRONG_USAGE,
-				"set requires a daemon name followed by weight=N or host=NAME",
-				"");
+		return print_error(
+			WRONG_USAGE,
+			"set requires a daemon name followed by weight=N or host=NAME", "");
 	if (n == NULL)
-		return complain(REFUSED, "unknown storage daemon: ", o->word[1]);
+		return print_error(REFUSED, "unknown storage daemon: ", o->word[1]);
 	for (size_t i = 2; i < o->words; i++) {
 		const char *word = o->word[i];
 		char *end = NULL;
@@ -265,13 +270,15 @@ static int await_set(struct command *c)
 		else if (strncmp(word, "host=", 5) == 0 && strlen(word + 5) < NODE_NAME_MAX)
 			host = word + 5;
 		else
-			return complain(WRONG_USAGE,
-					"set accepts only weight=N and host=NAME, not ", word);
+			return print_error(WRONG_USAGE,
+					   "set accepts only weight=N and host=NAME, not ",
+					   word);
 		if (end != NULL && (*end != '\0' || weight < 1 || weight > WEIGHT_MAX))
-			return complain(WRONG_USAGE,
-					"the weight must be a percentage of the disk's size, "
-					"from 1 to 10000: ",
-					word);
+			return print_error(
+				WRONG_USAGE,
+				"the weight must be a percentage of the disk's size, "
+				"from 1 to 10000: ",
+				word);
 	}
 	rc = await_node_set(c->db, NULL, n->id, (unsigned)weight, host);
 	return rc < 0 ? rc : 0;
@@ -287,21 +294,21 @@ static int await_replicas(struct command *c)
 	int rc;
 
 	if (n < 1 || n > MAP_REPLICAS_MAX || *end != '\0')
-		return complain(WRONG_USAGE, "replicas requires a number from 1 to 8", "");
+		return print_error(WRONG_USAGE, "replicas requires a number from 1 to 8", "");
 	plan_free(&c->plan);
 	rc = layout_try_replicas(&c->layout, (unsigned)n, &c->plan);
 	if (rc < 0)
 		return rc;
 	if (n > now && c->plan.why_not != NULL)
-		return complain(REFUSED,
-				"the change could not be completed: ", c->plan.why_not);
+		return print_error(REFUSED,
+				   "the change could not be completed: ", c->plan.why_not);
 	if (o->dry_run) {
 		nodes_print_plan(&c->layout, &c->plan, o->json, stdout);
 		return 0;
 	}
 	rc = await_replicas_set(c->db, NULL, (unsigned)n);
 	if (rc >= 0)
-		rc = o->wait ? await_end(c) : await_look(c);
+		rc = o->wait ? await_rebalanced(c) : await_load_snapshot(c);
 	if (rc == 0)
 		nodes_print(&c->layout, &c->plan, o->json, stdout);
 	return rc;
@@ -315,9 +322,9 @@ static int await_pause(struct command *c)
 	int rc;
 
 	if (o->words != 2 || duration_parse(o->word[1], 0, &ms) < 0 || ms > PAUSE_MAX_MS)
-		return complain(WRONG_USAGE,
-				"pause requires a duration of at most 366d, such as ",
-				DURATION_EXAMPLE);
+		return print_error(WRONG_USAGE,
+				   "pause requires a duration of at most 366d, such as ",
+				   DURATION_EXAMPLE);
 	rc = o->out ? await_out_pause(c->db, NULL, ms) : await_moves_pause(c->db, NULL, ms);
 	return rc < 0 ? rc : 0;
 }
@@ -335,7 +342,7 @@ static int await_command(struct command *c)
 {
 	const struct nodes_options *o = c->options;
 	const char *word = o->words == 0 ? "" : o->word[0];
-	int rc = await_look(c);
+	int rc = await_load_snapshot(c);
 
 	if (rc != 0)
 		return rc;
@@ -344,13 +351,13 @@ static int await_command(struct command *c)
 			continue;
 		return o->words > 1
 			       ? await_change_nodes(c, &actions[i])
-			       : complain(WRONG_USAGE,
-					  "expected one or more daemon names after ", word);
+			       : print_error(WRONG_USAGE,
+					     "expected one or more daemon names after ", word);
 	}
 	if (o->words == 0)
 		nodes_print(&c->layout, &c->plan, o->json, stdout);
 	else if (o->dry_run && strcmp(word, "replicas") != 0)
-		rc = complain(WRONG_USAGE, "--dry-run is not available for ", word);
+		rc = print_error(WRONG_USAGE, "--dry-run is not available for ", word);
 	else if (strcmp(word, "set") == 0)
 		rc = await_set(c);
 	else if (strcmp(word, "replicas") == 0)
@@ -360,10 +367,11 @@ static int await_command(struct command *c)
 	else if (strcmp(word, "resume") == 0 && o->words == 1)
 		rc = await_resume(c);
 	else
-		rc = complain(WRONG_USAGE,
-			      "expected admit, drain, keep, out, remove, set, replicas, pause "
-			      "or resume, not ",
-			      word);
+		rc = print_error(
+			WRONG_USAGE,
+			"expected admit, drain, keep, out, remove, set, replicas, pause "
+			"or resume, not ",
+			word);
 	return rc;
 }
 
@@ -372,7 +380,7 @@ static void TASK_ENTRY command_main(void *arg)
 	struct command *c = arg;
 
 	c->status = await_command(c);
-	forget(c);
+	free_snapshot(c);
 	c->ended = true;
 }
 
@@ -393,6 +401,6 @@ int keeper_nodes(const struct nodes_options *o)
 	metadb_close(c.db);
 	loop_free(loop);
 	if (c.status < 0)
-		return complain(REFUSED, err_text(c.status), "");
+		return print_error(REFUSED, err_text(c.status), "");
 	return fflush(stdout) == 0 ? c.status : REFUSED;
 }

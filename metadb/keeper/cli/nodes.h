@@ -1,4 +1,4 @@
-/* The subcommand nodes: an operator lists storage daemons, and lets them join and leave. */
+/* The `nodes` subcommand, which lists, adds, drains and removes storage daemons. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,16 +11,16 @@ struct plan;
 #define NODES_WORDS_MAX 256
 
 struct nodes_options {
-	const char *word[NODES_WORDS_MAX]; /* the action and its names; none: the list */
+	const char *word[NODES_WORDS_MAX]; /* the action and its arguments, if any */
 	size_t words;
 	bool json, dry_run, wait;
-	bool out; /* pause: only that silent disks are given up */
+	bool out; /* pause only the automatic marking out */
 };
 
-/* Exit status: 0 done, 1 refused or failed, 2 wrong usage. */
+/* Returns the exit status: 0 on success, 1 if rejected or failed, 2 for a usage error. */
 int keeper_nodes(const struct nodes_options *o);
 
-/* The list, and what is moving. */
+/* Prints the daemons and the progress of rebalancing. */
 void nodes_print(const struct layout *l, const struct plan *p, bool json, FILE *out);
-/* What a change would bring. */
+/* Prints the effect that a change would have. */
 void nodes_print_plan(const struct layout *l, const struct plan *p, bool json, FILE *out);

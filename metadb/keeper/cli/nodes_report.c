@@ -1,4 +1,4 @@
-/* Prints storage daemons and what moves between them, as text or as JSON. */
+/* Prints the output of `nodes` as text or JSON. */
 #include <jansson.h>
 
 #include "metadb/cluster/node_change.h"
@@ -8,8 +8,11 @@
 
 #define GIBIBYTE (double)(1 << 30)
 
-/* Why a silent daemon is not given up; "" when none is silent for long, or it will be. */
-static void find_silent(const struct layout *l, char text[HELD_MAX])
+/*
+ * Explains why an unreachable daemon has not been marked out. The text is "" if no daemon is
+ * past the timeout, or if it is about to be marked out.
+ */
+static void explain_not_marked_out(const struct layout *l, char text[HELD_MAX])
 {
 	struct arena *a = arena_new();
 	struct silence s;
@@ -107,7 +110,7 @@ static void print_text(const struct layout *l, const struct plan *p, FILE *out)
 	print_progress(l, p, out);
 	if (held != NULL)
 		fprintf(out, "Rebalancing is blocked: %s.\n", held);
-	find_silent(l, silent);
+	explain_not_marked_out(l, silent);
 	if (silent[0] != '\0')
 		fprintf(out, "%s.\n", silent);
 }
@@ -124,7 +127,7 @@ void nodes_print(const struct layout *l, const struct plan *p, bool json, FILE *
 	nodes = json_array();
 	for (size_t i = 0; i < l->nodes; i++)
 		json_array_append_new(nodes, node_json(l, &l->node[i]));
-	find_silent(l, silent);
+	explain_not_marked_out(l, silent);
 	print_json(json_pack("{s:I, s:i, s:i, s:I, s:f, s:s?, s:I, s:I, s:o, s:o}", "epoch",
 			     (json_int_t)l->map.epoch, "replicas", (int)l->map.replicas,
 			     "wanted_replicas", (int)l->replicas, "usable_bytes",

@@ -1,4 +1,7 @@
-/* The standard streams are replaced with fopencookie() streams, which glibc permits. */
+/*
+ * Escapes control characters in stdout and stderr by replacing them with fopencookie() streams,
+ * which glibc permits.
+ */
 #include "metadb/keeper/cli/streams.h"
 
 #include <stdio.h>
