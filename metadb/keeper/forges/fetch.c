@@ -1,4 +1,7 @@
-/* A page is read as JSON, cut down to what is needed, and kept in that form beside its ETag. */
+/*
+ * An HTTP client for forge APIs. Each page is parsed, reduced to the fields that the readers
+ * use, and cached in that form with its ETag.
+ */
 #include "metadb/keeper/forges/fetch.h"
 
 #include <curl/curl.h>
@@ -20,7 +23,7 @@
 #define ANSWER_SECONDS	60L
 #define REDIRECTS	3L
 #define TRIES		4
-#define KEPT_READINGS	5 /* also of readings that an error has cut short */
+#define KEPT_READINGS	5 /* including reads that failed partway */
 #define LINK_MAX	4096
 #define ETAG_MAX	256
 
@@ -31,15 +34,15 @@
 #define PAUSE_MAX	 (24 * 3600) /* bounds what a server may request */
 #define BACKOFF		 60L	     /* GitHub's minimum after a secondary rate limit */
 
-/* What an answer says beside its body. */
-struct said {
+/* The status and headers of a response. */
+struct response {
 	char next[LINK_MAX]; /* URL of the next page, "" for none */
 	char etag[ETAG_MAX];
-	long wait;  /* seconds to come back after; −1: it does not say */
-	long total; /* elements on all pages; likewise */
-	long reset; /* when more requests are allowed again, in Unix time; 0: it does not say */
-	bool spent; /* none is left until then */
-	bool partial; /* organizations are left out, for which the token was not authorized */
+	long wait;    /* Retry-After in seconds; −1: absent */
+	long total;   /* elements on all pages; −1: absent */
+	long reset;   /* when the rate limit resets, in Unix time; 0: absent */
+	bool spent;   /* no requests remain until then */
+	bool partial; /* results that need SSO authorization were omitted */
 	bool has_scopes, repo_scope;
 	bool limited; /* it is a rate limit error */
 	long status;  /* 0: no response */
@@ -53,7 +56,7 @@ struct fetch {
 	atomic_bool stopping;
 	char *url;
 	char why[512];
-	json_t *pages; /* by URL: etag, next, total, body, reading; NULL: none are kept */
+	json_t *pages; /* cache by URL: etag, next, total, body, reading; may be NULL */
 	json_int_t reading;
 	size_t elements;
 	size_t page_size; /* the smallest one requested, or seen on a page that has a next one
@@ -61,8 +64,8 @@ struct fetch {
 	int limits;	  /* rate limit errors since the last success */
 	bool command;	  /* fetch_wait_for_limits() */
 	bool restricted;  /* fetch_token_restricted() */
-	/* the answer that comes */
-	struct said said;
+	/* The current response: */
+	struct response response;
 	char *body;
 	size_t len;
 	bool too_long;
@@ -95,7 +98,7 @@ static size_t on_body(char *data, size_t size, size_t count, void *arg)
 }
 
 /* Link: <URL>; rel="prev", <URL>; rel="next" */
-static void take_link(struct said *s, const char *value)
+static void parse_link(struct response *s, const char *value)
 {
 	for (const char *open = strchr(value, '<'); open != NULL; open = strchr(open, '<')) {
 		const char *close = strchr(open, '>');
@@ -112,12 +115,12 @@ static void take_link(struct said *s, const char *value)
 	}
 }
 
-static void forget_said(struct said *s)
+static void reset_response(struct response *s)
 {
-	*s = (struct said){.wait = -1, .total = -1};
+	*s = (struct response){.wait = -1, .total = -1};
 }
 
-/* The value of the header, or NULL when the line is another one. */
+/* Returns the header's value, or NULL if the line is a different header. */
 static const char *value_of(const char *line, const char *name)
 {
 	size_t len = strlen(name);
@@ -139,7 +142,7 @@ static long parse_retry_after(const char *value)
 }
 
 /* X-OAuth-Scopes: read:org, repo. Only classic tokens have any. */
-static void take_scopes(struct said *s, const char *scopes)
+static void parse_scopes(struct response *s, const char *scopes)
 {
 	for (size_t len; *scopes != '\0'; scopes += len + strspn(scopes + len, ", ")) {
 		len = strcspn(scopes, ", ");
@@ -148,14 +151,14 @@ static void take_scopes(struct said *s, const char *scopes)
 	}
 }
 
-static void take_header(struct said *s, const char *line)
+static void parse_header(struct response *s, const char *line)
 {
 	const char *value;
 
-	if (strncasecmp(line, "HTTP/", 5) == 0) /* another answer, after a redirect */
-		forget_said(s);
+	if (strncasecmp(line, "HTTP/", 5) == 0) /* a new response, after a redirect */
+		reset_response(s);
 	else if ((value = value_of(line, "Link")) != NULL)
-		take_link(s, value);
+		parse_link(s, value);
 	else if ((value = value_of(line, "Retry-After")) != NULL)
 		s->wait = parse_retry_after(value);
 	else if ((value = value_of(line, "ETag")) != NULL && strlen(value) < sizeof(s->etag))
@@ -170,7 +173,7 @@ static void take_header(struct said *s, const char *line)
 	else if ((value = value_of(line, "X-GitHub-SSO")) != NULL)
 		s->partial = strncmp(value, "partial-results", 15) == 0;
 	else if ((value = value_of(line, "X-OAuth-Scopes")) != NULL)
-		take_scopes(s, value);
+		parse_scopes(s, value);
 }
 
 static size_t on_header(char *data, size_t size, size_t count, void *arg)
@@ -184,11 +187,11 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	memcpy(line, data, len);
 	line[len] = '\0';
 	line[strcspn(line, "\r\n")] = '\0';
-	take_header(&f->said, line);
+	parse_header(&f->response, line);
 	return len;
 }
 
-/* libcurl calls it at least once a second; anything but 0 ends the request. */
+/* libcurl calls this at least once per second. A nonzero result aborts the request. */
 static int on_progress(void *arg, curl_off_t all __attribute__((unused)),
 		       curl_off_t got __attribute__((unused)),
 		       curl_off_t send __attribute__((unused)),
@@ -199,7 +202,7 @@ static int on_progress(void *arg, curl_off_t all __attribute__((unused)),
 	return atomic_load(&f->stopping);
 }
 
-static void set_up(struct fetch *f)
+static void set_curl_options(struct fetch *f)
 {
 	CURL *c = f->curl;
 
@@ -271,7 +274,7 @@ struct fetch *fetch_open(const char *url, const char *token)
 				strncmp(token, "ghs_", 4) == 0 ||
 				strncmp(token, "ghu_", 4) == 0;
 	}
-	set_up(f);
+	set_curl_options(f);
 	return f;
 }
 
@@ -328,11 +331,11 @@ long fetch_pause(const struct fetch *f)
 {
 	long now = (long)time(NULL), pause = 0;
 
-	if (f->said.wait >= 0)
-		pause = f->said.wait;
-	else if (f->said.spent && f->said.reset >= now)
-		pause = f->said.reset - now + 1;
-	else if (f->said.limited)
+	if (f->response.wait >= 0)
+		pause = f->response.wait;
+	else if (f->response.spent && f->response.reset >= now)
+		pause = f->response.reset - now + 1;
+	else if (f->response.limited)
 		pause = BACKOFF << (f->limits < 6 ? f->limits - 1 : 5);
 	return pause < PAUSE_MAX ? pause : PAUSE_MAX;
 }
@@ -345,12 +348,14 @@ static bool body_contains(const struct fetch *f, const char *text)
 /* Gitea and GitLab report this in the message, as Gitea does for a public-only token. */
 static bool lacks_scope(const struct fetch *f)
 {
-	return f->said.status == 403 && body_contains(f, "scope");
+	return f->response.status == 403 && body_contains(f, "scope");
 }
 
 long fetch_status(const struct fetch *f)
 {
-	return f->said.limited || f->said.status == 401 || lacks_scope(f) ? 0 : f->said.status;
+	return f->response.limited || f->response.status == 401 || lacks_scope(f)
+		       ? 0
+		       : f->response.status;
 }
 
 bool fetch_token_restricted(const struct fetch *f)
@@ -361,11 +366,14 @@ bool fetch_token_restricted(const struct fetch *f)
 /* For status 403. GitHub's secondary limit may show only in the message. */
 static bool is_rate_limit(const struct fetch *f)
 {
-	return f->said.wait >= 0 || f->said.spent || body_contains(f, "rate limit") ||
+	return f->response.wait >= 0 || f->response.spent || body_contains(f, "rate limit") ||
 	       body_contains(f, "abuse detection");
 }
 
-/* One answer; its status, or a code < 0. etag: of what is known of it, or "". */
+/*
+ * Sends one request and returns its status or an error. `etag` is that of the cached page, or
+ * "".
+ */
 static long get_once(struct fetch *f, const char *url, const char *etag)
 {
 	char line[ETAG_MAX + 32];
@@ -376,13 +384,13 @@ static long get_once(struct fetch *f, const char *url, const char *etag)
 	f->len = 0;
 	f->too_long = false;
 	f->reach.refused[0] = '\0';
-	forget_said(&f->said);
+	reset_response(&f->response);
 	snprintf(line, sizeof(line), "If-None-Match: %s", etag);
 	curl_easy_setopt(f->curl, CURLOPT_HTTPHEADER, *etag == '\0' ? f->headers : &match);
 	curl_easy_setopt(f->curl, CURLOPT_URL, url);
 	rc = curl_easy_perform(f->curl);
 	if (f->too_long) {
-		f->said.status = 200;
+		f->response.status = 200;
 		return fail(f, ERR_LIMIT, "%s: the response is larger than %d bytes", url,
 			    FETCH_BYTES_MAX);
 	}
@@ -394,11 +402,11 @@ static long get_once(struct fetch *f, const char *url, const char *etag)
 	if (rc != CURLE_OK)
 		return fail(f, ERR_UNAVAILABLE, "%s: %s", url, curl_easy_strerror(rc));
 	curl_easy_getinfo(f->curl, CURLINFO_RESPONSE_CODE, &status);
-	f->said.status = status;
-	if (f->said.has_scopes)
-		f->restricted = !f->said.repo_scope;
-	f->said.limited = status == 429 || (status == 403 && is_rate_limit(f));
-	f->limits = f->said.limited ? f->limits + 1 : 0;
+	f->response.status = status;
+	if (f->response.has_scopes)
+		f->restricted = !f->response.repo_scope;
+	f->response.limited = status == 429 || (status == 403 && is_rate_limit(f));
+	f->limits = f->response.limited ? f->limits + 1 : 0;
 	return status;
 }
 
@@ -408,9 +416,9 @@ static bool wait_to_retry(struct fetch *f)
 {
 	long seconds = fetch_pause(f) > 0 ? fetch_pause(f) : 1;
 
-	if (seconds > (!f->command     ? WAIT_MAX
-		       : f->said.spent ? RESET_WAIT_MAX
-				       : COMMAND_WAIT_MAX))
+	if (seconds > (!f->command	   ? WAIT_MAX
+		       : f->response.spent ? RESET_WAIT_MAX
+					   : COMMAND_WAIT_MAX))
 		return false;
 	if (f->command && seconds >= BACKOFF)
 		fprintf(stderr, "packhouse-metadb: sync: %s; retrying in %ld seconds\n", f->why,
@@ -420,8 +428,8 @@ static bool wait_to_retry(struct fetch *f)
 	return !atomic_load(&f->stopping);
 }
 
-/* 200 or 304, or a code < 0. */
-static int get(struct fetch *f, const char *url, const char *etag)
+/* Sends a request, with retries. Returns 200, 304 or an error. */
+static int get_with_retries(struct fetch *f, const char *url, const char *etag)
 {
 	for (int i = 1;; i++) {
 		long status = get_once(f, url, etag);
@@ -429,21 +437,23 @@ static int get(struct fetch *f, const char *url, const char *etag)
 		if (status < 0 || status == 200 || (status == 304 && *etag != '\0'))
 			return (int)status;
 		fail(f, 0, "%s: status %ld%s", url, status,
-		     status == 401     ? ": the token is invalid or has expired"
-		     : f->said.limited ? ": rate limit exceeded"
-		     : lacks_scope(f)  ? ": the token's scopes are insufficient"
-				       : "");
+		     status == 401	   ? ": the token is invalid or has expired"
+		     : f->response.limited ? ": rate limit exceeded"
+		     : lacks_scope(f)	   ? ": the token's scopes are insufficient"
+					   : "");
 		if (status == 404)
 			return ERR_NOT_FOUND;
-		if (!f->said.limited && status != 502 && status != 503)
+		if (!f->response.limited && status != 502 && status != 503)
 			return status == 401 || status == 403 ? ERR_DENIED : ERR_PROTOCOL;
 		if (i == TRIES || !wait_to_retry(f))
 			return ERR_UNAVAILABLE;
 	}
 }
 
-/* What github.c, gitea.c and gitlab.c read of an element. It has fifty members more, and there
- * may be many. */
+/*
+ * The fields that github.c, gitea.c and gitlab.c use. Dropping the fifty or so others saves
+ * memory in long lists.
+ */
 static const char *const read_members[] = {"access_level",
 					   "active",
 					   "default_repository_permission",
@@ -482,7 +492,7 @@ static const char *const read_members[] = {"access_level",
 					   "website"};
 #define READ_MEMBERS (sizeof(read_members) / sizeof(read_members[0]))
 
-static void cut_down(json_t *object)
+static void drop_unused_fields(json_t *object)
 {
 	const char *key;
 	json_t *value;
@@ -499,8 +509,8 @@ static void cut_down(json_t *object)
 	}
 }
 
-/* The body as JSON. NULL: it is none, which fetch_why() tells. */
-static json_t *parse(struct fetch *f, const char *url)
+/* Parses the body. Returns NULL if it is not JSON; fetch_why() then has the reason. */
+static json_t *parse_body(struct fetch *f, const char *url)
 {
 	json_error_t error;
 	size_t len = json_repair(f->body, f->len);
@@ -509,21 +519,21 @@ static json_t *parse(struct fetch *f, const char *url)
 
 	if (body == NULL)
 		fail(f, 0, "%s: line %d: %s", url, error.line, error.text);
-	cut_down(body);
+	drop_unused_fields(body);
 	json_array_foreach(body, i, each)
-		cut_down(each);
+		drop_unused_fields(each);
 	return body;
 }
 
-/* Keeps an answer for the next reading, if it can be asked whether it has changed. */
-static void keep(struct fetch *f, const char *url, json_t *body)
+/* Caches a response for the next read, if it has an ETag. */
+static void cache_page(struct fetch *f, const char *url, json_t *body)
 {
-	if (f->pages != NULL && f->said.etag[0] != '\0')
+	if (f->pages != NULL && f->response.etag[0] != '\0')
 		json_object_set_new(f->pages, url,
-				    json_pack("{s:s, s:s, s:I, s:O, s:I}", "etag", f->said.etag,
-					      "next", f->said.next, "total",
-					      (json_int_t)f->said.total, "body", body,
-					      "reading", f->reading));
+				    json_pack("{s:s, s:s, s:I, s:O, s:I}", "etag",
+					      f->response.etag, "next", f->response.next,
+					      "total", (json_int_t)f->response.total, "body",
+					      body, "reading", f->reading));
 }
 
 /*
@@ -538,38 +548,41 @@ static const char *etag_of(const struct fetch *f, const json_t *kept)
 	return json_string_value(json_object_get(kept, "etag"));
 }
 
-/* The answer of a URL, new or kept; then f->said is as if it were new. The caller frees it. */
+/*
+ * Returns the body of a URL, fresh or cached, and sets f->response as if it were fresh. The
+ * caller frees the body.
+ */
 static int get_json(struct fetch *f, const char *url, json_t **out)
 {
 	json_t *kept = json_object_get(f->pages, url);
-	int rc = get(f, url, etag_of(f, kept));
+	int rc = get_with_retries(f, url, etag_of(f, kept));
 
 	if (rc < 0)
 		return rc;
-	if (f->said.partial)
+	if (f->response.partial)
 		return fail(f, ERR_DENIED,
 			    "%s: the list is incomplete; authorize the token for the "
 			    "organization's single sign-on",
 			    url);
 	if (rc == 304) {
 		*out = json_incref(json_object_get(kept, "body"));
-		if (f->said.next[0] == '\0')
-			snprintf(f->said.next, sizeof(f->said.next), "%s",
+		if (f->response.next[0] == '\0')
+			snprintf(f->response.next, sizeof(f->response.next), "%s",
 				 json_string_value(json_object_get(kept, "next")));
-		if (f->said.total < 0)
-			f->said.total =
+		if (f->response.total < 0)
+			f->response.total =
 				(long)json_integer_value(json_object_get(kept, "total"));
 		json_object_set_new(kept, "reading", json_integer(f->reading));
 		return 0;
 	}
-	*out = parse(f, url);
+	*out = parse_body(f, url);
 	if (*out == NULL)
 		return ERR_PROTOCOL;
-	keep(f, url, *out);
+	cache_page(f, url, *out);
 	return 0;
 }
 
-static void drop(void *json)
+static void release_json(void *json)
 {
 	json_decref(json);
 }
@@ -581,7 +594,7 @@ int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **ou
 
 	if (rc < 0)
 		return rc;
-	arena_defer(a, drop, *out);
+	arena_defer(a, release_json, *out);
 	return json_is_object(*out) ? 0
 				    : fail(f, ERR_PROTOCOL, "%s: expected a JSON object", url);
 }
@@ -602,14 +615,14 @@ static int add_page(struct fetch *f, const char *url, json_t *list)
 	f->elements += json_array_size(page);
 	if (!json_is_array(page) || json_array_extend(list, page) < 0)
 		rc = fail(f, ERR_PROTOCOL, "%s: expected a JSON array", url);
-	else if (json_array_size(page) == 0 && f->said.total > (long)json_array_size(list))
+	else if (json_array_size(page) == 0 && f->response.total > (long)json_array_size(list))
 		rc = fail(f, ERR_PROTOCOL, "%s: received only %zu of %ld entries", url,
-			  json_array_size(list), f->said.total);
-	else if (f->said.next[0] != '\0' || f->said.total > (long)json_array_size(list))
+			  json_array_size(list), f->response.total);
+	else if (f->response.next[0] != '\0' || f->response.total > (long)json_array_size(list))
 		note_page_size(f, json_array_size(page));
 	json_decref(page);
 	if (f->pages != NULL && f->elements > FETCH_ELEMENTS_MAX) {
-		f->said.status = 0; /* not the fault of this list */
+		f->response.status = 0; /* not the fault of this list */
 		rc = fail(f, ERR_LIMIT, "%s: the lists have more than %d entries in total", url,
 			  FETCH_ELEMENTS_MAX);
 	}
@@ -620,7 +633,7 @@ static int add_page(struct fetch *f, const char *url, json_t *list)
  * elsewhere. */
 static const char *next_url(struct fetch *f, struct arena *a)
 {
-	const char *host = strstr(f->url, "://"), *next = f->said.next;
+	const char *host = strstr(f->url, "://"), *next = f->response.next;
 	size_t origin = 0;
 
 	if (host != NULL)
@@ -637,17 +650,17 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 	const char *first = arena_printf(a, "%s/%s", f->url, path), *url = first;
 	json_t *list = json_array();
 
-	arena_defer(a, drop, list);
+	arena_defer(a, release_json, list);
 	note_page_size(f, strtoul(strrchr(path, '=') + 1, NULL, 10));
 	for (int pages = 1; pages <= FETCH_PAGES_MAX; pages++) {
 		int rc = add_page(f, url, list);
 
 		if (rc < 0)
 			return rc;
-		if (f->said.next[0] != '\0') {
+		if (f->response.next[0] != '\0') {
 			url = next_url(f, a);
-		} else if (f->said.total > (long)json_array_size(list)) {
-			/* Gitea has lists that tell how many there are, and no next page. */
+		} else if (f->response.total > (long)json_array_size(list)) {
+			/* Some Gitea lists have a total count but no link to the next page. */
 			url = arena_printf(a, "%s%spage=%d", first,
 					   strchr(first, '?') == NULL ? "?" : "&", pages + 1);
 		} else {
@@ -658,7 +671,7 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 			return fail(f, ERR_PROTOCOL,
 				    "the next page is outside the API's URL, and the token is "
 				    "not sent there: %.200s",
-				    f->said.next);
+				    f->response.next);
 	}
 	return fail(f, ERR_LIMIT, "%s: more than %d pages", path, FETCH_PAGES_MAX);
 }

@@ -1,6 +1,6 @@
 /*
- * GET of JSON from a REST API such as GitHub's, with limits for time and size. Blocks, so it is
- * for commands and threads. The token is sent to the API's own host only.
+ * Fetches JSON from a REST API such as GitHub's, with time and size limits. Calls block, so use
+ * them only in commands and worker threads. The token is sent only to the API's own host.
  */
 #pragma once
 
@@ -11,7 +11,7 @@
 #include "proto/base/cidr.h"
 #include "proto/base/err.h"
 
-#define FETCH_BYTES_MAX	   (8 * 1024 * 1024) /* of one answer */
+#define FETCH_BYTES_MAX	   (8 * 1024 * 1024) /* per response */
 #define FETCH_PAGES_MAX	   1000
 #define FETCH_ELEMENTS_MAX 200000 /* of all lists since fetch_begin() */
 
@@ -20,24 +20,29 @@ struct fetch;
 /* url: http or https; token: NULL for none. Both are copied. */
 struct fetch *fetch_open(const char *url, const char *token);
 void fetch_close(struct fetch *f);
-/* Trusts only the CAs of a PEM file; "": those of the system. fetch_why() has the reason of an
- * error. */
+/*
+ * Trusts only the CAs in a PEM file, or the system's CAs if `path` is "". On failure, see
+ * fetch_why().
+ */
 int fetch_trust(struct fetch *f, const char *path) MUST_CHECK;
-/* From now on private addresses are reached only if they are in the list, which is copied. */
+/* Blocks private addresses other than those in the list, which is copied. */
 int fetch_reach(struct fetch *f, const struct cidr_list *allowed) MUST_CHECK;
 /*
- * For who reads the same lists again and again: begins another reading. From the first one on,
- * pages with an ETag are kept, and an unchanged one is not sent again. What was not asked for
- * in the last readings is forgotten.
+ * Starts a new read of the same lists, and enables the cache: pages with an ETag are kept, so
+ * that unchanged ones are not transferred again. Pages that recent reads did not request are
+ * evicted.
  */
 void fetch_begin(struct fetch *f);
 /* For commands: waits until an hourly rate limit is reset, and reports waits on stderr. */
 void fetch_wait_for_limits(struct fetch *f);
-/* From any thread: what runs, and all that comes, ends soon with ERR_UNAVAILABLE. */
+/* Makes the current request and all later ones fail soon with ERR_UNAVAILABLE. Any thread. */
 void fetch_stop(struct fetch *f);
-/* Why the last call did not work: a line, valid until the next one. */
+/* The reason for the last failure, as one line. Valid until the next call. */
 const char *fetch_why(const struct fetch *f);
-/* How many seconds later, by the last answer, another try makes sense; 0: it did not say. */
+/*
+ * The seconds to wait before a retry, according to the last response; 0 if it gave no
+ * indication.
+ */
 long fetch_pause(const struct fetch *f);
 /* The HTTP status of the last request. 0 if it failed for a reason that is not specific to its
  * URL: no response, a rate limit, or a token that is invalid or lacks a scope. */
@@ -46,7 +51,7 @@ long fetch_status(const struct fetch *f);
  * app's, or a classic one that lacks the scope `repo`. */
 bool fetch_token_restricted(const struct fetch *f);
 
-/* The answers contradict each other: ERR_PROTOCOL, and fetch_why() is `why`. */
+/* Reports an unusable response: returns ERR_PROTOCOL and makes fetch_why() return `why`. */
 int fetch_reject(struct fetch *f, const char *why) MUST_CHECK;
 
 /*
@@ -56,5 +61,5 @@ int fetch_reject(struct fetch *f, const char *why) MUST_CHECK;
  * ERR_DENIED: 401 or 403; ERR_LIMIT, ERR_PROTOCOL, ERR_UNAVAILABLE. The arena owns the list.
  */
 int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out) MUST_CHECK;
-/* One object; the same. */
+/* Reads one object, in the same way. */
 int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **out) MUST_CHECK;

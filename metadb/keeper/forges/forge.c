@@ -1,4 +1,4 @@
-/* One reading: a forge's own functions fill the lists, which become the document here. */
+/* Runs a forge's reader and assembles its lists into a sync document. */
 #include "metadb/keeper/forges/forge.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 
 #define OUTAGES_MAX 5 /* more of them mean that the server is down */
 
-/* GitHub writes names in paths as they are, but for these. */
+/* Percent-encodes everything except letters, digits and "-._". */
 const char *reader_escape(struct arena *a, const char *name)
 {
 	static const char digits[] = "0123456789ABCDEF";
@@ -102,7 +102,7 @@ json_t *reader_roles(const json_t *by_name, const char *naming, const char *role
 	return list;
 }
 
-/* Notes the id beside each login of a list. */
+/* Adds the forge's user ID to each entry of a list. */
 static void add_subjects(const struct reader *r, json_t *people)
 {
 	json_t *each, *id;

@@ -1,7 +1,7 @@
 /*
- * Where the members, teams and repositories of an organization are kept beside this registry: a
- * GitHub, a Gitea (or Forgejo) or a GitLab. Each is asked in its own way; what it says becomes
- * the document that `sync` reads (metadb/keeper/sync/wanted.h). Blocks.
+ * Reads an organization's members, teams and repositories from GitHub, Gitea (or Forgejo) or
+ * GitLab, and converts them to the document that `sync` applies (metadb/keeper/sync/wanted.h).
+ * Calls block.
  */
 #pragma once
 
@@ -10,15 +10,14 @@
 enum forge_kind { FORGE_GITHUB, FORGE_GITEA, FORGE_GITLAB };
 
 struct forge {
-	const char *organization; /* its login here */
+	const char *organization; /* its name in this registry */
 	enum forge_kind kind;
 	const char *url;    /* of the API */
-	const char *name;   /* what the organization or group is called there */
-	const char *issuer; /* URL; who signs in through it is known by their id there; "": none
-			     */
-	bool same_logins;   /* who has the same login there is the same person */
+	const char *name;   /* the organization's or group's name on the forge */
+	const char *issuer; /* URL of the issuer whose subjects are forge user IDs, or "" */
+	bool same_logins;   /* equal usernames denote the same user */
 	const char *token_file;
-	const char *place; /* HOST/NAME: for people, and the audit log */
+	const char *place; /* HOST/NAME, for messages and the audit log */
 };
 struct forge_list {
 	struct forge *at;
@@ -26,30 +25,33 @@ struct forge_list {
 };
 
 /*
- * The operator's file: deploy/docs/forge-sync.md. −errno, ERR_SYNTAX or ERR_LIMIT, with a line
- * in *why that says what would be right. Everything lives in the arena.
+ * Reads the keeper.forges file (deploy/docs/forge-sync.md) into the arena. Returns −errno,
+ * ERR_SYNTAX or ERR_LIMIT on failure, with a message in *why.
  */
 int forge_list_read(struct arena *a, const char *path, struct forge_list *out,
 		    const char **why) MUST_CHECK;
 
-/* The token in a file, which has nothing else but blanks. ERR_SYNTAX or −errno, with the reason
- * in *why. */
+/*
+ * Reads a file that contains a token and optional whitespace. Returns ERR_SYNTAX or −errno on
+ * failure, with a message in *why.
+ */
 int forge_token_read(struct arena *a, const char *path, const char **out,
 		     const char **why) MUST_CHECK;
-/* The same of a text; *out may be "". */
+/* Like forge_token_read(), but for a string. *out may be "". */
 int forge_token_check(struct arena *a, const char *text, const char **out,
 		      const char **why) MUST_CHECK;
 
 /*
- * The whole organization, as the document's; f must speak to forge->url. The token must be one
- * of an owner, since others are shown a part. Codes of fetch_list(); fetch_why().
+ * Reads a whole organization and appends it to `organizations`. `f` must be open on forge->url
+ * with an owner's token, because other users see only part of the organization. Fails like
+ * fetch_list().
  */
 int forge_read(struct fetch *f, struct arena *a, const struct forge *forge,
 	       json_t *organizations) MUST_CHECK;
 /*
- * The same for `sync --url`, of GitHub or another Packhouse, by a token of any member: without
- * what only owners are shown. ERR_NOT_FOUND: the API knows no organization of that name, or
- * does not show it.
+ * The variant for `sync --url`, which reads from GitHub or another Packhouse with any member's
+ * token and omits what only owners can see. ERR_NOT_FOUND: the organization does not exist or
+ * is not visible.
  */
 int forge_import(struct fetch *f, struct arena *a, const char *login,
 		 json_t *organizations) MUST_CHECK;

@@ -1,10 +1,11 @@
 /*
- * Gitea and Forgejo. Their organizations consist of teams: whoever is in one is a member, and
- * the team Owners owns it. A team has one role for all of its repositories. What is asked:
+ * The reader for Gitea and Forgejo. Their organizations consist of teams: every team member is
+ * a member of the organization, and the Owners team owns it. A team has one role on all its
+ * repositories. The requests are:
  *
- *   /user, /users/{me}/orgs/{org}/permissions     is it an owner's token?
- *   /orgs/{org}/teams        ─▶ each: /teams/{id}/members, /teams/{id}/repos
- *   /orgs/{org}/repos        ─▶ each: collaborators ─▶ each: permission
+ *   /user, /users/{me}/orgs/{org}/permissions   checks for an owner's token
+ *   /orgs/{org}/teams ─▶ each: /teams/{id}/members, /teams/{id}/repos
+ *   /orgs/{org}/repos ─▶ each: collaborators ─▶ each: permission
  */
 #include <string.h>
 
@@ -12,11 +13,11 @@
 #include "proto/base/utf8.h"
 #include "proto/model/name.h"
 
-#define PAGE	 "limit=50" /* as many as it gives unless it is set up otherwise */
+#define PAGE	 "limit=50" /* Gitea's default maximum */
 
 #define SLUG_MAX 100 /* TEAM_NAME_MAX of metadb/accounts */
 
-/* read, write, admin → ours; NULL: none. */
+/* Maps a Gitea permission to ours. Returns NULL for no access. */
 static const char *permission_of(const char *word)
 {
 	static const char *const words[][2] = {
@@ -28,7 +29,7 @@ static const char *permission_of(const char *word)
 	return NULL;
 }
 
-/* Where a team has a permission for each unit, that for the code counts. */
+/* If a team has a permission per unit, the one for the code unit applies. */
 static const char *permission_of_team(const json_t *team)
 {
 	const char *all = reader_text(team, "permission");
@@ -59,7 +60,10 @@ static int check_owner(struct reader *r)
 	return rc;
 }
 
-/* The people of a team, as the document has them. They become members with that role. */
+/*
+ * Reads a team's members in the document's format, and adds them to the organization with
+ * `role`.
+ */
 static int read_people(struct reader *r, const char *team, const char *role, json_t **out)
 {
 	json_t *list, *each;
@@ -81,7 +85,9 @@ static int read_people(struct reader *r, const char *team, const char *role, jso
 	return 0;
 }
 
-/* Notes the team's permission on each of its repositories: {repository: [{slug, permission}]}.
+/*
+ * Records the team's permission on each of its repositories: {repository: [{slug,
+ * permission}]}.
  */
 static int add_grants(struct reader *r, const char *path, const json_t *team, const char *slug,
 		      const json_t *repositories, json_t *grants)
@@ -134,7 +140,7 @@ static int add_team(struct reader *r, const json_t *from, const json_t *reposito
 	json_t *people = NULL;
 	int rc = read_people(r, path, owners ? "admin" : "member", &people);
 
-	if (owners) { /* here they need no team to be that */
+	if (owners) { /* organization owners need no team here */
 		json_decref(people);
 		return rc;
 	}

@@ -1,12 +1,12 @@
 /*
- * GitHub, and what speaks like it. What is asked of each organization:
+ * The reader for GitHub and compatible APIs. The requests for each organization are:
  *
- *   /orgs/{org}/repos        ─▶ each: collaborators?affiliation=direct, teams
- *   /orgs/{org}/teams        ─▶ each: members?role=maintainer, members?role=member
- *   /orgs/{org}/members      role=admin, role=member
+ *   /orgs/{org}/repos ─▶ each: collaborators?affiliation=direct, teams
+ *   /orgs/{org}/teams ─▶ each: members?role=maintainer, members?role=member
+ *   /orgs/{org}/members  role=admin, role=member
  *
- * A team's list of members shows those of child teams, too: they are taken out again, since a
- * child team has in any case what its parent has.
+ * GitHub includes the members of child teams in a team's member list. The reader removes them,
+ * because a child team inherits its parent's roles anyway.
  */
 #include <string.h>
 
@@ -14,7 +14,7 @@
 
 #define PAGE "per_page=100"
 
-/* The greatest of its permissions; older APIs say it in a word. */
+/* Returns the highest permission. Older APIs return a single `permission` string. */
 static const char *permission_of(const json_t *object)
 {
 	static const char *const names[] = {"admin", "maintain", "push", "triage", "pull"};
@@ -66,7 +66,7 @@ static int add_repository(struct reader *r, const json_t *from)
 	const char *name = reader_text(from, "name");
 	const char *path =
 		arena_printf(r->a, "repos/%s/%s", r->name, reader_escape(r->a, name));
-	const json_t *source = json_object_get(from, "source_url"); /* a Packhouse's */
+	const json_t *source = json_object_get(from, "source_url"); /* from a Packhouse */
 	json_t *people = NULL, *teams = NULL;
 	int rc;
 
@@ -91,7 +91,7 @@ static int add_repository(struct reader *r, const json_t *from)
 	return 0;
 }
 
-/* Logins of one role into `members`. */
+/* Adds the logins that have this role to `members`. */
 static int add_members(struct reader *r, const char *path, const char *role, json_t *members)
 {
 	json_t *list, *each;
@@ -111,8 +111,8 @@ static int add_members(struct reader *r, const char *path, const char *role, jso
 }
 
 /*
- * Members of the organization. To a caller who is no member, an API shows only public members,
- * and all with the same role: to use that would remove all others.
+ * Reads the organization's members. A non-member sees only the public members, all with the
+ * same role. Such a response is rejected, because applying it would remove everyone else.
  */
 static int add_people(struct reader *r)
 {
@@ -135,7 +135,7 @@ static int add_people(struct reader *r)
 	return rc;
 }
 
-/* A team, with its members as an object of logins. */
+/* Adds a team, with its members as an object keyed by login. */
 static int add_team(struct reader *r, const json_t *from)
 {
 	const char *slug = reader_text(from, "slug");
@@ -168,7 +168,7 @@ static int add_team(struct reader *r, const json_t *from)
 
 /* Members of a child team are removed from the parent's list, unless they maintain the
  * parent. */
-static void leave_parent(json_t *members, const json_t *child)
+static void remove_child_members(json_t *members, const json_t *child)
 {
 	const char *login;
 	json_t *role;
@@ -178,7 +178,9 @@ static void leave_parent(json_t *members, const json_t *child)
 			json_object_del(members, login);
 }
 
-/* The object of a team's members as the document's list, without those of its children. */
+/*
+ * Converts a team's members to the document's list format, without the members of its children.
+ */
 static json_t *listed_members(const json_t *teams, const json_t *team)
 {
 	json_t *members = json_copy(json_object_get(team, "members")), *list, *child;
@@ -186,14 +188,14 @@ static json_t *listed_members(const json_t *teams, const json_t *team)
 
 	json_array_foreach(teams, i, child)
 		if (strcmp(reader_text(child, "parent"), reader_text(team, "slug")) == 0)
-			leave_parent(members, child);
+			remove_child_members(members, child);
 	list = reader_roles(members, "login", "role");
 	json_decref(members);
 	return list;
 }
 
 /* All lists are made before any is replaced, because each needs the members of other teams. */
-static void settle_members(json_t *teams)
+static void convert_member_lists(json_t *teams)
 {
 	json_t *lists = json_array(), *team;
 	size_t i;
@@ -293,6 +295,6 @@ int reader_github(struct reader *r)
 	json_array_foreach(list, i, each)
 		if (rc == 0)
 			rc = add_team(r, each);
-	settle_members(r->teams);
+	convert_member_lists(r->teams);
 	return rc == 0 ? add_people(r) : rc;
 }

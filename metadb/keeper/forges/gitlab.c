@@ -1,15 +1,16 @@
 /*
- * GitLab. A group stands for the organization. In it each person has a level, which counts in
- * all groups and projects below: the other way round than teams here, whose people have what
- * the teams above them were given. So each group becomes a flat team for each level:
+ * The reader for GitLab, where a group corresponds to the organization. A user's access level
+ * in a group applies to all groups and projects below it. Teams inherit in the opposite
+ * direction: members get the roles of the teams above theirs. Each group therefore becomes one
+ * flat team per level:
  *
- *   acme              developers, maintainers …          on the projects of acme
- *   acme/backend      backend developers …               on the projects of acme/backend
+ *   acme           developers, maintainers …   on the projects of acme
+ *   acme/backend   backend developers …        on the projects of acme/backend
  *
- * with everybody who has the level there, also from above or by an invited group. What is
- * asked:
+ * A team contains everyone with that level in the group, including through inheritance or an
+ * invited group. The requests are:
  *
- *   /user, /groups/{id}/members/all/{me}          is it an owner's token?
+ *   /user, /groups/{id}/members/all/{me}   checks for an owner's token
  *   /groups/{id}/descendant_groups
  *   each group: members/all
  *   /groups/{id}/projects ─▶ each: members, or members/all if groups were invited
@@ -22,9 +23,9 @@
 
 #define PAGE	     "per_page=100"
 #define OWNER	     50
-#define NAME_LONGEST 80 /* of names here */
+#define NAME_LONGEST 80 /* limit for generated names */
 
-/* Guests may not pull from private projects: here they are nobody. */
+/* Guests cannot pull from private projects, so they get no role. */
 static const struct level {
 	int from;
 	const char *team, *permission;
@@ -37,7 +38,7 @@ static const struct level {
 struct gitlab {
 	struct reader *r;
 	json_int_t id;	/* of the group */
-	size_t prefix;	/* length of its path with the slash behind it */
+	size_t prefix;	/* length of its path, with a trailing slash */
 	json_t *levels; /* {group id: {login: level}}; a level is an index, from 1 */
 	json_t *teams;	/* {group id: [slug of each level, or null]} */
 	char today[16];
@@ -53,7 +54,7 @@ static const char *key_of(struct gitlab *g, json_int_t id)
 	return arena_printf(g->r->a, "%" JSON_INTEGER_FORMAT, id);
 }
 
-/* 1 for reporters and so on; 0: nothing here. */
+/* Returns the member's position in `levels`, from 1, or 0 for no role. */
 static int level_of(const struct gitlab *g, const json_t *member)
 {
 	json_int_t access = number_of(member, "access_level");
@@ -70,7 +71,7 @@ static int level_of(const struct gitlab *g, const json_t *member)
 	return level;
 }
 
-/* Levels by login. */
+/* Reads the members as an object that maps logins to levels. */
 static int read_members(struct gitlab *g, const char *path, json_t **out)
 {
 	struct reader *r = g->r;
@@ -91,9 +92,11 @@ static int read_members(struct gitlab *g, const char *path, json_t **out)
 	return 0;
 }
 
-/* "backend.web" of "acme/backend/web": a repository here has no groups above its owner. What is
- * too long is cut, and has its id behind it. */
-static const char *dotted(struct gitlab *g, const char *path, json_int_t id)
+/*
+ * Turns "acme/backend/web" into "backend.web", because repositories are not nested here. A name
+ * that is too long is truncated, and the ID is appended.
+ */
+static const char *flatten_path(struct gitlab *g, const char *path, json_int_t id)
 {
 	char *out = arena_strdup(g->r->a, strlen(path) >= g->prefix ? path + g->prefix : "");
 
@@ -111,7 +114,8 @@ static json_t *add_team(struct gitlab *g, const json_t *group, const json_t *peo
 			size_t level)
 {
 	struct reader *r = g->r;
-	const char *path = dotted(g, reader_text(group, "full_path"), number_of(group, "id"));
+	const char *path =
+		flatten_path(g, reader_text(group, "full_path"), number_of(group, "id"));
 	const char *login, *slug, *name;
 	json_t *members = json_array(), *one;
 
@@ -139,8 +143,8 @@ static json_t *add_team(struct gitlab *g, const json_t *group, const json_t *peo
 	return people == NULL ? json_null() : json_string(slug);
 }
 
-/* Owners of the whole group own the organization: they need no teams. */
-static void leave_owners(struct gitlab *g, json_t *people)
+/* Removes the owners of the top group, who own the organization and need no teams. */
+static void remove_owners(struct gitlab *g, json_t *people)
 {
 	const char *login;
 	json_t *role;
@@ -169,7 +173,7 @@ static int add_group(struct gitlab *g, const json_t *group)
 			json_object_set_new(r->members, login,
 					    json_string(owner ? "admin" : "member"));
 	}
-	leave_owners(g, people);
+	remove_owners(g, people);
 	slugs = json_array();
 	for (size_t i = 0; i < LEVELS; i++)
 		json_array_append_new(slugs, add_team(g, group, people, i));
@@ -178,7 +182,7 @@ static int add_group(struct gitlab *g, const json_t *group)
 	return 0;
 }
 
-/* Who has more on the project than in its group. */
+/* Reads the users whose level in the project is higher than in its group. */
 static int read_collaborators(struct gitlab *g, const json_t *project, const json_t *group,
 			      json_t *out)
 {
@@ -194,7 +198,7 @@ static int read_collaborators(struct gitlab *g, const json_t *project, const jso
 
 	if (rc < 0)
 		return rc;
-	leave_owners(g, people);
+	remove_owners(g, people);
 	json_object_foreach(people, login, level)
 		if (json_integer_value(level) > number_of(group, login))
 			json_array_append_new(
@@ -218,11 +222,13 @@ static json_t *teams_json(const json_t *slugs)
 	return out;
 }
 
-/* "backend/web" and "backend.web" would have one name: the later one gets its id behind it. */
+/*
+ * "backend/web" and "backend.web" map to the same name, so the later one gets its ID appended.
+ */
 static const char *name_of(struct gitlab *g, const json_t *project, json_t *names)
 {
-	const char *name = dotted(g, reader_text(project, "path_with_namespace"),
-				  number_of(project, "id"));
+	const char *name = flatten_path(g, reader_text(project, "path_with_namespace"),
+					number_of(project, "id"));
 	const char *folded = login_fold(g->r->a, name, strlen(name));
 
 	if (json_object_get(names, folded) != NULL)

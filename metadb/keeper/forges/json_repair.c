@@ -1,4 +1,7 @@
-/* A single pass that needs no JSON structure: backslashes occur only inside strings. */
+/*
+ * Removes invalid characters from JSON text. One pass suffices, without parsing, because
+ * backslashes occur only inside strings.
+ */
 #include "metadb/keeper/forges/json_repair.h"
 
 #include <stdlib.h>

@@ -1,5 +1,7 @@
-/* The operator's file with forges, and files with their tokens. Both are read each time, so
- * that a change counts at once. */
+/*
+ * Reads the keeper.forges file and the token files. Both are read for every sync, so changes
+ * take effect without a restart.
+ */
 #include <string.h>
 #include <strings.h>
 
@@ -19,16 +21,16 @@ static const char *const keys[] = {"organization", "kind",	  "url",       "name"
 
 struct reading {
 	struct arena *arena;
-	const char *why; /* the first mistake */
+	const char *why; /* the first error */
 };
 
-static void mistake(struct reading *r, size_t i, const char *key, const char *what)
+static void record_error(struct reading *r, size_t i, const char *key, const char *what)
 {
 	if (r->why == NULL)
 		r->why = arena_printf(r->arena, "forges[%zu].%s: %s", i, key, what);
 }
 
-/* "" when there is none. */
+/* Returns "" if the key is absent. */
 static const char *text_of(struct reading *r, size_t i, const json_t *entry, const char *key)
 {
 	const json_t *value = json_object_get(entry, key);
@@ -36,7 +38,7 @@ static const char *text_of(struct reading *r, size_t i, const json_t *entry, con
 	if (value == NULL)
 		return "";
 	if (!json_is_string(value) || json_string_length(value) > TEXT_MAX)
-		mistake(r, i, key, "must be a string of at most 1024 bytes");
+		record_error(r, i, key, "must be a string of at most 1024 bytes");
 	return r->why != NULL ? "" : arena_strdup(r->arena, json_string_value(value));
 }
 
@@ -54,11 +56,12 @@ static void check_keys(struct reading *r, size_t i, const json_t *entry)
 				meant = keys[k];
 		}
 		if (!known)
-			mistake(r, i, key,
-				meant == NULL
-					? "unknown key"
-					: arena_printf(r->arena,
-						       "unknown key; did you mean %s?", meant));
+			record_error(r, i, key,
+				     meant == NULL
+					     ? "unknown key"
+					     : arena_printf(r->arena,
+							    "unknown key; did you mean %s?",
+							    meant));
 	}
 }
 
@@ -72,11 +75,11 @@ static enum forge_kind kind_of(struct reading *r, size_t i, const json_t *entry)
 	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
 		if (strcasecmp(text, kinds[k]) == 0)
 			return (enum forge_kind)k;
-	mistake(r, i, "kind", "must be github, gitea, forgejo or gitlab");
+	record_error(r, i, "kind", "must be github, gitea, forgejo or gitlab");
 	return FORGE_GITHUB;
 }
 
-/* The API's URL of a server's: people write either. */
+/* Returns the API's URL. The file may contain either that or the server's URL. */
 static const char *url_of(struct reading *r, size_t i, const json_t *entry,
 			  enum forge_kind kind)
 {
@@ -89,7 +92,7 @@ static const char *url_of(struct reading *r, size_t i, const json_t *entry,
 		return "https://api.github.com";
 	if ((strncmp(text, "https://", 8) != 0 && strncmp(text, "http://", 7) != 0) ||
 	    strpbrk(text, " ?#@") != NULL)
-		mistake(r, i, "url", "must be a URL, such as https://gitlab.example.org");
+		record_error(r, i, "url", "must be a URL, such as https://gitlab.example.org");
 	while (len > 0 && text[len - 1] == '/')
 		len--;
 	if (len >= end && strncmp(text + len - end, path[kind], end) == 0)
@@ -106,7 +109,7 @@ static const char *place_of(struct reading *r, const struct forge *f)
 	return arena_printf(r->arena, "%.*s/%s", (int)strcspn(host, ":/"), host, f->name);
 }
 
-static void read_one(struct reading *r, size_t i, const json_t *entry, struct forge *out)
+static void read_entry(struct reading *r, size_t i, const json_t *entry, struct forge *out)
 {
 	const json_t *same_logins = json_object_get(entry, "same_logins");
 	const char *login;
@@ -115,8 +118,8 @@ static void read_one(struct reading *r, size_t i, const json_t *entry, struct fo
 	login = text_of(r, i, entry, "organization");
 	out->organization = login_fold(r->arena, login, strlen(login));
 	if (!login_valid(out->organization, strlen(out->organization)))
-		mistake(r, i, "organization",
-			"must be the name of an organization in this registry");
+		record_error(r, i, "organization",
+			     "must be the name of an organization in this registry");
 	out->kind = kind_of(r, i, entry);
 	out->url = url_of(r, i, entry, out->kind);
 	out->name = text_of(r, i, entry, "name");
@@ -125,21 +128,22 @@ static void read_one(struct reading *r, size_t i, const json_t *entry, struct fo
 	out->issuer = text_of(r, i, entry, "issuer");
 	out->same_logins = json_is_true(same_logins);
 	if (same_logins != NULL && !json_is_null(same_logins) && !json_is_boolean(same_logins))
-		mistake(r, i, "same_logins", "must be true or false, without quotes");
+		record_error(r, i, "same_logins", "must be true or false, without quotes");
 	if (*out->issuer == '\0' && !out->same_logins)
-		mistake(r, i, "issuer",
+		record_error(
+			r, i, "issuer",
 			"is required to match forge users to accounts. Set it to the URL of "
 			"the identity provider that users sign in with, or set "
 			"\"same_logins\": true if every user has the same username in both "
 			"systems");
 	out->token_file = text_of(r, i, entry, "token_file");
 	if (*out->token_file == '\0')
-		mistake(r, i, "token_file",
-			"is required; set it to a file that contains only the token");
+		record_error(r, i, "token_file",
+			     "is required; set it to a file that contains only the token");
 	out->place = place_of(r, out);
 }
 
-static void read_all(struct reading *r, const json_t *document, struct forge_list *out)
+static void read_entries(struct reading *r, const json_t *document, struct forge_list *out)
 {
 	const json_t *list = json_object_get(document, "forges"), *each;
 	size_t i;
@@ -151,10 +155,11 @@ static void read_all(struct reading *r, const json_t *document, struct forge_lis
 	}
 	out->at = arena_alloc(r->arena, (json_array_size(list) + 1) * sizeof(*out->at));
 	json_array_foreach(list, i, each) {
-		read_one(r, i, each, &out->at[i]);
+		read_entry(r, i, each, &out->at[i]);
 		for (size_t k = 0; k < i; k++)
 			if (strcmp(out->at[k].organization, out->at[i].organization) == 0)
-				mistake(r, i, "organization",
+				record_error(
+					r, i, "organization",
 					"is listed more than once; an organization can have "
 					"only one forge");
 	}
@@ -174,7 +179,7 @@ int forge_list_read(struct arena *a, const char *path, struct forge_list *out, c
 	rc = json_text_parse(a, text, JSON_REJECT_DUPLICATES, &document, why);
 	if (rc < 0)
 		return rc;
-	read_all(&r, document, out);
+	read_entries(&r, document, out);
 	*why = r.why;
 	return r.why == NULL ? 0 : ERR_SYNTAX;
 }
