@@ -1,7 +1,7 @@
 /*
  * The job that syncs organizations with the forges listed in keeper.forges. Several keepers
  * share the work. Each organization's HTTP client is kept between rounds, because it caches
- * responses that have not changed.
+ * unchanged responses.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -15,15 +15,15 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define FORGET_MS 3600000 /* another keeper has gone on, or the file has it no longer */
+#define FORGET_MS 3600000 /* then another keeper has taken over, or it was unlisted */
 #define WHY_MAX	  300
 
 struct organization {
 	struct organization *next;
-	char *login, *token; /* token: the text that `fetch` was opened with */
+	char *login, *token; /* token: the URL and token that `fetch` uses */
 	struct fetch *fetch;
 	int64_t asked_at;
-	char held[WHY_MAX], failed[WHY_MAX]; /* "": not */
+	char held[WHY_MAX], failed[WHY_MAX]; /* "": no such problem */
 	char *warnings;			     /* of the last completed sync; may be NULL */
 };
 
@@ -32,14 +32,14 @@ struct following {
 	struct thread_pool *threads;
 	int64_t keeper;
 	struct organization *first;
-	struct fetch *asking;  /* what a thread uses now */
-	char trouble[WHY_MAX]; /* with the file, as it was last logged */
+	struct fetch *asking;  /* in use by the worker thread */
+	char trouble[WHY_MAX]; /* the last logged error in the file */
 	char held[WHY_MAX], failed[WHY_MAX], skipped[WHY_MAX]; /* labels of metrics */
 	bool stopping;
 };
 
-/* A label's value: printed between quotes. */
-static void set_why(char *out, const char *who, const char *why)
+/* Formats a metric label, which must not contain quotes or backslashes. */
+static void format_label(char *out, const char *who, const char *why)
 {
 	char text[2 * WHY_MAX];
 
@@ -50,7 +50,7 @@ static void set_why(char *out, const char *who, const char *why)
 			*c = '\'';
 }
 
-static void drop(struct organization *o)
+static void free_organization(struct organization *o)
 {
 	if (o->fetch != NULL)
 		fetch_close(o->fetch);
@@ -60,7 +60,7 @@ static void drop(struct organization *o)
 	free(o);
 }
 
-static void forget_old(struct following *f)
+static void evict_idle_clients(struct following *f)
 {
 	for (struct organization **at = &f->first; *at != NULL;) {
 		struct organization *o = *at;
@@ -70,23 +70,23 @@ static void forget_old(struct following *f)
 			at = &o->next;
 		} else {
 			*at = o->next;
-			drop(o);
+			free_organization(o);
 		}
 	}
 }
 
-/* Metrics tell of one organization; the log has all. */
-static void show(struct following *f)
+/* The metrics name only one affected organization; the log names all of them. */
+static void update_metrics(struct following *f)
 {
 	const char *held = NULL, *failed = NULL;
 
-	forget_old(f);
+	evict_idle_clients(f);
 	f->skipped[0] = '\0';
 	for (const struct organization *o = f->first; o != NULL; o = o->next) {
 		held = o->held[0] != '\0' ? o->held : held;
 		failed = o->failed[0] != '\0' ? o->failed : failed;
 		if (o->warnings != NULL && *o->warnings != '\0')
-			set_why(f->skipped, o->login, o->warnings);
+			format_label(f->skipped, o->login, o->warnings);
 	}
 	if (f->trouble[0] != '\0')
 		failed = f->trouble;
@@ -97,7 +97,7 @@ static void show(struct following *f)
 	metric_set_why(M_KEEPER_FORGE_SKIPPED, f->skipped[0] == '\0' ? NULL : f->skipped);
 }
 
-static struct organization *known(struct following *f, const char *login)
+static struct organization *get_organization(struct following *f, const char *login)
 {
 	struct organization *o = f->first;
 
@@ -113,9 +113,9 @@ static struct organization *known(struct following *f, const char *login)
 	return o;
 }
 
-/* As before, unless somebody has changed where it is or by which token it is asked. */
-static int reopen(struct arena *a, struct organization *o, const struct forge *forge,
-		  const char **why)
+/* Opens the organization's client, or reuses it if the URL and the token are unchanged. */
+static int open_client(struct arena *a, struct organization *o, const struct forge *forge,
+		       const char **why)
 {
 	const char *token;
 	int rc = forge_token_read(a, forge->token_file, &token, why);
@@ -135,7 +135,7 @@ static int reopen(struct arena *a, struct organization *o, const struct forge *f
 	return follow_open(a, forge, &o->fetch, why);
 }
 
-static void tell(void *arg, enum sync_kind kind, const char *line)
+static void log_change(void *arg, enum sync_kind kind, const char *line)
 {
 	const struct forge *forge = arg;
 	char quoted[1024];
@@ -147,9 +147,9 @@ static void tell(void *arg, enum sync_kind kind, const char *line)
 		log_info("forge sync report", "forge=%s what=%s", forge->place, quoted);
 }
 
-/* Says once what is new about it. */
-static void note(struct organization *o, const struct forge *forge, int rc,
-		 const struct followed *came)
+/* Logs a failure or blocked removals, unless they are the same as last time. */
+static void log_result(struct organization *o, const struct forge *forge, int rc,
+		       const struct followed *came)
 {
 	char was[WHY_MAX], quoted[4096];
 	const char *text = rc < 0 ? came->why : came->lost;
@@ -161,7 +161,7 @@ static void note(struct organization *o, const struct forge *forge, int rc,
 		o->held[0] = '\0';
 	log_quote(quoted, sizeof(quoted), text, strlen(text));
 	if (rc < 0) {
-		set_why(o->failed, o->login, text);
+		format_label(o->failed, o->login, text);
 		if (strcmp(was, o->failed) != 0)
 			log_warn("forge sync failed; nothing was removed",
 				 "org=%s forge=%s why=%s", o->login, forge->place, quoted);
@@ -182,7 +182,7 @@ static void note(struct organization *o, const struct forge *forge, int rc,
 }
 
 /* Logs the warnings whenever they change. */
-static void note_warnings(struct organization *o, const char *warnings)
+static void log_warnings(struct organization *o, const char *warnings)
 {
 	char quoted[4096];
 
@@ -196,8 +196,8 @@ static void note_warnings(struct organization *o, const char *warnings)
 			 o->login, quoted);
 }
 
-/* After an error it is asked again sooner, but not before it wants to be. */
-static int64_t pause_after(const struct organization *o)
+/* After an error, the next sync comes sooner, but not before the forge's Retry-After. */
+static int64_t retry_delay(const struct organization *o)
 {
 	int64_t pause = settings()->keeper_forge_interval / 5;
 	int64_t wanted = o->fetch == NULL ? 0 : fetch_pause(o->fetch) * 1000;
@@ -205,17 +205,17 @@ static int64_t pause_after(const struct organization *o)
 	return wanted > pause ? wanted : pause;
 }
 
-static int await_one(struct following *f, struct arena *a, const struct forge *forge)
+static int await_sync_one(struct following *f, struct arena *a, const struct forge *forge)
 {
-	struct organization *o = known(f, forge->organization);
+	struct organization *o = get_organization(f, forge->organization);
 	struct follow w = {.db = f->db,
 			   .threads = f->threads,
 			   .forge = forge,
 			   .removals = -1,
-			   .tell = tell,
+			   .tell = log_change,
 			   .arg = (void *)forge};
 	struct followed came = {0};
-	int rc = reopen(a, o, forge, &came.why), stored;
+	int rc = open_client(a, o, forge, &came.why), stored;
 
 	if (rc == 0) {
 		w.fetch = f->asking = o->fetch;
@@ -227,16 +227,16 @@ static int await_one(struct following *f, struct arena *a, const struct forge *f
 	metric_add(M_KEEPER_FORGE_ADDED, (int64_t)came.added);
 	metric_add(M_KEEPER_FORGE_CHANGED, (int64_t)came.changed);
 	metric_add(M_KEEPER_FORGE_REMOVED, (int64_t)came.removed);
-	note(o, forge, rc, &came);
+	log_result(o, forge, rc, &came);
 	o->asked_at = clock_now_ms(); /* the cached pages must outlast an hourly rate limit */
 	if (rc == 0)
-		note_warnings(o, came.warnings);
+		log_warnings(o, came.warnings);
 	stored = await_follow_record(f->db, a, forge, &came, rc);
-	return rc < 0 ? await_forge_again(f->db, forge->organization, pause_after(o)) : stored;
+	return rc < 0 ? await_forge_again(f->db, forge->organization, retry_delay(o)) : stored;
 }
 
-/* 1: there may be another one. */
-static int await_next(struct following *f)
+/* Syncs the next organization that is due. Returns 1 if another may be due. */
+static int await_sync_next(struct following *f)
 {
 	const char *path = settings()->keeper_forges, *why;
 	struct arena *a = arena_new();
@@ -246,7 +246,7 @@ static int await_next(struct following *f)
 	int rc = forge_list_read(a, path, &list, &why);
 
 	if (rc < 0)
-		set_why(trouble, path, why);
+		format_label(trouble, path, why);
 	if (rc < 0 && strcmp(trouble, f->trouble) != 0)
 		log_warn("cannot load the list of forges; forge sync is not running",
 			 "why=\"%s\"", trouble);
@@ -258,10 +258,10 @@ static int await_next(struct following *f)
 			     : await_forge_next(f->db, f->keeper, login, list.count,
 						settings()->keeper_forge_interval);
 	if (rc > 0) {
-		rc = await_one(f, a, &list.at[rc - 1]);
+		rc = await_sync_one(f, a, &list.at[rc - 1]);
 		rc = rc < 0 ? rc : 1;
 	}
-	show(f);
+	update_metrics(f);
 	arena_free(a);
 	return rc;
 }
@@ -282,7 +282,7 @@ static void free_clients(void *state)
 	while (f->first != NULL) {
 		struct organization *next = f->first->next;
 
-		drop(f->first);
+		free_organization(f->first);
 		f->first = next;
 	}
 	thread_pool_free(f->threads);
@@ -302,6 +302,6 @@ int await_forge_job(struct job *job)
 		job->stop = interrupt_fetch;
 		job->cleanup = free_clients;
 	}
-	rc = await_next(f);
+	rc = await_sync_next(f);
 	return rc == ERR_UNAVAILABLE ? 0 : rc; /* other jobs report a database outage */
 }

@@ -1,11 +1,12 @@
 /*
- * Every two seconds:
+ * The rebalancing job. It runs these steps every two seconds:
  *
- *   admit ─▶ layout ─▶ end what cannot go on ─┬▶ enough is filled: the next epoch
- *                                             └▶ otherwise: the next moves
+ *   admit ─▶ layout ─▶ cancel stuck moves ─┬▶ enough moves are complete: write the next epoch
+ *                                          └▶ otherwise: start the next moves
  *
- * No plan is kept: what is under way are rows, the rest is computed anew each time. Any keeper
- * may do any step; a step that another one was faster with changes nothing.
+ * No plan is stored. The moves in progress are database rows, and everything else is recomputed
+ * in each round. Any keeper may run any step, and a step that another keeper has already run
+ * has no effect.
  */
 #include "metadb/cluster/moves.h"
 #include "metadb/keeper/jobs/job.h"
@@ -18,8 +19,8 @@
 #include "storage/client/admin.h"
 
 #define LIST_MS 30000
-#define BATCH	15 /* new moves begin when there is room for so many times those under way */
-/* One round: what the planner reads and answers, for its thread. */
+#define BATCH	15 /* plan only when the free slots are this many times the busy ones */
+/* The planner's input and output for one round, shared with its thread. */
 struct round {
 	struct keeper *keeper;
 	struct arena *arena;
@@ -27,14 +28,17 @@ struct round {
 	struct plan_input in;
 	struct plan plan;
 	struct cluster_map next;
-	unsigned replicas; /* of that */
+	unsigned replicas; /* in `next` */
 	struct plan_move *filled;
 	size_t filled_count;
 	int rc;
 };
 
-/* 1: some of the waiting nodes have places, because a disk came in place of a lost one, or the
- * cluster is older than states are. The layout is read anew then. */
+/*
+ * Admits waiting nodes. Returns 1 if some were already in the map, in which case the layout
+ * must be reloaded. That happens when a disk replaced a lost one, or when the cluster predates
+ * node states.
+ */
 static int await_admit(struct round *r)
 {
 	const struct layout *l = &r->layout;
@@ -50,16 +54,18 @@ static int await_admit(struct round *r)
 	return rc < 0 ? rc : count > 0;
 }
 
-/* Does the move still lead from a member, or from nobody if there are to be more copies, to a
- * node that is none? */
-static bool fits(const struct layout *l, const struct plan_move *m)
+/*
+ * True if the move's target is not a member, and its source is a member or it adds a desired
+ * replica.
+ */
+static bool is_valid_move(const struct layout *l, const struct plan_move *m)
 {
 	return (m->from == 0 ? l->replicas > l->map.replicas
 			     : map_is_member(&l->map, m->part, m->from)) &&
 	       !map_is_member(&l->map, m->part, m->to);
 }
 
-static int await_tend(struct round *r)
+static int await_cancel_stuck_moves(struct round *r)
 {
 	const struct layout *l = &r->layout;
 	uint16_t *wrong = arena_alloc(r->arena, l->moves * sizeof(*wrong) + 1);
@@ -69,13 +75,16 @@ static int await_tend(struct round *r)
 	if (l->moves == 0)
 		return 0;
 	for (size_t i = 0; i < l->moves; i++)
-		if (!fits(l, &l->move[i]))
+		if (!is_valid_move(l, &l->move[i]))
 			wrong[count++] = l->move[i].part;
 	rc = await_moves_tend(r->keeper->db, wrong, count);
 	return rc < 0 ? rc : 0;
 }
 
-/* What the next map can have. One copy more is for all partitions, or for none. */
+/*
+ * Collects the completed moves for the next map. A replica is added to all partitions or to
+ * none.
+ */
 static void find_filled(struct round *r)
 {
 	const struct layout *l = &r->layout;
@@ -84,11 +93,12 @@ static void find_filled(struct round *r)
 	r->replicas = l->replicas < l->map.replicas ? l->replicas : l->map.replicas + grown;
 	r->filled = arena_alloc(r->arena, l->moves * sizeof(r->filled[0]) + 1);
 	for (size_t i = 0; i < l->moves; i++)
-		if (l->filled[i] && (grown || l->move[i].from != 0) && fits(l, &l->move[i]))
+		if (l->filled[i] && (grown || l->move[i].from != 0) &&
+		    is_valid_move(l, &l->move[i]))
 			r->filled[r->filled_count++] = l->move[i];
 }
 
-/* A node that takes no new chunks stands in for others that are down. */
+/* True if a draining or out node, which accepts no new chunks, is still listed as a spare. */
 static bool has_wrong_spares(const struct layout *l)
 {
 	unsigned members = l->map.replicas;
@@ -141,8 +151,8 @@ static void run_plan(void *arg)
 	r->rc = plan_moves(&r->in, &r->plan);
 }
 
-/* These have to wait. */
-static void leave_out(struct plan *p, enum plan_why first, enum plan_why last)
+/* Postpones the moves whose reason is between `first` and `last`. */
+static void postpone_moves(struct plan *p, enum plan_why first, enum plan_why last)
 {
 	size_t count = 0;
 
@@ -153,7 +163,7 @@ static void leave_out(struct plan *p, enum plan_why first, enum plan_why last)
 	p->move_count = count;
 }
 
-static void note_left(struct round *r)
+static void update_progress_metrics(struct round *r)
 {
 	size_t places = r->plan.left + r->plan.move_count;
 	int64_t bytes = (int64_t)((places + r->layout.busy) * r->in.partition_bytes);
@@ -174,18 +184,22 @@ static int await_plan(struct round *r)
 	rc = r->rc;
 	if (rc < 0)
 		return rc;
-	note_left(r);
+	update_progress_metrics(r);
 	if (r->plan.why_not != k->why_not && r->plan.why_not != NULL)
 		log_warn("rebalancing cannot move all replicas to their targets", "why=\"%s\"",
 			 r->plan.why_not);
 	k->why_not = r->plan.why_not;
-	/* Each partition has one move at a time: while all get one copy more, only what must
-	 * leave its disk moves, in place of that. */
+	/*
+	 * A partition has one move at a time. While a replica is being added, only the moves
+	 * that must happen are started, and they take its place.
+	 */
 	if (r->layout.replicas > r->layout.map.replicas)
-		leave_out(&r->plan, PLAN_RULE, PLAN_EVEN);
-	/* What has left a full disk just now is still being deleted there: it may be enough. */
+		postpone_moves(&r->plan, PLAN_RULE, PLAN_EVEN);
+	/*
+	 * Data that just left a full disk is still being deleted, which may free enough space.
+	 */
 	if (r->layout.recent)
-		leave_out(&r->plan, PLAN_FULL, PLAN_FULL);
+		postpone_moves(&r->plan, PLAN_FULL, PLAN_FULL);
 	if (r->plan.move_count == 0)
 		return 0;
 	rc = await_moves_begin(k->db, r->layout.map.epoch, r->plan.moves, r->plan.move_count);
@@ -195,8 +209,11 @@ static int await_plan(struct round *r)
 	return rc;
 }
 
-/* What a node that leaves still has is compared: it goes, or its members get it. */
-static int await_rest(struct keeper *k, const struct store_listing *rest)
+/*
+ * Queues the partitions in which a leaving node still has chunks. The comparison deletes these
+ * or copies them to the members.
+ */
+static int await_queue_remaining(struct keeper *k, const struct store_listing *rest)
 {
 	struct arena *a = arena_new();
 	uint16_t *part = arena_alloc(a, rest->count * sizeof(*part));
@@ -214,7 +231,7 @@ static int await_rest(struct keeper *k, const struct store_listing *rest)
 	return rc;
 }
 
-static int await_leave(struct round *r, const struct layout_node *n)
+static int await_remove_node(struct round *r, const struct layout_node *n)
 {
 	struct keeper *k = r->keeper;
 	int64_t epoch = r->layout.map.epoch;
@@ -229,7 +246,7 @@ static int await_leave(struct round *r, const struct layout_node *n)
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : 0;
 	if (rest.count > 0)
-		return await_rest(k, &rest);
+		return await_queue_remaining(k, &rest);
 	rc = await_node_leave(k->db, n->id, rest.incarnation, epoch, 0);
 	if (rc > 0)
 		log_info("storage daemon removed from the cluster", "node=%u name=%s", n->id,
@@ -237,7 +254,7 @@ static int await_leave(struct round *r, const struct layout_node *n)
 	return rc;
 }
 
-static int await_leaves(struct round *r)
+static int await_remove_empty_nodes(struct round *r)
 {
 	const struct layout *l = &r->layout;
 	int rc = 0;
@@ -245,12 +262,14 @@ static int await_leaves(struct round *r)
 	for (size_t i = 0; i < l->nodes && rc >= 0; i++)
 		if (l->node[i].leaves && l->node[i].state >= NODE_DRAINING &&
 		    !layout_has_place(l, l->node[i].id))
-			rc = await_leave(r, &l->node[i]);
+			rc = await_remove_node(r, &l->node[i]);
 	return rc;
 }
 
-/* Is the next map due? Each epoch costs all partitions that it changes a comparison, so many
- * move at once. */
+/*
+ * True if the next map should be written now. Moves are batched, because each epoch causes a
+ * comparison of every partition that it changes.
+ */
 static bool must_switch(const struct round *r)
 {
 	const struct layout *l = &r->layout;
@@ -260,17 +279,17 @@ static bool must_switch(const struct round *r)
 		(r->filled_count > 0 && l->moves == l->growth + r->filled_count));
 }
 
-static void note_moves(const struct layout *l)
+static void update_move_metrics(const struct layout *l)
 {
 	int64_t moves[PLAN_EVEN + 1] = {0};
 
 	for (size_t i = 0; i < l->moves; i++)
 		moves[l->move[i].why]++;
-	for (int why = 0; why <= PLAN_EVEN; why++) /* in the table in the same order */
+	for (int why = 0; why <= PLAN_EVEN; why++) /* the metrics have the same order */
 		metric_set((enum metric)(M_KEEPER_MOVES + why), moves[why]);
 }
 
-static void note_writer(struct keeper *k, const char *writer)
+static void report_stuck_writer(struct keeper *k, const char *writer)
 {
 	if (writer != NULL && k->writer[0] == '\0')
 		log_warn("a long-running write transaction blocks the completion of repairs "
@@ -287,15 +306,15 @@ static int await_steps(struct round *r)
 
 	if (rc < 0 || l->map.epoch == 0)
 		return rc;
-	note_moves(l);
-	note_writer(r->keeper, l->writer);
+	update_move_metrics(l);
+	report_stuck_writer(r->keeper, l->writer);
 	rc = await_admit(r);
 	if (rc != 0)
 		return rc;
 	rc = await_node_timeouts(r->keeper, l, r->arena);
 	if (rc != 0)
 		return rc;
-	rc = await_tend(r);
+	rc = await_cancel_stuck_moves(r);
 	if (rc < 0 || l->paused || l->old != NULL)
 		return rc;
 	layout_input(l, r->arena, &r->in);
@@ -307,7 +326,7 @@ static int await_steps(struct round *r)
 	if (rc >= 0 && l->growth == PARTITIONS && l->busy == 0 && !l->last_round)
 		rc = await_replicas_grown(r->keeper->db);
 	if (rc >= 0)
-		rc = await_leaves(r);
+		rc = await_remove_empty_nodes(r);
 	return rc < 0 || l->busy * BATCH > r->in.slots ? rc : await_plan(r);
 }
 

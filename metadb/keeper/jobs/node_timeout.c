@@ -1,5 +1,6 @@
-/* Counts how long daemons are silent, and gives up those that are lost: see
- * metadb/cluster/silence.h. */
+/*
+ * Tracks the downtime of storage daemons and marks lost ones out. See metadb/cluster/silence.h.
+ */
 #include "metadb/keeper/jobs/node_timeout.h"
 
 #include "metadb/cluster/silence.h"
@@ -8,27 +9,30 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-/* A longer gap between two rounds counts for no more. */
+/* The most downtime that one round can add. */
 #define INTERVAL_MS 10000
-/* Who was given up is believed to be back after this time, or after keeper.out_after. */
+/*
+ * A marked-out daemon is reactivated once it has been reachable for this long, or for
+ * keeper.out_after if that is shorter.
+ */
 #define BACK_MS 60000
 
-struct judgement {
+struct timeout_check {
 	const struct layout *layout;
 	struct arena *arena;
 	struct silence silence;
 	int rc;
 };
 
-static void run_judge(void *arg)
+static void run_timeout_check(void *arg)
 {
-	struct judgement *j = arg;
+	struct timeout_check *j = arg;
 
 	j->rc = layout_silence(j->layout, settings()->keeper_out_after, j->arena, &j->silence);
 }
 
-/* A keeper on the small side of a split network knows nothing about the other one. */
-static bool hears_most(const struct keeper *k, const struct layout *l)
+/* A keeper on the minority side of a network partition must not judge the other side. */
+static bool reaches_majority(const struct keeper *k, const struct layout *l)
 {
 	size_t up = 0, all = 0;
 
@@ -41,7 +45,7 @@ static bool hears_most(const struct keeper *k, const struct layout *l)
 	return up * 2 + 1 > all;
 }
 
-/* Nothing is written while all are there, and none was silent just now. */
+/* Avoids a write if all nodes are reachable and none has recorded downtime. */
 static bool must_count(const struct layout *l)
 {
 	for (size_t i = 0; i < l->nodes; i++) {
@@ -54,7 +58,7 @@ static bool must_count(const struct layout *l)
 	return false;
 }
 
-static int await_count(struct keeper *k)
+static int await_count_downtime(struct keeper *k)
 {
 	int64_t after = settings()->keeper_out_after;
 	int rc = await_silence_count(k->db, INTERVAL_MS,
@@ -66,7 +70,7 @@ static int await_count(struct keeper *k)
 	return rc;
 }
 
-static int await_give_up(struct keeper *k, const struct silence *s)
+static int await_mark_out(struct keeper *k, const struct silence *s)
 {
 	int rc = await_nodes_give_up(k->db, s->out, s->count, settings()->keeper_out_after);
 
@@ -79,12 +83,12 @@ static int await_give_up(struct keeper *k, const struct silence *s)
 
 int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *a)
 {
-	struct judgement j = {.layout = l, .arena = a};
-	int rc = must_count(l) && hears_most(k, l) ? await_count(k) : 0;
+	struct timeout_check j = {.layout = l, .arena = a};
+	int rc = must_count(l) && reaches_majority(k, l) ? await_count_downtime(k) : 0;
 
 	if (rc != 0)
 		return rc;
-	await_work(k->planner, "the check for daemons to mark out", run_judge, &j);
+	await_work(k->planner, "the check for daemons to mark out", run_timeout_check, &j);
 	if (j.rc < 0)
 		return j.rc;
 	metric_set_why(M_KEEPER_OUT_HELD, j.silence.held_by);
@@ -93,5 +97,5 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 			 "keeper.out_after but cannot be marked out",
 			 "name=%s why=\"%s\"", j.silence.first, j.silence.held_by);
 	k->out_held_by = j.silence.held_by;
-	return j.silence.count > 0 ? await_give_up(k, &j.silence) : 0;
+	return j.silence.count > 0 ? await_mark_out(k, &j.silence) : 0;
 }

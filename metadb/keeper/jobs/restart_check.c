@@ -1,17 +1,18 @@
 /*
- * The disk of a daemon that has started may have gone back in time: somebody has put an older
- * copy in its place. Or PostgreSQL has, and does not know that chunks are there. So whatever
- * the daemon is to hold, or does hold, is compared.
+ * Schedules partition comparisons after a daemon has started. Its disk may have been replaced
+ * with an older copy, or the database may have been restored and lack some chunks. Every
+ * partition that the daemon should hold or does hold is therefore compared.
  *
- * Not where that are many copies, and another member has the very same. That counts if the
- * other one's own start was dealt with before: then it lacks nothing but what is on the work
- * list, and of such partitions none is left out (node_resume() in schema/functions/nodes.sql).
- * Daemons are asked for sums, so that a restart costs the same whatever is stored. Few copies
- * are compared always: that costs little, and finds what all members have and no row names.
- * A partition that is empty on all members has no such chunks, and is skipped by the same rule.
+ * A large partition is skipped if its chunk count and checksum match those of another member
+ * whose own start has been checked. That member lacks only what is in the repair queue, and
+ * queued partitions are never skipped (node_resume() in schema/functions/nodes.sql). Because
+ * only checksums are requested, the cost of a restart does not depend on the amount of data.
+ * Small partitions are always compared: this is cheap, and finds chunks that all members have
+ * but no row references. A partition that is empty on all members has no such chunks and is
+ * skipped.
  *
- * When there is no start to deal with, one node a round is asked for copies that came to it
- * after their partition was compared: replication/strays.h.
+ * When no start is pending, each round checks one node for replicas that arrived after their
+ * partition was compared (replication/strays.h).
  */
 #include "metadb/cluster/partitions.h"
 #include "metadb/keeper/jobs/job.h"
@@ -20,20 +21,20 @@
 #include "storage/client/admin.h"
 
 #define SUMS_MS 10000
-#define MANY	64 /* copies in a partition: its rows take long to read */
+#define MANY	64 /* chunks; the rows of a larger partition are slow to read */
 
 struct holder {
 	struct node_life life;
-	int rc; /* 0: it has answered */
+	int rc; /* 0: it responded */
 	struct store_sums sums;
-	size_t at; /* of the partition that is looked at, or behind it */
+	size_t at; /* cursor into `sums` */
 };
 
 struct starts {
 	struct keeper *keeper;
 	struct arena *arena;
 	int64_t epoch;
-	struct holder *holder; /* one a node */
+	struct holder *holder; /* one per node */
 	size_t holders;
 	uint16_t *due;
 	size_t dues;
@@ -41,7 +42,7 @@ struct starts {
 	size_t alikes;
 };
 
-/* What a node holds of the partition; the partitions come in order. */
+/* Returns a node's checksum for the partition. Call it with ascending partitions. */
 static struct partition_sum next_sum(struct holder *h, unsigned part)
 {
 	while (h->at < h->sums.count && h->sums.sum[h->at].part < part)
@@ -51,9 +52,13 @@ static struct partition_sum next_sum(struct holder *h, unsigned part)
 	return (struct partition_sum){0};
 }
 
-/* Do all other members that answer have what this one has, and does one of them count? */
-static bool is_alike(struct starts *s, const struct cluster_map *map, unsigned part,
-		     const struct holder *started, const struct partition_sum *sum)
+/*
+ * True if all other responding members have the same checksum, and at least one of them has
+ * been checked since its start.
+ */
+static bool matches_other_members(struct starts *s, const struct cluster_map *map,
+				  unsigned part, const struct holder *started,
+				  const struct partition_sum *sum)
 {
 	bool counts = false;
 
@@ -72,10 +77,11 @@ static bool is_alike(struct starts *s, const struct cluster_map *map, unsigned p
 	return counts;
 }
 
-static void choose(struct starts *s, const struct cluster_map *map, struct holder *started)
+static void choose_partitions(struct starts *s, const struct cluster_map *map,
+			      struct holder *started)
 {
 	s->dues = s->alikes = 0;
-	if (!started->sums.known) { /* it is down, or of a version without sums */
+	if (!started->sums.known) { /* it is down, or its release has no checksums */
 		s->dues =
 			cluster_parts(&s->keeper->cluster, s->arena, started->life.id, &s->due);
 		return;
@@ -89,15 +95,15 @@ static void choose(struct starts *s, const struct cluster_map *map, struct holde
 		bool member = map_is_member(map, part, started->life.id);
 
 		if (member && (sum.count == 0 || sum.count >= MANY) &&
-		    is_alike(s, map, part, started, &sum))
+		    matches_other_members(s, map, part, started, &sum))
 			s->alike[s->alikes++] = (uint16_t)part;
 		else if (member || sum.count > 0)
 			s->due[s->dues++] = (uint16_t)part;
 	}
 }
 
-/* 0, also when there is a newer map: the next round tries again. */
-static int await_start(struct starts *s, struct holder *started)
+/* Also returns 0 if the map has changed; the next round then tries again. */
+static int await_check_restart(struct starts *s, struct holder *started)
 {
 	struct keeper *k = s->keeper;
 	const struct cluster_view *view = map_watch_view(k->cluster.map);
@@ -105,7 +111,7 @@ static int await_start(struct starts *s, struct holder *started)
 
 	if (view->map.epoch != s->epoch)
 		return 0;
-	choose(s, &view->map, started);
+	choose_partitions(s, &view->map, started);
 	await_failpoint(FP_START_BEFORE);
 	rc = await_node_started(k->db, &started->life, s->epoch, s->due, s->dues, s->alike,
 				s->alikes);
@@ -118,7 +124,7 @@ static int await_start(struct starts *s, struct holder *started)
 	return rc < 0 ? rc : 0;
 }
 
-static int await_holders(struct starts *s, const struct node_life *life, size_t count)
+static int await_collect_checksums(struct starts *s, const struct node_life *life, size_t count)
 {
 	s->holder = arena_alloc(s->arena, count * sizeof(s->holder[0]) + 1);
 	s->holders = count;
@@ -134,8 +140,8 @@ static int await_holders(struct starts *s, const struct node_life *life, size_t 
 	return 0;
 }
 
-/* One that announces itself and does not answer yet has its turn in a later round. */
-static bool has_turn(const struct holder *h)
+/* A daemon that sends heartbeats but does not respond yet is left for a later round. */
+static bool is_ready_for_check(const struct holder *h)
 {
 	if (h->life.compared)
 		return false;
@@ -143,9 +149,12 @@ static bool has_turn(const struct holder *h)
 			 : !h->sums.known || h->sums.incarnation == h->life.incarnation;
 }
 
-/* Of which partitions is a member down? Comparing these would end nothing: they are compared
- * when it is back, or another one has its place. */
-static bool *find_short(struct keeper *k, struct arena *a, const struct cluster_map *map)
+/*
+ * Finds the partitions that have a member down. Comparing them now would be futile; they are
+ * compared when the member returns or is replaced.
+ */
+static bool *find_degraded_partitions(struct keeper *k, struct arena *a,
+				      const struct cluster_map *map)
 {
 	bool *is_short = arena_alloc(a, PARTITIONS * sizeof(*is_short));
 
@@ -159,7 +168,7 @@ static bool *find_short(struct keeper *k, struct arena *a, const struct cluster_
 	return is_short;
 }
 
-static int await_look(struct keeper *k, struct arena *a, uint16_t node)
+static int await_check_strays(struct keeper *k, struct arena *a, uint16_t node)
 {
 	const struct cluster_map *map;
 	int64_t epoch = cluster_epoch(&k->cluster);
@@ -172,7 +181,8 @@ static int await_look(struct keeper *k, struct arena *a, uint16_t node)
 	if (rc < 0 || !sums.known || epoch != cluster_epoch(&k->cluster))
 		return rc == -ECANCELED ? rc : 0;
 	map = &map_watch_view(k->cluster.map)->map;
-	parts = strays_find(&k->strays, map, find_short(k, a, map), node, &sums, part);
+	parts = strays_find(&k->strays, map, find_degraded_partitions(k, a, map), node, &sums,
+			    part);
 	if (parts == 0)
 		return 0;
 	rc = await_partitions_doubt(k->db, part, parts);
@@ -185,12 +195,12 @@ static int await_look(struct keeper *k, struct arena *a, uint16_t node)
 	return rc;
 }
 
-static int await_strays(struct keeper *k, struct arena *a)
+static int await_check_next_node(struct keeper *k, struct arena *a)
 {
 	uint16_t *node;
 	size_t nodes = cluster_nodes_up(&k->cluster, a, &node);
 
-	return nodes == 0 ? 0 : await_look(k, a, node[k->strays.turn++ % nodes]);
+	return nodes == 0 ? 0 : await_check_strays(k, a, node[k->strays.turn++ % nodes]);
 }
 
 int await_restart_check_job(struct job *job)
@@ -202,12 +212,12 @@ int await_restart_check_job(struct job *job)
 
 	s.epoch = cluster_epoch(&k->cluster);
 	if (rc > 0)
-		rc = await_holders(&s, life, (size_t)rc);
+		rc = await_collect_checksums(&s, life, (size_t)rc);
 	else if (rc == 0)
-		rc = await_strays(k, s.arena);
+		rc = await_check_next_node(k, s.arena);
 	for (size_t i = 0; i < s.holders && rc >= 0; i++)
-		if (has_turn(&s.holder[i]))
-			rc = await_start(&s, &s.holder[i]);
+		if (is_ready_for_check(&s.holder[i]))
+			rc = await_check_restart(&s, &s.holder[i]);
 	arena_free(s.arena);
 	return rc;
 }

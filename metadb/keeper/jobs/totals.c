@@ -1,9 +1,8 @@
 /*
- * The keeper's tasks for figures: how often versions are pulled, how much storage packages and
- * accounts use, and what counts against their quotas. Gateways only append rows; these tasks
- * add them up, in independent batches, and delete daily sums that are too old. They run also
- * while the registry is read-only or in maintenance, because they change nothing that users
- * have made.
+ * The jobs that aggregate download counts, storage usage and quota usage. Gateways only append
+ * rows. These jobs sum them in independent batches and delete expired daily totals. The
+ * download and usage jobs also run in read-only and maintenance mode, because they change no
+ * user data.
  */
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/packages/downloads.h"
@@ -13,9 +12,9 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define OLD_MS 600000 /* how often days are looked for that are too old */
+#define OLD_MS 600000 /* interval between deletions of expired daily totals */
 
-static int await_fold(struct keeper *k)
+static int await_aggregate_downloads(struct keeper *k)
 {
 	int rows = DOWNLOADS_BATCH;
 
@@ -27,7 +26,7 @@ static int await_fold(struct keeper *k)
 	return rows;
 }
 
-static int await_forget(struct keeper *k, int64_t *next)
+static int await_expire_downloads(struct keeper *k, int64_t *next)
 {
 	int rows = DOWNLOADS_BATCH;
 
@@ -43,15 +42,17 @@ static int await_forget(struct keeper *k, int64_t *next)
 int await_download_totals_job(struct job *job)
 {
 	int64_t *next_expiry = job_state(job, sizeof(*next_expiry));
-	int rc = await_fold(job->keeper);
+	int rc = await_aggregate_downloads(job->keeper);
 
 	if (rc >= 0)
-		rc = await_forget(job->keeper, next_expiry);
+		rc = await_expire_downloads(job->keeper, next_expiry);
 	return rc < 0 ? rc : 0;
 }
 
-/* Half of the time at most: after an upgrade all packages are counted, and standbys and pushes
- * have to keep up. */
+/*
+ * Runs at most half of the time, so that standbys and pushes can keep up while all packages are
+ * counted after an upgrade.
+ */
 int await_usage_totals_job(struct job *job)
 {
 	struct keeper *k = job->keeper;

@@ -1,4 +1,7 @@
-/* GitHub's headers and signatures, or Harbor's secret in Authorization. */
+/*
+ * Sends a webhook request with libcurl. GitHub's format has event and signature headers;
+ * Harbor's sends the secret in Authorization.
+ */
 #include "metadb/keeper/jobs/webhook_send.h"
 
 #include <curl/curl.h>
@@ -22,7 +25,7 @@ struct sending {
 	char why[CURL_ERROR_SIZE];
 };
 
-/* What does not fit ends the request: its answer is known by then. */
+/* Aborts the transfer when the buffer is full. The status is already known by then. */
 static size_t on_body(char *data, size_t one, size_t count, void *arg)
 {
 	struct sending *s = arg;
@@ -127,7 +130,7 @@ static void set_options(struct sending *s, CURL *c)
 	curl_easy_setopt(c, CURLOPT_USERAGENT, "GitHub-Hookshot/packhouse");
 	curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "https,http");
 	curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 0L);
-	curl_easy_setopt(c, CURLOPT_PROXY, ""); /* it would see other addresses */
+	curl_easy_setopt(c, CURLOPT_PROXY, ""); /* a proxy would bypass the address check */
 	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, (long)HOOK_TIMEOUT_MS);
 	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
@@ -141,8 +144,8 @@ static void set_options(struct sending *s, CURL *c)
 	}
 }
 
-/* Text that PostgreSQL stores: what is none becomes question marks. */
-static const char *plain(char *text, size_t size)
+/* Makes text safe for PostgreSQL by replacing NULs and invalid UTF-8 with question marks. */
+static const char *sanitize_text(char *text, size_t size)
 {
 	char *at = text;
 
@@ -157,7 +160,7 @@ static const char *plain(char *text, size_t size)
 	return text;
 }
 
-static const char *reason(struct sending *s, CURLcode code)
+static const char *failure_reason(struct sending *s, CURLcode code)
 {
 	if (s->reach.refused[0] != '\0')
 		return arena_printf(
@@ -167,7 +170,8 @@ static const char *reason(struct sending *s, CURLcode code)
 			s->reach.refused);
 	if (s->why[0] == '\0')
 		return curl_easy_strerror(code);
-	return plain(s->why, strlen(s->why)); /* cut off, perhaps within a letter */
+	return sanitize_text(s->why,
+			     strlen(s->why)); /* may be cut in the middle of a character */
 }
 
 void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_list *allowed,
@@ -189,7 +193,7 @@ void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_
 		else
 			snprintf(s.why, sizeof(s.why), "gateway.outgoing_ca: %s", why);
 	}
-	if (c != NULL) { /* who has said 200 has the message, however the answer ends */
+	if (c != NULL) { /* a 200 means delivered, even if reading the body fails */
 		curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &status);
 		curl_easy_getinfo(c, CURLINFO_TOTAL_TIME, &took);
 	}
@@ -198,9 +202,9 @@ void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_
 		.status = (int)status,
 		.duration_ms = (int)(took * 1000),
 		.headers = arena_strdup(a, headers != NULL ? headers : "{}"),
-		.body = arena_strdup(a, status == 0	 ? reason(&s, code)
+		.body = arena_strdup(a, status == 0	 ? failure_reason(&s, code)
 					: s.body == NULL ? ""
-							 : plain(s.body, s.len)),
+							 : sanitize_text(s.body, s.len)),
 	};
 	free(headers);
 	json_decref(s.got);

@@ -1,7 +1,9 @@
-/* One task reads the audit log, another one takes messages that are due, each of which gets a
- * task and a thread until its receiver has answered: HOOK_TIMEOUT_MS at most. Slow receivers
- * occupy SLOW_MAX threads: the others go to those that answered soon last time. How many of
- * them an owner may have at once is decided where messages are claimed. */
+/*
+ * The webhook jobs. One turns audit events into messages, and the other claims messages that
+ * are due. Each claimed message gets a task and a thread for at most HOOK_TIMEOUT_MS. Slow
+ * receivers can occupy SLOW_MAX threads; the rest are reserved for receivers that responded
+ * quickly last time. The SQL function that claims messages enforces the limit per owner.
+ */
 #include <curl/curl.h>
 
 #include "metadb/keeper/jobs/job.h"
@@ -18,10 +20,10 @@
 #define PAUSE_MS  2000
 #define FORGET_MS 60000
 
-/* A message on its way. */
+/* A message in flight. */
 struct sender {
 	struct hooks *hooks;
-	struct task *task; /* NULL: it is free */
+	struct task *task; /* NULL: the slot is free */
 	struct arena *arena;
 	struct hook_message message;
 	struct hook_answer answer;
@@ -32,12 +34,12 @@ struct hooks {
 	struct metadb *db;
 	struct thread_pool *threads;
 	struct cidr_list allowed;
-	struct waiter *ended; /* claiming waits for the end of a sender */
-	int busy, slow;	      /* senders */
+	struct waiter *ended; /* the delivery job, while it waits for a sender */
+	int busy, slow;	      /* numbers of senders */
 	struct sender sender[SENDERS];
 };
 
-static void run(void *arg)
+static void run_send(void *arg)
 {
 	struct sender *s = arg;
 
@@ -70,7 +72,7 @@ static void TASK_ENTRY hooks_send_task(void *arg)
 	struct sender *s = arg;
 
 	if (secret_decrypt(s->arena, SECRET_WEBHOOK, &s->message.secret) == 0)
-		await_work(s->hooks->threads, "a webhook's receiver", run, s);
+		await_work(s->hooks->threads, "a webhook's receiver", run_send, s);
 	else /* retried like a message whose receiver is unreachable */
 		s->answer = (struct hook_answer){
 			.headers = "{}",
@@ -82,7 +84,7 @@ static void TASK_ENTRY hooks_send_task(void *arg)
 	sender_end(s);
 }
 
-/* Takes one message: 1, or 0 if none is due. */
+/* Claims one message and starts sending it. Returns 1, or 0 if none is due. */
 static int await_claim(struct hooks *h)
 {
 	struct sender *s = h->sender;
@@ -96,7 +98,7 @@ static int await_claim(struct hooks *h)
 		h->busy++;
 		h->slow += !s->message.answers;
 		s->task = task_spawn(h->loop, "webhook", NULL, hooks_send_task, s);
-		if (s->task == NULL) /* others get it when the claim has ended */
+		if (s->task == NULL) /* it is retried when the claim expires */
 			sender_end(s);
 		return s->task != NULL;
 	}
@@ -104,8 +106,8 @@ static int await_claim(struct hooks *h)
 	return rc;
 }
 
-/* Until a sender is free, or something may be due. */
-static int await_chance(struct hooks *h)
+/* Waits until a sender finishes, or until it is time to poll again. */
+static int await_sender_or_poll(struct hooks *h)
 {
 	struct waiter w;
 	int rc;
@@ -158,7 +160,7 @@ int await_webhook_delivery_job(struct job *job)
 		init_delivery(job, h);
 	rc = h->busy == SENDERS ? 0 : await_claim(h);
 	log_failure(rc);
-	return rc > 0 || rc == -ECANCELED ? rc : await_chance(h);
+	return rc > 0 || rc == -ECANCELED ? rc : await_sender_or_poll(h);
 }
 
 /* Turns new audit events into messages, and deletes old messages. */
