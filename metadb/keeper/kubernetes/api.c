@@ -1,4 +1,7 @@
-/* One libcurl handle keeps the connection to the API server open between requests. */
+/*
+ * A minimal Kubernetes API client. One libcurl handle keeps the connection open between
+ * requests.
+ */
 #include "metadb/keeper/kubernetes/api.h"
 
 #include <stdio.h>

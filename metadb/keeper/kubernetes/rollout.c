@@ -1,4 +1,7 @@
-/* A pod is outdated if its revision label differs from the updateRevision of its owner. */
+/*
+ * Chooses the next storage pod to replace. A pod is outdated if its revision label differs from
+ * the updateRevision of its StatefulSet.
+ */
 #include "metadb/keeper/kubernetes/rollout.h"
 
 #include <string.h>
