@@ -1,7 +1,8 @@
 /*
- * A blob of many gigabytes has chunks in thousands of partitions, and each of their comparisons
- * finds one. So the first partition that lacks a chunk is remembered, and the others are only
- * asked again when that one has it.
+ * Checks whether all chunks of a lost blob are available again. A large blob has chunks in
+ * thousands of partitions, and each of their comparisons triggers this check. The first
+ * partition with a missing chunk is therefore remembered, and the others are queried again only
+ * when that partition has its chunk.
  */
 #include "metadb/keeper/replication/blob_recovery.h"
 
@@ -18,10 +19,12 @@ static bool nodes_have(const struct node_list *list, size_t nodes,
 	return false;
 }
 
-/* Lists the partitions of the first chunks, at most INVENTORY_LEAST. How many chunks are there,
- * up to the first that is not; *asked: of so many. */
-static int await_group(struct cluster *c, const struct partition_pair *pair, size_t count,
-		       size_t *asked)
+/*
+ * Lists the partitions of the first chunks, at most INVENTORY_LEAST of them. Returns the number
+ * of leading chunks that are present. *asked receives the number of chunks covered.
+ */
+static int await_count_present(struct cluster *c, const struct partition_pair *pair,
+			       size_t count, size_t *asked)
 {
 	struct arena *a = arena_new();
 	struct node_list *list[INVENTORY_LEAST];
@@ -49,14 +52,14 @@ static int await_group(struct cluster *c, const struct partition_pair *pair, siz
 	return rc < 0 ? rc : (int)there;
 }
 
-/* Index of the first chunk that no node has; `count`: all are there. */
+/* Returns the index of the first chunk that no node has, or `count` if all are present. */
 static int await_first_missing(struct cluster *c, const struct partition_pair *pair, int count)
 {
 	int at = 0;
 
 	while (at < count) {
 		size_t asked;
-		int there = await_group(c, pair + at, (size_t)(count - at), &asked);
+		int there = await_count_present(c, pair + at, (size_t)(count - at), &asked);
 
 		if (there < 0)
 			return there;
@@ -67,8 +70,8 @@ static int await_first_missing(struct cluster *c, const struct partition_pair *p
 	return at;
 }
 
-static int await_blob(struct found_memory *m, struct cluster *c, struct metadb *db,
-		      uint64_t gen)
+static int await_check_blob(struct found_memory *m, struct cluster *c, struct metadb *db,
+			    uint64_t gen)
 {
 	struct arena *a = arena_new();
 	struct partition_pair *pair;
@@ -98,7 +101,7 @@ int await_found(struct found_memory *m, struct cluster *c, struct metadb *db, ui
 
 		if (m->lacks[gen % FOUND_MEMORY].gen != gen ||
 		    m->lacks[gen % FOUND_MEMORY].part == part)
-			rc = await_blob(m, c, db, gen);
+			rc = await_check_blob(m, c, db, gen);
 	}
 	return rc;
 }

@@ -1,6 +1,6 @@
 /*
- * Lost blobs whose chunks are there again: a disk came back, or the same bytes were pushed in
- * another blob.
+ * Recovers lost blobs whose chunks have reappeared, because a disk returned or the same data
+ * was pushed in another blob.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 
 #define FOUND_MEMORY 256
 
-/* Where lost blobs still lacked a chunk when they were looked for last. */
+/* For recently checked lost blobs, the partition in which a chunk was still missing. */
 struct found_memory {
 	struct {
 		uint64_t gen;
@@ -17,8 +17,8 @@ struct found_memory {
 };
 
 /*
- * A comparison of partition `part` has found these chunks of lost blobs. Asks the nodes for the
- * other chunks of each blob; when all are there, the blob is not lost any more. 0, or an error.
+ * Call when a comparison of `part` has found chunks of lost blobs. Queries the nodes for each
+ * blob's other chunks, and clears its lost state if all are present. Returns 0 or an error.
  */
 int await_found(struct found_memory *m, struct cluster *c, struct metadb *db, uint16_t part,
 		const struct partition_pair *found, size_t count) MUST_CHECK;

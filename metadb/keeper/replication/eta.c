@@ -1,4 +1,7 @@
-/* The rate is that of what is left, not of what this keeper copies: there may be others. */
+/*
+ * Estimates the remaining rebalancing time. The rate is derived from the remaining bytes, so
+ * that it includes the work of other keepers.
+ */
 #include "metadb/keeper/replication/eta.h"
 
 #include <string.h>

@@ -1,7 +1,4 @@
-/*
- * How long it takes until all places have moved, by what went in the last ten minutes, whoever
- * copied it. Pure.
- */
+/* Estimates the remaining rebalancing time from the progress in the last ten minutes. Pure. */
 #pragma once
 
 #include <stdint.h>
@@ -11,11 +8,13 @@
 struct remaining {
 	struct {
 		int64_t ms;
-		int64_t bytes;	     /* left then */
-	} sample[REMAINING_SAMPLES]; /* one a minute, the oldest first */
+		int64_t bytes;	     /* remaining at that time */
+	} sample[REMAINING_SAMPLES]; /* one per minute, oldest first */
 	unsigned samples;
 };
 
-/* So many bytes are left now. In seconds; -1: not known in the first minute, after new moves
- * were planned, or when nothing went. */
+/*
+ * Records the remaining bytes and returns the estimate in seconds. Returns -1 during the first
+ * minute, after new moves were planned, or if there was no progress.
+ */
 int64_t remaining_seconds(struct remaining *r, int64_t now_ms, int64_t bytes);

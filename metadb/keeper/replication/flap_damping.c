@@ -1,4 +1,7 @@
-/* The pause doubles with each time that counts, until there was none for long. */
+/*
+ * Flap damping for reconnecting daemons. The pause doubles with each accepted reconnect, and is
+ * reset after a calm period.
+ */
 #include "metadb/keeper/replication/flap_damping.h"
 
 #define PAUSE_LEAST_MS 5000

@@ -1,19 +1,22 @@
 /*
- * What waits for a storage daemon is compared again when one is back. One that comes and goes
- * counts less and less often, or it would have everything compared all the time. Pure, with the
- * time as a parameter.
+ * Pending repairs are retried when a storage daemon reconnects. This module ignores more and
+ * more reconnects of a flapping daemon, which would otherwise cause continuous comparisons.
+ * Pure; the caller passes the time.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Of one daemon; zeroed it has not come yet. */
+/* The state for one daemon. Initialize it with zeros. */
 struct comeback {
-	uint64_t gains; /* store_node_gains() when it counted last */
+	uint64_t gains; /* store_node_gains() at the last accepted reconnect */
 	int64_t counted_ms;
-	int64_t pause_ms; /* until it may count again */
+	int64_t pause_ms; /* until the next one is accepted */
 };
 
-/* It is there, and has come so many times: does that count now? */
+/*
+ * Call for a daemon that is up and has connected `gains` times. Returns true if pending repairs
+ * should be retried now.
+ */
 bool comeback_counts(struct comeback *b, uint64_t gains, int64_t now_ms);

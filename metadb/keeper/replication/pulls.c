@@ -1,4 +1,4 @@
-/* Each order waits until both disks may take part in one more copy: throttle.h. */
+/* Sends PULL requests in batches. Each batch waits until throttle.h admits it on both disks. */
 #include "metadb/keeper/replication/pulls.h"
 
 #include <stdlib.h>
@@ -11,12 +11,14 @@
 #include "storage/client/admin.h"
 
 #define PULL_MS 60000
-/* The last copies have so much more time; the lease of their partitions has not ended then. */
+/*
+ * Extra time for chunks with only one replica left. It ends before the partition's claim does.
+ */
 #define LAST_MS 10000
-/* Of one order; a chunk may have as many. */
+/* The size limit of a batch, which equals that of a chunk. */
 #define ORDER_BYTES WIRE_CHUNK_MAX
 
-static int by_way(const void *left, const void *right)
+static int by_target_and_source(const void *left, const void *right)
 {
 	const struct pull *a = left, *b = right;
 
@@ -25,14 +27,14 @@ static int by_way(const void *left, const void *right)
 	return a->source < b->source ? -1 : a->source > b->source;
 }
 
-/* Those that are ordered together: from one node to another. */
-static unsigned take_order(const struct pull *pull, size_t count,
-			   struct wire_pair chunk[STORE_PULLS_MAX], uint64_t *bytes)
+/* Collects the next batch, whose chunks all have the same source and target. */
+static unsigned collect_batch(const struct pull *pull, size_t count,
+			      struct wire_pair chunk[STORE_PULLS_MAX], uint64_t *bytes)
 {
 	unsigned n = 0;
 
 	*bytes = 0;
-	while (n < count && n < STORE_PULLS_MAX && by_way(&pull[n], pull) == 0 &&
+	while (n < count && n < STORE_PULLS_MAX && by_target_and_source(&pull[n], pull) == 0 &&
 	       (n == 0 || *bytes + pull[n].pair.len <= ORDER_BYTES)) {
 		*bytes += pull[n].pair.len;
 		chunk[n] = pull[n].pair;
@@ -41,8 +43,8 @@ static unsigned take_order(const struct pull *pull, size_t count,
 	return n;
 }
 
-/* 1: both disks may take part in one more copy; 0: not in time. */
-static int await_turn_of(struct paces *paces, const struct pull *p, int64_t end_ms)
+/* Returns 1 when both disks admit another transfer, or 0 if the deadline comes first. */
+static int await_throttle(struct paces *paces, const struct pull *p, int64_t end_ms)
 {
 	for (;;) {
 		int64_t now = clock_now_ms();
@@ -60,10 +62,13 @@ static int await_turn_of(struct paces *paces, const struct pull *p, int64_t end_
 	}
 }
 
-/* How many were made, or -ECANCELED. *failed: the code of one that was not. */
-static int await_order(struct store_client *store, struct paces *paces, const struct pull *p,
-		       const struct wire_pair *chunk, unsigned count, uint64_t bytes,
-		       int *failed)
+/*
+ * Returns the number of chunks copied, or -ECANCELED. *failed receives the error of a failed
+ * chunk.
+ */
+static int await_send_batch(struct store_client *store, struct paces *paces,
+			    const struct pull *p, const struct wire_pair *chunk, unsigned count,
+			    uint64_t bytes, int *failed)
 {
 	struct pace *to = pace_of(paces, p->node), *from = pace_of(paces, p->source);
 	double most = (double)settings()->keeper_move_rate;
@@ -102,16 +107,16 @@ int await_pulls(struct store_client *store, struct paces *paces, struct pull *pu
 	size_t at = 0;
 
 	*made = 0;
-	qsort(pull, count, sizeof(*pull), by_way);
-	/* Under a newer map the partition is compared anew. */
+	qsort(pull, count, sizeof(*pull), by_target_and_source);
+	/* If the map has changed, the partition is compared again. */
 	while (at < count && rc > 0 && failed != ERR_STALE_EPOCH) {
 		uint64_t bytes;
-		unsigned n = take_order(&pull[at], count - at, chunk, &bytes);
+		unsigned n = collect_batch(&pull[at], count - at, chunk, &bytes);
 
-		rc = await_turn_of(paces, &pull[at], end_ms);
+		rc = await_throttle(paces, &pull[at], end_ms);
 		if (rc <= 0)
 			break;
-		rc = await_order(store, paces, &pull[at], chunk, n, bytes, &failed);
+		rc = await_send_batch(store, paces, &pull[at], chunk, n, bytes, &failed);
 		*made += rc > 0 ? (size_t)rc : 0;
 		rc = rc < 0 ? rc : 1;
 		at += n;

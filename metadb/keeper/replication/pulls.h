@@ -1,4 +1,4 @@
-/* Orders copies of chunks from node to node, some at once. */
+/* Instructs storage daemons to copy chunks from each other. */
 #pragma once
 
 #include "metadb/keeper/replication/throttle.h"
@@ -7,14 +7,14 @@
 struct pull {
 	uint16_t node;
 	uint16_t source;
-	bool last; /* nobody else has it, and there should be several: it waits for no users */
+	bool last; /* the only remaining replica of several; not throttled */
 	struct wire_pair pair;
 };
 
 /*
- * Begins none after `end_ms` (clock_now_ms()), but the last ones for ten seconds more: then 1,
- * the rest is for the next comparison. 0: all are made; -ECANCELED, or the error of one that
- * was not. *made: how many are. Changes the order of the pulls.
+ * Starts no batch after `end_ms` (clock_now_ms()), or ten seconds later for `last` chunks.
+ * Returns 0 if all chunks were copied, 1 if some remain for the next comparison, -ECANCELED, or
+ * the error of a failed chunk. *made receives the number copied. Reorders `pull`.
  */
 int await_pulls(struct store_client *store, struct paces *paces, struct pull *pull,
 		size_t count, int64_t end_ms, size_t *made) MUST_CHECK;

@@ -1,4 +1,7 @@
-/* Both what a node has and what it had are in order of partitions. */
+/*
+ * Finds stray replicas by comparing a node's checksums with those of its previous check. Both
+ * lists are sorted by partition.
+ */
 #include "metadb/keeper/replication/strays.h"
 
 #include <stdlib.h>
@@ -11,7 +14,7 @@ struct stray_look {
 	struct store_sum *sum;
 };
 
-static struct stray_look *look_of(struct strays *s, uint16_t node)
+static struct stray_look *last_check_of(struct strays *s, uint16_t node)
 {
 	for (size_t i = 0; i < s->looks; i++)
 		if (s->look[i].node == node)
@@ -21,8 +24,8 @@ static struct stray_look *look_of(struct strays *s, uint16_t node)
 	return &s->look[s->looks++];
 }
 
-/* *at moves behind what comes before this partition. */
-static bool was_there(const struct stray_look *l, const struct store_sum *now, size_t *at)
+/* Advances *at past all earlier partitions. */
+static bool is_unchanged(const struct stray_look *l, const struct store_sum *now, size_t *at)
 {
 	while (*at < l->count && l->sum[*at].part < now->part)
 		(*at)++;
@@ -34,7 +37,7 @@ size_t strays_find(struct strays *s, const struct cluster_map *map,
 		   const bool is_short[PARTITIONS], uint16_t node, const struct store_sums *has,
 		   uint16_t part[PARTITIONS])
 {
-	struct stray_look *last = look_of(s, node);
+	struct stray_look *last = last_check_of(s, node);
 	struct store_sum *sum = xcalloc(has->count + 1, sizeof(*sum));
 	size_t count = 0, found = 0, at = 0;
 
@@ -44,7 +47,7 @@ size_t strays_find(struct strays *s, const struct cluster_map *map,
 		if (now->part >= PARTITIONS || is_short[now->part] ||
 		    map_is_member(map, now->part, node))
 			continue;
-		if (!was_there(last, now, &at))
+		if (!is_unchanged(last, now, &at))
 			part[found++] = now->part;
 		sum[count++] = *now;
 	}
@@ -55,7 +58,7 @@ size_t strays_find(struct strays *s, const struct cluster_map *map,
 
 void strays_forget(struct strays *s, uint16_t node)
 {
-	look_of(s, node)->count = 0;
+	last_check_of(s, node)->count = 0;
 }
 
 void strays_free(struct strays *s)

@@ -1,29 +1,32 @@
 /*
- * Copies where their partition has no place, and nobody knows of them: bytes were under way for
- * long, and a daemon that stood in for another one got them after the comparison. Each look at
- * a node finds those that were not there at the last one. Pure.
+ * Finds stray replicas: unrecorded chunks on a node that is not a member of their partition.
+ * They occur when a delayed write reaches a spare after the partition was compared. Each check
+ * of a node reports the strays that are new since its previous check. Pure.
  */
 #pragma once
 
 #include "proto/model/cluster.h"
 #include "storage/client/admin.h"
 
-/* What nodes have beside their places, as of the last looks. Zeroed it is empty. */
+/* The non-member partitions of each node at its last check. Initialize it with zeros. */
 struct strays {
 	struct stray_look *look;
 	size_t looks;
-	size_t turn; /* whose is next */
+	size_t turn; /* selects the next node to check */
 };
 
 /*
- * The partitions, in `part` with room for all: their number. Not those that are short of a
- * member: spares get what is written meanwhile, and it is to stay there. They have their turn
- * at a later look.
+ * Stores the partitions with new strays in `part` and returns their number. Partitions with a
+ * member down (`is_short`) are left for a later check, because their spares must keep the
+ * writes that they receive meanwhile.
  */
 size_t strays_find(struct strays *s, const struct cluster_map *map,
 		   const bool is_short[PARTITIONS], uint16_t node, const struct store_sums *has,
 		   uint16_t part[PARTITIONS]);
-/* What this node has was not compared: the next look finds all of it again. */
+/*
+ * Call if the reported partitions could not be queued, so that the next check reports them
+ * again.
+ */
 void strays_forget(struct strays *s, uint16_t node);
-/* Frees it; empty as it is then, it may be used again. */
+/* Frees the memory and leaves the struct empty and reusable. */
 void strays_free(struct strays *s);

@@ -1,4 +1,7 @@
-/* Each disk has a time until which its share of the rate is used up by what was begun. */
+/*
+ * Rate limiting per disk. Each transfer advances the time at which the disk may start the next
+ * one.
+ */
 #include "metadb/keeper/replication/throttle.h"
 
 #include <stdlib.h>
@@ -6,11 +9,11 @@
 #include "proto/base/err.h"
 
 #define CHANGE_MS     10000
-#define FULL_MS	      3 /* while it takes part in enough copies: small ones end soon */
+#define FULL_MS	      3 /* retry delay at the transfer limit; small transfers end soon */
 #define LOOK_AGAIN_MS 200
-/* Nobody notices less, whatever is usual. */
+/* Latencies below this never cause a slowdown. */
 #define NOTICED_US 5000
-/* Of each announcement, one a second: what is usual doubles in two hours. */
+/* The baseline's change per heartbeat. At one per second, it doubles in two hours. */
 #define DRIFT 1e-4
 
 void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms)

@@ -1,9 +1,9 @@
 /*
- * How fast copies are made from and to each disk: users come first.
+ * Throttles repair and rebalancing on each disk, so that client requests take priority.
  *
- * A disk gives and gets at most keeper.move_rate, and takes part in two copies at a time. When
- * its users' slow requests take twice as long as usual, the rate is halved every ten seconds;
- * otherwise it grows again. Pure, with the time as a parameter.
+ * A disk sends and receives at most keeper.move_rate, and takes part in two transfers at a
+ * time. While the 95th percentile of its client latency is twice the usual value, the rate is
+ * halved every ten seconds; otherwise it grows again. Pure; the caller passes the time.
  */
 #pragma once
 
@@ -12,24 +12,24 @@
 #include <stdint.h>
 
 #define PACE_COPIES 2
-#define PACE_LEAST  ((double)(4 << 20)) /* bytes a second, however slow users are */
+#define PACE_LEAST  ((double)(4 << 20)) /* minimum bytes per second */
 
 struct pace {
-	double rate;	 /* bytes a second; 0: as much as is allowed */
-	double usual_us; /* of users' slow requests: a median that moves slowly */
+	double rate;	 /* bytes per second; 0: the maximum */
+	double usual_us; /* baseline latency: a slowly moving median */
 	int64_t changed_ms;
-	int64_t free_ms; /* what was begun has taken its share of time by then */
-	unsigned copies; /* under way */
+	int64_t free_ms; /* when the next transfer may start */
+	unsigned copies; /* transfers in progress */
 };
 
-/* The disk's daemon tells how long its users' slow requests take; 0: it has too few. */
+/* Records the client latency that the daemon reported; 0 if it had too few requests. */
 void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms);
-/* 0: a copy may begin. Otherwise look again after so many milliseconds. */
+/* Returns 0 if a transfer may start, or else the milliseconds to wait before asking again. */
 int64_t pace_wait(const struct pace *p, int64_t now_ms);
 void pace_begin(struct pace *p, uint64_t bytes, double most, int64_t now_ms);
 void pace_end(struct pace *p);
 
-/* Those of all disks, by id of the node. Zeroed it is empty. */
+/* The throttles of all disks, by node ID. Initialize it with zeros. */
 struct paces {
 	struct pace **pace;
 	uint16_t *node;
