@@ -1,5 +1,7 @@
-/* What all parts of `sync` use: reporting a change, and finding or making the account of a
- * person. */
+/*
+ * Helpers for all parts of `sync`: reporting a change, and finding or creating a user's
+ * account.
+ */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -82,7 +84,7 @@ void sync_forget(struct role_rows *rows, int64_t id)
 	rows->count = kept;
 }
 
-/* Is this login reported as unknown for the first time? */
+/* True if this login has not been reported as unknown before. */
 static bool first_time(struct sync *s, const char *login)
 {
 	for (size_t i = 0; i < s->unknowns; i++)

@@ -1,5 +1,7 @@
-/* Prints organizations as a document that `sync --file` reads: all members, teams and
- * repositories. */
+/*
+ * Implements `sync --export`, which prints organizations in the format that `sync --file`
+ * reads.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -79,7 +81,7 @@ static json_t *repositories_json(const struct organization_rows *rows)
 	return list;
 }
 
-static int await_one(struct sync *s, const char *login, json_t *organizations)
+static int await_export_organization(struct sync *s, const char *login, json_t *organizations)
 {
 	struct organization_rows rows;
 	struct account org;
@@ -112,7 +114,7 @@ int await_sync_export(struct sync *s)
 		rc = await_organization_logins(s->db, s->arena, &s->login, &s->logins);
 	}
 	for (size_t i = 0; i < s->logins && rc == 0; i++)
-		rc = await_one(s, s->login[i], organizations);
+		rc = await_export_organization(s, s->login[i], organizations);
 	document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
 	if (rc == 0) {
 		json_dumpf(document, stdout, JSON_INDENT(1));

@@ -1,4 +1,7 @@
-/* A reading is compared in a dry run first: that says what would go. */
+/*
+ * Syncs one organization with its forge. Each read is first compared in a dry run, which
+ * determines the removals.
+ */
 #include "metadb/keeper/sync/forge_sync.h"
 
 #include <stdlib.h>
@@ -10,22 +13,22 @@
 #include "proto/settings/settings.h"
 
 #define READINGS_MAX 5
-#define ALWAYS	     2 /* so much may go from a small organization, too */
+#define ALWAYS	     2 /* this many removals never need confirmation */
 #define LOST_MAX     20
 #define WARNINGS_MAX 50
 
-/* One reading, and what came of it. */
+/* One read of the forge and its result. */
 struct reading {
 	const struct follow *w;
 	struct arena *arena;
 	int64_t organization;
 	bool foreign; /* see struct sync */
 	json_t *document;
-	json_t *old_names; /* likewise */
+	json_t *old_names; /* see struct sync */
 	int rc;
 };
 
-static void drop(void *json)
+static void release_json(void *json)
 {
 	json_decref(json);
 }
@@ -38,20 +41,20 @@ static void read_forge(void *arg)
 	fetch_begin(r->w->fetch);
 	r->rc = forge_read(r->w->fetch, r->arena, r->w->forge, organizations);
 	r->document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
-	arena_defer(r->arena, drop, r->document);
+	arena_defer(r->arena, release_json, r->document);
 }
 
 struct way {
 	bool dry_run, keeps, silent;
 };
 
-static void tell_nobody(void *arg __attribute__((unused)),
-			enum sync_kind kind __attribute__((unused)),
-			const char *line __attribute__((unused)))
+static void ignore_report(void *arg __attribute__((unused)),
+			  enum sync_kind kind __attribute__((unused)),
+			  const char *line __attribute__((unused)))
 {
 }
 
-static int await_waits(struct sync *s, int64_t organization)
+static int await_save_pending_users(struct sync *s, int64_t organization)
 {
 	size_t count = json_array_size(s->waits);
 	const char **names = arena_alloc(s->arena, (count + 1) * sizeof(*names));
@@ -77,8 +80,8 @@ static int await_save_names(struct sync *s, const struct reading *r)
 }
 
 /* Joins the first `most` keys of an object. */
-static const char *first_of(struct arena *a, const json_t *lines, size_t most,
-			    const char *separator)
+static const char *join_first_keys(struct arena *a, const json_t *lines, size_t most,
+				   const char *separator)
 {
 	const char *line, *out = "";
 	json_t *value;
@@ -93,7 +96,10 @@ static const char *first_of(struct arena *a, const json_t *lines, size_t most,
 	return out;
 }
 
-/* Compares the reading with what there is. out->why has the reason of an error. */
+/*
+ * Compares the document with the database, and applies it unless this is a dry run. On failure,
+ * out->why has the reason.
+ */
 static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 			 struct followed *out)
 {
@@ -113,7 +119,7 @@ static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 			 .user_names = json_object(),
 			 .external_names = json_object(),
 			 .email = json_object(),
-			 .tell = way->silent ? tell_nobody : r->w->tell,
+			 .tell = way->silent ? ignore_report : r->w->tell,
 			 .tell_arg = r->w->arg};
 	int rc;
 
@@ -124,14 +130,15 @@ static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 	if (rc == 0)
 		rc = await_sync_organization(&s, &s.wanted.organization[0]);
 	if (rc == 0 && !way->dry_run)
-		rc = await_waits(&s, r->organization);
-	*out = (struct followed){.added = s.added,
-				 .changed = s.changed,
-				 .removed = s.removed,
-				 .members = s.members,
-				 .grants = s.grants,
-				 .warnings = first_of(r->arena, s.warnings, WARNINGS_MAX, "\n"),
-				 .why = rc < 0 ? err_text(rc) : NULL};
+		rc = await_save_pending_users(&s, r->organization);
+	*out = (struct followed){
+		.added = s.added,
+		.changed = s.changed,
+		.removed = s.removed,
+		.members = s.members,
+		.grants = s.grants,
+		.warnings = join_first_keys(r->arena, s.warnings, WARNINGS_MAX, "\n"),
+		.why = rc < 0 ? err_text(rc) : NULL};
 	json_decref(s.warnings);
 	json_decref(s.user_names);
 	json_decref(s.waits);
@@ -148,9 +155,11 @@ static int await_read(struct reading *r, struct followed *out)
 	return r->rc;
 }
 
-/* Reads until two readings in a row take the same away, or one takes nothing. The arena of the
- * last one is r->arena, also after an error. */
-static int await_readings(struct reading *r, json_t **lost, struct followed *out)
+/*
+ * Reads the forge until a read causes no removals, or two consecutive reads cause the same
+ * ones. r->arena is the arena of the last read, even after an error.
+ */
+static int await_stable_read(struct reading *r, json_t **lost, struct followed *out)
 {
 	const struct way way = {.dry_run = true, .silent = true};
 
@@ -176,45 +185,47 @@ static int await_readings(struct reading *r, json_t **lost, struct followed *out
 	return ERR_UNAVAILABLE;
 }
 
-static bool too_many(const struct sync_tally *t)
+static bool exceeds_removal_limit(const struct sync_tally *t)
 {
 	return t->gone > ALWAYS && t->gone * 10 > t->had;
 }
 
-static bool held(const struct follow *w, const struct followed *plan)
+static bool needs_confirmation(const struct follow *w, const struct followed *plan)
 {
 	if (w->removals >= 0)
 		return plan->members.gone + plan->grants.gone > (size_t)w->removals;
-	return too_many(&plan->members) || too_many(&plan->grants);
+	return exceeds_removal_limit(&plan->members) || exceeds_removal_limit(&plan->grants);
 }
 
-static int await_settle(struct arena *a, struct reading *r, struct followed *out)
+static int await_read_and_apply(struct arena *a, struct reading *r, struct followed *out)
 {
 	struct way way = {.dry_run = r->w->dry_run};
 	struct followed plan = {0};
 	json_t *lost;
-	int rc = await_readings(r, &lost, &plan);
+	int rc = await_stable_read(r, &lost, &plan);
 
 	if (rc == 0) {
-		way.keeps = held(r->w, &plan) && !way.dry_run;
+		way.keeps = needs_confirmation(r->w, &plan) && !way.dry_run;
 		rc = await_compare(r, &way, NULL, out);
 	} else {
 		*out = plan;
 	}
 	out->members = plan.members;
 	out->grants = plan.grants;
-	out->held = rc == 0 && held(r->w, &plan);
-	out->lost = first_of(a, lost, LOST_MAX, "; ");
+	out->held = rc == 0 && needs_confirmation(r->w, &plan);
+	out->lost = join_first_keys(a, lost, LOST_MAX, "; ");
 	out->warnings = arena_strdup(a, rc < 0 ? "" : out->warnings);
 	out->why = out->why == NULL ? NULL : arena_strdup(a, out->why);
 	json_decref(lost);
 	return rc;
 }
 
-/* Without the organization there is nothing to do; without the issuer everybody would be
- * unknown, and lose what they have. */
-static int await_find(struct arena *a, const struct follow *w, int64_t *organization,
-		      const char **why)
+/*
+ * Checks that the organization and the issuer exist. Without the issuer, no user would be
+ * matched and all would lose their permissions.
+ */
+static int await_check_target(struct arena *a, const struct follow *w, int64_t *organization,
+			      const char **why)
 {
 	const char *url = w->forge->issuer;
 	struct account org = {0};
@@ -244,7 +255,7 @@ int await_follow(struct arena *a, const struct follow *w, struct followed *out)
 	int rc;
 
 	*out = (struct followed){0};
-	rc = await_find(a, w, &r.organization, &out->why);
+	rc = await_check_target(a, w, &r.organization, &out->why);
 	if (rc < 0)
 		return rc;
 	rc = await_forge_begin(w->db, r.organization,
@@ -258,7 +269,7 @@ int await_follow(struct arena *a, const struct follow *w, struct followed *out)
 		return rc;
 	}
 	r.old_names = json_loads(names, 0, NULL);
-	rc = await_settle(a, &r, out);
+	rc = await_read_and_apply(a, &r, out);
 	json_decref(r.old_names);
 	arena_free(r.arena);
 	return rc;

@@ -1,6 +1,6 @@
 /*
- * An organization whose members, teams and repositories are kept at a forge is brought to what
- * that says: by the keeper every few minutes, or by `packhouse-metadb sync --forges`.
+ * Updates an organization's members, teams and repositories to match its forge. The keeper runs
+ * this every few minutes, and `packhouse-metadb sync --forges` runs it once.
  */
 #pragma once
 
@@ -10,39 +10,42 @@ struct thread_pool;
 
 struct follow {
 	struct metadb *db;
-	struct thread_pool *threads; /* where the forge is asked */
-	struct fetch *fetch;	     /* speaks to it; kept, it needs less the next time */
+	struct thread_pool *threads; /* run the HTTP requests */
+	struct fetch *fetch; /* the forge's client; reuse it to benefit from its cache */
 	const struct forge *forge;
 	bool dry_run;
-	bool prune;    /* takes away also what was given here */
-	long removals; /* how much may go; −1: a tenth */
-	/* Each change, and who is skipped. */
+	bool prune;    /* also remove what was added in the registry */
+	long removals; /* the most removals to allow; −1: a tenth */
+	/* Called for each change and each skipped object. */
 	void (*tell)(void *arg, enum sync_kind kind, const char *line);
 	void *arg;
 };
 
 struct followed {
 	size_t added, changed, removed;
-	/* Too much would go at once, so that nothing goes; or so it would be, in a dry run. */
+	/* The removals exceed the limit, so none was applied (or would be, in a dry run). */
 	bool held;
-	struct sync_tally members, grants; /* of that */
-	const char *lost; /* the first of that, as "remove member acme bob; …" */
-	const char *why;  /* with an error */
+	struct sync_tally members, grants; /* the planned removals */
+	const char *lost; /* the first removals, as "remove member acme bob; …" */
+	const char *why;  /* set on failure */
 	const char
 		*warnings; /* the first things that were skipped or truncated, one per line */
 };
 
 /*
- * Reads everything, then changes. What is to be taken away must be gone in two readings in a
- * row: pages of a list shift while somebody leaves it. An error takes nothing from anybody.
- * Texts of the answer are in the arena.
+ * Reads the whole organization, then applies the changes. A removal must appear in two
+ * consecutive reads, because pages shift when an entry is deleted during a read. A failed read
+ * removes nothing. The result's strings are allocated in the arena.
  */
 int await_follow(struct arena *a, const struct follow *w, struct followed *out) MUST_CHECK;
 
-/* Stores a result for `sync --status`. rc: that of follow_open() or await_follow(). */
+/*
+ * Stores a result for `sync --status`. `rc` is the result of forge_sync_open() or
+ * await_forge_sync().
+ */
 int await_follow_record(struct metadb *db, struct arena *a, const struct forge *forge,
 			const struct followed *f, int rc) MUST_CHECK;
 
-/* Opens what speaks to a forge, with its token. Codes and *why: forge_token_read(). */
+/* Opens the HTTP client for a forge, with its token. Fails like forge_token_read(). */
 int follow_open(struct arena *a, const struct forge *forge, struct fetch **out,
 		const char **why) MUST_CHECK;

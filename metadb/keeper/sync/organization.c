@@ -1,8 +1,8 @@
-/* One organization: members, teams and repositories, in this order. */
+/* Syncs one organization: first members, then teams, then repositories. */
 #include "metadb/accounts/account_changes.h"
 #include "metadb/keeper/sync/sync.h"
 
-/* What the organization gives each member on each repository. */
+/* Syncs the base permission that every member has on every repository. */
 static int await_base_role(struct sync *s, const struct account *org,
 			   const struct wanted_organization *w)
 {
@@ -28,8 +28,8 @@ static int await_base_role(struct sync *s, const struct account *org,
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Ids of another forge say nothing about this one's. */
-static void forget_ids(struct organization_rows *rows)
+/* Invalidates the IDs that came from a different forge. */
+static void invalidate_forge_ids(struct organization_rows *rows)
 {
 	for (size_t i = 0; i < rows->teams; i++)
 		if (rows->team[i].forge_id > 0)
@@ -44,7 +44,7 @@ static int await_rows(struct sync *s, int64_t organization, struct organization_
 	int rc = await_organization_rows(s->db, s->arena, organization, out);
 
 	if (rc == 0 && s->foreign && s->options->dry_run)
-		forget_ids(out);
+		invalidate_forge_ids(out);
 	return rc;
 }
 

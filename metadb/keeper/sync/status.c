@@ -1,4 +1,6 @@
-/* The result of each organization's last forge sync, for `packhouse status`. */
+/*
+ * Stores and prints the result of each organization's last forge sync, for `packhouse status`.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
