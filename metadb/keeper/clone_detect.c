@@ -1,13 +1,15 @@
 /*
- * Two incarnations have to be heard side by side for a while: when this keeper stood still, it
- * reads the last words of a daemon that has ended after the first ones of its successor.
+ * Detects cloned disks from heartbeats. Two incarnations must overlap for a while, because a
+ * stalled keeper may read the last heartbeats of an exited daemon after the first ones of its
+ * successor.
  */
 #include "metadb/keeper/clone_detect.h"
 
 #define TOGETHER_MS 3000
-#define SILENT_MS   10000 /* one that was not heard for so long has ended */
+#define SILENT_MS   10000 /* an incarnation without heartbeats for this long has exited */
 
-static struct disk_life *life_of(struct disk_lives *l, uint64_t incarnation, int64_t now_ms)
+static struct disk_life *find_incarnation(struct disk_lives *l, uint64_t incarnation,
+					  int64_t now_ms)
 {
 	struct disk_life *oldest = &l->life[0];
 
@@ -21,8 +23,9 @@ static struct disk_life *life_of(struct disk_lives *l, uint64_t incarnation, int
 	return oldest;
 }
 
-/* Was the other one heard for long enough after this one had begun? */
-static bool beside(const struct disk_life *other, const struct disk_life *this, int64_t now_ms)
+/* True if `other` kept sending heartbeats for long enough after `this` started. */
+static bool overlaps(const struct disk_life *other, const struct disk_life *this,
+		     int64_t now_ms)
 {
 	return other->incarnation != 0 && now_ms - other->heard_ms < SILENT_MS &&
 	       other->heard_ms - this->first_ms >= TOGETHER_MS;
@@ -30,11 +33,11 @@ static bool beside(const struct disk_life *other, const struct disk_life *this, 
 
 bool lives_hear(struct disk_lives *l, uint64_t incarnation, int64_t now_ms)
 {
-	struct disk_life *this = life_of(l, incarnation, now_ms);
+	struct disk_life *this = find_incarnation(l, incarnation, now_ms);
 
 	this->heard_ms = now_ms;
 	for (int i = 0; i < LIVES_MAX; i++)
-		if (l->life[i].incarnation < incarnation && beside(&l->life[i], this, now_ms))
+		if (l->life[i].incarnation < incarnation && overlaps(&l->life[i], this, now_ms))
 			return true;
 	return false;
 }

@@ -1,15 +1,15 @@
 /*
- * Notices that two daemons run on copies of one disk. Pure.
+ * Detects two daemons that run on clones of the same disk. Pure.
  *
- * Both announce themselves with the uuid of the disk, each with its own incarnation. After a
- * restart the old incarnation is silent for ever; of a copied disk both are heard in turns.
+ * Both send heartbeats with the disk's UUID, each with its own incarnation. After a restart,
+ * the old incarnation never appears again. With a cloned disk, the two alternate.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LIVES_MAX 4 /* copies that are told apart at once */
+#define LIVES_MAX 4 /* incarnations tracked per disk */
 
 struct disk_lives {
 	struct disk_life {
@@ -20,7 +20,8 @@ struct disk_lives {
 };
 
 /*
- * This incarnation has announced itself. True: an older one runs on a copy of its disk, so it
- * has to be refused. All keepers decide alike, also after a restart.
+ * Records a heartbeat. Returns true if an older incarnation is running on a clone of the disk,
+ * in which case this one must be rejected. All keepers reach the same decision, even after a
+ * restart.
  */
 bool lives_hear(struct disk_lives *l, uint64_t incarnation, int64_t now_ms);

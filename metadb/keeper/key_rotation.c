@@ -1,11 +1,13 @@
-/* All keepers hear all daemons, so they agree on whose turn it is: the lowest id comes first.
+/*
+ * Orders the key rotation of storage daemons, lowest ID first. All keepers receive all
+ * heartbeats, so they agree on the order.
  */
 #include "metadb/keeper/key_rotation.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Between two daemons: gateways need some seconds to notice a new key. */
+/* The pause between two daemons. Gateways need a few seconds to notice a new key. */
 #define PAUSE_MS  8000
 #define SILENT_MS 10000
 
@@ -15,7 +17,7 @@ void key_turns_free(struct key_turns *t)
 	*t = (struct key_turns){0};
 }
 
-static void make_room(struct key_turns *t, uint16_t id)
+static void grow_table(struct key_turns *t, uint16_t id)
 {
 	size_t count = (size_t)id + 1;
 
@@ -33,7 +35,7 @@ void key_turns_hear(struct key_turns *t, uint16_t id, const struct peer_key *key
 
 	if (id == 0)
 		return;
-	make_room(t, id);
+	grow_table(t, id);
 	turn = &t->turn[id];
 	if (!peer_key_same(&turn->key, key)) {
 		turn->old = false;
@@ -45,7 +47,7 @@ void key_turns_hear(struct key_turns *t, uint16_t id, const struct peer_key *key
 	turn->heard_ms = now_ms;
 }
 
-static bool has(struct slice keys, const struct peer_key *key)
+static bool contains_key(struct slice keys, const struct peer_key *key)
 {
 	for (size_t at = 0; key->set && at + PEER_KEY_BYTES <= keys.len; at += PEER_KEY_BYTES)
 		if (memcmp(keys.data + at, key->bytes, PEER_KEY_BYTES) == 0)
@@ -56,7 +58,7 @@ static bool has(struct slice keys, const struct peer_key *key)
 void key_turns_note_old(struct key_turns *t, struct slice keys)
 {
 	for (size_t i = 0; i < t->count; i++)
-		t->turn[i].old = has(keys, &t->turn[i].key);
+		t->turn[i].old = contains_key(keys, &t->turn[i].key);
 }
 
 bool key_turns_told(const struct key_turns *t, uint16_t id, int64_t list)
