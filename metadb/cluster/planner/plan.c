@@ -1,7 +1,7 @@
 /*
- * The table with all moves done is made first (plan_board.h). What differs from the table of
- * now are the moves, and the most urgent of them are the answer. A partition has one at a time;
- * a copy more does not count.
+ * The planner's entry point. It first computes the final table on a board (plan_board.h). The
+ * differences from the current table are the moves, of which it returns the most urgent. A
+ * partition has one move at a time, not counting an added replica.
  */
 #include "metadb/cluster/planner/plan.h"
 
@@ -9,9 +9,10 @@
 
 #include "metadb/cluster/planner/plan_board.h"
 
-/* The fullest disk's share of its bytes ÷ the mean. What leaves its disk counts when `leaving`.
+/*
+ * The fullest disk's fill level divided by the mean. Draining disks count if `leaving` is set.
  */
-static double fullest(const struct board *b, bool leaving)
+static double peak_fill_ratio(const struct board *b, bool leaving)
 {
 	double places = 0, bytes = 0, most = 0;
 
@@ -49,7 +50,7 @@ uint64_t plan_usable_bytes(const struct disk_space *disk, size_t count)
 						      : INT64_MAX;
 }
 
-/* With shares that take no notice of what is stored now. */
+/* Requires shares that were computed without regard to the current usage. */
 static uint64_t usable_bytes(const struct board *b)
 {
 	struct disk_space *space = xcalloc(b->disks, sizeof(*space));
@@ -67,7 +68,7 @@ static uint64_t usable_bytes(const struct board *b)
 	return bytes;
 }
 
-/* Is a disk 5 % above its share, or has it less than half? */
+/* True if a disk is 5% above its share, or has less than half of it. */
 static bool is_uneven(const struct board *b)
 {
 	for (size_t i = 0; i < b->disks; i++) {
@@ -80,7 +81,7 @@ static bool is_uneven(const struct board *b)
 	return false;
 }
 
-static enum plan_why why(unsigned urgency)
+static enum plan_why reason_for(unsigned urgency)
 {
 	switch (urgency) {
 	case URGENT_DRAIN:
@@ -112,17 +113,17 @@ static int by_urgency(const void *left, const void *right)
 	return a->move.from < b->move.from ? -1 : a->move.from > b->move.from;
 }
 
-static bool leaves(const struct board *b, unsigned part, unsigned at)
+static bool replica_moves(const struct board *b, unsigned part, unsigned at)
 {
 	uint16_t disk = b->was[part][at];
 
-	/* These two stand for several copies. */
+	/* These two values can occur several times in a row of the table. */
 	if (disk == NO_DISK || disk + 1u == b->disks)
 		return b->row[part][at] != disk;
 	return !board_has(b->row[part], b->width, disk);
 }
 
-/* Is it a member now? One under way is none yet, and one that it leaves still is. */
+/* True if the disk is a member in the current map, ignoring moves in progress. */
 static bool is_member(const struct board *b, unsigned part, uint16_t disk)
 {
 	const uint16_t *row = map_row(b->in->table, part);
@@ -133,8 +134,10 @@ static bool is_member(const struct board *b, unsigned part, uint16_t disk)
 	return false;
 }
 
-/* A disk that the partition gets, other than `taken`: if there is one, one that fits in place
- * of copy `at` of now. NO_DISK: none can get it yet. */
+/*
+ * Returns a disk, other than `taken`, that the partition gains in the plan. Prefers one that
+ * may replace the current replica `at`. NO_DISK: no disk can receive it yet.
+ */
 static uint16_t target_for(const struct board *b, unsigned part, unsigned at, uint16_t taken)
 {
 	uint16_t any = NO_DISK;
@@ -152,14 +155,15 @@ static uint16_t target_for(const struct board *b, unsigned part, unsigned at, ui
 	return any;
 }
 
-static struct found describe(const struct board *b, unsigned part, unsigned at, uint16_t to)
+static struct found describe_move(const struct board *b, unsigned part, unsigned at,
+				  uint16_t to)
 {
 	unsigned urgency = board_urgency(b, b->was[part], at);
 	uint16_t from = b->was[part][at];
 	struct found f = {.urgency = urgency,
 			  .move = {.part = (uint16_t)part,
 				   .to = b->in->nodes[to].id,
-				   .why = why(urgency)}};
+				   .why = reason_for(urgency)}};
 
 	if (from != NO_DISK)
 		f.move.from = from + 1u < b->disks ? b->in->nodes[from].id
@@ -167,7 +171,7 @@ static struct found describe(const struct board *b, unsigned part, unsigned at, 
 	return f;
 }
 
-/* The copy that moves next from a disk; `width`: none. */
+/* The index of the replica that moves next, or `width` if there is none. */
 static unsigned first_to_leave(const struct board *b, unsigned part)
 {
 	unsigned most_urgent = URGENT_NOT + 1, at = b->width;
@@ -175,7 +179,8 @@ static unsigned first_to_leave(const struct board *b, unsigned part)
 	for (unsigned i = 0; i < b->width; i++) {
 		uint16_t disk = b->was[part][i];
 
-		if (disk == NO_DISK || !leaves(b, part, i) || !is_member(b, part, disk) ||
+		if (disk == NO_DISK || !replica_moves(b, part, i) ||
+		    !is_member(b, part, disk) ||
 		    board_urgency(b, b->was[part], i) >= most_urgent)
 			continue;
 		most_urgent = board_urgency(b, b->was[part], i);
@@ -184,17 +189,19 @@ static unsigned first_to_leave(const struct board *b, unsigned part)
 	return at;
 }
 
-/* The copy that the partition gets in addition; `width`: none. */
+/* The index of the replica to be added, or `width` if there is none. */
 static unsigned first_missing(const struct board *b, unsigned part)
 {
 	unsigned at = 0;
 
-	while (at < b->width && (b->was[part][at] != NO_DISK || !leaves(b, part, at)))
+	while (at < b->width && (b->was[part][at] != NO_DISK || !replica_moves(b, part, at)))
 		at++;
 	return at;
 }
 
-/* The next moves of a partition, at most one from nowhere and one from a disk. How many. */
+/*
+ * Finds a partition's next moves: at most one addition and one transfer. Returns their number.
+ */
 static size_t moves_of(const struct board *b, unsigned part, struct found out[2])
 {
 	unsigned more = first_missing(b, part), at = first_to_leave(b, part);
@@ -204,12 +211,12 @@ static size_t moves_of(const struct board *b, unsigned part, struct found out[2]
 	if (more < b->width && !(b->under_way[part] & PART_GROWS))
 		taken = target_for(b, part, more, NO_DISK);
 	if (taken != NO_DISK)
-		out[count++] = describe(b, part, more, taken);
+		out[count++] = describe_move(b, part, more, taken);
 	if (at == b->width || b->under_way[part] & PART_MOVES)
 		return count;
 	to = target_for(b, part, at, taken);
 	if (to != NO_DISK)
-		out[count++] = describe(b, part, at, to);
+		out[count++] = describe_move(b, part, at, to);
 	return count;
 }
 
@@ -220,7 +227,7 @@ static void find_moves(const struct board *b, size_t slots, struct plan *out)
 
 	for (unsigned p = 0; p < PARTITIONS; p++) {
 		for (unsigned i = 0; i < b->width; i++)
-			all += leaves(b, p, i);
+			all += replica_moves(b, p, i);
 		count += moves_of(b, p, &found[count]);
 	}
 	qsort(found, count, sizeof(*found), by_urgency);
@@ -232,7 +239,7 @@ static void find_moves(const struct board *b, size_t slots, struct plan *out)
 	free(found);
 }
 
-/* Has each copy a place on a disk that may have it? */
+/* True if every replica is on an active disk that has space for it. */
 static bool all_placed(const struct board *b)
 {
 	size_t places = 0;
@@ -271,14 +278,14 @@ static void plan(struct board *b, struct plan *out)
 
 	board_share(b, false);
 	out->usable_bytes = usable_bytes(b);
-	out->fullest_now = fullest(b, true);
+	out->fullest_now = peak_fill_ratio(b, true);
 	board_share(b, true);
 	uneven = b->in->evening || is_uneven(b);
 	board_place(b);
 	board_even(b, false);
 	if (uneven)
 		board_even(b, true);
-	out->fullest_end = fullest(b, false);
+	out->fullest_end = peak_fill_ratio(b, false);
 	out->why_not = why_not(b);
 	out->hosts = b->hosts;
 	find_moves(b, b->in->slots, out);

@@ -1,10 +1,10 @@
 /*
- * The planner: which partitions get a copy on which other disk next.
+ * The rebalancing planner, which decides which partition replicas move to which disks next.
  *
- * It starts from the table of now and moves as few places as the rules allow (a *place* is one
- * copy of one partition on one disk). Growing, draining, replacing a disk and a greater number
- * of replicas are all answered by the same function. It keeps nothing between calls: whoever
- * calls it again with what is under way gets the rest of the same plan. Pure; any thread.
+ * It starts from the current table and moves as few places as the rules allow (a *place* is one
+ * replica of one partition on one disk). One function handles adding, draining and replacing
+ * disks, and increasing the number of replicas. It keeps no state: calling it again with the
+ * moves in progress returns the rest of the same plan. Pure; any thread.
  */
 #pragma once
 
@@ -16,36 +16,36 @@
 
 enum plan_state {
 	PLAN_ACTIVE,
-	PLAN_DRAINING, /* its copies count, it takes no new places, and gives away its own */
-	PLAN_OUT,      /* the same, but its copies do not count */
+	PLAN_DRAINING, /* its replicas count, but are moved away */
+	PLAN_OUT,      /* the same, but its replicas do not count */
 };
 
-/* A disk. Nodes that a table names and that are not among the input's are gone. */
+/* A disk. A node that is in the table but not in the input is treated as removed. */
 struct plan_node {
 	uint16_t id;
 	const char *host;
 	const char *zone;
-	uint64_t bytes; /* size x weight; 0, not known: counts as the mean of the others */
-	uint64_t holds; /* at most, as others use the disk, too; 0: not known */
+	uint64_t bytes; /* size × weight; 0 (unknown) counts as the mean of the others */
+	uint64_t holds; /* maximum size, given other data on the disk; 0: unknown */
 	uint64_t used;
 	int64_t filesystem; /* these two only for usable_bytes: struct disk_space */
 	uint64_t capacity;  /* 0: use `bytes` */
 	enum plan_state state;
-	bool full;   /* takes no writes: gets no places, and gives some away */
-	bool silent; /* not heard: gets no places, and is the first to be left out */
+	bool full;   /* rejects writes: gains no places, and gives some away */
+	bool silent; /* unreachable: gains no places, and is dropped first */
 };
 
 enum plan_why {
-	PLAN_MISSING, /* a copy is out or gone, or there are to be more copies */
+	PLAN_MISSING, /* a replica is out or gone, or is being added */
 	PLAN_DRAIN,
 	PLAN_FULL,
-	PLAN_RULE, /* too many copies on a host or in a zone */
+	PLAN_RULE, /* too many replicas on a host or in a zone */
 	PLAN_EVEN,
 };
 
 struct plan_move {
 	uint16_t part;
-	uint16_t from; /* 0: one copy more */
+	uint16_t from; /* 0: the move adds a replica */
 	uint16_t to;
 	enum plan_why why;
 };
@@ -56,32 +56,39 @@ struct plan_input {
 	size_t node_count;
 	const struct plan_move *under_way; /* planned earlier and not switched yet */
 	size_t under_way_count;
-	/* Above the table's: each partition gets one copy more, once; for two more, plan again
-	 * with the table that has the first. Below the table's: see plan_table(). */
+	/*
+	 * The desired number of replicas. If it exceeds the table's, each partition gains one;
+	 * to add another, plan again with the resulting table. If it is lower, see
+	 * plan_table().
+	 */
 	unsigned replicas;
-	/* The table had more copies before, and its spares still have them: they are members
-	 * again before others are. */
+	/*
+	 * The spares still hold data from before a reduction, so they are preferred as new
+	 * members.
+	 */
 	bool spares_hold;
-	unsigned zone_copies;	  /* copies of a partition in one zone; 0: as few as possible */
-	uint64_t partition_bytes; /* of one copy, on average */
-	size_t slots;		  /* new moves wanted at most */
-	/* The newest epoch, or a move under way, came of PLAN_EVEN: go on to the end. Else
-	 * evening out begins only when it is worth it. */
+	unsigned zone_copies;	  /* replicas of a partition per zone; 0: as few as possible */
+	uint64_t partition_bytes; /* average size of one replica */
+	size_t slots;		  /* the maximum number of new moves */
+	/*
+	 * The newest epoch or a current move is for PLAN_EVEN, so balancing continues to the
+	 * end. Otherwise it starts only if the imbalance is significant.
+	 */
 	bool evening;
 };
 
 struct plan {
-	struct plan_move *moves; /* new ones, the most urgent first */
+	struct plan_move *moves; /* new moves, most urgent first */
 	size_t move_count;
-	size_t left; /* places that move after these and those under way */
-	/* The fullest disk's share of its bytes ÷ the mean, by places. */
+	size_t left; /* places that remain after these and the current moves */
+	/* The fullest disk's fill level divided by the mean, measured in places. */
 	double fullest_now, fullest_end;
-	uint64_t usable_bytes; /* of blobs, each counted once, that the disks can hold */
-	unsigned hosts;	       /* of active disks; each without a name has its own */
-	const char *why_not;   /* a constant text when something cannot be done; or NULL */
+	uint64_t usable_bytes; /* capacity for blobs, before replication */
+	unsigned hosts;	       /* with active disks; an unnamed host counts once per disk */
+	const char *why_not;   /* why the plan is incomplete (a constant string), or NULL */
 };
 
-/* ERR_LIMIT when the input's numbers are beyond what a cluster can have. */
+/* Returns ERR_LIMIT if the input exceeds the limits of a cluster. */
 int plan_moves(const struct plan_input *in, struct plan *out) MUST_CHECK;
 void plan_free(struct plan *p);
 
@@ -94,16 +101,16 @@ struct disk_space {
 uint64_t plan_usable_bytes(const struct disk_space *disk, size_t count);
 
 /*
- * The table of the next epoch: the input's after the `count` moves of `filled`.
+ * Computes the next epoch's table by applying the `count` moves in `filled`.
  *
- * It has in->replicas copies, but at most one more than now, for which each partition needs a
- * move from 0 among the filled ones; until then, ask for as many copies as now, and leave such
- * moves out. For fewer, the members that are needed least are left out, and become spares.
+ * The result has in->replicas replicas, but at most one more than the current table. Adding one
+ * requires a filled move from node 0 for every partition; until then, pass the current number
+ * and omit those moves. For fewer replicas, the least needed members become spares.
  *
- * Rows that change, and rows with a node that is not active, get new spares: first the target
- * of the move under way that leaves a node that is out, so that it gets new chunks at once,
- * then active nodes on other hosts. So call it without any moves when a node goes out or
- * returns. ERR_CONFLICT when a move does not fit the table.
+ * Changed rows, and rows with an inactive node, get new spares. The first is the target of a
+ * move away from a node that is out, so that it receives new chunks immediately. Active nodes
+ * on other hosts follow. Call this with no moves when a node is marked out or returns. Returns
+ * ERR_CONFLICT if a move does not match the table.
  */
 int plan_table(const struct plan_input *in, const struct plan_move *filled, size_t count,
 	       int64_t epoch, struct cluster_map *out) MUST_CHECK;

@@ -1,20 +1,22 @@
 /*
- * Reading the planner's input, and the rules of one partition: no two copies on one disk, few
- * on one host and in one zone.
+ * Builds the planner's board from its input, and implements the placement rules for a
+ * partition: at most one replica per disk, and as few as possible per host and zone.
  */
 #include "metadb/cluster/planner/plan_board.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* The planner compares disks with each other: enough for any cluster, and soon done. */
+/* Planning compares disks pairwise. This limit is ample and keeps it fast. */
 #define DISKS_MAX 4096
 
-/* Per cent of a disk: nothing moves to one above the first, a disk above the second gives
- * places away. */
+/*
+ * Fill levels in percent. A disk above the first gains no places, and one above the second
+ * gives places away.
+ */
 #define FILL_TARGET 85
 #define FILL_GIVE   90
-#define FILL_WORTH  1 /* less room is none: what is used comes and goes in whole segments */
+#define FILL_WORTH  1 /* less free space is ignored: usage changes in whole segments */
 
 #define NOWHERE	    UINT32_MAX
 
@@ -29,8 +31,8 @@ static bool same_name(const char *a, const char *b)
 }
 
 /*
- * Numbers hosts and zones of active disks. A host is one only within its zone; without a name
- * each disk has its own. What leaves its disk anyway is in nobody's way.
+ * Numbers the hosts and zones of active disks. Host names are scoped to their zone, and a disk
+ * without a host name is its own host. Inactive disks do not constrain placement.
  */
 static void find_hosts(struct board *b)
 {
@@ -55,9 +57,8 @@ static void find_hosts(struct board *b)
 	}
 }
 
-/* Copies of one partition that the active disks can have within these limits, of those wanted.
- */
-static unsigned copies_within(const struct board *b, unsigned of_host, unsigned of_zone)
+/* How many of a partition's replicas fit on the active disks within these limits. */
+static unsigned replicas_within(const struct board *b, unsigned of_host, unsigned of_zone)
 {
 	unsigned *host = xcalloc(b->hosts + 1, sizeof(*host));
 	unsigned *zone = xcalloc(b->zones + 1, sizeof(*zone));
@@ -83,24 +84,24 @@ static unsigned divide_up(unsigned a, unsigned b)
 	return b == 0 ? a : (a + b - 1) / b;
 }
 
-/* As few copies on a host and in a zone as there are enough of them for. */
-static void find_rules(struct board *b)
+/* Finds the lowest per-host and per-zone limits that still allow all replicas. */
+static void compute_domain_limits(struct board *b)
 {
-	unsigned all = copies_within(b, b->width, b->width);
+	unsigned all = replicas_within(b, b->width, b->width);
 
 	b->host_copies = divide_up(b->width, b->hosts);
-	while (copies_within(b, b->host_copies, b->width) < all)
+	while (replicas_within(b, b->host_copies, b->width) < all)
 		b->host_copies++;
 	b->zone_copies = b->in->zone_copies;
 	if (b->zone_copies == 0)
 		b->zone_copies = divide_up(b->width, b->zones);
 	if (b->zone_copies > b->width)
 		b->zone_copies = b->width;
-	while (copies_within(b, b->host_copies, b->zone_copies) < all)
+	while (replicas_within(b, b->host_copies, b->zone_copies) < all)
 		b->zone_copies++;
 }
 
-/* Places that fit into so many bytes. */
+/* The number of places that fit in `bytes`. */
 static uint32_t places_in(const struct board *b, uint64_t bytes)
 {
 	uint64_t n = b->in->partition_bytes == 0 ? PARTITIONS : bytes / b->in->partition_bytes;
@@ -108,8 +109,11 @@ static uint32_t places_in(const struct board *b, uint64_t bytes)
 	return n < PARTITIONS ? (uint32_t)n : PARTITIONS;
 }
 
-/* coming, going: places under way, whose bytes `used` is without, or still has. */
-static void find_room(struct board *b, size_t i, uint32_t coming, uint32_t going)
+/*
+ * Computes how many places a disk can hold. `coming` and `going` count moves in progress, which
+ * `used` does not reflect yet.
+ */
+static void compute_capacity(struct board *b, size_t i, uint32_t coming, uint32_t going)
 {
 	const struct plan_node *n = &b->in->nodes[i];
 	struct disk *d = &b->disk[i];
@@ -155,7 +159,7 @@ static int number_disks(struct board *b)
 	return 0;
 }
 
-/* One that is not known is the mean of the others: a disk of no size would be emptied. */
+/* An unknown size becomes the mean of the others, because a disk of size 0 would be emptied. */
 static void find_sizes(struct board *b)
 {
 	uint64_t known = 0, mean = 0;
@@ -171,7 +175,7 @@ static void find_sizes(struct board *b)
 	}
 }
 
-/* The table's rows; copies that it does not have are NO_DISK. */
+/* Copies the table's rows. Missing replicas become NO_DISK. */
 static void read_table(struct board *b)
 {
 	const struct cluster_map *table = b->in->table;
@@ -186,9 +190,9 @@ static void read_table(struct board *b)
 	}
 }
 
-/* Takes a move as done. One to a disk that takes nothing any more will come to nothing. */
-static void take_under_way(struct board *b, const struct plan_move *m, uint32_t *coming,
-			   uint32_t *going)
+/* Treats a move in progress as complete, unless its target is no longer active. */
+static void apply_pending_move(struct board *b, const struct plan_move *m, uint32_t *coming,
+			       uint32_t *going)
 {
 	uint16_t to = b->disk_of[m->to];
 	uint16_t from = m->from == 0 ? NO_DISK : b->disk_of[m->from];
@@ -208,7 +212,7 @@ static void take_under_way(struct board *b, const struct plan_move *m, uint32_t 
 	}
 }
 
-static int read_under_way(struct board *b)
+static int apply_pending_moves(struct board *b)
 {
 	uint32_t *coming = xcalloc(b->disks, sizeof(*coming));
 	uint32_t *going = xcalloc(b->disks, sizeof(*going));
@@ -218,7 +222,7 @@ static int read_under_way(struct board *b)
 		if (b->in->under_way[i].part >= PARTITIONS)
 			rc = ERR_LIMIT;
 		else
-			take_under_way(b, &b->in->under_way[i], coming, going);
+			apply_pending_move(b, &b->in->under_way[i], coming, going);
 	}
 	memcpy(b->row, b->was, PARTITIONS * sizeof(*b->row));
 	for (unsigned p = 0; p < PARTITIONS; p++)
@@ -226,7 +230,7 @@ static int read_under_way(struct board *b)
 			if (b->row[p][i] != NO_DISK)
 				b->disk[b->row[p][i]].places++;
 	for (size_t i = 0; i + 1 < b->disks; i++)
-		find_room(b, i, coming[i], going[i]);
+		compute_capacity(b, i, coming[i], going[i]);
 	free(coming);
 	free(going);
 	return rc;
@@ -249,9 +253,9 @@ int board_open(struct board *b, const struct plan_input *in, unsigned width)
 		return rc;
 	find_sizes(b);
 	find_hosts(b);
-	find_rules(b);
+	compute_domain_limits(b);
 	read_table(b);
-	return read_under_way(b);
+	return apply_pending_moves(b);
 }
 
 void board_close(struct board *b)
@@ -271,9 +275,9 @@ bool board_has(const uint16_t *row, unsigned width, uint16_t disk)
 	return false;
 }
 
-/* Would a copy on this host and in this zone be one too many beside the others? */
-static bool too_many(const struct board *b, const uint16_t *row, unsigned at,
-		     const struct disk *d)
+/* True if putting replica `at` on this disk would exceed the limit for its host or zone. */
+static bool exceeds_domain_limit(const struct board *b, const uint16_t *row, unsigned at,
+				 const struct disk *d)
 {
 	unsigned host = 1, zone = 1;
 
@@ -289,7 +293,7 @@ static bool too_many(const struct board *b, const uint16_t *row, unsigned at,
 bool board_fits(const struct board *b, const uint16_t *row, unsigned at, uint16_t disk)
 {
 	return b->disk[disk].takes && !board_has(row, b->width, disk) &&
-	       !too_many(b, row, at, &b->disk[disk]);
+	       !exceeds_domain_limit(b, row, at, &b->disk[disk]);
 }
 
 unsigned board_urgency(const struct board *b, const uint16_t *row, unsigned at)
@@ -300,9 +304,9 @@ unsigned board_urgency(const struct board *b, const uint16_t *row, unsigned at)
 	if (d != NULL && d->state == PLAN_DRAINING)
 		return URGENT_DRAIN;
 	if (d != NULL && d->state == PLAN_ACTIVE)
-		return d->over			 ? URGENT_FULL
-		       : too_many(b, row, at, d) ? URGENT_RULE
-						 : URGENT_NOT;
+		return d->over				     ? URGENT_FULL
+		       : exceeds_domain_limit(b, row, at, d) ? URGENT_RULE
+							     : URGENT_NOT;
 	for (unsigned i = 0; i < b->width; i++)
 		left += row[i] != NO_DISK && b->disk[row[i]].state != PLAN_OUT;
 	return left;

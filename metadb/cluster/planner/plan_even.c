@@ -1,23 +1,26 @@
 /*
- * From disks that have more places than their share to those that have fewer.
+ * Balances the board by moving places from disks above their share to disks below it.
  *
- * A move that is planned already may get another target for nothing. So these are looked
- * through first, and only then copies that could stay.
+ * Redirecting a move that is already planned costs nothing, so those moves are considered
+ * before replicas that could stay where they are.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "metadb/cluster/planner/plan_board.h"
 
-/* Of so many copies that fit, the one whose other disks share the least with the receiver is
- * taken: then the loss of a disk is repaired by all others. */
+/*
+ * The number of candidates per move. The winner is the one whose other disks have the fewest
+ * partitions in common with the receiver, which spreads the repair of a lost disk over all
+ * others.
+ */
 #define CHOICE 8
 
 struct copy {
 	unsigned part, at;
 };
 
-static bool needs(const struct disk *d)
+static bool is_below_share(const struct disk *d)
 {
 	return d->takes && d->places < d->share;
 }
@@ -38,7 +41,7 @@ static bool can_give(const struct board *b, struct copy c, uint16_t to, bool fre
 	       board_fits(b, b->row[c.part], c.at, to);
 }
 
-/* Counts how many partitions each disk has in common with one. */
+/* Counts the partitions that each disk has in common with `disk`. */
 static uint32_t *count_common(const struct board *b, uint16_t disk)
 {
 	uint32_t *common = xcalloc(b->disks, sizeof(*common));
@@ -61,7 +64,7 @@ static uint32_t in_common(const struct board *b, struct copy c, const uint32_t *
 	return sum;
 }
 
-static void give(struct board *b, struct copy c, uint16_t to, uint32_t *common)
+static void move_replica(struct board *b, struct copy c, uint16_t to, uint32_t *common)
 {
 	for (unsigned i = 0; i < b->width; i++)
 		if (i != c.at && b->row[c.part][i] != NO_DISK)
@@ -69,14 +72,14 @@ static void give(struct board *b, struct copy c, uint16_t to, uint32_t *common)
 	board_move(b, c.part, c.at, to);
 }
 
-/* Takes the best of the choice out of it. */
-static bool give_best(struct board *b, struct copy *choice, unsigned *count, uint16_t to,
-		      bool fresh, uint32_t *common)
+/* Moves the best candidate and removes it from `choice`. */
+static bool move_best_candidate(struct board *b, struct copy *choice, unsigned *count,
+				uint16_t to, bool fresh, uint32_t *common)
 {
 	unsigned best = CHOICE, kept = 0;
 	struct copy c;
 
-	/* What was given since may have changed what fits. */
+	/* Earlier moves may have invalidated some candidates. */
 	for (unsigned i = 0; i < *count; i++)
 		if (can_give(b, choice[i], to, fresh))
 			choice[kept++] = choice[i];
@@ -89,26 +92,28 @@ static bool give_best(struct board *b, struct copy *choice, unsigned *count, uin
 		return false;
 	c = choice[best];
 	choice[best] = choice[--*count];
-	give(b, c, to, common);
+	move_replica(b, c, to, common);
 	return true;
 }
 
-/* Each receiver looks through all partitions in an order of its own. In one and the same, two
- * that come together would get the same ones, and could not take over from each other. */
+/*
+ * Each receiver scans the partitions in its own order. With a common order, two disks added
+ * together would get the same partitions and could not take over from each other.
+ */
 static unsigned nth_partition(uint16_t to, unsigned n)
 {
-	unsigned step = ((to + 1u) * 2654435761u >> 16) | 1; /* odd: it comes to all of them */
+	unsigned step = ((to + 1u) * 2654435761u >> 16) | 1; /* odd, so it visits all */
 
 	return n * step % PARTITIONS;
 }
 
-static void take_directly(struct board *b, uint16_t to, bool fresh)
+static void fill_directly(struct board *b, uint16_t to, bool fresh)
 {
 	uint32_t *common = count_common(b, to);
 	struct copy choice[CHOICE];
 	unsigned count = 0;
 
-	for (unsigned n = 0; n < PARTITIONS && needs(&b->disk[to]); n++) {
+	for (unsigned n = 0; n < PARTITIONS && is_below_share(&b->disk[to]); n++) {
 		unsigned p = nth_partition(to, n);
 
 		for (unsigned i = 0; i < b->width && count < CHOICE; i++)
@@ -117,23 +122,26 @@ static void take_directly(struct board *b, uint16_t to, bool fresh)
 				break;
 			}
 		if (count == CHOICE)
-			give_best(b, choice, &count, to, fresh, common);
+			move_best_candidate(b, choice, &count, to, fresh, common);
 	}
-	while (needs(&b->disk[to]) && give_best(b, choice, &count, to, fresh, common))
+	while (is_below_share(&b->disk[to]) &&
+	       move_best_candidate(b, choice, &count, to, fresh, common))
 		;
 	free(common);
 }
 
-/* A search for a way over other disks, from the one in need back to one with a surplus. */
+/*
+ * A breadth-first search for a chain of moves, from a disk in need back to one with a surplus.
+ */
 struct search {
 	uint16_t *queue;   /* disks reached */
-	uint16_t *next;	   /* by disk: where its copy goes; NO_DISK: not reached */
-	struct copy *copy; /* by disk: that copy */
-	unsigned *done;	   /* by disk: partitions looked through when the way is used again */
+	uint16_t *next;	   /* by disk: the target of its move; NO_DISK: not reached */
+	struct copy *copy; /* by disk: the replica that moves */
+	unsigned *done;	   /* by disk: partitions already scanned when the chain is reused */
 	size_t count;
 };
 
-static bool on_way(const struct search *s, uint16_t disk, uint16_t end, unsigned part)
+static bool is_on_chain(const struct search *s, uint16_t disk, uint16_t end, unsigned part)
 {
 	for (; disk != end; disk = s->next[disk])
 		if (s->copy[disk].part == part)
@@ -141,9 +149,9 @@ static bool on_way(const struct search *s, uint16_t disk, uint16_t end, unsigned
 	return false;
 }
 
-/* All disks that could give a copy to this one. The first with a surplus ends the search. */
-static uint16_t reach(const struct board *b, struct search *s, uint16_t to, uint16_t end,
-		      bool fresh)
+/* Visits all disks that could give a replica to `to`. Returns the first one with a surplus. */
+static uint16_t visit_donors(const struct board *b, struct search *s, uint16_t to, uint16_t end,
+			     bool fresh)
 {
 	for (unsigned p = 0; p < PARTITIONS; p++) {
 		for (unsigned i = 0; i < b->width; i++) {
@@ -152,7 +160,7 @@ static uint16_t reach(const struct board *b, struct search *s, uint16_t to, uint
 
 			if (from == NO_DISK || s->next[from] != NO_DISK || from == end ||
 			    !may_move(b, c, fresh) || !board_fits(b, b->row[p], i, to) ||
-			    on_way(s, to, end, p))
+			    is_on_chain(s, to, end, p))
 				continue;
 			s->next[from] = to;
 			s->copy[from] = c;
@@ -165,19 +173,19 @@ static uint16_t reach(const struct board *b, struct search *s, uint16_t to, uint
 	return NO_DISK;
 }
 
-static void move_along(struct board *b, const struct search *s, uint16_t from, uint16_t end)
+static void apply_chain(struct board *b, const struct search *s, uint16_t from, uint16_t end)
 {
 	for (; from != end; from = s->next[from])
 		board_move(b, s->copy[from].part, s->copy[from].at, s->next[from]);
 }
 
-/* Finds other copies for the same way, from its end on. */
-static bool find_again(const struct board *b, struct search *s, uint16_t from, uint16_t end,
-		       bool fresh)
+/* Finds other replicas for the same chain of disks, starting at its end. */
+static bool reuse_chain(const struct board *b, struct search *s, uint16_t from, uint16_t end,
+			bool fresh)
 {
 	uint16_t to = s->next[from];
 
-	if (to != end && !find_again(b, s, to, end, fresh))
+	if (to != end && !reuse_chain(b, s, to, end, fresh))
 		return false;
 	while (s->done[from] < PARTITIONS) {
 		struct copy c = {.part = s->done[from]++};
@@ -185,7 +193,7 @@ static bool find_again(const struct board *b, struct search *s, uint16_t from, u
 		while (c.at < b->width && b->row[c.part][c.at] != from)
 			c.at++;
 		if (c.at == b->width || !may_move(b, c, fresh) ||
-		    !board_fits(b, b->row[c.part], c.at, to) || on_way(s, to, end, c.part))
+		    !board_fits(b, b->row[c.part], c.at, to) || is_on_chain(s, to, end, c.part))
 			continue;
 		s->copy[from] = c;
 		return true;
@@ -193,8 +201,8 @@ static bool find_again(const struct board *b, struct search *s, uint16_t from, u
 	return false;
 }
 
-/* False: no disk with a surplus can be reached. */
-static bool take_indirectly(struct board *b, uint16_t end, struct search *s, bool fresh)
+/* Returns false if no chain reaches a disk with a surplus. */
+static bool fill_through_chain(struct board *b, uint16_t end, struct search *s, bool fresh)
 {
 	uint16_t from = NO_DISK;
 
@@ -203,18 +211,18 @@ static bool take_indirectly(struct board *b, uint16_t end, struct search *s, boo
 	s->queue[0] = end;
 	s->count = 1;
 	for (size_t i = 0; i < s->count && from == NO_DISK; i++)
-		from = reach(b, s, s->queue[i], end, fresh);
+		from = visit_donors(b, s, s->queue[i], end, fresh);
 	if (from == NO_DISK)
 		return false;
-	move_along(b, s, from, end);
+	apply_chain(b, s, from, end);
 	memset(s->done, 0, b->disks * sizeof(*s->done));
-	while (needs(&b->disk[end]) && has_surplus(b, from) &&
-	       find_again(b, s, from, end, fresh))
-		move_along(b, s, from, end);
+	while (is_below_share(&b->disk[end]) && has_surplus(b, from) &&
+	       reuse_chain(b, s, from, end, fresh))
+		apply_chain(b, s, from, end);
 	return true;
 }
 
-/* Nobody who could give anything to these disks has a surplus. */
+/* Marks the visited disks: no disk that could give them a replica has a surplus. */
 static void mark_stuck(bool *stuck, const struct search *s)
 {
 	for (size_t i = 0; i < s->count; i++)
@@ -231,11 +239,11 @@ void board_even(struct board *b, bool fresh)
 	size_t end = fresh || b->moves > 0 ? b->disks : 0;
 
 	for (size_t i = 0; i < end; i++)
-		if (needs(&b->disk[i]))
-			take_directly(b, (uint16_t)i, fresh);
+		if (is_below_share(&b->disk[i]))
+			fill_directly(b, (uint16_t)i, fresh);
 	for (size_t i = 0; i < end; i++)
-		while (!stuck[i] && needs(&b->disk[i]))
-			if (!take_indirectly(b, (uint16_t)i, &s, fresh))
+		while (!stuck[i] && is_below_share(&b->disk[i]))
+			if (!fill_through_chain(b, (uint16_t)i, &s, fresh))
 				mark_stuck(stuck, &s);
 	free(s.queue);
 	free(s.next);

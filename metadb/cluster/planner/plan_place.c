@@ -1,10 +1,10 @@
 /*
- * Copies that must leave their disk, or have none yet: the most urgent first, each to the
- * neediest disk that the rules allow.
+ * Places the replicas that must leave their disk or have none yet. The most urgent come first,
+ * and each goes to the eligible disk that is furthest below its share.
  */
 #include "metadb/cluster/planner/plan_board.h"
 
-/* Is `a` further from its share than `c`? */
+/* True if `a` is further below its share than `c`. */
 static bool needier(const struct disk *a, const struct disk *c)
 {
 	bool a_needs = a->places < a->share, c_needs = c->places < c->share;
@@ -29,8 +29,8 @@ static uint16_t neediest(const struct board *b, const uint16_t *row, unsigned at
 	return best;
 }
 
-/* A spare that has the copy already, from when there were more of each. */
-static uint16_t holder(const struct board *b, unsigned part, unsigned at)
+/* Returns a spare that still holds the replica from before a reduction. */
+static uint16_t find_spare_with_data(const struct board *b, unsigned part, unsigned at)
 {
 	const uint16_t *spare = map_row(b->in->table, part) + b->in->table->replicas;
 
@@ -56,7 +56,7 @@ static bool is_over(const struct board *b, uint16_t disk)
 	return b->disk[disk].places > b->disk[disk].most;
 }
 
-/* Of several copies that are as urgent the one whose disk has the most to give. */
+/* Among equally urgent replicas, moves the one whose disk has the largest surplus. */
 static bool place_one(struct board *b, unsigned part, unsigned urgency)
 {
 	const uint16_t *row = b->row[part];
@@ -70,7 +70,7 @@ static bool place_one(struct board *b, unsigned part, unsigned urgency)
 		    (urgency == URGENT_FULL && !is_over(b, row[i])) ||
 		    (to != NO_DISK && surplus(b, row[i]) <= surplus(b, row[at])))
 			continue;
-		target = row[i] == NO_DISK ? holder(b, part, i) : NO_DISK;
+		target = row[i] == NO_DISK ? find_spare_with_data(b, part, i) : NO_DISK;
 		if (target == NO_DISK)
 			target = neediest(b, row, i);
 		if (target == NO_DISK)

@@ -1,10 +1,10 @@
 /*
- * How many places each disk should have.
+ * Computes each disk's target number of places.
  *
- * All disks are filled to one level, but none above one copy of each partition, no host and no
- * zone above its copies of each. Where a host or a zone would have too many, its disks have a
- * lower level of their own. Levels are found by halving. Then whole numbers are made, of zones
- * first, then of hosts, then of disks: whoever already has the larger one keeps it.
+ * All disks are filled to the same level, subject to the limits on replicas per disk, host and
+ * zone. The disks of a host or zone that reaches its limit get a lower level. Levels are found
+ * by bisection. The results are then rounded for zones, hosts and disks in turn, rounding up
+ * those that already have the larger number.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -18,9 +18,9 @@
 struct group {
 	unsigned from, end;
 	uint32_t cap;
-	uint32_t places; /* that its disks have now */
-	uint32_t amount; /* that they should have */
-	double rest;	 /* lost when `amount` was made whole */
+	uint32_t places; /* current */
+	uint32_t amount; /* target */
+	double rest;	 /* the fraction lost by rounding `amount` down */
 };
 
 struct sharing {
@@ -35,7 +35,9 @@ static double min(double a, double b)
 	return a < b ? a : b;
 }
 
-/* Places of these disks at a level, each host within its limit, and together within `cap`. */
+/*
+ * The places that a group holds at a fill level, within the host limits and the group's `cap`.
+ */
 static double at_level(const struct sharing *s, const struct group *g, double level)
 {
 	const struct disk *disk = s->b->disk;
@@ -67,7 +69,7 @@ static int by_claim(const void *left, const void *right)
 {
 	const struct group *a = *(struct group *const *)left;
 	const struct group *b = *(struct group *const *)right;
-	/* How many more than `amount` they have, if that is a fraction at all. */
+	/* The excess over `amount`, for groups that were rounded down. */
 	int64_t more_a = a->rest > 0 ? (int64_t)a->places - a->amount : INT64_MIN;
 	int64_t more_b = b->rest > 0 ? (int64_t)b->places - b->amount : INT64_MIN;
 
@@ -78,7 +80,7 @@ static int by_claim(const void *left, const void *right)
 	return a->from < b->from ? -1 : 1;
 }
 
-static void make_whole(struct group *g, size_t count, uint32_t missing)
+static void round_amounts(struct group *g, size_t count, uint32_t missing)
 {
 	struct group **claim = xcalloc(count + 1, sizeof(struct group *));
 
@@ -90,10 +92,10 @@ static void make_whole(struct group *g, size_t count, uint32_t missing)
 	free(claim);
 }
 
-/* Divides `total` among groups. It must not be above what they can have together. */
+/* Divides `total` among the groups. It must not exceed their combined limits. */
 static void divide(const struct sharing *s, struct group *g, size_t count, uint32_t total)
 {
-	double low = 1e-20, high = PARTITIONS; /* at which a disk of one byte has everything */
+	double low = 1e-20, high = PARTITIONS; /* fills even a disk of one byte */
 	uint32_t sum = 0;
 
 	for (int i = 0; i < LEVEL_STEPS && high / low > 1 + 1e-14; i++) {
@@ -111,7 +113,7 @@ static void divide(const struct sharing *s, struct group *g, size_t count, uint3
 		g[i].rest = exact - g[i].amount > ROUNDING ? exact - g[i].amount : 0;
 		sum += g[i].amount;
 	}
-	make_whole(g, count, total > sum ? total - sum : 0);
+	round_amounts(g, count, total > sum ? total - sum : 0);
 }
 
 enum kind { ZONE, HOST, DISK };
@@ -123,7 +125,7 @@ static unsigned group_of(const struct sharing *s, unsigned i, enum kind kind)
 	return kind == ZONE ? d->zone : kind == HOST ? d->host : i;
 }
 
-/* The groups of one kind within another. */
+/* Splits `all` into groups of one kind. */
 static size_t groups_in(const struct sharing *s, const struct group *all, enum kind kind,
 			struct group *out)
 {
@@ -198,7 +200,7 @@ uint32_t board_share(struct board *b, bool room)
 		b->disk[i].share = 0;
 	}
 	zones = groups_in(&s, &all, ZONE, zone);
-	/* What all can have together: an integer, as all limits are. */
+	/* The total capacity, which is an integer because all limits are. */
 	all.amount = (uint32_t)(min(sum_at(&s, zone, zones, PARTITIONS), all.cap) + 0.5);
 	share_within(&s, &all, ZONE);
 	free(zone);

@@ -1,6 +1,6 @@
 /*
- * The next epoch's table: members after moves, and spares by weighted rendezvous, which changes
- * few of them.
+ * Builds the next epoch's table. Members result from the completed moves. Spares are chosen by
+ * weighted rendezvous hashing, so that few of them change.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -8,15 +8,16 @@
 
 #include "metadb/cluster/planner/plan_board.h"
 
-/* A row while it changes: there may be more copies than the new table has. */
+/* A row under construction. It may have more replicas than the new table. */
 struct members {
 	uint16_t id[MAP_REPLICAS_MAX];
 	unsigned count;
-	unsigned left_out; /* behind them; they still have their copies */
+	/* dropped members, stored after the others; they still have the data */
+	unsigned left_out;
 	bool changed;
 };
 
-static int take_filled(struct members *m, const struct plan_move *move)
+static int apply_move(struct members *m, const struct plan_move *move)
 {
 	unsigned at = 0;
 
@@ -47,7 +48,7 @@ static int read_members(const struct board *b, const struct plan_move *filled, s
 		if (filled[i].part >= PARTITIONS || filled[i].to == 0 ||
 		    filled[i].to == MAP_NODE_NONE)
 			return ERR_LIMIT;
-		rc = take_filled(&m[filled[i].part], &filled[i]);
+		rc = apply_move(&m[filled[i].part], &filled[i]);
 	}
 	for (unsigned p = 0; p < PARTITIONS && rc == 0; p++)
 		if (m[p].count < b->width)
@@ -60,8 +61,10 @@ static uint16_t disk_of(const struct board *b, uint16_t id)
 	return id == MAP_NODE_NONE ? NO_DISK : b->disk_of[id];
 }
 
-/* The member that would move first, if it had to; of several the one whose disk has most above
- * its share. */
+/*
+ * Returns the member that would be the most urgent to move. Ties go to the disk with the
+ * largest surplus.
+ */
 static unsigned least_needed(struct board *b, const struct members *m)
 {
 	unsigned width = b->width, best = 0, best_urgency = URGENT_NOT + 1;
@@ -89,7 +92,7 @@ static unsigned least_needed(struct board *b, const struct members *m)
 	return best;
 }
 
-static void leave_out(struct board *b, struct members *m)
+static void drop_surplus_members(struct board *b, struct members *m)
 {
 	for (size_t i = 0; i < b->disks; i++)
 		b->disk[i].places = 0;
@@ -111,8 +114,8 @@ static void leave_out(struct board *b, struct members *m)
 		}
 }
 
-/* Even in (0, 1), from the node and the partition. */
-static double draw(uint16_t node, unsigned part)
+/* A hash of the node and the partition, uniformly distributed in (0, 1). */
+static double rendezvous_hash(uint16_t node, unsigned part)
 {
 	uint64_t x = ((uint64_t)node << 16 | part) + 0x9e3779b97f4a7c15u;
 
@@ -131,7 +134,7 @@ static bool on_host_of(const struct board *b, const uint16_t *row, unsigned coun
 	return false;
 }
 
-/* The next spare after the `count` nodes that the row has: on another host, if there is one. */
+/* Chooses the spare that follows the row's first `count` nodes, preferring another host. */
 static uint16_t best_spare(const struct board *b, unsigned part, const uint16_t *row,
 			   unsigned count)
 {
@@ -148,7 +151,7 @@ static uint16_t best_spare(const struct board *b, unsigned part, const uint16_t 
 		if (!d->takes || board_has(row, count, id))
 			continue;
 		same = on_host_of(b, row, count, d);
-		score = (double)d->bytes / -log(draw(id, part));
+		score = (double)d->bytes / -log(rendezvous_hash(id, part));
 		if (best == MAP_NODE_NONE || same < best_same ||
 		    (same == best_same && score > best_score)) {
 			best = id;
@@ -164,7 +167,7 @@ static bool is_active(const struct board *b, uint16_t id)
 	return id != MAP_NODE_NONE && b->disk[b->disk_of[id]].state == PLAN_ACTIVE;
 }
 
-/* By partition: where a copy of a node that is out goes; 0: nowhere. */
+/* By partition: the target of a move away from a node that is out, or 0. */
 static uint16_t *find_successors(const struct board *b)
 {
 	uint16_t *to = xcalloc(PARTITIONS, sizeof(*to));
@@ -179,9 +182,9 @@ static uint16_t *find_successors(const struct board *b)
 	return to;
 }
 
-/* Spares that have a copy from when there were more of each. How many the row has then. */
-static unsigned add_holders(const struct board *b, unsigned part, const struct members *m,
-			    uint16_t *row, unsigned n)
+/* Appends the spares that hold data from before a reduction. Returns the row's new length. */
+static unsigned add_spares_with_data(const struct board *b, unsigned part,
+				     const struct members *m, uint16_t *row, unsigned n)
 {
 	const struct cluster_map *table = b->in->table;
 	const uint16_t *spare = map_row(table, part) + table->replicas;
@@ -217,7 +220,7 @@ static void write_rows(const struct board *b, const struct members *m, uint16_t 
 		}
 		if (successor[p] != 0 && !board_has(row, n, successor[p]))
 			row[n++] = successor[p];
-		n = add_holders(b, p, &m[p], row, n);
+		n = add_spares_with_data(b, p, &m[p], row, n);
 		for (; n < width; n++)
 			row[n] = best_spare(b, p, row, n);
 	}
@@ -237,7 +240,7 @@ int plan_table(const struct plan_input *in, const struct plan_move *filled, size
 		rc = read_members(&b, filled, count, m);
 	if (rc == 0) {
 		board_share(&b, false);
-		leave_out(&b, m);
+		drop_surplus_members(&b, m);
 		out->table = xcalloc((size_t)PARTITIONS * (out->replicas + MAP_SPARES),
 				     sizeof(*out->table));
 		write_rows(&b, m, out->table);
