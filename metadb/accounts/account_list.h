@@ -1,8 +1,8 @@
 /*
- * Lists of accounts, page by page: users, organizations, members.
+ * Paginated lists of users, organizations and members.
  *
- * Everything lives in the arena. Lists are ordered by id. A page costs as much as the elements
- * up to its end, and `total` a walk over the index entries of the list. Result codes:
+ * Results are allocated in the arena and ordered by ID. The cost of a page grows with its
+ * offset, and computing `total` scans the list's index entries. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
@@ -12,28 +12,30 @@
 struct listed_account {
 	struct account account;
 	int role;	/* in this list: enum membership, enum team_role; or 0 */
-	bool inherited; /* of a team: through a child team only */
+	bool inherited; /* a member only through a child team */
 };
 struct account_list {
 	struct listed_account *at;
 	size_t count;
-	int64_t total; /* of all pages; 0 in lists with `after` */
+	int64_t total; /* across all pages; 0 in lists with `after` */
 	bool more;     /* of lists with `after`: another page follows */
 };
 
-/* Accounts with ids greater than `after`. kind: 0 users and organizations, or one of them. */
+/*
+ * Lists accounts with IDs above `after`. `kind` selects users or organizations; 0 selects both.
+ */
 int await_account_list(struct metadb *db, struct arena *a, enum account_kind kind,
 		       int64_t after, int64_t limit, struct account_list *out) MUST_CHECK;
 /*
- * Accounts with ids greater than `after` whose login or name contains `part`, in any case. At
- * most ACCOUNT_SCAN_MAX are examined, so a page may be short or empty although more follow.
- * *next: `after` of the next page, 0: there is none.
+ * Lists accounts with IDs above `after` whose login or name contains `part`, ignoring case. At
+ * most ACCOUNT_SCAN_MAX accounts are examined, so a page may be short or empty although more
+ * follow. *next receives the next page's `after`, or 0 at the end.
  */
 #define ACCOUNT_SCAN_MAX 5000
 struct account_search {
-	int64_t organization; /* its members; 0: everybody */
+	int64_t organization; /* search only its members; 0: all accounts */
 	int role;	      /* enum membership: only such members; 0: all */
-	bool organizations;   /* of everybody: only these */
+	bool organizations;   /* only organizations, if `organization` is 0 */
 	const char *part;
 	int64_t after, limit;
 };
@@ -44,15 +46,17 @@ int await_member_list(struct metadb *db, struct arena *a, int64_t organization,
 		      enum membership role, int64_t offset, int64_t limit,
 		      struct account_list *out) MUST_CHECK;
 /*
- * Organizations of a user. viewer: only those that this user is a member of, too; 0: all.
- * token: leaves out those where the token is treated as anonymous (limits, single sign-on); 0:
- * all.
+ * Lists a user's organizations. If `viewer` is not 0, only those that the viewer also belongs
+ * to. If `token` is not 0, omits those where its limits or single sign-on make the token
+ * anonymous.
  */
 int await_organizations_of(struct metadb *db, struct arena *a, int64_t user, int64_t viewer,
 			   int64_t token, int64_t offset, int64_t limit,
 			   struct account_list *out) MUST_CHECK;
-/* Outside collaborators: accounts with a role on a repository of the organization that are no
- * members. */
+/*
+ * Lists outside collaborators: non-members with a role on one of the organization's
+ * repositories.
+ */
 int await_outside_collaborator_list(struct metadb *db, struct arena *a, int64_t organization,
 				    int64_t offset, int64_t limit,
 				    struct account_list *out) MUST_CHECK;

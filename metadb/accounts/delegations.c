@@ -1,4 +1,4 @@
-/* See delegations.h. */
+/* Lists, revokes and transfers delegations through schema/functions/delegations.sql. */
 #include "metadb/accounts/delegations.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,4 @@
-/* Single statements. */
+/* Reads and writes the state of forge sync: schedule, forge IDs and the last result. */
 #include "metadb/accounts/forges.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,26 +1,30 @@
 /*
- * What the database knows of organizations whose members, teams and repositories are kept at a
- * forge (schema/functions/forges.sql). What a change gives belongs to the forge if its actor
- * has `follows`. Result codes: metadb/core/metadb.h.
+ * Database state of the organizations that are synced with a forge
+ * (schema/functions/forges.sql). Rows that an actor with `follows` creates are managed by the
+ * forge. Result codes: metadb/core/metadb.h.
  */
 #pragma once
 
 #include "metadb/core/metadb.h"
 
 /*
- * Which of these organizations is this keeper to ask about now? Its number, from 1; 0: none. It
- * is due again after `pause_ms`, or when somebody comes for whom rights wait.
+ * Claims the next of these organizations that is due for this keeper. Returns its position,
+ * from 1, or 0 if none is due. It becomes due again after `pause_ms`, or when a user with
+ * pending permissions gets an account.
  */
 int await_forge_next(struct metadb *db, int64_t keeper, const char *const *logins, size_t count,
 		     int64_t pause_ms) MUST_CHECK;
-/* A reading begins. place: which forge, and which organization there. 1: forge_ids here are of
- * this one; 0: they mean nothing. `dry`: writes nothing. */
+/*
+ * Starts a sync. `place` identifies the forge and the organization on it. Returns 1 if the
+ * stored forge IDs belong to this forge, or 0 if they must be ignored. With `dry`, writes
+ * nothing.
+ */
 int await_forge_begin(struct metadb *db, int64_t organization, const char *place,
 		      bool dry) MUST_CHECK;
-/* Logins, and ids there, of people who have no account yet. */
+/* Stores the forge logins and IDs of users who have no account yet. */
 int await_forge_waits(struct metadb *db, int64_t organization, const char *const *waits,
 		      size_t count) MUST_CHECK;
-/* It is due again after `pause_ms`. */
+/* Schedules the next sync after `pause_ms`. */
 int await_forge_again(struct metadb *db, const char *login, int64_t pause_ms) MUST_CHECK;
 
 /* organization_forge.user_names, as JSON text. */
@@ -39,7 +43,7 @@ int await_forge_result(struct metadb *db, struct arena *a, const char *login,
 int await_forge_result_set(struct metadb *db, const char *login, const char *problem,
 			   const char *warnings) MUST_CHECK;
 
-/* The id that a team or repository has at the forge: from then on it is the forge's. */
+/* Stores the forge's ID of a team or repository, which marks it as managed by the forge. */
 int await_forge_team(struct metadb *db, int64_t team, int64_t id) MUST_CHECK;
 /* Also restores what await_forge_repository_delete() saved for this ID; returns 1 if there was
  * any. */
