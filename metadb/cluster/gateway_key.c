@@ -1,4 +1,4 @@
-/* A poller tells the database about one key: that in use, or the one that is to follow. */
+/* Rotates the gateway's key. Each poll registers either the current key or its successor. */
 #include "metadb/cluster/gateway_key.h"
 
 #include <stdlib.h>
@@ -12,17 +12,17 @@
 #define SOON_MS	  2000
 #define REPORT_MS 10000
 
-/* Answers of gateway_key_note(). */
+/* Results of gateway_key_note(). */
 enum { REVOKED, UNKNOWN, KNOWN, OLD };
 
 struct gateway_key {
 	struct poller *poller;
 	const char *file;
 	const char *gateway;
-	struct zkey_pair told; /* last */
-	bool from_next;	       /* it lies beside the file, not in it */
-	int state;	       /* of the one in use */
-	bool stuck;	       /* it is old, and there can be no other */
+	struct zkey_pair told; /* the key in the latest poll */
+	bool from_next;	       /* it is still in the next-key file */
+	int state;	       /* of the current key */
+	bool stuck;	       /* rotation is due but the file is not writable */
 	int64_t pause_ms;
 };
 
@@ -31,8 +31,11 @@ static bool in_use(const struct zkey_pair *pair)
 	return peer_key_same(&pair->public, &zkeys_own()->public);
 }
 
-/* The file first: another worker may have replaced it, or an operator. */
-static void choose(struct gateway_key *g)
+/*
+ * Chooses the key to register. Reads the file first, because another worker or an operator may
+ * have replaced it.
+ */
+static void choose_key(struct gateway_key *g)
 {
 	struct zkey_pair pair;
 	int rc;
@@ -56,12 +59,12 @@ static void choose(struct gateway_key *g)
 	explicit_bzero(&pair, sizeof(pair));
 }
 
-static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
+static void bind_key(void *arg, struct arena *a, struct pg_stmt *stmt)
 {
 	struct gateway_key *g = arg;
 	const struct peer_key *own = &zkeys_own()->public;
 
-	choose(g);
+	choose_key(g);
 	pg_stmt_init(&stmt[0], a, "SELECT gateway_key_note($1, $2, $3)");
 	pg_bind_bytes(&stmt[0], g->told.public.bytes, PEER_KEY_BYTES);
 	pg_bind_text(&stmt[0], g->gateway);
@@ -71,11 +74,11 @@ static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
 		pg_bind_bytes(&stmt[0], own->bytes, PEER_KEY_BYTES);
 }
 
-static void use(struct gateway_key *g)
+static void activate_key(struct gateway_key *g)
 {
 	int rc = g->from_next ? zkeys_advance(g->file) : 0;
 
-	if (rc < 0 && rc != -ENOENT) { /* another worker was faster */
+	if (rc < 0 && rc != -ENOENT) { /* ENOENT: another worker did it first */
 		log_error("cannot rotate this gateway's key; the old key remains in use",
 			  "file=\"%s\" err=\"%s\"", g->file, err_text(rc));
 		return;
@@ -85,7 +88,7 @@ static void use(struct gateway_key *g)
 	log_info("gateway key rotated", NULL);
 }
 
-static int take(void *arg, struct pg_rows *rows)
+static int read_key_state(void *arg, struct pg_rows *rows)
 {
 	struct gateway_key *g = arg;
 	int state = (int)pg_int(&rows[0], 0, 0);
@@ -95,7 +98,7 @@ static int take(void *arg, struct pg_rows *rows)
 	g->pause_ms = SOON_MS;
 	if (!in_use(&g->told)) {
 		if (state >= KNOWN)
-			use(g);
+			activate_key(g);
 		return 0;
 	}
 	if (state == REVOKED && g->state != REVOKED)
@@ -115,12 +118,12 @@ static int64_t pause_ms(void *arg)
 	return g->pause_ms;
 }
 
-/* The statement may write, but doing it twice is doing it once, as pollers want it. */
+/* The statement writes, but it is idempotent, as pollers require. */
 static const struct poller_kind kind = {
 	.what = "registration of the gateway's key",
 	.count = 1,
-	.bind = bind,
-	.take = take,
+	.bind = bind_key,
+	.take = read_key_state,
 	.pause = pause_ms,
 };
 

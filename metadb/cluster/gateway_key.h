@@ -1,11 +1,11 @@
 /*
- * The key of this gateway, as its workers see it: they say from time to time that they have it,
- * and get another one when it is old. Loop thread only.
+ * Registers and rotates the gateway's cluster key. Each worker reports the key periodically and
+ * generates a new one when rotation is due. Loop thread only.
  *
- * The next key lies beside cluster.key_file, where all workers find it, and takes its place
- * when every storage daemon knows it. So the file always has a key that daemons know, and the
- * gateway may die at any point. An operator may also replace the file: the same goes for what
- * is in it.
+ * The next key is stored beside cluster.key_file, where all workers find it, and replaces that
+ * file once every storage daemon knows it. The file thus always holds a key that daemons
+ * accept, even if the gateway crashes. A key that an operator puts in the file is distributed
+ * in the same way.
  */
 #pragma once
 
@@ -13,6 +13,6 @@
 
 struct gateway_key;
 
-/* After zkeys_open(file). Both texts live as long. */
+/* Call after zkeys_open(file). Both strings must outlive the result. */
 struct gateway_key *gateway_key_new(struct metadb *db, const char *file, const char *gateway);
 void gateway_key_free(struct gateway_key *g);

@@ -1,4 +1,4 @@
-/* Public keys as rows, told to storage daemons as one packed list. */
+/* Stores public cluster keys, and packs them into the list that storage daemons receive. */
 #include "metadb/cluster/keys.h"
 
 #include "metadb/core/metadb_private.h"
@@ -75,7 +75,7 @@ int await_keys_rotate(struct metadb *db)
 	return await_number(tx, a);
 }
 
-static void take_row(void *element, struct pg_rows *r, int i)
+static void read_key_row(void *element, struct pg_rows *r, int i)
 {
 	*(struct key_row *)element = (struct key_row){pg_text(r, i, 0), pg_text(r, i, 1),
 						      pg_text(r, i, 2), pg_text(r, i, 3)};
@@ -92,6 +92,6 @@ int await_key_rows(struct metadb *db, struct arena *a, struct key_row **out)
 		      "'storage', name, to_char(key_since AT TIME ZONE 'UTC', 'YYYY-MM-DD') "
 		      "FROM node WHERE key_since < 'infinity' AND retired_at IS NULL "
 		      "AND key IS NOT NULL ORDER BY 2, 3, 1");
-	*out = await_pg_list(tx, sizeof(**out), take_row, &rc);
+	*out = await_pg_list(tx, sizeof(**out), read_key_row, &rc);
 	return rc;
 }

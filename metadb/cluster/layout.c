@@ -1,5 +1,8 @@
-/* Four statements in one round trip, read anew if the map has changed between them; whoever
- * acts on them makes sure that it is still the same. */
+/*
+ * Loads the cluster layout and converts it to the planner's input. The four statements share
+ * one round trip, and are repeated if the map changed between them. Code that acts on a layout
+ * must check that its epoch is still current.
+ */
 #include "metadb/cluster/layout.h"
 
 #include <stdlib.h>
@@ -8,11 +11,16 @@
 #include "metadb/cluster/cluster_private.h"
 #include "metadb/core/metadb_private.h"
 
-/* Between two epochs that move places; and how long those that are filled wait for others. */
+/*
+ * The minimum time between two rebalancing epochs, and how long completed moves wait for
+ * others.
+ */
 #define EPOCH_PAUSE "interval '5 seconds'"
 #define FILLED_WAIT "interval '1 minute'"
-/* Partitions that move at once: as many as hold this, but at least so many. What moves is
- * stored once more meanwhile. */
+/*
+ * Concurrent moves are limited to this many bytes, but at least this many partitions. Moving
+ * data is temporarily stored twice.
+ */
 #define MOVING_BYTES ((uint64_t)4 << 30)
 #define MOVING_LEAST 64
 
@@ -23,7 +31,7 @@ const char *node_state_name(enum node_state s)
 	return names[s];
 }
 
-static void take_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
+static void read_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 {
 	l->nodes = (size_t)pg_rows_count(r);
 	l->node = arena_alloc(a, l->nodes * sizeof(l->node[0]) + 1);
@@ -50,7 +58,7 @@ static void take_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 		};
 }
 
-static void take_moves(struct layout *l, struct arena *a, struct pg_rows *r)
+static void read_moves(struct layout *l, struct arena *a, struct pg_rows *r)
 {
 	l->moves = (size_t)pg_rows_count(r);
 	l->move = arena_alloc(a, l->moves * sizeof(l->move[0]) + 1);
@@ -71,7 +79,7 @@ static void take_moves(struct layout *l, struct arena *a, struct pg_rows *r)
 	}
 }
 
-static void take_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
+static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 {
 	l->zone_copies = (unsigned)pg_int(r, 0, 0);
 	l->paused = pg_bool(r, 0, 1);
@@ -87,7 +95,7 @@ static void take_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 	l->writer = pg_null(r, 0, 11) ? NULL : arena_strdup(a, pg_text(r, 0, 11));
 }
 
-static int take_map(struct layout *l, struct pg_rows *r)
+static int read_map(struct layout *l, struct pg_rows *r)
 {
 	struct slice parts;
 
@@ -99,7 +107,7 @@ static int take_map(struct layout *l, struct pg_rows *r)
 	return map_decode(parts.data, parts.len, pg_int(r, 0, 0), &l->map);
 }
 
-/* 1: there is a newer map than the one that was read first. */
+/* Returns 1 if the map changed during the read. */
 static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
@@ -143,10 +151,10 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
-	rc = take_map(out, pg_tx_rows(tx, 0));
-	take_nodes(out, a, pg_tx_rows(tx, 1));
-	take_moves(out, a, pg_tx_rows(tx, 2));
-	take_cluster(out, a, pg_tx_rows(tx, 3));
+	rc = read_map(out, pg_tx_rows(tx, 0));
+	read_nodes(out, a, pg_tx_rows(tx, 1));
+	read_moves(out, a, pg_tx_rows(tx, 2));
+	read_cluster(out, a, pg_tx_rows(tx, 3));
 	rc = rc < 0 ? rc : pg_tx_error(tx);
 	if (rc == 0)
 		rc = pg_int(pg_tx_rows(tx, 3), 0, 12) != out->map.epoch;
@@ -205,8 +213,10 @@ static struct plan_node plan_node(const struct layout_node *n)
 	return out;
 }
 
-/* Copies on each node, by id, that no place stands for: made for a move, or left out of the map
- * and kept for a while. Their sum. */
+/*
+ * Counts, by node ID, the replicas that the map does not list: completed move targets, and
+ * replicas that are kept after a reduction. Returns their total.
+ */
 static size_t count_extras(const struct layout *l, uint32_t *extras)
 {
 	size_t sum = 0;
@@ -231,9 +241,12 @@ static size_t count_extras(const struct layout *l, uint32_t *extras)
 	return sum;
 }
 
-/* The planner counts places: what others use up goes, or is one of its moves. */
-static void leave_out_extras(const struct layout *l, struct plan_input *in,
-			     struct plan_node *node, uint64_t used)
+/*
+ * Subtracts those replicas from `used`. They will be deleted, or the planner already counts
+ * them as moves.
+ */
+static void subtract_extras(const struct layout *l, struct plan_input *in,
+			    struct plan_node *node, uint64_t used)
 {
 	uint32_t *extras = xcalloc(UINT16_MAX + 1, sizeof(*extras));
 	size_t copies = (size_t)l->map.replicas * PARTITIONS + count_extras(l, extras);
@@ -266,7 +279,7 @@ void layout_input(const struct layout *l, struct arena *a, struct plan_input *ou
 		if (l->node[i].state != NODE_WAITING)
 			node[out->node_count++] = plan_node(&l->node[i]);
 	}
-	leave_out_extras(l, out, node, used);
+	subtract_extras(l, out, node, used);
 	slots = (size_t)(MOVING_BYTES / (out->partition_bytes + 1));
 	slots = slots < MOVING_LEAST ? MOVING_LEAST : slots > PARTITIONS ? PARTITIONS : slots;
 	out->slots = slots > l->busy ? slots - l->busy : 0;

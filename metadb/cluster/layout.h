@@ -1,5 +1,6 @@
 /*
- * Which nodes there are, who has which places, and what is moving: what the planner goes by.
+ * A snapshot of the nodes, the cluster map and the moves in progress: the planner's input. A
+ * "place" is one replica of one partition on one node.
  */
 #pragma once
 
@@ -7,19 +8,19 @@
 #include "metadb/core/metadb.h"
 
 enum node_state { NODE_WAITING, NODE_ACTIVE, NODE_DRAINING, NODE_OUT };
-/* "waiting" and so on. */
+/* Returns "waiting", "active", "draining" or "out". */
 const char *node_state_name(enum node_state s);
 
 struct layout_node {
 	uint16_t id;
 	enum node_state state;
-	bool leaves;	    /* to be retired once it is empty */
-	bool heard;	    /* lately */
-	int64_t unheard_ms; /* since it was heard */
-	int64_t silent_ms;  /* of these: while a keeper heard most others */
+	bool leaves;	    /* it is removed once it is empty */
+	bool heard;	    /* it sent a heartbeat recently */
+	int64_t unheard_ms; /* since its last heartbeat */
+	int64_t silent_ms;  /* the part of that in which a keeper reached most other nodes */
 	const char *uuid, *name, *host, *zone;
-	int64_t bytes; /* counted ones × weight; of one that waits those that would be */
-	int64_t holds; /* at most, as others use the disk, too */
+	int64_t bytes; /* admitted size × weight; the current size if it is waiting */
+	int64_t holds; /* maximum size, given other data on the disk */
 	int64_t used;
 	int64_t filesystem;
 	int64_t capacity; /* like `holds`, but shared free space is divided among the daemons */
@@ -29,41 +30,40 @@ struct layout_node {
 };
 
 struct layout {
-	struct cluster_map map; /* epoch 0: none yet. layout_fini() frees it */
+	struct cluster_map map; /* epoch 0: no map yet. Freed by layout_fini() */
 	struct layout_node *node;
 	size_t nodes;
-	struct plan_move *move; /* under way, by partition */
-	bool *filled;		/* by move: its target has everything, and runs since */
+	struct plan_move *move; /* in progress, sorted by partition */
+	bool *filled; /* per move: the target is complete and has not restarted since */
 	size_t moves;
-	size_t busy;   /* of them: chunks are copied, or an old copy is still to go */
-	size_t growth; /* of them: one copy more of the partition, which waits for all others */
-	size_t grown;  /* of these: filled lately, or compared again since all are */
-	bool waited;   /* some are filled for some time */
-	unsigned replicas; /* wanted; the map may have fewer or more */
-	bool extras_kept;  /* copies that were left out, because there were to be fewer: */
-	unsigned extras;   /* so many of each partition, its first spares */
-	bool extras_due;   /* their time is over, or a disk needs the room */
-	bool last_round;   /* all partitions have one copy more, and are compared again */
+	size_t busy;	   /* moves that are copying, or whose source is yet to be deleted */
+	size_t growth;	   /* moves that add a replica; these all switch together */
+	size_t grown;	   /* of those: completed recently, or rechecked since all completed */
+	bool waited;	   /* a completed move has waited for FILLED_WAIT */
+	unsigned replicas; /* desired; the map may have fewer or more */
+	bool extras_kept;  /* surplus replicas are being kept after a reduction */
+	unsigned extras;   /* how many per partition; they are its first spares */
+	bool extras_due;   /* their time is up, or a disk needs the space */
+	bool last_round;   /* all added replicas are complete and are being rechecked */
 	unsigned zone_copies;
 	bool paused;	 /* by an operator */
-	bool out_paused; /* no silent node is given up */
+	bool out_paused; /* automatic marking out is paused */
 	unsigned mode;	 /* of the registry: enum registry_mode */
-	const char *
-		old; /* who runs an older version: a daemon's name, or a keeper; NULL: nobody */
-	const char *writer; /* whose write transaction does not end, so that no move does; NULL:
-			       nobody's */
-	bool recent;	    /* the newest epoch is some seconds old only */
-	bool evening;	    /* it came of evening out */
-	int64_t lost;	    /* blobs that no disk has whole, except perhaps one that is out */
+	const char *old; /* a daemon or keeper that runs an older release, or NULL */
+	/* the holder of a long write transaction that blocks moves, or NULL */
+	const char *writer;
+	bool recent;  /* the newest epoch is only a few seconds old */
+	bool evening; /* the newest epoch or a current move is for balancing */
+	int64_t lost; /* blobs that lack a chunk, except perhaps on a node that is out */
 };
 
-/* In the arena, but for the map. */
+/* Loads the layout. Everything except the map is allocated in the arena. */
 int await_layout(struct metadb *db, struct arena *a, struct layout *out) MUST_CHECK;
 void layout_fini(struct layout *l);
 
-/* Members and spares: has the node a place? */
+/* True if the node is a member or spare of any partition. */
 bool layout_has_place(const struct layout *l, uint16_t node);
-/* Partitions of which the node is a member. */
+/* The number of partitions of which the node is a member. */
 unsigned layout_places(const struct layout *l, uint16_t node);
-/* What the planner is asked; refers to the layout. Nodes that wait take no part. */
+/* Builds the planner's input, which points into the layout. Waiting nodes are omitted. */
 void layout_input(const struct layout *l, struct arena *a, struct plan_input *out);

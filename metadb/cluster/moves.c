@@ -1,4 +1,4 @@
-/* The SQL functions and the reasons are in schema/functions/moves.sql. */
+/* Writes node changes and rebalancing moves through schema/functions/moves.sql. */
 #include "metadb/cluster/moves.h"
 
 #include "metadb/cluster/cluster_private.h"

@@ -1,71 +1,81 @@
 /*
- * Nodes that join and leave, and places that move from one to another, as rows.
+ * Database operations for adding and removing nodes and for moving replicas between them.
  *
  * The keeper reads the layout without a lock, plans, and writes the result only if the map is
- * still the same. All that is under way is in the table partition_move; a crash leaves rows or
- * none. Result codes: metadb/core/metadb.h.
+ * unchanged. All moves in progress are rows of partition_move, so a crash leaves no partial
+ * state. Result codes: metadb/core/metadb.h.
  */
 #pragma once
 
 #include "metadb/cluster/layout.h"
 
-/* Admits waiting nodes with these names, and with these ids, which have places. */
+/*
+ * Admits the waiting nodes that have one of these names, or one of the IDs in `placed` (nodes
+ * that are already in the map).
+ */
 int await_nodes_admit(struct metadb *db, const char *const *name, size_t names,
 		      const uint16_t *placed, size_t count) MUST_CHECK;
 struct node_change {
 	enum node_state state;
-	bool leaves;		 /* it is retired when it is empty */
-	bool measure;		 /* its disk counts with the size that it has now */
+	bool leaves;		 /* remove the node once it is empty */
+	bool measure;		 /* use the disk's current size for placement */
 	const struct actor *who; /* NULL: on the command line */
 };
-/* An operator decides. ERR_NOT_FOUND: a node is gone meanwhile, nothing has changed. */
+/*
+ * Applies an operator's change. ERR_NOT_FOUND: a node no longer exists, and nothing was
+ * changed.
+ */
 int await_nodes_change(struct metadb *db, const uint16_t *node, size_t count,
 		       const struct node_change *change) MUST_CHECK;
-/* weight 0, host NULL: as it was. */
+/* A weight of 0 or a NULL host leaves that value unchanged. */
 int await_node_set(struct metadb *db, const struct actor *who, uint16_t node, unsigned weight,
 		   const char *host) MUST_CHECK;
-/* So many copies of each partition from now on: try_replicas() says whether that can be. */
+/* Sets the desired number of replicas. Check it with layout_try_replicas() first. */
 int await_replicas_set(struct metadb *db, const struct actor *who,
 		       unsigned replicas) MUST_CHECK;
-/* So many of them in one zone at most; 0: as few as possible. */
+/* Sets the maximum number of replicas per zone; 0 means as few as possible. */
 int await_zone_copies_set(struct metadb *db, const struct actor *who,
 			  unsigned copies) MUST_CHECK;
-/* No place moves for so long; 0: they move again. */
+/* Pauses rebalancing for `ms`; 0 resumes it. */
 int await_moves_pause(struct metadb *db, const struct actor *who, int64_t ms) MUST_CHECK;
 
-/* Ends moves that cannot go on, and those of `wrong` partitions. */
+/* Cancels the moves that cannot complete, and those of the `wrong` partitions. */
 int await_moves_tend(struct metadb *db, const uint16_t *wrong, size_t count) MUST_CHECK;
-/* Begins these moves. 1; 0: there is another map than `epoch`. */
+/* Starts these moves. Returns 1, or 0 if `epoch` is no longer current. */
 int await_moves_begin(struct metadb *db, int64_t epoch, const struct plan_move *move,
 		      size_t count) MUST_CHECK;
-/* What a comparison has found at the target of a move. */
+/* The state of a move's target, as found by a comparison. */
 struct move_progress {
 	uint16_t part, to;
 	uint64_t incarnation; /* of the target's daemon */
-	bool full;	      /* it has everything; otherwise something is copied there */
-	bool noted; /* answer; false: there is a newer map, or no such move any more */
+	bool full;	      /* it has every chunk; otherwise chunks are being copied */
+	bool noted;	      /* output; false if the map changed or the move is gone */
 };
-/* Notes what comparisons under `epoch` have found. */
+/* Records the results of comparisons that ran under `epoch`. */
 int await_moves_note(struct metadb *db, int64_t epoch, struct move_progress *move,
 		     size_t count) MUST_CHECK;
 /*
- * Writes the next map after `epoch`, in which these moves are done; above `heard_epoch`. If it
- * has fewer replicas, what is left out stays on the disks for `kept_ms`. 1; 0: something has
- * changed meanwhile.
+ * Writes the map that follows `epoch` and completes these moves. Its epoch is above
+ * `heard_epoch`. If it has fewer replicas, the surplus ones are kept for `kept_ms`. Returns 1,
+ * or 0 after a concurrent change.
  */
 int await_moves_switch(struct metadb *db, int64_t epoch, int64_t heard_epoch,
 		       const struct cluster_map *next, const struct plan_move *move,
 		       size_t count, int64_t kept_ms) MUST_CHECK;
-/* The time for which copies were kept that were left out is over: they go. */
+/* Releases the surplus replicas that were kept after a reduction, so that they are deleted. */
 int await_extras_release(struct metadb *db) MUST_CHECK;
-/* Each partition has one copy more: all are compared once again before the map says so. */
+/*
+ * Call when every partition has its added replica. Queues all partitions for a final comparison
+ * before the map changes.
+ */
 int await_replicas_grown(struct metadb *db) MUST_CHECK;
-/* Compares partitions of which a node that leaves still has chunks, but not all the time. */
+/* Queues the partitions in which a leaving node still has chunks. Rate-limited. */
 int await_rest_due(struct metadb *db, const uint16_t *part, size_t count) MUST_CHECK;
 /*
- * Retires a node that is to leave, has no places under `epoch`, and listed nothing under it in
- * this life; or (incarnation 0) is out and silent, when nothing is due and no more than `lose`
- * blobs are lost, which it may have. 1: done.
+ * Removes a leaving node that has no places under `epoch` and returned an empty listing under
+ * that epoch in this incarnation. With incarnation 0, removes a node that is out and
+ * unreachable, provided that the repair queue is empty and at most `lose` blobs are lost.
+ * Returns 1 if the node was removed.
  */
 int await_node_leave(struct metadb *db, uint16_t node, uint64_t incarnation, int64_t epoch,
 		     int64_t lose) MUST_CHECK;

@@ -1,5 +1,7 @@
-/* Heartbeats of storage daemons, as rows: with a thousand of them, a statement each would be
- * hundreds a second. */
+/*
+ * Records the heartbeats of all storage daemons in one statement. With a thousand daemons, one
+ * statement each would mean hundreds per second.
+ */
 #include "metadb/cluster/cluster_rows.h"
 
 #include <stdlib.h>

@@ -1,11 +1,10 @@
-/* Plans on the layout with the change in it: the planner knows what can come to an end. */
+/* Validates an operator's node change by running the planner on a layout that includes it. */
 #include "metadb/cluster/node_change.h"
 
 #include <stdio.h>
 
-#define UNKNOWN_SIZE                                                            \
-	(1 << 30) /* of a disk that nobody has admitted: any will do for a plan \
-		   */
+/* The size assumed for a disk that is not admitted yet. Any size will do for a plan. */
+#define UNKNOWN_SIZE (1 << 30)
 
 int layout_plan(const struct layout *l, struct plan *out)
 {
@@ -78,7 +77,7 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 			*which = n;
 			return ERR_CONFLICT;
 		}
-		/* One that is out stays out while it leaves. */
+		/* A node that is out stays out while it is being removed. */
 		if (!(change->leaves && n->state == NODE_OUT))
 			n->state = change->state;
 		if (n->bytes == 0)

@@ -1,33 +1,36 @@
 /*
- * What an operator wants of storage nodes, tried before it is written, so that it is refused if
- * it could not come to an end. For the command line and for REST.
+ * Plans an operator's change to storage nodes before it is written, so that a change that could
+ * not complete is rejected. Used by the command line and the REST API.
  */
 #pragma once
 
 #include "metadb/cluster/moves.h"
 
 /*
- * Makes the change in this layout, and plans: *out, for plan_free(). ERR_CONFLICT: *why, a
- * constant text, and *which of the nodes it is about, or NULL. Pure: any thread.
+ * Applies the change to the layout and plans it. Free *out with plan_free(). On ERR_CONFLICT,
+ * *why is a constant string and *which is the affected node or NULL. Pure; any thread.
  */
 int layout_try_change(struct layout *l, struct layout_node *const *node, size_t count,
 		      const struct node_change *change, struct plan *out, const char **why,
 		      const struct layout_node **which) MUST_CHECK;
-/* What moves, and what is to follow, as things are. For plan_free(). */
+/* Plans all remaining moves for the current layout. Free the result with plan_free(). */
 int layout_plan(const struct layout *l, struct plan *out) MUST_CHECK;
 /* Places whose moves have not begun, including those of all further replicas that are wanted.
  */
 size_t layout_places_queued(const struct layout *l, const struct plan *p);
-/* Those, and the moves under way that are not copied yet: this number counts down. */
+/* Queued places plus the moves that are still copying. This number counts down to 0. */
 size_t layout_places_to_copy(const struct layout *l, const struct plan *p);
 #define HELD_MAX 256
-/* Why nothing moves, or not everything; NULL: no reason. */
+/* Returns the reason why rebalancing is fully or partly blocked, or NULL. */
 const char *layout_held_by(const struct layout *l, const struct plan *p, char text[HELD_MAX]);
-/* Of one copy of a partition, on average. */
+/* The average size of one partition replica. */
 uint64_t layout_place_bytes(const struct layout *l);
 
-/* Is this one dead and to leave? Then nothing but lost blobs keeps it. */
+/*
+ * True if the node is out, unreachable, empty and to be removed. Only lost blobs can still
+ * prevent its removal.
+ */
 bool layout_leaves_dead(const struct layout *l, const struct layout_node *n);
-/* Writes the change of each of these nodes, as layout_try_change() has left them. */
+/* Writes each node's state as layout_try_change() set it. */
 int await_nodes_apply(struct metadb *db, struct layout_node *const *node, size_t count,
 		      const struct node_change *change) MUST_CHECK;

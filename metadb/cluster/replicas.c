@@ -1,10 +1,11 @@
-/* Copies come one by one, as the keeper makes them: each time with the next larger table. */
+/* Simulates a change of the replica count. Like the keeper, it adds one replica at a time. */
 #include "metadb/cluster/replicas.h"
 
 #include <stdlib.h>
 
-/* What this plan puts on the disks is there when the next one is made. */
-static void fill(struct plan_input *in, struct plan_node *node, const struct plan *p)
+/* Adds this plan's data to the disks' usage, for the next step. */
+static void add_planned_usage(struct plan_input *in, struct plan_node *node,
+			      const struct plan *p)
 {
 	uint32_t *comes = xcalloc(UINT16_MAX + 1, sizeof(*comes));
 
@@ -15,9 +16,9 @@ static void fill(struct plan_input *in, struct plan_node *node, const struct pla
 	free(comes);
 }
 
-/* One copy more, or all that are too many less. */
-static int step(struct plan_input *in, struct plan_node *node, struct cluster_map *table,
-		struct plan *out)
+/* Adds one replica, or removes all surplus ones. */
+static int simulate_step(struct plan_input *in, struct plan_node *node,
+			 struct cluster_map *table, struct plan *out)
 {
 	struct cluster_map next;
 	bool more = in->replicas > table->replicas;
@@ -36,7 +37,7 @@ static int step(struct plan_input *in, struct plan_node *node, struct cluster_ma
 			       "share a host";
 	if (out->why_not == NULL) {
 		rc = plan_table(in, p.moves, p.move_count, table->epoch, &next);
-		fill(in, node, &p);
+		add_planned_usage(in, node, &p);
 		map_fini(table);
 		*table = next;
 	}
@@ -69,7 +70,7 @@ int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *
 	in.replicas = replicas;
 	in.slots = SIZE_MAX;
 	do
-		rc = step(&in, node, &table, out);
+		rc = simulate_step(&in, node, &table, out);
 	while (rc == 0 && out->why_not == NULL && table.replicas < replicas);
 	map_fini(&table);
 	arena_free(a);

@@ -1,7 +1,8 @@
 /*
- * A node is *missing* when it is silent, or out and its places have not all moved yet. The
- * missing ones must be few and have one machine in common; then those that are silent for long
- * are given up together. The SQL functions are in schema/functions/silence.sql.
+ * Decides which unreachable nodes to mark out. A node is *missing* if it is unreachable, unless
+ * it is out and all its places have moved. If the missing nodes are few and share one host,
+ * those past the timeout are marked out together. The SQL functions are in
+ * schema/functions/silence.sql.
  */
 #include "metadb/cluster/silence.h"
 
@@ -9,7 +10,7 @@
 
 #include "metadb/core/metadb_private.h"
 
-/* Keepers begin to count some time after a node was heard. */
+/* Keepers start counting downtime some time after the last heartbeat. */
 #define LAG_MS 60000
 
 static bool is_missing(const struct layout *l, const struct layout_node *n)
@@ -18,14 +19,14 @@ static bool is_missing(const struct layout *l, const struct layout_node *n)
 	       (n->state != NODE_OUT || layout_places(l, n->id) > 0);
 }
 
-/* Without a name each disk has a host of its own. */
+/* A disk without a host name counts as its own host. */
 static bool on_one_host(const struct layout_node *a, const struct layout_node *b)
 {
 	return a == b || (a->host[0] != '\0' && strcmp(a->host, b->host) == 0 &&
 			  strcmp(a->zone, b->zone) == 0);
 }
 
-/* Is nobody else left in the zone, on whatever host? */
+/* True if every node in the zone is missing. */
 static bool is_whole_zone(const struct layout *l, const bool *missing, const char *zone)
 {
 	for (size_t i = 0; i < l->nodes; i++)
@@ -35,8 +36,8 @@ static bool is_whole_zone(const struct layout *l, const bool *missing, const cha
 	return true;
 }
 
-static const char *several_hosts(const struct layout *l, const bool *missing,
-				 const struct layout_node *first)
+static const char *check_single_host(const struct layout *l, const bool *missing,
+				     const struct layout_node *first)
 {
 	for (size_t i = 0; i < l->nodes; i++)
 		if (missing[i] && !on_one_host(first, &l->node[i]))
@@ -47,7 +48,7 @@ static const char *several_hosts(const struct layout *l, const bool *missing,
 	return NULL;
 }
 
-static const char *too_large(const struct layout *l, const bool *missing)
+static const char *check_missing_share(const struct layout *l, const bool *missing)
 {
 	double gone = 0, all = 0;
 	size_t count = 0;
@@ -64,9 +65,9 @@ static const char *too_large(const struct layout *l, const bool *missing)
 		       : NULL;
 }
 
-/* Can the others take its copies? */
-static int find_room(const struct layout *l, const bool *missing, struct arena *a,
-		     const char **why_not)
+/* Sets *why_not if the remaining nodes cannot take over the missing nodes' replicas. */
+static int check_capacity(const struct layout *l, const bool *missing, struct arena *a,
+			  const char **why_not)
 {
 	struct plan_input in;
 	struct plan_node *node;
@@ -97,7 +98,7 @@ static int find_room(const struct layout *l, const bool *missing, struct arena *
 	return rc;
 }
 
-static const char *paused(const struct layout *l)
+static const char *check_paused(const struct layout *l)
 {
 	return l->out_paused	? "an operator has paused automatic marking out"
 	       : l->paused	? "an operator has paused rebalancing"
@@ -131,13 +132,13 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 	if (first == NULL)
 		return 0;
 	out->first = first->name;
-	out->held_by = paused(l);
+	out->held_by = check_paused(l);
 	if (out->held_by == NULL)
-		out->held_by = several_hosts(l, missing, first);
+		out->held_by = check_single_host(l, missing, first);
 	if (out->held_by == NULL)
-		out->held_by = too_large(l, missing);
+		out->held_by = check_missing_share(l, missing);
 	if (out->held_by == NULL)
-		rc = find_room(l, missing, a, &out->held_by);
+		rc = check_capacity(l, missing, a, &out->held_by);
 	if (out->held_by == NULL && !counted)
 		out->held_by = "no keeper has been in contact with a majority of the other "
 			       "daemons for all of keeper.out_after";

@@ -1,32 +1,33 @@
 /*
- * Which silent disks are given up by themselves, so that their copies are made anew on others:
- * those of one machine, when all others are there and have room. Whatever looks like a dead
- * rack, a split network or maintenance is left to an operator.
+ * Automatically marks unreachable disks out, so that their replicas are rebuilt elsewhere. This
+ * applies only to the disks of a single host, and only if all other disks are reachable and
+ * have space. Anything that resembles a rack failure, a network partition or maintenance is
+ * left to an operator.
  */
 #pragma once
 
 #include "metadb/cluster/layout.h"
 
 struct silence {
-	uint16_t *out; /* ids of those to give up now, in the arena */
+	uint16_t *out; /* IDs of the nodes to mark out now, in the arena */
 	size_t count;
-	const char *first;   /* name of one that is silent for long; NULL: none is */
-	const char *held_by; /* a constant text: why it stays in; NULL: it does not */
+	const char *first;   /* the name of a node that is past the timeout, or NULL */
+	const char *held_by; /* why it cannot be marked out (a constant string), or NULL */
 };
 
-/* Pure; takes as long as a plan. out_after_ms 0: nobody is given up. */
+/* Pure, and as expensive as a plan. An out_after_ms of 0 disables marking out. */
 int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a,
 		   struct silence *out) MUST_CHECK;
 
 /*
- * A keeper that hears most daemons calls this every `interval_ms`. It counts how long the
- * others are silent, and takes back whom a keeper had given up and who is heard for
- * `back_after_ms`. How many these are.
+ * Called every `interval_ms` by a keeper that reaches most daemons. Adds to the downtime of the
+ * others, and reactivates automatically marked-out nodes that have been reachable for
+ * `back_after_ms`. Returns the number of reactivated nodes.
  */
 int await_silence_count(struct metadb *db, int64_t interval_ms,
 			int64_t back_after_ms) MUST_CHECK;
-/* Gives nodes up if they are still silent for that long; how many. */
+/* Marks out the nodes that are still past the timeout. Returns their number. */
 int await_nodes_give_up(struct metadb *db, const uint16_t *node, size_t count,
 			int64_t out_after_ms) MUST_CHECK;
-/* Nobody is given up for so long; 0: as usual. */
+/* Pauses automatic marking out for `ms`; 0 resumes it. */
 int await_out_pause(struct metadb *db, const struct actor *who, int64_t ms) MUST_CHECK;

@@ -1,4 +1,4 @@
-/* For site admins: nothing here decides anything. */
+/* Collects storage statistics for site administrators. No decision depends on them. */
 #include "metadb/cluster/storage_state.h"
 
 #include <string.h>
@@ -29,7 +29,7 @@ static void read_nodes(struct pg_rows *r, struct arena *a, struct storage_state 
 		};
 }
 
-static void read_debts(struct pg_rows *r, struct arena *a, struct storage_state *out)
+static void read_repair_queue(struct pg_rows *r, struct arena *a, struct storage_state *out)
 {
 	out->debts = (size_t)pg_rows_count(r);
 	out->debt = arena_alloc(a, (out->debts + 1) * sizeof(*out->debt));
@@ -65,11 +65,11 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 	out->out_paused_until = pg_int(pg_tx_rows(tx, 2), 0, 1);
 	out->zone_copies = (unsigned)pg_int(pg_tx_rows(tx, 2), 0, 2);
 	read_nodes(pg_tx_rows(tx, 0), a, out);
-	read_debts(pg_tx_rows(tx, 1), a, out);
+	read_repair_queue(pg_tx_rows(tx, 1), a, out);
 	return pg_tx_error(tx);
 }
 
-static void take_day(void *element, struct pg_rows *r, int i)
+static void read_day(void *element, struct pg_rows *r, int i)
 {
 	*(struct storage_day *)element =
 		(struct storage_day){pg_text(r, i, 0), pg_int(r, i, 1)};
@@ -85,7 +85,7 @@ int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **
 	int rc;
 
 	pg_bind_int4(s, STORAGE_DAYS);
-	*out = await_pg_list(tx, sizeof(**out), take_day, &rc);
+	*out = await_pg_list(tx, sizeof(**out), read_day, &rc);
 	*count = rc < 0 ? 0 : (size_t)rc;
 	return rc < 0 ? rc : 0;
 }
@@ -99,8 +99,8 @@ int await_storage_day_note(struct metadb *db)
 	return await_done(tx, a);
 }
 
-/* The node with that id among those that were heard lately; NULL: it was not. */
-static struct storage_node *heard(struct storage_node *const *by_id, uint16_t id)
+/* Returns the node with this ID if it is reachable, or else NULL. */
+static struct storage_node *reachable_node(struct storage_node *const *by_id, uint16_t id)
 {
 	return by_id[id] != NULL && by_id[id]->heard ? by_id[id] : NULL;
 }
@@ -140,12 +140,12 @@ void storage_state_count(struct storage_state *s, struct arena *a,
 
 			if (by_id[id] != NULL)
 				by_id[id]->places++;
-			copies[part] += heard(by_id, id) != NULL;
+			copies[part] += reachable_node(by_id, id) != NULL;
 		}
 	for (size_t i = 0; i < s->debts; i++) {
 		const struct storage_debt *d = &s->debt[i];
 
-		if (d->part < PARTITIONS && heard(by_id, d->node) != NULL &&
+		if (d->part < PARTITIONS && reachable_node(by_id, d->node) != NULL &&
 		    map_is_member(map, d->part, d->node))
 			copies[d->part]--;
 	}

@@ -1,4 +1,7 @@
-/* What site admins see of the storage: its daemons, and which partitions lack copies. */
+/*
+ * The storage overview for site administrators: daemons, capacity and under-replicated
+ * partitions.
+ */
 #pragma once
 
 #include "metadb/core/metadb.h"
@@ -8,14 +11,14 @@ struct storage_node {
 	uint16_t id;
 	const char *uuid, *name, *host, *zone;
 	const char *state; /* "waiting", "active", "draining", "out" */
-	bool leaves;	   /* gone when it is empty */
+	bool leaves;	   /* it is removed once it is empty */
 	unsigned weight;
-	bool heard;	  /* lately */
-	int64_t silent_s; /* since its last announcement */
+	bool heard;	  /* it sent a heartbeat recently */
+	int64_t silent_s; /* since its last heartbeat */
 	int64_t bytes;	  /* used by the daemon, plus its part of the free space */
 	int64_t filesystem;
 	int64_t used_bytes;
-	unsigned places; /* partitions of which it has a copy */
+	unsigned places; /* partitions of which it is a member */
 };
 
 /* A member that lacks chunks of a partition. */
@@ -34,27 +37,32 @@ struct storage_state {
 	size_t nodes;
 	struct storage_debt *debt;
 	size_t debts;
-	/* No place moves, no silent node is given up; in seconds, 0: as usual. */
+	/*
+	 * When the pauses of rebalancing and of marking out end, in Unix seconds; 0: not
+	 * paused.
+	 */
 	int64_t paused_until, out_paused_until;
-	unsigned zone_copies; /* of a partition in one zone at most; 0: as few as possible */
-	/* storage_state_count() */
-	int64_t usable_bytes; /* of layers, each stored as often as the map says */
-	int64_t used_bytes;   /* of these */
-	int fullest_percent;  /* the used part of the fullest disk */
-	/* Partitions with that many copies left, fewer than the map says. */
+	unsigned zone_copies; /* maximum replicas per zone; 0: as few as possible */
+	/* Set by storage_state_count(): */
+	int64_t usable_bytes; /* capacity for layers at the current replica count */
+	int64_t used_bytes;   /* the used part of that */
+	int fullest_percent;  /* fill level of the fullest disk */
+	/* Under-replicated partitions, indexed by their number of remaining replicas. */
 	unsigned copies_short[MAP_REPLICAS_MAX];
 };
 
-/* Reads nodes and debts, into the arena. Debts of a moment ago are left out: a write does not
- * wait for its slowest replica. */
+/*
+ * Loads the nodes and the repair queue into the arena. Very recent queue entries are omitted,
+ * because a write does not wait for its slowest replica.
+ */
 int await_storage_state(struct metadb *db, struct arena *a,
 			struct storage_state *out) MUST_CHECK;
-/* What follows from the map. A copy counts if its node was heard lately and lacks nothing. */
+/* Computes the totals. A replica counts if its node is reachable and lacks no chunks. */
 void storage_state_count(struct storage_state *s, struct arena *a,
 			 const struct cluster_map *map);
-/* The last STORAGE_DAYS days, the oldest first; copies are counted each. */
+/* Loads the usage of the last STORAGE_DAYS days, oldest first, counting every replica. */
 #define STORAGE_DAYS 90
 int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **out,
 		       size_t *count) MUST_CHECK;
-/* The keeper notes how full the disks are today. */
+/* Records today's disk usage. Called by the keeper. */
 int await_storage_day_note(struct metadb *db) MUST_CHECK;
