@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions: settings and deliveries of webhooks. */
+/* Queries for webhook settings, the delivery history and the delivery queue. */
 #include "metadb/hooks/hooks.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@
 #define READ_MAX   5000
 #define FORGET_MAX 1000
 
-static void bind_place(struct pg_stmt *s, const struct hook_place *at)
+static void bind_scope(struct pg_stmt *s, const struct hook_place *at)
 {
 	if (at->account_id == 0)
 		pg_bind_null(s, PG_INT8);
@@ -33,7 +33,7 @@ int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place 
 		    "FROM (SELECT * FROM hooks_of($1, $2) OFFSET $4 LIMIT $5) h");
 	int rc;
 
-	bind_place(s, at);
+	bind_scope(s, at);
 	pg_bind_text(s, base);
 	pg_bind_int8(s, skip);
 	pg_bind_int8(s, most);
@@ -58,7 +58,7 @@ int await_hook_get(struct metadb *db, struct arena *a, const struct hook_place *
 	char *save = NULL, *names;
 	int rc;
 
-	bind_place(s, at);
+	bind_scope(s, at);
 	pg_bind_text(s, base);
 	pg_bind_int8(s, id);
 	rc = await_pg_tx(tx);
