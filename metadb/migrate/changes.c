@@ -1,4 +1,7 @@
-/* See changes.h. */
+/*
+ * Reads the schema version, and checks whether the installed functions and triggers are
+ * current.
+ */
 #include "metadb/migrate/changes.h"
 
 #include <stdlib.h>
@@ -23,7 +26,7 @@ enum change_kind schema_change_kind(const struct schema_change *c)
 	return strncmp(c->sql, after, sizeof(after) - 1) == 0 ? CHANGE_AFTER : CHANGE_PLAIN;
 }
 
-static void take_versions(PGresult *rows, struct database_state *out, char *missing)
+static void read_versions(PGresult *rows, struct database_state *out, char *missing)
 {
 	for (int i = 0; i < PQntuples(rows); i++) {
 		int version = (int)strtol(PQgetvalue(rows, i, 0), NULL, 10);
@@ -54,7 +57,7 @@ int read_state(struct session *s, struct database_state *out)
 			    "SELECT abs(version) FROM schema_version", NULL);
 	if (rows == NULL)
 		return session_error(s);
-	take_versions(rows, out, missing);
+	read_versions(rows, out, missing);
 	PQclear(rows);
 	return 0;
 }
@@ -68,7 +71,7 @@ int check_age(const struct database_state *d)
 	return ERR_PROTOCOL;
 }
 
-/* Of all files of the part, one after the other. */
+/* Hashes all files of the part, in order. */
 static void digest_part(const struct schema_part *p, char text[DIGEST_TEXT_MAX])
 {
 	struct hasher h;
@@ -89,7 +92,7 @@ int part_is_ours(struct session *s, const struct schema_part *p)
 	int rc;
 
 	digest_part(p, ours);
-	/* A database that has no such row may not have that function either. */
+	/* A database without this row may also lack schema_digest(). */
 	rows = session_rows(s, p->name, "SELECT digest FROM schema_state WHERE part = $1",
 			    p->name);
 	if (rows == NULL)

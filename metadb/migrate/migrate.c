@@ -1,10 +1,10 @@
 /*
- * A new database is made of schema_files in one transaction. An older one gets the changes that
- * it lacks, each in a transaction of its own, then all functions in one, the triggers, and the
- * settings of our role. Changes that need today's functions come last.
+ * Runs the migration steps. An empty database is created from schema_files in one transaction.
+ * An existing one gets each missing script in its own transaction, then all functions in one,
+ * then the triggers and the role's settings. Scripts that need the new functions run last.
  *
- * Numbers of changes are negative until all of this is done. So whoever sees the newest number
- * finds everything in place (await_schema_version()).
+ * Script numbers are stored as negative values until the end, so a process that sees the newest
+ * number can rely on the whole schema (await_schema_version()).
  */
 #include "metadb/migrate/migrate.h"
 
@@ -17,22 +17,26 @@
 #include "proto/base/log.h"
 
 #define TEXTS_MAX 200
-/* SQL functions name others that may stand in a later file. Functions of triggers keep the
- * search_path: whoever changes a table may have another one, such as pg_restore. */
+/*
+ * Functions may refer to others in a later file. Trigger functions capture this search_path,
+ * because a session that modifies a table, such as pg_restore, may have a different one.
+ */
 #define BODIES_SQL                                \
 	"SET LOCAL check_function_bodies = off; " \
 	"SELECT set_config('search_path', quote_ident(current_schema()) || ', pg_temp', true)"
 
-/* Who only serves may not even try an UPDATE of nothing. */
+/*
+ * The condition is needed because the serving role may not run the UPDATE, even on zero rows.
+ */
 #define FINISH_SQL                                                                   \
 	"DO $$ BEGIN IF EXISTS (SELECT FROM schema_version WHERE version < 0) THEN " \
 	"UPDATE schema_version SET version = -version WHERE version < 0; END IF; END $$"
 
-/* What one transaction does. */
+/* The statements of one transaction. */
 struct texts {
 	const char *sql[TEXTS_MAX];
 	size_t count;
-	char *own[TEXTS_MAX]; /* those that texts_free() frees */
+	char *own[TEXTS_MAX]; /* those that must be freed */
 	size_t owned;
 };
 
@@ -56,13 +60,16 @@ static void add_files(struct texts *t, const char *prefix)
 			add(t, schema_files[i].sql);
 }
 
-static void add_number(struct texts *t, const struct schema_change *c, int sign)
+static void add_version_row(struct texts *t, const struct schema_change *c, int sign)
 {
 	add_own(t, xasprintf("INSERT INTO schema_version (version, name) VALUES (%d, '%s')",
 			     sign * c->version, c->name));
 }
 
-/* In the transaction that makes tables or functions: nobody is refused in between. */
+/*
+ * Grants privileges in the transaction that creates the tables or functions, so that no request
+ * is denied in between.
+ */
 static void add_grants(struct texts *t, struct session *s)
 {
 	char *role;
@@ -87,21 +94,23 @@ static int run_texts(struct session *s, const char *what, struct texts *t)
 	return rc;
 }
 
-static int make_new(struct session *s)
+static int create_schema(struct session *s)
 {
 	struct texts t = {.count = 0};
 
 	add(&t, BODIES_SQL);
 	add_files(&t, "");
 	for (size_t i = 0; i < schema_changes_count; i++)
-		add_number(&t, &schema_changes[i], 1);
+		add_version_row(&t, &schema_changes[i], 1);
 	add_own(&t, part_note(&part_functions));
 	add_own(&t, part_note(&part_triggers));
 	add_grants(&t, s);
 	return run_texts(s, "creating the schema", &t);
 }
 
-/* Calls fn for each statement of a text in which they end with a line. */
+/*
+ * Calls fn for each statement in `sql`. A statement ends with a semicolon at the end of a line.
+ */
 static int each_statement(struct session *s, const char *what, const char *sql,
 			  int (*fn)(struct session *s, const char *what, const char *sql))
 {
@@ -122,7 +131,7 @@ static int run_short(struct session *s, const char *what, const char *sql)
 	return session_transaction(s, what, &sql, 1);
 }
 
-/* An index that is made CONCURRENTLY waits for others, but nobody waits for it. */
+/* A CONCURRENTLY statement needs no lock timeout, because it does not block other sessions. */
 static int run_outside(struct session *s, const char *what, const char *sql)
 {
 	return strstr(sql, " CONCURRENTLY ") != NULL ? session_run(s, what, sql)
@@ -140,7 +149,7 @@ static int run_change(struct session *s, const struct schema_change *c)
 		add(&t, c->sql);
 	if (rc < 0)
 		return rc;
-	add_number(&t, c, -1);
+	add_version_row(&t, c, -1);
 	return run_texts(s, c->name, &t);
 }
 
@@ -169,7 +178,10 @@ static int replace_functions(struct session *s)
 	return run_texts(s, part_functions.name, &t);
 }
 
-/* Each by itself, for it keeps writers from its table as long as its transaction lasts. */
+/*
+ * Each trigger gets its own transaction, because replacing one blocks writes to its table until
+ * the commit.
+ */
 static int replace_triggers(struct session *s)
 {
 	struct texts t = {.count = 0};
@@ -187,7 +199,7 @@ static int replace_triggers(struct session *s)
 	return run_texts(s, part_triggers.name, &t);
 }
 
-static int put_settings(struct session *s)
+static int apply_settings(struct session *s)
 {
 	struct texts t = {.count = 0};
 
@@ -196,7 +208,7 @@ static int put_settings(struct session *s)
 	return run_texts(s, "settings", &t);
 }
 
-static void log_need(void *arg, const char *text)
+static void log_requirement(void *arg, const char *text)
 {
 	char quoted[1024];
 
@@ -205,13 +217,13 @@ static void log_need(void *arg, const char *text)
 		  log_quote(quoted, sizeof(quoted), text, strlen(text)));
 }
 
-/* Whoever finds everything done needs nothing. */
-static int check_needs(struct session *s, const struct database_state *d)
+/* The requirements apply only if there are scripts to run. */
+static int check_requirements(struct session *s, const struct database_state *d)
 {
 	int rc = 0;
 
 	if (d->is_new || memchr(d->missing, 1, schema_changes_count) != NULL)
-		rc = each_need(s, log_need, NULL);
+		rc = each_need(s, log_requirement, NULL);
 	return rc > 0 ? ERR_PROTOCOL : rc;
 }
 
@@ -223,20 +235,20 @@ static int migrate(struct session *s)
 	if (rc == 0)
 		rc = check_age(&d);
 	if (rc == 0)
-		rc = check_needs(s, &d);
+		rc = check_requirements(s, &d);
 	if (rc < 0)
 		return rc;
 	if (d.is_new)
-		return make_new(s);
+		return create_schema(s);
 	if (d.version > schema_changes[schema_changes_count - 1].version)
-		return 0; /* a newer program has been here: its functions stay */
+		return 0; /* migrated by a newer release; keep its functions */
 	rc = run_changes(s, &d, false);
 	if (rc == 0)
 		rc = replace_functions(s);
 	if (rc == 0)
 		rc = replace_triggers(s);
 	if (rc == 0)
-		rc = put_settings(s);
+		rc = apply_settings(s);
 	if (rc == 0)
 		rc = run_changes(s, &d, true);
 	return rc < 0 ? rc : run_short(s, "recording the schema version", FINISH_SQL);

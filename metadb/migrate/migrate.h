@@ -1,22 +1,27 @@
 /*
- * Brings a database to this program's version, while older programs work on it. Blocking, for
- * programs that do nothing else; safe to run by several at once, and again after it was
- * interrupted. What is wrong is logged. 0, or ERR_UNAVAILABLE (PostgreSQL is away, or somebody
- * holds a table for too long), ERR_PROTOCOL (a script failed, or the database cannot be
- * migrated).
+ * Migrates a database to this program's schema while older releases keep using it. The
+ * functions block, and log their errors. Several processes may migrate concurrently, and an
+ * interrupted migration can be run again.
+ *
+ * They return 0, ERR_UNAVAILABLE (PostgreSQL is unreachable, or a table stayed locked for too
+ * long) or ERR_PROTOCOL (a script failed, or the database cannot be migrated).
  */
 #pragma once
 
 #include <stdint.h>
 #include <stdio.h>
 
-/* Waits until PostgreSQL takes connections, at most so long. */
+/* Waits up to `wait_ms` for PostgreSQL to accept connections. */
 int schema_wait(const char *url, int64_t wait_ms);
 
-/* Nothing to do is fine, a newer database too. serving_role: whom gateways and keepers connect
- * as, "": the owner of the tables. */
+/*
+ * Also succeeds if the database is current or newer. `serving_role` is the role of gateways and
+ * keepers, or "" if they connect as the owner of the tables.
+ */
 int schema_migrate(const char *url, const char *serving_role);
 
-/* What schema_migrate() would do, for people. Writes nothing into the database. ERR_PROTOCOL
- * also when it would fail, because something is missing. */
+/*
+ * Prints what schema_migrate() would do, without writing to the database. Also returns
+ * ERR_PROTOCOL if a requirement of the migration is not met.
+ */
 int schema_migrate_plan(const char *url, const char *serving_role, FILE *out);

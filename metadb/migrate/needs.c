@@ -1,10 +1,10 @@
-/* See needs.h. */
+/* Checks the requirements of a migration: server version, encoding, schema and ownership. */
 #include "metadb/migrate/needs.h"
 
 #include "proto/base/err.h"
 
-/* For current_schema() a schema that the role may not use is none. */
-static const char needs_sql[] =
+/* current_schema() skips schemas that the role may not use. */
+static const char requirements_sql[] =
 	"SELECT n.text FROM (SELECT current_user AS who, current_database() AS base, "
 	"current_schema() AS room, r.relowner AS owner, r.relnamespace AS home FROM (VALUES ("
 	"to_regclass('schema_version'))) v(oid) LEFT JOIN pg_class r USING (oid)) c, "
@@ -17,8 +17,7 @@ static const char needs_sql[] =
 	"TEMPLATE template0 ENCODING ''UTF8''', current_setting('server_encoding'))), "
 	"(3, c.room IS NULL OR NOT has_schema_privilege(c.room, 'CREATE'), "
 	"format('the role %1$I cannot create tables in any schema on its search_path; "
-	"as the owner "
-	"of the database, run CREATE SCHEMA %1$I AUTHORIZATION %1$I', c.who)), "
+	"as the owner of the database, run CREATE SCHEMA %1$I AUTHORIZATION %1$I', c.who)), "
 	"(4, c.home <> quote_ident(c.room)::regnamespace, "
 	"format('the tables are in the schema %s, and new ones would be created in %I; "
 	"run ALTER ROLE %I IN DATABASE %I SET search_path = %1$s', "
@@ -28,16 +27,16 @@ static const char needs_sql[] =
 	"c.owner::regrole))"
 	") n(place, missing, text) WHERE n.missing ORDER BY n.place";
 
-int each_need(struct session *s, void (*say)(void *arg, const char *text), void *arg)
+int each_need(struct session *s, void (*report)(void *arg, const char *text), void *arg)
 {
-	PGresult *rows = session_rows(s, "checking the requirements", needs_sql, NULL);
+	PGresult *rows = session_rows(s, "checking the requirements", requirements_sql, NULL);
 	int count;
 
 	if (rows == NULL)
 		return session_error(s);
 	count = PQntuples(rows);
 	for (int i = 0; i < count; i++)
-		say(arg, PQgetvalue(rows, i, 0));
+		report(arg, PQgetvalue(rows, i, 0));
 	PQclear(rows);
 	return count;
 }
@@ -45,8 +44,8 @@ int each_need(struct session *s, void (*say)(void *arg, const char *text), void 
 bool server_tells_position(struct session *s)
 {
 	PGresult *rows = PQexec(s->pg, "SELECT pg_walfile_name(pg_current_wal_lsn())");
-	bool told = PQresultStatus(rows) == PGRES_TUPLES_OK;
+	bool reported = PQresultStatus(rows) == PGRES_TUPLES_OK;
 
 	PQclear(rows);
-	return told;
+	return reported;
 }

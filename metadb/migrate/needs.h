@@ -1,12 +1,17 @@
-/* What a migration needs of PostgreSQL and of our role. */
+/* The requirements that PostgreSQL and the database role must meet for a migration. */
 #pragma once
 
 #include <stdbool.h>
 
 #include "metadb/migrate/session.h"
 
-/* Calls say() with a sentence for each thing that is missing, and how to get it. How many, or
- * what stands in migrate.h. */
-int each_need(struct session *s, void (*say)(void *arg, const char *text), void *arg);
-/* false: a restored backup is recognized only by layers that were pushed since. */
+/*
+ * Calls report() with a message for each unmet requirement. Returns their number, or an error
+ * listed in migrate.h.
+ */
+int each_need(struct session *s, void (*report)(void *arg, const char *text), void *arg);
+/*
+ * True if the server reports its WAL position. Without it, a restore from backup is detected
+ * only if layers were pushed after the backup.
+ */
 bool server_tells_position(struct session *s);

@@ -1,4 +1,4 @@
-/* What a migration would do, in words: migrate --dry-run. */
+/* Implements `migrate --dry-run`, which prints the steps that a migration would run. */
 #include <string.h>
 
 #include "metadb/migrate/changes.h"
@@ -6,7 +6,7 @@
 #include "metadb/migrate/needs.h"
 #include "proto/base/err.h"
 
-/* Tables that a text names where it changes or reads one, with all that belongs to them. */
+/* Lists the tables that a script reads or changes, with their total sizes. */
 #define TABLES_SQL                                                                             \
 	"SELECT string_agg(format('%s (%s)', t.name, "                                         \
 	"pg_size_pretty(pg_total_relation_size(to_regclass(t.name)))), ', ' ORDER BY t.name) " \
@@ -16,7 +16,7 @@
 	"JOIN pg_class c ON c.oid = to_regclass(t.name) AND c.relkind = 'r' "                  \
 	"AND c.relnamespace = quote_ident(current_schema())::regnamespace"
 
-/* The first line of its comment that is not for us. */
+/* Prints the script's first comment line, skipping the line that selects its kind. */
 static void print_title(const struct schema_change *c, FILE *out)
 {
 	const char *line = c->sql;
@@ -75,7 +75,10 @@ static int print_part(struct session *s, const struct schema_part *p, FILE *out)
 	return rc < 0 ? rc : !rc;
 }
 
-/* What gateways and keepers cannot do yet. A function tells it that an older database lacks. */
+/*
+ * Prints the privileges that the serving role lacks. An older database does not have the
+ * function that reports them.
+ */
 static int print_grants(struct session *s, FILE *out)
 {
 	PGresult *rows;
@@ -107,15 +110,15 @@ static int print_grants(struct session *s, FILE *out)
 	return count;
 }
 
-static void print_need(void *out, const char *text)
+static void print_requirement(void *out, const char *text)
 {
 	fprintf(out, "missing: %s\n", text);
 }
 
-/* Nothing is missing for doing nothing. */
-static int print_needs(struct session *s, int count, FILE *out)
+/* The requirements apply only if there are steps to run. */
+static int print_requirements(struct session *s, int count, FILE *out)
 {
-	int rc = count == 0 ? 0 : each_need(s, print_need, out);
+	int rc = count == 0 ? 0 : each_need(s, print_requirement, out);
 
 	if (rc < 0)
 		return rc;
@@ -126,7 +129,7 @@ static int print_needs(struct session *s, int count, FILE *out)
 	return rc == 0 ? 0 : ERR_PROTOCOL;
 }
 
-/* How many things there are to do. */
+/* Returns the number of steps. */
 static int print_plan(struct session *s, const struct database_state *d, FILE *out)
 {
 	int newest = schema_changes[schema_changes_count - 1].version;
@@ -169,7 +172,7 @@ int schema_migrate_plan(const char *url, const char *serving_role, FILE *out)
 	if (rc == 0)
 		rc = print_plan(&s, &d, out);
 	if (rc >= 0)
-		rc = print_needs(&s, rc, out);
+		rc = print_requirements(&s, rc, out);
 	session_close(&s);
 	return rc;
 }

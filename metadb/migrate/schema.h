@@ -1,6 +1,6 @@
 /*
- * The folder metadb/schema, built into the program: what a database of today is made of, and
- * the numbered changes that bring an older one here.
+ * The contents of metadb/schema, compiled into the program: the current schema, and the
+ * numbered scripts that upgrade older databases.
  */
 #pragma once
 
@@ -10,7 +10,7 @@ struct schema_file {
 	const char *name; /* "functions/tags.sql" */
 	const char *sql;
 };
-extern const struct schema_file schema_files[]; /* as schema/order says */
+extern const struct schema_file schema_files[]; /* in the order of schema/order */
 extern const size_t schema_files_count;
 
 struct schema_change {
@@ -24,11 +24,10 @@ extern const size_t schema_changes_count;
 /* Databases with a lower number were never released. */
 #define SCHEMA_OLDEST 111
 
-/* When a change runs: its first line says it. */
+/* How a change script runs. Its first line selects the kind. */
 enum change_kind {
 	CHANGE_PLAIN,	/* a transaction, before the functions are replaced */
-	CHANGE_OUTSIDE, /* "-- outside a transaction": can be run again after it was interrupted
-			 */
-	CHANGE_AFTER,	/* "-- after the functions": a transaction that finds today's */
+	CHANGE_OUTSIDE, /* "-- outside a transaction": must be safe to rerun */
+	CHANGE_AFTER,	/* "-- after the functions": a transaction, once they are replaced */
 };
 enum change_kind schema_change_kind(const struct schema_change *c);

@@ -1,4 +1,7 @@
-/* See session.h. */
+/*
+ * Runs the statements of a migration, with its advisory lock and with retries after lock
+ * timeouts.
+ */
 #include "metadb/migrate/session.h"
 
 #include <string.h>
@@ -11,13 +14,13 @@
 #define GUARD_SQL                                \
 	"BEGIN ISOLATION LEVEL READ COMMITTED; " \
 	"SET LOCAL idle_in_transaction_session_timeout = 0"
-/* "pack" as a number: the first half of all advisory lock keys of this program. */
+/* The first key is "pack" as a number. */
 #define LOCK_SQL      "SELECT pg_try_advisory_xact_lock(1885430635, 1)"
 #define LOCK_PAUSE_US 200000
 
 /*
- * A vacuum that runs by itself lets a table go when somebody has waited for deadlock_timeout, a
- * second. So now and then we do, if there is one.
+ * Autovacuum releases a table only after another session has waited for deadlock_timeout, which
+ * is one second. If a vacuum is running, some attempts therefore wait that long.
  */
 #define SHORT_WAIT_SQL                                                                       \
 	"SELECT set_config('statement_timeout', '0', true), set_config('lock_timeout', "     \
@@ -29,10 +32,10 @@
 #define PAUSE_SECONDS 1
 #define PATIENCE_MS   (10 * 60 * 1000)
 
-/* Beside the codes of err.h: somebody else has what the statement needs. */
-#define HELD_UP 1
+/* A result in addition to those of err.h: the statement could not get a lock. */
+#define LOCK_FAILED 1
 
-static int complain(PGconn *pg, const char *what)
+static int log_failure(PGconn *pg, const char *what)
 {
 	char quoted[1024];
 	const char *text = PQerrorMessage(pg);
@@ -42,7 +45,7 @@ static int complain(PGconn *pg, const char *what)
 	return PQstatus(pg) == CONNECTION_OK ? ERR_PROTOCOL : ERR_UNAVAILABLE;
 }
 
-static bool is_held_up(const PGresult *res)
+static bool is_lock_failure(const PGresult *res)
 {
 	const char *state = PQresultErrorField(res, PG_DIAG_SQLSTATE);
 
@@ -53,21 +56,21 @@ static int run(PGconn *pg, const char *what, const char *sql)
 {
 	PGresult *res = PQexec(pg, sql);
 	ExecStatusType status = PQresultStatus(res);
-	bool held_up = is_held_up(res);
+	bool lock_failed = is_lock_failure(res);
 
 	PQclear(res);
 	if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ||
-	    status == PGRES_EMPTY_QUERY) /* a change of functions only is a comment */
+	    status == PGRES_EMPTY_QUERY) /* a script may consist of a comment */
 		return 0;
-	return held_up ? HELD_UP : complain(pg, what);
+	return lock_failed ? LOCK_FAILED : log_failure(pg, what);
 }
 
-/* For what is not tried again. */
+/* For statements that are not retried. */
 static int run_once(PGconn *pg, const char *what, const char *sql)
 {
 	int rc = run(pg, what, sql);
 
-	return rc == HELD_UP ? complain(pg, what) : rc;
+	return rc == LOCK_FAILED ? log_failure(pg, what) : rc;
 }
 
 static void ignore_notice(void *arg, const char *text)
@@ -78,7 +81,7 @@ static void ignore_notice(void *arg, const char *text)
 
 static PGconn *try_to_connect(const char *url)
 {
-	/* Of several servers the primary. What the URL says itself comes later and counts. */
+	/* Selects the primary among several servers. Options in the URL override these. */
 	static const char *const key[] = {"target_session_attrs", "connect_timeout", "dbname",
 					  NULL};
 	const char *value[] = {"read-write", "60", url, NULL};
@@ -89,7 +92,7 @@ static PGconn *try_to_connect(const char *url)
 int session_wait(const char *url, int64_t wait_ms)
 {
 	int64_t until_ms = clock_now_ms() + wait_ms;
-	char said[512] = "", quoted[1024];
+	char logged[512] = "", quoted[1024];
 	int rc = 0;
 
 	for (;;) {
@@ -97,12 +100,12 @@ int session_wait(const char *url, int64_t wait_ms)
 		const char *text = PQerrorMessage(pg);
 
 		if (PQstatus(pg) != CONNECTION_OK && clock_now_ms() >= until_ms)
-			rc = complain(pg, "connecting");
+			rc = log_failure(pg, "connecting");
 		else if (PQstatus(pg) != CONNECTION_OK &&
-			 strncmp(said, text, sizeof(said) - 1) != 0)
+			 strncmp(logged, text, sizeof(logged) - 1) != 0)
 			log_warn("waiting for PostgreSQL", "text=%s",
 				 log_quote(quoted, sizeof(quoted), text, strlen(text)));
-		snprintf(said, sizeof(said), "%s", text);
+		snprintf(logged, sizeof(logged), "%s", text);
 		if (PQstatus(pg) == CONNECTION_OK || rc < 0) {
 			PQfinish(pg);
 			return rc;
@@ -120,12 +123,12 @@ static PGconn *connect_to(const char *url)
 		PQsetNoticeProcessor(pg, ignore_notice, NULL);
 		return pg;
 	}
-	complain(pg, "connecting");
+	log_failure(pg, "connecting");
 	PQfinish(pg);
 	return NULL;
 }
 
-/* 1: taken, until the transaction ends; 0: somebody else has it */
+/* Returns 1 if the lock was acquired for this transaction, or 0 if another session holds it. */
 static int try_lock(PGconn *guard)
 {
 	int rc = run_once(guard, "locking", GUARD_SQL);
@@ -137,15 +140,14 @@ static int try_lock(PGconn *guard)
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		rc = PQgetvalue(res, 0, 0)[0] == 't';
 	else
-		rc = complain(guard, "locking");
+		rc = log_failure(guard, "locking");
 	PQclear(res);
 	return rc;
 }
 
 /*
- * Asks again and again, each time in another transaction. CREATE INDEX CONCURRENTLY of the
- * program that has the lock waits for every transaction that it finds with a snapshot: it and
- * one that waits for the lock would wait for each other for ever.
+ * Polls for the lock, in a new transaction each time. A blocking wait would deadlock: CREATE
+ * INDEX CONCURRENTLY in the lock's holder waits for every transaction that has a snapshot.
  */
 static int take_lock(PGconn *guard)
 {
@@ -182,8 +184,8 @@ int session_run(struct session *s, const char *what, const char *sql)
 	return run_once(s->pg, what, sql);
 }
 
-/* since: of the first time in a row, 0: this is it. */
-static int wait_for_others(const char *what, int64_t *since)
+/* *since is the time of the first failed attempt, or 0 if this is the first. */
+static int wait_before_retry(const char *what, int64_t *since)
 {
 	if (*since == 0) {
 		*since = clock_now_ms();
@@ -211,8 +213,8 @@ static int try_transaction(struct session *s, const char *what, const char *cons
 		rc = run(s->pg, what, SHORT_WAIT_SQL);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = run(s->pg, what, sql[i]);
-	if (rc == HELD_UP)
-		return run(s->pg, what, "ROLLBACK") < 0 ? ERR_UNAVAILABLE : HELD_UP;
+	if (rc == LOCK_FAILED)
+		return run(s->pg, what, "ROLLBACK") < 0 ? ERR_UNAVAILABLE : LOCK_FAILED;
 	return rc < 0 ? rc : run(s->pg, what, "COMMIT");
 }
 
@@ -222,8 +224,8 @@ int session_transaction(struct session *s, const char *what, const char *const *
 	int64_t since = 0;
 	int rc;
 
-	while ((rc = try_transaction(s, what, sql, count)) == HELD_UP) {
-		rc = wait_for_others(what, &since);
+	while ((rc = try_transaction(s, what, sql, count)) == LOCK_FAILED) {
+		rc = wait_before_retry(what, &since);
 		if (rc < 0)
 			return rc;
 	}
@@ -236,7 +238,7 @@ PGresult *session_rows(struct session *s, const char *what, const char *sql, con
 
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		return res;
-	complain(s->pg, what);
+	log_failure(s->pg, what);
 	PQclear(res);
 	return NULL;
 }

@@ -1,9 +1,10 @@
 /*
- * The connection of a migration. It is a blocking one, for scripts go by the simple protocol.
+ * The database session of a migration. It is blocking, because scripts use the simple query
+ * protocol.
  *
- * Whoever waits for a table holds up all who come after him. So a transaction here waits for a
- * moment only, lets go of what it has, and begins again later: a backup, which reads all tables
- * for hours, delays the migration and nobody else.
+ * A transaction that waits for a table lock blocks all later queries on that table.
+ * Transactions here therefore wait only briefly, then roll back and retry. A backup that reads
+ * all tables for hours thus delays only the migration.
  */
 #pragma once
 
@@ -14,23 +15,25 @@
 
 struct session {
 	PGconn *pg;
-	PGconn *guard; /* its open transaction has the lock; nothing else is done there */
-	const char *serving_role; /* whom the migration lets read and change rows; "": nobody */
+	PGconn *guard; /* does nothing but hold the advisory lock in an open transaction */
+	const char *serving_role; /* the role that is granted access to the data, or "" */
 };
 
-/* Until a connection can be made. ERR_UNAVAILABLE: none could for so long. */
+/* Waits until a connection succeeds. Returns ERR_UNAVAILABLE after `wait_ms`. */
 int session_wait(const char *url, int64_t wait_ms);
-/* With `lock` it waits until no other program migrates; so until session_close(). */
+/* With `lock`, waits for other migrations and excludes them until session_close(). */
 int session_open(struct session *s, const char *url, bool lock);
 void session_close(struct session *s);
 
-/* One statement by itself, for which nobody waits. */
+/* Runs one statement outside a transaction. It must not block other sessions. */
 int session_run(struct session *s, const char *what, const char *sql);
-/* These texts in one transaction, tried again for ten minutes. */
+/* Runs the statements in one transaction, retrying lock timeouts for ten minutes. */
 int session_transaction(struct session *s, const char *what, const char *const *sql,
 			size_t count);
 
-/* Rows, which are the caller's to PQclear(), or NULL when that was complained of. `param`: $1,
- * or NULL. */
+/*
+ * Returns a result for the caller to PQclear(), or logs an error and returns NULL. `param` is
+ * $1, or NULL.
+ */
 PGresult *session_rows(struct session *s, const char *what, const char *sql, const char *param);
 int session_error(const struct session *s);
