@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/usage.sql. */
+/* Reads and aggregates storage usage through schema/functions/usage.sql. */
 #include "metadb/packages/usage.h"
 
 #include "metadb/core/metadb_private.h"
@@ -7,7 +7,7 @@
 #define COLUMNS \
 	"coalesce(live, -1), coalesce(live_alone, -1), coalesce(gone, -1), owned, complete "
 
-/* The one row that the statement answers. Ends the arena. */
+/* Reads the statement's single row, and frees the arena. */
 static int await_row(struct pg_tx *tx, struct arena *a, struct usage *out)
 {
 	int rc = await_pg_tx(tx);
@@ -60,7 +60,7 @@ int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t versio
 	return await_row(tx, a, out);
 }
 
-static void take_package(void *element, struct pg_rows *r, int row)
+static void read_package(void *element, struct pg_rows *r, int row)
 {
 	struct package_usage *p = element;
 
@@ -75,7 +75,7 @@ int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, 
 	*out = await_db_rows(
 		db, a,
 		DB_READ("SELECT name, live, gone FROM usage_largest($1, $2)", account_id, most),
-		take_package, sizeof(**out), &rc);
+		read_package, sizeof(**out), &rc);
 	return rc;
 }
 

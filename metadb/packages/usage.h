@@ -1,6 +1,7 @@
 /*
- * Storage used by packages, accounts and the registry: the keeper adds it up, the REST API
- * reads it. How: metadb/schema/functions/usage.sql. Result codes: metadb/core/metadb.h.
+ * The storage usage of packages, accounts and the registry. The keeper aggregates it, as
+ * described in metadb/schema/functions/usage.sql, and the REST API reads it. Result codes:
+ * metadb/core/metadb.h.
  */
 #pragma once
 
@@ -15,27 +16,30 @@ enum usage_of {
 /* Bytes of blobs, each counted once; -1: not known. */
 struct usage {
 	int64_t live; /* of versions that are not deleted */
-	/* of these, what no other package of the account has, or no other account */
+	/* the part of `live` that no other package of the account, or no other account, has */
 	int64_t live_alone;
-	int64_t gone;  /* what only deleted versions have; it can be restored, or goes soon */
-	bool owned;    /* a package, and the person owns its namespace */
+	int64_t gone;  /* only in deleted versions: restorable, or soon collected */
+	bool owned;    /* for a package: `person` owns its namespace */
 	bool complete; /* false: after an upgrade, not all packages have been counted yet */
 };
 
-/* One row, whatever the size. What was never counted is zeros. person: an account, or 0. */
+/*
+ * Reads one precomputed row. Usage that was never counted is zero. `person` is an account, or
+ * 0.
+ */
 int await_usage(struct metadb *db, enum usage_of kind, int64_t id, int64_t person,
 		struct usage *out) MUST_CHECK;
 
 /*
- * The same of one version, which is `live` or `gone`; alone is what deleting it would free for
- * the owner. It is added up from its blobs; if they are more than USAGE_BLOBS_MAX, the sums are
- * not known. ERR_NOT_FOUND.
+ * Computes the usage of one version from its blobs. It counts as either `live` or `gone`, and
+ * `live_alone` is what deleting it would free for the owner. With more than USAGE_BLOBS_MAX
+ * blobs, the sums are unknown. May return ERR_NOT_FOUND.
  */
 #define USAGE_BLOBS_MAX 10000
 int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t version,
 			   int64_t person, struct usage *out) MUST_CHECK;
 
-/* The packages of an account that have most, at most `most`, the largest first. How many. */
+/* Lists an account's `most` largest packages in descending order, and returns their number. */
 struct package_usage {
 	const char *name;
 	int64_t live;
@@ -45,9 +49,9 @@ int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, 
 			struct package_usage **out) MUST_CHECK;
 
 /*
- * For the keeper: counts a batch of what has changed, in one transaction. 1: there may be more.
- * Several keepers may call it; one at a time does it, for the others it is 0. A batch is so
- * small that nobody waits long for its rows.
+ * Aggregates one batch of changes in one transaction, and returns 1 if more may be waiting.
+ * Only one keeper does this at a time; for the others it returns 0. The batch is small, so its
+ * row locks are brief.
  */
 #define USAGE_BATCH 100
 int await_usage_aggregate(struct metadb *db) MUST_CHECK;
