@@ -1,4 +1,6 @@
 /*
+ * Opens a PostgreSQL connection without blocking, trying each address in turn.
+ *
  *   start ──▶ resolve names ──▶ address 0 ──▶ address 1 … ──▶ done(NULL, why)
  *                                  └───────────┴──▶ done(connection)
  *
@@ -35,7 +37,7 @@ struct pg_connect {
 
 static void try_next(struct pg_connect *c);
 
-static void note(struct pg_connect *c, const char *text)
+static void append_error(struct pg_connect *c, const char *text)
 {
 	size_t len = strlen(c->why);
 
@@ -52,7 +54,7 @@ static void unwatch(struct pg_connect *c)
 	c->watching = false;
 }
 
-static void drop(struct pg_connect *c)
+static void close_attempt(struct pg_connect *c)
 {
 	unwatch(c);
 	pg_timeout_stop(&c->timeout);
@@ -61,31 +63,31 @@ static void drop(struct pg_connect *c)
 	c->pg = NULL;
 }
 
-static void failed(struct pg_connect *c)
+static void on_attempt_failed(struct pg_connect *c)
 {
 	char text[400];
 
 	snprintf(text, sizeof(text), "%s",
 		 c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
 	text[strcspn(text, "\n")] = '\0';
-	note(c, text);
-	drop(c);
+	append_error(c, text);
+	close_attempt(c);
 	try_next(c);
 }
 
-static void succeeded(struct pg_connect *c)
+static void on_attempt_succeeded(struct pg_connect *c)
 {
 	PGconn *pg = c->pg;
 
 	c->pg = NULL;
-	drop(c);
+	close_attempt(c);
 	pg_servers_worked(c->servers, &c->address[c->next - 1]);
 	c->done(c->arg, pg, "connected");
 }
 
 static void on_socket(void *arg, int ready);
 
-/* The descriptor may be another one after each step. */
+/* The descriptor may change after each step. */
 static void watch_for(struct pg_connect *c, int what)
 {
 	watch_init(&c->watch, c->loop, PQsocket(c->pg), on_socket, c);
@@ -107,10 +109,10 @@ static void on_socket(void *arg, int ready)
 		watch_for(c, WATCH_WRITE);
 		break;
 	case PGRES_POLLING_OK:
-		succeeded(c);
+		on_attempt_succeeded(c);
 		break;
 	default:
-		failed(c);
+		on_attempt_failed(c);
 	}
 }
 
@@ -172,15 +174,15 @@ static void try_next(struct pg_connect *c)
 			watch_for(c, WATCH_WRITE);
 			return;
 		}
-		note(c, c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
-		drop(c);
+		append_error(c, c->pg == NULL ? "out of memory" : PQerrorMessage(c->pg));
+		close_attempt(c);
 	}
 	if (c->count == 0)
-		note(c, "cannot resolve the host in database.url");
+		append_error(c, "cannot resolve the host in database.url");
 	c->done(c->arg, NULL, c->why);
 }
 
-static void on_go(void *arg)
+static void on_addresses_ready(void *arg)
 {
 	struct pg_connect *c = arg;
 
@@ -196,16 +198,16 @@ static void on_timeout(void *arg)
 	char text[300];
 
 	if (c->pg == NULL) { /* still resolving: use the last known addresses */
-		note(c, "timed out resolving host names");
-		on_go(c);
+		append_error(c, "timed out resolving host names");
+		on_addresses_ready(c);
 		return;
 	}
 	snprintf(text, sizeof(text), "%s%s%s: timed out while connecting",
 		 c->address[c->next - 1].host == NULL ? "" : c->address[c->next - 1].host,
 		 c->address[c->next - 1].numeric[0] == '\0' ? "" : " ",
 		 c->address[c->next - 1].numeric);
-	note(c, text);
-	drop(c);
+	append_error(c, text);
+	close_attempt(c);
 	try_next(c);
 }
 
@@ -226,7 +228,7 @@ void pg_connect_stop(struct pg_connect *c)
 {
 	deferred_cancel(&c->go);
 	pg_servers_cancel(c->servers, &c->lookup);
-	drop(c);
+	close_attempt(c);
 }
 
 struct pg_connect *pg_connect_new(struct loop *l, struct pg_servers *servers,
@@ -239,8 +241,8 @@ struct pg_connect *pg_connect_new(struct loop *l, struct pg_servers *servers,
 	c->servers = servers;
 	c->done = done;
 	c->arg = arg;
-	c->lookup = (struct pg_lookup){.done = on_go, .arg = c};
-	deferred_init(&c->go, l, on_go, c);
+	c->lookup = (struct pg_lookup){.done = on_addresses_ready, .arg = c};
+	deferred_init(&c->go, l, on_addresses_ready, c);
 	pg_timeout_init(&c->timeout, l, on_timeout, c);
 	return c;
 }

@@ -1,7 +1,7 @@
 /*
- * Opens a connection: tries the addresses of database.url one after the other, each with its
- * own time-out. If there are several, only a server that takes writes is used: the others are
- * its standbys. Loop thread only.
+ * Opens a connection by trying the addresses in database.url in turn, each with its own
+ * timeout. If there are several, only a writable server is accepted, because the others are its
+ * standbys. Loop thread only.
  */
 #pragma once
 
@@ -12,8 +12,8 @@
 struct pg_connect_options {
 	const char *name;     /* application_name */
 	const char *settings; /* "-c name=value …", or NULL */
-	int64_t timeout_ms;   /* of an address; connect_timeout in the URL overrides it */
-	bool known_addresses; /* if there are any, no name is resolved */
+	int64_t timeout_ms;   /* per address; connect_timeout in the URL overrides it */
+	bool known_addresses; /* skip DNS if addresses are already known */
 };
 
 struct pg_connect;
@@ -23,7 +23,7 @@ struct pg_connect *pg_connect_new(struct loop *l, struct pg_servers *servers,
 				  void (*done)(void *arg, PGconn *pg, const char *why),
 				  void *arg);
 void pg_connect_free(struct pg_connect *c);
-/* The texts of the options are kept by reference. */
+/* The strings in the options are not copied. */
 void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o);
-/* done() is not called any more. Harmless if nothing was started. */
+/* Cancels the attempt, so that done() is not called. Harmless if none was started. */
 void pg_connect_stop(struct pg_connect *c);

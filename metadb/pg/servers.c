@@ -1,4 +1,4 @@
-/* One lookup runs at a time. */
+/* Parses the server list in database.url and resolves its host names, one lookup at a time. */
 #include "metadb/pg/servers.h"
 
 #include <arpa/inet.h>
@@ -11,18 +11,18 @@
 struct host {
 	const char *name; /* NULL: libpq's default */
 	const char *port; /* likewise */
-	bool looked_up;	  /* a name that has to be resolved */
+	bool looked_up;	  /* the name must be resolved */
 	struct resolved found;
 };
 
 struct pg_servers {
 	struct loop *loop;
 	PQconninfoOption *option;
-	char *names, *addresses, *ports; /* the texts that `host` points into */
+	char *names, *addresses, *ports; /* the strings that `host` points into */
 	unsigned count;
 	struct host host[PG_SERVERS_MAX];
 	struct pg_address worked;
-	struct resolve *lookup; /* that runs */
+	struct resolve *lookup; /* in progress, or NULL */
 	TAILQ_HEAD(, pg_lookup) waiting;
 };
 
@@ -41,7 +41,7 @@ static void on_resolved(void *arg, const struct resolved *found)
 	}
 }
 
-/* False if there is no thread: then the last known addresses are used. */
+/* Returns false if no thread could be started. The last known addresses are then used. */
 static bool begin_lookup(struct pg_servers *s)
 {
 	const char *name[PG_SERVERS_MAX];
@@ -136,8 +136,11 @@ unsigned pg_servers_options(const struct pg_servers *s, const char **key, const 
 	return count;
 }
 
-/* The next element of a list, NULL if it is empty. stays: the last element is repeated. */
-static const char *element(char **list, bool stays)
+/*
+ * Returns the next element of a list, or NULL if it is empty. With `repeat`, the last element
+ * is returned indefinitely.
+ */
+static const char *next_element(char **list, bool repeat)
 {
 	char *text = *list;
 	char *comma = text == NULL ? NULL : strchr(text, ',');
@@ -145,7 +148,7 @@ static const char *element(char **list, bool stays)
 	if (comma != NULL) {
 		*comma = '\0';
 		*list = comma + 1;
-	} else if (!stays) {
+	} else if (!repeat) {
 		*list = NULL;
 	}
 	return text == NULL || *text == '\0' ? NULL : text;
@@ -191,10 +194,10 @@ struct pg_servers *pg_servers_new(struct loop *l, const char *url)
 	port = s->ports = copy(pg_servers_option(s, "port"));
 	one_port = port == NULL || strchr(port, ',') == NULL;
 	do {
-		const char *its_name = element(&name, false);
-		const char *its_address = element(&address, false);
+		const char *its_name = next_element(&name, false);
+		const char *its_address = next_element(&address, false);
 
-		add_host(s, its_name, its_address, element(&port, one_port));
+		add_host(s, its_name, its_address, next_element(&port, one_port));
 	} while ((name != NULL || address != NULL) && s->count < PG_SERVERS_MAX);
 	return s;
 }

@@ -42,7 +42,7 @@ void pg_servers_free(struct pg_servers *s);
 bool pg_servers_resolve(struct pg_servers *s, struct pg_lookup *w);
 void pg_servers_cancel(struct pg_servers *s, struct pg_lookup *w);
 
-/* database.url names more than one, also if the addresses of only one are known. */
+/* True if database.url lists several servers, even if only one of them has known addresses. */
 bool pg_servers_several(const struct pg_servers *s);
 /* The addresses to try, the one that worked last first; returns their number. */
 unsigned pg_servers_list(const struct pg_servers *s,

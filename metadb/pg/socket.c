@@ -1,5 +1,4 @@
-/* OpenSSL is asked through libpq's own handle, the kernel for what it tells of a TCP
- * connection. */
+/* Inspects a libpq connection through its OpenSSL handle and the kernel's TCP_INFO. */
 #include "metadb/pg/socket.h"
 
 #include <netinet/in.h>
@@ -7,7 +6,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#define RESENT_MIN 2 /* the second time after about 0.6 s: one lost packet is no end */
+#define RESENT_MIN 2 /* reached after about 0.6 s; one lost packet is not enough */
 
 bool pg_socket_holds_data(PGconn *pg)
 {
@@ -22,6 +21,6 @@ bool pg_socket_is_cut_off(PGconn *pg)
 	socklen_t size = sizeof(info);
 
 	if (getsockopt(PQsocket(pg), IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
-		return false; /* a socket of this machine */
+		return false; /* a Unix socket */
 	return info.tcpi_unacked > 0 && info.tcpi_retransmits >= RESENT_MIN;
 }

@@ -1,13 +1,16 @@
-/* What libpq does not tell about the socket of a connection. */
+/* Socket state that libpq does not expose. */
 #pragma once
 
 #include <libpq-fe.h>
 #include <stdbool.h>
 
-/* OpenSSL has decrypted data that libpq has not taken. The socket does not become readable for
- * it. */
+/*
+ * True if OpenSSL holds decrypted data that libpq has not read. Such data does not make the
+ * socket readable.
+ */
 bool pg_socket_holds_data(PGconn *pg);
-/* Packets were sent again and are still not acknowledged, not even by the kernel of the other
- * machine: a firewall or load balancer has dropped the connection from its table, or the
- * machine is gone. */
+/*
+ * True if retransmitted packets remain unacknowledged, even by the peer's kernel. Either a
+ * firewall or load balancer has dropped the connection, or the machine is down.
+ */
 bool pg_socket_is_cut_off(PGconn *pg);

@@ -1,4 +1,6 @@
-/* The time is counted in short steps. A step that ends late was a stall and is repeated. */
+/*
+ * A timeout that ignores stalls. It counts in short steps, and repeats a step that ends late.
+ */
 #include "metadb/pg/timeout.h"
 
 #define STEP_MS	   50

@@ -1,9 +1,9 @@
 /*
- * A time-out that counts only the time in which this process ran.
+ * A timeout that counts only the time in which this process was running.
  *
  * A process that was stalled (a throttled container, a long computation, SIGSTOP) has not read
- * the answers that came meanwhile. It gets the chance to read them before the time-out expires.
- * After four times the time it expires in any case. Loop thread only.
+ * the responses that arrived meanwhile, and gets the chance to do so before the timeout
+ * expires. The timeout always expires after four times its duration. Loop thread only.
  */
 #pragma once
 
@@ -16,7 +16,7 @@ struct pg_timeout {
 	int64_t left_ms;
 	int64_t step_ms; /* length of the running step */
 	int64_t due_ms;	 /* its end */
-	int64_t last_ms; /* expires then in any case */
+	int64_t last_ms; /* the hard deadline */
 };
 
 void pg_timeout_init(struct pg_timeout *p, struct loop *l, void (*fn)(void *arg), void *arg);
