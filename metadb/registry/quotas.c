@@ -1,5 +1,7 @@
-/* See quotas.h. Gateways ask for each request that brings bytes; most of the time there is no
- * quota, or much room. */
+/*
+ * Looks up and caches quotas. Gateways check the quota for every request that uploads data, but
+ * usually there is no quota or plenty of it is left.
+ */
 #include "metadb/registry/quotas.h"
 
 #include <string.h>
@@ -9,8 +11,8 @@
 
 struct found {
 	struct quota quota;
-	bool any;	  /* there is a quota in the registry, */
-	bool any_package; /* and one of a package */
+	bool any;	  /* some quota exists in the registry */
+	bool any_package; /* some package quota exists */
 	int64_t asked_ms;
 	int64_t found_ms;
 };
@@ -20,7 +22,7 @@ int64_t quota_room(const struct quota *q)
 	return q->bytes < 0 ? INT64_MAX : q->bytes - q->used;
 }
 
-/* A lookup: of the package, or (0) of the account. */
+/* A lookup for a package, or for the account if package_id is 0. */
 struct look {
 	struct batch_item item;
 	int64_t namespace_id;
@@ -28,7 +30,7 @@ struct look {
 	struct found found;
 };
 
-static void bind_looks(struct pg_stmt *s, struct batch_item *const *item, size_t count)
+static void bind_lookups(struct pg_stmt *s, struct batch_item *const *item, size_t count)
 {
 	struct pg_array namespaces, packages;
 
@@ -44,7 +46,7 @@ static void bind_looks(struct pg_stmt *s, struct batch_item *const *item, size_t
 	pg_bind_array(s, &packages);
 }
 
-static int take_look(struct batch_item *item, struct pg_rows *r, int row)
+static int read_lookup(struct batch_item *item, struct pg_rows *r, int row)
 {
 	struct look *l = (struct look *)item;
 
@@ -62,8 +64,10 @@ static int take_look(struct batch_item *item, struct pg_rows *r, int row)
 	return r->error;
 }
 
-/* However many push at once, one statement adds up for all of them what has come meanwhile: for
- * each account and package once. */
+/*
+ * One statement serves all concurrent pushes, and sums the recent changes of each account and
+ * package only once.
+ */
 const struct batch_kind lookup_quota_kind = {
 	.what = "the quota lookup",
 	.sql = "WITH asked AS (SELECT * FROM unnest($1, $2) WITH ORDINALITY q(home, package, "
@@ -73,12 +77,12 @@ const struct batch_kind lookup_quota_kind = {
 	       "coalesce(f.used, -1), coalesce(f.versions, -1), f.any_quota, f.any_package "
 	       "FROM asked q JOIN found f USING (home, package)",
 	.max = 4096,
-	.bind = bind_looks,
-	.take = take_look,
+	.bind = bind_lookups,
+	.take = read_lookup,
 };
 
-static int await_find(struct metadb *db, int64_t namespace_id, int64_t package_id,
-		      struct found *out)
+static int await_query_quota(struct metadb *db, int64_t namespace_id, int64_t package_id,
+			     struct found *out)
 {
 	struct look l = {.namespace_id = namespace_id,
 			 .package_id = package_id,
@@ -89,18 +93,19 @@ static int await_find(struct metadb *db, int64_t namespace_id, int64_t package_i
 	return rc;
 }
 
-/* {0, 0}: there is none at all. */
+/* The key {0, 0} caches the fact that the registry has no quotas. */
 struct key {
 	int64_t namespace_id;
 	int64_t package_id;
 };
 
-static const struct key nobody;
+static const struct key no_quotas_key;
 
-static bool recall(struct metadb *db, const struct key *key, struct found *out)
+static bool cache_lookup(struct metadb *db, const struct key *key, struct found *out)
 {
 	struct arena *a = arena_new();
-	const struct found *k = cache_find(db->quota_cache, a, &nobody, sizeof(nobody), NULL);
+	const struct found *k =
+		cache_find(db->quota_cache, a, &no_quotas_key, sizeof(no_quotas_key), NULL);
 
 	if (k == NULL)
 		k = cache_find(db->quota_cache, a, key, sizeof(*key), NULL);
@@ -110,19 +115,23 @@ static bool recall(struct metadb *db, const struct key *key, struct found *out)
 	return k != NULL;
 }
 
-static void remember(struct metadb *db, const struct key *key, const struct found *f)
+static void cache_store(struct metadb *db, const struct key *key, const struct found *f)
 {
 	struct arena *a = arena_new();
 
-	cache_drop(db->quota_cache, &nobody, sizeof(nobody));
+	cache_drop(db->quota_cache, &no_quotas_key, sizeof(no_quotas_key));
 	cache_drop(db->quota_cache, key, sizeof(*key));
-	memcpy(cache_add(db->quota_cache, a, f->any ? key : &nobody, sizeof(*key), sizeof(*f)),
+	memcpy(cache_add(db->quota_cache, a, f->any ? key : &no_quotas_key, sizeof(*key),
+			 sizeof(*f)),
 	       f, sizeof(*f));
 	arena_free(a);
 }
 
-/* Others have brought bytes since it was asked for. A full quota is looked up each time. */
-static bool will_do(const struct found *f, bool now)
+/*
+ * True if the cached result can be used, allowing for what other clients may have pushed since.
+ * A full quota is looked up every time.
+ */
+static bool is_fresh_enough(const struct found *f, bool now)
 {
 	int64_t t = clock_now_ms();
 	int64_t since = now ? (t - f->asked_ms + 1) * QUOTA_PACE : 0;
@@ -130,23 +139,23 @@ static bool will_do(const struct found *f, bool now)
 	return t - f->found_ms < QUOTA_CACHE_MS && quota_room(&f->quota) > since;
 }
 
-static int await_look(struct metadb *db, int64_t namespace_id, int64_t package_id, bool now,
-		      struct found *out)
+static int await_cached_quota(struct metadb *db, int64_t namespace_id, int64_t package_id,
+			      bool now, struct found *out)
 {
 	const struct key key = {namespace_id, package_id};
 	struct found latest;
-	bool known = recall(db, &key, out);
+	bool known = cache_lookup(db, &key, out);
 	int rc;
 
-	if (known && will_do(out, now))
+	if (known && is_fresh_enough(out, now))
 		return 0;
-	rc = await_find(db, namespace_id, package_id, &latest);
-	if (rc < 0) /* what was known a moment ago is better than nothing */
+	rc = await_query_quota(db, namespace_id, package_id, &latest);
+	if (rc < 0) /* fall back to a recent result */
 		return rc != -ECANCELED && known &&
 				       clock_now_ms() - out->found_ms < QUOTA_OLD_MS
 			       ? 0
 			       : rc;
-	remember(db, &key, &latest);
+	cache_store(db, &key, &latest);
 	*out = latest;
 	return 0;
 }
@@ -156,14 +165,14 @@ int await_quota(struct metadb *db, int64_t namespace_id, int64_t package_id, boo
 {
 	struct found account, package;
 	int64_t versions;
-	int rc = await_look(db, namespace_id, 0, now, &account);
+	int rc = await_cached_quota(db, namespace_id, 0, now, &account);
 
 	if (rc < 0)
 		return rc;
 	*out = account.quota;
 	if (!account.any_package || package_id == 0)
 		return 0;
-	rc = await_look(db, namespace_id, package_id, now, &package);
+	rc = await_cached_quota(db, namespace_id, package_id, now, &package);
 	if (rc < 0)
 		return rc;
 	versions = package.quota.versions;
@@ -192,7 +201,7 @@ int await_quota_get(struct metadb *db, int64_t account_id, int64_t package_id,
 		    struct quota *out)
 {
 	struct found f;
-	int rc = await_find(db, account_id, package_id, &f);
+	int rc = await_query_quota(db, account_id, package_id, &f);
 
 	*out = f.quota;
 	return rc;
