@@ -1,11 +1,12 @@
 /*
- * Only `keep` and the last tagged version depend on the whole package. The first page surveys
- * the package for them and puts the result into the cursor, so all pages together read each
- * version about twice.
+ * Implements bulk deletion, one page of versions per request. Only `keep` and the last tagged
+ * version depend on the whole package. The first page surveys the package for them and puts the
+ * result into the cursor, so all pages together read each version about twice.
  *
- * Whether a version is selected does not depend on what earlier pages have deleted (p_since in
- * schema/functions/images.sql). A dry run therefore selects the same versions as the deletion,
- * and needs to replay only those images of earlier pages that share parts with this one.
+ * * Whether a version is selected does not depend on what earlier pages have deleted (p_since
+ * in schema/functions/images.sql). A dry run therefore selects the same versions as the
+ * deletion, and needs to replay only those images of earlier pages that share parts with this
+ * one.
  */
 #include "metadb/retention/bulk.h"
 
@@ -190,7 +191,7 @@ static bool is_recent(const struct bulk *b, const struct retention_image *image)
 	       (compare_ranks(&own, oldest) <= 0 || compare_ranks(&counted, oldest) <= 0);
 }
 
-/* A matching version. It consists of int64_t, so that a retention_going can collect it. */
+/* A matching version. It consists of int64_t, so that a retention_delete_list can hold it. */
 struct entry {
 	struct bulk_rank rank; /* first, for compare_ranks() */
 	int64_t unit, standing;

@@ -1,5 +1,8 @@
-/* Reads the facts of schema/functions/images.sql page by page: no statement takes long, however
- * many versions there are. */
+/*
+ * Loads a package's rules and images, runs the evaluator and estimates the space that a
+ * deletion frees. Images are read from schema/functions/images.sql in pages, so every statement
+ * is short regardless of the number of versions.
+ */
 #include "metadb/retention/course.h"
 
 #include <string.h>
@@ -194,7 +197,7 @@ struct judge_job {
 	bool more;
 };
 
-static void run_judge_step(void *arg)
+static void run_policy_step(void *arg)
 {
 	struct judge_job *job = arg;
 
@@ -225,7 +228,7 @@ int await_retention_judge(struct arena *a, struct retention_case *c)
 	int rc = 0;
 
 	while (rc == 0 && job.more) {
-		rc = await_compute(size, run_judge_step, &job);
+		rc = await_compute(size, run_policy_step, &job);
 		if (rc == 0 && job.more)
 			rc = await_turn(); /* fails if the task was cancelled */
 	}
@@ -257,11 +260,13 @@ int await_retention_course(struct metadb *db, struct arena *a, int64_t package_i
 	return rc < 0 ? rc : await_retention_judge(a, c);
 }
 
-/* The versions that go with the next images, after those of *g, to which they are added.
- * *done: how many images that were. */
-static int await_foresee(struct metadb *db, struct arena *a, int64_t package_id,
-			 const struct retention_image *const *image, size_t count,
-			 struct retention_going *g, size_t *done)
+/*
+ * Appends to *g the versions that deleting the next images would remove, treating those in *g
+ * as already deleted. *done receives the number of images covered.
+ */
+static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t package_id,
+				  const struct retention_image *const *image, size_t count,
+				  struct retention_going *g, size_t *done)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s =
@@ -286,9 +291,11 @@ static int await_foresee(struct metadb *db, struct arena *a, int64_t package_id,
 	return pg_tx_error(tx);
 }
 
-/* More of what goes with an image that takes many along, its id being *g's at `first`. */
-static int await_along(struct metadb *db, struct arena *a, int64_t package_id, size_t first,
-		       struct retention_going *g)
+/*
+ * Appends the remaining parts of an image that has many. `first` is the image's position in *g.
+ */
+static int await_preview_parts(struct metadb *db, struct arena *a, int64_t package_id,
+			       size_t first, struct retention_going *g)
 {
 	size_t at = first, roots, n = 0;
 	int64_t *gone;
@@ -338,7 +345,10 @@ static int await_bytes(struct metadb *db, int64_t package_id, const struct reten
 	return rc;
 }
 
-/* Where an image stands that went as the last one; the end: an index needs it, so it stays. */
+/*
+ * Returns the position of the last image in *g, or the end of the list if an index keeps it
+ * alive.
+ */
 static size_t find_last(const struct retention_going *g, int64_t image)
 {
 	for (size_t at = g->count; at-- > 0;)
@@ -347,10 +357,13 @@ static size_t find_last(const struct retention_going *g, int64_t image)
 	return g->count;
 }
 
-/* The next images, with up to RETENTION_FORESEEN versions, about. *done: how many images. */
-static int await_part(struct metadb *db, int64_t package_id,
-		      const struct retention_image *const *image, size_t count, size_t *done,
-		      struct retention_freed *out)
+/*
+ * Previews the next images, up to about RETENTION_FORESEEN versions. *done receives the number
+ * of images covered.
+ */
+static int await_preview_batch(struct metadb *db, int64_t package_id,
+			       const struct retention_image *const *image, size_t count,
+			       size_t *done, struct retention_freed *out)
 {
 	struct arena *a = arena_new();
 	struct retention_going g = {0};
@@ -360,13 +373,14 @@ static int await_part(struct metadb *db, int64_t package_id,
 	while (rc == 0 && *done < count && g.count < RETENTION_FORESEEN) {
 		size_t n = 0, last;
 
-		rc = await_foresee(db, a, package_id, image + *done, count - *done, &g, &n);
+		rc = await_preview_deletion(db, a, package_id, image + *done, count - *done, &g,
+					    &n);
 		if (rc < 0)
 			break;
 		*done += n;
 		last = find_last(&g, image[*done - 1]->id);
 		if (g.count - last > RETENTION_ALONG)
-			rc = await_along(db, a, package_id, last, &g);
+			rc = await_preview_parts(db, a, package_id, last, &g);
 	}
 	if (rc == 0)
 		rc = await_bytes(db, package_id, &g, &out->bytes);
@@ -384,7 +398,7 @@ int await_retention_freed(struct metadb *db, int64_t package_id,
 
 	*out = (struct retention_freed){0};
 	for (; rc == 0 && done < count; done += n)
-		rc = await_part(db, package_id, image + done, count - done, &n, out);
+		rc = await_preview_batch(db, package_id, image + done, count - done, &n, out);
 	return rc;
 }
 

@@ -1,6 +1,6 @@
 /*
- * The images of one package, and what its rules say of them: for previews, and for the keeper
- * that deletes what goes. Result codes: metadb/core/metadb.h.
+ * Evaluates a package's images against its retention rules, for previews and for the keeper.
+ * Result codes: metadb/core/metadb.h.
  */
 #pragma once
 
@@ -8,27 +8,29 @@
 #include "metadb/retention/going.h"
 #include "metadb/retention/judge.h"
 
-/* More than the newest of a package are not looked at: when some have gone, older ones are.
- * This bounds the memory, about 30 MB. */
+/*
+ * Only this many of a package's newest images are evaluated, which limits memory to about 30
+ * MB. Older images come into range as newer ones are deleted.
+ */
 #define RETENTION_IMAGES_MAX 100000
 
-/* Rules that are only tried, instead of those of the package or of its owner. */
+/* Draft rules for a preview. They replace those of the package or of its owner. */
 struct retention_draft {
-	const struct retention_rules *rules; /* NULL: those that are stored count */
+	const struct retention_rules *rules; /* NULL: use the stored rules */
 	bool of_package;
 };
 
 struct retention_course {
 	struct retention_rules rules[2];
 	struct retention_case verdict; /* images in the order of their ids, the newest first */
-	const char *stamp;	       /* of the rules that are stored */
-	bool older;		       /* there are others, which were not looked at */
+	const char *stamp;	       /* identifies the stored rules */
+	bool older;		       /* older images exist but were not evaluated */
 };
 
 /*
- * Judges a package as if it was the time `at`; 0: now, by the clock of the database, which has
- * also set the times of pushes. All is in the arena. Without any rules no image
- * is looked at. ERR_NOT_FOUND: it is deleted.
+ * Evaluates a package as of the time `at`. 0 means now by the database's clock, which also
+ * timestamps pushes. The result is allocated in the arena. Without any rules, no images are
+ * loaded. ERR_NOT_FOUND: the package is deleted.
  */
 int await_retention_course(struct metadb *db, struct arena *a, int64_t package_id,
 			   const struct retention_draft *draft, int64_t at,
@@ -67,10 +69,10 @@ int await_retention_load(struct metadb *db, struct arena *a,
 int await_retention_judge(struct arena *a, struct retention_case *c) MUST_CHECK;
 
 /*
- * Bytes that become free when these images (RETENTION_GOES) are deleted, with all that goes
- * with them, and how many versions that are. Exact for up to RETENTION_FORESEEN versions; of
- * more, it is what each such part frees by itself, and of what goes with one image only so much
- * is counted.
+ * Computes the bytes and versions that deleting these images (RETENTION_GOES) and their parts
+ * would remove. The result is exact for up to RETENTION_FORESEEN versions. Beyond that, it is
+ * the sum of what each batch of that size frees on its own, and at most that many parts are
+ * counted per image.
  */
 #define RETENTION_FORESEEN 2000
 struct retention_freed {
@@ -81,8 +83,10 @@ int await_retention_freed(struct metadb *db, int64_t package_id,
 			  const struct retention_image *const *image, size_t count,
 			  struct retention_freed *out) MUST_CHECK;
 
-/* The next package of an account behind that name; `that`: or the one of this name. *id 0:
- * there is none. */
+/*
+ * Finds the account's next package after `name`, or that package itself if `that` is set. *id
+ * is 0 if there is none.
+ */
 int await_retention_package(struct metadb *db, struct arena *a, int64_t account_id,
 			    const char *name, bool that, int64_t *id,
 			    const char **found) MUST_CHECK;

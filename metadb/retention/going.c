@@ -1,4 +1,4 @@
-/* A list of ids that grows. */
+/* A growable list of version IDs. */
 #include "metadb/retention/going.h"
 
 #include <string.h>

@@ -1,6 +1,4 @@
-/*
- * Versions that go, one after the other: an image, then what goes along with it.
- */
+/* An ordered list of versions to delete, in which each image is followed by its parts. */
 #pragma once
 
 #include <stddef.h>
@@ -8,11 +6,10 @@
 
 #include "proto/base/arena.h"
 
-/* With an image may go thousands of others that are about it: so many in one statement, about.
- */
+/* An image can have thousands of attachments. One statement deletes about this many. */
 #define RETENTION_ALONG 20
 
-/* Begins as zeros; all is in the arena. */
+/* Initialize it with zeros. The IDs are allocated in the arena. */
 struct retention_going {
 	int64_t *id;
 	size_t count, room;
@@ -20,5 +17,5 @@ struct retention_going {
 
 void retention_going_add(struct arena *a, struct retention_going *g, const int64_t *id,
 			 size_t count);
-/* From `at` on, how many are asked about together. */
+/* Returns how many versions, starting at `at`, are passed to one query. */
 size_t retention_going_roots(const struct retention_going *g, size_t at);

@@ -1,4 +1,4 @@
-/* Rows of the table retention_hold. */
+/* Creates, lists and releases holds, which are rows of retention_hold. */
 #include "metadb/retention/holds.h"
 
 #include "metadb/core/metadb_private.h"
@@ -28,7 +28,7 @@ int await_retention_hold(struct metadb *db, struct arena *a, const struct actor 
 	return pg_tx_error(tx);
 }
 
-static void take(void *element, struct pg_rows *r, int row)
+static void read_hold(void *element, struct pg_rows *r, int row)
 {
 	struct retention_hold *h = element;
 
@@ -53,7 +53,7 @@ int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id
 	s = pg_tx_add(tx, "SELECT count(*) FROM retention_hold WHERE package_id = $1 "
 			  "AND until > now()");
 	pg_bind_int8(s, package_id);
-	*out = await_pg_list(tx, sizeof(**out), take, &rows);
+	*out = await_pg_list(tx, sizeof(**out), read_hold, &rows);
 	rc = rows < 0 ? rows : 0;
 	if (rc == 0)
 		*total = pg_int(pg_tx_rows(tx, 1), 0, 0);

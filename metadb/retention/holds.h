@@ -1,6 +1,7 @@
 /*
- * Images that clusters run. No rule deletes them, for a node that has an image does not pull it
- * again, so that figures of pulls say nothing of it. Result codes: metadb/core/metadb.h.
+ * Holds on images that are running in a cluster. Rules never delete them, because a node does
+ * not pull an image that it already has, so pull times do not show that it is in use. Result
+ * codes: metadb/core/metadb.h.
  */
 #pragma once
 
@@ -28,7 +29,7 @@ struct hold_request {
 int await_retention_hold(struct metadb *db, struct arena *a, const struct actor *who,
 			 const struct hold_request *hold, int64_t **unknown,
 			 size_t *unknown_count) MUST_CHECK;
-/* A page of them: how many. */
+/* Lists a page of holds and returns its length. */
 int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id, int64_t skip,
 			  int64_t most, struct retention_hold **out, int64_t *total) MUST_CHECK;
 /* Removes the cluster's holds and returns 1. Without any_creator, returns 0 and removes nothing

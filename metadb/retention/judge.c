@@ -1,7 +1,8 @@
 /*
- * Each tag finds its rule, and an image goes when every one of its tags is let go. The newest
- * are counted over all that a rule takes, also over what stays for other reasons. So what goes
- * does not depend on how much of it has gone already.
+ * Applies retention rules to the images of a package. Each tag is matched to a rule, and an
+ * image is deleted only if none of its tags is kept. `newest` ranks all images that match a
+ * rule, including those that are kept for other reasons, so the result does not depend on how
+ * many have already been deleted.
  */
 #include "metadb/retention/judge.h"
 
@@ -31,7 +32,7 @@ const char *const retention_why_words[] = {
 struct claim {
 	struct retention_image *image;
 	const char *tag;		   /* NULL: it has none */
-	const struct retention_rule *rule; /* NULL: none takes it */
+	const struct retention_rule *rule; /* NULL: no rule matches */
 	struct retention_series series;
 	bool newest; /* it is among those that the rule keeps */
 	bool fixed, protected;
@@ -164,7 +165,7 @@ static bool counted_together(const struct claim *a, const struct claim *b)
 	       retention_series_compare(&a->series, &b->series) == 0;
 }
 
-/* What is counted together stands together, the newest first. */
+/* Groups the claims by series, newest first. */
 static int compare_claims(const void *left, const void *right)
 {
 	const struct claim *a = *(struct claim *const *)left,
@@ -180,7 +181,7 @@ static int compare_claims(const void *left, const void *right)
 	return order != 0 ? order : is_newer(b->image, a->image) - is_newer(a->image, b->image);
 }
 
-/* Images are counted, not tags: one that has several stands where the newest of them does. */
+/* Counts images, not tags. An image with several tags has the rank of its newest one. */
 static void keep_newest(struct arena *a, struct claim *claim, size_t count)
 {
 	struct claim **by = arena_alloc(a, (count + 1) * sizeof(struct claim *));
@@ -206,7 +207,8 @@ static void keep_newest(struct arena *a, struct claim *claim, size_t count)
 	}
 }
 
-static enum retention_why judge_claim(const struct retention_case *c, const struct claim *claim)
+static enum retention_why evaluate_claim(const struct retention_case *c,
+					 const struct claim *claim)
 {
 	const struct retention_rule *r = claim->rule;
 
@@ -222,7 +224,10 @@ static enum retention_why judge_claim(const struct retention_case *c, const stru
 	return RETENTION_GOES;
 }
 
-/* What no rule can change; RETENTION_GOES: nothing. */
+/*
+ * Returns the safeguard that keeps the image regardless of rules, or RETENTION_GOES if there is
+ * none.
+ */
 static enum retention_why guard(const struct retention_case *c, const struct claim *claim)
 {
 	const struct retention_image *image = claim->image;
@@ -243,8 +248,9 @@ static enum retention_why guard(const struct retention_case *c, const struct cla
 	return image->attached && !c->bulk ? RETENTION_PART : RETENTION_GOES;
 }
 
-/* The first thing that keeps an image is told; what no rule can change comes first. */
-static void judge_image(const struct retention_case *c, const struct claim *claim, size_t count)
+/* Records the first reason for keeping an image. Safeguards take precedence over rules. */
+static void evaluate_image(const struct retention_case *c, const struct claim *claim,
+			   size_t count)
 {
 	struct retention_image *image = claim->image;
 
@@ -253,11 +259,11 @@ static void judge_image(const struct retention_case *c, const struct claim *clai
 	image->tag = NULL;
 	image->expired = true;
 	for (size_t i = 0; i < count; i++)
-		image->expired &= judge_claim(c, &claim[i]) == RETENTION_GOES;
+		image->expired &= evaluate_claim(c, &claim[i]) == RETENTION_GOES;
 	for (size_t pass = 0; pass < 2; pass++) {
 		for (size_t i = 0; i < count && image->why == RETENTION_GOES; i++) {
 			image->why =
-				pass == 0 ? guard(c, &claim[i]) : judge_claim(c, &claim[i]);
+				pass == 0 ? guard(c, &claim[i]) : evaluate_claim(c, &claim[i]);
 			if (image->why == RETENTION_GOES)
 				continue;
 			image->rule = claim[i].rule;
@@ -336,7 +342,7 @@ static void decide(struct arena *a, struct retention_case *c, struct claim *clai
 	for (size_t from = 0, to; from < count; from = to) {
 		for (to = from + 1; to < count && claim[to].image == claim[from].image; to++)
 			;
-		judge_image(c, &claim[from], to - from);
+		evaluate_image(c, &claim[from], to - from);
 	}
 	keep_with_holders(c);
 	keep_last(c);

@@ -8,19 +8,19 @@
 #include "proto/model/digest.h"
 
 enum retention_why {
-	/* It goes: a rule lets go of each of its tags, or of what has none. */
+	/* Deleted: rules release all its tags, or it is untagged and a rule releases it. */
 	RETENTION_GOES,
-	/* It stays, whatever rules say: */
+	/* Kept by a safeguard, regardless of the rules: */
 	RETENTION_HELD,	     /* a cluster runs it */
-	RETENTION_FIXED,     /* it has a fixed tag, */
-	RETENTION_PROTECTED, /* or a protected one */
+	RETENTION_FIXED,     /* it has an immutable tag */
+	RETENTION_PROTECTED, /* it has a protected tag */
 	RETENTION_YOUNG,
 	RETENTION_POPULAR,
 	RETENTION_TOO_MANY, /* parts or holders to find out whether it is in use */
 	RETENTION_LAST,	    /* no other tagged version would be left */
 	RETENTION_PART,	    /* it has tags of its own, but belongs to an image that stays */
-	/* or because of what they say: */
-	RETENTION_NO_RULE, /* none takes it, or one of its tags */
+	/* Kept by the rules: */
+	RETENTION_NO_RULE, /* no rule matches it, or one of its tags */
 	RETENTION_NEWEST,
 	RETENTION_PUSHED,
 	RETENTION_PULLED,
@@ -59,7 +59,7 @@ struct retention_image {
 	bool attached;	/* to a subject that is live or in another package */
 	/* A signature, an attestation or the like; an image of its own without a subject. */
 	bool accessory;
-	const char *tags;  /* names with blanks between them; "": none */
+	const char *tags;  /* space-separated; "": none */
 	int64_t sequence;  /* orders by age: last pushed or tagged, in Unix microseconds */
 	int64_t pushed_at; /* last pushed, tagged or untagged, in Unix seconds */
 	int64_t pulled_at; /* it or a part, also by a HEAD request; 0: never */
@@ -69,8 +69,8 @@ struct retention_image {
 	/* The result. The image also inherits the use of its holders. */
 	enum retention_why why;
 	bool expired;			   /* rules would delete it if nothing else kept it */
-	const struct retention_rule *rule; /* that takes it; NULL: none */
-	const char *tag;		   /* that keeps it; NULL: none does */
+	const struct retention_rule *rule; /* the matching rule, or NULL */
+	const char *tag;		   /* the tag that keeps it, or NULL */
 	struct retention_image *unit;	   /* it is counted as this image: itself or a holder */
 	enum retention_group group;	   /* its own; it is counted in that of its unit */
 
@@ -95,11 +95,11 @@ static inline enum retention_standing retention_standing(const struct retention_
 }
 
 struct retention_case {
-	/* Rules of the package, then those of its owner; the first that takes a tag decides. */
+	/* The package's rules, then its owner's. The first rule that matches a tag decides. */
 	const struct retention_rules *rules;
 	size_t rules_count;
-	int64_t at;		       /* as if it was this time */
-	bool tagged_elsewhere;	       /* a version with a tag stays that is not among these */
+	int64_t at;		       /* the time of the evaluation */
+	bool tagged_elsewhere;	       /* a tagged version outside this set is kept */
 	bool bulk;		       /* a version can be deleted although its holders stay */
 	struct retention_image *image; /* by descending id */
 	size_t count, capacity;
@@ -109,6 +109,8 @@ struct retention_case {
 /* The image with this id, or NULL. */
 struct retention_image *retention_find(const struct retention_case *c, int64_t id);
 
-/* Does a bounded part of the tag matching. Returns true if it must be called again, and false
- * once the answers are filled in. Its own memory is in the arena. */
+/*
+ * Does a bounded part of the tag matching. Returns true if it must be called again, and false
+ * once the results are filled in. It allocates from the arena.
+ */
 bool retention_judge_step(struct arena *a, struct retention_case *c);

@@ -1,5 +1,8 @@
-/* An image can have thousands of parts. The first ones are deleted in its transaction, and the
- * others in further transactions, so that none holds its locks for long. */
+/*
+ * Deletes an evaluated image and its parts. An image can have thousands of parts. The first
+ * ones are deleted in its transaction, and the others in further transactions, so that none
+ * holds its locks for long.
+ */
 #include "metadb/retention/remove.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,7 @@
-/* Every member is checked, also for its name: a typing error would delete what was to stay. */
+/*
+ * Parses and validates a rules document. Unknown fields are rejected, because a typo could
+ * delete images that were meant to be kept.
+ */
 #include "metadb/retention/rules.h"
 
 #include <string.h>
@@ -17,7 +20,7 @@ struct reader {
 	struct arena *arena;
 	const char *path; /* of the object that is being read: "", "rules[2].keep" */
 	const char *field;
-	const char *words; /* NULL: nothing is wrong */
+	const char *words; /* NULL: no error */
 };
 
 static const char *path_of(const struct reader *r, const char *member)
@@ -27,7 +30,7 @@ static const char *path_of(const struct reader *r, const char *member)
 }
 
 /* Records the first error only. `member` is "" for the current object itself. */
-static void wrong(struct reader *r, const char *member, const char *words)
+static void record_error(struct reader *r, const char *member, const char *words)
 {
 	if (r->words != NULL)
 		return;
@@ -49,7 +52,7 @@ static void check_members(struct reader *r, const json_t *object, const char *co
 
 	json_object_foreach((json_t *)object, name, value)
 		if (!listed(names, name))
-			wrong(r, name, "is not a known field");
+			record_error(r, name, "is not a known field");
 }
 
 /* The number of a word in the list; -1 if it is none of them. */
@@ -72,19 +75,19 @@ static struct retention_globs read_globs(struct reader *r, const json_t *object,
 	const char **pattern = arena_alloc(r->arena, (n + 1) * sizeof(*pattern));
 
 	if ((list != NULL && !json_is_array(list)) || n > RETENTION_GLOBS_MAX) {
-		wrong(r, name, "must be a list of at most 20 tag patterns");
+		record_error(r, name, "must be a list of at most 20 tag patterns");
 		n = 0;
 	}
 	for (size_t i = 0; i < n; i++) {
 		glob[i] = json_string_value(json_array_get(list, i));
 		pattern[i] = glob[i] == NULL ? NULL : tag_glob_like(r->arena, glob[i]);
 		if (pattern[i] == NULL)
-			wrong(r, name,
-			      arena_printf(r->arena,
-					   "%s[%zu] must be a string of letters, digits "
-					   "and _.- with at most 8 wildcards: * matches "
-					   "any text and ? one character",
-					   name, i));
+			record_error(r, name,
+				     arena_printf(r->arena,
+						  "%s[%zu] must be a string of letters, digits "
+						  "and _.- with at most 8 wildcards: * matches "
+						  "any text and ? one character",
+						  name, i));
 	}
 	return (struct retention_globs){glob, pattern, n};
 }
@@ -107,7 +110,7 @@ static int64_t read_span(struct reader *r, const json_t *object, const char *nam
 	int64_t seconds = value == NULL ? usual : seconds_of(value);
 
 	if (seconds < 0)
-		wrong(r, name, "must be " DURATION_EXAMPLE ", at most 3650d");
+		record_error(r, name, "must be " DURATION_EXAMPLE ", at most 3650d");
 	return seconds;
 }
 
@@ -128,9 +131,9 @@ static unsigned read_kinds(struct reader *r, const json_t *list)
 		kinds |= n < 0 ? 0 : kind[n];
 	}
 	if (list != NULL && (kinds == 0 || !all))
-		wrong(r, "kinds",
-		      "must list one or more of image, index, artifact, cache, "
-		      "signature and attestation");
+		record_error(r, "kinds",
+			     "must list one or more of image, index, artifact, cache, "
+			     "signature and attestation");
 	return kinds;
 }
 
@@ -148,28 +151,28 @@ static void read_newest(struct reader *r, const json_t *keep, struct retention_r
 	out->newest = json_integer_value(newest);
 	if (newest != NULL &&
 	    (!json_is_integer(newest) || out->newest < 0 || out->newest > NEWEST_MAX))
-		wrong(r, "newest",
-		      "must be an integer from 0 to 1000000, without quotes "
-		      "or a decimal point");
+		record_error(r, "newest",
+			     "must be an integer from 0 to 1000000, without quotes "
+			     "or a decimal point");
 	if (newest == NULL && (order != NULL || per != NULL))
-		wrong(r, "newest", "is required with order or per");
+		record_error(r, "newest", "is required with order or per");
 	if (by < 0)
-		wrong(r, "order", "must be pushed or version");
+		record_error(r, "order", "must be pushed or version");
 	if (apart < 0)
-		wrong(r, "per", "must be rule, major, minor or prefix");
+		record_error(r, "per", "must be rule, major, minor or prefix");
 	out->by_version = by == 1;
 	out->per = apart < 0 ? PER_RULE : (enum retention_per)apart;
 	if ((out->per == PER_MAJOR || out->per == PER_MINOR) && !out->by_version)
-		wrong(r, "order", "must be version if per is major or minor");
+		record_error(r, "order", "must be version if per is major or minor");
 	if (out->per == PER_PREFIX && out->by_version)
-		wrong(r, "order", "must not be version if per is prefix");
+		record_error(r, "order", "must not be version if per is prefix");
 	if (out->by_version && out->untagged)
-		wrong(r, "order", "must not be version in a rule for untagged images");
+		record_error(r, "order", "must not be version in a rule for untagged images");
 	if (group != NULL && !json_is_boolean(group))
-		wrong(r, "group_suffixes", "must be true or false");
+		record_error(r, "group_suffixes", "must be true or false");
 	out->group_suffixes = json_is_true(group);
 	if (out->group_suffixes && !out->by_version)
-		wrong(r, "order", "must be version if group_suffixes is true");
+		record_error(r, "order", "must be version if group_suffixes is true");
 }
 
 static void read_keep(struct reader *r, const json_t *keep, struct retention_rule *out)
@@ -183,7 +186,8 @@ static void read_keep(struct reader *r, const json_t *keep, struct retention_rul
 	if (json_object_get(keep, "newest") == NULL &&
 	    json_object_get(keep, "pushed_within") == NULL &&
 	    json_object_get(keep, "pulled_within") == NULL)
-		wrong(r, "", "must be an object with newest, pushed_within or pulled_within");
+		record_error(r, "",
+			     "must be an object with newest, pushed_within or pulled_within");
 	out->pushed_within = read_span(r, keep, "pushed_within", 0);
 	out->pulled_within = read_span(r, keep, "pulled_within", 0);
 	read_newest(r, keep, out);
@@ -196,18 +200,18 @@ static void read_rule(struct reader *r, const json_t *rule, struct retention_rul
 	const json_t *untagged = json_object_get(rule, "untagged");
 
 	if (!json_is_object(rule))
-		wrong(r, "", "must be an object");
+		record_error(r, "", "must be an object");
 	check_members(r, rule, members);
 	out->name = json_string_value(json_object_get(rule, "name"));
 	if (out->name == NULL || *out->name == '\0' || strlen(out->name) > NAME_MAX_BYTES)
-		wrong(r, "name", "must be a string of 1 to 100 bytes");
+		record_error(r, "name", "must be a string of 1 to 100 bytes");
 	if (untagged != NULL && !json_is_boolean(untagged))
-		wrong(r, "untagged", "must be true or false");
+		record_error(r, "untagged", "must be true or false");
 	out->untagged = json_is_true(untagged);
 	out->tags = read_globs(r, rule, "tags");
 	out->kinds = read_kinds(r, json_object_get(rule, "kinds"));
 	if (out->tags.count == 0 && !out->untagged)
-		wrong(r, "", "must select images with tags or untagged");
+		record_error(r, "", "must select images with tags or untagged");
 	read_keep(r, json_object_get(rule, "keep"), out);
 }
 
@@ -215,7 +219,7 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 {
 	out->count = json_array_size(list);
 	if ((list != NULL && !json_is_array(list)) || out->count > RETENTION_RULES_MAX) {
-		wrong(r, "rules", "must be a list of at most 20 rules");
+		record_error(r, "rules", "must be a list of at most 20 rules");
 		out->count = 0;
 	}
 	out->rule = arena_alloc(r->arena, (out->count + 1) * sizeof(*out->rule));

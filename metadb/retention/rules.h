@@ -1,5 +1,5 @@
 /*
- * The language of rules that keep packages tidy, as users write it in JSON:
+ * Parses retention rules, which users write in JSON:
  *
  *   {"protect": ["latest"], "fixed_tags": ["*.*.*"], "minimum_age": "24h", "rules": [
  *     {"name": "commits", "tags": ["sha-*"], "keep": {"newest": 20, "pulled_within": "30d"}},
@@ -7,8 +7,8 @@
  *      "keep": {"newest": 3, "order": "version", "per": "minor"}},
  *     {"name": "without a tag", "untagged": true, "keep": {"pushed_within": "7d"}}]}
  *
- * A rule takes images by their tags, or those without one; what one of its `keep` names stays,
- * the others go. What no rule takes stays. Pure functions; any thread.
+ * A rule matches images by their tags, or untagged images. It keeps those that meet any `keep`
+ * condition and deletes the others. Images that match no rule are kept. Pure; any thread.
  */
 #pragma once
 
@@ -31,7 +31,7 @@ enum retention_kinds { /* as version_kinds() of the schema, and caches */
 		       RETENTION_CHART = 128, /* of Helm; an artifact with SemVer tags */
 };
 
-/* What is counted apart for `newest`. */
+/* How tags are grouped for `newest`. */
 enum retention_per {
 	PER_RULE,
 	PER_MAJOR,  /* 1.4.2 and 1.5.0 together */
@@ -50,18 +50,18 @@ struct retention_rule {
 	struct retention_globs tags;
 	bool untagged;
 	unsigned kinds;	 /* 0: any */
-	int64_t newest;	 /* so many stay; 0: none for that reason */
-	bool by_version; /* which are the newest: by version number, not by time */
+	int64_t newest;	 /* the number to keep; 0: no such condition */
+	bool by_version; /* rank by version number instead of time */
 	enum retention_per per;
 	bool group_suffixes;   /* 1.0.0-main.1 and 1.0.0-main.2 are counted together */
-	int64_t pushed_within; /* seconds; 0: not asked */
+	int64_t pushed_within; /* seconds; 0: no such condition */
 	int64_t pulled_within;
 };
 
 struct retention_rules {
-	struct retention_globs fixed;	/* tags that are neither moved nor deleted */
-	struct retention_globs protect; /* no rule deletes what has one of them */
-	int64_t minimum_age;		/* seconds: no rule deletes what is younger */
+	struct retention_globs fixed;	/* immutable tags */
+	struct retention_globs protect; /* rules never delete images with these tags */
+	int64_t minimum_age;		/* seconds; rules never delete younger images */
 	struct retention_rule *rule;
 	size_t count;
 };

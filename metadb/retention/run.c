@@ -1,4 +1,7 @@
-/* The newest go first: an index before what it lists, which then goes with it. */
+/*
+ * Applies stored retention rules for the keeper. The newest images are deleted first, so that
+ * an index is deleted before its children and takes them with it.
+ */
 #include "metadb/retention/run.h"
 
 #include "metadb/core/metadb_private.h"
@@ -6,11 +9,11 @@
 #include "metadb/retention/remove.h"
 #include "proto/async/task.h"
 
-#define STEP 100 /* packages, or images that go, without a word to the caller */
+#define STEP 100 /* packages or deleted images per call */
 
 /* *versions: how many were deleted; none if the image has changed since its evaluation. */
-static int await_take(struct metadb *db, int64_t package_id, const char *stamp,
-		      const struct retention_image *image, int64_t *versions)
+static int await_delete_image(struct metadb *db, int64_t package_id, const char *stamp,
+			      const struct retention_image *image, int64_t *versions)
 {
 	const struct retention_removal removal = {
 		.package_id = package_id, .stamp = stamp, .mode = VERSION_REFUSE};
@@ -24,7 +27,8 @@ static int await_take(struct metadb *db, int64_t package_id, const char *stamp,
 											  : rc;
 }
 
-static int await_note(struct metadb *db, int64_t package_id, const struct retention_run *run)
+static int await_record_run(struct metadb *db, int64_t package_id,
+			    const struct retention_run *run)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -36,8 +40,11 @@ static int await_note(struct metadb *db, int64_t package_id, const struct retent
 	return await_done(tx, a);
 }
 
-/* Other keepers do not take one for dead that has much to do in one package. 0: nobody's. */
-static int await_go_on(struct metadb *db, int64_t keeper)
+/*
+ * Renews the claim, so that other keepers do not take over during a large package. `keeper` is
+ * 0 if there is no claim.
+ */
+static int await_renew_claim(struct metadb *db, int64_t keeper)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -49,9 +56,12 @@ static int await_go_on(struct metadb *db, int64_t keeper)
 	return rc;
 }
 
-/* Judges, and deletes for as long as that counts. 1: there is more, which must be judged anew.
+/*
+ * Evaluates the package, then deletes images until the evaluation expires. Returns 1 if images
+ * remain, which must be evaluated again.
  */
-static int await_judged(struct metadb *db, int64_t package_id, struct retention_run *out)
+static int await_evaluate_and_delete(struct metadb *db, int64_t package_id,
+				     struct retention_run *out)
 {
 	struct arena *a = arena_new();
 	struct retention_course course;
@@ -67,8 +77,8 @@ static int await_judged(struct metadb *db, int64_t package_id, struct retention_
 		rc = await_retention_pause(began);
 		began = clock_now_ms();
 		if (rc == 0)
-			rc = await_take(db, package_id, course.stamp, &course.verdict.image[i],
-					&gone);
+			rc = await_delete_image(db, package_id, course.stamp,
+						&course.verdict.image[i], &gone);
 		out->images += gone > 0;
 		out->versions += gone;
 		if (rc == 0 && out->images > before && clock_now_ms() > end)
@@ -87,12 +97,12 @@ static int await_run(struct metadb *db, int64_t keeper, int64_t package_id,
 
 	*out = (struct retention_run){0};
 	while (rc == 1) {
-		rc = await_judged(db, package_id, out);
-		if (rc == 1 && await_go_on(db, keeper) < 0)
+		rc = await_evaluate_and_delete(db, package_id, out);
+		if (rc == 1 && await_renew_claim(db, keeper) < 0)
 			rc = 0; /* the next round does the rest */
 	}
 	if (out->images > 0 && rc != -ECANCELED) {
-		int noted = await_note(db, package_id, out);
+		int noted = await_record_run(db, package_id, out);
 
 		rc = rc < 0 ? rc : noted;
 	}

@@ -1,6 +1,7 @@
 /*
- * A version begins with two numbers, 1.4, perhaps after a v. A single number is none: short
- * hashes of commits are sometimes all digits, and would be the newest versions for ever.
+ * Parses tags into series and orders them by version. A version starts with two numbers, such
+ * as 1.4, optionally after a v. A single number is not a version, because a short commit hash
+ * can be all digits and would rank as the newest forever.
  */
 #include "metadb/retention/series.h"
 

@@ -21,12 +21,14 @@ struct retention_series {
 	struct slice variant; /* "alpine" of 1.4.2-alpine: counted apart */
 	enum retention_counter counter;
 	struct slice tail; /* the rest of the variant, after the counter */
-	bool early;	   /* 2.0-rc1: counted apart, so that it pushes out no release */
+	bool early;	   /* 2.0-rc1: counted separately, so it displaces no release */
 	bool chart;
 };
 
-/* Of a tag, or (NULL) of what has none; `kinds` are those of its image. false: the rule does
- * not take the tag, because it goes by versions and this is none. */
+/*
+ * Finds the series of a tag, or of an untagged image if `tag` is NULL. `kinds` are those of the
+ * image. Returns false if the rule orders by version and the tag is not a version.
+ */
 bool retention_series(const struct retention_rule *rule, unsigned kinds, const char *tag,
 		      struct retention_series *out);
 /* Does each of these space-separated tags name an architecture, as 1.4-arm64 and amd64-latest

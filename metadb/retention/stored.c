@@ -1,10 +1,10 @@
-/* Wrappers of the SQL functions of schema/functions/retention.sql. */
+/* Reads and writes stored rules through schema/functions/retention.sql. */
 #include "metadb/retention/stored.h"
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-/* With what was left out. */
+/* Includes defaults for omitted members. */
 #define DEFAULTS \
 	"{\"fixed_tags\": [], \"protect\": [], \"minimum_age\": \"24h\", \"rules\": []}"
 #define DOCUMENT                                                          \

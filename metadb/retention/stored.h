@@ -1,8 +1,8 @@
 /*
- * Rules that keep packages tidy, as users have written them. Those of an account are for all of
- * its packages, beside the package's own. Fixed tags hold by themselves, whatever changes
- * something (schema/functions/retention.sql): what breaks such a rule answers ERR_FIXED_TAG.
- * Result codes: metadb/core/metadb.h.
+ * The stored retention documents of packages and accounts. An account's rules apply to all its
+ * packages, in addition to their own. The database enforces immutable tags for every operation
+ * (schema/functions/retention.sql), and a violation returns ERR_FIXED_TAG. Result codes:
+ * metadb/core/metadb.h.
  */
 #pragma once
 
@@ -20,8 +20,9 @@ struct retention_owner {
 int await_retention(struct metadb *db, struct arena *a, const struct retention_owner *of,
 		    const char **document) MUST_CHECK;
 /*
- * `fixed` are the document's fixed_tags, `rest` its other members as an object. ERR_NOT_FOUND:
- * the owner is gone; ERR_CONFLICT: the actor is no admin of the package any more.
+ * Stores a document. `fixed` is its fixed_tags, and `rest` its other members as an object.
+ * ERR_NOT_FOUND: the owner no longer exists. ERR_CONFLICT: the actor is no longer an admin of
+ * the package.
  */
 int await_retention_set(struct metadb *db, const struct actor *who,
 			const struct retention_owner *of, const struct retention_globs *fixed,
@@ -33,15 +34,18 @@ int await_retention_set(struct metadb *db, const struct actor *who,
  */
 int await_retention_other_rules(struct metadb *db, const struct retention_owner *of) MUST_CHECK;
 
-/* Why something was refused. */
+/* The immutable tag that caused a request to be rejected. */
 struct fixed_tag {
 	const char *name; /* NULL: there is none, or no longer */
 	const char *rule; /* the glob */
 	bool of_package;  /* a rule of the package, not of the account */
 	bool followed;	  /* otherwise: a rule of a former owner, not of the current one */
 };
-/* Of these names those that lead elsewhere than to the digest (NULL: anywhere); without names,
- * those that lead there; with neither, any of the package. */
+/*
+ * Finds an immutable tag. With `names`, it finds one of those that points to a digest other
+ * than `d` (to any digest if `d` is NULL). Without names, it finds one that points to `d`. With
+ * neither, it finds any in the package.
+ */
 int await_fixed_tag(struct metadb *db, struct arena *a, int64_t package_id,
 		    const char *const *names, size_t count, const struct digest *d,
 		    struct fixed_tag *out) MUST_CHECK;
