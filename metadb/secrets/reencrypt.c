@@ -1,6 +1,6 @@
 /*
- * Each row is rewritten by its own compare-and-set, so the scan may be interrupted, and may run
- * in several keepers while users change secrets.
+ * Re-encrypts the stored secrets. Each row is rewritten with its own compare-and-set, so the
+ * scan can be interrupted, and can run in several keepers while users change secrets.
  */
 #include "metadb/secrets/reencrypt.h"
 

@@ -1,4 +1,7 @@
-/* A poller that calls secret_report(). Repeating the call is harmless, as pollers require. */
+/*
+ * Reports this process's encryption keys with a poller that calls secret_report(). The call is
+ * idempotent, as pollers require.
+ */
 #include "metadb/secrets/secret_watch.h"
 
 #include <openssl/rand.h>

@@ -1,4 +1,7 @@
-/* The active key is looked up for each write, because secrets are rarely written. */
+/*
+ * Loads the key file, and encrypts and decrypts single values. The active key is looked up for
+ * each write, because secrets are rarely written.
+ */
 #include "metadb/secrets/secrets.h"
 
 #include "metadb/core/query.h"
