@@ -1,5 +1,8 @@
-/* A line is "mark 1 ADOPTION WAL_END GEN CRC32C" or "epoch 1 NUMBER CRC32C"; the checksum
- * covers what is before it. The list of keys is its number, the packed keys, and a checksum. */
+/*
+ * Reads and writes the daemon's state files. The text formats are "mark 1 ADOPTION WAL_END GEN
+ * CRC32C" and "epoch 1 NUMBER CRC32C", where the checksum covers everything before it. The key
+ * list is binary: its version number, the packed keys and a checksum.
+ */
 #include "storage/chunkstore/told.h"
 
 #include <inttypes.h>
@@ -19,7 +22,7 @@
 #define KEYS_CRC  sizeof(uint32_t)
 #define KEYS_MAX  (KEYS_HEAD + (size_t)PEER_LIST_MAX * PEER_ENTRY_BYTES + KEYS_CRC)
 
-/* What the file says before its checksum; "" when there is none, or when it is damaged. */
+/* Loads a file's text without its checksum, or "" if the file is missing or damaged. */
 static void load(struct chunkstore *s, const char *file, char text[TEXT_MAX])
 {
 	size_t len = 0;

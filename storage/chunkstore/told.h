@@ -1,6 +1,7 @@
 /*
- * What keepers told the daemon of this disk, and what it must still know after a restart. Small
- * files, each a line of text with a checksum; programs that do not know one ignore it.
+ * Cluster state that a storage daemon persists across restarts: PostgreSQL's WAL position, the
+ * map epoch and the peer keys. Each is a small file with a checksum, which releases that do not
+ * know it ignore.
  */
 #pragma once
 
@@ -12,9 +13,8 @@
 struct chunkstore;
 
 /*
- * File "mark": how far the cluster's PostgreSQL had come, the highest position in its
- * write-ahead log (proto/wire/pg_position.h). It shows when an older backup of PostgreSQL was
- * restored.
+ * The file "mark" holds the highest known position in PostgreSQL's write-ahead log
+ * (proto/wire/pg_position.h). It reveals a database that was restored from an older backup.
  */
 struct pg_position {
 	int64_t adoption;
@@ -22,22 +22,22 @@ struct pg_position {
 	int64_t gen;
 };
 
-/* Zeros when there is no file, or when it is damaged (logged). */
+/* Returns zeros if the file is missing or damaged. Damage is logged. */
 void pg_position_load(struct chunkstore *s, struct pg_position *out);
-/* Durable when it returns 0; -errno. Any thread. */
+/* Returns 0 once the file is durable, or -errno. Any thread. */
 int pg_position_save(struct chunkstore *s, const struct pg_position *p) MUST_CHECK;
 
 /*
- * File "epoch": the newest epoch of the cluster map. Who decided under an older one is not
- * obeyed any more. The same results.
+ * The file "epoch" holds the newest cluster map epoch. Writes and deletions with an older epoch
+ * are rejected. These functions return the same results as those above.
  */
 int64_t map_epoch_load(struct chunkstore *s);
 int map_epoch_save(struct chunkstore *s, int64_t epoch) MUST_CHECK;
 
 /*
- * File "keys": the newest list of keys, so that the daemon knows its clients when it starts and
- * keepers are away. The list points into *held, which is the caller's to free(). No entries and
- * number 0 when there is no file, or when it is damaged (logged).
+ * The file "keys" holds the newest key list, so that the daemon can authenticate clients after
+ * a start even if no keeper is reachable. The list points into *held, which the caller frees.
+ * If the file is missing or damaged, the list is empty with number 0. Damage is logged.
  */
 void key_list_load(struct chunkstore *s, unsigned char **held, struct peer_list *out);
 int key_list_save(struct chunkstore *s, const struct peer_list *list) MUST_CHECK;
