@@ -1,8 +1,9 @@
 /*
- *   asked ──▶ answered, open ──▶ LOCAL_COPY_MS later, or too many others ──▶ closed
+ * Reads replicas directly from the files of a daemon on this machine. A replica's states are:
  *
- * A copy is closed when it leaves the node's list. Its memory lives as long as somebody refers
- * to it.
+ *   requested ──▶ located and open ──▶ closed after LOCAL_COPY_MS, or evicted
+ *
+ * A replica is closed when it leaves the node's list. Its struct is reference-counted.
  */
 #include "storage/client/local.h"
 
@@ -18,20 +19,20 @@
 
 #define RETRY_MS  5000
 #define ANSWER_MS peer_timeout_ms(3000)
-/* What a socket does not take at once is compared again before it is sent. */
+/* Bytes verified per send. Whatever the socket does not accept is verified again. */
 #define CHECKED_BYTES (4 * WIRE_BLOCK)
 
 struct local_copy {
 	struct wire_pair pair;
 	int64_t asked_ms;
-	bool open;	     /* the answer is there */
-	bool absent;	     /* bytes were not in memory, or took too long to get there */
-	struct local *local; /* in whose list it is; NULL: in none */
+	bool open;	     /* the daemon has returned its location */
+	bool absent;	     /* its data was not cached, or took too long to load */
+	struct local *local; /* the list that contains it, or NULL */
 	int fd;
-	struct mapping mapping; /* of its bytes, once some were sent from the file */
+	struct mapping mapping; /* created when data is first sent from the file */
 	unsigned refs;
 	struct local_answer answer;
-	TAILQ_HEAD(, local_read) reads; /* that wait for the answer, or for their turn */
+	TAILQ_HEAD(, local_read) reads; /* waiting for the location or for their turn */
 	TAILQ_ENTRY(local_copy) link;
 	LIST_ENTRY(local_copy) in_bucket;
 };
@@ -59,22 +60,22 @@ static void unlist(struct local_copy *c)
 	unref(c);
 }
 
-/* The read has ended: its owner may use it again. */
-static void finish(struct local_read *r, struct buf *piece, uint64_t gen)
+/* Completes a read, after which its owner may reuse it. */
+static void finish_read(struct local_read *r, struct buf *piece, uint64_t gen)
 {
 	local_read_cancel(r);
 	r->done(r, piece, gen);
 }
 
-/* Nobody will read this copy here; all who wait for it are told. */
-static void refuse(struct local_copy *c)
+/* Closes a replica and fails all reads that are waiting for it. */
+static void close_and_fail_reads(struct local_copy *c)
 {
 	struct local_read *r;
 
 	c->refs++;
 	unlist(c);
 	while ((r = TAILQ_FIRST(&c->reads)) != NULL)
-		finish(r, NULL, 0);
+		finish_read(r, NULL, 0);
 	unref(c);
 }
 
@@ -89,7 +90,7 @@ static void disconnect(struct local *l)
 	close(fd);
 	l->retry_ms = clock_now_ms() + RETRY_MS;
 	while (!TAILQ_EMPTY(&l->copies))
-		refuse(TAILQ_FIRST(&l->copies));
+		close_and_fail_reads(TAILQ_FIRST(&l->copies));
 }
 
 static struct buf *read_piece(const struct local_read *r)
@@ -118,7 +119,7 @@ static void on_turn(void *arg)
 	} else {
 		r->copy->absent = true;
 	}
-	finish(r, piece, r->copy->answer.gen);
+	finish_read(r, piece, r->copy->answer.gen);
 }
 
 static bool answer_valid(const struct local_copy *c, const struct local_answer *a)
@@ -138,7 +139,7 @@ static void on_answer(struct local *l, const struct local_answer *a, int fd)
 		if (fd >= 0)
 			close(fd);
 		if (c != NULL)
-			refuse(c);
+			close_and_fail_reads(c);
 		return;
 	}
 	c->open = true;
@@ -182,8 +183,8 @@ static bool connected(struct node *n)
 	return true;
 }
 
-/* Also tell what was read. */
-static int ask(struct local *l, struct local_question *q)
+/* Every request also reports the reads since the previous one. */
+static int send_request(struct local *l, struct local_question *q)
 {
 	int rc;
 
@@ -200,7 +201,7 @@ static unsigned bucket_of(const struct wire_pair *chunk)
 	return chunk->digest[0] % LOCAL_BUCKETS;
 }
 
-static struct local_copy *look(const struct local *l, const struct wire_pair *chunk)
+static struct local_copy *peek_replica(const struct local *l, const struct wire_pair *chunk)
 {
 	struct local_copy *c;
 
@@ -211,10 +212,10 @@ static struct local_copy *look(const struct local *l, const struct wire_pair *ch
 	return c;
 }
 
-/* It is used now. */
-static struct local_copy *find(struct local *l, const struct wire_pair *chunk)
+/* Finds a replica and marks it as the most recently used. */
+static struct local_copy *touch_replica(struct local *l, const struct wire_pair *chunk)
 {
-	struct local_copy *c = look(l, chunk);
+	struct local_copy *c = peek_replica(l, chunk);
 
 	if (c != NULL && c != TAILQ_FIRST(&l->copies)) {
 		TAILQ_REMOVE(&l->copies, c, link);
@@ -223,14 +224,14 @@ static struct local_copy *find(struct local *l, const struct wire_pair *chunk)
 	return c;
 }
 
-/* offset, length: what the daemon shall have in memory before it answers. */
-static struct local_copy *look_up(struct local *l, const struct wire_pair *chunk,
-				  uint32_t offset, uint32_t length)
+/* Requests a replica's location. The daemon prefetches the given range before it responds. */
+static struct local_copy *request_location(struct local *l, const struct wire_pair *chunk,
+					   uint32_t offset, uint32_t length)
 {
 	struct local_copy *c = xcalloc(1, sizeof(*c));
 	struct local_question q;
 
-	memset(&q, 0, sizeof(q)); /* padding goes along */
+	memset(&q, 0, sizeof(q)); /* the padding is sent too */
 
 	c->pair = *chunk;
 	c->fd = -1;
@@ -242,7 +243,7 @@ static struct local_copy *look_up(struct local *l, const struct wire_pair *chunk
 	q.pair = *chunk;
 	q.offset = offset;
 	q.length = length;
-	if (ask(l, &q) < 0) {
+	if (send_request(l, &q) < 0) {
 		unref(c);
 		return NULL;
 	}
@@ -250,7 +251,7 @@ static struct local_copy *look_up(struct local *l, const struct wire_pair *chunk
 	TAILQ_INSERT_HEAD(&l->copies, c, link);
 	LIST_INSERT_HEAD(&l->bucket[bucket_of(chunk)], c, in_bucket);
 	if (++l->count > LOCAL_COPIES_MAX)
-		refuse(TAILQ_LAST(&l->copies, local_copies));
+		close_and_fail_reads(TAILQ_LAST(&l->copies, local_copies));
 	return c;
 }
 
@@ -262,9 +263,9 @@ bool local_read_start(struct local_read *r, struct node *n, const struct wire_pa
 
 	if (length > BUF_BLOCK || !connected(n))
 		return false;
-	c = find(l, chunk);
+	c = touch_replica(l, chunk);
 	if (c == NULL)
-		c = look_up(l, chunk, 0, 0);
+		c = request_location(l, chunk, 0, 0);
 	if (c == NULL)
 		return false;
 	*r = (struct local_read){.node = n,
@@ -302,7 +303,7 @@ void local_read_lost(struct local_read *r)
 
 bool local_copy_ready(const struct node *n, const struct wire_pair *chunk)
 {
-	const struct local_copy *c = look(&n->local, chunk);
+	const struct local_copy *c = peek_replica(&n->local, chunk);
 
 	return c != NULL && !c->absent;
 }
@@ -310,13 +311,13 @@ bool local_copy_ready(const struct node *n, const struct wire_pair *chunk)
 bool local_copy_expect(struct node *n, const struct wire_pair *chunk, uint32_t offset,
 		       uint32_t length)
 {
-	return connected(n) && (find(&n->local, chunk) != NULL ||
-				look_up(&n->local, chunk, offset, length) != NULL);
+	return connected(n) && (touch_replica(&n->local, chunk) != NULL ||
+				request_location(&n->local, chunk, offset, length) != NULL);
 }
 
 struct local_copy *local_copy_hold(struct node *n, const struct wire_pair *chunk)
 {
-	struct local_copy *c = n->local.watch.fd < 0 ? NULL : find(&n->local, chunk);
+	struct local_copy *c = n->local.watch.fd < 0 ? NULL : touch_replica(&n->local, chunk);
 
 	if (c == NULL || !c->open || c->answer.gen != chunk->gen)
 		return NULL;
@@ -364,7 +365,7 @@ void local_close(struct node *n)
 	disconnect(&n->local);
 }
 
-static struct local_copy *find_old(const struct local *l, int64_t now_ms)
+static struct local_copy *find_expired(const struct local *l, int64_t now_ms)
 {
 	struct local_copy *c;
 
@@ -383,10 +384,9 @@ void local_tick(struct node *n, int64_t now_ms)
 	if (l->watch.fd < 0)
 		return;
 	memset(&nothing, 0, sizeof(nothing));
-	/* Those who are told may change the list, so it is looked at from the start each time.
-	 */
-	while ((c = find_old(l, now_ms)) != NULL && c->open)
-		refuse(c);
-	if (c != NULL || (l->reads > 0 && ask(l, &nothing) < 0))
+	/* Callbacks may change the list, so each search starts at its head. */
+	while ((c = find_expired(l, now_ms)) != NULL && c->open)
+		close_and_fail_reads(c);
+	if (c != NULL || (l->reads > 0 && send_request(l, &nothing) < 0))
 		disconnect(l);
 }

@@ -1,7 +1,7 @@
 /*
- * Reading mapped bytes that the kernel cannot provide raises SIGBUS: behind the end of a file
- * that was cut, or when they have left the page cache and the disk fails. While checksums are
- * computed, the handler jumps back to where that began.
+ * Verifies the checksums of memory-mapped file data. Reading a mapping raises SIGBUS if the
+ * file was truncated, or if the data left the page cache and the disk fails. During
+ * verification, the signal handler jumps back to its start.
  */
 #include "storage/client/mapping.h"
 
@@ -16,21 +16,22 @@
 #define PAGE_LEAST ((size_t)4096) /* some kernels have larger ones */
 #define PAGES_MAX  (WIRE_CHUNK_MAX / PAGE_LEAST + 1)
 
-static _Thread_local sigjmp_buf way_back;
+static _Thread_local sigjmp_buf sigbus_return;
 static _Thread_local volatile sig_atomic_t guarded;
 
-/* The jump leaves only blocks_good(), which holds nothing. */
+/* The jump unwinds only blocks_good(), which holds no resources. */
 static void on_sigbus(int signo)
 {
 	if (guarded)
-		siglongjmp(way_back, 1);
+		siglongjmp(sigbus_return, 1);
 	(void)signal(signo, SIG_DFL);
 	(void)raise(signo);
 }
 
 static void set_handler(void)
 {
-	/* The jump does not restore the mask: so the signal is not blocked in the first place.
+	/*
+	 * The jump does not restore the signal mask, so SA_NODEFER keeps the signal unblocked.
 	 */
 	struct sigaction a = {.sa_handler = on_sigbus, .sa_flags = SA_NODEFER};
 
@@ -87,7 +88,7 @@ bool mapping_good(const struct mapping *m, size_t offset, size_t len, const uint
 	if (!in_memory(data, len))
 		return false;
 	guarded = 1;
-	if (sigsetjmp(way_back, 0) == 0)
+	if (sigsetjmp(sigbus_return, 0) == 0)
 		good = blocks_good(data, len, crc);
 	guarded = 0;
 	return good;

@@ -1,6 +1,6 @@
 /*
- * A part of a file, mapped only to compare it with its checksums: no byte is copied, and those
- * that stay mapped cost no page faults the next time. Loop thread only.
+ * Maps part of a file in order to verify its checksums without copying. Pages that stay mapped
+ * cause no page faults the next time. Loop thread only.
  */
 #pragma once
 
@@ -20,8 +20,8 @@ int mapping_open(struct mapping *m, int fd, uint64_t offset, size_t len) MUST_CH
 void mapping_close(struct mapping *m);
 
 /*
- * Are `len` bytes from `offset` on in the page cache, and has each WIRE_BLOCK of them its
- * CRC32C? offset is a multiple of WIRE_BLOCK. Does not wait for the disk. False also where the
- * file has become shorter or the disk fails.
+ * True if the `len` bytes at `offset` are in the page cache and each WIRE_BLOCK matches its
+ * CRC32C. `offset` must be a multiple of WIRE_BLOCK. Never waits for the disk. Also returns
+ * false if the file was truncated or the disk fails.
  */
 bool mapping_good(const struct mapping *m, size_t offset, size_t len, const uint32_t *crc);

@@ -1,4 +1,4 @@
-/* Each request is a small block that lives until it is sent. */
+/* Manages the connection to a daemon's read port: connecting, retrying and sending requests. */
 #include "storage/client/read_link.h"
 
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 
 #define CONNECT_MS peer_timeout_ms(5000)
 #define AGAIN_MS   1000
-/* After an attempt that failed: a firewall may drop what comes to that port. */
+/* The retry delay after a failed attempt. A firewall may be blocking the port. */
 #define REFUSED_MS 30000
 
 void read_link_init(struct node *n)
@@ -43,7 +43,10 @@ void read_link_note(struct node *n, const struct stream_offer *offer)
 
 	if (offer->port != l->port)
 		l->retry_ms = 0;
-	/* A daemon with keys that tells no secret is not to be spoken with openly. */
+	/*
+	 * If a daemon with a key offers no secret, do not fall back to an unencrypted
+	 * connection.
+	 */
 	l->port = n->self.key.set && !offer->keyed ? 0 : offer->port;
 	l->side.key = n->own;
 	memcpy(l->side.secret, offer->secret, sizeof(l->side.secret));
@@ -73,7 +76,7 @@ static void on_up(void *arg)
 	rpc_pump(n);
 }
 
-static void give_up(struct node *n, const char *why)
+static void close_and_back_off(struct node *n, const char *why)
 {
 	struct read_link *l = &n->read_link;
 
@@ -88,10 +91,10 @@ static void give_up(struct node *n, const char *why)
 
 static void on_end(void *arg, int why)
 {
-	give_up(arg, err_text(why));
+	close_and_back_off(arg, err_text(why));
 }
 
-/* A socket that connects to the host of the bulk port, or -errno. */
+/* Returns a socket that is connecting to the read port on the bulk port's host, or -errno. */
 static int connect_to(const struct node *n)
 {
 	struct sockaddr_storage at;
@@ -147,7 +150,7 @@ void read_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	l->begun_ms += paused_ms;
 	if (l->stream != NULL && !wire_stream_up(l->stream) &&
 	    now_ms - l->begun_ms > CONNECT_MS)
-		give_up(n, "no response");
+		close_and_back_off(n, "no response");
 }
 
 static void on_sent(struct wire_stream_out *o)

@@ -1,10 +1,9 @@
 /*
- * The connection over which pieces of chunks come from a daemon on another machine:
- * proto/wire/stream.h.
+ * The connection for reading chunks from a daemon on another machine (proto/wire/stream.h).
  *
- * It is made when a piece is wanted, and where there is none GETs go over the link for payload:
- * to older daemons, while it connects, and where its port cannot be reached. Nobody has
- * verified the bytes that come here.
+ * It is opened on the first read. GETs use the bulk connection instead while this one is
+ * connecting, if the port is unreachable, or if the daemon is too old to have one. The daemon
+ * does not verify the data that it sends here.
  */
 #pragma once
 
@@ -17,23 +16,26 @@ struct read_link {
 	struct wire_stream *stream; /* NULL: none */
 	struct calls calls;
 	uint16_t port;		 /* 0: not known, or the daemon has none */
-	struct stream_side side; /* with keys */
-	int64_t begun_ms;	 /* when `stream` was made */
-	bool used;		 /* it was up */
-	int64_t retry_ms;	 /* not before */
+	struct stream_side side; /* used if cluster keys are enabled */
+	int64_t begun_ms;	 /* when `stream` was created */
+	bool used;		 /* it has been up */
+	int64_t retry_ms;	 /* the earliest time to reconnect */
 };
 
 void read_link_init(struct node *n);
 /* After read_link_close(). */
 void read_link_fini(struct node *n);
-/* What the daemon says about its port. */
+/* Records the port and the secret that the daemon offers. */
 void read_link_note(struct node *n, const struct stream_offer *offer);
-/* Calls in flight fail. */
+/* Closes the connection and fails the calls in flight. */
 void read_link_close(struct node *n);
 /* paused_ms: as for node_tick(). */
 void read_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms);
 
-/* Can it be used? Makes it if it is not there: rpc_pump() follows when it is up. */
+/*
+ * True if the connection is up. Otherwise it may start connecting, and calls rpc_pump() once it
+ * is up.
+ */
 bool read_link_up(struct node *n);
 /* As link_call(). */
 void read_link_call(struct node *n, struct call *c, struct wire_request *req,
