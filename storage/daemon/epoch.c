@@ -1,6 +1,6 @@
 /*
- * The newest epoch of the cluster map that this daemon knows: in memory, and soon on its disk.
- * The committer's thread writes it, one epoch at a time; lists wait for that (fence.h).
+ * Tracks and persists the newest cluster map epoch that this daemon has seen. The committer
+ * thread saves one epoch at a time, and LIST requests wait for it (fence.h).
  */
 #include <stddef.h>
 

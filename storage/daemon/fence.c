@@ -1,4 +1,7 @@
-/* Both queues are short: a list waits only for writes to its own partitions. */
+/*
+ * Orders LIST requests after earlier writes. Both queues stay short, because a LIST waits only
+ * for writes to its own partitions.
+ */
 #include "storage/daemon/fence.h"
 
 #include <assert.h>
@@ -12,7 +15,7 @@ void fence_init(struct fence *f, int64_t stored)
 	TAILQ_INIT(&f->lists);
 }
 
-static bool may_go(const struct fence *f, const struct fence_list *l)
+static bool is_unblocked(const struct fence *f, const struct fence_list *l)
 {
 	const struct fence_write *w;
 
@@ -27,13 +30,13 @@ static bool may_go(const struct fence *f, const struct fence_list *l)
 	return true;
 }
 
-static void release(struct fence *f)
+static void release_unblocked(struct fence *f)
 {
 	struct fence_list *l, *next;
 
 	for (l = TAILQ_FIRST(&f->lists); l != NULL; l = next) {
 		next = TAILQ_NEXT(l, link);
-		if (!may_go(f, l))
+		if (!is_unblocked(f, l))
 			continue;
 		TAILQ_REMOVE(&f->lists, l, link);
 		l->done(l, 0);
@@ -55,7 +58,7 @@ void fence_write_end(struct fence *f, struct fence_write *w)
 		return;
 	TAILQ_REMOVE(&f->writes, w, link);
 	w->number = 0;
-	release(f);
+	release_unblocked(f);
 }
 
 void fence_list_wait(struct fence *f, struct fence_list *l, unsigned first, unsigned last,
@@ -66,7 +69,7 @@ void fence_list_wait(struct fence *f, struct fence_list *l, unsigned first, unsi
 	l->last = last;
 	l->epoch = epoch;
 	l->done = done;
-	if (may_go(f, l))
+	if (is_unblocked(f, l))
 		done(l, 0);
 	else
 		TAILQ_INSERT_TAIL(&f->lists, l, link);
@@ -78,7 +81,7 @@ void fence_stored(struct fence *f, int64_t epoch, int rc)
 
 	if (rc == 0) {
 		f->stored = epoch > f->stored ? epoch : f->stored;
-		release(f);
+		release_unblocked(f);
 		return;
 	}
 	for (l = TAILQ_FIRST(&f->lists); l != NULL; l = next) {

@@ -1,13 +1,15 @@
 /*
- * What a LIST waits for, so that its answer stays true.
+ * A fence that keeps the result of a LIST valid.
  *
- * A keeper concludes from lists that a copy may be deleted elsewhere. So nothing that was
- * decided before a list may delete or write here after it. A list waits until
- *   the writes that were taken before it, in its partitions, have ended: a PUT that is still
- *   being hashed, a DEL whose batch is not durable;
- *   its epoch is on the disk: what has an older one is refused from then on, also after a
- *   restart.
- * Pure: no I/O, no clock. Loop thread only.
+ * Keepers delete replicas on other disks based on listings, so no write or deletion that was
+ * decided before a listing may take effect after it. A LIST therefore waits for two conditions:
+ *
+ *   - Earlier writes to its partitions have ended, such as a PUT that is still being hashed
+ *     or a DEL whose batch is not durable yet.
+ *   - Its epoch is stored on the disk, so that requests with an older epoch are rejected
+ *     from then on, even after a restart.
+ *
+ * Pure: no I/O and no clock. Loop thread only.
  */
 #pragma once
 
@@ -22,7 +24,7 @@ struct fence_write {
 	TAILQ_ENTRY(fence_write) link;
 };
 
-/* A list that waits, embedded in its owner. */
+/* A waiting LIST, embedded in its owner. */
 struct fence_list {
 	uint64_t number; /* of the newest write before it */
 	unsigned first, last;
@@ -39,13 +41,15 @@ struct fence {
 };
 
 void fence_init(struct fence *f, int64_t stored);
-/* A write to partitions `first` to `last` was taken. */
+/* Registers an accepted write to partitions `first` to `last`. */
 void fence_write_begin(struct fence *f, struct fence_write *w, unsigned first, unsigned last);
-/* It has ended, whatever came of it; no effect if it never began. */
+/* Ends a write, whatever its result. Has no effect if the write never began. */
 void fence_write_end(struct fence *f, struct fence_write *w);
-/* done(l, 0) as soon as partitions `first` to `last` may be listed, perhaps at once; done(l,
- * rc) when the epoch could not be stored. */
+/*
+ * Calls done(l, 0), possibly immediately, when partitions `first` to `last` may be listed.
+ * Calls done(l, rc) if the epoch could not be stored.
+ */
 void fence_list_wait(struct fence *f, struct fence_list *l, unsigned first, unsigned last,
 		     int64_t epoch, void (*done)(struct fence_list *l, int rc));
-/* The epoch is on the disk; or it could not be stored: rc < 0. */
+/* Reports that the epoch was stored on the disk, or that storing it failed (rc < 0). */
 void fence_stored(struct fence *f, int64_t epoch, int rc);

@@ -1,8 +1,8 @@
 /*
- * A client that no list names any more may still be connected, so the server asks about the
- * sender of each message; ZeroMQ asks only about new clients. The committer's thread writes the
- * list, one at a time, and the files of a new key. With that the daemon begins a new life for
- * others, by which they notice it.
+ * Authorizes peers by their keys, and rotates the daemon's own key. ZeroMQ checks only new
+ * connections, and a revoked client may still be connected, so the server checks the sender of
+ * every message. The committer thread writes the key list and the key files. After a rotation
+ * the daemon starts a new incarnation, which is how its peers notice the change.
  */
 #include "storage/daemon/keyring.h"
 
@@ -17,7 +17,10 @@
 #include "storage/chunkstore/told.h"
 
 #define KEEPER_KEYS_MAX 64
-/* Of a new key: how long requests in flight may take to end, then to listen anew. */
+/*
+ * After a rotation: the polling interval, the time for in-flight requests to finish, and the
+ * attempts to listen again before an error is logged.
+ */
 #define TICK_MS	  10
 #define END_MS	  3000
 #define TRIES_MAX 500
@@ -29,7 +32,7 @@ struct keyring {
 	struct peer_list list; /* points into `held` */
 	unsigned char *held;
 	struct commit commit;
-	struct peer_list saving; /* a copy of its own; number 0: nothing is under way */
+	struct peer_list saving; /* a private copy; number 0: no save in progress */
 };
 
 static void run_save(struct commit *c, struct chunkstore *store)
@@ -53,7 +56,7 @@ static unsigned char *copy_of(const struct peer_list *list)
 	return copy;
 }
 
-static void save(struct keyring *k);
+static void save_list(struct keyring *k);
 
 static void on_saved(struct commit *c)
 {
@@ -63,10 +66,10 @@ static void on_saved(struct commit *c)
 	free((void *)(uintptr_t)k->saving.packed);
 	k->saving.number = 0;
 	if (k->list.number != saved && !k->server->draining)
-		save(k);
+		save_list(k);
 }
 
-static void save(struct keyring *k)
+static void save_list(struct keyring *k)
 {
 	k->saving = k->list;
 	k->saving.packed = copy_of(&k->list);
@@ -88,7 +91,7 @@ void keyring_take(struct keyring *k, const struct peer_list *list)
 	log_info("received a new list of cluster keys", "keys=%u number=%lld", list->count,
 		 (long long)list->number);
 	if (k->saving.number == 0 && !k->server->draining)
-		save(k);
+		save_list(k);
 }
 
 int64_t keyring_number(const struct keyring *k)
@@ -104,7 +107,7 @@ enum peer_kind keyring_kind(const struct keyring *k, const struct peer_key *key)
 	return peer_list_kind(&k->list, key);
 }
 
-/* Who has a revoked key may listen at a keeper's address. */
+/* Skips revoked keys, because the holder of one could be listening at a keeper's address. */
 const struct peer_key *keyring_keeper(const struct keyring *k, unsigned attempt)
 {
 	for (unsigned i = 0; i < k->keepers; i++) {
@@ -131,9 +134,11 @@ static void read_keepers(struct keyring *k, const char *text)
 	}
 }
 
-/* While a cluster gets keys, or gives them up, copies come from daemons that want to see one.
+/*
+ * The key is loaded even if cluster keys are disabled: while they are being enabled or
+ * disabled, some source daemons for repairs require one.
  */
-static int open_own(bool keyed)
+static int load_own_key(bool keyed)
 {
 	char *path = xasprintf("%s/key", settings()->storage_dir);
 	int rc = zkeys_open(path);
@@ -146,7 +151,7 @@ int keyring_open(struct server *s)
 {
 	bool keyed = settings()->cluster_keeper_keys[0] != '\0';
 	struct keyring *k;
-	int rc = open_own(keyed);
+	int rc = load_own_key(keyed);
 
 	if (rc < 0)
 		return rc;
@@ -179,14 +184,14 @@ void keyring_close(struct keyring *k)
 struct new_key {
 	struct server *server;
 	char *path;
-	struct zkey_pair next; /* its public key is not set: there is none */
+	struct zkey_pair next; /* its public key is unset if there is none */
 	struct commit commit;
-	struct zkey_pair made; /* by it */
+	struct zkey_pair made; /* the result of `commit` */
 	enum wire_new_key doing;
 	int rc;
 	struct timer timer;
 	unsigned tries;
-	int64_t until_ms; /* requests in flight may end until then; 0: they had their time */
+	int64_t until_ms; /* deadline for in-flight requests; 0: it has passed */
 };
 
 static struct new_key *owner_of(struct commit *c)
@@ -194,7 +199,7 @@ static struct new_key *owner_of(struct commit *c)
 	return (struct new_key *)((char *)c - offsetof(struct new_key, commit));
 }
 
-static void run(struct commit *c, struct chunkstore *store)
+static void run_key_step(struct commit *c, struct chunkstore *store)
 {
 	struct new_key *n = owner_of(c);
 
@@ -208,7 +213,7 @@ static void run(struct commit *c, struct chunkstore *store)
 	}
 }
 
-static void use(struct new_key *n)
+static void activate_key(struct new_key *n)
 {
 	zkeys_use(&n->next);
 	explicit_bzero(&n->next, sizeof(n->next));
@@ -217,7 +222,7 @@ static void use(struct new_key *n)
 	timer_start(&n->timer, TICK_MS);
 }
 
-static void on_done(struct commit *c)
+static void on_key_step_done(struct commit *c)
 {
 	struct new_key *n = owner_of(c);
 	bool made = n->doing == WIRE_KEY_MAKE;
@@ -233,7 +238,7 @@ static void on_done(struct commit *c)
 		log_info("generated a new key; it will be used once it has been distributed",
 			 NULL);
 	} else if (!n->server->draining) {
-		use(n);
+		activate_key(n);
 	}
 	explicit_bzero(&n->made, sizeof(n->made));
 }
@@ -252,7 +257,7 @@ static void on_timer(void *arg)
 			log_info("storage daemon key rotated", NULL);
 			return;
 		}
-		if (rc != -EADDRINUSE) /* its own sockets take a moment to close */
+		if (rc != -EADDRINUSE) /* the old sockets take a moment to close */
 			fatal("cannot listen with the new key: %s", err_text(rc));
 		if (++n->tries == TRIES_MAX)
 			log_error("cannot listen again: another program is using this daemon's "
@@ -292,7 +297,7 @@ void new_key_obey(struct new_key *n, enum wire_new_key order)
 	    made != (order == WIRE_KEY_USE) || n->server->draining)
 		return;
 	n->doing = order;
-	n->commit = (struct commit){.run = run, .done = on_done};
+	n->commit = (struct commit){.run = run_key_step, .done = on_key_step_done};
 	committer_submit(n->server->committer, &n->commit);
 }
 

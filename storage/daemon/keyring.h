@@ -1,6 +1,6 @@
 /*
- * Who may speak with this daemon when cluster.keeper_keys is set: the keepers named there, and
- * whoever is on the newest list of keys that one of them has told. Loop thread only.
+ * The peers that may connect to this daemon when cluster.keeper_keys is set: the keepers in
+ * that setting, and the peers in the newest key list that a keeper has sent. Loop thread only.
  */
 #pragma once
 
@@ -8,36 +8,38 @@
 #include "storage/daemon/server.h"
 
 /*
- * Loads this daemon's own keys and the last list from its disk, and judges clients from now on.
- * Without cluster.keeper_keys s->keyring stays NULL.
+ * Loads the daemon's key pair and the saved key list, and starts authenticating clients.
+ * Without cluster.keeper_keys, s->keyring stays NULL.
  */
 int keyring_open(struct server *s) MUST_CHECK;
-/* After the sockets of the daemon are closed. */
+/* Call after the daemon's sockets are closed. */
 void keyring_close(struct keyring *k);
 
 enum peer_kind keyring_kind(const struct keyring *k, const struct peer_key *key);
-/* A keeper has told a list: it counts if it is newer, and is saved. */
+/* Installs and saves a key list from a keeper, if it is newer than the current one. */
 void keyring_take(struct keyring *k, const struct peer_list *list);
 int64_t keyring_number(const struct keyring *k);
-/* Keys of the keepers, one after the other; revoked ones only if there is no other. */
+/*
+ * Returns the keeper key to try for this attempt. Returns a revoked key only if there is no
+ * other.
+ */
 const struct peer_key *keyring_keeper(const struct keyring *k, unsigned attempt);
 
 /*
- * A new key for this daemon, when a keeper says that it is time.
+ * Rotates this daemon's key in two steps, each on a keeper's request:
  *
- *   WIRE_KEY_MAKE ──▶ `key.next` is made beside `key` in storage.dir, and announced
- *   WIRE_KEY_USE  ──▶ everybody knows it: it takes the place of `key`, and all connections
- * begin anew
+ *   WIRE_KEY_MAKE  generates `key.next` beside `key` in storage.dir, and announces it
+ *   WIRE_KEY_USE   once all peers know it: replaces `key`, and resets all connections
  *
- * `key` always has a key that others know, so the daemon may die at any point. Loop thread
- * only.
+ * `key` always holds a key that the peers know, so the daemon may crash at any point. Loop
+ * thread only.
  */
 /* Needs the committer. */
 struct new_key *new_key_new(struct server *s);
-/* Its commits have ended. */
+/* Call after its commits have finished. */
 void new_key_free(struct new_key *n);
 
-/* What a keeper has answered. */
+/* Carries out the step that a keeper requested in a heartbeat response. */
 void new_key_obey(struct new_key *n, enum wire_new_key order);
-/* The one to be announced; not set: there is none. */
+/* The next public key, for heartbeats. It is unset if there is none. */
 const struct peer_key *new_key_public(const struct new_key *n);

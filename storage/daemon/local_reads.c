@@ -1,6 +1,7 @@
 /*
- * The index and a record's header are read on a thread of the pool, as for GET. A connection
- * has LOOKUPS_MAX questions in flight and is not read beyond that.
+ * Serves location lookups for gateways on this machine. As for GET, a pool thread reads the
+ * index and the record's header. A connection is not read while it has LOOKUPS_MAX lookups in
+ * flight.
  */
 #include "storage/daemon/local_reads.h"
 
@@ -17,29 +18,29 @@
 #include "proto/wire/local.h"
 #include "storage/daemon/server.h"
 
-#define ASKERS_MAX  1024
+#define CLIENTS_MAX 1024
 #define LOOKUPS_MAX 64
 
-struct asker {
+struct local_client {
 	struct local_reads *reads;
 	struct watch watch;
 	unsigned lookups;
 	atomic_bool gone; /* freed with its last lookup */
-	TAILQ_ENTRY(asker) link;
+	TAILQ_ENTRY(local_client) link;
 };
 
 struct local_reads {
 	struct server *server;
 	struct watch watch;
 	atomic_int fetching; /* threads that wait for the disk */
-	int fetching_max;    /* so that one is left for questions about what is in memory */
-	TAILQ_HEAD(, asker) askers;
+	int fetching_max;    /* leaves one thread for lookups of cached data */
+	TAILQ_HEAD(, local_client) clients;
 	unsigned count;
 };
 
 struct lookup {
 	struct work work;
-	struct asker *asker;
+	struct local_client *local_client;
 	int64_t arrived_us;
 	int64_t found_us; /* after the lookup itself */
 	struct local_question question;
@@ -47,26 +48,26 @@ struct lookup {
 	int fd;
 };
 
-static void free_if_idle(struct asker *a)
+static void free_if_idle(struct local_client *a)
 {
 	if (a->gone && a->lookups == 0)
 		free(a);
 }
 
-static void drop(struct asker *a)
+static void drop_client(struct local_client *a)
 {
 	int fd = a->watch.fd;
 
 	watch_fini(&a->watch);
 	close(fd);
-	TAILQ_REMOVE(&a->reads->askers, a, link);
+	TAILQ_REMOVE(&a->reads->clients, a, link);
 	a->reads->count--;
 	a->gone = true;
 	free_if_idle(a);
 }
 
-/* Nothing happens if too many others wait for the disk. */
-static void fetch(struct local_reads *l, int fd, uint64_t offset, size_t len)
+/* Prefetches a range, unless too many threads are already waiting for the disk. */
+static void prefetch(struct local_reads *l, int fd, uint64_t offset, size_t len)
 {
 	if (atomic_fetch_add(&l->fetching, 1) < l->fetching_max)
 		page_cache_fetch(fd, offset, len);
@@ -83,23 +84,23 @@ static void run_lookup(struct work *work)
 
 	failpoint(FP_GET_BEFORE);
 	a->id = l->question.id;
-	a->status = chunkstore_share(l->asker->reads->server->store, &key, true, &whole, &l->fd,
-				     &a->offset);
+	a->status = chunkstore_share(l->local_client->reads->server->store, &key, true, &whole,
+				     &l->fd, &a->offset);
 	l->found_us = clock_now_us();
 	if (a->status < 0)
 		return;
 	a->gen = whole.key.gen;
 	a->total = whole.chunk_len;
 	memcpy(a->crc, whole.crcs, whole.blocks * sizeof(*a->crc));
-	/* Nobody waits for these bytes yet, and a client that is gone never will. */
-	if (!l->asker->gone && q->offset < a->total && q->length <= a->total - q->offset)
-		fetch(l->asker->reads, l->fd, a->offset + q->offset, q->length);
+	/* The prefetch is only a hint, so skip it if the client has disconnected. */
+	if (!l->local_client->gone && q->offset < a->total && q->length <= a->total - q->offset)
+		prefetch(l->local_client->reads, l->fd, a->offset + q->offset, q->length);
 }
 
 static void on_lookup(struct work *work)
 {
 	struct lookup *l = (struct lookup *)((char *)work - offsetof(struct lookup, work));
-	struct asker *a = l->asker;
+	struct local_client *a = l->local_client;
 	struct server *s = a->reads->server;
 
 	s->jobs--;
@@ -107,9 +108,11 @@ static void on_lookup(struct work *work)
 	if (l->answer.status < 0)
 		metric_inc(M_STORAGE_SHARE_FAILED);
 	user_times_add(&s->user_times, l->found_us - l->arrived_us, clock_now_ms());
-	/* Who does not read its answers is dropped; it goes on over the network. */
+	/*
+	 * A client that does not read its responses is dropped, and falls back to the network.
+	 */
 	if (!a->gone && local_send(a->watch.fd, &l->answer, sizeof(l->answer), l->fd) < 0)
-		drop(a);
+		drop_client(a);
 	else if (!a->gone)
 		watch_want(&a->watch, WATCH_READ);
 	else
@@ -119,7 +122,7 @@ static void on_lookup(struct work *work)
 	free(l);
 }
 
-static void answer(struct asker *a, const struct local_question *q)
+static void start_lookup(struct local_client *a, const struct local_question *q)
 {
 	struct server *s = a->reads->server;
 	struct lookup *l;
@@ -130,7 +133,7 @@ static void answer(struct asker *a, const struct local_question *q)
 		return;
 	metric_inc(M_STORAGE_SHARE);
 	l = xcalloc(1, sizeof(*l));
-	l->asker = a;
+	l->local_client = a;
 	l->arrived_us = clock_now_us();
 	l->question = *q;
 	l->fd = -1;
@@ -140,9 +143,9 @@ static void answer(struct asker *a, const struct local_question *q)
 	thread_pool_submit(s->threads, &l->work);
 }
 
-static void on_question(void *arg, int ready)
+static void on_request(void *arg, int ready)
 {
-	struct asker *a = arg;
+	struct local_client *a = arg;
 	struct server *s = a->reads->server;
 
 	(void)ready;
@@ -155,39 +158,39 @@ static void on_question(void *arg, int ready)
 		if (rc == -EAGAIN)
 			return;
 		if (rc < 0 || !server_serves(s) || s->jobs > SERVER_JOBS_MAX) {
-			drop(a);
+			drop_client(a);
 			return;
 		}
-		answer(a, &q);
+		start_lookup(a, &q);
 	}
 	watch_want(&a->watch, 0);
 }
 
-static void on_asker(void *arg, int ready)
+static void on_accept(void *arg, int ready)
 {
 	struct local_reads *l = arg;
 	int fd;
 
 	(void)ready;
 	while ((fd = local_accept(l->watch.fd)) >= 0 || fd == ERR_DENIED) {
-		struct asker *a;
+		struct local_client *a;
 
 		if (fd == ERR_DENIED)
 			continue;
-		if (l->count >= ASKERS_MAX) {
+		if (l->count >= CLIENTS_MAX) {
 			close(fd);
 			continue;
 		}
 		a = xcalloc(1, sizeof(*a));
 		a->reads = l;
-		watch_init(&a->watch, l->server->loop, fd, on_question, a);
+		watch_init(&a->watch, l->server->loop, fd, on_request, a);
 		watch_want(&a->watch, WATCH_READ);
-		TAILQ_INSERT_TAIL(&l->askers, a, link);
+		TAILQ_INSERT_TAIL(&l->clients, a, link);
 		l->count++;
 	}
 	if (fd == -EAGAIN || fd == -EINTR || fd == -ECONNABORTED)
 		return;
-	/* No descriptors are left: the event would come again at once, for ever. */
+	/* Out of descriptors. Stop watching, or the event would fire continuously. */
 	log_warn("cannot accept more local readers; new gateways on this machine will read "
 		 "over the network",
 		 "err=\"%s\"", err_text(fd));
@@ -211,8 +214,8 @@ struct local_reads *local_reads_open(struct server *s)
 	l = xcalloc(1, sizeof(*l));
 	l->server = s;
 	l->fetching_max = (int)settings()->storage_threads - 1;
-	TAILQ_INIT(&l->askers);
-	watch_init(&l->watch, s->loop, fd, on_asker, l);
+	TAILQ_INIT(&l->clients);
+	watch_init(&l->watch, s->loop, fd, on_accept, l);
 	watch_want(&l->watch, WATCH_READ);
 	return l;
 }
@@ -223,8 +226,8 @@ void local_reads_close(struct local_reads *l)
 
 	if (l == NULL)
 		return;
-	while (!TAILQ_EMPTY(&l->askers))
-		drop(TAILQ_FIRST(&l->askers));
+	while (!TAILQ_EMPTY(&l->clients))
+		drop_client(TAILQ_FIRST(&l->clients));
 	fd = l->watch.fd;
 	watch_fini(&l->watch);
 	close(fd);

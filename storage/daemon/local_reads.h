@@ -1,16 +1,16 @@
 /*
- * Gateways on this machine read copies themselves: they ask where the bytes are
+ * Lets gateways on this machine read replicas directly, by returning their file locations
  * (proto/wire/local.h).
  *
- * Whatever is not simple stays with GET: a bad copy, bytes that are not in the page cache, a
- * disk without descriptors. Then the gateway asks again over the network.
+ * GET handles all special cases: a corrupt replica, data that is not in the page cache, and a
+ * disk backend without file descriptors. The gateway then repeats the read over the network.
  */
 #pragma once
 
 struct local_reads;
 struct server;
 
-/* NULL: nobody can ask here; the log says why if storage.local_reads is on. */
+/* Returns NULL if local reads are disabled, or if listening fails, which is logged. */
 struct local_reads *local_reads_open(struct server *s);
-/* No question is being answered any more. */
+/* No lookup may be in progress. */
 void local_reads_close(struct local_reads *l);

@@ -1,12 +1,13 @@
 /*
- *   request ──▶ memory, for TLS only ──▶ thread: finds the copy, has its bytes in memory ──▶
- * answer
+ * Serves GET requests on the read port:
  *
- * Answers leave when they are ready, not in the order of the requests: one that waits for the
- * disk holds up no other. A piece lives until its last byte is sent.
+ *   request ──▶ reserve memory (TLS only) ──▶ thread: locate and load the data ──▶ response
  *
- * A client's secret is a MAC of its key, so none has to be remembered. It is told over CURVE
- * only, and changes when the daemon starts.
+ * Responses are sent as they become ready, so one that waits for the disk delays no others. A
+ * piece lives until its last byte is sent.
+ *
+ * A client's secret is a MAC of its public key, so no secrets need to be stored. It is sent
+ * only over CURVE, and changes when the daemon restarts.
  */
 #include "storage/daemon/read_port.h"
 
@@ -29,14 +30,14 @@
 #include "storage/daemon/server.h"
 
 #define READERS_MAX  4096
-#define PIECES_MAX   64 /* of a reader, which is not read beyond that */
+#define PIECES_MAX   64 /* per reader; its connection is paused at this limit */
 #define BACKLOG	     1024
 #define LOOK_MS	     5000
 #define HANDSHAKE_MS peer_timeout_ms(10000)
 
 struct reader {
 	struct read_port *port;
-	struct wire_stream *stream; /* NULL: it has gone; freed with its last piece */
+	struct wire_stream *stream; /* NULL: disconnected; freed with its last piece */
 	int64_t since_ms;
 	unsigned pieces;
 	TAILQ_ENTRY(reader) link;
@@ -71,14 +72,14 @@ static void free_if_idle(struct reader *r)
 		free(r);
 }
 
-static void drop(struct reader *r)
+static void drop_reader(struct reader *r)
 {
 	struct wire_stream *stream = r->stream;
 
 	r->stream = NULL;
 	TAILQ_REMOVE(&r->port->readers, r, link);
 	r->port->count--;
-	r->pieces++; /* closing ends the pieces that were not sent */
+	r->pieces++; /* closing frees the unsent pieces */
 	wire_stream_close(stream);
 	r->pieces--;
 	free_if_idle(r);
@@ -105,7 +106,7 @@ static void on_sent(struct wire_stream_out *o)
 	free_piece((struct piece *)((char *)o - offsetof(struct piece, out)));
 }
 
-static void note_end(const struct piece *p)
+static void record_metrics(const struct piece *p)
 {
 	int64_t us = clock_now_us() - p->arrived_us;
 
@@ -117,7 +118,7 @@ static void note_end(const struct piece *p)
 		user_times_add(&p->reader->port->server->user_times, us, clock_now_ms());
 }
 
-static void answer(struct piece *p, const char *text)
+static void send_response(struct piece *p, const char *text)
 {
 	uint32_t first = p->req.get.offset / WIRE_BLOCK;
 	struct wire_reply reply = {.op = WIRE_GET,
@@ -135,13 +136,13 @@ static void answer(struct piece *p, const char *text)
 		reply.got.crcs = chunk_blocks((uint32_t)p->out.len);
 		memcpy(reply.got.crc, p->whole.crcs + first, reply.got.crcs * sizeof(uint32_t));
 	}
-	note_end(p);
+	record_metrics(p);
 	head = frame_encode_reply(a, &reply, &len);
 	wire_stream_send(p->reader->stream, head, len, &p->out);
 	arena_free(a);
 }
 
-/* Its bytes are in memory then: for TLS in a buffer, else in the page cache. */
+/* Loads the data into a buffer for TLS, or otherwise into the page cache. */
 static int read_piece(struct piece *p)
 {
 	const struct wire_get *get = &p->req.get;
@@ -189,10 +190,10 @@ static void on_read(struct work *work)
 	if (p->reader->stream == NULL || p->rc == -ETIMEDOUT)
 		free_piece(p);
 	else
-		answer(p, "");
+		send_response(p, "");
 }
 
-static void begin(void *arg)
+static void submit_read(void *arg)
 {
 	struct piece *p = arg;
 
@@ -200,13 +201,13 @@ static void begin(void *arg)
 	thread_pool_submit(p->reader->port->server->threads, &p->work);
 }
 
-/* False: it is no GET. */
+/* Returns false if the message is not a valid GET. */
 static bool decode(struct piece *p, const struct zmsg *msg)
 {
 	struct arena *a = arena_new();
 	int rc = frame_decode_request(a, msg->head, msg->head_len, &p->req);
 
-	arena_free(a); /* GETs have nothing there */
+	arena_free(a); /* a GET keeps nothing in the arena */
 	return rc == 0 && p->req.op == WIRE_GET && p->req.get.length > 0;
 }
 
@@ -224,7 +225,7 @@ static void on_message(void *arg, struct zmsg *msg)
 	if (!decode(p, msg) || !may_read(s, &msg->key)) {
 		metric_inc(M_STORAGE_BAD_MESSAGES);
 		free(p);
-		drop(r);
+		drop_reader(r);
 		return;
 	}
 	metric_inc(M_STORAGE_GET);
@@ -237,11 +238,13 @@ static void on_message(void *arg, struct zmsg *msg)
 		wire_stream_pause(r->stream, true);
 	if (!server_serves(s) || s->jobs > SERVER_JOBS_MAX) {
 		p->rc = ERR_UNAVAILABLE;
-		answer(p, "the daemon is overloaded, is stopping, or has not joined a cluster");
+		send_response(
+			p,
+			"the daemon is overloaded, is stopping, or has not joined a cluster");
 	} else if (s->keyring != NULL) {
-		buf_claim_queue(s->pool, &p->claim, p->req.get.length, begin, p);
+		buf_claim_queue(s->pool, &p->claim, p->req.get.length, submit_read, p);
 	} else {
-		begin(p);
+		submit_read(p);
 	}
 }
 
@@ -253,7 +256,7 @@ static void on_up(void *arg)
 static void on_end(void *arg, int why)
 {
 	(void)why;
-	drop(arg);
+	drop_reader(arg);
 }
 
 static void add_reader(struct read_port *port, int fd)
@@ -283,13 +286,13 @@ static void on_client(void *arg, int ready)
 		else
 			close(fd);
 	}
-	/* Without descriptors the event would come again at once, until there are some. */
+	/* Out of descriptors. Pause accepting, or the event would fire continuously. */
 	if (errno == EMFILE || errno == ENFILE)
 		watch_want(&port->watch, 0);
 }
 
-/* Ends connections whose handshake does not, and listens again. */
-static void on_look(void *arg)
+/* Drops connections whose handshake has timed out, and resumes accepting. */
+static void on_sweep_timer(void *arg)
 {
 	struct read_port *port = arg;
 	struct reader *r, *next;
@@ -298,7 +301,7 @@ static void on_look(void *arg)
 	for (r = TAILQ_FIRST(&port->readers); r != NULL; r = next) {
 		next = TAILQ_NEXT(r, link);
 		if (!wire_stream_up(r->stream) && now - r->since_ms > HANDSHAKE_MS)
-			drop(r);
+			drop_reader(r);
 	}
 	watch_want(&port->watch, WATCH_READ);
 	timer_start(&port->look, LOOK_MS);
@@ -324,7 +327,7 @@ static bool secret_of(void *arg, const struct peer_key *key, unsigned char out[S
 	return true;
 }
 
-/* A descriptor, or -errno; *port: which was bound. */
+/* Returns a listening descriptor or -errno. *port receives the bound port. */
 static int listen_at(const char *host, uint16_t *port)
 {
 	struct sockaddr_storage at;
@@ -361,8 +364,8 @@ struct read_port *read_port_open(struct server *s)
 		fatal("cannot generate random bytes");
 	TAILQ_INIT(&port->readers);
 	watch_init(&port->watch, s->loop, fd, on_client, port);
-	timer_init(&port->look, s->loop, on_look, port);
-	on_look(port);
+	timer_init(&port->look, s->loop, on_sweep_timer, port);
+	on_sweep_timer(port);
 	return port;
 }
 
@@ -373,7 +376,7 @@ void read_port_close(struct read_port *port)
 	if (port == NULL)
 		return;
 	while (!TAILQ_EMPTY(&port->readers))
-		drop(TAILQ_FIRST(&port->readers));
+		drop_reader(TAILQ_FIRST(&port->readers));
 	fd = port->watch.fd;
 	watch_fini(&port->watch);
 	timer_fini(&port->look);

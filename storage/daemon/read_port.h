@@ -1,10 +1,10 @@
 /*
- * Where gateways on other machines read chunks: GETs over proto/wire/stream.h, beside those of
- * the bulk socket.
+ * The port on which gateways on other machines read chunks. It serves GETs over
+ * proto/wire/stream.h, in addition to the bulk socket.
  *
- * An answer comes out of the page cache without a copy, or through TLS where the cluster has
- * keys. The bytes are not verified here but by the client, which has their checksums. It reads
- * a bad copy once more over the bulk socket, where the daemon looks for a good one.
+ * Data is sent from the page cache without copying, or through TLS if cluster keys are enabled.
+ * The client verifies it against the checksums in the response. If that fails, the client
+ * repeats the read on the bulk socket, where the daemon looks for an intact replica.
  */
 #pragma once
 
@@ -13,10 +13,10 @@
 struct server;
 struct read_port;
 
-/* NULL: it cannot listen there, which is logged; clients use the bulk socket then. */
+/* Logs a warning and returns NULL if it cannot listen. Clients then use the bulk socket. */
 struct read_port *read_port_open(struct server *s);
 void read_port_close(struct read_port *p);
 
-/* Tell a client with that key how to connect; nothing if `p` is NULL. */
+/* Fills in the connection details for the client with this key. Does nothing if `p` is NULL. */
 void read_port_offer(const struct read_port *p, const struct peer_key *key,
 		     struct stream_offer *out);

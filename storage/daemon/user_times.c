@@ -1,4 +1,4 @@
-/* Durations are counted by their logarithm, in two periods that take turns. */
+/* A logarithmic histogram of client latency, kept for two alternating periods. */
 #include "storage/daemon/user_times.h"
 
 #include <math.h>
@@ -6,10 +6,10 @@
 
 #define PERIOD_MS 10000
 #define LEAST	  20
-/* Four kinds for each doubling. */
+/* Buckets per doubling of the latency. */
 #define PER_DOUBLING 4
 
-static void turn(struct user_times *t, int64_t now_ms)
+static void rotate_periods(struct user_times *t, int64_t now_ms)
 {
 	if (now_ms - t->since_ms < PERIOD_MS)
 		return;
@@ -24,7 +24,7 @@ void user_times_add(struct user_times *t, int64_t us, int64_t now_ms)
 {
 	int kind = us < 1 ? 0 : (int)(log2((double)us) * PER_DOUBLING);
 
-	turn(t, now_ms);
+	rotate_periods(t, now_ms);
 	t->count[t->now][kind < USER_TIMES_KINDS ? kind : USER_TIMES_KINDS - 1]++;
 }
 
@@ -33,7 +33,7 @@ uint32_t user_times_slow(struct user_times *t, int64_t now_ms)
 	uint64_t all = 0, longer = 0;
 	int kind = USER_TIMES_KINDS;
 
-	turn(t, now_ms);
+	rotate_periods(t, now_ms);
 	for (int i = 0; i < USER_TIMES_KINDS; i++)
 		all += t->count[0][i] + t->count[1][i];
 	if (all < LEAST)
