@@ -1,4 +1,4 @@
--- The rows that a new database begins with.
+-- The initial rows of a new database.
 
 INSERT INTO cluster (adopted_system, adopted_timeline)
 VALUES (server_system(), server_timeline());

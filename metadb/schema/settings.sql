@@ -1,8 +1,8 @@
--- Settings of our role in this database; `migrate` sets them each time.
+-- Settings of the registry's role in this database. Every run of `migrate` applies them.
 --
--- A plan is made once and kept, often while a table is still almost empty; then reading it from end to end looks
--- cheapest, and stays so while it grows. Every statement of ours has an index, so such scans are off, and plans do not
--- depend on the first values.
+-- Plans are cached, often while a table is still almost empty. A sequential scan looks cheapest then, and would remain
+-- in use as the table grows. Every statement has an index, so sequential scans are disabled, and plans do not depend on
+-- the first parameter values.
 DO $$
 DECLARE
 	setting text;

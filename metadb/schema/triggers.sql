@@ -1,4 +1,5 @@
--- What happens by itself, by purpose. Only pg_restore has no search_path: what it puts back is not judged anew.
+-- All triggers, grouped by purpose. Only pg_restore runs with an empty search_path; triggers use that to skip their
+-- checks for restored rows.
 
 -- Names that are free or taken, and that walks go along.
 CREATE OR REPLACE TRIGGER package_home BEFORE INSERT OR UPDATE OF namespace_id ON package

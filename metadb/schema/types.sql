@@ -1,5 +1,5 @@
--- Values that functions take and answer with. A type has a name because columns of a function's own are put together
--- anew at each call. Types only grow, at the end: rows are read by position.
+-- Composite types for function arguments and results. Named types are faster than OUT parameters, whose row type is
+-- rebuilt on each call. Add fields only at the end, because rows are read by position.
 
 -- Who makes a change, as the functions get it.
 CREATE TYPE actor AS (account_id bigint, token_id bigint, request_id text, remote text);

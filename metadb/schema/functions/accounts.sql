@@ -1,7 +1,7 @@
--- People and organizations, their logins and addresses.
+-- Users and organizations, with their usernames and email addresses.
 --
--- A login leads to one account at a time, and nobody else is given a login that leads somewhere or under which anybody
--- could pull: whoever got it could put his own images where others look for the old ones.
+-- A username resolves to one account at a time. It is never reassigned while it still resolves, or if anyone could pull
+-- from it, because the new owner could publish images where clients expect the old ones.
 
 -- NULL: the login is taken. The address is known, for only site admins and the program itself give one. Changes to
 -- accounts answer NULL, or false, where the caller has to say something to a user, instead of raising.

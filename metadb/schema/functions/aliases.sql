@@ -1,7 +1,8 @@
--- Aliases: former names of a package, which lead pulls to it.
+-- Aliases: former names of a package, through which it can still be pulled.
 --
--- An alias within the package's namespace belongs to that namespace's owners. An alias that leads out of its namespace
--- lends the name to content that others control, so it resolves only while its creator is an owner there.
+-- An alias within the package's namespace belongs to that namespace's owners. An alias that points to another namespace
+-- lends its name to content that others control, so it resolves only while its creator is an owner of the alias's
+-- namespace.
 --
 -- A name with an immutable tag must never serve another image under that tag:
 --   - Its alias cannot be removed.

@@ -1,8 +1,8 @@
--- The audit log, page by page: whatever is asked for, a page looks at a bounded number of rows.
+-- Paginated queries of the audit log. Each page examines a bounded number of rows, whatever the filter.
 --
--- One index is walked in the order of ids from where the page begins: of a package, of a namespace, of an actor, or
--- all. What the other conditions leave out is passed over, but no more than `within` rows for a page: then it is short,
--- or empty, and says where to go on.
+-- A query scans one index (by package, by namespace, by actor, or the whole log) in ID order from the start of the
+-- page. It skips rows that fail the other conditions, but at most `within` rows per page. The page is then short or
+-- empty, and returns the position at which to continue.
 
 -- Who did what, in the transaction of the change itself. Tokens in user text are masked. Requiring a capital letter
 -- spares names such as ph_ followed by a commit hash.

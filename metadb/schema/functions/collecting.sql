@@ -1,18 +1,18 @@
--- Letting go of what nobody needs any more, in steps that each stand alone:
+-- Garbage collection, in independent steps:
 --
---   upload ──24 h without progress──▶ instance dead
---   package, deleted ──window──▶ its tags go, its manifests are deleted
---   manifest, deleted ──window──▶ row gone; its links are to be reviewed
---   link ──unprotected, in no manifest──▶ row gone; its blob is to be reviewed
---   blob ──without a link──▶ row gone, instance dead
---   instance, dead ──window──▶ its pairs deleted on every node ──▶ chunk rows and instance gone
+--   upload ──24 h without progress──▶ instance marked dead
+--   deleted package ──window──▶ its tags are removed, its manifests are marked deleted
+--   deleted manifest ──window──▶ row removed; its links are queued for review
+--   link ──unprotected, in no manifest──▶ row removed; its blob is queued for review
+--   blob ──without a link──▶ row removed, instance marked dead
+--   dead instance ──window──▶ its replicas are deleted on every node ──▶ chunk and instance rows removed
 --
--- Whoever collects locks the row, looks again in a NEW statement, and deletes. Batches are in order of the keys, rows
--- that somebody holds are left for later, and each function works on one kind of row, so that the lock order of
--- everything else is kept. What was purged was deleted at the beginning of time, so it goes at once.
+-- Each step locks a row, checks it again in a NEW statement, and then deletes it. Batches are in key order, locked rows
+-- are skipped, and each function handles one kind of row, which preserves the global lock order. Purged objects have a
+-- deletion time in the distant past, so they are collected immediately.
 --
--- A push that was on its way when its package was deleted may still add to it. So a package is looked at once more,
--- later than any statement can take.
+-- A push that was in progress when its package was deleted may still add rows. Each package is therefore checked once
+-- more, after longer than any statement can run.
 
 -- An append moves expires_at, so it and this wait for each other's row, and the second one sees.
 CREATE OR REPLACE FUNCTION uploads_expire(most integer) RETURNS bigint LANGUAGE plpgsql AS $$

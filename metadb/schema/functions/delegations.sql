@@ -1,6 +1,6 @@
--- Delegations: everything that an account creates and that acts later, listed for the owners who answer for it.
+-- Delegations: objects that an account creates and that act later on its behalf, listed for the responsible owners.
 --
--- Each kind is checked where it acts, by token_enabled(), hook_enabled(), alias_active() and password_setup_valid().
+-- Each kind is checked where it is used, by token_enabled(), hook_enabled(), alias_active() and password_setup_valid().
 -- The list only reports what those functions return.
 
 -- Whether an account is active, and is a site admin or an owner of the namespace.

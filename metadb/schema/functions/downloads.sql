@@ -1,10 +1,10 @@
--- How often versions are pulled, and tags asked for.
+-- Download counts of versions and tags.
 --
 --   pull ──▶ a worker's memory ──every second──▶ download ──keeper──▶ download_version, download_package: totals
---                                                                     download_…_day: by the day
+--                                                                     download_…_day: daily counts
 --
--- Workers only append, each what it has counted since the last time, so no pull waits for another, nor for the keeper.
--- The keeper takes what was appended away in the transaction that adds it up.
+-- Workers only append what they have counted since their last batch, so a pull never waits for another pull or for the
+-- keeper. The keeper deletes the appended rows in the transaction that aggregates them.
 
 -- Batch `number` of a worker; false: it is here already. Clocks that are ahead do not make tomorrow's rows.
 CREATE OR REPLACE FUNCTION downloads_append(source bigint, which bigint, packages bigint[], manifests bigint[],

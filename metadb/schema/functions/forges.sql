@@ -1,4 +1,4 @@
--- Organizations whose members, teams and repositories are kept at a forge: organization_forge.
+-- Forge sync: scheduling and state of the organizations that are synced with a forge (table organization_forge).
 
 -- Is it time to ask, for this keeper? Also when somebody has come for whom rights wait.
 CREATE OR REPLACE FUNCTION forge_due(f organization_forge, me bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$

@@ -1,10 +1,10 @@
--- Which message is sent next, and what came of it. hook.look_at says where a webhook stands:
+-- The webhook delivery queue: claiming the next message and recording the result. hook.look_at holds a webhook's state:
 --
---   -infinity   in the queue: it may have a message that can go
---   a time      it is looked at then, because it rests, or something is tried again, or a keeper may have died with it
---   infinity    it has nothing to send, until a row of hook_told names it
+--   -infinity   queued: it may have a message that is ready
+--   a time      checked at that time, after a back-off, for a retry, or in case the sending keeper has died
+--   infinity    idle until a row of hook_told refers to it
 --
--- So a claim costs as much among thousands of hooks that wait as among ten.
+-- The cost of a claim is therefore independent of the number of waiting webhooks.
 
 -- Puts hooks into the queue that were told something, and those whose time has come.
 CREATE OR REPLACE FUNCTION hooks_queue() RETURNS void LANGUAGE plpgsql

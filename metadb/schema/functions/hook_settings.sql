@@ -1,4 +1,4 @@
--- Webhooks as the REST API shows and changes them, in GitHub's words.
+-- Reads and changes webhook settings for the REST API, in GitHub's JSON format.
 
 -- url: its own, below /api/v3.
 CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sql STABLE AS $$

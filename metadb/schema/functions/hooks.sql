@@ -1,19 +1,19 @@
--- Webhooks: messages that are made of the audit log, and sent by keepers.
+-- Creates webhook messages from the audit log. Keepers deliver them.
 --
 --   audit ──hooks_notice()──▶ hook_unread ──hooks_tell()──▶ hook_delivery ──▶ hook_claim_next(), a keeper sends,
 --                                                                             hook_sent(): hook_sending.sql
 --
 -- A deleted or restored package causes an event for each version or tag. hook_backlog holds the position in the
--- package, and hooks_backlog() queues more events as the receiver takes them.
+-- package, and hooks_backlog() queues more events as the receiver accepts them.
 --
--- Ids of the audit log are given out before their transactions end. So it is read only up to a row before which nothing
--- can appear any more: all have ended that were writing to the log when that row was the last one.
+-- Audit IDs are assigned before their transactions commit. The log is therefore read only up to a row before which no
+-- other can still appear: every transaction that was writing to the log when that row was the last one has ended.
 --
--- To write messages takes longer than to read the log. So owners take turns: who has a hundred webhooks, or has deleted
--- a hundred thousand versions, holds up nobody else.
+-- Creating messages is slower than reading the log, so owners take turns. An owner with a hundred webhooks, or one who
+-- deletes a hundred thousand versions, does not delay the others.
 --
--- A receiver that is away, or refuses a message, keeps only its own messages waiting. Statements end by themselves
--- before their time-out, which would take back what they did, again and again.
+-- A receiver that is unreachable or rejects a message delays only its own messages. Statements stop early, before the
+-- statement timeout, which would otherwise roll back the same work on every attempt.
 
 -- Whether the creator of a webhook still has the permission to create it. If not, nothing is queued or sent.
 CREATE OR REPLACE FUNCTION hook_enabled(h hook) RETURNS boolean LANGUAGE plpgsql STABLE AS $$

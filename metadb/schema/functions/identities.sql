@@ -1,5 +1,5 @@
--- Issuers of OpenID Connect tokens: for which repository a program acts by their word, who signs in through them, and
--- whom they mean. deploy/docs/single-sign-on.md describes how identities are linked to accounts.
+-- OpenID Connect issuers: the rules that map a workload's token to a repository, and the identities with which users
+-- sign in. deploy/docs/single-sign-on.md describes how identities are linked to accounts.
 
 -- NULL: there is one of that URL
 CREATE OR REPLACE FUNCTION issuer_create(who actor, its_url text, its_audience text, its_jwks_url text,

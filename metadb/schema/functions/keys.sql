@@ -1,7 +1,7 @@
--- Public keys of gateways and storage daemons: who may speak with daemons.
+-- Cluster keys: the public keys of the gateways and storage daemons that may connect to daemons.
 --
--- Keepers tell daemons the list whenever its number has grown. The number is also a time, so that after a restore of
--- this server the next change is newer than all that daemons have heard.
+-- Keepers send the list to the daemons whenever its version number increases. The number is also a timestamp, so after
+-- a database restore the next change is still newer than any list that the daemons have seen.
 
 CREATE OR REPLACE FUNCTION keys_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

@@ -1,8 +1,9 @@
--- How many elements numbered lists have. Their pages reach the end of each list, and say which one is the last: clients
--- read up to that one, and take what they have not seen for what is not there. So the number of elements may be too
--- high, never too low. It is exact but where the functions say otherwise; a page behind the end is empty.
+-- Totals for lists with numbered pages. Clients read up to the last page and assume that there is nothing more, so a
+-- total may be too high but never too low. Totals are exact unless a function states otherwise. A page past the end is
+-- empty.
 --
--- Whatever is counted for a page is bounded. Beyond that many, ids do: there are at most as many as lie between two.
+-- Counting is bounded. Beyond the bound, the total is estimated from IDs: the difference between two IDs is an upper
+-- bound on the rows between them.
 
 CREATE OR REPLACE FUNCTION version_comes_back() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

@@ -1,8 +1,10 @@
--- The hot reads, as functions: PostgreSQL keeps their plans, and planning costs more than running.
+-- Manifest and blob lookups for the pull path. They are functions so that PostgreSQL caches their plans, because
+-- planning costs more than execution.
 --
--- Each takes arrays, one element a lookup, and answers rows that carry the lookup's position (from 1) as `ord`; what is
--- not found has no row. Each table is reached through a LATERAL (… LIMIT 1) of its own, which cannot be flattened into
--- a join with a choice: one index probe each, however empty a table was when the plan was made.
+-- Each takes arrays with one element per lookup, and returns rows with the lookup's position (from 1) in `ord`. A
+-- lookup that finds nothing has no row. Each table is accessed through its own LATERAL (… LIMIT 1), which the planner
+-- cannot flatten into a join. This forces one index probe per table, even if the plan was cached while the table was
+-- empty.
 
 -- Which manifest? By tag, or by digest when the tag is NULL.
 CREATE OR REPLACE FUNCTION find_manifest(packages bigint[], tags text[], algs smallint[], digs bytea[])

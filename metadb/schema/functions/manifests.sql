@@ -1,23 +1,23 @@
--- The commit point of a push: one call, one transaction.
+-- Stores a manifest. This is the commit point of a push, and takes one call and one transaction.
 --
--- Links of the blobs are locked in digest order before anything else; whoever collects a link locks it, looks again in
--- a new statement and deletes: a manifest either finds the link and keeps it, or misses it and says so. Packages are
--- published by their first manifest, and whoever pushed that is the publisher and an admin.
+-- The blob links are locked first, in digest order. Garbage collection locks a link, checks it again in a new statement
+-- and then deletes it, so a push either finds the link and keeps it, or reports it as missing. The first manifest
+-- publishes the package, and its pusher becomes the publisher and an admin.
 --
--- What costs, in this order: an index more to open and a row more in it, whether it is a partial one or not; a
--- statement; a CHECK, or the condition of a trigger, which each statement reads from its text; an array, and an
--- expression of PL/pgSQL, which each transaction prepares anew. So a push asks once whether anything is special, and
--- empty arrays come as NULL.
+-- The costs, in descending order, are: each additional index (partial or not) and its row; each statement; each CHECK
+-- or trigger condition, which every statement parses again; and each array or PL/pgSQL expression, which every
+-- transaction prepares again. A push therefore tests for all special cases at once, and empty arrays are passed as
+-- NULL.
 --
--- Of an index some children may be absent, for who allows that (gateway.sparse_indexes):
+-- With gateway.sparse_indexes, an index may reference children that do not exist:
 --
---   child that is there      manifest_child: it is not deleted while the index lives
---   child that is not        manifest_absent, a note that holds nothing
+--   present child   manifest_child: it cannot be deleted while the index is live
+--   absent child    manifest_absent: a marker that protects nothing
 --
--- A manifest that comes to be there, pushed or restored, turns the notes of it into children in the same transaction.
--- That no note stays behind at such a moment needs the two to wait for each other: an index inserts a row for each
--- child that it misses and takes it back at once, so a push of the same child waits for the index, and the index for a
--- push that came first. Deleted children are locked, for their restore or next push locks them, too.
+-- When a manifest is pushed or restored, the same transaction turns its markers into children. To avoid a leftover
+-- marker, the index and the child must be serialized. The index inserts a row for each absent child and immediately
+-- removes it, so a push of that child waits for the index, and the index waits for a push that came first. Deleted
+-- children are locked, because restoring or pushing them again locks them too.
 
 -- Which of the wanted digests (sorted, distinct) are not there, as positions; those that are, are locked in that order.
 -- One probe for each: in one scan for all of them the digests are no condition of the index as long as statistics say

@@ -1,7 +1,7 @@
--- Nodes join and leave; places move from one to another.
+-- Adding and removing nodes, and rebalancing partition replicas between them.
 --
--- The keeper plans on what it has read before, without a lock, and writes only if the newest epoch is still the same.
--- Epochs are made under the advisory lock 2.
+-- The keeper plans without a lock, from what it has read earlier, and writes only if the newest epoch is unchanged.
+-- Epochs are created under advisory lock 2.
 
 -- node_register(), and whether this start of the daemon keeps its lists true (storage/daemon/fence.h).
 CREATE OR REPLACE FUNCTION node_announce(its_uuid uuid, its_name text, its_zone text, its_control text,

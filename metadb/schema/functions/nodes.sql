@@ -1,13 +1,13 @@
--- Storage daemons, keepers, and what they compare.
+-- Storage daemons, keepers and the repair queue.
 --
--- partition_owes is the list of what is due: a debt (a member lacks copies) is urgent, a comparison without a known
--- debt (node 0: a daemon started, a week is over) is not. Whoever works on a row moves `not_before` into the future
--- instead of holding a lock; a new debt changes `stamp`, and a row is removed only under the stamp that was seen before
--- the nodes were asked. Each node has an order of its own.
+-- partition_owes is the repair queue. A row for a member that lacks replicas is urgent. A routine comparison (node 0,
+-- after a daemon's start or once a week) is not. A keeper claims a row by moving `not_before` into the future instead
+-- of holding a lock. A new problem changes `stamp`, and a row is deleted only if its stamp is the one that was read
+-- before the nodes were queried. Each node has its own order.
 --
--- The list is empty most of the time, and a move or a lost disk fills it at once. Plans are kept, and one that was made
--- for an empty table may read all of it for each of its rows. So statements leave no choice but probes of one index:
--- `node + 0` fits none, OFFSET 0 keeps a subquery out of joins. tests/db/test_plans.c fills the list under such plans.
+-- The queue is usually empty, but a move or a lost disk fills it suddenly. A plan that was cached for an empty table
+-- could then scan the whole table for each row. The statements therefore allow only probes of one index: `node + 0`
+-- matches no index, and OFFSET 0 keeps a subquery out of joins. tests/db/test_plans.c fills the queue under such plans.
 
 -- Members that may lack chunks of these partitions.
 CREATE OR REPLACE FUNCTION owes_add(parts smallint[], nodes integer[]) RETURNS void LANGUAGE plpgsql AS $$

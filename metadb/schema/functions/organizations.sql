@@ -1,5 +1,4 @@
--- Organizations, their members, outside collaborators (who are no members and have a role on one of its repositories)
--- and robots.
+-- Organizations, their members and robots, and outside collaborators (non-members with a role on a repository).
 
 -- status: 0 done, 1 the login is taken, 2 no such active user
 CREATE OR REPLACE FUNCTION organization_create(who actor, its_login text, its_name text, admin_login text,

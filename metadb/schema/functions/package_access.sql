@@ -1,16 +1,21 @@
--- Who may what on a package, changed by its admins, and who may see it.
+-- Changes to a package's grants and visibility, made by its admins.
 --
--- Each change locks the package's row, which makes the changes of a package queue, and looks at everything else in
--- statements after that. Answers are those of enum settings_refusal (metadb/packages/package_settings.h):
---   0 done                                    1 it inherits: its own list cannot be changed
---   2 no such account, team, repository, or grant to take back; or none that the actor may know of
---   3 of an organization's package that is not public: somebody, or a repository, of elsewhere
---   4 a user's package has no teams           5 it is linked to no repository
---   6 the repository belongs to somebody else than the package
---   7 the organization's rules do not allow that visibility    8 internal: organizations' packages only
---   9 only owners make what was public private                10 it takes the role write on the repository
---  11 a package of that name is there                         12 the name leads to another package
---  13 the actor may create no packages there
+-- Each change first locks the package's row, which serializes changes to the package, and reads everything else in
+-- later statements. The results are those of enum settings_refusal (metadb/packages/package_settings.h):
+--    0 success
+--    1 the package inherits access, so its own grants cannot be changed
+--    2 the account, team, repository or grant does not exist, or is not visible to the actor
+--    3 the grantee or repository is outside the organization, and the package is not public
+--    4 a user's package cannot have team grants
+--    5 the package is not linked to a repository
+--    6 the repository and the package have different owners
+--    7 the organization does not allow that visibility
+--    8 only an organization's packages can be internal
+--    9 only owners can make a public package private
+--   10 the write role on the repository is required
+--   11 a package with that name exists
+--   12 the name is an alias of another package
+--   13 the actor may not create packages in that namespace
 
 CREATE OR REPLACE FUNCTION package_grant_name() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

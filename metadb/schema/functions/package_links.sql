@@ -1,9 +1,10 @@
--- Which repository a package is linked to: by a label, a workflow's push, or somebody's word. Answers are those of
+-- Links packages to repositories, through a label, a workflow's push or an explicit request. The results are those of
 -- package_access.sql.
 --
--- Only tagged manifests settle a link, for children are pushed first. The package's first tagged one links it with
--- inheriting on, where the organization's default is so: then the rights are those of the repository, and grants are
--- gone. A later one links without. A label never links anew what is linked or was unlinked.
+-- Only tagged manifests create a link, because children are pushed first. The package's first tagged manifest links it
+-- and turns inheritance on, if that is the organization's default. The repository's roles then apply, and the package's
+-- grants are removed. A later manifest links without inheritance. A label never relinks a package that is linked or was
+-- unlinked.
 
 -- A package is linked to a repository that is there, and its namespace's. Whoever deletes or transfers the repository
 -- meanwhile is waited for, or waits and then sees the link.

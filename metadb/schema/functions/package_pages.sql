@@ -1,13 +1,13 @@
--- Packages of a repository, of a namespace and of the whole registry, filtered and found by words, read on from one of
--- them; and those that were deleted.
+-- Cursor-paginated lists and searches of the packages in a repository, a namespace or the whole registry, and lists of
+-- deleted packages.
 --
 -- A page examines a bounded number of candidates, so it can be short or empty although more follow. Every candidate is
 -- a package that the caller can read. Otherwise the length of a page and its cursor would reveal other packages.
 --
--- A bound over several columns ends a scan of an index by its first column alone: (a, b) >= (x, y) does not end one
--- that comes from above before it has read all of x, however far below y. `a = ANY (ARRAY[x])` does what an equality
--- does for the bounds of the columns behind it, which must not name a again, or the scan does not begin where they say;
--- and as the order still names every column of the index, no other one serves.
+-- A row comparison ends an index scan only by its first column: a descending scan with (a, b) >= (x, y) reads all
+-- entries with a = x, however far below y. `a = ANY (ARRAY[x])` acts as an equality for the bounds on the following
+-- columns. Those bounds must not mention a again, or the scan does not start at them. The ORDER BY still lists every
+-- column of the index, so that no other index qualifies.
 
 CREATE OR REPLACE FUNCTION words_of(its_text text) RETURNS SETOF text LANGUAGE sql IMMUTABLE AS $$
 	SELECT DISTINCT left(w, 40) FROM (SELECT w FROM regexp_split_to_table(lower(its_text), '[^[:alnum:]]+') w

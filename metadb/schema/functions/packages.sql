@@ -1,8 +1,7 @@
--- Packages are made by a push, published, renamed, given to somebody else, deleted as a whole and restored.
+-- The life cycle of a package: creation by a push, publication, renaming, transfer, deletion and restore.
 --
--- Former names (aliases.sql) are given to no other package as long as they resolve. A deleted
--- package is gone for everybody at once, and restorable as it was until the collector begins to take it apart. Answers
--- are those of package_access.sql.
+-- A former name (aliases.sql) is reserved for as long as it resolves. A deleted package disappears immediately, and can
+-- be restored unchanged until garbage collection starts to remove it. The results are those of package_access.sql.
 
 -- The package a push goes to. `was_published` is what the pusher's rights were checked against: if somebody else
 -- published the package since, they have to be checked again (PH409).

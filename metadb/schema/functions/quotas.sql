@@ -1,11 +1,12 @@
--- Quotas: how many bytes an account, or a package, may have, and how many versions a package.
+-- Quotas on the bytes of an account or package, and on the number of versions in a package.
 --
---   push, mount, upload that ends ──▶ quota_change ──quota_fold(), every two seconds──▶ quota_sum
---   usage_sum changes ──▶ quota_change without bytes ──usage_fold()──▶ quota_sum, counted anew
+--   push, mount, finished upload ──▶ quota_change ──quota_fold(), every two seconds──▶ quota_sum
+--   usage_sum changes ──▶ quota_change without bytes ──usage_fold()──▶ quota_sum, recounted
 --
--- Gateways ask before they take bytes; what is on its way at that moment may come in. What they are told is the kept
--- sum, and what was noted since: so an answer takes as long however much was pushed before. Each push adds a row, so
--- none waits for another one. `seen` of a sum tells which transactions are in there, so nothing counts twice or never.
+-- Gateways check the quota before they accept data, so data that is already in flight may exceed it. A check reads the
+-- stored sum plus the changes since, so its cost does not depend on how much was pushed earlier. Each push appends a
+-- row, so pushes never wait for each other. A sum's `seen` column records which transactions it includes, so each
+-- change counts exactly once.
 --
 -- Usage is the sum of the layers in usage_sum (usage.sql), the manifests of live versions, and layers that are in no
 -- counted version yet. Unfinished uploads count too, or they could fill the disks until they expire. Recorded changes
@@ -13,7 +14,7 @@
 -- none; the recount corrects that seconds later.
 --
 -- Mounts, manifests, restores and transfers add bytes without an upload. They record their changes first and then call
--- quota_enforce(), which rolls them back if they added something that does not fit. Deletions are never refused.
+-- quota_enforce(), which rolls them back if they added something that does not fit. Deletions are never rejected.
 
 -- The package's account, when one of the two has a quota.
 CREATE OR REPLACE FUNCTION quota_home(of_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$

@@ -1,10 +1,10 @@
--- Which packages may somebody read? The rules of rights.sql turned round: names in byte order, and ids from the newest
--- on, at the cost of a page.
+-- Lists the packages that a caller can read, by inverting the rules of rights.sql. Names are listed in byte order and
+-- IDs newest first, at a cost proportional to the page.
 --
--- A namespace's names come from several walks, each along an index in the order of names, and are merged: what is open
--- to him, what was given to him, what was given to each of his teams, what inherits from repositories on which he has a
--- role. Cost follows the page, the number of namespaces in which he may read anything, and the number of his teams and
--- repositories there; not the number of packages.
+-- A namespace's names are merged from several index scans in name order: packages that are open to the caller, granted
+-- to the caller, granted to each of the caller's teams, or inheriting from a repository on which the caller has a role.
+-- The cost depends on the page size, the number of namespaces in which the caller can read anything, and the caller's
+-- teams and repositories there, but not on the number of packages.
 
 CREATE OR REPLACE FUNCTION granted_namespaces(whose bigint)
 RETURNS SETOF bigint LANGUAGE sql STABLE SET enable_sort = off AS $$

@@ -1,10 +1,14 @@
--- Repositories come, change, go to somebody else, and go. Former names lead to them until another one has the name.
--- Answers are those of enum repository_refusal (metadb/accounts/repositories.h):
---   0 done                                   1 its owner has one of that name
---   2 another repository has that source     3 internal: repositories of organizations only
---   4 the actor may create none there        5 no such account
---   6 he is its owner                        7 the team is another organization's
--- A repository that is not there (any more) raises PH404.
+-- Creates, changes, transfers and deletes repositories. A former name resolves until another repository takes it. The
+-- results are those of enum repository_refusal (metadb/accounts/repositories.h):
+--   0 success
+--   1 the owner already has a repository with that name
+--   2 another repository has that source URL
+--   3 only an organization's repositories can be internal
+--   4 the actor may not create repositories for that owner
+--   5 the account does not exist
+--   6 the account is the repository's owner
+--   7 the team belongs to another organization
+-- A repository that does not exist raises PH404.
 
 CREATE OR REPLACE FUNCTION repository_source_owner() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

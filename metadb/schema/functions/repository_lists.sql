@@ -1,8 +1,9 @@
--- Lists of repositories and of who has a role on them, page by page, as one person may see them.
+-- Paginated lists of repositories and their collaborators, as visible to one caller.
 --
--- `scoped`: his credential may see more than what is public; `token` (NULL: whoever asks has none) may do so only where
--- it does not count as nobody's. Roles are worked out for a page's rows only, unless they decide what is on it.
--- With `most` NULL, a list of repositories returns all rows without roles, for counting.
+-- `scoped` means that the caller's credential may see more than public repositories. This applies only where `token`
+-- (NULL if the caller has none) is not treated as anonymous. Roles are computed only for the rows of the page, unless
+-- they determine which rows are on it. With `most` NULL, a list of repositories returns all rows without roles, for
+-- counting.
 
 -- Repositories of a namespace on which somebody has a role of his own or of his teams.
 CREATE OR REPLACE FUNCTION repositories_of(person bigint, owner bigint) RETURNS SETOF bigint LANGUAGE sql STABLE AS $$

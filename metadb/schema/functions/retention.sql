@@ -1,11 +1,12 @@
--- Rules that keep packages tidy.
+-- Stored retention rules and immutable tags.
 --
--- A fixed tag leads to one version for ever. Whatever moves or deletes tags, a push, a deletion by digest, a clean-up,
--- runs into the trigger tag_stays(): SQLSTATE PH423. What goes along without a change of its tags, a package that is
--- deleted or given away, asks tags_stay(). Tags that clients make for signatures and referrers are never fixed.
+-- An immutable ("fixed") tag always points to the same version. The trigger tag_stays() raises PH423 for any operation
+-- that would move or delete it, such as a push, a deletion by digest or a cleanup. Operations that do not touch tag
+-- rows, such as deleting or transferring a package, call tags_stay(). Tags that clients create for signatures and
+-- referrers are never immutable.
 --
--- Whoever may change a rule may lift it: owners of the account, admins of the package. What an account takes along when
--- it is deleted is not asked for.
+-- Anyone who may change a rule may also remove it: the account's owners or the package's admins. Deleting an account
+-- does not check for immutable tags.
 
 -- Globs and patterns for LIKE that fix tags of a package which is there.
 CREATE OR REPLACE FUNCTION tag_rules(in_package bigint)

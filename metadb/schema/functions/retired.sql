@@ -1,5 +1,5 @@
--- What this version no longer calls. Programs of earlier releases call these functions, or their functions do while
--- `migrate` replaces them. The first release whose predecessor is younger than they are drops them.
+-- Functions that this release no longer calls. Earlier releases call them, either directly or from their own functions
+-- while `migrate` replaces those. A function is dropped by the first release whose predecessor no longer uses it.
 
 -- manifest_push() without sizes, details of the system and a guard.
 CREATE OR REPLACE FUNCTION manifest_store(who actor, in_namespace bigint, its_name text, known bigint,

@@ -1,13 +1,13 @@
--- Who is this, and what may he do here: the rules, and the one lookup that every request of a package makes. They stand
--- here and nowhere else.
+-- Authentication and authorization: the role rules, and the single lookup that every package request makes. The rules
+-- are defined only here.
 --
--- Whoever asks is a person (or a robot, who is a kind of member), or acts for a repository (a workflow, a codespace).
--- The rules of each stand in one function, person_rights() and repository_rights(); all that decides about rights calls
--- these. What scopes and visibility add is access_decide() of proto/model.
+-- A caller is either a user (a robot counts as a kind of member) or acts for a repository (a workflow or a codespace).
+-- person_rights() and repository_rights() hold the rules for each, and all permission checks call them. access_decide()
+-- in proto/model adds the effects of scopes and visibility.
 --
--- To start a plan of many nodes takes as long as to run it for a dozen lookups. So few lookups go one by one, with
--- small statements, and only those that are needed: mostly they ask for one caller and one package. All statements of a
--- STABLE function see the same snapshot.
+-- Starting a plan with many nodes takes as long as running it for a dozen lookups. Small batches, which usually concern
+-- one caller and one package, are therefore processed one by one, with only the small statements that they need. All
+-- statements of a STABLE function see the same snapshot.
 
 -- enum caller_state: 1 active, 2 unknown, 3 expired, 4 revoked, 5 suspended. Callers turn 1 into 6, disabled,
 -- unless token_enabled().

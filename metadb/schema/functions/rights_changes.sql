@@ -1,4 +1,4 @@
--- Which transactions have changed what rights are read from: triggers that write rights_change.
+-- Triggers that record permission changes in rights_change, which invalidates the gateways' authorization caches.
 
 CREATE OR REPLACE FUNCTION rights_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

@@ -1,5 +1,5 @@
--- Which key encrypts the secrets, and the signing keys of bearer tokens. The programs encrypt and decrypt; the
--- database only sees key IDs. metadb/secrets/README.md has the rules.
+-- Selects the key that encrypts secrets, and stores the signing keys of bearer tokens. The programs encrypt and
+-- decrypt; the database sees only key IDs. metadb/secrets/README.md has the rules.
 
 -- '' for a value that is not encrypted.
 CREATE OR REPLACE FUNCTION secret_key_id(p_stored text) RETURNS text LANGUAGE sql IMMUTABLE AS $$

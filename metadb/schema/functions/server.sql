@@ -1,4 +1,4 @@
--- Is this server the truth, and may it give out generation numbers? And switches for the whole registry.
+-- Adoption of the PostgreSQL server, allocation of generation numbers, and registry-wide modes.
 
 -- Does this server tell its position in the write-ahead log? Aurora does not, whose instances share one storage: there
 -- timeline and position are 0. It stays as it is, so each process of the server asks once; a standby is not asked.

@@ -1,4 +1,4 @@
--- People sign in with a password, and then have a session: a token of kind 5 whose text travels in a cookie.
+-- Password sign-in and sessions. A session is a token of kind 5 that is sent in a cookie.
 
 -- A session that was opened by an organization's own sign-in passes that on to a token of the same person.
 -- status: 0 done, 1 no such token, 2 the session was not opened by the organization's sign-in

@@ -1,4 +1,4 @@
--- Disks that are silent for long are given up by themselves. metadb/cluster/silence.h has the conditions.
+-- Automatically marks out disks that stay unreachable. metadb/cluster/silence.h has the conditions.
 
 -- `ms` have gone by for a keeper that hears most daemons. Several keepers count no more than one does, and time in
 -- which none heard enough does not count. One that was given up and is heard for `back_ms` takes part again: it keeps

@@ -1,7 +1,8 @@
--- A package's tags: who set which one when, in two orders, page by page; and set without a push.
+-- Lists a package's tags in two orders, with who set each one and when, and sets tags without a push.
 --
--- A page costs a page, however long the list is. A plan that sorts looks cheaper for packages of ordinary size and
--- would read all of a large one, so sorting is off here: what is left is to walk the index from where the page begins.
+-- The cost of a page is independent of the length of the list. A plan that sorts looks cheaper for an average package
+-- but would read all tags of a large one. Sorting is therefore disabled here, which forces an index scan from the start
+-- of the page.
 
 -- Tags that really moved. Nearly always it is one, says nothing of what has it, and is not set aside. The condition is
 -- cheap, for each tag that is pushed is asked; tag_variety() and tag_counts() know.

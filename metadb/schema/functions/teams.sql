@@ -1,8 +1,8 @@
--- Changes to teams. Each locks the row of the organization first, so that trees, members and their rights change one
--- after the other, and looks then whether the actor may.
+-- Changes to teams. Each one first locks the organization's row, which serializes changes to the team tree, its members
+-- and their permissions, and then authorizes the actor.
 --
--- Owners may all. A team's maintainer may change it and its members; a member may make a team. What was given to a team
--- its child teams have, too: so whoever puts a team under another one maintains both.
+-- Owners may make any change. A team's maintainers may change the team and its members, and any member may create a
+-- team. Child teams inherit their parent's grants, so nesting one team under another requires maintaining both.
 
 -- What the actor may do to a team: 3 all, 2 he maintains it, 1 he sees it, 0 nothing, not even see it. `site`: he acts
 -- as a site admin, and is one.

@@ -1,4 +1,4 @@
--- Lists of tokens; one that turned up somewhere is found by its last eight characters, or by itself, and taken back.
+-- Lists tokens, and finds and revokes a leaked token by its full text or its last eight characters.
 
 -- Tokens, the newest first. its_hint: of those that end so, also revoked ones. Otherwise what people and robots have,
 -- or of a kind. its_state: active, expired or suspended; unused: not since then. With `within`, so many are looked at,

@@ -1,7 +1,7 @@
--- Credentials that people and organizations manage themselves.
+-- Creates and revokes the tokens that users and organizations manage themselves.
 --
--- Whoever makes a token gives it nothing that the token he does it with has not: no scope, no package outside its
--- limits. Passing on what one has is all that a stolen token can do.
+-- A new token never has a scope or a package that the token used to create it lacks. A stolen token can therefore pass
+-- on only the access that it already has.
 
 -- NULL: no such active user.
 CREATE OR REPLACE FUNCTION token_create(who actor, owner bigint, of_kind smallint, its_hash bytea,

@@ -1,18 +1,17 @@
--- Changes to uploads and to the right of a package to a blob. Bytes are durable before any of these rows is written;
--- the row comes last.
+-- Upload sessions, and the links between packages and blobs. These rows are written only after the data is durable.
 --
--- Lock order of everything that writes: upload, blob, package_blob, manifest, tag, package, partition_owes; rows of one
--- table in order of their key. SQLSTATEs of ours: PH404 it is gone, PH409 somebody else was faster, PH500 rows
--- contradict each other (a bug).
+-- All writers lock in this order: upload, blob, package_blob, manifest, tag, package, partition_owes; and within a
+-- table, in key order. The custom SQLSTATEs are PH404 (not found), PH409 (concurrent change) and PH500 (inconsistent
+-- rows, which indicates a bug).
 --
--- A promise to a writer holds in full: for `protection` after the answer 201 or 200 about a blob its link is not
--- collected. A promise is kept twice as long as was said, so that one write serves the HEADs that follow; it is renewed
--- as soon as less is left than said and a quarter more: the time that answers and the manifest's push are under way.
--- Only a deletion by a user ends it early (link_delete()).
+-- Retention guarantee: after a 201 or 200 response for a blob, its link is not collected for `protection`. The row
+-- records twice that period, so that one write covers the HEAD requests that follow. It is renewed when less than 1.25
+-- times the period remains; the extra quarter covers the time that the response and the manifest's push are in flight.
+-- Only a deletion by a user ends the guarantee early (link_delete()).
 --
--- What costs is to start a statement, and that by the nodes of its plan and the columns that it puts together. So:
--- whole rows of one table, which need no projection, instead of joins; and functions that answer one composite value,
--- which is called as `SELECT f(…)`.
+-- The main cost is starting a statement, which grows with its plan nodes and its projected columns. The code therefore
+-- reads whole rows of one table instead of joins, and functions return one composite value and are called as `SELECT
+-- f(…)`.
 
 -- An upload lives for `life` after its last progress, and up to a quarter longer: as long as the time need not move, an
 -- append changes no index of the table.

@@ -1,12 +1,12 @@
--- How much storage packages and accounts use: usage_sum, minutes old at most.
+-- Aggregates the storage usage of packages and accounts into usage_sum, which is at most a few minutes old.
 --
 --   push, deletion, restore, transfer ──▶ usage_due ──keeper──▶ how each blob counts now: package_blob.counted_…
 --   link collected ─────────────────────▶ usage_change ──┴───▶ usage_share ──▶ usage_sum
 --
--- Nobody who pushes waits for a sum, for only the keeper writes them, one keeper at a time. It does not add up what it
--- is told, but looks how things are, so it does no harm to look twice.
+-- Pushes never wait for a sum, because only one keeper at a time writes the sums. The keeper recomputes from the
+-- current state instead of applying deltas, so processing an entry twice is harmless.
 --
--- What is not in a version (a push is not over, or was given up) is not counted.
+-- Blobs that are in no version, because a push is unfinished or was abandoned, are not counted.
 
 -- A version of the package that has the blob and is not deleted; 0: only deleted ones have it; NULL: none has. The
 -- newest first, since people delete the oldest first; then the oldest, since rules delete the newest first: who walked

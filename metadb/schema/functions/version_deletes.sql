@@ -1,13 +1,12 @@
--- Deleting versions by their id, and bringing them back. A version that a live index needs is deleted with the last of
--- these.
+-- Deletes and restores versions by ID. A version that a live index references is deleted with the last such index.
 --
---   deferred   deleted_at NULL, deferred_at set: gone for whoever lists and asks by id, its tags are gone; whoever
---              pulls an index finds it, for to everything else it is a live one
---   deleted    deleted_at set: when its last index goes, in that one's transaction
+--   deferred   deleted_at NULL, deferred_at set: untagged, and hidden from lists and from lookups by ID. All other code
+--              treats it as live, so clients that pull the index still get it
+--   deleted    deleted_at set, in the transaction that deletes its last index
 --
--- Deletions and restores of one package queue behind its advisory lock (first key 1885430636), so that they know what
--- they leave to each other; pushes do not. Whoever deletes locks versions FOR UPDATE, children before their indexes as
--- pushes do, and plans again in a NEW statement: an index that a push has finished meanwhile counts.
+-- Deletions and restores within a package are serialized by its advisory lock (first key 1885430636), so each sees the
+-- results of the others. Pushes do not take that lock. A deletion locks versions FOR UPDATE, children before their
+-- indexes as pushes do, and then plans again in a NEW statement, which accounts for an index that was pushed meanwhile.
 
 -- The versions that versions_about() would find for p_version had they not been deleted: with it, after it, or in the
 -- transaction that began at p_together. At most 3,000, signatures first. Retention deletes attachments in later

@@ -1,7 +1,7 @@
--- What a version is, for which platform, and how many bytes it holds: decided when it is pushed, but for the bytes,
--- which depend on what else there is.
+-- Classifies a version and determines its platform and size. The kind and the platform are set when it is pushed; the
+-- size also depends on other versions.
 --
--- The content decides what a version is: version_variety(). Where the content is inconclusive, a tag such as
+-- version_variety() classifies a version by its content. Where the content is inconclusive, a tag such as
 -- sha256-HEX.sig decides, and the result remains when that tag is moved or deleted.
 
 -- The media type of a manifest's first layer; NULL for none, and where this server cannot read it.

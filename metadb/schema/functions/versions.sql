@@ -1,16 +1,16 @@
--- Versions of a package, newest first, page by page, and how many there are.
+-- Paginated lists of a package's versions, newest first, and version counts.
 --
--- The order names every column of the index, the bounds are rows, and nothing is sorted, so that no other index serves:
--- the one of ids alone looks as good to the planner, and reads everybody else's rows until it finds enough.
+-- The ORDER BY lists every column of the index, the bounds are row comparisons, and sorting is disabled, so that no
+-- other index qualifies. The index on IDs alone looks equally good to the planner, but would scan other packages' rows.
 --
--- What versions say of themselves (the gateway reads and bounds it, gateway/registry/labels.h):
---   image              labels of its config, then its annotations
+-- A version's metadata, which the gateway reads and limits (gateway/registry/labels.h), comes from:
+--   image              the labels of its config, then its annotations
 --   artifact           its annotations
---   index              its annotations, then what all its images say alike
+--   index              its annotations, then the values that all its images share
 --
--- Up to 2,000 versions are counted when somebody asks. Of a package with more the keeper keeps how many there were up
--- to some id, and only what is newer is counted. Pushes do not touch what is kept, so none waits for another: they make
--- new ids, and whatever deletes a version that was counted subtracts it in its own transaction.
+-- Up to 2,000 versions are counted on request. For a larger package, the keeper stores the count up to a certain ID,
+-- and a request counts only newer versions. Pushes create new IDs and never update the stored count, so they do not
+-- wait for each other. Deleting a counted version decrements the count in the same transaction.
 
 -- What a package's page says beside its row. The words are those of package_labels(); what is deferred does not count.
 CREATE OR REPLACE FUNCTION package_summary(in_package bigint, OUT updated_at timestamptz, OUT versions bigint,

@@ -1,10 +1,10 @@
--- Who there is. Users and organizations share one flat, lower-case name space. Ids are never reused, so that nothing an
--- old account was given falls to a new one of the same name. Names compare by byte. Tables that every push writes hold
--- account ids without a foreign key: its check would lock the account's row, and pushes of an organization would queue
--- there.
+-- Users, organizations and robots. They share one flat, lower-case name space, and names are compared bytewise. IDs are
+-- never reused, so a new account does not inherit the grants of an old one with the same name. Tables that every push
+-- writes hold account IDs without a foreign key, because its check would lock the account's row and make an
+-- organization's pushes contend for it.
 --
--- A robot is an account that belongs to an organization; its login is ORGANIZATION+NAME, and it owns no namespace. An
--- organization's rules stand here because every lookup of rights reads this row anyway.
+-- A robot is an account that belongs to an organization. Its login is ORGANIZATION+NAME, and it has no namespace. An
+-- organization's settings are stored here because every authorization reads this row anyway.
 CREATE TABLE account (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	kind smallint NOT NULL CHECK (kind IN (1, 2, 3)),	-- user, organization, robot

@@ -1,5 +1,5 @@
--- What happened, by whom: a row is written in the transaction of the change itself. It stays, or goes after
--- keeper.audit_days.
+-- The audit log. Each row is written in the transaction of the change that it records. Rows are kept indefinitely, or
+-- for keeper.audit_days.
 CREATE TABLE audit (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	at timestamptz NOT NULL DEFAULT now(),

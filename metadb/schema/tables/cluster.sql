@@ -1,15 +1,15 @@
--- Who this database is.
+-- The cluster's identity, its storage daemons and keepers, the cluster map and the repair queue.
 --
--- One row names the cluster: storage daemons keep the uuid on their disks and serve no other cluster. The pair (system
--- identifier, timeline) is what an operator has adopted as the truth; after a restore or a failover it differs from
--- what the server says, and then starting uploads and deleting must stop until it is adopted anew, because generation
--- numbers may have gone back.
+-- One row identifies the cluster. Storage daemons store its UUID on their disks and serve no other cluster. The pair
+-- (system identifier, timeline) identifies the adopted server. After a restore or a failover, it differs from the
+-- server's own. Generation numbers may then have gone back, so new uploads and deletions must stop until the server is
+-- adopted again.
 --
--- A server that was put back from a cold copy or from a snapshot of its volume has the system identifier and the
--- timeline of the one it takes the place of, and nothing in it says that something is missing. The storage daemons can:
--- keepers hand them a mark of this server (adoption, end of the durable log, newest gen), they keep the highest one
--- they heard of on their disks and tell it to keepers. A server that lies behind such a mark is older than what was
--- acknowledged; that makes it `behind`, and it is not the adopted one until an operator adopts it.
+-- A server that was restored from a cold copy or a volume snapshot has the same system identifier and timeline as the
+-- original, and cannot detect by itself that data is missing. The storage daemons can. Keepers send them the server's
+-- position (adoption, end of the durable WAL, newest gen), and they store the highest one and report it back. A server
+-- whose position is lower has lost acknowledged writes. It is marked `behind`, and counts as not adopted until an
+-- operator adopts it.
 CREATE TABLE cluster (
 	single boolean PRIMARY KEY DEFAULT true CHECK (single),
 	uuid uuid NOT NULL DEFAULT gen_random_uuid(),

@@ -1,4 +1,5 @@
--- What each worker has appended last: a batch whose answer was lost is sent again, and counts once.
+-- Download counts. The first table holds each worker's last batch, so that a batch that is resent after a lost response
+-- counts once.
 CREATE TABLE download_source (
 	id bigint PRIMARY KEY,	-- chosen at random when the worker started
 	number bigint NOT NULL,	-- of its batch

@@ -1,5 +1,5 @@
--- Webhooks: who is told what happens to packages. Keepers read the audit log, write a row for each message, and send it
--- until it has arrived, for a day at most.
+-- Webhooks and their deliveries. Keepers read the audit log, create a row for each message, and retry it for up to a
+-- day until it is delivered.
 CREATE TABLE hook (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	account_id bigint REFERENCES account,	-- NULL: of the registry

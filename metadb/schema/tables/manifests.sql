@@ -1,10 +1,11 @@
--- A deleted manifest keeps its bytes, its references and the names of the tags it lost, so that it can be restored
--- until it is purged. What it refers to stays with it: a link that is deleted is hidden, and its row goes when no
--- manifest, deleted ones included, needs it any more. Pushing the bytes again brings a link back, pushing the manifest
--- again brings the manifest back.
+-- Manifests, their references and their tags.
 --
--- Whoever deletes locks the row FOR UPDATE, which waits for pushes that hold it FOR KEY SHARE, and looks in a NEW
--- statement whether something live needs it.
+-- A deleted manifest keeps its contents, its references and the names of its former tags, so that it can be restored
+-- until it is purged. The objects that it references are kept too: a deleted blob link is only hidden, and its row is
+-- removed when no manifest, live or deleted, references it. Pushing the blob or the manifest again restores it.
+--
+-- A deletion locks the row FOR UPDATE, which waits for pushes that hold it FOR KEY SHARE. It then checks in a NEW
+-- statement whether a live object references the row.
 CREATE TABLE manifest (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	package_id bigint NOT NULL,

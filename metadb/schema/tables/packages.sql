@@ -1,8 +1,8 @@
--- What people see: packages, who may what on them, their blobs, manifests and tags.
+-- Packages, their grants, repository links and search words.
 --
--- manifest_blob → package_blob → blob → instance: a row of a manifest keeps the link of its package to the blob, the
--- link keeps the blob, the blob its bytes. Nothing on this chain can go while something before it stands:
--- still_needed(). Packages are deleted by a mark, never as rows.
+-- References follow the chain manifest_blob → package_blob → blob → instance. A manifest keeps its package's link to a
+-- blob, the link keeps the blob, and the blob keeps its data. still_needed() prevents the deletion of a row that is
+-- still referenced. Packages are only marked as deleted; their rows are never removed.
 CREATE TABLE package (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	namespace_id bigint NOT NULL REFERENCES account,

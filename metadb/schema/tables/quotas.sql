@@ -1,4 +1,4 @@
--- How many bytes the packages of an account, or one package, may have: layers and manifests that are not deleted.
+-- Quotas of accounts and packages. They count the layers and manifests that are not deleted.
 CREATE TABLE quota (
 	kind smallint NOT NULL,		-- as in usage_sum: 1 package, 2 account
 	id bigint NOT NULL,

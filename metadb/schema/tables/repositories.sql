@@ -1,4 +1,5 @@
--- A record of a source repository that lives elsewhere. Names keep their case and differ without it.
+-- Records of source repositories that are hosted elsewhere. Names preserve their case, and are unique regardless of
+-- case.
 CREATE TABLE repository (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	owner_id bigint NOT NULL REFERENCES account,

@@ -1,4 +1,4 @@
--- Rules that keep packages tidy. Those of an account are for all of its packages, beside the package's own.
+-- Retention rules and holds. An account's rules apply to all its packages, in addition to each package's own.
 CREATE TABLE account_retention (
 	account_id bigint PRIMARY KEY REFERENCES account,
 	fixed_tags text[] COLLATE "C" NOT NULL,		-- globs of tags that are neither moved nor deleted

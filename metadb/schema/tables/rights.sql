@@ -1,13 +1,13 @@
--- Which transactions have changed what rights are read from. An answer of find_one_rights() comes with the snapshot
--- that it was read in; whoever remembers it asks, in the statement of what he does next, whether a change is visible by
--- now that was not then (AUTH_UNCHANGED, metadb/registry/auth_cache.h). So a revoked token, a grant that is gone or a
--- deleted package is seen by every gateway at the next request, as if rights had been looked up.
+-- The transactions that changed permissions, for the authorization cache. find_one_rights() returns its result together
+-- with the snapshot in which it was read. A gateway that caches the result checks, within its next statement, whether a
+-- change has become visible since (AUTH_UNCHANGED, metadb/registry/auth_cache.h). A revoked token, a removed grant or a
+-- deleted package thus takes effect on every gateway at the next request.
 --
--- Along with rights on a package they remember blobs that it has, so one that goes is a change as well.
+-- Gateways also cache which blobs a package contains, so removing a blob counts as a change too.
 --
--- A row belongs to the transaction that writes it and is visible exactly when the change is: nobody waits for it. 0 is
--- every token, every package. Rows go once every snapshot that somebody remembers has seen them
--- (rights_changes_forget()).
+-- Each transaction writes its own row, which becomes visible together with the change, so writers never wait for each
+-- other. An ID of 0 means all tokens or all packages. rights_changes_forget() deletes the rows that every cached
+-- snapshot has seen.
 CREATE TABLE rights_change (
 	xid xid8 NOT NULL,
 	token_id bigint NOT NULL,

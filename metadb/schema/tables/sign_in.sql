@@ -1,9 +1,9 @@
--- Who may say for which repository a program acts: issuers of OpenID Connect tokens (GitHub Actions, GitLab CI,
--- Kubernetes), each with rules that lead from a token's claims to a repository and what its packages may suffer.
+-- Trusted issuers of OpenID Connect tokens (GitHub Actions, GitLab CI, Kubernetes), and the tables for signing in. Each
+-- issuer has rules that map a token's claims to a repository and to the permitted actions on its packages.
 --
--- jwks: the issuer's keys themselves, or '' when they are fetched: from jwks_url, or else from where the issuer's own
--- description says. algorithms: bits, 1 RS256, 2 ES256, 4 EdDSA. rules: JSON, read by the gateway, which also has
--- checked it. version counts the changes: what was kept of the keys is stale then.
+-- jwks holds the issuer's keys, or '' if they are fetched from jwks_url or through the issuer's discovery document.
+-- algorithms is a bit mask: 1 RS256, 2 ES256, 4 EdDSA. rules is JSON, which the gateway validates and evaluates.
+-- version is incremented by each change, which invalidates cached keys.
 CREATE TABLE issuer (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	url text COLLATE "C" NOT NULL UNIQUE CHECK (length(url) BETWEEN 1 AND 1024),

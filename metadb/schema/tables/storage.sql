@@ -1,8 +1,8 @@
--- Where bytes are.
+-- Blobs and the chunks that store them.
 --
--- chunk (digest, gen) names a physical copy. A gen is an instance: one attempt to store one blob. It is committed
--- before its first byte is sent and never used again, so that a delete of an old gen can never hit new bytes. Commit,
--- expire and collect change one parent row: chunk rows never move.
+-- A chunk is identified by (digest, gen). A gen identifies an instance, which is one attempt to store one blob. It is
+-- committed before the first byte is sent and is never reused, so deleting an old gen cannot remove newer data.
+-- Committing, expiring and collecting change only the parent row; chunk rows never move.
 CREATE TABLE instance (
 	gen bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	created_at timestamptz NOT NULL DEFAULT now(),

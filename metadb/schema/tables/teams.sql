@@ -1,4 +1,4 @@
--- A team is a member of its parent: what was given to that one, its own people have, too.
+-- Teams and their members. The members of a child team inherit the grants of its parent.
 CREATE TABLE team (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	organization_id bigint NOT NULL REFERENCES account,

@@ -1,7 +1,7 @@
--- Only the SHA-256 of a credential is stored; `hint` is its end, to tell tokens apart. Tokens of repositories act for
--- these, and account_id is who set them going. A limited one counts as nobody's outside its limits. A session is a
--- token whose text travels in a cookie and is not shaped like a token: lookups, revoking and its end are those of
--- tokens.
+-- Tokens, sessions and signing keys. Only the SHA-256 of a token is stored; `hint` holds its last characters, so that
+-- users can tell tokens apart. A repository token acts for its repository, and account_id is the account that started
+-- it. A limited token is anonymous outside its limits. A session is a token that is sent in a cookie and has a
+-- different format, but is looked up, revoked and expired like any other.
 CREATE TABLE token (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	account_id bigint NOT NULL REFERENCES account,

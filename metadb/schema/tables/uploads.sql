@@ -1,4 +1,4 @@
--- An upload in progress. `version` is the compare-and-set of every change to it.
+-- Uploads in progress. Every change to an upload is a compare-and-set on `version`.
 CREATE TABLE upload (
 	id uuid PRIMARY KEY DEFAULT gen_random_uuid(),
 	package_id bigint NOT NULL,

@@ -1,7 +1,7 @@
--- Storage used: the bytes of blobs that packages, accounts and the registry have, each blob counted once.
+-- Storage usage: the bytes of the blobs in each package, each account and the registry, with each blob counted once.
 --
--- Pushes, deletions and restores only append what is to be looked at. A keeper at a time looks, and is the only one
--- that writes the sums (functions/usage.sql).
+-- Pushes, deletions and restores only append entries to a queue. One keeper at a time processes it, and is the only
+-- writer of the sums (functions/usage.sql).
 
 -- What is to be looked at. Without a key: rows are taken from the beginning.
 CREATE TABLE usage_due (
