@@ -72,7 +72,7 @@ const help = {
 			"The package does not exist, or you do not have access to it. The registry does not reveal which. An admin of the package can give you access.",
 		],
 		[
-			"this needs the role write on the package",
+			"you need the write role on the package",
 			"You can pull this package but not push to it. Ask an admin of the package for the write role.",
 		],
 		[
@@ -80,9 +80,9 @@ const help = {
 			"The token cannot push. [Create a token that can](/settings/tokens/new?scopes=write:packages).",
 		],
 		["the token provided is limited to other packages", "Create a token that has access to this package."],
-		["images are called OWNER/NAME here", "The image name has no owner. The error message shows the full name to use."],
+		["image names must have the form OWNER/NAME", "The image name has no owner. The error message shows the full name to use."],
 		[
-			"there is no user and no organization",
+			"no user or organization named",
 			"The first component of the image name must be a user or organization in this registry.",
 		],
 		[
@@ -94,7 +94,7 @@ const help = {
 			"manifest references a manifest or blob unknown to registry",
 			"Part of the image is missing from the registry. Push the image again.",
 		],
-		["a blob has at most", "The layer exceeds the [size limit](#limits)."],
+		["a blob must not exceed", "The layer exceeds the [size limit](#limits)."],
 		["too many requests", "You have reached a [rate limit](#limits). Wait, then try again."],
 		["the registry is read-only", "You can pull, but you cannot push until read-only mode is turned off. The error message gives the reason."],
 		[
