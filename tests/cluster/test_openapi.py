@@ -38,6 +38,18 @@ def test_each_answer_is_looked_at(cluster, user, monkeypatch):
             ask()
 
 
+def test_examples_match_their_schemas():
+    described = openapi.description()
+    validated = set()
+    for path, method, operation, _item in openapi_document.operations(described.document):
+        for body in [operation.get("requestBody", {}), *operation["responses"].values()]:
+            for content in described.resolve(body).get("content", {}).values():
+                for example in content.get("examples", {}).values():
+                    described.validate(content["schema"], described.resolve(example)["value"], f"{method} {path}")
+                    validated.add(example["$ref"].rpartition("/")[2])
+    assert validated == set(described.document["components"]["examples"])
+
+
 ERROR = {"message": "m", "documentation_url": "/api/v3", "status": "404"}
 JSON = {"Content-Type": "application/json; charset=utf-8"}
 
