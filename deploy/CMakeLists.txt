@@ -32,3 +32,11 @@ install(CODE [[
 	endforeach()
 	file(COPY "${source}/system/sandbox.conf" DESTINATION "${units}/packhouse-.service.d")
 ]])
+
+# `cmake --build build --target manual` regenerates the committed files that reference/README.md lists.
+add_executable(generate-manual reference/generate.c reference/rest_api.c)
+target_link_libraries(generate-manual PRIVATE packhouse_openapi)
+add_custom_target(manual VERBATIM COMMAND generate-manual ${PROJECT_SOURCE_DIR}
+	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>)
+add_custom_target(settings)
+add_dependencies(settings manual)

@@ -8,11 +8,6 @@ packhouse_library(packhouse_base
 	settings/value.c
 	LINK PkgConfig::LIBEVENT PkgConfig::ZMQ Threads::Threads)
 
-# `cmake --build build --target settings` regenerates the committed files that come from the settings table.
-add_executable(generate-settings settings/generate.c)
-target_link_libraries(generate-settings PRIVATE packhouse_base)
-add_custom_target(settings COMMAND generate-settings ${PROJECT_SOURCE_DIR} VERBATIM)
-
 packhouse_library(packhouse_json json/json_text.c LINK packhouse_base PkgConfig::JANSSON)
 
 packhouse_library(packhouse_model

@@ -24,7 +24,7 @@ TAKES_LONG = True
 
 README = ROOT / "README.md"
 FIRST_STEPS = ROOT / "deploy/docs/quick-start.md"
-PAGES = [README, FIRST_STEPS, *sorted(set(FIRST_STEPS.parent.glob("*.md")) - {FIRST_STEPS})]
+PAGES = [README, FIRST_STEPS, *sorted(set(FIRST_STEPS.parent.rglob("*.md")) - {FIRST_STEPS})]
 
 # In the first line, which is a page's heading: what fails is named with its line in the page.
 STRICT = "set -eEuo pipefail; trap 'echo \"${BASH_SOURCE##*/}:$LINENO: this failed: $BASH_COMMAND\"' ERR"

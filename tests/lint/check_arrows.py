@@ -59,6 +59,7 @@ ROOMS = {
     "gateway/api/site": ["gateway/api/tokens"],
     "gateway": ["gateway/registry", "gateway/api/contents", "gateway/api/teams", "gateway/api/site",
                 "gateway/api/hooks", "gateway/api/delegations", "gateway/web"],
+    "deploy/reference": ["gateway/openapi"],
 }
 
 ROOM_MAX = 32  # files
@@ -82,7 +83,7 @@ FOREIGN = [
     (r"protobuf-c/.*|.*\.pb-c\.h", r"proto/wire/.*"),
     (r"lmdb\.h", r"storage/chunkstore/index_lmdb\.c"),
     (r"curl/.*", r"metadb/keeper/.*|gateway/oidc/fetch\.c|proto/base/curl_trust\.h"),
-    (r"jansson\.h", r"(gateway|metadb|proto/json)/.*|tests/.*"),
+    (r"jansson\.h", r"(gateway|metadb|proto/json|deploy/reference)/.*|tests/.*"),
     (r"cmocka\.h", r"tests/.*"),
     (r"zlib\.h", r"gateway/text/gzip\.c|tests/.*"),
     (r"ucontext\.h", r"proto/async/task\w*\.[ch]"),
