@@ -234,15 +234,26 @@ static int run(const char *command, const struct options *o)
 	return o->new_token ? keeper_new_token() : keeper_admin_token(o->login, o->file);
 }
 
+/* `line` points to the newline before a line of the usage text. */
+static bool is_synopsis_of(const char *line, const char *command)
+{
+	size_t n = strlen(command);
+
+	return strncmp(line, "\n  ", 3) == 0 && strncmp(line + 3, command, n) == 0 &&
+	       (line[3 + n] == ' ' || line[3 + n] == '\n');
+}
+
 /* The lines of `usage` that describe this command; NULL if there is no such command. */
 static const char *command_usage(struct arena *a, const char *command)
 {
-	const char *prefix = arena_printf(a, "\n  %s ", command);
-	const char *start = strstr(usage, prefix), *end = start;
+	const char *start = strchr(usage, '\n'), *end;
 
+	while (start != NULL && !is_synopsis_of(start, command))
+		start = strchr(start + 1, '\n');
 	if (start == NULL || *command == '\0' || strchr(command, ' ') != NULL)
 		return NULL;
-	while (strncmp(end, prefix, strlen(prefix)) == 0 || strncmp(end, "\n   ", 4) == 0)
+	end = start;
+	while (is_synopsis_of(end, command) || strncmp(end, "\n   ", 4) == 0)
 		end = strchr(end + 1, '\n');
 	return arena_memdup(a, start + 1, (size_t)(end - start));
 }
