@@ -70,7 +70,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $value }} storage daemons are unreachable in {{ $labels.namespace }}"
-      runbook: "Start the daemons immediately. Pushes fail, and some layers may be unavailable"
+      runbook: "Start the daemons immediately. Pushes can fail, and some layers may be unavailable"
       manual: "alerts.md#packhousedaemonsaway"
   - alert: PackhouseDaemonOut
     expr: max by (namespace, why) (packhouse_keeper_out_held) == 1
@@ -123,7 +123,7 @@ groups:
     expr: sum by (namespace) (increase(packhouse_keeper_blobs_lost_total[1h])) > 0
     labels: {severity: critical}
     annotations:
-      summary: "Layers have no intact replica in {{ $labels.namespace }}"
+      summary: "At least one layer has no intact replica in {{ $labels.namespace }}"
       runbook: "Run `packhouse check` to count the lost layers, and push the affected images again"
       manual: "alerts.md#packhouselayerslost"
   - alert: PackhouseDataDamaged
