@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
-set(behind_core frame)
+set(behind_core frame forms components)
 set(behind_health disks)
 set(behind_package markdown)
 set(behind_settings access)

@@ -1,11 +1,12 @@
-// Helpers for all pages: DOM construction, API requests, the clipboard, dialogs, tables, and time and size formatting.
-// embed.cmake prepends the shared texts (t) in the page's language, and appends frame.js.
+// Helpers for all pages: DOM construction, API requests, the clipboard, tables, and time and size formatting.
+// embed.cmake prepends the shared texts (t) in the page's language, and appends frame.js, forms.js and components.js.
 
 export {t};
 
 /** @typedef {any} Child an element, a text, a list of them; null, undefined and false are nothing */
 /** @typedef {{expires_at: string | null, needs_password: boolean, auth_time_missing?: true}} Elevation */
 /** @typedef {{login: string, id: number, site_admin: boolean, elevation: Elevation | null}} Person */
+/** @typedef {{field?: string, code: string, message?: string}} FieldError */
 /** @typedef {{status: number, data: any, next: string | null, last: number, role: string | null, counts: string}} Answer */
 /** @typedef {{user: Person | null, organizations: string[], owned_organizations: string[], sign_on_needed: string[], read_only: string | null, maintenance: string | null,
  *   sign_in: {password: boolean, issuers: {name: string, issuer: string, url: string}[]}}} Session */
@@ -66,6 +67,20 @@ const ICONS = {
 	tag: "M2.5 2.5h5l6 6-5 5-6-6zM5.3 5.3v.1",
 	key: "M5.5 10.5a3 3 0 110-6 3 3 0 010 6zM8.2 8.5h6V11M11.5 8.5v2",
 	close: "M4 4l8 8M12 4l-8 8",
+	book: "M8 4c-1.4-1.2-3.6-1.5-6-1.3v9.5c2.4-.2 4.6.1 6 1.3 1.4-1.2 3.6-1.5 6-1.3V2.7c-2.4-.2-4.6.1-6 1.3zv9.5",
+	clock: "M8 14.3A6.3 6.3 0 108 1.7a6.3 6.3 0 000 12.6zM8 4.5V8l2.5 1.5",
+	download: "M8 2v8M4.8 7L8 10.2 11.2 7M2.5 13.5h11",
+	file: "M3.5 1.8h5.7l3.3 3.3v9.1h-9zM9 2v3.3h3.3",
+	folder: "M1.8 3h4.4l1.5 2h6.5v8H1.8z",
+	helm: "M8 12.5a4.5 4.5 0 100-9 4.5 4.5 0 000 9zM8 1v14M2 4.5l12 7M2 11.5l12-7",
+	hook: "M9 1.5L3 9h4.5L7 14.5 13 7H8.5z",
+	info: "M8 14.3A6.3 6.3 0 108 1.7a6.3 6.3 0 000 12.6zM8 7.5V11M8 5v.1",
+	layers: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
+	link: "M7 4.5l1.3-1.3a3.1 3.1 0 014.5 4.5L11.5 9M9 11.5l-1.3 1.3a3.1 3.1 0 01-4.5-4.5L4.5 7M6 10l4-4",
+	list: "M5.5 4h8M5.5 8h8M5.5 12h8M2.5 4v.1M2.5 8v.1M2.5 12v.1",
+	settings: "M2 4.5h12M2 11.5h12M5.5 2.5v4M10.5 9.5v4",
+	shield: "M8 1.7l5.3 1.8v4c0 3.3-2.2 5.6-5.3 6.8-3.1-1.2-5.3-3.5-5.3-6.8v-4zM5.7 7.8l1.7 1.7 3-3.2",
+	warning: "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1",
 	people: "M6 7.5a2.5 2.5 0 100-5 2.5 2.5 0 000 5zM1.5 13.5c0-2.5 2-4 4.5-4s4.5 1.5 4.5 4M10 3a2.3 2.3 0 11.8 4.4M12 9.8c1.6.4 2.5 1.7 2.5 3.7",
 };
 
@@ -114,11 +129,12 @@ export function ago(text, style = "long") {
 	const time = new Date(text),
 		seconds = (time.getTime() - Date.now()) / 1000;
 	const words = new Intl.RelativeTimeFormat(language, {numeric: "auto", style});
-	const span = SPANS.find(([, length]) => Math.abs(seconds) >= length);
+	// Days are exact up to 100, so that a lifetime of 30 or 90 days reads as it was chosen.
+	const span = SPANS.find(([unit, length]) => Math.abs(seconds) >= (unit === "month" ? 100 * 86400 : length * 0.99));
 	return el(
 		"time",
 		{datetime: text, title: time.toLocaleString(language, {dateStyle: "full", timeStyle: "long"})},
-		span ? words.format(Math.trunc(seconds / span[1]), span[0]) : t.now,
+		span ? words.format(Math.round(seconds / span[1]), span[0]) : t.now,
 	);
 }
 
@@ -130,6 +146,8 @@ export class ApiError extends Error {
 		super(message);
 		this.status = status; // 0: no answer
 		this.signOn = signOn; // where an organization wants one to sign in first
+		/** @type {FieldError[]} */
+		this.errors = [];
 	}
 }
 
@@ -137,13 +155,15 @@ export class ApiError extends Error {
 function errorFromResponse(answer, body) {
 	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
-	const text =
-		details.length > 0 ? details.join("; ") : (body?.message ?? `${answer.status} ${answer.statusText}`);
-	return new ApiError(
+	const general = body?.message ?? `${answer.status} ${answer.statusText}`;
+	const text = details.length > 0 ? details.join("; ") : (t.apiErrors[general] ?? general);
+	const error = new ApiError(
 		answer.status === 429 && wait > 0 ? `${text}. ${t.retryIn(Math.ceil(wait / 60))}` : text,
 		answer.status,
 		/^required; url=(.*)$/.exec(answer.headers.get("X-GitHub-SSO") ?? "")?.[1],
 	);
+	error.errors = body?.errors ?? [];
+	return error;
 }
 
 /**
@@ -358,53 +378,6 @@ export async function whileBusy(button, work) {
 	} finally {
 		button.removeAttribute("aria-busy");
 	}
-}
-
-/**
- * A dialog with one action. It closes when that has succeeded, and shows what went wrong otherwise.
- * @param {string} title @param {(Child | Child[])} content @param {string} action @param {() => Promise<any>} work
- * @param {{danger?: boolean, cancelled?: () => void}} [options]
- * @returns {Promise<any>} what the work gave; for ever pending when it was cancelled
- */
-export function showDialog(title, content, action, work, options = {}) {
-	return new Promise(resolve => {
-		const wrong = el("p", {class: "wrong", role: "alert"});
-		const button = el("button", {type: "submit", class: options.danger ? "danger" : "main"}, action);
-		const dialog = el(
-			"dialog",
-			{
-				"aria-labelledby": "dialog-title",
-				close: () => {
-					dialog.remove();
-					options.cancelled?.(); // or it is done, and nobody listens any more
-				},
-			},
-			el(
-				"form",
-				{
-					submit: (/** @type {Event} */ event) => {
-						event.preventDefault();
-						fill(wrong);
-						whileBusy(button, async () => {
-							resolve(await work());
-							dialog.close();
-						}).catch(error => fill(wrong, error.message));
-					},
-				},
-				el("h2", {id: "dialog-title"}, title),
-				el("div", {class: "content"}, content),
-				wrong,
-				el(
-					"div",
-					{class: "actions"},
-					el("button", {type: "button", click: () => dialog.close()}, t.cancel),
-					button,
-				),
-			),
-		);
-		document.body.append(dialog);
-		dialog.showModal();
-	});
 }
 
 /**

@@ -88,16 +88,10 @@ function preferences() {
 
 /** The pages of one's own account. @param {string} now */
 export function accountTabs(now) {
-	return el(
-		"div",
-		{class: "bar"},
-		el(
-			"nav",
-			{class: "tabs", "aria-label": t.settings},
-			Object.entries(t.accountPages).map(([name, text]) =>
-				el("a", {href: `/settings/${name}`, "aria-current": name === now && "page"}, text),
-			),
-		),
+	return tabs(
+		t.settings,
+		now,
+		Object.entries(t.accountPages).map(([name, text]) => [name, `/settings/${name}`, text]),
 	);
 }
 
@@ -110,7 +104,7 @@ function accountMenu({user, organizations}) {
 	return el(
 		"details",
 		{class: "menu"},
-		el("summary", null, user ? user.login : t.menu, icon("down")),
+		el("summary", null, user && avatar(user.login), el("span", null, user ? user.login : t.menu), icon("down")),
 		el(
 			"div",
 			null,

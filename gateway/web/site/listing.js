@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {ago, count, el, icon, size, t, table} from "./core.js";
+import {ago, api, badge, chip, count, el, kindIcon, size, t, table, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -50,11 +50,50 @@ export function packageHere(part) {
 
 /** @param {string} visibility */
 export function visibilityMark(visibility) {
+	const mark = badge(t.visibilities[visibility], "", visibility === "private" ? "lock" : "open", t.visibilityWhy[visibility]);
+	mark.classList.add("visibility", visibility);
+	return mark;
+}
+
+/**
+ * The name, visibility and tabs that begin every page of a package. It never fails, and is null for an unreadable package.
+ * @param {ReturnType<typeof packageHere>} here
+ * @param {"overview" | "versions" | "storage" | "hooks" | "settings"} tab
+ * @param {any} [loaded] the package with include=viewer, if the page has it; otherwise it is requested
+ */
+export async function packageHeader({owner, name, path, home, below}, tab, loaded) {
+	const about = loaded ?? (await api(`${path}?include=viewer`).catch(() => null))?.data;
+	if (!about) return null;
+	const admin = about.viewer.role === "admin";
+	/** @param {string} key @param {Parameters<typeof import("./core.js").icon>[0]} symbol @returns {any} */
+	const link = (key, symbol) => [key, key === "overview" ? home : below(key), t.packageTabs[key], symbol];
+	return el(
+		"div",
+		{class: "masthead"},
+		el(
+			"div",
+			{class: "title"},
+			kindIcon(about.kind),
+			el("h1", null, el("a", {href: `/${owner}`}, owner), " / ", el("bdi", null, name)),
+			visibilityMark(about.visibility),
+		),
+		tabs(t.packageTabs.label, tab, [
+			link("overview", "book"),
+			link("versions", "tag"),
+			(admin || tab === "storage") && link("storage", "clock"),
+			(admin || tab === "hooks") && link("hooks", "hook"),
+			(admin || tab === "settings") && link("settings", "settings"),
+		]),
+	);
+}
+
+/** Tags as chips. The first is the link that the j and k keys focus. @param {string[]} tags @param {string | null} href */
+export function tagChips(tags, href, most = 5) {
 	return el(
 		"span",
-		{class: `visibility ${visibility}`, title: t.visibilityWhy[visibility]},
-		icon(visibility === "private" ? "lock" : "open"),
-		t.visibilities[visibility],
+		{class: "tags"},
+		tags.slice(0, most).map((tag, at) => chip(tag, href, at === 0 ? "name tag" : "tag")),
+		tags.length > most && el("span", {class: "quiet", title: tags.slice(most).join(" ")}, `+${tags.length - most}`),
 	);
 }
 

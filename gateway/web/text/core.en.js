@@ -54,6 +54,33 @@ const t = {
 	sessionEndedWhy: "Sign in again to continue. Your input on this page is kept.",
 	passwordOf: (/** @type {string} */ login) => `Password for ${login}`,
 
+	// forms and components
+	fieldErrors: words({
+		missing_field: "This field is required.",
+		already_exists: "This value is already in use.",
+		invalid: "This value is not valid.",
+	}),
+	apiErrors: words({
+		"Not Found": "This item does not exist, or you do not have access to it.",
+		"Requires authentication": "Sign in to continue.",
+	}),
+	noSuchUser: (/** @type {string} */ login) => `There is no user named “${login}”.`,
+	noSuchTeam: (/** @type {string} */ name) => `There is no team named “${name}”.`,
+	noSuchRepository: (/** @type {string} */ name) => `The repository “${name}” is not registered, or you do not have access to it.`,
+	loginRule: "Use 1 to 39 letters, digits and single hyphens. Names such as admin and api are reserved.",
+	nameTaken: (/** @type {string} */ name) => `The name “${name}” is already taken.`,
+	discardTitle: "Discard unsaved changes?",
+	discardWhy: "Your changes have not been saved.",
+	discard: "Discard changes",
+	unsaved: "Unsaved changes",
+	dangerZone: "Danger zone",
+	quota: "Storage quota",
+	usedOf: (/** @type {string} */ used, /** @type {string} */ limit) => `${used} of ${limit}`,
+	overQuota: "Over quota",
+	nearQuota: "Near quota",
+	previous: "Previous page",
+	packageTabs: words({label: "Package", overview: "Overview", versions: "Versions", storage: "Retention", hooks: "Webhooks", settings: "Settings"}),
+
 	// signing in
 	login: "Username",
 	password: "Password",
@@ -112,6 +139,8 @@ const t = {
 	kinds: words({
 		image: "image",
 		index: "multi-platform",
+		chart: "Helm chart",
+		sbom: "SBOM",
 		artifact: "artifact",
 		attestation: "attestation",
 		signature: "signature",
@@ -157,7 +186,7 @@ const t = {
 	purgeTitle: "Permanently delete this version?",
 	purgeWhy: "will be deleted permanently and its storage will be freed. This cannot be undone.",
 	typeName: (/** @type {string} */ name) => `Type ${name} to confirm`,
-	wrongName: "The name does not match the package name.",
+	wrongName: "The name does not match.",
 	historyOf: (/** @type {string} */ tag) => `History of ${tag}`,
 	noHistory: "The audit log has no entries for this tag.",
 	changes: words({set: "Set to", removed: "Removed from"}),

@@ -1,0 +1,178 @@
+// Forms and dialogs: labeled fields, errors at their field, confirmation, and the guard for unsaved edits.
+// embed.cmake appends this file to core.js, whose scope it shares.
+
+/**
+ * The error texts of one form. A key is FIELD.CODE (a validation code of the API), FIELD.STATUS (such as "login.404")
+ * or FIELD (any validation code). A function receives the value of the field.
+ * @typedef {Record<string, string | ((value: string) => string)>} ErrorTexts
+ */
+
+/** A control with its label. @param {string} label @param {any} input needs an id @param {...Child} more e.g. a hint */
+export function field(label, input, ...more) {
+	const rest = more.map(one => (typeof one === "string" ? el("p", {class: "hint"}, one) : one));
+	return el("div", {class: "field"}, el("label", {for: input.id}, label), input, rest);
+}
+
+/** An error to throw from a form's action, shown at a field. @param {string} name @param {string} text */
+export function fieldError(name, text) {
+	return Object.assign(new ApiError(text, 0), {errors: [{field: name, code: "local", message: text}]});
+}
+
+/** @param {Element} form @param {string} name its name, id or data-field @returns {HTMLInputElement | null} */
+function controlOf(form, name) {
+	const quoted = CSS.escape(name);
+	return form.querySelector(`:is(input, select, textarea):is([name=${quoted}], [id=${quoted}], [data-field=${quoted}])`);
+}
+
+/** @param {HTMLInputElement} control @param {Child} text */
+function markInvalid(control, text) {
+	const message = el("p", {class: "wrong at-field", role: "alert", id: `${control.id || control.name}-error`}, text);
+	control.setAttribute("aria-invalid", "true");
+	control.setAttribute("aria-errormessage", message.id);
+	const holder = control.closest(".field, fieldset:not(.settings)");
+	if (holder) holder.append(message);
+	else (control.closest("label, .line") ?? control).after(message);
+}
+
+/** @param {Element} form */
+function clearErrors(form) {
+	for (const message of form.querySelectorAll(".at-field")) message.remove();
+	for (const control of form.querySelectorAll("[aria-invalid]")) {
+		control.removeAttribute("aria-invalid");
+		control.removeAttribute("aria-errormessage");
+	}
+}
+
+/**
+ * Shows each error at its field and focuses the first. Returns the text that belongs to no field, or "".
+ * @param {Element} form @param {ApiError} error @param {ErrorTexts} [texts]
+ */
+export function showErrors(form, error, texts = {}) {
+	clearErrors(form);
+	const byStatus = Object.keys(texts).find(key => key.endsWith(`.${error.status}`));
+	const errors = byStatus ? [{field: byStatus.split(".")[0], code: String(error.status)}] : (error.errors ?? []);
+	const rest = errors.length > 0 ? [] : [error.message];
+	for (const {field: name = "", code, message} of /** @type {FieldError[]} */ (errors)) {
+		const control = name === "" ? null : controlOf(form, name);
+		const own = texts[`${name}.${code}`] ?? texts[name];
+		// Without a text of the form, the API's English explanation is the most specific one available.
+		const detail = message && `${/^(must|is|has|may|cannot) /.test(message) ? `${control ? "It" : name} ` : ""}${message}`;
+		let text = [t.fieldErrors[code] ?? t.fieldErrors.invalid, code !== "missing_field" && detail].filter(Boolean).join(" ");
+		if (code === "local") text = message ?? "";
+		else if (own) text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
+		if (control) markInvalid(control, text);
+		else rest.push(own || code === "local" ? text : (detail ?? `${name}: ${text}`));
+	}
+	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
+	return rest.join(" ");
+}
+
+/**
+ * Runs `work` when the form is submitted, and shows its errors. Errors of no field go into `wrong`.
+ * @param {HTMLFormElement} form @param {HTMLElement} wrong @param {() => any} work @param {ErrorTexts} [texts]
+ */
+export function onSubmit(form, wrong, work, texts) {
+	form.addEventListener("submit", event => {
+		event.preventDefault();
+		fill(wrong);
+		clearErrors(form);
+		const button = /** @type {HTMLButtonElement} */ (event.submitter ?? form.querySelector("[type=submit]"));
+		whileBusy(button, work).catch(error => fill(wrong, showErrors(form, error, texts) || null));
+	});
+	return form;
+}
+
+/**
+ * Makes the browser ask before a link, a reload or closing the tab discards edits. Returns a function that ends this.
+ * @param {() => boolean} isDirty
+ */
+export function guardUnsaved(isDirty) {
+	const ask = (/** @type {Event} */ event) => void (isDirty() && event.preventDefault());
+	addEventListener("beforeunload", ask);
+	return () => removeEventListener("beforeunload", ask);
+}
+
+let dialogs = 0;
+
+/**
+ * A dialog with one action. It closes when the action succeeds, and shows the errors otherwise. If the action is
+ * t.close, the dialog has no Cancel button. Esc and Cancel ask first if a text area was edited, or with `guard`, any field.
+ * @param {string} title @param {(Child | Child[])} content @param {string} action @param {() => Promise<any>} work
+ * @param {{danger?: boolean, guard?: boolean, errors?: ErrorTexts, cancelled?: () => void}} [options]
+ * @returns {Promise<any>} the result of `work`; pending forever if the dialog is canceled
+ */
+export function showDialog(title, content, action, work, options = {}) {
+	return new Promise(resolve => {
+		const wrong = el("p", {class: "wrong", role: "alert"}),
+			id = `dialog-${++dialogs}`;
+		let dirty = false;
+		const endGuard = guardUnsaved(() => dirty);
+		const cancel = async () => {
+			if (dirty) await confirmDialog(t.discardTitle, t.discardWhy, t.discard, async () => null);
+			dialog.close();
+		};
+		const form = el(
+			"form",
+			{input: (/** @type {any} */ {target}) => (dirty ||= options.guard ?? target.matches("textarea"))},
+			el("h2", {id}, title),
+			el("div", {class: "content"}, content),
+			wrong,
+			el(
+				"div",
+				{class: "actions"},
+				action !== t.close && el("button", {type: "button", click: cancel}, t.cancel),
+				el("button", {type: "submit", class: options.danger ? "danger" : "main"}, action),
+			),
+		);
+		const submit = async () => {
+			const result = await work();
+			endGuard();
+			resolve(result);
+			dialog.close();
+		};
+		const dialog = el(
+			"dialog",
+			{
+				"aria-labelledby": id,
+				// Browsers let a page refuse the cancel event only once, but the key every time.
+				keydown: (/** @type {KeyboardEvent} */ event) => {
+					if (event.key !== "Escape" || !dirty) return;
+					event.preventDefault();
+					cancel();
+				},
+				close: () => {
+					endGuard();
+					dialog.remove();
+					options.cancelled?.();
+				},
+			},
+			onSubmit(form, wrong, submit, options.errors),
+		);
+		document.body.append(dialog);
+		dialog.showModal();
+	});
+}
+
+/** A dialog that only informs. @param {string} title @param {Child} content */
+export function showInfo(title, content) {
+	return showDialog(title, content, t.close, async () => null);
+}
+
+/**
+ * Asks before a destructive action. With `name`, the user must type that name.
+ * @param {string} title @param {Child} content @param {string} action @param {() => Promise<any>} work
+ * @param {{name?: string, errors?: ErrorTexts}} [options]
+ */
+export function confirmDialog(title, content, action, work, {name, errors} = {}) {
+	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
+	return showDialog(
+		title,
+		[typeof content === "string" ? el("p", null, content) : content, name ? field(t.typeName(name), input) : null],
+		action,
+		async () => {
+			if (name && input.value.trim() !== name) throw fieldError("confirm", t.wrongName);
+			return work();
+		},
+		{danger: true, errors},
+	);
+}
