@@ -37,17 +37,13 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	const role = choice(s.role, ROLES, "read", () => undefined),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		submit = el("button", {type: "submit"}, s.add);
-	const add = (/** @type {Event} */ event) => {
-		event.preventDefault();
-		fill(wrong);
-		whileBusy(submit, () => save(() => grant(pathOf(input.value.trim()), withRole ? role.value : null))).catch(
-			error => fill(wrong, error.message),
-		);
-	};
+	const add = () => save(() => grant(pathOf(input.value.trim()), withRole ? role.value : null));
+	const unknown = (/** @type {string} */ text) =>
+		input.id !== "grantee" ? t.noSuchRepository(text) : text.includes("/") ? t.noSuchTeam(text) : t.noSuchUser(text);
 	return [
 		grants.length > 0 && el("ul", {class: "grants"}, grants.map(grantRow)),
 		total > grants.length && el("p", {class: "quiet"}, t.andMore(total - grants.length)),
-		el("form", {class: "line", submit: add}, input, rest, withRole && role, submit),
+		onSubmit(el("form", {class: "line"}, input, rest, withRole && role, submit), wrong, add, {[`${input.id}.404`]: unknown}),
 		wrong,
 	];
 }
@@ -140,43 +136,21 @@ function access() {
 function why() {
 	const [input, found] = personFinder("explained", false),
 		answer = el("div", {"aria-live": "polite"}),
-		submit = el("button", {type: "submit"}, s.explain);
-	return [
-		el("p", {class: "quiet"}, s.whyWhat),
-		el(
-			"form",
-			{
-				class: "line",
-				submit: (/** @type {Event} */ event) => {
-					event.preventDefault();
-					whileBusy(submit, async () => {
-						const {data} = await api(
-							`${path}/access/explain?user=${encodeURIComponent(input.value.trim())}`,
-						);
-						const others = data.reasons.filter(
-							(/** @type {Api.PersonExplained["reasons"][0]} */ one) => `${one.role}: ${one.text}` !== data.explanation,
-						);
-						fill(
-							answer,
-							el("p", null, el("strong", null, data.user.login), " – ", data.explanation),
-							others.length > 0 &&
-								el(
-									"ul",
-									{class: "quiet"},
-									others.map((/** @type {Api.PersonExplained["reasons"][0]} */ one) =>
-										el("li", null, `${one.role}: ${one.text}`),
-									),
-								),
-						);
-					}).catch(error => fill(answer, el("p", {class: "wrong"}, error.message)));
-				},
-			},
-			input,
-			found,
-			submit,
-		),
-		answer,
-	];
+		wrong = el("p", {class: "wrong", role: "alert"});
+	const check = async () => {
+		fill(answer);
+		const {data} = await api(`${path}/access/explain?user=${encodeURIComponent(input.value.trim())}`);
+		const others = data.reasons
+			.map((/** @type {Api.PersonExplained["reasons"][0]} */ one) => `${one.role}: ${one.text}`)
+			.filter((/** @type {string} */ text) => text !== data.explanation);
+		fill(
+			answer,
+			el("p", null, el("strong", null, data.user.login), " – ", data.explanation),
+			others.map((/** @type {string} */ text) => el("p", {class: "quiet"}, text)),
+		);
+	};
+	const form = el("form", {class: "line"}, input, found, el("button", {type: "submit"}, s.explain));
+	return [el("p", {class: "quiet"}, s.whyWhat), onSubmit(form, wrong, check, {"explained.404": t.noSuchUser}), wrong, answer];
 }
 
 /** @param {"actions" | "codespaces"} kind */

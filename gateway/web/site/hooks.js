@@ -1,6 +1,6 @@
 // The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
 import {accountTabs, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
-import {packageHere} from "./listing.js";
+import {packageHeader, packageHere} from "./listing.js";
 import {drawHooks, loadHooks} from "./hook.js";
 import {org, organizationPage} from "./organization.js";
 
@@ -20,7 +20,7 @@ else
 		if (user === null) return redirectTo(signInAddress());
 		const action = el("div"),
 			content = el("div"),
-			heading = here ? here.heading(title) : el("h1", null, t.settings);
+			top = here ? packageHeader(here, "hooks") : accountTabs("hooks");
 		const draw = (/** @type {any} */ found) => {
 			const [first, ...rest] = drawHooks(place, found, read_only === null);
 			fill(action, first);
@@ -32,5 +32,10 @@ else
 			if (found === null) return notFoundPage();
 			fill(content, typeof found === "string" ? el("div", {class: "empty"}, icon("lock"), el("p", null, found)) : draw(found));
 		}
-		return [el("div", {class: "title"}, heading, action), here === null && accountTabs("hooks"), content];
+		return [
+			here === null && el("div", {class: "title"}, el("h1", null, t.settings)),
+			await top,
+			el("div", {class: "title"}, el("h2", null, title), action),
+			content,
+		];
 	});

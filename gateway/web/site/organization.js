@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
+import {api, autocompleteField, avatar, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
@@ -46,7 +46,7 @@ const viewer = async () => (await api(`orgs/${org}?include=viewer`).catch(nullIf
  * Is the viewer a member, or an owner? The session says so, but for site admins and whoever is in very many organizations.
  * @param {import("./core.js").Session} state
  */
-async function membershipOf({user, organizations, owned_organizations, sign_on_needed}) {
+export async function membershipOf({user, organizations, owned_organizations, sign_on_needed}) {
 	const member = [...organizations, ...sign_on_needed].includes(org);
 	if (member || !(user?.site_admin || organizations.length >= 100))
 		return {member, owner: owned_organizations.includes(org)};
@@ -55,20 +55,33 @@ async function membershipOf({user, organizations, owned_organizations, sign_on_n
 	return {member: owner || (found?.role ?? null) !== null, owner};
 }
 
-/** The pages of the organization that its members see, or its owners. @param {boolean} owner @param {Place} here */
-export function organizationTabs(owner, here) {
-	const seen = /** @type {Place[]} */ (Object.keys(ADDRESSES)).filter(place => owner || !(place in OWNERS));
+/** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
+const TABS = {packages: "box", people: "people", teams: "layers"};
+
+/** The pages under Settings that the viewer can open. @param {boolean} owner */
+const settingsOf = owner =>
+	/** @type {Place[]} */ (Object.keys(ADDRESSES)).filter(place => !(place in TABS) && (owner || !(place in OWNERS)));
+
+/** The name and tabs that begin every page of the organization. @param {boolean} owner @param {Place} here */
+export function organizationHeader(owner, here) {
+	const main = /** @type {Place[]} */ (Object.keys(TABS));
 	return el(
 		"div",
-		{class: "bar"},
-		el(
-			"nav",
-			{class: "tabs", "aria-label": texts.placesOf},
-			seen.map(place =>
-				el("a", {href: ADDRESSES[place], "aria-current": place === here && "page"}, texts.places[place]),
-			),
-		),
+		{class: "masthead"},
+		el("div", {class: "title"}, avatar(org, true), el("h1", null, org)),
+		tabs(texts.placesOf, here in TABS ? here : "settings", [
+			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], texts.places[place], TABS[place]])),
+			["settings", ADDRESSES[settingsOf(owner)[0]], t.settings, "settings"],
+		]),
 	);
+}
+
+/** A page under Settings, beside the list of the others. @param {boolean} owner @param {Place} here @param {any} content */
+function withSidebar(owner, here, content) {
+	const links = settingsOf(owner).map(place =>
+		el("a", {href: ADDRESSES[place], "aria-current": place === here && "page"}, texts.places[place]),
+	);
+	return el("div", {class: "sidebar"}, el("nav", {"aria-label": t.settings}, links), el("div", null, content));
 }
 
 /**
@@ -111,25 +124,11 @@ export function organizationPage(here, load, draw, nameOf) {
 				content,
 				el("div", {class: "empty"}, icon("lock"), el("h2", null, why.actions[OWNERS[here]].reason)),
 			);
-		setTimeout(() => document.querySelector(".tabs [aria-current]")?.scrollIntoView({block: "nearest"}));
 		if (nameOf) document.title = `${name.textContent} · ${document.title}`;
-		const place = texts.places[here].toLowerCase();
-		return [
-			el(
-				"div",
-				{class: "title"},
-				el(
-					"h1",
-					null,
-					el("a", {href: `/${org}`}, org),
-					" / ",
-					nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place,
-				),
-				action,
-			),
-			organizationTabs(owner, here),
-			content,
-		];
+		const place = texts.places[here];
+		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
+		const body = [el("div", {class: "title"}, heading, action), content];
+		return [organizationHeader(owner, here), here in TABS ? body : withSidebar(owner, here, body)];
 	});
 }
 
@@ -152,7 +151,7 @@ export function pages(last) {
 	return el(
 		"nav",
 		{class: "pages", "aria-label": t.pages},
-		now > 1 && link(now - 1, texts.previous, "prev"),
+		now > 1 && link(now - 1, t.previous, "prev"),
 		now < last && link(now + 1, t.next, "next"),
 	);
 }

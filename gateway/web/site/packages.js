@@ -1,7 +1,7 @@
 // / and /OWNER: package lists, most recently updated first. The filters and the page cursor are kept in the URL.
 import {autocompleteField, choice, command, el, icon, list, page, signInAddress, signOnAddress, t} from "./core.js";
 import {packageTable} from "./listing.js";
-import {organizationTabs, personField} from "./organization.js";
+import {organizationHeader, personField} from "./organization.js";
 
 const ROWS = 30;
 const owner = location.pathname === "/" ? null : decodeURIComponent(location.pathname.slice(1)).toLowerCase();
@@ -173,7 +173,7 @@ function ssoNotices({sign_on_needed}) {
 /** The other pages of an organization, for its members. @param {import("./core.js").Session} state */
 function organizationNavigation({organizations, owned_organizations}) {
 	if (owner === null || !organizations.includes(owner)) return null;
-	return organizationTabs(owned_organizations.includes(owner), "packages");
+	return organizationHeader(owned_organizations.includes(owner), "packages");
 }
 
 const heading = asked.get("q") ? t.found(asked.get("q") ?? "") : (owner ?? t.packages);

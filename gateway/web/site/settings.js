@@ -2,46 +2,54 @@
 import {
 	ago,
 	api,
-	ApiError,
 	autocompleteField,
+	card,
 	choice,
+	confirmDialog,
+	dangerZone,
 	el,
+	field,
+	fieldError,
 	fill,
 	icon,
 	notFoundPage,
+	notice,
 	nullIfNotFound,
+	onSubmit,
 	page,
+	redirectTo,
 	savedChoice,
+	settingRow,
 	showDialog,
 	showToast,
+	signInAddress,
 	t,
 	whileBusy,
 	words,
 } from "./core.js";
-import {packageHere, readmeOf, visibilityMark} from "./listing.js";
+import {packageHeader, packageHere, readmeOf, visibilityMark} from "./listing.js";
 
-const {owner, name, full, path, home, below, heading} = packageHere(true);
+const here = packageHere(true);
+const {owner, name, full, path, home} = here;
 const SHOWN = `${path}?include=viewer,access,aliases`;
 /** @type {any} */ let about; // as SHOWN answers it
 
-/** @type {Record<string, () => any>} what each section has, by the name of its heading */
-const SECTIONS = {
-	source,
-	readme,
-	access,
-	why,
-	actions,
-	codespaces,
-	name: names,
-	visibility,
-	owner: ownership,
-	delete: deletion,
-};
-/** @type {Record<string, HTMLElement>} */
-const places = {};
+/** @type {Record<string, () => any>} the content of each card by its id, most important first */
+const CARDS = {visibility, access, source, actions, codespaces, why, readme};
+/** @type {Record<string, () => any>} the rows of the danger zone */
+const DANGERS = {name: names, owner: ownership, delete: deletion};
+const top = el("div"),
+	sections = el("fieldset", {class: "settings"});
 
-function draw() {
-	for (const [key, content] of Object.entries(SECTIONS)) fill(places[key], content());
+async function draw() {
+	fill(
+		sections,
+		Object.entries(CARDS).map(([id, content]) =>
+			Object.assign(card(id === "visibility" ? t.visibility : /** @type {any} */ (s)[id], content()), {id}),
+		),
+		dangerZone(Object.entries(DANGERS).map(([id, row]) => Object.assign(row(), {id}))),
+	);
+	fill(top, await packageHeader(here, "settings", about));
 }
 
 /** Changes something, and shows all as it is then. @param {() => Promise<any>} [work] */
@@ -50,7 +58,7 @@ async function save(work) {
 	await work?.();
 	about = (await api(SHOWN)).data;
 	if (about.access === null) return location.reload(); // that was the caller's own right to be here
-	draw();
+	await draw();
 	document.getElementById(focused || "")?.focus();
 	showToast(t.saved);
 }
@@ -65,18 +73,13 @@ function button(text, work, attributes = {}) {
 	return made;
 }
 
-/** @param {string} label @param {any} input @param {any} [more] */
-function field(label, input, more) {
-	return el("div", {class: "field"}, el("label", {for: input.id}, label), input, more);
-}
-
 /** Whoever changes this types the name first. @returns {[HTMLElement, () => void]} the field, and what checks it */
 function confirmation() {
 	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
 	return [
 		field(t.typeName(name), input),
 		() => {
-			if (input.value.trim() !== name) throw new ApiError(t.wrongName, 0);
+			if (input.value.trim() !== name) throw fieldError("confirm", t.wrongName);
 		},
 	];
 }
@@ -135,13 +138,18 @@ function names() {
 	const rename = () => {
 		const input = el("input", {
 			id: "new-name",
+			name: "name",
 			required: true,
 			maxlength: "255",
 			value: name,
 			spellcheck: "false",
 		});
-		showDialog(s.rename.replace(/ ?…/, ""), [el("p", null, s.renameWhy), field(s.newName, input)], t.save, () =>
-			api(`${path}/rename`, {method: "POST", body: {name: input.value.trim()}}),
+		showDialog(
+			s.name,
+			[el("p", null, s.renameWhy), field(s.newName, input)],
+			t.save,
+			() => api(`${path}/rename`, {method: "POST", body: {name: input.value.trim()}}),
+			{errors: {"name.already_exists": t.nameTaken, "name.invalid": s.nameRule}},
 		).then(({data}) => {
 			// only names that begin with `package` have settings below /package/
 			const there = new URL(data.html_url).pathname.replace(/(\/container)\/package(?=\/(?!package(%2F|$)))/, "$1");
@@ -156,30 +164,15 @@ function names() {
 			() => api(`${path}/aliases/${alias.owner}/${encodeURIComponent(encodeURIComponent(alias.name))}`, {method: "DELETE"}),
 			{danger: true},
 		).then(() => save());
-	return [
-		el(
-			"div",
-			{class: "line"},
-			el("strong", null, name),
-			el("button", {type: "button", click: rename}, s.rename),
-		),
-		about.aliases.length > 0 && [
-			el("p", {class: "quiet"}, s.former),
-			el(
-				"ul",
-				{class: "chips"},
-				about.aliases.map((/** @type {Api.PackageAlias} */ alias) => {
-					const text = `${alias.owner}/${alias.name}`;
-					return el(
-						"li",
-						null,
-						text,
-						el("button", {type: "button", "aria-label": s.end(text), click: () => end(alias)}, "×"),
-					);
-				}),
-			),
-		],
-	];
+	const aliases = about.aliases.map((/** @type {Api.PackageAlias} */ alias) => {
+		const text = `${alias.owner}/${alias.name}`;
+		return el("li", null, text, el("button", {type: "button", "aria-label": s.end(text), click: () => end(alias)}, "×"));
+	});
+	return settingRow(
+		s.name,
+		[s.renameWhy, aliases.length > 0 && [el("p", {class: "below"}, s.former), el("ul", {class: "chips"}, aliases)]],
+		el("button", {type: "button", class: "danger", click: rename}, s.rename),
+	);
 }
 
 function visibility() {
@@ -237,7 +230,7 @@ function ownership() {
 		);
 		select.id = "new-owner";
 		showDialog(
-			s.transfer.replace(/ ?…/, ""),
+			s.owner,
 			[el("p", null, s.transferWhy), field(s.newOwner, select), typed],
 			t.save,
 			async () => {
@@ -246,12 +239,10 @@ function ownership() {
 			},
 		).then(({data}) => location.replace(new URL(data.html_url).pathname));
 	};
-	return el(
-		"div",
-		{class: "line"},
-		el("a", {href: `/${owner}`}, owner),
-		el("button", {type: "button", disabled: others.length === 0, click: transfer}, s.transfer),
-		others.length === 0 && el("span", {class: "quiet"}, s.noOtherOwner),
+	return settingRow(
+		s.owner,
+		others.length === 0 ? s.noOtherOwner : s.transferWhat,
+		el("button", {type: "button", class: "danger", disabled: others.length === 0, click: transfer}, s.transfer),
 	);
 }
 
@@ -288,63 +279,33 @@ function deletion() {
 		s.contents(about.version_count, about.download_count),
 		about.last_downloaded_at && [" ", s.lastPulled, ago(about.last_downloaded_at)],
 	];
-	const remove = () => {
-		const [typed, check] = confirmation();
-		showDialog(
+	const remove = () =>
+		confirmDialog(
 			`${s.deleteIt}?`,
-			[el("p", null, facts), el("p", null, s.deleteWhy), reason && el("p", {class: "soon"}, reason), typed],
+			[el("p", null, facts), el("p", null, s.deleteWhy), reason && el("p", {class: "soon"}, reason)],
 			s.deleteIt,
-			async () => {
-				check();
-				await api(`${path}${parameters ? `?${parameters}` : ""}`, {method: "DELETE"});
-			},
-			{danger: true},
+			() => api(`${path}${parameters ? `?${parameters}` : ""}`, {method: "DELETE"}),
+			{name},
 		).then(gone);
-	};
-	return [
-		el(
-			"div",
-			{class: "line"},
-			el("span", {class: "quiet"}, facts),
-			el(
-				"button",
-				{type: "button", class: "danger", disabled: !allowed && !parameters, click: remove},
-				s.deletePackage,
-			),
-		),
-		!allowed && !parameters && el("p", {class: "quiet"}, reason),
-	];
+	const refused = !allowed && !parameters;
+	return settingRow(
+		s.deleteIt,
+		[facts, refused && el("p", {class: "soon"}, reason)],
+		el("button", {type: "button", class: "danger", disabled: refused, click: remove}, s.deletePackage),
+	);
 }
 
-page(`${full} · ${t.settings.toLowerCase()}`, async state => {
+page(`${t.settings} · ${full}`, async state => {
+	if (state.user === null) return redirectTo(signInAddress());
 	const found = await api(SHOWN).catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
 	about = found.data;
-	owners = state.user === null ? [] : [state.user.login, ...state.organizations];
+	owners = [state.user.login, ...state.organizations];
 	const {allowed, reason} = about.viewer.actions.settings;
-	const title = el(
-		"div",
-		{class: "title"},
-		heading(t.settings.toLowerCase()),
-		el("a", {class: "button", href: below("storage")}, t.accountPages.storage),
-		el("a", {class: "button", href: below("hooks")}, t.accountPages.hooks),
-		el("a", {class: "button", href: below("versions")}, t.versions),
-	);
-	if (about.access === null) return [title, el("div", {class: "empty"}, icon("lock"), el("p", null, reason))];
-	const sections = Object.keys(SECTIONS).map(key => {
-		places[key] = el("div");
-		return el(
-			"section",
-			{id: key},
-			el("h2", null, key === "visibility" ? t.visibility : /** @type {any} */ (s)[key]),
-			places[key],
-		);
-	});
-	draw();
+	if (about.access === null)
+		return [await packageHeader(here, "settings", about), el("div", {class: "empty"}, icon("lock"), el("p", null, reason))];
+	sections.disabled = !allowed;
+	await draw();
 	setTimeout(() => document.getElementById(location.hash.slice(1))?.scrollIntoView());
-	return [
-		title,
-		!allowed && el("p", {class: "soon"}, reason),
-		el("fieldset", {class: "settings", disabled: !allowed}, sections),
-	];
+	return [top, !allowed && notice("warning", reason), sections];
 });

@@ -14,5 +14,4 @@ const texts = {
 		audit: "Audit log",
 	},
 	placesOf: "Organization navigation",
-	previous: "Previous page",
 };

@@ -50,7 +50,8 @@ const s = {
 	codespaces: "Manage Codespaces access",
 	codespacesWhy: "Codespaces of these repositories can pull this package.",
 
-	name: "Name",
+	name: "Rename this package",
+	nameRule: "Use lowercase letters and digits, separated by periods, underscores, hyphens or slashes.",
 	rename: "Rename…",
 	renameWhy: "The old name becomes an alias. Pulls that use it continue to work, but pushes are rejected.",
 	newName: "New name",
@@ -62,7 +63,8 @@ const s = {
 	publicWhy: (/** @type {string} */ owner) =>
 		`Anyone who can reach this registry can pull. Only an owner of ${owner} can undo this change.`,
 
-	owner: "Owner",
+	owner: "Transfer this package",
+	transferWhat: "Move the package to another user or organization.",
 	transfer: "Transfer…",
 	transferWhy:
 		"The repository is unlinked, and permissions that do not apply under the new owner are removed. " +
@@ -70,7 +72,6 @@ const s = {
 	newOwner: "New owner",
 	noOtherOwner: "You do not belong to an organization that this package could be transferred to.",
 
-	delete: "Delete",
 	deletePackage: "Delete package…",
 	deleteIt: "Delete this package",
 	contents: (/** @type {number} */ versions, /** @type {number} */ pulls) =>

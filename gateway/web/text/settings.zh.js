@@ -8,7 +8,7 @@ const s = {
 	roles: words({read: "读取", write: "写入", admin: "管理"}),
 	rolesWhy: "读取：拉取 · 写入：还可推送 · 管理：还可删除和更改设置",
 
-	source: "源代码",
+	source: "源代码仓库",
 	noSource: "没有关联代码仓库。",
 	connect: "关联…",
 	connectWhy: "软件包会显示代码仓库的说明和 README，其工作流可以推送。您需要在该仓库拥有写入角色。",
@@ -25,7 +25,7 @@ const s = {
 	readmeText: "内容",
 
 	access: "访问权限",
-	asIn: (/** @type {string} */ repository) => `与 ${repository} 相同`,
+	asIn: (/** @type {string} */ repository) => `继承 ${repository} 的访问权限`,
 	asInWhy: "人员和团队在此处的角色与在该仓库中相同。",
 	ownList: "单独设置权限",
 	inheritWhy: (/** @type {string} */ repository) =>
@@ -43,12 +43,13 @@ const s = {
 	whyWhat: "某人可以做什么，依据是什么？",
 	explain: "检查",
 
-	actions: "工作流",
+	actions: "管理 Actions 访问权限",
 	actionsWhy: "这些代码仓库的工作流可以用作业令牌访问此软件包。",
-	codespaces: "Codespaces",
+	codespaces: "管理 Codespaces 访问权限",
 	codespacesWhy: "这些代码仓库的 codespace 可以拉取。",
 
-	name: "名称",
+	name: "重命名软件包",
+	nameRule: "请使用小写字母和数字，可用点、下划线、连字符或斜杠分隔。",
 	rename: "重命名…",
 	renameWhy: "用旧名称仍可拉取，但不能推送。",
 	newName: "新名称",
@@ -60,19 +61,19 @@ const s = {
 	publicWhy: (/** @type {string} */ owner) =>
 		`任何能访问此镜像仓库的人都可以拉取。只有 ${owner} 的所有者可以撤回。`,
 
-	owner: "所有者",
+	owner: "转移软件包",
+	transferWhat: "将软件包转移给其他用户或组织。",
 	transfer: "转移…",
 	transferWhy: "将取消与代码仓库的关联，不适用于新所有者的访问权限会结束。仅当你是当前命名空间的所有者时，旧名称才仍可拉取。",
 	newOwner: "新所有者",
 	noOtherOwner: "没有可以接收它的组织。",
 
-	delete: "删除",
 	deletePackage: "删除软件包…",
 	deleteIt: "删除软件包",
 	contents: (/** @type {number} */ versions, /** @type {number} */ pulls) =>
 		`${versions} 个版本，已拉取 ${pulls} 次。`,
 	lastPulled: "最近拉取：",
-	deleteWhy: "所有版本和标签都会删除，立即不能拉取。在一段时间内可以恢复。",
+	deleteWhy: "所有版本和标签都会删除，立即不能拉取。在永久清除之前（默认 30 天）可以恢复。",
 	deleted: (/** @type {string} */ name) => `${name} 已删除`,
 	restorableUntil: "在清理之前可以恢复，期限：",
 	restore: "恢复",
