@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 #include "metadb/core/query.h"
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 #include "metadb/retention/remove.h"
 #include "proto/compute/compute.h"
 
@@ -33,10 +33,10 @@ struct bulk {
 	struct retention_rules rules[3]; /* the request's, then the stored ones */
 	size_t rules_count;
 	const char *stamp;
-	unsigned part_kinds;	     /* parts of these kinds are selected on their own */
-	struct retention_going gone; /* deleted so far */
-	struct bulk_page *page;	     /* NULL during a replay */
-	size_t capacity;	     /* of page->effect */
+	unsigned part_kinds;		   /* parts of these kinds are selected on their own */
+	struct retention_delete_list gone; /* deleted so far */
+	struct bulk_page *page;		   /* NULL during a replay */
+	size_t capacity;		   /* of page->effect */
 };
 
 /*
@@ -54,7 +54,7 @@ static int await_prepare(struct bulk *b)
 {
 	static const char *const any[] = {"*"};
 	const struct bulk_request *q = b->request;
-	struct retention_course stored;
+	struct retention_evaluation stored;
 	int rc = await_retention_rules(b->db, b->arena, q->package_id,
 				       &(struct retention_draft){0}, 0, &stored);
 
@@ -104,13 +104,15 @@ static int compare_ranks(const void *left, const void *right)
 }
 
 /* The holders of the images that are not among the images, by descending id. */
-static struct retention_going missing_holders(struct arena *a, const struct retention_case *c)
+static struct retention_delete_list missing_holders(struct arena *a,
+						    const struct retention_case *c)
 {
-	struct retention_going ids = {0};
+	struct retention_delete_list ids = {0};
 	size_t count = 0;
 
 	for (size_t i = 0; i < c->count; i++)
-		retention_going_add(a, &ids, c->image[i].holders, c->image[i].holders_count);
+		retention_delete_list_add(a, &ids, c->image[i].holders,
+					  c->image[i].holders_count);
 	if (ids.count > 0)
 		qsort(ids.id, ids.count, sizeof(*ids.id), compare_ids);
 	for (size_t i = 0; i < ids.count; i++)
@@ -123,12 +125,12 @@ static struct retention_going missing_holders(struct arena *a, const struct rete
 
 /* Evaluates these versions, which are in descending order, together with their holders. */
 static int await_evaluate(const struct bulk *b, struct arena *a,
-			  const struct retention_going *ids, struct retention_case *c)
+			  const struct retention_delete_list *ids, struct retention_case *c)
 {
 	const struct retention_scope scope = {.package_id = b->request->package_id,
 					      .since = b->cursor->started,
 					      .parts = b->part_kinds != 0};
-	struct retention_going holders;
+	struct retention_delete_list holders;
 	int rc;
 
 	*c = (struct retention_case){.rules = b->rules,
@@ -146,7 +148,7 @@ static int await_evaluate(const struct bulk *b, struct arena *a,
 	qsort(c->image, c->count, sizeof(*c->image), compare_images);
 	for (size_t i = 0; b->request->popular && i < c->count; i++)
 		c->image[i].popular = false;
-	return await_retention_judge(a, c);
+	return await_retention_apply_policy(a, c);
 }
 
 /* Does it meet the conditions other than `keep`? */
@@ -158,7 +160,7 @@ static bool matches(const struct bulk *b, const struct retention_image *image)
 
 static bool is_requested(const struct bulk *b, int64_t id)
 {
-	const struct retention_going *ids = &b->request->ids;
+	const struct retention_delete_list *ids = &b->request->ids;
 
 	for (size_t i = 0; i < ids->count; i++)
 		if (ids->id[i] == id)
@@ -208,7 +210,7 @@ static int compare_entries(const void *left, const void *right)
 
 struct survey {
 	struct bulk *bulk;
-	struct retention_going entries[RETENTION_GROUPS];
+	struct retention_delete_list entries[RETENTION_GROUPS];
 	size_t images;
 	int64_t stays;	   /* the highest standing among the versions that stay */
 	struct entry last; /* the best candidate for the last tagged version */
@@ -229,9 +231,9 @@ static void survey_image(struct survey *s, struct arena *a, const struct retenti
 
 	s->images++;
 	if (match && s->bulk->request->keep > 0)
-		retention_going_add(a, &s->entries[unit->group],
-				    (int64_t[]){rank.sequence, rank.id, unit->id, standing},
-				    ENTRY_NUMBERS);
+		retention_delete_list_add(
+			a, &s->entries[unit->group],
+			(int64_t[]){rank.sequence, rank.id, unit->id, standing}, ENTRY_NUMBERS);
 	if (!match || image->why != RETENTION_GOES || !is_requested(s->bulk, image->id)) {
 		s->stays = higher(s->stays, standing);
 		return;
@@ -298,7 +300,7 @@ static int await_survey(struct bulk *b)
 	while (rc == 0 && before != 0 && (q->keep > 0 || s.stays < STANDING_TAGGED_IMAGE) &&
 	       s.images < RETENTION_IMAGES_MAX) {
 		struct arena *a = arena_new();
-		struct retention_going ids;
+		struct retention_delete_list ids;
 		struct retention_case c;
 		/* The first few usually settle a request without `keep`. */
 		int32_t most = before == INT64_MAX ? STEP : BULK_PAGE_MAX;
@@ -323,7 +325,7 @@ static int await_survey(struct bulk *b)
 static int await_check_children(const struct bulk *b, struct retention_image *index)
 {
 	struct arena *a = arena_new();
-	struct retention_going ids;
+	struct retention_delete_list ids;
 	struct retention_case c = {0};
 	int rc = await_retention_ids(
 		b->db, a, DB_READ("SELECT version_tagged_children($1)", index->id), &ids);
@@ -388,8 +390,8 @@ static const char *refusal(const struct bulk *b, const struct retention_image *i
 
 /* The versions that a cascade deletes in addition to the selected one, without their parts. */
 struct cascade {
-	struct retention_going ids; /* in descending order */
-	bool tagged;		    /* one of them is */
+	struct retention_delete_list ids; /* in descending order */
+	bool tagged;			  /* one of them is */
 };
 
 /* Sets *reason if one of the versions must stay. */
@@ -499,7 +501,7 @@ static int await_image(struct bulk *b, const struct retention_image *image)
 }
 
 /* Returns the number of versions that it has processed, which is at least one of them. */
-static int await_versions(struct bulk *b, const struct retention_going *ids)
+static int await_versions(struct bulk *b, const struct retention_delete_list *ids)
 {
 	size_t done = 0, limit = b->gone.count + EFFECTS_MAX;
 	struct retention_case c;
@@ -512,9 +514,9 @@ static int await_versions(struct bulk *b, const struct retention_going *ids)
 
 /* For a dry run: fills b->gone with what earlier pages would have deleted near these versions.
  */
-static int await_replay(struct bulk *b, const struct retention_going *ids)
+static int await_replay(struct bulk *b, const struct retention_delete_list *ids)
 {
-	struct retention_going earlier;
+	struct retention_delete_list earlier;
 	int rc = await_retention_ids(
 		b->db, b->arena,
 		DB_READ("SELECT ARRAY(SELECT q.id FROM (SELECT id "
@@ -566,7 +568,7 @@ static int await_describe(struct bulk *b)
 }
 
 /* Like await_retention_page(), but reads only the requested versions if there are any. */
-static int await_page(const struct bulk *b, int64_t *before, struct retention_going *out)
+static int await_page(const struct bulk *b, int64_t *before, struct retention_delete_list *out)
 {
 	const struct bulk_request *q = b->request;
 	int rc;
@@ -588,16 +590,15 @@ static int await_page(const struct bulk *b, int64_t *before, struct retention_go
 /* 1 or 0. Processes of older releases are those that report no encryption keys. */
 static int await_older_release_runs(struct metadb *db)
 {
-	return await_db_bool(
-		db,
-		DB_READ("SELECT EXISTS (SELECT FROM secret_processes() WHERE key_ids IS NULL)"));
+	return await_db_bool(db, DB_READ("SELECT EXISTS (SELECT FROM secret_processes() "
+					 "WHERE key_ids IS NULL)"));
 }
 
 int await_bulk_delete(struct metadb *db, struct arena *a, const struct bulk_request *request,
 		      struct bulk_cursor *cursor, struct bulk_page *out)
 {
 	struct bulk b = {.db = db, .arena = a, .request = request, .cursor = cursor};
-	struct retention_going ids;
+	struct retention_delete_list ids;
 	int64_t next = cursor->before;
 	int rc = await_prepare(&b);
 

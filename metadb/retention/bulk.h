@@ -1,14 +1,14 @@
 /*
  * Bulk deletion: the conditions of a request become one retention rule, which the evaluator
- * (judge.h) applies to one page of a package's versions, by descending id. Stored `protect`
+ * (policy.h) applies to one page of a package's versions, by descending id. Stored `protect`
  * patterns and holds apply; stored rules and `minimum_age` do not. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
 
 #include "metadb/packages/version_deletes.h"
-#include "metadb/retention/going.h"
-#include "metadb/retention/judge.h"
+#include "metadb/retention/delete_list.h"
+#include "metadb/retention/policy.h"
 
 #define BULK_PAGE_MAX 1000
 
@@ -27,7 +27,7 @@ struct bulk_request {
 	bool popular; /* also popular versions */
 	bool dry_run;
 	/* If not empty, only these versions are selected. `keep` still ranks all images. */
-	struct retention_going ids;
+	struct retention_delete_list ids;
 };
 
 /* The position of an image in the order by age. */

@@ -5,7 +5,7 @@
 #include "metadb/retention/run.h"
 
 #include "metadb/core/metadb_private.h"
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 #include "metadb/retention/remove.h"
 #include "proto/async/task.h"
 
@@ -18,7 +18,7 @@ static int await_delete_image(struct metadb *db, int64_t package_id, const char 
 	const struct retention_removal removal = {
 		.package_id = package_id, .stamp = stamp, .mode = VERSION_REFUSE};
 	struct arena *a = arena_new();
-	struct retention_going gone = {0};
+	struct retention_delete_list gone = {0};
 	int rc = await_retention_remove(db, a, &removal, image, &gone);
 
 	*versions = (int64_t)gone.count;
@@ -64,10 +64,10 @@ static int await_evaluate_and_delete(struct metadb *db, int64_t package_id,
 				     struct retention_run *out)
 {
 	struct arena *a = arena_new();
-	struct retention_course course;
+	struct retention_evaluation course;
 	int64_t gone, before = out->images, began = clock_now_ms();
-	int rc = await_retention_course(db, a, package_id, &(struct retention_draft){0}, 0,
-					&course);
+	int rc = await_retention_evaluate(db, a, package_id, &(struct retention_draft){0}, 0,
+					  &course);
 	int64_t end = clock_now_ms() + RETENTION_VERDICT_MS;
 
 	for (size_t i = 0; rc == 0 && i < course.verdict.count; i++) {

@@ -6,7 +6,7 @@
 
 #include "metadb/core/pg_tx.h"
 #include "metadb/registry/manifests.h"
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 #include "proto/base/metrics.h"
 #include "tests/db/harness.h"
 

@@ -13,7 +13,7 @@
 #include "metadb/registry/manifests.h"
 #include "metadb/registry/packages.h"
 #include "metadb/retention/bulk.h"
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 #include "metadb/retention/holds.h"
 #include "metadb/retention/run.h"
 #include "metadb/retention/stored.h"
@@ -402,14 +402,14 @@ static void await_run(int of)
 {
 	const struct retention_image **goes;
 	struct arena *a = arena_new();
-	struct retention_course course;
+	struct retention_evaluation course;
 	struct retention_freed freed;
 	struct retention_run run;
 	int64_t before = await_live_bytes(of), held = await_h_int(running);
 	size_t n = 0;
 
-	assert_int_equal(await_retention_course(h_db, a, package[of].id,
-						&(struct retention_draft){0}, 0, &course),
+	assert_int_equal(await_retention_evaluate(h_db, a, package[of].id,
+						  &(struct retention_draft){0}, 0, &course),
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)
@@ -436,7 +436,7 @@ static void await_run(int of)
 
 /* All pages, as a text: the effects that a dry run must predict. */
 static const char *await_bulk_pages(struct arena *a, const struct bulk_request *q,
-				    struct retention_going *deleted)
+				    struct retention_delete_list *deleted)
 {
 	struct bulk_cursor cursor = {.before = INT64_MAX};
 	const char *text = "";
@@ -451,7 +451,7 @@ static const char *await_bulk_pages(struct arena *a, const struct bulk_request *
 			text = arena_printf(a, "%s %lld:%d", text, (long long)e->id,
 					    e->outcome);
 			if (e->outcome == BULK_DELETED && !q->dry_run)
-				retention_going_add(a, deleted, &e->id, 1);
+				retention_delete_list_add(a, deleted, &e->id, 1);
 		}
 	}
 	return text;
@@ -476,7 +476,7 @@ static void await_bulk(int of)
 	const int days = 2 + pick(4);
 	struct bulk_request q = {.package_id = package[of].id, .who = &owner, .dry_run = true};
 	struct arena *a = arena_new();
-	struct retention_going deleted = {0};
+	struct retention_delete_list deleted = {0};
 	int64_t held = await_h_int(running);
 	int conditions = pick(3);
 	const char *predicted;

@@ -6,8 +6,8 @@
 
 #include "metadb/core/pg_tx.h"
 #include "metadb/registry/manifests.h"
-#include "metadb/retention/course.h"
-#include "metadb/retention/going.h"
+#include "metadb/retention/delete_list.h"
+#include "metadb/retention/evaluate.h"
 #include "metadb/retention/run.h"
 #include "metadb/retention/stored.h"
 #include "tests/db/harness.h"
@@ -48,11 +48,11 @@ static void await_foreseen(struct retention_freed *out)
 {
 	struct arena *a = arena_new();
 	const struct retention_image **goes;
-	struct retention_course course;
+	struct retention_evaluation course;
 	size_t n = 0;
 
-	assert_int_equal(await_retention_course(h_db, a, package, &(struct retention_draft){0},
-						0, &course),
+	assert_int_equal(await_retention_evaluate(h_db, a, package,
+						  &(struct retention_draft){0}, 0, &course),
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)

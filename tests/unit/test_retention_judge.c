@@ -1,4 +1,4 @@
-/* metadb/retention/judge.h: what rules say of the images of a package, in examples, and beside
+/* metadb/retention/policy.h: what rules say of the images of a package, in examples, and beside
  * a model that asks for each image alone. */
 #include <fnmatch.h>
 #include <setjmp.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/retention/judge.h"
+#include "metadb/retention/policy.h"
 #include "metadb/retention/series.h"
 #include "proto/model/version_order.h"
 
@@ -59,7 +59,7 @@ static void check(const char *rules, const char *of_owner, const struct example 
 			.pushed_at = NOW - e[i].days * DAY,
 			.pulled_at = e[i].pulled > 0 ? NOW - e[i].pulled * DAY : 0,
 		};
-	while (retention_judge_step(a, &c))
+	while (retention_policy_step(a, &c))
 		;
 	for (size_t i = 0; i < count; i++)
 		if (image[i].why != e[i].why)
@@ -396,7 +396,7 @@ static void as_the_model_says(void **state)
 		for (size_t i = 0; i < c.rules_count; i++)
 			read_text(a, documents[rand() % 3], &r[i]);
 		make_images(a, &c);
-		while (retention_judge_step(a, &c))
+		while (retention_policy_step(a, &c))
 			;
 		for (size_t i = 0; i < c.count; i++) {
 			bool stays = model_keeps(a, &c, &image[i]);

@@ -15,7 +15,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 #include "metadb/retention/stored.h"
 #include "proto/async/task.h"
 
@@ -136,12 +136,12 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 {
 	struct arena *a = arena_new();
 	const struct retention_image **to_delete;
-	struct retention_course course;
+	struct retention_evaluation course;
 	struct retention_freed freed;
 	size_t n = 0, i;
 	int64_t last = 0;
-	int rc = await_retention_course(rq->worker->metadb, a, package_id, &p->draft, p->at,
-					&course);
+	int rc = await_retention_evaluate(rq->worker->metadb, a, package_id, &p->draft, p->at,
+					  &course);
 	const struct retention_case *c = &course.verdict;
 
 	p->at = c->at;

@@ -1,5 +1,5 @@
 -- What an image is and when it was last used. Retention rules, their preview and bulk deletion all read these facts
--- from image_versions(), and evaluate them in metadb/retention/judge.c.
+-- from image_versions(), and evaluate them in metadb/retention/policy.c.
 --
 --   part     a version without an ordinary tag that an index lists or that is attached to another version
 --   image    any other version. It is evaluated, counted and deleted together with its parts

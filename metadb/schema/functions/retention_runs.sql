@@ -1,4 +1,4 @@
--- Deleting images for retention rules and bulk deletion. metadb/retention/judge.c selects them from the facts in
+-- Deleting images for retention rules and bulk deletion. metadb/retention/policy.c selects them from the facts in
 -- images.sql.
 --
 -- Each image is deleted in its own transaction, with the parts that nothing else needs. The transaction reads the facts

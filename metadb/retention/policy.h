@@ -113,4 +113,4 @@ struct retention_image *retention_find(const struct retention_case *c, int64_t i
  * Does a bounded part of the tag matching. Returns true if it must be called again, and false
  * once the results are filled in. It allocates from the arena.
  */
-bool retention_judge_step(struct arena *a, struct retention_case *c);
+bool retention_policy_step(struct arena *a, struct retention_case *c);

@@ -1,10 +1,10 @@
 /* A growable list of version IDs. */
-#include "metadb/retention/going.h"
+#include "metadb/retention/delete_list.h"
 
 #include <string.h>
 
-void retention_going_add(struct arena *a, struct retention_going *g, const int64_t *id,
-			 size_t count)
+void retention_delete_list_add(struct arena *a, struct retention_delete_list *g,
+			       const int64_t *id, size_t count)
 {
 	int64_t *more;
 
@@ -21,7 +21,7 @@ void retention_going_add(struct arena *a, struct retention_going *g, const int64
 	g->count += count;
 }
 
-size_t retention_going_roots(const struct retention_going *g, size_t at)
+size_t retention_delete_list_roots(const struct retention_delete_list *g, size_t at)
 {
 	return g->count - at < RETENTION_ALONG ? g->count - at : RETENTION_ALONG;
 }

@@ -10,12 +10,12 @@
 #define RETENTION_ALONG 20
 
 /* Initialize it with zeros. The IDs are allocated in the arena. */
-struct retention_going {
+struct retention_delete_list {
 	int64_t *id;
 	size_t count, room;
 };
 
-void retention_going_add(struct arena *a, struct retention_going *g, const int64_t *id,
-			 size_t count);
+void retention_delete_list_add(struct arena *a, struct retention_delete_list *g,
+			       const int64_t *id, size_t count);
 /* Returns how many versions, starting at `at`, are passed to one query. */
-size_t retention_going_roots(const struct retention_going *g, size_t at);
+size_t retention_delete_list_roots(const struct retention_delete_list *g, size_t at);

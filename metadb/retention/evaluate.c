@@ -3,7 +3,7 @@
  * deletion frees. Images are read from schema/functions/images.sql in pages, so every statement
  * is short regardless of the number of versions.
  */
-#include "metadb/retention/course.h"
+#include "metadb/retention/evaluate.h"
 
 #include <string.h>
 
@@ -35,7 +35,7 @@ static int read_document(struct arena *a, const char *text, struct retention_rul
 
 int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id,
 			  const struct retention_draft *draft, int64_t at,
-			  struct retention_course *out)
+			  struct retention_evaluation *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT own, its_owner, stamp, moment "
@@ -43,7 +43,7 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 	struct pg_rows *r;
 	int rc;
 
-	*out = (struct retention_course){.verdict = {.rules = out->rules, .at = at}};
+	*out = (struct retention_evaluation){.verdict = {.rules = out->rules, .at = at}};
 	pg_bind_int8(s, package_id);
 	rc = await_pg_tx(tx);
 	if (rc < 0)
@@ -72,7 +72,7 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 
 struct id_list {
 	struct arena *arena;
-	struct retention_going *ids;
+	struct retention_delete_list *ids;
 };
 
 static void read_ids(void *out, struct pg_rows *r, int row)
@@ -83,14 +83,14 @@ static void read_ids(void *out, struct pg_rows *r, int row)
 }
 
 int await_retention_ids(struct metadb *db, struct arena *a, const struct db_query *query,
-			struct retention_going *out)
+			struct retention_delete_list *out)
 {
-	*out = (struct retention_going){0};
+	*out = (struct retention_delete_list){0};
 	return await_db_row(db, a, query, read_ids, &(struct id_list){a, out});
 }
 
 int await_retention_page(struct metadb *db, struct arena *a, int64_t package_id, int32_t most,
-			 int64_t *before, struct retention_going *out)
+			 int64_t *before, struct retention_delete_list *out)
 {
 	int rc = await_retention_ids(
 		db, a,
@@ -136,7 +136,7 @@ static void add_image(struct pg_rows *r, int row, struct arena *a, struct retent
 /* Loads some of the versions from *at on, and advances *at past them. */
 static int await_load_step(struct metadb *db, struct arena *a,
 			   const struct retention_scope *scope,
-			   const struct retention_going *ids, size_t *at,
+			   const struct retention_delete_list *ids, size_t *at,
 			   struct retention_case *c)
 {
 	struct arena *page = arena_new();
@@ -173,8 +173,8 @@ static int await_load_step(struct metadb *db, struct arena *a,
 }
 
 int await_retention_load(struct metadb *db, struct arena *a,
-			 const struct retention_scope *scope, const struct retention_going *ids,
-			 struct retention_case *c)
+			 const struct retention_scope *scope,
+			 const struct retention_delete_list *ids, struct retention_case *c)
 {
 	int rc = 0;
 
@@ -201,7 +201,7 @@ static void run_policy_step(void *arg)
 {
 	struct judge_job *job = arg;
 
-	job->more = retention_judge_step(job->arena, job->verdict);
+	job->more = retention_policy_step(job->arena, job->verdict);
 }
 
 /* Does each step take only about a millisecond? Even a few tags are expensive with many globs.
@@ -221,7 +221,7 @@ static bool is_cheap(const struct retention_case *c)
 	return globs <= CHEAP_GLOBS && tags <= CHEAP_TAGS;
 }
 
-int await_retention_judge(struct arena *a, struct retention_case *c)
+int await_retention_apply_policy(struct arena *a, struct retention_case *c)
 {
 	struct judge_job job = {a, c, c->count > 0};
 	size_t size = is_cheap(c) ? 0 : COMPUTE_MIN_BYTES;
@@ -235,9 +235,9 @@ int await_retention_judge(struct arena *a, struct retention_case *c)
 	return rc;
 }
 
-int await_retention_course(struct metadb *db, struct arena *a, int64_t package_id,
-			   const struct retention_draft *draft, int64_t at,
-			   struct retention_course *out)
+int await_retention_evaluate(struct metadb *db, struct arena *a, int64_t package_id,
+			     const struct retention_draft *draft, int64_t at,
+			     struct retention_evaluation *out)
 {
 	struct retention_case *c = &out->verdict;
 	const struct retention_scope scope = {.package_id = package_id, .at = at};
@@ -248,7 +248,7 @@ int await_retention_course(struct metadb *db, struct arena *a, int64_t package_i
 		return rc;
 	while (rc == 0 && before != 0 && c->count < RETENTION_IMAGES_MAX) {
 		struct arena *page = arena_new();
-		struct retention_going ids;
+		struct retention_delete_list ids;
 
 		rc = await_retention_page(db, page, package_id, PAGE, &before, &ids);
 		if (rc == 0)
@@ -257,7 +257,7 @@ int await_retention_course(struct metadb *db, struct arena *a, int64_t package_i
 	}
 	out->older = before != 0;
 	c->tagged_elsewhere = out->older;
-	return rc < 0 ? rc : await_retention_judge(a, c);
+	return rc < 0 ? rc : await_retention_apply_policy(a, c);
 }
 
 /*
@@ -266,7 +266,7 @@ int await_retention_course(struct metadb *db, struct arena *a, int64_t package_i
  */
 static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t package_id,
 				  const struct retention_image *const *image, size_t count,
-				  struct retention_going *g, size_t *done)
+				  struct retention_delete_list *g, size_t *done)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s =
@@ -286,7 +286,7 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
 	if (rc < 0)
 		return rc;
 	n = pg_int8s(pg_tx_rows(tx, 0), 0, 0, a, &gone);
-	retention_going_add(a, g, gone, n);
+	retention_delete_list_add(a, g, gone, n);
 	*done = (size_t)pg_int(pg_tx_rows(tx, 0), 0, 1);
 	return pg_tx_error(tx);
 }
@@ -295,7 +295,7 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
  * Appends the remaining parts of an image that has many. `first` is the image's position in *g.
  */
 static int await_preview_parts(struct metadb *db, struct arena *a, int64_t package_id,
-			       size_t first, struct retention_going *g)
+			       size_t first, struct retention_delete_list *g)
 {
 	size_t at = first, roots, n = 0;
 	int64_t *gone;
@@ -306,7 +306,7 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_along($1, $2, $3, $4, $5)");
 
-		roots = retention_going_roots(g, at);
+		roots = retention_delete_list_roots(g, at);
 		pg_bind_int8(s, package_id);
 		pg_bind_int8(s, g->id[first]);
 		pg_bind_int8s(s, g->id + at, roots);
@@ -316,14 +316,14 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 		if (rc < 0)
 			break;
 		n = pg_int8s(pg_tx_rows(tx, 0), 0, 0, a, &gone);
-		retention_going_add(a, g, gone, n);
+		retention_delete_list_add(a, g, gone, n);
 		rc = pg_tx_error(tx);
 	}
 	return rc;
 }
 
-static int await_bytes(struct metadb *db, int64_t package_id, const struct retention_going *g,
-		       int64_t *bytes)
+static int await_bytes(struct metadb *db, int64_t package_id,
+		       const struct retention_delete_list *g, int64_t *bytes)
 {
 	int rc = 0;
 
@@ -349,7 +349,7 @@ static int await_bytes(struct metadb *db, int64_t package_id, const struct reten
  * Returns the position of the last image in *g, or the end of the list if an index keeps it
  * alive.
  */
-static size_t find_last(const struct retention_going *g, int64_t image)
+static size_t find_last(const struct retention_delete_list *g, int64_t image)
 {
 	for (size_t at = g->count; at-- > 0;)
 		if (g->id[at] == image)
@@ -366,7 +366,7 @@ static int await_preview_batch(struct metadb *db, int64_t package_id,
 			       size_t *done, struct retention_freed *out)
 {
 	struct arena *a = arena_new();
-	struct retention_going g = {0};
+	struct retention_delete_list g = {0};
 	int rc = 0;
 
 	*done = 0;

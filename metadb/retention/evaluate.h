@@ -5,8 +5,8 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
-#include "metadb/retention/going.h"
-#include "metadb/retention/judge.h"
+#include "metadb/retention/delete_list.h"
+#include "metadb/retention/policy.h"
 
 /*
  * Only this many of a package's newest images are evaluated, which limits memory to about 30
@@ -20,7 +20,7 @@ struct retention_draft {
 	bool of_package;
 };
 
-struct retention_course {
+struct retention_evaluation {
 	struct retention_rules rules[2];
 	struct retention_case verdict; /* images in the order of their ids, the newest first */
 	const char *stamp;	       /* identifies the stored rules */
@@ -32,26 +32,27 @@ struct retention_course {
  * timestamps pushes. The result is allocated in the arena. Without any rules, no images are
  * loaded. ERR_NOT_FOUND: the package is deleted.
  */
-int await_retention_course(struct metadb *db, struct arena *a, int64_t package_id,
-			   const struct retention_draft *draft, int64_t at,
-			   struct retention_course *out) MUST_CHECK;
+int await_retention_evaluate(struct metadb *db, struct arena *a, int64_t package_id,
+			     const struct retention_draft *draft, int64_t at,
+			     struct retention_evaluation *out) MUST_CHECK;
 
-/* The steps of await_retention_course(), which bulk deletion applies to one page at a time. */
+/* The steps of await_retention_evaluate(), which bulk deletion applies to one page at a time.
+ */
 
 /* Reads only the rules, the stamp and the time. */
 int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id,
 			  const struct retention_draft *draft, int64_t at,
-			  struct retention_course *out) MUST_CHECK;
+			  struct retention_evaluation *out) MUST_CHECK;
 
 /* Runs a query that returns one bigint[]. */
 struct db_query;
 int await_retention_ids(struct metadb *db, struct arena *a, const struct db_query *query,
-			struct retention_going *out) MUST_CHECK;
+			struct retention_delete_list *out) MUST_CHECK;
 
 /* The next `most` live versions below *before, which then becomes the lowest of them, or 0 if
  * there were fewer. */
 int await_retention_page(struct metadb *db, struct arena *a, int64_t package_id, int32_t most,
-			 int64_t *before, struct retention_going *out) MUST_CHECK;
+			 int64_t *before, struct retention_delete_list *out) MUST_CHECK;
 
 /* The arguments of image_versions(). */
 struct retention_scope {
@@ -62,11 +63,12 @@ struct retention_scope {
 };
 /* Appends the images among these versions, which are in descending order, to c->image. */
 int await_retention_load(struct metadb *db, struct arena *a,
-			 const struct retention_scope *scope, const struct retention_going *ids,
+			 const struct retention_scope *scope,
+			 const struct retention_delete_list *ids,
 			 struct retention_case *c) MUST_CHECK;
 
 /* Runs the evaluator in steps, on the compute thread unless they are cheap. */
-int await_retention_judge(struct arena *a, struct retention_case *c) MUST_CHECK;
+int await_retention_apply_policy(struct arena *a, struct retention_case *c) MUST_CHECK;
 
 /*
  * Computes the bytes and versions that deleting these images (RETENTION_GOES) and their parts

@@ -4,7 +4,7 @@
  * rule, including those that are kept for other reasons, so the result does not depend on how
  * many have already been deleted.
  */
-#include "metadb/retention/judge.h"
+#include "metadb/retention/policy.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -349,7 +349,7 @@ static void decide(struct arena *a, struct retention_case *c, struct claim *clai
 	keep_with_holders(c); /* the last tagged version can be an index */
 }
 
-bool retention_judge_step(struct arena *a, struct retention_case *c)
+bool retention_policy_step(struct arena *a, struct retention_case *c)
 {
 	struct retention_progress *p = c->progress;
 
