@@ -3,7 +3,7 @@ packhouse_library(packhouse_chunkstore
 	chunkstore/chunkstore.c chunkstore/commit.c chunkstore/compact.c chunkstore/copy_check.c chunkstore/cursor.c
 	chunkstore/disk_direct.c chunkstore/disk_posix.c chunkstore/identity.c chunkstore/index.c chunkstore/index_lmdb.c
 	chunkstore/memtable.c chunkstore/read.c chunkstore/record.c chunkstore/recover.c
-	chunkstore/scrub.c chunkstore/segment.c chunkstore/told.c
+	chunkstore/scrub.c chunkstore/segment.c chunkstore/state_files.c
 	LINK packhouse_base packhouse_model PkgConfig::LMDB)
 
 # The client of the storage cluster, for gateway workers and keepers.
@@ -17,5 +17,5 @@ packhouse_program(packhouse-storage
 	daemon/announce.c daemon/check_settings.c daemon/epoch.c daemon/fence.c daemon/keyring.c daemon/local_reads.c
 	daemon/list_chunks.c daemon/main.c daemon/monitoring.c daemon/op_admin.c daemon/op_get.c daemon/op_put.c daemon/peers.c
 	daemon/pull.c daemon/read_port.c daemon/reservation.c daemon/server.c daemon/threads/checkpointer.c
-	daemon/threads/committer.c daemon/threads/maintenance_thread.c daemon/user_times.c
+	daemon/threads/committer.c daemon/threads/maintenance_thread.c daemon/client_latency.c
 	LINK packhouse_chunkstore packhouse_wire)

@@ -138,9 +138,9 @@ static void on_answer(struct call *c, int rc, const struct wire_reply *reply, st
 	if (reply->announced.owed != WIRE_OWED_UNKNOWN)
 		s->owed = reply->announced.owed;
 	if (s->keyring != NULL)
-		keyring_take(s->keyring, &reply->announced.keys);
+		keyring_install_list(s->keyring, &reply->announced.keys);
 	if (s->new_key != NULL && !is_outdated(k))
-		new_key_obey(s->new_key, reply->announced.new_key);
+		new_key_run_step(s->new_key, reply->announced.new_key);
 	note_cluster(k->announcer, reply->announced.cluster_uuid);
 	if (!s->wrong_cluster)
 		server_note_epoch(s, reply->epoch);
@@ -166,7 +166,7 @@ static void fill(struct server *s, struct wire_announce *out)
 	out->bad = s->stats.bad_chunks;
 	out->pg_position = s->pg_position;
 	out->fenced = true;
-	out->slow_us = user_times_slow(&s->user_times, clock_now_ms());
+	out->slow_us = client_latency_p95(&s->client_latency, clock_now_ms());
 	if (s->keyring != NULL) {
 		out->keys = keyring_number(s->keyring);
 		snprintf(out->token, sizeof(out->token), "%s", settings()->cluster_token);

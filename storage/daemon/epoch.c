@@ -6,7 +6,7 @@
 
 #include "proto/base/log.h"
 #include "proto/model/cluster.h"
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 #include "storage/daemon/server.h"
 
 static void run_save(struct commit *c, struct chunkstore *store)

@@ -14,7 +14,7 @@
 #include "proto/base/address.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 
 #define KEEPER_KEYS_MAX 64
 /*
@@ -77,7 +77,7 @@ static void save_list(struct keyring *k)
 	committer_submit(k->server->committer, &k->commit);
 }
 
-void keyring_take(struct keyring *k, const struct peer_list *list)
+void keyring_install_list(struct keyring *k, const struct peer_list *list)
 {
 	unsigned char *copy;
 
@@ -289,7 +289,7 @@ void new_key_free(struct new_key *n)
 	free(n);
 }
 
-void new_key_obey(struct new_key *n, enum wire_new_key order)
+void new_key_run_step(struct new_key *n, enum wire_new_key order)
 {
 	bool made = n->next.public.set;
 

@@ -17,7 +17,7 @@ void keyring_close(struct keyring *k);
 
 enum peer_kind keyring_kind(const struct keyring *k, const struct peer_key *key);
 /* Installs and saves a key list from a keeper, if it is newer than the current one. */
-void keyring_take(struct keyring *k, const struct peer_list *list);
+void keyring_install_list(struct keyring *k, const struct peer_list *list);
 int64_t keyring_number(const struct keyring *k);
 /*
  * Returns the keeper key to try for this attempt. Returns a revoked key only if there is no
@@ -40,6 +40,6 @@ struct new_key *new_key_new(struct server *s);
 void new_key_free(struct new_key *n);
 
 /* Carries out the step that a keeper requested in a heartbeat response. */
-void new_key_obey(struct new_key *n, enum wire_new_key order);
+void new_key_run_step(struct new_key *n, enum wire_new_key order);
 /* The next public key, for heartbeats. It is unset if there is none. */
 const struct peer_key *new_key_public(const struct new_key *n);

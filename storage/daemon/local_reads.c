@@ -107,7 +107,7 @@ static void on_lookup(struct work *work)
 	a->lookups--;
 	if (l->answer.status < 0)
 		metric_inc(M_STORAGE_SHARE_FAILED);
-	user_times_add(&s->user_times, l->found_us - l->arrived_us, clock_now_ms());
+	client_latency_add(&s->client_latency, l->found_us - l->arrived_us, clock_now_ms());
 	/*
 	 * A client that does not read its responses is dropped, and falls back to the network.
 	 */

@@ -22,7 +22,7 @@
 #include "proto/base/uuid.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 #include "storage/daemon/announce.h"
 #include "storage/daemon/check_settings.h"
 #include "storage/daemon/keyring.h"

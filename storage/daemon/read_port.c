@@ -115,7 +115,8 @@ static void record_metrics(const struct piece *p)
 	metric_add(M_STORAGE_BYTES_OUT, p->out.len);
 	metric_observe_us(M_STORAGE_GET_TIME, us);
 	if (p->req.rq[0] != '\0')
-		user_times_add(&p->reader->port->server->user_times, us, clock_now_ms());
+		client_latency_add(&p->reader->port->server->client_latency, us,
+				   clock_now_ms());
 }
 
 static void send_response(struct piece *p, const char *text)

@@ -128,7 +128,7 @@ static void note_end(struct job *j, int status)
 	else if (j->req.op == WIRE_GET)
 		metric_observe_us(M_STORAGE_GET_TIME, us);
 	if ((j->req.op == WIRE_PUT || j->req.op == WIRE_GET) && j->req.rq[0] != '\0')
-		user_times_add(&j->server->user_times, us, clock_now_ms());
+		client_latency_add(&j->server->client_latency, us, clock_now_ms());
 	if (!log_enabled(LOG_DEBUG) || j->req.op == WIRE_PING)
 		return;
 	for (unsigned i = 0; i < 8; i++)

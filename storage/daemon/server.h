@@ -13,10 +13,10 @@
 #include "proto/async/zsock.h"
 #include "proto/base/arena.h"
 #include "proto/wire/wire.h"
+#include "storage/daemon/client_latency.h"
 #include "storage/daemon/fence.h"
 #include "storage/daemon/reservation.h"
 #include "storage/daemon/threads/committer.h"
-#include "storage/daemon/user_times.h"
 
 struct peers;
 struct keyring;
@@ -66,7 +66,7 @@ struct server {
 	bool draining;
 	struct chunkstore_stats stats; /* a second old at most */
 	size_t jobs;
-	struct user_times user_times;
+	struct client_latency client_latency;
 };
 
 struct job {

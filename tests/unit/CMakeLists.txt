@@ -88,7 +88,7 @@ packhouse_unit_test(compare test_compare.c ../../metadb/keeper/replication/compa
 packhouse_unit_test(storage_state test_storage_state.c LINK packhouse_metadb)
 packhouse_unit_test(silence test_silence.c LINK packhouse_metadb)
 packhouse_unit_test(comeback test_comeback.c ../../metadb/keeper/replication/flap_damping.c)
-packhouse_unit_test(pace test_pace.c ../../metadb/keeper/replication/throttle.c ../../storage/daemon/user_times.c LINK packhouse_model)
+packhouse_unit_test(pace test_pace.c ../../metadb/keeper/replication/throttle.c ../../storage/daemon/client_latency.c LINK packhouse_model)
 packhouse_unit_test(pulls test_pulls.c ../../metadb/keeper/replication/pulls.c ../../metadb/keeper/replication/throttle.c LINK packhouse_model)
 packhouse_unit_test(key_turns test_key_turns.c ../../metadb/keeper/key_rotation.c LINK packhouse_model)
 packhouse_unit_test(rollout test_rollout.c ../../metadb/keeper/kubernetes/rollout.c LINK PkgConfig::JANSSON)

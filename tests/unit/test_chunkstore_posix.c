@@ -20,7 +20,7 @@
 #include "storage/chunkstore/disk.h"
 #include "storage/chunkstore/disk_direct.h"
 #include "storage/chunkstore/maintenance.h"
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 
 #define SEGMENT ((uint64_t)1 << 20)
 

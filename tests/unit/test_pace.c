@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "metadb/keeper/replication/throttle.h"
-#include "storage/daemon/user_times.h"
+#include "storage/daemon/client_latency.h"
 
 #define MIB  ((double)(1 << 20))
 #define MOST (64 * MIB)
@@ -78,27 +78,27 @@ static void each_disk_has_its_own(void **state)
 
 static void one_of_twenty_is_slow(void **state)
 {
-	struct user_times t = {.since_ms = 0};
+	struct client_latency t = {.since_ms = 0};
 	int64_t now = 100000;
 
 	(void)state;
 	for (int i = 0; i < 19; i++)
-		user_times_add(&t, 1000, now);
-	assert_int_equal(user_times_slow(&t, now), 0); /* too few */
+		client_latency_add(&t, 1000, now);
+	assert_int_equal(client_latency_p95(&t, now), 0); /* too few */
 	for (int i = 0; i < 76; i++)
-		user_times_add(&t, 1000, now);
-	assert_in_range(user_times_slow(&t, now), 800, 1000);
+		client_latency_add(&t, 1000, now);
+	assert_in_range(client_latency_p95(&t, now), 800, 1000);
 	for (int i = 0; i < 6; i++)
-		user_times_add(&t, 50000, now);
-	assert_in_range(user_times_slow(&t, now), 42000, 50000);
+		client_latency_add(&t, 50000, now);
+	assert_in_range(client_latency_p95(&t, now), 42000, 50000);
 	/* Those of the last ten seconds, and of the ten before. */
 	now += 10000;
-	assert_in_range(user_times_slow(&t, now), 42000, 50000);
+	assert_in_range(client_latency_p95(&t, now), 42000, 50000);
 	now += 10000;
-	assert_int_equal(user_times_slow(&t, now), 0);
+	assert_int_equal(client_latency_p95(&t, now), 0);
 	for (int i = 0; i < 40; i++)
-		user_times_add(&t, i % 2 == 0 ? 0 : INT64_MAX, now);
-	assert_true(user_times_slow(&t, now) > 0);
+		client_latency_add(&t, i % 2 == 0 ? 0 : INT64_MAX, now);
+	assert_true(client_latency_p95(&t, now) > 0);
 }
 
 int main(void)

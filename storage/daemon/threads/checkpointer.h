@@ -9,7 +9,7 @@
 
 #include "proto/async/loop.h"
 #include "storage/chunkstore/chunkstore.h"
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 
 #define CHECKPOINT_INTERVAL_MS	30000
 #define PG_POSITION_INTERVAL_MS 10000

@@ -3,7 +3,7 @@
  * CRC32C" and "epoch 1 NUMBER CRC32C", where the checksum covers everything before it. The key
  * list is binary: its version number, the packed keys and a checksum.
  */
-#include "storage/chunkstore/told.h"
+#include "storage/chunkstore/state_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* A logarithmic histogram of client latency, kept for two alternating periods. */
-#include "storage/daemon/user_times.h"
+#include "storage/daemon/client_latency.h"
 
 #include <math.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 /* Buckets per doubling of the latency. */
 #define PER_DOUBLING 4
 
-static void rotate_periods(struct user_times *t, int64_t now_ms)
+static void rotate_periods(struct client_latency *t, int64_t now_ms)
 {
 	if (now_ms - t->since_ms < PERIOD_MS)
 		return;
@@ -20,21 +20,21 @@ static void rotate_periods(struct user_times *t, int64_t now_ms)
 	t->since_ms = now_ms;
 }
 
-void user_times_add(struct user_times *t, int64_t us, int64_t now_ms)
+void client_latency_add(struct client_latency *t, int64_t us, int64_t now_ms)
 {
 	int kind = us < 1 ? 0 : (int)(log2((double)us) * PER_DOUBLING);
 
 	rotate_periods(t, now_ms);
-	t->count[t->now][kind < USER_TIMES_KINDS ? kind : USER_TIMES_KINDS - 1]++;
+	t->count[t->now][kind < CLIENT_LATENCY_BUCKETS ? kind : CLIENT_LATENCY_BUCKETS - 1]++;
 }
 
-uint32_t user_times_slow(struct user_times *t, int64_t now_ms)
+uint32_t client_latency_p95(struct client_latency *t, int64_t now_ms)
 {
 	uint64_t all = 0, longer = 0;
-	int kind = USER_TIMES_KINDS;
+	int kind = CLIENT_LATENCY_BUCKETS;
 
 	rotate_periods(t, now_ms);
-	for (int i = 0; i < USER_TIMES_KINDS; i++)
+	for (int i = 0; i < CLIENT_LATENCY_BUCKETS; i++)
 		all += t->count[0][i] + t->count[1][i];
 	if (all < LEAST)
 		return 0;

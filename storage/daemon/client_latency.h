@@ -6,14 +6,14 @@
 
 #include <stdint.h>
 
-#define USER_TIMES_KINDS 96 /* buckets; each is a fifth wider than the previous */
+#define CLIENT_LATENCY_BUCKETS 96 /* buckets; each is a fifth wider than the previous */
 
-struct user_times {
-	uint32_t count[2][USER_TIMES_KINDS]; /* the current and previous ten seconds */
+struct client_latency {
+	uint32_t count[2][CLIENT_LATENCY_BUCKETS]; /* the current and previous ten seconds */
 	unsigned now;
 	int64_t since_ms;
 };
 
-void user_times_add(struct user_times *t, int64_t us, int64_t now_ms);
+void client_latency_add(struct client_latency *t, int64_t us, int64_t now_ms);
 /* Returns the 95th percentile in µs, or 0 if there were too few recent requests. */
-uint32_t user_times_slow(struct user_times *t, int64_t now_ms);
+uint32_t client_latency_p95(struct client_latency *t, int64_t now_ms);
