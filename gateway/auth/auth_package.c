@@ -152,7 +152,7 @@ static int await_rest(struct request *rq, struct package_check *c)
 	return 0;
 }
 
-static int await_found(struct request *rq, struct package_check *c)
+static int await_recover_blobs(struct request *rq, struct package_check *c)
 {
 	static const struct presented_credential nobody;
 	int rc = await_auth_cached_lookup(rq, c);
@@ -181,7 +181,7 @@ int await_auth_package(struct request *rq, const struct route_access *access,
 	int rc = rest ? await_rest(rq, &c) : 0;
 
 	if (rc == 0)
-		rc = await_found(rq, &c);
+		rc = await_recover_blobs(rq, &c);
 	if (rc == 0)
 		rc = await_token_scope(rq, &c, &actions);
 	if (rc != 0)

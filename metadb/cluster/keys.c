@@ -50,8 +50,8 @@ int await_key_list(struct metadb *db, struct arena *a, int64_t known, struct pee
 	return rc < 0 ? rc : 1;
 }
 
-int await_keys_told(struct metadb *db, struct arena *a, int64_t number, bool closed,
-		    struct slice *old)
+int await_keys_distributed(struct metadb *db, struct arena *a, int64_t number, bool closed,
+			   struct slice *old)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT keys_note_told($1, $2)");

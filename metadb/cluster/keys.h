@@ -20,8 +20,8 @@ int await_key_list(struct metadb *db, struct arena *a, int64_t known,
  * `closed`: daemons without keys are no longer accepted. *old receives the concatenated daemon
  * keys that are due for rotation, in the arena.
  */
-int await_keys_told(struct metadb *db, struct arena *a, int64_t number, bool closed,
-		    struct slice *old) MUST_CHECK;
+int await_keys_distributed(struct metadb *db, struct arena *a, int64_t number, bool closed,
+			   struct slice *old) MUST_CHECK;
 /* Marks all gateway and daemon keys for rotation. Returns their number. */
 int await_keys_rotate(struct metadb *db) MUST_CHECK;
 

@@ -120,7 +120,7 @@ int await_moves_pause(struct metadb *db, const struct actor *who, int64_t ms)
 	return await_bool(tx, a);
 }
 
-int await_moves_tend(struct metadb *db, const uint16_t *wrong, size_t count)
+int await_moves_cancel_stuck(struct metadb *db, const uint16_t *wrong, size_t count)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);

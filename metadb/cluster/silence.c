@@ -147,7 +147,7 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 	return rc;
 }
 
-int await_silence_count(struct metadb *db, int64_t interval_ms, int64_t back_after_ms)
+int await_nodes_count_downtime(struct metadb *db, int64_t interval_ms, int64_t back_after_ms)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -160,8 +160,8 @@ int await_silence_count(struct metadb *db, int64_t interval_ms, int64_t back_aft
 	return await_number(tx, a);
 }
 
-int await_nodes_give_up(struct metadb *db, const uint16_t *node, size_t count,
-			int64_t out_after_ms)
+int await_nodes_mark_out(struct metadb *db, const uint16_t *node, size_t count,
+			 int64_t out_after_ms)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);

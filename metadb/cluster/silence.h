@@ -24,10 +24,10 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
  * others, and reactivates automatically marked-out nodes that have been reachable for
  * `back_after_ms`. Returns the number of reactivated nodes.
  */
-int await_silence_count(struct metadb *db, int64_t interval_ms,
-			int64_t back_after_ms) MUST_CHECK;
+int await_nodes_count_downtime(struct metadb *db, int64_t interval_ms,
+			       int64_t back_after_ms) MUST_CHECK;
 /* Marks out the nodes that are still past the timeout. Returns their number. */
-int await_nodes_give_up(struct metadb *db, const uint16_t *node, size_t count,
-			int64_t out_after_ms) MUST_CHECK;
+int await_nodes_mark_out(struct metadb *db, const uint16_t *node, size_t count,
+			 int64_t out_after_ms) MUST_CHECK;
 /* Pauses automatic marking out for `ms`; 0 resumes it. */
 int await_out_pause(struct metadb *db, const struct actor *who, int64_t ms) MUST_CHECK;

@@ -169,7 +169,7 @@ int await_hooks_read(struct metadb *db)
 	return await_db_count(db, DB_WRITE("SELECT hooks_read($1)::int", READ_MAX));
 }
 
-int await_hooks_forget(struct metadb *db)
+int await_hooks_expire(struct metadb *db)
 {
 	int rc = await_db_count(db, DB_WRITE("SELECT hooks_forget($1)", FORGET_MAX));
 

@@ -83,7 +83,7 @@ struct hook_answer {
 };
 /* Turns new audit events into messages. Returns 1 if more may be waiting. */
 int await_hooks_read(struct metadb *db) MUST_CHECK;
-int await_hooks_forget(struct metadb *db) MUST_CHECK;
+int await_hooks_expire(struct metadb *db) MUST_CHECK;
 /*
  * Claims a message. Returns 1, or 0 if none is due. With `soon`, considers only receivers that
  * responded quickly last time.

@@ -8,35 +8,35 @@
 #define TOGETHER_MS 3000
 #define SILENT_MS   10000 /* an incarnation without heartbeats for this long has exited */
 
-static struct disk_life *find_incarnation(struct disk_lives *l, uint64_t incarnation,
-					  int64_t now_ms)
+static struct disk_incarnation *find_incarnation(struct disk_incarnations *l,
+						 uint64_t incarnation, int64_t now_ms)
 {
-	struct disk_life *oldest = &l->life[0];
+	struct disk_incarnation *oldest = &l->life[0];
 
-	for (int i = 0; i < LIVES_MAX; i++) {
+	for (int i = 0; i < INCARNATIONS_MAX; i++) {
 		if (l->life[i].incarnation == incarnation)
 			return &l->life[i];
 		if (l->life[i].heard_ms < oldest->heard_ms)
 			oldest = &l->life[i];
 	}
-	*oldest = (struct disk_life){.incarnation = incarnation, .first_ms = now_ms};
+	*oldest = (struct disk_incarnation){.incarnation = incarnation, .first_ms = now_ms};
 	return oldest;
 }
 
 /* True if `other` kept sending heartbeats for long enough after `this` started. */
-static bool overlaps(const struct disk_life *other, const struct disk_life *this,
+static bool overlaps(const struct disk_incarnation *other, const struct disk_incarnation *this,
 		     int64_t now_ms)
 {
 	return other->incarnation != 0 && now_ms - other->heard_ms < SILENT_MS &&
 	       other->heard_ms - this->first_ms >= TOGETHER_MS;
 }
 
-bool lives_hear(struct disk_lives *l, uint64_t incarnation, int64_t now_ms)
+bool clone_detect_heartbeat(struct disk_incarnations *l, uint64_t incarnation, int64_t now_ms)
 {
-	struct disk_life *this = find_incarnation(l, incarnation, now_ms);
+	struct disk_incarnation *this = find_incarnation(l, incarnation, now_ms);
 
 	this->heard_ms = now_ms;
-	for (int i = 0; i < LIVES_MAX; i++)
+	for (int i = 0; i < INCARNATIONS_MAX; i++)
 		if (l->life[i].incarnation < incarnation && overlaps(&l->life[i], this, now_ms))
 			return true;
 	return false;

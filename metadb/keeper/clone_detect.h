@@ -9,14 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LIVES_MAX 4 /* incarnations tracked per disk */
+#define INCARNATIONS_MAX 4 /* incarnations tracked per disk */
 
-struct disk_lives {
-	struct disk_life {
+struct disk_incarnations {
+	struct disk_incarnation {
 		uint64_t incarnation; /* 0: none; greater: started later */
 		int64_t first_ms;
 		int64_t heard_ms;
-	} life[LIVES_MAX];
+	} life[INCARNATIONS_MAX];
 };
 
 /*
@@ -24,4 +24,4 @@ struct disk_lives {
  * in which case this one must be rejected. All keepers reach the same decision, even after a
  * restart.
  */
-bool lives_hear(struct disk_lives *l, uint64_t incarnation, int64_t now_ms);
+bool clone_detect_heartbeat(struct disk_incarnations *l, uint64_t incarnation, int64_t now_ms);

@@ -37,14 +37,14 @@ struct keeper {
 	struct cluster cluster;
 	struct keeper_lease lease;
 	struct jobs *jobs;
-	struct paces paces;
+	struct throttles paces;
 	struct strays strays;
 	struct thread_pool *planner; /* one thread, for the planner of places */
 	char writer[192]; /* whose transaction does not end, so that no move does; "": nobody's
 			   */
-	const char *why_not;	    /* what it said last: not all places can move */
-	const char *out_held_by;    /* and why a silent disk is not given up */
-	struct remaining remaining; /* of what moves */
+	const char *why_not;	 /* what it said last: not all places can move */
+	const char *out_held_by; /* and why a silent disk is not given up */
+	struct eta remaining;	 /* of what moves */
 	struct timer drain;
 	bool stopping;
 	/* As of the last round of the bootstrap job; empty and 0 before the first. */
@@ -74,7 +74,7 @@ struct keeper {
 	bool keyed;	       /* daemons are listened to only if they have a key */
 	struct peer_list keys; /* what they are told; in its arena */
 	struct arena *keys_arena;
-	struct key_turns key_turns;
+	struct key_rotation key_turns;
 	/* cluster.daemons, taken apart */
 	char *daemon_names; /* the text that `daemon` points into */
 	const char *daemon[DAEMONS_MAX];

@@ -11,13 +11,13 @@
 #define PAUSE_MS  8000
 #define SILENT_MS 10000
 
-void key_turns_free(struct key_turns *t)
+void key_rotation_free(struct key_rotation *t)
 {
 	free(t->turn);
-	*t = (struct key_turns){0};
+	*t = (struct key_rotation){0};
 }
 
-static void grow_table(struct key_turns *t, uint16_t id)
+static void grow_table(struct key_rotation *t, uint16_t id)
 {
 	size_t count = (size_t)id + 1;
 
@@ -28,10 +28,10 @@ static void grow_table(struct key_turns *t, uint16_t id)
 	t->count = count;
 }
 
-void key_turns_hear(struct key_turns *t, uint16_t id, const struct peer_key *key,
-		    const struct wire_announce *m, int64_t now_ms)
+void key_rotation_heartbeat(struct key_rotation *t, uint16_t id, const struct peer_key *key,
+			    const struct wire_announce *m, int64_t now_ms)
 {
-	struct key_turn *turn;
+	struct key_rotation_node *turn;
 
 	if (id == 0)
 		return;
@@ -55,20 +55,20 @@ static bool contains_key(struct slice keys, const struct peer_key *key)
 	return false;
 }
 
-void key_turns_note_old(struct key_turns *t, struct slice keys)
+void key_rotation_mark_due(struct key_rotation *t, struct slice keys)
 {
 	for (size_t i = 0; i < t->count; i++)
 		t->turn[i].old = contains_key(keys, &t->turn[i].key);
 }
 
-bool key_turns_told(const struct key_turns *t, uint16_t id, int64_t list)
+bool key_rotation_has_list(const struct key_rotation *t, uint16_t id, int64_t list)
 {
 	return id < t->count && t->turn[id].heard_ms != 0 &&
 	       (!t->turn[id].key.set || t->turn[id].list >= list);
 }
 
-enum wire_new_key key_turns_order(const struct key_turns *t, uint16_t id,
-				  const struct peer_list *list, int64_t now_ms)
+enum wire_new_key key_rotation_next_step(const struct key_rotation *t, uint16_t id,
+					 const struct peer_list *list, int64_t now_ms)
 {
 	if (id >= t->count || !t->turn[id].old)
 		return WIRE_KEY_STAYS;

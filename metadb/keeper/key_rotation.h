@@ -8,7 +8,7 @@
 #include "proto/wire/wire.h"
 
 /* The state from a daemon's last heartbeat. */
-struct key_turn {
+struct key_rotation_node {
 	struct peer_key key;
 	struct peer_key next; /* generated, but not in use yet */
 	int64_t list;	      /* the version of its key list */
@@ -16,8 +16,8 @@ struct key_turn {
 	bool old; /* its key is due for rotation */
 };
 
-struct key_turns {
-	struct key_turn *turn; /* by the daemon's id */
+struct key_rotation {
+	struct key_rotation_node *turn; /* by the daemon's id */
 	size_t count;
 	int64_t changed_ms; /* when a daemon last changed its key */
 	/*
@@ -27,16 +27,16 @@ struct key_turns {
 	int64_t told;
 };
 
-void key_turns_free(struct key_turns *t);
+void key_rotation_free(struct key_rotation *t);
 
 /* Records a heartbeat. Ignores ID 0, which is a daemon that is not registered yet. */
-void key_turns_hear(struct key_turns *t, uint16_t id, const struct peer_key *key,
-		    const struct wire_announce *m, int64_t now_ms);
+void key_rotation_heartbeat(struct key_rotation *t, uint16_t id, const struct peer_key *key,
+			    const struct wire_announce *m, int64_t now_ms);
 /* Marks the keys that are due for rotation. `keys` is a concatenation of public keys. */
-void key_turns_note_old(struct key_turns *t, struct slice keys);
+void key_rotation_mark_due(struct key_rotation *t, struct slice keys);
 
 /* True if the daemon has this version of the key list, or uses no keys. */
-bool key_turns_told(const struct key_turns *t, uint16_t id, int64_t list);
+bool key_rotation_has_list(const struct key_rotation *t, uint16_t id, int64_t list);
 /* Returns the daemon's next rotation step. `list` is the newest key list. */
-enum wire_new_key key_turns_order(const struct key_turns *t, uint16_t id,
-				  const struct peer_list *list, int64_t now_ms);
+enum wire_new_key key_rotation_next_step(const struct key_rotation *t, uint16_t id,
+					 const struct peer_list *list, int64_t now_ms);

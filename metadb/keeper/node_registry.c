@@ -45,7 +45,7 @@ struct daemon_entry {
 	uint64_t bad;	       /* corrupt replicas that it has dropped, as announced last */
 	uint64_t bad_compared; /* its value when the daemon's partitions were made due for it */
 	int64_t bad_since_ms;  /* since when there are more than then; 0: there are none */
-	struct disk_lives lives;
+	struct disk_incarnations lives;
 	uint64_t copy; /* incarnation of the daemon that was refused as a copy; 0: none */
 	int64_t copy_since_ms; /* when it was refused; until then it may have got chunks that
 				  this disk lacks. 0: they were compared */
@@ -96,7 +96,7 @@ static void answer(struct node_registry *r, const struct zpeer *peer, uint64_t i
 		if (r->keeper->keys.number > known)
 			reply.announced.keys = r->keeper->keys;
 		if (e != NULL)
-			reply.announced.new_key = key_turns_order(
+			reply.announced.new_key = key_rotation_next_step(
 				&r->keeper->key_turns, e->id, &r->keeper->keys, clock_now_ms());
 	}
 	msg.head = frame_encode_reply(a, &reply, &msg.head_len);
@@ -332,12 +332,13 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 	e->heard.filesystem = m->filesystem;
 	e->heard.fenced = m->fenced;
 	if (e->id != 0)
-		pace_hear(pace_of(&e->registry->keeper->paces, e->id), m->slow_us,
-			  (double)settings()->keeper_move_rate, e->heard_ms);
+		throttle_observe(throttle_of(&e->registry->keeper->paces, e->id), m->slow_us,
+				 (double)settings()->keeper_move_rate, e->heard_ms);
 	e->heard.key = *key;
 	if (e->registry->keeper->keyed) {
 		e->heard.next_key = m->next_key;
-		key_turns_hear(&e->registry->keeper->key_turns, e->id, key, m, e->heard_ms);
+		key_rotation_heartbeat(&e->registry->keeper->key_turns, e->id, key, m,
+				       e->heard_ms);
 	}
 }
 
@@ -352,7 +353,7 @@ static bool says_the_same(const struct node_announcement *a, const struct node_a
 /* True: another daemon runs on a copy of this disk, and was there first. */
 static bool is_copy(struct daemon_entry *e, const struct wire_announce *m)
 {
-	if (!lives_hear(&e->lives, m->incarnation, clock_now_ms()))
+	if (!clone_detect_heartbeat(&e->lives, m->incarnation, clock_now_ms()))
 		return false;
 	metric_inc(M_KEEPER_REFUSED);
 	if (e->copy != m->incarnation) {

@@ -85,7 +85,7 @@ static void digest_part(const struct schema_part *p, char text[DIGEST_TEXT_MAX])
 	digest_text(&d, text);
 }
 
-int part_is_ours(struct session *s, const struct schema_part *p)
+int part_is_current(struct session *s, const struct schema_part *p)
 {
 	char ours[DIGEST_TEXT_MAX];
 	PGresult *rows;
@@ -112,7 +112,7 @@ int part_is_ours(struct session *s, const struct schema_part *p)
 	return rc;
 }
 
-char *part_note(const struct schema_part *p)
+char *part_record_sql(const struct schema_part *p)
 {
 	char ours[DIGEST_TEXT_MAX];
 

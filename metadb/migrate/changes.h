@@ -26,6 +26,6 @@ struct schema_part {
 };
 extern const struct schema_part part_functions, part_triggers;
 /* Returns 1 if the installed part matches this program's, 0 if not, or an error. */
-int part_is_ours(struct session *s, const struct schema_part *p);
+int part_is_current(struct session *s, const struct schema_part *p);
 /* Returns the statement that records the part as installed. The caller frees it. */
-char *part_note(const struct schema_part *p);
+char *part_record_sql(const struct schema_part *p);

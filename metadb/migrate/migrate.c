@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "metadb/migrate/changes.h"
-#include "metadb/migrate/needs.h"
+#include "metadb/migrate/requirements.h"
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 
@@ -102,8 +102,8 @@ static int create_schema(struct session *s)
 	add_files(&t, "");
 	for (size_t i = 0; i < schema_changes_count; i++)
 		add_version_row(&t, &schema_changes[i], 1);
-	add_own(&t, part_note(&part_functions));
-	add_own(&t, part_note(&part_triggers));
+	add_own(&t, part_record_sql(&part_functions));
+	add_own(&t, part_record_sql(&part_triggers));
 	add_grants(&t, s);
 	return run_texts(s, "creating the schema", &t);
 }
@@ -167,13 +167,13 @@ static int run_changes(struct session *s, const struct database_state *d, bool a
 static int replace_functions(struct session *s)
 {
 	struct texts t = {.count = 0};
-	int rc = part_is_ours(s, &part_functions);
+	int rc = part_is_current(s, &part_functions);
 
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	add(&t, BODIES_SQL);
 	add_files(&t, part_functions.prefix);
-	add_own(&t, part_note(&part_functions));
+	add_own(&t, part_record_sql(&part_functions));
 	add_grants(&t, s);
 	return run_texts(s, part_functions.name, &t);
 }
@@ -185,7 +185,7 @@ static int replace_functions(struct session *s)
 static int replace_triggers(struct session *s)
 {
 	struct texts t = {.count = 0};
-	int rc = part_is_ours(s, &part_triggers);
+	int rc = part_is_current(s, &part_triggers);
 
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
@@ -195,7 +195,7 @@ static int replace_triggers(struct session *s)
 					    run_short);
 	if (rc < 0)
 		return rc;
-	add_own(&t, part_note(&part_triggers));
+	add_own(&t, part_record_sql(&part_triggers));
 	return run_texts(s, part_triggers.name, &t);
 }
 
@@ -223,7 +223,7 @@ static int check_requirements(struct session *s, const struct database_state *d)
 	int rc = 0;
 
 	if (d->is_new || memchr(d->missing, 1, schema_changes_count) != NULL)
-		rc = each_need(s, log_requirement, NULL);
+		rc = each_unmet_requirement(s, log_requirement, NULL);
 	return rc > 0 ? ERR_PROTOCOL : rc;
 }
 

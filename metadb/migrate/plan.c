@@ -3,7 +3,7 @@
 
 #include "metadb/migrate/changes.h"
 #include "metadb/migrate/migrate.h"
-#include "metadb/migrate/needs.h"
+#include "metadb/migrate/requirements.h"
 #include "proto/base/err.h"
 
 /* Lists the tables that a script reads or changes, with their total sizes. */
@@ -68,7 +68,7 @@ static int print_part(struct session *s, const struct schema_part *p, FILE *out)
 
 	if (rows == NULL)
 		return session_error(s);
-	rc = PQgetvalue(rows, 0, 0)[0] == 't' ? 0 : part_is_ours(s, p);
+	rc = PQgetvalue(rows, 0, 0)[0] == 't' ? 0 : part_is_current(s, p);
 	PQclear(rows);
 	if (rc == 0)
 		fprintf(out, "%s: will be replaced with this release's definitions\n", p->name);
@@ -118,11 +118,11 @@ static void print_requirement(void *out, const char *text)
 /* The requirements apply only if there are steps to run. */
 static int print_requirements(struct session *s, int count, FILE *out)
 {
-	int rc = count == 0 ? 0 : each_need(s, print_requirement, out);
+	int rc = count == 0 ? 0 : each_unmet_requirement(s, print_requirement, out);
 
 	if (rc < 0)
 		return rc;
-	if (!server_tells_position(s))
+	if (!server_reports_wal_position(s))
 		fprintf(out, "note: this server does not report its write-ahead log position, "
 			     "so a restore from backup is detected only if layers were pushed "
 			     "after the backup\n");

@@ -280,10 +280,10 @@ H_TEST(heartbeat_timeout_decides_when_a_node_is_unreachable)
 	await_h_sql("UPDATE node SET state = 1, seen_at = now() - interval '1 minute' "
 		    "WHERE " SILENT);
 	assert_int_equal(await_nodes_alive(), alive);
-	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 0), 0);
+	assert_int_equal(await_nodes_mark_out(h_db, &id, 1, 0), 0);
 	h_set("keeper.heartbeat_timeout", "30s");
 	assert_int_equal(await_nodes_alive(), alive - 1);
-	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 0), 1);
+	assert_int_equal(await_nodes_mark_out(h_db, &id, 1, 0), 1);
 	h_reset_timeouts();
 	await_h_sql("UPDATE node SET state = 1, out_from = 0 WHERE " SILENT);
 }
@@ -298,26 +298,26 @@ H_TEST(a_silent_node_is_given_up)
 		    "compared_incarnation = incarnation WHERE " SILENT);
 	await_h_sql("UPDATE cluster SET silence_at = now() - interval '1 day'");
 	for (int i = 0; i < 3; i++)
-		assert_int_equal(await_silence_count(h_db, 100000, 60000), 0);
+		assert_int_equal(await_nodes_count_downtime(h_db, 100000, 60000), 0);
 	assert_in_range(await_h_int("SELECT silent_ms FROM node WHERE " SILENT), 100000,
 			199999);
 	assert_int_equal(await_h_int("SELECT count(*) FROM node WHERE silent_ms > 0"), 1);
-	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 200000), 0);
-	assert_int_equal(await_nodes_give_up(h_db, &id, 1, 100000), 1);
+	assert_int_equal(await_nodes_mark_out(h_db, &id, 1, 200000), 0);
+	assert_int_equal(await_nodes_mark_out(h_db, &id, 1, 100000), 1);
 	assert_int_equal(await_h_int("SELECT state FROM node WHERE " SILENT), 3);
 
 	await_h_sql("INSERT INTO partition_move (part, from_node, to_node, why) "
 		    "SELECT 5, id, id + 1, 0 FROM node WHERE " SILENT);
 	await_h_sql("UPDATE node SET seen_at = now() + interval '1 hour' WHERE " SILENT);
 	await_h_sql("UPDATE cluster SET silence_at = now() - interval '1 day'");
-	assert_int_equal(await_silence_count(h_db, 50000, 60000), 0);
+	assert_int_equal(await_nodes_count_downtime(h_db, 50000, 60000), 0);
 	assert_int_equal(await_h_int("SELECT state FROM node WHERE " SILENT), 3);
 	/* what it holds is compared, also if its daemon has run all the time */
 	assert_int_equal(await_h_int("SELECT count(*) FROM node WHERE compared_incarnation = 0 "
 				     "AND " SILENT),
 			 1);
 	await_h_sql("UPDATE cluster SET silence_at = now() - interval '1 day'");
-	assert_int_equal(await_silence_count(h_db, 50000, 60000), 1);
+	assert_int_equal(await_nodes_count_downtime(h_db, 50000, 60000), 1);
 	assert_int_equal(await_h_int("SELECT state FROM node WHERE " SILENT), 1);
 	assert_int_equal(await_h_int("SELECT count(*) FROM partition_move"), 0);
 	/* what was copied for the move is too much now */
@@ -415,7 +415,7 @@ H_TEST(a_place_moves)
 	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &next, &move, 1, 0), 0);
 	assert_int_equal(await_note(l.map.epoch, move.part, id, 99, true), 1);
 	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &next, &move, 1, 0), 0);
-	assert_int_equal(await_moves_tend(h_db, NULL, 0), 1);
+	assert_int_equal(await_moves_cancel_stuck(h_db, NULL, 0), 1);
 	assert_int_equal(await_h_int("SELECT count(filled_at) FROM partition_move"), 0);
 	assert_int_equal(await_note(l.map.epoch, move.part, id, 1, true), 1);
 	await_h_sql("DELETE FROM partition_owes");
@@ -485,7 +485,7 @@ H_TEST(replicas_are_raised)
 	/* Not to a disk that fills up meanwhile. */
 	assert_int_equal(await_moves_begin(h_db, l.map.epoch, both, 1), 1);
 	await_h_sql("UPDATE node SET total_bytes = 1000, used_bytes = 901");
-	assert_int_equal(await_moves_tend(h_db, NULL, 0), 1);
+	assert_int_equal(await_moves_cancel_stuck(h_db, NULL, 0), 1);
 	assert_int_equal(await_h_int("SELECT count(*) FROM partition_move"), 0);
 	await_h_sql("UPDATE node SET total_bytes = 0, used_bytes = 0");
 	assert_int_equal(await_replicas_set(h_db, NULL, l.map.replicas), 1);

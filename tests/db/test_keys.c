@@ -101,9 +101,9 @@ static bool await_told(unsigned char first)
 	struct slice old;
 	bool found = false;
 
-	assert_int_equal(await_keys_told(h_db, a,
-					 await_h_int("SELECT keys_number FROM cluster"), true,
-					 &old),
+	assert_int_equal(await_keys_distributed(h_db, a,
+						await_h_int("SELECT keys_number FROM cluster"),
+						true, &old),
 			 0);
 	for (size_t at = 0; at < old.len; at += PEER_KEY_BYTES)
 		found = found || (unsigned char)old.data[at] == first;

@@ -353,7 +353,7 @@ H_TEST(what_is_no_chunk_is_refused)
 	assert_int_equal(after.size, 0);
 }
 
-static int64_t await_found(const char *name)
+static int64_t await_recover_blobs(const char *name)
 {
 	struct row_check check[ROW_CHECKS_MAX];
 	int n = await_row_checks(h_db, check);
@@ -375,7 +375,7 @@ H_TEST(rows_that_no_function_writes_are_found)
 	};
 
 	for (int i = 0; i < 6; i++)
-		assert_int_equal(await_found(check[i]), 0);
+		assert_int_equal(await_recover_blobs(check[i]), 0);
 	await_h_sql("INSERT INTO chunk (gen, idx, part, len, epoch, digest) "
 		    "SELECT max(gen), 900, 5, 0, 1, sha256('x') FROM instance "
 		    "UNION SELECT max(gen), 901, 5, 1, 1, 'short' FROM instance "
@@ -393,20 +393,20 @@ H_TEST(rows_that_no_function_writes_are_found)
 		"INSERT INTO tag (package_id, name, manifest_id, updated_by) "
 		"SELECT package_id, n, id, 0 FROM manifest, (VALUES (''), (repeat('n', 129)), "
 		"(repeat('n', 128))) v(n) WHERE kind = 3");
-	assert_int_equal(await_found(check[0]), 4);
+	assert_int_equal(await_recover_blobs(check[0]), 4);
 	for (int i = 1; i < 4; i++)
-		assert_int_equal(await_found(check[i]), 1);
-	assert_int_equal(await_found(check[4]), 2);
-	assert_int_equal(await_found(check[5]), 0);
+		assert_int_equal(await_recover_blobs(check[i]), 1);
+	assert_int_equal(await_recover_blobs(check[4]), 2);
+	assert_int_equal(await_recover_blobs(check[5]), 0);
 	await_h_sql("UPDATE tag SET aside = true WHERE length(name) = 128");
-	assert_int_equal(await_found(check[5]), 1);
+	assert_int_equal(await_recover_blobs(check[5]), 1);
 	await_h_sql("DELETE FROM tag USING manifest m WHERE m.id = manifest_id AND kind = 3");
 	await_h_sql("DELETE FROM manifest WHERE kind = 3");
 	await_h_sql("DELETE FROM package_blob WHERE package_id = 4711");
 	await_h_sql("DELETE FROM blob WHERE digest = sha256('too short')");
 	await_h_sql("DELETE FROM chunk WHERE idx NOT BETWEEN 0 AND 899");
 	for (int i = 0; i < 6; i++)
-		assert_int_equal(await_found(check[i]), 0);
+		assert_int_equal(await_recover_blobs(check[i]), 0);
 }
 
 H_TEST(a_lost_blob_is_healed_by_a_push)

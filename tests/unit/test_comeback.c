@@ -13,34 +13,34 @@
 
 static void who_was_there_for_long_counts_at_once(void **state)
 {
-	struct comeback b = {0};
+	struct flap_damping b = {0};
 
 	(void)state;
-	assert_false(comeback_counts(&b, 0, 0));
-	assert_true(comeback_counts(&b, 1, 0)); /* soon after the start of this machine */
-	assert_false(comeback_counts(&b, 1, HOUR));
+	assert_false(flap_damping_accepts(&b, 0, 0));
+	assert_true(flap_damping_accepts(&b, 1, 0)); /* soon after the start of this machine */
+	assert_false(flap_damping_accepts(&b, 1, HOUR));
 	for (unsigned i = 2; i < 20; i++) {
-		assert_true(comeback_counts(&b, i, i * HOUR));
-		assert_false(comeback_counts(&b, i, i * HOUR));
+		assert_true(flap_damping_accepts(&b, i, i * HOUR));
+		assert_false(flap_damping_accepts(&b, i, i * HOUR));
 	}
 }
 
 /* Everything that waits for another one is compared each time: that must not go on for ever. */
 static void who_comes_and_goes_counts_less_and_less_often(void **state)
 {
-	struct comeback b = {0};
+	struct flap_damping b = {0};
 	unsigned counted = 0;
 	int64_t now = 0;
 
 	(void)state;
 	for (; now < HOUR; now += 6 * SECOND)
-		counted += comeback_counts(&b, (uint64_t)now + 1, now);
+		counted += flap_damping_accepts(&b, (uint64_t)now + 1, now);
 	assert_in_range(counted, 20, 40);
 	/* It stays at last: no more than some minutes late. */
-	assert_true(comeback_counts(&b, (uint64_t)now + 1, now + 120 * SECOND));
+	assert_true(flap_damping_accepts(&b, (uint64_t)now + 1, now + 120 * SECOND));
 	/* And later it is one like any other. */
-	assert_true(comeback_counts(&b, 1, now + HOUR));
-	assert_true(comeback_counts(&b, 2, now + HOUR + 5 * SECOND));
+	assert_true(flap_damping_accepts(&b, 1, now + HOUR));
+	assert_true(flap_damping_accepts(&b, 2, now + HOUR + 5 * SECOND));
 }
 
 int main(void)

@@ -11,14 +11,14 @@
 
 #define LONG_AFTER 100000
 
-static struct key_turns turns;
+static struct key_rotation turns;
 
 static void hear(uint16_t id, unsigned char key, unsigned char next, int64_t now_ms)
 {
 	struct peer_key has = {.bytes = {key}, .set = key != 0};
 	struct wire_announce m = {.keys = 7, .next_key = {.bytes = {next}, .set = next != 0}};
 
-	key_turns_hear(&turns, id, &has, &m, now_ms);
+	key_rotation_heartbeat(&turns, id, &has, &m, now_ms);
 }
 
 static void note_old(const unsigned char *first, size_t count)
@@ -27,8 +27,8 @@ static void note_old(const unsigned char *first, size_t count)
 
 	for (size_t i = 0; i < count; i++)
 		packed[i * PEER_KEY_BYTES] = first[i];
-	key_turns_note_old(&turns,
-			   (struct slice){(const char *)packed, count * PEER_KEY_BYTES});
+	key_rotation_mark_due(&turns,
+			      (struct slice){(const char *)packed, count * PEER_KEY_BYTES});
 }
 
 /* All know keys that begin with 21 and 22. */
@@ -39,7 +39,7 @@ static enum wire_new_key order(uint16_t id, int64_t now_ms)
 
 	packed[PEER_KEY_BYTES] = packed[2 * PEER_ENTRY_BYTES - 1] = PEER_DAEMON;
 	packed[PEER_ENTRY_BYTES] = 22;
-	return key_turns_order(&turns, id, &list, now_ms);
+	return key_rotation_next_step(&turns, id, &list, now_ms);
 }
 
 static void all_make_one_and_one_uses_it(void **state)
@@ -70,7 +70,7 @@ static void all_make_one_and_one_uses_it(void **state)
 	hear(2, 12, 22, now);
 	assert_int_equal(order(1, now), WIRE_KEY_STAYS);
 	assert_int_equal(order(2, now), WIRE_KEY_USE);
-	key_turns_free(&turns);
+	key_rotation_free(&turns);
 }
 
 static void one_that_has_died_holds_nobody_up(void **state)
@@ -81,7 +81,7 @@ static void one_that_has_died_holds_nobody_up(void **state)
 	note_old((const unsigned char[]){11, 12}, 2);
 	turns.told = 7;
 	assert_int_equal(order(2, 2 * LONG_AFTER), WIRE_KEY_USE);
-	key_turns_free(&turns);
+	key_rotation_free(&turns);
 }
 
 static void who_has_no_key_needs_no_list(void **state)
@@ -89,9 +89,11 @@ static void who_has_no_key_needs_no_list(void **state)
 	(void)state;
 	hear(1, 11, 0, 1);
 	hear(2, 0, 0, 1);
-	assert_true(key_turns_told(&turns, 1, 7) && !key_turns_told(&turns, 1, 8));
-	assert_true(key_turns_told(&turns, 2, 8) && !key_turns_told(&turns, 3, 7));
-	key_turns_free(&turns);
+	assert_true(key_rotation_has_list(&turns, 1, 7) &&
+		    !key_rotation_has_list(&turns, 1, 8));
+	assert_true(key_rotation_has_list(&turns, 2, 8) &&
+		    !key_rotation_has_list(&turns, 3, 7));
+	key_rotation_free(&turns);
 }
 
 int main(void)

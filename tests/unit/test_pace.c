@@ -14,32 +14,32 @@
 #define MOST (64 * MIB)
 
 /* Announcements of a second each. */
-static void hear(struct pace *p, uint32_t slow_us, int seconds, int64_t *now)
+static void hear(struct throttle *p, uint32_t slow_us, int seconds, int64_t *now)
 {
 	for (int i = 0; i < seconds; i++) {
 		*now += 1000;
-		pace_hear(p, slow_us, MOST, *now);
+		throttle_observe(p, slow_us, MOST, *now);
 	}
 }
 
 static void copies_take_their_time(void **state)
 {
-	struct pace p = {0};
+	struct throttle p = {0};
 
 	(void)state;
-	assert_int_equal(pace_wait(&p, 1000), 0);
-	pace_begin(&p, 4 << 20, MOST, 1000); /* a sixteenth of a second */
-	assert_int_equal(pace_wait(&p, 1000), 62);
-	assert_int_equal(pace_wait(&p, 1062), 0);
-	pace_begin(&p, 4 << 20, MOST, 1062);
-	assert_true(pace_wait(&p, 9000) > 0); /* two are under way */
-	pace_end(&p);
-	assert_int_equal(pace_wait(&p, 9000), 0);
+	assert_int_equal(throttle_wait(&p, 1000), 0);
+	throttle_begin(&p, 4 << 20, MOST, 1000); /* a sixteenth of a second */
+	assert_int_equal(throttle_wait(&p, 1000), 62);
+	assert_int_equal(throttle_wait(&p, 1062), 0);
+	throttle_begin(&p, 4 << 20, MOST, 1062);
+	assert_true(throttle_wait(&p, 9000) > 0); /* two are under way */
+	throttle_end(&p);
+	assert_int_equal(throttle_wait(&p, 9000), 0);
 }
 
 static void users_come_first(void **state)
 {
-	struct pace p = {0};
+	struct throttle p = {0};
 	int64_t now = 1000000;
 
 	(void)state;
@@ -50,9 +50,9 @@ static void users_come_first(void **state)
 	hear(&p, 25000, 10, &now);
 	assert_true(p.rate == MOST / 2);
 	hear(&p, 25000, 60, &now);
-	assert_true(p.rate == PACE_LEAST);
+	assert_true(p.rate == THROTTLE_MIN_RATE);
 	hear(&p, 10000, 10, &now);
-	assert_true(p.rate > PACE_LEAST && p.rate < 2 * PACE_LEAST);
+	assert_true(p.rate > THROTTLE_MIN_RATE && p.rate < 2 * THROTTLE_MIN_RATE);
 	hear(&p, 0, 400, &now);
 	assert_true(p.rate == MOST);
 	/* What nobody notices slows nothing. */
@@ -60,19 +60,19 @@ static void users_come_first(void **state)
 	hear(&p, 4000, 60, &now);
 	assert_true(p.rate == MOST);
 	/* The setting was lowered. */
-	pace_hear(&p, 0, 2 * MIB, now);
+	throttle_observe(&p, 0, 2 * MIB, now);
 	assert_true(p.rate == 2 * MIB);
 }
 
 static void each_disk_has_its_own(void **state)
 {
-	struct paces all = {0};
-	struct pace *a = pace_of(&all, 7), *b = pace_of(&all, 9);
+	struct throttles all = {0};
+	struct throttle *a = throttle_of(&all, 7), *b = throttle_of(&all, 9);
 
 	(void)state;
 	assert_ptr_not_equal(a, b);
-	assert_ptr_equal(pace_of(&all, 7), a);
-	paces_free(&all);
+	assert_ptr_equal(throttle_of(&all, 7), a);
+	throttles_free(&all);
 	assert_int_equal(all.count, 0);
 }
 

@@ -24,7 +24,7 @@ int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
 static bool is_made(bool last, int64_t late_ms)
 {
 	struct pull pull = {.node = 1, .source = 2, .last = last, .pair = {.len = 5}};
-	struct paces paces = {0};
+	struct throttles paces = {0};
 	int64_t begin_ms;
 	size_t made;
 	int rc;
@@ -33,7 +33,7 @@ static bool is_made(bool last, int64_t late_ms)
 		begin_ms = clock_now_ms();
 		rc = await_pulls(NULL, &paces, &pull, 1, begin_ms - late_ms, &made);
 	} while (clock_now_ms() - begin_ms > 5000);
-	paces_free(&paces);
+	throttles_free(&paces);
 	assert_int_equal(rc, made == 0);
 	return made == 1;
 }

@@ -12,23 +12,23 @@
 
 static void by_the_last_ten_minutes(void **state)
 {
-	struct remaining r = {.samples = 0};
+	struct eta r = {.samples = 0};
 	int64_t left = 100000;
 
 	(void)state;
-	assert_int_equal(remaining_seconds(&r, 0, left), -1);
-	assert_int_equal(remaining_seconds(&r, MINUTE / 2, left - 500), -1);
+	assert_int_equal(eta_seconds(&r, 0, left), -1);
+	assert_int_equal(eta_seconds(&r, MINUTE / 2, left - 500), -1);
 	for (int i = 1; i <= 60; i++) {
 		left -= 1000;
-		assert_int_equal(remaining_seconds(&r, i * MINUTE, left), left / 1000 * 60);
+		assert_int_equal(eta_seconds(&r, i * MINUTE, left), left / 1000 * 60);
 	}
 	/* It stands still: what went before counts less and less, and then not at all. */
 	for (int i = 61; i < 69; i++)
-		assert_true(remaining_seconds(&r, i * MINUTE, left) > left / 1000 * 60);
-	assert_int_equal(remaining_seconds(&r, 80 * MINUTE, left), -1);
+		assert_true(eta_seconds(&r, i * MINUTE, left) > left / 1000 * 60);
+	assert_int_equal(eta_seconds(&r, 80 * MINUTE, left), -1);
 	/* Another plan. */
-	assert_int_equal(remaining_seconds(&r, 81 * MINUTE, left + 1), -1);
-	assert_int_equal(remaining_seconds(&r, 82 * MINUTE, 0), 0);
+	assert_int_equal(eta_seconds(&r, 81 * MINUTE, left + 1), -1);
+	assert_int_equal(eta_seconds(&r, 82 * MINUTE, 0), 0);
 }
 
 int main(void)

@@ -199,7 +199,7 @@ int keeper_serve(void)
 	probe_close(k.probe);
 	cluster_close(&k.cluster);
 	jobs_free(k.jobs);
-	paces_free(&k.paces);
+	throttles_free(&k.paces);
 	strays_free(&k.strays);
 	metadb_close(k.db);
 	if (k.planner != NULL)
@@ -210,7 +210,7 @@ int keeper_serve(void)
 	buf_pool_free(k.pool);
 	loop_free(k.loop);
 	free(k.daemon_names);
-	key_turns_free(&k.key_turns);
+	key_rotation_free(&k.key_turns);
 	if (k.keys_arena != NULL)
 		arena_free(k.keys_arena);
 	if (k.debts_arena != NULL)

@@ -134,7 +134,7 @@ static struct server_position server_position(const struct wire_pg_position *p)
 
 /* An orderly shutdown waits for the standbys, so the next server must have all that we have
  * read. */
-static int await_follow(struct keeper *k, struct server_status *now)
+static int await_forge_sync(struct keeper *k, struct server_status *now)
 {
 	bool shut_down = metadb_shut_down(k->db);
 	struct wire_pg_position seen = k->highest_position;
@@ -163,7 +163,7 @@ static int await_adoption(struct keeper *k)
 	bool heard = heard_all(k);
 	/* Without a position of the old server nobody could tell that something is missing. */
 	bool may_follow = heard && k->highest_position.wal_end > 0;
-	int rc = may_follow ? await_follow(k, &now) : await_status(k, &now);
+	int rc = may_follow ? await_forge_sync(k, &now) : await_status(k, &now);
 
 	if (rc < 0)
 		return rc;
@@ -222,7 +222,7 @@ static bool all_have_keys(const struct keeper *k)
 
 	for (size_t i = 0; view != NULL && i < view->node_count; i++)
 		if (store_node_up(k->cluster.store, view->node[i].id) &&
-		    !key_turns_told(&k->key_turns, view->node[i].id, k->keys.number))
+		    !key_rotation_has_list(&k->key_turns, view->node[i].id, k->keys.number))
 			return false;
 	return view != NULL;
 }
@@ -236,11 +236,11 @@ static int await_old_keys(struct keeper *k)
 	bool whole = k->figures.partitions_under_replicated == 0 && cluster_all_up(&k->cluster);
 	struct slice old;
 	bool closed = settings()->keeper_open_bind[0] == '\0';
-	int rc = await_keys_told(k->db, a, told, closed, &old);
+	int rc = await_keys_distributed(k->db, a, told, closed, &old);
 
 	k->key_turns.told = whole ? told : 0;
 	if (rc == 0)
-		key_turns_note_old(&k->key_turns, old);
+		key_rotation_mark_due(&k->key_turns, old);
 	arena_free(a);
 	return rc;
 }

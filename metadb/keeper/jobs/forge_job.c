@@ -27,7 +27,7 @@ struct organization {
 	char *warnings;			     /* of the last completed sync; may be NULL */
 };
 
-struct following {
+struct forge_job {
 	struct metadb *db;
 	struct thread_pool *threads;
 	int64_t keeper;
@@ -60,7 +60,7 @@ static void free_organization(struct organization *o)
 	free(o);
 }
 
-static void evict_idle_clients(struct following *f)
+static void evict_idle_clients(struct forge_job *f)
 {
 	for (struct organization **at = &f->first; *at != NULL;) {
 		struct organization *o = *at;
@@ -76,7 +76,7 @@ static void evict_idle_clients(struct following *f)
 }
 
 /* The metrics name only one affected organization; the log names all of them. */
-static void update_metrics(struct following *f)
+static void update_metrics(struct forge_job *f)
 {
 	const char *held = NULL, *failed = NULL;
 
@@ -97,7 +97,7 @@ static void update_metrics(struct following *f)
 	metric_set_why(M_KEEPER_FORGE_SKIPPED, f->skipped[0] == '\0' ? NULL : f->skipped);
 }
 
-static struct organization *get_organization(struct following *f, const char *login)
+static struct organization *get_organization(struct forge_job *f, const char *login)
 {
 	struct organization *o = f->first;
 
@@ -132,7 +132,7 @@ static int open_client(struct arena *a, struct organization *o, const struct for
 	o->fetch = NULL;
 	free(o->token);
 	o->token = xstrdup(token);
-	return follow_open(a, forge, &o->fetch, why);
+	return forge_sync_open(a, forge, &o->fetch, why);
 }
 
 static void log_change(void *arg, enum sync_kind kind, const char *line)
@@ -149,7 +149,7 @@ static void log_change(void *arg, enum sync_kind kind, const char *line)
 
 /* Logs a failure or blocked removals, unless they are the same as last time. */
 static void log_result(struct organization *o, const struct forge *forge, int rc,
-		       const struct followed *came)
+		       const struct forge_sync_result *came)
 {
 	char was[WHY_MAX], quoted[4096];
 	const char *text = rc < 0 ? came->why : came->lost;
@@ -205,21 +205,21 @@ static int64_t retry_delay(const struct organization *o)
 	return wanted > pause ? wanted : pause;
 }
 
-static int await_sync_one(struct following *f, struct arena *a, const struct forge *forge)
+static int await_sync_one(struct forge_job *f, struct arena *a, const struct forge *forge)
 {
 	struct organization *o = get_organization(f, forge->organization);
-	struct follow w = {.db = f->db,
-			   .threads = f->threads,
-			   .forge = forge,
-			   .removals = -1,
-			   .tell = log_change,
-			   .arg = (void *)forge};
-	struct followed came = {0};
+	struct forge_sync w = {.db = f->db,
+			       .threads = f->threads,
+			       .forge = forge,
+			       .removals = -1,
+			       .tell = log_change,
+			       .arg = (void *)forge};
+	struct forge_sync_result came = {0};
 	int rc = open_client(a, o, forge, &came.why), stored;
 
 	if (rc == 0) {
 		w.fetch = f->asking = o->fetch;
-		rc = await_follow(a, &w, &came);
+		rc = await_forge_sync(a, &w, &came);
 		f->asking = NULL;
 	}
 	if (f->stopping || rc == -ECANCELED)
@@ -231,12 +231,12 @@ static int await_sync_one(struct following *f, struct arena *a, const struct for
 	o->asked_at = clock_now_ms(); /* the cached pages must outlast an hourly rate limit */
 	if (rc == 0)
 		log_warnings(o, came.warnings);
-	stored = await_follow_record(f->db, a, forge, &came, rc);
+	stored = await_forge_sync_record(f->db, a, forge, &came, rc);
 	return rc < 0 ? await_forge_again(f->db, forge->organization, retry_delay(o)) : stored;
 }
 
 /* Syncs the next organization that is due. Returns 1 if another may be due. */
-static int await_sync_next(struct following *f)
+static int await_sync_next(struct forge_job *f)
 {
 	const char *path = settings()->keeper_forges, *why;
 	struct arena *a = arena_new();
@@ -268,7 +268,7 @@ static int await_sync_next(struct following *f)
 
 static void interrupt_fetch(void *state)
 {
-	struct following *f = state;
+	struct forge_job *f = state;
 
 	f->stopping = true;
 	if (f->asking != NULL)
@@ -277,7 +277,7 @@ static void interrupt_fetch(void *state)
 
 static void free_clients(void *state)
 {
-	struct following *f = state;
+	struct forge_job *f = state;
 
 	while (f->first != NULL) {
 		struct organization *next = f->first->next;
@@ -290,7 +290,7 @@ static void free_clients(void *state)
 
 int await_forge_job(struct job *job)
 {
-	struct following *f = job_state(job, sizeof(*f));
+	struct forge_job *f = job_state(job, sizeof(*f));
 	int rc;
 
 	if (settings()->keeper_forges[0] == '\0')

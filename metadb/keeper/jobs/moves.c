@@ -77,7 +77,7 @@ static int await_cancel_stuck_moves(struct round *r)
 	for (size_t i = 0; i < l->moves; i++)
 		if (!is_valid_move(l, &l->move[i]))
 			wrong[count++] = l->move[i].part;
-	rc = await_moves_tend(r->keeper->db, wrong, count);
+	rc = await_moves_cancel_stuck(r->keeper->db, wrong, count);
 	return rc < 0 ? rc : 0;
 }
 
@@ -171,7 +171,7 @@ static void update_progress_metrics(struct round *r)
 	metric_set(M_KEEPER_MOVES_LEFT, (int64_t)places);
 	metric_set(M_KEEPER_MOVES_LEFT_BYTES, bytes);
 	metric_set(M_KEEPER_MOVES_SECONDS_LEFT,
-		   remaining_seconds(&r->keeper->remaining, clock_now_ms(), bytes));
+		   eta_seconds(&r->keeper->remaining, clock_now_ms(), bytes));
 	metric_set_why(M_KEEPER_MOVES_HELD, r->plan.why_not);
 }
 

@@ -61,8 +61,8 @@ static bool must_count(const struct layout *l)
 static int await_count_downtime(struct keeper *k)
 {
 	int64_t after = settings()->keeper_out_after;
-	int rc = await_silence_count(k->db, INTERVAL_MS,
-				     after > 0 && after < BACK_MS ? after : BACK_MS);
+	int rc = await_nodes_count_downtime(k->db, INTERVAL_MS,
+					    after > 0 && after < BACK_MS ? after : BACK_MS);
 
 	if (rc > 0)
 		log_info("storage daemons that were marked out are active again", "daemons=%d",
@@ -72,7 +72,7 @@ static int await_count_downtime(struct keeper *k)
 
 static int await_mark_out(struct keeper *k, const struct silence *s)
 {
-	int rc = await_nodes_give_up(k->db, s->out, s->count, settings()->keeper_out_after);
+	int rc = await_nodes_mark_out(k->db, s->out, s->count, settings()->keeper_out_after);
 
 	if (rc > 0)
 		log_warn("unreachable storage daemons marked out; their replicas will be "

@@ -50,8 +50,8 @@ struct reconciler {
 	size_t batch;	  /* rows of the next claim */
 	bool one_is_back; /* what waits for a daemon is to be tried again */
 	int64_t retry_ms; /* when it may be */
-	struct comeback comeback[UINT16_MAX + 1]; /* by id of the node */
-	struct found_memory found;
+	struct flap_damping comeback[UINT16_MAX + 1]; /* by id of the node */
+	struct blob_recovery found;
 	struct repair_job job[RECONCILE_TASKS_MAX];
 };
 
@@ -204,8 +204,9 @@ static int await_repair(struct repair_job *f, size_t i)
 	if (c == NULL || cluster_epoch(&f->keeper->cluster) != f->inventory.epoch)
 		return PARTITION_REPAIRED; /* compared anew */
 	if (c->founds > 0)
-		rc = await_found(&f->reconciler->found, &f->keeper->cluster, f->keeper->db,
-				 f->inventory.part[i], c->found, c->founds);
+		rc = await_recover_blobs(&f->reconciler->found, &f->keeper->cluster,
+					 f->keeper->db, f->inventory.part[i], c->found,
+					 c->founds);
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : PARTITION_RETRY_LATER;
 	if (comparison_clean(c) && c->moving == c->full) {
@@ -379,7 +380,7 @@ static void note_comebacks(struct reconciler *r)
 		uint16_t id = view->node[i].id;
 
 		if (store_node_up(store, id) &&
-		    comeback_counts(&r->comeback[id], store_node_gains(store, id), now))
+		    flap_damping_accepts(&r->comeback[id], store_node_gains(store, id), now))
 			r->one_is_back = true;
 	}
 }

@@ -170,7 +170,7 @@ int await_webhook_events_job(struct job *job)
 	int rc = await_hooks_read(job->keeper->db);
 
 	if (rc >= 0 && clock_now_ms() >= *next_expiry) {
-		int expired = await_hooks_forget(job->keeper->db);
+		int expired = await_hooks_expire(job->keeper->db);
 
 		if (expired == 0)
 			*next_expiry = clock_now_ms() + FORGET_MS;

@@ -70,7 +70,7 @@ static int await_first_missing(struct cluster *c, const struct partition_pair *p
 	return at;
 }
 
-static int await_check_blob(struct found_memory *m, struct cluster *c, struct metadb *db,
+static int await_check_blob(struct blob_recovery *m, struct cluster *c, struct metadb *db,
 			    uint64_t gen)
 {
 	struct arena *a = arena_new();
@@ -79,8 +79,8 @@ static int await_check_blob(struct found_memory *m, struct cluster *c, struct me
 	int rc = count > 0 ? await_first_missing(c, pair, count) : count;
 
 	if (rc >= 0 && rc < count) {
-		m->lacks[gen % FOUND_MEMORY].gen = gen;
-		m->lacks[gen % FOUND_MEMORY].part = pair[rc].part;
+		m->lacks[gen % BLOB_RECOVERY_SLOTS].gen = gen;
+		m->lacks[gen % BLOB_RECOVERY_SLOTS].part = pair[rc].part;
 	} else if (rc > 0) {
 		rc = await_blob_mark_found(db, gen);
 		if (rc > 0)
@@ -91,16 +91,16 @@ static int await_check_blob(struct found_memory *m, struct cluster *c, struct me
 	return rc < 0 ? rc : 0;
 }
 
-int await_found(struct found_memory *m, struct cluster *c, struct metadb *db, uint16_t part,
-		const struct partition_pair *found, size_t count)
+int await_recover_blobs(struct blob_recovery *m, struct cluster *c, struct metadb *db,
+			uint16_t part, const struct partition_pair *found, size_t count)
 {
 	int rc = 0;
 
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		uint64_t gen = found[i].gen;
 
-		if (m->lacks[gen % FOUND_MEMORY].gen != gen ||
-		    m->lacks[gen % FOUND_MEMORY].part == part)
+		if (m->lacks[gen % BLOB_RECOVERY_SLOTS].gen != gen ||
+		    m->lacks[gen % BLOB_RECOVERY_SLOTS].part == part)
 			rc = await_check_blob(m, c, db, gen);
 	}
 	return rc;

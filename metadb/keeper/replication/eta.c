@@ -8,15 +8,15 @@
 
 #define APART_MS 60000
 
-static void take_sample(struct remaining *r, int64_t now_ms, int64_t bytes)
+static void take_sample(struct eta *r, int64_t now_ms, int64_t bytes)
 {
-	if (r->samples == REMAINING_SAMPLES)
+	if (r->samples == ETA_SAMPLES)
 		memmove(&r->sample[0], &r->sample[1], --r->samples * sizeof(r->sample[0]));
 	r->sample[r->samples].ms = now_ms;
 	r->sample[r->samples++].bytes = bytes;
 }
 
-int64_t remaining_seconds(struct remaining *r, int64_t now_ms, int64_t bytes)
+int64_t eta_seconds(struct eta *r, int64_t now_ms, int64_t bytes)
 {
 	int64_t gone, ms;
 

@@ -3,13 +3,13 @@
 
 #include <stdint.h>
 
-#define REMAINING_SAMPLES 10
+#define ETA_SAMPLES 10
 
-struct remaining {
+struct eta {
 	struct {
 		int64_t ms;
-		int64_t bytes;	     /* remaining at that time */
-	} sample[REMAINING_SAMPLES]; /* one per minute, oldest first */
+		int64_t bytes; /* remaining at that time */
+	} sample[ETA_SAMPLES]; /* one per minute, oldest first */
 	unsigned samples;
 };
 
@@ -17,4 +17,4 @@ struct remaining {
  * Records the remaining bytes and returns the estimate in seconds. Returns -1 during the first
  * minute, after new moves were planned, or if there was no progress.
  */
-int64_t remaining_seconds(struct remaining *r, int64_t now_ms, int64_t bytes);
+int64_t eta_seconds(struct eta *r, int64_t now_ms, int64_t bytes);

@@ -8,14 +8,14 @@
 #define PAUSE_MOST_MS  120000
 #define CALM_MS	       (2 * PAUSE_MOST_MS)
 
-static int64_t next_pause(const struct comeback *b, int64_t since_ms)
+static int64_t next_pause(const struct flap_damping *b, int64_t since_ms)
 {
 	if (b->pause_ms == 0 || since_ms > CALM_MS)
 		return PAUSE_LEAST_MS;
 	return 2 * b->pause_ms < PAUSE_MOST_MS ? 2 * b->pause_ms : PAUSE_MOST_MS;
 }
 
-bool comeback_counts(struct comeback *b, uint64_t gains, int64_t now_ms)
+bool flap_damping_accepts(struct flap_damping *b, uint64_t gains, int64_t now_ms)
 {
 	int64_t since_ms = now_ms - b->counted_ms;
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 /* The state for one daemon. Initialize it with zeros. */
-struct comeback {
+struct flap_damping {
 	uint64_t gains; /* store_node_gains() at the last accepted reconnect */
 	int64_t counted_ms;
 	int64_t pause_ms; /* until the next one is accepted */
@@ -19,4 +19,4 @@ struct comeback {
  * Call for a daemon that is up and has connected `gains` times. Returns true if pending repairs
  * should be retried now.
  */
-bool comeback_counts(struct comeback *b, uint64_t gains, int64_t now_ms);
+bool flap_damping_accepts(struct flap_damping *b, uint64_t gains, int64_t now_ms);

@@ -44,12 +44,12 @@ static unsigned collect_batch(const struct pull *pull, size_t count,
 }
 
 /* Returns 1 when both disks admit another transfer, or 0 if the deadline comes first. */
-static int await_throttle(struct paces *paces, const struct pull *p, int64_t end_ms)
+static int await_throttle(struct throttles *paces, const struct pull *p, int64_t end_ms)
 {
 	for (;;) {
 		int64_t now = clock_now_ms();
-		int64_t to = pace_wait(pace_of(paces, p->node), now);
-		int64_t from = pace_wait(pace_of(paces, p->source), now);
+		int64_t to = throttle_wait(throttle_of(paces, p->node), now);
+		int64_t from = throttle_wait(throttle_of(paces, p->source), now);
 		int rc;
 
 		if (now >= (p->last ? end_ms + LAST_MS : end_ms))
@@ -66,22 +66,23 @@ static int await_throttle(struct paces *paces, const struct pull *p, int64_t end
  * Returns the number of chunks copied, or -ECANCELED. *failed receives the error of a failed
  * chunk.
  */
-static int await_send_batch(struct store_client *store, struct paces *paces,
+static int await_send_batch(struct store_client *store, struct throttles *paces,
 			    const struct pull *p, const struct wire_pair *chunk, unsigned count,
 			    uint64_t bytes, int *failed)
 {
-	struct pace *to = pace_of(paces, p->node), *from = pace_of(paces, p->source);
+	struct throttle *to = throttle_of(paces, p->node),
+			*from = throttle_of(paces, p->source);
 	double most = (double)settings()->keeper_move_rate;
 	int each[STORE_PULLS_MAX];
 	int made = 0;
 	int rc;
 
-	pace_begin(to, bytes, most, clock_now_ms());
-	pace_begin(from, bytes, most, clock_now_ms());
+	throttle_begin(to, bytes, most, clock_now_ms());
+	throttle_begin(from, bytes, most, clock_now_ms());
 	await_failpoint(FP_PULL_ORDER);
 	rc = await_store_pulls(store, p->node, p->source, chunk, count, PULL_MS, each);
-	pace_end(to);
-	pace_end(from);
+	throttle_end(to);
+	throttle_end(from);
 	if (rc < 0)
 		return rc;
 	for (unsigned i = 0; i < count; i++) {
@@ -99,7 +100,7 @@ static int await_send_batch(struct store_client *store, struct paces *paces,
 	return made;
 }
 
-int await_pulls(struct store_client *store, struct paces *paces, struct pull *pull,
+int await_pulls(struct store_client *store, struct throttles *paces, struct pull *pull,
 		size_t count, int64_t end_ms, size_t *made)
 {
 	struct wire_pair chunk[STORE_PULLS_MAX];

@@ -16,5 +16,5 @@ struct pull {
  * Returns 0 if all chunks were copied, 1 if some remain for the next comparison, -ECANCELED, or
  * the error of a failed chunk. *made receives the number copied. Reorders `pull`.
  */
-int await_pulls(struct store_client *store, struct paces *paces, struct pull *pull,
+int await_pulls(struct store_client *store, struct throttles *paces, struct pull *pull,
 		size_t count, int64_t end_ms, size_t *made) MUST_CHECK;

@@ -16,7 +16,7 @@
 /* The baseline's change per heartbeat. At one per second, it doubles in two hours. */
 #define DRIFT 1e-4
 
-void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms)
+void throttle_observe(struct throttle *p, uint32_t slow_us, double most, int64_t now_ms)
 {
 	if (slow_us > 0 && p->usual_us == 0)
 		p->usual_us = slow_us;
@@ -28,22 +28,22 @@ void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms)
 		return;
 	p->changed_ms = now_ms;
 	p->rate *= slow_us > NOTICED_US && slow_us > 2 * p->usual_us ? 0.5 : 1.1;
-	if (p->rate < PACE_LEAST)
-		p->rate = PACE_LEAST;
+	if (p->rate < THROTTLE_MIN_RATE)
+		p->rate = THROTTLE_MIN_RATE;
 	if (p->rate > most)
 		p->rate = most;
 }
 
-int64_t pace_wait(const struct pace *p, int64_t now_ms)
+int64_t throttle_wait(const struct throttle *p, int64_t now_ms)
 {
 	int64_t left = p->free_ms - now_ms;
 
-	if (p->copies >= PACE_COPIES)
+	if (p->copies >= THROTTLE_TRANSFERS)
 		return FULL_MS;
 	return left <= 0 ? 0 : left < LOOK_AGAIN_MS ? left : LOOK_AGAIN_MS;
 }
 
-void pace_begin(struct pace *p, uint64_t bytes, double most, int64_t now_ms)
+void throttle_begin(struct throttle *p, uint64_t bytes, double most, int64_t now_ms)
 {
 	double rate = p->rate == 0 || p->rate > most ? most : p->rate;
 
@@ -52,28 +52,28 @@ void pace_begin(struct pace *p, uint64_t bytes, double most, int64_t now_ms)
 		     (int64_t)((double)bytes * 1000 / rate);
 }
 
-void pace_end(struct pace *p)
+void throttle_end(struct throttle *p)
 {
 	p->copies--;
 }
 
-struct pace *pace_of(struct paces *all, uint16_t node)
+struct throttle *throttle_of(struct throttles *all, uint16_t node)
 {
 	for (size_t i = 0; i < all->count; i++)
 		if (all->node[i] == node)
 			return all->pace[i];
-	all->pace = xrealloc(all->pace, (all->count + 1) * sizeof(struct pace *));
+	all->pace = xrealloc(all->pace, (all->count + 1) * sizeof(struct throttle *));
 	all->node = xrealloc(all->node, (all->count + 1) * sizeof(*all->node));
-	all->pace[all->count] = xcalloc(1, sizeof(struct pace));
+	all->pace[all->count] = xcalloc(1, sizeof(struct throttle));
 	all->node[all->count] = node;
 	return all->pace[all->count++];
 }
 
-void paces_free(struct paces *all)
+void throttles_free(struct throttles *all)
 {
 	for (size_t i = 0; i < all->count; i++)
 		free(all->pace[i]);
 	free(all->pace);
 	free(all->node);
-	*all = (struct paces){0};
+	*all = (struct throttles){0};
 }

@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PACE_COPIES 2
-#define PACE_LEAST  ((double)(4 << 20)) /* minimum bytes per second */
+#define THROTTLE_TRANSFERS 2
+#define THROTTLE_MIN_RATE  ((double)(4 << 20)) /* minimum bytes per second */
 
-struct pace {
+struct throttle {
 	double rate;	 /* bytes per second; 0: the maximum */
 	double usual_us; /* baseline latency: a slowly moving median */
 	int64_t changed_ms;
@@ -23,17 +23,17 @@ struct pace {
 };
 
 /* Records the client latency that the daemon reported; 0 if it had too few requests. */
-void pace_hear(struct pace *p, uint32_t slow_us, double most, int64_t now_ms);
+void throttle_observe(struct throttle *p, uint32_t slow_us, double most, int64_t now_ms);
 /* Returns 0 if a transfer may start, or else the milliseconds to wait before asking again. */
-int64_t pace_wait(const struct pace *p, int64_t now_ms);
-void pace_begin(struct pace *p, uint64_t bytes, double most, int64_t now_ms);
-void pace_end(struct pace *p);
+int64_t throttle_wait(const struct throttle *p, int64_t now_ms);
+void throttle_begin(struct throttle *p, uint64_t bytes, double most, int64_t now_ms);
+void throttle_end(struct throttle *p);
 
 /* The throttles of all disks, by node ID. Initialize it with zeros. */
-struct paces {
-	struct pace **pace;
+struct throttles {
+	struct throttle **pace;
 	uint16_t *node;
 	size_t count;
 };
-struct pace *pace_of(struct paces *all, uint16_t node);
-void paces_free(struct paces *all);
+struct throttle *throttle_of(struct throttles *all, uint16_t node);
+void throttles_free(struct throttles *all);

@@ -19,7 +19,7 @@
 
 /* One read of the forge and its result. */
 struct reading {
-	const struct follow *w;
+	const struct forge_sync *w;
 	struct arena *arena;
 	int64_t organization;
 	bool foreign; /* see struct sync */
@@ -101,7 +101,7 @@ static const char *join_first_keys(struct arena *a, const json_t *lines, size_t 
  * out->why has the reason.
  */
 static int await_compare(struct reading *r, const struct way *way, json_t *lost,
-			 struct followed *out)
+			 struct forge_sync_result *out)
 {
 	struct sync_options options = {.dry_run = way->dry_run, .prune = r->w->prune};
 	struct actor who = {.remote = r->w->forge->place, .follows = true};
@@ -131,7 +131,7 @@ static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 		rc = await_sync_organization(&s, &s.wanted.organization[0]);
 	if (rc == 0 && !way->dry_run)
 		rc = await_save_pending_users(&s, r->organization);
-	*out = (struct followed){
+	*out = (struct forge_sync_result){
 		.added = s.added,
 		.changed = s.changed,
 		.removed = s.removed,
@@ -147,7 +147,7 @@ static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 	return rc;
 }
 
-static int await_read(struct reading *r, struct followed *out)
+static int await_read(struct reading *r, struct forge_sync_result *out)
 {
 	await_work(r->w->threads, "a forge", read_forge, r);
 	if (r->rc < 0)
@@ -159,7 +159,7 @@ static int await_read(struct reading *r, struct followed *out)
  * Reads the forge until a read causes no removals, or two consecutive reads cause the same
  * ones. r->arena is the arena of the last read, even after an error.
  */
-static int await_stable_read(struct reading *r, json_t **lost, struct followed *out)
+static int await_stable_read(struct reading *r, json_t **lost, struct forge_sync_result *out)
 {
 	const struct way way = {.dry_run = true, .silent = true};
 
@@ -190,17 +190,18 @@ static bool exceeds_removal_limit(const struct sync_tally *t)
 	return t->gone > ALWAYS && t->gone * 10 > t->had;
 }
 
-static bool needs_confirmation(const struct follow *w, const struct followed *plan)
+static bool needs_confirmation(const struct forge_sync *w, const struct forge_sync_result *plan)
 {
 	if (w->removals >= 0)
 		return plan->members.gone + plan->grants.gone > (size_t)w->removals;
 	return exceeds_removal_limit(&plan->members) || exceeds_removal_limit(&plan->grants);
 }
 
-static int await_read_and_apply(struct arena *a, struct reading *r, struct followed *out)
+static int await_read_and_apply(struct arena *a, struct reading *r,
+				struct forge_sync_result *out)
 {
 	struct way way = {.dry_run = r->w->dry_run};
-	struct followed plan = {0};
+	struct forge_sync_result plan = {0};
 	json_t *lost;
 	int rc = await_stable_read(r, &lost, &plan);
 
@@ -224,8 +225,8 @@ static int await_read_and_apply(struct arena *a, struct reading *r, struct follo
  * Checks that the organization and the issuer exist. Without the issuer, no user would be
  * matched and all would lose their permissions.
  */
-static int await_check_target(struct arena *a, const struct follow *w, int64_t *organization,
-			      const char **why)
+static int await_check_target(struct arena *a, const struct forge_sync *w,
+			      int64_t *organization, const char **why)
 {
 	const char *url = w->forge->issuer;
 	struct account org = {0};
@@ -248,13 +249,13 @@ static int await_check_target(struct arena *a, const struct follow *w, int64_t *
 	return rc;
 }
 
-int await_follow(struct arena *a, const struct follow *w, struct followed *out)
+int await_forge_sync(struct arena *a, const struct forge_sync *w, struct forge_sync_result *out)
 {
 	struct reading r = {.w = w};
 	const char *names = "{}";
 	int rc;
 
-	*out = (struct followed){0};
+	*out = (struct forge_sync_result){0};
 	rc = await_check_target(a, w, &r.organization, &out->why);
 	if (rc < 0)
 		return rc;
@@ -275,8 +276,8 @@ int await_follow(struct arena *a, const struct follow *w, struct followed *out)
 	return rc;
 }
 
-int follow_open(struct arena *a, const struct forge *forge, struct fetch **out,
-		const char **why)
+int forge_sync_open(struct arena *a, const struct forge *forge, struct fetch **out,
+		    const char **why)
 {
 	struct cidr_list allowed;
 	const char *token;

@@ -8,7 +8,7 @@
 
 struct thread_pool;
 
-struct follow {
+struct forge_sync {
 	struct metadb *db;
 	struct thread_pool *threads; /* run the HTTP requests */
 	struct fetch *fetch; /* the forge's client; reuse it to benefit from its cache */
@@ -21,7 +21,7 @@ struct follow {
 	void *arg;
 };
 
-struct followed {
+struct forge_sync_result {
 	size_t added, changed, removed;
 	/* The removals exceed the limit, so none was applied (or would be, in a dry run). */
 	bool held;
@@ -37,15 +37,16 @@ struct followed {
  * consecutive reads, because pages shift when an entry is deleted during a read. A failed read
  * removes nothing. The result's strings are allocated in the arena.
  */
-int await_follow(struct arena *a, const struct follow *w, struct followed *out) MUST_CHECK;
+int await_forge_sync(struct arena *a, const struct forge_sync *w,
+		     struct forge_sync_result *out) MUST_CHECK;
 
 /*
  * Stores a result for `sync --status`. `rc` is the result of forge_sync_open() or
  * await_forge_sync().
  */
-int await_follow_record(struct metadb *db, struct arena *a, const struct forge *forge,
-			const struct followed *f, int rc) MUST_CHECK;
+int await_forge_sync_record(struct metadb *db, struct arena *a, const struct forge *forge,
+			    const struct forge_sync_result *f, int rc) MUST_CHECK;
 
 /* Opens the HTTP client for a forge, with its token. Fails like forge_token_read(). */
-int follow_open(struct arena *a, const struct forge *forge, struct fetch **out,
-		const char **why) MUST_CHECK;
+int forge_sync_open(struct arena *a, const struct forge *forge, struct fetch **out,
+		    const char **why) MUST_CHECK;

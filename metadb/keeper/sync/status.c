@@ -10,8 +10,8 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-int await_follow_record(struct metadb *db, struct arena *a, const struct forge *forge,
-			const struct followed *f, int rc)
+int await_forge_sync_record(struct metadb *db, struct arena *a, const struct forge *forge,
+			    const struct forge_sync_result *f, int rc)
 {
 	const char *text = "";
 	char problem[1024];

@@ -199,7 +199,7 @@ static int import(struct sync *s)
 
 /* What the command says of one organization; < 0: it is not done. */
 static int report(const struct sync_options *o, const struct forge *forge,
-		  const struct followed *f, int rc)
+		  const struct forge_sync_result *f, int rc)
 {
 	if (rc < 0)
 		return complain(forge->organization, f->why);
@@ -227,22 +227,24 @@ static void tell(void *arg __attribute__((unused)), enum sync_kind kind __attrib
 static int await_forge(struct sync *s, struct thread_pool *threads, const struct forge *forge)
 {
 	const struct sync_options *o = s->options;
-	struct follow w = {.db = s->db,
-			   .threads = threads,
-			   .forge = forge,
-			   .dry_run = o->dry_run,
-			   .prune = o->prune,
-			   .removals = o->removals == NULL ? -1 : strtol(o->removals, NULL, 10),
-			   .tell = tell};
-	struct followed f = {0};
-	int rc = follow_open(s->arena, forge, &w.fetch, &f.why);
+	struct forge_sync w = {.db = s->db,
+			       .threads = threads,
+			       .forge = forge,
+			       .dry_run = o->dry_run,
+			       .prune = o->prune,
+			       .removals =
+				       o->removals == NULL ? -1 : strtol(o->removals, NULL, 10),
+			       .tell = tell};
+	struct forge_sync_result f = {0};
+	int rc = forge_sync_open(s->arena, forge, &w.fetch, &f.why);
 
 	if (rc == 0) {
 		fetch_wait_for_limits(w.fetch);
-		rc = await_follow(s->arena, &w, &f);
+		rc = await_forge_sync(s->arena, &w, &f);
 		fetch_close(w.fetch);
 	}
-	if (!o->dry_run && await_follow_record(s->db, s->arena, forge, &f, rc) < 0 && rc == 0)
+	if (!o->dry_run && await_forge_sync_record(s->db, s->arena, forge, &f, rc) < 0 &&
+	    rc == 0)
 		complain(forge->organization, "could not store the result for `sync --status`");
 	return report(o, forge, &f, rc);
 }

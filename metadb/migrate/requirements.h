@@ -9,9 +9,10 @@
  * Calls report() with a message for each unmet requirement. Returns their number, or an error
  * listed in migrate.h.
  */
-int each_need(struct session *s, void (*report)(void *arg, const char *text), void *arg);
+int each_unmet_requirement(struct session *s, void (*report)(void *arg, const char *text),
+			   void *arg);
 /*
  * True if the server reports its WAL position. Without it, a restore from backup is detected
  * only if layers were pushed after the backup.
  */
-bool server_tells_position(struct session *s);
+bool server_reports_wal_position(struct session *s);

@@ -1,5 +1,5 @@
 /* Checks the requirements of a migration: server version, encoding, schema and ownership. */
-#include "metadb/migrate/needs.h"
+#include "metadb/migrate/requirements.h"
 
 #include "proto/base/err.h"
 
@@ -27,7 +27,8 @@ static const char requirements_sql[] =
 	"c.owner::regrole))"
 	") n(place, missing, text) WHERE n.missing ORDER BY n.place";
 
-int each_need(struct session *s, void (*report)(void *arg, const char *text), void *arg)
+int each_unmet_requirement(struct session *s, void (*report)(void *arg, const char *text),
+			   void *arg)
 {
 	PGresult *rows = session_rows(s, "checking the requirements", requirements_sql, NULL);
 	int count;
@@ -41,7 +42,7 @@ int each_need(struct session *s, void (*report)(void *arg, const char *text), vo
 	return count;
 }
 
-bool server_tells_position(struct session *s)
+bool server_reports_wal_position(struct session *s)
 {
 	PGresult *rows = PQexec(s->pg, "SELECT pg_walfile_name(pg_current_wal_lsn())");
 	bool reported = PQresultStatus(rows) == PGRES_TUPLES_OK;
