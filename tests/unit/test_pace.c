@@ -8,38 +8,38 @@
 #include <cmocka.h>
 
 #include "metadb/keeper/replication/throttle.h"
-#include "storage/daemon/user_times.h"
+#include "storage/daemon/client_latency.h"
 
 #define MIB  ((double)(1 << 20))
 #define MOST (64 * MIB)
 
 /* Announcements of a second each. */
-static void hear(struct pace *p, uint32_t slow_us, int seconds, int64_t *now)
+static void hear(struct throttle *p, uint32_t slow_us, int seconds, int64_t *now)
 {
 	for (int i = 0; i < seconds; i++) {
 		*now += 1000;
-		pace_hear(p, slow_us, MOST, *now);
+		throttle_observe(p, slow_us, MOST, *now);
 	}
 }
 
 static void copies_take_their_time(void **state)
 {
-	struct pace p = {0};
+	struct throttle p = {0};
 
 	(void)state;
-	assert_int_equal(pace_wait(&p, 1000), 0);
-	pace_begin(&p, 4 << 20, MOST, 1000); /* a sixteenth of a second */
-	assert_int_equal(pace_wait(&p, 1000), 62);
-	assert_int_equal(pace_wait(&p, 1062), 0);
-	pace_begin(&p, 4 << 20, MOST, 1062);
-	assert_true(pace_wait(&p, 9000) > 0); /* two are under way */
-	pace_end(&p);
-	assert_int_equal(pace_wait(&p, 9000), 0);
+	assert_int_equal(throttle_wait(&p, 1000), 0);
+	throttle_begin(&p, 4 << 20, MOST, 1000); /* a sixteenth of a second */
+	assert_int_equal(throttle_wait(&p, 1000), 62);
+	assert_int_equal(throttle_wait(&p, 1062), 0);
+	throttle_begin(&p, 4 << 20, MOST, 1062);
+	assert_true(throttle_wait(&p, 9000) > 0); /* two are under way */
+	throttle_end(&p);
+	assert_int_equal(throttle_wait(&p, 9000), 0);
 }
 
 static void users_come_first(void **state)
 {
-	struct pace p = {0};
+	struct throttle p = {0};
 	int64_t now = 1000000;
 
 	(void)state;
@@ -50,9 +50,9 @@ static void users_come_first(void **state)
 	hear(&p, 25000, 10, &now);
 	assert_true(p.rate == MOST / 2);
 	hear(&p, 25000, 60, &now);
-	assert_true(p.rate == PACE_LEAST);
+	assert_true(p.rate == THROTTLE_MIN_RATE);
 	hear(&p, 10000, 10, &now);
-	assert_true(p.rate > PACE_LEAST && p.rate < 2 * PACE_LEAST);
+	assert_true(p.rate > THROTTLE_MIN_RATE && p.rate < 2 * THROTTLE_MIN_RATE);
 	hear(&p, 0, 400, &now);
 	assert_true(p.rate == MOST);
 	/* What nobody notices slows nothing. */
@@ -60,45 +60,45 @@ static void users_come_first(void **state)
 	hear(&p, 4000, 60, &now);
 	assert_true(p.rate == MOST);
 	/* The setting was lowered. */
-	pace_hear(&p, 0, 2 * MIB, now);
+	throttle_observe(&p, 0, 2 * MIB, now);
 	assert_true(p.rate == 2 * MIB);
 }
 
 static void each_disk_has_its_own(void **state)
 {
-	struct paces all = {0};
-	struct pace *a = pace_of(&all, 7), *b = pace_of(&all, 9);
+	struct throttles all = {0};
+	struct throttle *a = throttle_of(&all, 7), *b = throttle_of(&all, 9);
 
 	(void)state;
 	assert_ptr_not_equal(a, b);
-	assert_ptr_equal(pace_of(&all, 7), a);
-	paces_free(&all);
+	assert_ptr_equal(throttle_of(&all, 7), a);
+	throttles_free(&all);
 	assert_int_equal(all.count, 0);
 }
 
 static void one_of_twenty_is_slow(void **state)
 {
-	struct user_times t = {.since_ms = 0};
+	struct client_latency t = {.since_ms = 0};
 	int64_t now = 100000;
 
 	(void)state;
 	for (int i = 0; i < 19; i++)
-		user_times_add(&t, 1000, now);
-	assert_int_equal(user_times_slow(&t, now), 0); /* too few */
+		client_latency_add(&t, 1000, now);
+	assert_int_equal(client_latency_p95(&t, now), 0); /* too few */
 	for (int i = 0; i < 76; i++)
-		user_times_add(&t, 1000, now);
-	assert_in_range(user_times_slow(&t, now), 800, 1000);
+		client_latency_add(&t, 1000, now);
+	assert_in_range(client_latency_p95(&t, now), 800, 1000);
 	for (int i = 0; i < 6; i++)
-		user_times_add(&t, 50000, now);
-	assert_in_range(user_times_slow(&t, now), 42000, 50000);
+		client_latency_add(&t, 50000, now);
+	assert_in_range(client_latency_p95(&t, now), 42000, 50000);
 	/* Those of the last ten seconds, and of the ten before. */
 	now += 10000;
-	assert_in_range(user_times_slow(&t, now), 42000, 50000);
+	assert_in_range(client_latency_p95(&t, now), 42000, 50000);
 	now += 10000;
-	assert_int_equal(user_times_slow(&t, now), 0);
+	assert_int_equal(client_latency_p95(&t, now), 0);
 	for (int i = 0; i < 40; i++)
-		user_times_add(&t, i % 2 == 0 ? 0 : INT64_MAX, now);
-	assert_true(user_times_slow(&t, now) > 0);
+		client_latency_add(&t, i % 2 == 0 ? 0 : INT64_MAX, now);
+	assert_true(client_latency_p95(&t, now) > 0);
 }
 
 int main(void)
