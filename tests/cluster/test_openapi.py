@@ -45,7 +45,9 @@ def test_examples_match_their_schemas():
         for body in [operation.get("requestBody", {}), *operation["responses"].values()]:
             for content in described.resolve(body).get("content", {}).values():
                 for example in content.get("examples", {}).values():
-                    described.validate(content["schema"], described.resolve(example)["value"], f"{method} {path}")
+                    schema = copy.deepcopy(content["schema"])
+                    openapi.close(schema)  # the harness closes only the schemas of responses
+                    described.validate(schema, described.resolve(example)["value"], f"{method} {path}")
                     validated.add(example["$ref"].rpartition("/")[2])
     assert validated == set(described.document["components"]["examples"])
 
