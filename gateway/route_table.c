@@ -419,6 +419,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get},
 	{METHOD_POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm},
 	{METHOD_PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put},
+	{METHOD_POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check},
 	{METHOD_GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list},
 	{METHOD_DELETE, "/api/v3/user/sessions",              CALLER,          api_user_sessions_delete},
 	{METHOD_DELETE, "/api/v3/user/sessions/{id}",         CALLER,          api_user_session_delete},

@@ -4,7 +4,7 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/packages/package_rows.h"
 
-#define OWNER_COLUMN	  19
+#define OWNER_COLUMN	  20
 #define REPOSITORY_COLUMN (OWNER_COLUMN + ACCOUNT_BRIEF_COLUMNS)
 
 void account_brief_from_row(struct pg_rows *r, int row, int column, struct arena *a,
@@ -57,6 +57,7 @@ void package_from_row(struct pg_rows *r, int row, struct arena *a, struct packag
 	out->deleted_by =
 		(struct person_brief){pg_int(r, row, 16), arena_strdup(a, pg_text(r, row, 17))};
 	out->newest_tag = arena_strdup(a, pg_text(r, row, 18));
+	out->kind = arena_strdup(a, pg_text(r, row, 19));
 	account_brief_from_row(r, row, OWNER_COLUMN, a, &out->owner);
 	p->namespace = out->owner.login;
 	out->linked = !pg_null(r, row, REPOSITORY_COLUMN);

@@ -24,6 +24,7 @@ struct package_detail {
 	const char *description; /* from the labels of the version that was tagged last; "" */
 	const char *licenses;
 	const char *newest_tag; /* "" */
+	const char *kind;	/* package_kind(); "" without a tag */
 	bool inherits;
 	bool linked; /* to a repository that the viewer may see; then: */
 	enum package_linked_by linked_by;

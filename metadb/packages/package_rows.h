@@ -40,9 +40,10 @@ void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v);
 	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                      \
 	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                            \
 	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "               \
-	"deleter.id, deleter.login, newest_tag(p.id), " ACCOUNT_BRIEF ", " REPOSITORY_BRIEF
+	"deleter.id, deleter.login, newest_tag(p.id), package_kind(p.id), " ACCOUNT_BRIEF   \
+	", " REPOSITORY_BRIEF
 
-#define DETAIL_COLUMNS_COUNT (19 + ACCOUNT_BRIEF_COLUMNS + REPOSITORY_BRIEF_COLUMNS)
+#define DETAIL_COLUMNS_COUNT (20 + ACCOUNT_BRIEF_COLUMNS + REPOSITORY_BRIEF_COLUMNS)
 /* Joins for package p and the viewer in $2, $3 and $4. LATERAL … LIMIT 1 makes each of them one
  * index probe, whatever the plan. */
 #define DETAIL_JOINS                                                                       \

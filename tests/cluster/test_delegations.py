@@ -34,7 +34,7 @@ NO_DELEGATION = {
         r"|admin/(issuers.*|organizations.*|users(/\{username\}(/identities)?)?)",
     "belongs to the caller's own account, and stops with it":
         rf"{OWN}/(hooks.*|holds/\S+|rename|transfer|delegations/take-over)"
-        r"|user(/(repos|password|memberships/.*|tokens.*))?|session.*|password",
+        r"|user(/(repos|password|memberships/.*|tokens.*))?|session.*|password(/check)?",
     "an issuer is its source; see test_workflow_tokens.py": r"oidc/token",
     "tested separately below": r".*/hooks/\{hook_id\}.*|.*/delegations/take-over",
 }

@@ -227,6 +227,7 @@ ROUTES = {
     "/api/v3/session/elevation": {"POST": ("account", 403)},  # done in test_sign_in.py
     "/api/v3/session": {"GET": ("nothing", 200), "POST": ("nothing", 422), "DELETE": ("account", 403)},
     "/api/v3/password": {"PUT": ("nothing", 422)},
+    "/api/v3/password/check": {"POST": ("nothing", 422)},
     "/api/v3/session/identity-request": {"GET": ("nothing", 404), "POST": ("account", 403)},
     "/api/v3/admin/users/{username}/sessions": {"DELETE": ("site", 204)},
     "/api/v3/user/sessions": {"GET": ("manager", 200), "DELETE": ("manager", 204)},

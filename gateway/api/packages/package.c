@@ -116,6 +116,7 @@ json_t *api_package_json(struct request *rq, const struct package_detail *d)
 		text_or_null(d->licenses), "inherits", d->inherits);
 
 	json_object_set_new(json, "newest_tag", text_or_null(d->newest_tag));
+	json_object_set_new(json, "kind", text_or_null(d->kind));
 	if (d->deleted_at != 0) {
 		json_object_set_new(json, "deleted_at",
 				    json_string(api_json_time(rq->arena, d->deleted_at)));

@@ -83,5 +83,6 @@ int api_user_sessions_delete(struct request *rq); /* DELETE, the same path */
 int api_user_session_delete(struct request *rq);  /* DELETE .../{id} */
 int api_user_password_put(struct request *rq);	  /* PUT /api/v3/user/password */
 int api_password_put(struct request *rq);	  /* PUT /api/v3/password */
+int api_password_check(struct request *rq);	  /* POST /api/v3/password/check */
 int api_admin_password_setup(struct request *rq); /* POST .../users/{username}/password-setup */
 int api_admin_sessions_delete(struct request *rq); /* DELETE .../users/{username}/sessions */

@@ -275,38 +275,68 @@ int api_user_password_put(struct request *rq)
 	return rc < 0 ? reply_failure(rq, rc, "setting a password") : reply(rq, 204);
 }
 
+static int refuse_setup_token(struct request *rq)
+{
+	return reply_api_error(rq, 403,
+			       "The setup_token is invalid, has expired or was already used");
+}
+
+/* Reads the request body, and finds the account of its setup_token. */
+static int await_setup_token(struct request *rq, json_t **body,
+			     unsigned char hash[TOKEN_HASH_BYTES], int64_t *account_id)
+{
+	const char *text;
+	int rc, status = await_admitted(rq);
+
+	if (status == 0)
+		status = await_api_json(rq, body);
+	if (status != 0)
+		return status;
+	text = api_json_text(rq, *body, RESOURCE, "setup_token", true, &status);
+	if (status != 0)
+		return status;
+	token_hash(text, strlen(text), hash);
+	rc = await_password_setup_find(rq->worker->metadb, hash, account_id);
+	if (rc == ERR_NOT_FOUND)
+		return refuse_setup_token(rq);
+	return rc < 0 ? reply_failure(rq, rc, "looking up a password setup token") : 0;
+}
+
+int api_password_check(struct request *rq)
+{
+	unsigned char hash[TOKEN_HASH_BYTES];
+	struct account user;
+	int64_t id = 0;
+	json_t *body = NULL;
+	int rc, status = await_setup_token(rq, &body, hash, &id);
+
+	if (status != 0)
+		return status;
+	rc = await_account_by_id(rq->worker->metadb, rq->arena, id, &user);
+	if (rc == ERR_NOT_FOUND)
+		return refuse_setup_token(rq);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up a password setup token");
+	return api_json_reply(rq, 200, json_pack("{s:s}", "login", user.login));
+}
+
 int api_password_put(struct request *rq)
 {
 	struct actor nobody = {.remote = rq->stream->remote};
 	unsigned char hash[TOKEN_HASH_BYTES];
 	struct password_change change = {.setup = hash};
 	char secret[PASSWORD_SECRET_MAX];
-	const char *text;
-	json_t *body;
-	int rc, status = await_admitted(rq);
+	json_t *body = NULL;
+	int rc, status = await_setup_token(rq, &body, hash, &change.account_id);
 
 	if (status == 0)
-		status = await_api_json(rq, &body);
-	if (status != 0)
-		return status;
-	text = api_json_text(rq, body, RESOURCE, "setup_token", true, &status);
-	if (status != 0)
-		return status;
-	token_hash(text, strlen(text), hash);
-	rc = await_password_setup_find(rq->worker->metadb, hash, &change.account_id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(
-			rq, 403, "The setup_token is invalid, has expired or was already used");
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up a password setup token");
-	status = await_new_password(rq, body, secret);
+		status = await_new_password(rq, body, secret);
 	if (status != 0)
 		return status;
 	change.secret = secret;
 	rc = await_password_store(rq->worker->metadb, &nobody, &change);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 403, "The setup_token is invalid, has expired or was already used");
+		return refuse_setup_token(rq);
 	return rc < 0 ? reply_failure(rq, rc, "setting a password") : reply(rq, 204);
 }
 

@@ -155,21 +155,18 @@ export function sizeOf(version) {
 /** @param {Api.Package} one @param {boolean} named with its owner */
 function packageRow(one, named) {
 	const path = new URL(one.html_url, location.origin).pathname;
+	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
+	const link = el("a", {class: "name", href: path}, prefix, el("bdi", null, one.name));
+	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
 	return el(
 		"tr",
 		{"data-row": true},
 		el(
 			"td",
 			{class: "wide"},
-			el(
-				"a",
-				{class: "name", href: path},
-				named && el("span", {class: "owner"}, `${one.owner.login}/`),
-				el("bdi", null, one.name),
-			),
-			one.description && el("span", {class: "about"}, el("bdi", null, one.description)),
+			el("div", {class: "entry"}, kindIcon(one.kind), el("div", null, link, about)),
 		),
-		el("td", {class: "newest"}, one.newest_tag && el("span", {title: one.newest_tag}, one.newest_tag)),
+		el("td", {class: "newest"}, one.newest_tag && Object.assign(chip(one.newest_tag), {title: one.newest_tag})),
 		el("td", null, visibilityMark(one.visibility)),
 		el("td", {class: "number minor"}, count(one.version_count)),
 		el("td", {class: "number minor"}, count(one.download_count)),

@@ -1,6 +1,6 @@
 // /login, and /setup#TOKEN, which sets a password. The token is in the URL fragment so that it appears in no log and no
 // Referer header.
-import {api, ApiError, el, fill, page, t, whileBusy} from "./core.js";
+import {api, ApiError, el, field, fieldError, icon, notice, onSubmit, page, redirectTo, t} from "./core.js";
 
 /** Only a path of this registry. "/.//host" becomes "//host", which is none: what counts is the path that comes out. */
 function returnAddress() {
@@ -11,50 +11,29 @@ function returnAddress() {
 		: "/";
 }
 
-/**
- * @param {string} name @param {string} label @param {Record<string, any>} attributes
- * @returns {[HTMLElement, HTMLInputElement]}
- */
-function field(name, label, attributes) {
-	const input = el("input", {id: name, name, required: true, ...attributes});
-	return [el("div", {class: "field"}, el("label", {for: name}, label), input), input];
-}
+/** @param {string} name @param {Record<string, any>} attributes */
+const input = (name, attributes) => el("input", {id: name, name, required: true, ...attributes});
 
 /**
- * @param {string} title @param {any[]} content @param {string} action @param {() => Promise<void>} work
+ * @param {string} title @param {any[]} content @param {string} action @param {() => Promise<any>} work
  */
 function form(title, content, action, work) {
 	const wrong = el("p", {class: "wrong", role: "alert"});
 	const button = el("button", {type: "submit", class: "main wide"}, action);
-	return el(
-		"form",
-		{
-			class: "card",
-			submit: (/** @type {Event} */ event) => {
-				event.preventDefault();
-				fill(wrong);
-				whileBusy(button, work).catch(error => fill(wrong, error.message));
-			},
-		},
-		el("h1", null, title),
-		content,
-		wrong,
-		button,
-	);
+	return onSubmit(el("form", {class: "card"}, el("h1", null, title), content, wrong, button), wrong, work);
 }
 
 /** @param {import("./core.js").Session} state */
 function signIn({sign_in: ways}) {
-	const [login, loginInput] = field("login", t.login, {
+	const known = new URLSearchParams(location.search).get("login");
+	const login = input("login", {
 		autocomplete: "username",
 		autocapitalize: "none",
 		spellcheck: "false",
-		autofocus: true,
+		value: known,
+		autofocus: known === null,
 	});
-	const [password, passwordInput] = field("password", t.password, {
-		type: "password",
-		autocomplete: "current-password",
-	});
+	const password = input("password", {type: "password", autocomplete: "current-password", autofocus: known !== null});
 	const others = ways.issuers.map(({name, url}) =>
 		el(
 			"a",
@@ -67,58 +46,63 @@ function signIn({sign_in: ways}) {
 		{class: "narrow"},
 		form(
 			t.signIn,
-			[others, others.length > 0 && el("p", {class: "or"}, t.or), login, password],
+			[
+				location.hash === "#password-set" && notice("good", texts.passwordSet),
+				others,
+				others.length > 0 && el("p", {class: "or"}, texts.or),
+				field(t.login, login),
+				field(t.password, password),
+			],
 			t.signIn,
 			async () => {
-				await api("session", {
-					method: "POST",
-					anonymous: true,
-					body: {login: loginInput.value.trim(), password: passwordInput.value},
-				}).catch(error => {
+				const body = {login: login.value.trim(), password: password.value};
+				await api("session", {method: "POST", anonymous: true, body}).catch(error => {
 					throw error.status === 401 ? new ApiError(t.wrongPassword, 401) : error;
 				});
 				location.assign(returnAddress());
 			},
 		),
-		el("p", {class: "quiet"}, t.noPassword),
+		el("p", {class: "quiet"}, texts.noPassword),
 	);
 }
 
+/** @param {string} title @param {string} why */
+function badLink(title, why) {
+	const signInLink = el("a", {class: "button", href: "/login"}, t.signIn);
+	return el("div", {class: "empty"}, icon("key"), el("h1", null, title), el("p", null, why), signInLink);
+}
+
 /** @param {string} secret */
-function setUp(secret) {
-	const [first, firstInput] = field("new", t.newPassword, {
+async function setUp(secret) {
+	if (secret === "") return badLink(texts.noSetup, texts.noSetupWhy);
+	const checked = await api("password/check", {method: "POST", anonymous: true, body: {setup_token: secret}}).catch(
+		error => (error.status === 403 ? null : Promise.reject(error)),
+	);
+	if (checked === null) return badLink(texts.usedSetup, texts.usedSetupWhy);
+	const {login} = checked.data;
+	const first = input("new", {
+		name: "password",
 		type: "password",
 		autocomplete: "new-password",
 		minlength: "10",
 		maxlength: "256",
 		autofocus: true,
 	});
-	const [again, againInput] = field("again", t.passwordAgain, {type: "password", autocomplete: "new-password"});
-	return el(
-		"div",
-		{class: "narrow"},
-		form(
-			t.choosePassword,
-			[el("p", {class: "quiet"}, t.passwordRule), first, again],
-			t.setPassword,
-			async () => {
-				if (firstInput.value !== againInput.value) throw new ApiError(t.passwordsDiffer, 0);
-				await api("password", {
-					method: "PUT",
-					anonymous: true,
-					body: {setup_token: secret, password: firstInput.value},
-				});
-				location.replace("/login");
-			},
-		),
-	);
+	const again = input("again", {type: "password", autocomplete: "new-password"});
+	const save = async () => {
+		if (first.value !== again.value) throw fieldError("again", t.passwordsDiffer);
+		await api("password", {method: "PUT", anonymous: true, body: {setup_token: secret, password: first.value}});
+		return redirectTo(`/login?login=${login}#password-set`);
+	};
+	const content = [
+		field(t.login, input("login", {value: login, readonly: true, autocomplete: "username"})),
+		field(t.newPassword, first, texts.passwordRule),
+		field(t.passwordAgain, again),
+	];
+	return el("div", {class: "narrow"}, form(texts.choosePassword, content, texts.setPassword, save));
 }
 
 const setup = location.pathname === "/setup";
-page(setup ? t.choosePassword : t.signIn, async state => {
-	if (!setup) return signIn(state);
-	const secret = decodeURIComponent(location.hash.slice(1));
-	return secret === ""
-		? el("div", {class: "empty"}, el("h1", null, t.noSetup), el("p", null, t.noSetupWhy))
-		: setUp(secret);
-});
+// Opening another link in the same tab changes only the fragment.
+if (setup) addEventListener("hashchange", () => location.reload());
+page(setup ? texts.choosePassword : t.signIn, async state => (setup ? setUp(location.hash.slice(1)) : signIn(state)));

@@ -1,12 +1,30 @@
 // / and /OWNER: package lists, most recently updated first. The filters and the page cursor are kept in the URL.
-import {autocompleteField, choice, command, el, icon, list, page, signInAddress, signOnAddress, t} from "./core.js";
+import {
+	api,
+	autocompleteField,
+	avatar,
+	card,
+	choice,
+	command,
+	el,
+	icon,
+	list,
+	notice,
+	page,
+	pager,
+	quotaBar,
+	signInAddress,
+	signOnAddress,
+	t,
+} from "./core.js";
+import {checklist} from "./checklist.js";
 import {packageTable} from "./listing.js";
-import {organizationHeader, personField} from "./organization.js";
+import {membershipOf, organizationHeader, personField} from "./organization.js";
 
 const ROWS = 30;
 const owner = location.pathname === "/" ? null : decodeURIComponent(location.pathname.slice(1)).toLowerCase();
 const asked = new URLSearchParams(location.search);
-const FILTERS = ["visibility", "repository", "creator"];
+const FILTERS = ["q", "visibility", "repository", "creator"];
 
 /** This page with other parameters; a new filter begins at the newest. @param {Record<string, string>} changes */
 function address(changes) {
@@ -20,12 +38,12 @@ function address(changes) {
 function request() {
 	const parts = [`after=${encodeURIComponent(asked.get("after") ?? "")}`, `per_page=${ROWS}`];
 	if (owner !== null) parts.push(`owner=${owner}`);
-	for (const name of ["q", ...FILTERS])
+	for (const name of FILTERS)
 		if (asked.get(name)) parts.push(`${name}=${encodeURIComponent(asked.get(name) ?? "")}`);
 	return `packages?${parts.join("&")}`;
 }
 
-/** What one may choose among the packages. It counts when a field is left, or by Enter. @param {string} mine */
+/** What one may choose among the packages. It counts when a field is left, or by Enter. @param {string | null} mine null if signed out */
 function filters(mine) {
 	const [creator, people] = personField("creator");
 	const repository = autocompleteField(
@@ -65,6 +83,14 @@ function filters(mine) {
 		asked.get("visibility") ?? "",
 		() => null,
 	);
+	const name = el("input", {
+		type: "search",
+		name: "q",
+		value: asked.get("q"),
+		maxlength: "256",
+		placeholder: texts.findPackage,
+		"aria-label": texts.findPackage,
+	});
 	const form = el(
 		"form",
 		{
@@ -75,6 +101,7 @@ function filters(mine) {
 				const [of, by] = [repository[0], creator].map(field => field.value.trim());
 				location.assign(
 					address({
+						q: name.value.trim(),
 						visibility: visibility.value,
 						repository: of === "" || of.includes("/") ? of : `${owner ?? mine}/${of}`,
 						creator: by,
@@ -82,37 +109,26 @@ function filters(mine) {
 				);
 			},
 		},
-		visibility,
-		repository,
-		creator,
-		people,
+		name,
+		mine !== null && [visibility, repository, creator, people],
 	);
 	return form;
 }
 
 /** Three commands that end in a package here. @param {string} login @param {string} place */
 function firstPush(login, place) {
-	return el(
-		"div",
-		{class: "first"},
-		el("h2", null, t.firstPush),
-		el(
-			"p",
-			null,
-			t.firstPushWhy,
-			el("a", {href: "/settings/tokens/new?scopes=write:packages&description=docker"}, t.makeToken),
-		),
-		[
-			`docker login ${location.host} -u ${login}`,
-			`docker tag alpine ${location.host}/${place}/hello:1`,
-			`docker push ${location.host}/${place}/hello:1`,
-		].map(text => command(text)),
-	);
+	const token = el("a", {href: "/settings/tokens/new?scopes=write:packages&description=docker"}, t.makeToken);
+	const commands = [
+		`docker login ${location.host} -u ${login}`,
+		`docker tag alpine ${location.host}/${place}/hello:1`,
+		`docker push ${location.host}/${place}/hello:1`,
+	].map(text => command(text));
+	return card(t.firstPush, [el("p", null, t.firstPushWhy, token), el("div", null, commands)]);
 }
 
 /** @param {import("./core.js").Session} state */
 function emptyState({user, organizations}) {
-	if (["q", ...FILTERS].some(name => asked.get(name)))
+	if (FILTERS.some(name => asked.get(name)))
 		return el(
 			"div",
 			{class: "empty"},
@@ -151,7 +167,7 @@ function ownerLinks({user, organizations}) {
 	return el(
 		"nav",
 		{class: "places", "aria-label": t.owners},
-		[user.login, ...organizations].map(login => el("a", {href: `/${login}`}, login)),
+		[user.login, ...organizations].map(login => el("a", {href: `/${login}`}, avatar(login, login !== user.login), login)),
 	);
 }
 
@@ -160,52 +176,49 @@ function ssoNotices({sign_on_needed}) {
 	return sign_on_needed
 		.filter(org => owner === null || org === owner)
 		.map(org =>
-			el(
-				"p",
-				{class: "hidden"},
-				texts.hidden(org),
-				" ",
-				el("a", {href: signOnAddress(`/orgs/${org}/sso`)}, t.signIn),
-			),
+			notice("warning", texts.hidden(org), " ", el("a", {href: signOnAddress(`/orgs/${org}/sso`)}, t.signIn)),
 		);
 }
 
-/** The other pages of an organization, for its members. @param {import("./core.js").Session} state */
-function organizationNavigation({organizations, owned_organizations}) {
-	if (owner === null || !organizations.includes(owner)) return null;
-	return organizationHeader(owned_organizations.includes(owner), "packages");
+/** The owner's quota as a bar, with a warning if pushes are blocked. @param {string} path @param {string} settings */
+async function quota(path, settings) {
+	const found = (await api(`${path}/quota`).catch(() => null))?.data;
+	if ((found?.size ?? null) === null) return null;
+	const used = found.used_size ?? 0;
+	return [
+		used >= found.size && notice("danger", texts.overQuota, " ", el("a", {href: settings}, texts.manageStorage)),
+		el("div", {class: "usage"}, el("a", {href: settings}, t.quota), quotaBar(used, found.size, {warn: found.warn_size})),
+	];
 }
 
-const heading = asked.get("q") ? t.found(asked.get("q") ?? "") : (owner ?? t.packages);
-
-page(owner === null && !asked.get("q") ? "" : heading, async state => {
-	const {data, next} = await list(request(), ROWS);
+/** The heading, and for those who manage the owner, its quota. @param {import("./core.js").Session} state */
+async function heading(state) {
+	const {user} = state;
+	if (owner === null) return el("div", {class: "title"}, el("h1", null, user ? t.packages : t.publicPackages));
+	const own = owner === user?.login;
+	const role = own ? null : await membershipOf(state);
+	if (!role?.member)
+		return [el("div", {class: "title"}, avatar(owner), el("h1", null, owner)), own && (await quota("user", "/settings/storage"))];
 	return [
-		el(
-			"div",
-			{class: "title"},
-			el(
-				"h1",
-				null,
-				el(
-					"bdi",
-					null,
-					state.user === null && owner === null && !asked.get("q") ? t.publicPackages : heading,
-				),
-			),
-		),
+		organizationHeader(role.owner, "packages"),
+		state.owned_organizations.includes(owner) && (await quota(`orgs/${owner}`, `/organizations/${owner}/settings/storage`)),
+	];
+}
+
+page(owner ?? "", async state => {
+	const [{data, next}, top, steps] = await Promise.all([
+		list(request(), ROWS),
+		heading(state),
+		owner === null && asked.size === 0 && checklist(state),
+	]);
+	return [
+		top,
 		ownerLinks(state),
-		organizationNavigation(state),
-		state.user !== null && (data.length > 0 || asked.size > 0) && filters(state.user.login),
+		steps,
+		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
 		ssoNotices(state),
 		data.length > 0 && isNewcomer(state, data) && firstPush(state.user?.login ?? "", state.user?.login ?? ""),
 		data.length > 0 ? packageTable(data, owner === null) : emptyState(state),
-		(next !== null || asked.get("after")) &&
-			el(
-				"nav",
-				{class: "pages", "aria-label": t.pages},
-				asked.get("after") && el("a", {href: address({})}, t.newest),
-				next !== null && el("a", {rel: "next", href: address({after: decodeURIComponent(next)})}, t.older),
-			),
+		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];
 });

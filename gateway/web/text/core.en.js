@@ -84,18 +84,11 @@ const t = {
 	// signing in
 	login: "Username",
 	password: "Password",
-	or: "or",
 	signInWith: (/** @type {string} */ name) => `Sign in with ${name}`,
 	wrongPassword: "Incorrect username or password",
-	noPassword: "Forgot your password, or never set one? Ask a site admin for a password reset link.",
-	choosePassword: "Choose a password",
-	passwordRule: "Use at least 10 characters. Setting a password signs out any existing sessions of your account.",
 	newPassword: "New password",
 	passwordAgain: "Confirm password",
 	passwordsDiffer: "The passwords do not match",
-	setPassword: "Set password",
-	noSetup: "This link is incomplete",
-	noSetupWhy: "Open the full link that your site admin sent you, including the part after #.",
 
 	// packages
 	name: "Name",

@@ -74,18 +74,11 @@ const t = {
 	// signing in
 	login: "用户名",
 	password: "密码",
-	or: "或",
 	signInWith: (/** @type {string} */ name) => `使用 ${name} 登录`,
 	wrongPassword: "用户名或密码错误",
-	noPassword: "还没有密码，或者忘记了？站点管理员可以给您发送设置密码的链接。",
-	choosePassword: "设置密码",
-	passwordRule: "至少 10 个字符。您的其他登录会话都会结束。",
 	newPassword: "新密码",
 	passwordAgain: "再次输入",
 	passwordsDiffer: "两次输入的密码不一致",
-	setPassword: "设置密码",
-	noSetup: "链接不完整",
-	noSetupWhy: "请打开站点管理员发给您的完整链接，直到最后一个字符。",
 
 	// packages
 	name: "名称",
