@@ -4,18 +4,27 @@ import {
 	accountTabs,
 	ago,
 	api,
+	badge,
+	card,
 	choice,
 	count,
 	el,
+	field,
 	fill,
+	guardUnsaved,
 	icon,
 	loadInto,
 	notFoundPage,
+	notice,
 	nullIfNotFound,
+	onSubmit,
 	page,
+	quotaBar,
 	redirectTo,
 	session,
 	showDialog,
+	showErrors,
+	showInfo,
 	showToast,
 	signInAddress,
 	size,
@@ -24,8 +33,8 @@ import {
 	whileBusy,
 	words,
 } from "./core.js";
-import {packageHere} from "./listing.js";
-import {org, organizationPage, rule} from "./organization.js";
+import {packageHeader, packageHere, tagChips} from "./listing.js";
+import {org, organizationPage} from "./organization.js";
 
 /** @typedef {{name: string, tags?: string[], untagged?: boolean, kinds?: string[], keep: Record<string, any>}} Rule */
 /** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[]}} Rules */
@@ -34,16 +43,12 @@ const OF_PACKAGE = location.pathname.includes("/packages/container/"),
 	OWN = location.pathname === "/settings/storage";
 const here = OF_PACKAGE ? packageHere(true) : null;
 const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
+const header = here && packageHeader(here, "storage");
 const SHOWN = 100; // images of a preview
 
-/** @param {string} id @param {string} label @param {Record<string, any>} attributes */
-function field(id, label, attributes) {
-	return el(
-		"div",
-		{class: "field"},
-		el("label", {for: id}, label),
-		el("input", {id, name: id, spellcheck: "false", autocomplete: "off", ...attributes}),
-	);
+/** @param {string} id @param {string} label @param {Record<string, any>} attributes @param {string} [hint] */
+function textField(id, label, attributes, hint) {
+	return field(label, el("input", {id, name: id, spellcheck: "false", autocomplete: "off", ...attributes}), hint);
 }
 
 /** @param {string} text @returns {string[]} */
@@ -51,17 +56,19 @@ const list = text => text.split(/[\s,]+/).filter(Boolean);
 
 // Storage used
 
-/** 12 GB of 50 GB. @param {any} used */
+/** @param {any} used */
 function usageSummary(used) {
-	return el(
-		"p",
-		{class: "line"},
-		el("strong", null, size(used.size)),
-		used.quota_size !== null && texts.ofQuota(size(used.quota_size)),
-		used.unique_size !== null && el("span", {class: "quiet"}, texts.unique(size(used.unique_size))),
-		used.deleted_size > 0 && el("span", {class: "quiet"}, texts.deleted(size(used.deleted_size))),
-		!used.complete && el("span", {class: "soon"}, texts.incomplete),
-	);
+	const details = [
+		used.unique_size !== null && texts.unique(size(used.unique_size)),
+		used.deleted_size > 0 && texts.deleted(size(used.deleted_size)),
+	].filter(Boolean);
+	return [
+		quotaBar(used.size, used.quota_size),
+		used.quota_size !== null && used.size >= used.quota_size && notice("danger", texts.pushesBlocked),
+		details.length > 0 && el("p", null, details.join(" · ")),
+		!used.complete && el("p", {class: "soon"}, texts.incomplete),
+		el("p", {class: "quiet"}, texts.storageWhy),
+	];
 }
 
 /** Owners set those of their packages, site admins the others: not whom one binds. Few need it, so it comes when it is asked for. @param {any} used */
@@ -137,27 +144,29 @@ function editRule(old) {
 		order = choice(texts.order, Object.entries(texts.orderChoices), keep.order ?? "pushed", () => undefined);
 	const untagged = el("input", {type: "checkbox", checked: old?.untagged === true});
 	const group = el("input", {type: "checkbox", id: "group", checked: keep.group_suffixes === true});
-	const span = {placeholder: "30d", maxlength: "40"};
+	order.id = "order";
+	per.id = "per";
+	const span = {placeholder: texts.example("30d"), maxlength: "40"};
 	const fields = el(
 		"div",
-		null,
-		field("name", t.name, {value: old?.name ?? "", required: true, maxlength: "100"}),
-		field("tags", texts.tags, {value: (old?.tags ?? []).join(" "), placeholder: "pr-* tmp-?"}),
+		{class: "tidy"},
+		textField("name", t.name, {value: old?.name ?? "", required: true, maxlength: "100"}),
+		textField("tags", texts.tags, {value: (old?.tags ?? []).join(" "), placeholder: texts.example("pr-* tmp-?")}),
 		el("label", null, untagged, texts.alsoUntagged),
 		el("h3", null, texts.keep),
 		el(
 			"div",
 			{class: "fields"},
-			field("newest", texts.newestField, {type: "number", min: "0", max: "1000000", value: keep.newest ?? ""}),
-			order,
-			per,
-			field("pushed", texts.pushedField, {...span, value: keep.pushed_within ?? ""}),
-			field("pulled", texts.pulledField, {...span, value: keep.pulled_within ?? ""}),
+			textField("newest", texts.newestField, {type: "number", min: "0", max: "1000000", value: keep.newest ?? ""}),
+			field(texts.order, order),
+			field(texts.per, per),
+			textField("pushed", texts.pushedField, {...span, value: keep.pushed_within ?? ""}),
+			textField("pulled", texts.pulledField, {...span, value: keep.pulled_within ?? ""}),
 		),
 		el("label", null, group, texts.groupSuffixes),
 	);
 	const text = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`)).value.trim();
-	return showDialog(old === null ? texts.add : texts.change, [fields, el("p", {class: "quiet"}, texts.how)], texts.apply, async () => {
+	const read = async () => {
 		const newest = text("newest"),
 			tags = list(text("tags"));
 		return {
@@ -174,15 +183,34 @@ function editRule(old) {
 				...(text("pulled") !== "" && {pulled_within: text("pulled")}),
 			},
 		};
-	});
+	};
+	const content = [fields, el("p", {class: "quiet"}, texts.how, " ", texts.applyWhy)];
+	return showDialog(old === null ? texts.add : texts.change, content, texts.apply, read, {guard: true});
 }
 
-/** What rules would do, of all pages; of very many packages those of the first minute. @param {Record<string, any>} draft */
-async function previewRules(draft) {
-	const end = Date.now() + 60000,
-		found = {gone: 0, bytes: 0, images: 0, cursor: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
+// Previews
+
+/** @type {Record<string, number>} */
+const UNIT_SECONDS = {s: 1, m: 60, h: 3600, d: 86400, w: 604800};
+
+/** Converts a duration that the API has accepted, such as "14 days" or "168h0m0s". @param {string} text */
+function secondsOf(text) {
+	const terms = [...text.toLowerCase().matchAll(/([\d.]+)\s*([smhdw])/g)];
+	return terms.reduce((sum, [, number, unit]) => sum + Number(number) * UNIT_SECONDS[unit], 0);
+}
+
+/**
+ * Evaluates the rules at a time in the future, or now if `seconds` is 0. Stops reading pages after one minute.
+ * @param {Rules} draft @param {number} seconds
+ */
+async function previewRules(draft, seconds) {
+	const end = Date.now() + 60000;
+	// The extra minutes allow for a browser whose clock is behind the server's.
+	const at = seconds > 0 && {at: new Date(Date.now() + (seconds + 300) * 1000).toISOString().replace(/\.\d+/, "")};
+	const found = {gone: 0, bytes: 0, young: 0, cursor: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
 	do {
-		const {data} = await api(`${path}/retention/preview`, {method: "POST", body: {...draft, cursor: found.cursor}});
+		const body = {...draft, ...at, kept: OF_PACKAGE, cursor: found.cursor};
+		const {data} = await api(`${path}/retention/preview`, {method: "POST", body});
 		for (const one of data.packages) {
 			found.gone += one.deleted;
 			found.bytes += one.freed_size;
@@ -190,39 +218,58 @@ async function previewRules(draft) {
 		for (const one of data.images) {
 			const rows = one.deleted ? found.going : found.staying;
 			if (rows.length < SHOWN) rows.push(one);
+			if (one.reason === "minimum_age") found.young++;
 		}
-		found.images += data.images.length;
 		found.cursor = data.cursor;
 	} while (found.cursor !== null && Date.now() < end);
 	return found;
 }
 
-/** What goes stands first. @param {Awaited<ReturnType<typeof previewRules>>} found */
-function previewResults({gone, bytes, images, cursor, going, staying}) {
-	const rows = [...going, ...staying].slice(0, SHOWN);
-	return [
-		el("p", null, el("strong", null, texts.goes(gone, size(bytes))), cursor !== null && ` ${texts.andMore}`),
-		rows.length > 0 &&
-			table(
-				[[texts.image], [texts.why]],
-				rows.map(one =>
-					el(
-						"tr",
-						null,
-						el(
-							"td",
-							{class: "wide"},
-							!OF_PACKAGE && el("span", {class: "quiet"}, el("bdi", null, one.package), " "),
-							one.tags.length > 0
-								? el("strong", null, one.tags.slice(0, 5).join(", "))
-								: el("code", null, one.name.slice(0, 19)),
-						),
-						el("td", null, one.deleted ? texts.letGo(one.rule) : texts.reasons[one.reason](one.rule, one.tag)),
-					),
+/** @param {any[]} images */
+function imageTable(images) {
+	return table(
+		[[texts.image], [texts.why]],
+		images.map(one =>
+			el(
+				"tr",
+				null,
+				el(
+					"td",
+					{class: "wide"},
+					!OF_PACKAGE && el("span", {class: "quiet"}, el("bdi", null, one.package), " "),
+					one.tags.length > 0 ? tagChips(one.tags, null) : el("code", null, one.name.slice(0, 19)),
 				),
+				el("td", null, one.deleted ? texts.letGo(one.rule) : texts.reasons[one.reason](one.rule, one.tag)),
 			),
-		images > rows.length && el("p", {class: "quiet"}, texts.notShown(count(images - rows.length))),
+		),
+	);
+}
+
+/**
+ * Previews the rules twice: now, and at a later time. By default, that is when all existing images have passed the
+ * minimum age, because the first preview alone makes a rule look harmless on images that were just pushed.
+ * @param {Rules} draft @param {number} [days]
+ */
+async function previewEffects(draft, days = 0) {
+	const now = await previewRules(draft, 0),
+		seconds = days > 0 ? days * 86400 : secondsOf(draft.minimum_age);
+	const later = seconds > 0 ? await previewRules(draft, seconds) : now;
+	const line = (/** @type {string} */ when, /** @type {typeof now} */ {gone, bytes}) =>
+		el("p", null, when, " ", el("strong", null, texts.goes(gone, size(bytes))));
+	const deletes = now.gone + later.gone > 0;
+	const content = [
+		notice(
+			deletes ? "warning" : "",
+			line(texts.nextRun, now),
+			seconds > 0 && line(days > 0 ? texts.inDays(days) : texts.afterAge(draft.minimum_age), later),
+			days === 0 && later.young > 0 && el("p", null, texts.stillYoung(later.young)),
+			(now.cursor ?? later.cursor) !== null && el("p", null, texts.andMore),
+		),
+		later.gone > 0 && imageTable(later.going),
+		later.gone > SHOWN && el("p", {class: "quiet"}, texts.notShown(count(later.gone - SHOWN))),
+		later.staying.length > 0 && el("details", null, el("summary", null, texts.keptImages), imageTable(later.staying)),
 	];
+	return {deletes, content};
 }
 
 /** What clusters have said that they run, and ending that. */
@@ -249,16 +296,11 @@ async function showHolds() {
 			el("td", {class: "act"}, el("button", {type: "button", click: () => end(cluster)}, texts.endHold)),
 		),
 	);
-	return showDialog(
-		texts.holds,
-		[
-			el("p", {class: "quiet"}, rows.length > 0 ? texts.holdsWhy : texts.noHolds),
-			rows.length > 0 && table([[texts.cluster], [texts.images, "number"], [texts.until], ["", "act"]], rows),
-			last > 1 && el("p", {class: "quiet"}, texts.firstHolds),
-		],
-		t.close,
-		async () => null,
-	);
+	return showInfo(texts.holds, [
+		el("p", {class: "quiet"}, rows.length > 0 ? texts.holdsWhy : texts.noHolds),
+		rows.length > 0 && table([[texts.cluster], [texts.images, "number"], [texts.until], ["", "act"]], rows),
+		last > 1 && el("p", {class: "quiet"}, texts.firstHolds),
+	]);
 }
 
 /** @param {Rules} now as they are stored @param {boolean} mayChange */
@@ -266,11 +308,18 @@ function editor(now, mayChange) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
-		seen = el("div", {"aria-live": "polite"}),
+		seen = el("div", {class: "tidy", "aria-live": "polite"}),
+		unsaved = el("span", {role: "status"}),
+		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
+	// Only the edited fields are saved, because another user may have changed the others.
+	const edits = () =>
+		Object.entries(draft).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(/** @type {any} */ (now)[key]));
+	guardUnsaved(() => edits().length > 0);
 	const changed = () => {
 		fill(seen);
-		save.disabled = JSON.stringify(draft) === JSON.stringify(now);
+		save.disabled = edits().length === 0;
+		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
 		fill(
 			rows,
 			draft.rules.length > 0
@@ -287,6 +336,7 @@ function editor(now, mayChange) {
 									"td",
 									{class: "act"},
 									el("button", {type: "button", click: () => edit(place)}, texts.edit),
+									" ",
 									el("button", {type: "button", click: () => put(place)}, texts.remove),
 								),
 							),
@@ -301,69 +351,71 @@ function editor(now, mayChange) {
 		changed();
 	};
 	const edit = (/** @type {number} */ place) => editRule(draft.rules[place] ?? null).then(made => put(place, made));
-	/** Tags of one kind, with blanks between them. @param {"fixed_tags" | "protect"} key */
-	const tags = key =>
-		field(key, texts[key], {
-			value: draft[key].join(" "),
-			placeholder: "latest *.*.*",
-			input: (/** @type {any} */ event) => {
-				draft[key] = list(event.target.value);
-				changed();
-			},
-		});
+	/** @param {"fixed_tags" | "protect" | "minimum_age"} key @param {string} example */
+	const setting = (key, example) => {
+		const input = (/** @type {any} */ {target}) => {
+			if (key === "minimum_age") draft[key] = target.value.trim();
+			else draft[key] = list(target.value);
+			changed();
+		};
+		const attributes = {value: [draft[key]].flat().join(" "), placeholder: texts.example(example), input};
+		return textField(key, texts[key], {...attributes, required: key === "minimum_age"}, texts.hints[key]);
+	};
 	const days = choice(texts.when, Object.entries(texts.whenChoices), "0", () => fill(seen));
+	days.id = "when";
+	const preview = async () => {
+		const shown = JSON.stringify(draft),
+			{content} = await previewEffects(structuredClone(draft), Number(days.value));
+		if (shown === JSON.stringify(draft)) fill(seen, content);
+		fill(wrong);
+	};
 	const look = el(
 		"button",
 		{
 			type: "button",
-			click: () =>
-				whileBusy(look, async () => {
-					const at = new Date(Date.now() + Number(days.value) * 86400000).toISOString().replace(/\.\d+/, "");
-					const body = {...draft, kept: OF_PACKAGE, ...(days.value !== "0" && {at})};
-					fill(seen, previewResults(await previewRules(body)));
-					fill(wrong);
-				}).catch(error => fill(wrong, error.message)),
+			click: () => whileBusy(look, preview).catch(error => fill(wrong, showErrors(form, error, texts.errors))),
 		},
 		t.preview,
 	);
-	const save = el(
-		"button",
-		{
-			type: "button",
-			class: "main",
-			click: () =>
-				whileBusy(save, async () => {
-					// Somebody else may have changed the rest since it was loaded.
-					const body = Object.fromEntries(
-						Object.entries(draft).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(/** @type {any} */ (now)[key])),
-					);
-					now = (await api(`${path}/retention`, {method: "PUT", body})).data;
-					draft = structuredClone(now);
-					fill(wrong);
-					changed();
-					showToast(t.saved);
-				}).catch(error => fill(wrong, error.message)),
-		},
-		t.save,
+	const confirmAndSave = async () => {
+		// The user can keep typing during the preview, so only the previewed state is saved.
+		const previewed = structuredClone(draft),
+			body = structuredClone(Object.fromEntries(edits()));
+		const store = async () => {
+			now = (await api(`${path}/retention`, {method: "PUT", body})).data;
+			if (JSON.stringify(draft) === JSON.stringify(previewed)) draft = structuredClone(now);
+			changed();
+			showToast(t.saved);
+		};
+		const {deletes, content} = await previewEffects(previewed);
+		if (!deletes && previewed.rules.length === 0) await store();
+		else showDialog(texts.saveTitle, [content, el("p", {class: "quiet"}, texts.saveWhy)], texts.saveRules, store, {danger: deletes});
+	};
+	const form = el(
+		"form",
+		null,
+		el(
+			"fieldset",
+			{class: "tidy", disabled: !mayChange},
+			rows,
+			el(
+				"div",
+				null,
+				el("button", {type: "button", click: () => edit(draft.rules.length)}, texts.add),
+				" ",
+				OF_PACKAGE &&
+					el("button", {type: "button", click: () => showHolds().catch(error => showToast(error.message))}, texts.holds),
+			),
+			setting("minimum_age", "24h"),
+			setting("protect", "latest stable"),
+			setting("fixed_tags", "v*.*.*"),
+			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
+			wrong,
+			seen,
+		),
 	);
 	changed();
-	return el(
-		"fieldset",
-		{class: "tidy", disabled: !mayChange},
-		rows,
-		el(
-			"div",
-			{class: "line"},
-			el("button", {type: "button", click: () => edit(draft.rules.length)}, texts.add),
-			OF_PACKAGE &&
-				el("button", {type: "button", click: () => showHolds().catch(error => showToast(error.message))}, texts.holds),
-		),
-		tags("protect"),
-		tags("fixed_tags"),
-		el("div", {class: "line"}, days, look, save),
-		wrong,
-		seen,
-	);
+	return onSubmit(form, wrong, confirmAndSave, texts.errors);
 }
 
 // The page
@@ -388,14 +440,13 @@ function inheritedRules(owner, owned) {
 /** @param {any} used @param {boolean} mayChange @param {HTMLElement} [inherited] */
 function draw(used, mayChange, inherited) {
 	return [
-		rule(texts.storage, texts.storageWhy, [usageSummary(used), quota(used)]),
-		!OF_PACKAGE && largestPackages(used.packages),
-		el("section", {class: "part"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)),
+		card(texts.storage, [...usageSummary(used), !OF_PACKAGE && largestPackages(used.packages)], quota(used)),
+		card(texts.rules, [el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)]),
 	];
 }
 
 if (OWN || here !== null)
-	page(here ? `${here.full} · ${texts.storage.toLowerCase()}` : t.accountPages.storage, async ({user, read_only, owned_organizations}) => {
+	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages.storage, async ({user, read_only, owned_organizations}) => {
 		if (user === null) return redirectTo(signInAddress());
 		mine = user.login;
 		const content = el("div");
@@ -408,7 +459,7 @@ if (OWN || here !== null)
 					? el("div", {class: "empty"}, icon("lock"), el("p", null, found))
 					: draw(found, read_only === null, inheritedRules(here.owner, owned_organizations)),
 			);
-			return [el("div", {class: "title"}, here.heading(texts.storage.toLowerCase())), content];
+			return [await header, content];
 		}
 		await loadInto(content, async () => draw(await load(), read_only === null));
 		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("storage"), content];

@@ -153,14 +153,15 @@ await tests({
 				await page.waitForSelector("main .wrong >> text=letters, digits");
 				await page.fill("#protect", "latest");
 				await page.click("main button:text-is('Save')");
-				await page.waitForSelector("text=Saved");
+				await page.click("dialog button:text-is('Save rules')");
+				await page.waitForSelector(":text-is('Saved')");
 				await page.reload();
 				await settled(page);
 				assert.equal(await page.inputValue("#protect"), "latest");
 				assert.match(await words(page), /by version, with numbered builds counted together/);
 				await page.click("text=Remove");
 				await page.click("main button:text-is('Save')");
-				await page.waitForSelector("text=Saved");
+				await page.waitForSelector(":text-is('Saved')");
 			},
 			{login, refused: answer => answer.status() === 422},
 		);
@@ -170,7 +171,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/orgs/${given.org}/packages/container/many/settings`);
-				await page.click("main >> text=Storage");
+				await page.click(".masthead >> text=Retention");
 				await settled(page);
 				assert.match(await words(page), /can delete images of this package.*has no rules of its own/s);
 				assert.equal(
@@ -186,6 +187,7 @@ await tests({
 				await page.selectOption("[aria-label='Preview date']", "7");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=/3\\d images would be deleted/"); // other programs may have deleted and restored some
+				await page.click("text=Images that would be kept");
 				assert.match(await words(page), /v39\s+Kept by “few”: among the newest/);
 				assert.match(await words(page), /v20\s+Deleted by “few”/);
 				assert.match(await words(page, "fieldset [aria-live] tbody tr"), /Deleted by “few”/); // they stand first
