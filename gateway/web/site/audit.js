@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, el, icon, list, showToast, t, table, whileBusy} from "./core.js";
+import {ago, api, el, icon, list, pager, showToast, t, table, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -10,53 +10,68 @@ function address(changes) {
 	return `${location.pathname}${query.size > 0 ? `?${query}` : ""}`;
 }
 
-/** @param {unknown} value */
-function textOf(value) {
-	if (Array.isArray(value) && value.every(one => typeof one !== "object")) return value.join(" ");
-	return typeof value === "object" ? JSON.stringify(value) : value;
+/** The values for the braces in a sentence; IDs are replaced by names. @param {Api.AuditEntry} entry @returns {Record<string, any>} */
+function valuesOf({action, data, names, org, user, package: name}) {
+	/** @type {Record<string, any>} */
+	const values = {...data, action, owner: org ?? user, team: data.slug};
+	for (const key of ["account", "robot", "repository", "issuer", "from", "to"])
+		if (typeof values[key] === "number") values[key] = names?.[key];
+	for (const key of ["role", "visibility"]) values[key] = log.values[values[key]] ?? values[key];
+	name ??= action.startsWith("package.") ? values.name : null;
+	values.package = name && [values.owner, name].filter(Boolean).join("/");
+	values.target = action.startsWith("package.") ? values.package : values.owner;
+	values.grantee = values.team ? log.team(values.team) : (values.account ?? values.login);
+	values.holder = values.repository ?? values.account ?? values.owner;
+	values.digest = values.digest?.slice(0, 19);
+	values.version = values.tags?.length > 0 ? values.tags : values.digest;
+	return values;
 }
 
-/** tag 1.0, kind index: what the action was about, in one line. @param {Record<string, unknown>} data */
-function details(data) {
-	return Object.entries(data)
-		.filter(([, value]) => value !== null && value !== "")
-		.map(([key, value]) => `${key} ${textOf(value)}`)
-		.join(", ");
+/**
+ * The key of a sentence is the action, the action with ":off" if something was removed or turned off, or the part after
+ * the dot if several categories share it.
+ * @param {Api.AuditEntry} entry
+ */
+function sentence(entry) {
+	const {action, data} = entry,
+		off = data.role === "none" || data.inherits === false || data.enabled === false,
+		keys = [off ? `${action}:off` : action, action, action.split(".")[1]],
+		template = keys.map(key => log.sentences[key]).find(Boolean) ?? log.other,
+		values = valuesOf(entry);
+	const bold = (/** @type {any} */ value) => el("strong", null, el("bdi", null, [value].flat().join(", ")));
+	return [
+		bold(entry.actor ?? (entry.actor_id === null ? log.itself : log.unknown)),
+		" ",
+		template.split(/[{}]/).map((text, at) => (at % 2 === 0 ? text : bold(values[text] ?? log.unknown))),
+	];
+}
+
+/** @param {Api.AuditEntry} entry */
+function details({actor, action, actor_ip, token_last_eight, workflow, request_id, data}) {
+	const search = (/** @type {string} */ term, /** @type {string | null} */ value) =>
+		value && el("a", {href: address({phrase: `${term}:${value}`})}, value);
+	const facts = [
+		[log.what, search("action", action)],
+		[log.who, search("actor", actor)],
+		[log.address, actor_ip],
+		[log.token, search("token_last_eight", token_last_eight)],
+		[log.workflow, workflow?.repository],
+		[log.request, request_id],
+	];
+	const raw = {...data, ...(workflow?.claims && {claims: workflow.claims})};
+	return [
+		el("dl", {class: "config"}, facts.map(([name, value]) => value && [el("dt", null, name), el("dd", null, value)])),
+		Object.keys(raw).length > 0 && el("pre", null, JSON.stringify(raw, null, 2)),
+	];
 }
 
 /** @param {Api.AuditEntry} entry */
 function row(entry) {
-	const owner = entry.org ?? entry.user,
-		place = owner && entry.package ? `${owner}/${entry.package.replace(`${owner}/`, "")}` : owner;
-	const text = details(entry.data),
-		by = entry.workflow?.repository ?? (entry.token_last_eight && `…${entry.token_last_eight}`);
 	return el(
 		"tr",
-		{"data-row": true},
+		null,
 		el("td", {class: "time"}, ago(new Date(entry.created_at).toISOString(), "short")),
-		el(
-			"td",
-			null,
-			entry.actor === null
-				? el("span", {class: "quiet"}, log.itself)
-				: el("a", {class: "name", href: address({phrase: `actor:${entry.actor}`})}, entry.actor),
-		),
-		el("td", {class: "quiet"}, [entry.actor_ip, by].filter(Boolean).join(" ")),
-		el(
-			"td",
-			null,
-			el("a", {href: address({phrase: `action:${entry.action}`})}, el("code", null, entry.action)),
-		),
-		el(
-			"td",
-			{class: "wide"},
-			el(
-				"span",
-				{class: "about", title: text},
-				place && el("bdi", {class: "place"}, place),
-				el("bdi", null, text),
-			),
-		),
+		el("td", {class: "wide"}, el("details", null, el("summary", null, sentence(entry)), details(entry))),
 	);
 }
 
@@ -105,7 +120,7 @@ export async function auditLog(path) {
 					name: "phrase",
 					maxlength: "1024",
 					"aria-label": log.find,
-					placeholder: "actor:ada action:package created:>=2026-01-01",
+					placeholder: log.find,
 					value: phrase,
 				}),
 			),
@@ -117,14 +132,8 @@ export async function auditLog(path) {
 			wrong || log.terms,
 		),
 		data.length > 0 &&
-			table([log.when, log.who, log.from, log.what, log.where], data.map(row), {class: "rows log"}),
+			table([log.when, log.event], data.map(row), {class: "rows log"}),
 		data.length === 0 && wrong === "" && el("p", {class: "lead"}, log.nothing),
-		(next !== null || asked.get("after")) &&
-			el(
-				"nav",
-				{class: "pages", "aria-label": t.pages},
-				asked.get("after") && el("a", {href: address({})}, t.newest),
-				next !== null && el("a", {rel: "next", href: address({after: decodeURIComponent(next)})}, t.older),
-			),
+		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];
 }

@@ -1,5 +1,5 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
-import {ago, api, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
+import {ago, api, badge, count, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
 /** @typedef {typeof api} Call what asks the API */
@@ -8,7 +8,14 @@ const chosen = new URLSearchParams(location.search).get("hook");
 
 /** All of a place (below /api/v3), or the one that the address names. @param {string} place @param {Call} [call] */
 export async function loadHooks(place, call = api) {
-	if (chosen === null) return {hooks: (await call(`${place}/hooks?per_page=100`)).data};
+	if (chosen === null) {
+		const withResult = async (/** @type {Hook} */ hook) => {
+			/** @type {Api.HookDelivery[]} */
+			const recent = (await call(`${place}/hooks/${hook.id}/deliveries?after=&per_page=10`)).data;
+			return {...hook, last: recent.find(one => one.status !== "pending") ?? recent[0]};
+		};
+		return {hooks: await Promise.all((await call(`${place}/hooks?per_page=100`)).data.map(withResult))};
+	}
 	const own = `${place}/hooks/${encodeURIComponent(chosen)}`;
 	const [hook, told] = await Promise.all([call(own), call(`${own}/deliveries?after=&per_page=50`)]);
 	return {hook: hook.data, told: told.data};
@@ -107,7 +114,18 @@ function edit(place, old, call) {
 	);
 }
 
-/** @param {Hook} hook */
+/** @param {Api.HookDelivery} delivery */
+function result({status, status_code: code}) {
+	if (status === "pending") return badge(texts.waits);
+	return status === "OK" ? badge(`${code} OK`, "good", "done") : badge(code === 0 ? texts.noResponse : `HTTP ${code}`, "danger", "warning");
+}
+
+/** Why the receiver did not respond. @param {Api.HookDelivery} [delivery] */
+function reason(delivery) {
+	return delivery?.error && el("p", {class: "reason"}, el("bdi", null, delivery.error));
+}
+
+/** @param {Hook & {last?: Api.HookDelivery}} hook */
 function row(hook) {
 	return el(
 		"tr",
@@ -117,7 +135,9 @@ function row(hook) {
 			{class: "wide"},
 			el("a", {class: "name", href: `?hook=${hook.id}`}, el("bdi", null, hook.config.url)),
 			el("span", {class: "about"}, describeEvents(hook.events)),
+			reason(hook.last),
 		),
+		el("td", null, hook.last && [result(hook.last), " ", ago(hook.last.delivered_at, "short")]),
 		el("td", null, !hook.active && el("span", {class: "soon"}, hook.disabled ? texts.disabled : texts.off)),
 	);
 }
@@ -154,7 +174,9 @@ function deliveryRow(own, message, call) {
 		null,
 		el("td", {class: "time"}, ago(message.delivered_at, "short")),
 		el("td", null, message.action === "published" ? message.event : (message.action ?? message.event)),
-		el("td", {class: message.status === "OK" ? "wide" : "wide soon"}, message.status === "pending" ? texts.waits : message.status),
+		el("td", {class: "wide"}, el("bdi", null, [message.package, message.tag].filter(Boolean).join(":")), reason(message)),
+		el("td", null, result(message)),
+		el("td", {class: "number"}, message.status !== "pending" && `${count(Math.round(message.duration * 1000))}\u00a0ms`),
 		el("td", {class: "act"}, open),
 	);
 }
@@ -186,7 +208,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 		hook.disabled && el("p", null, texts.disabledWhy),
 		told.length > 0
 			? table(
-					[texts.when, texts.event, texts.answer, ""],
+					[texts.when, texts.event, texts.subject, texts.answer, [texts.duration, "number"], ""],
 					told.map(message => deliveryRow(own, message, call)),
 				)
 			: el("p", {class: "quiet"}, texts.nothingTold),
@@ -207,7 +229,7 @@ export function drawHooks(place, {hooks, hook, told}, mayChange, call = api) {
 	return [
 		mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),
 		hooks.length > 0
-			? table([texts.url, ""], hooks.map(row))
+			? table([texts.url, texts.lastDelivery, ""], hooks.map(row))
 			: el("div", {class: "empty"}, icon("open"), el("h2", null, texts.none), el("p", null, texts.noneWhy)),
 	];
 }

@@ -31,4 +31,8 @@ const texts = {
 	again: "Redeliver",
 	waits: "Pending",
 	nothingTold: "No deliveries in the last three days.",
+	lastDelivery: "Last delivery",
+	subject: "Package or error",
+	duration: "Duration",
+	noResponse: "Connection failed",
 };

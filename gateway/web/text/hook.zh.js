@@ -31,4 +31,8 @@ const texts = {
 	again: "重新发送",
 	waits: "等待中",
 	nothingTold: "最近三天没有发送任何消息。",
+	lastDelivery: "最近一次投递",
+	subject: "软件包或错误",
+	duration: "耗时",
+	noResponse: "连接失败",
 };
