@@ -1,6 +1,6 @@
 // /admin: storage health, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
-import {ago, count, el, fill, icon, showDialog, size, t, table} from "./core.js";
+import {ago, api, badge, count, el, fill, icon, notice, showDialog, size, t, table} from "./core.js";
 
 /** Storage and its daemons, as the API has them. @typedef {Required<Api.Storage>} Storage */
 
@@ -25,6 +25,27 @@ function storageProblems(storage, nodes) {
 		storage.copies_short["0"] > 0 && silent < nodes.length && h.unreadable,
 		storage.fullest >= 95 ? h.full : storage.fullest >= 85 && h.nearlyFull,
 	].filter(text => typeof text === "string");
+}
+
+/**
+ * Whether pulls and pushes work. A push needs a write quorum of reachable disks with free space. While no keeper runs,
+ * all disks appear unreachable although they may be serving, so the state is then unknown.
+ * @param {Storage} storage @param {Api.StorageNode[]} nodes @param {import("./core.js").Session} modes
+ */
+function availability({epoch, replicas, lost_blobs, copies_short}, nodes, {read_only, maintenance}) {
+	const online = nodes.filter(node => node.heard),
+		writable = online.filter(node => node.used_bytes < 0.95 * node.bytes).length;
+	const state = (/** @type {string | null} */ mode, /** @type {string | false} */ problem) => {
+		if (mode !== null) return badge(h.turnedOff, "warning");
+		if (epoch > 0 && online.length === 0) return badge(h.unknown, "warning", "warning");
+		return problem ? badge(problem, "danger", "warning") : badge(h.working, "good", "done");
+	};
+	return [
+		el("dt", null, t.pulls),
+		el("dd", null, state(maintenance, epoch === 0 ? h.failing : (lost_blobs > 0 || copies_short["0"] > 0) && h.partly)),
+		el("dt", null, h.pushes),
+		el("dd", null, state(maintenance ?? read_only, (epoch === 0 || writable < Math.min(replicas, 2)) && h.failing)),
+	];
 }
 
 /** Copies on their way to another disk, and what holds them up. @param {Storage} storage */
@@ -114,18 +135,18 @@ function modeRow(name, message) {
 	);
 }
 
-adminPage(async ({read_only, maintenance}) => {
-	const {data: storage} = await admin("manage/v1/storage?include=nodes,days"),
-		{nodes} = storage;
+/** @param {Storage} storage @param {import("./core.js").Session} modes @returns {[status: any[], controls: any[]]} */
+function drawHealth(storage, modes) {
+	const {nodes} = storage;
 	// an old disk that was replaced need not answer; nor a daemon that waits to be admitted, or was emptied
 	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove),
 		inUse = wanted.filter((/** @type {Api.StorageNode} */ node) => node.places > 0),
 		wrong = storageProblems(storage, inUse);
-	return [
+	const status = [
 		el(
 			"div",
 			{class: wrong.length > 0 ? "health soon" : "health"},
-			icon(wrong.length > 0 ? "open" : "done"),
+			icon(wrong.length > 0 ? "warning" : "done"),
 			el(
 				"div",
 				null,
@@ -135,6 +156,7 @@ adminPage(async ({read_only, maintenance}) => {
 		el(
 			"dl",
 			{class: "config"},
+			availability(storage, inUse, modes),
 			el("dt", null, h.disks),
 			el(
 				"dd",
@@ -153,14 +175,68 @@ adminPage(async ({read_only, maintenance}) => {
 				el("span", {class: "quiet"}, h.fullest(`${storage.fullest}%`)),
 			),
 			growthTrend(storage),
+			el("dt", null, h.readAt),
+			el("dd", null, el("time", {datetime: new Date().toISOString()}, new Date().toLocaleTimeString(document.documentElement.lang))),
 		),
+	];
+	const controls = [
 		el("section", null, el("h2", null, h.disks), nodeTable(nodes)),
 		el(
 			"section",
 			null,
 			el("h2", null, h.whoMay),
-			modeRow("read-only", read_only),
-			modeRow("maintenance", maintenance),
+			modeRow("read-only", modes.read_only),
+			modeRow("maintenance", modes.maintenance),
 		),
 	];
+	return [status, controls];
+}
+
+const STORAGE = "manage/v1/storage?include=nodes,days";
+const REFRESH_MS = 10000;
+
+/**
+ * Refreshes while the tab is visible. It never renews the elevation and stops when that expires, so an open tab cannot
+ * keep an idle session alive.
+ * @param {(storage: Storage, modes: import("./core.js").Session) => void} show @param {HTMLElement} stale
+ */
+function keepFresh(show, stale) {
+	let timer = 0,
+		paused = false;
+	const schedule = () => {
+		clearTimeout(timer);
+		timer = Number(setTimeout(refresh, REFRESH_MS));
+	};
+	const refresh = async () => {
+		if (document.hidden || paused) return;
+		try {
+			const [storage, modes] = await Promise.all([STORAGE, "session"].map(path => api(path, {anonymous: true})));
+			show(storage.data, modes.data);
+			fill(stale);
+		} catch (error) {
+			const {status, message} = /** @type {import("./core.js").ApiError} */ (error),
+				resume = el("button", {type: "button", click: () => location.reload()}, h.resume);
+			paused = status === 401 || status === 403;
+			fill(stale, paused ? notice("warning", h.paused, " ", resume) : notice("danger", h.stale(message)));
+		}
+		schedule();
+	};
+	document.addEventListener("visibilitychange", refresh);
+	schedule();
+}
+
+adminPage(async state => {
+	const stale = el("div"),
+		status = el("div"),
+		controls = el("div", {class: "health-controls"});
+	/** @param {Storage} storage @param {import("./core.js").Session} modes */
+	const show = (storage, modes) => {
+		const parts = drawHealth(storage, modes);
+		fill(status, parts[0]);
+		// Replacing the controls would close an open menu and move the keyboard focus.
+		if (!controls.querySelector("[open], :focus") && !document.querySelector("dialog")) fill(controls, parts[1]);
+	};
+	show((await admin(STORAGE)).data, state);
+	keepFresh(show, stale);
+	return [stale, status, controls];
 });

@@ -20,6 +20,7 @@ import {
 import {checklist} from "./checklist.js";
 import {packageTable} from "./listing.js";
 import {membershipOf, organizationHeader, personField} from "./organization.js";
+import {storageWarning} from "./warning.js";
 
 const ROWS = 30;
 const owner = location.pathname === "/" ? null : decodeURIComponent(location.pathname.slice(1)).toLowerCase();
@@ -206,13 +207,15 @@ async function heading(state) {
 }
 
 page(owner ?? "", async state => {
-	const [{data, next}, top, steps] = await Promise.all([
+	const [{data, next}, top, steps, warning] = await Promise.all([
 		list(request(), ROWS),
 		heading(state),
 		owner === null && asked.size === 0 && checklist(state),
+		owner === null && storageWarning(state),
 	]);
 	return [
 		top,
+		warning,
 		ownerLinks(state),
 		steps,
 		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
