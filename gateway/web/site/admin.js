@@ -1,6 +1,6 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time.
-import {api, ApiError, el, fill, icon, list, notFoundPage, page, redirectTo, showDialog, signInAddress, t, whileBusy} from "./core.js";
+import {api, ApiError, el, field, fill, icon, list, notFoundPage, page, pager, redirectTo, showDialog, showToast, signInAddress, t, tabs, whileBusy} from "./core.js";
 
 export {a};
 
@@ -10,6 +10,7 @@ const asked = new URLSearchParams(location.search);
 const SECTIONS = {
 	"/admin": a.health,
 	"/admin/users": a.users,
+	"/admin/organizations": a.organizations,
 	"/admin/issuers": a.issuers,
 	"/admin/packages": t.packages,
 	"/admin/hooks": t.accountPages.hooks,
@@ -78,15 +79,7 @@ export function pageOf(path, filters) {
 
 /** @param {string | null} next */
 export function pages(next) {
-	return (
-		(next !== null || asked.get("after")) &&
-		el(
-			"nav",
-			{class: "pages", "aria-label": t.pages},
-			asked.get("after") && el("a", {href: address({})}, t.first),
-			next !== null && el("a", {rel: "next", href: address({after: decodeURIComponent(next)})}, t.next),
-		)
-	);
+	return pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)}));
 }
 
 /** @param {string} label */
@@ -113,6 +106,24 @@ export function changeMenu(name, ...choices) {
 		el("summary", {"aria-label": a.manage(name)}, a.change, icon("down")),
 		el("div", null, choices),
 	);
+}
+
+/** A button for changeMenu(). @param {string} text @param {() => Promise<any>} work */
+export function menuItem(text, work) {
+	return el("button", {type: "button", click: () => work().catch(error => showToast(error.message))}, text);
+}
+
+/** @param {"users" | "organizations"} kind @param {string} login */
+export async function renameAccount(kind, login) {
+	const input = el("input", {id: "new-login", name: "login", required: true, maxlength: "39", spellcheck: "false", value: login});
+	await showDialog(
+		a.renameTitle(login),
+		[el("p", null, a.renameWhy), field(a.newName, input)],
+		t.save,
+		() => admin(`admin/${kind}/${login}`, {method: "PATCH", body: {login: input.value.trim()}}),
+		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule}},
+	);
+	location.assign(address({q: input.value.trim()}));
 }
 
 /** @param {import("./core.js").Session} state */
@@ -147,6 +158,15 @@ function elevationForm(state) {
 	);
 }
 
+/** Clicks a button if the URL has this fragment, so that other pages can link to its dialog. @param {string} hash @param {HTMLElement} button */
+export function openedBy(hash, button) {
+	if (location.hash === hash) {
+		history.replaceState(null, "", location.pathname + location.search);
+		button.click();
+	}
+	return button;
+}
+
 /** The section at this address. @param {(state: import("./core.js").Session) => Promise<any>} draw */
 export function adminPage(draw) {
 	page(`${SECTIONS[location.pathname]} · ${a.title}`, async state => {
@@ -157,17 +177,7 @@ export function adminPage(draw) {
 		if (user.elevation.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
 		return [
 			el("div", {class: "title"}, el("h1", null, a.title)),
-			el(
-				"div",
-				{class: "bar"},
-				el(
-					"nav",
-					{class: "tabs", "aria-label": a.title},
-					Object.entries(SECTIONS).map(([path, name]) =>
-						el("a", {href: path, "aria-current": path === location.pathname && "page"}, name),
-					),
-				),
-			),
+			tabs(a.title, location.pathname, Object.entries(SECTIONS).map(([path, name]) => [path, path, name])),
 			await draw(state),
 		];
 	});

@@ -4,11 +4,14 @@ import {el, t} from "./core.js";
 import {packageTable} from "./listing.js";
 
 adminPage(async () => {
-	const {data, next} = await pageOf("admin/packages", ["q", "visibility"]);
+	// Both lists have the same order and cursors, so the second contains each package of the first that the admin can read.
+	const [{data, next}, readable] = await Promise.all(["admin/packages", "packages"].map(path => pageOf(path, ["q", "visibility"])));
+	const ids = new Set(readable.data.map((/** @type {Api.Package} */ one) => one.id)),
+		rows = data.map((/** @type {Api.Package} */ one) => (ids.has(one.id) ? one : {...one, html_url: ""}));
 	return [
 		el("div", {class: "tools"}, findField(a.findPackage)),
 		el("p", {class: "quiet"}, a.noRole),
-		data.length > 0 ? packageTable(data, true) : el("p", {class: "lead"}, t.noPackageFits),
+		data.length > 0 ? packageTable(rows, true) : el("p", {class: "lead"}, t.noPackageFits),
 		pages(next),
 	];
 });

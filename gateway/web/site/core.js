@@ -7,7 +7,7 @@ export {t};
 /** @typedef {{expires_at: string | null, needs_password: boolean, auth_time_missing?: true}} Elevation */
 /** @typedef {{login: string, id: number, site_admin: boolean, elevation: Elevation | null}} Person */
 /** @typedef {{field?: string, code: string, message?: string}} FieldError */
-/** @typedef {{status: number, data: any, next: string | null, last: number, role: string | null, counts: string}} Answer */
+/** @typedef {{status: number, data: any, links: string, next: string | null, last: number, role: string | null, counts: string}} Answer */
 /** @typedef {{user: Person | null, organizations: string[], owned_organizations: string[], sign_on_needed: string[], read_only: string | null, maintenance: string | null,
  *   sign_in: {password: boolean, issuers: {name: string, issuer: string, url: string}[]}}} Session */
 
@@ -198,6 +198,7 @@ export async function api(path, options = {}) {
 	return {
 		status: answer.status,
 		data,
+		links,
 		next: /[?&]after=([^&>]*)[^>]*>; rel="next"/.exec(links)?.[1] ?? null,
 		last: Number(/[?&]page=(\d+)[^>]*>; rel="last"/.exec(links)?.[1] ?? 1),
 		role: answer.headers.get("X-Package-Role"),

@@ -1,5 +1,6 @@
 // /admin/issuers: configures OIDC identity providers for user sign-in and for CI jobs.
-import {a, admin, adminPage} from "./admin.js";
+import {a, admin, adminPage, openedBy} from "./admin.js";
+import {setUpCi} from "./ci.js";
 import {api, ApiError, choice, command, el, icon, nullIfNotFound, showDialog, showToast, table} from "./core.js";
 
 const EVERYBODY = {match: {sub: "*"}, login: "{preferred_username}", name: "{name}", email: "{email}"};
@@ -187,6 +188,7 @@ function menu(issuer, signsIn) {
 
 adminPage(async ({sign_in: ways}) => {
 	const {data} = await admin("admin/issuers?per_page=100");
+	const setUp = () => setUpCi(data, admin).then(() => location.reload());
 	const signsIn = (/** @type {Api.Issuer} */ issuer) =>
 		ways.issuers.some(({url}) => url.endsWith(`/oidc/${issuer.id}`));
 	const row = (/** @type {Api.Issuer} */ issuer) =>
@@ -219,7 +221,8 @@ adminPage(async ({sign_in: ways}) => {
 			"div",
 			{class: "tools"},
 			el("p", {class: "quiet"}, i.issuersWhy),
-			el("button", {type: "button", class: "main", click: () => edit()}, i.newIssuer),
+			el("button", {type: "button", click: () => edit()}, i.newIssuer),
+			openedBy("#ci", el("button", {type: "button", class: "main", click: setUp}, i.setUpCi)),
 		),
 		data.length > 0 &&
 			table([i.issuer, i.forPeople, i.forJobs, ["", "act"]], data.map(row)),

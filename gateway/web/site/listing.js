@@ -154,9 +154,9 @@ export function sizeOf(version) {
 
 /** @param {Api.Package} one @param {boolean} named with its owner */
 function packageRow(one, named) {
-	const path = new URL(one.html_url, location.origin).pathname;
+	const path = one.html_url ? new URL(one.html_url).pathname : null; // empty if the viewer cannot open the package
 	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
-	const link = el("a", {class: "name", href: path}, prefix, el("bdi", null, one.name));
+	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
 	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
 	return el(
 		"tr",

@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
@@ -16,8 +16,10 @@ export const org = decodeURIComponent(segments[segments.length > 2 ? 2 : 1]).toL
 /** @type {Record<Place, string>} */
 const ADDRESSES = {
 	packages: `/${org}`,
+	repositories: `/orgs/${org}/repositories`,
 	people: `/orgs/${org}/people`,
 	teams: `/orgs/${org}/teams`,
+	general: `/organizations/${org}/settings/profile`,
 	rules: `/organizations/${org}/settings/packages`,
 	robots: `/organizations/${org}/settings/robots`,
 	sso: `/organizations/${org}/settings/sso`,
@@ -30,6 +32,7 @@ const ADDRESSES = {
 
 /** Owners' pages, and what one must be allowed to there. @type {Record<string, string>} */
 const OWNERS = {
+	general: "manage",
 	rules: "manage",
 	robots: "manage",
 	sso: "manage",
@@ -56,7 +59,7 @@ export async function membershipOf({user, organizations, owned_organizations, si
 }
 
 /** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
-const TABS = {packages: "box", people: "people", teams: "layers"};
+const TABS = {packages: "box", repositories: "book", people: "people", teams: "layers"};
 
 /** The pages under Settings that the viewer can open. @param {boolean} owner */
 const settingsOf = owner =>
@@ -129,6 +132,13 @@ export function organizationPage(here, load, draw, nameOf) {
 		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
 		const body = [el("div", {class: "title"}, heading, action), content];
 		return [organizationHeader(owner, here), here in TABS ? body : withSidebar(owner, here, body)];
+	});
+}
+
+/** @param {string} login @param {typeof api} call */
+export function deleteOrganization(login, call) {
+	return confirmDialog(texts.deleteTitle(login), texts.deleteWhy, texts.delete, () => call(`orgs/${login}`, {method: "DELETE"}), {
+		name: login,
 	});
 }
 

@@ -28,6 +28,7 @@ import {
 	words,
 } from "./core.js";
 import {packageHeader, packageHere, readmeOf, visibilityMark} from "./listing.js";
+import {linkRepository} from "./repository.js";
 
 const here = packageHere(true);
 const {owner, name, full, path, home} = here;
@@ -96,12 +97,7 @@ function repositoryFinder(id) {
 
 function source() {
 	const {repository} = about;
-	const connect = () => {
-		const [input, found] = repositoryFinder("repository");
-		showDialog(s.source, [el("p", null, s.connectWhy), field(s.repository, input, found)], t.save, () =>
-			api(`${path}/repository`, {method: "PUT", body: {repository: input.value.trim()}}),
-		).then(() => save());
-	};
+	const connect = () => linkRepository(here, repositoryFinder("repository")).then(() => save());
 	const disconnect = () =>
 		showDialog(
 			`${s.disconnect}?`,

@@ -1,5 +1,5 @@
 // /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
-import {api, ApiError, autocompleteField, el, savedChoice, showDialog, t, table} from "./core.js";
+import {api, ApiError, autocompleteField, el, fieldError, nullIfNotFound, savedChoice, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, personField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -70,7 +70,7 @@ function repositoryRow(repository, team, scene) {
 	return el(
 		"tr",
 		null,
-		el("td", {class: "name"}, el("bdi", null, repository.name)),
+		el("td", null, el("a", {class: "name", href: `/orgs/${org}/repositories/${repository.name}`}, repository.name)),
 		el(
 			"td",
 			{class: "wide"},
@@ -116,26 +116,38 @@ function roleChoices(legend, choices) {
 	);
 }
 
-/** @param {Team} team @param {Scene} scene */
-function addMember(team, {again}) {
+/** Adding a user from outside also makes them a member of the organization, so that needs consent. @param {Team} team @param {Scene} scene */
+function addMember(team, {again, manages}) {
 	const [login, found] = personField("login", `orgs/${org}/members`),
 		role = roleChoices(
 			texts.role,
 			ROLES.map(([value]) => [value, texts.rolesWhy[value]]),
-		);
+		),
+		join = el("input", {type: "checkbox", id: "join"}),
+		consent = el("div", {hidden: true}, el("label", null, join, texts.join(org)));
+	login.addEventListener("input", () => Object.assign(join, {checked: false}));
+	const add = async () => {
+		const name = login.value.trim(),
+			quoted = encodeURIComponent(name),
+			robot = name.includes("+");
+		if (manages && !robot && !join.checked && !(await api(`orgs/${org}/members/${quoted}`).catch(nullIfNotFound))) {
+			await api(`users/${quoted}`);
+			consent.hidden = false;
+			throw fieldError("login", texts.outsider(name, org));
+		}
+		return api(`${path}/memberships/${quoted}`, {method: "PUT", body: {role: role.querySelector(":checked").value}});
+	};
 	return showDialog(
 		texts.addTitle(team.name),
 		[
 			el("div", {class: "field"}, el("label", {for: "login"}, texts.login), login, found),
+			consent,
 			role,
 			el("p", {class: "quiet"}, texts.addWhy),
 		],
 		texts.add,
-		() =>
-			api(`${path}/memberships/${encodeURIComponent(login.value.trim())}`, {
-				method: "PUT",
-				body: {role: role.querySelector(":checked").value},
-			}),
+		add,
+		{errors: {"login.404": t.noSuchUser}},
 	).then(again);
 }
 
@@ -155,6 +167,7 @@ function addRepository({again}) {
 				method: "PUT",
 				body: {permission: role.querySelector(":checked").value},
 			}),
+		{errors: {"repository.404": t.noSuchRepository}},
 	).then(again);
 }
 

@@ -1,6 +1,6 @@
 // /admin/users: lists, creates and manages users. A new user receives a link with which to set a password.
-import {a, admin, adminPage, changeMenu, findField, pageOf, pages} from "./admin.js";
-import {ago, choice, command, el, loadInto, session, showDialog, showToast, t, table} from "./core.js";
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pageOf, pages, renameAccount} from "./admin.js";
+import {ago, choice, command, confirmDialog, el, field, loadInto, session, showDialog, showToast, t, table} from "./core.js";
 import {askQuota} from "./quota.js";
 
 /** A link that works once: whoever opens it chooses the password. @param {string} login */
@@ -17,36 +17,34 @@ async function showLink(login) {
 	);
 }
 
-/** @param {string} id @param {string} label @param {Record<string, any>} attributes */
-function field(id, label, attributes) {
-	return el("div", {class: "field"}, el("label", {for: id}, label), el("input", {id, ...attributes}));
-}
-
 function newUser() {
-	const fields = el(
-		"div",
-		{class: "content"},
-		field("user-login", t.login, {
-			required: true,
-			maxlength: "39",
-			autocapitalize: "none",
-			spellcheck: "false",
-		}),
-		field("user-email", u.email, {type: "email", maxlength: "254"}),
-		field("user-name", t.name, {maxlength: "255"}),
-	);
-	const value = (/** @type {string} */ name) => fields.querySelector(`#user-${name}`).value.trim();
-	showDialog(u.newUser, fields, u.makeUser, () =>
-		admin("admin/users", {
-			method: "POST",
-			body: {login: value("login"), email: value("email") || null, name: value("name") || null},
-		}),
+	const login = el("input", {id: "user-login", name: "login", required: true, maxlength: "39", autocapitalize: "none", spellcheck: "false"}),
+		email = el("input", {id: "user-email", name: "email", type: "email", maxlength: "254"}),
+		name = el("input", {id: "user-name", name: "name", maxlength: "255"});
+	showDialog(
+		u.newUser,
+		[field(t.login, login), field(u.email, email), field(t.name, name)],
+		u.makeUser,
+		() =>
+			admin("admin/users", {
+				method: "POST",
+				body: {login: login.value.trim(), email: email.value.trim() || null, name: name.value.trim() || null},
+			}),
+		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule}},
 	)
 		.then(({data}) => showLink(data.login))
 		.then(
 			() => location.reload(),
 			error => showToast(error.message),
 		);
+}
+
+/** @param {string} login */
+async function deleteUser(login) {
+	await confirmDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, () => admin(`admin/users/${login}`, {method: "DELETE"}), {
+		name: login,
+	});
+	location.reload();
 }
 
 /** Lists a user's identities at providers, and links another one. @param {string} login */
@@ -81,7 +79,7 @@ async function editIdentities(login) {
 			"",
 			() => null,
 		),
-		subject = field("identity-subject", u.subject, {required: true, maxlength: "255", spellcheck: "false"});
+		subject = field(u.subject, el("input", {id: "identity-subject", required: true, maxlength: "255", spellcheck: "false"}));
 	await showDialog(
 		u.identitiesOf(login),
 		[linked, el("p", null, u.identityWarning(login)), provider, subject],
@@ -108,47 +106,29 @@ function userActions({login, suspended_at, site_admin}) {
 	];
 }
 
-/** @param {Api.User} user */
-function menu(user) {
+/** Admins cannot suspend, demote or delete themselves. @param {Api.User} user @param {boolean} self */
+function menu(user, self) {
+	const {login} = user;
 	return changeMenu(
-		user.login,
-		user.suspended_at === null &&
-			el(
-				"button",
-				{type: "button", click: () => showLink(user.login).catch(error => showToast(error.message))},
-				u.passwordLink,
+		login,
+		user.suspended_at === null && menuItem(u.passwordLink, () => showLink(login)),
+		menuItem(a.quota, () => askQuota(`users/${login}`, admin).then(() => showToast(t.saved))),
+		menuItem(u.identities, () => editIdentities(login)),
+		menuItem(a.rename, () => renameAccount("users", login)),
+		userActions(user)
+			.filter(([text]) => !self || text === u.signOut)
+			.map(([text, question, why, method, path, danger]) =>
+				menuItem(text, async () => {
+					await showDialog(question, el("p", null, why), text, () => admin(path, {method, body: {}}), {danger});
+					location.reload();
+				}),
 			),
-		el(
-			"button",
-			{
-				type: "button",
-				click: () =>
-					askQuota(`users/${user.login}`, admin).then(
-						() => showToast(t.saved),
-						error => showToast(error.message),
-					),
-			},
-			u.quota,
-		),
-		el("button", {type: "button", click: () => editIdentities(user.login)}, u.identities),
-		userActions(user).map(([text, question, why, method, path, danger]) =>
-			el(
-				"button",
-				{
-					type: "button",
-					click: () =>
-						showDialog(question, el("p", null, why), text, () => admin(path, {method, body: {}}), {
-							danger,
-						}).then(() => location.reload()),
-				},
-				text,
-			),
-		),
+		!self && menuItem(a.delete, () => deleteUser(login)),
 	);
 }
 
-/** @param {Api.User} user */
-function row(user) {
+/** @param {Api.User} user @param {boolean} self */
+function row(user, self) {
 	const about = [user.name, user.email]
 		.filter(Boolean)
 		.flatMap((text, at) => [at > 0 && " · ", el("bdi", null, text)]);
@@ -169,21 +149,21 @@ function row(user) {
 				el("span", {class: "soon"}, u.suspended, ago(user.suspended_at, "short")),
 		),
 		el("td", {class: "time"}, ago(user.created_at, "short")),
-		el("td", {class: "act"}, menu(user)),
+		el("td", {class: "act"}, menu(user, self)),
 	);
 }
 
-adminPage(async () => {
+adminPage(async ({user: mine}) => {
 	const {data, next} = await pageOf("admin/users", ["q"]);
 	return [
 		el(
 			"div",
 			{class: "tools"},
 			findField(u.findUser),
-			el("button", {type: "button", class: "main", click: newUser}, u.newUser),
+			openedBy("#new", el("button", {type: "button", class: "main", click: newUser}, u.newUser)),
 		),
 		data.length > 0
-			? table([t.login, a.state, [u.since, "time"], ["", "act"]], data.map(row))
+			? table([t.login, a.state, [u.since, "time"], ["", "act"]], data.map((/** @type {Api.User} */ user) => row(user, user.id === mine?.id)))
 			: el("p", {class: "lead"}, u.noUser),
 		pages(next),
 	];

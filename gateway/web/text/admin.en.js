@@ -17,5 +17,12 @@ const a = {
 	state: "Status",
 
 	findPackage: "Search by name or description",
-	noRole: "This page lists all packages, but you can open only those that you have access to. Being a site admin does not give you a role on any package.",
+	noRole: "This page lists all packages, but links only to those that you can open. Being a site admin does not give you a role on any package.",
+	organizations: "Organizations",
+	quota: "Quota",
+	rename: "Rename…",
+	renameTitle: (/** @type {string} */ login) => `Rename ${login}`,
+	renameWhy: "The name in image references changes. The old name redirects to this account, and no other account can take it.",
+	newName: "New name",
+	delete: "Delete…",
 };

@@ -17,5 +17,12 @@ const a = {
 	state: "状态",
 
 	findPackage: "名称或说明中的词",
-	noRole: "这里列出所有软件包。您只能打开有权访问的软件包：站点管理员没有任何软件包的角色。",
+	noRole: "这里列出所有软件包，但只有您能打开的软件包带有链接。站点管理员不会自动获得任何软件包的角色。",
+	organizations: "组织",
+	quota: "配额",
+	rename: "重命名…",
+	renameTitle: (/** @type {string} */ login) => `重命名 ${login}`,
+	renameWhy: "镜像地址中的名称将随之更改。旧名称会重定向到此账户，其他账户不能使用。",
+	newName: "新名称",
+	delete: "删除…",
 };

@@ -46,4 +46,5 @@ const i = {
 	deleteIssuer: "Delete",
 	deleteWhy:
 		"All sessions and tokens obtained through this provider are revoked, and its identities are unlinked from their accounts. This cannot be undone.",
+	setUpCi: "Set up CI",
 };

@@ -44,4 +44,5 @@ const i = {
 	enableWhy: "人员和 CI 任务可以再次通过它进入。",
 	deleteIssuer: "删除",
 	deleteWhy: "通过它获得的登录会话和令牌会失效，其身份对应关系也会删除。此操作不能撤消。",
+	setUpCi: "设置 CI",
 };

@@ -2,6 +2,8 @@
 const texts = {
 	places: {
 		packages: "Packages",
+		repositories: "Repositories",
+		general: "General",
 		people: "People",
 		teams: "Teams",
 		rules: "Package settings",
@@ -14,4 +16,7 @@ const texts = {
 		audit: "Audit log",
 	},
 	placesOf: "Organization navigation",
+	delete: "Delete organization",
+	deleteTitle: (/** @type {string} */ login) => `Delete the organization ${login}?`,
+	deleteWhy: "Its packages, repositories, teams and robots are deleted immediately and cannot be restored. The members keep their accounts.",
 };

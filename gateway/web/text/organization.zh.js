@@ -2,6 +2,8 @@
 const texts = {
 	places: {
 		packages: "软件包",
+		repositories: "代码仓库",
+		general: "常规",
 		people: "成员",
 		teams: "团队",
 		rules: "软件包设置",
@@ -14,4 +16,7 @@ const texts = {
 		audit: "审计日志",
 	},
 	placesOf: "组织的页面",
+	delete: "删除组织",
+	deleteTitle: (/** @type {string} */ login) => `删除组织 ${login}？`,
+	deleteWhy: "其软件包、代码仓库、团队和机器人将被立即删除，且无法恢复。成员的账户不受影响。",
 };

@@ -12,8 +12,6 @@ const s = {
 	source: "Source repository",
 	noSource: "No repository is linked.",
 	connect: "Link repository…",
-	connectWhy:
-		"The package will show the repository's description and README, and the repository's workflows will be able to push to it. You need the write role on the repository.",
 	disconnect: "Unlink repository",
 	disconnectWhy: (/** @type {string} */ repository) =>
 		`The package will no longer show the README of ${repository} or inherit access from it, and the repository's workflows will no longer be able to push.`,

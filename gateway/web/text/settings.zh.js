@@ -11,7 +11,6 @@ const s = {
 	source: "源代码仓库",
 	noSource: "没有关联代码仓库。",
 	connect: "关联…",
-	connectWhy: "软件包会显示代码仓库的说明和 README，其工作流可以推送。您需要在该仓库拥有写入角色。",
 	disconnect: "取消关联",
 	disconnectWhy: (/** @type {string} */ repository) =>
 		`来自 ${repository} 的内容都会结束：此处的 README、通过它获得的访问权限，以及其工作流的推送。`,

@@ -10,7 +10,6 @@ const u = {
 	suspended: "Suspended ",
 	noUser: "No matching users",
 	passwordLink: "Create password reset link",
-	quota: "Quota",
 	linkFor: (/** @type {string} */ login) => `Password link for ${login}`,
 	linkWhy: (/** @type {number} */ days) =>
 		`Send this link to the user. Anyone who has it can set the account's password. The link works once and expires in ${days} days.`,
@@ -39,4 +38,7 @@ const u = {
 	demote: "Remove site admin role",
 	demoteQuestion: (/** @type {string} */ login) => `Remove the site admin role from ${login}?`,
 	demoteWhy: "Their packages and organization memberships are not affected.",
+	delete: "Delete user",
+	deleteQuestion: (/** @type {string} */ login) => `Delete the user ${login}?`,
+	deleteWhy: "Their packages, repositories, tokens and memberships are deleted immediately and cannot be restored. To block access and keep the data, suspend the user instead.",
 };

@@ -10,7 +10,6 @@ const u = {
 	suspended: "已停用 ",
 	noUser: "没有这样的用户。",
 	passwordLink: "设置密码的链接",
-	quota: "配额",
 	linkFor: (/** @type {string} */ login) => `${login} 的链接`,
 	linkWhy: (/** @type {number} */ days) =>
 		`请发送给本人。打开链接的人可以设置此账号的密码：仅一次，${days} 天内有效。`,
@@ -39,4 +38,7 @@ const u = {
 	demote: "取消站点管理员",
 	demoteQuestion: (/** @type {string} */ login) => `取消 ${login} 的站点管理员身份？`,
 	demoteWhy: "其软件包和组织保持不变。",
+	delete: "删除用户",
+	deleteQuestion: (/** @type {string} */ login) => `删除用户 ${login}？`,
+	deleteWhy: "其软件包、代码仓库、令牌和成员资格将被立即删除，且无法恢复。如果只想禁止访问并保留数据，请停用该用户。",
 };

@@ -1,0 +1,73 @@
+// /admin/organizations: lists, creates, renames and deletes organizations, and sets their quotas.
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pages, renameAccount} from "./admin.js";
+import {api, avatar, el, field, icon, showDialog, showToast, t, table} from "./core.js";
+import {deleteOrganization, personField} from "./organization.js";
+import {askQuota} from "./quota.js";
+
+const asked = new URLSearchParams(location.search);
+
+/** @param {string} mine the default owner */
+async function create(mine) {
+	const login = el("input", {id: "org-login", name: "login", required: true, maxlength: "39", spellcheck: "false"}),
+		name = el("input", {id: "profile_name", maxlength: "255"}),
+		[owner, found] = personField("admin");
+	owner.value = mine;
+	const {data} = await showDialog(
+		texts.add,
+		[
+			field(texts.login, login, texts.loginWhy(location.host)),
+			field(texts.displayName, name),
+			field(texts.owner, owner, found, texts.ownerWhy),
+		],
+		texts.create,
+		() =>
+			admin("admin/organizations", {
+				method: "POST",
+				body: {login: login.value.trim(), admin: owner.value.trim(), profile_name: name.value.trim() || null},
+			}),
+		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule, admin: t.noSuchUser}},
+	);
+	location.assign(`/orgs/${data.login}/people`);
+}
+
+/** @param {Api.OrganizationBrief} organization */
+function row({login, name, description}) {
+	const about = name || description;
+	return el(
+		"tr",
+		{"data-row": true},
+		el("td", null, avatar(login, true)),
+		el(
+			"td",
+			{class: "wide"},
+			el("a", {class: "name", href: `/orgs/${login}/people`}, login),
+			about && el("span", {class: "about"}, el("bdi", null, about)),
+		),
+		el(
+			"td",
+			{class: "act"},
+			changeMenu(
+				login,
+				menuItem(a.quota, () => askQuota(`orgs/${login}`, admin).then(() => showToast(t.saved))),
+				el("a", {href: `/organizations/${login}/settings/storage`}, texts.usage),
+				menuItem(a.rename, () => renameAccount("organizations", login)),
+				menuItem(a.delete, () => deleteOrganization(login, admin).then(() => location.reload())),
+			),
+		),
+	);
+}
+
+adminPage(async ({user}) => {
+	const part = asked.get("q") ?? "",
+		query = new URLSearchParams({per_page: "30", since: asked.get("after") ?? "0", ...(part && {q: part})}),
+		{data, links} = await api(`organizations?${query}`),
+		next = /[?&]since=(\d+)[^>]*>; rel="next"/.exec(links)?.[1] ?? null,
+		click = () => create(user?.login ?? "");
+	return [
+		el("div", {class: "tools"}, findField(texts.find), openedBy("#new", el("button", {type: "button", class: "main", click}, texts.add))),
+		data.length > 0
+			? table(["", t.name, ["", "act"]], data.map(row))
+			: el("div", {class: "empty"}, icon("people"), el("h2", null, part ? texts.noMatch : texts.none), el("p", null, texts.noneWhy)),
+		pages(next),
+	];
+});

@@ -1,0 +1,181 @@
+// /orgs/ORG/repositories[/NAME] and /settings/repositories[/NAME]: the source repositories of an organization or of
+// the user, and the roles that users and teams have on each.
+import {accountTabs, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, loadInto, page, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table} from "./core.js";
+import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
+import {editRepository} from "./repository.js";
+
+/** @typedef {Pick<import("./organization.js").Scene, "mayChange" | "again">} Scene */
+/** @typedef {{name: string, href: string | null, role: string, path: string}} Grant */
+
+const PERSONAL = location.pathname.startsWith("/settings/");
+const LIST = PERSONAL ? "/settings/repositories" : `/orgs/${org}/repositories`;
+const chosen = location.pathname.split("/")[PERSONAL ? 3 : 4];
+const part = new URLSearchParams(location.search).get("q") ?? "";
+const ROLES = /** @type {[string, string][]} */ (Object.entries(texts.roles));
+/** The API takes `pull` and `push`, but reports the roles of users as `read` and `write`. @type {Record<string, string>} */
+const PERMISSIONS = {read: "pull", write: "push"};
+
+async function load() {
+	const owner = PERSONAL ? ((await session).user?.login ?? "") : org;
+	if (!chosen) {
+		const path = PERSONAL ? "user/repos?affiliation=owner&" : `orgs/${org}/repos?`;
+		return {owner, ...(await numbered(`${path}sort=full_name${part && `&q=${encodeURIComponent(part)}`}`))};
+	}
+	const {data: repository} = await api(`repos/${owner}/${chosen}`),
+		path = `repos/${repository.full_name}`;
+	const [users, teams, packages] = await Promise.all([
+		repository.permissions.push ? numbered(`${path}/collaborators?affiliation=direct`, 100) : null,
+		PERSONAL ? null : numbered(`${path}/teams`, 100),
+		api(`${path}/packages?per_page=100`),
+	]);
+	return {owner, repository, users, teams, packages: packages.data};
+}
+
+/** @param {Api.Repository} repository */
+function row({name, description, visibility}) {
+	return el(
+		"tr",
+		{"data-row": true},
+		el(
+			"td",
+			{class: "wide"},
+			el("a", {class: "name", href: `${LIST}/${name}`}, name),
+			description && el("span", {class: "about"}, el("bdi", null, description)),
+		),
+		el("td", null, badge(t.visibilities[visibility])),
+	);
+}
+
+/** @param {{owner: string, data: Api.Repository[], last: number}} found @param {Scene} scene */
+function drawList({owner, data, last}, {mayChange}) {
+	const click = () => editRepository(owner, {name: ""}).then(({name}) => location.assign(`${LIST}/${name}`));
+	return [
+		mayChange && el("button", {type: "button", class: "main", click}, texts.add),
+		(data.length > 0 || part !== "") && el("div", {class: "filters"}, searchField(part, texts.find)),
+		data.length > 0
+			? table([t.name, t.visibility], data.map(row))
+			: el("div", {class: "empty"}, icon("book"), el("h2", null, part ? texts.noMatch : texts.none), el("p", null, texts.noneWhy)),
+		pages(last),
+	];
+}
+
+/** @param {string} path @param {string} permission */
+const grant = (path, permission) => api(path, {method: "PUT", body: {permission}});
+
+/** @param {Grant} one @param {boolean} manages @param {Scene} scene */
+function grantRow({name, href, role, path}, manages, {again}) {
+	const click = () => confirmDialog(texts.removeTitle(name), texts.removeWhy, t.remove, () => api(path, {method: "DELETE"})).then(again);
+	return el(
+		"li",
+		null,
+		el(href ? "a" : "span", {class: "name", href}, el("bdi", null, name)),
+		el("span", null, manages ? savedChoice(texts.roleOf(name), ROLES, role, wanted => grant(path, wanted)) : texts.roles[role]),
+		manages && el("button", {type: "button", "aria-label": texts.remove(name), click}, t.remove),
+	);
+}
+
+/** @param {"user" | "team"} kind @param {string} repository OWNER/NAME @param {string} name */
+function grantPath(kind, repository, name) {
+	const quoted = encodeURIComponent(name);
+	return kind === "user" ? `repos/${repository}/collaborators/${quoted}` : `orgs/${org}/teams/${quoted}/repos/${repository}`;
+}
+
+/** @param {"user" | "team"} kind @param {string} repository @param {Grant[]} grants @param {boolean} manages @param {Scene} scene */
+function grantCard(kind, repository, grants, manages, scene) {
+	const labels = texts[kind];
+	const click = () => {
+		const [input, found] = kind === "user" ? personField("grantee") : teamField("grantee"),
+			role = Object.assign(choice(texts.role, ROLES, "pull", () => null), {id: "role"});
+		input.required = true;
+		showDialog(
+			labels.add,
+			[field(labels.field, input, found), field(texts.role, role, texts.rolesWhy)],
+			labels.add,
+			() => grant(grantPath(kind, repository, input.value.trim()), role.value),
+			{errors: {"grantee.404": kind === "user" ? t.noSuchUser : t.noSuchTeam}},
+		).then(scene.again);
+	};
+	return card(
+		labels.title,
+		grants.length > 0
+			? [el("ul", {class: "grants"}, grants.map(one => grantRow(one, manages, scene))), el("p", {class: "quiet"}, labels.why)]
+			: el("p", {class: "quiet"}, labels.none),
+		manages && el("button", {type: "button", click}, labels.add),
+	);
+}
+
+/** @param {Api.Package[]} packages */
+function packageCard(packages) {
+	const item = (/** @type {Api.Package} */ one) =>
+		el(
+			"li",
+			null,
+			el("a", {class: "name", href: new URL(one.html_url).pathname}, one.name),
+			one.inherits && badge(texts.inherits),
+		);
+	return card(
+		texts.packages,
+		packages.length > 0 ? el("ul", {class: "grants"}, packages.map(item)) : el("p", {class: "quiet"}, texts.noPackages),
+	);
+}
+
+/** @param {any} found from load() @param {Scene} scene */
+function drawRepository({owner, repository, users, teams, packages}, scene) {
+	const {full_name: full, name, description, source_url: source} = repository,
+		manages = scene.mayChange && repository.permissions.admin;
+	const edit = () => editRepository(owner, repository).then(changed => location.replace(`${LIST}/${changed.name}`));
+	const remove = () =>
+		confirmDialog(texts.deleteTitle(full), texts.deleteWhy, texts.delete, () => api(`repos/${full}`, {method: "DELETE"}), {
+			name,
+		}).then(() => location.assign(LIST));
+	const userGrants = users?.data.map((/** @type {Api.Collaborator} */ {login, type, role_name: role}) => ({
+		name: login,
+		href: type === "Bot" ? null : `/${login}`,
+		role: PERMISSIONS[role] ?? role,
+		path: grantPath("user", full, login),
+	}));
+	const teamGrants = teams?.data.map((/** @type {Api.Team} */ team) => ({
+		name: team.name,
+		href: `/orgs/${org}/teams/${team.slug}`,
+		role: team.permission,
+		path: grantPath("team", full, team.slug),
+	}));
+	return [
+		manages && el("button", {type: "button", click: edit}, texts.edit),
+		description && el("p", {class: "lead"}, el("bdi", null, description)),
+		el("p", {class: "line"}, badge(t.visibilities[repository.visibility]), source && el("bdi", {class: "quiet"}, source)),
+		packageCard(packages),
+		users && grantCard("user", full, userGrants, manages, scene),
+		teams && grantCard("team", full, teamGrants, manages, scene),
+		pages(Math.max(users?.last ?? 1, teams?.last ?? 1)),
+		manages &&
+			dangerZone(
+				settingRow(texts.delete, texts.deleteWhy, el("button", {type: "button", class: "danger", click: remove}, `${texts.delete}…`)),
+			),
+	];
+}
+
+const draw = chosen ? drawRepository : drawList;
+
+if (PERSONAL)
+	page(t.accountPages.repositories, async ({user, read_only}) => {
+		if (user === null) return redirectTo(signInAddress());
+		const action = el("div"),
+			content = el("div"),
+			title = t.accountPages.repositories;
+		/** @returns {Promise<void>} */
+		const again = () =>
+			loadInto(content, async () => {
+				const [first, ...rest] = draw(/** @type {any} */ (await load()), {mayChange: read_only === null, again});
+				fill(action, first);
+				return rest;
+			});
+		await again();
+		return [
+			el("div", {class: "title"}, el("h1", null, t.settings)),
+			accountTabs("repositories"),
+			el("div", {class: "title"}, el("h2", null, chosen ? [el("a", {href: LIST}, title), " / ", chosen] : title), action),
+			content,
+		];
+	});
+else organizationPage("repositories", load, draw, chosen ? ({repository}) => repository.name : undefined);

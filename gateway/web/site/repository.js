@@ -1,0 +1,91 @@
+// The dialogs that register or edit a source repository, and that link a package to one.
+import {api, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
+
+/** @typedef {Pick<Api.Repository, "name"> & Partial<Api.Repository>} Draft */
+
+/**
+ * Registers a repository, or edits it if `draft` has an ID.
+ * @param {string} owner @param {Draft} draft @returns {Promise<Api.Repository>}
+ */
+export async function editRepository(owner, draft) {
+	const {user, organizations, owned_organizations} = await session,
+		personal = owner === user?.login,
+		setsSource = !organizations.includes(owner) || owned_organizations.includes(owner);
+	const input = (/** @type {"name" | "description" | "source_url"} */ name, /** @type {object} */ more) =>
+		el("input", {id: `repo-${name}`, name, value: draft[name], autocomplete: "off", ...more});
+	const name = input("name", {required: true, maxlength: "100", spellcheck: "false"}),
+		description = input("description", {maxlength: "350"}),
+		source = input("source_url", {spellcheck: "false", disabled: !setsSource, ...(!setsSource && !draft.id && {value: ""})}),
+		visibility = choice(
+			t.visibility,
+			["private", ...(personal ? [] : ["internal"]), "public"].map(word => [word, t.visibilities[word]]),
+			draft.visibility ?? "private",
+			() => null,
+		);
+	visibility.id = "visibility-of-repository";
+	const {data} = await showDialog(
+		draft.id ? texts.edit : texts.register,
+		[
+			!draft.id && el("p", null, texts.registerWhy(owner)),
+			field(t.name, name),
+			field(texts.description, description),
+			field(texts.source, source, setsSource ? texts.sourceWhy : texts.sourceOwners),
+			field(t.visibility, visibility, texts.visibilityWhy),
+		],
+		draft.id ? t.save : texts.register,
+		() =>
+			api(draft.id ? `repos/${draft.full_name}` : personal ? "user/repos" : `orgs/${owner}/repos`, {
+				method: draft.id ? "PATCH" : "POST",
+				body: {
+					name: name.value.trim(),
+					description: description.value.trim(),
+					...(visibility.value !== draft.visibility && {visibility: visibility.value}),
+					...(setsSource && {source_url: source.value.trim() || null}),
+				},
+			}),
+		{
+			errors: {
+				"name.already_exists": t.nameTaken,
+				name: texts.nameRule,
+				"source_url.already_exists": texts.sourceTaken,
+				"source_url.invalid": texts.sourceRule,
+			},
+		},
+	);
+	return data;
+}
+
+/** Splits NAME, OWNER/NAME or a source URL. @param {string} text @returns {Draft} */
+function parseRepository(text) {
+	const name = text.replace(/(\.git)?\/*$/, "").replace(/^.*[/:]/, "");
+	return {name, source_url: text.includes(":") ? text : null};
+}
+
+/**
+ * Links a package to a repository of its owner, and offers to register one that is unknown.
+ * @param {{owner: string, path: string}} here the package @param {HTMLInputElement[]} finder an autocomplete field
+ */
+export function linkRepository({owner, path}, [input, found]) {
+	const register = async () => {
+		input.value = (await editRepository(owner, parseRepository(input.value.trim()))).full_name;
+		input.form?.requestSubmit();
+	};
+	const link = () => {
+		const text = input.value.trim(),
+			{name, source_url} = parseRepository(text),
+			repository = source_url === null && text.includes("/") ? text : `${owner}/${name}`;
+		if (!repository.toLowerCase().startsWith(`${owner}/`)) throw fieldError(input.id, texts.otherOwner(owner));
+		return api(`${path}/repository`, {method: "PUT", body: {repository}});
+	};
+	return showDialog(
+		texts.link,
+		[
+			el("p", null, texts.linkWhy),
+			field(texts.repository, input, found),
+			el("p", null, el("button", {type: "button", click: register}, texts.registerThis)),
+		],
+		t.save,
+		link,
+		{errors: {repository: texts.unknown}},
+	);
+}

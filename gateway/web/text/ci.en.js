@@ -1,0 +1,25 @@
+// The English texts of site/ci.js.
+const texts = {
+	title: "Set up CI",
+	why: "Jobs log in with their platform's OIDC token, so you do not have to store a secret.",
+	platform: "Platform",
+	issuer: "Issuer URL",
+	issuerWhy: "Change this only for a self-hosted server: https://HOST/_services/token for GitHub, or https://HOST for GitLab.",
+	source: "Repository on the platform",
+	sourceWhy: "For example, acme/web. Enter acme/* for all repositories of acme.",
+	id: "Numeric ID of its owner",
+	idWhy: {
+		github: "The id field at https://api.github.com/users/OWNER. The ID keeps out a stranger who later takes the same name.",
+		gitlab: "The ID of the group that contains the project. The ID keeps out a stranger who later takes the same name.",
+	},
+	target: "Repository in this registry",
+	targetWhy: "OWNER/NAME. Leave empty if the name is the same as on the platform.",
+	branch: "Branch that can push",
+	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull.",
+	done: (/** @type {string} */ platform) => `${platform} is set up`,
+	disabled: "This identity provider is disabled. Jobs cannot log in until you enable it.",
+	register: (/** @type {string} */ repository) =>
+		`Jobs act for ${repository}, which must be registered on its owner's Repositories tab. They can create packages, and use existing ones that list the repository under “Manage Actions access”.`,
+	copyFiles: "Copy the directory deploy/ci from Packhouse's source code into your repository, and add this file:",
+	copy: "Copy workflow",
+};
