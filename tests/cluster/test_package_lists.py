@@ -8,7 +8,7 @@ import pytest
 import requests
 
 from harness.people import Person, enroll, invalid, links, refused, walk
-from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, ok
+from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, manifest_of, ok
 
 SHARES_CLUSTER = True
 
@@ -128,6 +128,24 @@ def test_lists_say_how_many_there_are(cluster):
     assert counts(house.owner, "tags?") == "tags=1000+, versions=2, deleted=1"
     assert "X-Package-Counts" not in ok(house.owner.ask("GET", f"{path}/tags"), 200).headers
     invalid(house.owner.ask("GET", f"{path}/versions?include=all"), "include", "invalid")
+
+
+def test_package_kind_follows_the_newest_tag(cluster):
+    user = cluster.new_user()
+    registry, name = user.registry(), f"{user.login}/kinds"
+
+    def kind():
+        return ok(registry.call("GET", "/api/v3/user/packages/container/kinds"), 200).json()["kind"]
+
+    registry.push_image(name, "image", [b"layer"])
+    assert kind() == "image"
+    registry.push_blob(name, b"{}")
+    for expected, media_type in (("chart", "application/vnd.cncf.helm.config.v1+json"),
+                                 ("artifact", "application/vnd.example.config.v1+json")):
+        manifest = json.loads(manifest_of(b"{}", [b"layer"]))
+        manifest["config"]["mediaType"] = media_type
+        ok(registry.put_manifest(name, expected, json.dumps(manifest).encode()), 201)
+        assert kind() == expected
 
 
 def test_a_package_names_its_newest_tag(cluster):

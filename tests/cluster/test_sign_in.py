@@ -53,6 +53,15 @@ def signed_in(cluster, person, gateway=1):
     return browser
 
 
+def test_checking_a_setup_token_names_its_user_and_does_not_use_it(cluster):
+    user = cluster.new_user()
+    made = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()
+    link = {"setup_token": made["setup_token"]}
+    assert ok(rest(cluster, "POST", "password/check", json=link), 200).json() == {"login": user.login}
+    ok(rest(cluster, "PUT", "password", json={**link, "password": PASSWORD}), 204)
+    refused(rest(cluster, "POST", "password/check", json=link), 403, "already used")
+
+
 def test_a_person_signs_in_and_out(cluster, person):
     browser = Browser(cluster)
     refused(browser.call("GET", "user"), 401, "Requires authentication")

@@ -3,10 +3,13 @@ import {
 	accountTabs,
 	ago,
 	api,
-	ApiError,
+	card,
 	el,
-	fill,
+	field,
+	fieldError,
+	guardUnsaved,
 	loadInto,
+	onSubmit,
 	page,
 	redirectTo,
 	showDialog,
@@ -17,80 +20,64 @@ import {
 	whileBusy,
 } from "./core.js";
 
-/**
- * @param {string} id @param {string} label @param {Record<string, any>} attributes
- * @returns {HTMLElement}
- */
-function field(id, label, attributes) {
-	return el("div", {class: "field"}, el("label", {for: id}, label), el("input", {id, name: id, ...attributes}));
-}
+/** @param {string} id @param {string} label @param {Record<string, any>} attributes */
+const input = (id, label, attributes) => field(label, el("input", {id, name: id, ...attributes}));
 
-/** @param {any[]} fields @param {string} action @param {(form: FormData) => Promise<any>} work */
-function form(fields, action, work) {
-	const wrong = el("p", {class: "wrong", role: "alert"}),
-		button = el("button", {type: "submit", class: "main"}, action);
-	const made = el(
-		"form",
-		{
-			class: "questions",
-			submit: (/** @type {Event} */ event) => {
-				event.preventDefault();
-				fill(wrong);
-				whileBusy(button, () => work(new FormData(made))).catch(error => fill(wrong, error.message));
-			},
-		},
-		fields,
-		wrong,
-		button,
-	);
-	return made;
+/**
+ * @param {any[]} fields @param {string} action @param {(form: FormData) => Promise<any>} work
+ * @param {import("./core.js").ErrorTexts} errors
+ */
+function form(fields, action, work, errors) {
+	const wrong = el("p", {class: "wrong", role: "alert"});
+	const made = el("form", {class: "questions"}, fields, wrong, el("button", {type: "submit", class: "main"}, action));
+	return onSubmit(made, wrong, () => work(new FormData(made)), errors);
 }
 
 async function profile() {
 	const {data} = await api("user");
-	return [
-		el("p", {class: "quiet"}, s.profileWhy),
-		form(
-			[
-				field("name", t.name, {value: data.name ?? "", maxlength: "255", autocomplete: "name"}),
-				field("email", s.email, {
-					type: "email",
-					value: data.email ?? "",
-					maxlength: "254",
-					autocomplete: "email",
-				}),
-			],
-			t.save,
-			async said => {
-				await api("user", {method: "PATCH", body: Object.fromEntries(said)});
-				showToast(t.saved);
-			},
-		),
-	];
+	let dirty = false;
+	const made = form(
+		[
+			input("name", t.name, {value: data.name ?? "", maxlength: "255", autocomplete: "name"}),
+			input("email", s.email, {type: "email", value: data.email ?? "", maxlength: "254", autocomplete: "email"}),
+		],
+		t.save,
+		async said => {
+			await api("user", {method: "PATCH", body: Object.fromEntries(said)});
+			dirty = false;
+			showToast(t.saved);
+		},
+		{"email.already_exists": s.emailTaken},
+	);
+	made.addEventListener("input", () => (dirty = true));
+	guardUnsaved(() => dirty);
+	return card(t.accountPages.profile, [el("p", {class: "quiet"}, s.profileWhy), made]);
 }
 
 function password() {
 	const made = form(
 		[
-			field("old", s.oldPassword, {type: "password", required: true, autocomplete: "current-password"}),
-			field("new", t.newPassword, {
+			input("old", s.oldPassword, {type: "password", required: true, autocomplete: "current-password"}),
+			input("new", t.newPassword, {
+				"data-field": "password",
 				type: "password",
 				required: true,
 				autocomplete: "new-password",
 				minlength: "10",
 				maxlength: "256",
 			}),
-			field("again", t.passwordAgain, {type: "password", required: true, autocomplete: "new-password"}),
+			input("again", t.passwordAgain, {type: "password", required: true, autocomplete: "new-password"}),
 		],
 		s.changePassword,
 		async said => {
-			if (said.get("new") !== said.get("again")) throw new ApiError(t.passwordsDiffer, 0);
+			if (said.get("new") !== said.get("again")) throw fieldError("again", t.passwordsDiffer);
 			const body = {old_password: said.get("old"), password: said.get("new")};
 			await api("user/password", {method: "PUT", body});
 			made.reset();
 			showToast(s.passwordChanged);
 			drawSessions();
 		},
+		{"old.403": s.wrongPassword},
 	);
 	return made;
 }
@@ -212,11 +199,7 @@ page(t.accountPages[here], async ({user}) => {
 	await drawSessions();
 	return [
 		title,
-		el("h2", null, t.password),
-		el("p", {class: "quiet"}, s.passwordWhy),
-		password(),
-		el("h2", null, s.sessions),
-		el("p", {class: "quiet"}, s.sessionsWhy),
-		sessions,
+		card(t.password, [el("p", {class: "quiet"}, s.passwordWhy), password()]),
+		card(s.sessions, [el("p", {class: "quiet"}, s.sessionsWhy), sessions]),
 	];
 });

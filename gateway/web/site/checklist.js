@@ -25,9 +25,9 @@ export async function checklist({user}) {
 	const made = card(
 		texts.title,
 		[
-			row(texts.user, "/admin/users", users),
-			row(texts.organization, "/admin/organizations", organizations),
-			row(texts.ci, "/admin/issuers", issuers),
+			row(texts.user, "/admin/users#new", users),
+			row(texts.organization, "/admin/organizations#new", organizations),
+			row(texts.ci, "/admin/issuers#ci", issuers),
 		],
 		el("button", {type: "button", click: dismiss}, texts.dismiss),
 	);

@@ -165,7 +165,7 @@ function header(state) {
 			el("kbd", null, "/"),
 		),
 		state.user === null &&
-			location.pathname !== "/login" &&
+			!["/login", "/setup"].includes(location.pathname) &&
 			el("a", {class: "button main", href: signInAddress()}, t.signIn),
 		accountMenu(state),
 	);
@@ -195,6 +195,9 @@ export async function page(title, draw) {
 		document.documentElement.classList.toggle("read-only", state.read_only !== null);
 		return draw(state);
 	});
+	// On a narrow screen, navigation scrolls sideways.
+	for (const link of main.querySelectorAll("nav > [aria-current]"))
+		link.parentElement?.scrollBy(link.getBoundingClientRect().right - innerWidth + 48, 0);
 }
 
 // Keys, unless somebody types or has switched them off

@@ -1,5 +1,5 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows one robot and its tokens.
-import {ago, api, el, icon, savedChoice, showDialog, t, table} from "./core.js";
+import {ago, api, dangerZone, el, field, icon, savedChoice, settingRow, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages} from "./organization.js";
 import {tokenManager} from "./token.js";
 
@@ -42,14 +42,8 @@ function add() {
 	return showDialog(
 		texts.add,
 		[
-			el(
-				"div",
-				{class: "field"},
-				el("label", {for: "name"}, texts.name),
-				login,
-				el("span", {class: "quiet"}, texts.nameWhy(org)),
-			),
-			el("div", {class: "field"}, el("label", {for: "about"}, texts.about), about),
+			field(texts.name, login, texts.nameWhy(org)),
+			field(texts.about, about),
 			el("label", null, makes, texts.mayMake),
 		],
 		texts.add,
@@ -62,6 +56,7 @@ function add() {
 					may_create_packages: makes.checked,
 				},
 			}),
+		{errors: {"name.already_exists": t.nameTaken}},
 	).then(({data}) => location.assign(`?robot=${data.name}`));
 }
 
@@ -107,10 +102,12 @@ else
 				place,
 				rows,
 				mayChange &&
-					el(
-						"p",
-						{class: "last"},
-						el("button", {type: "button", class: "danger", click: () => remove(robot)}, texts.delete),
+					dangerZone(
+						settingRow(
+							texts.deleteIt,
+							texts.deleteWhy,
+							el("button", {type: "button", class: "danger", click: () => remove(robot)}, texts.delete),
+						),
 					),
 			];
 		},

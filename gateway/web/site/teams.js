@@ -1,5 +1,5 @@
 // /orgs/ORG/teams: lists the teams that the viewer can see, and creates teams.
-import {api, el, icon, showDialog, t, table} from "./core.js";
+import {api, el, field, icon, showDialog, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, searchField, teamField} from "./organization.js";
 
 const part = new URLSearchParams(location.search).get("q") ?? "";
@@ -27,6 +27,7 @@ function row(team) {
 
 function add() {
 	const [parent, found] = teamField("parent");
+	parent.name = "parent_team_slug";
 	const name = el("input", {id: "name", required: true, maxlength: "100", autocomplete: "off"}),
 		about = el("input", {id: "about", maxlength: "1000", autocomplete: "off"});
 	const seen = el(
@@ -44,19 +45,7 @@ function add() {
 	);
 	return showDialog(
 		texts.add,
-		[
-			el("div", {class: "field"}, el("label", {for: "name"}, texts.name), name),
-			el("div", {class: "field"}, el("label", {for: "about"}, texts.about), about),
-			seen,
-			el(
-				"div",
-				{class: "field"},
-				el("label", {for: "parent"}, texts.parent),
-				parent,
-				found,
-				el("span", {class: "quiet"}, texts.parentWhy),
-			),
-		],
+		[field(texts.name, name), field(texts.about, about), seen, field(texts.parent, parent, found, texts.parentWhy)],
 		texts.add,
 		() =>
 			api(`orgs/${org}/teams`, {
@@ -68,6 +57,7 @@ function add() {
 					...(parent.value.trim() && {parent_team_slug: parent.value.trim()}),
 				},
 			}),
+		{errors: {"name.already_exists": t.nameTaken}},
 	).then(({data}) => location.assign(`/orgs/${org}/teams/${data.slug}`));
 }
 

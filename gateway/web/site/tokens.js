@@ -55,5 +55,11 @@ page(t.tokens, async ({user}) => {
 		asked: new URLSearchParams(location.search),
 		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : newTokenAuthorizations(token)),
 	});
-	return [el("div", {class: "title"}, el("h1", null, t.tokens), button), accountTabs("tokens"), place, rows];
+	return [
+		el("div", {class: "title"}, el("h1", null, t.settings)),
+		accountTabs("tokens"),
+		el("div", {class: "title"}, el("h2", null, t.tokens), button),
+		place,
+		rows,
+	];
 });

@@ -2,10 +2,12 @@
 
 const s = {
 	profileWhy: "Your name is shown next to your username. Other users can search for either.",
+	emailTaken: "Another account uses this email address.",
 	email: "Email address",
 
 	changePassword: "Change password",
 	passwordWhy: "Use at least 10 characters. Changing your password signs out all your other sessions.",
+	wrongPassword: "The password is incorrect, or your account has no password.",
 	oldPassword: "Current password",
 	passwordChanged: "Your password was changed and all other sessions were signed out",
 

@@ -11,16 +11,29 @@ await tests({
 	async "a link sets the first password"() {
 		await open(async page => {
 			await go(page, `/setup#${given.setup}`);
+			assert.equal(await page.inputValue("#login"), given.newcomer);
 			await page.fill("#new", PASSWORD);
 			await page.fill("#again", `${PASSWORD}!`);
 			await page.click("form.card button");
-			assert.equal(await words(page, ".wrong"), "The passwords do not match");
+			assert.equal(await words(page, "#again ~ .wrong"), "The passwords do not match");
 			await page.fill("#again", PASSWORD);
 			await page.click("form.card button");
-			await page.waitForURL(`${given.url}/login`);
+			await page.waitForSelector("text=Your password has been set");
+			assert.equal(await page.inputValue("#login"), given.newcomer);
 			await signIn(page, given.newcomer);
 			assert.match(await words(page), new RegExp(`docker login .* -u ${given.newcomer}`));
 		});
+	},
+
+	async "a used link is rejected before a password is typed"() {
+		await open(
+			async page => {
+				await go(page, `/setup#${given.setup}`);
+				assert.equal(await words(page, "h1"), "This link is no longer valid");
+				assert.equal(await page.locator("main input").count(), 0);
+			},
+			{refused: answer => answer.status() === 403},
+		);
 	},
 
 	async "a user changes their name and password and revokes a session"() {

@@ -106,7 +106,7 @@ await tests({
 				await page.click("#visibility button");
 				await page.check("dialog [value=public]");
 				await confirm(page, {"#confirm": "another"});
-				assert.match(await words(page, "dialog .wrong"), /does not match the package name/);
+				assert.match(await words(page, "dialog .wrong"), /name does not match/);
 				await confirm(page, {"#confirm": "plain"});
 				await page.waitForSelector("#visibility .public");
 				await page.fill("#grantee", stranger);
