@@ -218,9 +218,9 @@ page(owner ?? "", async state => {
 		warning,
 		ownerLinks(state),
 		steps,
-		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
 		ssoNotices(state),
-		data.length > 0 && isNewcomer(state, data) && firstPush(state.user?.login ?? "", state.user?.login ?? ""),
+		!steps && data.length > 0 && isNewcomer(state, data) && firstPush(state.user?.login ?? "", state.user?.login ?? ""),
+		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
 		data.length > 0 ? packageTable(data, owner === null) : emptyState(state),
 		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];
