@@ -266,6 +266,8 @@ int web_version_get(struct request *rq)
 
 	if (!is_number(id))
 		return reply_error_by_kind(rq, NOT_FOUND, NULL);
+	if (request_query(rq, "files") != NULL)
+		return reply_page(rq, "files", "");
 	return reply_page(
 		rq, "version",
 		package_path(

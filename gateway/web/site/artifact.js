@@ -1,0 +1,119 @@
+// Shows a version that is not an image: a Helm chart with its commands, README and values, or the files of another artifact.
+import {api, card, command, copyButton, el, icon, loadInto, size, t, table} from "./core.js";
+import {blobUrl, readLayer, readText} from "./layer.js";
+
+/** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
+
+const CHART = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
+const FILES_MAX = 200;
+const PLAIN_HTTP = location.protocol === "http:" ? " --plain-http" : "";
+
+/** @param {[string, unknown][]} rows those without a text are left out */
+function properties(rows) {
+	return el(
+		"dl",
+		{class: "config"},
+		rows.map(([name, text]) => typeof text === "string" && [el("dt", null, name), el("dd", null, el("code", null, text))]),
+	);
+}
+
+/** Shows what `load` returns once it has loaded. @param {() => Promise<any>} load */
+function lazily(load) {
+	const place = el("div", {class: "artifact"});
+	loadInto(place, load);
+	return place;
+}
+
+/** The README and the default values, from the chart's archive. @param {Here} here @param {import("./layer.js").Layer} layer */
+async function chartDocuments(here, layer) {
+	const entries = new Map();
+	await readLayer(here.path, layer, line => {
+		const name = line.type === "file" && /^[^/]+\/(readme\.md|values\.yaml)$/i.exec(line.path)?.[1];
+		if (name) entries.set(name.toLowerCase(), line);
+	});
+	const [readme, values] = await Promise.all(
+		["readme.md", "values.yaml"].map(async name => {
+			const entry = entries.get(name);
+			if (!entry) return null;
+			const url = blobUrl(here.path, layer.digest, entry.index);
+			return {text: await readText(url, entry.size), link: el("a", {href: url, download: ""}, a.download)};
+		}),
+	);
+	return [
+		readme && card(a.chartReadme, readme.text === null ? readme.link : el("pre", {tabindex: "0"}, readme.text)),
+		values &&
+			card(
+				"values.yaml",
+				values.text === null ? values.link : el("pre", {tabindex: "0"}, values.text),
+				values.text !== null && copyButton(values.text, a.copyValues),
+			),
+	];
+}
+
+/** @param {Here} here @param {Api.VersionContents} contents @param {string | undefined} tag @param {number} at the chart's layer */
+function chart(here, contents, tag, at) {
+	// Helm selects by SemVer, and stores the "+" of a version as "_" in the tag.
+	const selector = tag && /^v?\d+\.\d+\.\d+/.test(tag) ? ` --version ${tag.replaceAll("_", "+")}` : `@${contents.name}`;
+	const source = `oci://${location.host}/${here.full}${selector}${PLAIN_HTTP}`;
+	const metadata = async () => {
+		const text = await readText(blobUrl(here.path, contents.config_digest ?? ""));
+		const {version, appVersion, kubeVersion} = await new Response(text).json().then(Object, () => ({}));
+		return properties([[a.chartVersion, version], [a.appVersion, appVersion], [a.kubeVersion, kubeVersion]]);
+	};
+	return [
+		card(
+			a.chart,
+			[command(`helm install ${here.name.replace(/.*\//, "").replace(/[._]+/g, "-")} ${source}`), command(`helm pull ${source}`), lazily(metadata)],
+			el("a", {href: `${here.below(contents.id)}?files=${at + 1}`}, a.browse),
+		),
+		lazily(() => chartDocuments(here, contents.layers[at])),
+	];
+}
+
+/** @param {Here} here @param {Required<Api.VersionContents>} contents @param {string | undefined} tag */
+function files(here, contents, tag) {
+	const rows = contents.layers.slice(0, FILES_MAX).map((layer, at) => {
+		const query = layer.title ? `?filename=${encodeURIComponent(layer.title)}` : "";
+		return el(
+			"tr",
+			null,
+			el("td", {class: "wide"}, el("a", {href: blobUrl(here.path, layer.digest) + query, download: ""}, icon("download"), " ", el("bdi", null, layer.title || layer.digest.slice(0, 19)))),
+			el("td", {class: "minor"}, layer.media_type),
+			el("td", {class: "number"}, size(layer.size)),
+			// oras gives plain files the media type of an uncompressed tar layer, so that type proves nothing.
+			el("td", null, /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "") && el("a", {href: `${here.below(contents.id)}?files=${at + 1}`}, a.browse)),
+		);
+	});
+	return card(a.artifact, [
+		command(`oras pull ${location.host}/${here.full}${tag ? `:${tag}` : `@${contents.name}`}${PLAIN_HTTP}`),
+		properties([[a.type, contents.version.artifact_type]]),
+		rows.length > 0 && table([a.file, [a.mediaType, "minor"], [t.size, "number"], ""], rows),
+		contents.layers.length > FILES_MAX && el("p", {class: "quiet"}, t.andMore(contents.layers.length - FILES_MAX)),
+	]);
+}
+
+/**
+ * Returns the view of a chart or another artifact, or null for an image or an index.
+ * @param {Here} here @param {{id: number, kind: string}} version @param {string} [tag]
+ * @param {Required<Api.VersionContents>} [loaded] the contents with `version`, if the page has them
+ */
+export function artifactView(here, version, tag, loaded) {
+	if (version.kind === "image" || version.kind === "index") return null;
+	return lazily(async () => {
+		/** @type {Required<Api.VersionContents>} */
+		const contents = loaded ?? (await api(`${here.path}/versions/${version.id}/contents?include=version`)).data;
+		const at = contents.layers.findIndex(layer => layer.media_type === CHART);
+		return at < 0 ? files(here, contents, tag) : chart(here, contents, tag, at);
+	});
+}
+
+/** The link to the file browser of an image. @param {Here} here @param {Api.VersionContents} contents */
+export function filesLink(here, contents) {
+	return contents.kind === "image" && contents.layers.length > 0 && el("a", {class: "button", href: `${here.below(contents.id)}?files=all`}, icon("folder"), a.browse);
+}
+
+/** The size of foreign layers, which the size of a version does not include. @param {Api.VersionContents} contents */
+export function foreignSize(contents) {
+	const bytes = contents.layers.reduce((sum, layer) => sum + (layer.foreign ? layer.size : 0), 0);
+	return bytes > 0 && el("span", {class: "quiet"}, a.foreign(size(bytes)));
+}

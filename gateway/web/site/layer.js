@@ -1,0 +1,72 @@
+// Reads the blobs of a package: the listing of a tar layer as a stream, and single files.
+import {ApiError, t} from "./core.js";
+
+/** @typedef {Api.VersionContents["layers"][0]} Layer */
+/** @typedef {Required<Api.LayerLine>} Line */
+
+const TEXT_BYTES = 512000;
+const TURN_MS = 20;
+
+/** The URL of a blob, or of one entry of a layer. @param {string} path @param {string} digest @param {number} [index] */
+export function blobUrl(path, digest, index) {
+	return `/api/v3/${path}/blobs/${digest}${index === undefined ? "" : `/files/${index}`}`;
+}
+
+/** @param {string} url @param {AbortSignal} [signal] */
+async function request(url, signal) {
+	const response = await fetch(url, {signal}).catch(() => null);
+	if (response === null) throw new ApiError(t.offline, 0);
+	if (response.ok) return response;
+	const body = await response.json().catch(() => null);
+	throw new ApiError(body?.message ?? `${response.status} ${response.statusText}`, response.status);
+}
+
+/**
+ * Returns the text of a file, or null if the file is large or binary.
+ * @param {string} url @param {number} [bytes] the file's size, if known @param {AbortSignal} [signal]
+ */
+export async function readText(url, bytes = 0, signal = undefined) {
+	if (bytes > TEXT_BYTES) return null;
+	const response = await request(url, signal);
+	if (Number(response.headers.get("Content-Length")) > TEXT_BYTES) {
+		await response.body?.cancel();
+		return null;
+	}
+	const text = await response.text();
+	return text.includes("\0") ? null : text;
+}
+
+/**
+ * Calls `visit` for each entry and each progress line of a layer. Throws an ApiError if the listing is incomplete.
+ * @param {string} path @param {Layer} layer @param {(line: Line) => void} visit @param {AbortSignal} [signal]
+ */
+export async function readLayer(path, layer, visit, signal) {
+	const response = await request(`${blobUrl(path, layer.digest)}/files`, signal).catch(error => {
+		throw layer.foreign && error.status === 404 ? new ApiError(faults.foreign, 404) : error;
+	});
+	const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
+	let rest = "",
+		turn = performance.now();
+	try {
+		for (;;) {
+			const {value} = await reader.read().catch(() => ({value: undefined}));
+			if (value === undefined) throw new ApiError(faults.interrupted, 0);
+			const lines = (rest + value).split("\n");
+			rest = lines.pop() ?? "";
+			for (const text of lines) {
+				/** @type {Line} */
+				const line = JSON.parse(text);
+				if (line.type === "error") throw new ApiError(faults[line.code] ?? line.message, 422);
+				if (line.type !== "end") visit(line);
+				else return void (await reader.read().catch(() => null)); // lets the response finish
+				// Buffered data arrives without a pause, so let the page render. Hidden tabs delay timers.
+				if (performance.now() - turn > TURN_MS && !document.hidden) {
+					await new Promise(resolve => setTimeout(resolve));
+					turn = performance.now();
+				}
+			}
+		}
+	} finally {
+		reader.cancel().catch(() => null);
+	}
+}

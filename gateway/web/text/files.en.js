@@ -1,0 +1,27 @@
+// The English texts of site/files.js.
+const f = {
+	title: "Files",
+	allLayers: "All layers, merged",
+	layer: (/** @type {number} */ number) => `Layer ${number}`,
+	filter: "Filter by name",
+	directory: "Current directory",
+	root: "root",
+	mode: "Mode",
+	owner: "Owner",
+	from: "From",
+	hardLink: "hard link to ",
+	deleted: "Deleted",
+	opaque: "This layer replaces the whole directory",
+	none: "No files",
+	/** @param {string} first @param {string} last @param {string} all */
+	range: (first, last, all) => `${first}–${last} of ${all}`,
+	reading: "Reading…",
+	/** @param {string} done @param {string} total @param {string} files */
+	progress: (done, total, files) => `Read ${done} of ${total} · Files found: ${files}`,
+	/** @param {number} number @param {string} why */
+	failed: (number, why) => `Layer ${number} could not be read, so the list is incomplete. ${why}`,
+	canceled: "Reading was canceled, so the list is incomplete.",
+	tooMany: "There are too many files to show, so the list is incomplete. Choose a single layer, or use the REST API.",
+	download: (/** @type {string} */ bytes) => `Download (${bytes})`,
+	noPreview: "No preview: the file is binary or larger than 512 kB.",
+};
