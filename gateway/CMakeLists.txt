@@ -18,6 +18,9 @@ packhouse_library(packhouse_gateway_text
 	text/base64.c text/etag.c text/gzip.c text/json_print.c text/platform.c text/strict_json.c text/traceparent.c
 	LINK packhouse_http packhouse_json packhouse_model PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
 
+pkg_check_modules(ZSTD REQUIRED QUIET IMPORTED_TARGET libzstd)
+pkg_check_modules(ARCHIVE REQUIRED QUIET IMPORTED_TARGET libarchive)
+
 # The description of /api/v3, with its fragments as a C array of the build folder.
 set(openapi_c ${CMAKE_CURRENT_BINARY_DIR}/openapi_fragments.c)
 file(GLOB openapi_json CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/openapi/*.json)
@@ -51,10 +54,10 @@ packhouse_library(packhouse_requests
 packhouse_program(packhouse-gateway
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
-	api/kept.c api/page.c api/query.c api/urls.c api/viewer.c
+	api/kept.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
 	api/accounts/account.c api/accounts/account_json.c api/accounts/account_list.c api/accounts/avatar.c
 	api/accounts/invitation.c api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
-	api/contents/config.c api/contents/contents.c api/contents/tag_history.c
+	api/contents/config.c api/contents/contents.c api/contents/files.c api/contents/tag_history.c
 	api/delegations/delegation.c api/hooks/hook.c
 	api/packages/access.c api/packages/access_list.c api/packages/deleted_package.c api/packages/download.c
 	api/packages/explain.c api/packages/explain_text.c api/packages/package.c api/packages/package_alias.c
@@ -85,6 +88,7 @@ packhouse_program(packhouse-gateway
 	registry/v2_referrers.c registry/v2_tag.c registry/v2_token.c registry/v2_upload.c
 	request/json.c request/page.c request/params.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/chunk_fill.c transfer/config_read.c transfer/rehash.c transfer/upload_inflight.c
-	transfer/upload_stream.c
+	transfer/layer_read.c transfer/upload_stream.c text/decompress.c
 	web/asset.c web/page.c ${web_c}
-	LINK packhouse_requests packhouse_openapi packhouse_metadb packhouse_storage_client PkgConfig::CURL)
+	LINK packhouse_requests packhouse_openapi packhouse_metadb packhouse_storage_client PkgConfig::CURL
+		PkgConfig::ARCHIVE PkgConfig::ZSTD)

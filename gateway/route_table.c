@@ -118,6 +118,9 @@
 	{METHOD_GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage},          \
 	{METHOD_GET,    P "/versions/{package_version_id}/contents", PACKAGE_READ, api_version_contents}, \
 	{METHOD_GET,    P "/versions/{package_version_id}/manifest", PACKAGE_READ, api_version_manifest}, \
+	{METHOD_GET,    P "/blobs/{digest}",                PACKAGE_READ,    api_blob_download},           \
+	{METHOD_GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files},             \
+	{METHOD_GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file},              \
 	{METHOD_POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge},              \
 	{METHOD_GET,    P "/tags",                          PACKAGE_READ,    api_tag_list},                \
 	{METHOD_GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history},             \

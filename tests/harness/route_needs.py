@@ -51,6 +51,9 @@ PACKAGE = {
     "/versions/{package_version_id}/contents": {"GET": ("read", 404)},
     "/versions/{package_version_id}/manifest": {"GET": ("read", 404)},
     "/versions/{package_version_id}/purge": {"POST": ("delete", 404)},
+    "/blobs/{digest}": {"GET": ("read", 200)},
+    "/blobs/{digest}/files": {"GET": ("read", 200)},
+    "/blobs/{digest}/files/{index}": {"GET": ("read", 422)},
     "/aliases/{owner}/{alias}": {"DELETE": ("settings", 404)},
 }
 HOOKS = {

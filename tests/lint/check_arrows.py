@@ -85,7 +85,8 @@ FOREIGN = [
     (r"curl/.*", r"metadb/keeper/.*|gateway/oidc/fetch\.c|proto/base/curl_trust\.h"),
     (r"jansson\.h", r"(gateway|metadb|proto/json|deploy/reference)/.*|tests/.*"),
     (r"cmocka\.h", r"tests/.*"),
-    (r"zlib\.h", r"gateway/text/gzip\.c|tests/.*"),
+    (r"zlib\.h|zstd\w*\.h", r"gateway/text/(gzip|decompress)\.c|tests/.*"),
+    (r"archive\w*\.h", r"gateway/transfer/layer_read\.c"),
     (r"ucontext\.h", r"proto/async/task\w*\.[ch]"),
     (r"openssl/ssl\.h", r"gateway/net/(transport_)?tls\.[ch]|metadb/pg/socket\.c|tests/db/tls_proxy\.c|"
      r"tests/bench/load/secure\.c|proto/wire/stream_tls\.c|tests/unit/test_wire_stream\.c"),

@@ -75,8 +75,17 @@ static json_t *layers_json(const json_t *manifest)
 	json_t *list = json_array(), *one;
 	size_t i;
 
-	json_array_foreach(json_object_get(manifest, "layers"), i, one)
-		json_array_append_new(list, descriptor_json(one));
+	json_array_foreach(json_object_get(manifest, "layers"), i, one) {
+		const char *type = json_string_value(json_object_get(one, "mediaType"));
+		json_t *layer = descriptor_json(one),
+		       *annotations = json_object_get(one, "annotations");
+		json_t *title = json_object_get(annotations, "org.opencontainers.image.title");
+
+		json_object_set(layer, "title", json_is_string(title) ? title : json_null());
+		json_object_set_new(layer, "foreign",
+				    json_boolean(type != NULL && media_layer_foreign(type)));
+		json_array_append_new(list, layer);
+	}
 	return list;
 }
 
@@ -245,7 +254,7 @@ static int await_add_included(struct request *rq, unsigned wanted, const struct 
 int api_version_contents(struct request *rq)
 {
 	static const char *const parts[] = {"version", "attached", "downloads"};
-	json_t *manifest, *config, *answer, *layers, *annotations;
+	json_t *manifest, *config, *answer, *layers, *annotations, *config_digest;
 	struct version v;
 	struct slice bytes;
 	const char *why;
@@ -265,11 +274,14 @@ int api_version_contents(struct request *rq)
 		return status;
 	layers = layers_json(manifest);
 	annotations = json_object_get(manifest, "annotations");
+	config_digest = json_object_get(json_object_get(manifest, "config"), "digest");
 	answer = json_pack("{s:I, s:s, s:s, s:s, s:o, s:o}", "id", (json_int_t)v.id, "name",
 			   digest_str(rq->arena, &v.digest), "kind", version_kinds[v.variety],
 			   "media_type", v.media_type, "layers", layers, "annotations",
 			   json_is_object(annotations) ? json_incref(annotations)
 						       : json_object());
+	json_object_set(answer, "config_digest",
+			config_digest != NULL ? config_digest : json_null());
 	contents_config_add(answer, config, layers);
 	status = await_add_manifests(rq, &v, manifest, answer);
 	if (status == 0)
