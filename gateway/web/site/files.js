@@ -64,7 +64,7 @@ function showFile(item) {
 			if (!abort.signal.aborted) throw error;
 			return null;
 		});
-		return text === null ? el("p", {class: "quiet"}, f.noPreview) : el("pre", {tabindex: "0"}, text);
+		return text === null ? el("p", {class: "quiet"}, f.noPreview) : el("pre", {class: "file", tabindex: "0"}, text);
 	});
 }
 
