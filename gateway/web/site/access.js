@@ -145,8 +145,8 @@ function why() {
 			.filter((/** @type {string} */ text) => text !== data.explanation);
 		fill(
 			answer,
-			el("p", null, el("strong", null, data.user.login), " – ", data.explanation),
-			others.map((/** @type {string} */ text) => el("p", {class: "quiet"}, text)),
+			el("p", null, el("strong", null, data.user.login), " – ", reasonText(data.explanation)),
+			others.map((/** @type {string} */ text) => el("p", {class: "quiet"}, reasonText(text))),
 		);
 	};
 	const form = el("form", {class: "line"}, input, found, el("button", {type: "submit"}, s.explain));

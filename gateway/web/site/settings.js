@@ -28,6 +28,7 @@ import {
 	words,
 } from "./core.js";
 import {packageHeader, packageHere, readmeOf, visibilityMark} from "./listing.js";
+import {reasonText} from "./reason.js";
 import {linkRepository} from "./repository.js";
 
 const here = packageHere(true);

@@ -1,0 +1,4 @@
+// The English texts of site/reason.js. The API's phrases need no translation.
+
+/** @type {[RegExp, string][]} */
+const phrases = [];
