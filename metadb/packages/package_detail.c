@@ -2,6 +2,7 @@
 #include "metadb/packages/package_detail.h"
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 #include "metadb/packages/package_rows.h"
 
 #define OWNER_COLUMN	  20
@@ -116,6 +117,20 @@ int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 	}
 	arena_free(a);
 	return rc;
+}
+
+int await_package_default_tag(struct metadb *db, struct arena *a, int64_t package_id,
+			      const char **out)
+{
+	return await_db_text(db, a, DB_READ("SELECT name FROM default_tag($1)", package_id),
+			     out);
+}
+
+int await_package_source(struct metadb *db, struct arena *a, int64_t package_id,
+			 const char **out)
+{
+	return await_db_text(db, a,
+			     DB_READ("SELECT source FROM package_labels($1)", package_id), out);
 }
 
 int await_package_readme(struct metadb *db, struct arena *a, int64_t package_id,

@@ -21,7 +21,7 @@ struct package_detail {
 	int64_t version_count; /* manifests */
 	struct downloads downloads;
 	int64_t updated_at;
-	const char *description; /* from the labels of the version that was tagged last; "" */
+	const char *description; /* from the labels of the default tag; "" */
 	const char *licenses;
 	const char *newest_tag; /* "" */
 	const char *kind;	/* package_kind(); "" without a tag */
@@ -45,6 +45,11 @@ struct package_counts {
 };
 int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 			 struct package_counts *out) MUST_CHECK;
+/* The name of the default tag, and the source label of its version; "" if there is none. */
+int await_package_default_tag(struct metadb *db, struct arena *a, int64_t package_id,
+			      const char **out) MUST_CHECK;
+int await_package_source(struct metadb *db, struct arena *a, int64_t package_id,
+			 const char **out) MUST_CHECK;
 /* The package's own readme; "" if it has none. */
 int await_package_readme(struct metadb *db, struct arena *a, int64_t package_id,
 			 const char **out) MUST_CHECK;

@@ -82,11 +82,11 @@ int await_package_query(struct metadb *db, struct arena *a, const struct package
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT d.*, x.next_id, x.next_word FROM page_packages(ROW($3, "
+		tx, "SELECT d.*, x.next_id, x.next_word FROM page_search(ROW($3, "
 		    "nullif($5, 0), $2, nullif($1, 0), $6, nullif($7, 0), nullif($8, 0), "
 		    "to_timestamp(nullif($9, 0)), CASE WHEN $10::text IS NOT NULL THEN "
 		    "ARRAY(SELECT w FROM words_of($10) w ORDER BY length(w) DESC, w LIMIT 8) "
-		    "END)::package_query, $11, $12, $13, $14)" PACKAGES_OF_X);
+		    "END)::package_query, $10, $11, $12, $13, $14)" PACKAGES_OF_X);
 
 	bind_reader(s, who, q->namespace_id);
 	pg_bind_int4(s, (int32_t)q->visibilities);

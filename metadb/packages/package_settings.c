@@ -3,6 +3,7 @@
 #include "metadb/packages/package_settings.h"
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 
 /* Begins a transaction of one statement, whose first parameters are the actor and the
  * package. */
@@ -105,15 +106,11 @@ int await_package_codespace_set(struct metadb *db, const struct actor *who, int6
 }
 
 int await_package_readme_set(struct metadb *db, const struct actor *who, int64_t package_id,
-			     const char *text)
+			     const char *text, const char *expected)
 {
-	struct arena *a;
-	struct pg_tx *tx;
-	struct pg_stmt *s = begin(db, "SELECT package_readme_set(" ACTOR_SQL ", $5, $6)", who,
-				  package_id, &tx, &a);
-
-	pg_bind_text(s, text);
-	return await_end(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT package_readme_replace(" ACTOR_SQL
+					  ", $5, $6, $7)",
+					  who, package_id, text, expected));
 }
 
 int await_package_visibility_set(struct metadb *db, const struct actor *who, int64_t package_id,

@@ -52,9 +52,10 @@ int await_package_actions_set(struct metadb *db, const struct actor *who, int64_
 int await_package_codespace_set(struct metadb *db, const struct actor *who, int64_t package_id,
 				const char *owner, const char *repository, bool on) MUST_CHECK;
 
-/* Its own readme; "": none. */
+/* Sets its own readme ("": none), unless `expected` is given and differs from the current one.
+ * Returns 1 if it was set, and 0 if not. */
 int await_package_readme_set(struct metadb *db, const struct actor *who, int64_t package_id,
-			     const char *text) MUST_CHECK;
+			     const char *text, const char *expected) MUST_CHECK;
 
 int await_package_visibility_set(struct metadb *db, const struct actor *who, int64_t package_id,
 				 enum visibility visibility) MUST_CHECK;

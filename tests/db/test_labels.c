@@ -196,7 +196,7 @@ H_TEST(an_index_says_what_its_images_agree_on)
 	"SELECT concat_ws('|', description, licenses, source, labels) FROM " \
 	"package_labels((SELECT id FROM package WHERE name = '%s'))"
 
-H_TEST(a_package_shows_its_newest_tagged_version)
+H_TEST(a_package_shows_its_default_tag)
 {
 	char fallback[80] = "sha256-", signature[80];
 
@@ -229,7 +229,7 @@ H_TEST(a_package_shows_its_newest_tagged_version)
 		 LABELS_OF, "shown");
 	await_push(&member, (struct push){.package = "shown",
 					  .text = "{s4}",
-					  .tag = "sha256-x",
+					  .tag = "v2",
 					  .labels = "{\"new\":\"\"}"});
 	await_is("{\"new\": \"\"}", LABELS_OF, "shown");
 }

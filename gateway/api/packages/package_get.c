@@ -5,6 +5,8 @@
  * as its own endpoint would return it. The readme is the package's own or, if it has none, that
  * of its linked repository.
  */
+#include <string.h>
+
 #include "gateway/api/packages/download.h"
 #include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
@@ -78,27 +80,90 @@ int api_package_readme_get(struct request *rq)
 				  : api_json_reply(rq, 200, json);
 }
 
+static int reply_readme_changed(struct request *rq)
+{
+	return reply_api_error(rq, 409,
+			       "The README has changed: its sha differs from base_sha.");
+}
+
+/* Loads the text that `base_sha` identifies, if the body has that field. Returns 0, or the
+ * status of an error response. */
+static int await_load_base_text(struct request *rq, const json_t *body, const char **out)
+{
+	int rc, status = 0;
+	const char *sha = api_json_text(rq, body, "Readme", "base_sha", false, &status);
+
+	if (status != 0 || sha == NULL)
+		return status;
+	rc = await_package_readme(rq->worker->metadb, rq->arena, rq->package_id, out);
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading the readme");
+	return strcmp(sha, **out == '\0' ? "" : api_readme_sha(rq, *out)) == 0
+		       ? 0
+		       : reply_readme_changed(rq);
+}
+
 int api_package_readme_put(struct request *rq)
 {
 	struct settings_change change = {.doing = "writing the readme", .field = "content"};
 	struct actor who = auth_actor(rq);
 	struct package_detail d;
-	const char *text;
-	int rc, status = await_api_readme_read(rq, &text);
+	const char *text = "", *base = NULL;
+	json_t *body;
+	int rc, status = await_api_json(rq, &body);
 
+	if (status == 0)
+		status = api_readme_content(rq, body, &text);
+	if (status == 0)
+		status = await_load_base_text(rq, body, &base);
 	if (status != 0)
 		return status;
-	rc = await_package_readme_set(rq->worker->metadb, &who, rq->package_id, text);
-	status = await_settings_end(rq, rc, &change);
+	rc = await_package_readme_set(rq->worker->metadb, &who, rq->package_id, text, base);
+	if (rc == 0)
+		return reply_readme_changed(rq);
+	status = rc < 0 ? await_settings_end(rq, rc, &change) : 0;
 	if (status == 0)
 		status = await_api_package(rq, &d);
 	return status != 0 ? status
 			   : api_json_reply(rq, 200, package_readme_json(rq, &d, text));
 }
 
-enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, PARTS };
-static const char *const part_names[] = {"viewer",    "tags",	"readme",
-					 "downloads", "access", "aliases"};
+static int await_load_default_tag(struct request *rq, const struct package_detail *d,
+				  json_t **out)
+{
+	struct metadb *db = rq->worker->metadb;
+	struct tag_list found;
+	const char *name;
+	json_t *list;
+	int status, rc = await_package_default_tag(db, rq->arena, rq->package_id, &name);
+
+	if (rc == 0)
+		rc = await_tags_named(db, rq->arena, rq->package_id, &name, 1, &found);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the default tag");
+	status = await_api_tags_json(rq, &found, d, &list);
+	if (status != 0)
+		return status;
+	if (json_array_size(list) > 0)
+		*out = json_incref(json_array_get(list, 0));
+	json_decref(list);
+	return 0;
+}
+
+static int await_load_source(struct request *rq, json_t **out)
+{
+	const char *source;
+	int rc = await_package_source(rq->worker->metadb, rq->arena, rq->package_id, &source);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading the source label");
+	*out = api_json_maybe(source);
+	return 0;
+}
+
+enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, DEFAULT_TAG, SOURCE, PARTS };
+static const char *const part_names[] = {"viewer", "tags",    "readme",	     "downloads",
+					 "access", "aliases", "default_tag", "source"};
 
 static int await_load_included_part(struct request *rq, int part,
 				    const struct package_detail *d, json_t **out)
@@ -117,6 +182,10 @@ static int await_load_included_part(struct request *rq, int part,
 		return await_api_access(rq, d, out);
 	case ALIASES:
 		return await_api_aliases(rq, out);
+	case DEFAULT_TAG:
+		return await_load_default_tag(rq, d, out);
+	case SOURCE:
+		return await_load_source(rq, out);
 	default:
 		return await_api_downloads(rq, 0, out);
 	}

@@ -19,9 +19,9 @@
 #define RESOURCE "Readme"
 #define NAME	 "README.md"
 
-/* The id that git would give the text. */
-static const char *blob_sha(struct request *rq, const char *text, size_t len)
+const char *api_readme_sha(struct request *rq, const char *text)
 {
+	size_t len = strlen(text);
 	char head[32];
 	int head_len = snprintf(head, sizeof(head), "blob %zu", len);
 	unsigned char digest[EVP_MAX_MD_SIZE];
@@ -49,7 +49,7 @@ json_t *api_readme_json(struct request *rq, const char *url, const char *text)
 		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:n, s:n, s:n, s:{s:s, s:n, s:n}}",
 		"type", "file", "encoding", "base64", "size", (json_int_t)len, "name", NAME,
 		"path", NAME, "content", base64_encode(rq->arena, BASE64_STANDARD, text, len),
-		"sha", blob_sha(rq, text, len), "url", url, "git_url", "html_url",
+		"sha", api_readme_sha(rq, text), "url", url, "git_url", "html_url",
 		"download_url", "_links", "self", url, "git", "html");
 }
 
@@ -101,15 +101,11 @@ static const char *decode(struct request *rq, const char *content, int *status)
 	return out.data;
 }
 
-int await_api_readme_read(struct request *rq, const char **out)
+int api_readme_content(struct request *rq, const json_t *body, const char **out)
 {
-	const char *content;
-	json_t *body;
-	int status = await_api_json(rq, &body);
+	int status = 0;
+	const char *content = api_json_text(rq, body, RESOURCE, "content", false, &status);
 
-	if (status != 0)
-		return status;
-	content = api_json_text(rq, body, RESOURCE, "content", false, &status);
 	if (status == 0 && content == NULL)
 		status = api_json_invalid(rq, RESOURCE, "content", "missing_field");
 	if (status == 0)
@@ -121,8 +117,11 @@ int api_readme_put(struct request *rq)
 {
 	struct repository_change change = {0};
 	struct actor who = auth_actor(rq);
-	int rc, status = await_api_readme_read(rq, &change.readme);
+	json_t *body;
+	int rc, status = await_api_json(rq, &body);
 
+	if (status == 0)
+		status = api_readme_content(rq, body, &change.readme);
 	if (status != 0)
 		return status;
 	rc = await_repository_update(rq->worker->metadb, &who, rq->repository->id, &change);

@@ -19,8 +19,10 @@ const char *api_repository_node_id(struct request *rq, int64_t id);
 /* A readme as a file: of a repository, or of a package. */
 json_t *api_readme_json(struct request *rq, const char *url, const char *text);
 const char *api_repository_readme_url(struct request *rq, const char *owner, const char *name);
+/* The id that git would give the text. */
+const char *api_readme_sha(struct request *rq, const char *text);
 /* `content` of a body, decoded: 0, or the status of an error answer. */
-int await_api_readme_read(struct request *rq, const char **out) MUST_CHECK;
+int api_readme_content(struct request *rq, const json_t *body, const char **out) MUST_CHECK;
 /* Adds `permissions` ({"pull":true,…}) and the name of the role. */
 void api_repository_role_into(json_t *object, enum repository_role role);
 

@@ -428,8 +428,7 @@ BEGIN
 	IF p.plain IS NOT TRUE THEN
 		IF its_labels ->> 'org.opencontainers.image.description' IS DISTINCT FROM p.description
 		   AND EXISTS (SELECT FROM unnest(moved) n WHERE tag_counts(n)) THEN
-			UPDATE package SET description = its_labels ->> 'org.opencontainers.image.description'
-			WHERE id = its_package;
+			PERFORM package_description_refresh(its_package);
 		END IF;
 		SELECT * INTO whole FROM package l WHERE l.id = its_package;
 		IF p.published_at IS NULL THEN

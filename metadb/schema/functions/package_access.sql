@@ -240,6 +240,17 @@ BEGIN
 	RETURN 0;
 END $$;
 
+-- Sets the README if it is still p_expected ('': none; NULL: any). Returns false otherwise.
+CREATE OR REPLACE FUNCTION package_readme_replace(p_who actor, p_package_id bigint, p_text text, p_expected text)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM package_lock(p_who, p_package_id);
+	IF p_expected <> coalesce((SELECT r.text FROM package_readme r WHERE r.package_id = p_package_id), '') THEN
+		RETURN false;
+	END IF;
+	RETURN package_readme_set(p_who, p_package_id, p_text) = 0;
+END $$;
+
 CREATE OR REPLACE FUNCTION visibility_word(visibility smallint) RETURNS text LANGUAGE sql IMMUTABLE AS $$
 	SELECT (ARRAY['private', 'internal', 'public'])[visibility + 1]
 $$;

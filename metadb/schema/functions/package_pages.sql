@@ -346,6 +346,32 @@ BEGIN
 	END IF;
 END $$;
 
+-- page_packages(), unless the search text is a digest or its beginning. Then it probes up to p_scan readable packages
+-- for such a version. An index on the digest alone would make the cost depend on packages that the caller cannot read.
+CREATE OR REPLACE FUNCTION page_search(p_query package_query, p_text text, p_word text, p_id bigint, p_limit bigint,
+	p_scan bigint, OUT ids bigint[], OUT next_id bigint, OUT next_word text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	part text[] := regexp_match(lower(p_text), '^sha(256|512):([0-9a-f]{7,128})$');
+	alg smallint := CASE part[1] WHEN '256' THEN 1 ELSE 2 END;
+	low bytea := decode(part[2] || repeat('0', length(part[2]) % 2), 'hex');
+	high bytea := decode(rpad(part[2], 128, 'f'), 'hex');
+BEGIN
+	IF part IS NULL THEN
+		SELECT * INTO ids, next_id, next_word FROM page_packages(p_query, p_word, p_id, p_limit, p_scan);
+		RETURN;
+	END IF;
+	p_query.words := NULL;
+	SELECT * INTO ids, next_id, next_word FROM page_packages(p_query, '', p_id, p_scan, p_scan);
+	ids := ARRAY(SELECT u.id FROM unnest(ids) u(id) CROSS JOIN LATERAL (SELECT FROM manifest m
+		WHERE m.package_id = u.id AND m.algorithm = alg AND m.digest BETWEEN low AND high
+		AND m.deleted_at IS NULL AND m.deferred_at IS NULL ORDER BY m.digest LIMIT 1) hit ORDER BY u.id DESC);
+	IF cardinality(ids) > p_limit THEN
+		ids := ids[:p_limit];
+		next_id := ids[p_limit];
+	END IF;
+END $$;
+
 -- The readable packages on which a team or one of its ancestors has a role, by name. `most` NULL: all of them.
 CREATE OR REPLACE FUNCTION team_packages(whose bigint, by_token bigint, which_team bigint, most bigint, skip bigint)
 RETURNS TABLE (id bigint, role smallint, place bigint) LANGUAGE plpgsql STABLE AS $$

@@ -82,6 +82,32 @@ CREATE OR REPLACE FUNCTION tag_counts(its_name text) RETURNS boolean LANGUAGE sq
 	SELECT its_name !~ '^sha(256-[0-9a-f]{64}|512-[0-9a-f]{128})([.]|$)'
 $$;
 
+-- The tag that represents a package: latest, or else the highest release, or else the newest tag. The second query
+-- repeats the definition of the index tag_release.
+CREATE OR REPLACE FUNCTION default_tag(p_package_id bigint, OUT name text, OUT manifest_id bigint)
+LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
+	WHERE t.package_id = p_package_id AND t.name = 'latest';
+	IF NOT FOUND THEN
+		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
+		WHERE t.package_id = p_package_id AND t.name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}([.][0-9]{1,9}){1,3})$'
+		ORDER BY string_to_array(ltrim(t.name, 'v'), '.')::integer[] DESC LIMIT 1;
+	END IF;
+	IF NOT FOUND THEN
+		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
+		WHERE t.package_id = p_package_id AND NOT t.aside ORDER BY t.updated_at DESC LIMIT 1;
+	END IF;
+END $$;
+
+-- Copies the default tag's description to the package, for searches and webhooks.
+CREATE OR REPLACE FUNCTION package_description_refresh(p_package_id bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	wanted text := (SELECT l.description FROM package_labels(p_package_id) l);
+BEGIN
+	UPDATE package SET description = wanted WHERE id = p_package_id AND description IS DISTINCT FROM wanted;
+END $$;
+
 -- The newest, for lists of packages; NULL: there is none.
 CREATE OR REPLACE FUNCTION newest_tag(in_package bigint) RETURNS text LANGUAGE plpgsql STABLE SET enable_sort = off
 SET enable_bitmapscan = off AS $$
@@ -232,7 +258,7 @@ BEGIN
 	created := NOT EXISTS (SELECT FROM tag t WHERE t.package_id = in_package AND t.name = its_name);
 	moved := tags_move(who, in_package, ARRAY[its_name], m.id);
 	IF cardinality(moved) > 0 AND tag_counts(its_name) AND m.description IS DISTINCT FROM p.description THEN
-		UPDATE package SET description = m.description WHERE id = p.id;
+		PERFORM package_description_refresh(p.id);
 	END IF;
 	IF p.tagged_at IS NULL
 	   OR (m.source IS NOT NULL AND p.repository_id IS NULL AND p.unlinked_at IS NULL) THEN

@@ -24,14 +24,12 @@ BEGIN
 	SELECT l.description, l.licenses INTO description, licenses FROM package_labels(in_package) l;
 END $$;
 
--- The newest tagged version, and what it says; all NULL when there is none.
+-- The version of the default tag and its labels; all NULL if there is no tag.
 CREATE OR REPLACE FUNCTION package_labels(which bigint, OUT manifest_id bigint, OUT description text,
 	OUT licenses text, OUT source text, OUT labels jsonb)
 LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
-	SELECT t.manifest_id INTO package_labels.manifest_id FROM tag t WHERE t.package_id = which
-	AND NOT t.aside
-	ORDER BY t.updated_at DESC LIMIT 1;
+	SELECT t.manifest_id INTO package_labels.manifest_id FROM default_tag(which) t;
 	SELECT m.labels INTO package_labels.labels FROM manifest m WHERE m.id = package_labels.manifest_id;
 	description := labels ->> 'org.opencontainers.image.description';
 	licenses := labels ->> 'org.opencontainers.image.licenses';

@@ -24,7 +24,7 @@ CREATE TABLE package (
 	tagged_at timestamptz,				-- the first tag that it ever had
 	unlinked_at timestamptz,			-- the last time that a link ended
 	purged_at timestamptz,				-- deleted for good
-	-- what its newest tagged version said of it when it was pushed: for finding it
+	-- the default tag's description as of the last push, for searches
 	description text,
 	restored_at timestamptz,
 	CONSTRAINT package_link_check CHECK ((repository_id IS NULL) = (linked_by IS NULL))
