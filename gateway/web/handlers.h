@@ -11,9 +11,10 @@ int web_setup_get(struct request *rq);	       /* GET /setup */
 int web_identity_link_get(struct request *rq); /* GET /login/link */
 int web_help_get(struct request *rq);	       /* GET /help */
 int web_search_get(struct request *rq);	       /* GET /search */
-/* GET /admin, and below it users, issuers, packages, hooks, audit-log */
+/* GET /admin, and below it users, organizations, issuers, packages, hooks, audit-log */
 int web_health_get(struct request *rq);
 int web_users_get(struct request *rq);
+int web_organizations_get(struct request *rq);
 int web_issuers_get(struct request *rq);
 int web_admin_packages_get(struct request *rq);
 int web_admin_hooks_get(struct request *rq);
@@ -42,10 +43,14 @@ int web_long_package_storage_get(struct request *rq);
 int web_long_package_hooks_get(struct request *rq);
 int web_github_get(struct request *rq); /* GET /{owner}/{repo}/pkgs/container/{name}[/{id}] */
 
+int web_own_repositories_get(struct request *rq); /* GET /settings/repositories[/{repo}] */
+int web_repositories_get(struct request *rq);	  /* GET /orgs/{org}/repositories[/{repo}] */
+
 int web_people_get(struct request *rq); /* GET /orgs/{org}/people */
 int web_teams_get(struct request *rq);	/* GET /orgs/{org}/teams */
 int web_team_get(struct request *rq);	/* GET /orgs/{org}/teams/{team_slug} */
 /* GET /organizations/{org}/settings/… */
+int web_general_get(struct request *rq);   /* profile */
 int web_rules_get(struct request *rq);	   /* packages */
 int web_robots_get(struct request *rq);	   /* robots */
 int web_storage_get(struct request *rq);   /* storage */

@@ -155,6 +155,11 @@ int web_users_get(struct request *rq)
 	return reply_page(rq, "users", "");
 }
 
+int web_organizations_get(struct request *rq)
+{
+	return reply_page(rq, "organizations", "");
+}
+
 int web_issuers_get(struct request *rq)
 {
 	return reply_page(rq, "issuers", "");
@@ -183,6 +188,11 @@ int web_profile_get(struct request *rq)
 int web_security_get(struct request *rq)
 {
 	return reply_page(rq, "account", "user/sessions?per_page=100");
+}
+
+int web_own_repositories_get(struct request *rq)
+{
+	return reply_page(rq, "repositories", "");
 }
 
 int web_own_deleted_get(struct request *rq)
@@ -384,6 +394,19 @@ static int reply_organization_page(struct request *rq, const char *script, const
 	if (!login_valid(org, strlen(org)))
 		return reply_error_by_kind(rq, NOT_FOUND, NULL);
 	return reply_page(rq, script, arena_printf(rq->arena, "orgs/%s%s", org, data));
+}
+
+int web_repositories_get(struct request *rq)
+{
+	if (request_param_maybe(rq, "repo") != NULL)
+		return reply_page(rq, "repositories", "");
+	return reply_organization_page(rq, "repositories",
+				       "/repos?sort=full_name&amp;per_page=50&amp;page=1");
+}
+
+int web_general_get(struct request *rq)
+{
+	return reply_organization_page(rq, "general", "");
 }
 
 int web_people_get(struct request *rq)
