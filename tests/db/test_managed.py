@@ -52,7 +52,7 @@ class Managed(unittest.TestCase):
     def test_dry_run_lists_sufficient_privileges_for_one_schema(self):
         role, base = self.given("guest")
         said, _ = metadb(role, base, "migrate", "--dry-run", status=1)
-        advice = re.search(r"missing: the role guest may make tables in no schema .* run (.*)", said)[1]
+        advice = re.search(r"missing: the role guest cannot create tables in any schema .* run (.*)", said)[1]
         self.assertIn(advice, metadb(role, base, "migrate", status=1)[1])
         sql(base, advice)
         self.assertNotIn("missing", metadb(role, base, "migrate", "--dry-run")[0])
