@@ -1,4 +1,4 @@
-/* metadb/cluster/silence.c: which silent disks are given up, and what keeps one in. */
+/* When unreachable disks are marked out automatically, and what prevents it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -70,7 +70,7 @@ static void expect(struct scene *s, const char *why)
 	assert_string_equal(s->found.held_by, why);
 }
 
-static void a_lost_disk_is_given_up(void **state)
+static void lost_disk_is_marked_out(void **state)
 {
 	struct scene s;
 
@@ -90,7 +90,7 @@ static void a_lost_disk_is_given_up(void **state)
 }
 
 /* Two disks of one machine, a quarter of all: both. */
-static void a_lost_machine_is_given_up(void **state)
+static void lost_host_is_marked_out(void **state)
 {
 	struct scene s;
 
@@ -105,7 +105,7 @@ static void a_lost_machine_is_given_up(void **state)
 	end(&s);
 }
 
-static void of_two_machines_none(void **state)
+static void two_lost_hosts_are_not_marked_out(void **state)
 {
 	struct scene s;
 
@@ -136,7 +136,7 @@ static void a_dead_rack_moves_nothing(void **state)
 	end(&s);
 }
 
-static void the_others_need_room(void **state)
+static void remaining_disks_need_free_space(void **state)
 {
 	struct scene s;
 
@@ -154,7 +154,7 @@ static void the_others_need_room(void **state)
 	end(&s);
 }
 
-static void operators_can_hold_it(void **state)
+static void operator_can_pause_marking_out(void **state)
 {
 	struct scene s;
 
@@ -178,7 +178,7 @@ static void operators_can_hold_it(void **state)
 }
 
 /* A night without keepers, or on the small side of a split network. */
-static void only_counted_silence_counts(void **state)
+static void only_downtime_observed_by_a_keeper_counts(void **state)
 {
 	struct scene s;
 
@@ -194,13 +194,13 @@ static void only_counted_silence_counts(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_lost_disk_is_given_up),
-		cmocka_unit_test(a_lost_machine_is_given_up),
-		cmocka_unit_test(of_two_machines_none),
+		cmocka_unit_test(lost_disk_is_marked_out),
+		cmocka_unit_test(lost_host_is_marked_out),
+		cmocka_unit_test(two_lost_hosts_are_not_marked_out),
 		cmocka_unit_test(a_dead_rack_moves_nothing),
-		cmocka_unit_test(the_others_need_room),
-		cmocka_unit_test(operators_can_hold_it),
-		cmocka_unit_test(only_counted_silence_counts),
+		cmocka_unit_test(remaining_disks_need_free_space),
+		cmocka_unit_test(operator_can_pause_marking_out),
+		cmocka_unit_test(only_downtime_observed_by_a_keeper_counts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Storage daemons get new keys one after the other. */
+/* Key rotation switches storage daemons to their new keys one at a time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -42,7 +42,7 @@ static enum wire_new_key order(uint16_t id, int64_t now_ms)
 	return key_rotation_next_step(&turns, id, &list, now_ms);
 }
 
-static void all_make_one_and_one_uses_it(void **state)
+static void all_generate_keys_but_switch_one_at_a_time(void **state)
 {
 	int64_t now = LONG_AFTER;
 
@@ -73,7 +73,7 @@ static void all_make_one_and_one_uses_it(void **state)
 	key_rotation_free(&turns);
 }
 
-static void one_that_has_died_holds_nobody_up(void **state)
+static void dead_daemon_does_not_block_rotation(void **state)
 {
 	(void)state;
 	hear(1, 11, 21, 1);
@@ -84,7 +84,7 @@ static void one_that_has_died_holds_nobody_up(void **state)
 	key_rotation_free(&turns);
 }
 
-static void who_has_no_key_needs_no_list(void **state)
+static void daemon_without_a_key_needs_no_key_list(void **state)
 {
 	(void)state;
 	hear(1, 11, 0, 1);
@@ -99,9 +99,9 @@ static void who_has_no_key_needs_no_list(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(all_make_one_and_one_uses_it),
-		cmocka_unit_test(one_that_has_died_holds_nobody_up),
-		cmocka_unit_test(who_has_no_key_needs_no_list),
+		cmocka_unit_test(all_generate_keys_but_switch_one_at_a_time),
+		cmocka_unit_test(dead_daemon_does_not_block_rotation),
+		cmocka_unit_test(daemon_without_a_key_needs_no_key_list),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

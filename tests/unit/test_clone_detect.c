@@ -1,4 +1,4 @@
-/* A restart is one life after the other; two at once are copies of one disk. */
+/* Clone detection distinguishes a daemon's restart from two daemons on copies of one disk. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 
 #include "metadb/keeper/clone_detect.h"
 
-static void restarts_are_no_copies(void **state)
+static void restart_is_not_a_clone(void **state)
 {
 	struct disk_incarnations l = {0};
 	int64_t now = 1000;
@@ -20,7 +20,7 @@ static void restarts_are_no_copies(void **state)
 }
 
 /* What they said while the keeper stood still is read all at once, in any order. */
-static void last_words_after_the_first_ones(void **state)
+static void late_heartbeats_of_the_old_process_are_not_a_clone(void **state)
 {
 	struct disk_incarnations l = {0};
 
@@ -33,7 +33,7 @@ static void last_words_after_the_first_ones(void **state)
 		assert_false(clone_detect_heartbeat(&l, 2, now));
 }
 
-static void the_younger_of_two_is_refused(void **state)
+static void newer_of_two_clones_is_rejected(void **state)
 {
 	struct disk_incarnations l = {0};
 	int64_t now = 1000;
@@ -58,9 +58,9 @@ static void the_younger_of_two_is_refused(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(restarts_are_no_copies),
-		cmocka_unit_test(last_words_after_the_first_ones),
-		cmocka_unit_test(the_younger_of_two_is_refused),
+		cmocka_unit_test(restart_is_not_a_clone),
+		cmocka_unit_test(late_heartbeats_of_the_old_process_are_not_a_clone),
+		cmocka_unit_test(newer_of_two_clones_is_rejected),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* metadb/keeper/replication/eta.c: how long moves will take. */
+/* The estimate of the remaining rebalancing time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 
 #define MINUTE 60000
 
-static void by_the_last_ten_minutes(void **state)
+static void estimate_uses_the_last_ten_minutes(void **state)
 {
 	struct eta r = {.samples = 0};
 	int64_t left = 100000;
@@ -33,7 +33,8 @@ static void by_the_last_ten_minutes(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(by_the_last_ten_minutes)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(estimate_uses_the_last_ten_minutes)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

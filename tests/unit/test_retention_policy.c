@@ -1,5 +1,7 @@
-/* metadb/retention/policy.h: what rules say of the images of a package, in examples, and beside
- * a model that asks for each image alone. */
+/*
+ * Which images retention rules keep or delete, checked with examples and against a model that
+ * evaluates each image separately.
+ */
 #include <fnmatch.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -73,7 +75,7 @@ static void check(const char *rules, const char *of_owner, const struct example 
 		check(rules, of_owner, list, sizeof(list) / sizeof(list[0])); \
 	} while (0)
 
-static void by_time(void **state)
+static void newest_by_push_time_are_kept(void **state)
 {
 	(void)state;
 	CHECK("{\"protect\": [\"stable\"], \"rules\": [{\"name\": \"c\", "
@@ -88,7 +90,7 @@ static void by_time(void **state)
 }
 
 /* A patch for an old branch pushes out no newer release; variants are counted apart. */
-static void by_version(void **state)
+static void newest_by_version_are_kept(void **state)
 {
 	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*.*\"], \"keep\": {\"newest\": 2, "
@@ -102,7 +104,7 @@ static void by_version(void **state)
 }
 
 /* 1.10 and 1.10.3 on one image are one. */
-static void images_are_counted(void **state)
+static void image_with_several_tags_counts_once(void **state)
 {
 	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*\"], \"keep\": {\"newest\": 2, "
@@ -184,7 +186,7 @@ static void platform_tags(void **state)
 		assert_false(retention_platform_tags(no[i]));
 }
 
-static void apart_by_prefix(void **state)
+static void prefixes_are_counted_separately(void **state)
 {
 	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"e\", \"tags\": [\"env*-*\"], \"keep\": "
@@ -193,7 +195,7 @@ static void apart_by_prefix(void **state)
 	      {"env-us-2", 3, RETENTION_NEWEST, 0, 0}, {"env-eu-2", 4, RETENTION_GOES, 0, 0});
 }
 
-static void the_package_comes_first(void **state)
+static void package_rules_precede_account_rules(void **state)
 {
 	(void)state;
 	CHECK("{\"minimum_age\": \"1h\", \"rules\": [{\"name\": \"own\", \"tags\": [\"a*\"], "
@@ -206,7 +208,7 @@ static void the_package_comes_first(void **state)
 	      {"a1", 6, RETENTION_FIXED, 0, 0});
 }
 
-static void the_last_one_stays(void **state)
+static void last_tagged_image_is_kept(void **state)
 {
 	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"all\", \"tags\": [\"*\"], \"untagged\": true, "
@@ -377,7 +379,7 @@ static void make_images(struct arena *a, struct retention_case *c)
 	}
 }
 
-static void as_the_model_says(void **state)
+static void decisions_match_the_model(void **state)
 {
 	size_t gone = 0, kept = 0;
 
@@ -415,18 +417,18 @@ static void as_the_model_says(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(by_time),
-		cmocka_unit_test(by_version),
-		cmocka_unit_test(images_are_counted),
+		cmocka_unit_test(newest_by_push_time_are_kept),
+		cmocka_unit_test(newest_by_version_are_kept),
+		cmocka_unit_test(image_with_several_tags_counts_once),
 		cmocka_unit_test(numbered_suffix_never_displaces_the_release),
 		cmocka_unit_test(only_charts_ignore_build_metadata),
 		cmocka_unit_test(suffixes_are_grouped_only_on_request),
 		cmocka_unit_test(update_numbers_and_dev_variants_are_separate_series),
 		cmocka_unit_test(platform_tags),
-		cmocka_unit_test(apart_by_prefix),
-		cmocka_unit_test(the_package_comes_first),
-		cmocka_unit_test(the_last_one_stays),
-		cmocka_unit_test(as_the_model_says),
+		cmocka_unit_test(prefixes_are_counted_separately),
+		cmocka_unit_test(package_rules_precede_account_rules),
+		cmocka_unit_test(last_tagged_image_is_kept),
+		cmocka_unit_test(decisions_match_the_model),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* metadb/keeper/replication/flap_damping.c: when a storage daemon counts as back. */
+/* Flap damping: when a returning storage daemon counts as reachable again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 #define SECOND 1000
 #define HOUR   (3600 * SECOND)
 
-static void who_was_there_for_long_counts_at_once(void **state)
+static void stable_daemon_counts_immediately(void **state)
 {
 	struct flap_damping b = {0};
 
@@ -26,7 +26,7 @@ static void who_was_there_for_long_counts_at_once(void **state)
 }
 
 /* Everything that waits for another one is compared each time: that must not go on for ever. */
-static void who_comes_and_goes_counts_less_and_less_often(void **state)
+static void flapping_daemon_waits_increasingly_long(void **state)
 {
 	struct flap_damping b = {0};
 	unsigned counted = 0;
@@ -46,8 +46,8 @@ static void who_comes_and_goes_counts_less_and_less_often(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(who_was_there_for_long_counts_at_once),
-		cmocka_unit_test(who_comes_and_goes_counts_less_and_less_often),
+		cmocka_unit_test(stable_daemon_counts_immediately),
+		cmocka_unit_test(flapping_daemon_waits_increasingly_long),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* How fast copies are made while users push and pull. */
+/* Throttling of background replication while users push and pull. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@ static void hear(struct throttle *p, uint32_t slow_us, int seconds, int64_t *now
 	}
 }
 
-static void copies_take_their_time(void **state)
+static void transfers_are_rate_limited(void **state)
 {
 	struct throttle p = {0};
 
@@ -37,7 +37,7 @@ static void copies_take_their_time(void **state)
 	assert_int_equal(throttle_wait(&p, 9000), 0);
 }
 
-static void users_come_first(void **state)
+static void rate_drops_when_user_latency_rises(void **state)
 {
 	struct throttle p = {0};
 	int64_t now = 1000000;
@@ -64,7 +64,7 @@ static void users_come_first(void **state)
 	assert_true(p.rate == 2 * MIB);
 }
 
-static void each_disk_has_its_own(void **state)
+static void each_disk_has_its_own_throttle(void **state)
 {
 	struct throttles all = {0};
 	struct throttle *a = throttle_of(&all, 7), *b = throttle_of(&all, 9);
@@ -76,7 +76,7 @@ static void each_disk_has_its_own(void **state)
 	assert_int_equal(all.count, 0);
 }
 
-static void one_of_twenty_is_slow(void **state)
+static void user_latency_is_the_95th_percentile(void **state)
 {
 	struct client_latency t = {.since_ms = 0};
 	int64_t now = 100000;
@@ -104,10 +104,10 @@ static void one_of_twenty_is_slow(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(copies_take_their_time),
-		cmocka_unit_test(users_come_first),
-		cmocka_unit_test(each_disk_has_its_own),
-		cmocka_unit_test(one_of_twenty_is_slow),
+		cmocka_unit_test(transfers_are_rate_limited),
+		cmocka_unit_test(rate_drops_when_user_latency_rises),
+		cmocka_unit_test(each_disk_has_its_own_throttle),
+		cmocka_unit_test(user_latency_is_the_95th_percentile),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
