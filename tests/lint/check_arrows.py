@@ -117,10 +117,10 @@ def check(tree):
     for room in ROOMS:
         files = [path for path in tree.select(".c", ".h") if room_of(path) == room]
         if len(files) > ROOM_MAX:
-            yield f"{room}/README.md", 1, f"{len(files)} files, at most {ROOM_MAX}: which idea needs its own room?"
+            yield f"{room}/README.md", 1, f"{len(files)} C files exceed the limit of {ROOM_MAX}: split the directory"
     for path in tree.select(".c", ".h"):
         if not path.startswith("tests/") and room_of(path) is None:
-            yield path, 1, "stands in no room of ROOMS: tests/lint/check_arrows.py says what a folder may include"
+            yield path, 1, "directory is not a known module: add it to ROOMS in tests/lint/check_arrows.py"
         for number, line in tree.lines(path):
             found = INCLUDE.match(line)
             if found is None:
@@ -134,7 +134,7 @@ def complaints(tree, path, own, name):
     places = [place for header, place in FOREIGN if re.fullmatch(header, name)]
     if places:
         if not any(re.fullmatch(place, path) for place in places):
-            yield f"{name} may be included by {' and '.join(places)} only: call that file's functions instead"
+            yield f"{name} may be included by {' and '.join(places)} only: use the wrapper there"
     elif own:
         yield from own_complaints(tree, path, name)
 
@@ -142,9 +142,9 @@ def complaints(tree, path, own, name):
 def own_complaints(tree, path, name):
     here, there = room_of(path), room_of(name)
     if name not in tree.paths:
-        yield f'"{name}" is no file of this project: name own headers by their path from the root, others with <>'
+        yield f'"{name}" does not exist: include project headers by their path from the root, others with <>'
     elif here is not None and there not in BELOW[here]:
-        yield f"{here} may not include from {there or 'there'}: arrows between rooms point downwards (see ROOMS)"
+        yield f"{here} may not include {name}: a module may include only lower modules (see ROOMS)"
     elif here != there and re.search(r"_(private|row)\.h$", name):
         if not re.fullmatch(PRIVATE.get(name, ""), path):
-            yield f"{name} is for {there} only: include the header that others may use"
+            yield f"{name} is private to {there}: include its public header instead"
