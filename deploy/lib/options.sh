@@ -30,9 +30,9 @@ usage_up() {
 usage: $up [OPTION]...
 
 Installs missing packages, builds Packhouse, and starts a cluster on this machine: a private PostgreSQL server, the
-keeper, storage daemons and gateways. The options that define the cluster are saved, so later runs need only the
-changes. On a running cluster, it starts stopped processes and applies the new build and options in a rolling restart,
-without failing a push or pull.
+keeper, storage daemons and gateways. The options that define the cluster are saved, so a later run needs only the
+options that change. On a running cluster, deploy/up starts stopped processes and applies the new build and options in a
+rolling restart, without failing a push or pull.
 
   --dir DIR        cluster directory, for data, logs and pid files (default: ./var)
   --port N         port of the first gateway; further gateways use the following ports (default: 5000)
@@ -49,7 +49,7 @@ without failing a push or pull.
   --no-keys        disable cluster keys, so that storage daemons accept requests from any program
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
   --monitor A:PORT also serve health checks and metrics at address A, on ports from PORT upward; '' turns this off
-  --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off once all have left
+  --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off after they have left
   --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
   --unset KEY      reset a setting to its default
   --build-dir DIR  build directory (default: build/release)

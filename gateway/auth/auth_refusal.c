@@ -163,8 +163,9 @@ static const char *denial(struct request *rq, enum verdict verdict,
 	if (s->restriction == RESTRICTION_SSO && c->found.caller.kind != TOKEN_PERSONAL)
 		return arena_printf(
 			rq->arena,
-			"%s requires single sign-on and exempts only its own robots "
-			"and repositories",
+			"%s requires single sign-on and exempts only its own robots and "
+			"repositories: use a token of one of those, or an authorized personal "
+			"access token",
 			rq->repo.namespace);
 	if (s->restriction == RESTRICTION_SSO)
 		return arena_printf(

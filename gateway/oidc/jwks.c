@@ -150,8 +150,8 @@ static bool read_key(struct arena *a, const json_t *jwk, struct jwk *out, const 
 	const char *algorithm = strict_json_text(jwk, "alg");
 	const char *kid = strict_json_text(jwk, "kid");
 
-	*why = "kty RSA, EC or OKP, use set to sig or absent, and a kid within the length "
-	       "limit";
+	*why = "a `kty` of RSA, EC or OKP, a `use` that is sig or absent, and a "
+	       "`kid` within the length limit";
 	if (type == NULL || (use != NULL && strcmp(use, "sig") != 0) ||
 	    (kid != NULL && strlen(kid) > JWT_TEXT_MAX))
 		return false;

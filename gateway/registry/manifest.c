@@ -68,7 +68,7 @@ static int read_refs(struct reading *r, const char *key)
 	if (array != NULL && !json_is_array(array))
 		return complain_misfit(r, key, array, "a list of descriptors");
 	if (n > MANIFEST_REFS_MAX) {
-		complain(r, "more than %d %s", MANIFEST_REFS_MAX, key);
+		complain(r, "the manifest lists more than %d %s", MANIFEST_REFS_MAX, key);
 		return ERR_LIMIT;
 	}
 	r->m->refs = arena_alloc(r->a, (n + 1) * sizeof(*r->m->refs));

@@ -112,7 +112,7 @@ int v2_referrers_list(struct request *rq)
 		return reply_error(rq, REQUEST_INVALID, "artifactType is not a media type");
 	if (read_last(request_query(rq, "last"), &q.after) < 0)
 		return reply_error(rq, PAGINATION_INVALID,
-				   "last must be a value from a Link header");
+				   "the parameter last must be a value from a Link header");
 	if (rq->package_id != 0)
 		rc = await_referrers_list(rq->worker->metadb, rq->arena, &q, &list);
 	if (rc < 0)

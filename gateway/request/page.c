@@ -28,10 +28,10 @@ int page_read(struct request *rq, bool (*valid)(const char *, size_t), struct pa
 	if (out->last == NULL)
 		out->last = "";
 	if (size_read(request_query(rq, "n"), &out->n) < 0)
-		return reply_error(rq, PAGINATION_INVALID, "n must be a number");
+		return reply_error(rq, PAGINATION_INVALID, "the parameter n must be a number");
 	if (*out->last != '\0' && !valid(out->last, strlen(out->last)))
 		return reply_error(rq, PAGINATION_INVALID,
-				   "last must be a name from a previous page");
+				   "the parameter last must be a name from a previous page");
 	return 0;
 }
 

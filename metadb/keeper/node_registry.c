@@ -393,8 +393,8 @@ static void refuse_stranger(struct node_registry *r, const struct zpeer *peer,
 
 	metric_inc(M_KEEPER_REFUSED);
 	if (log_ratelimit_allow(&limit, &suppressed))
-		log_warn("rejected a storage daemon with an unknown key and without this "
-			 "keeper's cluster.token",
+		log_warn("rejected a storage daemon: its key is unknown, and its cluster.token "
+			 "does not match this keeper's",
 			 "name=%s uuid=%s control=%s suppressed=%u", req->announce.name,
 			 req->announce.uuid, req->announce.control, suppressed);
 	answer(r, peer, req->id, ERR_DENIED, NULL, 0);

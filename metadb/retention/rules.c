@@ -155,24 +155,26 @@ static void read_newest(struct reader *r, const json_t *keep, struct retention_r
 			     "must be an integer from 0 to 1000000, without quotes "
 			     "or a decimal point");
 	if (newest == NULL && (order != NULL || per != NULL))
-		record_error(r, "newest", "is required with order or per");
+		record_error(r, "newest", "is required if order or per is set");
 	if (by < 0)
-		record_error(r, "order", "must be pushed or version");
+		record_error(r, "order", "must be \"pushed\" or \"version\"");
 	if (apart < 0)
-		record_error(r, "per", "must be rule, major, minor or prefix");
+		record_error(r, "per", "must be \"rule\", \"major\", \"minor\" or \"prefix\"");
 	out->by_version = by == 1;
 	out->per = apart < 0 ? PER_RULE : (enum retention_per)apart;
 	if ((out->per == PER_MAJOR || out->per == PER_MINOR) && !out->by_version)
-		record_error(r, "order", "must be version if per is major or minor");
+		record_error(r, "order",
+			     "must be \"version\" if per is \"major\" or \"minor\"");
 	if (out->per == PER_PREFIX && out->by_version)
-		record_error(r, "order", "must not be version if per is prefix");
+		record_error(r, "order", "must not be \"version\" if per is \"prefix\"");
 	if (out->by_version && out->untagged)
-		record_error(r, "order", "must not be version in a rule for untagged images");
+		record_error(r, "order",
+			     "must not be \"version\" in a rule for untagged images");
 	if (group != NULL && !json_is_boolean(group))
 		record_error(r, "group_suffixes", "must be true or false");
 	out->group_suffixes = json_is_true(group);
 	if (out->group_suffixes && !out->by_version)
-		record_error(r, "order", "must be version if group_suffixes is true");
+		record_error(r, "order", "must be \"version\" if group_suffixes is true");
 }
 
 static void read_keep(struct reader *r, const json_t *keep, struct retention_rule *out)
@@ -211,7 +213,7 @@ static void read_rule(struct reader *r, const json_t *rule, struct retention_rul
 	out->tags = read_globs(r, rule, "tags");
 	out->kinds = read_kinds(r, json_object_get(rule, "kinds"));
 	if (out->tags.count == 0 && !out->untagged)
-		record_error(r, "", "must select images with tags or untagged");
+		record_error(r, "", "must select images: set tags or untagged");
 	read_keep(r, json_object_get(rule, "keep"), out);
 }
 

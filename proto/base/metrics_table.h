@@ -32,7 +32,7 @@ METRIC(HTTP_UNADOPTED,   GAUGE,     "packhouse_gateway_unadopted", "", "Workers 
 METRIC(TLS_OPENING,      GAUGE,     "packhouse_gateway_tls_handshakes", "", "TLS handshakes in progress")
 METRIC(TLS_FAILED,       COUNTER,   "packhouse_gateway_tls_handshakes_failed_total", "", "Failed TLS handshakes")
 METRIC(TLS_END,          GAUGE,     "packhouse_gateway_tls_certificate_end_seconds", "", "Unix time at which the TLS certificate expires, or 0 without TLS")
-METRIC(HTTP_GONE,        COUNTER,   "packhouse_gateway_requests_total", "class=\"none\"", "Requests by response status class. The class is none if the client disconnected before the response")
+METRIC(HTTP_GONE,        COUNTER,   "packhouse_gateway_requests_total", "class=\"none\"", "Requests by response status class. The class is `none` if the client disconnected before the response")
 METRIC(HTTP_2XX,         COUNTER,   "packhouse_gateway_requests_total", "class=\"2xx\"", "")
 METRIC(HTTP_3XX,         COUNTER,   "packhouse_gateway_requests_total", "class=\"3xx\"", "")
 METRIC(HTTP_4XX,         COUNTER,   "packhouse_gateway_requests_total", "class=\"4xx\"", "")
@@ -159,6 +159,6 @@ METRIC(KEEPER_MOVES_STUCK, GAUGE,   "packhouse_keeper_moves_stuck", "", "1 if a 
 METRIC(KEEPER_OUT_HELD,  GAUGE,     "packhouse_keeper_out_held", "", "1 if a storage daemon has been unreachable for a long time but is not marked out. The label `why` has the reason")
 METRIC(KEEPER_PLACES_MOVED, COUNTER, "packhouse_keeper_places_moved_total", "", "Partition replicas that have moved to another storage daemon")
 METRIC(KEEPER_COUNTED,   COUNTER,   "packhouse_keeper_downloads_folded_total", "", "Download records aggregated into the download counts")
-METRIC(KEEPER_USED_LIVE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"live\"", "Bytes of the layers of all packages, counting each layer once. The state is deleted for layers that only deleted versions use")
+METRIC(KEEPER_USED_LIVE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"live\"", "Bytes of the layers of all packages, counting each layer once. The state `deleted` counts layers that are used only by deleted versions")
 METRIC(KEEPER_USED_GONE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"deleted\"", "")
 /* clang-format on */

@@ -260,8 +260,8 @@ static void on_timer(void *arg)
 		if (rc != -EADDRINUSE) /* the old sockets take a moment to close */
 			fatal("cannot listen with the new key: %s", err_text(rc));
 		if (++n->tries == TRIES_MAX)
-			log_error("cannot listen again: another program is using this daemon's "
-				  "port",
+			log_error("cannot listen with the new key: another program is using "
+				  "this daemon's port",
 				  "control=%s bulk=%s", n->server->control_address,
 				  n->server->bulk_address);
 	}

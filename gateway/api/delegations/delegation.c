@@ -113,7 +113,7 @@ static int await_change_delegations(struct request *rq, bool revoke)
 		return reply_api_error(
 			rq, 403,
 			"An alias cannot be revoked while its name has immutable "
-			"tags; remove the rule from fixed_tags first. Nothing was "
+			"tags; remove the matching pattern from fixed_tags first. Nothing was "
 			"changed");
 	if (rc < 0)
 		return reply_failure(rq, rc, "changing delegations");

@@ -23,9 +23,10 @@ static int await_alias_end(struct request *rq, int64_t namespace_id, int64_t pac
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_FIXED_TAG)
-		return reply_api_error(rq, 403,
-				       "This former name has immutable tags and cannot be "
-				       "released. Remove the matching fixed_tags rule first.");
+		return reply_api_error(
+			rq, 403,
+			"This alias cannot be removed because it serves immutable tags. "
+			"Remove the matching pattern from fixed_tags first.");
 	return rc < 0 ? reply_failure(rq, rc, "removing a package alias") : reply(rq, 204);
 }
 

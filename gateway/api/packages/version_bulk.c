@@ -152,9 +152,10 @@ static int read_cursor(struct request *rq, const json_t *body, const struct bulk
 	if (text[-1] != '\0' || (count != 2 && count != 4 && count != CURSOR_PARTS))
 		return invalid(rq, "cursor");
 	if (count == CURSOR_PARTS && n[1] != ranking_checksum(q))
-		return api_json_wrong(rq, "PackageVersion", "cursor",
-				      "belongs to a request with different conditions; repeat "
-				      "those conditions, or start again without a cursor");
+		return api_json_wrong(
+			rq, "PackageVersion", "cursor",
+			"was returned for a request with different conditions; repeat those "
+			"conditions, or start again without a cursor");
 	*out = (struct bulk_cursor){.before = n[0],
 				    .started = q->keep > 0 && count < CURSOR_PARTS ? 0 : n[2],
 				    .last = n[3]};

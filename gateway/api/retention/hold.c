@@ -102,10 +102,11 @@ int api_hold_put(struct request *rq)
 	hold.seconds = (given != NULL ? json_integer_value(given) : DAYS) * DAY;
 	rc = await_retention_hold(rq->worker->metadb, rq->arena, &who, &hold, &missed, &misses);
 	if (rc == ERR_CONFLICT)
-		return api_json_refuse(rq, "Hold", "cluster", "custom",
-				       "Your account already has holds for 100 other clusters "
-				       "on this package. Reuse one of those names, or ask an "
-				       "admin of the package to remove some");
+		return api_json_refuse(
+			rq, "Hold", "cluster", "custom",
+			"Your account already has holds for 100 other clusters on this "
+			"package. Reuse one of those cluster names, or ask an admin of the "
+			"package to remove some holds");
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing a hold");
 	unknown = json_array();

@@ -137,7 +137,10 @@ static int await_update_node(struct node_update *t, const json_t *body, bool dry
 	if (t->node == NULL)
 		return reply_api_error(rq, 404, "Not Found");
 	if (t->layout.map.epoch == 0)
-		return reply_api_error(rq, 409, "There is no cluster map yet");
+		return reply_api_error(
+			rq, 409,
+			"There is no cluster map yet. The keeper creates it once all storage "
+			"daemons have registered.");
 	read_state(t, body);
 	status = read_weight_and_host(t, body);
 	if (status != 0)
@@ -215,7 +218,10 @@ static int await_update_replication(struct request *rq, const struct actor *who,
 	int rc;
 
 	if (s->layout.map.epoch == 0)
-		return reply_api_error(rq, 409, "There is no cluster map yet");
+		return reply_api_error(
+			rq, 409,
+			"There is no cluster map yet. The keeper creates it once all storage "
+			"daemons have registered.");
 	if (s->zone_copies != NULL)
 		s->layout.zone_copies = (unsigned)json_integer_value(s->zone_copies);
 	await_work(rq->worker->threads, "a replication plan", plan_replication, s);

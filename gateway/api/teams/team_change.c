@@ -41,8 +41,9 @@ static int refuse_answer(struct request *rq, int answer)
 				       "must not be the team itself or one of its descendants"},
 		[TEAM_TOO_DEEP] = {422, "parent_team_id", "invalid",
 				   "would nest teams more than 32 levels deep"},
-		[TEAM_SECRET_NESTED] = {422, "privacy", "invalid",
-					"must be closed for a team with a parent or children"},
+		[TEAM_SECRET_NESTED] =
+			{422, "privacy", "invalid",
+			 "must be \"closed\" for a team with a parent or children"},
 		[TEAM_NO_MEMBER] = {422, "maintainers", "invalid",
 				    "must be usernames of members of the organization"},
 		[TEAM_TOO_MANY] = {403, NULL, NULL, "The organization has too many teams"},

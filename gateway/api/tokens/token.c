@@ -202,9 +202,10 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 {
 	switch (v) {
 	case TOKEN_BEYOND_SCOPES:
-		return reply_api_error(rq, 403,
-				       "A token cannot have a scope that the credential "
-				       "used to create it lacks");
+		return reply_api_error(
+			rq, 403,
+			"A new token cannot have a scope that your own credential does not "
+			"have: request fewer scopes");
 	case TOKEN_BEYOND_LIFETIME:
 		return reply_api_error(
 			rq, 403,

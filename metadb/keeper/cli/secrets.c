@@ -159,8 +159,8 @@ static int await_print_status(struct secrets_command *c)
 		printf("Key %zu in %s: %s\n", i + 1, settings()->cluster_secrets_key_file,
 		       c->ring.key[i].id);
 	if (s.paused)
-		puts("note: encryption of secrets is paused until an older release has run, or "
-		     "until you run `secrets encrypt`");
+		puts("note: encryption of secrets is paused for a downgrade; to resume it "
+		     "without downgrading, run `secrets encrypt`");
 	else if (*s.key_id == '\0' && c->file_error != NULL)
 		printf("note: there is no key to encrypt secrets with: %s\n", c->file_error);
 	if (c->ring.bad_line != 0) {

@@ -668,10 +668,11 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 			return 0;
 		}
 		if (url == NULL)
-			return fail(f, ERR_PROTOCOL,
-				    "the next page is outside the API's URL, and the token is "
-				    "not sent there: %.200s",
-				    f->response.next);
+			return fail(
+				f, ERR_PROTOCOL,
+				"cannot fetch the next page, because its link would send the "
+				"token outside the API's URL: %.200s",
+				f->response.next);
 	}
 	return fail(f, ERR_LIMIT, "%s: more than %d pages", path, FETCH_PAGES_MAX);
 }

@@ -21,7 +21,9 @@ static int refused(struct repositories *t, const char *what, int rc)
 		[REPOSITORY_SOURCE_TAKEN] = "another repository has the same source_url",
 		[REPOSITORY_USER_INTERNAL] =
 			"only organizations can have internal repositories",
-		[REPOSITORY_OWNER_FOREIGN] = "this owner cannot have the repository",
+		[REPOSITORY_OWNER_FOREIGN] =
+			"not permitted to create a repository for this owner, or with this "
+			"visibility",
 		[REPOSITORY_ACCOUNT_MISSING] = "no such account",
 		[REPOSITORY_OWNED] = "the owner already has full access",
 		[REPOSITORY_TEAM_FOREIGN] = "the team belongs to another organization",

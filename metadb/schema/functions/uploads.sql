@@ -141,8 +141,8 @@ BEGIN
 	END IF;
 	IF seen.n IS DISTINCT FROM u.chunks OR seen.bytes <> u.size
 	   OR (u.chunks > 0 AND (seen.low <> 0 OR seen.high <> u.chunks - 1)) THEN
-		RAISE EXCEPTION 'upload %: % chunks % to % of % bytes, expected % and %', its_id,
-			seen.n, seen.low, seen.high, seen.bytes, u.chunks, u.size
+		RAISE EXCEPTION 'upload %: found % chunks (% to %) with % bytes, expected % chunks with % bytes',
+			its_id, seen.n, seen.low, seen.high, seen.bytes, u.chunks, u.size
 			USING ERRCODE = 'PH500';
 	END IF;
 	IF length(dig) IS DISTINCT FROM (CASE alg WHEN 1 THEN 32 WHEN 2 THEN 64 END) THEN

@@ -345,7 +345,8 @@ BEGIN
 	IF dry THEN
 		SELECT * INTO p FROM version_plan(in_package, which, mode, anyway, without);
 		IF p.status = 0 AND versions_fixed(in_package, p.goes || p.waits) THEN
-			RAISE EXCEPTION 'version % has a fixed tag, or takes one along', which USING ERRCODE = 'PH423';
+			RAISE EXCEPTION 'deleting version % would delete an immutable tag', which
+				USING ERRCODE = 'PH423';
 		END IF;
 	ELSE
 		SELECT * INTO p FROM versions_delete(who, in_package, which, mode, anyway);
