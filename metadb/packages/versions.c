@@ -28,12 +28,13 @@
 	"description, license, tags, parents, v.platform, v.compressed, v.alone, " \
 	"version_downloads(f.id), "                                                \
 	"w.os_details::text, " PLATFORMS ", pusher.id, pusher.login, deleter.id, " \
-	"deleter.login"
+	"deleter.login, w.signed, w.has_sbom, w.immutable_tags"
 /* The rest of the row, and who was there. */
-#define VERSION_REST                                                          \
-	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by " \
-	"FROM manifest m WHERE m.id = f.id LIMIT 1) w ON true " PERSON(       \
-		"pusher", "w.pushed_by") PERSON("deleter", "w.deleted_by")
+#define VERSION_REST                                                                         \
+	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by, k.signed, "     \
+	"k.has_sbom, k.immutable_tags FROM manifest m, version_marks(m.package_id, m.id) k " \
+	"WHERE m.id = f.id LIMIT 1) w ON true " PERSON("pusher", "w.pushed_by")              \
+		PERSON("deleter", "w.deleted_by")
 #define PERSON(name, id)                                                          \
 	"LEFT JOIN LATERAL (SELECT p.id, p.login FROM account p WHERE p.id = " id \
 	" AND p.deleted_at IS NULL LIMIT 1) " name " ON true "
@@ -69,20 +70,23 @@ static void take(struct pg_rows *r, int row, struct arena *a, struct version *ou
 		.platforms = pg_null(r, row, 21) ? NULL : arena_strdup(a, pg_text(r, row, 21)),
 		.pushed_by = {pg_int(r, row, 22), arena_strdup(a, pg_text(r, row, 23))},
 		.deleted_by = {pg_int(r, row, 24), arena_strdup(a, pg_text(r, row, 25))},
+		.is_signed = pg_bool(r, row, 26),
+		.has_sbom = pg_bool(r, row, 27),
+		.immutable_tags = array_or_empty(r, row, 28, a),
 	};
 	pg_digest(r, row, 1, &out->digest);
 	if (out->has_subject)
 		pg_digest(r, row, 7, &out->subject);
 }
 
-/* Rows of a page that has a number in column 26, which also a page without rows has. */
+/* Rows of a page that has a number in column 29, which also a page without rows has. */
 static int64_t take_list(struct pg_rows *r, struct arena *a, struct version_list *out)
 {
 	out->count = pg_null(r, 0, 0) ? 0 : (size_t)pg_rows_count(r);
 	out->version = arena_alloc(a, (out->count + 1) * sizeof(*out->version));
 	for (size_t i = 0; i < out->count; i++)
 		take(r, (int)i, a, &out->version[i]);
-	return pg_int(r, 0, 26);
+	return pg_int(r, 0, 29);
 }
 
 /* $1 to $5: the filter, and how many words of a version. */
@@ -199,6 +203,23 @@ int await_versions_with_ids(struct metadb *db, struct arena *a, const int64_t *i
 
 	pg_bind_int8s(s, id, ids);
 	pg_bind_int4(s, texts);
+	return await_list(tx, a, out, &none);
+}
+
+int await_version_attachments(struct metadb *db, struct arena *a, int64_t id, int most,
+			      struct version_list *out)
+{
+	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	struct pg_stmt *s = pg_tx_add(
+		tx,
+		"SELECT " VERSION_COLUMNS
+		", 0 FROM (SELECT ARRAY(SELECT version_attachments($1, $2)) AS ids)" VERSIONS_OF(
+			"$3"));
+	int64_t none;
+
+	pg_bind_int8(s, id);
+	pg_bind_int4(s, most);
+	pg_bind_int4(s, VERSION_TEXTS_MAX);
 	return await_list(tx, a, out, &none);
 }
 

@@ -51,6 +51,9 @@ struct version {
 	 * a deleted version had; parents: digests of live indexes that need it. */
 	const char *tags;
 	const char *parents;
+	const char *immutable_tags;
+	bool is_signed,
+		has_sbom; /* see version_marks() in schema/functions/version_facts.sql */
 	struct downloads downloads;
 };
 #define VERSION_TEXTS_MAX 1000
@@ -107,6 +110,10 @@ int await_version_resolve(struct metadb *db, struct arena *a, int64_t package_id
  * most so many of their tags and parents. */
 int await_versions_with_ids(struct metadb *db, struct arena *a, const int64_t *id, size_t ids,
 			    int texts, struct version_list *out) MUST_CHECK;
+/* The first `most` signatures, SBOMs and other versions that are attached to a version, by the
+ * referrers API or by cosign's tags. */
+int await_version_attachments(struct metadb *db, struct arena *a, int64_t id, int most,
+			      struct version_list *out) MUST_CHECK;
 /* A version that an index lists, with its digest. */
 struct version_child {
 	int64_t id;

@@ -47,9 +47,8 @@ static json_t *tag_json(struct request *rq, const struct tag *t,
 		"fixed_by", t->fixed_by);
 }
 
-/* Loads the distinct versions that the tags point to. */
-static int await_load_versions(struct request *rq, const struct tag_list *found,
-			       struct version_list *out)
+int await_api_tag_versions(struct request *rq, const struct tag_list *found, int texts,
+			   struct version_list *out)
 {
 	int64_t *ids = arena_alloc(rq->arena, (found->count + 1) * sizeof(*ids));
 	size_t count = 0;
@@ -62,14 +61,14 @@ static int await_load_versions(struct request *rq, const struct tag_list *found,
 		ids[k] = found->tag[i].version;
 		count += k == count;
 	}
-	return await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count, 0, out);
+	return await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count, texts, out);
 }
 
 int await_api_tags_json(struct request *rq, const struct tag_list *found,
 			const struct package_detail *package, json_t **out)
 {
 	struct version_list versions;
-	int rc = await_load_versions(rq, found, &versions);
+	int rc = await_api_tag_versions(rq, found, 0, &versions);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the versions of tags");

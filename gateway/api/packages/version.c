@@ -81,6 +81,8 @@ void api_version_facts_add(struct request *rq, json_t *json, const struct versio
 	json_object_set_new(json, "platforms", platforms_json(rq, v));
 	json_object_set_new(json, "compressed_size",
 			    v->compressed >= 0 ? json_integer(v->compressed) : json_null());
+	json_object_set_new(json, "signed", json_boolean(v->is_signed));
+	json_object_set_new(json, "has_sbom", json_boolean(v->has_sbom));
 	api_download_add(rq, json, &v->downloads);
 }
 
@@ -122,6 +124,7 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 	json_object_set_new(json, "size", json_integer(v->size));
 	add_sizes(json, v);
 	json_object_set_new(json, "subject", api_json_maybe(subject));
+	json_object_set_new(json, "immutable_tags", api_version_words(v->immutable_tags));
 	json_object_set_new(json, "parents", api_version_words(v->parents));
 	return json;
 }

@@ -16,8 +16,7 @@ extern const char *const version_kinds[];
 
 json_t *api_version_json(struct request *rq, const struct version *v,
 			 const struct package_detail *package);
-/* The first page of …/versions?subject=: what is attached to it. 0, or the status of an error.
- */
+/* The first versions that are attached to v. Returns 0, or the status of an error. */
 int await_api_attached(struct request *rq, const struct version *v,
 		       const struct package_detail *package, json_t **out) MUST_CHECK;
 /* Adds what a version is: kind, platforms and bytes, and how often it was pulled. */

@@ -6,9 +6,11 @@
 
 #include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
+#include "gateway/api/packages/tag_list.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/page.h"
+#include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -112,14 +114,14 @@ static void run_page_job(void *arg)
 {
 	struct page_job *job = arg;
 	json_t *list = list_json(job->rq, job->found, job->package);
+	bool more = job->next.id != 0 || (job->next.word != NULL && *job->next.word != '\0');
 
 	if (job->list != NULL)
 		*job->list = list;
 	else if (job->number != NULL)
 		job->status = api_page_reply(job->rq, job->number, list, job->total);
 	else
-		job->status =
-			api_after_reply(job->rq, list, job->next.id != 0 ? &job->next : NULL);
+		job->status = api_after_reply(job->rq, list, more ? &job->next : NULL);
 }
 
 /* Returns the status of the response, or 0 if the JSON is in *job.list. */
@@ -250,6 +252,30 @@ static int await_after(struct request *rq, const struct version_filter *f,
 		(struct page_job){.rq = rq, .found = &found, .package = package, .next = next});
 }
 
+/* q=: the versions of one page of matching tags, in the order of the tags' names. */
+static int await_search(struct request *rq, const char *part,
+			const struct package_detail *package)
+{
+	struct tag_query q = {
+		.package_id = rq->package_id, .order = TAGS_BY_NAME, .part = part};
+	struct version_list found;
+	struct tag_position at;
+	struct api_after after;
+	struct tag_list tags;
+	int rc, status = api_after_read(rq, &after);
+
+	if (status != 0)
+		return status;
+	at = (struct tag_position){after.cursor.word, after.cursor.id};
+	rc = await_tag_query(rq->worker->metadb, rq->arena, &q, after.size, &tags, &at);
+	if (rc == 0)
+		rc = await_api_tag_versions(rq, &tags, VERSION_TEXTS_MAX, &found);
+	if (rc < 0)
+		return reply_failure(rq, rc, "searching versions");
+	return await_page_job((struct page_job){
+		.rq = rq, .found = &found, .package = package, .next = {0, at.name}});
+}
+
 /* The ids of a page of what is about `d`, in the order of the pushes; next.id 0: the last. */
 static int await_about(struct request *rq, const struct digest *d,
 		       const struct api_after *after, int64_t *ids, size_t *count,
@@ -308,16 +334,10 @@ static void leave_out_deleted(struct version_list *found)
 int await_api_attached(struct request *rq, const struct version *v,
 		       const struct package_detail *package, json_t **out)
 {
-	struct api_after first = {.size = API_PAGE_SIZE};
-	int64_t ids[API_PAGE_SIZE];
 	struct version_list found;
-	struct cursor next;
-	size_t count = 0;
-	int rc = await_about(rq, &v->digest, &first, ids, &count, &next);
+	int rc = await_version_attachments(rq->worker->metadb, rq->arena, v->id, API_PAGE_SIZE,
+					   &found);
 
-	if (rc == 0)
-		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count,
-					     VERSION_TEXTS_MAX, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing the referrers of a version");
 	leave_out_deleted(&found);
@@ -363,8 +383,11 @@ int api_version_list(struct request *rq)
 	struct package_detail package;
 	enum version_sort sort = VERSIONS_BY_AGE;
 	bool reversed = false;
+	const char *part = NULL;
 	int status = read_state(rq, &f.deleted);
 
+	if (status == 0)
+		status = api_query_part(rq, "PackageVersion", &part);
 	if (status == 0)
 		status = read_kinds(rq, &f.kinds);
 	if (status == 0)
@@ -382,6 +405,8 @@ int api_version_list(struct request *rq)
 		return await_named(rq, &package);
 	if (request_query(rq, "subject") != NULL || request_query(rq, "parent") != NULL)
 		return await_related(rq, &package);
+	if (part != NULL)
+		return await_search(rq, part, &package);
 	if (sort != VERSIONS_BY_AGE)
 		return await_sorted(rq, &f, sort, reversed, &package);
 	return api_after_wanted(rq) ? await_after(rq, &f, &package)

@@ -19,10 +19,11 @@ int api_meta_get(struct request *rq)
 {
 	const struct settings *set = rq->worker->set;
 	json_t *limits = json_pack(
-		"{s:I, s:I, s:o, s:o}", "layer_bytes", (json_int_t)set->gateway_blob_max,
+		"{s:I, s:I, s:o, s:o, s:I}", "layer_bytes", (json_int_t)set->gateway_blob_max,
 		"manifest_bytes", (json_int_t)set->gateway_manifest_max,
 		"account_requests_per_minute", rate(set->gateway_rate_per_caller),
-		"address_requests_per_minute", rate(set->gateway_rate_per_address));
+		"address_requests_per_minute", rate(set->gateway_rate_per_address),
+		"restore_window_seconds", (json_int_t)(set->keeper_restore_window / 1000));
 
 	return api_json_reply(rq, 200,
 			      json_pack("{s:b, s:s, s:o}", "verifiable_password_authentication",

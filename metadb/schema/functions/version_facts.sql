@@ -340,3 +340,49 @@ BEGIN
 			WHERE p.package_id = m.package_id AND p.algorithm = m.algorithm AND p.digest = m.digest
 			LIMIT cardinality(tree) + 1) p WHERE p.manifest_id NOT IN (SELECT unnest(tree))));
 END $$;
+
+-- The first p_most live versions that are attached to p_version, oldest first: its referrers, and the signatures and
+-- attestations that cosign's older format attaches with the tags sha256-HEX.sig, .att and .sbom.
+CREATE OR REPLACE FUNCTION version_attachments(p_version bigint, p_most integer)
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off AS $$
+DECLARE
+	v record;
+BEGIN
+	SELECT m.package_id, m.algorithm, m.digest, replace(digest_text(m.algorithm, m.digest), ':', '-') AS prefix
+	INTO v FROM manifest m WHERE m.id = p_version;
+	RETURN QUERY (SELECT r.id FROM manifest r WHERE r.package_id = v.package_id
+		AND r.subject_algorithm = v.algorithm AND r.subject_digest = v.digest AND r.deleted_at IS NULL
+		ORDER BY r.package_id, r.subject_algorithm, r.subject_digest, r.id LIMIT p_most)
+	UNION SELECT t.manifest_id FROM unnest(ARRAY['.sig', '.att', '.sbom']) AS s(suffix)
+		CROSS JOIN LATERAL (SELECT l.manifest_id FROM tag l WHERE l.package_id = v.package_id
+			AND l.name = v.prefix || s.suffix LIMIT 1) t
+		WHERE NOT version_standalone(t.manifest_id)
+	ORDER BY 1 LIMIT p_most;
+END $$;
+
+-- What lists show beside a version. signed: a signature is attached; it is not verified. has_sbom: an attestation that
+-- is attached, or that BuildKit listed in the index, names an SBOM format in its manifest. immutable_tags: a JSON
+-- array of at most 1,000 names, or NULL.
+CREATE OR REPLACE FUNCTION version_marks(p_package bigint, p_version bigint, OUT signed boolean,
+	OUT has_sbom boolean, OUT immutable_tags text)
+LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
+DECLARE
+	related bigint[] := ARRAY(SELECT version_attachments(p_version, 30));
+	patterns text[];
+BEGIN
+	signed := EXISTS (SELECT FROM unnest(related) AS q(id) WHERE (SELECT coalesce(m.variety,
+		variety_undecided(m.id)) FROM manifest m WHERE m.id = q.id AND m.deferred_at IS NULL) = 5);
+	related := related || ARRAY(SELECT k.id
+		FROM (SELECT * FROM manifest_child l WHERE l.manifest_id = p_version LIMIT 100) c
+		CROSS JOIN LATERAL (SELECT m.id FROM manifest m WHERE m.package_id = c.package_id
+			AND m.algorithm = c.algorithm AND m.digest = c.digest LIMIT 1) k);
+	has_sbom := EXISTS (SELECT FROM (SELECT a.bytes FROM unnest(related) AS q(id)
+		CROSS JOIN LATERAL (SELECT m.variety, m.bytes FROM manifest m WHERE m.id = q.id LIMIT 1) a
+		WHERE a.variety = 4 LIMIT 10) s
+		WHERE encode(substring(s.bytes FOR 16384), 'escape') ~* '\m(spdx3?|cyclonedx|syft|sbom)\M');
+	patterns := ARRAY(SELECT r.pattern FROM tag_rules(p_package) r);
+	IF cardinality(patterns) > 0 THEN
+		immutable_tags := (SELECT json_agg(n.name) FROM (SELECT t.name FROM tag t
+			WHERE t.manifest_id = p_version AND NOT t.aside AND t.name LIKE ANY (patterns) LIMIT 1000) n);
+	END IF;
+END $$;

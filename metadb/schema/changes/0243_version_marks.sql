@@ -1,0 +1,1 @@
+-- Adds the functions version_attachments() and version_marks(). No table changes.
