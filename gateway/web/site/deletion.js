@@ -1,6 +1,6 @@
 // The dialogs that delete, bulk-delete and purge versions. Before a deletion, a dry run shows which versions will be
 // deleted, deferred or kept, and why.
-import {api, ApiError, command, count, el, fill, showDialog, showToast, t, whileBusy} from "./core.js";
+import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, showDialog, showInfo, showToast, t, whileBusy} from "./core.js";
 
 const SHOWN = 50;
 const IDS_MAX = 1000; // in one request
@@ -16,7 +16,7 @@ function line(one) {
 		"li",
 		null,
 		one.tags.length > 0
-			? el("strong", null, one.tags.slice(0, 5).join(", "))
+			? el("strong", null, one.tags.slice(0, 20).join(", "), one.tags.length > 20 && ` ${t.andMore(one.tags.length - 20)}`)
 			: el("code", null, one.name.slice(0, 19)),
 		one.reason && el("span", {class: "quiet"}, ` ${one.reason}`),
 		one.parts && el("span", {class: "quiet"}, ` ${t.withParts(one.parts.length)}`),
@@ -42,13 +42,22 @@ function group(title, versions, why) {
 	);
 }
 
-/** @param {Effects} effects */
-function effectsOf({deleted, deferred, refused}) {
+/** "30 days": how long this registry keeps deleted versions. */
+async function restoreWindow() {
+	const seconds = (await api("meta")).data.limits.restore_window_seconds;
+	/** @type {[string, number][]} */
+	const units = [["day", 86400], ["hour", 3600], ["minute", 60]];
+	const [unit, length] = units.find(([, least]) => seconds >= least) ?? ["second", 1];
+	return Math.floor(seconds / length).toLocaleString(document.documentElement.lang, {style: "unit", unit, unitDisplay: "long"});
+}
+
+/** @param {Effects} effects @param {string} restorable from restoreWindow() */
+function effectsOf({deleted, deferred, refused}, restorable) {
 	return [
 		group(t.goesNow, deleted, ""),
 		group(t.waits, deferred, t.waitsWhy),
 		group(t.refused, refused, ""),
-		deleted.length + deferred.length > 0 && el("p", {class: "quiet"}, t.canBeRestored),
+		deleted.length + deferred.length > 0 && el("p", {class: "quiet"}, texts.canBeRestored(restorable)),
 	];
 }
 
@@ -88,16 +97,47 @@ async function warnings(path, versions) {
 	return guarded.length > 0 && el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy));
 }
 
-/** Asks, and deletes the chosen versions. @param {string} path @param {Api.PackageVersion[]} versions */
-export async function deletion(path, versions) {
-	const effects = await preview(path, versions);
+/**
+ * Offers to remove tags instead of deleting versions that have other tags too: the tags that the filter matches, or
+ * any one tag of a single version.
+ * @param {string} path @param {Api.PackageVersion[]} versions @param {(tag: string) => boolean} matches
+ */
+function tagRemoval(path, versions, matches) {
+	const all = versions.flatMap(one => one.metadata.container.tags),
+		immutable = new Set(versions.flatMap(one => one.immutable_tags ?? []));
+	const removable = all.filter(tag => !immutable.has(tag)),
+		matched = removable.filter(matches);
+	const single = versions.length === 1 ? removable.slice(0, 8).map(tag => [tag]) : [];
+	const choices = matched.length > 0 && matched.length < all.length ? [matched] : single;
+	const failed = el("p", {class: "wrong", role: "alert"});
+	const remove = async (/** @type {string[]} */ tags) => {
+		for (const tag of tags) await api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "DELETE"}).catch(nullIfNotFound);
+		location.reload();
+	};
+	const buttons = choices.map(tags => {
+		const label = tags.length <= 3 ? texts.removeOnly(tags.join(", ")) : texts.removeMatching(tags.length);
+		const click = () => whileBusy(button, () => remove(tags)).catch(error => fill(failed, error.message));
+		const button = el("button", {type: "button", class: "wraps", click}, label);
+		return button;
+	});
+	return all.length > 1 && buttons.length > 0 && notice("", el("p", null, texts.removeWhy), el("p", {class: "tags"}, buttons), failed);
+}
+
+/**
+ * Shows the effects of deleting the versions, and deletes them after confirmation.
+ * @param {string} path @param {Api.PackageVersion[]} versions
+ * @param {(tag: string) => boolean} matches the list's filter @param {() => void} done called after the deletion
+ */
+export async function deletion(path, versions, matches, done) {
+	const [effects, restorable] = await Promise.all([preview(path, versions), restoreWindow()]);
+	const content = [effectsOf(effects, restorable), tagRemoval(path, versions, matches)].flat();
 	const refused = new Set(effects.refused.map(one => one.id)),
 		left = versions.filter(one => !refused.has(one.id));
-	if (left.length === 0) return void showDialog(t.nothingToDelete, effectsOf(effects), t.close, async () => undefined);
+	if (left.length === 0) return void showInfo(t.nothingToDelete, content);
 	const failed = /** @type {string[]} */ ([]);
 	showDialog(
 		t.deleteTitle,
-		[await warnings(path, left), effectsOf(effects), el("p", {class: "quiet"}, t.partsStay)],
+		[await warnings(path, left), ...content, el("p", {class: "quiet"}, t.partsStay)],
 		t.deleteVersions(left.length),
 		async () => {
 			for (const version of left)
@@ -111,26 +151,15 @@ export async function deletion(path, versions) {
 			if (failed.length > 0) throw new ApiError(failed.join("; "), 409);
 		},
 		{danger: true},
-	).then(() => location.reload());
+	).then(done);
 	return undefined;
 }
 
 /** Deletes a deleted version for good. @param {string} path @param {Api.PackageVersion} version @param {string} name of its package */
 export function purge(path, version, name) {
-	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
-	showDialog(
-		t.purgeTitle,
-		[
-			el("p", null, el("code", null, version.name.slice(0, 19)), " ", t.purgeWhy),
-			el("div", {class: "field"}, el("label", {for: "confirm"}, t.typeName(name)), input),
-		],
-		t.purge,
-		async () => {
-			if (input.value.trim() !== name) throw new ApiError(t.wrongName, 0);
-			await api(`${path}/versions/${version.id}/purge`, {method: "POST"});
-		},
-		{danger: true},
-	).then(() => location.reload());
+	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", t.purgeWhy);
+	const send = () => api(`${path}/versions/${version.id}/purge`, {method: "POST"});
+	confirmDialog(t.purgeTitle, content, t.purge, send, {name}).then(() => location.reload());
 }
 
 /** @param {FormData} form */
@@ -212,7 +241,7 @@ function ruleFields() {
 			which("untagged", t.untagged, true),
 			which("tags", t.tagsLike, false),
 		),
-		field("tags", t.patterns, {placeholder: "pr-* edge-*", spellcheck: "false"}),
+		field("tags", t.patterns, {placeholder: texts.example, spellcheck: "false"}),
 		el(
 			"div",
 			{class: "fields"},
@@ -237,6 +266,7 @@ export function cleanUp(path) {
 				whileBusy(look, async () => {
 					const rules = conditionsOf(new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))));
 					stopped = false;
+					const restorable = await restoreWindow();
 					fill(
 						seen,
 						t.looking(0),
@@ -276,7 +306,7 @@ export function cleanUp(path) {
 						seen,
 						effects.deleted.length + effects.deferred.length + effects.refused.length === 0
 							? el("p", null, t.nothingFits)
-							: effectsOf(effects),
+							: effectsOf(effects, restorable),
 						el("details", null, el("summary", null, t.asCommand), command(script)),
 					);
 				}).catch(error => fill(seen, el("p", {class: "wrong"}, error.message))),

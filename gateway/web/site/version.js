@@ -1,10 +1,14 @@
 // PKG/NAME/ID: the details of a version: tags, pull commands, platforms or layers, configuration and attached
 // artifacts.
-import {ago, api, command, el, notFoundPage, nullIfNotFound, page, showDialog, size, t} from "./core.js";
-import {packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
+import {ago, api, command, el, icon, notFoundPage, notice, nullIfNotFound, page, showDialog, showToast, size, t, whileBusy} from "./core.js";
+import {packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
+import {digestInTag, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 
-const {full, path, below, heading} = packageHere(true);
+const here = packageHere(true),
+	header = packageHeader(here, "versions");
+const {full, path, below} = here;
+const reference = `${location.host}/${full}`;
 const id = location.pathname.replace(/.*\//, "");
 
 /** @param {string} title @param {any} content */
@@ -41,7 +45,8 @@ function removeTag(tag) {
 
 /** @param {Required<Api.PackageVersion>} version @param {boolean} changes */
 function tags(version, changes) {
-	const {role, actions} = version.viewer;
+	const {role, actions} = version.viewer,
+		immutable = new Set(version.immutable_tags);
 	return el(
 		"ul",
 		{class: "chips"},
@@ -49,8 +54,10 @@ function tags(version, changes) {
 			el(
 				"li",
 				null,
-				el("a", {href: `${below("versions")}?tag=${encodeURIComponent(tag)}#history`}, tag),
+				el("a", {href: `${below("versions")}?tag=${encodeURIComponent(tag)}#history`, title: t.historyOf(tag)}, tag),
+				immutable.has(tag) && el("span", {role: "img", "aria-label": texts.immutable, title: texts.immutable}, icon("lock")),
 				role === "admin" &&
+					!immutable.has(tag) &&
 					changes &&
 					el(
 						"button",
@@ -135,24 +142,28 @@ function lines(value) {
 	return typeof value === "object" ? Object.keys(value) : [String(value)];
 }
 
-/** How the image runs. @param {Api.VersionContents} contents */
-function config({config: said, labels}) {
-	const rows = ["Entrypoint", "Cmd", "WorkingDir", "User", "ExposedPorts", "Volumes", "Env"]
-		.map(key => ({key, text: lines(said?.[key]).join(["Entrypoint", "Cmd"].includes(key) ? " " : "\n")}))
-		.concat(Object.entries(labels).map(([key, text]) => ({key, text: String(text)})))
-		.filter(({text}) => text !== "");
-	return (
-		rows.length > 0 &&
-		el(
-			"dl",
-			{class: "config"},
-			rows.slice(0, 200).map(({key, text}) => [el("dt", null, key), el("dd", null, el("code", null, text))]),
-		)
-	);
+/** @param {[string, unknown][]} entries */
+function definitions(entries) {
+	const rows = entries.slice(0, 200).map(([key, text]) => [el("dt", null, key), el("dd", null, el("code", null, text))]);
+	return rows.length > 0 && el("dl", {class: "config"}, rows);
 }
 
-/** Signatures, SBOMs and what else is about this version. @param {Api.PackageVersion[]} versions */
-function attached(versions) {
+/** The runtime configuration. @param {Api.VersionContents} contents @returns {[string, string][]} */
+function configEntries({config}) {
+	return ["Entrypoint", "Cmd", "WorkingDir", "User", "ExposedPorts", "Volumes", "Env"].flatMap(key => {
+		const text = lines(config?.[key]).join(["Entrypoint", "Cmd"].includes(key) ? " " : "\n");
+		return text === "" ? [] : [[key, text]];
+	});
+}
+
+/** SBOMs have the kind "attestation" in the API. @param {Api.PackageVersion} version */
+function kindName(version) {
+	const sbom = /\b(spdx3?|cyclonedx|syft|sbom)\b/i.test([version.artifact_type, ...tagsOf(version)].join(" "));
+	return t.kinds[version.kind === "attestation" && sbom ? "sbom" : version.kind];
+}
+
+/** @param {Api.PackageVersion[]} versions */
+function attachmentTable(versions) {
 	const rows = versions.map(one =>
 		el(
 			"tr",
@@ -160,15 +171,60 @@ function attached(versions) {
 			el(
 				"td",
 				{class: "wide"},
-				el("a", {class: "name", href: below(one.id)}, t.kinds[one.kind]),
+				el("a", {class: "name", href: below(one.id)}, kindName(one)),
 				" ",
-				one.artifact_type,
+				one.subject === null ? texts.tagFormat : one.artifact_type,
 			),
 			el("td", {class: "time"}, ago(one.created_at, "short")),
 			el("td", {class: "time minor"}, one.pushed_by?.login),
 		),
 	);
-	return section(t.attached, rows.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows)));
+	return rows.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows));
+}
+
+/** The signatures, and the commands that verify them. @param {string} digest @param {Api.PackageVersion[]} all */
+function signatures(digest, all) {
+	const image = `${reference}@${digest}`,
+		isNotary = (/** @type {Api.PackageVersion} */ one) => one.artifact_type === "application/vnd.cncf.notary.signature";
+	return (
+		all.length > 0 &&
+		el(
+			"div",
+			null,
+			attachmentTable(all),
+			el("p", {class: "quiet below"}, texts.verify),
+			!all.every(isNotary) && [
+				command(`cosign verify --key cosign.pub ${image}`),
+				command(`cosign verify --certificate-identity IDENTITY --certificate-oidc-issuer ISSUER ${image}`),
+			],
+			all.some(isNotary) && command(`notation verify ${image}`),
+		)
+	);
+}
+
+/** Links to the image that this version is attached to, and to the first indexes that list it. @param {Api.PackageVersion} version */
+async function relatives(version) {
+	const subject = version.subject ?? (version.kind === "image" ? null : tagsOf(version).map(digestInTag).find(Boolean));
+	const link = async (/** @type {string} */ digest) => {
+		const [found] = (await api(`${path}/versions?digest=${digest}`)).data;
+		const label = (found && tagsOf(found)[0]) ?? digest.slice(0, 19);
+		return [" ", found ? el("a", {href: below(found.id)}, label) : label];
+	};
+	const {parents} = version;
+	const [image, ...indexes] = await Promise.all([subject ? link(subject) : null, ...parents.slice(0, 5).map(link)]);
+	return [
+		image && notice("", texts.attachedTo(kindName(version)), ...image),
+		parents.length > 0 && notice("", texts.partOf, ...indexes.flat(), parents.length > 5 && ` ${t.andMore(parents.length - 5)}`),
+	];
+}
+
+/** @param {Api.PackageVersion} version */
+function deleteButton(version) {
+	const ask = async () =>
+		(await import("./deletion.js")).deletion(path, [version], () => false, () => location.assign(below("versions")));
+	const click = () => whileBusy(button, ask).catch(error => showToast(error.message));
+	const button = el("button", {type: "button", class: "danger", click}, t.deleteChosen(0));
+	return button;
 }
 
 /** @param {Api.PackageVersion} version @param {Api.Downloads} downloads */
@@ -200,15 +256,22 @@ page(full, async state => {
 	if (found === null) return notFoundPage();
 	const contents = found.data,
 		version = contents.version,
-		names = tagsOf(version),
-		reference = `${location.host}/${full}`;
-	document.title = `${full}:${names[0] ?? version.name.slice(7, 19)} · Packhouse`;
+		names = tagsOf(version).filter(name => version.kind === "image" || digestInTag(name) === null);
+	const tag = [new URLSearchParams(location.search).get("tag"), "latest", names[0]].find(name => name && names.includes(name)) ?? undefined;
+	const label = tag ?? version.name.slice(7, 19),
+		changes = state.read_only === null;
+	/** @type {Api.PackageVersion[]} */
+	const attached = contents.attached;
+	document.title = `${full}:${label} · Packhouse`;
 	return [
+		await header,
 		el(
 			"div",
-			{class: "title"},
-			heading(names[0] ?? version.name.slice(7, 19)),
-			el("a", {class: "button", href: below("versions")}, t.versions),
+			{class: "title version-title"},
+			el("h2", null, label),
+			el("span", {class: "tags"}, versionMarks({...version, immutable_tags: []})),
+			el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
+			changes && version.viewer.role === "admin" && deleteButton(version),
 		),
 		el(
 			"div",
@@ -216,13 +279,17 @@ page(full, async state => {
 			el(
 				"div",
 				null,
-				tags(version, state.read_only === null),
-				names.length > 0 && command(`docker pull ${reference}:${names[0]}`),
+				await relatives(version),
+				tags(version, changes),
+				tag !== undefined && command(`docker pull ${reference}:${tag}`),
 				command(`docker pull ${reference}@${version.name}`),
 				section(t.platforms, platforms(contents)),
+				section(texts.signatures, signatures(version.name, attached.filter(one => one.kind === "signature"))),
+				section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"))),
 				section(t.layers, layers(contents)),
-				section(t.config, config(contents)),
-				attached(contents.attached),
+				section(texts.configuration, definitions(configEntries(contents))),
+				section(texts.labels, definitions(Object.entries(contents.labels))),
+				section(texts.annotations, definitions(Object.entries(contents.annotations))),
 			),
 			facts(version, contents.downloads),
 		),

@@ -1,5 +1,5 @@
 // PKG/NAME/versions: lists a package's tags, all its versions, or its deleted versions. The view, filter and page are
-// kept in the URL.
+// kept in the URL. With `base` or `head`, the page compares two versions instead (compare.js).
 import {
 	ago,
 	api,
@@ -10,21 +10,25 @@ import {
 	fill,
 	icon,
 	list,
-	loadInto,
 	notFoundPage,
 	nullIfNotFound,
 	page,
+	pager,
 	showToast,
 	t,
 	table,
 	whileBusy,
 } from "./core.js";
-import {packageHere, platformsOf, sizeOf, tagsOf, versionsOf} from "./listing.js";
+import {tagHistory} from "./history.js";
+import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf} from "./listing.js";
+import {digestInTag, versionMarks} from "./marks.js";
 
 /** @typedef {import("./listing.js").Version} Version */
 
 const ROWS = 30;
-const {owner, name, full, path, below, heading} = packageHere(true);
+const where = packageHere(true),
+	header = packageHeader(where, "versions");
+const {owner, name, full, path, below} = where;
 const asked = new URLSearchParams(location.search);
 const VIEWS = ["tags", "all", "deleted"];
 const view = VIEWS.includes(asked.get("view") ?? "") ? /** @type {string} */ (asked.get("view")) : "tags";
@@ -48,10 +52,7 @@ async function versions() {
 	if (tag !== "") return list(`${path}/versions?include=counts&tag=${encodeURIComponent(tag)}`, 0);
 	if (/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(sought))
 		return list(`${path}/versions?include=counts&digest=${sought}`, 0);
-	if (sought !== "") {
-		const found = await list(`${path}/tags?include=counts&q=${encodeURIComponent(sought)}&${after}`, ROWS);
-		return {...found, data: versionsOf(found.data)};
-	}
+	if (sought !== "") return list(`${path}/versions?include=counts&q=${encodeURIComponent(sought)}&${after}`, ROWS);
 	const filter = `${path}/versions?include=counts&${{tags: "tagged=true&", all: "", deleted: "state=deleted&"}[view]}`;
 	if (order === "created") return list(`${filter}${after}`, ROWS);
 	const number = Number(asked.get("page") ?? 1);
@@ -68,39 +69,37 @@ function here(place) {
 function pages(next, nextPage) {
 	const begun = asked.get("after") || Number(asked.get("page") ?? 1) > 1;
 	const address = next !== null ? here({after: decodeURIComponent(next)}) : here({page: String(nextPage)});
-	return (
-		(begun || next !== null || nextPage > 0) &&
-		el(
-			"nav",
-			{class: "pages", "aria-label": t.pages},
-			begun && el("a", {href: here({})}, t.first),
-			(next !== null || nextPage > 0) && el("a", {rel: "next", href: address}, t.next),
-		)
-	);
+	return pager(begun ? here({}) : null, next !== null || nextPage > 0 ? address : null);
 }
+
+/** Whether the search or the link to a tag selects this tag. @param {string} one */
+function matches(one) {
+	return tag !== "" ? one === tag : sought !== "" && one.toLowerCase().includes(sought.toLowerCase());
+}
+
+/** Signatures and attestations have tags in cosign's older format, but are listed only among all versions. @param {Version} version */
+function isListed(version) {
+	const tags = tagsOf(version),
+		named = tag !== "" || /^sha\d+[:-]/.test(sought);
+	return view !== "tags" || named || version.kind === "image" || tags.some(one => digestInTag(one) === null);
+}
+
+/** Deleted versions have no page. @param {Version} version */
+const pageOf = version => (view === "deleted" ? null : below(version.id));
 
 /** Its tags; without any what it belongs to, by a name of this page. @param {Version} version @param {Version[]} versions */
 function nameOf(version, versions) {
-	const tags = tagsOf(version),
-		href = below(version.id);
-	if (tags.length === 0 && version.parents.length === 0) return el("a", {class: "quiet", href}, t.noTag);
-	if (tags.length === 0) {
-		const parent = versions.find(one => version.parents.includes(one.name) && tagsOf(one).length > 0);
-		const text =
-			parent && version.parents.length === 1
-				? t.partOfOne(tagsOf(parent)[0])
-				: t.partOf(version.parents.length);
-		return el("a", {class: "quiet child", href, title: version.parents.join("\n")}, text);
-	}
-	return [
-		tags
-			.slice(0, 8)
-			.map((/** @type {string} */ one, /** @type {number} */ at) =>
-				el("a", {class: at === 0 ? "name tag" : "tag", href}, one),
-			),
-		tags.length > 8 &&
-			el("span", {class: "quiet", title: tags.slice(8, 200).join("\n")}, ` +${tags.length - 8}`),
-	];
+	const tags = tagsOf(version).toSorted((a, b) => Number(matches(b)) - Number(matches(a))),
+		href = pageOf(version);
+	const quiet = (/** @type {string} */ text, style = "quiet") => el(href ? "a" : "span", {class: style, href}, text);
+	const subject = version.subject ?? (tags.length > 0 && tags.every(digestInTag) ? digestInTag(tags[0]) : null);
+	const label = (/** @type {string} */ digest) =>
+		versions.filter(one => one.name === digest).flatMap(tagsOf)[0] ?? digest.slice(7, 19);
+	if (subject !== null && version.kind !== "image" && tags.every(digestInTag)) return quiet(texts.attachedTo(label(subject)));
+	if (tags.length > 0) return [tagChips(tags, href, 8), ...(view === "deleted" ? [] : versionMarks(version))];
+	const {parents} = version;
+	const text = parents.length === 1 ? t.partOfOne(label(parents[0])) : t.partOf(parents.length);
+	return [parents.length === 0 ? quiet(t.noTag) : quiet(text, "quiet child"), ...versionMarks(version)];
 }
 
 /** @param {Version} version */
@@ -111,50 +110,6 @@ async function restore(version) {
 }
 
 let purges = false; // may the viewer delete for good, as owners may?
-
-/** What the tag has led to, for those who want to know; `#history` has it open. */
-function tagHistory() {
-	const place = el("section");
-	const read = async () => {
-		const {data} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
-		const rows = data.map((/** @type {Api.TagChange} */ one) =>
-			el(
-				"tr",
-				null,
-				el(
-					"td",
-					{class: "wide"},
-					t.changes[one.change],
-					" ",
-					el(
-						"a",
-						{href: address({q: one.digest}), title: one.digest},
-						el("code", null, one.digest.replace(/^sha\d+:/, "").slice(0, 12)),
-					),
-				),
-				el("td", {class: "time"}, one.changed_by?.login),
-				el("td", {class: "time"}, ago(one.changed_at, "short")),
-			),
-		);
-		return rows.length === 0
-			? el("p", {class: "quiet"}, t.noHistory)
-			: el("table", {class: "rows"}, el("tbody", null, rows));
-	};
-	const fold = el(
-		"details",
-		{
-			class: "history",
-			open: location.hash === "#history",
-			toggle: () => {
-				history.replaceState(null, "", fold.open ? "#history" : location.pathname + location.search);
-				if (fold.open && !place.hasChildNodes()) loadInto(place, read);
-			},
-		},
-		el("summary", null, t.historyOf(tag)),
-		place,
-	);
-	return fold;
-}
 
 /** @param {Version} version */
 function lastCell(version) {
@@ -168,6 +123,9 @@ function lastCell(version) {
 	const purge = async () => (await deleting()).purge(path, version, name);
 	return [button, purges && [" ", el("button", {type: "button", class: "danger", click: purge}, t.purge)]];
 }
+
+/** The API names the account only to people with a role on the package. @param {Version} version */
+const actorOf = version => (version.deleted_by ?? version.pushed_by)?.login;
 
 /** @param {Version} version @param {Version[]} versions @param {boolean} deletes */
 function row(version, versions, deletes) {
@@ -189,15 +147,15 @@ function row(version, versions, deletes) {
 			"td",
 			{class: "minor"},
 			el(
-				"a",
-				{href: below(version.id), title: version.name},
+				view === "deleted" ? "span" : "a",
+				{href: pageOf(version), title: version.name},
 				el("code", null, version.name.replace(/^sha\d+:/, "").slice(0, 12)),
 			),
 		),
 		el("td", null, platformsOf(version)),
 		el("td", {class: "number"}, sizeOf(version)),
 		el("td", {class: "time"}, ago(version.deleted_at ?? version.updated_at, "short")),
-		el("td", {class: "time minor"}, (version.deleted_by ?? version.pushed_by ?? version.updated_by)?.login),
+		versions.some(actorOf) && el("td", {class: "time minor"}, actorOf(version)),
 		el(
 			"td",
 			{class: "time minor"},
@@ -210,6 +168,15 @@ function row(version, versions, deletes) {
 		el("td", {class: "number minor"}, count(version.download_count)),
 		el("td", {class: "act"}, lastCell(version)),
 	);
+}
+
+const compareLink = el("a", {class: "button"}, texts.compare);
+
+/** Compares two versions, or the first two tagged ones of a longer list, from the older to the newer. @param {Version[]} versions */
+function compareAddress(versions) {
+	const top = versions.length <= 2 ? versions : versions.filter(one => tagsOf(one).some(text => !digestInTag(text)));
+	const [head = "", base = ""] = top.slice(0, 2).map(one => tagsOf(one)[0] ?? one.name);
+	return `?${new URLSearchParams({base, head})}`;
 }
 
 /** @param {Version[]} versions @param {boolean} deletes */
@@ -225,7 +192,7 @@ function versionTable(versions, deletes) {
 			class: "danger",
 			disabled: true,
 			click: () =>
-				whileBusy(button, async () => (await deleting()).deletion(path, chosen())).catch(error =>
+				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches, () => location.reload())).catch(error =>
 					showToast(error.message),
 				),
 		},
@@ -247,7 +214,7 @@ function versionTable(versions, deletes) {
 			t.platforms,
 			[t.size, "number"],
 			[view === "deleted" ? t.deletedAt : t.pushed, "time"],
-			[t.by, "time"],
+			versions.some(actorOf) && [t.by, "time"],
 			[view === "deleted" ? t.until : t.lastPull, "time"],
 			[t.pulls, "number"],
 			["", "act"],
@@ -258,6 +225,7 @@ function versionTable(versions, deletes) {
 				const number = chosen().length;
 				button.disabled = number === 0;
 				fill(button, t.deleteChosen(number));
+				compareLink.href = compareAddress(number > 0 ? chosen() : versions);
 			},
 		},
 	);
@@ -303,26 +271,28 @@ function tabCount(counts, view) {
 const deleting = () => import("./deletion.js");
 
 page(`${full} · ${t.versions}`, async state => {
+	if (asked.has("base") || asked.has("head")) {
+		const content = await (await import("./compare.js")).comparison(where).catch(nullIfNotFound);
+		return content === null ? notFoundPage() : [await header, ...content];
+	}
 	const found = await versions().catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
 	const admin = found.role === "admin" && state.read_only === null,
-		{data, next} = found;
+		data = found.data.filter(isListed);
+	const mayMove = ["write", "admin"].includes(found.role ?? "") && state.read_only === null && !data[0]?.immutable_tags?.includes(tag);
+	compareLink.href = compareAddress(data);
 	purges = [state.user?.login, ...state.owned_organizations].includes(owner);
 	// the session names the first 100 organizations only
 	if (!purges && view === "deleted" && state.organizations.length >= 100)
 		purges = (await api(`${path}?include=viewer`)).data.viewer.actions.purge.allowed;
 	return [
-		el(
-			"div",
-			{class: "title"},
-			heading(t.versions.toLowerCase()),
-		),
+		await header,
 		el(
 			"div",
 			{class: "bar"},
 			el(
 				"nav",
-				{class: "tabs", "aria-label": t.versions},
+				{class: "tabs", "aria-label": texts.views},
 				VIEWS.filter(one => one !== "deleted" || admin).map(one =>
 					el(
 						"a",
@@ -344,12 +314,13 @@ page(`${full} · ${t.versions}`, async state => {
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
 			searchForm(),
+			view !== "deleted" && compareLink,
 			admin &&
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
 		),
 		data.length === 0 ? emptyState() : versionTable(data, admin && view !== "deleted"),
-		pages(next, found.nextPage ?? 0),
-		tag !== "" && tagHistory(),
+		pages(found.next, found.nextPage ?? 0),
+		tag !== "" && tagHistory(path, tag, data[0]?.name, mayMove),
 	];
 });

@@ -1,0 +1,219 @@
+// PKG/NAME/versions?base=A&head=B: compares two tags or digests by size, layers, configuration, environment and labels.
+// Multi-platform images are compared one platform at a time, which `platform` selects.
+import {api, badge, card, el, field, notice, size, t, table} from "./core.js";
+
+/** @typedef {Required<Api.VersionContents>} Contents */
+/** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
+/** @typedef {{id: number | null, digest: string, bytes: number | null}} Image */
+/** @typedef {{contents: Contents, images: Map<string, Image>}} Side */
+/** @typedef {"added" | "removed" | "changed" | "same"} Change */
+
+const SHOWN = 500; // rows per section
+const asked = new URLSearchParams(location.search);
+
+/** @param {Here} here @param {number} id @returns {Promise<Contents>} */
+const loadContents = async (here, id) => (await api(`${here.path}/versions/${id}/contents?include=version`)).data;
+
+/** @param {Api.VersionPlatform | null} platform */
+const platformName = platform =>
+	[platform?.os, platform?.architecture, platform?.variant, platform?.["os.version"]].filter(Boolean).join("/");
+
+/** Loads a version and lists its images by platform. @param {Here} here @param {string} reference @returns {Promise<Side | null>} */
+async function loadSide(here, reference) {
+	if (!/^(\w[\w.-]{0,127}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(reference)) return null;
+	const [version] = (await api(`${here.path}/versions?${reference.includes(":") ? "digest" : "tag"}=${reference}`)).data;
+	if (version === undefined) return null;
+	const contents = await loadContents(here, version.id),
+		images = new Map();
+	if (contents.manifest_count === 0)
+		images.set(platformName(version.platform), {id: version.id, digest: version.name, bytes: version.compressed_size});
+	for (const {kind, platform, version_id, digest, compressed_size} of contents.manifests) {
+		if (kind === "attestation") continue;
+		const name = platformName(platform);
+		// An index can list several images for one platform, or images without a platform.
+		images.set(name === "" || images.has(name) ? `${name} #${images.size + 1}`.trim() : name, {id: version_id, digest, bytes: compressed_size});
+	}
+	return {contents, images};
+}
+
+/** @param {unknown} before @param {unknown} after @returns {Change} */
+function changeOf(before, after) {
+	if (before === undefined) return "added";
+	if (after === undefined) return "removed";
+	return before === after ? "same" : "changed";
+}
+
+/** @param {Change} change */
+function changeCell(change) {
+	const tone = /** @type {const} */ ({added: "good", removed: "danger", changed: "warning", same: ""})[change];
+	return el("td", null, badge(texts.changes[change], tone));
+}
+
+/** "12 MB → 14 MB (+2 MB)" @param {number | null | undefined} before @param {number | null | undefined} after */
+function sizeChange(before, after) {
+	if (typeof before !== "number" || typeof after !== "number" || before === after) {
+		const known = after ?? before;
+		return typeof known === "number" ? size(known) : "";
+	}
+	return `${size(before)} → ${size(after)} (${after > before ? "+" : "−"}${size(Math.abs(after - before))})`;
+}
+
+/** @param {Parameters<typeof table>[0]} headings @param {HTMLElement[]} rows */
+function boundedTable(headings, rows) {
+	if (rows.length === 0) return el("p", {class: "quiet"}, texts.noDifferences);
+	return [
+		table(headings, rows.slice(0, SHOWN), {class: "rows diff"}),
+		rows.length > SHOWN && el("p", {class: "quiet"}, t.andMore(rows.length - SHOWN)),
+	];
+}
+
+/** The entries that differ. @param {string} title @param {Contents[]} both @param {(one: Contents) => [string, unknown][]} entriesOf */
+function entryDifferences(title, both, entriesOf) {
+	const text = (/** @type {unknown} */ value) => (typeof value === "string" ? value : JSON.stringify(value));
+	const [before, after] = both.map(one => new Map(entriesOf(one).map(([key, value]) => [key, text(value)])));
+	const keys = [...new Set([...before.keys(), ...after.keys()])].sort();
+	const cell = (/** @type {string} */ label, /** @type {string | undefined} */ value) =>
+		el("td", {"data-label": value !== undefined && label}, el("code", null, value));
+	const rows = keys
+		.filter(key => before.get(key) !== after.get(key))
+		.map(key =>
+			el(
+				"tr",
+				null,
+				changeCell(changeOf(before.get(key), after.get(key))),
+				el("td", null, el("code", null, key)),
+				cell(texts.base, before.get(key)),
+				cell(texts.head, after.get(key)),
+			),
+		);
+	return keys.length > 0 && card(title, boundedTable([texts.change, t.name, texts.base, texts.head], rows));
+}
+
+/** @param {Contents} contents @returns {[string, unknown][]} */
+function configEntries({config}) {
+	return Object.entries(config ?? {}).filter(([key, value]) => !["Env", "Labels"].includes(key) && value !== null);
+}
+
+/** @param {Contents} contents @returns {[string, string][]} */
+function environmentEntries({config}) {
+	return (Array.isArray(config?.Env) ? config.Env : []).map((/** @type {unknown} */ line) => {
+		const [name, ...value] = String(line).split("=");
+		return [name, value.join("=")];
+	});
+}
+
+/** Lists the layers of both images in order, with removed layers before those that replace them. @param {Contents[]} both */
+function layerDifferences(both) {
+	const [before, after] = both.map(({layers, history}) => {
+		const steps = new Map(history.map(step => [step.layer, step.created_by]));
+		return layers.map((layer, at) => ({...layer, step: steps.get(at)?.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")}));
+	});
+	const [had, has] = [before, after].map(layers => new Set(layers.map(one => one.digest)));
+	/** @param {typeof before[0]} layer @param {Change} change */
+	const row = (layer, change) =>
+		el(
+			"tr",
+			null,
+			changeCell(change),
+			el("td", null, el("code", {title: layer.digest}, layer.digest.slice(7, 19))),
+			el("td", {class: "wide"}, el("code", null, layer.step)),
+			el("td", {class: "number"}, size(layer.size)),
+		);
+	const rows = Array.from({length: Math.max(before.length, after.length)}, (_, at) => [
+		at < before.length && !has.has(before[at].digest) && row(before[at], "removed"),
+		at < after.length && row(after[at], had.has(after[at].digest) ? "same" : "added"),
+	]);
+	const added = new Map(after.filter(one => !had.has(one.digest)).map(one => [one.digest, one.size]));
+	const [old, now] = [before, after].map(layers => layers.reduce((sum, one) => sum + one.size, 0));
+	const order = (/** @type {typeof before} */ layers) =>
+		layers.map(one => one.digest).filter(digest => had.has(digest) && has.has(digest)).join();
+	return card(texts.layers, [
+		el("p", null, el("strong", null, texts.size(sizeChange(old, now)))),
+		el("p", null, texts.download(size([...added.values()].reduce((sum, bytes) => sum + bytes, 0)))),
+		order(before) !== order(after) && notice("warning", texts.reordered),
+		boundedTable([texts.change, t.digest, texts.step, [t.size, "number"]], rows.flat().filter(Boolean)),
+	]);
+}
+
+/** @param {Side[]} sides @param {string[]} names @param {string | undefined} chosen */
+function platformDifferences(sides, names, chosen) {
+	const rows = names.map(name => {
+		const [before, after] = sides.map(side => side.images.get(name));
+		const href = `?${new URLSearchParams({...Object.fromEntries(asked), platform: name})}`;
+		const label = before && after ? el("a", {href, "aria-current": name === chosen && "true"}, name) : name;
+		return el(
+			"tr",
+			null,
+			changeCell(changeOf(before?.digest, after?.digest)),
+			el("td", {class: "wide"}, label),
+			el("td", {class: "number"}, sizeChange(before?.bytes, after?.bytes)),
+		);
+	});
+	const cut = sides.some(({contents}) => contents.manifest_count > contents.manifests.length);
+	return card(t.platforms, [
+		boundedTable([texts.change, t.name, [t.size, "number"]], rows),
+		cut && el("p", {class: "quiet"}, texts.firstPlatforms),
+	]);
+}
+
+/** @param {Here} here @param {Side[]} sides */
+async function differences(here, sides) {
+	const tops = sides.map(side => side.contents);
+	if (tops[0].name === tops[1].name) return [notice("good", texts.identical)];
+	const annotations = (/** @type {Contents} */ one) => Object.entries(one.annotations);
+	const images = (/** @type {Contents[]} */ both) => [
+		layerDifferences(both),
+		entryDifferences(texts.configuration, both, one => [["Platform", platformName(one.version.platform)], ...configEntries(one)]),
+		entryDifferences(texts.environment, both, environmentEntries),
+		entryDifferences(texts.labels, both, one => Object.entries(one.labels)),
+		entryDifferences(texts.annotations, both, annotations),
+	];
+	if (tops.every(one => one.manifest_count === 0)) return images(tops);
+	const names = [...new Set(sides.flatMap(side => [...side.images.keys()]))];
+	const pair = (/** @type {string} */ name) => sides.map(side => side.images.get(name));
+	const common = names.filter(name => pair(name).every(image => image?.id));
+	const chosen =
+		common.find(name => name === asked.get("platform")) ??
+		common.find(name => pair(name)[0]?.digest !== pair(name)[1]?.digest) ??
+		common[0];
+	const overview = [
+		platformDifferences(sides, names, chosen),
+		tops.every(one => one.manifest_count > 0) && entryDifferences(texts.indexAnnotations, tops, annotations),
+	];
+	if (chosen === undefined) return [...overview, notice("", texts.noCommonPlatform)];
+	const both = await Promise.all(pair(chosen).map(image => loadContents(here, Number(image?.id))));
+	return [...overview, el("h2", null, chosen), ...images(both)];
+}
+
+/** @param {Here} here */
+export async function comparison(here) {
+	const references = ["base", "head"].map(key => asked.get(key)?.trim() ?? "");
+	const [sides, tags] = await Promise.all([
+		Promise.all(references.map(reference => loadSide(here, reference))),
+		api(`${here.path}/tags?sort=updated&per_page=100`),
+	]);
+	const input = (/** @type {"base" | "head"} */ id, /** @type {number} */ at) => {
+		const side = sides[at];
+		return field(
+			texts[id],
+			el("input", {id, name: id, value: references[at], list: "known-tags", required: true, maxlength: "200", spellcheck: "false", autocomplete: "off"}),
+			side !== null
+				? el("p", {class: "hint"}, el("a", {href: here.below(side.contents.id)}, side.contents.name.slice(0, 19)))
+				: el("p", {class: references[at] === "" ? "hint" : "hint wrong"}, references[at] === "" ? texts.how : texts.notFound),
+		);
+	};
+	const ordinary = tags.data.filter((/** @type {Api.PackageTag} */ tag) => !/^sha\d+-/.test(tag.name));
+	return [
+		el("div", {class: "title"}, el("h2", null, texts.title)),
+		el(
+			"form",
+			{class: "compare"},
+			input("base", 0),
+			input("head", 1),
+			el("button", {type: "submit", class: "main"}, texts.compare),
+			el("a", {class: "button", href: `?${new URLSearchParams({base: references[1], head: references[0]})}`}, texts.swap),
+			el("datalist", {id: "known-tags"}, ordinary.map((/** @type {Api.PackageTag} */ tag) => el("option", {value: tag.name}))),
+		),
+		...(sides.includes(null) ? [] : await differences(here, /** @type {Side[]} */ (sides))),
+	];
+}

@@ -1,0 +1,72 @@
+// The history of a tag, with links that compare its versions and a button that rolls the tag back.
+import {ago, api, ApiError, confirmDialog, el, list, loadInto, t} from "./core.js";
+
+const ROWS = 30;
+
+/** @param {string} digest */
+const short = digest => digest.replace(/^sha\d+:/, "").slice(0, 12);
+
+/** @param {string} base @param {string} head */
+const compareAddress = (base, head) => `${location.pathname}?${new URLSearchParams({base, head})}`;
+
+/** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {string} digest */
+async function rollBack(path, tag, current, digest) {
+	const content = [
+		el("p", null, texts.rollBackWhy(tag, short(digest))),
+		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),
+	];
+	await confirmDialog(texts.rollBackTitle(tag), content, texts.rollBack, () =>
+		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest}}).catch(error => {
+			throw error.status === 404 ? new ApiError(texts.versionDeleted, 404) : error;
+		}),
+	);
+	location.reload();
+}
+
+/**
+ * The history is loaded when it is opened. `#history` in the URL opens it.
+ * @param {string} path of the package @param {string} tag
+ * @param {string | undefined} current the digest that the tag points to @param {boolean} mayMove
+ */
+export function tagHistory(path, tag, current, mayMove) {
+	/** @param {Api.TagChange} one @param {number} at @param {Api.TagChange[]} all newest first */
+	const row = ({change, digest, changed_by, changed_at}, at, all) => {
+		const previous = change === "set" && all.slice(at + 1).find(one => one.digest !== digest);
+		const link = el("a", {href: `?q=${digest}`, title: digest}, el("code", null, short(digest)));
+		return el(
+			"tr",
+			null,
+			el("td", {class: "wide"}, t.changes[change], " ", link),
+			el("td", {class: "time"}, changed_by?.login),
+			el("td", {class: "time"}, ago(changed_at, "short")),
+			el("td", {class: "time"}, previous && el("a", {href: compareAddress(previous.digest, digest)}, texts.compare)),
+			el(
+				"td",
+				{class: "time"},
+				mayMove &&
+					change === "set" &&
+					digest !== current &&
+					el("button", {type: "button", click: () => rollBack(path, tag, current, digest)}, texts.rollBack),
+			),
+		);
+	};
+	const place = el("section");
+	const read = async () => {
+		const {data} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
+		return data.length === 0 ? el("p", {class: "quiet"}, t.noHistory) : el("table", {class: "rows"}, el("tbody", null, data.map(row)));
+	};
+	const fold = el(
+		"details",
+		{
+			class: "history",
+			open: location.hash === "#history",
+			toggle: () => {
+				history.replaceState(null, "", fold.open ? "#history" : location.pathname + location.search);
+				if (fold.open && !place.hasChildNodes()) loadInto(place, read);
+			},
+		},
+		el("summary", null, t.historyOf(tag)),
+		place,
+	);
+	return fold;
+}

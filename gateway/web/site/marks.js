@@ -1,0 +1,17 @@
+// The badges beside a version or tag: signed, SBOM and immutable. They use fields that every list already contains.
+import {badge} from "./core.js";
+
+/** The digest that a tag such as sha256-HEX.sig refers to, or null for an ordinary tag. @param {string} tag */
+export function digestInTag(tag) {
+	return /^(sha256-[0-9a-f]{64}|sha512-[0-9a-f]{128})([.]|$)/.exec(tag)?.[1].replace("-", ":") ?? null;
+}
+
+/** @param {{signed?: boolean, has_sbom?: boolean, immutable_tags?: string[], fixed_by?: string | null}} version or a tag */
+export function versionMarks({signed, has_sbom, immutable_tags, fixed_by}) {
+	const immutable = immutable_tags?.slice(0, 20).join(", ") ?? fixed_by;
+	return [
+		signed && badge(texts.signed, "good", "shield", texts.signedWhy),
+		has_sbom && badge("SBOM", "", "list", texts.sbomWhy),
+		immutable && badge(texts.immutable, "", "lock", texts.immutableWhy(immutable)),
+	].flatMap(mark => (mark ? [" ", mark] : []));
+}

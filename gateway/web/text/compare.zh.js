@@ -1,0 +1,28 @@
+// The Chinese texts of site/compare.js.
+import {words} from "./core.js";
+
+const texts = {
+	title: "比较版本",
+	compare: "比较",
+	swap: "交换",
+	base: "从",
+	head: "到",
+	how: "请输入标签或摘要。",
+	notFound: "此软件包中没有该标签或摘要。",
+	identical: "两个引用指向同一个版本。",
+	change: "变更",
+	changes: words({added: "新增", removed: "移除", changed: "已更改", same: "未更改"}),
+	noDifferences: "没有差异。",
+	layers: "层",
+	step: "构建步骤",
+	size: (/** @type {string} */ change) => `总大小：${change}`,
+	download: (/** @type {string} */ bytes) => `已有第一个版本的客户端需要下载 ${bytes} 才能得到第二个版本。`,
+	reordered: "共有的层顺序不同或有重复。",
+	configuration: "配置",
+	environment: "环境变量",
+	labels: "标记",
+	annotations: "注解",
+	indexAnnotations: "索引注解",
+	firstPlatforms: "只比较每个索引的前 100 个清单。",
+	noCommonPlatform: "这两个版本没有可比较的共同平台。",
+};

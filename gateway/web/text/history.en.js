@@ -1,0 +1,9 @@
+// The English texts of site/history.js.
+const texts = {
+	compare: "Compare with previous",
+	rollBack: "Roll back",
+	rollBackTitle: (/** @type {string} */ tag) => `Roll back ${tag}?`,
+	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `The tag ${tag} will point to ${digest}, and clients will get that version with their next pull. No version is deleted.`,
+	compareFirst: (/** @type {string} */ digest) => `Compare with the current version (${digest})`,
+	versionDeleted: "This version has been deleted. Restore it before you roll back.",
+};

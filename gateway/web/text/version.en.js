@@ -1,0 +1,13 @@
+// The English texts of site/version.js.
+const texts = {
+	compare: "Compare",
+	immutable: "Immutable tag",
+	signatures: "Signatures",
+	verify: "The registry does not verify signatures. Verify them with the signer's public key or identity:",
+	tagFormat: "attached with a cosign tag",
+	attachedTo: (/** @type {string} */ kind) => `This ${kind} is attached to`,
+	partOf: "This version is part of",
+	configuration: "Configuration",
+	labels: "Labels",
+	annotations: "Annotations",
+};
