@@ -1,5 +1,6 @@
 """Images and clients, each client with folders of its own so that nothing of this machine is used or left behind."""
 
+import json
 import os
 import pathlib
 import secrets
@@ -8,9 +9,11 @@ import shutil
 import pytest
 
 from harness.cable import may_lay
+from harness.cluster import ROOT
 from harness.dockerd import Dockerd
 from harness.image import make_image, make_index
-from harness.run import run
+from harness.registry import ok
+from harness.run import assert_installed, run
 
 
 @pytest.fixture(scope="session")
@@ -41,6 +44,24 @@ def docker_archive(work, image):
     file = work / "image.tar"
     run("skopeo", "--insecure-policy", "copy", image, f"docker-archive:{file}:example/image:latest")
     return file
+
+
+@pytest.fixture
+def web_program(cluster, tmp_path):
+    """web_program("versions", user, name=value) gives the user a password and runs web/versions.mjs."""
+    installed, password = ROOT / "build/web", "correct horse battery"
+    assert_installed(installed)
+    shutil.copytree(ROOT / "tests/clients/web", tmp_path, dirs_exist_ok=True)
+    (tmp_path / "node_modules").symlink_to(installed / "node_modules")
+
+    def call(program, user, **given):
+        token = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()["setup_token"]
+        ok(cluster.anonymous().call("PUT", "/api/v3/password", json={"setup_token": token, "password": password}), 204)
+        given.update(url=cluster.env["PACKHOUSE_URL"], login=user.login, password=password,
+                     chromium=shutil.which("chromium-headless-shell"))
+        run("/usr/bin/node", f"{program}.mjs", json.dumps(given), cwd=tmp_path, timeout=1800,
+            env={"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)})
+    return call
 
 
 class Site:
