@@ -1,6 +1,6 @@
 // PKG/NAME/versions?base=A&head=B: compares two tags or digests by size, layers, configuration, environment and labels.
 // Multi-platform images are compared one platform at a time, which `platform` selects.
-import {api, badge, card, el, field, notice, size, t, table} from "./core.js";
+import {api, badge, el, field, notice, size, t, table} from "./core.js";
 
 /** @typedef {Required<Api.VersionContents>} Contents */
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
@@ -42,6 +42,9 @@ function changeOf(before, after) {
 	if (after === undefined) return "removed";
 	return before === after ? "same" : "changed";
 }
+
+/** @param {string} title @param {any} content */
+const section = (title, content) => el("section", {class: "part tidy"}, el("h2", null, title), content);
 
 /** @param {Change} change */
 function changeCell(change) {
@@ -86,7 +89,7 @@ function entryDifferences(title, both, entriesOf) {
 				cell(texts.head, after.get(key)),
 			),
 		);
-	return keys.length > 0 && card(title, boundedTable([texts.change, t.name, texts.base, texts.head], rows));
+	return keys.length > 0 && section(title, boundedTable([texts.change, t.name, texts.base, texts.head], rows));
 }
 
 /** @param {Contents} contents @returns {[string, unknown][]} */
@@ -127,7 +130,7 @@ function layerDifferences(both) {
 	const [old, now] = [before, after].map(layers => layers.reduce((sum, one) => sum + one.size, 0));
 	const order = (/** @type {typeof before} */ layers) =>
 		layers.map(one => one.digest).filter(digest => had.has(digest) && has.has(digest)).join();
-	return card(texts.layers, [
+	return section(texts.layers, [
 		el("p", null, el("strong", null, texts.size(sizeChange(old, now)))),
 		el("p", null, texts.download(size([...added.values()].reduce((sum, bytes) => sum + bytes, 0)))),
 		order(before) !== order(after) && notice("warning", texts.reordered),
@@ -150,7 +153,7 @@ function platformDifferences(sides, names, chosen) {
 		);
 	});
 	const cut = sides.some(({contents}) => contents.manifest_count > contents.manifests.length);
-	return card(t.platforms, [
+	return section(t.platforms, [
 		boundedTable([texts.change, t.name, [t.size, "number"]], rows),
 		cut && el("p", {class: "quiet"}, texts.firstPlatforms),
 	]);
@@ -182,7 +185,7 @@ async function differences(here, sides) {
 	];
 	if (chosen === undefined) return [...overview, notice("", texts.noCommonPlatform)];
 	const both = await Promise.all(pair(chosen).map(image => loadContents(here, Number(image?.id))));
-	return [...overview, el("h2", null, chosen), ...images(both)];
+	return [...overview, el("p", {class: "part"}, el("strong", null, texts.platform(chosen))), ...images(both)];
 }
 
 /** @param {Here} here */

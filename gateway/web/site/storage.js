@@ -440,8 +440,9 @@ function inheritedRules(owner, owned) {
 /** @param {any} used @param {boolean} mayChange @param {HTMLElement} [inherited] */
 function draw(used, mayChange, inherited) {
 	return [
-		card(texts.storage, [...usageSummary(used), !OF_PACKAGE && largestPackages(used.packages)], quota(used)),
-		card(texts.rules, [el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)]),
+		card(texts.storage, usageSummary(used), quota(used)),
+		!OF_PACKAGE && largestPackages(used.packages),
+		el("section", {class: "part tidy"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)),
 	];
 }
 

@@ -23,6 +23,7 @@ const texts = {
 	labels: "Labels",
 	annotations: "Annotations",
 	indexAnnotations: "Index annotations",
+	platform: (/** @type {string} */ name) => `Differences for ${name}`,
 	firstPlatforms: "Only the first 100 manifests of each index are compared.",
 	noCommonPlatform: "These versions have no platform in common that can be compared.",
 };

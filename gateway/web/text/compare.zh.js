@@ -23,6 +23,7 @@ const texts = {
 	labels: "标记",
 	annotations: "注解",
 	indexAnnotations: "索引注解",
+	platform: (/** @type {string} */ name) => `${name} 的差异`,
 	firstPlatforms: "只比较每个索引的前 100 个清单。",
 	noCommonPlatform: "这两个版本没有可比较的共同平台。",
 };

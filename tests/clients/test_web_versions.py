@@ -1,0 +1,123 @@
+"""Version lists, the version page, comparisons, rollback and the retention form, in the API and in a real browser."""
+
+import json
+
+import pytest
+
+from harness.people import OWNER_SCOPES, Person
+from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok
+
+SHARES_CLUSTER = True
+TAKES_LONG = True
+
+COSIGN = "application/vnd.dev.cosign.simplesigning.v1+json"
+BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
+DSSE = "application/vnd.dsse.envelope.v1+json"
+IN_TOTO = "application/vnd.in-toto+json"
+SPDX = "https://spdx.dev/Document"
+
+
+class Package:
+    """A package of a new user, with helpers that push each kind of manifest."""
+
+    def __init__(self, cluster):
+        self.user = Person(cluster, OWNER_SCOPES)
+        self.registry, self.name = self.user.registry(), f"{self.user.login}/app"
+        self.path = f"users/{self.user.login}/packages/container/app"
+
+    def api(self, method, path, body=None):
+        return ok(self.user.ask(method, f"{self.path}/{path}", body))
+
+    def put(self, manifest, tags, media=MANIFEST):
+        for reference in tags or [digest_of(manifest)]:
+            ok(self.registry.put_manifest(self.name, reference, manifest, media), 201)
+        return manifest
+
+    def image(self, tags, layers, architecture="amd64", **config):
+        data = json.dumps({"architecture": architecture, "os": "linux", "config": config}).encode()
+        for blob in (*layers, data):
+            self.registry.push_blob(self.name, blob)
+        return self.put(manifest_of(data, layers), tags)
+
+    def index(self, tags, images, **more):
+        manifests = [{**descriptor(image, MANIFEST), "platform": {
+            "os": "unknown" if architecture == "unknown" else "linux", "architecture": architecture}}
+            for architecture, image in images.items()]
+        document = {"schemaVersion": 2, "mediaType": INDEX, "manifests": manifests, **more}
+        return self.put(json.dumps(document).encode(), tags, INDEX)
+
+    def artifact(self, tags, layer_type, annotations=None, **more):
+        content = json.dumps([tags, layer_type, more]).encode()
+        for blob in (b"{}", content):
+            self.registry.push_blob(self.name, blob)
+        document = json.loads(manifest_of(b"{}", [], **more))
+        document["layers"] = [{**descriptor(content, layer_type), "annotations": annotations or {}}]
+        return self.put(json.dumps(document).encode(), tags)
+
+    def refer(self, subject, artifact_type, **more):
+        return self.artifact([], artifact_type, artifactType=artifact_type, subject=descriptor(subject, MANIFEST), **more)
+
+
+def cosign_tag(subject, suffix):
+    return f"{digest_of(subject).replace(':', '-')}.{suffix}"
+
+
+@pytest.fixture
+def package(cluster):
+    return Package(cluster)
+
+
+def test_lists_mark_signatures_and_sboms_in_each_format(package):
+    image = {tag: package.image([tag], [tag.encode()]) for tag in (
+        "plain", "sig", "bundle", "oras", "att", "provenance", "impostor", "revoked")}
+    package.artifact([cosign_tag(image["sig"], "sig")], COSIGN)
+    package.refer(image["bundle"], BUNDLE)
+    package.refer(image["oras"], "application/spdx+json")
+    package.artifact([cosign_tag(image["att"], "att")], DSSE, {"predicateType": SPDX})
+    package.artifact([cosign_tag(image["provenance"], "att")], DSSE, {"predicateType": "https://slsa.dev/provenance/v1"})
+    package.image([cosign_tag(image["impostor"], "sig")], [b"a runnable image"])
+    revoked = digest_of(package.refer(image["revoked"], BUNDLE))
+    package.api("DELETE", f"versions/{package.api('GET', f'versions?digest={revoked}').json()[0]['id']}")
+    sbom = package.artifact([], IN_TOTO, {"in-toto.io/predicate-type": SPDX})
+    package.index(["buildkit"], {"amd64": package.image([], [b"platform"]), "unknown": sbom})
+
+    tags = package.api("GET", "tags").json()
+    versions = package.api("GET", "versions").json()
+    for field, expected in {"signed": {"sig", "bundle"}, "has_sbom": {"oras", "att", "buildkit"}}.items():
+        assert {tag["name"] for tag in tags if tag[field]} == expected
+        assert {tag for one in versions if one[field] for tag in one["metadata"]["container"]["tags"]} == expected
+    ids = {tag["name"]: tag["version_id"] for tag in tags}
+    for tag, kinds in {"sig": ["signature"], "bundle": ["signature"], "att": ["attestation"], "impostor": []}.items():
+        attached = package.api("GET", f"versions/{ids[tag]}/contents?include=attached").json()["attached"]
+        assert [one["kind"] for one in attached] == kinds
+
+
+def test_version_search_returns_all_tags_and_pages(package):
+    for number in range(3):
+        package.image([f"1.{number}.0", f"pr-{number}"], [bytes([number])])
+    package.api("PUT", "retention", {"fixed_tags": ["*.*.*"]})
+    first = package.api("GET", "versions?q=PR-&per_page=2")
+    second = package.api("GET", first.links["next"]["url"].split("/app/")[1])
+    assert "next" not in second.links
+    assert [(sorted(one["metadata"]["container"]["tags"]), one["immutable_tags"])
+            for one in first.json() + second.json()] == [([f"1.{n}.0", f"pr-{n}"], [f"1.{n}.0"]) for n in range(3)]
+    assert package.api("GET", "versions?q=absent").json() == []
+
+
+def test_version_pages_in_a_browser(package, web_program):
+    base = b"b" * 3000
+    old = package.image(["1.0.0", "prod", "pr-1"], [base, b"o" * 1000], Env=["KEPT=1", "MODE=a=b", "OLD=1"],
+                        Cmd=["serve"], Labels={"team": "web"})
+    new = package.image(["1.1.0", "prod", "latest", "pr-2"], [base, b"n" * 2000], Env=["KEPT=1", "MODE=c", "NEW=<b>"],
+                        Cmd=["serve", "--fast"], Labels={"team": "core"})
+    package.refer(new, BUNDLE)
+    package.refer(new, "application/spdx+json")
+    amd64, arm64, s390x = (package.image([], [name.encode()], name) for name in ("amd64", "arm64", "s390x"))
+    package.index(["multi-1"], {"amd64": amd64, "arm64": arm64, "s390x": s390x})
+    multi = package.index(["multi-2"], {"amd64": amd64, "arm64": package.image([], [b"arm64", b"fix"], "arm64")},
+                          annotations={"channel": "beta"})
+    package.artifact([cosign_tag(multi, "sig")], COSIGN)
+    package.image(["spare"], [b"spare"])
+    package.api("PUT", "retention", {"fixed_tags": ["1.1.0"]})
+    package.api("PUT", "visibility", {"visibility": "public"})
+    web_program("versions", package.user, path=package.path, old=digest_of(old), new=digest_of(new))
