@@ -19,6 +19,7 @@ packhouse_library(packhouse_gateway_text
 	LINK packhouse_http packhouse_json packhouse_model PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
 
 pkg_check_modules(ZSTD REQUIRED QUIET IMPORTED_TARGET libzstd)
+pkg_check_modules(CMARK REQUIRED QUIET IMPORTED_TARGET libcmark-gfm)
 pkg_check_modules(ARCHIVE REQUIRED QUIET IMPORTED_TARGET libarchive)
 
 # The description of /api/v3, with its fragments as a C array of the build folder.
@@ -70,7 +71,8 @@ packhouse_program(packhouse-gateway
 	api/retention/hold.c api/retention/owner.c api/retention/preview.c api/retention/quota.c api/retention/retention.c
 	api/retention/scope.c
 	api/teams/team.c api/teams/team_change.c api/teams/team_member.c api/teams/team_package.c api/teams/team_repository.c
-	api/site/admin.c api/site/audit.c api/site/base.c api/site/graphql_post.c api/site/meta.c api/site/modes.c
+	api/site/admin.c api/site/audit.c api/site/base.c api/site/graphql_post.c api/site/markdown_post.c
+	api/site/meta.c api/site/modes.c
 	api/site/openapi.c api/site/storage.c api/site/storage_changes.c api/site/user_admin.c
 	api/tokens/admin_token.c api/tokens/identity.c api/tokens/issuer.c api/tokens/issuer_sign_in.c
 	api/tokens/identity_request.c api/tokens/password_work.c
@@ -89,6 +91,6 @@ packhouse_program(packhouse-gateway
 	request/json.c request/page.c request/params.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/chunk_fill.c transfer/config_read.c transfer/rehash.c transfer/upload_inflight.c
 	transfer/layer_read.c transfer/upload_stream.c text/decompress.c
-	web/asset.c web/page.c ${web_c}
+	text/markdown.c web/asset.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_metadb packhouse_storage_client PkgConfig::CURL
-		PkgConfig::ARCHIVE PkgConfig::ZSTD)
+		PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

@@ -115,6 +115,9 @@ static const char *find_route(struct request *rq)
 	if (rc < 0)
 		return malformed;
 	route_find(route_table, rq->arena, rq->head->method, &parts, &rq->match);
+	if (rq->match.allowed == 0 && rq->api_kind == API_WEB &&
+	    (rq->head->method & (METHOD_GET | METHOD_HEAD)) != 0)
+		route_find(route_fallback, rq->arena, rq->head->method, &parts, &rq->match);
 	return rq->api_kind == API_REGISTRY || is_text(&parts, &rq->query) ? NULL : malformed;
 }
 

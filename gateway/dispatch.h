@@ -10,7 +10,11 @@
 
 #include "gateway/http/head.h"
 #include "gateway/http/stream.h"
+#include "gateway/request/route.h"
 #include "proto/base/arena.h"
+
+/* Routes for a GET outside the APIs that route_table does not match; in route_table.c. */
+extern const struct route route_fallback[];
 
 /* Start a request's task: the callback of struct http_service; `worker` is the struct worker.
  * False: there are too many requests already. */

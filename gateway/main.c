@@ -1,10 +1,12 @@
 /* The program packhouse-gateway. See gateway/README.md. */
 #include <stdio.h>
+#include <string.h>
 
 #include "gateway/check_settings.h"
 #include "gateway/oidc/fetch.h"
 #include "gateway/parent.h"
 #include "gateway/request/params.h"
+#include "gateway/text/markdown.h"
 #include "proto/base/log.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
@@ -23,6 +25,8 @@ int main(int argc, char **argv)
 {
 	long files;
 
+	if (argc == 2 && strcmp(argv[1], MARKDOWN_CHILD_ARG) == 0)
+		return markdown_child_main();
 	process_begin();
 	process_tune_malloc();
 	settings_load(argc, argv, USAGE, gateway_check_settings);

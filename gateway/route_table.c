@@ -12,6 +12,7 @@
 #include "gateway/api/site/handlers.h"
 #include "gateway/api/teams/handlers.h"
 #include "gateway/api/tokens/handlers.h"
+#include "gateway/dispatch.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/request/route.h"
 #include "gateway/web/handlers.h"
@@ -34,6 +35,7 @@
 /* Clients look these up before they turn to a package, also with a workflow's token. */
 #define PROFILE         {.need = NEED_CALLER, .allow_repository_tokens = true}
 #define REPO_LOOKUP     {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_READ, .allow_repository_tokens = true}
+#define MARKDOWN        {.need = NEED_VALID, .changes_nothing = true}
 /* A query in a POST body: changes nothing. */
 #define GRAPHQL         {.need = NEED_CALLER, .changes_nothing = true}
 /* Every client asks this first, without a credential, to learn where to get a token. */
@@ -276,6 +278,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/api/v3/openapi.json",               VALID,           api_openapi_get},
 	{METHOD_GET,    "/api/v3/meta",                       VALID,           api_meta_get},
 	{METHOD_GET,    "/api/v3/rate_limit",                 RATE_LIMIT,      api_rate_limit_get},
+	{METHOD_POST,   "/api/v3/markdown/html",              MARKDOWN,        api_markdown_post},
 	{METHOD_POST,   "/api/graphql",                       GRAPHQL,         api_graphql_post},
 	{METHOD_GET,    "/api/v3/user",                       CALLER,          api_user_self},
 	{METHOD_PATCH,  "/api/v3/user",                       OWN_PROFILE,     api_user_patch},
@@ -474,4 +477,6 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/{login}",                           PAGE,            web_owner_get},
 	{0},
 };
+
+const struct route route_fallback[] = {{METHOD_GET, "/{name}/", PAGE, web_reference_get}, {0}};
 /* clang-format on */

@@ -41,6 +41,7 @@ int web_long_versions_get(struct request *rq);
 int web_long_settings_get(struct request *rq);
 int web_long_package_storage_get(struct request *rq);
 int web_long_package_hooks_get(struct request *rq);
+int web_reference_get(struct request *rq); /* GET /OWNER/NAME[:TAG][@DIGEST], or unknown */
 int web_github_get(struct request *rq); /* GET /{owner}/{repo}/pkgs/container/{name}[/{id}] */
 
 int web_own_repositories_get(struct request *rq); /* GET /settings/repositories[/{repo}] */

@@ -13,7 +13,8 @@
 #include "gateway/web/handlers.h"
 #include "proto/model/name.h"
 
-#define LANGUAGE_MAX 8
+#define LANGUAGE_MAX  8
+#define REFERENCE_MAX 136 /* @ and a SHA-512 digest */
 #define POLICY                                                                              \
 	"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "   \
 	"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; " \
@@ -65,11 +66,12 @@ static const char *language_of(struct request *rq)
 
 /*
  * `data`: a path below /api/v3, escaped for URL and HTML; "" for none. A page with a query
- * string preloads no data, because only its script knows which request it will send.
+ * string preloads no data, because only its script knows which request it will send. The query
+ * of a version page only names a tag.
  */
-static const char *preload(struct request *rq, const char *data)
+static const char *preload(struct request *rq, const char *script, const char *data)
 {
-	return rq->query.count > 0 || *data == '\0'
+	return (rq->query.count > 0 && strcmp(script, "version") != 0) || *data == '\0'
 		       ? ""
 		       : arena_printf(rq->arena, PRELOAD("%s"), data);
 }
@@ -97,13 +99,13 @@ static const char *preload(struct request *rq, const char *data)
 /* clang-format on */
 
 /* `data`: the script's first API requests, in the format of preload(). */
-static int reply_page(struct request *rq, const char *script, const char *data)
+static int reply_html(struct request *rq, int status, const char *script, const char *data)
 {
 	const char *language = language_of(rq),
 		   *colours = preference_cookie(rq, "packhouse-colours");
 	const char *assets = web_assets_path(rq, language);
 	const char *text = arena_printf(rq->arena, PAGE, language, colours, assets, assets,
-					preload(rq, data), assets, script);
+					preload(rq, script, data), assets, script);
 
 	reply_header(rq, "Content-Security-Policy", POLICY);
 	reply_header(rq, "Referrer-Policy", "same-origin");
@@ -111,7 +113,22 @@ static int reply_page(struct request *rq, const char *script, const char *data)
 		reply_header(rq, "Cross-Origin-Opener-Policy", "same-origin");
 	reply_header(rq, "Cache-Control", "private, no-cache");
 	reply_header(rq, "Vary", "Accept-Language, Cookie");
-	return reply_bytes(rq, 200, "text/html; charset=utf-8", text, strlen(text));
+	return reply_bytes(rq, status, "text/html; charset=utf-8", text, strlen(text));
+}
+
+static int reply_page(struct request *rq, const char *script, const char *data)
+{
+	return reply_html(rq, 200, script, data);
+}
+
+/* For a URL that cannot name anything. Only browsers get a page. */
+static int reply_not_found(struct request *rq)
+{
+	const char *accept = request_header(rq, "Accept");
+
+	return accept != NULL && strstr(accept, "text/html") != NULL
+		       ? reply_html(rq, 404, "not_found", "")
+		       : reply_error_by_kind(rq, NOT_FOUND, NULL);
 }
 
 int web_home_get(struct request *rq)
@@ -231,7 +248,7 @@ int web_owner_get(struct request *rq)
 
 	login = login_fold(rq->arena, login, strlen(login));
 	if (!login_valid(login, strlen(login)) || login_reserved(login))
-		return reply_error_by_kind(rq, NOT_FOUND, NULL);
+		return reply_not_found(rq);
 	return reply_page(
 		rq, "packages",
 		arena_printf(rq->arena, "packages?after=&amp;per_page=30&amp;owner=%s", login));
@@ -256,8 +273,10 @@ static const char *package_path(struct request *rq, const char *name, const char
 
 static int reply_package(struct request *rq, const char *name)
 {
-	return reply_page(rq, "package",
-			  package_path(rq, name, "?include=viewer,tags,readme,downloads"));
+	return reply_page(
+		rq, "package",
+		package_path(rq, name,
+			     "?include=viewer,tags,readme,downloads,default_tag,source"));
 }
 
 int web_package_get(struct request *rq)
@@ -275,7 +294,7 @@ int web_version_get(struct request *rq)
 	const char *name = request_param(rq, "name"), *id = request_param(rq, "id");
 
 	if (!is_number(id))
-		return reply_error_by_kind(rq, NOT_FOUND, NULL);
+		return reply_not_found(rq);
 	if (request_query(rq, "files") != NULL)
 		return reply_page(rq, "files", "");
 	return reply_page(
@@ -378,10 +397,37 @@ int web_github_get(struct request *rq)
 	else if (id != NULL)
 		name = arena_printf(rq->arena, "%s/%s", name, id);
 	if (!login_valid(owner, strlen(owner)) || !repository_valid(name, strlen(name)))
-		return reply_error_by_kind(rq, NOT_FOUND, NULL);
+		return reply_not_found(rq);
 	reply_header(rq, "Location", "/users/%s/packages/container/%s%s%s", owner,
 		     *version == '\0' || package_address_is_long(name) ? "package/" : "",
 		     uri_escape(rq->arena, name, ""), version);
+	return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);
+}
+
+/*
+ * Redirects an image reference to its package, whose page then opens the version. The response
+ * depends only on the syntax, so it reveals nothing.
+ */
+int web_reference_get(struct request *rq)
+{
+	const char *path = request_param(rq, "name");
+	size_t owner_len = strcspn(path, "/");
+	const char *owner = login_fold(rq->arena, path, owner_len);
+	const char *name = path + owner_len + (path[owner_len] == '/');
+	size_t len = strcspn(name, ":@");
+	const char *version = strchr(name, '@') != NULL ? strchr(name, '@') : name + len;
+
+	if (!login_valid(owner, owner_len) || login_reserved(owner) ||
+	    (*name != '\0' && !repository_valid(name, len)) || strlen(version) > REFERENCE_MAX)
+		return reply_not_found(rq);
+	if (*name == '\0')
+		reply_header(rq, "Location", "/%s", owner);
+	else
+		reply_header(rq, "Location", "/users/%s/packages/container/package/%s%s%s",
+			     owner,
+			     uri_escape(rq->arena, arena_memdup(rq->arena, name, len), ""),
+			     *version != '\0' ? "?version=" : "",
+			     uri_escape(rq->arena, version + (*version != '\0'), ""));
 	return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);
 }
 
@@ -392,7 +438,7 @@ static int reply_organization_page(struct request *rq, const char *script, const
 
 	org = login_fold(rq->arena, org, strlen(org));
 	if (!login_valid(org, strlen(org)))
-		return reply_error_by_kind(rq, NOT_FOUND, NULL);
+		return reply_not_found(rq);
 	return reply_page(rq, script, arena_printf(rq->arena, "orgs/%s%s", org, data));
 }
 

@@ -24,7 +24,7 @@ OWN = r"user(/packages/\S+)?"
 serial = itertools.count()
 
 NO_DELEGATION = {
-    "stores nothing": r"/token|/api/graphql|.*/preview|.*_?invitations/\S+|credentials/revoke",
+    "stores nothing": r"/token|/api/graphql|markdown/html|.*/preview|.*_?invitations/\S+|credentials/revoke",
     "stores content, or acts at once": r"/v2/.*|.*/(restore|purge|readme|topics|versions/delete|tags/\{tag\})"
                                        r"|.*/delegations/revoke|manage/v1/.*",
     "configuration that the owners see, and that stays when its author leaves":

@@ -130,6 +130,7 @@ ROUTES = {
     "/api/v3/": {"GET": ("valid", 200)},
     "/api/v3/openapi.json": {"GET": ("valid", 200)},
     "/api/graphql": {"POST": ("account", 200)},
+    "/api/v3/markdown/html": {"POST": ("valid", 422)},
     "/api/v3/meta": {"GET": ("valid", 200)},
     "/api/v3/rate_limit": {"GET": ("valid", 404)},  # limits are off; done in test_limits.py
     "/api/v3/user": {"GET": ("account", 200), "PATCH": ("own profile", 200)},

@@ -84,6 +84,7 @@ FOREIGN = [
     (r"lmdb\.h", r"storage/chunkstore/index_lmdb\.c"),
     (r"curl/.*", r"metadb/keeper/.*|gateway/oidc/fetch\.c|proto/base/curl_trust\.h"),
     (r"jansson\.h", r"(gateway|metadb|proto/json|deploy/reference)/.*|tests/.*"),
+    (r"cmark-gfm.*", r"gateway/text/markdown\.c"),
     (r"cmocka\.h", r"tests/.*"),
     (r"zlib\.h|zstd\w*\.h", r"gateway/text/(gzip|decompress)\.c|tests/.*"),
     (r"archive\w*\.h", r"gateway/transfer/layer_read\.c"),

@@ -167,6 +167,7 @@ static int get_each(struct request *rq)
 }
 
 #define FREE .access = {.need = NEED_NOTHING}
+const struct route route_fallback[] = {{0}};
 const struct route route_table[] = {
 	{METHOD_GET | METHOD_HEAD, "/v2/{name}/thing", FREE, get_thing},
 	{METHOD_DELETE, "/v2/{name}/thing", FREE, delete_it},

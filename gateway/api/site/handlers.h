@@ -15,7 +15,8 @@ int api_openapi_get(
 	struct request *rq);	      /* GET /api/v3/openapi.json: gateway/api/site/openapi.c */
 int api_meta_get(struct request *rq); /* GET /api/v3/meta: gateway/api/site/meta.c */
 int api_rate_limit_get(struct request *rq);
-int api_graphql_post(struct request *rq); /* POST /api/graphql */
+int api_graphql_post(struct request *rq);  /* POST /api/graphql */
+int api_markdown_post(struct request *rq); /* POST /api/v3/markdown/html */
 
 /* What a site admin does to accounts: gateway/api/site/user_admin.c */
 int api_admin_user_rename(struct request *rq); /* PATCH /api/v3/admin/users/{username} */

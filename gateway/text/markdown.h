@@ -1,0 +1,24 @@
+/*
+ * Converts GitHub Flavored Markdown to HTML with cmark-gfm. Raw HTML passes through, so the
+ * result must be sanitized before it is displayed.
+ *
+ * The library needs quadratic time or memory for some inputs and cannot be interrupted. It
+ * therefore runs in a child process with limits for both, which also contains any crash.
+ */
+#pragma once
+
+#include "proto/base/arena.h"
+
+#define MARKDOWN_MAX ((size_t)512 * 1024)
+
+/* The child is this program, with this as its only argument. */
+#define MARKDOWN_CHILD_ARG "--convert-markdown"
+
+/* The main function of the child: converts standard input to standard output. */
+int markdown_child_main(void);
+
+/*
+ * Blocks until the child has exited. Returns 0, ERR_LIMIT if the conversion exceeded a limit,
+ * or a negative errno. In *html, only &amp; &lt; &gt; and &quot; remain of the entities.
+ */
+int markdown_to_html(struct arena *a, const char *text, const char **html) MUST_CHECK;
