@@ -7,7 +7,6 @@ cmake_minimum_required(VERSION 3.25)
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
 set(behind_core frame forms components)
 set(behind_health disks)
-set(behind_package markdown)
 set(behind_settings access)
 
 # sources VARIABLE NAME LANGUAGE: the files that make up site/NAME.js, below DIR
@@ -70,7 +69,7 @@ file(GLOB languages RELATIVE "${DIR}/text" "${DIR}/text/core.*.js")
 file(GLOB scripts RELATIVE "${DIR}/site" "${DIR}/site/*.js")
 list(TRANSFORM languages REPLACE "^core\\.(.*)\\.js$" "\\1")
 list(TRANSFORM scripts REPLACE "\\.js$" "")
-list(REMOVE_ITEM scripts ${behind_core} ${behind_health} ${behind_package} ${behind_settings})
+list(REMOVE_ITEM scripts ${behind_core} ${behind_health} ${behind_settings})
 foreach(language ${languages})
 	foreach(name ${scripts})
 		sources(files ${name} ${language})

@@ -1,6 +1,7 @@
 // Shows a version that is not an image: a Helm chart with its commands, README and values, or the files of another artifact.
 import {api, card, command, copyButton, el, icon, loadInto, size, t, table} from "./core.js";
 import {blobUrl, readLayer, readText} from "./layer.js";
+import {markdownView} from "./markdown.js";
 
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
 
@@ -40,7 +41,7 @@ async function chartDocuments(here, layer) {
 		}),
 	);
 	return [
-		readme && card(a.chartReadme, readme.text === null ? readme.link : el("pre", {tabindex: "0"}, readme.text)),
+		readme && card(a.chartReadme, readme.text === null ? readme.link : markdownView(readme.text)),
 		values &&
 			card(
 				"values.yaml",

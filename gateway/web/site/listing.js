@@ -3,15 +3,6 @@ import {ago, api, badge, chip, count, el, kindIcon, size, t, table, tabs} from "
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
-/** The text of a README, and whether it is the package's own. @param {Api.Readme} readme */
-export function readmeOf(readme) {
-	const letters = atob(readme.content.replace(/\s/g, ""));
-	return {
-		text: new TextDecoder().decode(Uint8Array.from(letters, letter => letter.charCodeAt(0))),
-		own: !new URL(readme.url).pathname.startsWith("/api/v3/repos/"),
-	};
-}
-
 /**
  * The package that this address names. /package/NAME is always a package; what belongs to it stands at /NAME/…, and at
  * /package/NAME/… only for names that begin with that word.
@@ -92,7 +83,7 @@ export function tagChips(tags, href, most = 5) {
 	return el(
 		"span",
 		{class: "tags"},
-		tags.slice(0, most).map((tag, at) => chip(tag, href, at === 0 ? "name tag" : "tag")),
+		tags.slice(0, most).map((tag, at) => chip(tag, href && `${href}?tag=${tag}`, at === 0 ? "name tag" : "tag")),
 		tags.length > most && el("span", {class: "quiet", title: tags.slice(most).join(" ")}, `+${tags.length - most}`),
 	);
 }

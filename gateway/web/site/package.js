@@ -2,114 +2,42 @@
 import {
 	ago,
 	api,
-	choice,
-	command,
+	card,
 	copyButton,
 	count,
 	el,
-	fill,
 	icon,
-	loadInto,
 	notFoundPage,
+	notice,
 	nullIfNotFound,
 	page,
 	redirectTo,
 	t,
 	table,
 } from "./core.js";
-import {packageHere, platformsOf, readmeOf, sizeOf, tagsOf, versionsOf, visibilityMark} from "./listing.js";
+import {artifactView} from "./artifact.js";
+import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsOf} from "./listing.js";
 import {pulls} from "./pulls.js";
+import {readmeCard} from "./readme.js";
+import {reasonText} from "./reason.js";
+import {useImageCard} from "./snippets.js";
 
 /** @typedef {import("./listing.js").Version} Version */
 
 const ROWS = 10;
-const CLIENT = "packhouse-client";
-const {owner, name, full, path, below} = packageHere(false);
+const here = packageHere(false);
+const {full, path, below} = here;
 
-/** @type {Record<string, (reference: string) => string>} */
-const CLIENTS = {
-	docker: reference => `docker pull ${reference}`,
-	podman: reference => `podman pull ${reference}`,
-	containerd: reference => `ctr image pull ${reference}`,
-	reference: reference => reference,
-};
-
-/** Of the newest tag that is no pre-release by its name, else of the newest. @param {Version[]} versions */
-function defaultTag(versions) {
-	const tags = versions.flatMap(version => tagsOf(version).map(tag => ({tag, version})));
-	return tags.find(({tag}) => /^v?\d+(\.\d+)*$/.test(tag)) ?? tags.find(({tag}) => tag === "latest") ?? tags[0];
-}
-
-/** @param {Version[]} versions @param {Required<Api.PackageFull>} about */
-function pullCommand(versions, about) {
-	const best = defaultTag(versions),
-		place = el("div", {class: "pull"});
-	if (!best) return null;
-	let client = localStorage.getItem(CLIENT) ?? "docker";
-	const draw = () => {
-		const digest = client === "digest";
-		const reference = digest ? `${full}@${best.version.name}` : `${full}:${best.tag}`;
-		fill(
-			place,
-			choice(
-				t.client,
-				[
-					["docker", "docker"],
-					["podman", "podman"],
-					["containerd", "containerd"],
-					["reference", t.referenceOnly],
-					["digest", t.byDigest],
-				],
-				client,
-				value => {
-					client = value;
-					localStorage.setItem(CLIENT, value);
-					draw();
-					place.querySelector("select")?.focus();
-				},
-			),
-			command((CLIENTS[client] ?? CLIENTS.docker)(`${location.host}/${reference}`)),
-		);
-	};
-	draw();
-	return [
-		place,
-		about.visibility !== "public" &&
-			el(
-				"p",
-				{class: "quiet hint"},
-				t.firstLogIn,
-				el("code", null, `docker login ${location.host}`),
-				" ",
-				el("a", {href: "/settings/tokens/new?scopes=read:packages"}, t.makeToken),
-			),
-	];
-}
-
-/** @param {Version} version */
-function tagRow(version) {
+/** @param {Version} version @param {boolean} withActor */
+function tagRow(version, withActor) {
 	const tags = tagsOf(version),
 		reference = `${location.host}/${full}:${tags[0]}`;
 	return el(
 		"tr",
 		{"data-row": true},
-		el(
-			"td",
-			{class: "wide"},
-			tags.slice(0, 5).map((tag, at) =>
-				el(
-					"a",
-					{
-						class: at === 0 ? "name tag" : "tag",
-						href: below(version.id),
-					},
-					tag,
-				),
-			),
-			tags.length > 5 && el("span", {class: "quiet"}, ` +${tags.length - 5}`),
-		),
+		el("td", {class: "wide"}, tagChips(tags, below(version.id))),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
-		el("td", {class: "time minor"}, version.updated_by?.login),
+		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
 		el("td", null, platformsOf(version)),
 		el("td", {class: "number"}, sizeOf(version)),
 		el("td", {class: "number minor"}, count(version.download_count)),
@@ -119,17 +47,18 @@ function tagRow(version) {
 
 /** @param {Version[]} versions */
 function tagTable(versions) {
+	const withActor = versions.some(version => version.updated_by);
 	return table(
 		[
 			t.tag,
 			[t.pushed, "time"],
-			[t.by, "time"],
+			withActor && [t.by, "time"],
 			t.platforms,
 			[t.size, "number"],
 			[t.pulls, "number"],
 			el("th", {class: "act"}, el("span", {class: "away"}, t.copyCommand)),
 		],
-		versions.map(tagRow),
+		versions.map(version => tagRow(version, withActor)),
 	);
 }
 
@@ -144,51 +73,40 @@ function fact(title, content) {
 }
 
 /** @param {Required<Api.PackageFull>} about */
-function facts(about) {
-	const {role, explanation} = about.viewer;
+function details(about) {
+	const {source, repository, viewer} = about;
+	const linked = repository && externalLink(repository.html_url, repository.full_name);
 	return el(
 		"aside",
 		null,
-		el(
-			"dl",
-			null,
-			fact(t.pullsInMonth, pulls(about.downloads)),
-			fact(t.lastPull, about.last_downloaded_at && ago(about.last_downloaded_at)),
-			fact(t.lastChange, ago(about.updated_at)),
-			fact(t.source, about.repository && externalLink(about.repository.html_url, about.repository.full_name)),
-			fact(t.licence, about.licenses && el("bdi", null, about.licenses)),
-			fact(
-				t.youMay,
-				explanation !== null && [
-					el("strong", null, t.roles[role]),
-					el("span", {class: "quiet"}, explanation),
-				],
+		card(
+			overview.details,
+			el(
+				"dl",
+				null,
+				fact(t.source, source && externalLink(source, source.replace(/^https?:\/\//, ""))),
+				fact(overview.repository, linked),
+				fact(overview.description, about.description && el("bdi", null, about.description)),
+				fact(t.licence, about.licenses && el("bdi", null, about.licenses)),
+				fact(t.pullsInMonth, pulls(about.downloads)),
+				fact(t.lastPull, about.last_downloaded_at && ago(about.last_downloaded_at)),
+				fact(t.lastChange, ago(about.updated_at)),
+				fact(
+					t.youMay,
+					viewer.explanation !== null && [
+						el("strong", null, t.roles[viewer.role]),
+						el("span", {class: "quiet"}, reasonText(viewer.explanation)),
+					],
+				),
 			),
 		),
 	);
 }
 
-/** Its own, or that of the linked repository; where there is none, its admins are led to where it is written. @param {Required<Api.PackageFull>} about */
-function readme(about) {
-	const address = `${below("settings")}#readme`;
-	if (!about.readme) return el("p", {class: "quiet"}, t.noReadme, " ", el("a", {href: address}, t.writeReadme));
-	const {text, own} = readmeOf(about.readme);
-	return [
-		el(
-			"h2",
-			null,
-			"README ",
-			!own && el("span", {class: "quiet"}, t.readmeOf(/** @type {Api.PackageRepository} */ (about.repository).full_name)),
-			own && about.viewer.role === "admin" && el("a", {href: address}, t.editReadme),
-		),
-		el("div", {class: "prose"}, markdown(text)),
-	];
-}
-
-/** @param {Required<Api.PackageFull>} about */
-function newest(about) {
-	const versions = versionsOf(about.tags).slice(0, ROWS);
-	if (versions.length === 0)
+/** How to use the default tag, and the newest tags. @param {Required<Api.PackageFull>} about @param {string} [login] */
+function usageAndTags(about, login) {
+	const tag = about.default_tag;
+	if (!tag)
 		return el(
 			"div",
 			{class: "empty"},
@@ -196,38 +114,48 @@ function newest(about) {
 			el("h2", null, t.noTags),
 			el("a", {href: `${below("versions")}?view=all`}, t.allVersions),
 		);
+	const version = {...tag, id: tag.version_id, name: tag.digest};
 	return [
-		pullCommand(versions, about),
+		artifactView(here, version, tag.name) ?? useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login),
 		el("h2", null, t.tags),
-		tagTable(versions),
+		tagTable(versionsOf(about.tags).slice(0, ROWS)),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),
 	];
 }
 
-page(full, async () => {
-	const found = await api(`${path}?include=viewer,tags,readme,downloads`).catch(nullIfNotFound);
+/** The page of a tag or digest, or null. @param {string} reference */
+async function versionAddress(reference) {
+	const filter = new URLSearchParams({[reference.includes(":") ? "digest" : "tag"]: reference});
+	const found = await api(`${path}/versions?${filter}`).catch(error => (error.status === 422 ? null : nullIfNotFound(error)));
+	const version = found?.data[0];
+	return version ? below(version.id) + (filter.has("tag") ? `?${filter}` : "") : null;
+}
+
+page(full, async ({user}) => {
+	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source`).catch(nullIfNotFound);
 	if (found === null) {
 		// what belongs to a package stands at its own address
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
 		return shorter === location.pathname ? notFoundPage() : redirectTo(shorter + location.search);
 	}
 	const about = found.data,
-		text = el("section", {class: "readme"}),
 		own = new URL(about.html_url).pathname;
 	// from a former name, or GitHub's address
-	if (decodeURIComponent(own) !== decodeURIComponent(location.pathname)) return redirectTo(own);
-	const shown = about.readme || about.viewer.role === "admin";
-	if (shown) loadInto(text, async () => readme(about));
+	if (decodeURIComponent(own) !== decodeURIComponent(location.pathname))
+		return redirectTo(own + location.search + location.hash);
+	const reference = new URLSearchParams(location.search).get("version");
+	const target = reference && (await versionAddress(reference));
+	if (target) return redirectTo(target);
+	const source = about.source ?? about.repository?.html_url ?? null;
 	return [
+		await packageHeader(here, "overview", about),
+		reference && notice("warning", overview.missing(reference)),
+		about.description && el("p", {class: "lead"}, el("bdi", null, about.description)),
 		el(
 			"div",
-			{class: "title"},
-			el("h1", null, el("a", {href: `/${owner}`}, owner), " / ", el("bdi", null, name)),
-			visibilityMark(about.visibility),
-			el("a", {class: "button", href: below("versions")}, t.versions),
-			about.viewer.role === "admin" && el("a", {class: "button", href: below("settings")}, t.settings),
+			{class: "columns overview"},
+			el("div", null, usageAndTags(about, user?.login), readmeCard(path, about, source)),
+			details(about),
 		),
-		about.description && el("p", {class: "lead"}, el("bdi", null, about.description)),
-		el("div", {class: "columns"}, el("div", null, newest(about), shown && text), facts(about)),
 	];
 });

@@ -1,12 +1,20 @@
 // /search?q=…: searches packages, users and organizations. A query with a slash, such as acme/w, searches the packages
-// of one owner.
-import {api, el, icon, list, page, redirectTo, t} from "./core.js";
+// of one owner. An image reference opens its version, and a digest finds the packages that have it.
+import {api, el, icon, list, page, pager, redirectTo, t} from "./core.js";
 import {packageTable} from "./listing.js";
 
 const ROWS = 30;
 const asked = new URLSearchParams(location.search);
 const words = (asked.get("q") ?? "").trim();
-const [, owner, name] = /^([a-z\d-]+)\/(\S*)$/i.exec(words) ?? [null, null, words];
+// Also accepts a pasted pull command, and a reference with a scheme and host.
+const reference = words.replace(/^(\w+ (image )?pull |FROM )?(\w+:\/\/)?(([^/\s]*[.:][^/\s]*|localhost)\/)?/, "");
+const digest = /^(sha(256|512):[\da-f]{7,128}|[\da-f]{64})$/i.test(words) && words.toLowerCase().replace(/^(?!sha)/, "sha256:");
+const [, owner, name, version] = /^([a-z\d-]+)\/([^\s:@]*)(?:(?::[^\s@]*)?@|:)?(\S*)$/i.exec(reference) ?? [
+	null,
+	null,
+	digest || words,
+	digest && /:(\w{64}|\w{128})$/.test(digest) ? digest : "",
+];
 
 /** @param {string} [after] */
 function address(after) {
@@ -33,6 +41,12 @@ async function runSearch() {
 	return {data, next, accounts};
 }
 
+/** The newest packages of the account that the query names. @returns {Promise<Api.Package[]>} */
+async function ownerPackages() {
+	if (asked.get("after") || !/^(?=.{1,39}$)[a-z\d]+(-[a-z\d]+)*$/i.test(words)) return [];
+	return (await list(`packages?after=&per_page=${ROWS}&owner=${words.toLowerCase()}`, ROWS)).data;
+}
+
 /** @param {Api.Account} one */
 function account(one) {
 	return el(
@@ -50,9 +64,12 @@ page(words === "" ? search.title : words, async state => {
 		el("h1", null, words === "" ? search.title : el("bdi", null, words)),
 	);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
-	const {data, next, accounts} = await runSearch();
-	const whole = data.find((/** @type {Api.Package} */ one) => `${one.owner.login}/${one.name}` === words.toLowerCase());
-	if (whole && data.length === 1) return redirectTo(new URL(whole.html_url).pathname);
+	const [{data: found, next, accounts}, owned] = await Promise.all([runSearch(), ownerPackages()]);
+	/** @type {Api.Package[]} */
+	const data = [...new Map([...found, ...owned].map(one => [one.id, one])).values()];
+	const exact = data.find(one => digest || `${one.owner.login}/${one.name}` === `${owner}/${name}`.toLowerCase());
+	if (exact && ((data.length === 1 && next === null) || (owner && (version || reference !== words))))
+		return redirectTo(new URL(exact.html_url).pathname + (version ? `?${new URLSearchParams({version})}` : ""));
 	if (data.length + accounts.length === 0 && next === null && !asked.get("after"))
 		return el(
 			"div",
@@ -69,12 +86,7 @@ page(words === "" ? search.title : words, async state => {
 			el("h2", null, t.packages),
 		],
 		data.length > 0 ? packageTable(data, true) : el("p", {class: "quiet"}, t.noPackageFits),
-		(next !== null || asked.get("after")) &&
-			el(
-				"nav",
-				{class: "pages", "aria-label": t.pages},
-				asked.get("after") && el("a", {href: address()}, t.first),
-				next !== null && el("a", {rel: "next", href: address(decodeURIComponent(next))}, t.next),
-			),
+		owned.length >= ROWS && el("p", {class: "more"}, el("a", {href: `/${words}`}, search.allOf(words))),
+		pager(asked.get("after") ? address() : null, next === null ? null : address(decodeURIComponent(next))),
 	];
 });

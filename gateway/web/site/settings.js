@@ -37,7 +37,7 @@ const SHOWN = `${path}?include=viewer,access,aliases`;
 /** @type {any} */ let about; // as SHOWN answers it
 
 /** @type {Record<string, () => any>} the content of each card by its id, most important first */
-const CARDS = {visibility, access, source, actions, codespaces, why, readme};
+const CARDS = {visibility, access, source, actions, codespaces, why};
 /** @type {Record<string, () => any>} the rows of the danger zone */
 const DANGERS = {name: names, owner: ownership, delete: deletion};
 const top = el("div"),
@@ -116,19 +116,6 @@ function source() {
 		el("button", {type: "button", click: connect}, repository === null ? s.connect : s.change),
 		repository !== null && el("button", {type: "button", click: disconnect}, s.disconnect),
 	);
-}
-
-function readme() {
-	const edit = async () => {
-		const found = (await api(`${path}?include=readme`)).data.readme,
-			now = found && readmeOf(found);
-		const text = el("textarea", {id: "readme-text", rows: "18", spellcheck: "false"}, now?.own ? now.text : "");
-		showDialog(s.readme, [el("p", {class: "quiet"}, s.readmeHow), field(s.readmeText, text)], t.save, () => {
-			const letters = Array.from(new TextEncoder().encode(text.value), byte => String.fromCharCode(byte));
-			return api(`${path}/readme`, {method: "PUT", body: {content: btoa(letters.join(""))}});
-		}).then(() => showToast(t.saved));
-	};
-	return el("div", {class: "line"}, el("span", {class: "quiet"}, s.readmeWhy), button(s.readmeEdit, edit));
 }
 
 function names() {

@@ -18,12 +18,6 @@ const s = {
 	repository: "Repository",
 	repositoryLike: "Search repositories",
 
-	readme: "README",
-	readmeWhy: "Shown on the package page. Overrides the README of a linked repository.",
-	readmeEdit: "Edit README…",
-	readmeHow: "Markdown headings, lists, tables, links and code are supported. Save an empty text to remove the package's README.",
-	readmeText: "Content",
-
 	access: "Manage access",
 	asIn: (/** @type {string} */ repository) => `Inherit access from ${repository}`,
 	asInWhy: "Users and teams have the same role on this package as on the repository.",

@@ -17,12 +17,6 @@ const s = {
 	repository: "代码仓库",
 	repositoryLike: "名称的一部分",
 
-	readme: "README",
-	readmeWhy: "显示在标签下方。软件包自己的 README 优先于所关联代码仓库的。",
-	readmeEdit: "撰写…",
-	readmeHow: "可使用 Markdown 的标题、列表、表格、链接和代码。留空则软件包没有自己的 README。",
-	readmeText: "内容",
-
 	access: "访问权限",
 	asIn: (/** @type {string} */ repository) => `继承 ${repository} 的访问权限`,
 	asInWhy: "人员和团队在此处的角色与在该仓库中相同。",

@@ -70,16 +70,12 @@ await tests({
 			async page => {
 				await go(page, `/orgs/${org}/packages/container/package/team%2Fapp`);
 				await page.click("text=Add a README");
-				await settled(page);
-				await page.click("#readme button");
-				await page.fill("#readme-text", "# 店 Shop\n\n<b>plain</b> and *slanted*");
+				await page.fill("#readme-text", "# 店 Shop\n\n<b>bold</b> and *slanted*");
 				await page.click("dialog [type=submit]");
 				await saved(page);
 				await go(page, `/orgs/${org}/packages/container/package/team%2Fapp`);
-				assert.match(await words(page, ".readme"), /店 Shop\s+<b>plain<\/b> and slanted/);
+				assert.match(await words(page, ".readme"), /店 Shop\s+bold and slanted/);
 				await page.click(".readme >> text=Edit");
-				await settled(page);
-				await page.click("#readme button");
 				assert.match(await page.inputValue("#readme-text"), /^# 店 Shop/);
 			},
 			{login},

@@ -1,0 +1,8 @@
+// The English texts of site/package.js.
+
+const overview = {
+	details: "Details",
+	description: "Description",
+	repository: "Repository",
+	missing: (/** @type {string} */ reference) => `This package has no version “${reference}”.`,
+};

@@ -1,0 +1,6 @@
+// The English texts of site/sanitize.js.
+
+const sanitize = {
+	task: "Task",
+	image: "Image",
+};

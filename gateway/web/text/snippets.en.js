@@ -1,0 +1,7 @@
+// The English texts of site/snippets.js.
+
+const snippets = {
+	title: "Use this image",
+	copy: "Copy snippet",
+	secret: "Create the pull secret first, with a read:packages token in $TOKEN.",
+};

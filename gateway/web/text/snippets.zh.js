@@ -1,0 +1,7 @@
+// The Chinese texts of site/snippets.js.
+
+const snippets = {
+	title: "使用此镜像",
+	copy: "复制代码片段",
+	secret: "请先创建拉取密钥，$TOKEN 为具有 read:packages 权限的令牌。",
+};
