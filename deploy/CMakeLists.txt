@@ -19,8 +19,8 @@ install(CODE [[
 	set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
 	file(CREATE_LINK ../lib/packhouse/deploy/packhouse "${root}/bin/packhouse" SYMBOLIC)
 	file(MAKE_DIRECTORY "${root}/share/man/man1")
-	execute_process(COMMAND "${source}/packhouse" man OUTPUT_FILE "${root}/share/man/man1/packhouse.1"
-		COMMAND_ERROR_IS_FATAL ANY)
+	execute_process(COMMAND env "PACKHOUSE_CLIENT=${root}/bin/packhouse-client" "${source}/packhouse" man
+		OUTPUT_FILE "${root}/share/man/man1/packhouse.1" COMMAND_ERROR_IS_FATAL ANY)
 
 	set(units "${root}/lib/systemd/system")
 	file(GLOB files "${source}/system/packhouse*")
@@ -36,6 +36,8 @@ install(CODE [[
 # `cmake --build build --target manual` regenerates the committed files that reference/README.md lists.
 add_executable(generate-manual reference/generate.c reference/rest_api.c)
 target_link_libraries(generate-manual PRIVATE packhouse_openapi)
+target_compile_definitions(generate-manual PRIVATE CLIENT_PROGRAM="$<TARGET_FILE:packhouse-client>")
+add_dependencies(generate-manual packhouse-client)
 add_custom_target(manual VERBATIM COMMAND generate-manual ${PROJECT_SOURCE_DIR}
 	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>)
 add_custom_target(settings)

@@ -43,6 +43,8 @@ WORKDIR /src
 COPY --from=source /src/CMakeLists.txt ./
 COPY --from=source /src/deploy/CMakeLists.txt deploy/
 COPY --from=source /src/deploy/cmake deploy/cmake/
+COPY --from=source /src/deploy/client deploy/client/
+COPY --from=source /src/deploy/reference deploy/reference/
 COPY --from=source /src/proto proto/
 COPY --from=source /src/storage storage/
 COPY --from=source /src/metadb metadb/

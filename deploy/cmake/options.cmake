@@ -1,5 +1,6 @@
 # Build options, and the compiler flags that they select. deploy/docs/building.md documents them.
 option(PACKHOUSE_WERROR "Treat compiler warnings as errors" OFF)
+option(PACKHOUSE_CLIENT_ONLY "Build only the command-line client, which needs libcurl and jansson" OFF)
 option(PACKHOUSE_FAILPOINTS "Compile in the failpoints that the fault tests use; not for production" OFF)
 option(PACKHOUSE_FUZZ "Build the libFuzzer targets; requires clang" OFF)
 set(PACKHOUSE_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize: address,undefined or thread")
@@ -33,7 +34,7 @@ function(require_value name pattern choices)
 		message(FATAL_ERROR "${name}=${${name}}: use ${choices}")
 	endif()
 endfunction()
-foreach(name PACKHOUSE_WERROR PACKHOUSE_FAILPOINTS PACKHOUSE_FUZZ PACKHOUSE_TESTS)
+foreach(name PACKHOUSE_CLIENT_ONLY PACKHOUSE_WERROR PACKHOUSE_FAILPOINTS PACKHOUSE_FUZZ PACKHOUSE_TESTS)
 	require_value(${name} "on|off|true|false|yes|no|y|n|1|0" "ON or OFF")
 endforeach()
 require_value(CMAKE_BUILD_TYPE "release|debug|relwithdebinfo|minsizerel|none"

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Finds a command in table.sh, parses its arguments by its synopsis, and calls its function: `user add` is user_add.
+# Passes a command to the client, or finds it in table.sh, parses its arguments by its synopsis, and calls its function:
+# `backup verify` is backup_verify.
 
 global_options=() # --json and --yes, if they came before the command
 
@@ -20,17 +21,42 @@ print_command_help() {
 	print_usage "${name%% *}"
 }
 
-# reject_command WORD…: for words that start no line of the table
-reject_command() {
-	local subcommands
-	subcommands=$(complete_words "$1" '' | paste -sd ' ')
-	[ -n "$subcommands" ] || die "there is no command $1 (\`packhouse help\` lists the commands)"
-	if [[ $# = 2 && $2 = @(-h|--help) ]]; then
-		print_usage "$1"
-		exit
+# find_client: sets `client`. An installed script uses its own release's client. In a clone, the running registry's
+# copy comes first; a registry of an older release has none.
+find_client() {
+	local places=("$root/../../bin")
+	! has_source || places=("${client_dir:-$dir}/bin" "$root"/build/{release,*}/deploy/client)
+	for client in ${PACKHOUSE_CLIENT:+"$PACKHOUSE_CLIENT"} "${places[@]/%//packhouse-client}"; do
+		[ ! -x "$client" ] || return 0
+	done
+	return 1
+}
+
+# is_host_command ARGUMENT…: does this script implement the command? Also sets `client_dir` to the value of --dir.
+is_host_command() {
+	local operands=() word previous=
+	for word; do
+		[[ $previous != --dir && $word != --dir=* ]] || client_dir=${word#--dir=}
+		[[ $word = -* || $previous = --dir ]] || operands+=("$word")
+		previous=$word
+	done
+	case ${operands[0]-} in
+	running | complete) ;;
+	'' | help) [[ " $* " = *' --version '* ]] || ! find_client ;;
+	version) [ "${operands[*]} $word" = 'version version' ] ;;
+	*) find_command "${operands[0]}" ;;
+	esac
+}
+
+run_client() {
+	local build_dir=$root/build/client configure_options=(-DPACKHOUSE_CLIENT_ONLY=ON) program_paths=("$client_path")
+	if ! find_client; then
+		has_source && command -v cmake >/dev/null || die "the client is not built or installed: run \`$up\`"
+		say "building the command-line client"
+		mkdir -p "$build_dir" && (flock 9 && build_programs) 9<"$build_dir" </dev/null || exit 1
+		client=$build_dir/$client_path
 	fi
-	[[ ${2--} != -* ]] || die "$1 must be followed by one of: $subcommands"
-	die "there is no command $1 $2; the subcommands of $1 are: $subcommands"
+	PACKHOUSE_HOST_COMMANDS=$(list_commands) PACKHOUSE_DEFAULT_DIR=$dir exec "$client" "$@"
 }
 
 # run_metadb COMMAND ARGUMENT…: packhouse-metadb parses all arguments except --dir
@@ -58,7 +84,7 @@ run_metadb() {
 
 run_command() {
 	local synopsis name
-	find_command "$@" || reject_command "$@"
+	find_command "$@"
 	read -ra words <<<"$name"
 	parse_arguments print_command_help "packhouse $synopsis" '[--json] [--yes] [--dir DIR]' "${global_options[@]}" \
 		"${@:${#words[@]}+1}"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# A client for the registry's REST API, and the output of responses as tables or JSON. Requests use the site
-# administrator's token from DIR/packhouse.env.
+# REST API requests for `import`, and the output of host commands. Requests use the site administrator's token from
+# DIR/packhouse.env.
 
 declare -A environment=() # DIR/packhouse.env
 answer=                   # the body of the last response
@@ -45,7 +45,7 @@ choose_tls_options() {
 	fi
 }
 
-# api_request METHOD PATH [BODY|@FILE]: sets `answer` and `next_page`, or exits on an error response. The token is
+# api_request METHOD PATH [BODY]: sets `answer` and `next_page`, or exits on an error response. The token is
 # passed through a file descriptor, because all users of the machine can read command lines.
 api_request() {
 	local url status body=() trust token
@@ -56,7 +56,6 @@ api_request() {
 	[ -n "$token" ] ||
 		die "this host has no administrator token: run this command on the host with the registry's database"
 	[ -z "${3-}" ] || body=(--data-binary @-)
-	[[ ${3-} != @?* ]] || body=(--data-binary "$3") # @FILE
 	answer=$(curl -gsS -m 60 --path-as-is "${trust[@]}" -X "$1" -H @/dev/fd/3 "${body[@]}" \
 		-w '\n%header{link}\n%{http_code}' \
 		"$url/api/v3/$2" 3<<<"Authorization: token $token" <<<"${3-}") ||
@@ -95,18 +94,6 @@ url_encode() {
 json_object() {
 	jq -nc '[$ARGS.positional[] | index("=") as $at | {(.[:$at]): .[$at + 1:]} | select(.[] != "")] | add // {}' \
 		--args "$@"
-}
-
-# show_list HEADINGS FILTER: prints a table whose rows the jq FILTER selects, or with --json the response
-show_list() {
-	if [ -n "${flag[json]-}" ]; then
-		printable <<<"$answer"
-		return
-	fi
-	{
-		tr ' ' '\t' <<<"$1"
-		jq -r ".[] | $2 | map(. // \"\" | tostring) | @tsv" <<<"$answer"
-	} | align_columns
 }
 
 # align_columns: pads tab-separated columns to equal widths

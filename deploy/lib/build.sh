@@ -4,12 +4,16 @@
 # They are copied because the account of the cluster may not be able to enter the clone (one below /root, say), and
 # so that a build does not pull the program away from under a running cluster.
 
-program_paths=(gateway/packhouse-gateway storage/packhouse-storage metadb/packhouse-metadb)
+client_path=deploy/client/packhouse-client
+program_paths=(gateway/packhouse-gateway storage/packhouse-storage metadb/packhouse-metadb "$client_path")
 configure_options=() # for cmake, beside the usual ones
 
 # settle_programs: in a folder where they are installed, or where another registry runs them, they are side by side
+# shellcheck disable=SC2154 # deploy/up sets want_build
 settle_programs() {
 	[ ! -x "$build_dir/packhouse-gateway" ] || program_paths=("${program_paths[@]##*/}")
+	# The programs of an older release do not include the client.
+	[[ $want_build = yes || -x $build_dir/${program_paths[-1]} ]] || unset 'program_paths[-1]'
 }
 
 build_programs() {

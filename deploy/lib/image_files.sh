@@ -80,6 +80,7 @@ make_programs_layer() {
 		strip -o "$1/usr/bin/${path##*/}" "$build_dir/$path" || die "could not strip $path"
 		chmod 755 "$1/usr/bin/${path##*/}"
 	done
+	ln -s packhouse-client "$1/usr/bin/packhouse"
 }
 
 # check_libraries DIRECTORY: fails if the image lacks a library that one of its programs needs

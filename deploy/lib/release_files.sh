@@ -36,6 +36,8 @@ build_artifacts() {
 	package_chart
 	mkdir "$sources/build" && ln -s "$root/build/debs" "$sources/build/debs" || die "cannot write to $sources"
 	"$sources/deploy/deb" --no-install --build-dir "$build_dir" --out "$new" >/dev/null || exit 1
+	"$sources/deploy/deb" --client --no-install --no-build --build-dir "$build_dir" --out "$new" >/dev/null ||
+		exit 1
 	"$sources/deploy/image" --no-install --no-build --build-dir "$build_dir" --output "$image" >/dev/null || exit 1
 	print_sbom "$image" >"$new/packhouse-$version-$architecture.cdx.json" || die "could not write the SBOM"
 	print_notes >"$new/packhouse-$version-notes.md" || die "could not write the notes"

@@ -78,6 +78,7 @@ print_upgrade() {
 		These commands perform a rolling upgrade, so pushes and pulls continue to work.
 
 		- **Debian package:** \`apt install ./packhouse_${version}_*.deb\`
+		- **Command-line client only:** \`apt install ./packhouse-client_${version}_*.deb\`
 		- **Clone:** \`git fetch --tags && git checkout v$version && deploy/up --detach\`
 		- **Kubernetes:** push the image to the registry that your nodes pull from, then run
 		  \`helm upgrade packhouse packhouse-$version-chart.tgz\` with your existing values

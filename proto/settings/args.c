@@ -1,24 +1,16 @@
 /* Splits a command line into options, their values and operands. */
 #include "proto/settings/args.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "proto/settings/rows.h"
 #include "proto/settings/settings.h"
 
-/* False for "-", "-5" and "- some text". */
-static bool looks_like_option(const char *word)
-{
-	return word[0] == '-' && (word[1] == '-' || (isalpha((unsigned char)word[1]) &&
-						     word[strcspn(word, " \t=")] != ' '));
-}
-
 /* The word after argv[i], if it can be a value. */
 static const char *next_value(int argc, char **argv, int i)
 {
-	return i + 1 < argc && !looks_like_option(argv[i + 1]) ? argv[i + 1] : NULL;
+	return i + 1 < argc && !args_looks_like_option(argv[i + 1]) ? argv[i + 1] : NULL;
 }
 
 static bool is_setting_flag(const char *key)

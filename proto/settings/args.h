@@ -4,10 +4,19 @@
  */
 #pragma once
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "proto/base/arena.h"
+
+/* False for "-", "-5" and "- some text". */
+static inline bool args_looks_like_option(const char *word)
+{
+	return word[0] == '-' && (word[1] == '-' || (isalpha((unsigned char)word[1]) &&
+						     word[strcspn(word, " \t=")] != ' '));
+}
 
 /* An option of a subcommand. It has either `value` or `is_set`. */
 struct command_option {

@@ -44,6 +44,14 @@ def test_every_subcommand_rejects_bad_options(cluster, synopsis):
     check_syntax([PACKHOUSE, "--dir", cluster.dir, *name], "" if "--from" in synopsis else synopsis)
 
 
+def test_every_client_command_rejects_bad_options(cluster):
+    client = cluster.dir / "bin/packhouse-client"
+    synopses = re.findall(r"^  ([a-z].*)", run(client, "help"), flags=re.M)
+    assert "org add ORG --owner USERNAME" in synopses
+    for synopsis in synopses:
+        check_syntax([client, *re.match(r"[a-z ]+", synopsis)[0].split()], synopsis)
+
+
 @pytest.mark.parametrize("script", ["up", "down", "image", "deb", "release"])
 def test_every_script_rejects_bad_options(script):
     path = ROOT / "deploy" / script
@@ -60,7 +68,7 @@ def test_every_program_rejects_bad_options(cluster):
         usage = run(metadb, command, "--help")
         assert set(re.findall(r"^  ([a-z-]+) ", usage, flags=re.M)) == {command}
         check_syntax([metadb, command], usage)
-    for program in programs.glob("packhouse-*"):
+    for program in set(programs.glob("packhouse-*")) - {programs / "packhouse-client"}:
         check_syntax([program], "")
         assert_refused("unknown setting bogus", program, "--version", "--bogus")
         assert_refused("--config: a file name is required", program, "--config", "-b")

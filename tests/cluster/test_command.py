@@ -1,6 +1,7 @@
 """The `packhouse` command: users, tokens, status, logs and argument errors."""
 
 import contextlib
+import functools
 import json
 import re
 
@@ -81,6 +82,7 @@ def test_logs_are_merged_chronologically(packhouse, names):
 
 @pytest.mark.parametrize("words, complaint", [
     (["usr"], "there is no command usr"),
+    (["stauts"], "Did you mean `packhouse status`?"),
     (["user", "make", "x"], "there is no command user make"),
     (["user"], "user must be followed by one of: add demote list"),
     (["user", "add"], "USERNAME is missing; usage: packhouse user add USERNAME"),
@@ -91,7 +93,7 @@ def test_logs_are_merged_chronologically(packhouse, names):
     (["org", "join", "x", "y", "--owner=yes"], "--owner takes no value"),
     (["team", "add", "core"], "core: expected ORG/TEAM"),
     (["org", "leave", "cmd-acme", ""], "an argument is empty; usage: packhouse org leave ORG USERNAME"),
-    (["org", "leave", "cmd-acme", ".."], "(404)"),
+    (["org", "leave", "cmd-acme", ".."], "are not valid names"),
     (["logs", "gateway"], "there is no process gateway (choose from: gateway-1 gateway-2 metadb"),
     (["logs", "--lines", "all"], "--lines all: expected a number"),
     (["user", "add", "a b"], "login: must be text"),
@@ -103,15 +105,17 @@ def test_invalid_arguments_are_reported(packhouse, words, complaint):
 
 
 def test_help_man_page_and_completion_cover_every_command(packhouse):
-    """Help, man page and completion have each command, and each has its function."""
-    commands = {tuple(line.split("  ")[1].split(" ")) for line in packhouse("help").splitlines()
-                if re.match("  [a-z]", line)}
+    """Help, man page and completion have each command, and each server command has its function."""
+    client, server = ({tuple(line.split()) for line in part.splitlines() if re.match("  [a-z]", line)}
+                      for part in packhouse("help").split("Server commands:"))
+    commands = client | server
     page = packhouse("man")
+    complete = functools.cache(lambda *words: packhouse("complete", *words, "").splitlines())
     for words in commands:
         name = [word for word in words if word.islower() and word.isalpha()]
         assert f".B {' '.join(name)}" in page
-        assert name[-1] in packhouse("complete", *name[:-1], "").splitlines()
-    names = {"_".join(word for word in words if word.islower() and word.isalpha()) for words in commands}
+        assert name[-1] in complete(*name[:-1])
+    names = {"_".join(word for word in words if word.islower() and word.isalpha()) for words in server}
     parts = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "deploy/command").rglob("*.sh"))
     passed_on = {"up", "down", "join", "nodes", "check", "sync", "adopt", "key", "secrets"}
     assert names - passed_on == {name for name in names if f"\n{name}() {{" in parts}

@@ -59,6 +59,8 @@ ROOMS = {
     "gateway/api/site": ["gateway/api/tokens"],
     "gateway": ["gateway/registry", "gateway/api/contents", "gateway/api/teams", "gateway/api/site",
                 "gateway/api/hooks", "gateway/api/delegations", "gateway/web"],
+    "deploy/client": ["proto/json", "proto/settings"],
+    "deploy/client/commands": ["deploy/client"],
     "deploy/reference": ["gateway/openapi"],
 }
 
@@ -82,8 +84,8 @@ FOREIGN = [
     (r"nghttp2/.*", r"gateway/http/http2_session\.c"),
     (r"protobuf-c/.*|.*\.pb-c\.h", r"proto/wire/.*"),
     (r"lmdb\.h", r"storage/chunkstore/index_lmdb\.c"),
-    (r"curl/.*", r"metadb/keeper/.*|gateway/oidc/fetch\.c|proto/base/curl_trust\.h"),
-    (r"jansson\.h", r"(gateway|metadb|proto/json|deploy/reference)/.*|tests/.*"),
+    (r"curl/.*", r"metadb/keeper/.*|gateway/oidc/fetch\.c|proto/base/curl_trust\.h|deploy/client/(http|url)\.c"),
+    (r"jansson\.h", r"(gateway|metadb|proto/json|deploy/client|deploy/reference)/.*|tests/.*"),
     (r"cmark-gfm.*", r"gateway/text/markdown\.c"),
     (r"cmocka\.h", r"tests/.*"),
     (r"zlib\.h|zstd\w*\.h", r"gateway/text/(gzip|decompress)\.c|tests/.*"),

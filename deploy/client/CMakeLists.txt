@@ -1,0 +1,29 @@
+# The command-line client. It compiles the few files of proto/ that it uses, because packhouse_base needs libevent and ZeroMQ.
+set(shared base/arena.c base/err.c base/log.c base/log_json.c base/pem.c base/plain_text.c base/spelling.c base/utf8.c
+	json/json_text.c settings/value.c)
+list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
+packhouse_library(packhouse_client_syntax syntax.c url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
+
+add_executable(packhouse-client
+	credentials.c help.c http.c invocation.c main.c output.c resources.c table.c
+	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
+	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
+	commands/users.c commands/versions.c commands/webhooks.c)
+target_link_libraries(packhouse-client PRIVATE packhouse_client_syntax)
+
+# On a server, `packhouse` is the script that also manages the host, and runs this program. The component "client" installs
+# the program itself under that name, so it is not part of a server's installation.
+if(NOT PACKHOUSE_CLIENT_ONLY)
+	install(TARGETS packhouse-client RUNTIME DESTINATION bin)
+	set(excluded EXCLUDE_FROM_ALL)
+endif()
+install(TARGETS packhouse-client RUNTIME DESTINATION bin COMPONENT client ${excluded})
+install(FILES ../command/complete.bash DESTINATION share/bash-completion/completions RENAME packhouse COMPONENT client ${excluded})
+install(FILES ../command/_packhouse DESTINATION share/zsh/vendor-completions COMPONENT client ${excluded})
+install(CODE [[
+	set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
+	file(RENAME "${root}/bin/packhouse-client" "${root}/bin/packhouse")
+	file(MAKE_DIRECTORY "${root}/share/man/man1")
+	execute_process(COMMAND "${root}/bin/packhouse" man OUTPUT_FILE "${root}/share/man/man1/packhouse.1"
+		COMMAND_ERROR_IS_FATAL ANY)
+]] COMPONENT client ${excluded})

@@ -1,0 +1,130 @@
+/* `packhouse org` and `team`. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+#define TEAM_FORM "ORG/TEAM, such as acme/core"
+
+void org_list(void)
+{
+	show_list(get_all("organizations"),
+		  COLUMNS(COLUMN("ORGANIZATION", "login"), COLUMN("NAME", "name")));
+}
+
+void org_add(void)
+{
+	const char *owner = option("--owner");
+
+	get(format("users/%s", user_segment(owner)));
+	show_result(request("POST", "admin/organizations",
+			    pack("{ss ss}", "login", operand(0), "admin", owner)),
+		    "created the organization %s with the owner %s", operand(0), owner);
+}
+
+static const char *role_name(const json_t *role)
+{
+	return equal(as_text(role), "admin") ? "owner" : as_text(role);
+}
+
+static void show_members(const char *path)
+{
+	show_list(get_all(format("%s/members", path)),
+		  COLUMNS(COLUMN("USERNAME", "login"), COLUMN("NAME", "name"),
+			  {"ROLE", "role", role_name}));
+}
+
+/* Sends a request to PATH/COLLECTION/USERNAME. */
+static json_t *member_request(const char *method, const char *path, const char *collection,
+			      const char *role)
+{
+	return request(method, format("%s/%s/%s", path, collection, user_segment(operand(1))),
+		       role != NULL ? pack("{ss}", "role", role) : NULL);
+}
+
+void org_members(void)
+{
+	show_members(org_path(operand(0)));
+}
+
+void org_join(void)
+{
+	bool owner = option("--owner") != NULL;
+
+	show_result(member_request("PUT", org_path(operand(0)), "memberships",
+				   owner ? "admin" : "member"),
+		    "%s is %s of %s", operand(1), owner ? "an owner" : "a member", operand(0));
+}
+
+void org_leave(void)
+{
+	show_result(member_request("DELETE", org_path(operand(0)), "members", NULL),
+		    "removed %s from %s", operand(1), operand(0));
+}
+
+void org_remove(void)
+{
+	const char *path = org_path(operand(0));
+
+	confirm(get(path),
+		"The organization %s and all of its packages will be permanently deleted.",
+		operand(0));
+	show_result(request("DELETE", path, NULL), "deleted %s", operand(0));
+}
+
+static const char *named_team(void)
+{
+	struct full_name team = split_name(operand(0), TEAM_FORM);
+
+	return team_path(team.owner, team.name);
+}
+
+static const char *team_audience(const json_t *privacy)
+{
+	return equal(as_text(privacy), "secret") ? "team members and owners" : "all members";
+}
+
+void team_list(void)
+{
+	show_list(get_all(format("%s/teams", org_path(operand(0)))),
+		  COLUMNS(COLUMN("TEAM", "slug"), COLUMN("NAME", "name"),
+			  {"VISIBLE-TO", "privacy", team_audience}));
+}
+
+void team_add(void)
+{
+	struct full_name name = split_name(operand(0), TEAM_FORM);
+	const json_t *team = request("POST", format("%s/teams", org_path(name.owner)),
+				     pack("{ss ss}", "name", name.name, "privacy",
+					  option("--secret") != NULL ? "secret" : "closed"));
+
+	show_result(team, "created the team %s/%s", name.owner, text_at(team, "slug"));
+}
+
+void team_members(void)
+{
+	show_members(named_team());
+}
+
+void team_join(void)
+{
+	show_result(member_request("PUT", named_team(), "memberships",
+				   option("--maintainer") != NULL ? "maintainer" : "member"),
+		    "added %s to the team %s", operand(1), operand(0));
+}
+
+void team_leave(void)
+{
+	show_result(member_request("DELETE", named_team(), "memberships", NULL),
+		    "removed %s from the team %s", operand(1), operand(0));
+}
+
+void team_remove(void)
+{
+	const char *path = named_team();
+
+	confirm(get(path),
+		"The team %s will be deleted, and its members will lose the access that it "
+		"grants.",
+		operand(0));
+	show_result(request("DELETE", path, NULL), "deleted the team %s", operand(0));
+}

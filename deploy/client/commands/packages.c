@@ -1,0 +1,126 @@
+/* `packhouse package`. */
+#include "deploy/client/credentials.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+static const char *package_name(const json_t *package)
+{
+	return format("%s/%s", text_at(package, "owner.login"), text_at(package, "name"));
+}
+
+static void list_deleted_packages(const char *owner)
+{
+	if (option("--search") != NULL || option("--visibility") != NULL)
+		usage_error("--deleted cannot be combined with --search or --visibility");
+	show_list(get_all(format("%s/deleted-packages",
+				 owner != NULL ? owner_path(owner) : "user")),
+		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("DELETED", "deleted_at"),
+			  COLUMN("BY", "deleted_by.login"),
+			  COLUMN("RESTORABLE-UNTIL", "restorable_until")));
+}
+
+void package_list(void)
+{
+	const char *owner = operand(0), *path;
+
+	if (option("--deleted") != NULL) {
+		list_deleted_packages(owner);
+		return;
+	}
+	if (owner != NULL)
+		owner_path(owner); /* an unknown owner is an error, not an empty list */
+	path = with_query(is_site_admin() ? "admin/packages" : "packages", "owner", owner);
+	path = with_query(path, "q", option("--search"));
+	show_list(get_all(with_query(path, "visibility", option("--visibility"))),
+		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("VISIBILITY", "visibility"),
+			  COLUMN("VERSIONS", "version_count"),
+			  COLUMN("REPOSITORY", "repository.full_name"),
+			  COLUMN("UPDATED", "updated_at")));
+}
+
+void package_view(void)
+{
+	show_fields(
+		get(package_path(operand(0))),
+		COLUMNS({"Package", "", package_name}, COLUMN("Description", "description"),
+			COLUMN("Visibility", "visibility"),
+			COLUMN("Repository", "repository.full_name"),
+			COLUMN("Inherits access", "inherits"), COLUMN("License", "licenses"),
+			COLUMN("Versions", "version_count"), COLUMN("Newest tag", "newest_tag"),
+			COLUMN("Downloads", "download_count"), COLUMN("Created", "created_at"),
+			COLUMN("Updated", "updated_at"), COLUMN("Web page", "html_url")));
+}
+
+static json_t *package_request(const char *method, const char *suffix, const json_t *body)
+{
+	return request(method, format("%s%s", package_path(operand(0)), suffix), body);
+}
+
+void package_visibility(void)
+{
+	const char *visibility = operand(1);
+	bool is_public = equal(visibility, "public");
+
+	if (!is_public && !equal(visibility, "private") && !equal(visibility, "internal"))
+		usage_error("%s: expected private, internal or public", visibility);
+	if (is_public || option("--dry-run") != NULL)
+		confirm(package_request("GET", "", NULL), "The package %s will be %s.",
+			operand(0),
+			is_public ? "public: anyone will be able to pull it" : visibility);
+	show_result(
+		package_request("PUT", "/visibility", pack("{ss}", "visibility", visibility)),
+		"%s is %s", operand(0), visibility);
+}
+
+void package_link(void)
+{
+	const char *package = package_path(operand(0));
+	struct full_name name = repository_of(operand(0), operand(1));
+	const char *repository = format("%s/%s", name.owner, name.name);
+
+	get(repository_path(name));
+	show_result(request("PUT", format("%s/repository", package),
+			    pack("{ss}", "repository", repository)),
+		    "linked %s to the repository %s", operand(0), repository);
+}
+
+void package_unlink(void)
+{
+	show_result(package_request("DELETE", "/repository", NULL), "unlinked %s", operand(0));
+}
+
+void package_rename(void)
+{
+	const json_t *package =
+		package_request("POST", "/rename", pack("{ss}", "name", operand(1)));
+
+	show_result(package, "renamed %s to %s", operand(0), package_name(package));
+}
+
+void package_transfer(void)
+{
+	const json_t *package = package_request("GET", "", NULL);
+
+	owner_path(operand(1));
+	confirm(package,
+		"The package %s will be transferred to %s, and you may lose access to it.",
+		operand(0), operand(1));
+	package = package_request("POST", "/transfer", pack("{ss}", "new_owner", operand(1)));
+	show_result(package, "transferred %s to %s", operand(0), package_name(package));
+}
+
+void package_delete(void)
+{
+	const json_t *package = package_request("GET", "", NULL);
+
+	confirm(package, "The package %s and its %s will be deleted.", package_name(package),
+		counted((size_t)json_integer_value(member(package, "version_count")),
+			"version"));
+	show_result(package_request("DELETE", "", NULL), "deleted %s", operand(0));
+}
+
+void package_restore(void)
+{
+	show_result(package_request("POST", "/restore", NULL), "restored %s", operand(0));
+}

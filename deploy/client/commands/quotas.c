@@ -1,0 +1,71 @@
+/* `packhouse quota`. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+#include "proto/settings/rows.h"
+
+static const struct {
+	const char *option, *field, *example;
+	enum setting_kind kind;
+} LIMITS[] = {
+	{"--size", "size", "a size such as 50G", SETTING_KIND_SIZE},
+	{"--warn-size", "warn_size", "a size such as 40G", SETTING_KIND_SIZE},
+	{"--versions", "versions", "a number", SETTING_KIND_INT},
+};
+#define LIMIT_COUNT (sizeof(LIMITS) / sizeof(LIMITS[0]))
+
+static const char *as_size_limit(const json_t *limit)
+{
+	return json_is_number(limit) ? as_size(limit) : "none";
+}
+
+static const char *as_count_limit(const json_t *limit)
+{
+	return json_is_number(limit) ? as_text(limit) : "none";
+}
+
+static void show_quota(const json_t *quota)
+{
+	show_fields(quota, COLUMNS({"Used", "used_size", as_size},
+				   {"Size limit", "size", as_size_limit},
+				   {"Warning at", "warn_size", as_size_limit},
+				   {"Version limit", "versions", as_count_limit}));
+}
+
+void quota_show(void)
+{
+	show_quota(get(format("%s/quota", target_path(operand(0)))));
+}
+
+void quota_set(void)
+{
+	json_t *limits = pack("{}"), *stored;
+	const char *path;
+
+	for (size_t i = 0; i < LIMIT_COUNT; i++) {
+		const char *text = option(LIMITS[i].option);
+		int64_t number;
+
+		if (text == NULL)
+			continue;
+		if (equal(text, "none"))
+			json_object_set(limits, LIMITS[i].field, json_null());
+		else if (setting_number_parse(LIMITS[i].kind, text, &number) == 0)
+			json_object_set(limits, LIMITS[i].field, pack("I", (json_int_t)number));
+		else
+			usage_error("%s %s: expected %s, or none", LIMITS[i].option, text,
+				    LIMITS[i].example);
+	}
+	if (json_object_size(limits) == 0)
+		usage_error("give at least one limit");
+	path = target_path(operand(0));
+	path = format("%s/quota", equal(path, "user") ? owner_path(operand(0)) : path);
+
+	/* A PUT removes the limits that it omits. */
+	stored = get(path);
+	for (size_t i = 0; i < LIMIT_COUNT; i++)
+		if (member(limits, LIMITS[i].field) == NULL)
+			json_object_set(limits, LIMITS[i].field,
+					member(stored, LIMITS[i].field));
+	show_quota(request("PUT", path, limits));
+}

@@ -1,0 +1,197 @@
+/* `packhouse repo`. The REST API gives site administrators no access to repositories, so on the
+ * server the local administrator's commands run `packhouse-metadb sync` instead. */
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "deploy/client/credentials.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+#define REPOSITORY_FORM "ORG/NAME, such as acme/web"
+
+/* Returns the output of `packhouse-metadb sync`, which reports its own errors. */
+static const char *run_sync(const char *first, const char *second, const char *input)
+{
+	const char *dir = credentials()->dir, *program = format("%s/bin/packhouse-metadb", dir);
+	const char *argv[] = {program, "sync", format("--config=%s/packhouse.conf", dir),
+			      first,   second, NULL};
+	int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
+	posix_spawn_file_actions_t actions;
+	const char *output;
+	int status, error;
+	pid_t child;
+
+	if (in < 0 || out < 0 || dprintf(in, "%s", input) < 0 || lseek(in, 0, SEEK_SET) < 0)
+		fail("cannot create a temporary file: %s", strerror(errno));
+	posix_spawn_file_actions_init(&actions);
+	posix_spawn_file_actions_adddup2(&actions, in, STDIN_FILENO);
+	posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
+	error = posix_spawn(&child, program, &actions, NULL, (char *const *)argv, environ);
+	posix_spawn_file_actions_destroy(&actions);
+	if (error != 0 || waitpid(child, &status, 0) < 0)
+		fail("cannot run %s: %s", program, strerror(error != 0 ? error : errno));
+	output = read_input(format("/dev/fd/%d", out));
+	close(in);
+	close(out);
+	if (status != 0) {
+		if (option("--json") == NULL)
+			print_text((struct slice){output, strlen(output)});
+		exit(1);
+	}
+	return output;
+}
+
+static json_t *export_repositories(const char *org)
+{
+	const json_t *export = parse_json(run_sync("--export", format("--org=%s", org), ""),
+					  "the output of packhouse-metadb");
+
+	return member(json_array_get(member(export, "organizations"), 0), "repositories");
+}
+
+/* Adds a list of roles to a repository, if the caller may read it. */
+static void add_roles(json_t *repository, const char *name, const char *query)
+{
+	const char *path =
+		format("repos/%s/%s/%s%s", encoded(text_at(repository, "owner.login")),
+		       encoded(text_at(repository, "name")), name, query);
+	struct response first = http_send("GET", path, NULL, NULL);
+
+	if (first.status != 403 && first.status != 404)
+		json_object_set(repository, name,
+				first.next_page != NULL ? get_all(path) : http_result(&first));
+}
+
+static const char *as_roles(const json_t *roles)
+{
+	json_t *pairs = pack("[]"), *role;
+	size_t i;
+
+	json_array_foreach(roles, i, role)
+		json_array_append(pairs,
+				  pack("s++",
+				       or_else(string_at(role, "slug"), text_at(role, "login")),
+				       "=",
+				       or_else(string_at(role, "role_name"),
+					       text_at(role, "permission"))));
+	return as_text(pairs);
+}
+
+void repo_list(void)
+{
+	json_t *all, *repository;
+	size_t i;
+
+	if (credentials()->is_local_admin) {
+		all = export_repositories(operand(0));
+	} else {
+		all = get_all(format("%s/repos", owner_path(operand(0))));
+		json_array_foreach(option("--json") == NULL ? all : NULL, i, repository) {
+			add_roles(repository, "teams", "");
+			add_roles(repository, "collaborators", "?affiliation=direct");
+		}
+	}
+	show_list(all, COLUMNS(COLUMN("NAME", "name"), COLUMN("VISIBILITY", "visibility"),
+			       COLUMN("SOURCE", "source_url"), {"TEAMS", "teams", as_roles},
+			       {"USERS", "collaborators", as_roles}));
+}
+
+/* Converts the NAME=ROLE values of an option to [{KEY: NAME, "permission": ROLE}]. */
+static json_t *roles_from_option(const char *name, const char *key)
+{
+	json_t *roles = pack("[]"), *values = option_list(name), *value;
+	size_t i;
+
+	json_array_foreach(values, i, value) {
+		char *role = format("%s", as_text(value)), *holder = strsep(&role, "=");
+
+		if (role == NULL || *role == '\0' || *holder == '\0')
+			usage_error("%s %s: expected NAME=ROLE, such as core=write", name,
+				    as_text(value));
+		json_array_append(roles, pack("{ss ss}", key, holder, "permission", role));
+	}
+	return roles;
+}
+
+static void add_with_sync(struct full_name name, json_t *settings, json_t *teams, json_t *users)
+{
+	const char *output;
+	json_t *all, *repository;
+	size_t i;
+
+	json_object_update(settings, pack("{sO sO}", "teams", teams, "collaborators", users));
+	output = run_sync("--file", "/dev/stdin",
+			  as_json(pack("{si s[{ss s[O]}]}", "format", 1, "organizations",
+				       "login", name.owner, "repositories", settings)));
+	if (option("--json") == NULL) {
+		print_text((struct slice){output, strlen(output)});
+		return;
+	}
+	all = export_repositories(name.owner);
+	json_array_foreach(all, i, repository)
+		if (equal(string_at(repository, "name"), name.name))
+			print_line("%s", as_json(repository));
+}
+
+static void grant_role(const char *path, const json_t *role)
+{
+	request("PUT", path, pack("{ss}", "permission", text_at(role, "permission")));
+}
+
+static void add_with_api(struct full_name name, json_t *settings, json_t *teams, json_t *users)
+{
+	const char *owner = is_caller(name.owner) ? "user" : org_path(name.owner);
+	const char *path = format("repos/%s/%s", encoded(name.owner), encoded(name.name));
+	bool exists = http_send("GET", path, NULL, NULL).status != 404;
+	json_t *repository, *role;
+	size_t i;
+
+	if (exists) {
+		json_object_del(settings, "name");
+		repository = request("PATCH", path, settings);
+	} else {
+		/* The API's default is public, as on GitHub. That of `sync` is private. */
+		json_object_update_missing(settings, pack("{ss}", "visibility", "private"));
+		repository = request("POST", format("%s/repos", owner), settings);
+	}
+	json_array_foreach(teams, i, role)
+		grant_role(format("%s/%s", team_path(name.owner, text_at(role, "slug")), path),
+			   role);
+	json_array_foreach(users, i, role)
+		grant_role(format("%s/collaborators/%s", path,
+				  user_segment(text_at(role, "login"))),
+			   role);
+	show_result(repository, "%s the repository %s", exists ? "updated" : "created",
+		    operand(0));
+}
+
+void repo_add(void)
+{
+	struct full_name name = split_name(operand(0), REPOSITORY_FORM);
+	json_t *settings = pack("{ss ss* ss*}", "name", name.name, "source_url",
+				option("--source"), "visibility", option("--visibility"));
+	json_t *teams = roles_from_option("--team", "slug");
+	json_t *users = roles_from_option("--user", "login");
+
+	(credentials()->is_local_admin ? add_with_sync : add_with_api)(name, settings, teams,
+								       users);
+}
+
+void repo_remove(void)
+{
+	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
+
+	if (credentials()->is_local_admin)
+		set_hint("Only the repository's admins can delete it. Set PACKHOUSE_TOKEN, or "
+			 "run "
+			 "`packhouse login URL`.");
+	confirm(get(path),
+		"The repository %s will be deleted, and its packages will be unlinked.",
+		operand(0));
+	show_result(request("DELETE", path, NULL), "deleted the repository %s", operand(0));
+}

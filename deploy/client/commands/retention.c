@@ -1,0 +1,155 @@
+/* `packhouse retention`. Every change is previewed and confirmed before it is stored. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+#include "proto/settings/value.h"
+
+#define MINIMUM_AGE_MAX (3650 * DAY_MS)
+
+static const char *retention_path(void)
+{
+	return format("%s/retention", target_path(operand(0)));
+}
+
+static const char *as_conditions(const json_t *keep)
+{
+	json_t *pairs = pack("[]"), *value;
+	const char *key;
+
+	json_object_foreach((json_t *)keep, key, value)
+		if (!json_is_null(value))
+			json_array_append(pairs, pack("s++", key, "=", as_text(value)));
+	return as_text(pairs);
+}
+
+void retention_show(void)
+{
+	const json_t *document = get(retention_path());
+
+	show_fields(document, COLUMNS(COLUMN("Minimum age", "minimum_age"),
+				      COLUMN("Protected tags", "protect"),
+				      COLUMN("Immutable tags", "fixed_tags")));
+	if (option("--json") == NULL)
+		print_table(member(document, "rules"),
+			    COLUMNS(COLUMN("RULE", "name"), COLUMN("TAGS", "tags"),
+				    COLUMN("UNTAGGED", "untagged"), COLUMN("KINDS", "kinds"),
+				    {"KEEP", "keep", as_conditions}));
+}
+
+/* Returns the images of all pages of a preview. */
+static json_t *preview(const char *path, json_t *trial)
+{
+	json_t *images = pack("[]");
+	const json_t *page;
+	size_t pages = 0;
+
+	do {
+		page = request("POST", format("%s/preview", path), trial);
+		json_array_extend(images, member(page, "images"));
+		json_object_set(trial, "cursor", member(page, "cursor"));
+		count_page(&pages);
+	} while (string_at(page, "cursor") != NULL);
+	return images;
+}
+
+static const char *as_action(const json_t *deleted)
+{
+	return json_is_true(deleted) ? "delete" : "keep";
+}
+
+static void show_images(const json_t *images)
+{
+	show_list(images,
+		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "name", as_short_digest},
+			  COLUMN("TAGS", "tags"), {"ACTION", "deleted", as_action},
+			  COLUMN("REASON", "reason"), COLUMN("RULE", "rule")));
+}
+
+static json_t *document_from_file(void)
+{
+	const char *file = option("--file");
+	json_t *document = file != NULL ? parse_json(read_input(file), file) : pack("{}");
+
+	if (!json_is_object(document))
+		fail("%s must contain a JSON object, such as {\"rules\": []}", file);
+	return document;
+}
+
+void retention_preview(void)
+{
+	json_t *trial = document_from_file();
+
+	json_object_update(trial, pack("{ss* sb}", "at", option_time("--in", 1), "kept",
+				       option("--kept") != NULL));
+	show_images(preview(retention_path(), trial));
+}
+
+/* Previews `changes` now and at the time when all present images have the minimum age. */
+static void store(const char *path, const json_t *stored, json_t *changes)
+{
+	const char *age =
+		or_else(string_at(changes, "minimum_age"), text_at(stored, "minimum_age"));
+	json_t *now = preview(path, owned(json_copy(changes))), *later;
+	json_t *trial = owned(json_copy(changes));
+	int64_t ms;
+
+	if (duration_parse(age, 0, &ms) < 0 || ms > MINIMUM_AGE_MAX)
+		fail("the minimum age %s is not " DURATION_EXAMPLE, age);
+	json_object_set(trial, "at", pack("s", time_from_now(ms + 60000)));
+	later = preview(path, trial);
+	if (option("--json") == NULL && json_array_size(later) > 0)
+		show_images(later);
+	confirm(later,
+		"The retention settings of %s will delete %s now, and %zu in total after the "
+		"minimum "
+		"age of %s.",
+		operand(0), counted(json_array_size(now), "image"), json_array_size(later),
+		age);
+	show_result(request("PUT", path, changes), "saved the retention settings of %s",
+		    operand(0));
+}
+
+void retention_set(void)
+{
+	json_t *changes = document_from_file();
+	const char *path;
+
+	json_object_update(changes, pack("{sO* sO* ss*}", "protect", option_list("--protect"),
+					 "fixed_tags", option_list("--immutable"),
+					 "minimum_age", option("--minimum-age")));
+	if (json_object_size(changes) == 0)
+		usage_error("give at least one setting");
+	path = retention_path();
+	store(path, get(path), changes);
+}
+
+/* Replaces or appends the rule that the second operand names; NULL removes it. */
+static void change_rule(json_t *rule)
+{
+	const char *path = retention_path();
+	json_t *stored = get(path), *rules = member(stored, "rules");
+	size_t i = 0;
+
+	while (i < json_array_size(rules) &&
+	       !equal(string_at(json_array_get(rules, i), "name"), operand(1)))
+		i++;
+	if (json_array_remove(rules, i) < 0 && rule == NULL)
+		fail("the retention rule %s of %s was not found", operand(1), operand(0));
+	if (rule != NULL)
+		json_array_insert(rules, i, rule);
+	store(path, stored, pack("{sO}", "rules", rules));
+}
+
+void retention_add(void)
+{
+	change_rule(pack("{ss sO* sO* s{sO* ss* ss*}}", "name", operand(1), "tags",
+			 option_list("--tag"), "untagged",
+			 option("--untagged") != NULL ? json_true() : NULL, "keep", "newest",
+			 option_count("--keep", 0), "pushed_within", option("--pushed-within"),
+			 "pulled_within", option("--pulled-within")));
+}
+
+void retention_remove(void)
+{
+	change_rule(NULL);
+}

@@ -1,0 +1,91 @@
+/* `packhouse tag`. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+void tag_list(void)
+{
+	const char *path = format("%s/tags", package_path(operand(0)));
+
+	show_list(get_all(with_query(path, "q", option("--search"))),
+		  COLUMNS(COLUMN("TAG", "name"), {"DIGEST", "digest", as_short_digest},
+			  COLUMN("KIND", "kind"), {"SIZE", "compressed_size", as_size},
+			  COLUMN("UPDATED", "updated_at"), COLUMN("BY", "updated_by.login"),
+			  COLUMN("IMMUTABLE-BY", "fixed_by")));
+}
+
+static const char *tag_path(void)
+{
+	return format("%s/tags/%s", package_path(operand(0)), encoded(operand(1)));
+}
+
+static const char *required_tag(const char *path)
+{
+	return depends_on(path, format("the tag %s:%s", operand(0), operand(1)));
+}
+
+/* The tag's digest, or NULL if the tag does not exist. */
+static const char *current_digest(const char *path)
+{
+	struct response r = http_send("GET", path, NULL, NULL);
+
+	return r.status == 404 ? NULL : string_at(http_result(&r), "digest");
+}
+
+void tag_history(void)
+{
+	show_list(get_all(format("%s/history", required_tag(tag_path()))),
+		  COLUMNS(COLUMN("TIME", "changed_at"), COLUMN("CHANGE", "change"),
+			  {"DIGEST", "digest", as_short_digest},
+			  COLUMN("BY", "changed_by.login")));
+}
+
+static void move_tag(const char *path, const char *from, const json_t *version)
+{
+	const char *to = text_at(version, "name");
+
+	if ((from != NULL && !equal(from, to)) || option("--dry-run") != NULL)
+		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
+			to, from != NULL ? format(" instead of %s", from) : "");
+	show_result(request("PUT", path, pack("{ss}", "digest", to)), "%s:%s points to %s",
+		    operand(0), operand(1), to);
+}
+
+void tag_set(void)
+{
+	const json_t *version = find_version(operand(0), operand(2), false);
+	const char *path = tag_path();
+
+	move_tag(path, current_digest(path), version);
+}
+
+void tag_rollback(void)
+{
+	const char *path = tag_path(), *current = current_digest(path);
+	json_t *history = get_all(format("%s/history", required_tag(path))), *change;
+	size_t i;
+
+	json_array_foreach(history, i, change) {
+		const char *digest = string_at(change, "digest");
+
+		if (digest != NULL && !equal(digest, current)) {
+			set_hint("If the previous version was deleted, run `packhouse version "
+				 "restore`.");
+			change = find_version(operand(0), digest, false);
+			set_hint(NULL);
+			move_tag(path, current, change);
+			return;
+		}
+	}
+	fail("the tag %s:%s %s", operand(0), operand(1),
+	     current != NULL ? "has no previous version" : "was not found");
+}
+
+void tag_delete(void)
+{
+	const char *path = required_tag(tag_path());
+
+	confirm(get(path), "The tag %s:%s will be deleted.", operand(0), operand(1));
+	show_result(request("DELETE", path, NULL), "deleted the tag %s:%s", operand(0),
+		    operand(1));
+}

@@ -1,0 +1,99 @@
+/* `packhouse user`: the accounts that site administrators manage. */
+#include "deploy/client/credentials.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+static const char *user_state(const json_t *user)
+{
+	if (string_at(user, "suspended_at") != NULL)
+		return "suspended";
+	return json_is_true(member(user, "site_admin")) ? "site admin" : "";
+}
+
+void user_list(void)
+{
+	show_list(get_all(with_query("admin/users", "q", operand(0))),
+		  COLUMNS(COLUMN("USERNAME", "login"), COLUMN("NAME", "name"),
+			  COLUMN("EMAIL", "email"), {"STATE", "", user_state}));
+}
+
+/* Sends a request to PREFIX/USERNAME/SUFFIX. */
+static json_t *user_request(const char *method, const char *prefix, const char *suffix,
+			    const json_t *body)
+{
+	return request(method, format("%s/%s%s", prefix, user_segment(operand(0)), suffix),
+		       body);
+}
+
+void user_add(void)
+{
+	request("POST", "admin/users",
+		pack("{ss ss* ss*}", "login", operand(0), "email", option("--email"), "name",
+		     option("--name")));
+	if (option("--admin") != NULL)
+		user_request("PUT", "users", "/site_admin", NULL);
+	user_password();
+}
+
+void user_password(void)
+{
+	json_t *setup = user_request("POST", "admin/users", "/password-setup", NULL);
+	const char *url =
+		format("%s/setup#%s", credentials()->public_url, text_at(setup, "setup_token"));
+
+	json_object_set(setup, "setup_url", pack("s", url));
+	show_result(setup,
+		    "Anyone who opens this link can set the password of %s. It works once and "
+		    "expires in three days:",
+		    operand(0));
+	if (option("--json") == NULL) {
+		putchar('\n');
+		print_line("  %s", url);
+	}
+}
+
+void user_logout(void)
+{
+	show_result(user_request("DELETE", "admin/users", "/sessions", NULL),
+		    "%s is signed out everywhere", operand(0));
+}
+
+void user_rename(void)
+{
+	show_result(user_request("PATCH", "admin/users", "", pack("{ss}", "login", operand(1))),
+		    "renamed %s to %s", operand(0), operand(1));
+}
+
+void user_suspend(void)
+{
+	show_result(user_request("PUT", "users", "/suspended",
+				 pack("{ss*}", "reason", option("--reason"))),
+		    "%s is suspended", operand(0));
+}
+
+void user_resume(void)
+{
+	show_result(user_request("DELETE", "users", "/suspended", NULL),
+		    "%s is no longer suspended", operand(0));
+}
+
+void user_promote(void)
+{
+	show_result(user_request("PUT", "users", "/site_admin", NULL),
+		    "%s is a site administrator", operand(0));
+}
+
+void user_demote(void)
+{
+	show_result(user_request("DELETE", "users", "/site_admin", NULL),
+		    "%s is no longer a site administrator", operand(0));
+}
+
+void user_remove(void)
+{
+	confirm(user_request("GET", "users", "", NULL),
+		"The user %s and all of the user's packages will be permanently deleted.",
+		operand(0));
+	show_result(user_request("DELETE", "admin/users", "", NULL), "deleted %s", operand(0));
+}

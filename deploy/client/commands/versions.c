@@ -1,0 +1,180 @@
+/* `packhouse version`. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+#define TAGS	"metadata.container.tags"
+#define IDS_MAX 1000 /* in one request for bulk deletion */
+
+void version_list(void)
+{
+	bool deleted = option("--deleted") != NULL;
+	const char *path = format("%s/versions", package_path(operand(0)));
+
+	path = with_query(path, "state", deleted ? "deleted" : NULL);
+	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
+	show_list(get_all(path),
+		  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
+			  COLUMN("KIND", "kind"), {"SIZE", "compressed_size", as_size},
+			  COLUMN(deleted ? "DELETED" : "PUSHED",
+				 deleted ? "deleted_at" : "created_at"),
+			  COLUMN("TAGS", TAGS)));
+}
+
+static const char *as_platforms(const json_t *platforms)
+{
+	json_t *names = pack("[]"), *platform;
+	size_t i;
+
+	json_array_foreach(platforms, i, platform) {
+		const char *variant = text_at(platform, "variant");
+
+		json_array_append(names, pack("s++++", text_at(platform, "os"), "/",
+					      text_at(platform, "architecture"),
+					      *variant != '\0' ? "/" : "", variant));
+	}
+	return as_text(names);
+}
+
+void version_view(void)
+{
+	show_fields(find_version(operand(0), operand(1), false),
+		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
+			    COLUMN("Kind", "kind"), COLUMN("Media type", "media_type"),
+			    {"Platforms", "platforms", as_platforms},
+			    {"Size", "compressed_size", as_size},
+			    COLUMN("Description", "description"),
+			    COLUMN("Pushed", "created_at"),
+			    COLUMN("Pushed by", "pushed_by.login"),
+			    COLUMN("Downloads", "download_count"),
+			    {"Last download", "last_downloaded_at", as_time_or_never}));
+}
+
+static json_t *empty_outcome(void)
+{
+	return pack("{s[] s[] s[]}", "deleted", "deferred", "refused");
+}
+
+static void add_outcome(json_t *outcome, const json_t *response)
+{
+	const char *key;
+	json_t *list;
+
+	json_object_foreach(outcome, key, list)
+		json_array_extend(list, member(response, key));
+}
+
+static const char *deleted_count(const json_t *outcome)
+{
+	return counted(json_array_size(member(outcome, "deleted")), "version");
+}
+
+static void print_outcome(const json_t *outcome)
+{
+	json_t *rows = pack("[]"), *list, *version;
+	const char *key;
+	size_t i;
+
+	json_object_foreach((json_t *)outcome, key, list)
+		json_array_foreach(list, i, version) {
+			const char *action = "delete";
+
+			if (equal(key, "deferred"))
+				action = "delete with its index";
+			else if (equal(key, "refused"))
+				action = format("keep (%s)", text_at(version, "reason"));
+			json_array_append(
+				rows, pack("{sO ss}", "version", version, "action", action));
+		}
+	if (option("--json") == NULL && json_array_size(rows) > 0)
+		print_table(rows, COLUMNS(COLUMN("ID", "version.id"),
+					  {"DIGEST", "version.name", as_short_digest},
+					  COLUMN("TAGS", "version.tags"),
+					  COLUMN("ACTION", "action")));
+}
+
+void version_delete(void)
+{
+	const char *package = package_path(operand(0)), *path;
+	json_t *paths = pack("{}"), *plan = empty_outcome(), *unused;
+
+	/* The keys are a set: two tags can name one version. */
+	for (size_t i = 1; operand(i) != NULL; i++) {
+		const json_t *version = find_version(operand(0), operand(i), false);
+
+		path = format("%s/versions/%s", package, encoded(text_at(version, "id")));
+		path = with_query(path, "force", option("--force") != NULL ? "true" : NULL);
+		json_object_set(paths, path, json_null());
+	}
+	json_object_foreach(paths, path, unused)
+		add_outcome(plan, request("DELETE", with_query(path, "dry_run", "true"), NULL));
+	print_outcome(plan);
+	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
+	json_object_foreach(paths, path, unused) {
+		struct response r = http_send("DELETE", path, NULL, NULL);
+
+		if (r.status != 404) /* it was deleted together with an earlier one */
+			http_check(&r);
+	}
+	show_result(plan, "deleted %s of %s", deleted_count(plan), operand(0));
+}
+
+/* Runs a bulk deletion with the additional fields `extra` to its last page. */
+static void delete_matching(const char *path, json_t *conditions, json_t *extra,
+			    json_t *outcome)
+{
+	const json_t *page;
+	size_t pages = 0;
+
+	json_object_update(extra, conditions);
+	do {
+		page = request("POST", path, extra);
+		add_outcome(outcome, page);
+		json_object_set(extra, "cursor", member(page, "cursor"));
+		count_page(&pages);
+	} while (string_at(page, "cursor") != NULL);
+}
+
+void version_prune(void)
+{
+	json_t *conditions = pack(
+		"{sO* sO* ss* ss* sO*}", "untagged",
+		option("--untagged") != NULL ? json_true() : NULL, "tags", option_list("--tag"),
+		"older_than", option_time("--older-than", -1), "last_pulled_before",
+		option_time("--unused-for", -1), "keep", option_count("--keep", 0));
+	json_t *plan = empty_outcome(), *done = empty_outcome(), *selected = pack("[]");
+	const char *path;
+
+	if (json_object_size(conditions) == 0)
+		usage_error("give at least one condition");
+	path = format("%s/versions/delete", package_path(operand(0)));
+	delete_matching(path, conditions, pack("{sb}", "dry_run", true), plan);
+	print_outcome(plan);
+	json_array_extend(selected, member(plan, "deleted"));
+	json_array_extend(selected, member(plan, "deferred"));
+	if (json_array_size(selected) == 0) {
+		show_result(plan, "there is nothing to delete in %s", operand(0));
+		return;
+	}
+	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
+
+	/* The IDs ensure that only the confirmed versions are deleted. */
+	for (size_t i = 0; i < json_array_size(selected);) {
+		json_t *ids = pack("[]");
+
+		for (size_t end = i + IDS_MAX; i < end && i < json_array_size(selected); i++)
+			json_array_append(ids, member(json_array_get(selected, i), "id"));
+		delete_matching(path, conditions, pack("{sO}", "ids", ids), done);
+	}
+	show_result(done, "deleted %s of %s", deleted_count(done), operand(0));
+}
+
+void version_restore(void)
+{
+	const json_t *version = find_version(operand(0), operand(1), true);
+	const char *path = format("%s/versions/%s/restore", package_path(operand(0)),
+				  encoded(text_at(version, "id")));
+
+	show_result(request("POST", path, NULL), "restored %s@%s", operand(0),
+		    text_at(version, "name"));
+}

@@ -1,0 +1,61 @@
+/* `packhouse webhook`. */
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+static const char *hooks_path(void)
+{
+	return format("%s/hooks", target_path(operand(0)));
+}
+
+static const char *hook_path(void)
+{
+	const char *path = format("%s/%s", hooks_path(), encoded(operand(1)));
+
+	return depends_on(path, format("the webhook %s of %s", operand(1), operand(0)));
+}
+
+void webhook_list(void)
+{
+	show_list(get_all(hooks_path()),
+		  COLUMNS(COLUMN("ID", "id"), COLUMN("URL", "config.url"),
+			  COLUMN("EVENTS", "events"), COLUMN("ACTIVE", "active")));
+}
+
+void webhook_add(void)
+{
+	const char *file = option("--secret-file");
+	const char *secret = file != NULL ? read_secret(file, "Secret: ") : NULL;
+	const json_t *hook;
+
+	if (equal(secret, ""))
+		fail("the secret in %s is empty", file);
+	hook = request("POST", hooks_path(),
+		       pack("{sO* s{ss ss ss*}}", "events", option_list("--event"), "config",
+			    "url", operand(1), "content_type", "json", "secret", secret));
+	show_result(hook, "created the webhook %s of %s", text_at(hook, "id"), operand(0));
+}
+
+void webhook_ping(void)
+{
+	show_result(request("POST", format("%s/pings", hook_path()), NULL),
+		    "queued a ping for the webhook %s", operand(1));
+}
+
+void webhook_deliveries(void)
+{
+	show_list(get_all(format("%s/deliveries", hook_path())),
+		  COLUMNS(COLUMN("ID", "id"), COLUMN("TIME", "delivered_at"),
+			  COLUMN("EVENT", "event"), COLUMN("ACTION", "action"),
+			  COLUMN("CODE", "status_code"), COLUMN("STATUS", "status")));
+}
+
+void webhook_remove(void)
+{
+	const char *path = hook_path();
+	const json_t *hook = get(path);
+
+	confirm(hook, "The webhook %s to %s will be deleted.", operand(1),
+		text_at(hook, "config.url"));
+	show_result(request("DELETE", path, NULL), "deleted the webhook %s", operand(1));
+}

@@ -1,0 +1,291 @@
+/* The libcurl connection, paging, and the messages for error responses. */
+#include "deploy/client/http.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "deploy/client/credentials.h"
+#include "deploy/client/output.h"
+#include "deploy/client/url.h"
+#include "proto/base/curl_trust.h"
+
+#define CONNECT_TIMEOUT_S 10L
+#define REQUEST_TIMEOUT_S 60L
+#define RESPONSE_MAX	  (256L << 20)
+#define PAGES_MAX	  100000
+#define PAGE_SIZE	  100
+#define PEM_END		  "-----END CERTIFICATE-----"
+
+static CURL *connection;
+static char curl_error[CURL_ERROR_SIZE];
+static json_t *dependencies; /* description by path, in the order of depends_on() */
+
+/*
+ * An operator's certificate is issued for the public name, possibly by a CA that this host does
+ * not know. Trusting that one certificate, without its chain, replaces the check of the name.
+ */
+static void pin_certificate(const char *path)
+{
+	struct curl_blob blob = {.flags = CURL_BLOB_COPY};
+	const char *why = "it contains no certificate", *end;
+	struct slice pem;
+
+	if (pem_file(invocation.arena, path, &pem, &why) < 0 ||
+	    (end = strstr(pem.data, PEM_END)) == NULL)
+		fail("cannot use %s: %s", path, why);
+	blob.data = format("%.*s" PEM_END "\n", (int)(end - pem.data), pem.data);
+	blob.len = strlen(blob.data);
+	if (curl_easy_setopt(connection, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK &&
+	    curl_easy_setopt(connection, CURLOPT_CAPATH, NULL) == CURLE_OK)
+		curl_easy_setopt(connection, CURLOPT_SSL_VERIFYHOST, 0L);
+}
+
+static size_t receive(char *data, size_t size, size_t count, void *stream)
+{
+	return ftell(stream) > RESPONSE_MAX ? 0 : fwrite(data, size, count, stream);
+}
+
+static void open_connection(const struct credentials *c)
+{
+	bool is_local = c->dir != NULL || url_is_loopback(invocation.arena, c->origin);
+	const char *why;
+
+	if (c->token == NULL && c->is_local_admin)
+		fail("this host has no administrator token: run this command on the host with "
+		     "the "
+		     "registry's database");
+	if (c->token == NULL || *c->token == '\0' || !is_visible_ascii(c->token))
+		fail("the token is empty, or contains white space or control characters");
+	if (!is_local && strncmp(c->origin, "http:", strlen("http:")) == 0)
+		notice("packhouse: warning: sending the token to %s without encryption",
+		       c->origin);
+	if ((connection = curl_easy_init()) == NULL)
+		fail("cannot initialize libcurl");
+	curl_easy_setopt(connection, CURLOPT_USERAGENT, "packhouse/" PACKHOUSE_VERSION);
+	curl_easy_setopt(connection, CURLOPT_PATH_AS_IS, 1L);
+	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
+	curl_easy_setopt(connection, CURLOPT_TIMEOUT, REQUEST_TIMEOUT_S);
+	curl_easy_setopt(connection, CURLOPT_ERRORBUFFER, curl_error);
+	curl_easy_setopt(connection, CURLOPT_WRITEFUNCTION, receive);
+	curl_easy_setopt(connection, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+	if (is_local)
+		curl_easy_setopt(connection, CURLOPT_NOPROXY, "*");
+	if (c->ca != NULL && curl_trust_only(invocation.arena, connection, c->ca, &why) < 0)
+		fail("cannot use the CA file %s: %s", c->ca, why);
+	if (c->certificate != NULL)
+		pin_certificate(c->certificate);
+}
+
+static struct curl_slist *request_headers(const char *token, const json_t *extra, bool has_body)
+{
+	struct curl_slist *list =
+		curl_slist_append(NULL, format("Authorization: token %s", token));
+
+	for (size_t i = 0; i < json_array_size(extra); i++) {
+		const char *line = json_string_value(json_array_get(extra, i));
+
+		has_body &= strncasecmp(line, "Content-Type:", strlen("Content-Type:")) != 0;
+		list = curl_slist_append(list, line);
+	}
+	return has_body ? curl_slist_append(list, "Content-Type: application/json") : list;
+}
+
+static const char *response_header(const char *name)
+{
+	struct curl_header *header;
+
+	if (curl_easy_header(connection, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+		return "";
+	return format("%s", header->value);
+}
+
+NORETURN static void fail_without_response(const struct credentials *c, CURLcode code)
+{
+	const char *why = *curl_error != '\0' ? curl_error : curl_easy_strerror(code);
+
+	if (code == CURLE_WRITE_ERROR)
+		fail("the response exceeds %ld MiB", RESPONSE_MAX >> 20);
+	if (c->dir != NULL) {
+		set_hint(why);
+		fail("the registry is not responding: run `packhouse status`");
+	}
+	if (code == CURLE_PEER_FAILED_VERIFICATION)
+		set_hint("For a private CA, use `packhouse login URL --ca FILE` or "
+			 "PACKHOUSE_CA.");
+	else if (code == CURLE_SSL_CONNECT_ERROR)
+		set_hint("If the registry does not use TLS, start its URL with http://.");
+	fail("cannot reach %s: %s", c->origin, why);
+}
+
+/* A reverse proxy would resolve these, and DELETE orgs/ORG/members/.. would delete ORG. */
+static void reject_dot_segments(const char *path)
+{
+	const char *segments = format("/%.*s/", (int)strcspn(path, "?"), path);
+
+	if (strstr(segments, "/./") != NULL || strstr(segments, "/../") != NULL)
+		fail("\".\" and \"..\" are not valid names");
+}
+
+struct response http_send(const char *method, const char *path, const char *body,
+			  const json_t *headers)
+{
+	const struct credentials *c = credentials();
+	struct response r = {0};
+	char *head_data = NULL, *body_data = NULL;
+	FILE *head_stream, *body_stream;
+	struct curl_slist *list;
+	CURLcode code;
+
+	reject_dot_segments(path);
+	if (connection == NULL)
+		open_connection(c);
+	head_stream = open_memstream(&head_data, &r.head.len);
+	body_stream = open_memstream(&body_data, &r.body.len);
+	if (head_stream == NULL || body_stream == NULL)
+		fail("out of memory");
+	list = request_headers(c->token, headers, body != NULL);
+	curl_easy_setopt(connection, CURLOPT_URL,
+			 format("%s" API_PREFIX "%s", c->origin, path));
+	if (body == NULL && (equal(method, "GET") || equal(method, "DELETE")))
+		curl_easy_setopt(connection, CURLOPT_HTTPGET, 1L);
+	else
+		curl_easy_setopt(connection, CURLOPT_POSTFIELDS, or_else(body, ""));
+	curl_easy_setopt(connection, CURLOPT_CUSTOMREQUEST, method);
+	curl_easy_setopt(connection, CURLOPT_HTTPHEADER, list);
+	curl_easy_setopt(connection, CURLOPT_HEADERDATA, head_stream);
+	curl_easy_setopt(connection, CURLOPT_WRITEDATA, body_stream);
+	code = curl_easy_perform(connection);
+	curl_slist_free_all(list);
+	fclose(head_stream);
+	fclose(body_stream);
+	arena_defer(invocation.arena, free, head_data);
+	arena_defer(invocation.arena, free, body_data);
+	if (code != CURLE_OK)
+		fail_without_response(c, code);
+	r.head.data = head_data;
+	r.body.data = body_data;
+	curl_easy_getinfo(connection, CURLINFO_RESPONSE_CODE, &r.status);
+	r.next_page = url_next_page(invocation.arena, response_header("Link"));
+	r.scopes = response_header("X-OAuth-Scopes");
+	r.location = response_header("Location");
+	return r;
+}
+
+const char *depends_on(const char *path, const char *what)
+{
+	if (dependencies == NULL)
+		dependencies = pack("{}");
+	json_object_set(dependencies, path, pack("s", what));
+	return path;
+}
+
+static const char *missing_dependency(void)
+{
+	const char *path;
+	json_t *what;
+
+	json_object_foreach(dependencies, path, what)
+		if (http_send("GET", path, NULL, NULL).status == 404)
+			return json_string_value(what);
+	return NULL;
+}
+
+static const char *error_message(const struct response *r)
+{
+	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
+	const char *text = NULL;
+	json_t *error;
+	size_t i;
+
+	json_array_foreach(member(body, "errors"), i, error)
+		text = format("%s%s%s: %s", or_else(text, ""), i > 0 ? "; " : "",
+			      or_else(string_at(error, "field"), text_at(error, "resource")),
+			      or_else(string_at(error, "message"), text_at(error, "code")));
+	return or_else(
+		text, or_else(string_at(body, "message"), "the registry rejected the request"));
+}
+
+void http_check(const struct response *r)
+{
+	const struct credentials *c = credentials();
+	const char *missing;
+
+	if (r->status / 100 == 2)
+		return;
+	if (r->status / 100 == 3 && *r->location != '\0')
+		fail("the request was redirected to %s, and redirects are not followed (%ld)",
+		     r->location, r->status);
+	if (r->status == 401 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL)
+		set_hint(format("Run `packhouse login %s` with a valid token.", c->origin));
+	if (r->status == 403 && c->dir != NULL && !c->is_local_admin)
+		set_hint("To act as the site administrator, put PACKHOUSE_TOKEN= before the "
+			 "command.");
+	if (r->status == 404 && (missing = missing_dependency()) != NULL)
+		fail("%s was not found (404)", missing);
+	fail("%s (%ld)", error_message(r), r->status);
+}
+
+json_t *http_result(const struct response *r)
+{
+	http_check(r);
+	if (r->body.len == 0)
+		return NULL;
+	return parse_json(r->body.data, format("the response of %s", credentials()->origin));
+}
+
+json_t *request(const char *method, const char *path, const json_t *body)
+{
+	struct response r = http_send(method, path, body != NULL ? as_json(body) : NULL, NULL);
+
+	return http_result(&r);
+}
+
+json_t *get(const char *path)
+{
+	return request("GET", path, NULL);
+}
+
+void count_page(size_t *pages)
+{
+	if (++*pages > PAGES_MAX)
+		fail("the list has more than %d pages", PAGES_MAX);
+}
+
+json_t *get_all(const char *path)
+{
+	json_t *all = pack("[]"), *count = option_count("--limit", 1);
+	size_t pages = 0, limit = count != NULL ? (size_t)json_integer_value(count) : SIZE_MAX;
+
+	path = with_query(path, "per_page",
+			  format("%zu", limit < PAGE_SIZE ? limit : PAGE_SIZE));
+	while (path != NULL && json_array_size(all) < limit) {
+		struct response r = http_send("GET", path, NULL, NULL);
+
+		if (json_array_extend(all, http_result(&r)) < 0)
+			fail("the response of %s is not a list", credentials()->origin);
+		count_page(&pages);
+		path = r.next_page;
+	}
+	while (json_array_size(all) > limit)
+		json_array_remove(all, json_array_size(all) - 1);
+	return all;
+}
+
+const char *encoded(const char *text)
+{
+	char *escaped = curl_easy_escape(NULL, text, 0);
+
+	if (escaped == NULL)
+		fail("an argument is too long");
+	text = format("%s", escaped);
+	curl_free(escaped);
+	return text;
+}
+
+const char *with_query(const char *path, const char *name, const char *value)
+{
+	if (value == NULL)
+		return path;
+	return format("%s%c%s=%s", path, strchr(path, '?') != NULL ? '&' : '?', encoded(name),
+		      encoded(value));
+}

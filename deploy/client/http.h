@@ -1,0 +1,42 @@
+/*
+ * Sends requests to the REST API of the selected registry. Paths are relative to /api/v3/.
+ * Redirects are not followed, so the token reaches no other server.
+ */
+#pragma once
+
+#include "deploy/client/invocation.h"
+
+struct response {
+	long status;
+	struct slice head, body;
+	const char *next_page; /* a path, or NULL */
+	const char *scopes;    /* X-OAuth-Scopes */
+	const char *location;
+};
+
+/* Fails only if there is no response. `headers` is an array of lines, or NULL. */
+struct response http_send(const char *method, const char *path, const char *body,
+			  const json_t *headers);
+/* Fails unless the status is 2xx. */
+void http_check(const struct response *r);
+/* http_check(), then the body as JSON; NULL if it is empty. */
+json_t *http_result(const struct response *r);
+
+/* Sends `body`, which may be NULL, and returns http_result(). */
+json_t *request(const char *method, const char *path, const json_t *body);
+json_t *get(const char *path);
+/* The elements of all pages, or as many as --limit allows. */
+json_t *get_all(const char *path);
+/* Counts the pages of a loop, and fails if a server never stops sending them. */
+void count_page(size_t *pages);
+
+/*
+ * Records that the command depends on `what`, such as "the user ada", and returns `path`. After
+ * a 404, the error names the first such thing whose path does not exist.
+ */
+const char *depends_on(const char *path, const char *what);
+
+/* Percent-encodes a path segment or a query value. */
+const char *encoded(const char *text);
+/* Appends a query parameter, unless `value` is NULL. */
+const char *with_query(const char *path, const char *name, const char *value);

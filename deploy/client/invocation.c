@@ -1,0 +1,248 @@
+/* Arguments, input files, JSON values and error messages of the running command. */
+#include "deploy/client/invocation.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "proto/base/plain_text.h"
+#include "proto/base/utf8.h"
+#include "proto/json/json_text.h"
+#include "proto/settings/rows.h"
+#include "proto/settings/value.h"
+
+#define INPUT_MAX    (16 << 20)
+#define DURATION_MAX (36500 * DAY_MS)
+
+struct invocation invocation;
+static const char *error_hint;
+
+char *format(const char *fmt, ...)
+{
+	va_list args;
+	char *text;
+
+	va_start(args, fmt);
+	text = arena_vprintf(invocation.arena, fmt, args);
+	va_end(args);
+	return text;
+}
+
+static void print_message(const char *prefix, const char *text)
+{
+	size_t size = strlen(text) * ESCAPE_MAX + 1;
+	char *line = arena_alloc(invocation.arena, size);
+
+	escape_line(line, size, text, strlen(text));
+	fflush(stdout);
+	fprintf(stderr, "%s%s\n", prefix, line);
+}
+
+void notice(const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	print_message("", arena_vprintf(invocation.arena, fmt, args));
+	va_end(args);
+}
+
+void set_hint(const char *hint)
+{
+	error_hint = hint;
+}
+
+void fail(const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	print_message("packhouse: ", arena_vprintf(invocation.arena, fmt, args));
+	va_end(args);
+	if (error_hint != NULL)
+		print_message("", error_hint);
+	exit(1);
+}
+
+void usage_error(const char *fmt, ...)
+{
+	const char *text;
+	va_list args;
+
+	va_start(args, fmt);
+	text = arena_vprintf(invocation.arena, fmt, args);
+	va_end(args);
+	fail("%s; usage: packhouse %s", text, invocation.synopsis);
+}
+
+static const char *unless_empty(const char *text)
+{
+	return text != NULL && *text != '\0' ? text : NULL;
+}
+
+const char *operand(size_t index)
+{
+	return index < invocation.args.operand_count ? invocation.args.operands[index] : NULL;
+}
+
+const char *option(const char *name)
+{
+	return unless_empty(arguments_find(&invocation.args, name));
+}
+
+const char *environment(const char *name)
+{
+	return unless_empty(getenv(name));
+}
+
+const char *or_else(const char *text, const char *fallback)
+{
+	return text != NULL ? text : fallback;
+}
+
+bool equal(const char *a, const char *b)
+{
+	return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+json_t *option_list(const char *name)
+{
+	json_t *list = pack("[]");
+
+	for (size_t i = 0; i < invocation.args.option_count; i++)
+		if (equal(invocation.args.options[i].name, name))
+			json_array_append(list, pack("s", invocation.args.options[i].value));
+	return json_array_size(list) > 0 ? list : NULL;
+}
+
+json_t *option_count(const char *name, int64_t min)
+{
+	const char *text = option(name);
+	int64_t count;
+
+	if (text == NULL)
+		return NULL;
+	if (setting_number_parse(SETTING_KIND_INT, text, &count) < 0 || count < min ||
+	    count > INT32_MAX)
+		usage_error("%s %s: expected a number from %d to %d", name, text, (int)min,
+			    INT32_MAX);
+	return pack("I", (json_int_t)count);
+}
+
+const char *format_time(time_t when)
+{
+	char text[32] = "";
+	struct tm parts;
+
+	if (gmtime_r(&when, &parts) != NULL)
+		strftime(text, sizeof(text), "%FT%TZ", &parts);
+	return format("%s", text);
+}
+
+const char *time_from_now(int64_t ms)
+{
+	return format_time(time(NULL) + ms / 1000);
+}
+
+const char *option_time(const char *name, int direction)
+{
+	const char *text = option(name);
+	int64_t ms;
+
+	if (text == NULL)
+		return NULL;
+	if (duration_parse(text, 0, &ms) < 0 || ms > DURATION_MAX)
+		usage_error("%s %s: expected " DURATION_EXAMPLE, name, text);
+	return time_from_now(direction * ms);
+}
+
+const char *read_input(const char *path)
+{
+	struct slice text;
+	const char *why;
+	int rc;
+
+	/* Reopening /dev/stdin fails for a socket, and for a pipe that another user created. */
+	if (equal(path, "-")) {
+		char *bytes = xmalloc(INPUT_MAX + 1);
+		size_t len = fread(bytes, 1, INPUT_MAX + 1, stdin);
+
+		arena_defer(invocation.arena, free, bytes);
+		if (ferror(stdin) || len > INPUT_MAX)
+			fail("cannot read standard input, or it exceeds %d MiB",
+			     INPUT_MAX >> 20);
+		bytes[len] = '\0';
+		rc = plain_text(invocation.arena, bytes, len, &text, &why);
+	} else {
+		rc = plain_text_file(invocation.arena, path, INPUT_MAX, &text, &why);
+	}
+	if (rc < 0)
+		fail("cannot read the file %s: %s", path, why);
+	return text.data;
+}
+
+const char *read_secret(const char *path, const char *prompt)
+{
+	const char *text =
+		equal(path, "-") && isatty(STDIN_FILENO) ? getpass(prompt) : read_input(path);
+	size_t len;
+
+	text = or_else(text, "");
+	text += strspn(text, " \t\r\n");
+	for (len = strlen(text); len > 0 && strchr(" \t\r\n", text[len - 1]) != NULL;)
+		len--;
+	return arena_memdup(invocation.arena, text, len);
+}
+
+static void release(void *json)
+{
+	json_decref(json);
+}
+
+json_t *owned(json_t *json)
+{
+	arena_defer(invocation.arena, release, json);
+	return json;
+}
+
+json_t *pack(const char *fmt, ...)
+{
+	json_error_t error;
+	json_t *json;
+	va_list args;
+
+	va_start(args, fmt);
+	json = json_vpack_ex(&error, 0, fmt, args);
+	va_end(args);
+	if (json == NULL)
+		fail("cannot encode a value as JSON: %s", error.text);
+	return owned(json);
+}
+
+json_t *parse_json(const char *text, const char *source)
+{
+	const char *why;
+	json_t *json;
+
+	if (json_text_parse(invocation.arena, (struct slice){text, strlen(text)},
+			    JSON_REJECT_DUPLICATES, &json, &why) < 0)
+		fail("%s is not valid JSON: %s", source, why);
+	return json;
+}
+
+json_t *member(const json_t *json, const char *path)
+{
+	while (*path != '\0') {
+		size_t len = strcspn(path, ".");
+
+		json = json_object_getn(json, path, len);
+		path += len + (path[len] == '.');
+	}
+	return (json_t *)json;
+}
+
+const char *string_at(const json_t *json, const char *path)
+{
+	return json_string_value(member(json, path));
+}

@@ -1,0 +1,66 @@
+/*
+ * The running command: its arguments, its memory and its errors. A process runs one command, so
+ * everything is allocated in one arena, and an error ends the process with status 1.
+ */
+#pragma once
+
+#include <jansson.h>
+#include <stdint.h>
+#include <time.h>
+
+#include "deploy/client/syntax.h"
+
+#define DAY_MS 86400000LL
+
+struct invocation {
+	struct arena *arena;
+	const char *synopsis;
+	struct arguments args;
+};
+
+extern struct invocation invocation;
+
+/* Allocates the text in the arena. */
+char *format(const char *fmt, ...) PRINTF_LIKE(1, 2);
+
+/* These write a line to standard error. */
+void notice(const char *fmt, ...) PRINTF_LIKE(1, 2);
+NORETURN void fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
+NORETURN void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
+/* Sets a second line for the error message. */
+void set_hint(const char *hint);
+
+/* These return NULL for a value that is missing or empty. */
+const char *operand(size_t index);
+const char *option(const char *name);
+const char *environment(const char *name);
+
+const char *or_else(const char *text, const char *fallback);
+/* NULL equals nothing. */
+bool equal(const char *a, const char *b);
+
+/* All values of a repeatable option as an array, or NULL. */
+json_t *option_list(const char *name);
+/* A whole number from `min` to INT32_MAX, or NULL. */
+json_t *option_count(const char *name, int64_t min);
+/* The time that lies the option's duration in the future (1) or the past (-1), or NULL. */
+const char *option_time(const char *name, int direction);
+/* Times in the API's format. */
+const char *format_time(time_t when);
+const char *time_from_now(int64_t ms);
+
+/* The contents of a file as UTF-8; "-" is standard input. */
+const char *read_input(const char *path);
+/* The same without surrounding white space, and with a hidden prompt on a terminal. */
+const char *read_secret(const char *path, const char *prompt);
+
+/* The arena takes over the reference. */
+json_t *owned(json_t *json);
+/* json_pack(), owned by the arena. */
+json_t *pack(const char *fmt, ...);
+/* `source` names the text in an error message. */
+json_t *parse_json(const char *text, const char *source);
+/* The member at a path such as "owner.login", or NULL; "" is the value itself. */
+json_t *member(const json_t *json, const char *path);
+/* The same if it is a string. */
+const char *string_at(const json_t *json, const char *path);

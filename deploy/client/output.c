@@ -1,0 +1,205 @@
+/* Tables, results and confirmation prompts. */
+#include "deploy/client/output.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/utf8.h"
+
+#define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
+
+const char *as_json(const json_t *value)
+{
+	char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+
+	arena_defer(invocation.arena, free, text);
+	return or_else(text, "null");
+}
+
+static const char *scalar_text(const json_t *value)
+{
+	if (value == NULL || json_is_null(value))
+		return "";
+	if (json_is_boolean(value))
+		return json_is_true(value) ? "yes" : "no";
+	return json_is_string(value) ? json_string_value(value) : as_json(value);
+}
+
+const char *as_text(const json_t *value)
+{
+	const char *text = json_is_array(value) ? "" : scalar_text(value);
+
+	for (size_t i = 0; i < json_array_size(value); i++)
+		text = format("%s%s%s", text, i > 0 ? "," : "",
+			      scalar_text(json_array_get(value, i)));
+	return text;
+}
+
+const char *as_size(const json_t *bytes)
+{
+	static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
+	double size = json_number_value(bytes);
+	size_t unit = 0;
+
+	if (!json_is_number(bytes))
+		return "";
+	for (; size >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
+		size /= 1024;
+	return format("%.*f %s", unit > 0, size, units[unit]);
+}
+
+const char *as_short_digest(const json_t *digest)
+{
+	return format("%.*s", SHORT_DIGEST_LENGTH, as_text(digest));
+}
+
+const char *as_time_or_never(const json_t *time)
+{
+	return or_else(json_string_value(time), "never");
+}
+
+const char *text_at(const json_t *json, const char *path)
+{
+	return as_text(member(json, path));
+}
+
+const char *counted(size_t count, const char *noun)
+{
+	return format("%zu %s%s", count, noun, count == 1 ? "" : "s");
+}
+
+void print_text(struct slice text)
+{
+	for (size_t at = 0, len; at < text.len; at += len) {
+		char escape[ESCAPE_MAX];
+
+		len = escape_char(text.data + at, text.len - at, escape);
+		if (*escape == '\0' || text.data[at] == '\n' || text.data[at] == '\t')
+			fwrite(text.data + at, 1, len, stdout);
+		else
+			fputs(escape, stdout);
+	}
+	if (text.len > 0 && text.data[text.len - 1] != '\n')
+		putchar('\n');
+}
+
+static const char *escaped(const char *text)
+{
+	size_t len = strlen(text), size = len * ESCAPE_MAX + 1;
+	char *line = xmalloc(size);
+
+	len = escape_line(line, size, text, len);
+	text = arena_memdup(invocation.arena, line, len);
+	free(line);
+	return text;
+}
+
+void print_line(const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	puts(escaped(arena_vprintf(invocation.arena, fmt, args)));
+	va_end(args);
+}
+
+static const char *cell_text(const json_t *row, const struct column *column)
+{
+	return (column->text != NULL ? column->text : as_text)(member(row, column->path));
+}
+
+void print_table(const json_t *rows, const struct column *columns)
+{
+	size_t count = 0, lines = json_array_size(rows) + 1, *widths;
+	const char **cells;
+
+	while (columns[count].heading != NULL)
+		count++;
+	widths = arena_alloc(invocation.arena, count * sizeof(*widths));
+	cells = arena_alloc(invocation.arena, lines * count * sizeof(*cells));
+	for (size_t line = 0; line < lines; line++) {
+		for (size_t i = 0; i < count; i++) {
+			const char *text = line == 0 ? columns[i].heading
+						     : cell_text(json_array_get(rows, line - 1),
+								 &columns[i]);
+
+			cells[line * count + i] = text = escaped(text);
+			if (utf8_count(text) > widths[i])
+				widths[i] = utf8_count(text);
+		}
+	}
+	for (size_t line = 0; line < lines; line++) {
+		size_t padding =
+			0; /* printed only before text, so that no line ends with spaces */
+
+		for (size_t i = 0; i < count; i++) {
+			const char *text = cells[line * count + i];
+
+			if (*text != '\0') {
+				printf("%*s%s", (int)padding, "", text);
+				padding = 0;
+			}
+			padding += widths[i] + 2 - utf8_count(text);
+		}
+		putchar('\n');
+	}
+}
+
+static bool printed_as_json(const json_t *value)
+{
+	if (option("--json") != NULL)
+		print_line("%s", as_json(value));
+	return option("--json") != NULL;
+}
+
+void show_list(const json_t *rows, const struct column *columns)
+{
+	if (!printed_as_json(rows))
+		print_table(rows, columns);
+}
+
+void show_fields(const json_t *object, const struct column *fields)
+{
+	if (printed_as_json(object))
+		return;
+	for (; fields->heading != NULL; fields++) {
+		const char *text = cell_text(object, fields);
+
+		if (*text != '\0')
+			print_line("%-18s%s", format("%s:", fields->heading), text);
+	}
+}
+
+void show_result(const json_t *result, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	if (!printed_as_json(result))
+		print_line("%s", arena_vprintf(invocation.arena, fmt, args));
+	va_end(args);
+}
+
+void confirm(const json_t *affected, const char *fmt, ...)
+{
+	char answer[16] = "";
+	const char *warning;
+	va_list args;
+
+	va_start(args, fmt);
+	warning = arena_vprintf(invocation.arena, fmt, args);
+	va_end(args);
+	if (option("--dry-run") != NULL) {
+		show_result(affected, "Dry run: %s Nothing was changed.", warning);
+		exit(fflush(stdout) != 0);
+	}
+	if (option("--yes") != NULL)
+		return;
+	if (!isatty(STDIN_FILENO))
+		fail("%s Confirm with --yes", warning);
+	fflush(stdout);
+	fprintf(stderr, "%s Type yes to continue: ", escaped(warning));
+	if (fgets(answer, sizeof(answer), stdin) == NULL || !equal(answer, "yes\n"))
+		fail("canceled; nothing was changed");
+}

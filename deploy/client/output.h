@@ -1,0 +1,46 @@
+/*
+ * Prints results as text or, with --json, as the API's objects, and asks for confirmation.
+ * Everything is printed with its control characters escaped.
+ */
+#pragma once
+
+#include "deploy/client/invocation.h"
+
+struct column {
+	const char *heading;
+	const char *path;			  /* for member() */
+	const char *(*text)(const json_t *value); /* NULL: as_text() */
+};
+
+#define COLUMNS(...) ((const struct column[]){__VA_ARGS__, {NULL, NULL, NULL}})
+#define COLUMN(heading, path)       \
+	{                           \
+		heading, path, NULL \
+	}
+
+/* Any value as text. An array is joined with commas, and null is empty. */
+const char *as_text(const json_t *value);
+const char *as_size(const json_t *bytes);
+const char *as_short_digest(const json_t *digest);
+const char *as_time_or_never(const json_t *time);
+const char *as_json(const json_t *value);
+/* as_text() of a member. */
+const char *text_at(const json_t *json, const char *path);
+/* "1 image", "2 images" */
+const char *counted(size_t count, const char *noun);
+
+/* Keeps newlines and tabs, and ends the last line. */
+void print_text(struct slice text);
+void print_line(const char *fmt, ...) PRINTF_LIKE(1, 2);
+void print_table(const json_t *rows, const struct column *columns);
+
+/* These print their first argument instead if --json was given. */
+void show_list(const json_t *rows, const struct column *columns);
+void show_fields(const json_t *object, const struct column *fields);
+void show_result(const json_t *result, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+/*
+ * Returns only if the user confirms the warning or gave --yes. With --dry-run, it prints the
+ * warning, or `affected` as JSON, and exits with status 0.
+ */
+void confirm(const json_t *affected, const char *fmt, ...) PRINTF_LIKE(2, 3);

@@ -1,0 +1,38 @@
+/*
+ * Turns the names that users type into API paths. Each function registers its resource with
+ * depends_on(), so that an error can name the one that does not exist.
+ */
+#pragma once
+
+#include "deploy/client/http.h"
+
+struct full_name {
+	const char *owner, *name;
+};
+
+/* Splits OWNER/NAME. `form` is for the error message: "ORG/TEAM, such as acme/core". */
+struct full_name split_name(const char *text, const char *form);
+/* The same for a package, whose name may contain slashes. */
+struct full_name split_package(const char *text);
+/* A repository is OWNER/NAME, or a NAME that belongs to the owner of `package`. */
+struct full_name repository_of(const char *package, const char *repository);
+
+/* The user who owns the token. */
+json_t *caller(void);
+bool is_caller(const char *login);
+/* May the token use the routes below admin/? */
+bool is_site_admin(void);
+
+/* Returns the percent-encoded username. */
+const char *user_segment(const char *login);
+const char *org_path(const char *org);
+const char *team_path(const char *org, const char *team);
+const char *repository_path(struct full_name repository);
+/* orgs/OWNER or users/OWNER */
+const char *owner_path(const char *owner);
+const char *package_path(const char *package);
+/* The path below which OWNER or OWNER/NAME has its settings; `user` for the caller. */
+const char *target_path(const char *target);
+
+/* Finds a version by a tag, a digest, a unique prefix of a digest, or id:NUMBER. */
+json_t *find_version(const char *package, const char *reference, bool deleted);

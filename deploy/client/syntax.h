@@ -1,0 +1,55 @@
+/*
+ * Parses a command line according to a command's synopsis. Pure functions.
+ *
+ *   token add USERNAME [--scope SCOPE]… [-n|--note TEXT] --owner USERNAME
+ *
+ * Lower-case words are the command's name, and upper-case words are operands and values. [ ]
+ * marks what is optional and … what may be repeated. Options may be in any position, and "--"
+ * ends them. The rules are those of proto/settings/args.h and deploy/lib/args.sh.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "proto/base/arena.h"
+
+#define SYNTAX_WORDS_MAX 24
+
+struct parameter {
+	const char *name;    /* "--scope"; NULL for an operand */
+	const char *metavar; /* NULL for a switch */
+	char letter;	     /* the short option, or 0 */
+	bool optional, repeats;
+};
+
+struct syntax {
+	const char *name; /* "token add" */
+	const char *words[2];
+	struct parameter options[SYNTAX_WORDS_MAX], operands[SYNTAX_WORDS_MAX];
+	size_t word_count, option_count, operand_count;
+};
+
+struct given_option {
+	const char *name, *value; /* the value of a switch is "yes" */
+};
+
+struct arguments {
+	struct given_option *options;
+	const char **operands; /* without the command's name; ends with NULL */
+	size_t option_count, operand_count;
+	size_t matched_words; /* how many words of the command's name the command line has */
+	const char *error;    /* the first invalid option */
+	const char *suggestion;
+};
+
+/* Adds the options that all commands have. `synopsis` is trusted. */
+struct syntax *syntax_read(struct arena *a, const char *synopsis);
+
+/* Splits `argv`, which ends with NULL. It continues after errors, to identify the command. */
+struct arguments syntax_parse(struct arena *a, const struct syntax *s, char *const *argv);
+
+/* Returns an error message if an argument is invalid, missing or unexpected, or else NULL. */
+const char *syntax_check(struct arena *a, const struct syntax *s, const struct arguments *args);
+
+/* The last value of an option, or NULL. */
+const char *arguments_find(const struct arguments *args, const char *name);

@@ -1,0 +1,217 @@
+/* The commands of the client. deploy/command/table.sh lists those that manage a server. */
+#include "deploy/client/table.h"
+
+#include <stddef.h>
+
+#include "deploy/client/handlers.h"
+
+const struct command command_table[] = {
+	{"login URL [--ca FILE]",
+	 "verifies and stores a token, which it reads from a prompt or standard input; FILE "
+	 "contains a private CA",
+	 command_login},
+	{"logout", "deletes the stored login; the token stays valid", command_logout},
+	{"whoami", "shows which registry and which user the commands use", command_whoami},
+
+	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--deleted]",
+	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
+	 "can be restored",
+	 package_list},
+	{"package view OWNER/NAME", "shows the details of a package", package_view},
+	{"package visibility OWNER/NAME VISIBILITY [--dry-run]",
+	 "sets a package's visibility to private, internal or public", package_visibility},
+	{"package link OWNER/NAME REPOSITORY",
+	 "links a package to a source repository of the same owner", package_link},
+	{"package unlink OWNER/NAME",
+	 "removes the link between a package and its source repository", package_unlink},
+	{"package rename OWNER/NAME NEW", "renames a package; the old name remains as an alias",
+	 package_rename},
+	{"package transfer OWNER/NAME NEW-OWNER [--dry-run]",
+	 "transfers a package to another user or organization", package_transfer},
+	{"package delete OWNER/NAME [--dry-run]", "deletes a package with all of its versions",
+	 package_delete},
+	{"package restore OWNER/NAME",
+	 "restores the most recently deleted package of that name", package_restore},
+
+	{"version list OWNER/NAME [--untagged] [--deleted] [--limit COUNT]",
+	 "lists the versions of a package, newest first; --deleted lists those that can be "
+	 "restored",
+	 version_list},
+	{"version view OWNER/NAME VERSION", "shows the details of a version", version_view},
+	{"version delete OWNER/NAME VERSION… [--force] [--dry-run]",
+	 "deletes versions with all of their tags; --force also deletes the last tagged "
+	 "version",
+	 version_delete},
+	{"version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
+	 "[--unused-for DURATION] [--keep COUNT] [--dry-run]",
+	 "deletes the images that meet all given conditions, except for the newest COUNT of "
+	 "them",
+	 version_prune},
+	{"version restore OWNER/NAME VERSION", "restores a deleted version and its tags",
+	 version_restore},
+
+	{"tag list OWNER/NAME [--search TEXT] [--limit COUNT]", "lists the tags of a package",
+	 tag_list},
+	{"tag history OWNER/NAME TAG",
+	 "lists the versions that a tag has pointed to, newest first", tag_history},
+	{"tag set OWNER/NAME TAG VERSION [--dry-run]",
+	 "creates a tag, or moves it to another version", tag_set},
+	{"tag rollback OWNER/NAME TAG [--dry-run]",
+	 "moves a tag back to its previous version, or re-creates a deleted tag", tag_rollback},
+	{"tag delete OWNER/NAME TAG [--dry-run]", "deletes a tag and keeps its version",
+	 tag_delete},
+
+	{"access list OWNER/NAME",
+	 "lists the roles of users, teams and repositories' workflows (Actions access) on a "
+	 "package",
+	 access_list},
+	{"access grant OWNER/NAME ROLE [--user USERNAME]… [--team TEAM]… "
+	 "[--actions REPOSITORY]…",
+	 "grants the role read, write or admin to users, robots, teams, or the workflows of "
+	 "repositories",
+	 access_grant},
+	{"access revoke OWNER/NAME [--user USERNAME]… [--team TEAM]… [--actions REPOSITORY]… "
+	 "[--dry-run]",
+	 "revokes roles on a package", access_revoke},
+	{"access inherit OWNER/NAME STATE",
+	 "sets whether a package inherits access from its linked repository; STATE is on or "
+	 "off",
+	 access_inherit},
+	{"access check OWNER/NAME [USERNAME]",
+	 "shows your role on a package, or that of another user, and the reason for it",
+	 access_check},
+
+	{"retention show TARGET",
+	 "shows the retention rules, protected tags and immutable tags", retention_show},
+	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
+	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
+	 "adds or replaces the rule named RULE, which deletes matching images unless one of "
+	 "the last three options keeps them",
+	 retention_add},
+	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
+	 retention_remove},
+	{"retention set TARGET [--file FILE] [--protect PATTERN]… [--immutable PATTERN]… "
+	 "[--minimum-age DURATION] [--dry-run]",
+	 "replaces the given retention settings; FILE is a retention document in JSON, or `-` "
+	 "for standard input",
+	 retention_set},
+	{"retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
+	 "lists the images that the stored rules or those in FILE delete, now or after "
+	 "DURATION; --kept adds the others",
+	 retention_preview},
+
+	{"quota show TARGET", "shows the storage in use and its limits", quota_show},
+	{"quota set TARGET [--size SIZE] [--warn-size SIZE] [--versions COUNT]",
+	 "changes the given limits and keeps the others; SIZE is a size such as 50G, and "
+	 "`none` removes a limit",
+	 quota_set},
+
+	{"webhook list TARGET", "lists webhooks", webhook_list},
+	{"webhook add TARGET URL [--event EVENT]… [--secret-file FILE]",
+	 "creates a webhook that sends JSON; the default event is package, and FILE `-` is a "
+	 "prompt or standard input",
+	 webhook_add},
+	{"webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping},
+	{"webhook deliveries TARGET ID [--limit COUNT]",
+	 "lists a webhook's deliveries, newest first", webhook_deliveries},
+	{"webhook remove TARGET ID [--dry-run]", "deletes a webhook", webhook_remove},
+
+	{"robot list ORG", "lists the robots (service accounts) of an organization",
+	 robot_list},
+	{"robot add ORG/NAME [--description TEXT] [--create-packages]",
+	 "creates a robot with the username ORG+NAME; --create-packages allows it to push new "
+	 "packages",
+	 robot_add},
+	{"robot token ORG/NAME [--scope SCOPE]… [--note TEXT] [--days N]",
+	 "creates and prints a token for a robot; the default scope is write:packages",
+	 robot_token},
+	{"robot remove ORG/NAME [--dry-run]", "deletes a robot and revokes its tokens",
+	 robot_remove},
+
+	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
+	 "lists the audit log of ORG, newest first; the default is your own, or the registry's "
+	 "for a site administrator",
+	 audit_list},
+
+	{"user list [TEXT]", "lists all users, or those whose username or name contains TEXT",
+	 user_list},
+	{"user add USERNAME [--email ADDRESS] [--name NAME] [--admin]",
+	 "creates a user, and prints a one-time link for setting the password", user_add},
+	{"user password USERNAME", "prints a new one-time link for setting a user's password",
+	 user_password},
+	{"user logout USERNAME", "ends all browser sessions of a user; tokens stay valid",
+	 user_logout},
+	{"user rename USERNAME NEW",
+	 "changes a username; the old name redirects to the new one", user_rename},
+	{"user suspend USERNAME [--reason TEXT]",
+	 "suspends a user, so that the registry rejects all of the user's requests",
+	 user_suspend},
+	{"user resume USERNAME", "lifts a user's suspension", user_resume},
+	{"user promote USERNAME", "grants a user the site administrator role", user_promote},
+	{"user demote USERNAME", "removes the site administrator role from a user",
+	 user_demote},
+	{"user remove USERNAME [--dry-run]",
+	 "permanently deletes a user and the user's packages", user_remove},
+
+	{"org list", "lists all organizations", org_list},
+	{"org add ORG --owner USERNAME",
+	 "creates an organization with the given user as its owner", org_add},
+	{"org members ORG", "lists the members of an organization and their roles",
+	 org_members},
+	{"org join ORG USERNAME [--owner]",
+	 "adds a user to an organization as a member, or as an owner with --owner", org_join},
+	{"org leave ORG USERNAME",
+	 "removes a user from an organization, with all access that the membership granted",
+	 org_leave},
+	{"org remove ORG [--dry-run]", "permanently deletes an organization and its packages",
+	 org_remove},
+
+	{"team list ORG", "lists the teams of an organization", team_list},
+	{"team add ORG/TEAM [--secret]",
+	 "creates a team; a secret team is visible only to its members and the organization's "
+	 "owners",
+	 team_add},
+	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members},
+	{"team join ORG/TEAM USERNAME [--maintainer]",
+	 "adds a user to a team, and to the team's organization if necessary", team_join},
+	{"team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave},
+	{"team remove ORG/TEAM [--dry-run]", "deletes a team", team_remove},
+
+	{"token list [USERNAME]",
+	 "lists a user's tokens, without their secret values; the default is your own, or all "
+	 "for a site administrator",
+	 token_list},
+	{"token add USERNAME [--scope SCOPE]… [--note TEXT] [--days N]",
+	 "creates and prints a token, which is the password for `docker login`; the default "
+	 "scope is write:packages",
+	 token_add},
+	{"token revoke ID", "revokes a token; `packhouse token list` shows the IDs",
+	 token_revoke},
+
+	{"delegation list [--org ORG] [--user USERNAME] [--creator USERNAME] [--state STATE] "
+	 "[--kind KIND]",
+	 "lists the tokens, webhooks, aliases, holds and password links that act on behalf of "
+	 "their creators",
+	 delegation_list},
+	{"delegation takeover ID… [--org ORG] [--user USERNAME]",
+	 "transfers delegations to you, which re-enables those that are disabled",
+	 delegation_takeover},
+	{"delegation revoke ID… [--org ORG] [--user USERNAME]",
+	 "permanently revokes delegations", delegation_revoke},
+
+	{"repo list OWNER",
+	 "lists an account's source repositories, to which packages can be linked", repo_list},
+	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
+	 "[--user USERNAME=ROLE]…",
+	 "creates or updates a source repository; pushing an image whose source label is URL "
+	 "links its package",
+	 repo_add},
+	{"repo remove OWNER/NAME [--dry-run]",
+	 "deletes a source repository; its packages are unlinked and remain", repo_remove},
+
+	{"api PATH [-X|--method METHOD] [-f|--raw-field KEY=TEXT]… [-F|--field KEY=VALUE]… "
+	 "[--data JSON] [--input FILE] [-H|--header HEADER]… [-i|--include] [--paginate]",
+	 "sends a REST API request and prints the response; the options work as in `gh api`",
+	 command_api},
+	{NULL, NULL, NULL},
+};
