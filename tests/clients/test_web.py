@@ -85,7 +85,7 @@ class World:
         self.given = {"url": cluster.env["PACKHOUSE_URL"], "password": PASSWORD, "org": self.org,
                       "login": self.user.login, "token": self.user.token, "admin": admin.login,
                       "stranger": self.stranger.login, "newcomer": newcomer.login,
-                      "house": self.house, "team": self.team, "guarded": self.guarded,
+                      "house": self.house, "team": self.team, "guarded": self.guarded, "full": self.exceed_quota(),
                       "issuer": self.provider.url, "guest": self.provider.person["preferred_username"],
                       "version": self.version("hostile"), "setup": setup_secret(cluster, newcomer.login),
                       "chromium": shutil.which("chromium-headless-shell")}
@@ -107,6 +107,14 @@ class World:
         ok(self.ask("PUT", f"{kept}/access/teams/{self.team}", {"role": "read"}), 204)
         registry.push_image(f"{self.user.login}/own", "v1", [b"own"])
         ok(self.ask("DELETE", "user/packages/container/own", None), 204)
+
+    def exceed_quota(self):
+        """Returns an organization that uses more than its quota."""
+        org = f"full-{self.user.login}"
+        self.cluster.new_organization(org, self.user.login)
+        self.user.registry().push_image(f"{org}/app", "v1", [b"more than one byte"])
+        ok(self.cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1}), 200)
+        return org
 
     def guard(self):
         """An organization that requires single sign-on, through an issuer to which nobody goes here."""
@@ -206,7 +214,7 @@ def browser(cluster, work):
 
 @pytest.mark.parametrize("program", [
     "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
-    "cross_origin"])
+    "cross_origin", "components"])
 def test_browser_scenario(browser, program):
     print(browser(program))
 

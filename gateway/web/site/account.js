@@ -1,6 +1,6 @@
 // /settings/profile (name and email address) and /settings/security (password and sessions).
 import {
-	accountTabs,
+	accountHeader,
 	ago,
 	api,
 	card,
@@ -194,7 +194,7 @@ function sessionTable(all) {
 const here = location.pathname === "/settings/security" ? "security" : "profile";
 page(t.accountPages[here], async ({user}) => {
 	if (user === null) return redirectTo(signInAddress());
-	const title = [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs(here)];
+	const title = accountHeader(here);
 	if (here === "profile") return [title, await profile()];
 	await drawSessions();
 	return [

@@ -1,6 +1,6 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time.
-import {api, ApiError, el, field, fill, icon, list, notFoundPage, page, pager, redirectTo, showDialog, showToast, signInAddress, t, tabs, whileBusy} from "./core.js";
+import {api, ApiError, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showToast, signInAddress, t, tabs, whileBusy} from "./core.js";
 
 export {a};
 
@@ -176,8 +176,10 @@ export function adminPage(draw) {
 		if (user.elevation.expires_at === null && user.elevation.needs_password) return elevationForm(state);
 		if (user.elevation.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
 		return [
-			el("div", {class: "title"}, el("h1", null, a.title)),
-			tabs(a.title, location.pathname, Object.entries(SECTIONS).map(([path, name]) => [path, path, name])),
+			masthead(
+				el("h1", null, a.title),
+				tabs(a.title, location.pathname, Object.entries(SECTIONS).map(([path, name]) => [path, path, name])),
+			),
 			await draw(state),
 		];
 	});

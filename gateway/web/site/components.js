@@ -88,6 +88,16 @@ export function tabs(label, now, list) {
 	return el("div", {class: "bar"}, el("nav", {class: "tabs", "aria-label": label}, links));
 }
 
+/** The band at the top of a group of pages. @param {Child} title with the h1 @param {Child} navigation from tabs() */
+export function masthead(title, navigation) {
+	return el("div", {class: "masthead"}, el("div", {class: "title"}, title), navigation);
+}
+
+/** An account's avatar beside its name. @param {string} login @param {...Child} content */
+export function withAvatar(login, ...content) {
+	return el("div", {class: "entry"}, avatar(login), el("div", null, content));
+}
+
 /**
  * Previous and Next for a list with cursors. The API pages only forward, so the tab remembers which page led to which.
  * Previous leads to the first page if the address was opened directly.

@@ -1,5 +1,5 @@
 // /organizations/ORG/settings/delegations, and /settings/delegations for one's own packages and repositories.
-import {accountTabs, api, el, loadInto, page, redirectTo, signInAddress, t} from "./core.js";
+import {accountHeader, api, el, loadInto, page, redirectTo, signInAddress, t} from "./core.js";
 import {drawDelegations, loadDelegations} from "./delegation.js";
 import {org, organizationPage} from "./organization.js";
 
@@ -8,7 +8,7 @@ if (location.pathname === "/settings/delegations")
 		if (user === null) return redirectTo(signInAddress());
 		const content = el("div");
 		await loadInto(content, async () => drawDelegations("user", await loadDelegations("user", api), read_only === null, api));
-		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("delegations"), content];
+		return [accountHeader("delegations"), content];
 	});
 else
 	organizationPage(

@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/deleted and /settings/deleted: lists deleted packages, and restores or purges them.
 import {
-	accountTabs,
+	accountHeader,
 	ago,
 	api,
 	ApiError,
@@ -116,6 +116,6 @@ if (own)
 		const again = () =>
 			loadInto(content, async () => draw(await load(), {mine: user.login, mayChange, manages: mayChange, again}));
 		await again();
-		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("deleted"), content];
+		return [accountHeader("deleted"), content];
 	});
 else organizationPage("deleted", load, draw);

@@ -75,12 +75,7 @@ function nodeRow(node) {
 		el(
 			"td",
 			{"data-label": h.used},
-			el("meter", {
-				min: "0",
-				max: "100",
-				value: String(percent),
-				"aria-label": `${node.name}: ${percent}%`,
-			}),
+			progressBar(`${node.name}: ${percent}%`, percent, 100, percent >= 90 ? "warning" : ""),
 			` ${h.usedOf(`${percent}%`, size(node.bytes))}`,
 		),
 		el("td", {class: "number", "data-label": h.share}, `${Math.round((100 * node.places) / 16384)}%`),

@@ -86,13 +86,10 @@ function preferences() {
 	);
 }
 
-/** The pages of one's own account. @param {string} now */
-export function accountTabs(now) {
-	return tabs(
-		t.settings,
-		now,
-		Object.entries(t.accountPages).map(([name, text]) => [name, `/settings/${name}`, text]),
-	);
+/** The heading and tabs of the user's own settings. @param {string} now */
+export function accountHeader(now) {
+	const links = Object.entries(t.accountPages).map(([name, text]) => [name, `/settings/${name}`, text]);
+	return masthead(el("h1", null, t.settings), tabs(t.settings, now, /** @type {any} */ (links)));
 }
 
 /** @param {Session} state */

@@ -1,6 +1,6 @@
 // /admin: storage health, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
-import {ago, api, badge, count, el, fill, icon, notice, showDialog, size, t, table} from "./core.js";
+import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
 
 /** Storage and its daemons, as the API has them. @typedef {Required<Api.Storage>} Storage */
 

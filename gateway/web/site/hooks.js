@@ -1,5 +1,5 @@
 // The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
-import {accountTabs, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
+import {accountHeader, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
 import {packageHeader, packageHere} from "./listing.js";
 import {drawHooks, loadHooks} from "./hook.js";
 import {org, organizationPage} from "./organization.js";
@@ -20,7 +20,7 @@ else
 		if (user === null) return redirectTo(signInAddress());
 		const action = el("div"),
 			content = el("div"),
-			top = here ? packageHeader(here, "hooks") : accountTabs("hooks");
+			top = here ? packageHeader(here, "hooks") : accountHeader("hooks");
 		const draw = (/** @type {any} */ found) => {
 			const [first, ...rest] = drawHooks(place, found, read_only === null);
 			fill(action, first);
@@ -33,7 +33,6 @@ else
 			fill(content, typeof found === "string" ? el("div", {class: "empty"}, icon("lock"), el("p", null, found)) : draw(found));
 		}
 		return [
-			here === null && el("div", {class: "title"}, el("h1", null, t.settings)),
 			await top,
 			el("div", {class: "title"}, el("h2", null, title), action),
 			content,

@@ -226,6 +226,6 @@ adminPage(async ({sign_in: ways}) => {
 		),
 		data.length > 0 &&
 			table([i.issuer, i.forPeople, i.forJobs, ["", "act"]], data.map(row)),
-		data.length === 0 && el("p", {class: "lead"}, i.noIssuers),
+		data.length === 0 && el("div", {class: "empty"}, el("p", null, i.noIssuers)),
 	];
 });

@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {ago, api, badge, chip, count, el, kindIcon, size, t, table, tabs} from "./core.js";
+import {ago, api, badge, chip, count, el, kindIcon, masthead, size, t, table, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -58,16 +58,12 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 	const admin = about.viewer.role === "admin";
 	/** @param {string} key @param {Parameters<typeof import("./core.js").icon>[0]} symbol @returns {any} */
 	const link = (key, symbol) => [key, key === "overview" ? home : below(key), t.packageTabs[key], symbol];
-	return el(
-		"div",
-		{class: "masthead"},
-		el(
-			"div",
-			{class: "title"},
+	return masthead(
+		[
 			kindIcon(about.kind),
 			el("h1", null, el("a", {href: `/${owner}`}, owner), " / ", el("bdi", null, name)),
 			visibilityMark(about.visibility),
-		),
+		],
 		tabs(t.packageTabs.label, tab, [
 			link("overview", "book"),
 			link("versions", "tag"),

@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
@@ -68,10 +68,8 @@ const settingsOf = owner =>
 /** The name and tabs that begin every page of the organization. @param {boolean} owner @param {Place} here */
 export function organizationHeader(owner, here) {
 	const main = /** @type {Place[]} */ (Object.keys(TABS));
-	return el(
-		"div",
-		{class: "masthead"},
-		el("div", {class: "title"}, avatar(org, true), el("h1", null, org)),
+	return masthead(
+		[avatar(org, true), el("h1", null, org)],
 		tabs(texts.placesOf, here in TABS ? here : "settings", [
 			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], texts.places[place], TABS[place]])),
 			["settings", ADDRESSES[settingsOf(owner)[0]], t.settings, "settings"],

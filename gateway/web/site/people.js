@@ -1,5 +1,5 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators.
-import {api, avatar, choice, el, field, icon, list, savedChoice, showDialog, t, table} from "./core.js";
+import {api, choice, el, field, icon, list, savedChoice, showDialog, t, table, withAvatar} from "./core.js";
 import {numbered, org, organizationPage, pages, personField, searchField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -24,7 +24,7 @@ const members = async () => {
 /** Two cells: login and name. @param {Api.Account} person */
 function nameOf(person) {
 	return [
-		el("td", null, el("div", {class: "entry"}, avatar(person.login), el("a", {class: "name", href: `/${person.login}`}, person.login))),
+		el("td", null, withAvatar(person.login, el("a", {class: "name", href: `/${person.login}`}, person.login))),
 		el("td", {class: "wide"}, person.name && el("span", {class: "about"}, el("bdi", null, person.name))),
 	];
 }

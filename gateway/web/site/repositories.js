@@ -1,6 +1,6 @@
 // /orgs/ORG/repositories[/NAME] and /settings/repositories[/NAME]: the source repositories of an organization or of
 // the user, and the roles that users and teams have on each.
-import {accountTabs, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, loadInto, page, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table} from "./core.js";
+import {accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, loadInto, page, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table} from "./core.js";
 import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
 import {editRepository} from "./repository.js";
 
@@ -172,8 +172,7 @@ if (PERSONAL)
 			});
 		await again();
 		return [
-			el("div", {class: "title"}, el("h1", null, t.settings)),
-			accountTabs("repositories"),
+			accountHeader("repositories"),
 			el("div", {class: "title"}, el("h2", null, chosen ? [el("a", {href: LIST}, title), " / ", chosen] : title), action),
 			content,
 		];

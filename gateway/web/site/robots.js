@@ -104,7 +104,7 @@ else
 				mayChange &&
 					dangerZone(
 						settingRow(
-							texts.deleteIt,
+							texts.deleteThis,
 							texts.deleteWhy,
 							el("button", {type: "button", class: "danger", click: () => remove(robot)}, texts.delete),
 						),

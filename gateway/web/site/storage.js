@@ -1,7 +1,7 @@
 // Storage usage and retention rules of an organization, a user (/settings/storage) or a package (PKG/NAME/storage).
 // Edited rules are a draft, which can be previewed, until they are saved.
 import {
-	accountTabs,
+	accountHeader,
 	ago,
 	api,
 	badge,
@@ -463,6 +463,6 @@ if (OWN || here !== null)
 			return [await header, content];
 		}
 		await loadInto(content, async () => draw(await load(), read_only === null));
-		return [el("div", {class: "title"}, el("h1", null, t.settings)), accountTabs("storage"), content];
+		return [accountHeader("storage"), content];
 	});
 else organizationPage("storage", load, (found, {manages}) => [null, ...draw(found, manages)]);

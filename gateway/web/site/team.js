@@ -1,5 +1,5 @@
 // /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
-import {api, ApiError, autocompleteField, el, fieldError, nullIfNotFound, savedChoice, showDialog, t, table} from "./core.js";
+import {api, ApiError, autocompleteField, dangerZone, el, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
 import {numbered, org, organizationPage, pages, personField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -47,9 +47,12 @@ function memberRow(member, team, scene) {
 		el(
 			"td",
 			null,
-			member.type === "Bot"
-				? el("span", {class: "name"}, member.login)
-				: el("a", {class: "name", href: `/${member.login}`}, member.login),
+			withAvatar(
+				member.login,
+				member.type === "Bot"
+					? el("span", {class: "name"}, member.login)
+					: el("a", {class: "name", href: `/${member.login}`}, member.login),
+			),
 		),
 		el("td", {class: "wide"}, member.name && el("span", {class: "about"}, el("bdi", null, member.name))),
 		el(
@@ -222,8 +225,11 @@ organizationPage(
 			owns = scene.manages,
 			{repositories, packages} = team;
 		return [
-			manages &&
+			manages && [
+				el("button", {type: "button", click: () => change(team)}, texts.change),
+				" ",
 				el("button", {type: "button", class: "main", click: () => addMember(team, scene)}, texts.add),
+			],
 			aboutTeam(team),
 			members.length > 0
 				? table(
@@ -257,12 +263,12 @@ organizationPage(
 				packages.length > 0 && table([[t.name], [""], [texts.role]], packages.map(packageRow)),
 			),
 			manages &&
-				el(
-					"p",
-					{class: "last"},
-					el("button", {type: "button", click: () => change(team)}, texts.change),
-					" ",
-					el("button", {type: "button", class: "danger", click: () => remove(team)}, texts.delete),
+				dangerZone(
+					settingRow(
+						texts.deleteThis,
+						texts.deleteWhy,
+						el("button", {type: "button", class: "danger", click: () => remove(team)}, texts.delete),
+					),
 				),
 		];
 	},

@@ -193,7 +193,7 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 	const form = el(
 		"form",
 		{
-			class: "questions",
+			class: "questions box",
 			submit: (/** @type {Event} */ event) => {
 				event.preventDefault();
 				fill(wrong);

@@ -1,5 +1,5 @@
 // /settings/tokens: the user's tokens and their single sign-on authorizations.
-import {accountTabs, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
+import {accountHeader, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
 import {tokenManager} from "./token.js";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log"];
@@ -56,8 +56,7 @@ page(t.tokens, async ({user}) => {
 		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : newTokenAuthorizations(token)),
 	});
 	return [
-		el("div", {class: "title"}, el("h1", null, t.settings)),
-		accountTabs("tokens"),
+		accountHeader("tokens"),
 		el("div", {class: "title"}, el("h2", null, t.tokens), button),
 		place,
 		rows,

@@ -1,6 +1,6 @@
 // /admin/users: lists, creates and manages users. A new user receives a link with which to set a password.
 import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pageOf, pages, renameAccount} from "./admin.js";
-import {ago, choice, command, confirmDialog, el, field, loadInto, session, showDialog, showToast, t, table} from "./core.js";
+import {ago, badge, choice, command, confirmDialog, el, field, loadInto, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
 import {askQuota} from "./quota.js";
 
 /** A link that works once: whoever opens it chooses the password. @param {string} login */
@@ -138,13 +138,16 @@ function row(user, self) {
 		el(
 			"td",
 			{class: "wide"},
-			el("a", {class: "name", href: `/${user.login}`}, user.login),
-			about.length > 0 && el("span", {class: "about"}, about),
+			withAvatar(
+				user.login,
+				el("a", {class: "name", href: `/${user.login}`}, user.login),
+				about.length > 0 && el("span", {class: "about"}, about),
+			),
 		),
 		el(
 			"td",
 			null,
-			user.site_admin && el("span", {class: "mark"}, u.siteAdmin),
+			user.site_admin && badge(u.siteAdmin, "good", "shield"),
 			user.suspended_at !== null &&
 				el("span", {class: "soon"}, u.suspended, ago(user.suspended_at, "short")),
 		),

@@ -16,5 +16,6 @@ const texts = {
 	delete: "Delete robot…",
 	deleteTitle: (/** @type {string} */ login) => `Delete ${login}?`,
 	deleteWhy: "The robot's tokens are revoked immediately. The images that it pushed are kept. This cannot be undone.",
+	deleteThis: "Delete this robot",
 	deleteIt: "Delete robot",
 };

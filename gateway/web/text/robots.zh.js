@@ -16,5 +16,6 @@ const texts = {
 	delete: "删除机器人…",
 	deleteTitle: (/** @type {string} */ login) => `删除 ${login}？`,
 	deleteWhy: "其令牌立即失效。它推送的内容保留。此操作无法撤销。",
+	deleteThis: "删除此机器人",
 	deleteIt: "删除机器人",
 };

@@ -37,6 +37,7 @@ const texts = {
 	delete: "Delete team…",
 	deleteTitle: (/** @type {string} */ team) => `Delete the team ${team}?`,
 	deleteWhy: "The team's members remain in the organization, but lose any access that they had only through this team. This cannot be undone.",
+	deleteThis: "Delete this team",
 	deleteIt: "Delete team",
 	outsider: (/** @type {string} */ login, /** @type {string} */ org) => `${login} is not a member of ${org}. Joining the team also makes them a member, with the access that all members have.`,
 	join: (/** @type {string} */ org) => `Also add this user to ${org}`,

@@ -37,6 +37,7 @@ const texts = {
 	delete: "删除团队…",
 	deleteTitle: (/** @type {string} */ team) => `删除团队 ${team}？`,
 	deleteWhy: "其成员仍留在组织中，但会失去仅由团队给予的权限。此操作无法撤销。",
+	deleteThis: "删除此团队",
 	deleteIt: "删除团队",
 	outsider: (/** @type {string} */ login, /** @type {string} */ org) => `${login} 不是 ${org} 的成员。加入团队后，该用户也会成为组织成员，并获得所有成员都有的权限。`,
 	join: (/** @type {string} */ org) => `同时将此用户加入 ${org}`,

@@ -282,7 +282,7 @@ await tests({
 				await page.click("text=Purge");
 				await page.fill("#name", "gone");
 				await page.click("dialog button[type=submit]");
-				assert.match(await words(page, "dialog .wrong"), /does not match the package name/);
+				assert.match(await words(page, "dialog .wrong"), /name does not match/);
 				await page.fill("#name", "wrong");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("text=No deleted packages");
@@ -348,7 +348,8 @@ await tests({
 				assert.match(await words(page), new RegExp(login));
 				assert.equal(await page.locator("tbody select").count(), 0);
 				assert.deepEqual(await page.locator("main button").allInnerTexts(), ["Leave"]);
-				assert.doesNotMatch(await words(page, ".tabs"), /Robots|Audit log/);
+				await page.click(".tabs >> text=Settings");
+				assert.equal(await words(page, ".sidebar nav"), "Deleted packages");
 				await go(page, `${SETTINGS}/robots`);
 				assert.match(await words(page), /You must be an owner of the organization/);
 				await go(page, `${TEAMS}/${given.team}`);

@@ -23,17 +23,19 @@ await tests({
 					const github = `/${org}/any/pkgs/container/${encodeURIComponent(name)}`;
 					assert.equal(new URL(about.html_url).origin, given.url);
 					assert.equal(version.package_html_url, about.html_url);
-					for (const [address, title] of [
+					for (const [address, title, tag] of [
 						[about.html_url, `${org} / ${name}`],
-						[version.html_url, `${org} / ${name} / v1`],
+						[version.html_url, `${org} / ${name}`, "v1"],
 						[github, `${org} / ${name}`],
-						[`${github}/${version.id}`, `${org} / ${name} / v1`],
+						[`${github}/${version.id}`, `${org} / ${name}`, "v1"],
 					]) {
 						await page.goto(address, {waitUntil: "commit"}); // some lead on
 						await titled(page, title);
+						if (tag) await page.waitForSelector(`.title h2:has-text('${tag}')`);
 					}
-					await page.click("main a.button >> text=Versions");
-					await titled(page, `${org} / ${name} / versions`);
+					await page.click(".masthead >> text=Versions");
+					await page.waitForURL(/[/]versions$/);
+					await titled(page, `${org} / ${name}`);
 				}
 			},
 			{login},
@@ -47,11 +49,11 @@ await tests({
 				for (const [path, title] of [
 					["user", login],
 					[`orgs/${org}`, org],
-					[`repos/${house}/shop`, house], // repositories have no pages of their own
+					[`repos/${house}/shop`, house],
 					[`orgs/${house}/teams/${team}`, name],
 				]) {
 					await go(page, (await ask(page, path)).html_url);
-					assert.ok((await words(page, "h1")).includes(title), path);
+					assert.ok((await page.locator(".title").allInnerTexts()).join().includes(title), path);
 				}
 				const {documentation_url} = await ask(page, "orgs/nobody-has-this-name");
 				await go(page, documentation_url);
