@@ -1,0 +1,56 @@
+"""The file browser and the pages of Helm charts and artifacts in a real browser. The scenarios are in web/files.mjs."""
+
+import json
+import shutil
+import tarfile
+
+from harness.layers import gzip_of, push_version, tar_of, zstd_of
+from harness.registry import ok
+from harness.run import assert_installed, run
+from test_web import INSTALLED, PASSWORD, PROGRAMS, set_password
+
+SHARES_CLUSTER = True
+TAKES_LONG = True
+
+MARKUP = b"<img src=x onerror=harmed=1>"
+LOWER = tar_of(
+    ("./etc/motd", b"old"), ("etc/removed", b"x"), ("etc/again", b"old"), ("opt/old/lib", b"x"), ("replaced/inner", b"x"),
+    ("bin/tool", b"\0binary"), ("bin/su", {"mode": 0o4755}), ("sbin", {"type": tarfile.SYMTYPE, "linkname": "bin"}),
+    *((f"many/file-{number:04}", b"") for number in range(3000)))
+UPPER = tar_of(
+    ("etc/motd", MARKUP), ("etc/.wh.removed", b""), ("etc/again", b"new"), ("etc/.wh.again", b""),
+    ("etc/issue", {"type": tarfile.LNKTYPE, "linkname": "etc/motd"}), ("opt/new", b"x"), ("opt/.wh..wh..opq", b""),
+    ("replaced", b"now a file"))
+CHART = tar_of(("shop/charts/db/README.md", b"subchart"), ("shop/README.md", b"Sells things."),
+               ("shop/values.yaml", b"replicas: 3\n"))
+FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "size": 2_100_000_000}
+
+
+def test_files_charts_and_artifacts(cluster, work):
+    assert_installed(INSTALLED)
+    user = cluster.new_user()
+    set_password(cluster, user.login)
+    registry, packages, addresses = user.registry(), f"/users/{user.login}/packages/container", {}
+
+    def push(name, tag, layers, **more):
+        push_version(registry, f"{user.login}/{name}", tag, layers, **more)
+        version = ok(registry.call("GET", f"/api/v3{packages}/{name}/tags/{tag}")).json()["version_id"]
+        addresses[name] = f"{packages}/{name}/{version}"
+
+    push("image", "v1", [(gzip_of(LOWER), {}), (zstd_of(UPPER), {})])
+    push("broken", "v1", [(None, FOREIGN), (gzip_of(UPPER)[:-9], {}), (b"text", {}), (tar_of(("intact", b"")), {})])
+    push("shop", "1.2.0_b5", [(gzip_of(CHART), {"mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"})],
+         config=b'{"name":"shop","version":"1.2.0+b5","appVersion":"4.5.6"}',
+         config_type="application/vnd.cncf.helm.config.v1+json")
+    push("data", "v1", [(b"1,2", {"mediaType": "text/csv", "annotations": {"org.opencontainers.image.title": "data.csv"}})],
+         config=b"{}", config_type="application/vnd.oci.empty.v1+json", artifactType="application/vnd.example.dataset")
+
+    folder = work / "files"
+    folder.mkdir()
+    for program in ("client.mjs", "files.mjs"):
+        shutil.copy(PROGRAMS / program, folder)
+    (folder / "node_modules").symlink_to(INSTALLED / "node_modules")
+    given = {"url": cluster.env["PACKHOUSE_URL"], "password": PASSWORD, "login": user.login, "packages": packages,
+             "markup": MARKUP.decode(), "chromium": shutil.which("chromium-headless-shell"), **addresses}
+    print(run("/usr/bin/node", "files.mjs", json.dumps(given), cwd=folder, timeout=1800,
+              env={"PATH": "/usr/bin:/bin", "HOME": str(folder), "TMPDIR": str(work)}))
