@@ -12,12 +12,12 @@
 #include "gateway/api/packages/version.h"
 #include "gateway/api/retention/handlers.h"
 #include "gateway/api/retention/owner.h"
+#include "gateway/api/slots.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/retention/evaluate.h"
 #include "metadb/retention/stored.h"
-#include "proto/async/task.h"
 
 /* Every page evaluates all images of a package, so pages are large to keep their number low. */
 #define PAGE_IMAGES    10000 /* listed per response */
@@ -26,12 +26,8 @@
 #define PAGE_PACKAGES  300
 
 /* Concurrent previews per process. Each can use 30 MB and significant PostgreSQL time. */
-#define CONCURRENT_MAX	      4
-#define CONCURRENT_PER_CALLER 2
-#define WAIT_MS		      30000
-
-/* The callers of the running previews; 0: the slot is free. */
-static uint64_t running[CONCURRENT_MAX];
+static struct api_slots previews = {
+	.what = "retention previews", .total = 4, .per_caller = 2, .wait_ms = 30000};
 
 struct preview {
 	struct retention_owner of;
@@ -230,25 +226,9 @@ static int await_reply_preview(struct request *rq, struct preview *p)
 	return status;
 }
 
-/* Returns a slot of running[] that the caller may take, or NULL. */
-static uint64_t *find_free_slot(uint64_t caller)
-{
-	uint64_t *slot = NULL;
-	int own = 0;
-
-	for (int i = 0; i < CONCURRENT_MAX; i++) {
-		own += running[i] == caller;
-		if (running[i] == 0)
-			slot = &running[i];
-	}
-	return own < CONCURRENT_PER_CALLER ? slot : NULL;
-}
-
 int api_retention_preview(struct request *rq)
 {
 	struct preview p = {0};
-	int64_t end = clock_now_ms() + WAIT_MS;
-	uint64_t *slot;
 	json_t *body;
 	int status = await_api_retention_owner(rq, &p.of);
 
@@ -256,17 +236,7 @@ int api_retention_preview(struct request *rq)
 		status = await_api_json(rq, &body);
 	if (status == 0)
 		status = await_read_request(rq, body, &p);
-	if (status != 0)
-		return status;
-	while ((slot = find_free_slot(task_caller()->id)) == NULL) {
-		if (clock_now_ms() > end || await_sleep(50) < 0) {
-			reply_header(rq, "Retry-After", "5");
-			return reply_api_error(
-				rq, 503, "Too many concurrent retention previews; try again");
-		}
-	}
-	*slot = task_caller()->id;
-	status = await_reply_preview(rq, &p);
-	*slot = 0;
-	return status;
+	if (status == 0)
+		status = await_api_slot(rq, &previews);
+	return status != 0 ? status : await_reply_preview(rq, &p);
 }
