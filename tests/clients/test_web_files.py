@@ -1,13 +1,9 @@
 """The file browser and the pages of Helm charts and artifacts in a real browser. The scenarios are in web/files.mjs."""
 
-import json
-import shutil
 import tarfile
 
 from harness.layers import gzip_of, push_version, tar_of, zstd_of
 from harness.registry import ok
-from harness.run import assert_installed, run
-from test_web import INSTALLED, PASSWORD, PROGRAMS, set_password
 
 SHARES_CLUSTER = True
 TAKES_LONG = True
@@ -26,10 +22,8 @@ CHART = tar_of(("shop/charts/db/README.md", b"subchart"), ("shop/README.md", b"S
 FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "size": 2_100_000_000}
 
 
-def test_files_charts_and_artifacts(cluster, work):
-    assert_installed(INSTALLED)
+def test_files_charts_and_artifacts(cluster, web_program):
     user = cluster.new_user()
-    set_password(cluster, user.login)
     registry, packages, addresses = user.registry(), f"/users/{user.login}/packages/container", {}
 
     def push(name, tag, layers, **more):
@@ -45,12 +39,4 @@ def test_files_charts_and_artifacts(cluster, work):
     push("data", "v1", [(b"1,2", {"mediaType": "text/csv", "annotations": {"org.opencontainers.image.title": "data.csv"}})],
          config=b"{}", config_type="application/vnd.oci.empty.v1+json", artifactType="application/vnd.example.dataset")
 
-    folder = work / "files"
-    folder.mkdir()
-    for program in ("client.mjs", "files.mjs"):
-        shutil.copy(PROGRAMS / program, folder)
-    (folder / "node_modules").symlink_to(INSTALLED / "node_modules")
-    given = {"url": cluster.env["PACKHOUSE_URL"], "password": PASSWORD, "login": user.login, "packages": packages,
-             "markup": MARKUP.decode(), "chromium": shutil.which("chromium-headless-shell"), **addresses}
-    print(run("/usr/bin/node", "files.mjs", json.dumps(given), cwd=folder, timeout=1800,
-              env={"PATH": "/usr/bin:/bin", "HOME": str(folder), "TMPDIR": str(work)}))
+    web_program("files", user, packages=packages, markup=MARKUP.decode(), **addresses)
