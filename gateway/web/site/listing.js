@@ -25,17 +25,6 @@ export function packageHere(part) {
 		home,
 		/** @param {string | number} word versions, settings, or the id of a version */
 		below: word => `${all}${/^package(\/|$)/.test(name) ? "package/" : ""}${text}/${word}`,
-		/** Of a page that belongs to the package. @param {string} last */
-		heading: last =>
-			el(
-				"h1",
-				null,
-				el("a", {href: `/${owner}`}, owner),
-				" / ",
-				el("a", {href: home}, el("bdi", null, name)),
-				" / ",
-				last,
-			),
 	};
 }
 
@@ -118,8 +107,10 @@ export function versionsOf(tags) {
 			id: tag.version_id,
 			name: tag.digest,
 			metadata: {container: {tags: []}},
+			immutable_tags: [],
 		};
 		version.metadata.container.tags.push(tag.name);
+		if (tag.fixed_by !== null) version.immutable_tags.push(tag.name);
 		if (!["signature", "attestation"].includes(tag.kind)) found.set(tag.version_id, version);
 	}
 	return [...found.values()];

@@ -6,9 +6,9 @@ export function digestInTag(tag) {
 	return /^(sha256-[0-9a-f]{64}|sha512-[0-9a-f]{128})([.]|$)/.exec(tag)?.[1].replace("-", ":") ?? null;
 }
 
-/** @param {{signed?: boolean, has_sbom?: boolean, immutable_tags?: string[], fixed_by?: string | null}} version or a tag */
-export function versionMarks({signed, has_sbom, immutable_tags, fixed_by}) {
-	const immutable = immutable_tags?.slice(0, 20).join(", ") ?? fixed_by;
+/** @param {{signed?: boolean, has_sbom?: boolean, immutable_tags?: string[]}} version */
+export function versionMarks({signed, has_sbom, immutable_tags}) {
+	const immutable = immutable_tags?.slice(0, 20).join(", ");
 	return [
 		signed && badge(texts.signed, "good", "shield", texts.signedWhy),
 		has_sbom && badge("SBOM", "", "list", texts.sbomWhy),

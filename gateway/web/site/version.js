@@ -1,6 +1,22 @@
 // PKG/NAME/ID: the details of a version: tags, pull commands, platforms or layers, configuration and attached
 // artifacts.
-import {ago, api, command, el, icon, notFoundPage, notice, nullIfNotFound, page, showDialog, showToast, size, t, whileBusy} from "./core.js";
+import {
+	ago,
+	api,
+	command,
+	el,
+	icon,
+	notFoundPage,
+	notice,
+	nullIfNotFound,
+	page,
+	showDialog,
+	showToast,
+	size,
+	t,
+	whileBusy,
+} from "./core.js";
+import {artifactView, filesLink, foreignSize} from "./artifact.js";
 import {packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
@@ -227,13 +243,14 @@ function deleteButton(version) {
 	return button;
 }
 
-/** @param {Api.PackageVersion} version @param {Api.Downloads} downloads */
-function facts(version, downloads) {
+/** @param {Required<Api.VersionContents>} contents */
+function facts(contents) {
+	const {version, downloads} = contents;
 	const rows = [
 		[t.digest, el("code", null, version.name)],
 		[t.pushed, [ago(version.created_at), version.pushed_by && ` · ${version.pushed_by.login}`]],
 		[t.platforms, platformsOf(version)],
-		[t.size, sizeOf(version)],
+		[t.size, [sizeOf(version), foreignSize(contents)]],
 		[t.pullsInMonth, pulls(downloads)],
 		[t.lastPull, version.last_downloaded_at && ago(version.last_downloaded_at)],
 		["", el("a", {href: `/api/v3/${path}/versions/${id}/manifest`}, t.manifest)],
@@ -262,6 +279,7 @@ page(full, async state => {
 		changes = state.read_only === null;
 	/** @type {Api.PackageVersion[]} */
 	const attached = contents.attached;
+	const artifact = artifactView(here, version, tag, contents);
 	document.title = `${full}:${label} · Packhouse`;
 	return [
 		await header,
@@ -270,6 +288,7 @@ page(full, async state => {
 			{class: "title version-title"},
 			el("h2", null, label),
 			el("span", {class: "tags"}, versionMarks({...version, immutable_tags: []})),
+			filesLink(here, contents),
 			el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
 			changes && version.viewer.role === "admin" && deleteButton(version),
 		),
@@ -281,17 +300,19 @@ page(full, async state => {
 				null,
 				await relatives(version),
 				tags(version, changes),
-				tag !== undefined && command(`docker pull ${reference}:${tag}`),
-				command(`docker pull ${reference}@${version.name}`),
+				artifact ?? [
+					tag !== undefined && command(`docker pull ${reference}:${tag}`),
+					command(`docker pull ${reference}@${version.name}`),
+				],
 				section(t.platforms, platforms(contents)),
 				section(texts.signatures, signatures(version.name, attached.filter(one => one.kind === "signature"))),
 				section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"))),
-				section(t.layers, layers(contents)),
+				artifact === null && section(t.layers, layers(contents)),
 				section(texts.configuration, definitions(configEntries(contents))),
 				section(texts.labels, definitions(Object.entries(contents.labels))),
 				section(texts.annotations, definitions(Object.entries(contents.annotations))),
 			),
-			facts(version, contents.downloads),
+			facts(contents),
 		),
 	];
 });

@@ -196,7 +196,6 @@ const t = {
 	remove: "Remove",
 	notHere: "Not in this package",
 	layers: "Layers and history",
-	config: "Configuration and labels",
 	attached: "Attached artifacts",
 	manifest: "View manifest (JSON)",
 
@@ -208,7 +207,6 @@ const t = {
 	waits: "Will be deleted with the parent image",
 	waitsWhy: "A multi-platform image still references these versions. You can continue to pull that image.",
 	refused: "Will be kept",
-	canBeRestored: "You can restore deleted versions from the Deleted tab until they are purged (after 30 days by default).",
 	guarded: "Warning: held or protected",
 	guardedWhy: "If you continue, these versions will be deleted too.",
 	partsStay: "Platforms and signatures that are not listed are kept.",

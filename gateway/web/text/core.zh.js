@@ -178,7 +178,6 @@ const t = {
 	remove: "移除",
 	notHere: "不在此软件包中",
 	layers: "层和构建历史",
-	config: "运行方式",
 	attached: "附加内容",
 	manifest: "JSON 清单",
 
@@ -190,7 +189,6 @@ const t = {
 	waits: "保留到所属镜像删除为止",
 	waitsWhy: "有多平台镜像需要它们。该镜像仍可照常拉取。",
 	refused: "保留",
-	canBeRestored: "删除的内容会列在“已删除”中，在镜像仓库清理之前可以恢复。",
 	guarded: "警告：使用中或受保护",
 	guardedWhy: "如果继续，这些版本也会被删除。",
 	partsStay: "未列出的平台镜像和签名会保留。",

@@ -179,7 +179,7 @@ await tests({
 			async page => {
 				await go(page, `${PACKAGE}/web/versions`);
 				await page.locator("main tbody a:visible").first().click();
-				await page.waitForURL(/\/web\/\d+$/);
+				await page.waitForURL(/\/web\/\d+[?]tag=/);
 				await settled(page);
 			},
 			{login, viewport: {width: 360, height: 760}},

@@ -76,7 +76,7 @@ await tests({
 			async (page, _requests, context) => {
 				await go(page, `${PACKAGE}/package/many`);
 				await page.click("tbody a");
-				await page.waitForURL(/[/]many[/]\d+$/);
+				await page.waitForURL(/[/]many[/]\d+[?]tag=/);
 				await settled(page);
 				await page.click("text=Add tag");
 				await page.fill("#tag", "offline");
@@ -103,6 +103,7 @@ await tests({
 				await go(page, VERSIONS);
 				const boxes = page.locator("tbody input");
 				const [first, second] = await boxes.evaluateAll(all => all.map(box => box.value));
+				const tags = (await page.locator("tbody .name").allInnerTexts()).slice(0, 2);
 				await boxes.nth(0).check();
 				await boxes.nth(1).check();
 				await page.click(".below button");
@@ -112,8 +113,8 @@ await tests({
 				await page.waitForSelector(`tbody:not(:has([value="${second}"]))`);
 				await go(page, `${VERSIONS}?view=deleted`);
 				assert.equal(await change("POST", `${first}/restore`), 204);
-				for (const id of [first, second]) {
-					const row = `tr:has(a[href$="/${id}"])`;
+				for (const tag of tags) {
+					const row = `tr:has(.chip:text-is('${tag}'))`;
 					await page.click(`${row} >> text=Restore`);
 					await page.waitForSelector(row, {state: "detached"});
 					await settled(page);

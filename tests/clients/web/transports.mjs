@@ -23,7 +23,7 @@ await tests({
 				await page.keyboard.press("Control+V");
 				assert.equal(await page.inputValue("#search"), `docker pull ${host}/${login}/team/app:v1`);
 				await page.click("tbody a");
-				await page.waitForURL(/[/]team%2Fapp[/]\d+$/);
+				await page.waitForURL(/[/]team%2Fapp[/]\d+[?]tag=/);
 				await settled(page);
 				await page.click("text=Add tag");
 				await page.fill("#tag", "stable");

@@ -88,7 +88,7 @@ await tests({
 				assert.match(await words(page, "tbody"), /^\s*1\.42\.17\s/);
 				assert.equal(await rows(page), 1);
 				await page.click("tbody a");
-				await page.waitForURL(/[/]crowd[/]\d+$/);
+				await page.waitForURL(/[/]crowd[/]\d+[?]tag=/);
 				await settled(page);
 				assert.match(await words(page, ".command"), /[/]crowd:1\.42\.17$/);
 			},
@@ -227,7 +227,7 @@ await tests({
 			async page => {
 				await go(page, `/orgs/${org}/packages/container/package/web`);
 				await page.click("tbody >> text=1.2.0");
-				await page.waitForURL(/\/web\/\d+$/);
+				await page.waitForURL(/\/web\/\d+[?]tag=/);
 				await settled(page);
 				assert.match(await words(page, "aside"), /Pulls in the last 30 days\s+47\s/);
 				assert.equal(await page.locator("aside rect").count(), 30);
