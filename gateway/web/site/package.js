@@ -17,6 +17,7 @@ import {
 } from "./core.js";
 import {artifactView} from "./artifact.js";
 import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsOf} from "./listing.js";
+import {versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 import {readmeCard} from "./readme.js";
 import {reasonText} from "./reason.js";
@@ -35,7 +36,7 @@ function tagRow(version, withActor) {
 	return el(
 		"tr",
 		{"data-row": true},
-		el("td", {class: "wide"}, tagChips(tags, below(version.id))),
+		el("td", {class: "wide"}, tagChips(tags, below(version.id)), versionMarks(version)),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
 		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
 		el("td", null, platformsOf(version)),
