@@ -1,4 +1,4 @@
-"""What the package page needs from the gateway: the default tag, Markdown, README edits, redirects and digest search."""
+"""The API behind the package page: the default tag, Markdown, README edits, redirects and digest search."""
 
 import base64
 import json
@@ -100,7 +100,8 @@ def test_image_reference_redirects_whether_or_not_it_exists(cluster):
 
 @pytest.mark.parametrize("path", ["/settings/nothing", "/acme/No Name", "/favicon.ico", "/acme/app:" + "x" * 200])
 def test_unknown_url_gets_a_page_in_a_browser(cluster, path):
-    assert "not_found.js" in ok(requests.get(cluster.url() + path, headers={"Accept": "text/html"}, timeout=300), 404).text
+    page = ok(requests.get(cluster.url() + path, headers={"Accept": "text/html"}, timeout=300), 404)
+    assert "not_found.js" in page.text
     assert "no such path" in ok(requests.get(cluster.url() + path, timeout=300), 404).text
 
 

@@ -27,7 +27,7 @@ import {
 	whileBusy,
 	words,
 } from "./core.js";
-import {packageHeader, packageHere, readmeOf, visibilityMark} from "./listing.js";
+import {packageHeader, packageHere, visibilityMark} from "./listing.js";
 import {reasonText} from "./reason.js";
 import {linkRepository} from "./repository.js";
 
