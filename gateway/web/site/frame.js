@@ -145,7 +145,7 @@ function header(state) {
 		el("a", {class: "brand", href: "/"}, icon("box"), "Packhouse"),
 		el(
 			"form",
-			{class: "search", role: "search", action: "/search"},
+			{class: "search", role: "search", "aria-label": t.searchPackages, action: "/search"},
 			icon("find"),
 			autocompleteField(
 				{

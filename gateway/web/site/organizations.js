@@ -33,16 +33,12 @@ async function create(mine) {
 /** @param {Api.OrganizationBrief} organization */
 function row({login, name, description}) {
 	const about = name || description;
+	const link = el("a", {class: "name", href: `/${login}`}, login);
+	const note = about && el("span", {class: "about"}, el("bdi", null, about));
 	return el(
 		"tr",
 		{"data-row": true},
-		el("td", null, avatar(login, true)),
-		el(
-			"td",
-			{class: "wide"},
-			el("a", {class: "name", href: `/orgs/${login}/people`}, login),
-			about && el("span", {class: "about"}, el("bdi", null, about)),
-		),
+		el("td", {class: "wide"}, el("div", {class: "entry"}, avatar(login, true), el("div", null, link, note))),
 		el(
 			"td",
 			{class: "act"},
@@ -66,7 +62,7 @@ adminPage(async ({user}) => {
 	return [
 		el("div", {class: "tools"}, findField(texts.find), openedBy("#new", el("button", {type: "button", class: "main", click}, texts.add))),
 		data.length > 0
-			? table(["", t.name, ["", "act"]], data.map(row))
+			? table([t.name, ["", "act"]], data.map(row))
 			: el("div", {class: "empty"}, icon("people"), el("h2", null, part ? texts.noMatch : texts.none), el("p", null, texts.noneWhy)),
 		pages(next),
 	];

@@ -81,7 +81,7 @@ function details(about) {
 		"aside",
 		null,
 		card(
-			overview.details,
+			t.details,
 			el(
 				"dl",
 				null,
@@ -96,7 +96,7 @@ function details(about) {
 					t.youMay,
 					viewer.explanation !== null && [
 						el("strong", null, t.roles[viewer.role]),
-						el("span", {class: "quiet"}, reasonText(viewer.explanation)),
+						el("span", {class: "quiet"}, reasonText(viewer.explanation.replace(/^\w+: /, ""))),
 					],
 				),
 			),

@@ -1,6 +1,6 @@
 // /search?q=…: searches packages, users and organizations. A query with a slash, such as acme/w, searches the packages
 // of one owner. An image reference opens its version, and a digest finds the packages that have it.
-import {api, el, icon, list, page, pager, redirectTo, t} from "./core.js";
+import {api, avatar, el, icon, list, page, pager, redirectTo, t} from "./core.js";
 import {packageTable} from "./listing.js";
 
 const ROWS = 30;
@@ -52,6 +52,8 @@ function account(one) {
 	return el(
 		"li",
 		null,
+		avatar(one.login, one.type === "Organization"),
+		" ",
 		el("a", {class: "name", href: `/${one.login}`}, one.login),
 		one.type === "Organization" && el("span", {class: "quiet"}, search.organization),
 	);

@@ -3,6 +3,7 @@
 import {
 	ago,
 	api,
+	card,
 	command,
 	el,
 	icon,
@@ -255,17 +256,10 @@ function facts(contents) {
 		[t.lastPull, version.last_downloaded_at && ago(version.last_downloaded_at)],
 		["", el("a", {href: `/api/v3/${path}/versions/${id}/manifest`}, t.manifest)],
 	].filter(([, content]) => content !== null);
-	return el(
-		"aside",
-		null,
-		el(
-			"dl",
-			null,
-			rows.map(([title, content]) =>
-				el("div", null, title !== "" && el("dt", null, title), el("dd", null, content)),
-			),
-		),
+	const items = rows.map(([title, content]) =>
+		el("div", null, title !== "" && el("dt", null, title), el("dd", null, content)),
 	);
+	return el("aside", null, card(t.details, el("dl", null, items)));
 }
 
 page(full, async state => {

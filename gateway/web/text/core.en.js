@@ -117,6 +117,7 @@ const t = {
 	makeToken: "Create a token",
 
 	// one package
+	details: "Details",
 	client: "Client",
 	referenceOnly: "Reference only",
 	byDigest: "By digest",

@@ -112,6 +112,7 @@ const t = {
 	byDigest: "按摘要",
 	firstLogIn: "请先登录：",
 	tag: "标签",
+	details: "详细信息",
 	tags: "标签",
 	pushed: "推送时间",
 	by: "推送者",

@@ -1,7 +1,6 @@
 // The English texts of site/package.js.
 
 const overview = {
-	details: "Details",
 	description: "Description",
 	repository: "Repository",
 	missing: (/** @type {string} */ reference) => `This package has no version “${reference}”.`,

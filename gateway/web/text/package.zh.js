@@ -1,7 +1,6 @@
 // The Chinese texts of site/package.js.
 
 const overview = {
-	details: "详细信息",
 	description: "说明",
 	repository: "仓库",
 	missing: (/** @type {string} */ reference) => `此软件包没有版本“${reference}”。`,
