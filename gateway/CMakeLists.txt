@@ -18,9 +18,7 @@ packhouse_library(packhouse_gateway_text
 	text/base64.c text/etag.c text/gzip.c text/json_print.c text/platform.c text/strict_json.c text/traceparent.c
 	LINK packhouse_http packhouse_json packhouse_model PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
 
-pkg_check_modules(ZSTD REQUIRED QUIET IMPORTED_TARGET libzstd)
 pkg_check_modules(CMARK REQUIRED QUIET IMPORTED_TARGET libcmark-gfm)
-pkg_check_modules(ARCHIVE REQUIRED QUIET IMPORTED_TARGET libarchive)
 
 # The description of /api/v3, with its fragments as a C array of the build folder.
 set(openapi_c ${CMAKE_CURRENT_BINARY_DIR}/openapi_fragments.c)
