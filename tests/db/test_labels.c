@@ -444,7 +444,7 @@ int main(void)
 		cmocka_unit_test(makes_a_world),
 		cmocka_unit_test(labels_are_kept_and_come_with_the_next_push),
 		cmocka_unit_test(an_index_says_what_its_images_agree_on),
-		cmocka_unit_test(a_package_shows_its_newest_tagged_version),
+		cmocka_unit_test(a_package_shows_its_default_tag),
 		cmocka_unit_test(the_first_tagged_version_links_and_inherits),
 		cmocka_unit_test(a_later_one_links_without),
 		cmocka_unit_test(only_where_the_pusher_may_write),

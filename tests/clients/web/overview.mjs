@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
-const {owner, digest, url} = given;
+const {login: owner, digest, url} = given;
 const home = `/users/${owner}/packages/container/package/app`;
 const image = `${new URL(url).host}/${owner}/app`;
 const README = `# Getting started
