@@ -40,6 +40,7 @@ static void read_row(struct arena *a, struct pg_rows *r, int row, struct audit_e
 	out->token_hint = text_or_null(a, r, row, 15);
 	out->repository = text_or_null(a, r, row, 16);
 	out->claims = text_or_null(a, r, row, 17);
+	out->names = text_or_null(a, r, row, 18);
 }
 
 int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
@@ -55,7 +56,9 @@ int await_audit_list(struct metadb *db, struct arena *a, const struct audit_quer
 	assert(q->count > 0 && q->count < INT32_MAX);
 	s = pg_tx_add(tx, "SELECT id, at_ms, action, actor_id, actor, token_id, remote, "
 			  "request_id, namespace_id, namespace, namespace_kind, package_id, "
-			  "package, detail, go_on, hint, repository, claims "
+			  "package, detail, go_on, hint, repository, claims, "
+			  "CASE WHEN action <> 'manifest.push' THEN "
+			  "audit_detail_names(detail::jsonb, $1)::text END "
 			  "FROM audit_rows(ROW($1, $2, $3, $4, $5, "
 			  "to_timestamp($6::bigint), to_timestamp($7::bigint), $8, "
 			  "$9, $10, nullif($11, '{}'))::audit_wish, $12, $13, $14)");

@@ -45,6 +45,7 @@ struct audit_entry {
 	int64_t package_id;  /* 0: none */
 	const char *package; /* name; NULL: none, or the package is deleted */
 	const char *detail;  /* JSON object as text */
+	const char *names;   /* JSON: the names for the IDs in `detail`; NULL: none */
 };
 
 struct audit_list {

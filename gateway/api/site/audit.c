@@ -248,6 +248,8 @@ static json_t *entry_json(struct arena *a, const struct audit_entry *e)
 		"package", text_or_null(e->package), "package_id", id_or_null(e->package_id),
 		"data", json_loads(e->detail, JSON_DECODE_ANY, NULL));
 
+	json_object_set_new(json, "names",
+			    e->names == NULL ? json_object() : json_loads(e->names, 0, NULL));
 	if (e->namespace_id != 0) {
 		json_object_set_new(json, e->of_organization ? "org" : "user",
 				    text_or_null(e->namespace));

@@ -120,6 +120,29 @@ BEGIN
 		FROM package p WHERE p.id = p_package);
 END $$;
 
+-- The names for the IDs in an entry's details, as they appear in the log of a namespace (NULL: of the site). Any
+-- signed-in user can look up users and organizations. Non-public repositories are named only to their owner.
+CREATE OR REPLACE FUNCTION audit_detail_names(p_detail jsonb, p_namespace bigint)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	names jsonb := '{}';
+	field text;
+	wanted bigint;
+BEGIN
+	FOREACH field IN ARRAY '{account,robot,from,to,repository,issuer}'::text[] LOOP
+		CONTINUE WHEN jsonb_typeof(p_detail -> field) IS DISTINCT FROM 'number';
+		wanted := p_detail ->> field;
+		names := names || jsonb_build_object(field, CASE field
+			WHEN 'repository' THEN (SELECT o.login || '/' || r.name FROM repository r
+				JOIN account o ON o.id = r.owner_id WHERE r.id = wanted
+				AND (r.owner_id = coalesce(p_namespace, r.owner_id)
+				     OR r.visibility = 2 AND r.deleted_at IS NULL))
+			WHEN 'issuer' THEN (SELECT i.url FROM issuer i WHERE i.id = wanted AND p_namespace IS NULL)
+			ELSE (SELECT a.login FROM account a WHERE a.id = wanted AND a.deleted_at IS NULL) END);
+	END LOOP;
+	RETURN jsonb_strip_nulls(names);
+END $$;
+
 -- A page. With the last eight characters of the token, and of one that acted for a repository which one that is
 -- (OWNER/NAME) and what its issuer said of the job.
 CREATE OR REPLACE FUNCTION audit_rows(q audit_wish, most integer, room bigint, within integer)

@@ -98,6 +98,17 @@ BEGIN
 	END IF;
 END $$;
 
+-- The package and the tag that a payload is about, in any payload format. Either can be null.
+CREATE OR REPLACE FUNCTION hook_delivery_subject(p_payload jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT jsonb_build_object(
+		'package', coalesce((p ->> 'namespace') || '/' || (p ->> 'name'),
+			p_payload #>> '{event_data,repository,repo_full_name}'),
+		'tag', nullif(coalesce(p #>> '{package_version,container_metadata,tag,name}',
+			p_payload #>> '{event_data,resources,0,tag}', p_payload #>> '{data,tag}',
+			p_payload #>> '{data,tags,0}'), ''))
+	FROM coalesce(p_payload -> 'package', p_payload -> 'registry_package') p
+$$;
+
 -- As GitHub shows what was sent; whole: with request and answer.
 CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('id', d.id, 'guid', d.guid,
@@ -107,7 +118,8 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 			WHEN d.status = 0 THEN 'failed to connect' ELSE 'Invalid HTTP Response: ' || d.status END,
 		'status_code', coalesce(d.status, 0), 'event', d.event, 'action', d.action, 'installation_id', NULL,
 		'repository_id', NULL, 'throttled_at', NULL, 'attempts', d.tries,
-		'next_attempt_at', hook_time(d.next_at))
+		'next_attempt_at', hook_time(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer END)
+	|| hook_delivery_subject(d.payload::jsonb)
 	|| CASE WHEN whole THEN jsonb_build_object('url', (SELECT split_part(h.url, '?', 1) FROM hook h
 			WHERE h.id = d.hook_id),
 		'request', jsonb_build_object('headers', jsonb_build_object('X-GitHub-Event', d.event,

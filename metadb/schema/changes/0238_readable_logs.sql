@@ -1,0 +1,1 @@
+-- Audit log entries and webhook deliveries name what they are about: functions only.
