@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/query.h"
 #include "gateway/api/tokens/handlers.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
@@ -11,11 +12,14 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_list.h"
+#include "metadb/cluster/layout.h"
+#include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
 #include "metadb/credentials/identities.h"
 
 #define ISSUERS_MAX	  20
 #define ORGANIZATIONS_MAX 100
+#define LOW_SPACE_PERCENT 85
 
 /* Returns the issuer's host name, such as login.example.org, for display. */
 static const char *url_host(struct arena *a, const char *url)
@@ -111,11 +115,41 @@ static int await_add_elevation(struct request *rq, json_t *user)
 	return rc;
 }
 
-int api_session_get(struct request *rq)
+/* Sets *out to a coarse summary of storage, which an administrator may see without elevation.
+ */
+static int await_storage_problems(struct request *rq, json_t **out)
+{
+	struct storage_state s;
+	struct layout layout;
+	bool unreachable = false;
+	int rc = await_storage_state(rq->worker->metadb, rq->arena, &s);
+
+	if (rc == 0)
+		rc = await_layout(rq->worker->metadb, rq->arena, &layout);
+	if (rc < 0)
+		return rc;
+	*out = json_array();
+	if (layout.map.epoch > 0)
+		storage_state_count(&s, rq->arena, &layout.map);
+	else
+		json_array_append_new(*out, json_string("no_storage"));
+	if (layout.lost > 0)
+		json_array_append_new(*out, json_string("lost_layers"));
+	layout_fini(&layout);
+	for (size_t i = 0; i < s.nodes; i++)
+		unreachable |= s.node[i].places > 0 && !s.node[i].heard;
+	if (unreachable)
+		json_array_append_new(*out, json_string("unreachable_disks"));
+	if (s.fullest_percent >= LOW_SPACE_PERCENT)
+		json_array_append_new(*out, json_string("low_space"));
+	return 0;
+}
+
+static int await_reply_session(struct request *rq, bool with_storage)
 {
 	const struct caller *c = rq->caller;
 	struct organizations orgs = {json_array(), json_array(), json_array()};
-	json_t *user = json_null();
+	json_t *user = json_null(), *problems = NULL;
 	struct issuer_list issuers;
 	struct registry_modes now;
 	int rc = await_list_organizations(rq, &orgs);
@@ -130,6 +164,8 @@ int api_session_get(struct request *rq)
 				 "login", c->login, "site_admin", c->site_admin, "elevation");
 		rc = await_add_elevation(rq, user);
 	}
+	if (rc == 0 && with_storage && c != NULL && c->site_admin && c->kind == TOKEN_SESSION)
+		rc = await_storage_problems(rq, &problems);
 	if (rc < 0) {
 		json_decref(orgs.all);
 		json_decref(orgs.owns);
@@ -139,12 +175,22 @@ int api_session_get(struct request *rq)
 	}
 	return api_json_reply(
 		rq, 200,
-		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o}, s:o, s:o}", "user", user,
+		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o}, s:o, s:o, s:o*}", "user", user,
 			  "organizations", orgs.all, "owned_organizations", orgs.owns,
 			  "sign_on_needed", orgs.hidden, "sign_in", "password", true, "issuers",
 			  issuers_json(rq, &issuers), "read_only",
 			  now.read_only.on ? json_string(now.read_only.message) : json_null(),
 			  "maintenance",
 			  now.maintenance.on ? json_string(now.maintenance.message)
-					     : json_null()));
+					     : json_null(),
+			  "storage_problems", problems));
+}
+
+int api_session_get(struct request *rq)
+{
+	static const char *const parts[] = {"storage_problems"};
+	unsigned wanted = 0;
+	int status = api_query_words(rq, "Session", "include", parts, 1, &wanted);
+
+	return status != 0 ? status : await_reply_session(rq, wanted != 0);
 }
