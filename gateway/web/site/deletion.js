@@ -120,7 +120,9 @@ function tagRemoval(path, versions, matches) {
 		const button = el("button", {type: "button", class: "wraps", click}, label);
 		return button;
 	});
-	return all.length > 1 && buttons.length > 0 && notice("", el("p", null, texts.removeWhy), el("p", {class: "tags"}, buttons), failed);
+	// The text takes the initial focus. Otherwise the first button would, and Enter would remove a tag.
+	const why = el("p", {tabindex: "-1", autofocus: true}, texts.removeWhy);
+	return all.length > 1 && buttons.length > 0 && notice("", why, el("p", {class: "tags below"}, buttons), failed);
 }
 
 /**

@@ -87,6 +87,7 @@ await tests({
 				await settled(page);
 				const second = await listed(page);
 				assert.notDeepEqual(second, first);
+				assert.match(await page.getAttribute("a[rel=prev]", "href"), /[?]sort=downloads$/);
 				const same = async one => {
 					await settled(one);
 					assert.deepEqual(await listed(one), second);

@@ -103,6 +103,7 @@ await tests({
 				await page.check("tbody input");
 				await page.click(".below button");
 				assert.match(await words(page, "dialog"), /Deleted tab for 30 days/);
+				assert.notEqual(await page.evaluate(() => document.activeElement.tagName), "BUTTON");
 				await assertAccessible(page);
 				await follow(page, "text=Remove only pr-1");
 				const [kept] = await call(page, "GET", `versions?digest=${given.old}`);
