@@ -18,8 +18,6 @@ packhouse_library(packhouse_gateway_text
 	text/base64.c text/etag.c text/gzip.c text/json_print.c text/platform.c text/strict_json.c text/traceparent.c
 	LINK packhouse_http packhouse_json packhouse_model PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
 
-pkg_check_modules(CMARK REQUIRED QUIET IMPORTED_TARGET libcmark-gfm)
-
 # The description of /api/v3, with its fragments as a C array of the build folder.
 set(openapi_c ${CMAKE_CURRENT_BINARY_DIR}/openapi_fragments.c)
 file(GLOB openapi_json CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/openapi/*.json)
