@@ -210,11 +210,9 @@ int await_version_attachments(struct metadb *db, struct arena *a, int64_t id, in
 			      struct version_list *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx,
-		"SELECT " VERSION_COLUMNS
-		", 0 FROM (SELECT ARRAY(SELECT version_attachments($1, $2)) AS ids)" VERSIONS_OF(
-			"$3"));
+	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
+					  ", 0 FROM (SELECT ARRAY(SELECT version_attachments("
+					  "$1, $2)) AS ids)" VERSIONS_OF("$3"));
 	int64_t none;
 
 	pg_bind_int8(s, id);

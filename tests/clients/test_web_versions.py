@@ -14,6 +14,7 @@ COSIGN = "application/vnd.dev.cosign.simplesigning.v1+json"
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
 DSSE = "application/vnd.dsse.envelope.v1+json"
 IN_TOTO = "application/vnd.in-toto+json"
+SLSA = "https://slsa.dev/provenance/v1"
 SPDX = "https://spdx.dev/Document"
 
 
@@ -54,8 +55,8 @@ class Package:
         document["layers"] = [{**descriptor(content, layer_type), "annotations": annotations or {}}]
         return self.put(json.dumps(document).encode(), tags)
 
-    def refer(self, subject, artifact_type, **more):
-        return self.artifact([], artifact_type, artifactType=artifact_type, subject=descriptor(subject, MANIFEST), **more)
+    def refer(self, subject, artifact_type):
+        return self.artifact([], artifact_type, artifactType=artifact_type, subject=descriptor(subject, MANIFEST))
 
 
 def cosign_tag(subject, suffix):
@@ -74,7 +75,7 @@ def test_lists_mark_signatures_and_sboms_in_each_format(package):
     package.refer(image["bundle"], BUNDLE)
     package.refer(image["oras"], "application/spdx+json")
     package.artifact([cosign_tag(image["att"], "att")], DSSE, {"predicateType": SPDX})
-    package.artifact([cosign_tag(image["provenance"], "att")], DSSE, {"predicateType": "https://slsa.dev/provenance/v1"})
+    package.artifact([cosign_tag(image["provenance"], "att")], DSSE, {"predicateType": SLSA})
     package.image([cosign_tag(image["impostor"], "sig")], [b"a runnable image"])
     revoked = digest_of(package.refer(image["revoked"], BUNDLE))
     package.api("DELETE", f"versions/{package.api('GET', f'versions?digest={revoked}').json()[0]['id']}")
