@@ -10,8 +10,9 @@ TAKES_LONG = True
 
 MARKUP = b"<img src=x onerror=harmed=1>"
 LOWER = tar_of(
-    ("./etc/motd", b"old"), ("etc/removed", b"x"), ("etc/again", b"old"), ("opt/old/lib", b"x"), ("replaced/inner", b"x"),
-    ("bin/tool", b"\0binary"), ("bin/su", {"mode": 0o4755}), ("sbin", {"type": tarfile.SYMTYPE, "linkname": "bin"}),
+    ("./etc/motd", b"old"), ("etc/removed", b"x"), ("etc/again", b"old"), ("opt/old/lib", b"x"),
+    ("replaced/inner", b"x"), ("bin/tool", b"\0binary"), ("bin/su", {"mode": 0o4755}),
+    ("sbin", {"type": tarfile.SYMTYPE, "linkname": "bin"}),
     *((f"many/file-{number:04}", b"") for number in range(3000)))
 UPPER = tar_of(
     ("etc/motd", MARKUP), ("etc/.wh.removed", b""), ("etc/again", b"new"), ("etc/.wh.again", b""),
@@ -36,7 +37,8 @@ def test_files_charts_and_artifacts(cluster, web_program):
     push("shop", "1.2.0_b5", [(gzip_of(CHART), {"mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"})],
          config=b'{"name":"shop","version":"1.2.0+b5","appVersion":"4.5.6"}',
          config_type="application/vnd.cncf.helm.config.v1+json")
-    push("data", "v1", [(b"1,2", {"mediaType": "text/csv", "annotations": {"org.opencontainers.image.title": "data.csv"}})],
-         config=b"{}", config_type="application/vnd.oci.empty.v1+json", artifactType="application/vnd.example.dataset")
+    title = {"org.opencontainers.image.title": "data.csv"}
+    push("data", "v1", [(b"1,2", {"mediaType": "text/csv", "annotations": title})], config=b"{}",
+         config_type="application/vnd.oci.empty.v1+json", artifactType="application/vnd.example.dataset")
 
     web_program("files", user, packages=packages, markup=MARKUP.decode(), **addresses)

@@ -7,6 +7,7 @@ import pytest
 
 from harness.layers import gzip_of, push_version, tar_of, zstd_of
 from harness.registry import digest_of, ok, random_bytes
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 TAKES_LONG = True
@@ -75,11 +76,29 @@ def test_downloads_are_attachments_and_are_not_pulls(package):
     assert ok(package.get(package.path)).json()["download_count"] == 0
 
 
-def bomb():
+def zeros_layer(size):
+    """A small zstd layer with one file of `size` zeros."""
     info = tarfile.TarInfo("zeros")
-    info.size = 1 << 32
-    run = b"\x02\x00\x10\x00"  # a zstd block of 128 KiB of zeros
-    return zstd_of(info.tobuf()) + b"\x28\xb5\x2f\xfd\x00\x38" + run * (1 << 15) + b"\x01\x00\x00"
+    info.size = size
+    run = b"\x02\x00\x10\x00"  # a block of 128 KiB of zeros
+    return zstd_of(info.tobuf()) + b"\x28\xb5\x2f\xfd\x00\x38" + run * (size >> 17) + b"\x01\x00\x00"
+
+
+def test_concurrent_reads_are_limited_per_account(cluster):
+    busy, other = Package(cluster), Package(cluster)
+    large, small = busy.push(zeros_layer(200 << 20)), other.push(SMALL)
+    stalled = []  # downloads that are never read; each gateway worker accepts two
+    try:
+        while not stalled or stalled[-1].status_code == 200:
+            assert len(stalled) < 40
+            stalled.append(busy.registry.call("GET", f"{large}/files/0", stream=True))
+        assert len(stalled) > 2
+        assert "Too many concurrent reads" in ok(stalled[-1], 503).text
+        assert other.lines(small)[-1]["type"] == "end"
+    finally:
+        for response in stalled:
+            response.close()
+    wait_for("closed downloads release their slots", lambda: busy.get(f"{large}/files/1").status_code == 404)
 
 
 @pytest.mark.parametrize("layer, code", [
@@ -92,8 +111,9 @@ def bomb():
     (zstd_of(SMALL)[:-1], "damaged"),
     (zstd_of(SMALL, window_log=27), "window"),
     (tar_of(("n" * 5000, b"")), "header"),
-    (bomb(), "expansion"),
-], ids=["text", "gzip text", "short tar", "bad header", "short gzip", "checksum", "short zstd", "window", "path", "bomb"])
+    (zeros_layer(1 << 32), "expansion"),
+], ids=["text", "gzip text", "short tar", "bad header", "short gzip", "checksum", "short zstd", "window", "path",
+        "bomb"])
 def test_unreadable_layer_ends_with_its_reason(package, layer, code):
     blob = package.push(layer)
     last = package.lines(blob)[-1]

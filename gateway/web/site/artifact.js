@@ -1,4 +1,4 @@
-// Shows a version that is not an image: a Helm chart with its commands, README and values, or the files of another artifact.
+// Shows a version that is not an image: a Helm chart, or the files of another artifact.
 import {api, card, command, copyButton, el, icon, loadInto, size, t, table} from "./core.js";
 import {blobUrl, readLayer, readText} from "./layer.js";
 import {markdownView} from "./markdown.js";
@@ -9,12 +9,19 @@ const CHART = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
 const FILES_MAX = 200;
 const PLAIN_HTTP = location.protocol === "http:" ? " --plain-http" : "";
 
+/** @param {Here} here @param {number} id the version @param {number} at the index of a layer */
+function browseLink(here, id, at) {
+	return el("a", {href: `${here.below(id)}?files=${at + 1}`}, a.browse);
+}
+
 /** @param {[string, unknown][]} rows those without a text are left out */
 function properties(rows) {
 	return el(
 		"dl",
 		{class: "config"},
-		rows.map(([name, text]) => typeof text === "string" && [el("dt", null, name), el("dd", null, el("code", null, text))]),
+		rows
+			.filter(([, text]) => typeof text === "string")
+			.map(([name, text]) => [el("dt", null, name), el("dd", null, el("code", null, text))]),
 	);
 }
 
@@ -25,7 +32,7 @@ function lazily(load) {
 	return place;
 }
 
-/** The README and the default values, from the chart's archive. @param {Here} here @param {import("./layer.js").Layer} layer */
+/** The chart's README and default values. @param {Here} here @param {import("./layer.js").Layer} layer */
 async function chartDocuments(here, layer) {
 	const entries = new Map();
 	await readLayer(here.path, layer, line => {
@@ -51,10 +58,12 @@ async function chartDocuments(here, layer) {
 	];
 }
 
-/** @param {Here} here @param {Api.VersionContents} contents @param {string | undefined} tag @param {number} at the chart's layer */
+/** @param {Here} here @param {Api.VersionContents} contents @param {string | undefined} tag @param {number} at */
 function chart(here, contents, tag, at) {
 	// Helm selects by SemVer, and stores the "+" of a version as "_" in the tag.
-	const selector = tag && /^v?\d+\.\d+\.\d+/.test(tag) ? ` --version ${tag.replaceAll("_", "+")}` : `@${contents.name}`;
+	const semver = tag && /^v?\d+\.\d+\.\d+/.test(tag);
+	const selector = semver ? ` --version ${tag.replaceAll("_", "+")}` : `@${contents.name}`;
+	const release = here.name.replace(/.*\//, "").replace(/[._]+/g, "-");
 	const source = `oci://${location.host}/${here.full}${selector}${PLAIN_HTTP}`;
 	const metadata = async () => {
 		const text = await readText(blobUrl(here.path, contents.config_digest ?? ""));
@@ -64,8 +73,8 @@ function chart(here, contents, tag, at) {
 	return [
 		card(
 			a.chart,
-			[command(`helm install ${here.name.replace(/.*\//, "").replace(/[._]+/g, "-")} ${source}`), command(`helm pull ${source}`), lazily(metadata)],
-			el("a", {href: `${here.below(contents.id)}?files=${at + 1}`}, a.browse),
+			[command(`helm install ${release} ${source}`), command(`helm pull ${source}`), lazily(metadata)],
+			browseLink(here, contents.id, at),
 		),
 		lazily(() => chartDocuments(here, contents.layers[at])),
 	];
@@ -74,15 +83,16 @@ function chart(here, contents, tag, at) {
 /** @param {Here} here @param {Required<Api.VersionContents>} contents @param {string | undefined} tag */
 function files(here, contents, tag) {
 	const rows = contents.layers.slice(0, FILES_MAX).map((layer, at) => {
-		const query = layer.title ? `?filename=${encodeURIComponent(layer.title)}` : "";
+		const name = layer.title || layer.digest.slice(0, 19);
+		const href = `${blobUrl(here.path, layer.digest)}?${new URLSearchParams({filename: name})}`;
 		return el(
 			"tr",
 			null,
-			el("td", {class: "wide"}, el("a", {href: blobUrl(here.path, layer.digest) + query, download: ""}, icon("download"), " ", el("bdi", null, layer.title || layer.digest.slice(0, 19)))),
+			el("td", {class: "wide"}, el("a", {href, download: ""}, icon("download"), " ", el("bdi", null, name))),
 			el("td", {class: "minor"}, layer.media_type),
 			el("td", {class: "number"}, size(layer.size)),
 			// oras gives plain files the media type of an uncompressed tar layer, so that type proves nothing.
-			el("td", null, /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "") && el("a", {href: `${here.below(contents.id)}?files=${at + 1}`}, a.browse)),
+			el("td", null, /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "") && browseLink(here, contents.id, at)),
 		);
 	});
 	return card(a.artifact, [
@@ -110,7 +120,8 @@ export function artifactView(here, version, tag, loaded) {
 
 /** The link to the file browser of an image. @param {Here} here @param {Api.VersionContents} contents */
 export function filesLink(here, contents) {
-	return contents.kind === "image" && contents.layers.length > 0 && el("a", {class: "button", href: `${here.below(contents.id)}?files=all`}, icon("folder"), a.browse);
+	if (contents.kind !== "image" || contents.layers.length === 0) return null;
+	return el("a", {class: "button", href: `${here.below(contents.id)}?files=all`}, icon("folder"), a.browse);
 }
 
 /** The size of foreign layers, which the size of a version does not include. @param {Api.VersionContents} contents */

@@ -1,5 +1,5 @@
-// PKG/NAME/ID?files=LAYER: the files of one layer (counted from 1), or of the whole image if LAYER is "all". The fragment
-// is the current directory. The page keeps only the listing; the gateway reads a file's content on request.
+// PKG/NAME/ID?files=LAYER: the files of one layer (counted from 1), or of the whole image if LAYER is "all".
+// The fragment is the current directory. The page keeps only the listing, and requests the content of a file on demand.
 import {
 	ApiError,
 	api,
@@ -38,7 +38,7 @@ const root = {name: "", parent: null, layer: 0, children: new Map()};
 /** @type {import("./layer.js").Layer[]} */
 let layers = [];
 
-const filter = el("input", {type: "search", "aria-label": f.filter, placeholder: f.filter, disabled: true, input: () => draw()});
+const filter = el("input", {type: "search", "aria-label": f.filter, placeholder: f.filter, disabled: true});
 const warnings = el("div"),
 	listing = el("div", {class: "files"});
 
@@ -57,7 +57,8 @@ function showFile(item) {
 	const url = blobUrl(here.path, layers[layer].digest, index),
 		body = el("div", null, progressBar(f.reading, null)),
 		abort = new AbortController();
-	showInfo(item.name, [el("p", null, el("a", {class: "button", href: url, download: ""}, icon("download"), f.download(size(bytes)))), body]);
+	const save = el("a", {class: "button", href: url, download: ""}, icon("download"), f.download(size(bytes)));
+	showInfo(item.name, [el("div", null, save), body]);
 	body.closest("dialog").addEventListener("close", () => abort.abort());
 	loadInto(body, async () => {
 		const text = await readText(url, bytes, abort.signal).catch(error => {
@@ -71,21 +72,25 @@ function showFile(item) {
 /** A link that opens a directory or a file. @param {Item | undefined} item @param {string} text */
 function opener(item, text) {
 	const label = el("bdi", null, text);
-	if (item?.children) return el("a", {href: `#${pathOf(item).split("/").map(encodeURIComponent).join("/") || "/"}`}, label);
+	if (item?.children)
+		return el("a", {href: `#${pathOf(item).split("/").map(encodeURIComponent).join("/") || "/"}`}, label);
 	return item?.content ? el("button", {type: "button", click: () => showFile(item)}, label) : label;
 }
 
 /** @param {Item} item @param {string} text */
 function nameCell(item, text) {
 	if (item.name === OPAQUE) return badge(f.opaque, "warning");
-	if (item.name.startsWith(WHITEOUT))
-		return [el("bdi", null, text.slice(0, -item.name.length) + item.name.slice(WHITEOUT.length)), badge(f.deleted, "danger")];
+	if (item.name.startsWith(WHITEOUT)) {
+		const deleted = text.slice(0, -item.name.length) + item.name.slice(WHITEOUT.length);
+		return [el("bdi", null, deleted), badge(f.deleted, "danger")];
+	}
 	const {type, link} = item.entry ?? {};
 	const from = type === "symlink" && !link?.startsWith("/") ? `${pathOf(item)}/../` : "";
+	const target = link && opener(findItem(root, from + link), link);
 	return [
 		icon(item.children ? "folder" : link ? "link" : "file"),
 		opener(item, text),
-		link && el("span", {class: "quiet"}, type === "symlink" ? "→ " : f.hardLink, opener(findItem(root, from + link), link)),
+		target && el("span", {class: "quiet"}, type === "symlink" ? "→ " : f.hardLink, target),
 	];
 }
 
@@ -114,6 +119,11 @@ function currentDirectory() {
 	}
 }
 
+/** @param {Item} a @param {Item} b */
+function directoriesFirst(a, b) {
+	return Number(!a.children) - Number(!b.children) || (a.name < b.name ? -1 : 1);
+}
+
 /** Shows the current directory, or the matches of the filter below it. @param {number} [first] the first row */
 function draw(first = 0) {
 	const directory = currentDirectory(),
@@ -122,20 +132,23 @@ function draw(first = 0) {
 	/** @type {Item[]} */
 	let items = [];
 	if (words !== "") walk(directory, item => item.name.toLowerCase().includes(words) && items.push(item));
-	else items = [...(directory.children?.values() ?? [])].sort((a, b) => Number(!a.children) - Number(!b.children) || (a.name < b.name ? -1 : 1));
+	else items = [...(directory.children?.values() ?? [])].sort(directoriesFirst);
 	const crumbs = [];
 	for (let item = directory; item.parent !== null; item = item.parent) crumbs.unshift(" / ", opener(item, item.name));
 	const rows = items.slice(first, first + ROWS).map(item => row(item, pathOf(item).slice(prefix)));
 	/** @param {string} text @param {number} to */
-	const turn = (text, to) => to >= 0 && to < items.length && el("button", {type: "button", click: () => drawAndFocus(to)}, text);
+	const turn = (text, to) =>
+		to >= 0 && to < items.length && el("button", {type: "button", click: () => drawAndFocus(to)}, text);
+	const range = f.range(count(first + 1), count(first + rows.length), count(items.length));
 	fill(
 		listing,
 		el("nav", {"aria-label": f.directory, tabindex: "-1"}, opener(root, f.root), crumbs),
-		rows.length > 0 && table([t.name, [f.mode, "minor"], [f.owner, "minor"], [t.size, "number"], [f.from, "number"]], rows),
+		rows.length > 0 &&
+			table([t.name, [f.mode, "minor"], [f.owner, "minor"], [t.size, "number"], [f.from, "number"]], rows),
 		el(
 			"div",
 			{class: "pages"},
-			el("span", {class: "quiet", role: "status"}, rows.length === 0 ? f.none : f.range(count(first + 1), count(first + rows.length), count(items.length))),
+			el("span", {class: "quiet", role: "status"}, rows.length === 0 ? f.none : range),
 			turn(t.previous, first - ROWS),
 			turn(t.next, first + ROWS),
 		),
@@ -148,7 +161,10 @@ function drawAndFocus(first) {
 	listing.querySelector("nav").focus();
 }
 
-/** Reads the layers into the tree. A layer that fails leaves a warning. @param {number[]} numbers @param {boolean} merge */
+/**
+ * Reads the layers into the tree. A layer that fails leaves a warning.
+ * @param {number[]} numbers @param {boolean} merge
+ */
 async function load(numbers, merge) {
 	const total = numbers.reduce((sum, at) => sum + layers[at].size, 0),
 		abort = new AbortController();
@@ -182,6 +198,7 @@ async function load(numbers, merge) {
 	}
 	if (abort.signal.aborted) warnings.append(notice("warning", abort.signal.reason));
 	filter.disabled = false;
+	filter.addEventListener("input", () => draw());
 	draw();
 	listing.removeAttribute("aria-busy");
 	addEventListener("hashchange", () => {
@@ -199,21 +216,26 @@ page(here.full, async () => {
 	const label = tagsOf(version)[0] ?? version.name.slice(7, 19),
 		chosen = Number(new URLSearchParams(location.search).get("files")) - 1,
 		merge = !(chosen in all);
-	const steps = new Map(history.map(step => [step.layer, step.created_by?.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")]));
+	const steps = new Map(
+		history.map(step => [step.layer, step.created_by?.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")]),
+	);
 	/** @type {[string, string][]} */
 	const choices = all.map((layer, at) => [
 		String(at + 1),
 		[f.layer(at + 1), size(layer.size), (layer.title ?? steps.get(at))?.slice(0, 60)].filter(Boolean).join(" · "),
 	]);
+	const details = el("a", {class: "button", href: here.below(id)}, f.details);
 	layers = all;
 	load(merge ? [...all.keys()] : [chosen], merge);
 	return [
 		await top,
-		el("div", {class: "title"}, el("h2", null, el("a", {href: here.below(id)}, label), " / ", f.title)),
+		el("div", {class: "title"}, el("h2", null, f.title(label)), details),
 		el(
 			"div",
 			{class: "filters file-filters"},
-			choice(t.layers, [["all", f.allLayers], ...choices], merge ? "all" : String(chosen + 1), value => location.assign(`?files=${value}${location.hash}`)),
+			choice(t.layers, [["all", f.allLayers], ...choices], merge ? "all" : String(chosen + 1), value =>
+				location.assign(`?files=${value}${location.hash}`),
+			),
 			filter,
 		),
 		warnings,

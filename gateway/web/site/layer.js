@@ -7,7 +7,7 @@ import {ApiError, t} from "./core.js";
 const TEXT_BYTES = 512000;
 const TURN_MS = 20;
 
-/** The URL of a blob, or of one entry of a layer. @param {string} path @param {string} digest @param {number} [index] */
+/** The URL of a blob, or of an entry in it. @param {string} path @param {string} digest @param {number} [index] */
 export function blobUrl(path, digest, index) {
 	return `/api/v3/${path}/blobs/${digest}${index === undefined ? "" : `/files/${index}`}`;
 }

@@ -37,7 +37,10 @@ export function walk(directory, visit) {
 	}
 }
 
-/** Removes what lower layers put at `item`. A whiteout never hides its own layer. @param {Item} item @param {number} layer */
+/**
+ * Removes what lower layers put at `item`. A whiteout never hides its own layer.
+ * @param {Item} item @param {number} layer
+ */
 function hide(item, layer) {
 	if (item.layer < layer) item.parent?.children?.delete(item.name);
 	else if (item.cleared !== layer) item.children?.forEach(child => hide(child, layer));

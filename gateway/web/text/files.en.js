@@ -1,11 +1,12 @@
 // The English texts of site/files.js.
 const f = {
-	title: "Files",
+	title: (/** @type {string} */ version) => `Files in ${version}`,
+	details: "Version details",
 	allLayers: "All layers, merged",
 	layer: (/** @type {number} */ number) => `Layer ${number}`,
 	filter: "Filter by name",
 	directory: "Current directory",
-	root: "root",
+	root: "All files",
 	mode: "Mode",
 	owner: "Owner",
 	from: "From",

@@ -1,11 +1,12 @@
 // The Chinese texts of site/files.js.
 const f = {
-	title: "文件",
+	title: (/** @type {string} */ version) => `${version} 中的文件`,
+	details: "版本详情",
 	allLayers: "所有层（合并）",
 	layer: (/** @type {number} */ number) => `第 ${number} 层`,
 	filter: "按名称筛选",
 	directory: "当前目录",
-	root: "根目录",
+	root: "全部文件",
 	mode: "权限",
 	owner: "所有者",
 	from: "来源",

@@ -4,6 +4,7 @@ import {readFile} from "node:fs/promises";
 import {given, go, open, tests, words} from "./client.mjs";
 
 const {login, packages, image, broken} = given;
+const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 const host = new URL(given.url).host;
 const axe = await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
 
@@ -24,7 +25,7 @@ async function download(page, selector) {
 async function assertAccessible(page) {
 	assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), page.url());
 	await page.evaluate(axe);
-	const {violations} = await page.evaluate(() => window.axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"]}));
+	const {violations} = await page.evaluate(runOnly => window.axe.run({runOnly}), RULES);
 	assert.deepEqual(violations.map(one => [page.url(), one.id, one.nodes.map(node => node.html)]), []);
 }
 
@@ -52,7 +53,7 @@ async function layersAreMerged(page) {
 async function largeDirectoriesArePagedAndFiltered(page) {
 	await go(page, `${image}?files=1#/many`);
 	assert.equal(await words(page, ".files .pages span"), "1–200 of 3,000");
-	await page.click(".files button:text-is('Next')");
+	await page.click(".files button:has-text('Next')");
 	assert.equal(await words(page, ".files td.wide"), "file-0200");
 	await page.click(".files nav a");
 	await page.waitForSelector(".files td bdi:text-is('many')");
@@ -71,7 +72,7 @@ async function unreadableLayersAreExplained(page) {
 	await go(page, broken);
 	assert.match(await words(page), /foreign layers: 2.1\sGB/);
 	await go(page, `${broken}?files=all`);
-	assert.match(await words(page), /Layer 1 .*foreign layer.*\s+Layer 2 .*damaged or truncated.*\s+Layer 3 .*not a tar/);
+	assert.match(await words(page), /Layer 1 .*foreign.*\s+Layer 2 .*damaged.*\s+Layer 3 .*not a tar/);
 	assert.match(await names(page), /intact/);
 }
 
