@@ -52,7 +52,7 @@ def test_folder(cluster):
 
 @pytest.mark.parametrize("options, complaint", [
     (["--replicas", "4"], "--replicas 4: cannot have more replicas than storage daemons (3)"),
-    (["--storage", "2"], "storage-3 cannot leave: the change could not be completed: there are fewer active"),
+    (["--storage", "2"], "cannot remove storage-3: the change could not be completed: there are fewer active"),
     (["--disk", "/no/such/disk"], "--disk /no/such/disk: the directory does not exist; mount the disk first"),
     (["--no-disk", "/srv"], "--no-disk /srv: no storage daemon uses this disk"),
     (["--port", "1"], "--port"),
