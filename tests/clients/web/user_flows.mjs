@@ -79,7 +79,7 @@ await tests({
 				await go(page, `/orgs/${org}/packages/container/package/crowd`);
 				await page.click("text=All tags and versions");
 				await settled(page);
-				assert.match(await words(page, "[aria-label='Version filters']"), /Tags 1,000\+\s+All versions \d/);
+				assert.match(await words(page, "[aria-label='Version filters']"), /Tags\s+1,000\+\s+All versions\s+\d/);
 				assert.equal(await rows(page), 30);
 				await page.fill(".find input", ".42.17");
 				await page.press(".find input", "Enter");
