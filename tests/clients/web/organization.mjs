@@ -225,7 +225,7 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/hook=\d+$/);
 				await settled(page);
-				while (!/failed to connect/.test(await words(page))) {
+				while (!/Connection failed/.test(await words(page))) {
 					await page.reload();
 					await settled(page);
 				}

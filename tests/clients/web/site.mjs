@@ -97,7 +97,7 @@ await tests({
 				await page.press("[name=phrase]", "Enter");
 				await page.waitForURL(/phrase=/);
 				await settled(page);
-				assert.match(await words(page, "tbody"), new RegExp(`user.elevate\\s+${admin}`));
+				assert.match(await words(page, "tbody"), new RegExp(`${admin} confirmed access`));
 				const [file] = await Promise.all([page.waitForEvent("download"), page.click("text=Export results")]);
 				assert.equal(file.suggestedFilename(), "audit-log.ndjson");
 			},
