@@ -48,16 +48,18 @@ def docker_archive(work, image):
 
 @pytest.fixture
 def web_program(cluster, tmp_path):
-    """web_program("versions", user, name=value) gives the user a password and runs web/versions.mjs."""
+    """web_program("versions", user, name=value) gives the user, unless None, a password and runs web/versions.mjs."""
     installed, password = ROOT / "build/web", "correct horse battery"
     assert_installed(installed)
     shutil.copytree(ROOT / "tests/clients/web", tmp_path, dirs_exist_ok=True)
     (tmp_path / "node_modules").symlink_to(installed / "node_modules")
 
     def call(program, user, **given):
-        token = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()["setup_token"]
-        ok(cluster.anonymous().call("PUT", "/api/v3/password", json={"setup_token": token, "password": password}), 204)
-        given.update(url=cluster.env["PACKHOUSE_URL"], login=user.login, password=password,
+        if user is not None:
+            token = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()["setup_token"]
+            body = {"setup_token": token, "password": password}
+            ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
+        given.update(url=cluster.env["PACKHOUSE_URL"], login=user and user.login, password=password,
                      chromium=shutil.which("chromium-headless-shell"))
         run("/usr/bin/node", f"{program}.mjs", json.dumps(given), cwd=tmp_path, timeout=1800,
             env={"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)})

@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, el, icon, list, pager, showToast, t, table, whileBusy} from "./core.js";
+import {ago, api, el, icon, list, pager, showToast, table, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 

@@ -1,0 +1,172 @@
+// Managing accounts, repositories, webhooks and CI access.
+import assert from "node:assert/strict";
+import {once} from "node:events";
+import {createServer} from "node:http";
+import {given, go, open, settled, tests, words} from "./client.mjs";
+
+const {admin, login, org, stranger} = given;
+const SUBMIT = "dialog[open]:last-of-type [type=submit]";
+const invalid = answer => [404, 422].includes(answer.status());
+
+async function submitAndLoad(page) {
+	await Promise.all([page.waitForEvent("load"), page.click(SUBMIT)]);
+	await settled(page);
+}
+
+/** Starts a webhook receiver and returns its URL. */
+async function receiver(host) {
+	const server = createServer((_request, response) => response.writeHead(202).end());
+	await once(server.listen(0, host).unref(), "listening");
+	return `http://${host}:${server.address().port}/`;
+}
+
+/** Reloads a page until it shows the result of a delivery. */
+async function reloadUntil(page, address, pattern) {
+	for (let loads = 0; loads < 200; loads++) {
+		await go(page, address);
+		if (pattern.test(await words(page))) return;
+	}
+	assert.fail(await words(page));
+}
+
+/** Chooses from the menu in the only row of a list. */
+async function manage(page, text) {
+	await page.click("tbody summary");
+	await page.click(`tbody button:text-is('${text}')`);
+}
+
+await tests({
+	async "a site admin manages accounts, lists packages and sets up CI"() {
+		await open(
+			async page => {
+				await go(page, "/admin/organizations#new");
+				await page.fill("#org-login", "Two Words");
+				await page.click(SUBMIT);
+				assert.match(await words(page, "#org-login-error"), /single hyphens/);
+				await page.fill("#org-login", "initech");
+				await page.fill("#admin", login);
+				await submitAndLoad(page);
+				await go(page, "/admin/organizations?q=initech");
+				await manage(page, "Quota");
+				await page.fill("#size", "2");
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog", {state: "detached"});
+				await manage(page, "Quota");
+				assert.equal(await page.inputValue("#size"), "2");
+				await page.keyboard.press("Escape");
+
+				for (const [kind, before, after] of [
+					["organizations", "initech", "initrode"],
+					["users", given.leaver, "leaver"],
+				]) {
+					await go(page, `/admin/${kind}?q=${before}`);
+					await manage(page, "Rename…");
+					await page.fill("#new-login", after);
+					await submitAndLoad(page);
+					assert.equal(await words(page, "tbody .name"), after);
+					await manage(page, "Delete…");
+					await page.fill("#confirm", after);
+					await submitAndLoad(page);
+					assert.match(await words(page), /No matching/);
+				}
+
+				await go(page, `/admin/users?q=${admin}`);
+				await page.click("tbody summary");
+				assert.match(await words(page, "tbody .menu"), /Rename/);
+				assert.doesNotMatch(await words(page, "tbody .menu"), /Suspend|Remove site admin|Delete/);
+
+				await go(page, "/admin/packages");
+				assert.equal(await page.locator(`tbody span.name:has-text('${org}/web')`).count(), 1);
+				assert.equal(await page.locator(`tbody a.name:has-text('${admin}/own')`).count(), 1);
+
+				for (const [platform, source, target, workflow] of [
+					["GitHub Actions", `${org}/*`, "", /uses: \.\/deploy\/ci/],
+					["GitLab CI", "group/sub/api", `${org}/api`, /extends: \.packhouse[^]*aud: /],
+				]) {
+					await go(page, "/admin/issuers");
+					await page.click("text=Set up CI");
+					await page.selectOption("#ci-platform", platform);
+					await page.fill("#issuer", given.issuer);
+					await page.fill("#ci-source", source);
+					await page.fill("#ci-id", "4242");
+					await page.fill("#ci-target", target);
+					await page.click(SUBMIT);
+					assert.match(await words(page, "dialog pre"), workflow);
+					await submitAndLoad(page);
+				}
+				assert.match(await words(page, "tbody"), /4 rules/);
+			},
+			{login: admin, refused: invalid},
+		);
+	},
+
+	async "an owner registers a repository while linking, and manages it, a team and webhooks"() {
+		const urls = [await receiver("127.0.0.2"), await receiver("127.0.0.1")]; // only the second is allowed
+		await open(
+			async page => {
+				const hooks = `/organizations/${org}/settings/hooks`;
+				for (const url of urls) {
+					await go(page, hooks);
+					await page.click("text=Add webhook");
+					await page.fill("#url", url);
+					await page.check("dialog label:has-text('Deletions') input");
+					await submitAndLoad(page);
+				}
+				const deliveries = page.url();
+
+				await go(page, `/orgs/${org}/packages/container/web/settings`);
+				await page.click("#source button");
+				await page.fill("#repository", "https://git.example.org/acme/site.git");
+				await page.click(SUBMIT);
+				assert.match(await words(page, "#repository-error"), /is not registered/);
+				await page.click("text=Register this repository");
+				assert.equal(await page.inputValue("#repo-name"), "site");
+				await page.click(SUBMIT);
+				await page.waitForSelector(`#source >> text=${org}/site`);
+
+				await go(page, `/orgs/${org}/repositories/site`);
+				assert.match(await words(page), /git\.example\.org\/acme\/site[^]*Linked packages\s+web/);
+				await page.click("main button:text-is('Add user')");
+				await page.fill("#grantee", stranger);
+				await page.click(SUBMIT);
+				await page.click(`[aria-label='Remove ${stranger}']`);
+				await page.click(SUBMIT);
+				await page.waitForSelector(`.grants >> text=${stranger}`, {state: "detached"});
+				await page.click("text=Edit or rename");
+				await page.fill("#repo-name", "website");
+				await submitAndLoad(page);
+				await page.click(".danger-zone button");
+				await page.fill("#confirm", "website");
+				await submitAndLoad(page);
+				assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["api"]);
+
+				await go(page, "/settings/repositories");
+				await page.click("text=New repository");
+				await page.fill("#repo-name", "dotfiles");
+				await submitAndLoad(page);
+				assert.match(await words(page), /Repositories \/ dotfiles/);
+
+				await go(page, `/orgs/${org}/teams/ops`);
+				await page.click("text=Add member");
+				await page.fill("#login", stranger);
+				await page.click(SUBMIT);
+				assert.match(await words(page, "#login-error"), /is not a member of .* also makes them a member/);
+				await page.check("#join");
+				await page.click(SUBMIT);
+				await page.waitForSelector(`tbody >> text=${stranger}`);
+
+				await reloadUntil(page, deliveries, /package\.link\s+\S+\s+202/);
+				assert.match(await words(page, "tr:has-text('package.link')"), new RegExp(`${org}/web\\s+202 OK\\s+[\\d,]+\\sms`));
+				await reloadUntil(page, hooks, /Connection failed/);
+				assert.match(await words(page, "tbody"), /is a private address[^]*Connection failed[^]*202 OK/);
+
+				await go(page, `/organizations/${given.spare}/settings/profile`);
+				await page.click(".danger-zone button");
+				await page.fill("#confirm", given.spare);
+				await submitAndLoad(page);
+				assert.ok(!(await words(page)).includes(given.spare));
+			},
+			{login, refused: invalid},
+		);
+	},
+});

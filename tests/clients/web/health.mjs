@@ -1,0 +1,51 @@
+// The health page and the home page of a registry in which one of two disks is unreachable.
+import assert from "node:assert/strict";
+import {given, go, open, settled, tests, words} from "./client.mjs";
+
+const STORAGE = "**/manage/v1/storage?*";
+
+await tests({
+	async "health is refreshed while the tab is visible and the session is elevated"() {
+		await open(
+			async (page, requests) => {
+				assert.match(await words(page, ".note.warning"), /At least one disk is unreachable/);
+				// The test fires the page's long timer itself.
+				await page.addInitScript(() => {
+					const {setTimeout} = window;
+					window.setTimeout = (work, wait) => (wait > 5000 ? void (window.fire = work) : setTimeout(work, wait));
+				});
+				const fire = () => page.evaluate(() => window.fire());
+				let online = 2;
+				await page.route(STORAGE, async route => {
+					const response = await route.fetch(),
+						storage = await response.json();
+					// On a busy machine, the real state of the other disk could change.
+					storage.nodes.forEach((node, at) => Object.assign(node, {heard: at < online, used_bytes: 0}));
+					await route.fulfill({response, json: {...storage, copies_short: {}}});
+				});
+				await go(page, "/admin");
+				assert.match(await words(page), /Pushes\s+Working[^]*2 of 2 online/);
+				const readAt = () => page.getAttribute(".config time", "datetime"),
+					first = await readAt();
+
+				online = 1;
+				await page.evaluate(() => Object.defineProperty(document, "hidden", {value: true, configurable: true}));
+				await fire();
+				assert.equal(await readAt(), first);
+				await page.evaluate(() => delete document.hidden && document.dispatchEvent(new Event("visibilitychange")));
+				await page.waitForSelector("text=1 of 2 online");
+				assert.match(await words(page), /Pulls\s+Working\s+Pushes\s+Failing/);
+				assert.notEqual(await readAt(), first);
+
+				await page.route(STORAGE, route => route.fulfill({status: 403, json: {}}), {times: 1});
+				await fire();
+				await page.waitForSelector("text=Automatic updates have stopped");
+				await fire();
+				await settled(page);
+				const count = part => requests.filter(request => request.url().includes(part)).length;
+				assert.deepEqual([count("manage/v1/storage"), count("session/elevation")], [3, 1]);
+			},
+			{login: given.admin, refused: answer => answer.status() === 403},
+		);
+	},
+});
