@@ -39,7 +39,7 @@ const PLATFORMS = {
 			"push:",
 			"  extends: .packhouse",
 			"  image: docker",
-			"  services: [docker:dind]",
+			'  services: ["docker:dind"]',
 			`  only: [${quote(branch)}, "/^v/"]`,
 			`  variables: {PACKHOUSE: ${quote(registry)}}`,
 			audience !== registry && `  id_tokens: {PACKHOUSE_JWT: {aud: ${quote(audience)}}}`,
