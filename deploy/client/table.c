@@ -85,8 +85,8 @@ const struct command command_table[] = {
 	 "shows the retention rules, protected tags and immutable tags", retention_show},
 	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
-	 "adds or replaces the rule named RULE, which deletes matching images unless one of "
-	 "the last three options keeps them",
+	 "adds or replaces the rule named RULE, which deletes matching images unless --keep, "
+	 "--pushed-within or --pulled-within keeps them",
 	 retention_add},
 	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
 	 retention_remove},
@@ -129,8 +129,8 @@ const struct command command_table[] = {
 	 robot_remove},
 
 	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
-	 "lists the audit log of ORG, newest first; the default is your own, or the registry's "
-	 "for a site administrator",
+	 "lists the audit log of ORG, newest first; without ORG, your own log or, for a site "
+	 "administrator, the registry's",
 	 audit_list},
 
 	{"user list [TEXT]", "lists all users, or those whose username or name contains TEXT",

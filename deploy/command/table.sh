@@ -19,7 +19,7 @@ logs [PROCESS]… [--follow] [--problems] [--lines N]
 import SOURCE… [--to OWNER] [--login FILE] [--kind WORD] [--api URL] [--create-users] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--no-build] [--no-install] [--build-dir DIR]
-	verifies a backup and counts its complete images; exits with 1 if damaged or incomplete, 2 if it has no layers
+	verifies a backup and counts its complete images; exits with 1 if damaged or incomplete, 2 if it lacks layers
 backup DIR [--disks] [--keep DAYS]
 	backs up the database, configuration and keys, and with --disks the layers; DIR `-` is standard output
 restore FROM [--port N] [--no-build] [--no-install] [--build-dir DIR]
@@ -41,7 +41,7 @@ adopt
 key [WORD]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [WORD]
-	shows whether stored secrets are encrypted; rotate adds a key; decrypt prepares a downgrade, encrypt undoes it
+	shows whether stored secrets are encrypted; WORD is rotate (adds a key), decrypt (for a downgrade) or encrypt
 TABLE
 }
 

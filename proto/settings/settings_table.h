@@ -47,11 +47,11 @@ SETTING_INT(database_pool, "database.pool", (), BY_GATEWAY | BY_KEEPER, 6, 1, 50
 SETTING_BOOL(database_pooled, "database.pooled", (), BY_GATEWAY | BY_KEEPER, false, "on", "Turn this on if Packhouse connects through PgBouncer with transaction pooling.")
 SETTING_TIME(database_timeout, "database.timeout", (), BY_GATEWAY | BY_KEEPER, 5000, 100, 600000, "10s", "Maximum time to wait for a response from PostgreSQL.")
 SETTING_TIME(database_connect_timeout, "database.connect_timeout", (), BY_GATEWAY | BY_KEEPER, 3000, 100, 60000, "5s", "Maximum time to wait for a new connection, for each server in `database.url`.")
-SETTING_TIME(database_command_connect_timeout, "database.command_connect_timeout", (), BY_GATEWAY | BY_KEEPER, 0, 0, 600000, "3s", "Connection timeout of commands such as `packhouse nodes`. `0`: 30 seconds or `database.connect_timeout`, whichever is longer. `packhouse status` uses 3 seconds.")
+SETTING_TIME(database_command_connect_timeout, "database.command_connect_timeout", (), BY_GATEWAY | BY_KEEPER, 0, 0, 600000, "3s", "Connection timeout of commands such as `packhouse nodes`. With `0`, the timeout is `database.connect_timeout`, but at least 30 seconds. `packhouse status` uses 3 seconds.")
 
 SETTING_SECTION("failure-detection")
 SETTING_TIME(cluster_peer_timeout, "cluster.peer_timeout", (), BY_ALL, 3000, 1000, 300000, "10s", "Gateways and keepers stop using a storage daemon that does not respond for this long. A closed connection is detected immediately. The other timeouts between Packhouse processes scale with this value. For example, a write that needs a stalled daemon for its quorum waits for five times this value. Raise the value on overloaded machines.")
-SETTING_TIME(keeper_heartbeat_timeout, "keeper.heartbeat_timeout", (), BY_GATEWAY | BY_KEEPER, 15000, 5000, 600000, "1m", "A storage daemon is reported as unreachable when no keeper has recorded its heartbeat for this long. `keeper.out_after` counts from then.")
+SETTING_TIME(keeper_heartbeat_timeout, "keeper.heartbeat_timeout", (), BY_GATEWAY | BY_KEEPER, 15000, 5000, 600000, "1m", "A storage daemon is reported as unreachable when no keeper has recorded its heartbeat for this long. The delay in `keeper.out_after` starts at that moment.")
 SETTING_TIME(storage_reservation_timeout, "storage.reservation_timeout", (), BY_STORAGE, 5000, 100, 600000, "10s", "How long a storage daemon reserves memory for a chunk that a gateway has announced. A chunk that arrives later is still stored.")
 SETTING_TIME(database_stall_timeout, "database.stall_timeout", (), BY_GATEWAY | BY_KEEPER, 5000, 500, 600000, "30s", "If PostgreSQL responds to nothing for this long, not even to `SELECT 1` on a separate connection, a process closes all its connections and reconnects. Has no effect with `database.pooled`.")
 SETTING_TIME(database_reconnect_timeout, "database.reconnect_timeout", (), BY_GATEWAY | BY_KEEPER, 900, 200, 600000, "5s", "How long requests wait for a new connection after a process has lost all its connections to PostgreSQL. After this time, requests fail immediately with 503 until the process has reconnected.")
@@ -144,12 +144,12 @@ SETTING_TIME(gateway_storage_timeout, "gateway.storage_timeout", (), BY_GATEWAY,
 SETTING_TIME(gateway_upload_timeout, "gateway.upload_timeout", (), BY_GATEWAY, 0, 0, 86400000, "10m", "Maximum duration of one upload request. The client can resume the upload with another request. `0`: no limit while data arrives.")
 
 SETTING_SECTION("pushes")
-SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default is the size that `gateway.blob_chunks` allows.")
+SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default equals the default `gateway.blob_chunks` times the chunk size of 4 MiB.")
 SETTING_INT(gateway_blob_chunks, "gateway.blob_chunks", (), BY_GATEWAY, 65536, 4, 65536, "4096", "Maximum number of chunks per blob. A blob has one chunk per 4 MiB, and one more for each request in which it is pushed.")
 SETTING_SIZE(gateway_manifest_max, "gateway.manifest_max", (), BY_GATEWAY, 4 * MIB, 64 * KIB, 16 * MIB, "1M", "Size of the largest manifest that can be pushed.")
 SETTING_BOOL(gateway_sparse_indexes, "gateway.sparse_indexes", (), BY_GATEWAY, false, "on", "Accepts an image index even if some of its images are missing. Mirrors that copy only one platform need this.")
 SETTING_TIME(gateway_upload_life, "gateway.upload_life", ("gateway.upload_ttl"), BY_GATEWAY | BY_KEEPER, 86400000, 1000, 2592000000, "7d", "An unfinished upload can be resumed for at least this long after its last progress.")
-SETTING_TIME(gateway_blob_protection, "gateway.blob_protection", (), BY_GATEWAY | BY_KEEPER, 86400000, 0, 2592000000, "2d", "A blob that no manifest references is kept for at least this long after a client pushed it or confirmed its existence with a `HEAD` request. Unused blobs remain for up to twice as long.")
+SETTING_TIME(gateway_blob_protection, "gateway.blob_protection", (), BY_GATEWAY | BY_KEEPER, 86400000, 0, 2592000000, "2d", "A blob that no manifest references is kept for at least this long after a client pushed it or confirmed its existence with a `HEAD` request. The protection can last for up to twice this time.")
 
 SETTING_SECTION("tokens")
 SETTING_TIME(gateway_token_life, "gateway.token_life", ("gateway.token_ttl"), BY_GATEWAY, 3600000, 60000, 86400000, "15m", "Lifetime of the bearer tokens that clients such as Docker get from `/token`. Permissions are still checked on each request. A request that has started may finish after its token has expired.")

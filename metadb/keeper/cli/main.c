@@ -57,7 +57,7 @@ static const char usage[] =
 	"      remove: drain them, then remove them; lose=N accepts N lost layers.\n"
 	"      --wait returns when rebalancing has finished.\n"
 	"  nodes set NAME [weight=N] [host=NAME]\n"
-	"      Set a daemon's weight (a percentage of its disk size) or its host.\n"
+	"      Set a daemon's weight (a percentage of its normal share) or its host.\n"
 	"  nodes replicas N [--dry-run] [--wait]\n"
 	"      Change the number of replicas.\n"
 	"  nodes pause [--out] DURATION\n"
@@ -83,7 +83,8 @@ static const char usage[] =
 	"      Store secrets in plain text before a downgrade, or resume encryption.\n"
 	"  verify-images CHUNKS\n"
 	"      Read a database dump as SQL from standard input and report which of its\n"
-	"      images are complete. Used by `packhouse backup verify`.\n"
+	"      images are complete. CHUNKS is a file with the output of\n"
+	"      `packhouse-storage list-chunks`. Used by `packhouse backup verify`.\n"
 	"  adopt\n"
 	"      Confirm a restored or failed-over database and re-enable writes.\n";
 
