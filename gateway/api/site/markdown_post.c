@@ -1,9 +1,14 @@
 /* POST /api/v3/markdown/html: converts Markdown for the web UI, which sanitizes the result. */
 #include "gateway/api/site/handlers.h"
+#include "gateway/api/slots.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/markdown.h"
 #include "proto/compute/compute.h"
+
+/* Bounds how long conversions can delay other work on the compute thread. */
+static struct api_slots conversions = {
+	.what = "Markdown conversions", .total = 4, .per_caller = 2, .wait_ms = 20000};
 
 struct markdown_job {
 	struct arena *arena;
@@ -32,8 +37,10 @@ int api_markdown_post(struct request *rq)
 		return status;
 	if (job.text == NULL)
 		return api_json_invalid(rq, "Markdown", "text", "missing_field");
-	/* Even a short text can use the whole time limit, so it never runs on the event loop.
-	 */
+	status = await_api_slot(rq, &conversions);
+	if (status != 0)
+		return status;
+	/* Even a short text can use the whole time limit, so it avoids the event loop. */
 	rc = await_compute(MARKDOWN_MAX, convert, &job);
 	if (rc == 0)
 		rc = job.rc;
