@@ -33,7 +33,7 @@ await tests({
 						await titled(page, title);
 						if (tag) await page.waitForSelector(`.title h2:has-text('${tag}')`);
 					}
-					await page.click(".masthead >> text=Versions");
+					await page.click(".masthead nav >> text=Versions");
 					await page.waitForURL(/[/]versions$/);
 					await titled(page, `${org} / ${name}`);
 				}
