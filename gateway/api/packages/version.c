@@ -78,6 +78,7 @@ static json_t *platforms_json(struct request *rq, const struct version *v)
 void api_version_facts_add(struct request *rq, json_t *json, const struct version *v)
 {
 	json_object_set_new(json, "kind", json_string(version_kinds[v->variety]));
+	json_object_set_new(json, "artifact_type", api_json_maybe(v->artifact_type));
 	json_object_set_new(json, "platforms", platforms_json(rq, v));
 	json_object_set_new(json, "compressed_size",
 			    v->compressed >= 0 ? json_integer(v->compressed) : json_null());
@@ -120,7 +121,6 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 	json_object_set_new(json, "platform",
 			    platform_json(rq->arena, &(struct platform){v->platform, v->os}));
 	json_object_set_new(json, "media_type", json_string(v->media_type));
-	json_object_set_new(json, "artifact_type", api_json_maybe(v->artifact_type));
 	json_object_set_new(json, "size", json_integer(v->size));
 	add_sizes(json, v);
 	json_object_set_new(json, "subject", api_json_maybe(subject));

@@ -78,9 +78,16 @@ function platformName({os, architecture, variant}) {
 	return [os === "linux" ? null : os, architecture, variant].filter(Boolean).join("/");
 }
 
+/** In the API, a chart is an "artifact" and an SBOM an "attestation". @param {Api.PackageVersion} version */
+export function kindName(version) {
+	if (version.artifact_type === "application/vnd.cncf.helm.config.v1+json") return t.kinds.chart;
+	const sbom = /\b(spdx3?|cyclonedx|syft|sbom)\b/i.test([version.artifact_type, ...tagsOf(version)].join(" "));
+	return t.kinds[version.kind === "attestation" && sbom ? "sbom" : version.kind];
+}
+
 /** What a version runs on, or what else it is. @param {Version} version */
 export function platformsOf(version) {
-	if (version.platforms.length === 0) return el("span", {class: "quiet"}, t.kinds[version.kind]);
+	if (version.platforms.length === 0) return el("span", {class: "quiet"}, kindName(version));
 	const names = version.platforms.map(platformName);
 	return el(
 		"span",

@@ -18,7 +18,7 @@ import {
 	whileBusy,
 } from "./core.js";
 import {artifactView, filesLink, foreignSize} from "./artifact.js";
-import {packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
+import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 
@@ -171,12 +171,6 @@ function configEntries({config}) {
 		const text = lines(config?.[key]).join(["Entrypoint", "Cmd"].includes(key) ? " " : "\n");
 		return text === "" ? [] : [[key, text]];
 	});
-}
-
-/** SBOMs have the kind "attestation" in the API. @param {Api.PackageVersion} version */
-function kindName(version) {
-	const sbom = /\b(spdx3?|cyclonedx|syft|sbom)\b/i.test([version.artifact_type, ...tagsOf(version)].join(" "));
-	return t.kinds[version.kind === "attestation" && sbom ? "sbom" : version.kind];
 }
 
 /** @param {Api.PackageVersion[]} versions */

@@ -91,7 +91,7 @@ async function chartsShowHelmCommandsAndDocuments(page) {
 		const text = await words(page);
 		assert.ok(text.includes(`helm install shop oci://${host}/${login}/shop --version 1.2.0+b5`), text);
 		assert.match(text, /App version\s+4\.5\.6[^]*Sells things\.[^]*replicas: 3/);
-		assert.doesNotMatch(text, /docker pull|subchart/);
+		assert.doesNotMatch(text, /docker pull|subchart|artifact/);
 	}
 }
 
