@@ -106,6 +106,7 @@ def test_push_is_delivered_once(cluster, owner, org):
     path = f"orgs/{org}/hooks/{hook['id']}"
     newest = tried(owner, path)
     assert (newest["event"], newest["status"], newest["guid"]) == ("package", "OK", headers["X-GitHub-Delivery"])
+    assert (newest["package"], newest["tag"], newest["error"]) == (name, "1.0", None)
     whole = owner.get(f"{path}/deliveries/{newest['id']}")
     assert whole["request"]["payload"] == told
     ok(owner.ask("POST", f"{path}/deliveries/{newest['id']}/attempts"), 202)
