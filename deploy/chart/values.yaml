@@ -13,7 +13,7 @@ image:
 # The URL at which clients reach the registry. Default: https:// and the host of the ingress or route.
 publicUrl: ""
 
-# Packhouse settings, by name or alias, such as gateway.blob_max: 20Gi. The manual lists them in settings.md.
+# Packhouse settings, such as gateway.blob_max: 20Gi. Use any name or alias listed in settings.md in the manual.
 settings: {}
 
 storage:
@@ -162,10 +162,10 @@ backup: # scheduled database dumps, on a separate volume
 outgoing: # connections to identity providers, webhook receivers and forges
   caSecret: "" # a Secret whose ca.crt replaces the system's CAs
 
-running: # periodically reports the images that run in this cluster, so that retention rules keep them
+running: # periodically places holds on the images that run in this cluster, so that retention rules keep them
   enabled: false # requires a public URL; the job gets permission to list the pods of all namespaces
   schedule: "17 */6 * * *"
-  cluster: kubernetes # the name under which the registry records this cluster's running images
+  cluster: kubernetes # the name that identifies this cluster's holds in the registry
   tokenSecret: "" # a Secret whose `token` has read:packages and a role on the packages
   caSecret: "" # if a private CA signed the certificate at publicUrl, a Secret with that CA's ca.crt
 
