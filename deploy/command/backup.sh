@@ -33,8 +33,8 @@ raise_deletion_delay() {
 	window=$(metadb --dump | sed -nE 's/^keeper\.trash_window = ([0-9]+[a-z]+)$/\1/p')
 	[ -n "$window" ] || die "cannot read keeper.trash_window from the configuration; run \`$up\` first"
 	(($(seconds_of "$window") < ($1 + 1) * 86400)) || return 0
-	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that every backup" \
-		"finds its layers; this uses more disk space"
+	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that the disks" \
+		"keep the layers that the backups refer to; this uses more disk space"
 	[ -z "${option[hosts]}" ] ||
 		say "keepers on other hosts still delete layers after $window: run \`$up --set" \
 			"keeper.trash_window=$(($1 + 1))d\` on those hosts too"
@@ -135,7 +135,7 @@ expire_backups() {
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
-		say "keeping $unknown older backups of an earlier release, whose --keep is unknown;" \
+		say "keeping $unknown older backups of an earlier release: their retention period is unknown;" \
 			"specify --keep once to let them expire"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"

@@ -19,7 +19,7 @@ use_database() {
 		;;
 	esac
 	[[ ! $database_url =~ password[[:blank:]]*= ]] ||
-		die "database.url: a password in this form would be visible to all users of this machine; use the" \
+		die "database.url: a password= parameter would be visible to all users of this machine; use the" \
 			"form postgresql://USER:PASSWORD@HOST/DATABASE"
 }
 

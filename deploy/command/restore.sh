@@ -263,14 +263,14 @@ await_keeper() {
 report_available_images() {
 	local others
 	if [ -z "$report" ]; then
-		say "Images can be pulled from the disks that were already there."
+		say "Images can be pulled from the registry's existing disks."
 	elif [ "$(jq '.incomplete == []' <<<"$report")" = true ]; then
 		say "Images can be pulled: $(print_count)."
 	elif others=$(list_nodes_where '.heard and .places > 0 and (.name | is_local | not)') &&
 		[ -n "$others" ]; then
 		say "Images can be pulled from the storage daemons on other hosts ($others). After \`adopt\`," \
-			"the keeper copies their layers to this host, and \`packhouse check\` reports any that" \
-			"existed only here."
+			"the keeper copies their layers to this host, and \`packhouse check\` reports the layers" \
+			"that were stored only on this host."
 	else
 		say "Warning: only $(print_count). The others cannot be pulled until they are pushed again;" \
 			"\`packhouse backup verify\` lists them."

@@ -164,7 +164,7 @@ inspect_disks() {
 	[ -z "$said" ] || report_problem "$said" "see \`packhouse nodes\`"
 	said=$(jq -r '[.nodes[] | select(.enlarged).name] | join(" ")' <<<"$nodes")
 	[ -z "$said" ] || report_hint "the disk of ${said// /, } has grown, but its share of the data has not" \
-		"\`packhouse nodes admit $said\` rebalances the data by the new size"
+		"\`packhouse nodes admit $said\` gives it a larger share"
 	inspect_placement
 }
 
@@ -255,7 +255,7 @@ print_status() {
 		else empty end | @tsv' <<<"$nodes" | align_columns
 	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
 		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
-		| "Daemons that share a file system each show a part of its free space.")' <<<"$nodes"
+		| "Daemons that share a file system each count an equal part of its free space.")' <<<"$nodes"
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
 	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'

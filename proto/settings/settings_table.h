@@ -57,7 +57,7 @@ SETTING_TIME(database_stall_timeout, "database.stall_timeout", (), BY_GATEWAY | 
 SETTING_TIME(database_reconnect_timeout, "database.reconnect_timeout", (), BY_GATEWAY | BY_KEEPER, 900, 200, 600000, "5s", "How long requests wait for a new connection after a process has lost all its connections to PostgreSQL. After this time, requests fail immediately with 503 until the process has reconnected.")
 
 SETTING_SECTION("cluster")
-SETTING_INT(cluster_replicas, "cluster.replicas", (), BY_KEEPER, 0, 0, 8, "2", "Number of replicas of each chunk in a new registry. `0`: three, or the number of storage daemons if there are fewer. To [change it later](disks.md#number-of-replicas), run `packhouse nodes replicas N`. `packhouse up --replicas` works at any time.")
+SETTING_INT(cluster_replicas, "cluster.replicas", (), BY_KEEPER, 0, 0, 8, "2", "Number of replicas of each chunk in a new registry. `0`: three, or the number of storage daemons if there are fewer. To [change it later](disks.md#number-of-replicas), run `packhouse nodes replicas N`. `packhouse up --replicas` also changes it in an existing registry.")
 SETTING_FORM(cluster_daemons, "cluster.daemons", (), BY_KEEPER, "", form_names, "storage-1,storage-2,storage-3", "Names of the storage daemons that must have registered before a new registry starts to serve. `packhouse up` sets it.")
 SETTING_FORM(cluster_keeper_keys, "cluster.keeper_keys", (), BY_KEEPER | BY_STORAGE, "", form_keys, "", "List of the [public keys](keys.md) of all keepers, 64 digits each, as `packhouse-metadb key` prints them. If it is set, keepers and storage daemons encrypt their traffic and accept only peers that have a key of this registry. Otherwise they accept any peer.")
 SETTING_FORM(cluster_key_file, "cluster.key_file", (), BY_GATEWAY | BY_KEEPER, "", form_path, "/etc/packhouse/gateway.key", "File with the key pair of this gateway or keeper. It is created if it does not exist. A storage daemon keeps its keys in `storage.dir`.")
@@ -144,7 +144,7 @@ SETTING_TIME(gateway_storage_timeout, "gateway.storage_timeout", (), BY_GATEWAY,
 SETTING_TIME(gateway_upload_timeout, "gateway.upload_timeout", (), BY_GATEWAY, 0, 0, 86400000, "10m", "Maximum duration of one upload request. The client can resume the upload with another request. `0`: no limit while data arrives.")
 
 SETTING_SECTION("pushes")
-SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default equals the default `gateway.blob_chunks` times the chunk size of 4 MiB.")
+SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default is the most that fits in the default number of chunks (`gateway.blob_chunks`), at 4 MiB each.")
 SETTING_INT(gateway_blob_chunks, "gateway.blob_chunks", (), BY_GATEWAY, 65536, 4, 65536, "4096", "Maximum number of chunks per blob. A blob has one chunk per 4 MiB, and one more for each request in which it is pushed.")
 SETTING_SIZE(gateway_manifest_max, "gateway.manifest_max", (), BY_GATEWAY, 4 * MIB, 64 * KIB, 16 * MIB, "1M", "Size of the largest manifest that can be pushed.")
 SETTING_BOOL(gateway_sparse_indexes, "gateway.sparse_indexes", (), BY_GATEWAY, false, "on", "Accepts an image index even if some of its images are missing. Mirrors that copy only one platform need this.")

@@ -94,7 +94,7 @@ fetch() {
 pause_for() {
 	local who=$host
 	[ "${2-}" != here ] || who="this registry"
-	(($1 < 30)) || say "$who is limiting requests or unavailable: resuming at $(date -d "$1 seconds" +%H:%M)"
+	(($1 < 30)) || say "$who is unavailable or is rate limiting: resuming at $(date -d "$1 seconds" +%H:%M)"
 	sleep "$1"
 }
 

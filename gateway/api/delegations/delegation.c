@@ -112,7 +112,7 @@ static int await_change_delegations(struct request *rq, bool revoke)
 	if (rc == ERR_FIXED_TAG)
 		return reply_api_error(
 			rq, 403,
-			"An alias cannot be revoked while its name has immutable "
+			"An alias cannot be revoked while it serves immutable "
 			"tags; remove the matching pattern from fixed_tags first. Nothing was "
 			"changed");
 	if (rc < 0)

@@ -223,7 +223,7 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 				  &(struct list_part){page.offset, page.size}, &found, &total);
 	if (rc == ERR_LIMIT)
 		return api_json_wrong(rq, "PackageVersion", "sort",
-				      "must be created for a list of more than %d versions",
+				      "must be \"created\" for a list of more than %d versions",
 				      VERSION_COUNT_EXACT);
 	if (rc < 0)
 		return reply_failure(rq, rc, "sorting versions");

@@ -9,8 +9,8 @@ const texts = {
 	sourceWhy: "For example, acme/web. Enter acme/* for all repositories of acme.",
 	id: "Numeric ID of its owner",
 	idWhy: {
-		github: "The id field at https://api.github.com/users/OWNER. The ID keeps out a stranger who later takes the same name.",
-		gitlab: "The ID of the group that contains the project. The ID keeps out a stranger who later takes the same name.",
+		github: "The id field at https://api.github.com/users/OWNER. Checking the ID prevents access by anyone who later registers the same name.",
+		gitlab: "The ID of the group that contains the project. Checking the ID prevents access by anyone who later registers the same name.",
 	},
 	target: "Repository in this registry",
 	targetWhy: "OWNER/NAME. Leave empty if the name is the same as on the platform.",

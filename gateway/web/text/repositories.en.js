@@ -19,7 +19,7 @@ const texts = {
 	roleOf: (/** @type {string} */ name) => `Role of ${name}`,
 	remove: (/** @type {string} */ name) => `Remove ${name}`,
 	removeTitle: (/** @type {string} */ name) => `Remove ${name} from this repository?`,
-	removeWhy: "The role also ends on all packages that inherit access from this repository.",
+	removeWhy: "They also lose this role on all packages that inherit access from this repository.",
 	delete: "Delete repository",
 	deleteTitle: (/** @type {string} */ name) => `Delete the repository ${name}?`,
 	deleteWhy: "Linked packages are kept, but are unlinked and no longer inherit access. The repository's workflow tokens are revoked. This cannot be undone.",

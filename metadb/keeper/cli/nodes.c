@@ -276,7 +276,7 @@ static int await_set(struct command *c)
 		if (end != NULL && (*end != '\0' || weight < 1 || weight > WEIGHT_MAX))
 			return print_error(
 				WRONG_USAGE,
-				"the weight must be a percentage of the disk's size, "
+				"the weight must be a percentage of the daemon's normal share, "
 				"from 1 to 10000: ",
 				word);
 	}
