@@ -142,7 +142,7 @@ networkPolicy:
 backup: # scheduled database dumps, on a separate volume
   enabled: false
   schedule: "0 3 * * *"
-  keep: 7 # days for which dumps are kept; deleted layers are retained one day longer
+  keep: 7 # days to keep dumps; deleted layers stay on disk one day longer than this, so that every dump can be restored
   size: 20Gi
   storageClassName: ""
   image: "" # needs a pg_dump at least as new as the server; default: database.embedded.image
