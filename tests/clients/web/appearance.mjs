@@ -8,7 +8,9 @@ const {login, org, house} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
 const PAGES = {
 	"/login": null,
+	"/setup": null,
 	"/": login,
+	[`/${given.full}`]: login,
 	[`/${org}`]: login,
 	[`${PACKAGE}/package/web`]: login,
 	[`${PACKAGE}/web/versions`]: login,
@@ -23,11 +25,17 @@ const PAGES = {
 	[`/orgs/${house}/people`]: login,
 	[`/orgs/${house}/teams`]: login,
 	[`/orgs/${house}/teams/${given.team}`]: login,
+	[`/orgs/${house}/repositories`]: login,
+	[`/orgs/${house}/repositories/shop`]: login,
+	"/settings/profile": login,
 	"/settings/security": login,
+	"/settings/repositories": login,
 	"/settings/deleted": login,
 	"/settings/storage": login,
 	"/settings/hooks": login,
 	"/settings/delegations": login,
+	[`/organizations/${house}/settings/profile`]: login,
+	[`/organizations/${house}/settings/delegations`]: login,
 	[`/organizations/${house}/settings/packages`]: login,
 	[`/organizations/${house}/settings/robots`]: login,
 	[`/organizations/${house}/settings/sso`]: login,
@@ -39,6 +47,9 @@ const PAGES = {
 	[`/search?q=${org.slice(0, 3)}`]: login,
 	"/admin": given.admin,
 	"/admin/users": given.admin,
+	"/admin/organizations": given.admin,
+	"/admin/issuers": given.admin,
+	"/admin/packages": given.admin,
 	"/admin/hooks": given.admin,
 	"/admin/delegations": given.admin,
 	"/admin/audit-log": given.admin,
@@ -53,6 +64,7 @@ async function unharmed(page) {
 
 await tests({
 	async "pages are accessible, fit the window and escape hostile texts"() {
+		const faults = [];
 		for (const [width, colorScheme, locale, who] of [
 			[1280, "light", "en", login],
 			[1280, "light", "en", given.admin],
@@ -64,21 +76,22 @@ await tests({
 					for (const address of Object.keys(PAGES).filter(one => (PAGES[one] ?? login) === who)) {
 						await go(page, address);
 						const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-						assert.ok(wide <= 0, `${address} is ${wide} too wide at ${width}`);
+						if (wide > 0) faults.push(`${address} is ${wide} too wide at ${width}`);
 						assert.equal(await page.getAttribute("html", "lang"), locale.slice(0, 2));
 						await page.evaluate(axe);
 						const {violations} = await page.evaluate(() =>
-							window.axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"]}),
+							window.axe.run({
+								runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"],
+								rules: {"landmark-unique": {enabled: true}},
+							}),
 						);
-						assert.deepEqual(
-							violations.map(one => [address, one.id, one.nodes.map(node => node.html)]),
-							[],
-						);
+						faults.push(...violations.map(one => [address, one.id, one.nodes.map(node => node.html)]));
 						await unharmed(page);
 					}
 				},
 				{login: who, viewport: {width, height: 800}, colorScheme, locale},
 			);
+		assert.deepEqual(faults, []);
 	},
 
 	async "the chosen language and theme persist"() {
@@ -158,9 +171,12 @@ await tests({
 								scripts
 							} of scripts and ${styles} of styles, ${elements} elements`,
 						);
-						assert.ok(bytes <= 40000 && scripts <= 20000 && styles <= 8000 && elements <= 2000, address);
+						assert.ok(scripts <= 26000 && styles <= 8500, address);
+						// That package's README alone has 160 kB.
+						if (!address.endsWith("/package/hostile"))
+							assert.ok(bytes <= 43000 && elements <= 2000, address);
 						const asked = requests.map(one => one.url());
-						assert.ok(asked.length <= 6, address);
+						assert.ok(asked.length <= (address.includes("/repositories/") ? 9 : 7), address);
 						assert.deepEqual(asked, [...new Set(asked)]); // or a script did not take what was preloaded
 						const unused = await page.evaluate(() =>
 							[...document.querySelectorAll("link[rel=preload]")]

@@ -10,7 +10,7 @@ await tests({
 				assert.match(await words(page), /docker pull \S+\/acme\/shop:1\.3\.0/);
 				await page.screenshot({path: given.picture});
 			},
-			{login: given.owner, viewport: {width: 1120, height: 700}},
+			{login: given.owner, viewport: {width: 1120, height: 752}},
 		);
 	},
 });
