@@ -7,7 +7,7 @@ const texts = {
 	issuerWhy: "Change this only for a self-hosted server: https://HOST/_services/token for GitHub, or https://HOST for GitLab.",
 	source: "Repository on the platform",
 	sourceWhy: "For example, acme/web. Enter acme/* for all repositories of acme.",
-	id: "Numeric ID of its owner",
+	id: "Numeric ID of the repository's owner",
 	idWhy: {
 		github: "The id field at https://api.github.com/users/OWNER. Checking the ID prevents access by anyone who later registers the same name.",
 		gitlab: "The ID of the group that contains the project. Checking the ID prevents access by anyone who later registers the same name.",

@@ -22,7 +22,7 @@ const help = {
 	pullDigestFor: "该名称可用于 `docker pull`，也可以写在 Dockerfile 的 `FROM` 之后。",
 
 	labels: "描述镜像",
-	labelsHow: "软件包会显示最新镜像的标签（label）内容。在 Dockerfile 中：",
+	labelsHow: "软件包会显示 `latest` 镜像的标签（label）内容；没有 `latest` 时，使用版本号最高的正式版本，其次是最新的镜像。在 Dockerfile 中：",
 	labelList: /** @type {[string, string][]} */ ([
 		["org.opencontainers.image.description", "用途说明，纯文本，最多 512 个字符"],
 		["org.opencontainers.image.licenses", "许可证，如 `Apache-2.0`，最多 256 个字符"],

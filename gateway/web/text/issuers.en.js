@@ -2,7 +2,7 @@
 
 const i = {
 	issuer: "Issuer",
-	issuersWhy: "OpenID Connect (OIDC) identity providers authenticate users at sign-in and CI jobs.",
+	issuersWhy: "OpenID Connect (OIDC) identity providers let users sign in and let CI jobs authenticate.",
 	noIssuers: "No identity providers are configured. Users sign in with a password, and CI jobs need a stored token.",
 	newIssuer: "New identity provider",
 	addIssuer: "Add provider",

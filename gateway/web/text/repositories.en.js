@@ -11,7 +11,7 @@ const texts = {
 	packages: "Linked packages",
 	noPackages: "No packages are linked. You can link a package in its settings.",
 	inherits: "Inherits access",
-	user: {title: "Users", add: "Add user", field: "Username", none: "No users have been added.", why: "Each user is shown with their highest role, which may come from a team or from the owner's settings."},
+	user: {title: "Users", add: "Add user", field: "Username", none: "No users have been added.", why: "Each user is shown with their highest role, which may come from a team or from their role in the organization."},
 	team: {title: "Teams", add: "Add team", field: "Team", none: "No teams have been added.", why: "The role applies to all members of the team and of its child teams."},
 	role: "Role",
 	roles: words({pull: "Read", triage: "Triage", push: "Write", maintain: "Maintain", admin: "Admin"}),
