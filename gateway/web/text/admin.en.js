@@ -10,7 +10,7 @@ const a = {
 	confirmWhy: "After you confirm, you can administer the registry for 15 minutes.",
 	confirmIt: "Confirm",
 	noAuthTime: (/** @type {string} */ login) =>
-		`Your provider did not report when you authenticated. Sign in with it again. If this message remains, the provider does not support auth_time: use your password. If you have none, the operator can run “packhouse user password ${login}”.`,
+		`Your provider did not report when you authenticated. Sign in with the provider again. If this message reappears, the provider does not support auth_time, so use your password instead. If you have no password, the operator can run “packhouse user password ${login}”.`,
 	change: "Manage",
 	manage: (/** @type {string} */ name) => `Manage ${name}`,
 	save: "Save",

@@ -26,7 +26,7 @@ const texts = {
 		revoke: (/** @type {number} */ n) => `Revoke ${n} ${n === 1 ? "delegation" : "delegations"}?`,
 	},
 	effect: {
-		"take-over": "You become the creator, and disabled items work again. The previous creator may still know a token, or control a webhook's receiver or the images behind an alias.",
+		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens, and may still control the servers that receive the webhooks and the images that the aliases point to.",
 		revoke: "Tokens, webhooks, links and aliases stop working permanently. Retention rules may delete images that were held.",
 	},
 };

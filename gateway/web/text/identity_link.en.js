@@ -7,7 +7,7 @@ const n = {
 	email: "Email address",
 	subject: "Subject",
 	signInFirst:
-		"An account with this email address already exists. To link it, sign in to it with its password or another provider.",
+		"An account with this email address already exists. To link this identity to that account, sign in with the account's password or with another provider.",
 	otherAccount: (/** @type {string} */ login) =>
 		`You are signed in as ${login}, which does not have this email address. Sign in to the account that does.`,
 	signInToConfirm: "Sign in to confirm",

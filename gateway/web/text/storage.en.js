@@ -53,7 +53,7 @@ const texts = {
 	fixed_tags: "Immutable tags",
 	hints: words({
 		minimum_age: "Rules never delete an image that was pushed or tagged within this time. Keep it longer than your slowest push.",
-		protect: "Rules never delete images with these tags. Separate patterns with spaces.",
+		protect: "Rules and bulk deletion never delete images with these tags. Separate patterns with spaces.",
 		fixed_tags: "These tags cannot be moved or deleted. Separate patterns with spaces.",
 	}),
 	errors: {minimum_age: "Enter a duration from 0s to 3650d, such as 24h or 7d."},
@@ -79,7 +79,7 @@ const texts = {
 	keptImages: "Images that would be kept",
 	goes: (/** @type {number} */ n, /** @type {string} */ bytes) => `${plural(n, "image", "images")} would be deleted, freeing ${bytes}.`,
 	andMore: "The preview stopped after one minute, so these results are incomplete.",
-	notShown: (/** @type {string} */ n) => `${n} more images are not shown.`,
+	notShown: (/** @type {string} */ n) => `Images not shown: ${n}`,
 	image: "Image",
 	why: "Result",
 	letGo: (/** @type {string} */ rule) => `Deleted by “${rule}”`,
