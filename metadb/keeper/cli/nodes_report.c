@@ -76,7 +76,8 @@ static void print_progress(const struct layout *l, const struct plan *p, FILE *o
 	size_t copying = to_copy - queued;
 
 	if (queued + l->moves == 0)
-		fputs("No rebalancing is in progress.\n", out);
+		fputs("No rebalancing is in progress. For repairs, see `packhouse status`.\n",
+		      out);
 	else
 		fprintf(out,
 			"Rebalancing: %zu partition replicas left to copy (%zu in progress); "
