@@ -52,7 +52,7 @@ const char *auth_why_not_create(struct request *rq, const char *owner,
 	if (!s->may_create)
 		return arena_printf(rq->arena,
 				    "You do not have permission to create packages in %s. "
-				    "An owner of the organization can allow it.",
+				    "If it is an organization, an owner can allow it.",
 				    owner);
 	return auth_has_scopes(rq, SCOPE_WRITE_PACKAGES)
 		       ? NULL

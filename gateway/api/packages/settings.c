@@ -76,7 +76,7 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_NO_CREATOR:
 		return reply_api_error(rq, 403,
 				       "You do not have permission to create packages in "
-				       "%s. An owner of the organization can allow it.",
+				       "%s. If it is an organization, an owner can allow it.",
 				       c->there);
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");
