@@ -40,6 +40,16 @@ static const struct topic VARIABLES[] = {
 	{NULL, NULL, false},
 };
 
+/* The completions of an operand or an option. */
+static const struct {
+	const char *name, *lines;
+} VALUES[] = {
+	{"VISIBILITY", "private\ninternal\npublic"},
+	{"--visibility", "private\ninternal\npublic"},
+	{"ROLE", "read\nwrite\nadmin"},
+	{"STATE", "on\noff"},
+};
+
 static bool on_server(void)
 {
 	return environment("PACKHOUSE_HOST_COMMANDS") != NULL;
@@ -122,7 +132,10 @@ void reject_command(const char *first, const char *second)
 	if (*names == '\0') {
 		if ((similar = closest_word(next_words(NULL), first)) != NULL)
 			set_hint(format("Did you mean `packhouse %s`?", similar));
-		fail("there is no command %s (`packhouse help` lists the commands)", first);
+		fail("there is no command %s (`packhouse help` lists the commands)%s", first,
+		     on_server() ? ""
+				 : "; run commands such as up, status, logs and backup on the "
+				   "server");
 	}
 	if (second == NULL)
 		fail("%s must be followed by one of: %s", first, names);
@@ -170,6 +183,16 @@ void print_help(const char *prefix)
 		print_topics("Environment", VARIABLES, (int)strlen("PACKHOUSE_TOKEN"));
 }
 
+static bool print_values(const char *name)
+{
+	for (size_t i = 0; i < sizeof(VALUES) / sizeof(VALUES[0]); i++)
+		if (equal(name, VALUES[i].name)) {
+			puts(VALUES[i].lines);
+			return true;
+		}
+	return false;
+}
+
 void print_completions(char *const *words)
 {
 	char **typed;
@@ -180,6 +203,8 @@ void print_completions(char *const *words)
 
 	while (words[count] != NULL)
 		count++;
+	if (count > 1 && print_values(words[count - 2]))
+		return;
 	typed = arena_alloc(invocation.arena, (count + 1) * sizeof(*typed));
 	memcpy(typed, words, (count > 0 ? count - 1 : 0) * sizeof(*typed));
 	args = syntax_parse(invocation.arena, syntax_read(invocation.arena, "help"), typed);
@@ -193,9 +218,13 @@ void print_completions(char *const *words)
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++) {
 		const struct syntax *s = syntax_read(invocation.arena, c->synopsis);
 
-		if (syntax_parse(invocation.arena, s, typed).matched_words == s->word_count)
-			for (i = 0; i < s->option_count; i++)
-				puts(s->options[i].name);
+		args = syntax_parse(invocation.arena, s, typed);
+		if (args.matched_words < s->word_count)
+			continue;
+		if (args.operand_count < s->operand_count)
+			print_values(s->operands[args.operand_count].metavar);
+		for (i = 0; i < s->option_count; i++)
+			puts(s->options[i].name);
 	}
 }
 
@@ -234,9 +263,8 @@ void print_man_page(void)
 	     "Run \\fBpackhouse login\\fR first. Options can be in any position.");
 	if (on_server())
 		puts(".PP\nThe command also starts, stops, checks and backs up the registry on "
-		     "this "
-		     "machine.\nWithout a login or a token, it acts as that registry's site "
-		     "administrator;\nrun it as root, or as the user who started the "
+		     "this machine.\nWithout a login or a token, it acts as that registry's "
+		     "site administrator;\nrun it as root, or as the user who started the "
 		     "registry.");
 	puts(".SH COMMANDS");
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++)

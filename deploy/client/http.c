@@ -52,8 +52,7 @@ static void open_connection(const struct credentials *c)
 
 	if (c->token == NULL && c->is_local_admin)
 		fail("this host has no administrator token: run this command on the host with "
-		     "the "
-		     "registry's database");
+		     "the registry's database");
 	if (c->token == NULL || *c->token == '\0' || !is_visible_ascii(c->token))
 		fail("the token is empty, or contains white space or control characters");
 	if (!is_local && strncmp(c->origin, "http:", strlen("http:")) == 0)
@@ -179,15 +178,41 @@ const char *depends_on(const char *path, const char *what)
 	return path;
 }
 
-static const char *missing_dependency(void)
+/* "acme/a/b" for …/api/v3/orgs/acme/packages/container/a%2Fb, and likewise for other resources.
+ */
+static const char *name_in_location(const char *location)
+{
+	static const char infix[] = "packages/container/";
+	const char *path = strstr(location, API_PREFIX), *name, *package;
+	char *decoded;
+
+	if (path == NULL || (name = strchr(path + strlen(API_PREFIX), '/')) == NULL)
+		return location;
+	name++;
+	if ((package = strstr(name, format("/%s", infix))) != NULL)
+		name = format("%.*s%s", (int)(package + 1 - name), name,
+			      package + sizeof(infix));
+	decoded = curl_easy_unescape(NULL, name, 0, NULL);
+	name = format("%s", or_else(decoded, name));
+	curl_free(decoded);
+	return name;
+}
+
+/* Fails if something that the command depends on does not exist, or has a new name. */
+static void check_dependencies(void)
 {
 	const char *path;
 	json_t *what;
 
-	json_object_foreach(dependencies, path, what)
-		if (http_send("GET", path, NULL, NULL).status == 404)
-			return json_string_value(what);
-	return NULL;
+	json_object_foreach(dependencies, path, what) {
+		struct response r = http_send("GET", path, NULL, NULL);
+
+		if (r.status == 404)
+			fail("%s was not found (404)", as_text(what));
+		if (r.status == 301)
+			fail("%s was renamed to %s (301)", as_text(what),
+			     name_in_location(r.location));
+	}
 }
 
 static const char *error_message(const struct response *r)
@@ -208,10 +233,11 @@ static const char *error_message(const struct response *r)
 void http_check(const struct response *r)
 {
 	const struct credentials *c = credentials();
-	const char *missing;
 
 	if (r->status / 100 == 2)
 		return;
+	if (r->status == 404 || r->status / 100 == 3)
+		check_dependencies();
 	if (r->status / 100 == 3 && *r->location != '\0')
 		fail("the request was redirected to %s, and redirects are not followed (%ld)",
 		     r->location, r->status);
@@ -220,8 +246,6 @@ void http_check(const struct response *r)
 	if (r->status == 403 && c->dir != NULL && !c->is_local_admin)
 		set_hint("To act as the site administrator, put PACKHOUSE_TOKEN= before the "
 			 "command.");
-	if (r->status == 404 && (missing = missing_dependency()) != NULL)
-		fail("%s was not found (404)", missing);
 	fail("%s (%ld)", error_message(r), r->status);
 }
 
@@ -245,10 +269,30 @@ json_t *get(const char *path)
 	return request("GET", path, NULL);
 }
 
+json_t *try_get(const char *path)
+{
+	struct response r = http_send("GET", path, NULL, NULL);
+
+	return r.status == 200 ? http_result(&r) : NULL;
+}
+
 void count_page(size_t *pages)
 {
 	if (++*pages > PAGES_MAX)
 		fail("the list has more than %d pages", PAGES_MAX);
+}
+
+/* Returns the page at *path, and advances *path to the next page or to NULL. */
+static json_t *next_page(const char **path, size_t *pages)
+{
+	struct response r = http_send("GET", *path, NULL, NULL);
+	json_t *page = http_result(&r);
+
+	if (!json_is_array(page))
+		fail("the response of %s is not a list", credentials()->origin);
+	count_page(pages);
+	*path = r.next_page;
+	return page;
 }
 
 json_t *get_all(const char *path)
@@ -258,17 +302,28 @@ json_t *get_all(const char *path)
 
 	path = with_query(path, "per_page",
 			  format("%zu", limit < PAGE_SIZE ? limit : PAGE_SIZE));
-	while (path != NULL && json_array_size(all) < limit) {
-		struct response r = http_send("GET", path, NULL, NULL);
-
-		if (json_array_extend(all, http_result(&r)) < 0)
-			fail("the response of %s is not a list", credentials()->origin);
-		count_page(&pages);
-		path = r.next_page;
-	}
+	while (path != NULL && json_array_size(all) < limit)
+		json_array_extend(all, next_page(&path, &pages));
 	while (json_array_size(all) > limit)
 		json_array_remove(all, json_array_size(all) - 1);
 	return all;
+}
+
+json_t *find_first(const char *path,
+		   bool (*matches)(const json_t *element, const void *context),
+		   const void *context)
+{
+	size_t pages = 0, i;
+
+	path = with_query(path, "per_page", format("%d", PAGE_SIZE));
+	while (path != NULL) {
+		json_t *page = next_page(&path, &pages), *element;
+
+		json_array_foreach(page, i, element)
+			if (matches(element, context))
+				return element;
+	}
+	return NULL;
 }
 
 const char *encoded(const char *text)

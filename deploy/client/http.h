@@ -25,14 +25,20 @@ json_t *http_result(const struct response *r);
 /* Sends `body`, which may be NULL, and returns http_result(). */
 json_t *request(const char *method, const char *path, const json_t *body);
 json_t *get(const char *path);
+/* The same, but NULL instead of an error response. */
+json_t *try_get(const char *path);
 /* The elements of all pages, or as many as --limit allows. */
 json_t *get_all(const char *path);
+/* Reads pages until an element matches. Returns that element, or NULL. */
+json_t *find_first(const char *path,
+		   bool (*matches)(const json_t *element, const void *context),
+		   const void *context);
 /* Counts the pages of a loop, and fails if a server never stops sending them. */
 void count_page(size_t *pages);
 
 /*
  * Records that the command depends on `what`, such as "the user ada", and returns `path`. After
- * a 404, the error names the first such thing whose path does not exist.
+ * a 404 or a redirect, the error names the first such thing that is missing or was renamed.
  */
 const char *depends_on(const char *path, const char *what);
 

@@ -17,6 +17,7 @@
 
 struct invocation invocation;
 static const char *error_hint;
+static json_t *applied_changes;
 
 char *format(const char *fmt, ...)
 {
@@ -29,14 +30,21 @@ char *format(const char *fmt, ...)
 	return text;
 }
 
+const char *escaped(const char *text)
+{
+	size_t len = strlen(text), size = len * ESCAPE_MAX + 1;
+	char *line = xmalloc(size);
+
+	len = escape_line(line, size, text, len);
+	text = arena_memdup(invocation.arena, line, len);
+	free(line);
+	return text;
+}
+
 static void print_message(const char *prefix, const char *text)
 {
-	size_t size = strlen(text) * ESCAPE_MAX + 1;
-	char *line = arena_alloc(invocation.arena, size);
-
-	escape_line(line, size, text, strlen(text));
 	fflush(stdout);
-	fprintf(stderr, "%s%s\n", prefix, line);
+	fprintf(stderr, "%s%s\n", prefix, escaped(text));
 }
 
 void notice(const char *fmt, ...)
@@ -53,6 +61,13 @@ void set_hint(const char *hint)
 	error_hint = hint;
 }
 
+void record_change(const char *description)
+{
+	if (applied_changes == NULL)
+		applied_changes = pack("[]");
+	json_array_append_new(applied_changes, json_string_nocheck(description));
+}
+
 void fail(const char *fmt, ...)
 {
 	va_list args;
@@ -62,6 +77,9 @@ void fail(const char *fmt, ...)
 	va_end(args);
 	if (error_hint != NULL)
 		print_message("", error_hint);
+	for (size_t i = 0; i < json_array_size(applied_changes); i++)
+		print_message("Applied before the error: ",
+			      json_string_value(json_array_get(applied_changes, i)));
 	exit(1);
 }
 
@@ -89,6 +107,11 @@ const char *operand(size_t index)
 const char *option(const char *name)
 {
 	return unless_empty(arguments_find(&invocation.args, name));
+}
+
+bool is_dry_run(void)
+{
+	return option("--dry-run") != NULL;
 }
 
 const char *environment(const char *name)

@@ -22,6 +22,8 @@ extern struct invocation invocation;
 
 /* Allocates the text in the arena. */
 char *format(const char *fmt, ...) PRINTF_LIKE(1, 2);
+/* Replaces control characters with escapes such as \u001b. */
+const char *escaped(const char *text);
 
 /* These write a line to standard error. */
 void notice(const char *fmt, ...) PRINTF_LIKE(1, 2);
@@ -29,11 +31,15 @@ NORETURN void fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
 NORETURN void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* Sets a second line for the error message. */
 void set_hint(const char *hint);
+/* Records a completed step, such as "created the user ada", which a later error reports. */
+void record_change(const char *description);
 
 /* These return NULL for a value that is missing or empty. */
 const char *operand(size_t index);
 const char *option(const char *name);
 const char *environment(const char *name);
+
+bool is_dry_run(void);
 
 const char *or_else(const char *text, const char *fallback);
 /* NULL equals nothing. */

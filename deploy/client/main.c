@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "deploy/client/help.h"
+#include "deploy/client/output.h"
 #include "deploy/client/table.h"
 
 /* Makes `synopsis` the running command, and returns its syntax. */
@@ -55,7 +56,8 @@ static void run_builtin(char *const *argv)
 		reject_command(first, second);
 	check_arguments(s);
 	if (option("--version") != NULL || (is_version && !wants_help))
-		puts("packhouse " PACKHOUSE_VERSION);
+		show_result(pack("{ss}", "version", PACKHOUSE_VERSION),
+			    "packhouse " PACKHOUSE_VERSION);
 	else if (is_man)
 		print_man_page();
 	else

@@ -84,17 +84,6 @@ void print_text(struct slice text)
 		putchar('\n');
 }
 
-static const char *escaped(const char *text)
-{
-	size_t len = strlen(text), size = len * ESCAPE_MAX + 1;
-	char *line = xmalloc(size);
-
-	len = escape_line(line, size, text, len);
-	text = arena_memdup(invocation.arena, line, len);
-	free(line);
-	return text;
-}
-
 void print_line(const char *fmt, ...)
 {
 	va_list args;
@@ -130,8 +119,8 @@ void print_table(const json_t *rows, const struct column *columns)
 		}
 	}
 	for (size_t line = 0; line < lines; line++) {
-		size_t padding =
-			0; /* printed only before text, so that no line ends with spaces */
+		/* Printed only before text, so that no line ends with spaces. */
+		size_t padding = 0;
 
 		for (size_t i = 0; i < count; i++) {
 			const char *text = cells[line * count + i];
@@ -190,7 +179,7 @@ void confirm(const json_t *affected, const char *fmt, ...)
 	va_start(args, fmt);
 	warning = arena_vprintf(invocation.arena, fmt, args);
 	va_end(args);
-	if (option("--dry-run") != NULL) {
+	if (is_dry_run()) {
 		show_result(affected, "Dry run: %s Nothing was changed.", warning);
 		exit(fflush(stdout) != 0);
 	}

@@ -7,11 +7,10 @@
 #include "deploy/client/credentials.h"
 #include "deploy/client/output.h"
 
-#define DIGEST_LENGTH	  71 /* "sha256:" and 64 digits */
 #define DIGEST_PREFIX_MIN 14 /* "sha256:" and 7 digits */
 
 static json_t *profile;
-static bool has_admin_scope;
+static const char *scopes;
 
 static struct full_name split_at_slash(const char *text, const char *form, const char *banned)
 {
@@ -49,7 +48,7 @@ json_t *caller(void)
 		profile = http_result(&r);
 		if (string_at(profile, "login") == NULL)
 			fail("%s is not a Packhouse registry", credentials()->origin);
-		has_admin_scope = strstr(r.scopes, "site_admin") != NULL;
+		scopes = r.scopes;
 	}
 	return profile;
 }
@@ -59,16 +58,27 @@ bool is_caller(const char *login)
 	return strcasecmp(login, text_at(caller(), "login")) == 0;
 }
 
+bool has_scope(const char *scope)
+{
+	caller();
+	return strstr(scopes, scope) != NULL;
+}
+
 bool is_site_admin(void)
 {
 	return credentials()->is_local_admin ||
-	       (json_is_true(member(caller(), "site_admin")) && has_admin_scope);
+	       (json_is_true(member(caller(), "site_admin")) && has_scope("site_admin"));
 }
 
 const char *user_segment(const char *login)
 {
 	depends_on(format("users/%s", encoded(login)), format("the user %s", login));
 	return encoded(login);
+}
+
+json_t *find_user(const char *login)
+{
+	return get(format("users/%s", user_segment(login)));
 }
 
 const char *org_path(const char *org)
@@ -114,10 +124,9 @@ const char *package_path(const char *package)
 
 	if (credentials()->is_local_admin)
 		set_hint("The site administrator has no access to packages. Set "
-			 "PACKHOUSE_TOKEN, or "
-			 "run `packhouse login URL`.");
-	/* The server decodes the name twice, so that its slashes survive a proxy that decodes
-	 * paths. */
+			 "PACKHOUSE_TOKEN, or run `packhouse login URL`.");
+	/* The server decodes the name twice, so its slashes survive a proxy that decodes paths.
+	 */
 	return depends_on(format("%s/packages/container/%s", owner, encoded(encoded(p.name))),
 			  format("the package %s", package));
 }
@@ -127,6 +136,25 @@ const char *target_path(const char *target)
 	if (strchr(target, '/') != NULL)
 		return package_path(target);
 	return !is_site_admin() && is_caller(target) ? "user" : owner_path(target);
+}
+
+void predict_permission(const char *path, const char *action)
+{
+	const char *reason;
+
+	if (!is_dry_run())
+		return;
+	reason = string_at(get(with_query(path, "include", "viewer")),
+			   format("viewer.actions.%s.reason", action));
+	if (reason != NULL)
+		fail("%s", reason);
+}
+
+void predict_immutable(const json_t *tag)
+{
+	if (is_dry_run() && string_at(tag, "fixed_by") != NULL)
+		fail("the tag %s is immutable under the rule %s and cannot be moved or deleted",
+		     text_at(tag, "name"), text_at(tag, "fixed_by"));
 }
 
 static bool version_matches(const json_t *version, const char *reference)
@@ -142,8 +170,7 @@ static bool version_matches(const json_t *version, const char *reference)
 		strncmp(text_at(version, "name"), reference, strlen(reference)) == 0);
 }
 
-/* Tags and complete digests are looked up by the server; other references need the full list.
- */
+/* The server looks up tags and complete digests; other references need the full list. */
 static json_t *candidate_versions(const char *package, const char *reference, bool deleted)
 {
 	const char *path = format("%s/versions", package_path(package));

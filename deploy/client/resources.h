@@ -6,6 +6,8 @@
 
 #include "deploy/client/http.h"
 
+#define DIGEST_LENGTH 71 /* "sha256:" and 64 digits */
+
 struct full_name {
 	const char *owner, *name;
 };
@@ -20,11 +22,15 @@ struct full_name repository_of(const char *package, const char *repository);
 /* The user who owns the token. */
 json_t *caller(void);
 bool is_caller(const char *login);
+/* Does not consider scopes that another scope implies. */
+bool has_scope(const char *scope);
 /* May the token use the routes below admin/? */
 bool is_site_admin(void);
 
 /* Returns the percent-encoded username. */
 const char *user_segment(const char *login);
+/* Fails if the user does not exist. */
+json_t *find_user(const char *login);
 const char *org_path(const char *org);
 const char *team_path(const char *org, const char *team);
 const char *repository_path(struct full_name repository);
@@ -33,6 +39,15 @@ const char *owner_path(const char *owner);
 const char *package_path(const char *package);
 /* The path below which OWNER or OWNER/NAME has its settings; `user` for the caller. */
 const char *target_path(const char *target);
+
+/*
+ * In a dry run, these fail if the registry would reject the change. A real run leaves the
+ * decision to the registry. `action` is a key in the `viewer.actions` of the resource at
+ * `path`.
+ */
+void predict_permission(const char *path, const char *action);
+/* `tag` may be NULL. */
+void predict_immutable(const json_t *tag);
 
 /* Finds a version by a tag, a digest, a unique prefix of a digest, or id:NUMBER. */
 json_t *find_version(const char *package, const char *reference, bool deleted);

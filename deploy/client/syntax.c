@@ -155,8 +155,7 @@ const char *syntax_check(struct arena *a, const struct syntax *s, const struct a
 	if (count > most && (most == 0 || !s->operands[most - 1].repeats))
 		return arena_printf(a, "unexpected argument %s", args->operands[most]);
 	for (size_t i = 0; i < count; i++)
-		if (*args->operands[i] == '\0')
-			return "an argument is empty"; /* such as an unset variable in a script
-							*/
+		if (*args->operands[i] == '\0') /* such as an unset variable in a script */
+			return "an argument is empty";
 	return NULL;
 }

@@ -24,7 +24,9 @@ const struct command command_table[] = {
 	 "links a package to a source repository of the same owner", package_link},
 	{"package unlink OWNER/NAME",
 	 "removes the link between a package and its source repository", package_unlink},
-	{"package rename OWNER/NAME NEW", "renames a package; the old name remains as an alias",
+	{"package rename OWNER/NAME NEW",
+	 "renames a package to OWNER/NEW; NEW may include `OWNER/`, and pulls by the old "
+	 "name keep working",
 	 package_rename},
 	{"package transfer OWNER/NAME NEW-OWNER [--dry-run]",
 	 "transfers a package to another user or organization", package_transfer},
@@ -85,13 +87,13 @@ const struct command command_table[] = {
 	 "shows the retention rules, protected tags and immutable tags", retention_show},
 	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
-	 "adds or replaces the rule named RULE, which deletes matching images unless --keep, "
-	 "--pushed-within or --pulled-within keeps them",
+	 "adds or replaces a rule that deletes the matching images; needs --keep, "
+	 "--pushed-within or --pulled-within",
 	 retention_add},
 	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
 	 retention_remove},
-	{"retention set TARGET [--file FILE] [--protect PATTERN]… [--immutable PATTERN]… "
-	 "[--minimum-age DURATION] [--dry-run]",
+	{"retention set TARGET [--file FILE] [--protect PATTERN]… [--no-protect] "
+	 "[--immutable PATTERN]… [--no-immutable] [--minimum-age DURATION] [--dry-run]",
 	 "replaces the given retention settings; FILE is a retention document in JSON, or `-` "
 	 "for standard input",
 	 retention_set},
@@ -159,7 +161,9 @@ const struct command command_table[] = {
 	{"org members ORG", "lists the members of an organization and their roles",
 	 org_members},
 	{"org join ORG USERNAME [--owner]",
-	 "adds a user to an organization as a member, or as an owner with --owner", org_join},
+	 "makes a user a member of an organization, or an owner with --owner; without it, "
+	 "an owner is demoted",
+	 org_join},
 	{"org leave ORG USERNAME",
 	 "removes a user from an organization, with all access that the membership granted",
 	 org_leave},
@@ -173,7 +177,9 @@ const struct command command_table[] = {
 	 team_add},
 	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members},
 	{"team join ORG/TEAM USERNAME [--maintainer]",
-	 "adds a user to a team, and to the team's organization if necessary", team_join},
+	 "adds a user to a team and, if necessary, its organization; without --maintainer, "
+	 "a maintainer is demoted",
+	 team_join},
 	{"team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave},
 	{"team remove ORG/TEAM [--dry-run]", "deletes a team", team_remove},
 
@@ -200,7 +206,9 @@ const struct command command_table[] = {
 	 "permanently revokes delegations", delegation_revoke},
 
 	{"repo list OWNER",
-	 "lists an account's source repositories, to which packages can be linked", repo_list},
+	 "lists an account's source repositories; a user's role may include the roles of "
+	 "the user's teams",
+	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
 	 "creates or updates a source repository; pushing an image whose source label is URL "
@@ -211,7 +219,8 @@ const struct command command_table[] = {
 
 	{"api PATH [-X|--method METHOD] [-f|--raw-field KEY=TEXT]… [-F|--field KEY=VALUE]… "
 	 "[--data JSON] [--input FILE] [-H|--header HEADER]… [-i|--include] [--paginate]",
-	 "sends a REST API request and prints the response; the options work as in `gh api`",
+	 "sends a REST API request and prints the response; the options are a subset of "
+	 "those of `gh api`, plus --data",
 	 command_api},
 	{NULL, NULL, NULL},
 };

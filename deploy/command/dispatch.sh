@@ -2,7 +2,7 @@
 # Passes a command to the client, or finds it in table.sh, parses its arguments by its synopsis, and calls its function:
 # `backup verify` is backup_verify.
 
-global_options=() # --json and --yes, if they came before the command
+global_options=() # the options that came before the command, except for --dir
 
 # find_command WORD…: sets `synopsis` and `name`, the command's words, or fails if there is no such command
 find_command() {
@@ -32,18 +32,20 @@ find_client() {
 	return 1
 }
 
-# is_host_command ARGUMENT…: does this script implement the command? Also sets `client_dir` to the value of --dir.
+# is_host_command ARGUMENT…: does this script implement the command? Also sets `client_dir` to the value of --dir,
+# and `host_syntax` to the synopses of all host commands.
 is_host_command() {
 	local operands=() word previous=
+	host_syntax="[--dir DIR] [--json] [--yes] $(list_commands | cut -d '|' -f 1 | tr '\n' ' ')"
 	for word; do
 		[[ $previous != --dir && $word != --dir=* ]] || client_dir=${word#--dir=}
-		[[ $word = -* || $previous = --dir ]] || operands+=("$word")
+		[[ $word = -* || $previous = --* && $host_syntax = *"$previous "[[:upper:]]* ]] || operands+=("$word")
 		previous=$word
 	done
 	case ${operands[0]-} in
 	running | complete) ;;
 	'' | help) [[ " $* " = *' --version '* ]] || ! find_client ;;
-	version) [ "${operands[*]} $word" = 'version version' ] ;;
+	version) [[ "${operands[*]} $word" = 'version version' && " $* " != *' --json '* ]] ;;
 	*) find_command "${operands[0]}" ;;
 	esac
 }

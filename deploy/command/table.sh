@@ -70,6 +70,7 @@ complete_words() {
 	! find_client || (run_client complete "$@")
 	case ${*:1:$#-1} in
 	logs*) list_logs | sed 's/^metadb$/&\nkeeper/' ;;
+	up | 'up '* | join*) grep -oE -- '--[a-z-]+' <<<"$up_options" ;;
 	nodes) printf '%s\n' admit drain keep out remove set replicas pause resume ;;
 	key) printf '%s\n' list rotate add revoke ;;
 	secrets) printf '%s\n' status rotate decrypt encrypt ;;

@@ -16,8 +16,8 @@ import pytest
 
 from harness.cluster import ROOT, User
 from harness.mock import Mock, body_of, send
-from harness.registry import digest_of, random_bytes
-from harness.run import run
+from harness.registry import descriptor, digest_of, manifest_of, ok, random_bytes
+from harness.run import Failed, run
 
 SHARES_CLUSTER = True
 
@@ -243,8 +243,137 @@ def test_packages_are_renamed_transferred_and_unlinked(packhouse, owner):
     assert [package["name"] for package in packhouse.json("package", "list", owner.org)] == ["new"]
 
 
+def test_former_names_are_reported(packhouse, owner):
+    old, new = f"{owner.org}/deep/er", f"{owner.org}/deep/est"
+    push(owner, old, "1")
+    assert packhouse("package", "rename", old, new) == f"renamed {old} to {new}\n"
+    for words in (["package", "view", old], ["tag", "list", old], ["package", "unlink", old]):
+        assert f"the package {old} was renamed to {new} " in packhouse.error(*words)
+
+
+def test_invalid_arguments_prevent_all_changes(cluster, packhouse, owner):
+    name, member, outsider = f"{owner.org}/app", cluster.new_user().login, cluster.new_user().login
+    packhouse("org", "join", owner.org, member)
+    packhouse("repo", "add", name)
+    assert "the user absent" in packhouse.error("repo", "add", name, "--user", "absent=read", "--visibility", "public")
+    assert "the team" in packhouse.error("repo", "add", f"{name}2", "--team", "absent=read")
+    assert "expected the role" in packhouse.error("repo", "add", f"{name}2", "--user", f"{member}=raed")
+    assert [(one["name"], one["private"]) for one in packhouse.json("repo", "list", owner.org)] == [("app", True)]
+
+    push(owner, name, "1")
+    both = ("--user", member, "--user", outsider)
+    assert f"{outsider} is not a member" in packhouse.error("access", "grant", name, "read", *both)
+    assert member not in packhouse("access", "list", name).split()
+    packhouse("access", "grant", name, "read", "--user", member, "--actions", "app")
+    assert f"is granted to user {outsider}" in packhouse.error("access", "revoke", name, *both, "--yes")
+    packhouse("access", "revoke", name, "--actions", "app", "--yes")
+    assert member in packhouse("access", "list", name).split()
+
+
+def test_an_error_lists_the_changes_before_it(cluster, packhouse, owner):
+    other = f"{owner.org}2"
+    cluster.new_organization(other, owner.login)
+    packhouse("robot", "add", f"{other}/ci")
+    name, member = f"{owner.org}/app", cluster.new_user().login
+    packhouse("org", "join", owner.org, member)
+    push(owner, name, "1")
+    assert packhouse.error("access", "grant", name, "read", "--user", member, "--user", f"{other}+ci").endswith(
+        f"\nApplied before the error: granted read on {name} to user {member}\n")
+    assert packhouse.error("repo", "add", name, "--user", f"{other}+ci=read").endswith(
+        f"\nApplied before the error: created the repository {name}\n")
+
+
+def test_deleting_all_tagged_versions_needs_force(packhouse, owner):
+    package = f"{owner.org}/app"
+    digests = [push(owner, package, tag) for tag in ("1", "2")]
+    signature = digests[0].replace(":", "-") + ".sig"
+    registry = owner.registry()
+    registry.push_blob(package, b"{}")
+    blob = descriptor(b"{}", "application/vnd.dev.cosign.simplesigning.v1+json")
+    ok(registry.put_manifest(package, signature, json.dumps(
+        {**json.loads(manifest_of(b"{}", [])), "layers": [blob]}).encode()), 201)
+    for option in ("--dry-run", "--yes"):
+        assert "add --force" in packhouse.error("version", "delete", package, "1", "2", option)
+    assert set(tags_of(packhouse, package)) == {"1", "2", signature}
+
+    pruned = packhouse("version", "prune", package, "--tag", "1", "--dry-run")
+    assert re.search(rf"{signature} +delete with \d+", pruned) and "2 versions of" in pruned
+    assert "deleted 2 versions" in packhouse("version", "delete", package, "1", "2", "--force", "--yes")
+
+
+def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner):
+    def assert_rejected(message, *words, **variables):
+        assert message in packhouse.error(*words, "--dry-run", **variables)
+        packhouse.error(*words, "--yes", **variables)
+
+    org, package, other = owner.org, f"{owner.org}/app", cluster.new_user().login
+    for tag in ("v1", "other"):
+        push(owner, package, tag)
+    packhouse("team", "add", f"{org}/core")
+    packhouse("robot", "add", f"{org}/ci")
+    packhouse("repo", "add", package)
+    accepted = (["tag", "delete", package, "other"], ["tag", "set", package, "new", "v1"],
+                ["package", "delete", package], ["package", "visibility", package, "public"],
+                ["package", "transfer", package, owner.login], ["org", "remove", org],
+                ["team", "remove", f"{org}/core"], ["robot", "remove", f"{org}/ci"])
+    reader = cluster.new_token(owner.login, ["read:packages", "read:org"])
+    for words in accepted:
+        assert packhouse(*words, "--dry-run").startswith("Dry run:")
+        assert_rejected("scope", *words, PACKHOUSE_TOKEN=reader)
+    assert_rejected("delete:packages", "retention", "add", package, "old", "--untagged", "--keep", "1",
+                    PACKHOUSE_TOKEN=cluster.new_token(owner.login, ["write:packages"]))
+    assert_rejected(f"only {other} can", "package", "transfer", package, other)
+    assert_rejected("site administrator", "user", "remove", other)
+    assert packhouse("repo", "remove", package, "--dry-run").startswith("Dry run:")
+
+    packhouse("retention", "set", package, "--immutable", "v*", "--yes")
+    for words in (["tag", "delete", package, "v1"], ["tag", "set", package, "v1", "other"],
+                  ["package", "delete", package]):
+        assert_rejected("the tag v1 is immutable under the rule v*", *words)
+    packhouse("package", "link", package, "app")
+    packhouse("access", "inherit", package, "on")
+    assert_rejected("inherits access", "access", "revoke", package, "--team", "core")
+
+
+def test_retention_set_names_the_patterns_that_it_removes(packhouse, owner):
+    change = ("retention", "set", owner.org)
+    packhouse(*change, "--immutable", "v*", "--immutable", "r*", "--protect", "latest", "--yes")
+    assert "no longer" not in packhouse(*change, "--minimum-age", "2d", "--dry-run")
+    warning = packhouse.error(*change, "--immutable", "r*", "--no-protect")
+    assert "no longer make tags immutable: v*." in warning and "no longer make tags protected: latest." in warning
+    stored = packhouse.json(*change, "--no-immutable", "--yes")
+    assert (stored["fixed_tags"], stored["protect"]) == ([], ["latest"])
+
+
+def test_join_reports_a_demotion(cluster, packhouse, owner):
+    user = cluster.new_user().login
+    packhouse("team", "add", f"{owner.org}/core")
+    for kind, group, role in (("org", owner.org, "owner"), ("team", f"{owner.org}/core", "maintainer")):
+        results = [packhouse.attempt(kind, "join", group, user, *options) for options in ([f"--{role}"], [], [])]
+        assert [(done.returncode, done.stderr) for done in results] == [
+            (0, ""), (0, f"packhouse: warning: {user} was demoted from {role} to member of {group}\n"), (0, "")]
+
+
+def test_completion_offers_values(packhouse):
+    assert "internal" in packhouse("complete", "package", "visibility", "a/b", "").split()
+    assert "write" in packhouse("complete", "access", "grant", "a/b", "").split()
+    assert packhouse("complete", "package", "list", "--visibility", "").split() == ["private", "internal", "public"]
+    assert "--detach" in run(ROOT / "deploy/packhouse", "complete", "up", "--de").split()
+
+
+def test_host_commands_accept_options_before_their_name(cluster):
+    command = (ROOT / "deploy/packhouse", "--dir", cluster.dir)
+    assert len(run(*command, "--lines", "1", "logs", "metadb").splitlines()) == 1
+    with pytest.raises(Failed, match="unknown option --follow; usage: packhouse status"):
+        run(*command, "--follow", "status")
+    with pytest.raises(Failed, match="logs is not available in a container"):
+        run(ROOT / "deploy/compose/packhouse", "--lines", "1", "logs")
+    assert json.loads(run(*command, "--json", "version"))["version"] in run(*command, "version")
+
+
 def test_quota_set_keeps_the_other_limits(cluster, packhouse, owner):
     admin = {"PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
+    assert re.search(r"^Used: +0 B$", packhouse("quota", "show", owner.login), flags=re.M)
     packhouse("quota", "set", owner.login, "--size", "1.5G", "--versions", "10", **admin)
     packhouse("quota", "set", owner.login, "--warn-size", "1 GiB", "--versions", "none", **admin)
     quota = packhouse.json("quota", "show", owner.login)
@@ -290,6 +419,11 @@ def test_errors_name_what_was_not_found(packhouse, owner):
     (["version", "prune", "a/b"], "give at least one condition"),
     (["version", "prune", "a/b", "--untagged", "--keep", ""], "--keep needs a value"),
     (["version", "prune", "a/b", "--older-than", "3"], "expected a duration"),
+    (["version", "prune", "a/b", "--keep", "0"], "other than --keep 0"),
+    (["retention", "add", "a", "r", "--tag", "x"], "give --keep, --pushed-within or --pulled-within"),
+    (["retention", "add", "a", "r", "--keep", "1"], "give --tag or --untagged"),
+    (["retention", "set", "a", "--immutable", "x", "--no-immutable"], "cannot be combined"),
+    (["status"], "on the server"),
     (["quota", "set", "a", "--size", "lots"], "expected a size"),
     (["api", "user", "-H", "A: b\r\nC: d"], "must be one line"),
     (["api", "user", "-f", "a=1", "-f", "a[b]=2"], "one type for each key"),

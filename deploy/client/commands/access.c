@@ -1,15 +1,19 @@
 /* `packhouse access`: the roles of users, teams and workflows on a package. */
+#include <string.h>
+
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 #include "proto/settings/rows.h"
 
+enum { USER, TEAM, ACTIONS, HOLDER_KINDS };
+
 static const struct {
 	const char *type, *collection, *name;
 } HOLDERS[] = {
-	{"user", "users", "user.login"},
-	{"team", "teams", "team.slug"},
-	{"actions", "actions", "repository.full_name"},
+	[USER] = {"user", "users", "user.login"},
+	[TEAM] = {"team", "teams", "team.slug"},
+	[ACTIONS] = {"actions", "actions", "repository.full_name"},
 };
 
 void access_list(void)
@@ -18,11 +22,11 @@ void access_list(void)
 	json_t *access = get(path), *rows = pack("[]"), *grant;
 	size_t i;
 
-	for (size_t h = 0; h < sizeof(HOLDERS) / sizeof(HOLDERS[0]); h++) {
+	for (size_t h = 0; h < HOLDER_KINDS; h++) {
 		/* The summary has only the first page of each list. */
 		json_t *grants = get_all(format("%s/%s", path, HOLDERS[h].collection));
 
-		json_object_set(access, h == 0 ? "people" : HOLDERS[h].collection, grants);
+		json_object_set(access, h == USER ? "people" : HOLDERS[h].collection, grants);
 		json_array_foreach(grants, i, grant)
 			json_array_append(rows, pack("{ss ss ss}", "type", HOLDERS[h].type,
 						     "name", text_at(grant, HOLDERS[h].name),
@@ -38,62 +42,113 @@ void access_list(void)
 					  COLUMN("ROLE", "role")));
 }
 
-/* Returns the path below access/ for one --user, --team or --actions, after verifying it. */
-static const char *holder_path(const struct given_option *given)
+/* A user, a team or a repository whose role changes. */
+struct holder {
+	size_t kind; /* an index of HOLDERS */
+	const char *name, *path, *description;
+};
+
+/* Looks up one --user, --team or --actions. Returns false for other options. */
+static bool find_holder(const struct given_option *given, struct holder *h)
 {
-	const char *login;
+	const char *segments;
 
-	if (equal(given->name, "--team")) {
-		const json_t *team =
-			get(team_path(split_package(operand(0)).owner, given->value));
-
-		return format("teams/%s", encoded(text_at(team, "slug")));
-	}
-	if (equal(given->name, "--actions")) {
+	h->description = format("%s %s", given->name + strlen("--"), given->value);
+	if (equal(given->name, "--user")) {
+		h->kind = USER;
+		h->name = text_at(find_user(given->value), "login");
+		segments = encoded(h->name);
+	} else if (equal(given->name, "--team")) {
+		h->kind = TEAM;
+		h->name = text_at(get(team_path(split_package(operand(0)).owner, given->value)),
+				  "slug");
+		segments = encoded(h->name);
+	} else if (equal(given->name, "--actions")) {
 		struct full_name name = repository_of(operand(0), given->value);
 
-		repository_path(name);
-		return format("actions/%s/%s", encoded(name.owner), encoded(name.name));
+		h->kind = ACTIONS;
+		h->name = format("%s/%s", name.owner, name.name);
+		h->description = format("the workflows of %s", given->value);
+		segments = repository_path(name) + strlen("repos/");
+	} else {
+		return false;
 	}
-	if (!equal(given->name, "--user"))
-		return NULL;
-	login = user_segment(given->value);
-	get(format("users/%s", login));
-	return format("users/%s", login);
+	h->path = format("%s/%s", HOLDERS[h->kind].collection, segments);
+	return true;
+}
+
+static bool is_grant_of(const json_t *grant, const void *holder)
+{
+	const struct holder *h = holder;
+
+	return strcasecmp(text_at(grant, HOLDERS[h->kind].name), h->name) == 0;
+}
+
+/* Returns false if the caller cannot read the organization's memberships. */
+static bool is_outsider(const char *org, const char *login)
+{
+	const char *path = format("%s/memberships", org_path(org));
+
+	return http_send("GET", format("%s/%s", path, encoded(login)), NULL, NULL).status ==
+		       404 &&
+	       try_get(format("%s/%s", path, encoded(text_at(caller(), "login")))) != NULL;
+}
+
+static void check_holder(const char *path, const json_t *package, const struct holder *h,
+			 bool grants)
+{
+	const char *owner = text_at(package, "owner.login");
+
+	if (h->kind != ACTIONS && json_is_true(member(package, "inherits")))
+		fail("%s inherits access from its repository; run `packhouse access inherit "
+		     "%s off` first",
+		     operand(0), operand(0));
+	if (!grants && find_first(format("%s/access/%s", path, HOLDERS[h->kind].collection),
+				  is_grant_of, h) == NULL)
+		fail("no role on %s is granted to %s", operand(0), h->description);
+	if (grants && h->kind == USER && strchr(h->name, '+') == NULL &&
+	    equal(string_at(package, "owner.type"), "Organization") &&
+	    !equal(string_at(package, "visibility"), "public") && is_outsider(owner, h->name))
+		fail("%s is not a member of the organization %s, and the package is not public",
+		     h->name, owner);
+}
+
+static const char *describe_change(const char *role, const char *holders)
+{
+	return role != NULL ? format("granted %s on %s to %s", role, operand(0), holders)
+			    : format("revoked the access of %s to %s", holders, operand(0));
 }
 
 /* Grants `role`, or revokes the roles if it is NULL. */
 static void change_roles(const char *role)
 {
-	const char *package, *names = NULL;
-	json_t *paths = pack("[]"), *path;
-	size_t i;
+	struct holder *holders = arena_alloc(
+		invocation.arena, (invocation.args.option_count + 1) * sizeof(*holders));
+	const char *path, *names = NULL;
+	const json_t *package;
+	size_t count = 0;
 
 	if (option("--user") == NULL && option("--team") == NULL && option("--actions") == NULL)
 		usage_error("give --user, --team or --actions");
-	package = package_path(operand(0));
-	get(package);
-	for (i = 0; i < invocation.args.option_count; i++) {
-		const struct given_option *given = &invocation.args.options[i];
-		const char *holder = holder_path(given);
+	path = package_path(operand(0));
+	package = get(path);
+	predict_permission(path, "settings");
+	for (size_t i = 0; i < invocation.args.option_count; i++) {
+		struct holder *h = &holders[count];
 
-		if (holder == NULL)
+		if (!find_holder(&invocation.args.options[i], h))
 			continue;
-		json_array_append(paths, pack("s++", package, "/access/", holder));
-		names = format("%s%s%s %s", or_else(names, ""), names != NULL ? ", " : "",
-			       equal(given->name, "--actions") ? "the workflows of"
-							       : given->name + 2,
-			       given->value);
+		check_holder(path, package, h, role != NULL);
+		names = count++ > 0 ? format("%s, %s", names, h->description) : h->description;
 	}
 	if (role == NULL)
 		confirm(NULL, "The access of %s to %s will be revoked.", names, operand(0));
-	json_array_foreach(paths, i, path)
-		request(role != NULL ? "PUT" : "DELETE", as_text(path),
+	for (const struct holder *h = holders; h < holders + count; h++) {
+		request(role != NULL ? "PUT" : "DELETE", format("%s/access/%s", path, h->path),
 			role != NULL ? pack("{ss}", "role", role) : NULL);
-	if (role != NULL)
-		show_result(NULL, "granted %s on %s to %s", role, operand(0), names);
-	else
-		show_result(NULL, "revoked the access of %s to %s", names, operand(0));
+		record_change(describe_change(role, h->description));
+	}
+	show_result(NULL, "%s", describe_change(role, names));
 }
 
 void access_grant(void)
@@ -123,7 +178,7 @@ void access_check(void)
 	const char *login = operand(1) != NULL ? operand(1) : text_at(caller(), "login");
 	const char *path = format("%s/access/explain", package_path(operand(0)));
 
-	get(format("users/%s", user_segment(login)));
+	find_user(login);
 	show_fields(get(with_query(path, "user", login)),
 		    COLUMNS(COLUMN("User", "user.login"), COLUMN("Role", "role"),
 			    COLUMN("Reason", "explanation")));

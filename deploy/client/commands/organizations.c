@@ -15,7 +15,7 @@ void org_add(void)
 {
 	const char *owner = option("--owner");
 
-	get(format("users/%s", user_segment(owner)));
+	find_user(owner);
 	show_result(request("POST", "admin/organizations",
 			    pack("{ss ss}", "login", operand(0), "admin", owner)),
 		    "created the organization %s with the owner %s", operand(0), owner);
@@ -33,12 +33,23 @@ static void show_members(const char *path)
 			  {"ROLE", "role", role_name}));
 }
 
-/* Sends a request to PATH/COLLECTION/USERNAME. */
-static json_t *member_request(const char *method, const char *path, const char *collection,
-			      const char *role)
+static const char *member_path(const char *path, const char *collection)
 {
-	return request(method, format("%s/%s/%s", path, collection, user_segment(operand(1))),
-		       role != NULL ? pack("{ss}", "role", role) : NULL);
+	return format("%s/%s/%s", path, collection, user_segment(operand(1)));
+}
+
+/* Adds a member or changes a member's role, and warns if that is a demotion. */
+static json_t *set_membership(const char *group, const char *role)
+{
+	const char *path = member_path(group, "memberships");
+	const json_t *before = member(try_get(path), "role");
+	json_t *membership = request("PUT", path, pack("{ss}", "role", role));
+
+	if (before != NULL && !equal(as_text(before), "member") &&
+	    equal(string_at(membership, "role"), "member"))
+		notice("packhouse: warning: %s was demoted from %s to member of %s", operand(1),
+		       role_name(before), operand(0));
+	return membership;
 }
 
 void org_members(void)
@@ -50,14 +61,13 @@ void org_join(void)
 {
 	bool owner = option("--owner") != NULL;
 
-	show_result(member_request("PUT", org_path(operand(0)), "memberships",
-				   owner ? "admin" : "member"),
+	show_result(set_membership(org_path(operand(0)), owner ? "admin" : "member"),
 		    "%s is %s of %s", operand(1), owner ? "an owner" : "a member", operand(0));
 }
 
 void org_leave(void)
 {
-	show_result(member_request("DELETE", org_path(operand(0)), "members", NULL),
+	show_result(request("DELETE", member_path(org_path(operand(0)), "members"), NULL),
 		    "removed %s from %s", operand(1), operand(0));
 }
 
@@ -65,6 +75,7 @@ void org_remove(void)
 {
 	const char *path = org_path(operand(0));
 
+	predict_permission(path, "manage");
 	confirm(get(path),
 		"The organization %s and all of its packages will be permanently deleted.",
 		operand(0));
@@ -107,14 +118,14 @@ void team_members(void)
 
 void team_join(void)
 {
-	show_result(member_request("PUT", named_team(), "memberships",
+	show_result(set_membership(named_team(),
 				   option("--maintainer") != NULL ? "maintainer" : "member"),
 		    "added %s to the team %s", operand(1), operand(0));
 }
 
 void team_leave(void)
 {
-	show_result(member_request("DELETE", named_team(), "memberships", NULL),
+	show_result(request("DELETE", member_path(named_team(), "memberships"), NULL),
 		    "removed %s from the team %s", operand(1), operand(0));
 }
 
@@ -122,6 +133,7 @@ void team_remove(void)
 {
 	const char *path = named_team();
 
+	predict_permission(path, "manage");
 	confirm(get(path),
 		"The team %s will be deleted, and its members will lose the access that it "
 		"grants.",

@@ -1,5 +1,6 @@
 /* `packhouse package`. */
-#include "deploy/client/credentials.h"
+#include <string.h>
+
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -59,18 +60,19 @@ static json_t *package_request(const char *method, const char *suffix, const jso
 
 void package_visibility(void)
 {
-	const char *visibility = operand(1);
+	const char *visibility = operand(1), *path;
 	bool is_public = equal(visibility, "public");
 
 	if (!is_public && !equal(visibility, "private") && !equal(visibility, "internal"))
 		usage_error("%s: expected private, internal or public", visibility);
-	if (is_public || option("--dry-run") != NULL)
-		confirm(package_request("GET", "", NULL), "The package %s will be %s.",
-			operand(0),
+	path = package_path(operand(0));
+	predict_permission(path, format("make_%s", visibility));
+	if (is_public || is_dry_run())
+		confirm(get(path), "The package %s will be %s.", operand(0),
 			is_public ? "public: anyone will be able to pull it" : visibility);
-	show_result(
-		package_request("PUT", "/visibility", pack("{ss}", "visibility", visibility)),
-		"%s is %s", operand(0), visibility);
+	show_result(request("PUT", format("%s/visibility", path),
+			    pack("{ss}", "visibility", visibility)),
+		    "%s is %s", operand(0), visibility);
 }
 
 void package_link(void)
@@ -92,32 +94,52 @@ void package_unlink(void)
 
 void package_rename(void)
 {
-	const json_t *package =
-		package_request("POST", "/rename", pack("{ss}", "name", operand(1)));
+	const char *prefix = format("%s/", split_package(operand(0)).owner), *name = operand(1);
+	const json_t *package;
 
+	if (strncasecmp(name, prefix, strlen(prefix)) == 0)
+		name += strlen(prefix);
+	package = package_request("POST", "/rename", pack("{ss}", "name", name));
 	show_result(package, "renamed %s to %s", operand(0), package_name(package));
 }
 
 void package_transfer(void)
 {
-	const json_t *package = package_request("GET", "", NULL);
+	const char *path = package_path(operand(0));
+	const json_t *package = get(path);
+	const char *destination = owner_path(operand(1));
 
-	owner_path(operand(1));
+	predict_permission(path, "settings");
+	if (strncmp(destination, "orgs/", strlen("orgs/")) == 0)
+		predict_permission(destination, "create_package");
+	else if (is_dry_run() && !is_caller(operand(1)))
+		fail("only %s can transfer a package to the user %s", operand(1), operand(1));
 	confirm(package,
 		"The package %s will be transferred to %s, and you may lose access to it.",
 		operand(0), operand(1));
-	package = package_request("POST", "/transfer", pack("{ss}", "new_owner", operand(1)));
+	package = request("POST", format("%s/transfer", path),
+			  pack("{ss}", "new_owner", operand(1)));
 	show_result(package, "transferred %s to %s", operand(0), package_name(package));
+}
+
+static bool is_immutable(const json_t *tag, const void *unused)
+{
+	(void)unused;
+	return string_at(tag, "fixed_by") != NULL;
 }
 
 void package_delete(void)
 {
-	const json_t *package = package_request("GET", "", NULL);
+	const char *path = package_path(operand(0));
+	const json_t *package = get(path);
 
+	predict_permission(path, "delete");
+	if (is_dry_run())
+		predict_immutable(find_first(format("%s/tags", path), is_immutable, NULL));
 	confirm(package, "The package %s and its %s will be deleted.", package_name(package),
 		counted((size_t)json_integer_value(member(package, "version_count")),
 			"version"));
-	show_result(package_request("DELETE", "", NULL), "deleted %s", operand(0));
+	show_result(request("DELETE", path, NULL), "deleted %s", operand(0));
 }
 
 void package_restore(void)

@@ -34,7 +34,14 @@ static void show_quota(const json_t *quota)
 
 void quota_show(void)
 {
-	show_quota(get(format("%s/quota", target_path(operand(0)))));
+	const char *path = target_path(operand(0));
+	json_t *quota = get(format("%s/quota", path));
+
+	/* Without a limit, the quota has no usage. */
+	if (option("--json") == NULL && !json_is_number(member(quota, "used_size")))
+		json_object_set(quota, "used_size",
+				member(get(format("%s/storage", path)), "size"));
+	show_quota(quota);
 }
 
 void quota_set(void)

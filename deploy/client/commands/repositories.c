@@ -138,9 +138,17 @@ static void add_with_sync(struct full_name name, json_t *settings, json_t *teams
 			print_line("%s", as_json(repository));
 }
 
-static void grant_role(const char *path, const json_t *role)
+/* Validates a role for `holder`, and adds the request that grants it to `grants`. */
+static void plan_grant(json_t *grants, const char *path, const char *holder, const json_t *role)
 {
-	request("PUT", path, pack("{ss}", "permission", text_at(role, "permission")));
+	const char *name = text_at(role, "permission");
+
+	if (strchr(name, ' ') != NULL || strstr(" read triage write maintain admin pull push ",
+						format(" %s ", name)) == NULL)
+		usage_error("%s: expected the role read, triage, write, maintain or admin",
+			    name);
+	json_array_append(grants,
+			  pack("{ss ss ss}", "path", path, "holder", holder, "role", name));
 }
 
 static void add_with_api(struct full_name name, json_t *settings, json_t *teams, json_t *users)
@@ -148,26 +156,39 @@ static void add_with_api(struct full_name name, json_t *settings, json_t *teams,
 	const char *owner = is_caller(name.owner) ? "user" : org_path(name.owner);
 	const char *path = format("repos/%s/%s", encoded(name.owner), encoded(name.name));
 	bool exists = http_send("GET", path, NULL, NULL).status != 404;
-	json_t *repository, *role;
+	const char *result =
+		format("%s the repository %s", exists ? "updated" : "created", operand(0));
+	json_t *grants = pack("[]"), *repository, *role;
 	size_t i;
 
+	json_array_foreach(teams, i, role) {
+		const char *team = team_path(name.owner, text_at(role, "slug"));
+
+		plan_grant(grants, format("%s/%s", team, path), text_at(get(team), "slug"),
+			   role);
+	}
+	json_array_foreach(users, i, role) {
+		const char *login = text_at(find_user(text_at(role, "login")), "login");
+
+		plan_grant(grants, format("%s/collaborators/%s", path, encoded(login)), login,
+			   role);
+	}
 	if (exists) {
 		json_object_del(settings, "name");
-		repository = request("PATCH", path, settings);
+		repository = request("PATCH", repository_path(name), settings);
 	} else {
 		/* The API's default is public, as on GitHub. That of `sync` is private. */
 		json_object_update_missing(settings, pack("{ss}", "visibility", "private"));
 		repository = request("POST", format("%s/repos", owner), settings);
 	}
-	json_array_foreach(teams, i, role)
-		grant_role(format("%s/%s", team_path(name.owner, text_at(role, "slug")), path),
-			   role);
-	json_array_foreach(users, i, role)
-		grant_role(format("%s/collaborators/%s", path,
-				  user_segment(text_at(role, "login"))),
-			   role);
-	show_result(repository, "%s the repository %s", exists ? "updated" : "created",
-		    operand(0));
+	record_change(result);
+	json_array_foreach(grants, i, role) {
+		request("PUT", text_at(role, "path"),
+			pack("{ss}", "permission", text_at(role, "role")));
+		record_change(format("granted %s on %s to %s", text_at(role, "role"),
+				     operand(0), text_at(role, "holder")));
+	}
+	show_result(repository, "%s", result);
 }
 
 void repo_add(void)
@@ -185,12 +206,17 @@ void repo_add(void)
 void repo_remove(void)
 {
 	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
+	const json_t *repository;
 
 	if (credentials()->is_local_admin)
 		set_hint("Only the repository's admins can delete it. Set PACKHOUSE_TOKEN, or "
-			 "run "
-			 "`packhouse login URL`.");
-	confirm(get(path),
+			 "run `packhouse login URL`.");
+	repository = get(path);
+	if (is_dry_run() &&
+	    !(json_is_true(member(repository, "permissions.admin")) && has_scope("repo")))
+		fail("deleting %s requires the admin role on it and the scope repo",
+		     operand(0));
+	confirm(repository,
 		"The repository %s will be deleted, and its packages will be unlinked.",
 		operand(0));
 	show_result(request("DELETE", path, NULL), "deleted the repository %s", operand(0));

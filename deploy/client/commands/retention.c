@@ -84,6 +84,31 @@ void retention_preview(void)
 	show_images(preview(retention_path(), trial));
 }
 
+static bool contains(const json_t *list, const json_t *value)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (json_equal(json_array_get(list, i), value))
+			return true;
+	return false;
+}
+
+/* A sentence about the patterns that `changes` removes from a list, or "". */
+static const char *removed_patterns(const json_t *stored, const json_t *changes,
+				    const char *field, const char *kind)
+{
+	const json_t *remaining = member(changes, field);
+	json_t *removed = pack("[]"), *pattern;
+	size_t i;
+
+	json_array_foreach(member(stored, field), i, pattern)
+		if (json_is_array(remaining) && !contains(remaining, pattern))
+			json_array_append(removed, pattern);
+	if (json_array_size(removed) == 0)
+		return "";
+	return format(" These patterns will no longer make tags %s: %s.", kind,
+		      as_text(removed));
+}
+
 /* Previews `changes` now and at the time when all present images have the minimum age. */
 static void store(const char *path, const json_t *stored, json_t *changes)
 {
@@ -95,18 +120,31 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 
 	if (duration_parse(age, 0, &ms) < 0 || ms > MINIMUM_AGE_MAX)
 		fail("the minimum age %s is not " DURATION_EXAMPLE, age);
+	if (is_dry_run() && json_array_size(member(changes, "rules")) > 0 && !is_site_admin() &&
+	    !has_scope("delete:packages"))
+		fail("saving retention rules requires the scope delete:packages");
 	json_object_set(trial, "at", pack("s", time_from_now(ms + 60000)));
 	later = preview(path, trial);
 	if (option("--json") == NULL && json_array_size(later) > 0)
 		show_images(later);
 	confirm(later,
 		"The retention settings of %s will delete %s now, and %zu in total after the "
-		"minimum "
-		"age of %s.",
-		operand(0), counted(json_array_size(now), "image"), json_array_size(later),
-		age);
+		"minimum age of %s.%s%s",
+		operand(0), counted(json_array_size(now), "image"), json_array_size(later), age,
+		removed_patterns(stored, changes, "fixed_tags", "immutable"),
+		removed_patterns(stored, changes, "protect", "protected"));
 	show_result(request("PUT", path, changes), "saved the retention settings of %s",
 		    operand(0));
+}
+
+/* The values of `name`, an empty list if `negation` was given, or NULL. */
+static json_t *pattern_option(const char *name, const char *negation)
+{
+	if (option(negation) == NULL)
+		return option_list(name);
+	if (option(name) != NULL)
+		usage_error("%s and %s cannot be combined", name, negation);
+	return pack("[]");
 }
 
 void retention_set(void)
@@ -114,9 +152,11 @@ void retention_set(void)
 	json_t *changes = document_from_file();
 	const char *path;
 
-	json_object_update(changes, pack("{sO* sO* ss*}", "protect", option_list("--protect"),
-					 "fixed_tags", option_list("--immutable"),
-					 "minimum_age", option("--minimum-age")));
+	json_object_update(changes,
+			   pack("{sO* sO* ss*}", "protect",
+				pattern_option("--protect", "--no-protect"), "fixed_tags",
+				pattern_option("--immutable", "--no-immutable"), "minimum_age",
+				option("--minimum-age")));
 	if (json_object_size(changes) == 0)
 		usage_error("give at least one setting");
 	path = retention_path();
@@ -142,6 +182,11 @@ static void change_rule(json_t *rule)
 
 void retention_add(void)
 {
+	if (option("--tag") == NULL && option("--untagged") == NULL)
+		usage_error("give --tag or --untagged");
+	if (option("--keep") == NULL && option("--pushed-within") == NULL &&
+	    option("--pulled-within") == NULL)
+		usage_error("give --keep, --pushed-within or --pulled-within");
 	change_rule(pack("{ss sO* sO* s{sO* ss* ss*}}", "name", operand(1), "tags",
 			 option_list("--tag"), "untagged",
 			 option("--untagged") != NULL ? json_true() : NULL, "keep", "newest",

@@ -24,12 +24,12 @@ static const char *required_tag(const char *path)
 	return depends_on(path, format("the tag %s:%s", operand(0), operand(1)));
 }
 
-/* The tag's digest, or NULL if the tag does not exist. */
-static const char *current_digest(const char *path)
+/* Returns NULL if the tag does not exist. */
+static json_t *current_tag(const char *path)
 {
 	struct response r = http_send("GET", path, NULL, NULL);
 
-	return r.status == 404 ? NULL : string_at(http_result(&r), "digest");
+	return r.status == 404 ? NULL : http_result(&r);
 }
 
 void tag_history(void)
@@ -40,11 +40,16 @@ void tag_history(void)
 			  COLUMN("BY", "changed_by.login")));
 }
 
-static void move_tag(const char *path, const char *from, const json_t *version)
+static void move_tag(const char *path, const json_t *tag, const json_t *version)
 {
-	const char *to = text_at(version, "name");
+	const char *from = string_at(tag, "digest"), *to = text_at(version, "name");
+	bool moves = from != NULL && !equal(from, to);
 
-	if ((from != NULL && !equal(from, to)) || option("--dry-run") != NULL)
+	if (is_dry_run())
+		predict_permission(package_path(operand(0)), "push");
+	if (moves)
+		predict_immutable(tag);
+	if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
 	show_result(request("PUT", path, pack("{ss}", "digest", to)), "%s:%s points to %s",
@@ -56,12 +61,14 @@ void tag_set(void)
 	const json_t *version = find_version(operand(0), operand(2), false);
 	const char *path = tag_path();
 
-	move_tag(path, current_digest(path), version);
+	move_tag(path, current_tag(path), version);
 }
 
 void tag_rollback(void)
 {
-	const char *path = tag_path(), *current = current_digest(path);
+	const char *path = tag_path();
+	const json_t *tag = current_tag(path);
+	const char *current = string_at(tag, "digest");
 	json_t *history = get_all(format("%s/history", required_tag(path))), *change;
 	size_t i;
 
@@ -73,7 +80,7 @@ void tag_rollback(void)
 				 "restore`.");
 			change = find_version(operand(0), digest, false);
 			set_hint(NULL);
-			move_tag(path, current, change);
+			move_tag(path, tag, change);
 			return;
 		}
 	}
@@ -84,8 +91,15 @@ void tag_rollback(void)
 void tag_delete(void)
 {
 	const char *path = required_tag(tag_path());
+	const json_t *tag = get(path);
 
-	confirm(get(path), "The tag %s:%s will be deleted.", operand(0), operand(1));
+	/* This dry run needs the same role and scopes, but ignores download counts, as tags do.
+	 */
+	if (is_dry_run())
+		request("POST", format("%s/versions/delete", package_path(operand(0))),
+			pack("{sb s[O*]}", "dry_run", true, "ids", member(tag, "version_id")));
+	predict_immutable(tag);
+	confirm(tag, "The tag %s:%s will be deleted.", operand(0), operand(1));
 	show_result(request("DELETE", path, NULL), "deleted the tag %s:%s", operand(0),
 		    operand(1));
 }

@@ -1,5 +1,4 @@
-/* `packhouse token` and `robot`. Users who are not site administrators use the routes of user/.
- */
+/* `packhouse token` and `robot`. Only site administrators use the routes below admin/. */
 #include <string.h>
 
 #include "deploy/client/handlers.h"
@@ -141,6 +140,7 @@ void robot_remove(void)
 	const char *path = robot_path(robot_name());
 	const json_t *robot = get(path);
 
+	predict_permission(org_path(robot_name().owner), "manage");
 	confirm(robot, "The robot %s will be deleted, and its tokens will be revoked.",
 		text_at(robot, "login"));
 	show_result(request("DELETE", path, NULL), "deleted the robot %s",

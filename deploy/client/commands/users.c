@@ -31,8 +31,11 @@ void user_add(void)
 	request("POST", "admin/users",
 		pack("{ss ss* ss*}", "login", operand(0), "email", option("--email"), "name",
 		     option("--name")));
-	if (option("--admin") != NULL)
+	record_change(format("created the user %s", operand(0)));
+	if (option("--admin") != NULL) {
 		user_request("PUT", "users", "/site_admin", NULL);
+		record_change(format("made %s a site administrator", operand(0)));
+	}
 	user_password();
 }
 
@@ -92,7 +95,10 @@ void user_demote(void)
 
 void user_remove(void)
 {
-	confirm(user_request("GET", "users", "", NULL),
+	if (is_dry_run() && !is_site_admin())
+		fail("deleting a user requires a site administrator's token with the scope "
+		     "site_admin");
+	confirm(find_user(operand(0)),
 		"The user %s and all of the user's packages will be permanently deleted.",
 		operand(0));
 	show_result(user_request("DELETE", "admin/users", "", NULL), "deleted %s", operand(0));

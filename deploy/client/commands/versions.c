@@ -1,4 +1,6 @@
 /* `packhouse version`. */
+#include <string.h>
+
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -66,26 +68,33 @@ static void add_outcome(json_t *outcome, const json_t *response)
 
 static const char *deleted_count(const json_t *outcome)
 {
-	return counted(json_array_size(member(outcome, "deleted")), "version");
+	json_t *deleted = member(outcome, "deleted"), *version;
+	size_t count = 0, i;
+
+	json_array_foreach(deleted, i, version)
+		count += 1 + json_array_size(member(version, "parts"));
+	return counted(count, "version");
+}
+
+static void add_row(json_t *rows, json_t *version, const char *action)
+{
+	json_array_append(rows, pack("{sO ss}", "version", version, "action", action));
 }
 
 static void print_outcome(const json_t *outcome)
 {
-	json_t *rows = pack("[]"), *list, *version;
-	const char *key;
-	size_t i;
+	json_t *rows = pack("[]"), *version, *part;
+	size_t i, p;
 
-	json_object_foreach((json_t *)outcome, key, list)
-		json_array_foreach(list, i, version) {
-			const char *action = "delete";
-
-			if (equal(key, "deferred"))
-				action = "delete with its index";
-			else if (equal(key, "refused"))
-				action = format("keep (%s)", text_at(version, "reason"));
-			json_array_append(
-				rows, pack("{sO ss}", "version", version, "action", action));
-		}
+	json_array_foreach(member(outcome, "deleted"), i, version) {
+		add_row(rows, version, "delete");
+		json_array_foreach(member(version, "parts"), p, part)
+			add_row(rows, part, format("delete with %s", text_at(version, "id")));
+	}
+	json_array_foreach(member(outcome, "deferred"), i, version)
+		add_row(rows, version, "delete with its index");
+	json_array_foreach(member(outcome, "refused"), i, version)
+		add_row(rows, version, format("keep (%s)", text_at(version, "reason")));
 	if (option("--json") == NULL && json_array_size(rows) > 0)
 		print_table(rows, COLUMNS(COLUMN("ID", "version.id"),
 					  {"DIGEST", "version.name", as_short_digest},
@@ -93,28 +102,54 @@ static void print_outcome(const json_t *outcome)
 					  COLUMN("ACTION", "action")));
 }
 
+/* Signature tags do not count when the registry looks for the last tagged version. */
+static bool is_regular_tag(const json_t *tag, const void *unused)
+{
+	const char *name = text_at(tag, "name");
+
+	(void)unused;
+	return strncmp(name, "sha256-", strlen("sha256-")) != 0 || strlen(name) < DIGEST_LENGTH;
+}
+
+static bool is_remaining_tag(const json_t *tag, const void *deletions)
+{
+	return is_regular_tag(tag, NULL) &&
+	       json_object_get(deletions, text_at(tag, "digest")) == NULL;
+}
+
 void version_delete(void)
 {
-	const char *package = package_path(operand(0)), *path;
-	json_t *paths = pack("{}"), *plan = empty_outcome(), *unused;
+	const char *package = package_path(operand(0)), *tags = format("%s/tags", package),
+		   *digest;
+	const char *force = option("--force") != NULL ? "true" : NULL;
+	json_t *plan = empty_outcome(), *path;
+	json_t *deletions = pack("{}"); /* by digest, because two tags can name one version */
 
-	/* The keys are a set: two tags can name one version. */
 	for (size_t i = 1; operand(i) != NULL; i++) {
 		const json_t *version = find_version(operand(0), operand(i), false);
+		const char *one =
+			format("%s/versions/%s", package, encoded(text_at(version, "id")));
 
-		path = format("%s/versions/%s", package, encoded(text_at(version, "id")));
-		path = with_query(path, "force", option("--force") != NULL ? "true" : NULL);
-		json_object_set(paths, path, json_null());
+		json_object_set(deletions, text_at(version, "name"),
+				pack("s", with_query(one, "force", force)));
 	}
-	json_object_foreach(paths, path, unused)
-		add_outcome(plan, request("DELETE", with_query(path, "dry_run", "true"), NULL));
+	/* The registry's dry run considers only one version at a time. */
+	if (force == NULL && find_first(tags, is_remaining_tag, deletions) == NULL &&
+	    find_first(tags, is_regular_tag, NULL) != NULL)
+		fail("this would delete the last tagged version of %s; add --force, or run "
+		     "`packhouse package delete`",
+		     operand(0));
+	json_object_foreach(deletions, digest, path)
+		add_outcome(plan, request("DELETE",
+					  with_query(as_text(path), "dry_run", "true"), NULL));
 	print_outcome(plan);
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
-	json_object_foreach(paths, path, unused) {
-		struct response r = http_send("DELETE", path, NULL, NULL);
+	json_object_foreach(deletions, digest, path) {
+		struct response r = http_send("DELETE", as_text(path), NULL, NULL);
 
 		if (r.status != 404) /* it was deleted together with an earlier one */
 			http_check(&r);
+		record_change(format("deleted %s@%s", operand(0), digest));
 	}
 	show_result(plan, "deleted %s of %s", deleted_count(plan), operand(0));
 }
@@ -130,6 +165,10 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 	do {
 		page = request("POST", path, extra);
 		add_outcome(outcome, page);
+		if (member(extra, "dry_run") == NULL &&
+		    json_array_size(member(page, "deleted")) > 0)
+			record_change(
+				format("deleted %s of %s", deleted_count(page), operand(0)));
 		json_object_set(extra, "cursor", member(page, "cursor"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
@@ -145,8 +184,10 @@ void version_prune(void)
 	json_t *plan = empty_outcome(), *done = empty_outcome(), *selected = pack("[]");
 	const char *path;
 
+	if (equal(text_at(conditions, "keep"), "0"))
+		json_object_del(conditions, "keep");
 	if (json_object_size(conditions) == 0)
-		usage_error("give at least one condition");
+		usage_error("give at least one condition other than --keep 0");
 	path = format("%s/versions/delete", package_path(operand(0)));
 	delete_matching(path, conditions, pack("{sb}", "dry_run", true), plan);
 	print_outcome(plan);
