@@ -205,7 +205,7 @@ inspect_secrets() {
 
 inspect_forges() {
 	report_lines "\`packhouse sync --forges --dry-run\` shows the details" \
-		"see \"Skipped and truncated objects\" in the manual (forge-sync.md)" sync --status
+		"see \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)" sync --status
 }
 
 inspect_placement() {
