@@ -67,7 +67,7 @@ static void others(void **state)
 		{"{viewer(a: 1){login}}", "expected \"{\""},
 		{"{repository{name}}", "Field 'repository' doesn't exist"},
 		{"{viewer{login} rateLimit{cost}}", "expected \"}\""},
-		{"mutation{viewer{login}}", "no mutation"},
+		{"mutation{viewer{login}}", "not mutation"},
 		{"query Q($a: Int", "expected \")\""},
 		{"# only words", "expected \"{\""},
 	};
