@@ -232,6 +232,11 @@ H_TEST(a_package_shows_its_default_tag)
 					  .tag = "v2",
 					  .labels = "{\"new\":\"\"}"});
 	await_is("{\"new\": \"\"}", LABELS_OF, "shown");
+	await_push(&member, (struct push){.package = "shown",
+					  .text = "{s5}",
+					  .tag = "2.1.0_b5",
+					  .labels = "{\"helm\":\"\"}"});
+	await_is("{\"helm\": \"\"}", LABELS_OF, "shown");
 }
 
 H_TEST(the_first_tagged_version_links_and_inherits)

@@ -83,7 +83,7 @@ CREATE OR REPLACE FUNCTION tag_counts(its_name text) RETURNS boolean LANGUAGE sq
 $$;
 
 -- The tag that represents a package: latest, or else the highest release, or else the newest tag. The second query
--- repeats the definition of the index tag_release.
+-- repeats the definition of the index tag_release. Helm stores the version 1.2.3+build as the tag 1.2.3_build.
 CREATE OR REPLACE FUNCTION default_tag(p_package_id bigint, OUT name text, OUT manifest_id bigint)
 LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -91,8 +91,9 @@ BEGIN
 	WHERE t.package_id = p_package_id AND t.name = 'latest';
 	IF NOT FOUND THEN
 		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
-		WHERE t.package_id = p_package_id AND t.name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}([.][0-9]{1,9}){1,3})$'
-		ORDER BY string_to_array(ltrim(t.name, 'v'), '.')::integer[] DESC LIMIT 1;
+		WHERE t.package_id = p_package_id
+			AND t.name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}(([.][0-9]{1,9}){1,3}|([.][0-9]{1,9}){2}_[^_]+))$'
+		ORDER BY string_to_array(ltrim(split_part(t.name, '_', 1), 'v'), '.')::integer[] DESC, t.name DESC LIMIT 1;
 	END IF;
 	IF NOT FOUND THEN
 		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t

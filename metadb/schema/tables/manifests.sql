@@ -103,8 +103,9 @@ CREATE INDEX tag_manifest ON tag (manifest_id);
 CREATE INDEX tag_newest ON tag (package_id, updated_at DESC) WHERE NOT aside;
 CREATE INDEX tag_newest_aside ON tag (package_id, updated_at DESC) WHERE aside;
 -- Release tags (1.2, v1.2.3, v2) by version number. A bare number is excluded: it is usually a build or a commit.
-CREATE INDEX tag_release ON tag (package_id, (string_to_array(ltrim(name, 'v'), '.')::integer[]))
-	WHERE name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}([.][0-9]{1,9}){1,3})$';
+CREATE INDEX tag_release
+	ON tag (package_id, (string_to_array(ltrim(split_part(name, '_', 1), 'v'), '.')::integer[]), name)
+	WHERE name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}(([.][0-9]{1,9}){1,3}|([.][0-9]{1,9}){2}_[^_]+))$';
 
 -- When a tag last moved away from a version or was deleted. The name is part of the key so that the lock on the tag
 -- covers the row: moving a tag never waits for the version that it leaves.
