@@ -1,9 +1,11 @@
 """The file browser and the pages of Helm charts and artifacts in a real browser. The scenarios are in web/files.mjs."""
 
+import json
+import random
 import tarfile
 
 from harness.layers import gzip_of, push_version, tar_of, zstd_of
-from harness.registry import ok
+from harness.registry import INDEX, MANIFEST, descriptor, ok
 
 SHARES_CLUSTER = True
 TAKES_LONG = True
@@ -33,12 +35,16 @@ def test_files_charts_and_artifacts(cluster, web_program):
         addresses[name] = f"{packages}/{name}/{version}"
 
     push("image", "v1", [(gzip_of(LOWER), {}), (zstd_of(UPPER), {})])
-    push("broken", "v1", [(None, FOREIGN), (gzip_of(UPPER)[:-9], {}), (b"text", {}), (tar_of(("intact", b"")), {})])
+    push("broken", "v1", [(None, FOREIGN), (gzip_of(UPPER)[:-9], {}), (b"text", {}), (tar_of(("intact", b"")), {}),
+                          (gzip_of(tar_of(("cut", random.Random(1).randbytes(400_000))))[:300_000], {})])
     push("shop", "1.2.0_b5", [(gzip_of(CHART), {"mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"})],
          config=b'{"name":"shop","version":"1.2.0+b5","appVersion":"4.5.6"}',
          config_type="application/vnd.cncf.helm.config.v1+json")
     title = {"org.opencontainers.image.title": "data.csv"}
     push("data", "v1", [(b"1,2", {"mediaType": "text/csv", "annotations": title})], config=b"{}",
          config_type="application/vnd.oci.empty.v1+json", artifactType="application/vnd.example.dataset")
+    data = ok(registry.call("GET", f"/v2/{user.login}/data/manifests/v1", headers={"Accept": MANIFEST})).content
+    index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": [descriptor(data, MANIFEST)]}
+    ok(registry.put_manifest(f"{user.login}/data", "all", json.dumps(index).encode(), INDEX), 201)
 
     web_program("files", user, packages=packages, markup=MARKUP.decode(), **addresses)

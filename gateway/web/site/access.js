@@ -160,13 +160,14 @@ function repositories(kind) {
 		role: role ?? null,
 		path: `access/${kind}/${repository.full_name}`,
 	}));
+	const finder = repositoryFinder(`${kind}-repository`);
 	return [
 		el("p", {class: "quiet"}, kind === "actions" ? s.actionsWhy : s.codespacesWhy),
 		grantList(
 			grants,
 			about.access[`${kind}_count`],
-			repositoryFinder(`${kind}-repository`),
-			text => `access/${kind}/${text.split("/").map(encodeURIComponent).join("/")}`,
+			finder,
+			() => `access/${kind}/${repositoryIn(finder[0], owner)}`,
 			kind === "actions",
 		),
 	];

@@ -104,12 +104,14 @@ function files(here, contents, tag) {
 }
 
 /**
- * Returns the view of a chart or another artifact, or null for an image or an index.
- * @param {Here} here @param {{id: number, kind: string}} version @param {string} [tag]
+ * Returns the view of a chart or another artifact, or null for an image or an index of images.
+ * @param {Here} here @param {Pick<Api.PackageVersion, "id" | "kind" | "artifact_type" | "platforms">} version
+ * @param {string} [tag]
  * @param {Required<Api.VersionContents>} [loaded] the contents with `version`, if the page has them
  */
 export function artifactView(here, version, tag, loaded) {
-	if (version.kind === "image" || version.kind === "index") return null;
+	const listsImages = version.kind === "index" && !version.artifact_type && version.platforms.length > 0;
+	if (version.kind === "image" || listsImages) return null;
 	return lazily(async () => {
 		/** @type {Required<Api.VersionContents>} */
 		const contents = loaded ?? (await api(`${here.path}/versions/${version.id}/contents?include=version`)).data;

@@ -93,7 +93,7 @@ export async function setUpCi(issuers, call) {
 		el("input", {id, required: true, autocomplete: "off", spellcheck: "false", maxlength: "200", ...more});
 	const url = input("issuer", {type: "url", value: PLATFORMS[kind].issuer}),
 		source = input("ci-source", {pattern: "([\\w.\\-]+\\/)+[\\w.\\-]+|[\\w.\\-]+\\/\\*", title: texts.sourceWhy}),
-		id = input("ci-id", {pattern: "\\d+", inputmode: "numeric"}),
+		id = input("ci-id", {pattern: "\\d+", inputmode: "numeric", title: texts.idRule}),
 		target = input("ci-target", {required: false, pattern: "[\\w\\-]+\\/[\\w.\\-]+", title: texts.targetWhy}),
 		branch = input("ci-branch", {value: "main", pattern: "[\\w.\\-\\/]+"}),
 		idHint = el("p", {class: "hint"}, texts.idWhy[kind]);

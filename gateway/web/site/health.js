@@ -10,7 +10,7 @@ function replicaStatus(storage, nodes) {
 	if (short.length === 0) return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
 	return [
 		short.map(([left, parts]) => el("div", null, h.copiesLeft(Number(left), storage.replicas, count(parts)))),
-		nodes.every(node => node.heard) ? h.beingCopied : h.copiedWhenBack,
+		nodes.every(node => node.heard) ? h.beingCopied : storage.copies_short["0"] > 0 ? h.onlyReplica : h.copiedWhenBack,
 	];
 }
 

@@ -132,7 +132,7 @@ function sections(login, limits) {
 				lines(
 					[
 						`jwt=$(curl -fsS -H "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" \\`,
-						`  "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=${location.hostname}" | jq -r .value)`,
+						`  "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=${host}" | jq -r .value)`,
 						`curl -fsS ${location.origin}/api/v3/oidc/token \\`,
 						"  -d grant_type=urn:ietf:params:oauth:grant-type:token-exchange \\",
 						"  -d subject_token_type=urn:ietf:params:oauth:token-type:jwt \\",

@@ -146,7 +146,7 @@ function menu(issuer, signsIn) {
 	const path = `admin/issuers/${issuer.id}`;
 	/** @param {string} text @param {string} why @param {() => Promise<any>} work @param {boolean} danger */
 	const sure = (text, why, work, danger) => () =>
-		showDialog(`${text}?`, [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, work, {
+		showDialog(i.confirm(text), [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, work, {
 			danger,
 		}).then(() => location.reload());
 	/** @type {[string, () => any][]} */

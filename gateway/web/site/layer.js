@@ -32,7 +32,9 @@ export async function readText(url, bytes = 0, signal = undefined) {
 		await response.body?.cancel();
 		return null;
 	}
-	const text = await response.text();
+	const text = await response.text().catch(() => {
+		throw new ApiError(faults.incomplete, 0);
+	});
 	return text.includes("\0") ? null : text;
 }
 

@@ -1,6 +1,7 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
 import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
@@ -104,6 +105,8 @@ export function organizationPage(here, load, draw, nameOf) {
 				() => false,
 				error => error.status === 404,
 			);
+		const renamed = await newLoginOf(org, state);
+		if (renamed) return redirectTo(segments.with(2, renamed).join("/") + location.search);
 		if (!member || absent) return notFoundPage();
 		const action = el("div"),
 			content = el("div"),

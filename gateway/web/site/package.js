@@ -26,6 +26,7 @@ import {useImageCard} from "./snippets.js";
 /** @typedef {import("./listing.js").Version} Version */
 
 const ROWS = 10;
+const SHORT_DIGEST = /^sha(256:[\da-f]{7,63}|512:[\da-f]{7,127})$/;
 const here = packageHere(false);
 const {full, path, below} = here;
 
@@ -73,10 +74,15 @@ function fact(title, content) {
 	return content && el("div", null, el("dt", null, title), el("dd", null, content));
 }
 
+/** The API gives the owner's page as the URL of a repository without a source. @param {Required<Api.PackageFull>} about */
+function repositoryUrl({repository, owner}) {
+	return repository && repository.html_url !== owner.html_url ? repository.html_url : null;
+}
+
 /** @param {Required<Api.PackageFull>} about */
 function details(about) {
 	const {source, repository, viewer} = about;
-	const linked = repository && externalLink(repository.html_url, repository.full_name);
+	const linked = repository && externalLink(repositoryUrl(about) ?? "", repository.full_name);
 	return el(
 		"aside",
 		null,
@@ -126,6 +132,12 @@ function usageAndTags(about, login) {
 
 /** The page of a tag or digest, or null. @param {string} reference */
 async function versionAddress(reference) {
+	if (SHORT_DIGEST.test(reference)) {
+		// The API has no filter for a prefix, so only the newest versions are searched.
+		const {data} = await api(`${path}/versions?per_page=100`);
+		const match = data.find((/** @type {Version} */ one) => one.name.startsWith(reference));
+		return match ? below(match.id) : null;
+	}
 	const filter = new URLSearchParams({[reference.includes(":") ? "digest" : "tag"]: reference});
 	const found = await api(`${path}/versions?${filter}`).catch(error => (error.status === 422 ? null : nullIfNotFound(error)));
 	const version = found?.data[0];
@@ -147,10 +159,10 @@ page(full, async ({user}) => {
 	const reference = new URLSearchParams(location.search).get("version");
 	const target = reference && (await versionAddress(reference));
 	if (target) return redirectTo(target);
-	const source = about.source ?? about.repository?.html_url ?? null;
+	const source = about.source ?? repositoryUrl(about);
 	return [
 		await packageHeader(here, "overview", about),
-		reference && notice("warning", overview.missing(reference)),
+		reference && !SHORT_DIGEST.test(reference) && notice("warning", overview.missing(reference)),
 		about.description && el("p", {class: "lead"}, el("bdi", null, about.description)),
 		el(
 			"div",

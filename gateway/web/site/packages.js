@@ -13,6 +13,7 @@ import {
 	page,
 	pager,
 	quotaBar,
+	redirectTo,
 	signInAddress,
 	signOnAddress,
 	t,
@@ -20,6 +21,7 @@ import {
 import {checklist} from "./checklist.js";
 import {packageTable} from "./listing.js";
 import {membershipOf, organizationHeader, personField} from "./organization.js";
+import {newLoginOf} from "./renamed.js";
 import {storageWarning} from "./warning.js";
 
 const ROWS = 30;
@@ -213,6 +215,8 @@ page(owner ?? "", async state => {
 		owner === null && asked.size === 0 && checklist(state),
 		owner === null && storageWarning(state),
 	]);
+	const renamed = owner !== null && data.length === 0 && (await newLoginOf(owner, state));
+	if (renamed) return redirectTo(`/${renamed}${location.search}`);
 	return [
 		top,
 		warning,

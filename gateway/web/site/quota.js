@@ -1,5 +1,5 @@
 // The dialog that shows and sets the quota of an account or a package.
-import {el, showDialog, t} from "./core.js";
+import {el, fieldError, showDialog, t} from "./core.js";
 
 const GB = 1e9;
 
@@ -24,10 +24,9 @@ export async function askQuota(path, call) {
 		const {value} = /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`));
 		return value === "" ? null : Math.round(Number(value) * unit);
 	};
-	return showDialog(texts.title, [fields, el("p", {class: "quiet"}, texts.why)], t.save, () =>
-		call(`${path}/quota`, {
-			method: "PUT",
-			body: {size: number("size", GB), warn_size: number("warn", GB), versions: number("versions", 1)},
-		}),
-	);
+	return showDialog(texts.title, [fields, el("p", {class: "quiet"}, texts.why)], t.save, () => {
+		const body = {size: number("size", GB), warn_size: number("warn", GB), versions: number("versions", 1)};
+		if ((body.warn_size ?? 0) > (body.size ?? Infinity)) throw fieldError("warn", texts.warnTooHigh);
+		return call(`${path}/quota`, {method: "PUT", body});
+	});
 }

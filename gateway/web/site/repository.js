@@ -61,6 +61,15 @@ function parseRepository(text) {
 	return {name, source_url: text.includes(":") ? text : null};
 }
 
+/** Returns OWNER/NAME for the text of a repository field. @param {HTMLInputElement} input @param {string} owner the default */
+export function repositoryIn(input, owner) {
+	const text = input.value.trim(),
+		{name, source_url} = parseRepository(text),
+		full = source_url === null && text.includes("/") ? text : `${owner}/${name}`;
+	if (!/^[\w-]+\/(?!\.\.?$)[\w.-]+$/.test(full)) throw fieldError(input.id, t.noSuchRepository(text));
+	return full;
+}
+
 /**
  * Links a package to a repository of its owner, and offers to register one that is unknown.
  * @param {{owner: string, path: string}} here the package @param {HTMLInputElement[]} finder an autocomplete field
@@ -71,9 +80,7 @@ export function linkRepository({owner, path}, [input, found]) {
 		input.form?.requestSubmit();
 	};
 	const link = () => {
-		const text = input.value.trim(),
-			{name, source_url} = parseRepository(text),
-			repository = source_url === null && text.includes("/") ? text : `${owner}/${name}`;
+		const repository = repositoryIn(input, owner);
 		if (!repository.toLowerCase().startsWith(`${owner}/`)) throw fieldError(input.id, texts.otherOwner(owner));
 		return api(`${path}/repository`, {method: "PUT", body: {repository}});
 	};

@@ -2,6 +2,7 @@
 // of one owner. An image reference opens its version, and a digest finds the packages that have it.
 import {api, avatar, el, icon, list, page, pager, redirectTo, t} from "./core.js";
 import {packageTable} from "./listing.js";
+import {newLoginOf} from "./renamed.js";
 
 const ROWS = 30;
 const asked = new URLSearchParams(location.search);
@@ -13,7 +14,7 @@ const [, owner, name, version] = /^([a-z\d-]+)\/([^\s:@]*)(?:(?::[^\s@]*)?@|:)?(
 	null,
 	null,
 	digest || words,
-	digest && /:(\w{64}|\w{128})$/.test(digest) ? digest : "",
+	digest || "",
 ];
 
 /** @param {string} [after] */
@@ -72,7 +73,11 @@ page(words === "" ? search.title : words, async state => {
 	const exact = data.find(one => digest || `${one.owner.login}/${one.name}` === `${owner}/${name}`.toLowerCase());
 	if (exact && ((data.length === 1 && next === null) || (owner && (version || reference !== words))))
 		return redirectTo(new URL(exact.html_url).pathname + (version ? `?${new URLSearchParams({version})}` : ""));
-	if (data.length + accounts.length === 0 && next === null && !asked.get("after"))
+	if (data.length + accounts.length === 0 && next === null && !asked.get("after")) {
+		// Lists print a digest as 12 hex digits.
+		if (/^[\da-f]{12,63}$/i.test(words)) return redirectTo(`/search?q=sha256:${words}`);
+		const renamed = owner && (await newLoginOf(owner, state));
+		if (renamed) return redirectTo(`/search?${new URLSearchParams({q: renamed + reference.slice(owner.length)})}`);
 		return el(
 			"div",
 			{class: "empty"},
@@ -80,6 +85,7 @@ page(words === "" ? search.title : words, async state => {
 			el("h1", null, search.nothing(words)),
 			el("p", null, state.user === null ? search.signInWhy : search.how),
 		);
+	}
 	return [
 		heading,
 		accounts.length > 0 && [

@@ -29,7 +29,7 @@ import {
 } from "./core.js";
 import {packageHeader, packageHere, visibilityMark} from "./listing.js";
 import {reasonText} from "./reason.js";
-import {linkRepository} from "./repository.js";
+import {linkRepository, repositoryIn} from "./repository.js";
 
 const here = packageHere(true);
 const {owner, name, full, path, home} = here;

@@ -40,11 +40,12 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME") 
 	const label = full.replace(/.*\//, "").replace(/[._]+/g, "-").slice(0, 63).replace(/-+$/, "");
 	const name = /^(\d|(y|n|yes|no|on|off|true|false|null)$)/.test(label) ? `"${label}"` : label;
 	const secret = `kubectl create secret docker-registry ${SECRET} --docker-server=${location.host} --docker-username=${login} --docker-password="$TOKEN"`;
+	const ctrOptions = `${location.protocol === "http:" ? "--plain-http " : ""}${restricted ? `--user ${login} ` : ""}`;
 	/** @type {Record<string, [string, () => any]>} */
 	const views = {
 		docker: ["docker", () => command(`docker pull ${image}`)],
 		podman: ["podman", () => command(`podman pull ${image}`)],
-		containerd: ["containerd", () => command(`ctr image pull ${image}`)],
+		containerd: ["containerd", () => command(`ctr image pull ${ctrOptions}${image}`)],
 		reference: [t.referenceOnly, () => command(image)],
 		digest: [t.byDigest, () => command(`docker pull ${repository}@${digest}`)],
 		dockerfile: ["Dockerfile", () => command(`FROM ${image}@${digest}`)],
@@ -58,6 +59,7 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME") 
 		const signIn = `${client === "podman" ? client : "docker"} login ${location.host}`;
 		fill(output, views[client][1]());
 		if (client === "kubernetes") fill(hint, el("p", null, snippets.secret, " ", token), command(secret));
+		else if (client === "containerd") fill(hint, snippets.ctrPassword, " ", token);
 		else fill(hint, t.firstLogIn, el("code", null, signIn), " ", token);
 	};
 	const stored = localStorage.getItem(CLIENT) ?? "";

@@ -10,6 +10,7 @@ import {
 	count,
 	el,
 	field,
+	fieldError,
 	fill,
 	guardUnsaved,
 	icon,
@@ -45,6 +46,7 @@ const here = OF_PACKAGE ? packageHere(true) : null;
 const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
 const header = here && packageHeader(here, "storage");
 const SHOWN = 100; // images of a preview
+const DURATION = /^([\d.]+\s*(?!mo)[smhdw][a-z]*\s*)*$/i;
 
 /** @param {string} id @param {string} label @param {Record<string, any>} attributes @param {string} [hint] */
 function textField(id, label, attributes, hint) {
@@ -167,6 +169,8 @@ function editRule(old) {
 	);
 	const text = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`)).value.trim();
 	const read = async () => {
+		for (const id of ["pushed", "pulled"])
+			if (!DURATION.test(text(id)) || secondsOf(text(id)) > 3650 * 86400) throw fieldError(id, texts.errors.minimum_age);
 		const newest = text("newest"),
 			tags = list(text("tags"));
 		return {

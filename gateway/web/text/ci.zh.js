@@ -8,6 +8,7 @@ const texts = {
 	source: "平台上的代码仓库",
 	sourceWhy: "例如 acme/web。输入 acme/* 表示 acme 的所有代码仓库。",
 	id: "其所有者的数字 ID",
+	idRule: "请输入数字 ID，而不是名称。",
 	idWhy: {
 		github: "即 https://api.github.com/users/OWNER 中的 id 字段。该 ID 可防止他人日后冒用同一名称。",
 		gitlab: "即项目所在群组的 ID。该 ID 可防止他人日后冒用同一名称。",

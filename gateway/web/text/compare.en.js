@@ -15,7 +15,7 @@ const texts = {
 	noDifferences: "No differences.",
 	layers: "Layers",
 	step: "Build step",
-	size: (/** @type {string} */ change) => `Total size: ${change}`,
+	size: (/** @type {string} */ change) => `Total size of the layers: ${change}`,
 	download: (/** @type {string} */ bytes) => `A client that has the first version downloads ${bytes} to get the second.`,
 	reordered: "The shared layers are in a different order or are repeated.",
 	configuration: "Configuration",

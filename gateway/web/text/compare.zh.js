@@ -15,7 +15,7 @@ const texts = {
 	noDifferences: "没有差异。",
 	layers: "层",
 	step: "构建步骤",
-	size: (/** @type {string} */ change) => `总大小：${change}`,
+	size: (/** @type {string} */ change) => `各层总大小：${change}`,
 	download: (/** @type {string} */ bytes) => `已有第一个版本的客户端需要下载 ${bytes} 才能得到第二个版本。`,
 	reordered: "共有的层顺序不同或有重复。",
 	configuration: "配置",

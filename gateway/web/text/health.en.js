@@ -20,6 +20,7 @@ const h = {
 		`${parts} of 16,384 partitions have ${left} of ${all} replicas. `,
 	beingCopied: "Repair is in progress.",
 	copiedWhenBack: "Repair starts when the disk is back online or has been replaced with an empty one.",
+	onlyReplica: "Some layers exist only on unreachable disks. Bring those disks back online: replacing them with empty ones loses these layers.",
 	moves: "Rebalancing",
 	movesLeft: (/** @type {string} */ parts) => `Partition replicas left to move: ${parts}.`,
 	room: "Capacity",

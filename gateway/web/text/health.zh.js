@@ -19,6 +19,7 @@ const h = {
 		`数据的 16,384 个分区中有 ${parts} 个只有 ${left} 份（应有 ${all} 份）。`,
 	beingCopied: "正在补充缺少的副本。",
 	copiedWhenBack: "磁盘恢复或换上空磁盘后，会自动补充缺少的副本。",
+	onlyReplica: "部分层只存在于无法访问的磁盘上。请让这些磁盘恢复在线：换上空磁盘会丢失这些层。",
 	moves: "迁移",
 	movesLeft: (/** @type {string} */ parts) => `还有 ${parts} 个分区副本要转到其他磁盘。`,
 	room: "空间",

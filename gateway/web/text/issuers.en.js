@@ -18,6 +18,7 @@ const i = {
 	forPeople: "User sign-in",
 	forJobs: "CI jobs",
 	signIn: "Enabled",
+	confirm: (/** @type {string} */ action) => `${action} this identity provider?`,
 	editIssuer: "Edit audience and rules",
 	addSignIn: "Set up user sign-in",
 	editSignIn: "Edit user sign-in",

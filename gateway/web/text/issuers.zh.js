@@ -17,6 +17,7 @@ const i = {
 	forPeople: "人员",
 	forJobs: "CI 任务",
 	signIn: "登录",
+	confirm: (/** @type {string} */ action) => `${action}此身份提供商？`,
 	editIssuer: "受众和规则",
 	addSignIn: "允许人员登录",
 	editSignIn: "人员登录方式",

@@ -8,5 +8,6 @@ const faults = {
 	header: "The layer has a path or a tar header that is too long.",
 	entries: "The layer has more than 1,000,000 entries.",
 	foreign: "This is a foreign layer. Clients download it from another server, and this registry does not store it.",
+	incomplete: "The file is incomplete. The layer is damaged or truncated, or the connection was interrupted.",
 	interrupted: "The connection was interrupted. Reload the page to try again.",
 };

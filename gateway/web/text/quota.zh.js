@@ -3,6 +3,7 @@ const texts = {
 	title: "配额",
 	most: "上限（GB）",
 	warn: "超过时提醒（GB）",
+	warnTooHigh: "提醒阈值不能超过存储上限。",
 	versions: "每个软件包的版本数",
 	why: "超过配额的推送、转移和恢复会被拒绝。留空表示没有限制。",
 };

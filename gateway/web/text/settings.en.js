@@ -23,7 +23,7 @@ const s = {
 	asInWhy: "Users and teams have the same role on this package as on the repository.",
 	ownList: "Manage access separately",
 	inheritWhy: (/** @type {string} */ repository) =>
-		`Users and teams will have the same role on this package as on ${repository}. The package's own access list will be deleted.`,
+		`Users and teams will have the same role on this package as on ${repository}, including any base permission that an organization gives all its members. The package's own access list will be deleted.`,
 	ownWhy: "The package gets its own access list, with you as its only admin. You can then add users and teams.",
 	onlyOwners: (/** @type {string} */ owner) => `No users or teams have been added. Only owners of ${owner} have access.`,
 	onlyOwner: (/** @type {string} */ owner) => `No users have been added. Only ${owner} has access.`,

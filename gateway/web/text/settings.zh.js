@@ -22,7 +22,7 @@ const s = {
 	asInWhy: "人员和团队在此处的角色与在该仓库中相同。",
 	ownList: "单独设置权限",
 	inheritWhy: (/** @type {string} */ repository) =>
-		`在 ${repository} 中拥有角色的人在此处拥有相同角色。此软件包的列表将被删除。`,
+		`在 ${repository} 中拥有角色的人在此处拥有相同角色，包括组织授予所有成员的基础权限。此软件包的列表将被删除。`,
 	ownWhy: "起初您是唯一的管理员，之后可以添加其他人。",
 	onlyOwners: (/** @type {string} */ owner) => `列表为空：只有 ${owner} 的所有者可以访问。`,
 	onlyOwner: (/** @type {string} */ owner) => `列表为空：只有 ${owner} 可以访问。`,

@@ -25,7 +25,7 @@ const texts = {
 	change: "Edit rule",
 	edit: "Edit",
 	apply: "Apply",
-	applyWhy: "The rule takes effect only after you save it.",
+	applyWhy: "Apply adds the rule to your draft. It takes effect when you save the rules.",
 	example: (/** @type {string} */ text) => `e.g. ${text}`,
 	remove: "Remove",
 	untagged: "untagged",
@@ -34,7 +34,7 @@ const texts = {
 	keep: "Keep images that meet any of these conditions",
 	newestField: "Number of newest images",
 	order: "Order images by",
-	orderChoices: words({pushed: "By push time", version: "By version"}),
+	orderChoices: words({pushed: "Push time", version: "Version"}),
 	per: "Count images",
 	perChoices: words({rule: "In total", major: "Per major version", minor: "Per minor version", prefix: "Per prefix (before the last hyphen)"}),
 	groupSuffixes: "When ordering by version, count numbered builds together (-main.1 and -main.2, -r1 and -r2)",
@@ -82,7 +82,7 @@ const texts = {
 	notShown: (/** @type {string} */ n) => `Images not shown: ${n}`,
 	image: "Image",
 	why: "Result",
-	letGo: (/** @type {string} */ rule) => `Deleted by “${rule}”`,
+	letGo: (/** @type {string} */ rule) => `Would be deleted by “${rule}”`,
 	/** @type {Record<string, (rule: string, tag: string) => string>} */
 	reasons: {
 		held: () => "Kept: held by a cluster, or recently restored",

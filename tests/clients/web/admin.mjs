@@ -64,6 +64,12 @@ await tests({
 					await page.fill("#new-login", after);
 					await submitAndLoad(page);
 					assert.equal(await words(page, "tbody .name"), after);
+					for (const address of kind === "users" ? ["/NAME"] : ["/NAME", "/orgs/NAME/people"]) {
+						await page.goto(address.replace("NAME", before), {waitUntil: "commit"});
+						await page.waitForURL(given.url + address.replace("NAME", after));
+						await settled(page);
+					}
+					await go(page, `/admin/${kind}?q=${after}`);
 					await manage(page, "Delete…");
 					await page.fill("#confirm", after);
 					await submitAndLoad(page);
@@ -95,6 +101,8 @@ await tests({
 					await submitAndLoad(page);
 				}
 				assert.match(await words(page, "tbody"), /4 rules/);
+				await go(page, "/help");
+				assert.ok((await words(page)).includes(`&audience=${new URL(given.url).host}"`));
 			},
 			{login: admin, refused: invalid},
 		);

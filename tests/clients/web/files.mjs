@@ -74,6 +74,8 @@ async function unreadableLayersAreExplained(page) {
 	await go(page, `${broken}?files=all`);
 	assert.match(await words(page), /Layer 1 .*foreign.*\s+Layer 2 .*damaged.*\s+Layer 3 .*not a tar/);
 	assert.match(await names(page), /intact/);
+	await page.click("button:has-text('cut')");
+	await page.waitForSelector("dialog :text('damaged or truncated')");
 }
 
 async function readingShowsProgressAndCanBeCanceled(page) {
@@ -104,6 +106,9 @@ async function artifactsListTheirFiles(page) {
 		assert.doesNotMatch(text, /docker pull/);
 	}
 	assert.deepEqual(await download(page, "a:has-text('data.csv')"), ["data.csv", "1,2"]);
+	await page.goto(`${packages}/package/data?version=all`, {waitUntil: "commit"});
+	await page.waitForSelector(`text=oras pull ${host}/${login}/data:all`);
+	assert.doesNotMatch(await words(page), /docker pull/);
 }
 
 const refused = response => response.status() === 404 && response.url().includes("/broken/blobs/");

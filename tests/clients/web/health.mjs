@@ -15,13 +15,14 @@ await tests({
 					window.setTimeout = (work, wait) => (wait > 5000 ? void (window.fire = work) : setTimeout(work, wait));
 				});
 				const fire = () => page.evaluate(() => window.fire());
-				let online = 2;
+				let online = 2,
+					short = {};
 				await page.route(STORAGE, async route => {
 					const response = await route.fetch(),
 						storage = await response.json();
 					// On a busy machine, the real state of the other disk could change.
 					storage.nodes.forEach((node, at) => Object.assign(node, {heard: at < online, used_bytes: 0}));
-					await route.fulfill({response, json: {...storage, copies_short: {}}});
+					await route.fulfill({response, json: {...storage, copies_short: short}});
 				});
 				await go(page, "/admin");
 				assert.match(await words(page), /Pushes\s+Working[^]*2 of 2 online/);
@@ -44,6 +45,11 @@ await tests({
 				await settled(page);
 				const count = part => requests.filter(request => request.url().includes(part)).length;
 				assert.deepEqual([count("manage/v1/storage"), count("session/elevation")], [3, 1]);
+
+				short = {0: 16384};
+				await go(page, "/admin");
+				assert.match(await words(page), /exist only on unreachable disks/);
+				assert.doesNotMatch(await words(page), /Repair starts/);
 			},
 			{login: given.admin, refused: answer => answer.status() === 403},
 		);

@@ -182,6 +182,9 @@ await tests({
 				await page.fill("#name", "few");
 				await page.fill("#tags", "*");
 				await page.fill("#newest", "3");
+				await page.fill("#pushed", "30");
+				await page.click("dialog button[type=submit]");
+				assert.match(await words(page, "#pushed-error"), /Enter a duration/);
 				await page.fill("#pushed", "");
 				await page.click("dialog button[type=submit]");
 				await page.selectOption("[aria-label='Preview date']", "7");
@@ -189,8 +192,8 @@ await tests({
 				await page.waitForSelector("text=/3\\d images would be deleted/"); // other programs may have deleted and restored some
 				await page.click("text=Images that would be kept");
 				assert.match(await words(page), /v39\s+Kept by “few”: among the newest/);
-				assert.match(await words(page), /v20\s+Deleted by “few”/);
-				assert.match(await words(page, "fieldset [aria-live] tbody tr"), /Deleted by “few”/); // they stand first
+				assert.match(await words(page), /v20\s+Would be deleted by “few”/);
+				assert.match(await words(page, "fieldset [aria-live] tbody tr"), /Would be deleted by “few”/); // they stand first
 			},
 			{login},
 		);
@@ -202,6 +205,10 @@ await tests({
 				await go(page, `/orgs/${given.org}/packages/container/many/storage`);
 				await page.click("main button:text-is('Quota')");
 				await page.fill("#size", "1.5");
+				await page.fill("#warn", "2");
+				await page.click("dialog button[type=submit]");
+				assert.match(await words(page, "#warn-error"), /must not exceed/);
+				await page.fill("#warn", "1");
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);

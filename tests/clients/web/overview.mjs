@@ -43,6 +43,8 @@ await tests({
 				assert.equal(await words(page, ".pull code"), `docker pull ${image}:latest`);
 				await page.selectOption(".pull select", "dockerfile");
 				assert.equal(await words(page, ".pull code"), `FROM ${image}:latest@${digest}`);
+				await page.selectOption(".pull select", "containerd");
+				assert.ok((await words(page, ".pull code")).endsWith(` --user ${owner} ${image}:latest`));
 				await page.selectOption(".pull select", "compose");
 				assert.equal(await words(page, ".pull pre"), `services:\n  app:\n    image: ${image}:latest`);
 				await page.selectOption(".pull select", "kubernetes");
@@ -84,6 +86,7 @@ await tests({
 					"p:dir(rtl)",
 				])
 					assert.equal(await page.locator(`.readme .prose ${selector}`).count(), 1, selector);
+				assert.equal(await page.$eval("td[align=right]", cell => getComputedStyle(cell).textAlign), "right");
 				assert.equal(await page.textContent(".readme pre"), 'echo "<a>"\n');
 				const hostile = "script, img, form, [type=password], [style], [onclick], [onload], #main, [href*=script]";
 				assert.equal(await page.locator(`.prose :is(${hostile})`).count(), 0);
@@ -105,7 +108,8 @@ await tests({
 					[`/${owner}/app:1.1.1`, /\/app\/\d+\?tag=1.1.1$/],
 					[search(`docker pull ${image}:latest`), /\/app\/\d+\?tag=latest$/],
 					[search(digest), /\/app\/\d+$/],
-					[search(digest.slice(0, 19)), /\/package\/app$/],
+					[search(digest.slice(0, 19)), /\/app\/\d+$/],
+					[search(digest.slice(7, 19)), /\/app\/\d+$/],
 				]) {
 					await page.goto(address, {waitUntil: "commit"});
 					await page.waitForURL(expected);

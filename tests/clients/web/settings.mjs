@@ -53,7 +53,10 @@ await tests({
 				await page.fill("#explained", stranger);
 				await page.click("#why button:text-is('Check')");
 				await page.waitForSelector(`#why >> text=none: not a member of ${org}`);
-				await page.fill("#actions-repository", `${org}/hostile`);
+				await page.fill("#actions-repository", "a/b/c");
+				await page.click("#actions >> text=Add");
+				assert.match(await words(page, "#actions-repository-error"), /“a\/b\/c” is not registered/);
+				await page.fill("#actions-repository", "hostile");
 				await page.selectOption("#actions form select", "write");
 				await page.click("#actions >> text=Add");
 				await page.waitForSelector(`#actions li >> text=${org}/hostile`);

@@ -136,7 +136,7 @@ await tests({
 				await page.waitForSelector("#minimum_age-error >> text=Enter a duration");
 				await page.fill("#minimum_age", "2 days");
 				await page.click("main button:text-is('Save')");
-				assert.match(await words(page, "dialog"), /Now: 0 images.*minimum age \(2 days\): 1 image would.*multi-1\s+Deleted by “old”/s);
+				assert.match(await words(page, "dialog"), /Now: 0 images.*minimum age \(2 days\): 1 image would.*multi-1\s+Would be deleted by “old”/s);
 				await assertAccessible(page);
 				assert.deepEqual((await call(page, "GET", "retention")).rules, []);
 				await page.click("text=Save rules");
