@@ -261,7 +261,7 @@ def test_workflows_and_codespaces(world):
     world.repository("hidden", owner=world.other)
     for kind, body in (("actions", {"role": "write"}), ("codespaces", None)):
         ok(world.call(world.bob, "PUT", f"/access/{kind}/{world.org.upper()}/Site", body), 204)
-        refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/theirs", body), 422, "must belong")
+        refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/theirs", body), 422, "does not belong")
         refused(world.call(world.bob, "PUT", f"/access/{kind}/{world.other}/hidden", body), 404, "Not Found")
         refused(world.call(world.bob, "PUT", f"/access/{kind}/nobody-here/x", body), 404, "Not Found")
         refused(world.call(world.bob, "DELETE", f"/access/{kind}/{world.other}/theirs"), 404, "Not Found")

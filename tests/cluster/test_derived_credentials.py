@@ -155,8 +155,9 @@ def world(cluster):
 
 
 def api_routes():
-    """All but web pages and HEAD, which runs the handler of GET."""
-    return [(method, pattern, right) for method, pattern, right in routes() if method != "HEAD" and "PAGE" not in right]
+    """All but web pages, the static OpenAPI document, and HEAD, which runs the handler of GET."""
+    return [(method, pattern, right) for method, pattern, right in routes()
+            if method != "HEAD" and "PAGE" not in right and not pattern.endswith("/openapi.json")]
 
 
 # Coverage
@@ -263,7 +264,7 @@ NARROW = {
     "workflow": lambda w: w.workflow(permissions={"packages": "write"}),
 }
 # Route classes that grant nothing to the caller's credential, or that only evaluate a request.
-NO_AUTHORITY = {"NOTHING", "EXCHANGE", "SIGN_IN", "VALID", "GRAPHQL"}
+NO_AUTHORITY = {"NOTHING", "EXCHANGE", "SIGN_IN", "VALID", "GRAPHQL", "MARKDOWN"}
 PERMITTED = {
     "limited": re.compile(r"POST /api/v3/user/tokens$"),
     "read-only": re.compile(r"PUT .*/holds/|POST /api/v3/user/retention/preview|PATCH /api/v3/user/memberships/"),

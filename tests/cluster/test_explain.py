@@ -27,7 +27,7 @@ def test_people(world):
     """Each way to a role, alone and together with others."""
     assert about(world, world.ann)["explanation"] == f"admin: owner of {world.org}"
     assert about(world, world.bob)["explanation"] == "admin: granted directly"
-    assert about(world, world.cid)["explanation"] == f"none: not a member of {world.org}, the package is private"
+    assert about(world, world.cid)["explanation"] == f"none: not a member of {world.org}, and the package is private"
     world.enroll(world.cid.login)
     assert about(world, world.cid)["explanation"] == "none: no role was granted, and the package is private"
     top, below = world.team("web"), world.team("front", None, world.cid)

@@ -100,7 +100,7 @@ def test_a_token_passes_on_no_more_than_it_has(cluster, person):
     refused(rest(cluster, "POST", "user/tokens", inner, json={"expires_at": later(days=8)}), 403, "outlive")
     assert later(days=6) < make(cluster, inner)["expires_at"] <= later(days=7)
     refused(rest(cluster, "POST", "user/tokens", inner, json={
-        "expires_at": later(days=1), "limits": [{"namespace": person.login}]}), 403, "limits")
+        "expires_at": later(days=1), "limits": [{"namespace": person.login}]}), 403, "more packages")
     last = make(cluster, inner, scopes=["read:user", "read:packages"], expires_at=later(days=1))
     assert last["limits"] == [{"namespace": person.login, "package": "tool"}]
     refused(rest(cluster, "GET", "user/tokens", last["token"]), 403, "scope user")

@@ -17,7 +17,7 @@ import time
 from jobs import REPORTS, ROOT, Job, run_jobs
 
 RUNNER = ROOT / "tests/runner"
-PROGRAMS = ["gateway/all", "storage/all", "metadb/all"]
+PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all"]
 TARGETS = {  # of each preset; dev builds everything
     "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale"))],
     "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all"],

@@ -24,9 +24,12 @@ const char *settings_words(struct request *rq, enum settings_refusal why,
 	switch (why) {
 	case SETTINGS_OUTSIDER:
 		return arena_printf(rq->arena,
-				    "Cannot grant access: %s is not a member of the "
+				    "Cannot grant access: %s %s the "
 				    "organization %s, and the package is not public",
-				    c->subject, c->there);
+				    c->subject,
+				    strchr(c->subject, '/') != NULL ? "does not belong to"
+								    : "is not a member of",
+				    c->there);
 	case SETTINGS_NO_TEAMS:
 		return "A team can have roles only on packages of its own organization";
 	case SETTINGS_ELSEWHERE:
