@@ -1,6 +1,8 @@
 /* Turns the refusals of metadb/packages/package_settings.h into answers of REST. */
 #include "gateway/api/packages/settings.h"
 
+#include <string.h>
+
 #include "gateway/auth/auth_cached.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
