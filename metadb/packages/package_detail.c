@@ -102,10 +102,9 @@ int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT (SELECT count(*) FROM (SELECT FROM tag WHERE package_id = $1 "
-		    "AND NOT aside ORDER BY updated_at DESC LIMIT $2) t), "
-		    "(SELECT count(*) FROM list_versions($1, true, $2, 0))");
+	struct pg_stmt *s =
+		pg_tx_add(tx, "SELECT (SELECT count(*) FROM list_tags($1, '', $2)), "
+			      "(SELECT count(*) FROM list_versions($1, true, $2, 0))");
 	int rc;
 
 	pg_bind_int8(s, package_id);

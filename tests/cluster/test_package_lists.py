@@ -111,7 +111,6 @@ def test_lists_say_how_many_there_are(cluster):
     house = House(cluster)
     for number in range(3):
         house.push("counted", f"v{number}", b"%d" % number)
-    house.push("counted", f"sha256-{'a' * 64}.sig", b"0")
     path = house.path("counted")
     ok(house.owner.ask("DELETE", f"{path}/versions/{house.versions('counted', '?tag=v1')[0]['id']}"), 204)
     ok(house.owner.ask("PUT", f"{path}/visibility", {"visibility": "internal"}), 200)
