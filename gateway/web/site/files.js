@@ -213,7 +213,7 @@ page(here.full, async () => {
 	if (found === null) return notFoundPage();
 	/** @type {Required<Api.VersionContents>} */
 	const {version, history, layers: all} = found.data;
-	const label = tagsOf(version)[0] ?? version.name.slice(7, 19),
+	const label = tagsOf(version).find(tag => tag === "latest") ?? tagsOf(version)[0] ?? version.name.slice(7, 19),
 		chosen = Number(new URLSearchParams(location.search).get("files")) - 1,
 		merge = !(chosen in all);
 	const steps = new Map(

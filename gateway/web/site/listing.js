@@ -123,6 +123,15 @@ export function versionsOf(tags) {
 	return [...found.values()];
 }
 
+/**
+ * The versions whose digest begins with a text. The API has no such filter, so only the newest 100 are searched.
+ * @param {string} path the package @param {string} prefix with or without the algorithm @returns {Promise<Version[]>}
+ */
+export async function versionsByPrefix(path, prefix) {
+	const {data} = await api(`${path}/versions?per_page=100`);
+	return data.filter((/** @type {Version} */ one) => one.name.includes(prefix.includes(":") ? prefix : `:${prefix}`));
+}
+
 /** What one pulls: of an index one of its images, so that it may be from this to that. @param {Version} version */
 export function sizeOf(version) {
 	const sizes = version.platforms

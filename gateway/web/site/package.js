@@ -16,7 +16,7 @@ import {
 	table,
 } from "./core.js";
 import {artifactView} from "./artifact.js";
-import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsOf} from "./listing.js";
+import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing.js";
 import {versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 import {readmeCard} from "./readme.js";
@@ -133,9 +133,7 @@ function usageAndTags(about, login) {
 /** The page of a tag or digest, or null. @param {string} reference */
 async function versionAddress(reference) {
 	if (SHORT_DIGEST.test(reference)) {
-		// The API has no filter for a prefix, so only the newest versions are searched.
-		const {data} = await api(`${path}/versions?per_page=100`);
-		const match = data.find((/** @type {Version} */ one) => one.name.startsWith(reference));
+		const [match] = await versionsByPrefix(path, reference);
 		return match ? below(match.id) : null;
 	}
 	const filter = new URLSearchParams({[reference.includes(":") ? "digest" : "tag"]: reference});

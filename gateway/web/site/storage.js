@@ -108,7 +108,7 @@ function largestPackages(packages) {
 						),
 					),
 					el("td", {class: "number"}, size(one.size)),
-					el("td", {class: "number"}, size(one.deleted_size)),
+					el("td", {class: "number minor"}, size(one.deleted_size)),
 				),
 			),
 		)

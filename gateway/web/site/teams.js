@@ -46,7 +46,7 @@ function add() {
 	return showDialog(
 		texts.add,
 		[field(texts.name, name), field(texts.about, about), seen, field(texts.parent, parent, found, texts.parentWhy)],
-		texts.add,
+		texts.create,
 		() =>
 			api(`orgs/${org}/teams`, {
 				method: "POST",

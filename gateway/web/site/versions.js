@@ -20,7 +20,7 @@ import {
 	whileBusy,
 } from "./core.js";
 import {tagHistory} from "./history.js";
-import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf} from "./listing.js";
+import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing.js";
 import {digestInTag, versionMarks} from "./marks.js";
 
 /** @typedef {import("./listing.js").Version} Version */
@@ -52,7 +52,11 @@ async function versions() {
 	if (tag !== "") return list(`${path}/versions?include=counts&tag=${encodeURIComponent(tag)}`, 0);
 	if (/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(sought))
 		return list(`${path}/versions?include=counts&digest=${sought}`, 0);
-	if (sought !== "") return list(`${path}/versions?include=counts&q=${encodeURIComponent(sought)}&${after}`, ROWS);
+	if (sought !== "") {
+		const found = await list(`${path}/versions?include=counts&q=${encodeURIComponent(sought)}&${after}`, ROWS);
+		if (found.data.some(isListed) || found.next !== null || !/^(sha\d+:)?[\da-f]{7,}$/.test(sought)) return found;
+		return {...found, data: await versionsByPrefix(path, sought)};
+	}
 	const filter = `${path}/versions?include=counts&${{tags: "tagged=true&", all: "", deleted: "state=deleted&"}[view]}`;
 	if (order === "created") return list(`${filter}${after}`, ROWS);
 	const number = Number(asked.get("page") ?? 1);

@@ -1,6 +1,7 @@
 // The English texts of site/teams.js.
 const texts = {
 	add: "New team",
+	create: "Create team",
 	name: "Name",
 	about: "Description",
 	seen: "Team visibility",

@@ -1,5 +1,6 @@
 // The Chinese texts of site/teams.js.
 const texts = {
+	create: "创建团队",
 	add: "新建团队",
 	name: "名称",
 	about: "说明",

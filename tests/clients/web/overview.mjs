@@ -115,6 +115,8 @@ await tests({
 					await page.waitForURL(expected);
 					await settled(page);
 				}
+				await go(page, `/users/${owner}/packages/container/app/versions?q=${digest.slice(7, 19)}`);
+				assert.match(await words(page, "tbody"), /latest/);
 				await go(page, `/${owner}/app:none`);
 				assert.match(await words(page), /no version “none”/);
 				await go(page, search(owner));

@@ -37,6 +37,10 @@ await tests({
 				await page.waitForSelector(`datalist option[value='${org}/hostile']`, {state: "attached"});
 				await confirm(page, {"#repository": `${org}/hostile`});
 				await saved(page);
+				await go(page, `/orgs/${org}/packages/container/package/plain`);
+				assert.match(await words(page, "aside"), new RegExp(`${org}/hostile`));
+				assert.equal(await page.locator(`aside a[href$='/${org}']`).count(), 0); // the repository has no source URL
+				await go(page, at("plain"));
 				await page.click(`text=Inherit access from ${org}/hostile`);
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("#access .grants", {state: "detached"});
