@@ -93,7 +93,8 @@ BEGIN
 		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
 		WHERE t.package_id = p_package_id
 			AND t.name ~ '^(v[0-9]{1,9}|v?[0-9]{1,9}(([.][0-9]{1,9}){1,3}|([.][0-9]{1,9}){2}_[^_]+))$'
-		ORDER BY string_to_array(ltrim(split_part(t.name, '_', 1), 'v'), '.')::integer[] DESC, t.name DESC LIMIT 1;
+		ORDER BY string_to_array(ltrim(split_part(t.name, '_', 1), 'v'), '.')::integer[] DESC,
+			t.name DESC LIMIT 1;
 	END IF;
 	IF NOT FOUND THEN
 		SELECT t.name, t.manifest_id INTO name, manifest_id FROM tag t
