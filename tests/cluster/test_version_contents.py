@@ -59,8 +59,8 @@ def package(cluster):
 def test_an_image_shows_its_layers_history_and_config(package):
     said, manifest = package.contents(package.images[1]), json.loads(package.images[1])
     assert said["name"] == digest_of(package.images[1]) and said["kind"] == "image"
-    assert said["layers"] == [{"digest": one["digest"], "media_type": one["mediaType"], "size": one["size"]}
-                              for one in manifest["layers"]]
+    assert said["layers"] == [{"digest": one["digest"], "media_type": one["mediaType"], "size": one["size"],
+                               "title": None, "foreign": False} for one in manifest["layers"]]
     assert [step["layer"] for step in said["history"]] == [0, None, 1]
     assert [step["created_by"] for step in said["history"]] == ["COPY / /", "ENV A=1", None]
     assert said["history"][0]["created_at"] == said["built_at"] == BUILT
