@@ -296,7 +296,7 @@ def test_narrow_credential_reads_nothing_outside_its_bounds(world, name):
              "/explain": f"?token={world.values['id']}"}
     for method, pattern, right in api_routes():
         if (method != "GET" and "TRIAL" not in right) or pattern == "/token" or (
-                name == "admin:org" and right == "ORG_AUDIT"):  # which this scope includes
+                name == "admin:org" and right in ("ORG_AUDIT", "OWN_AUDIT")):  # which this scope includes
             continue
         pattern += next((text for end, text in query.items() if pattern.endswith(end)), "")
         in_org = pattern.startswith("/api/v3/orgs/{org}/packages/{")
