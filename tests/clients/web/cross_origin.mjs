@@ -166,7 +166,7 @@ await tests({
 				await other.goto(origin);
 				await other.evaluate(address => location.assign(address), callback);
 				await other.waitForURL(callback);
-				assert.match(await other.innerText("body"), /sign in/i);
+				assert.match(await other.innerText("body"), /not started in this browser/);
 				assert.equal(await whoIs(context), null);
 			}
 		}, options);
