@@ -77,7 +77,8 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, dry_run):
     shutil.copy(TODAY / "build/release/gateway/packhouse-gateway", program)
     port = harness.cluster.free_ports(1)
     gateway = cluster.launch("new-gateway", [*variables, program, *command[1:], f"--gateway.port={port}", "--pidfile=",
-                                             "--gateway.private=127.0.0.1:0", "--gateway.name=new"])
+                                             "--gateway.private=127.0.0.1:0", "--gateway.name=new",
+                                             "--gateway.handover="])
     try:
         owner = Person(cluster)
         for number in range(8):
