@@ -21,6 +21,8 @@ from harness.run import Failed, run
 
 SHARES_CLUSTER = True
 
+pytestmark = [pytest.mark.asan, pytest.mark.slow]
+
 NOBODY = 65534
 SCOPES = [f"--scope={scope}" for scope in ("write:packages", "delete:packages", "repo", "user", "admin:org")]
 
