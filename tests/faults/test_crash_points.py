@@ -156,8 +156,10 @@ def miss_a_copy(cluster, user, points, name):
         points.set("storage.batch.before", "error -5 once by storage-3")
         try:
             user.registry().push_blob(f"{user.login}/missing", random_bytes(100_000))
-        except AssertionError as error:  # a daemon that crashed at the point and this write error leave no quorum
-            if ": 503 " not in str(error) or not points.is_reached(name):
+        except AssertionError as error:
+            # This write error leaves no quorum while another daemon has crashed, or has just restarted and the
+            # worker has not reconnected to it yet.
+            if ": 503 " not in str(error):
                 raise
         return points.is_reached(name)
 
