@@ -25,7 +25,7 @@ static void stable_daemon_counts_immediately(void **state)
 	}
 }
 
-/* Everything that waits for another one is compared each time: that must not go on for ever. */
+/* Each accepted return of a daemon retries all waiting partitions, so the rate must fall. */
 static void flapping_daemon_waits_increasingly_long(void **state)
 {
 	struct flap_damping b = {0};
@@ -36,9 +36,9 @@ static void flapping_daemon_waits_increasingly_long(void **state)
 	for (; now < HOUR; now += 6 * SECOND)
 		counted += flap_damping_accepts(&b, (uint64_t)now + 1, now);
 	assert_in_range(counted, 20, 40);
-	/* It stays at last: no more than some minutes late. */
+	/* A daemon that stays up is accepted within two minutes. */
 	assert_true(flap_damping_accepts(&b, (uint64_t)now + 1, now + 120 * SECOND));
-	/* And later it is one like any other. */
+	/* After a stable hour, it is accepted without delay again. */
 	assert_true(flap_damping_accepts(&b, 1, now + HOUR));
 	assert_true(flap_damping_accepts(&b, 2, now + HOUR + 5 * SECOND));
 }
