@@ -125,6 +125,8 @@ static const char *range(struct reference *r, const json_t *schema, const char *
 		return min > 1 ? arena_printf(r->a, " (at least %lld%s)", min, unit) : "";
 	if (member(schema, min_key) == NULL)
 		return arena_printf(r->a, " (at most %lld%s)", max, unit);
+	if (min == 1 && max == 1 && strcmp(unit, " items") == 0)
+		return " (1 item)";
 	return arena_printf(r->a, " (%lld to %lld%s)", min, max, unit);
 }
 
@@ -132,16 +134,20 @@ static const char *type_of(struct reference *r, json_t *schema);
 
 static const char *describe_type(struct reference *r, json_t *schema, const char *type)
 {
+	if (strcmp(type, "array") == 0 && member(schema, "maxItems") != NULL &&
+	    json_integer_value(member(schema, "maxItems")) == 0)
+		return "empty array";
 	if (strcmp(type, "array") == 0)
 		return arena_printf(r->a, "array%s of %s",
 				    range(r, schema, "minItems", "maxItems", " items"),
 				    type_of(r, member(schema, "items")));
 	if (strcmp(type, "integer") == 0)
-		return arena_printf(r->a, "integer%s%s",
-				    range(r, schema, "minimum", "maximum", ""),
-				    member(schema, "x-unit") != NULL ? " or duration" : "");
+		return arena_printf(r->a, "integer%s",
+				    range(r, schema, "minimum", "maximum", ""));
 	if (strcmp(type, "string") != 0)
 		return type;
+	if (member(schema, "x-unit") != NULL)
+		return "string (duration)";
 	if (member(schema, "format") != NULL)
 		return arena_printf(r->a, "string (%s)", text(schema, "format"));
 	return arena_printf(r->a, "string%s",
@@ -218,7 +224,7 @@ static void print_fields(struct reference *r, json_t *schema, const char *prefix
 		if (member(one, "$ref") != NULL || member(one, "description") != NULL)
 			fprintf(r->out, "| `%s` | %s | %s |\n", join(r, prefix, ".", "…"),
 				member(one, "$ref") != NULL ? type_of(r, one) : "",
-				member(one, "$ref") != NULL ? "All fields of this schema."
+				member(one, "$ref") != NULL ? "All fields of the linked schema."
 							    : text(one, "description"));
 		print_fields(r, one, prefix, headings);
 	}
@@ -376,7 +382,8 @@ static void print_schemas(struct reference *r)
 
 	fputs("These are the JSON objects that several operations of the "
 	      "[REST API](README.md) share.\n"
-	      "A field marked as required is always present. "
+	      "A field marked as required is always present in a response, "
+	      "and must be sent in a request. "
 	      "Clients must ignore unknown fields.\n",
 	      r->out);
 	json_object_foreach(member(member(r->document, "components"), "schemas"), name,
