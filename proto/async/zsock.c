@@ -112,9 +112,12 @@ static void apply_options(struct zsock *z, const struct zsock_options *o)
 	set_int(z, ZMQ_LINGER, 0);
 	set_int(z, ZMQ_SNDHWM, o->send_hwm);
 	set_int(z, ZMQ_RCVHWM, o->recv_hwm);
+	/*
+	 * Both sides send heartbeats, so ZMQ_HEARTBEAT_TTL is not needed. It must stay unset:
+	 * the receiving libzmq takes it modulo 65,536 ms, and would close idle connections.
+	 */
 	set_int(z, ZMQ_HEARTBEAT_IVL, HEARTBEAT_MS);
 	set_int(z, ZMQ_HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS);
-	set_int(z, ZMQ_HEARTBEAT_TTL, HEARTBEAT_TIMEOUT_MS);
 	set_int(z, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
 	set_int(z, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
 	set_int(z, ZMQ_IPV6, 1);
