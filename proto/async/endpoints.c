@@ -10,8 +10,8 @@
 #include "proto/async/resolve.h"
 #include "proto/base/log.h"
 
-#define RESOLVE_MS 30000
-#define HURRY_MS   2000
+#define RESOLVE_MS	30000
+#define RESOLVE_SOON_MS 2000
 
 struct endpoint {
 	char *name; /* NULL: the address is numeric */
@@ -97,13 +97,13 @@ static void on_timer(void *arg)
 		return;
 	n->lookup = resolve_begin(n->loop, name, n->count, on_resolved, n);
 	if (n->lookup == NULL)
-		schedule_lookup(n, HURRY_MS);
+		schedule_lookup(n, RESOLVE_SOON_MS);
 }
 
-void endpoints_hurry(struct endpoints *n)
+void endpoints_resolve_soon(struct endpoints *n)
 {
-	if (timer_running(&n->timer) && n->due_ms > clock_now_ms() + HURRY_MS)
-		schedule_lookup(n, HURRY_MS);
+	if (timer_running(&n->timer) && n->due_ms > clock_now_ms() + RESOLVE_SOON_MS)
+		schedule_lookup(n, RESOLVE_SOON_MS);
 }
 
 static void add_endpoint(struct endpoints *n, const char *text)

@@ -22,4 +22,4 @@ struct endpoints *endpoints_new(struct loop *l, const char *list,
 				void *arg);
 void endpoints_free(struct endpoints *n);
 /* Schedules the next lookup early. Call it when a server is unreachable. */
-void endpoints_hurry(struct endpoints *n);
+void endpoints_resolve_soon(struct endpoints *n);

@@ -19,10 +19,10 @@
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
 
-#define Z85_TEXT   41
-#define FILE_BYTES 256
-#define FILE_MAX   4096
-#define FILE_FORM  "public %64s secret %64s"
+#define Z85_TEXT    41
+#define FILE_BYTES  256
+#define FILE_MAX    4096
+#define FILE_FORMAT "public %64s secret %64s"
 /* Frames: version, id, domain, address, identity, mechanism, credentials, and what follows. */
 #define ZAP_FRAMES 8
 #define ID_MAX	   255
@@ -57,7 +57,7 @@ static int read_pair(const char *path, struct zkey_pair *out)
 	size_t len = rc == 0 ? text.len : 0;
 
 	if (rc == 0 &&
-	    (sscanf(text.data, FILE_FORM, public, secret) != 2 ||
+	    (sscanf(text.data, FILE_FORMAT, public, secret) != 2 ||
 	     peer_key_parse(public, &out->public) < 0 || peer_key_parse(secret, &key) < 0))
 		rc = ERR_SYNTAX;
 	if (rc == 0)
@@ -274,7 +274,7 @@ void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key 
 	on_request(NULL, 0);
 }
 
-static void set(void *socket, int option, const void *value, size_t len)
+static void set_option(void *socket, int option, const void *value, size_t len)
 {
 	if (zmq_setsockopt(socket, option, value, len) < 0)
 		fatal("cannot enable ZeroMQ encryption: %s", zmq_strerror(zmq_errno()));
@@ -287,17 +287,17 @@ void zkeys_setup_server(void *socket)
 	int yes = 1;
 
 	assert(own.public.set && zap.socket != NULL);
-	set(socket, ZMQ_ZAP_DOMAIN, domain, sizeof(domain) - 1);
-	set(socket, ZMQ_CURVE_SERVER, &yes, sizeof(yes));
-	set(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
+	set_option(socket, ZMQ_ZAP_DOMAIN, domain, sizeof(domain) - 1);
+	set_option(socket, ZMQ_CURVE_SERVER, &yes, sizeof(yes));
+	set_option(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
 }
 
 void zkeys_setup_client(void *socket, const struct peer_key *server)
 {
 	assert(own.public.set);
-	set(socket, ZMQ_CURVE_SERVERKEY, server->bytes, sizeof(server->bytes));
-	set(socket, ZMQ_CURVE_PUBLICKEY, own.public.bytes, sizeof(own.public.bytes));
-	set(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
+	set_option(socket, ZMQ_CURVE_SERVERKEY, server->bytes, sizeof(server->bytes));
+	set_option(socket, ZMQ_CURVE_PUBLICKEY, own.public.bytes, sizeof(own.public.bytes));
+	set_option(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
 }
 
 void zkeys_close(void)

@@ -74,7 +74,7 @@ enum peer_kind peer_list_kind(const struct peer_list *list, const struct peer_ke
 	const unsigned char *entry = find_entry(list, key);
 
 	if (entry == NULL || entry[PEER_KEY_BYTES] > PEER_DAEMON)
-		return PEER_NOBODY;
+		return PEER_UNKNOWN;
 	return (enum peer_kind)entry[PEER_KEY_BYTES];
 }
 
@@ -82,5 +82,5 @@ bool peer_list_revoked(const struct peer_list *list, const struct peer_key *key)
 {
 	const unsigned char *entry = find_entry(list, key);
 
-	return entry != NULL && entry[PEER_KEY_BYTES] == PEER_NOBODY;
+	return entry != NULL && entry[PEER_KEY_BYTES] == PEER_UNKNOWN;
 }

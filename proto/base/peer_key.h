@@ -24,7 +24,7 @@ void peer_key_print(const struct peer_key *key, char text[PEER_KEY_TEXT]);
 bool peer_key_same(const struct peer_key *a, const struct peer_key *b);
 
 /* Determines which storage operations a peer may request (storage/daemon/server.c). */
-enum peer_kind { PEER_NOBODY, PEER_GATEWAY, PEER_DAEMON, PEER_KEEPER };
+enum peer_kind { PEER_UNKNOWN, PEER_GATEWAY, PEER_DAEMON, PEER_KEEPER };
 
 /*
  * The keys of gateways and storage daemons, which keepers distribute to daemons. A newer list
@@ -41,6 +41,6 @@ struct peer_list {
 /* Validates a received list and references it without copying. Returns 0 or ERR_PROTOCOL. */
 int peer_list_read(int64_t number, const void *packed, size_t len,
 		   struct peer_list *out) MUST_CHECK;
-/* Returns PEER_NOBODY if the key is absent or revoked. */
+/* Returns PEER_UNKNOWN if the key is absent or revoked. */
 enum peer_kind peer_list_kind(const struct peer_list *list, const struct peer_key *key);
 bool peer_list_revoked(const struct peer_list *list, const struct peer_key *key);

@@ -82,7 +82,7 @@ static const char *cause_of(struct arena *a, struct slice read, const json_error
 	return message_of(a, error);
 }
 
-static void drop(void *json)
+static void release_json(void *json)
 {
 	json_decref(json);
 }
@@ -94,7 +94,7 @@ int json_text_parse(struct arena *a, struct slice text, size_t flags, json_t **o
 
 	*out = json_loadb(text.data, text.len, flags, &error);
 	if (*out != NULL) {
-		arena_defer(a, drop, *out);
+		arena_defer(a, release_json, *out);
 		return 0;
 	}
 	if ((size_t)error.position < text.len)

@@ -165,7 +165,7 @@ void hasher_add_spans(struct hasher *h, const unsigned char *const *span, size_t
 	for (size_t at = 0; at < count; at += SHA256_LANES) {
 		size_t n = count - at < SHA256_LANES ? count - at : SHA256_LANES;
 
-		if (n >= SHA256_LANES_WORTH &&
+		if (n >= SHA256_LANES_BREAK_EVEN &&
 		    add_side_by_side(h, span + at, n, len, behind + at))
 			continue;
 		for (size_t i = 0; i < n; i++)

@@ -27,7 +27,7 @@ void partition_sum_add(struct partition_sum *s, const unsigned char digest[32], 
 	s->sum += hash(digest, gen);
 }
 
-void partition_sum_take(struct partition_sum *s, const unsigned char digest[32], uint64_t gen)
+void partition_sum_remove(struct partition_sum *s, const unsigned char digest[32], uint64_t gen)
 {
 	s->count--;
 	s->sum -= hash(digest, gen);

@@ -15,7 +15,8 @@ struct partition_sum {
 };
 
 void partition_sum_add(struct partition_sum *s, const unsigned char digest[32], uint64_t gen);
-void partition_sum_take(struct partition_sum *s, const unsigned char digest[32], uint64_t gen);
+void partition_sum_remove(struct partition_sum *s, const unsigned char digest[32],
+			  uint64_t gen);
 
 static inline bool partition_sum_equal(const struct partition_sum *a,
 				       const struct partition_sum *b)

@@ -72,7 +72,8 @@ static const char *unknown_option(struct arena *a, const char *key)
 	return arena_printf(a, "unknown option --%s", key);
 }
 
-const char *args_take(struct arena *a, struct command_syntax *s, int *argc, char **argv)
+const char *args_extract_options(struct arena *a, struct command_syntax *s, int *argc,
+				 char **argv)
 {
 	const char *error = NULL;
 	bool options_ended = false;

@@ -38,7 +38,8 @@ struct command_syntax {
  * Moves the subcommand's options and operands out of argv, and leaves the flags that
  * settings_load() reads. Returns NULL, or an error message in `a`.
  */
-const char *args_take(struct arena *a, struct command_syntax *syntax, int *argc, char **argv);
+const char *args_extract_options(struct arena *a, struct command_syntax *syntax, int *argc,
+				 char **argv);
 
 struct flag {
 	char key[64];

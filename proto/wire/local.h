@@ -14,7 +14,7 @@
 
 #define LOCAL_BLOCKS (WIRE_CHUNK_MAX / WIRE_BLOCK)
 
-struct local_question {
+struct local_request {
 	uint64_t id;	       /* 0: only reports `reads` and `bytes` */
 	struct wire_pair pair; /* gen: preferred; any generation has the same bytes */
 	/* The range to be read next. The daemon replies once it is in memory. */
@@ -25,7 +25,7 @@ struct local_question {
 };
 
 /* With a descriptor if status is 0. */
-struct local_answer {
+struct local_response {
 	uint64_t id;
 	int64_t status;	 /* 0, or an enum err; other fields are then invalid */
 	uint64_t gen;	 /* of the replica */

@@ -45,7 +45,7 @@ struct wire_stream {
 	bool closed; /* closed from such a callback */
 	int fd;
 	struct watch watch;
-	struct deferred again;
+	struct deferred next_step;
 	struct stream_side side;
 	struct ssl_st *tls; /* NULL without TLS */
 	bool blocked;	    /* the socket has to become writable first */
@@ -118,9 +118,9 @@ static void finish_message(struct wire_stream *s, struct wire_stream_out *o)
 	o->done(o);
 }
 
-static void renew_key(struct wire_stream *s)
+static void update_tls_key(struct wire_stream *s)
 {
-	if (s->tls != NULL && s->keyed >= KEY_BYTES && stream_tls_renew(s->tls))
+	if (s->tls != NULL && s->keyed >= KEY_BYTES && stream_tls_update_key(s->tls))
 		s->keyed = 0;
 }
 
@@ -133,7 +133,7 @@ static int send_queued(struct wire_stream *s)
 		ssize_t n;
 
 		if (o->sent == 0)
-			renew_key(s);
+			update_tls_key(s);
 		n = write_next(s, o);
 		if (n < 0)
 			return (int)n;
@@ -221,7 +221,7 @@ static int receive(struct wire_stream *s)
 		total += (size_t)n;
 		if (total < TURN_BYTES)
 			continue;
-		deferred_queue(&s->again);
+		deferred_queue(&s->next_step);
 		break;
 	}
 	return 0;
@@ -242,11 +242,11 @@ static int finish_connecting(struct wire_stream *s)
 			s->blocked = true;
 			return failure != 0 ? -failure : -EAGAIN;
 		}
-		if (s->side.door != NULL || s->side.key.set)
+		if (s->side.authenticator != NULL || s->side.key.set)
 			s->tls = stream_tls_new(s->fd, &s->side);
 		s->state = HANDSHAKING;
 	}
-	rc = s->tls == NULL ? 0 : stream_tls_begin(s->tls, &s->blocked);
+	rc = s->tls == NULL ? 0 : stream_tls_handshake(s->tls, &s->blocked);
 	if (rc < 0)
 		return rc;
 	s->state = UP;
@@ -258,7 +258,7 @@ static void destroy(struct wire_stream *s)
 {
 	struct wire_stream_out *o;
 
-	deferred_cancel(&s->again);
+	deferred_cancel(&s->next_step);
 	watch_fini(&s->watch);
 	stream_tls_free(s->tls);
 	close(s->fd);
@@ -338,8 +338,8 @@ struct wire_stream *wire_stream_new(struct loop *l, struct buf_pool *pool, int f
 	TAILQ_INIT(&s->out);
 	set_options(fd);
 	watch_init(&s->watch, l, fd, on_ready, s);
-	deferred_init(&s->again, l, step, s);
-	deferred_queue(&s->again);
+	deferred_init(&s->next_step, l, step, s);
+	deferred_queue(&s->next_step);
 	return s;
 }
 
@@ -371,13 +371,13 @@ void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 	TAILQ_INSERT_TAIL(&s->out, o, link);
 	/* If the stream is blocked, the watch resumes sending. If it is busy, step() does. */
 	if (s->state == UP && !s->busy && !s->blocked)
-		deferred_queue(&s->again);
+		deferred_queue(&s->next_step);
 }
 
 void wire_stream_pause(struct wire_stream *s, bool paused)
 {
 	if (s->paused && !paused)
-		deferred_queue(&s->again);
+		deferred_queue(&s->next_step);
 	s->paused = paused;
 	if (!s->busy && s->state != ENDED)
 		watch_next(s);

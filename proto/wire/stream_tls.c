@@ -37,7 +37,7 @@ static unsigned find_server_psk(SSL *ssl, const char *identity, unsigned char *s
 	struct peer_key key = {.set = false};
 
 	if (secret_max < STREAM_SECRET || peer_key_parse(identity, &key) < 0 ||
-	    !side->door->secret_of(side->door->arg, &key, secret))
+	    !side->authenticator->find_secret(side->authenticator->arg, &key, secret))
 		return 0;
 	side->key = key;
 	return STREAM_SECRET;
@@ -71,7 +71,7 @@ struct ssl_st *stream_tls_new(int fd, struct stream_side *side)
 	if (ssl == NULL || SSL_set_fd(ssl, fd) != 1)
 		fatal("out of memory");
 	SSL_set_app_data(ssl, side);
-	if (side->door != NULL) {
+	if (side->authenticator != NULL) {
 		SSL_set_accept_state(ssl);
 		return ssl;
 	}
@@ -95,7 +95,7 @@ static int map_ssl_error(SSL *ssl, int rc, bool *blocked)
 	return *blocked || why == SSL_ERROR_WANT_READ ? -EAGAIN : ERR_PEER_GONE;
 }
 
-int stream_tls_begin(struct ssl_st *ssl, bool *blocked)
+int stream_tls_handshake(struct ssl_st *ssl, bool *blocked)
 {
 	int rc;
 
@@ -122,7 +122,7 @@ ssize_t stream_tls_write(struct ssl_st *ssl, const void *from, size_t len, bool 
 	return rc > 0 ? rc : map_ssl_error(ssl, rc, blocked);
 }
 
-bool stream_tls_renew(struct ssl_st *ssl)
+bool stream_tls_update_key(struct ssl_st *ssl)
 {
 	return SSL_key_update(ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
 }

@@ -16,15 +16,15 @@
 struct ssl_st;
 
 /* The server's callback for authenticating clients. */
-struct stream_door {
+struct stream_authenticator {
 	/* Returns false if the client is unknown. */
-	bool (*secret_of)(void *arg, const struct peer_key *key,
-			  unsigned char secret[STREAM_SECRET]);
+	bool (*find_secret)(void *arg, const struct peer_key *key,
+			    unsigned char secret[STREAM_SECRET]);
 	void *arg;
 };
 
 struct stream_side {
-	const struct stream_door *door; /* NULL: this is the client */
+	const struct stream_authenticator *authenticator; /* NULL: this is the client */
 	struct peer_key key; /* the client's key; a server learns it in the handshake */
 	unsigned char secret[STREAM_SECRET]; /* client: belongs to `key` */
 };
@@ -45,10 +45,10 @@ void stream_tls_free(struct ssl_st *ssl);
  * means that the socket must become readable or, if *blocked is set, writable. Other failures
  * return ERR_PEER_GONE.
  */
-int stream_tls_begin(struct ssl_st *ssl, bool *blocked) MUST_CHECK;
+int stream_tls_handshake(struct ssl_st *ssl, bool *blocked) MUST_CHECK;
 ssize_t stream_tls_read(struct ssl_st *ssl, void *to, size_t len, bool *blocked) MUST_CHECK;
 /* After a partial write, retry with at least the bytes that were not sent. */
 ssize_t stream_tls_write(struct ssl_st *ssl, const void *from, size_t len,
 			 bool *blocked) MUST_CHECK;
 /* Updates the encryption key. Returns false if that is not possible now. */
-bool stream_tls_renew(struct ssl_st *ssl);
+bool stream_tls_update_key(struct ssl_st *ssl);

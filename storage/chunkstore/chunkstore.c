@@ -178,7 +178,7 @@ void chunkstore_sum(struct chunkstore *s, const struct chunk_key *key, bool adde
 	if (added)
 		partition_sum_add(sum, key->digest, key->gen);
 	else
-		partition_sum_take(sum, key->digest, key->gen);
+		partition_sum_remove(sum, key->digest, key->gen);
 	pthread_mutex_unlock(&s->summing);
 }
 

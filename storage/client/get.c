@@ -53,7 +53,7 @@ static void advance(struct store_get *g);
 
 static bool is_idle(const struct try *t)
 {
-	return t->rpc.state == RPC_IDLE && t->local.copy == NULL;
+	return t->rpc.state == RPC_IDLE && t->local.replica == NULL;
 }
 
 /* The node did not answer for so long. */
@@ -70,10 +70,10 @@ static void give_up(struct try *t)
 {
 	if (t->rpc.state == RPC_SENT)
 		note_slow(t->rpc.node, t->rpc.sent_us);
-	if (t->local.copy != NULL)
+	if (t->local.replica != NULL)
 		note_slow(t->local.node, t->local.started_us);
 	rpc_cancel(&t->rpc);
-	local_read_lost(&t->local);
+	local_read_cancel_slow(&t->local);
 }
 
 static void finish(struct store_get *g, int rc, struct buf *piece)
@@ -268,7 +268,7 @@ static void ready_first(const struct store_client *c, const struct wire_pair *ch
 	for (size_t i = 0; i < count; i++) {
 		struct read_source ready = nodes[i];
 
-		if (!local_copy_ready(client_node(c, ready.id), chunk))
+		if (!local_replica_prefetched(client_node(c, ready.id), chunk))
 			continue;
 		memmove(nodes + 1, nodes, i * sizeof(*nodes));
 		nodes[0] = ready;

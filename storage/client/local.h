@@ -2,9 +2,9 @@
  * Reads chunks directly from the disk of a daemon on the same machine.
  *
  * The daemon returns a replica's location (proto/wire/local.h), which serves all reads of that
- * chunk for LOCAL_COPY_MS. Keeping it for longer would hold on to the space of removed files.
- * Only data in the page cache is read, so the event loop never waits for the disk. If a local
- * read is not possible, the caller requests the data from the daemon, which also handles
+ * chunk for LOCAL_REPLICA_MS. Keeping it for longer would hold on to the space of removed
+ * files. Only data in the page cache is read, so the event loop never waits for the disk. If a
+ * local read is not possible, the caller requests the data from the daemon, which also handles
  * corrupt replicas.
  */
 #pragma once
@@ -14,21 +14,21 @@
 #include "proto/wire/local.h"
 
 struct node;
-struct local_copy;
+struct local_replica;
 struct local_read;
 
-#define LOCAL_COPY_MS	 5000
-#define LOCAL_COPIES_MAX 512 /* each holds a descriptor and maps up to 4 MiB */
-#define LOCAL_BUCKETS	 64
+#define LOCAL_REPLICA_MS   5000
+#define LOCAL_REPLICAS_MAX 512 /* each holds a descriptor and maps up to 4 MiB */
+#define LOCAL_BUCKETS	   64
 
 /* The local-read state of one node. */
 struct local {
 	struct watch watch; /* fd −1: no connection */
 	int64_t retry_ms;   /* the earliest time to reconnect */
-	uint64_t questions;
-	uint64_t reads, bytes;			       /* not yet reported to the daemon */
-	TAILQ_HEAD(local_copies, local_copy) copies;   /* most recently used first */
-	LIST_HEAD(, local_copy) bucket[LOCAL_BUCKETS]; /* the same, by digest */
+	uint64_t last_request_id;
+	uint64_t reads, bytes;				    /* not yet reported to the daemon */
+	TAILQ_HEAD(local_replicas, local_replica) replicas; /* most recently used first */
+	LIST_HEAD(, local_replica) bucket[LOCAL_BUCKETS];   /* the same, by digest */
 	unsigned count;
 };
 
@@ -41,12 +41,12 @@ typedef void local_read_fn(struct local_read *r, struct buf *piece, uint64_t gen
 /* Embedded in its owner; zeroed is idle. */
 struct local_read {
 	struct node *node;
-	struct local_copy *copy; /* NULL: idle */
+	struct local_replica *replica; /* NULL: idle */
 	uint32_t offset, length;
 	int64_t started_us;
 	struct deferred turn;
 	local_read_fn *done;
-	TAILQ_ENTRY(local_read) link; /* of its copy */
+	TAILQ_ENTRY(local_read) link; /* in its replica's list */
 };
 
 void local_init(struct local *l);
@@ -63,32 +63,32 @@ void local_tick(struct node *n, int64_t now_ms);
 bool local_read_start(struct local_read *r, struct node *n, const struct wire_pair *chunk,
 		      uint32_t offset, uint32_t length, local_read_fn *done);
 void local_read_cancel(struct local_read *r);
-/* Cancels it because another node was faster. */
-void local_read_lost(struct local_read *r);
+/* Cancels a read because another node was faster. */
+void local_read_cancel_slow(struct local_read *r);
 
 /*
  * True if this node was asked to prefetch the chunk and is not known to have failed. Reading
  * from another node would then cause a second disk read.
  */
-bool local_copy_ready(const struct node *n, const struct wire_pair *chunk);
+bool local_replica_prefetched(const struct node *n, const struct wire_pair *chunk);
 
 /*
  * Announces an upcoming read: requests the chunk's location, unless it is known. The daemon
  * responds after prefetching the range. Returns false if the request cannot be sent.
  */
-bool local_copy_expect(struct node *n, const struct wire_pair *chunk, uint32_t offset,
-		       uint32_t length);
+bool local_replica_prefetch(struct node *n, const struct wire_pair *chunk, uint32_t offset,
+			    uint32_t length);
 
 /*
  * Holds a replica so that its data can be sent directly from the file, without a buffer.
  * Returns NULL if its location is not known yet.
  */
-struct local_copy *local_copy_hold(struct node *n, const struct wire_pair *chunk);
+struct local_replica *local_replica_hold(struct node *n, const struct wire_pair *chunk);
 /*
  * Verifies some bytes from `offset`, up to `end`, and returns their file range. Returns false
- * if that is no longer possible, for example after LOCAL_COPY_MS.
+ * if that is no longer possible, for example after LOCAL_REPLICA_MS.
  */
-bool local_copy_bytes(const struct local_copy *c, uint32_t offset, uint32_t end,
-		      struct file_range *out);
+bool local_replica_verify_range(const struct local_replica *c, uint32_t offset, uint32_t end,
+				struct file_range *out);
 /* Releases the replica and records how many bytes were sent from it. */
-void local_copy_release(struct local_copy *c, uint64_t bytes);
+void local_replica_release(struct local_replica *c, uint64_t bytes);

@@ -13,8 +13,8 @@
 
 #include "storage/client/client_private.h"
 
-#define PAGE_LEAST ((size_t)4096) /* some kernels have larger ones */
-#define PAGES_MAX  (WIRE_CHUNK_MAX / PAGE_LEAST + 1)
+#define PAGE_SIZE_MIN ((size_t)4096) /* some kernels have larger ones */
+#define PAGES_MAX     (WIRE_CHUNK_MAX / PAGE_SIZE_MIN + 1)
 
 static _Thread_local sigjmp_buf sigbus_return;
 static _Thread_local volatile sig_atomic_t guarded;
@@ -79,7 +79,7 @@ static bool in_memory(const unsigned char *data, size_t len)
 	return true;
 }
 
-bool mapping_good(const struct mapping *m, size_t offset, size_t len, const uint32_t *crc)
+bool mapping_verify(const struct mapping *m, size_t offset, size_t len, const uint32_t *crc)
 {
 	const unsigned char *data = m->pages + m->skip + offset;
 	volatile bool good = false;

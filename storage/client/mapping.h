@@ -24,4 +24,4 @@ void mapping_close(struct mapping *m);
  * CRC32C. `offset` must be a multiple of WIRE_BLOCK. Never waits for the disk. Also returns
  * false if the file was truncated or the disk fails.
  */
-bool mapping_good(const struct mapping *m, size_t offset, size_t len, const uint32_t *crc);
+bool mapping_verify(const struct mapping *m, size_t offset, size_t len, const uint32_t *crc);

@@ -113,7 +113,7 @@ static void on_pong(struct call *call, int rc, const struct wire_reply *reply, s
 	n->state = reply->pong.state;
 	if (!wrong_daemon) {
 		client_note_epoch(n->client, reply->epoch);
-		read_link_note(n, &reply->pong.reads);
+		read_link_set_offer(n, &reply->pong.reads);
 	}
 	update_state(n, n->pong_ms);
 }

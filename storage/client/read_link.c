@@ -12,10 +12,10 @@
 #include "proto/wire/frame.h"
 #include "storage/client/client_private.h"
 
-#define CONNECT_MS peer_timeout_ms(5000)
-#define AGAIN_MS   1000
+#define CONNECT_MS   peer_timeout_ms(5000)
+#define RECONNECT_MS 1000
 /* The retry delay after a failed attempt. A firewall may be blocking the port. */
-#define REFUSED_MS 30000
+#define FAILED_RETRY_MS 30000
 
 void read_link_init(struct node *n)
 {
@@ -37,7 +37,7 @@ void read_link_close(struct node *n)
 	calls_fail_all(&l->calls, ERR_PEER_GONE);
 }
 
-void read_link_note(struct node *n, const struct stream_offer *offer)
+void read_link_set_offer(struct node *n, const struct stream_offer *offer)
 {
 	struct read_link *l = &n->read_link;
 
@@ -80,7 +80,7 @@ static void close_and_back_off(struct node *n, const char *why)
 {
 	struct read_link *l = &n->read_link;
 
-	l->retry_ms = clock_now_ms() + (l->used ? AGAIN_MS : REFUSED_MS);
+	l->retry_ms = clock_now_ms() + (l->used ? RECONNECT_MS : FAILED_RETRY_MS);
 	if (!l->used)
 		log_info("cannot connect to a storage daemon's read port; reading through its "
 			 "bulk port instead",
@@ -125,11 +125,11 @@ static void open_stream(struct node *n, int64_t now_ms)
 	int fd = connect_to(n);
 
 	if (fd < 0) {
-		l->retry_ms = now_ms + REFUSED_MS;
+		l->retry_ms = now_ms + FAILED_RETRY_MS;
 		return;
 	}
 	l->used = false;
-	l->begun_ms = now_ms;
+	l->opened_ms = now_ms;
 	l->stream = wire_stream_new(n->client->loop, n->client->pool, fd, &o, &handler, n);
 }
 
@@ -147,9 +147,9 @@ void read_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 {
 	struct read_link *l = &n->read_link;
 
-	l->begun_ms += paused_ms;
+	l->opened_ms += paused_ms;
 	if (l->stream != NULL && !wire_stream_up(l->stream) &&
-	    now_ms - l->begun_ms > CONNECT_MS)
+	    now_ms - l->opened_ms > CONNECT_MS)
 		close_and_back_off(n, "no response");
 }
 

@@ -17,7 +17,7 @@ struct read_link {
 	struct calls calls;
 	uint16_t port;		 /* 0: not known, or the daemon has none */
 	struct stream_side side; /* used if cluster keys are enabled */
-	int64_t begun_ms;	 /* when `stream` was created */
+	int64_t opened_ms;	 /* when `stream` was created */
 	bool used;		 /* it has been up */
 	int64_t retry_ms;	 /* the earliest time to reconnect */
 };
@@ -26,7 +26,7 @@ void read_link_init(struct node *n);
 /* After read_link_close(). */
 void read_link_fini(struct node *n);
 /* Records the port and the secret that the daemon offers. */
-void read_link_note(struct node *n, const struct stream_offer *offer);
+void read_link_set_offer(struct node *n, const struct stream_offer *offer);
 /* Closes the connection and fails the calls in flight. */
 void read_link_close(struct node *n);
 /* paused_ms: as for node_tick(). */

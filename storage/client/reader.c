@@ -59,10 +59,10 @@ struct store_reader {
 	struct buf_claim claim;
 	bool claiming;
 	bool use_files;
-	bool here;		 /* the last piece was read from a disk of this machine */
-	bool buf_next;		 /* the next piece must not come out of a file */
-	struct local_copy *file; /* out of which the current bytes are sent; or NULL */
-	uint32_t file_end;	 /* of these bytes in the chunk; they begin at `offset` */
+	bool here;		    /* the last piece was read from a disk of this machine */
+	bool buf_next;		    /* the next piece must not come out of a file */
+	struct local_replica *file; /* out of which the current bytes are sent; or NULL */
+	uint32_t file_end;	    /* of these bytes in the chunk; they begin at `offset` */
 	int failure;
 	const struct wire_pair *failed;
 	void (*notify)(void *arg);
@@ -169,7 +169,7 @@ static bool begin_file(struct store_reader *r)
 		return false;
 	count = near_sources(r->client, chunk, near);
 	for (size_t i = 0; i < count && r->file == NULL; i++)
-		r->file = local_copy_hold(node_of(r, &near[i]), chunk);
+		r->file = local_replica_hold(node_of(r, &near[i]), chunk);
 	if (r->file == NULL)
 		return false;
 	r->file_end = r->offset + (uint32_t)len;
@@ -183,7 +183,7 @@ static void expect(const struct store_reader *r, const struct wire_pair *chunk, 
 	size_t count = near_sources(r->client, chunk, near);
 
 	for (size_t i = 0; i < count; i++)
-		if (local_copy_expect(node_of(r, &near[i]), chunk, offset, length))
+		if (local_replica_prefetch(node_of(r, &near[i]), chunk, offset, length))
 			return;
 }
 
@@ -260,7 +260,7 @@ bool store_reader_file(void *reader, uint64_t at, struct file_range *out)
 	const struct store_reader *r = reader;
 
 	assert(r->file != NULL);
-	return local_copy_bytes(r->file, r->offset + (uint32_t)at, r->file_end, out);
+	return local_replica_verify_range(r->file, r->offset + (uint32_t)at, r->file_end, out);
 }
 
 void store_reader_used(struct store_reader *r, uint64_t bytes)
@@ -269,7 +269,7 @@ void store_reader_used(struct store_reader *r, uint64_t bytes)
 	r->offset += (uint32_t)bytes;
 	r->left -= bytes;
 	r->buf_next = r->offset < r->file_end;
-	local_copy_release(r->file, bytes);
+	local_replica_release(r->file, bytes);
 	r->file = NULL;
 	fill(r);
 }
@@ -341,6 +341,6 @@ void store_reader_end(struct store_reader *r)
 			buf_unref(p->buf);
 	}
 	if (r->file != NULL)
-		local_copy_release(r->file, 0);
+		local_replica_release(r->file, 0);
 	free(r);
 }

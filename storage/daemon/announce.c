@@ -245,7 +245,7 @@ static void on_timer(void *arg)
 			any = any || link_up(a->keeper[i].link);
 		}
 	if (!any || clock_now_ms() - a->lost_ms < MISSED_MS)
-		endpoints_hurry(a->names);
+		endpoints_resolve_soon(a->names);
 	timer_start(&a->timer, ANNOUNCE_MS);
 }
 

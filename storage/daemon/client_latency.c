@@ -4,8 +4,8 @@
 #include <math.h>
 #include <string.h>
 
-#define PERIOD_MS 10000
-#define LEAST	  20
+#define PERIOD_MS   10000
+#define SAMPLES_MIN 20
 /* Buckets per doubling of the latency. */
 #define PER_DOUBLING 4
 
@@ -36,7 +36,7 @@ uint32_t client_latency_p95(struct client_latency *t, int64_t now_ms)
 	rotate_periods(t, now_ms);
 	for (int i = 0; i < CLIENT_LATENCY_BUCKETS; i++)
 		all += t->count[0][i] + t->count[1][i];
-	if (all < LEAST)
+	if (all < SAMPLES_MIN)
 		return 0;
 	while (longer * 20 < all) {
 		kind--;

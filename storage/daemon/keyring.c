@@ -22,7 +22,7 @@
  * attempts to listen again before an error is logged.
  */
 #define TICK_MS	  10
-#define END_MS	  3000
+#define DRAIN_MS  3000
 #define TRIES_MAX 500
 
 struct keyring {
@@ -46,7 +46,7 @@ static void run_save(struct commit *c, struct chunkstore *store)
 			  "err=\"%s\"", err_text(rc));
 }
 
-static unsigned char *copy_of(const struct peer_list *list)
+static unsigned char *copy_entries(const struct peer_list *list)
 {
 	size_t len = (size_t)list->count * PEER_ENTRY_BYTES;
 	unsigned char *copy = xmalloc(len + 1);
@@ -72,7 +72,7 @@ static void on_saved(struct commit *c)
 static void save_list(struct keyring *k)
 {
 	k->saving = k->list;
-	k->saving.packed = copy_of(&k->list);
+	k->saving.packed = copy_entries(&k->list);
 	k->commit = (struct commit){.run = run_save, .done = on_saved};
 	committer_submit(k->server->committer, &k->commit);
 }
@@ -83,7 +83,7 @@ void keyring_install_list(struct keyring *k, const struct peer_list *list)
 
 	if (list->number <= k->list.number)
 		return;
-	copy = copy_of(list);
+	copy = copy_entries(list);
 	free(k->held);
 	k->held = copy;
 	k->list = *list;
@@ -121,7 +121,7 @@ const struct peer_key *keyring_keeper(const struct keyring *k, unsigned attempt)
 
 static bool is_known(void *arg, const struct peer_key *key)
 {
-	return keyring_kind(arg, key) != PEER_NOBODY;
+	return keyring_kind(arg, key) != PEER_UNKNOWN;
 }
 
 static void read_keepers(struct keyring *k, const char *text)
@@ -186,26 +186,26 @@ struct new_key {
 	char *path;
 	struct zkey_pair next; /* its public key is unset if there is none */
 	struct commit commit;
-	struct zkey_pair made; /* the result of `commit` */
-	enum wire_new_key doing;
+	struct zkey_pair generated; /* the result of `commit` */
+	enum wire_new_key step;
 	int rc;
 	struct timer timer;
 	unsigned tries;
 	int64_t until_ms; /* deadline for in-flight requests; 0: it has passed */
 };
 
-static struct new_key *owner_of(struct commit *c)
+static struct new_key *new_key_of_commit(struct commit *c)
 {
 	return (struct new_key *)((char *)c - offsetof(struct new_key, commit));
 }
 
 static void run_key_step(struct commit *c, struct chunkstore *store)
 {
-	struct new_key *n = owner_of(c);
+	struct new_key *n = new_key_of_commit(c);
 
 	(void)store;
-	if (n->doing == WIRE_KEY_MAKE) {
-		n->rc = zkeys_next(n->path, &n->made);
+	if (n->step == WIRE_KEY_MAKE) {
+		n->rc = zkeys_next(n->path, &n->generated);
 		failpoint(FP_KEY_MADE);
 	} else {
 		n->rc = zkeys_advance(n->path);
@@ -218,29 +218,29 @@ static void activate_key(struct new_key *n)
 	zkeys_use(&n->next);
 	explicit_bzero(&n->next, sizeof(n->next));
 	server_begin_life(n->server);
-	n->until_ms = clock_now_ms() + END_MS;
+	n->until_ms = clock_now_ms() + DRAIN_MS;
 	timer_start(&n->timer, TICK_MS);
 }
 
 static void on_key_step_done(struct commit *c)
 {
-	struct new_key *n = owner_of(c);
-	bool made = n->doing == WIRE_KEY_MAKE;
+	struct new_key *n = new_key_of_commit(c);
+	bool generated = n->step == WIRE_KEY_MAKE;
 
-	n->doing = WIRE_KEY_STAYS;
+	n->step = WIRE_KEY_STAYS;
 	n->tries = 0;
 	if (n->rc < 0) {
 		log_error("cannot rotate this daemon's key; the old key remains in use",
 			  "file=\"%s\" err=\"%s\"", n->path, err_text(n->rc));
 		explicit_bzero(&n->next, sizeof(n->next));
-	} else if (made) {
-		n->next = n->made;
+	} else if (generated) {
+		n->next = n->generated;
 		log_info("generated a new key; it will be used once it has been distributed",
 			 NULL);
 	} else if (!n->server->draining) {
 		activate_key(n);
 	}
-	explicit_bzero(&n->made, sizeof(n->made));
+	explicit_bzero(&n->generated, sizeof(n->generated));
 }
 
 static void on_timer(void *arg)
@@ -284,19 +284,19 @@ void new_key_free(struct new_key *n)
 		return;
 	timer_fini(&n->timer);
 	explicit_bzero(&n->next, sizeof(n->next));
-	explicit_bzero(&n->made, sizeof(n->made));
+	explicit_bzero(&n->generated, sizeof(n->generated));
 	free(n->path);
 	free(n);
 }
 
 void new_key_run_step(struct new_key *n, enum wire_new_key order)
 {
-	bool made = n->next.public.set;
+	bool generated = n->next.public.set;
 
-	if (n->doing != WIRE_KEY_STAYS || order == WIRE_KEY_STAYS ||
-	    made != (order == WIRE_KEY_USE) || n->server->draining)
+	if (n->step != WIRE_KEY_STAYS || order == WIRE_KEY_STAYS ||
+	    generated != (order == WIRE_KEY_USE) || n->server->draining)
 		return;
-	n->doing = order;
+	n->step = order;
 	n->commit = (struct commit){.run = run_key_step, .done = on_key_step_done};
 	committer_submit(n->server->committer, &n->commit);
 }

@@ -28,7 +28,7 @@ struct entry {
 	uint64_t deleted : 1;
 };
 
-struct survey {
+struct disk_scan {
 	struct segment_table segments;
 	struct entry *entries;
 	size_t count, capacity;
@@ -102,7 +102,7 @@ static bool payload_intact(struct cursor *c, const struct record *r)
 	return memcmp(digest, r->key.digest, sizeof(digest)) == 0 && cursor_payload_good(c, r);
 }
 
-static void read_segment(struct survey *s, struct segment *segment)
+static void read_segment(struct disk_scan *s, struct segment *segment)
 {
 	struct cursor c;
 	struct record r;
@@ -121,7 +121,7 @@ static void read_segment(struct survey *s, struct segment *segment)
 	cursor_fini(&c);
 }
 
-static void print_chunks(struct survey *s)
+static void print_chunks(struct disk_scan *s)
 {
 	if (s->count > 0)
 		qsort(s->entries, s->count, sizeof(*s->entries), compare_entries);
@@ -136,10 +136,10 @@ static void print_chunks(struct survey *s)
 	}
 }
 
-static int survey_disk(struct disk *d)
+static int scan_disk(struct disk *d)
 {
 	time_t printed = time(NULL);
-	struct survey s = {0};
+	struct disk_scan s = {0};
 	int rc;
 
 	segment_table_init(&s.segments);
@@ -165,7 +165,7 @@ static int list_directory(const char *dir)
 	process_raise_file_limit(); /* each segment is an open file */
 	rc = disk_posix_open_read_only(dir, &disk);
 	if (rc == 0) {
-		rc = survey_disk(disk);
+		rc = scan_disk(disk);
 		disk->ops->free(disk);
 	}
 	if (rc == 0 && (fflush(stdout) != 0 || ferror(stdout)))
@@ -184,7 +184,7 @@ int storage_list_chunks(int argc, char **argv)
 	bool help = false;
 	const struct command_option options[] = {{argv[0], "help", .is_set = &help}, {0}};
 	struct command_syntax syntax = {argv[0], options, &dir, .operands_max = 1};
-	const char *error = args_take(a, &syntax, &argc, argv);
+	const char *error = args_extract_options(a, &syntax, &argc, argv);
 	int status = EXIT_USAGE;
 
 	if (error == NULL && argc > 1)

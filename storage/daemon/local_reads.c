@@ -25,7 +25,7 @@ struct local_client {
 	struct local_reads *reads;
 	struct watch watch;
 	unsigned lookups;
-	atomic_bool gone; /* freed with its last lookup */
+	atomic_bool disconnected; /* freed with its last lookup */
 	TAILQ_ENTRY(local_client) link;
 };
 
@@ -43,14 +43,14 @@ struct lookup {
 	struct local_client *local_client;
 	int64_t arrived_us;
 	int64_t found_us; /* after the lookup itself */
-	struct local_question question;
-	struct local_answer answer;
+	struct local_request request;
+	struct local_response response;
 	int fd;
 };
 
 static void free_if_idle(struct local_client *a)
 {
-	if (a->gone && a->lookups == 0)
+	if (a->disconnected && a->lookups == 0)
 		free(a);
 }
 
@@ -62,7 +62,7 @@ static void drop_client(struct local_client *a)
 	close(fd);
 	TAILQ_REMOVE(&a->reads->clients, a, link);
 	a->reads->count--;
-	a->gone = true;
+	a->disconnected = true;
 	free_if_idle(a);
 }
 
@@ -77,13 +77,13 @@ static void prefetch(struct local_reads *l, int fd, uint64_t offset, size_t len)
 static void run_lookup(struct work *work)
 {
 	struct lookup *l = (struct lookup *)((char *)work - offsetof(struct lookup, work));
-	const struct local_question *q = &l->question;
+	const struct local_request *q = &l->request;
 	struct chunk_key key = job_key(&q->pair);
-	struct local_answer *a = &l->answer;
+	struct local_response *a = &l->response;
 	struct chunkstore_piece whole;
 
 	failpoint(FP_GET_BEFORE);
-	a->id = l->question.id;
+	a->id = l->request.id;
 	a->status = chunkstore_share(l->local_client->reads->server->store, &key, true, &whole,
 				     &l->fd, &a->offset);
 	l->found_us = clock_now_us();
@@ -93,7 +93,8 @@ static void run_lookup(struct work *work)
 	a->total = whole.chunk_len;
 	memcpy(a->crc, whole.crcs, whole.blocks * sizeof(*a->crc));
 	/* The prefetch is only a hint, so skip it if the client has disconnected. */
-	if (!l->local_client->gone && q->offset < a->total && q->length <= a->total - q->offset)
+	if (!l->local_client->disconnected && q->offset < a->total &&
+	    q->length <= a->total - q->offset)
 		prefetch(l->local_client->reads, l->fd, a->offset + q->offset, q->length);
 }
 
@@ -105,15 +106,16 @@ static void on_lookup(struct work *work)
 
 	s->jobs--;
 	a->lookups--;
-	if (l->answer.status < 0)
+	if (l->response.status < 0)
 		metric_inc(M_STORAGE_SHARE_FAILED);
 	client_latency_add(&s->client_latency, l->found_us - l->arrived_us, clock_now_ms());
 	/*
 	 * A client that does not read its responses is dropped, and falls back to the network.
 	 */
-	if (!a->gone && local_send(a->watch.fd, &l->answer, sizeof(l->answer), l->fd) < 0)
+	if (!a->disconnected &&
+	    local_send(a->watch.fd, &l->response, sizeof(l->response), l->fd) < 0)
 		drop_client(a);
-	else if (!a->gone)
+	else if (!a->disconnected)
 		watch_want(&a->watch, WATCH_READ);
 	else
 		free_if_idle(a);
@@ -122,7 +124,7 @@ static void on_lookup(struct work *work)
 	free(l);
 }
 
-static void start_lookup(struct local_client *a, const struct local_question *q)
+static void start_lookup(struct local_client *a, const struct local_request *q)
 {
 	struct server *s = a->reads->server;
 	struct lookup *l;
@@ -135,7 +137,7 @@ static void start_lookup(struct local_client *a, const struct local_question *q)
 	l = xcalloc(1, sizeof(*l));
 	l->local_client = a;
 	l->arrived_us = clock_now_us();
-	l->question = *q;
+	l->request = *q;
 	l->fd = -1;
 	l->work = (struct work){.run = run_lookup, .done = on_lookup};
 	s->jobs++;
@@ -150,7 +152,7 @@ static void on_request(void *arg, int ready)
 
 	(void)ready;
 	while (a->lookups < LOOKUPS_MAX) {
-		struct local_question q;
+		struct local_request q;
 		int fd, rc = local_receive(a->watch.fd, &q, sizeof(q), &fd);
 
 		if (fd >= 0)

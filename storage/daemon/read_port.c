@@ -32,7 +32,7 @@
 #define READERS_MAX  4096
 #define PIECES_MAX   64 /* per reader; its connection is paused at this limit */
 #define BACKLOG	     1024
-#define LOOK_MS	     5000
+#define SWEEP_MS     5000
 #define HANDSHAKE_MS peer_timeout_ms(10000)
 
 struct reader {
@@ -46,9 +46,9 @@ struct reader {
 struct read_port {
 	struct server *server;
 	struct watch watch;
-	struct timer look;
+	struct timer sweep_timer;
 	unsigned char secret[STREAM_SECRET];
-	struct stream_door door;
+	struct stream_authenticator authenticator;
 	uint16_t port;
 	unsigned count;
 	TAILQ_HEAD(, reader) readers;
@@ -61,7 +61,7 @@ struct piece {
 	struct buf_claim claim; /* bytes: 0 without TLS */
 	struct work work;
 	int rc;
-	struct chunkstore_piece whole;
+	struct chunkstore_piece chunk;
 	struct wire_stream_out out;
 	void *bytes;
 };
@@ -132,10 +132,10 @@ static void send_response(struct piece *p, const char *text)
 
 	snprintf(reply.text, sizeof(reply.text), "%s", text);
 	if (p->rc == 0) {
-		reply.got.gen = p->whole.key.gen;
-		reply.got.total = p->whole.chunk_len;
+		reply.got.gen = p->chunk.key.gen;
+		reply.got.total = p->chunk.chunk_len;
 		reply.got.crcs = chunk_blocks((uint32_t)p->out.len);
-		memcpy(reply.got.crc, p->whole.crcs + first, reply.got.crcs * sizeof(uint32_t));
+		memcpy(reply.got.crc, p->chunk.crcs + first, reply.got.crcs * sizeof(uint32_t));
 	}
 	record_metrics(p);
 	head = frame_encode_reply(a, &reply, &len);
@@ -149,15 +149,15 @@ static int read_piece(struct piece *p)
 	const struct wire_get *get = &p->req.get;
 	struct wire_stream_out *o = &p->out;
 	struct chunk_key key = job_key(&get->pair);
-	int rc = chunkstore_share(p->reader->port->server->store, &key, true, &p->whole, &o->fd,
+	int rc = chunkstore_share(p->reader->port->server->store, &key, true, &p->chunk, &o->fd,
 				  &o->offset);
 	uint32_t left;
 
 	if (rc < 0)
 		return rc;
-	if (get->offset >= p->whole.chunk_len)
+	if (get->offset >= p->chunk.chunk_len)
 		return ERR_LIMIT;
-	left = p->whole.chunk_len - get->offset;
+	left = p->chunk.chunk_len - get->offset;
 	o->len = get->length < left ? get->length : left;
 	o->offset += get->offset;
 	if (p->claim.bytes == 0) {
@@ -214,7 +214,7 @@ static bool decode(struct piece *p, const struct zmsg *msg)
 
 static bool may_read(const struct server *s, const struct peer_key *key)
 {
-	return s->keyring == NULL || keyring_kind(s->keyring, key) != PEER_NOBODY;
+	return s->keyring == NULL || keyring_kind(s->keyring, key) != PEER_UNKNOWN;
 }
 
 static void on_message(void *arg, struct zmsg *msg)
@@ -263,7 +263,7 @@ static void on_end(void *arg, int why)
 static void add_reader(struct read_port *port, int fd)
 {
 	static const struct wire_stream_handler handler = {on_message, on_up, on_end};
-	struct stream_side side = {.door = &port->door};
+	struct stream_side side = {.authenticator = &port->authenticator};
 	struct wire_stream_options o = {.side = port->server->keyring != NULL ? &side : NULL};
 	struct reader *r = xcalloc(1, sizeof(*r));
 
@@ -305,11 +305,11 @@ static void on_sweep_timer(void *arg)
 			drop_reader(r);
 	}
 	watch_want(&port->watch, WATCH_READ);
-	timer_start(&port->look, LOOK_MS);
+	timer_start(&port->sweep_timer, SWEEP_MS);
 }
 
-static void make_secret(const unsigned char own[STREAM_SECRET], const struct peer_key *key,
-			unsigned char out[STREAM_SECRET])
+static void derive_secret(const unsigned char own[STREAM_SECRET], const struct peer_key *key,
+			  unsigned char out[STREAM_SECRET])
 {
 	unsigned len = STREAM_SECRET;
 
@@ -318,13 +318,13 @@ static void make_secret(const unsigned char own[STREAM_SECRET], const struct pee
 		fatal("cannot compute the HMAC for a client");
 }
 
-static bool secret_of(void *arg, const struct peer_key *key, unsigned char out[STREAM_SECRET])
+static bool find_secret(void *arg, const struct peer_key *key, unsigned char out[STREAM_SECRET])
 {
 	const struct read_port *port = arg;
 
 	if (!may_read(port->server, key))
 		return false;
-	make_secret(port->secret, key, out);
+	derive_secret(port->secret, key, out);
 	return true;
 }
 
@@ -360,12 +360,12 @@ struct read_port *read_port_open(struct server *s)
 	port = xcalloc(1, sizeof(*port));
 	port->server = s;
 	port->port = number;
-	port->door = (struct stream_door){secret_of, port};
+	port->authenticator = (struct stream_authenticator){find_secret, port};
 	if (RAND_bytes(port->secret, sizeof(port->secret)) != 1)
 		fatal("cannot generate random bytes");
 	TAILQ_INIT(&port->readers);
 	watch_init(&port->watch, s->loop, fd, on_client, port);
-	timer_init(&port->look, s->loop, on_sweep_timer, port);
+	timer_init(&port->sweep_timer, s->loop, on_sweep_timer, port);
 	on_sweep_timer(port);
 	return port;
 }
@@ -380,7 +380,7 @@ void read_port_close(struct read_port *port)
 		drop_reader(TAILQ_FIRST(&port->readers));
 	fd = port->watch.fd;
 	watch_fini(&port->watch);
-	timer_fini(&port->look);
+	timer_fini(&port->sweep_timer);
 	close(fd);
 	explicit_bzero(port->secret, sizeof(port->secret));
 	free(port);
@@ -394,5 +394,5 @@ void read_port_offer(const struct read_port *port, const struct peer_key *key,
 	out->port = port->port;
 	out->keyed = port->server->keyring != NULL && key->set;
 	if (out->keyed)
-		make_secret(port->secret, key, out->secret);
+		derive_secret(port->secret, key, out->secret);
 }

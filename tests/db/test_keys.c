@@ -39,7 +39,7 @@ H_TEST(keys_are_listed_until_revoked)
 	uint16_t id;
 	bool changed;
 
-	assert_int_equal(await_kind(9, &before), PEER_NOBODY);
+	assert_int_equal(await_kind(9, &before), PEER_UNKNOWN);
 	assert_int_equal(await_gateway_key(h_db, &gateway, "gateway-1"), 1);
 	assert_int_equal(await_gateway_key(h_db, &gateway, "gateway-1"), 1);
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
@@ -49,8 +49,8 @@ H_TEST(keys_are_listed_until_revoked)
 	before = number;
 	assert_int_equal(await_key_revoke(h_db, &gateway), 1);
 	assert_int_equal(await_key_revoke(h_db, &disk), 1);
-	assert_int_equal(await_kind(9, &number), PEER_NOBODY);
-	assert_int_equal(await_kind(3, &number), PEER_NOBODY);
+	assert_int_equal(await_kind(9, &number), PEER_UNKNOWN);
+	assert_int_equal(await_kind(3, &number), PEER_UNKNOWN);
 	assert_true(number > before);
 	assert_int_equal(await_h_int("SELECT count(*) FROM node "
 				     "WHERE fenced_incarnation <> incarnation"),
@@ -134,7 +134,7 @@ H_TEST(gateway_key_is_rotated)
 	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("22") ", 'g', NULL)"), 2);
 	await_h_sql("UPDATE peer_key SET replaced_at = replaced_at - interval '11 minutes'");
 	(void)await_told(0);
-	assert_int_equal(await_kind(0x21, &number), PEER_NOBODY);
+	assert_int_equal(await_kind(0x21, &number), PEER_UNKNOWN);
 	assert_int_equal(await_kind(0x22, &number), PEER_GATEWAY);
 }
 
@@ -162,7 +162,7 @@ H_TEST(storage_daemon_key_is_rotated)
 	n.key = n.next_key;
 	n.next_key.set = false;
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
-	assert_int_equal(await_kind(0x31, &number), PEER_NOBODY);
+	assert_int_equal(await_kind(0x31, &number), PEER_UNKNOWN);
 	assert_int_equal(await_kind(0x32, &number), PEER_DAEMON);
 	assert_false(await_told(0x32));
 }

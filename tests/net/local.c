@@ -33,8 +33,8 @@ static unsigned open_segments(void)
 /* Somebody else's process gets no answer. */
 static void check_stranger(const struct net *net)
 {
-	struct local_question q = {.id = 1};
-	struct local_answer a;
+	struct local_request q = {.id = 1};
+	struct local_response a;
 	int status, fd, none;
 	pid_t pid;
 
@@ -62,7 +62,7 @@ static void check_stranger(const struct net *net)
 static void await_bad_question(struct net *net)
 {
 	int fd = local_connect(net->daemons[0].node.uuid), none, rc = -EAGAIN;
-	struct local_answer a;
+	struct local_response a;
 
 	CHECK(fd >= 0 && local_send(fd, "?", 1, -1) == 0);
 	for (int i = 0; i < NET_WAIT_MS / 10 && rc == -EAGAIN; i++) {
@@ -73,7 +73,7 @@ static void await_bad_question(struct net *net)
 	close(fd);
 }
 
-static int await_place(int socket, const struct local_question *q, struct local_answer *a)
+static int await_place(int socket, const struct local_request *q, struct local_response *a)
 {
 	int fd, rc = -EAGAIN;
 
@@ -100,9 +100,9 @@ static bool in_memory(int fd, uint64_t offset, size_t len)
 /* Bytes that will be read next are in memory when the answer comes. */
 static void await_ahead(const struct net *net, const struct wire_pair *chunk)
 {
-	struct local_question q = {.id = 1, .pair = *chunk};
+	struct local_request q = {.id = 1, .pair = *chunk};
 	int socket = local_connect(net->daemons[0].node.uuid);
-	struct local_answer a;
+	struct local_response a;
 	bool there = false;
 
 	CHECK(socket >= 0);

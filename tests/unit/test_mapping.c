@@ -68,13 +68,13 @@ static void checksum_detects_a_flipped_bit(void **state)
 	unsigned char other = bytes[WIRE_BLOCK + 9] ^ 4;
 
 	(void)state;
-	assert_true(mapping_good(&m, 0, LEN, crcs));
-	assert_true(mapping_good(&m, WIRE_BLOCK, LEN - WIRE_BLOCK, crcs + 1));
+	assert_true(mapping_verify(&m, 0, LEN, crcs));
+	assert_true(mapping_verify(&m, WIRE_BLOCK, LEN - WIRE_BLOCK, crcs + 1));
 	assert_int_equal(pwrite(fileno(file), &other, 1, OFFSET + WIRE_BLOCK + 9), 1);
-	assert_false(mapping_good(&m, 0, LEN, crcs));
-	assert_true(mapping_good(&m, 0, WIRE_BLOCK, crcs));
-	assert_false(mapping_good(&m, WIRE_BLOCK, WIRE_BLOCK, crcs + 1));
-	assert_true(mapping_good(&m, 2 * WIRE_BLOCK, 777, crcs + 2));
+	assert_false(mapping_verify(&m, 0, LEN, crcs));
+	assert_true(mapping_verify(&m, 0, WIRE_BLOCK, crcs));
+	assert_false(mapping_verify(&m, WIRE_BLOCK, WIRE_BLOCK, crcs + 1));
+	assert_true(mapping_verify(&m, 2 * WIRE_BLOCK, 777, crcs + 2));
 	mapping_close(&m);
 }
 
@@ -84,13 +84,13 @@ static void truncated_file_is_detected(void **state)
 
 	(void)state;
 	assert_int_equal(ftruncate(fileno(file), OFFSET + WIRE_BLOCK), 0);
-	assert_false(mapping_good(&m, 0, LEN, crcs));
-	assert_true(mapping_good(&m, 0, WIRE_BLOCK, crcs));
+	assert_false(mapping_verify(&m, 0, LEN, crcs));
+	assert_true(mapping_verify(&m, 0, WIRE_BLOCK, crcs));
 	/* It is cut right after the look whether its bytes are in memory. */
 	says_all_is_there = true;
 	for (int i = 0; i < 3; i++)
-		assert_false(mapping_good(&m, WIRE_BLOCK, WIRE_BLOCK, crcs + 1));
-	assert_true(mapping_good(&m, 0, WIRE_BLOCK, crcs));
+		assert_false(mapping_verify(&m, WIRE_BLOCK, WIRE_BLOCK, crcs + 1));
+	assert_true(mapping_verify(&m, 0, WIRE_BLOCK, crcs));
 	mapping_close(&m);
 }
 

@@ -206,7 +206,7 @@ static void states_side_by_side(void **state)
 /* Any number of them, with each midstate wrong in turn, and with none. */
 static void spans_have_their_digest_whatever_is_said_of_them(void **state)
 {
-	enum { MOST = 2 * SHA256_LANES + SHA256_LANES_WORTH, LEN = 128 };
+	enum { MOST = 2 * SHA256_LANES + SHA256_LANES_BREAK_EVEN, LEN = 128 };
 	unsigned char data[MOST * LEN + 5];
 	const unsigned char *span[MOST];
 	struct sha256_midstate behind[MOST + 1] = {0};

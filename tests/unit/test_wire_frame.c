@@ -425,7 +425,7 @@ static void test_lists_of_keys(void **state)
 	assert_int_equal(reply.announced.keys.number, 70);
 	assert_int_equal(reply.announced.new_key, WIRE_KEY_USE);
 	assert_int_equal(peer_list_kind(&reply.announced.keys, &second), PEER_DAEMON);
-	assert_int_equal(peer_list_kind(&reply.announced.keys, &none), PEER_NOBODY);
+	assert_int_equal(peer_list_kind(&reply.announced.keys, &none), PEER_UNKNOWN);
 	packed[PEER_ENTRY_BYTES] = 0;
 	assert_int_equal(reply_there_and_back(&m, &reply), ERR_PROTOCOL);
 	m.announced.keys.number = -1;

@@ -131,8 +131,8 @@ static bool known(void *arg, const struct peer_key *key, unsigned char secret[ST
 }
 
 static int known_client = 9;
-static const struct stream_door door = {known, &known_client};
-static const struct stream_side behind_door = {.door = &door};
+static const struct stream_authenticator authenticator = {known, &known_client};
+static const struct stream_side server_side = {.authenticator = &authenticator};
 
 static struct stream_side client_side(unsigned char key, unsigned char secret)
 {
@@ -201,7 +201,7 @@ static void shared_secret_enables_tls(void **state)
 	struct wire_stream_out question = {.done = count_sent};
 
 	(void)state;
-	open_both(&side, &behind_door);
+	open_both(&side, &server_side);
 	TURN_UNTIL(client.up && server.up);
 	wire_stream_send(client.stream, "question", 8, &question);
 	TURN_UNTIL(server.messages == 1);
@@ -215,14 +215,14 @@ static void unknown_peers_are_rejected(void **state)
 	struct stream_side wrong_secret = client_side(9, 8), unknown = client_side(8, 7);
 
 	(void)state;
-	open_both(&wrong_secret, &behind_door);
+	open_both(&wrong_secret, &server_side);
 	TURN_UNTIL(client.ended != 0 && server.ended != 0);
 	assert_false(client.up || server.up);
-	open_both(&unknown, &behind_door);
+	open_both(&unknown, &server_side);
 	TURN_UNTIL(client.ended != 0 && server.ended != 0);
 	assert_false(client.up || server.up);
 	/* One who speaks openly. */
-	open_both(NULL, &behind_door);
+	open_both(NULL, &server_side);
 	TURN_UNTIL(client.up);
 	wire_stream_send(client.stream, "let me in", 9,
 			 &(struct wire_stream_out){.done = count_sent});

@@ -173,7 +173,7 @@ static const char *take_options(struct arena *a, const char *command, int *argc,
 	} else if (strcmp(command, "key") == 0 || strcmp(command, "secrets") == 0) {
 		syntax.operands_max = 2;
 	}
-	error = args_take(a, &syntax, argc, argv);
+	error = args_extract_options(a, &syntax, argc, argv);
 	o->nodes.words = syntax.operand_count;
 	return error;
 }

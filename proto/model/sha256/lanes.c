@@ -64,7 +64,7 @@ WITH_AVX512 static inline void next_word(__m512i w[16], unsigned t)
 		   ADD(w[(t + 9) % 16], SMALL_SIGMA(w[(t + 14) % 16], 17, 19, 10)));
 }
 
-/* The variables stay where they are; which of them is `a` moves by one with each round. */
+/* The variables are not moved. Instead, the index of `a` shifts by one in each round. */
 WITH_AVX512 static inline void one_round(__m512i v[8], unsigned t, __m512i word)
 {
 	__m512i a = v[-t % 8], b = v[(1 - t) % 8], c = v[(2 - t) % 8], *d = &v[(3 - t) % 8];

@@ -13,7 +13,7 @@
  * Fewer lanes take as long as 16. Below this count, a CPU with SHA instructions is faster
  * hashing them one by one.
  */
-#define SHA256_LANES_WORTH 8
+#define SHA256_LANES_BREAK_EVEN 8
 
 /*
  * Compresses `blocks` × 64 bytes of data[i] into state[i], for 1 to 16 `lanes`. Returns false

@@ -112,7 +112,7 @@ WITH_SHA static void add_with_sha(uint32_t a[8], uint32_t b[8], const unsigned c
  * With AVX-512 a rotation and any function of three bits are one instruction. A round makes a
  * new `e` out of the last four and a new `a` out of the last four, in nearly the same way. So a
  * vector has four lanes, `e` of both states and `a` of both, and a round is 12 instructions.
- * `a` needs the round's new `e`, and is computed two steps later, when that is long there:
+ * `a` needs the round's new `e`, and is computed two steps later, when that value is ready:
  *
  *   x[t] = (e[t], a[t-2])
  *   e[t+1] = Σ1(e[t]) + Ch(e[t], e[t-1], e[t-2]) + e[t-3] + a[t-3] + K[t] + W[t]
@@ -135,7 +135,7 @@ union schedule {
 	uint32_t word[64][BATCH];
 };
 
-/* Of up to BATCH blocks, with the rounds' constants added. */
+/* Computes the schedules of up to BATCH blocks, with the rounds' constants added. */
 WITH_AVX512 static inline void schedule_batch(union schedule *out, const unsigned char *p,
 					      size_t blocks)
 {
@@ -191,7 +191,7 @@ WITH_AVX512 static inline void step(__m128i x[4], unsigned t, uint32_t word)
 }
 
 /* state: (e, a), (f, b), (g, c), (h, d). In the first two steps `a` is given, and in the last
- * two `e` is of no use. */
+ * two `e` is discarded. */
 WITH_AVX512 static inline void compress(__m128i state[4], const union schedule *w, size_t block)
 {
 	__m128i x[4] = {join(state[0], state[2]), state[3], state[2], join(state[1], state[3])};
@@ -239,7 +239,7 @@ WITH_AVX512 static void add_with_avx512(uint32_t a[8], uint32_t b[8], const unsi
 }
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static sha256_pair_add *ways[3];
+static sha256_pair_add *kernels[3];
 
 static void detect_cpu_features(void)
 {
@@ -247,16 +247,16 @@ static void detect_cpu_features(void)
 
 	if (__get_cpuid(1, &a, &b, &c, &d) && (c & bit_SSSE3) && (c & bit_SSE4_1) &&
 	    __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_SHA))
-		ways[count++] = add_with_sha;
-	/* Unlike CPUID, this also asks whether the kernel saves the registers. */
+		kernels[count++] = add_with_sha;
+	/* Unlike CPUID, this also checks whether the kernel saves the registers. */
 	if (__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl"))
-		ways[count] = add_with_avx512;
+		kernels[count] = add_with_avx512;
 }
 
 sha256_pair_add *const *sha256_pair_ways(void)
 {
 	pthread_once(&once, detect_cpu_features);
-	return ways;
+	return kernels;
 }
 
 #else
