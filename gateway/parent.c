@@ -25,6 +25,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/process.h"
+#include "storage/client/cache.h"
 
 #define BACKOFF_FIRST_MS 100
 #define BACKOFF_LAST_MS	 5000
@@ -311,6 +312,10 @@ static void serve(struct parent *p)
 			conn_counts_new(p->count, (unsigned)p->set->gateway_connections);
 	if (p->set->gateway_rate_per_caller > 0 || p->set->gateway_rate_per_address > 0)
 		p->shared.rates = rate_table_new();
+	p->shared.cache = (struct cache_dir){.path = p->set->gateway_cache_dir,
+					     .size = (uint64_t)p->set->gateway_cache_size,
+					     .ttl_ms = p->set->gateway_cache_ttl};
+	chunk_cache_create(&p->shared.cache);
 	for (unsigned i = 0; i < p->count; i++) {
 		p->slot[i].parent = p;
 		p->slot[i].index = (int)i + 1;
@@ -351,6 +356,7 @@ int parent_run(void)
 	parent_close_certificate(&p);
 	conn_counts_free(p.shared.counts);
 	rate_table_free(p.shared.rates);
+	chunk_cache_destroy(&p.shared.cache);
 	loop_free(p.loop);
 	process_remove_pidfile();
 	return rc < 0 ? 1 : p.exit_code;

@@ -49,6 +49,7 @@
 #include "proto/base/metrics.h"
 #include "proto/compute/compute.h"
 #include "proto/settings/process.h"
+#include "storage/client/cache.h"
 #include "storage/client/client.h"
 
 #define START_TICK_MS  50
@@ -75,6 +76,7 @@ struct worker_process {
 	bool listening;
 	bool wait_for_serve; /* accept nothing before the parent sends CHANNEL_SERVE */
 	struct tls *tls;     /* NULL: users speak plain HTTP */
+	const struct cache_index *cache; /* NULL: there is no chunk cache */
 	int64_t started_ms;
 	struct timer tick;  /* gauges, readiness, memory */
 	struct timer drain; /* drain_timeout, then the grace after the abort */
@@ -202,6 +204,8 @@ static void on_tick(void *arg)
 	metric_set(M_BUF_USED, (int64_t)buf_used(p->worker.bufs));
 	metric_set(M_TASKS, (int64_t)task_count());
 	metric_set(M_HTTP_UNADOPTED, !metadb_adopted(p->worker.metadb));
+	if (p->cache != NULL && p->worker.index == 1) /* the workers' values are summed */
+		metric_set(M_CACHE_BYTES, (int64_t)cache_index_bytes(p->cache));
 	report_readiness(p);
 	listen_when_ready(p);
 	timer_start(&p->tick, p->listening ? TICK_MS : START_TICK_MS);
@@ -481,7 +485,8 @@ int worker_run(int index, const int *listeners, unsigned count, int channel,
 	struct worker_process p = {.listeners = listeners,
 				   .listener_count = count,
 				   .wait_for_serve = shared->wait,
-				   .tls = shared->tls};
+				   .tls = shared->tls,
+				   .cache = shared->cache.index};
 
 	/* Without its parent a worker would keep the port, unseen by health checks. */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
@@ -489,6 +494,7 @@ int worker_run(int index, const int *listeners, unsigned count, int channel,
 	set_up(&p, index, channel);
 	process_log_open(p.worker.name);
 	open_clients(&p);
+	store_client_use_cache(p.worker.store, &shared->cache);
 	p.worker.rates = shared->rates;
 	open_server(&p, shared);
 	p.started_ms = clock_now_ms();

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "storage/client/cache_dir.h"
+
 struct tls;
 struct conn_counts;
 struct rate_table;
@@ -16,6 +18,7 @@ struct worker_shared {
 	struct tls *tls; /* the certificate; NULL: users speak plain HTTP */
 	struct conn_counts *counts; /* NULL: addresses have any number of connections */
 	struct rate_table *rates;   /* NULL: there are no rate limits */
+	struct cache_dir cache;
 };
 
 /* Run a worker in the child that the parent has forked: serves until SIGTERM and the drain

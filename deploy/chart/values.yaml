@@ -44,6 +44,7 @@ gateway:
   workers: 2 # worker processes per gateway
   drain: 10m # how long a stopping gateway waits for running pushes and pulls
   drainDelay: 5s # how long load balancers need to notice that a gateway is stopping
+  cacheVolume: {} # volume source for the chunk cache, such as `ephemeral`; the default is an emptyDir
   autoscaling:
     enabled: false
     min: 2

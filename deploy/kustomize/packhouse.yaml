@@ -660,6 +660,7 @@ spec:
         - "--gateway.bind=0.0.0.0,::"
         - --gateway.port=5000
         - --gateway.private=*:9090
+        - --gateway.cache_dir=/var/cache/packhouse/chunks
         - --gateway.workers=2
         - --gateway.drain_delay=5s
         - --gateway.drain_timeout=10m
@@ -706,9 +707,12 @@ spec:
             memory: 128Mi
         volumeMounts:
         - {name: keys, mountPath: /run/packhouse}
+        - {name: chunk-cache, mountPath: /var/cache/packhouse}
         - {name: encryption, mountPath: /etc/packhouse/encryption, readOnly: true}
       volumes:
       - {name: keys, emptyDir: {medium: Memory}}
+      - name: chunk-cache # no sizeLimit by default, because the kubelet would evict the pod; gateway.cache_size is the limit
+        emptyDir: {}
       - name: encryption
         secret: {secretName: packhouse-encryption, optional: true}
 

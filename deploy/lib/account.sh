@@ -92,17 +92,17 @@ check_is_ours() {
 make_folders() {
 	mkdir -p "$dir" || die "cannot create the directory $dir"
 	local sub
-	for sub in run log data bin; do
+	for sub in run log data cache bin; do
 		[ -d "$dir/$sub" ] || mkdir -p "$dir/$sub" || die "cannot create the directory $dir/$sub"
 	done
 	if [ $EUID = 0 ]; then
-		chown packhouse:packhouse "$dir"/{run,log,data}
+		chown packhouse:packhouse "$dir"/{run,log,data,cache}
 		chown -Rh root:root "$dir/bin"
 	fi
 	chmod 0755 "$dir/run" "$dir/bin"
 	# Logs contain private names and addresses. Earlier versions created them world-readable.
 	chmod 0750 "$dir/log"
 	"${as_owner[@]}" chmod -fR o= "$dir/log" || true
-	chmod 0700 "$dir/data"
+	chmod 0700 "$dir/data" "$dir/cache"
 	"${as_owner[@]}" test -w "$dir/run" || die "user $owner cannot write to $dir"
 }

@@ -10,6 +10,7 @@ declare -A instead_of_setting=(
 	[gateway.port]="choose the port with --port"
 	[gateway.name]="gateways are named gateway-1 and so on"
 	[gateway.handover]="each gateway has a socket in DIR/run"
+	[gateway.cache_dir]="the chunk cache is in DIR/cache; mount another disk there, or set gateway.cache_size"
 	[gateway.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[keeper.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[cluster.key_file]="keys are in DIR/data/keys"

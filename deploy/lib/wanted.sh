@@ -19,7 +19,7 @@ command_of() {
 		command=("$dir/bin/packhouse-gateway" "--gateway.name=$(qualify_gateway_name "$name")"
 			"--gateway.port=$((option[port] + ${name#gateway-} - 1))"
 			"--gateway.private=$(metrics_addresses "$name")" "--gateway.handover=run/$name.handover"
-			"--cluster.key_file=$dir/data/keys/$name")
+			"--cluster.key_file=$dir/data/keys/$name" "--gateway.cache_dir=$dir/cache/$name")
 		;;
 	esac
 	command+=("--config=$dir/packhouse.conf" "--pidfile=$dir/run/$name.pid")

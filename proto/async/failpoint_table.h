@@ -16,6 +16,8 @@ FAILPOINT(MANIFEST_DONE,     "gateway.manifest.done",      "a manifest is commit
 FAILPOINT(DELETE_BEFORE,     "gateway.delete.before",      "a manifest, tag or blob is deleted next")
 FAILPOINT(DELETE_DONE,       "gateway.delete.done",        "it is deleted, the client not told")
 FAILPOINT(READ_ROW,          "gateway.read.row",           "a blob's row is read, none of its bytes")
+FAILPOINT(CACHE_OPEN,        "gateway.cache.open",         "a thread opens a file of the chunk cache next")
+FAILPOINT(CACHE_WRITE,       "gateway.cache.write",        "a thread writes a file of the chunk cache next")
 FAILPOINT(READ_FAILED,       "gateway.read.failed",        "no copy answers; the row is looked up again next")
 
 FAILPOINT(REGISTER_BEFORE,   "keeper.register.before",     "a daemon's announcement becomes a row next")

@@ -15,7 +15,7 @@ static void open_dev_null(void)
 	dev_null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 }
 
-void page_cache_fetch(int fd, uint64_t offset, size_t len)
+bool page_cache_fetch(int fd, uint64_t offset, size_t len)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	off_t at = (off_t)offset;
@@ -25,4 +25,5 @@ void page_cache_fetch(int fd, uint64_t offset, size_t len)
 	(void)posix_fadvise(fd, at, (off_t)len, POSIX_FADV_SEQUENTIAL);
 	for (; len > 0 && n > 0; len -= (size_t)n)
 		n = sendfile(dev_null, fd, &at, len);
+	return n > 0;
 }

@@ -20,5 +20,8 @@ struct file_range {
  */
 typedef bool file_range_fn(void *arg, uint64_t at, struct file_range *out);
 
-/* Blocks until the range is cached or cannot be read. Do not call it on the event loop. */
-void page_cache_fetch(int fd, uint64_t offset, size_t len);
+/*
+ * Blocks until the range is cached. Returns false if it cannot be read. Do not call it on the
+ * event loop.
+ */
+bool page_cache_fetch(int fd, uint64_t offset, size_t len);

@@ -42,6 +42,12 @@ METRIC(HTTP_OVER_2,      COUNTER,   "packhouse_gateway_protocol_requests_total",
 METRIC(HTTP_SECONDS,     HISTOGRAM, "packhouse_gateway_request_seconds", "", "Time from the request headers to the end of the response")
 METRIC(HTTP_BYTES_IN,    COUNTER,   "packhouse_gateway_received_bytes_total", "", "Bytes of request bodies received")
 METRIC(HTTP_BYTES_OUT,   COUNTER,   "packhouse_gateway_sent_bytes_total", "", "Bytes of responses sent")
+METRIC(CACHE_HITS,       COUNTER,   "packhouse_gateway_cache_chunks_total", "result=\"hit\"", "Reads of chunks that are stored on other machines: served by the chunk cache (`hit`), fetched into it (`fill`), or read without it (`bypass`)")
+METRIC(CACHE_FILLS,      COUNTER,   "packhouse_gateway_cache_chunks_total", "result=\"fill\"", "")
+METRIC(CACHE_BYPASSES,   COUNTER,   "packhouse_gateway_cache_chunks_total", "result=\"bypass\"", "")
+METRIC(CACHE_BYTES,      GAUGE,     "packhouse_gateway_cache_bytes", "", "Size of the chunk cache's contents. A chunk counts as at least 256 KiB")
+METRIC(CACHE_DAMAGED,    COUNTER,   "packhouse_gateway_cache_damaged_total", "", "Files of the chunk cache that were missing or corrupt when they were read")
+METRIC(CACHE_PAUSES,     COUNTER,   "packhouse_gateway_cache_pauses_total", "", "Times that a worker stopped using the chunk cache because its directory was full, slow or not writable")
 METRIC(DOWNLOADS_LOST,    COUNTER,   "packhouse_gateway_downloads_lost_total", "", "Pulls that are missing from the download counts because the database was unreachable for too long")
 
 METRIC(STORE_NODES,      GAUGE,     "packhouse_process_store_nodes_up", "", "Reachable storage daemons, summed over all workers")

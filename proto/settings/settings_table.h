@@ -111,6 +111,9 @@ SETTING_FORM(gateway_bind, "gateway.bind", (), BY_GATEWAY, "127.0.0.1,::1", form
 SETTING_INT(gateway_port, "gateway.port", (), BY_GATEWAY, 5000, 1, 65535, "443", "Port on which the gateway serves clients. With `packhouse up`, use `--port`.")
 SETTING_INT(gateway_workers, "gateway.workers", (), BY_GATEWAY, 2, 1, 256, "8", "Number of worker processes. With `packhouse up`, use `--workers`.")
 SETTING_SIZE(gateway_blob_cache, "gateway.blob_cache", (), BY_GATEWAY, 16 * MIB, 0, 16 * GIB, "256M", "Size of each worker's cache of pulled layers and configs of up to 128 KiB. `0`: no cache.")
+SETTING_FORM(gateway_cache_dir, "gateway.cache_dir", (), BY_GATEWAY, "", form_path, "/var/cache/packhouse", "Directory of the [chunk cache](chunk-cache.md), which holds layer data from storage daemons on other machines. Each gateway needs its own. Empty: no cache.")
+SETTING_SIZE(gateway_cache_size, "gateway.cache_size", (), BY_GATEWAY, 10 * GIB, 0, 4096 * GIB, "100G", "Maximum size of each gateway's [chunk cache](chunk-cache.md). `0`: no cache.")
+SETTING_TIME(gateway_cache_ttl, "gateway.cache_ttl", (), BY_GATEWAY, 86400000, 1000, 2592000000, "7d", "Data that has not been pulled for this long is deleted from the [chunk cache](chunk-cache.md).")
 SETTING_FORM(gateway_private, "gateway.private", ("gateway.metrics_bind"), BY_GATEWAY, "127.0.0.1:0", form_listeners, "127.0.0.1:5001,192.0.2.10:5001", "List of addresses and ports for the gateway's health and metrics listener. `*:9090`: all addresses.")
 SETTING_FORM(gateway_handover, "gateway.handover", (), BY_GATEWAY, "", form_path, "/run/packhouse/gateway.handover", "Unix socket through which a new gateway takes over the listening sockets of the running one, which then drains. No connection is refused during such a restart.")
 

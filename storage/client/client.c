@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "proto/base/metrics.h"
+#include "storage/client/cache.h"
 #include "storage/client/client_private.h"
 
 #define PROBLEM_LOG_MS 1000
@@ -50,6 +51,8 @@ static void on_tick(void *arg)
 	renew_one(c, now);
 	metric_set(M_STORE_NODES, store_client_nodes_up(c));
 	put_on_tick(c, now);
+	if (c->cache != NULL)
+		chunk_cache_tick(c->cache, now);
 	if (c->newest_epoch > c->map.epoch)
 		deferred_queue(&c->stale);
 	timer_start(&c->tick, TICK_MS);
@@ -104,6 +107,7 @@ void store_client_free(struct store_client *c)
 	if (c == NULL)
 		return;
 	put_drop_all(c);
+	chunk_cache_free(c->cache);
 	while ((n = TAILQ_FIRST(&c->nodes)) != NULL)
 		drop_node(c, n);
 	assert(c->operations == 0);

@@ -6,6 +6,7 @@
 #include "storage/client/placement.h"
 
 struct store_put;
+struct chunk_cache;
 
 struct store_client {
 	struct loop *loop;
@@ -30,6 +31,7 @@ struct store_client {
 	unsigned problems;
 	TAILQ_HEAD(, store_put) puts;
 	unsigned operations;
+	struct chunk_cache *cache; /* NULL: none */
 	bool reads_here; /* the last attempt to read from a disk of this machine succeeded */
 };
 

@@ -15,6 +15,7 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/base/metrics.h"
+#include "storage/client/cache.h"
 #include "storage/client/client_private.h"
 
 #define GET_TRIES 3
@@ -40,7 +41,8 @@ struct store_get {
 	size_t next;	 /* of `near`, then of `others` */
 	bool incomplete; /* a node could not be asked */
 	bool finished;
-	bool here; /* read from a disk of this machine */
+	bool here;		  /* read from a disk of this machine */
+	struct local_read cached; /* before any try */
 	struct try tries[GET_TRIES];
 	struct timer hedge;
 	struct timer deadline;
@@ -61,7 +63,7 @@ static void note_slow(struct node *n, int64_t since_us)
 {
 	int64_t us = clock_now_us() - since_us;
 
-	if (us > n->latency_us)
+	if (n != NULL && us > n->latency_us)
 		node_note_latency(n, us);
 }
 
@@ -71,7 +73,7 @@ static void give_up(struct try *t)
 	if (t->rpc.state == RPC_SENT)
 		note_slow(t->rpc.node, t->rpc.sent_us);
 	if (t->local.replica != NULL)
-		note_slow(t->local.node, t->local.started_us);
+		note_slow(client_node(t->get->client, t->node), t->local.started_us);
 	rpc_cancel(&t->rpc);
 	local_read_cancel_slow(&t->local);
 }
@@ -82,6 +84,7 @@ static void finish(struct store_get *g, int rc, struct buf *piece)
 	g->finished = true;
 	timer_stop(&g->hedge);
 	timer_stop(&g->deadline);
+	local_read_cancel(&g->cached);
 	for (unsigned i = 0; i < GET_TRIES; i++)
 		give_up(&g->tries[i]);
 	g->done(g->arg, rc, piece);
@@ -268,7 +271,7 @@ static void ready_first(const struct store_client *c, const struct wire_pair *ch
 	for (size_t i = 0; i < count; i++) {
 		struct read_source ready = nodes[i];
 
-		if (!local_replica_prefetched(client_node(c, ready.id), chunk))
+		if (!local_replica_prefetched(&client_node(c, ready.id)->local.files, chunk))
 			continue;
 		memmove(nodes + 1, nodes, i * sizeof(*nodes));
 		nodes[0] = ready;
@@ -349,7 +352,8 @@ static bool ask_next(struct store_get *g)
 		}
 		t->get = g;
 		t->node = id;
-		if (local_read_start(&t->local, n, &g->chunk, g->offset, g->length, on_local) ||
+		if (local_read_start(&t->local, &n->local.files, &g->chunk, g->offset,
+				     g->length, on_local) ||
 		    ask_daemon(g, t, false)) {
 			timer_start(&g->hedge, node_hedge_ms(n));
 			return true;
@@ -388,9 +392,9 @@ static void on_deadline(void *arg)
 	finish(g, -ETIMEDOUT, NULL);
 }
 
-struct store_get *store_get_start(struct store_client *c, const struct wire_pair *chunk,
-				  uint32_t offset, uint32_t length, int64_t timeout_ms,
-				  store_get_fn *done, void *arg)
+static struct store_get *get_new(struct store_client *c, const struct wire_pair *chunk,
+				 uint32_t offset, uint32_t length, int64_t timeout_ms,
+				 store_get_fn *done, void *arg)
 {
 	struct store_get *g = xcalloc(1, sizeof(*g));
 
@@ -410,10 +414,47 @@ struct store_get *store_get_start(struct store_client *c, const struct wire_pair
 	timer_init(&g->deadline, c->loop, on_deadline, g);
 	deferred_init(&g->give_up, c->loop, on_give_up, g);
 	timer_start(&g->deadline, timeout_ms);
-	g->near_count = near_sources(c, chunk, g->near);
 	c->operations++;
+	return g;
+}
+
+static struct store_get *ask_daemons(struct store_get *g)
+{
+	g->near_count = near_sources(g->client, &g->chunk, g->near);
 	advance(g);
 	return g;
+}
+
+static void on_cached(struct local_read *r, struct buf *piece, uint64_t gen)
+{
+	struct store_get *g =
+		(struct store_get *)((char *)r - offsetof(struct store_get, cached));
+
+	(void)gen;
+	g->here = piece != NULL;
+	if (piece != NULL)
+		finish(g, 0, piece);
+	else
+		ask_daemons(g);
+}
+
+struct store_get *store_get_start(struct store_client *c, const struct wire_pair *chunk,
+				  uint32_t offset, uint32_t length, int64_t timeout_ms,
+				  store_get_fn *done, void *arg)
+{
+	struct store_get *g = get_new(c, chunk, offset, length, timeout_ms, done, arg);
+
+	if (c->cache != NULL && local_read_start(&g->cached, chunk_cache_files(c->cache), chunk,
+						 offset, length, on_cached))
+		return g;
+	return ask_daemons(g);
+}
+
+struct store_get *store_get_uncached(struct store_client *c, const struct wire_pair *chunk,
+				     uint32_t offset, uint32_t length, int64_t timeout_ms,
+				     store_get_fn *done, void *arg)
+{
+	return ask_daemons(get_new(c, chunk, offset, length, timeout_ms, done, arg));
 }
 
 bool store_get_was_here(const struct store_get *g)
@@ -429,6 +470,7 @@ void store_get_end(struct store_get *g)
 		rpc_cancel(&g->tries[i].rpc);
 		local_read_cancel(&g->tries[i].local);
 	}
+	local_read_cancel(&g->cached);
 	timer_fini(&g->hedge);
 	timer_fini(&g->deadline);
 	deferred_cancel(&g->give_up);

@@ -29,6 +29,10 @@ typedef void store_get_fn(void *arg, int rc, struct buf *piece);
 struct store_get *store_get_start(struct store_client *c, const struct wire_pair *chunk,
 				  uint32_t offset, uint32_t length, int64_t timeout_ms,
 				  store_get_fn *done, void *arg);
+/* The same without the gateway's chunk cache, which store_get_start() tries first. */
+struct store_get *store_get_uncached(struct store_client *c, const struct wire_pair *chunk,
+				     uint32_t offset, uint32_t length, int64_t timeout_ms,
+				     store_get_fn *done, void *arg);
 /* After done(): the bytes came from a disk of this machine, without its daemon. */
 bool store_get_was_here(const struct store_get *g);
 /* Always call it, also after done(). Cancels the get if it is not done. */

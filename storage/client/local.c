@@ -1,9 +1,9 @@
 /*
- * Reads replicas directly from the files of a daemon on this machine. A replica's states are:
+ * Reads replicas directly from files on this machine. A replica's states are:
  *
  *   requested ──▶ located and open ──▶ closed after LOCAL_REPLICA_MS, or evicted
  *
- * A replica is closed when it leaves the node's list. Its struct is reference-counted.
+ * A replica is closed when it leaves the source's list. Its struct is reference-counted.
  */
 #include "storage/client/local.h"
 
@@ -17,7 +17,6 @@
 #include "storage/client/client_private.h"
 #include "storage/client/mapping.h"
 
-#define RETRY_MS    5000
 #define RESPONSE_MS peer_timeout_ms(3000)
 /* Bytes verified per send. Whatever the socket does not accept is verified again. */
 #define CHECKED_BYTES (4 * WIRE_BLOCK)
@@ -25,14 +24,15 @@
 struct local_replica {
 	struct wire_pair pair;
 	int64_t requested_ms;
-	bool open;	     /* the daemon has returned its location */
+	bool open;	     /* the source has returned its location */
 	bool absent;	     /* its data was not cached, or took too long to load */
 	struct local *local; /* the list that contains it, or NULL */
 	int fd;
 	struct mapping mapping; /* created when data is first sent from the file */
 	unsigned refs;
 	struct local_response response;
-	TAILQ_HEAD(, local_read) reads; /* waiting for the location or for their turn */
+	struct buf *piece[LOCAL_PIECES]; /* only until it is open */
+	TAILQ_HEAD(, local_read) reads;	 /* waiting for the location or for their turn */
 	TAILQ_ENTRY(local_replica) link;
 	LIST_ENTRY(local_replica) in_bucket;
 };
@@ -41,6 +41,14 @@ static void unref(struct local_replica *c)
 {
 	if (--c->refs == 0)
 		free(c);
+}
+
+static void drop_pieces(struct local_replica *c)
+{
+	for (unsigned i = 0; i < LOCAL_PIECES; i++) {
+		buf_unref(c->piece[i]);
+		c->piece[i] = NULL;
+	}
 }
 
 static void unlist(struct local_replica *c)
@@ -53,6 +61,7 @@ static void unlist(struct local_replica *c)
 	TAILQ_REMOVE(&l->replicas, c, link);
 	LIST_REMOVE(c, in_bucket);
 	l->count--;
+	drop_pieces(c);
 	mapping_close(&c->mapping);
 	if (c->fd >= 0)
 		close(c->fd);
@@ -79,47 +88,79 @@ static void close_and_fail_reads(struct local_replica *c)
 	unref(c);
 }
 
-static void disconnect(struct local *l)
+void local_close(struct local *l)
 {
-	int fd = l->watch.fd;
-
-	if (fd < 0)
-		return;
-	watch_fini(&l->watch);
-	l->watch.fd = -1;
-	close(fd);
-	l->retry_ms = clock_now_ms() + RETRY_MS;
 	while (!TAILQ_EMPTY(&l->replicas))
 		close_and_fail_reads(TAILQ_FIRST(&l->replicas));
 }
 
-static struct buf *read_piece(const struct local_read *r)
+static bool is_cache(const struct local *l)
 {
-	struct buf *b = buf_get_reserved(r->node->client->pool, r->length);
-	struct iovec part = {b->data, r->length};
-	off_t from = (off_t)(r->replica->response.offset + r->offset);
+	return l->source->on_damaged != NULL;
+}
 
-	b->len = r->length;
-	if (preadv2(r->replica->fd, &part, 1, from, RWF_NOWAIT) == (ssize_t)r->length &&
-	    blocks_good(b->data, b->len, &r->replica->response.crc[r->offset / WIRE_BLOCK]))
-		return b;
-	buf_unref(b);
-	return NULL;
+static bool ensure_mapped(struct local_replica *c)
+{
+	return c->mapping.pages != NULL ||
+	       mapping_open(&c->mapping, c->fd, c->response.offset, c->response.total) == 0;
+}
+
+/* Returns 0, ERR_CORRUPT, or -EAGAIN if the data is not in the page cache. */
+static int read_file(struct local_replica *c, uint32_t offset, struct buf *b)
+{
+	struct iovec part = {b->data, b->len};
+	off_t from = (off_t)(c->response.offset + offset);
+	ssize_t n = preadv2(c->fd, &part, 1, from, RWF_NOWAIT);
+
+	/* A cache may be on tmpfs or overlayfs, which lack RWF_NOWAIT. */
+	if (n < 0 && errno == EOPNOTSUPP && is_cache(c->local) && ensure_mapped(c) &&
+	    mapping_in_memory(&c->mapping, offset, b->len))
+		n = preadv(c->fd, &part, 1, from);
+	if (n != (ssize_t)b->len)
+		return -EAGAIN;
+	return blocks_good(b->data, b->len, &c->response.crc[offset / WIRE_BLOCK])
+		       ? 0
+		       : ERR_CORRUPT;
+}
+
+static void release_piece(void *piece)
+{
+	buf_unref(piece);
 }
 
 static void on_turn(void *arg)
 {
 	struct local_read *r = arg;
-	struct local *l = &r->node->local;
-	struct buf *piece = read_piece(r);
+	struct local_replica *c = r->replica;
+	struct local *l = c->local;
+	struct buf *b = c->piece[r->offset / WIRE_PIECE_MAX];
+	int rc;
 
-	if (piece != NULL) {
+	if (b != NULL) {
+		finish_read(r,
+			    buf_wrap(l->client->pool, b->data + r->offset % WIRE_PIECE_MAX,
+				     r->length, release_piece, buf_ref(b)),
+			    c->pair.gen);
+		return;
+	}
+	b = buf_get_reserved(l->client->pool, r->length);
+	b->len = r->length;
+	rc = read_file(c, r->offset, b);
+	if (rc == 0) {
 		l->reads++;
 		l->bytes += r->length;
-	} else {
-		r->replica->absent = true;
+		finish_read(r, b, c->response.gen);
+		return;
 	}
-	finish_read(r, piece, r->replica->response.gen);
+	buf_unref(b);
+	c->absent = true;
+	if (!is_cache(l)) {
+		finish_read(r, NULL, 0);
+		return;
+	}
+	if (rc == ERR_CORRUPT)
+		l->source->on_damaged(l, &c->pair);
+	close_and_fail_reads(c); /* opening it again loads it again */
 }
 
 static bool response_valid(const struct local_replica *c, const struct local_response *a)
@@ -127,7 +168,7 @@ static bool response_valid(const struct local_replica *c, const struct local_res
 	return a->status == 0 && a->total == c->pair.len && a->offset <= INT64_MAX / 2;
 }
 
-static void on_response(struct local *l, const struct local_response *a, int fd)
+void local_respond(struct local *l, const struct local_response *a, int fd)
 {
 	struct local_replica *c;
 	struct local_read *r;
@@ -145,55 +186,10 @@ static void on_response(struct local *l, const struct local_response *a, int fd)
 	c->open = true;
 	c->absent = false;
 	c->fd = fd;
+	drop_pieces(c);
 	c->response = *a;
 	TAILQ_FOREACH(r, &c->reads, link)
 		deferred_queue(&r->turn);
-}
-
-static void on_readable(void *arg, int ready)
-{
-	struct local *l = arg;
-	struct local_response a;
-	int fd, rc;
-
-	(void)ready;
-	while ((rc = local_receive(l->watch.fd, &a, sizeof(a), &fd)) == 0)
-		on_response(l, &a, fd);
-	if (rc != -EAGAIN)
-		disconnect(l);
-}
-
-static bool connected(struct node *n)
-{
-	struct local *l = &n->local;
-	int64_t now = clock_now_ms();
-	int fd;
-
-	if (l->watch.fd >= 0)
-		return true;
-	if (now < l->retry_ms)
-		return false;
-	fd = local_connect(n->self.uuid);
-	if (fd < 0) {
-		l->retry_ms = now + RETRY_MS;
-		return false;
-	}
-	watch_init(&l->watch, n->client->loop, fd, on_readable, l);
-	watch_want(&l->watch, WATCH_READ);
-	return true;
-}
-
-/* Every request also reports the reads since the previous one. */
-static int send_request(struct local *l, struct local_request *q)
-{
-	int rc;
-
-	q->reads = l->reads;
-	q->bytes = l->bytes;
-	rc = local_send(l->watch.fd, q, sizeof(*q), -1);
-	if (rc == 0)
-		l->reads = l->bytes = 0;
-	return rc;
 }
 
 static unsigned bucket_of(const struct wire_pair *chunk)
@@ -212,6 +208,20 @@ static struct local_replica *peek_replica(const struct local *l, const struct wi
 	return c;
 }
 
+void local_add_piece(struct local *l, const struct wire_pair *chunk, unsigned i,
+		     struct buf *piece)
+{
+	struct local_replica *c = peek_replica(l, chunk);
+	struct local_read *r;
+
+	if (c == NULL || c->open || c->piece[i] != NULL)
+		return;
+	c->piece[i] = buf_ref(piece);
+	TAILQ_FOREACH(r, &c->reads, link)
+		if (r->offset / WIRE_PIECE_MAX == i)
+			deferred_queue(&r->turn);
+}
+
 /* Finds a replica and marks it as the most recently used. */
 static struct local_replica *touch_replica(struct local *l, const struct wire_pair *chunk)
 {
@@ -224,29 +234,27 @@ static struct local_replica *touch_replica(struct local *l, const struct wire_pa
 	return c;
 }
 
-/* Requests a replica's location. The daemon prefetches the given range before it responds. */
+/* Requests a replica's location. The source prefetches the given range before it responds. */
 static struct local_replica *request_location(struct local *l, const struct wire_pair *chunk,
 					      uint32_t offset, uint32_t length)
 {
-	struct local_replica *c = xcalloc(1, sizeof(*c));
+	struct local_replica *c;
 	struct local_request q;
 
 	memset(&q, 0, sizeof(q)); /* the padding is sent too */
-
+	q.id = ++l->last_request_id;
+	q.pair = *chunk;
+	q.offset = offset;
+	q.length = length;
+	if (!l->source->locate(l, &q))
+		return NULL;
+	c = xcalloc(1, sizeof(*c));
 	c->pair = *chunk;
 	c->fd = -1;
 	c->refs = 1;
 	c->requested_ms = clock_now_ms();
-	c->response.id = ++l->last_request_id;
+	c->response.id = q.id;
 	TAILQ_INIT(&c->reads);
-	q.id = c->response.id;
-	q.pair = *chunk;
-	q.offset = offset;
-	q.length = length;
-	if (send_request(l, &q) < 0) {
-		unref(c);
-		return NULL;
-	}
 	c->local = l;
 	TAILQ_INSERT_HEAD(&l->replicas, c, link);
 	LIST_INSERT_HEAD(&l->bucket[bucket_of(chunk)], c, in_bucket);
@@ -255,29 +263,27 @@ static struct local_replica *request_location(struct local *l, const struct wire
 	return c;
 }
 
-bool local_read_start(struct local_read *r, struct node *n, const struct wire_pair *chunk,
+bool local_read_start(struct local_read *r, struct local *l, const struct wire_pair *chunk,
 		      uint32_t offset, uint32_t length, local_read_fn *done)
 {
-	struct local *l = &n->local;
 	struct local_replica *c;
 
-	if (length > BUF_BLOCK || !connected(n))
+	if (length > BUF_BLOCK || offset % WIRE_PIECE_MAX + length > WIRE_PIECE_MAX)
 		return false;
 	c = touch_replica(l, chunk);
 	if (c == NULL)
 		c = request_location(l, chunk, 0, 0);
 	if (c == NULL)
 		return false;
-	*r = (struct local_read){.node = n,
-				 .replica = c,
+	*r = (struct local_read){.replica = c,
 				 .offset = offset,
 				 .length = length,
 				 .started_us = clock_now_us(),
 				 .done = done};
-	deferred_init(&r->turn, n->client->loop, on_turn, r);
+	deferred_init(&r->turn, l->client->loop, on_turn, r);
 	c->refs++;
 	TAILQ_INSERT_TAIL(&c->reads, r, link);
-	if (c->open)
+	if (c->open || c->piece[offset / WIRE_PIECE_MAX] != NULL)
 		deferred_queue(&r->turn);
 	return true;
 }
@@ -301,29 +307,25 @@ void local_read_cancel_slow(struct local_read *r)
 	local_read_cancel(r);
 }
 
-bool local_replica_prefetched(const struct node *n, const struct wire_pair *chunk)
+bool local_replica_prefetched(const struct local *l, const struct wire_pair *chunk)
 {
-	const struct local_replica *c = peek_replica(&n->local, chunk);
+	const struct local_replica *c = peek_replica(l, chunk);
 
 	return c != NULL && !c->absent;
 }
 
-bool local_replica_prefetch(struct node *n, const struct wire_pair *chunk, uint32_t offset,
+bool local_replica_prefetch(struct local *l, const struct wire_pair *chunk, uint32_t offset,
 			    uint32_t length)
 {
-	return connected(n) && (touch_replica(&n->local, chunk) != NULL ||
-				request_location(&n->local, chunk, offset, length) != NULL);
+	return touch_replica(l, chunk) != NULL ||
+	       request_location(l, chunk, offset, length) != NULL;
 }
 
-struct local_replica *local_replica_hold(struct node *n, const struct wire_pair *chunk)
+struct local_replica *local_replica_hold(struct local *l, const struct wire_pair *chunk)
 {
-	struct local_replica *c =
-		n->local.watch.fd < 0 ? NULL : touch_replica(&n->local, chunk);
+	struct local_replica *c = touch_replica(l, chunk);
 
-	if (c == NULL || !c->open || c->response.gen != chunk->gen)
-		return NULL;
-	if (c->mapping.pages == NULL &&
-	    mapping_open(&c->mapping, c->fd, c->response.offset, c->response.total) < 0)
+	if (c == NULL || !c->open || c->response.gen != chunk->gen || !ensure_mapped(c))
 		return NULL;
 	c->refs++;
 	return c;
@@ -348,7 +350,7 @@ bool local_replica_verify_range(const struct local_replica *c, uint32_t offset, 
 
 void local_replica_release(struct local_replica *c, uint64_t bytes)
 {
-	if (c->local != NULL && bytes > 0) {
+	if (c->local != NULL && !is_cache(c->local) && bytes > 0) {
 		metric_inc(M_STORE_GET_LOCAL);
 		c->local->reads++;
 		c->local->bytes += bytes;
@@ -356,39 +358,29 @@ void local_replica_release(struct local_replica *c, uint64_t bytes)
 	unref(c);
 }
 
-void local_init(struct local *l)
+void local_init(struct local *l, struct store_client *client, const struct local_source *source)
 {
-	l->watch.fd = -1;
+	l->client = client;
+	l->source = source;
 	TAILQ_INIT(&l->replicas);
 }
 
-void local_close(struct node *n)
-{
-	disconnect(&n->local);
-}
-
-static struct local_replica *find_expired(const struct local *l, int64_t now_ms)
+static struct local_replica *find_older(const struct local *l, bool open, int64_t before_ms)
 {
 	struct local_replica *c;
 
 	TAILQ_FOREACH(c, &l->replicas, link)
-		if (now_ms - c->requested_ms > (c->open ? LOCAL_REPLICA_MS : RESPONSE_MS))
+		if (c->open == open && c->requested_ms < before_ms)
 			break;
 	return c;
 }
 
-void local_tick(struct node *n, int64_t now_ms)
+bool local_expire(struct local *l, int64_t now_ms)
 {
-	struct local *l = &n->local;
-	struct local_request report;
 	struct local_replica *c;
 
-	if (l->watch.fd < 0)
-		return;
-	memset(&report, 0, sizeof(report));
 	/* Callbacks may change the list, so each search starts at its head. */
-	while ((c = find_expired(l, now_ms)) != NULL && c->open)
+	while ((c = find_older(l, true, now_ms - LOCAL_REPLICA_MS)) != NULL)
 		close_and_fail_reads(c);
-	if (c != NULL || (l->reads > 0 && send_request(l, &report) < 0))
-		disconnect(l);
+	return find_older(l, false, now_ms - RESPONSE_MS) != NULL;
 }

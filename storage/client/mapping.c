@@ -64,8 +64,9 @@ void mapping_close(struct mapping *m)
 	*m = (struct mapping){0};
 }
 
-static bool in_memory(const unsigned char *data, size_t len)
+bool mapping_in_memory(const struct mapping *m, size_t offset, size_t len)
 {
+	const unsigned char *data = m->pages + m->skip + offset;
 	static unsigned char there[PAGES_MAX]; /* used within one call only */
 	size_t page = page_size(), skip = (uintptr_t)data % page;
 	size_t pages = (skip + len + page - 1) / page;
@@ -85,7 +86,7 @@ bool mapping_verify(const struct mapping *m, size_t offset, size_t len, const ui
 	volatile bool good = false;
 
 	assert(m->pages != NULL && m->skip + offset + len <= m->length);
-	if (!in_memory(data, len))
+	if (!mapping_in_memory(m, offset, len))
 		return false;
 	guarded = 1;
 	if (sigsetjmp(sigbus_return, 0) == 0)

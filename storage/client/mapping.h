@@ -19,6 +19,8 @@ struct mapping {
 int mapping_open(struct mapping *m, int fd, uint64_t offset, size_t len) MUST_CHECK;
 void mapping_close(struct mapping *m);
 
+/* True if the `len` bytes at `offset` are in the page cache. */
+bool mapping_in_memory(const struct mapping *m, size_t offset, size_t len);
 /*
  * True if the `len` bytes at `offset` are in the page cache and each WIRE_BLOCK matches its
  * CRC32C. `offset` must be a multiple of WIRE_BLOCK. Never waits for the disk. Also returns

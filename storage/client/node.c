@@ -49,7 +49,7 @@ static void set_up(struct node *n, bool up, const char *why)
 		return;
 	}
 	rpc_fail_all(n, ERR_PEER_GONE);
-	local_close(n);
+	local_link_close(&n->local);
 	read_link_close(n);
 }
 
@@ -280,7 +280,7 @@ int node_open(struct store_client *c, const struct cluster_node *self, struct no
 	for (unsigned i = 0; i < LANES; i++)
 		TAILQ_INIT(&n->lane[i].queue);
 	TAILQ_INIT(&n->rpcs);
-	local_init(&n->local);
+	local_link_init(n);
 	read_link_init(n);
 	rc = open_links(n, false);
 	if (rc < 0 && !is_short_of_files(n, rc)) {
@@ -297,7 +297,7 @@ void node_close(struct node *n)
 {
 	n->up = false;
 	rpc_fail_all(n, ERR_PEER_GONE);
-	local_close(n);
+	local_link_close(&n->local);
 	close_links(n);
 	read_link_fini(n);
 	free(n);
@@ -346,7 +346,7 @@ void node_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	if (now_ms >= n->again_ms &&
 	    (n->control == NULL || (was_up && !n->up && link_up(n->control))))
 		renew_links(n);
-	local_tick(n, now_ms);
+	local_link_tick(&n->local, now_ms);
 	read_link_tick(n, now_ms, paused_ms);
 	rpc_pump(n);
 }

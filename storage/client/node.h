@@ -16,7 +16,7 @@
 #include "proto/settings/settings.h"
 #include "proto/wire/link.h"
 #include "storage/client/client.h"
-#include "storage/client/local.h"
+#include "storage/client/local_link.h"
 #include "storage/client/read_link.h"
 #include "storage/client/rpc.h"
 
@@ -60,7 +60,7 @@ struct node {
 	int64_t deviation_us;
 	int64_t latency_ms; /* when measured last */
 	unsigned pieces;    /* GETs in flight */
-	struct local local;
+	struct local_link local;
 	struct read_link read_link;
 	struct lane lane[LANES];
 	TAILQ_HEAD(, rpc) rpcs;

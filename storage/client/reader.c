@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/client/cache.h"
 #include "storage/client/client_private.h"
 #include "storage/client/get.h"
 #include "storage/client/local.h"
@@ -26,6 +27,8 @@
 #define PIECE_FIRST ((uint32_t)256 * 1024)
 /* For fewer bytes neither a file nor looking ahead is worth it. */
 #define LARGE ((uint64_t)256 * 1024)
+/* Only longer reads fill the chunk cache. Workers keep blobs up to this size in memory. */
+#define UNCACHED_MAX ((uint64_t)128 * 1024)
 
 enum piece_state { PIECE_PLANNED, PIECE_ASKED, PIECE_READY };
 
@@ -59,6 +62,7 @@ struct store_reader {
 	struct buf_claim claim;
 	bool claiming;
 	bool use_files;
+	bool fills_cache;
 	bool here;		    /* the last piece was read from a disk of this machine */
 	bool buf_next;		    /* the next piece must not come out of a file */
 	struct local_replica *file; /* out of which the current bytes are sent; or NULL */
@@ -127,18 +131,24 @@ static void plan(struct store_reader *r)
 {
 	struct piece *p = at(r, r->count);
 	const struct wire_pair *chunk = next_chunk(r);
+	struct chunk_cache *cache = r->client->cache;
 	uint32_t end, limit;
 
 	/* Pieces of this machine's disks cost no messages, but a larger one has to come from
 	 * the daemon. */
-	if (r->here || r->client->reads_here)
+	if (r->here || r->client->reads_here ||
+	    (cache != NULL && local_replica_prefetched(chunk_cache_files(cache), chunk)))
 		r->most = PIECE_FIRST;
 	*p = (struct piece){.reader = r, .chunk = chunk};
 	p->offset = r->offset - r->offset % WIRE_BLOCK;
 	p->trim = r->offset - p->offset;
 
 	/* The last byte wanted of this piece, then rounded up to its block. */
-	limit = p->offset + r->most < chunk->len ? p->offset + r->most : chunk->len;
+	limit = p->offset + r->most;
+	if (r->most ==
+	    PIECE_FIRST) /* so that it lies within one piece that the cache fetches */
+		limit = MIN(limit, roundup(p->offset + 1, WIRE_PIECE_MAX));
+	limit = MIN(limit, chunk->len);
 	end = r->left < limit - r->offset ? r->offset + (uint32_t)r->left : limit;
 	p->want = end - r->offset;
 	end = (end + WIRE_BLOCK - 1) / WIRE_BLOCK * WIRE_BLOCK;
@@ -150,9 +160,10 @@ static void plan(struct store_reader *r)
 	r->count++;
 }
 
-static struct node *node_of(const struct store_reader *r, const struct read_source *source)
+static struct local_link *link_of(const struct store_reader *r,
+				  const struct read_source *source)
 {
-	return client_node(r->client, source->id);
+	return &client_node(r->client, source->id)->local;
 }
 
 /* Will the next bytes be sent out of a file? */
@@ -167,39 +178,49 @@ static bool begin_file(struct store_reader *r)
 		len = r->left;
 	if (len < LARGE)
 		return false;
-	count = near_sources(r->client, chunk, near);
+	if (r->client->cache != NULL)
+		r->file = local_replica_hold(chunk_cache_files(r->client->cache), chunk);
+	count = r->file == NULL ? near_sources(r->client, chunk, near) : 0;
 	for (size_t i = 0; i < count && r->file == NULL; i++)
-		r->file = local_replica_hold(node_of(r, &near[i]), chunk);
+		r->file = local_replica_hold(&link_of(r, &near[i])->files, chunk);
 	if (r->file == NULL)
 		return false;
 	r->file_end = r->offset + (uint32_t)len;
 	return true;
 }
 
+/* `large`: enough is left to read that a local daemon should prefetch it. */
 static void expect(const struct store_reader *r, const struct wire_pair *chunk, uint32_t offset,
-		   uint32_t length)
+		   uint32_t length, bool large)
 {
 	struct read_source near[COPIES_MAX];
 	size_t count = near_sources(r->client, chunk, near);
 
-	for (size_t i = 0; i < count; i++)
-		if (local_replica_prefetch(node_of(r, &near[i]), chunk, offset, length))
+	for (size_t i = 0; i < count; i++) {
+		struct local_link *link = link_of(r, &near[i]);
+
+		if (map_is_member(&r->client->map, partition_of(chunk->digest), near[i].id) &&
+		    local_link_up(link) &&
+		    (!large || local_replica_prefetch(&link->files, chunk, offset, length)))
 			return;
+	}
+	if (r->fills_cache)
+		chunk_cache_prefetch(r->client->cache, chunk, length);
 }
 
-/* Daemons of this machine fetch what comes next from their disks, up to the end of the next
- * chunk. */
+/* A daemon of this machine, or else the chunk cache, loads what comes next, up to the end of
+ * the next chunk. */
 static void look_ahead(struct store_reader *r)
 {
 	const struct wire_pair *chunk = next_chunk(r);
 	uint32_t offset = r->offset;
-	uint64_t left = r->left;
+	uint64_t left = r->left, least = r->fills_cache ? 1 : LARGE;
 
-	for (size_t i = r->chunk; i <= r->chunk + 1 && left >= LARGE; i++, chunk++) {
+	for (size_t i = r->chunk; i <= r->chunk + 1 && left >= least; i++, chunk++) {
 		uint64_t len = chunk->len - offset < left ? chunk->len - offset : left;
 
 		if (i >= r->expected) {
-			expect(r, chunk, offset, (uint32_t)len);
+			expect(r, chunk, offset, (uint32_t)len, left >= LARGE);
 			r->expected = i + 1;
 		}
 		left -= len;
@@ -220,8 +241,10 @@ static void fill(struct store_reader *r)
 		return;
 	if (contended)
 		r->most = PIECE_FIRST;
-	while (r->failure == 0 && r->left > 0 && r->count < window)
+	while (r->failure == 0 && r->left > 0 && r->count < window) {
+		look_ahead(r);
 		plan(r);
+	}
 	if (r->claiming || r->failure != 0 || r->asked == r->count)
 		return;
 	r->claiming = true;
@@ -246,6 +269,7 @@ struct store_reader *store_reader_start(struct store_client *c, const struct wir
 	r->offset = (uint32_t)offset;
 	r->buf_next = true;
 	r->here = c->reads_here;
+	r->fills_cache = c->cache != NULL && length > UNCACHED_MAX;
 	assert(length == 0 || r->chunk < count);
 	return r;
 }

@@ -10,6 +10,7 @@ cluster.daemons: use the chart value storage.replicas instead
 keeper.trash_window: use the chart value backup.keep instead, so that deleted layers are retained longer than dumps
 {{- end }}
 keeper.storage_pods: use the chart value storage.updateStrategy instead
+gateway.cache_dir: use the chart value gateway.cacheVolume instead, or set gateway.cache_size to 0 to turn the cache off
 gateway.drain_delay: use the chart value gateway.drainDelay instead
 cluster.secrets_key_file: use the chart value secrets.encryption instead
 database.serving_role: every gateway and keeper pod runs migrations, so its role must own the tables

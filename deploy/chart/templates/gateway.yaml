@@ -79,6 +79,7 @@ spec:
         - "--gateway.bind=0.0.0.0,::"
         - --gateway.port=5000
         - --gateway.private=*:9090
+        - --gateway.cache_dir=/var/cache/packhouse/chunks
         - --gateway.workers={{ .Values.gateway.workers }}
         - --gateway.drain_delay={{ .Values.gateway.drainDelay }}
         - --gateway.drain_timeout={{ .Values.gateway.drain }}
@@ -112,6 +113,7 @@ spec:
         resources: {{- toYaml .Values.gateway.resources | nindent 10 }}
         volumeMounts:
         - {name: keys, mountPath: /run/packhouse}
+        - {name: chunk-cache, mountPath: /var/cache/packhouse}
         {{- if .Values.tls.secretName }}
         - {name: tls, mountPath: /etc/packhouse/tls, readOnly: true}
         {{- end }}
@@ -121,6 +123,8 @@ spec:
         {{- with .Values.gateway.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
       - {name: keys, emptyDir: {medium: Memory}}
+      - name: chunk-cache # no sizeLimit by default, because the kubelet would evict the pod; gateway.cache_size is the limit
+        {{- toYaml (.Values.gateway.cacheVolume | default (dict "emptyDir" (dict))) | nindent 8 }}
       {{- with .Values.tls.secretName }}
       - name: tls
         secret: {secretName: {{ . }}}

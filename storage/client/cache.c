@@ -1,0 +1,354 @@
+/*
+ * A worker's side of the chunk cache. Each request for a chunk's file is a job:
+ *
+ *   cached ───────────────────────────────▶ thread: open ───▶ response
+ *   being fetched elsewhere ──▶ poll the index ──▲
+ *   absent ──▶ fetch from the daemons ──▶ thread: write ────▶ response
+ *
+ * Readers in the fetching worker get the pieces from memory until the file is written, so a
+ * slow disk does not delay them. A fetch continues if its reader disconnects.
+ */
+#include "storage/client/cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/async/failpoint.h"
+#include "proto/async/thread_pool.h"
+#include "proto/base/metrics.h"
+#include "storage/client/client_private.h"
+#include "storage/client/get.h"
+
+#define POLL_MS	     2
+#define WAIT_MS	     peer_timeout_ms(5000) /* for another worker's fetch */
+#define FETCH_MS     peer_timeout_ms(15000)
+#define SLOW_MS	     peer_timeout_ms(2000) /* for a file operation, including its queue */
+#define PAUSE_MS     30000		   /* after a slow or failed one */
+#define SWEEP_MAX_MS 600000
+#define OPEN_THREADS 2
+
+struct fetch {
+	struct job *job;
+	struct store_get *get; /* NULL once it has ended */
+	struct buf *buf;
+};
+
+struct job {
+	struct work work; /* first */
+	struct chunk_cache *cache;
+	uint64_t request_id;
+	struct cache_entry entry;
+	struct fetch piece[LOCAL_PIECES];
+	unsigned pieces, missing;
+	int64_t submitted_ms;
+	int fd; /* or an error */
+	TAILQ_ENTRY(job) link;
+};
+
+TAILQ_HEAD(jobs, job);
+
+struct chunk_cache {
+	struct local files; /* first */
+	const struct cache_dir *dir;
+	/* Separate threads, so that slow writes do not delay hits. */
+	struct thread_pool *openers, *writer;
+	struct jobs polling, fetching, on_threads;
+	unsigned jobs;
+	size_t fill_bytes; /* memory of the chunks that are being fetched or written */
+	struct timer poll;
+	int64_t paused_until_ms;
+	struct work sweep;
+	bool sweeping;
+};
+
+void chunk_cache_create(struct cache_dir *d)
+{
+	if (d->path[0] != '\0' && d->size > 0)
+		d->index = cache_index_new(
+			&(struct cache_index_limits){d->size, WAIT_MS, 2 * (int64_t)FETCH_MS});
+}
+
+void chunk_cache_destroy(struct cache_dir *d)
+{
+	if (d->index != NULL)
+		cache_dir_trim(d, 0);
+	cache_index_free(d->index);
+}
+
+static void pause_cache(struct chunk_cache *k, const char *why)
+{
+	int64_t now = clock_now_ms();
+
+	if (now >= k->paused_until_ms) {
+		metric_inc(M_CACHE_PAUSES);
+		log_warn("cannot use gateway.cache_dir; bypassing the chunk cache for 30 s",
+			 "why=\"%s\"", why);
+	}
+	k->paused_until_ms = now + PAUSE_MS;
+}
+
+static uint32_t piece_length(const struct job *j, unsigned i)
+{
+	return MIN(WIRE_PIECE_MAX, j->entry.chunk.len - i * WIRE_PIECE_MAX);
+}
+
+static void end_fetch(struct job *j, unsigned i)
+{
+	if (j->piece[i].get == NULL)
+		return;
+	store_get_end(j->piece[i].get);
+	j->piece[i].get = NULL;
+	buf_unreserve(j->cache->files.client->pool, piece_length(j, i));
+}
+
+/* Responds with j->fd and frees the job. After an error, the entry is discarded. */
+static void finish(struct job *j, struct jobs *list)
+{
+	struct chunk_cache *k = j->cache;
+	struct local_response response = {
+		.id = j->request_id, .gen = j->entry.chunk.gen, .total = j->entry.chunk.len};
+	int fd = j->fd;
+
+	TAILQ_REMOVE(list, j, link);
+	k->jobs--;
+	for (unsigned i = 0; i < j->pieces; i++) {
+		end_fetch(j, i);
+		buf_unref(j->piece[i].buf);
+		k->fill_bytes -= piece_length(j, i);
+	}
+	if (fd < 0)
+		cache_index_discard(k->dir->index, j->entry.id);
+	memcpy(response.crc, j->entry.crc, sizeof(response.crc));
+	free(j);
+	local_respond(&k->files, &response, fd);
+}
+
+static void run_open(struct work *work)
+{
+	struct job *j = (struct job *)work;
+
+	failpoint(FP_CACHE_OPEN);
+	j->fd = cache_dir_open(j->cache->dir, &j->entry);
+}
+
+static void run_write(struct work *work)
+{
+	struct job *j = (struct job *)work;
+	struct iovec parts[LOCAL_PIECES];
+
+	for (unsigned i = 0; i < j->pieces; i++)
+		parts[i] = (struct iovec){j->piece[i].buf->data, j->piece[i].buf->len};
+	failpoint(FP_CACHE_WRITE);
+	j->fd = cache_dir_write(j->cache->dir, &j->entry, parts, (int)j->pieces);
+}
+
+static void on_file_done(struct work *work)
+{
+	struct job *j = (struct job *)work;
+
+	if (j->fd < 0 && j->pieces == 0)
+		metric_inc(M_CACHE_DAMAGED);
+	else if (j->fd < 0)
+		pause_cache(j->cache, j->fd == -ENOSPC ? "its file system is nearly full"
+						       : err_text(j->fd));
+	finish(j, &j->cache->on_threads);
+}
+
+static void submit(struct job *j, struct thread_pool *threads, void (*run)(struct work *))
+{
+	j->work = (struct work){.run = run, .done = on_file_done};
+	j->submitted_ms = clock_now_ms();
+	TAILQ_INSERT_TAIL(&j->cache->on_threads, j, link);
+	thread_pool_submit(threads, &j->work);
+}
+
+static void on_piece(void *arg, int rc, struct buf *buf)
+{
+	struct fetch *f = arg;
+	struct job *j = f->job;
+	struct chunk_cache *k = j->cache;
+	unsigned i = (unsigned)(f - j->piece);
+
+	if (rc < 0) {
+		finish(j, &k->fetching);
+		return;
+	}
+	end_fetch(j, i);
+	f->buf = buf;
+	local_add_piece(&k->files, &j->entry.chunk, i, buf);
+	if (--j->missing > 0)
+		return;
+	TAILQ_REMOVE(&k->fetching, j, link);
+	submit(j, k->writer, run_write);
+}
+
+/* The chunk's memory is reserved. */
+static void start_fetch(struct job *j)
+{
+	struct chunk_cache *k = j->cache;
+
+	metric_inc(M_CACHE_FILLS);
+	k->fill_bytes += j->entry.chunk.len;
+	j->missing = j->pieces = howmany(j->entry.chunk.len, WIRE_PIECE_MAX);
+	TAILQ_INSERT_TAIL(&k->fetching, j, link);
+	for (unsigned i = 0; i < j->pieces; i++) {
+		j->piece[i].job = j;
+		j->piece[i].get = store_get_uncached(k->files.client, &j->entry.chunk,
+						     i * WIRE_PIECE_MAX, piece_length(j, i),
+						     FETCH_MS, on_piece, &j->piece[i]);
+	}
+}
+
+static void on_poll(void *arg)
+{
+	struct chunk_cache *k = arg;
+	struct job *j, *next;
+
+	for (j = TAILQ_FIRST(&k->polling); j != NULL; j = next) {
+		enum cache_state state =
+			cache_index_find(k->dir->index, &j->entry, false, clock_now_ms());
+
+		next = TAILQ_NEXT(j, link);
+		if (state == CACHE_ABSENT) {
+			finish(j, &k->polling);
+		} else if (state == CACHE_READY) {
+			TAILQ_REMOVE(&k->polling, j, link);
+			submit(j, k->openers, run_open);
+		}
+	}
+	if (!TAILQ_EMPTY(&k->polling))
+		timer_start(&k->poll, POLL_MS);
+}
+
+/* Fetches use at most half of the worker's memory, and none while requests wait for some. */
+static bool reserve_fill(const struct chunk_cache *k, uint32_t len)
+{
+	struct buf_pool *pool = k->files.client->pool;
+
+	return k->fill_bytes + len <= buf_budget(pool) / 2 && buf_reserve(pool, len);
+}
+
+static bool locate(struct local *files, struct local_request *q)
+{
+	struct chunk_cache *k = (struct chunk_cache *)files;
+	struct cache_entry entry = {.chunk = q->pair};
+	int64_t now = clock_now_ms();
+	enum cache_state state;
+	struct job *j;
+	bool fill;
+
+	if (now < k->paused_until_ms || k->jobs >= LOCAL_REPLICAS_MAX)
+		return false;
+	fill = q->length > 0 && q->length >= q->pair.len / 2 && reserve_fill(k, q->pair.len);
+	state = cache_index_find(k->dir->index, &entry, fill, now);
+	if (fill && state != CACHE_CLAIMED)
+		buf_unreserve(files->client->pool, q->pair.len);
+	if (state == CACHE_ABSENT)
+		return false;
+	j = xmalloc(sizeof(*j));
+	*j = (struct job){.cache = k, .request_id = q->id, .entry = entry, .fd = ERR_NOT_FOUND};
+	k->jobs++;
+	if (state == CACHE_CLAIMED) {
+		start_fetch(j);
+	} else if (state == CACHE_READY) {
+		submit(j, k->openers, run_open);
+	} else {
+		TAILQ_INSERT_TAIL(&k->polling, j, link);
+		if (!timer_running(&k->poll))
+			timer_start(&k->poll, POLL_MS);
+	}
+	return true;
+}
+
+static void on_damaged(struct local *files, const struct wire_pair *chunk)
+{
+	struct chunk_cache *k = (struct chunk_cache *)files;
+	struct cache_entry entry = {.chunk = *chunk};
+
+	metric_inc(M_CACHE_DAMAGED);
+	if (cache_index_find(k->dir->index, &entry, false, clock_now_ms()) == CACHE_READY)
+		cache_index_discard(k->dir->index, entry.id);
+}
+
+void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, uint32_t length)
+{
+	size_t filling = k->fill_bytes;
+
+	if (!local_replica_prefetch(&k->files, chunk, 0, length)) {
+		metric_inc(M_CACHE_BYPASSES);
+		return;
+	}
+	if (k->fill_bytes <= filling)
+		metric_inc(M_CACHE_HITS);
+	cache_index_count_use(k->dir->index, chunk, clock_now_ms());
+}
+
+struct local *chunk_cache_files(struct chunk_cache *k)
+{
+	return &k->files;
+}
+
+static struct chunk_cache *cache_of_sweep(struct work *work)
+{
+	return (struct chunk_cache *)((char *)work - offsetof(struct chunk_cache, sweep));
+}
+
+static void run_sweep(struct work *work)
+{
+	cache_dir_sweep(cache_of_sweep(work)->dir, clock_now_ms());
+}
+
+static void on_swept(struct work *work)
+{
+	cache_of_sweep(work)->sweeping = false;
+}
+
+void chunk_cache_tick(struct chunk_cache *k, int64_t now_ms)
+{
+	const struct job *oldest = TAILQ_FIRST(&k->on_threads);
+
+	(void)local_expire(&k->files, now_ms); /* every job responds, or is overdue below */
+	if (oldest != NULL && now_ms - oldest->submitted_ms > SLOW_MS) {
+		pause_cache(k, "its disk is too slow");
+		local_close(&k->files);
+	}
+	if (k->sweeping ||
+	    !cache_index_sweep_due(k->dir->index, now_ms, MIN(k->dir->ttl_ms, SWEEP_MAX_MS)))
+		return;
+	k->sweeping = true;
+	k->sweep = (struct work){.run = run_sweep, .done = on_swept};
+	thread_pool_submit(k->openers, &k->sweep);
+}
+
+void store_client_use_cache(struct store_client *c, const struct cache_dir *d)
+{
+	static const struct local_source source = {.locate = locate, .on_damaged = on_damaged};
+	struct chunk_cache *k;
+
+	if (d->index == NULL)
+		return;
+	c->cache = k = xcalloc(1, sizeof(*k));
+	local_init(&k->files, c, &source);
+	k->dir = d;
+	k->openers = thread_pool_new(c->loop, "cache-open", OPEN_THREADS);
+	k->writer = thread_pool_new(c->loop, "cache-write", 1);
+	TAILQ_INIT(&k->polling);
+	TAILQ_INIT(&k->fetching);
+	TAILQ_INIT(&k->on_threads);
+	timer_init(&k->poll, c->loop, on_poll, k);
+}
+
+void chunk_cache_free(struct chunk_cache *k)
+{
+	if (k == NULL)
+		return;
+	while (!TAILQ_EMPTY(&k->fetching))
+		finish(TAILQ_FIRST(&k->fetching), &k->fetching);
+	while (!TAILQ_EMPTY(&k->polling))
+		finish(TAILQ_FIRST(&k->polling), &k->polling);
+	thread_pool_free(k->openers);
+	thread_pool_free(k->writer);
+	local_close(&k->files);
+	timer_fini(&k->poll);
+	free(k);
+}

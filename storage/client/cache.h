@@ -1,0 +1,32 @@
+/*
+ * A gateway's cache of chunks that are stored on other machines. Its workers share the index
+ * and the files, and each worker reads them as it reads a local daemon's files (local.h).
+ * Whenever the cache cannot serve a read, the read goes to the daemons.
+ */
+#pragma once
+
+#include "storage/client/cache_dir.h"
+#include "storage/client/client.h"
+
+struct chunk_cache;
+struct local;
+
+/* In the parent, before it starts the workers. Creates d->index, unless the path is empty or
+ * the size is 0. */
+void chunk_cache_create(struct cache_dir *d);
+/* In the parent, after the workers have exited. Deletes the files. */
+void chunk_cache_destroy(struct cache_dir *d);
+/* In a worker: makes the client's reads use the cache, if there is one. */
+void store_client_use_cache(struct store_client *c, const struct cache_dir *d);
+
+/* The rest is for storage/client. */
+
+void chunk_cache_free(struct chunk_cache *k);
+void chunk_cache_tick(struct chunk_cache *k, int64_t now_ms);
+struct local *chunk_cache_files(struct chunk_cache *k);
+/*
+ * Announces that a reader will read `length` bytes of a chunk. If the chunk is not cached and
+ * that is at least half of it, the cache fetches it. Call it once for each reader and chunk.
+ */
+void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk,
+			  uint32_t length);

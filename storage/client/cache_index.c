@@ -1,0 +1,331 @@
+/*
+ * A hash table and two LRU lists in one anonymous shared mapping. The mapping has the same
+ * address in all workers, so it can contain pointers. If a worker dies while it holds the lock,
+ * the next one empties the index, and the next sweep deletes the files.
+ */
+#include "storage/client/cache_index.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/queue.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "proto/base/err.h"
+
+/* Entries that are claimed before a thread has evicted others for them. */
+#define SPARE_SLOTS 1024
+/* An ID is a serial number, followed by the slot's number. */
+#define SLOT_BITS    25
+#define LOCK_SECONDS 1
+
+enum slot_state { SLOT_FREE, SLOT_FILLING, SLOT_READY, SLOT_DISCARDED };
+enum { PROBATION, PROTECTED, SEGMENTS };
+
+struct slot {
+	struct cache_entry entry;
+	enum slot_state state;
+	unsigned segment;
+	bool used;
+	int64_t claimed_ms, used_ms;
+	TAILQ_ENTRY(slot) link;	    /* in its segment, or in the free list */
+	LIST_ENTRY(slot) in_bucket; /* while it is filling or ready */
+};
+
+TAILQ_HEAD(slots, slot);
+LIST_HEAD(bucket, slot);
+
+struct cache_index {
+	pthread_mutex_t lock;
+	struct cache_index_limits limits;
+	size_t mapped;
+	uint32_t capacity;
+	uint32_t touched; /* later slots have never been used, and need no memory */
+	uint64_t serial;
+	_Atomic int64_t sweep_ms;
+	_Atomic uint64_t bytes[SEGMENTS];
+	struct slots segment[SEGMENTS]; /* most recently used first */
+	struct slots free;
+	struct bucket *buckets; /* `capacity` of them, after the slots */
+	struct slot slot[];
+};
+
+static void reset(struct cache_index *x)
+{
+	for (unsigned i = 0; i < SEGMENTS; i++) {
+		TAILQ_INIT(&x->segment[i]);
+		x->bytes[i] = 0;
+	}
+	TAILQ_INIT(&x->free);
+	x->touched = 0;
+}
+
+struct cache_index *cache_index_new(const struct cache_index_limits *limits)
+{
+	uint64_t capacity = limits->size / CACHE_ENTRY_MIN + SPARE_SLOTS;
+	size_t mapped = sizeof(struct cache_index) +
+			capacity * (sizeof(struct slot) + sizeof(struct bucket));
+	struct cache_index *x = mmap(NULL, mapped, PROT_READ | PROT_WRITE,
+				     MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	pthread_mutexattr_t shared;
+
+	assert(capacity < 1U << SLOT_BITS);
+	if (x == MAP_FAILED)
+		fatal("cannot allocate the chunk cache's index: %s; lower gateway.cache_size",
+		      err_text(-errno));
+	/* A random start keeps the file names apart from those of the previous gateway. */
+	if (getrandom(&x->serial, sizeof(x->serial), 0) != sizeof(x->serial))
+		fatal("cannot get random bytes: %s", err_text(-errno));
+	x->serial >>= SLOT_BITS + 1;
+	pthread_mutexattr_init(&shared);
+	pthread_mutexattr_setpshared(&shared, PTHREAD_PROCESS_SHARED);
+	pthread_mutexattr_setrobust(&shared, PTHREAD_MUTEX_ROBUST);
+	pthread_mutex_init(&x->lock, &shared);
+	pthread_mutexattr_destroy(&shared);
+	x->limits = *limits;
+	x->mapped = mapped;
+	x->capacity = (uint32_t)capacity;
+	x->buckets = (struct bucket *)&x->slot[capacity];
+	reset(x);
+	return x;
+}
+
+void cache_index_free(struct cache_index *x)
+{
+	if (x != NULL)
+		munmap(x, x->mapped);
+}
+
+/* Fails if a stopped worker holds the lock. The cache then behaves as if it were empty. */
+static bool lock(struct cache_index *x)
+{
+	struct timespec until;
+	int rc;
+
+	clock_gettime(CLOCK_REALTIME, &until);
+	until.tv_sec += LOCK_SECONDS;
+	rc = pthread_mutex_timedlock(&x->lock, &until);
+	if (rc != EOWNERDEAD)
+		return rc == 0;
+	memset(x->buckets, 0, x->capacity * sizeof(*x->buckets));
+	reset(x);
+	pthread_mutex_consistent(&x->lock);
+	return true;
+}
+
+static void unlock(struct cache_index *x)
+{
+	pthread_mutex_unlock(&x->lock);
+}
+
+static uint32_t cost_of(const struct slot *s)
+{
+	return s->entry.chunk.len > CACHE_ENTRY_MIN ? s->entry.chunk.len : CACHE_ENTRY_MIN;
+}
+
+static void leave_segment(struct cache_index *x, struct slot *s)
+{
+	TAILQ_REMOVE(&x->segment[s->segment], s, link);
+	x->bytes[s->segment] -= cost_of(s);
+}
+
+static void join_segment(struct cache_index *x, struct slot *s, unsigned segment)
+{
+	s->segment = segment;
+	x->bytes[segment] += cost_of(s);
+	if (s->state == SLOT_DISCARDED)
+		TAILQ_INSERT_TAIL(&x->segment[segment], s, link);
+	else
+		TAILQ_INSERT_HEAD(&x->segment[segment], s, link);
+}
+
+static void move(struct cache_index *x, struct slot *s, unsigned segment)
+{
+	leave_segment(x, s);
+	join_segment(x, s, segment);
+}
+
+static void discard(struct cache_index *x, struct slot *s)
+{
+	if (s->state == SLOT_DISCARDED)
+		return;
+	LIST_REMOVE(s, in_bucket);
+	s->state = SLOT_DISCARDED;
+	move(x, s, PROBATION);
+}
+
+static struct bucket *bucket_of(const struct cache_index *x, const struct wire_pair *chunk)
+{
+	uint64_t hash;
+
+	memcpy(&hash, chunk->digest, sizeof(hash));
+	return &x->buckets[(hash ^ chunk->gen) % x->capacity];
+}
+
+static struct slot *slot_of_chunk(const struct cache_index *x, const struct wire_pair *chunk)
+{
+	struct slot *s;
+
+	LIST_FOREACH(s, bucket_of(x, chunk), in_bucket)
+		if (s->entry.chunk.gen == chunk->gen &&
+		    memcmp(s->entry.chunk.digest, chunk->digest, sizeof(chunk->digest)) == 0)
+			break;
+	return s;
+}
+
+static struct slot *slot_of_id(struct cache_index *x, uint64_t id)
+{
+	uint32_t i = id & ((1U << SLOT_BITS) - 1);
+
+	if (i >= x->touched || x->slot[i].state == SLOT_FREE || x->slot[i].entry.id != id)
+		return NULL;
+	return &x->slot[i];
+}
+
+static enum cache_state claim_slot(struct cache_index *x, struct cache_entry *entry,
+				   int64_t now_ms)
+{
+	struct slot *s = TAILQ_FIRST(&x->free);
+
+	if (s != NULL)
+		TAILQ_REMOVE(&x->free, s, link);
+	else if (x->touched < x->capacity)
+		s = &x->slot[x->touched++];
+	else
+		return CACHE_ABSENT;
+	entry->id = ++x->serial << SLOT_BITS | (uint64_t)(s - x->slot);
+	*s = (struct slot){.entry = *entry,
+			   .state = SLOT_FILLING,
+			   .claimed_ms = now_ms,
+			   .used_ms = now_ms};
+	LIST_INSERT_HEAD(bucket_of(x, &entry->chunk), s, in_bucket);
+	join_segment(x, s, PROBATION);
+	return CACHE_CLAIMED;
+}
+
+enum cache_state cache_index_find(struct cache_index *x, struct cache_entry *entry, bool claim,
+				  int64_t now_ms)
+{
+	enum cache_state state = CACHE_ABSENT;
+	struct slot *s;
+
+	if (!lock(x))
+		return state;
+	s = slot_of_chunk(x, &entry->chunk);
+	if (s != NULL && s->state == SLOT_READY) {
+		*entry = s->entry;
+		state = CACHE_READY;
+	} else if (s != NULL && now_ms - s->claimed_ms <= x->limits.wait_ms) {
+		state = CACHE_FILLING;
+	} else if (claim && (s == NULL || now_ms - s->claimed_ms > x->limits.takeover_ms)) {
+		if (s != NULL)
+			discard(x, s);
+		state = claim_slot(x, entry, now_ms);
+	}
+	unlock(x);
+	return state;
+}
+
+void cache_index_count_use(struct cache_index *x, const struct wire_pair *chunk, int64_t now_ms)
+{
+	struct slot *s;
+
+	if (!lock(x))
+		return;
+	s = slot_of_chunk(x, chunk);
+	if (s != NULL) {
+		move(x, s, s->used ? PROTECTED : PROBATION);
+		s->used = true;
+		s->used_ms = now_ms;
+	}
+	/* A quarter stays available for new chunks. */
+	while (x->bytes[PROTECTED] > x->limits.size / 4 * 3)
+		move(x, TAILQ_LAST(&x->segment[PROTECTED], slots), PROBATION);
+	unlock(x);
+}
+
+bool cache_index_commit(struct cache_index *x, const struct cache_entry *entry)
+{
+	struct slot *s;
+	bool claimed;
+
+	if (!lock(x))
+		return false;
+	s = slot_of_id(x, entry->id);
+	claimed = s != NULL && s->state == SLOT_FILLING;
+	if (claimed) {
+		s->entry = *entry;
+		s->state = SLOT_READY;
+	}
+	unlock(x);
+	return claimed;
+}
+
+void cache_index_discard(struct cache_index *x, uint64_t id)
+{
+	struct slot *s;
+
+	if (!lock(x))
+		return;
+	s = slot_of_id(x, id);
+	if (s != NULL)
+		discard(x, s);
+	unlock(x);
+}
+
+void cache_index_expire(struct cache_index *x, int64_t before_ms)
+{
+	if (!lock(x))
+		return;
+	for (struct slot *s = x->slot; s < x->slot + x->touched; s++)
+		if (s->state != SLOT_FREE && s->used_ms < before_ms)
+			discard(x, s);
+	unlock(x);
+}
+
+uint64_t cache_index_evict(struct cache_index *x, uint64_t max_bytes)
+{
+	uint64_t id = 0;
+	struct slot *s;
+
+	if (!lock(x))
+		return 0;
+	s = TAILQ_LAST(&x->segment[PROBATION], slots);
+	if (s == NULL)
+		s = TAILQ_LAST(&x->segment[PROTECTED], slots);
+	if (s != NULL && (s->state == SLOT_DISCARDED || cache_index_bytes(x) > max_bytes)) {
+		discard(x, s);
+		leave_segment(x, s);
+		s->state = SLOT_FREE;
+		TAILQ_INSERT_HEAD(&x->free, s, link);
+		id = s->entry.id;
+	}
+	unlock(x);
+	return id;
+}
+
+bool cache_index_has(struct cache_index *x, uint64_t id)
+{
+	bool found;
+
+	if (!lock(x))
+		return true;
+	found = slot_of_id(x, id) != NULL;
+	unlock(x);
+	return found;
+}
+
+uint64_t cache_index_bytes(const struct cache_index *x)
+{
+	return x->bytes[PROBATION] + x->bytes[PROTECTED];
+}
+
+bool cache_index_sweep_due(struct cache_index *x, int64_t now_ms, int64_t interval_ms)
+{
+	int64_t due = x->sweep_ms;
+
+	return now_ms >= due &&
+	       atomic_compare_exchange_strong(&x->sweep_ms, &due, now_ms + interval_ms);
+}

@@ -1,0 +1,128 @@
+"""The gateway's chunk cache. With one replica there are no hedged reads, so the daemon's byte counts are exact."""
+
+import concurrent.futures
+import os
+import shutil
+
+import pytest
+
+from harness.chunk_cache import MIB, SETTINGS, SIZE, CachedBlobs
+from harness.registry import ok
+from harness.run import run, wait_for
+
+pytestmark = pytest.mark.asan
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    made = start_cluster(storage=1, keys=True, settings=SETTINGS)
+    yield made
+    made.stop()
+    assert not [*made.dir.glob("cache/*/*.chunk")], "a stopped gateway deletes its cache"
+
+
+@pytest.fixture
+def blobs(cluster):
+    return CachedBlobs(cluster)
+
+
+def warm(blobs, digest):
+    wait_for("pulls still read from the daemon", lambda: blobs.fetched_by_pull(digest) == 0)
+
+
+def test_concurrent_pulls_fetch_each_chunk_once(blobs):
+    size = 13 * MIB + 5
+    digest = blobs.push(size)
+    before, fills = blobs.sent_by_daemons(), blobs.metric('chunks_total{result="fill"}')
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(blobs.pull, [digest] * 12))
+    assert blobs.sent_by_daemons() - before == size
+    assert blobs.metric('chunks_total{result="fill"}') - fills == 4
+
+
+def test_ranges_use_the_cache_but_short_ones_do_not_fill_it(blobs):
+    digest = blobs.push(9 * MIB)
+    ranges = [(70_000, 300_000), (MIB - 70_000, MIB + 70_000), (4 * MIB - 1, 4 * MIB), (9 * MIB - 1, 9 * MIB - 1)]
+
+    def fetched_by(wanted):
+        before = blobs.sent_by_daemons()
+        for first, last in wanted:
+            response = blobs.user.registry().blob(blobs.name, digest, headers={"Range": f"bytes={first}-{last}"})
+            same = ok(response, 206).content == blobs.contents[digest][first:last + 1]
+            assert same, (first, last)
+        return blobs.sent_by_daemons() - before
+
+    assert 0 < fetched_by(ranges) < MIB
+    assert fetched_by([(70_001, 9 * MIB - 2)]) == 9 * MIB
+    assert fetched_by(ranges) == 0
+
+
+def test_a_large_pull_keeps_the_hot_set_and_the_size_limit(blobs):
+    hot = blobs.push(10 * MIB)
+    blobs.pull(hot)
+    blobs.pull(hot)
+    blobs.pull(blobs.push(SIZE + 16 * MIB))
+    wait_for("the cache exceeds its size", lambda: sum(map(len, blobs.files().values())) <= SIZE)
+    assert any(data == blobs.contents[hot][:4 * MIB] for data in blobs.files().values())
+    assert blobs.fetched_by_pull(hot) == 0
+
+
+def test_permissions_and_deletion_apply_to_cached_blobs(blobs):
+    digest = blobs.push(MIB)
+    warm(blobs, digest)
+    stranger = blobs.cluster.new_user()
+    ok(stranger.registry().blob(blobs.name, digest), 403)
+    stranger.registry().push_blob(f"{stranger.login}/app", b"another blob")
+    ok(stranger.registry().blob(f"{stranger.login}/app", digest), 404)
+    ok(blobs.user.registry().call("DELETE", f"/v2/{blobs.name}/blobs/{digest}"), 202)
+    ok(blobs.user.registry().blob(blobs.name, digest), 404)
+
+
+def flip_a_byte(path):
+    with path.open("r+b") as file:
+        file.seek(700_000)
+        byte = file.read(1)[0]
+        file.seek(700_000)
+        file.write(bytes([byte ^ 1]))
+
+
+@pytest.mark.parametrize("damage", [flip_a_byte, lambda path: os.truncate(path, 500_000),
+                                    lambda path: shutil.rmtree(path.parent)], ids=["corrupt", "truncated", "deleted"])
+def test_a_damaged_file_is_fetched_again(blobs, damage):
+    digest = blobs.push(2 * MIB)
+
+    def good_files():
+        return [path for path, data in blobs.files().items() if data == blobs.contents[digest]]
+
+    blobs.pull(digest)
+    (path,) = wait_for("the chunk is not cached", good_files)
+    damaged = blobs.metric("damaged_total")
+    damage(path)
+    wait_for("the chunk is not cached again", lambda: blobs.pull(digest) or good_files())
+    assert blobs.metric("damaged_total") > damaged
+    warm(blobs, digest)
+
+
+def test_expired_and_leftover_files_are_deleted_and_other_files_are_not(blobs):
+    blobs.pull(blobs.push(MIB))
+    leftovers = set(wait_for("nothing is cached", blobs.files))
+    other = blobs.directory / "notes.chunk"
+    other.touch()
+    blobs.cluster.restart("gateway-1", flags=["--gateway.cache_ttl=1s"])
+    wait_for("the killed gateway's files remain", lambda: not leftovers & set(blobs.files()))
+    blobs.pull(blobs.push(MIB))
+    assert blobs.metric('chunks_total{result="fill"}') == 1
+    wait_for("unused data remains", lambda: [*blobs.files()] == [other] and blobs.metric("bytes") == 0)
+    other.unlink()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small file system")
+def test_a_full_file_system_only_pauses_the_cache(blobs):
+    digest = blobs.push(20 * MIB)
+    run("mount", "-t", "tmpfs", "-o", "size=6m", "packhouse-test", blobs.directory.parent)
+    try:
+        wait_for("the cache is not paused", lambda: blobs.pull(digest) or blobs.metric("pauses_total") > 0)
+        blobs.pull(digest)
+        assert "its file system is nearly full" in blobs.cluster.log("gateway-1")
+    finally:
+        run("umount", "--lazy", blobs.directory.parent)
