@@ -136,6 +136,7 @@ struct response http_send(const char *method, const char *path, const char *body
 	CURLcode code;
 
 	reject_dot_segments(path);
+	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
 	head_stream = open_memstream(&head_data, &r.head.len);

@@ -74,7 +74,6 @@ int main(int argc, char **argv)
 		print_completions(words + 1);
 	else if (!run_command(words))
 		run_builtin(words);
-	if (fflush(stdout) != 0 || ferror(stdout))
-		fail("cannot write to standard output: %s", strerror(errno));
+	flush_output();
 	return 0;
 }

@@ -135,6 +135,21 @@ void print_table(const json_t *rows, const struct column *columns)
 	}
 }
 
+void flush_output(void)
+{
+	if (fflush(stdout) != 0 || ferror(stdout))
+		fail("cannot write to standard output: %s", strerror(errno));
+}
+
+void report_deletion(const char *description)
+{
+	if (option("--json") != NULL)
+		notice("%s", description);
+	else
+		print_line("%s", description);
+	flush_output();
+}
+
 static bool printed_as_json(const json_t *value)
 {
 	if (option("--json") != NULL)

@@ -33,6 +33,10 @@ const char *counted(size_t count, const char *noun);
 void print_text(struct slice text);
 void print_line(const char *fmt, ...) PRINTF_LIKE(1, 2);
 void print_table(const json_t *rows, const struct column *columns);
+/* Fails if standard output cannot be written. */
+void flush_output(void);
+/* Prints one of several deletions at once; with --json, to standard error. */
+void report_deletion(const char *description);
 
 /* These print their first argument instead if --json was given. */
 void show_list(const json_t *rows, const struct column *columns);

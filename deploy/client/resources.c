@@ -1,6 +1,7 @@
 /* API paths of accounts, teams, repositories, packages and versions. */
 #include "deploy/client/resources.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -8,6 +9,8 @@
 #include "deploy/client/output.h"
 
 #define DIGEST_PREFIX_MIN 14 /* "sha256:" and 7 digits */
+#define BARE_DIGEST_MIN	  12 /* as the web UI displays a digest */
+#define HEX_DIGITS	  "0123456789abcdefABCDEF"
 
 static json_t *profile;
 static const char *scopes;
@@ -27,9 +30,33 @@ struct full_name split_name(const char *text, const char *form)
 	return split_at_slash(text, form, "/");
 }
 
+static const char *without_scheme(const char *url)
+{
+	const char *separator = strstr(url, "://");
+
+	return separator != NULL ? separator + strlen("://") : url;
+}
+
+const char *without_host(const char *reference)
+{
+	const char *host = without_scheme(reference);
+	size_t len = strcspn(host, "/");
+
+	/* An owner's name contains neither a dot nor a colon. */
+	return host[len] == '/' && strcspn(host, ".:") < len ? host + len + 1 : reference;
+}
+
 struct full_name split_package(const char *text)
 {
-	return split_at_slash(text, "OWNER/NAME without a tag or digest, such as acme/web",
+	const char *name = without_host(text);
+
+	/* A reference to another registry must not select a package of this one. */
+	if (name != text &&
+	    strcasecmp(without_scheme(text),
+		       format("%s/%s", without_scheme(credentials()->origin), name)) != 0)
+		fail("%s does not name the registry %s; give OWNER/NAME without a host", text,
+		     credentials()->origin);
+	return split_at_slash(name, "OWNER/NAME without a tag or digest, such as acme/web",
 			      ":@");
 }
 
@@ -157,6 +184,16 @@ void predict_immutable(const json_t *tag)
 		     text_at(tag, "name"), text_at(tag, "fixed_by"));
 }
 
+const char *bare_digest(const char *text)
+{
+	size_t digits = strspn(text, HEX_DIGITS);
+	char *digest = format("sha256:%s", text);
+
+	for (char *c = digest; *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return digits >= BARE_DIGEST_MIN && text[digits] == '\0' ? digest : NULL;
+}
+
 static bool version_matches(const json_t *version, const char *reference)
 {
 	json_t *tag;
@@ -170,36 +207,111 @@ static bool version_matches(const json_t *version, const char *reference)
 		strncmp(text_at(version, "name"), reference, strlen(reference)) == 0);
 }
 
-/* The server looks up tags and complete digests; other references need the full list. */
+/*
+ * The server looks up tags and complete digests; other references need the full list. Each list
+ * is read once, because a command looks up all versions before it changes any.
+ */
 static json_t *candidate_versions(const char *package, const char *reference, bool deleted)
 {
+	static json_t *lists;
 	const char *path = format("%s/versions", package_path(package));
 
 	if (deleted)
-		return get_all(with_query(path, "state", "deleted"));
-	if (strchr(reference, ':') == NULL)
-		return get_all(with_query(path, "tag", reference));
-	return get_all(with_query(path, "digest",
-				  strlen(reference) == DIGEST_LENGTH ? reference : NULL));
+		path = with_query(path, "state", "deleted");
+	else if (strchr(reference, ':') == NULL)
+		path = with_query(path, "tag", reference);
+	else if (strlen(reference) == DIGEST_LENGTH)
+		path = with_query(path, "digest", reference);
+	if (lists == NULL)
+		lists = pack("{}");
+	if (json_object_get(lists, path) == NULL)
+		json_object_set_nocheck(lists, path, get_all(path));
+	return json_object_get(lists, path);
+}
+
+/* `reference` may be NULL, which matches nothing. */
+static json_t *matching_versions(const char *package, const char *reference, bool deleted)
+{
+	json_t *all =
+		reference != NULL ? candidate_versions(package, reference, deleted) : NULL;
+	json_t *matches = pack("[]"), *version;
+	size_t i;
+
+	json_array_foreach(all, i, version)
+		if (version_matches(version, reference))
+			json_array_append(matches, version);
+	return matches;
+}
+
+/* Returns NULL if no version matches, and fails if several do. */
+static json_t *lookup_version(const char *package, const char *reference, bool deleted)
+{
+	json_t *matches = matching_versions(package, reference, deleted);
+
+	if (json_array_size(matches) > 1)
+		fail("%s matches several versions of %s; give id:%s or id:%s instead",
+		     reference, package, text_at(json_array_get(matches, 0), "id"),
+		     text_at(json_array_get(matches, 1), "id"));
+	return json_array_get(matches, 0);
+}
+
+static void explain_missing_version(const char *reference)
+{
+	size_t len = strlen(reference);
+	bool has_prefix = strncmp(reference, "sha256:", strlen("sha256:")) == 0;
+
+	if (strspn(reference, "0123456789") == len)
+		set_hint(format("If %s is a version ID, write id:%s.", reference, reference));
+	else if (has_prefix ? len < DIGEST_PREFIX_MIN
+			    : strspn(reference, HEX_DIGITS) == len && len < BARE_DIGEST_MIN)
+		set_hint("A digest needs at least 7 hexadecimal digits after sha256:, or 12 "
+			 "without that prefix.");
 }
 
 json_t *find_version(const char *package, const char *reference, bool deleted)
 {
-	json_t *all = candidate_versions(package, reference, deleted), *found = NULL, *version;
-	size_t i;
+	json_t *found = lookup_version(package, reference, deleted);
 
-	json_array_foreach(all, i, version) {
-		if (!version_matches(version, reference))
-			continue;
-		if (found != NULL)
-			fail("%s matches several versions of %s; give id:%s or id:%s instead",
-			     reference, package, text_at(found, "id"), text_at(version, "id"));
-		found = version;
-	}
-	if (found == NULL && reference[strspn(reference, "0123456789")] == '\0')
-		set_hint(format("If %s is a version ID, write id:%s.", reference, reference));
 	if (found == NULL)
-		fail("the %sversion %s of %s was not found", deleted ? "deleted " : "",
-		     reference, package);
+		found = lookup_version(package, bare_digest(reference), deleted);
+	if (found != NULL)
+		return found;
+	explain_missing_version(reference);
+	fail("the %sversion %s of %s was not found", deleted ? "deleted " : "", reference,
+	     package);
+}
+
+/* Adds the version to `found`. Returns false if no version matches, not even a deleted one. */
+static bool add_unless_deleted(json_t *found, const char *package, const char *reference)
+{
+	json_t *version = lookup_version(package, reference, false);
+
+	if (version != NULL)
+		json_array_append(found, version);
+	else if (json_array_size(matching_versions(package, reference, true)) > 0)
+		notice("packhouse: skipping %s, which is already deleted", reference);
+	else
+		return false;
+	return true;
+}
+
+json_t *find_undeleted_versions(const char *package, size_t first)
+{
+	json_t *found = pack("[]");
+	const char *missing = NULL;
+	size_t count = 0;
+
+	for (size_t i = first; operand(i) != NULL; i++) {
+		/* A deleted tag outranks a digest, so a repeat selects nothing new. */
+		if (add_unless_deleted(found, package, operand(i)) ||
+		    add_unless_deleted(found, package, bare_digest(operand(i))))
+			continue;
+		explain_missing_version(operand(i));
+		missing = count++ > 0 ? format("%s, %s", missing, operand(i)) : operand(i);
+	}
+	if (count > 0)
+		fail("the %s %s of %s %s not found; nothing was deleted",
+		     count > 1 ? "versions" : "version", missing, package,
+		     count > 1 ? "were" : "was");
 	return found;
 }

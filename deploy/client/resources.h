@@ -14,8 +14,10 @@ struct full_name {
 
 /* Splits OWNER/NAME. `form` is for the error message: "ORG/TEAM, such as acme/core". */
 struct full_name split_name(const char *text, const char *form);
-/* The same for a package, whose name may contain slashes. */
+/* The same for a package, whose name may contain slashes and follow the registry's host. */
 struct full_name split_package(const char *text);
+/* Skips the scheme and the host of an image reference, if it has them. */
+const char *without_host(const char *reference);
 /* A repository is OWNER/NAME, or a NAME that belongs to the owner of `package`. */
 struct full_name repository_of(const char *package, const char *repository);
 
@@ -49,5 +51,12 @@ void predict_permission(const char *path, const char *action);
 /* `tag` may be NULL. */
 void predict_immutable(const json_t *tag);
 
+/* Adds "sha256:" to 12 or more hexadecimal digits. Returns NULL for other text. */
+const char *bare_digest(const char *text);
 /* Finds a version by a tag, a digest, a unique prefix of a digest, or id:NUMBER. */
 json_t *find_version(const char *package, const char *reference, bool deleted);
+/*
+ * Finds the versions that the operands from index `first` name, and skips those that are
+ * already deleted. The error names all references that match neither kind.
+ */
+json_t *find_undeleted_versions(const char *package, size_t first);

@@ -1,13 +1,16 @@
 """The command-line client, run by a Unix account that cannot read the registry's directory."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import pty
+import queue
 import re
 import select
 import shutil
+import signal
 import ssl
 import subprocess
 import tempfile
@@ -145,7 +148,8 @@ def test_journey_from_another_account(cluster, packhouse):
     preview = packhouse(*rule, "--dry-run")
     assert old[:19] in preview and "0 images now, and 1 in total after the minimum age" in preview
     assert packhouse.json("retention", "show", package)["rules"] == []
-    packhouse(*rule, "--yes")
+    saved = packhouse(*rule, "--yes")
+    assert re.search(r"pr-1 +delete later ", saved) and "0 images now, and 1 in total after the minimum age" in saved
     assert re.search(r"^pull requests +pr-\* .*pushed_within=12h", packhouse("retention", "show", package), flags=re.M)
 
     packhouse("version", "delete", package, "pr-1", "--yes")
@@ -181,6 +185,7 @@ def test_tags_are_moved_rolled_back_and_deleted(packhouse, owner):
     assert "prod" in tags_of(packhouse, package)
     assert packhouse.on_terminal(*delete, prompt="Type yes", reply="yes")[0] == 0
     assert "prod" not in tags_of(packhouse, package)
+    assert first[:19] in packhouse("tag", "history", package, "prod")
     packhouse("tag", "rollback", package, "prod")
     assert tags_of(packhouse, package)["prod"] == first
 
@@ -267,7 +272,8 @@ def test_invalid_arguments_prevent_all_changes(cluster, packhouse, owner):
     assert f"{outsider} is not a member" in packhouse.error("access", "grant", name, "read", *both)
     assert member not in packhouse("access", "list", name).split()
     packhouse("access", "grant", name, "read", "--user", member, "--actions", "app")
-    assert f"is granted to user {outsider}" in packhouse.error("access", "revoke", name, *both, "--yes")
+    assert "the user absent" in packhouse.error("access", "revoke", name, "--user", member, "--user", "absent", "--yes")
+    assert "there is no role to revoke" in packhouse.error("access", "revoke", name, "--user", outsider, "--yes")
     packhouse("access", "revoke", name, "--actions", "app", "--yes")
     assert member in packhouse("access", "list", name).split()
 
@@ -283,6 +289,115 @@ def test_an_error_lists_the_changes_before_it(cluster, packhouse, owner):
         f"\nApplied before the error: granted read on {name} to user {member}\n")
     assert packhouse.error("repo", "add", name, "--user", f"{other}+ci=read").endswith(
         f"\nApplied before the error: created the repository {name}\n")
+
+
+class Interrupter(Mock):
+    """Forwards a command's requests to the registry, and terminates the command instead of forwarding one change."""
+
+    def __init__(self, cluster, allowed_changes):
+        self.registry, self.allowed_changes, self.clients = cluster.url(), allowed_changes, queue.Queue()
+        super().__init__()
+        self.server.RequestHandlerClass.do_DELETE = self.server.RequestHandlerClass.do_GET
+
+    def answer(self, request):
+        body = body_of(request)
+        if request.command != "GET" and b"dry_run" not in request.path.encode() + body:
+            self.allowed_changes -= 1
+        if self.allowed_changes < 0:
+            self.clients.get(timeout=300).terminate()
+            return
+        with contextlib.closing(http.client.HTTPConnection(self.registry.partition("//")[2], timeout=300)) as registry:
+            registry.request(request.command, request.path, body or None, dict(request.headers))
+            response = registry.getresponse()
+            send(request, response.status, response.read())
+
+
+@pytest.fixture(name="interrupted")
+def interrupted_command(cluster, packhouse, owner):
+    """Runs a command until it has made `changes` changes, and returns its standard output and standard error."""
+    def run_until(changes, *words):
+        with contextlib.closing(Interrupter(cluster, changes)) as proxy, subprocess.Popen(
+                [packhouse.program, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                env={"PACKHOUSE_URL": proxy.url, "PACKHOUSE_TOKEN": owner.token}) as client:
+            proxy.clients.put(client)
+            output = client.communicate(timeout=300)
+        assert client.returncode == -signal.SIGTERM, output
+        return output
+
+    return run_until
+
+
+def test_interrupted_version_delete_reports_and_resumes(packhouse, owner, interrupted):
+    package = f"{owner.org}/app"
+    digests = {tag: push(owner, package, tag) for tag in ("a", "b", "c", "stable")}
+    delete = ("version", "delete", package, "a", digests["b"][7:19], "c", "--yes")
+    assert interrupted(1, *delete)[0].endswith(f"\ndeleted {package}@{digests['a']} (a)\n")
+    assert interrupted(1, *delete, "--json") == (
+        "", f"packhouse: skipping a, which is already deleted\ndeleted {package}@{digests['b']} (b)\n")
+    assert f"the versions x, y of {package} were not found" in packhouse.error(*delete, "x", "y")
+    assert set(tags_of(packhouse, package)) == {"c", "stable"}
+    assert "deleted 1 version of" in packhouse(*delete)
+    assert "nothing to delete" in packhouse(*delete)
+    assert set(tags_of(packhouse, package)) == {"stable"}
+
+
+def test_interrupted_prune_has_printed_its_plan(packhouse, owner, interrupted):
+    package = f"{owner.org}/app"
+    digests = {tag: push(owner, package, tag) for tag in ("pr-1", "pr-2", "stable")}
+    prune = ("version", "prune", package, "--tag", "pr-*", "--yes")
+    assert sorted(re.findall(r"(\S+) +delete\n", interrupted(0, *prune)[0])) == ["pr-1", "pr-2"]
+    assert {f"deleted {package}@{digests[tag]} ({tag})" for tag in ("pr-1", "pr-2")} < set(
+        packhouse(*prune).splitlines())
+
+
+def test_interrupted_access_revoke_reports_and_resumes(packhouse, owner, interrupted):
+    package, teams = f"{owner.org}/app", ("--team", "one", "--team", "two")
+    push(owner, package, "1")
+    for team in teams[1::2]:
+        packhouse("team", "add", f"{owner.org}/{team}")
+    packhouse("access", "grant", package, "read", *teams)
+    revoke = ("access", "revoke", package, *teams, "--yes")
+    assert interrupted(1, *revoke)[0] == f"revoked the access of team one to {package}\n"
+    assert packhouse(*revoke) == f"revoked the access of team two to {package}\n"
+    assert packhouse.json("access", "list", package)["teams"] == []
+
+
+def test_image_references_and_bare_digests_are_accepted(cluster, packhouse, owner):
+    package, host = f"{owner.org}/deep/app", cluster.url().partition("//")[2]
+    digest = push(owner, package, "1")
+    push(owner, f"{owner.org}/other", "1")
+    short = digest[7:19]
+    for words in ([short], [short.upper()], [digest[7:]], [f"{package}:1"], [f"{host}/{package}@{digest}"],
+                  [f"{package}:1", owner.org], ["deep/app", owner.org]):
+        assert [one["name"] for one in packhouse.json("package", "list", "--search", *words)] == ["deep/app"], words
+    assert packhouse.json("version", "view", f"{host}/{package}", short)["name"] == digest
+    for too_short in (digest[:12], "abcdef1"):
+        assert "at least 7 hexadecimal digits" in packhouse.error("version", "view", package, too_short)
+    assert "does not name the registry" in packhouse.error("package", "delete", f"other.invalid/{package}", "--yes")
+
+    # A tag that resembles another version's digest selects the tagged version, also in a repeated deletion.
+    tagged = push(owner, package, short)
+    assert packhouse.json("version", "view", package, short)["name"] == tagged
+    for _ in range(2):
+        packhouse("version", "delete", package, short, "--force", "--yes")
+    assert tags_of(packhouse, package) == {"1": digest}
+
+
+def test_retention_marks_the_images_that_are_already_due(packhouse, server):
+    path = "/api/v3/users/ada/packages/container/app/retention"
+    due, young = ({"id": number, "tags": [tag], "deleted": True} for number, tag in enumerate(("due", "young")))
+    respond = server.answer
+
+    def answer(request):
+        if request.path == f"{path}/preview":
+            send(request, 200, {"images": [due, young] if "at" in json.loads(body_of(request)) else [due]})
+        else:
+            respond(request)
+
+    server.answer = answer
+    plan = packhouse("retention", "set", "ada/app", "--minimum-age", "2d", "--dry-run", PACKHOUSE_URL=server.url,
+                     PACKHOUSE_TOKEN="token")
+    assert re.findall(r"(\w+) +delete (\w+)$", plan, flags=re.M) == [("due", "now"), ("young", "later")]
 
 
 def test_deleting_all_tagged_versions_needs_force(packhouse, owner):
@@ -405,6 +520,7 @@ def test_errors_name_what_was_not_found(packhouse, owner):
             (["package", "link", package, "absent"], f"the repository {org}/absent"),
             (["access", "grant", package, "read", "--actions", "absent"], f"the repository {org}/absent"),
             (["tag", "delete", package, "absent"], f"the tag {package}:absent"),
+            (["tag", "history", package, "absent"], f"the tag {package}:absent"),
             (["version", "view", package, "absent"], f"the version absent of {package}"),
             (["retention", "remove", org, "absent"], f"the retention rule absent of {org}"),
             (["robot", "token", f"{org}/absent"], f"the robot {org}+absent"),

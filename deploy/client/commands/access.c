@@ -94,7 +94,8 @@ static bool is_outsider(const char *org, const char *login)
 	       try_get(format("%s/%s", path, encoded(text_at(caller(), "login")))) != NULL;
 }
 
-static void check_holder(const char *path, const json_t *package, const struct holder *h,
+/* Fails on an invalid change. Returns false if there is no role to revoke. */
+static bool check_holder(const char *path, const json_t *package, const struct holder *h,
 			 bool grants)
 {
 	const char *owner = text_at(package, "owner.login");
@@ -103,14 +104,15 @@ static void check_holder(const char *path, const json_t *package, const struct h
 		fail("%s inherits access from its repository; run `packhouse access inherit "
 		     "%s off` first",
 		     operand(0), operand(0));
-	if (!grants && find_first(format("%s/access/%s", path, HOLDERS[h->kind].collection),
-				  is_grant_of, h) == NULL)
-		fail("no role on %s is granted to %s", operand(0), h->description);
-	if (grants && h->kind == USER && strchr(h->name, '+') == NULL &&
+	if (!grants)
+		return find_first(format("%s/access/%s", path, HOLDERS[h->kind].collection),
+				  is_grant_of, h) != NULL;
+	if (h->kind == USER && strchr(h->name, '+') == NULL &&
 	    equal(string_at(package, "owner.type"), "Organization") &&
 	    !equal(string_at(package, "visibility"), "public") && is_outsider(owner, h->name))
 		fail("%s is not a member of the organization %s, and the package is not public",
 		     h->name, owner);
+	return true;
 }
 
 static const char *describe_change(const char *role, const char *holders)
@@ -138,17 +140,29 @@ static void change_roles(const char *role)
 
 		if (!find_holder(&invocation.args.options[i], h))
 			continue;
-		check_holder(path, package, h, role != NULL);
+		if (!check_holder(path, package, h, role != NULL)) {
+			notice("packhouse: skipping %s: no role on %s is granted directly",
+			       h->description, operand(0));
+			continue;
+		}
 		names = count++ > 0 ? format("%s, %s", names, h->description) : h->description;
 	}
+	if (count == 0)
+		fail("there is no role to revoke; `packhouse access check %s USERNAME` shows "
+		     "where a user's access comes from",
+		     operand(0));
 	if (role == NULL)
 		confirm(NULL, "The access of %s to %s will be revoked.", names, operand(0));
 	for (const struct holder *h = holders; h < holders + count; h++) {
 		request(role != NULL ? "PUT" : "DELETE", format("%s/access/%s", path, h->path),
 			role != NULL ? pack("{ss}", "role", role) : NULL);
-		record_change(describe_change(role, h->description));
+		if (role != NULL)
+			record_change(describe_change(role, h->description));
+		else
+			report_deletion(describe_change(role, h->description));
 	}
-	show_result(NULL, "%s", describe_change(role, names));
+	if (role != NULL || option("--json") != NULL)
+		show_result(NULL, "%s", describe_change(role, names));
 }
 
 void access_grant(void)

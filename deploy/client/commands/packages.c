@@ -21,9 +21,32 @@ static void list_deleted_packages(const char *owner)
 			  COLUMN("RESTORABLE-UNTIL", "restorable_until")));
 }
 
+/* Like the web UI's search, this accepts words, an image reference or a digest. */
+static json_t *search_packages(const char *owner, const char *text)
+{
+	const char *path = is_site_admin() ? "admin/packages" : "packages";
+	const char *reference = without_host(or_else(text, "")), *name = strchr(reference, '/');
+	const char *prefix = format("%.*s", (int)strcspn(reference, "/"), reference);
+	json_t *found;
+
+	if (name != NULL && name != reference &&
+	    (owner == NULL || strcasecmp(owner, prefix) == 0)) {
+		int len = (int)strcspn(++name, ":@");
+
+		owner = prefix;
+		text = len > 0 ? format("%.*s", len, name) : NULL;
+	}
+	path = with_query(with_query(path, "owner", owner), "visibility",
+			  option("--visibility"));
+	found = get_all(with_query(path, "q", text));
+	if (json_array_size(found) == 0 && text != NULL && bare_digest(text) != NULL)
+		return get_all(with_query(path, "q", bare_digest(text)));
+	return found;
+}
+
 void package_list(void)
 {
-	const char *owner = operand(0), *path;
+	const char *owner = operand(0);
 
 	if (option("--deleted") != NULL) {
 		list_deleted_packages(owner);
@@ -31,9 +54,7 @@ void package_list(void)
 	}
 	if (owner != NULL)
 		owner_path(owner); /* an unknown owner is an error, not an empty list */
-	path = with_query(is_site_admin() ? "admin/packages" : "packages", "owner", owner);
-	path = with_query(path, "q", option("--search"));
-	show_list(get_all(with_query(path, "visibility", option("--visibility"))),
+	show_list(search_packages(owner, option("--search")),
 		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("VISIBILITY", "visibility"),
 			  COLUMN("VERSIONS", "version_count"),
 			  COLUMN("REPOSITORY", "repository.full_name"),

@@ -52,17 +52,35 @@ static json_t *preview(const char *path, json_t *trial)
 	return images;
 }
 
-static const char *as_action(const json_t *deleted)
+static const char *as_action(const json_t *image)
 {
-	return json_is_true(deleted) ? "delete" : "keep";
+	return or_else(string_at(image, "action"),
+		       json_is_true(member(image, "deleted")) ? "delete" : "keep");
 }
 
 static void show_images(const json_t *images)
 {
 	show_list(images,
 		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "name", as_short_digest},
-			  COLUMN("TAGS", "tags"), {"ACTION", "deleted", as_action},
+			  COLUMN("TAGS", "tags"), {"ACTION", "", as_action},
 			  COLUMN("REASON", "reason"), COLUMN("RULE", "rule")));
+}
+
+/* Prints the images of `later`, and marks those that are also in `now`. */
+static void print_schedule(const json_t *now, json_t *later)
+{
+	json_t *due = pack("{}"), *image;
+	size_t i;
+
+	json_array_foreach(now, i, image)
+		json_object_set(due, text_at(image, "id"), image);
+	json_array_foreach(later, i, image) {
+		bool is_due = json_object_get(due, text_at(image, "id")) != NULL;
+
+		json_object_set(image, "action",
+				pack("s", is_due ? "delete now" : "delete later"));
+	}
+	show_images(later);
 }
 
 static json_t *document_from_file(void)
@@ -116,6 +134,7 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 		or_else(string_at(changes, "minimum_age"), text_at(stored, "minimum_age"));
 	json_t *now = preview(path, owned(json_copy(changes))), *later;
 	json_t *trial = owned(json_copy(changes));
+	const char *summary;
 	int64_t ms;
 
 	if (duration_parse(age, 0, &ms) < 0 || ms > MINIMUM_AGE_MAX)
@@ -126,13 +145,16 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 	json_object_set(trial, "at", pack("s", time_from_now(ms + 60000)));
 	later = preview(path, trial);
 	if (option("--json") == NULL && json_array_size(later) > 0)
-		show_images(later);
-	confirm(later,
+		print_schedule(now, later);
+	summary = format(
 		"The retention settings of %s will delete %s now, and %zu in total after the "
 		"minimum age of %s.%s%s",
 		operand(0), counted(json_array_size(now), "image"), json_array_size(later), age,
 		removed_patterns(stored, changes, "fixed_tags", "immutable"),
 		removed_patterns(stored, changes, "protect", "protected"));
+	confirm(later, "%s", summary);
+	if (option("--yes") != NULL && option("--json") == NULL)
+		print_line("%s", summary);
 	show_result(request("PUT", path, changes), "saved the retention settings of %s",
 		    operand(0));
 }

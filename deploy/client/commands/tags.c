@@ -34,10 +34,15 @@ static json_t *current_tag(const char *path)
 
 void tag_history(void)
 {
-	show_list(get_all(format("%s/history", required_tag(tag_path()))),
-		  COLUMNS(COLUMN("TIME", "changed_at"), COLUMN("CHANGE", "change"),
-			  {"DIGEST", "digest", as_short_digest},
-			  COLUMN("BY", "changed_by.login")));
+	const char *path = required_tag(tag_path());
+	const json_t *history = get_all(format("%s/history", path));
+
+	/* An existing tag has no history either, once its audit events have expired. */
+	if (json_array_size(history) == 0)
+		get(path);
+	show_list(history, COLUMNS(COLUMN("TIME", "changed_at"), COLUMN("CHANGE", "change"),
+				   {"DIGEST", "digest", as_short_digest},
+				   COLUMN("BY", "changed_by.login")));
 }
 
 static void move_tag(const char *path, const json_t *tag, const json_t *version)

@@ -102,6 +102,19 @@ static void print_outcome(const json_t *outcome)
 					  COLUMN("ACTION", "action")));
 }
 
+static void report_version(const json_t *version, const json_t *tags)
+{
+	report_deletion(
+		format("deleted %s@%s%s", operand(0), text_at(version, "name"),
+		       json_array_size(tags) > 0 ? format(" (%s)", as_text(tags)) : ""));
+}
+
+static const char *deletion_path(const char *package, const json_t *version)
+{
+	return with_query(format("%s/versions/%s", package, encoded(text_at(version, "id"))),
+			  "force", option("--force") != NULL ? "true" : NULL);
+}
+
 /* Signature tags do not count when the registry looks for the last tagged version. */
 static bool is_regular_tag(const json_t *tag, const void *unused)
 {
@@ -121,37 +134,52 @@ void version_delete(void)
 {
 	const char *package = package_path(operand(0)), *tags = format("%s/tags", package),
 		   *digest;
-	const char *force = option("--force") != NULL ? "true" : NULL;
-	json_t *plan = empty_outcome(), *path;
+	json_t *versions = find_undeleted_versions(operand(0), 1), *plan = empty_outcome();
 	json_t *deletions = pack("{}"); /* by digest, because two tags can name one version */
+	json_t *version;
+	size_t i;
 
-	for (size_t i = 1; operand(i) != NULL; i++) {
-		const json_t *version = find_version(operand(0), operand(i), false);
-		const char *one =
-			format("%s/versions/%s", package, encoded(text_at(version, "id")));
-
-		json_object_set(deletions, text_at(version, "name"),
-				pack("s", with_query(one, "force", force)));
+	if (json_array_size(versions) == 0) {
+		show_result(plan, "there is nothing to delete in %s", operand(0));
+		return;
 	}
+	json_array_foreach(versions, i, version)
+		json_object_set(deletions, text_at(version, "name"), version);
 	/* The registry's dry run considers only one version at a time. */
-	if (force == NULL && find_first(tags, is_remaining_tag, deletions) == NULL &&
+	if (option("--force") == NULL &&
+	    find_first(tags, is_remaining_tag, deletions) == NULL &&
 	    find_first(tags, is_regular_tag, NULL) != NULL)
 		fail("this would delete the last tagged version of %s; add --force, or run "
 		     "`packhouse package delete`",
 		     operand(0));
-	json_object_foreach(deletions, digest, path)
+	json_object_foreach(deletions, digest, version)
 		add_outcome(plan, request("DELETE",
-					  with_query(as_text(path), "dry_run", "true"), NULL));
+					  with_query(deletion_path(package, version), "dry_run",
+						     "true"),
+					  NULL));
 	print_outcome(plan);
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
-	json_object_foreach(deletions, digest, path) {
-		struct response r = http_send("DELETE", as_text(path), NULL, NULL);
+	json_object_foreach(deletions, digest, version) {
+		struct response r =
+			http_send("DELETE", deletion_path(package, version), NULL, NULL);
 
 		if (r.status != 404) /* it was deleted together with an earlier one */
 			http_check(&r);
-		record_change(format("deleted %s@%s", operand(0), digest));
+		report_version(version, member(version, TAGS));
 	}
 	show_result(plan, "deleted %s of %s", deleted_count(plan), operand(0));
+}
+
+/* A deferred version counts as deleted: it has lost its tags and is hidden. */
+static void report_page(const json_t *page)
+{
+	json_t *version;
+	size_t i;
+
+	json_array_foreach(member(page, "deleted"), i, version)
+		report_version(version, member(version, "tags"));
+	json_array_foreach(member(page, "deferred"), i, version)
+		report_version(version, member(version, "tags"));
 }
 
 /* Runs a bulk deletion with the additional fields `extra` to its last page. */
@@ -165,10 +193,8 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 	do {
 		page = request("POST", path, extra);
 		add_outcome(outcome, page);
-		if (member(extra, "dry_run") == NULL &&
-		    json_array_size(member(page, "deleted")) > 0)
-			record_change(
-				format("deleted %s of %s", deleted_count(page), operand(0)));
+		if (member(extra, "dry_run") == NULL)
+			report_page(page);
 		json_object_set(extra, "cursor", member(page, "cursor"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
