@@ -1,4 +1,5 @@
-/* Waiting requests poll, because slots are few and are held for a long time. */
+/* Allocates the slots for expensive requests. Waiting requests poll, because slots are few and
+ * are held for a long time. */
 #include "gateway/api/slots.h"
 
 #include "gateway/request/reply.h"

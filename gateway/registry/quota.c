@@ -43,7 +43,7 @@ int await_quota_check_size(struct request *rq, uint64_t bytes, uint64_t begun, b
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a quota");
-	room = quota_room(&q); /* already accounts for `begun` */
+	room = quota_remaining(&q); /* already accounts for `begun` */
 	if ((room > 0 || begun > 0) && room >= 0 && bytes <= (uint64_t)room)
 		return 0;
 	return reply_error(rq, DENIED,

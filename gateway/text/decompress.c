@@ -1,6 +1,7 @@
 /*
- * Uses zlib and libzstd directly. The filters of libarchive do not verify gzip checksums,
- * cannot limit the zstd window, and cannot run on another thread than the tar parser.
+ * Decompresses layers with zlib and libzstd directly. The filters of libarchive do not verify
+ * gzip checksums, cannot limit the zstd window, and cannot run on another thread than the tar
+ * parser.
  */
 #include "gateway/text/decompress.h"
 

@@ -68,8 +68,8 @@ static int add_file(struct request *rq, const char *name, struct slice *out)
 }
 
 /* Serves the current contents of the asset's source files. */
-static int reply_from_folder(struct request *rq, const char *type,
-			     const struct web_asset *asset)
+static int reply_from_directory(struct request *rq, const char *type,
+				const struct web_asset *asset)
 {
 	struct slice text = {0};
 	int rc = 0;
@@ -101,7 +101,7 @@ int web_asset_get(struct request *rq)
 	if (found == NULL || !web_language_known(language, strlen(language)))
 		return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 	if (*rq->worker->set->gateway_web_folder != '\0')
-		return reply_from_folder(rq, type, found);
+		return reply_from_directory(rq, type, found);
 	reply_header(rq, "Cache-Control", "%s",
 		     strcmp(request_param(rq, "hash"), web_assets_hash) == 0
 			     ? "public, max-age=31536000, immutable"

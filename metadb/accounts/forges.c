@@ -8,8 +8,8 @@
 #define BY_LOGIN \
 	"organization_id = (SELECT id FROM account WHERE login = $1 AND deleted_at IS NULL)"
 
-int await_forge_next(struct metadb *db, int64_t keeper, const char *const *logins, size_t count,
-		     int64_t pause_ms)
+int await_forge_claim_next(struct metadb *db, int64_t keeper, const char *const *logins,
+			   size_t count, int64_t pause_ms)
 {
 	return await_db_count(db, DB_WRITE("SELECT forge_next($1, $2, $3 * interval '1 ms')",
 					   keeper, db_texts(logins, count), pause_ms));
@@ -29,7 +29,7 @@ int await_forge_waits(struct metadb *db, int64_t organization, const char *const
 					  organization, db_texts(waits, count)));
 }
 
-int await_forge_again(struct metadb *db, const char *login, int64_t pause_ms)
+int await_forge_reschedule(struct metadb *db, const char *login, int64_t pause_ms)
 {
 	return await_db_exec(
 		db, DB_WRITE("UPDATE organization_forge SET due_at = now() + $2 * interval "

@@ -12,8 +12,8 @@
  * from 1, or 0 if none is due. It becomes due again after `pause_ms`, or when a user with
  * pending permissions gets an account.
  */
-int await_forge_next(struct metadb *db, int64_t keeper, const char *const *logins, size_t count,
-		     int64_t pause_ms) MUST_CHECK;
+int await_forge_claim_next(struct metadb *db, int64_t keeper, const char *const *logins,
+			   size_t count, int64_t pause_ms) MUST_CHECK;
 /*
  * Starts a sync. `place` identifies the forge and the organization on it. Returns 1 if the
  * stored forge IDs belong to this forge, or 0 if they must be ignored. With `dry`, writes
@@ -25,7 +25,7 @@ int await_forge_begin(struct metadb *db, int64_t organization, const char *place
 int await_forge_waits(struct metadb *db, int64_t organization, const char *const *waits,
 		      size_t count) MUST_CHECK;
 /* Schedules the next sync after `pause_ms`. */
-int await_forge_again(struct metadb *db, const char *login, int64_t pause_ms) MUST_CHECK;
+int await_forge_reschedule(struct metadb *db, const char *login, int64_t pause_ms) MUST_CHECK;
 
 /* organization_forge.user_names, as JSON text. */
 int await_forge_names(struct metadb *db, struct arena *a, int64_t organization,

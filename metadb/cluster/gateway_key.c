@@ -9,7 +9,7 @@
 #include "proto/async/zkeys.h"
 #include "proto/base/log.h"
 
-#define SOON_MS	  2000
+#define RETRY_MS  2000
 #define REPORT_MS 10000
 
 /* Results of gateway_key_note(). */
@@ -19,10 +19,10 @@ struct gateway_key {
 	struct poller *poller;
 	const char *file;
 	const char *gateway;
-	struct zkey_pair told; /* the key in the latest poll */
-	bool from_next;	       /* it is still in the next-key file */
-	int state;	       /* of the current key */
-	bool stuck;	       /* rotation is due but the file is not writable */
+	struct zkey_pair reported; /* the key in the latest poll */
+	bool from_next;		   /* it is still in the next-key file */
+	int state;		   /* of the current key */
+	bool stuck;		   /* rotation is due but the file is not writable */
 	int64_t pause_ms;
 };
 
@@ -40,14 +40,14 @@ static void choose_key(struct gateway_key *g)
 	struct zkey_pair pair;
 	int rc;
 
-	g->told = *zkeys_own();
+	g->reported = *zkeys_own();
 	g->from_next = false;
 	if (zkeys_load(g->file, &pair) == 0 && !in_use(&pair)) {
-		g->told = pair;
+		g->reported = pair;
 	} else if (g->state == OLD) {
 		rc = zkeys_next(g->file, &pair);
 		if (rc == 0) {
-			g->told = pair;
+			g->reported = pair;
 			g->from_next = true;
 		} else if (!g->stuck) {
 			log_warn("this gateway's key is due for rotation, but cluster.key_file "
@@ -66,9 +66,9 @@ static void bind_key(void *arg, struct arena *a, struct pg_stmt *stmt)
 
 	choose_key(g);
 	pg_stmt_init(&stmt[0], a, "SELECT gateway_key_note($1, $2, $3)");
-	pg_bind_bytes(&stmt[0], g->told.public.bytes, PEER_KEY_BYTES);
+	pg_bind_bytes(&stmt[0], g->reported.public.bytes, PEER_KEY_BYTES);
 	pg_bind_text(&stmt[0], g->gateway);
-	if (in_use(&g->told))
+	if (in_use(&g->reported))
 		pg_bind_null(&stmt[0], PG_BYTEA);
 	else
 		pg_bind_bytes(&stmt[0], own->bytes, PEER_KEY_BYTES);
@@ -83,7 +83,7 @@ static void activate_key(struct gateway_key *g)
 			  "file=\"%s\" err=\"%s\"", g->file, err_text(rc));
 		return;
 	}
-	zkeys_use(&g->told);
+	zkeys_use(&g->reported);
 	g->state = KNOWN;
 	log_info("gateway key rotated", NULL);
 }
@@ -95,8 +95,8 @@ static int read_key_state(void *arg, struct pg_rows *rows)
 
 	if (rows[0].error < 0)
 		return rows[0].error;
-	g->pause_ms = SOON_MS;
-	if (!in_use(&g->told)) {
+	g->pause_ms = RETRY_MS;
+	if (!in_use(&g->reported)) {
 		if (state >= KNOWN)
 			activate_key(g);
 		return 0;
@@ -134,7 +134,7 @@ struct gateway_key *gateway_key_new(struct metadb *db, const char *file, const c
 	g->file = file;
 	g->gateway = gateway;
 	g->state = UNKNOWN;
-	g->pause_ms = SOON_MS;
+	g->pause_ms = RETRY_MS;
 	g->poller = poller_new(db->loop, db->pool, &kind, g);
 	return g;
 }
@@ -144,6 +144,6 @@ void gateway_key_free(struct gateway_key *g)
 	if (g == NULL)
 		return;
 	poller_free(g->poller);
-	explicit_bzero(&g->told, sizeof(g->told));
+	explicit_bzero(&g->reported, sizeof(g->reported));
 	free(g);
 }

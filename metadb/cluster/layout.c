@@ -21,8 +21,8 @@
  * Concurrent moves are limited to this many bytes, but at least this many partitions. Moving
  * data is temporarily stored twice.
  */
-#define MOVING_BYTES ((uint64_t)4 << 30)
-#define MOVING_LEAST 64
+#define MOVING_BYTES	      ((uint64_t)4 << 30)
+#define MOVING_PARTITIONS_MIN 64
 
 const char *node_state_name(enum node_state s)
 {
@@ -75,7 +75,7 @@ static void read_moves(struct layout *l, struct arena *a, struct pg_rows *r)
 			    pg_bool(r, i, 6);
 		l->waited =
 			l->waited || (l->move[i].from != 0 && l->filled[i] && pg_bool(r, i, 5));
-		l->evening = l->evening || l->move[i].why == PLAN_EVEN;
+		l->evening = l->evening || l->move[i].why == PLAN_BALANCE;
 	}
 }
 
@@ -201,11 +201,11 @@ static struct plan_node plan_node(const struct layout_node *n)
 				.host = n->host,
 				.zone = n->zone,
 				.bytes = (uint64_t)n->bytes,
-				.holds = (uint64_t)n->holds,
+				.max_bytes = (uint64_t)n->holds,
 				.used = (uint64_t)n->used,
 				.filesystem = n->filesystem,
 				.capacity = (uint64_t)n->capacity,
-				.silent = !n->heard};
+				.unreachable = !n->heard};
 
 	out.state = n->state == NODE_OUT	? PLAN_OUT
 		    : n->state == NODE_DRAINING ? PLAN_DRAINING
@@ -268,12 +268,12 @@ void layout_input(const struct layout *l, struct arena *a, struct plan_input *ou
 
 	*out = (struct plan_input){.table = &l->map,
 				   .nodes = node,
-				   .under_way = l->move,
-				   .under_way_count = l->moves,
+				   .pending = l->move,
+				   .pending_count = l->moves,
 				   .replicas = l->replicas,
 				   .spares_hold = l->extras_kept,
-				   .zone_copies = l->zone_copies,
-				   .evening = l->evening};
+				   .zone_replicas = l->zone_copies,
+				   .balancing = l->evening};
 	for (size_t i = 0; i < l->nodes; i++) {
 		used += (uint64_t)l->node[i].used;
 		if (l->node[i].state != NODE_WAITING)
@@ -281,6 +281,8 @@ void layout_input(const struct layout *l, struct arena *a, struct plan_input *ou
 	}
 	subtract_extras(l, out, node, used);
 	slots = (size_t)(MOVING_BYTES / (out->partition_bytes + 1));
-	slots = slots < MOVING_LEAST ? MOVING_LEAST : slots > PARTITIONS ? PARTITIONS : slots;
+	slots = slots < MOVING_PARTITIONS_MIN ? MOVING_PARTITIONS_MIN
+		: slots > PARTITIONS	      ? PARTITIONS
+					      : slots;
 	out->slots = slots > l->busy ? slots - l->busy : 0;
 }

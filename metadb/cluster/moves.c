@@ -47,7 +47,7 @@ int await_nodes_change(struct metadb *db, const uint16_t *node, size_t count,
 		pg_array_int4(&ids, node[i]);
 	pg_bind_array(s, &ids);
 	pg_bind_int2(s, change->state);
-	pg_bind_bool(s, change->leaves);
+	pg_bind_bool(s, change->remove_when_empty);
 	pg_bind_bool(s, change->measure);
 	rc = await_bool(tx, a);
 	return rc == 0 ? ERR_NOT_FOUND : rc < 0 ? rc : 0;
@@ -79,7 +79,7 @@ int await_replicas_set(struct metadb *db, const struct actor *who, unsigned repl
 	return await_bool(tx, a);
 }
 
-int await_zone_copies_set(struct metadb *db, const struct actor *who, unsigned copies)
+int await_zone_replicas_set(struct metadb *db, const struct actor *who, unsigned copies)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -174,7 +174,8 @@ static void bind_progress(struct pg_stmt *s, const struct move_progress *move, s
 	pg_bind_array(s, &full);
 }
 
-int await_moves_note(struct metadb *db, int64_t epoch, struct move_progress *move, size_t count)
+int await_moves_record_progress(struct metadb *db, int64_t epoch, struct move_progress *move,
+				size_t count)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -188,7 +189,8 @@ int await_moves_note(struct metadb *db, int64_t epoch, struct move_progress *mov
 	r = rc < 0 ? NULL : pg_tx_rows(tx, 0);
 	for (int row = 0; rc == 0 && row < pg_rows_count(r); row++)
 		for (size_t i = 0; i < count; i++)
-			move[i].noted = move[i].noted || move[i].part == pg_int(r, row, 0);
+			move[i].recorded =
+				move[i].recorded || move[i].part == pg_int(r, row, 0);
 	rc = rc < 0 ? rc : pg_tx_error(tx);
 	arena_free(a);
 	return rc;
@@ -206,7 +208,7 @@ int await_moves_switch(struct metadb *db, int64_t epoch, int64_t heard_epoch,
 	bool evening = false;
 
 	for (size_t i = 0; i < count; i++)
-		evening = evening || move[i].why == PLAN_EVEN;
+		evening = evening || move[i].why == PLAN_BALANCE;
 	map_encode(next, table);
 	s = pg_tx_add(tx, "SELECT moves_switch($1, $2, $3, $4, $5, $6, "
 			  "$7 * interval '1 millisecond') IS NOT NULL");
@@ -220,7 +222,7 @@ int await_moves_switch(struct metadb *db, int64_t epoch, int64_t heard_epoch,
 	return await_bool(tx, a);
 }
 
-int await_rest_due(struct metadb *db, const uint16_t *part, size_t count)
+int await_queue_leftovers(struct metadb *db, const uint16_t *part, size_t count)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);

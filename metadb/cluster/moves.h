@@ -17,7 +17,7 @@ int await_nodes_admit(struct metadb *db, const char *const *name, size_t names,
 		      const uint16_t *placed, size_t count) MUST_CHECK;
 struct node_change {
 	enum node_state state;
-	bool leaves;		 /* remove the node once it is empty */
+	bool remove_when_empty;	 /* remove the node once it is empty */
 	bool measure;		 /* use the disk's current size for placement */
 	const struct actor *who; /* NULL: on the command line */
 };
@@ -34,8 +34,8 @@ int await_node_set(struct metadb *db, const struct actor *who, uint16_t node, un
 int await_replicas_set(struct metadb *db, const struct actor *who,
 		       unsigned replicas) MUST_CHECK;
 /* Sets the maximum number of replicas per zone; 0 means as few as possible. */
-int await_zone_copies_set(struct metadb *db, const struct actor *who,
-			  unsigned copies) MUST_CHECK;
+int await_zone_replicas_set(struct metadb *db, const struct actor *who,
+			    unsigned copies) MUST_CHECK;
 /* Pauses rebalancing for `ms`; 0 resumes it. */
 int await_moves_pause(struct metadb *db, const struct actor *who, int64_t ms) MUST_CHECK;
 
@@ -49,11 +49,11 @@ struct move_progress {
 	uint16_t part, to;
 	uint64_t incarnation; /* of the target's daemon */
 	bool full;	      /* it has every chunk; otherwise chunks are being copied */
-	bool noted;	      /* output; false if the map changed or the move is gone */
+	bool recorded;	      /* output; false if the map changed or the move is gone */
 };
 /* Records the results of comparisons that ran under `epoch`. */
-int await_moves_note(struct metadb *db, int64_t epoch, struct move_progress *move,
-		     size_t count) MUST_CHECK;
+int await_moves_record_progress(struct metadb *db, int64_t epoch, struct move_progress *move,
+				size_t count) MUST_CHECK;
 /*
  * Writes the map that follows `epoch` and completes these moves. Its epoch is above
  * `heard_epoch`. If it has fewer replicas, the surplus ones are kept for `kept_ms`. Returns 1,
@@ -70,7 +70,7 @@ int await_extras_release(struct metadb *db) MUST_CHECK;
  */
 int await_replicas_grown(struct metadb *db) MUST_CHECK;
 /* Queues the partitions in which a leaving node still has chunks. Rate-limited. */
-int await_rest_due(struct metadb *db, const uint16_t *part, size_t count) MUST_CHECK;
+int await_queue_leftovers(struct metadb *db, const uint16_t *part, size_t count) MUST_CHECK;
 /*
  * Removes a leaving node that has no places under `epoch` and returned an empty listing under
  * that epoch in this incarnation. With incarnation 0, removes a node that is out and

@@ -78,7 +78,7 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 			return ERR_CONFLICT;
 		}
 		/* A node that is out stays out while it is being removed. */
-		if (!(change->leaves && n->state == NODE_OUT))
+		if (!(change->remove_when_empty && n->state == NODE_OUT))
 			n->state = change->state;
 		if (n->bytes == 0)
 			n->bytes = UNKNOWN_SIZE;

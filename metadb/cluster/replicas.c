@@ -66,7 +66,7 @@ int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *
 	map_copy(&l->map, &table);
 	in.nodes = node;
 	in.table = &table;
-	in.under_way_count = 0;
+	in.pending_count = 0;
 	in.replicas = replicas;
 	in.slots = SIZE_MAX;
 	do

@@ -18,24 +18,24 @@ static void read_nodes(struct pg_rows *r, struct arena *a, struct storage_state 
 			.name = arena_strdup(a, pg_text(r, i, 2)),
 			.zone = arena_strdup(a, pg_text(r, i, 3)),
 			.weight = (unsigned)pg_int(r, i, 4),
-			.heard = pg_bool(r, i, 5),
-			.silent_s = pg_int(r, i, 6),
+			.reachable = pg_bool(r, i, 5),
+			.since_heartbeat_s = pg_int(r, i, 6),
 			.bytes = pg_int(r, i, 7),
 			.used_bytes = pg_int(r, i, 8),
 			.host = arena_strdup(a, pg_text(r, i, 9)),
 			.state = node_state_name((enum node_state)pg_int(r, i, 10)),
-			.leaves = pg_bool(r, i, 11),
+			.remove_when_empty = pg_bool(r, i, 11),
 			.filesystem = pg_int(r, i, 12),
 		};
 }
 
 static void read_repair_queue(struct pg_rows *r, struct arena *a, struct storage_state *out)
 {
-	out->debts = (size_t)pg_rows_count(r);
-	out->debt = arena_alloc(a, (out->debts + 1) * sizeof(*out->debt));
-	for (int i = 0; i < (int)out->debts; i++)
-		out->debt[i] = (struct storage_debt){(uint16_t)pg_int(r, i, 0),
-						     (uint16_t)pg_int(r, i, 1)};
+	out->repairs = (size_t)pg_rows_count(r);
+	out->repair = arena_alloc(a, (out->repairs + 1) * sizeof(*out->repair));
+	for (int i = 0; i < (int)out->repairs; i++)
+		out->repair[i] = (struct storage_repair){(uint16_t)pg_int(r, i, 0),
+							 (uint16_t)pg_int(r, i, 1)};
 }
 
 int await_storage_state(struct metadb *db, struct arena *a, struct storage_state *out)
@@ -63,7 +63,7 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 		return rc;
 	out->paused_until = pg_int(pg_tx_rows(tx, 2), 0, 0);
 	out->out_paused_until = pg_int(pg_tx_rows(tx, 2), 0, 1);
-	out->zone_copies = (unsigned)pg_int(pg_tx_rows(tx, 2), 0, 2);
+	out->zone_replicas = (unsigned)pg_int(pg_tx_rows(tx, 2), 0, 2);
 	read_nodes(pg_tx_rows(tx, 0), a, out);
 	read_repair_queue(pg_tx_rows(tx, 1), a, out);
 	return pg_tx_error(tx);
@@ -90,7 +90,7 @@ int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **
 	return rc < 0 ? rc : 0;
 }
 
-int await_storage_day_note(struct metadb *db)
+int await_storage_day_record(struct metadb *db)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
@@ -102,7 +102,7 @@ int await_storage_day_note(struct metadb *db)
 /* Returns the node with this ID if it is reachable, or else NULL. */
 static struct storage_node *reachable_node(struct storage_node *const *by_id, uint16_t id)
 {
-	return by_id[id] != NULL && by_id[id]->heard ? by_id[id] : NULL;
+	return by_id[id] != NULL && by_id[id]->reachable ? by_id[id] : NULL;
 }
 
 static void count_bytes(struct storage_state *s, struct arena *a, const struct cluster_map *map)
@@ -142,8 +142,8 @@ void storage_state_count(struct storage_state *s, struct arena *a,
 				by_id[id]->places++;
 			copies[part] += reachable_node(by_id, id) != NULL;
 		}
-	for (size_t i = 0; i < s->debts; i++) {
-		const struct storage_debt *d = &s->debt[i];
+	for (size_t i = 0; i < s->repairs; i++) {
+		const struct storage_repair *d = &s->repair[i];
 
 		if (d->part < PARTITIONS && reachable_node(by_id, d->node) != NULL &&
 		    map_is_member(map, d->part, d->node))
@@ -151,6 +151,6 @@ void storage_state_count(struct storage_state *s, struct arena *a,
 	}
 	for (unsigned part = 0; part < PARTITIONS; part++)
 		if (copies[part] < map->replicas)
-			s->copies_short[copies[part]]++;
+			s->under_replicated[copies[part]]++;
 	count_bytes(s, a, map);
 }

@@ -10,19 +10,19 @@
 struct storage_node {
 	uint16_t id;
 	const char *uuid, *name, *host, *zone;
-	const char *state; /* "waiting", "active", "draining", "out" */
-	bool leaves;	   /* it is removed once it is empty */
+	const char *state;	/* "waiting", "active", "draining", "out" */
+	bool remove_when_empty; /* it is removed once it is empty */
 	unsigned weight;
-	bool heard;	  /* it sent a heartbeat recently */
-	int64_t silent_s; /* since its last heartbeat */
-	int64_t bytes;	  /* used by the daemon, plus its part of the free space */
+	bool reachable;		   /* it sent a heartbeat recently */
+	int64_t since_heartbeat_s; /* since its last heartbeat */
+	int64_t bytes;		   /* used by the daemon, plus its part of the free space */
 	int64_t filesystem;
 	int64_t used_bytes;
 	unsigned places; /* partitions of which it is a member */
 };
 
 /* A member that lacks chunks of a partition. */
-struct storage_debt {
+struct storage_repair {
 	uint16_t part;
 	uint16_t node;
 };
@@ -35,20 +35,20 @@ struct storage_day {
 struct storage_state {
 	struct storage_node *node; /* by name */
 	size_t nodes;
-	struct storage_debt *debt;
-	size_t debts;
+	struct storage_repair *repair;
+	size_t repairs;
 	/*
 	 * When the pauses of rebalancing and of marking out end, in Unix seconds; 0: not
 	 * paused.
 	 */
 	int64_t paused_until, out_paused_until;
-	unsigned zone_copies; /* maximum replicas per zone; 0: as few as possible */
+	unsigned zone_replicas; /* maximum replicas per zone; 0: as few as possible */
 	/* Set by storage_state_count(): */
 	int64_t usable_bytes; /* capacity for layers at the current replica count */
 	int64_t used_bytes;   /* the used part of that */
 	int fullest_percent;  /* fill level of the fullest disk */
 	/* Under-replicated partitions, indexed by their number of remaining replicas. */
-	unsigned copies_short[MAP_REPLICAS_MAX];
+	unsigned under_replicated[MAP_REPLICAS_MAX];
 };
 
 /*
@@ -65,4 +65,4 @@ void storage_state_count(struct storage_state *s, struct arena *a,
 int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **out,
 		       size_t *count) MUST_CHECK;
 /* Records today's disk usage. Called by the keeper. */
-int await_storage_day_note(struct metadb *db) MUST_CHECK;
+int await_storage_day_record(struct metadb *db) MUST_CHECK;

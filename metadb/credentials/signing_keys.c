@@ -1,4 +1,5 @@
-/* A key is generated for each call; signing_key_create() decides whether it is stored. */
+/* Generates token signing keys. Each call generates one, and signing_key_create() decides
+ * whether it is stored. */
 #include "metadb/credentials/signing_keys.h"
 
 #include <openssl/evp.h>

@@ -206,13 +206,13 @@ int await_hook_claim(struct metadb *db, struct arena *a, bool soon, struct hook_
 		.insecure = pg_bool(r, 0, 9),
 		.target_type = pg_text(r, 0, 10),
 		.target_id = pg_int(r, 0, 11),
-		.answers = pg_bool(r, 0, 12),
+		.responsive = pg_bool(r, 0, 12),
 		.own = pg_text(r, 0, 13),
 	};
 	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : 1;
 }
 
-int await_hook_sent(struct metadb *db, int64_t message, const struct hook_answer *answer)
+int await_hook_sent(struct metadb *db, int64_t message, const struct hook_response *answer)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);

@@ -70,12 +70,12 @@ struct hook_message {
 	const char *url, *secret;
 	enum hook_format format;
 	bool form, insecure;
-	bool answers; /* the receiver responded quickly last time */
+	bool responsive; /* the receiver responded quickly last time */
 	const char *target_type;
 	int64_t target_id;
 	const char *own; /* the registry's own addresses, separated by spaces */
 };
-struct hook_answer {
+struct hook_response {
 	int status; /* 0: no response, and `body` has the reason */
 	int duration_ms;
 	const char *headers; /* JSON object */
@@ -91,4 +91,4 @@ int await_hooks_expire(struct metadb *db) MUST_CHECK;
 int await_hook_claim(struct metadb *db, struct arena *a, bool soon,
 		     struct hook_message *out) MUST_CHECK;
 int await_hook_sent(struct metadb *db, int64_t message,
-		    const struct hook_answer *answer) MUST_CHECK;
+		    const struct hook_response *answer) MUST_CHECK;

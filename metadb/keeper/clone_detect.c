@@ -5,19 +5,19 @@
  */
 #include "metadb/keeper/clone_detect.h"
 
-#define TOGETHER_MS 3000
-#define SILENT_MS   10000 /* an incarnation without heartbeats for this long has exited */
+#define OVERLAP_MS 3000
+#define EXITED_MS  10000 /* an incarnation without heartbeats for this long has exited */
 
 static struct disk_incarnation *find_incarnation(struct disk_incarnations *l,
 						 uint64_t incarnation, int64_t now_ms)
 {
-	struct disk_incarnation *oldest = &l->life[0];
+	struct disk_incarnation *oldest = &l->seen[0];
 
 	for (int i = 0; i < INCARNATIONS_MAX; i++) {
-		if (l->life[i].incarnation == incarnation)
-			return &l->life[i];
-		if (l->life[i].heard_ms < oldest->heard_ms)
-			oldest = &l->life[i];
+		if (l->seen[i].incarnation == incarnation)
+			return &l->seen[i];
+		if (l->seen[i].heartbeat_ms < oldest->heartbeat_ms)
+			oldest = &l->seen[i];
 	}
 	*oldest = (struct disk_incarnation){.incarnation = incarnation, .first_ms = now_ms};
 	return oldest;
@@ -27,17 +27,17 @@ static struct disk_incarnation *find_incarnation(struct disk_incarnations *l,
 static bool overlaps(const struct disk_incarnation *other, const struct disk_incarnation *this,
 		     int64_t now_ms)
 {
-	return other->incarnation != 0 && now_ms - other->heard_ms < SILENT_MS &&
-	       other->heard_ms - this->first_ms >= TOGETHER_MS;
+	return other->incarnation != 0 && now_ms - other->heartbeat_ms < EXITED_MS &&
+	       other->heartbeat_ms - this->first_ms >= OVERLAP_MS;
 }
 
 bool clone_detect_heartbeat(struct disk_incarnations *l, uint64_t incarnation, int64_t now_ms)
 {
 	struct disk_incarnation *this = find_incarnation(l, incarnation, now_ms);
 
-	this->heard_ms = now_ms;
+	this->heartbeat_ms = now_ms;
 	for (int i = 0; i < INCARNATIONS_MAX; i++)
-		if (l->life[i].incarnation < incarnation && overlaps(&l->life[i], this, now_ms))
+		if (l->seen[i].incarnation < incarnation && overlaps(&l->seen[i], this, now_ms))
 			return true;
 	return false;
 }

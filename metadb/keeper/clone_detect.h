@@ -15,8 +15,8 @@ struct disk_incarnations {
 	struct disk_incarnation {
 		uint64_t incarnation; /* 0: none; greater: started later */
 		int64_t first_ms;
-		int64_t heard_ms;
-	} life[INCARNATIONS_MAX];
+		int64_t heartbeat_ms;
+	} seen[INCARNATIONS_MAX];
 };
 
 /*

@@ -8,12 +8,12 @@
 #include <string.h>
 
 /* The pause between two daemons. Gateways need a few seconds to notice a new key. */
-#define PAUSE_MS  8000
-#define SILENT_MS 10000
+#define PAUSE_MS       8000
+#define UNREACHABLE_MS 10000
 
 void key_rotation_free(struct key_rotation *t)
 {
-	free(t->turn);
+	free(t->node);
 	*t = (struct key_rotation){0};
 }
 
@@ -23,8 +23,8 @@ static void grow_table(struct key_rotation *t, uint16_t id)
 
 	if (count <= t->count)
 		return;
-	t->turn = xrealloc(t->turn, count * sizeof(t->turn[0]));
-	memset(t->turn + t->count, 0, (count - t->count) * sizeof(t->turn[0]));
+	t->node = xrealloc(t->node, count * sizeof(t->node[0]));
+	memset(t->node + t->count, 0, (count - t->count) * sizeof(t->node[0]));
 	t->count = count;
 }
 
@@ -36,15 +36,15 @@ void key_rotation_heartbeat(struct key_rotation *t, uint16_t id, const struct pe
 	if (id == 0)
 		return;
 	grow_table(t, id);
-	turn = &t->turn[id];
+	turn = &t->node[id];
 	if (!peer_key_same(&turn->key, key)) {
-		turn->old = false;
+		turn->due = false;
 		t->changed_ms = now_ms;
 	}
 	turn->key = *key;
 	turn->next = m->next_key;
 	turn->list = m->keys;
-	turn->heard_ms = now_ms;
+	turn->heartbeat_ms = now_ms;
 }
 
 static bool contains_key(struct slice keys, const struct peer_key *key)
@@ -58,28 +58,28 @@ static bool contains_key(struct slice keys, const struct peer_key *key)
 void key_rotation_mark_due(struct key_rotation *t, struct slice keys)
 {
 	for (size_t i = 0; i < t->count; i++)
-		t->turn[i].old = contains_key(keys, &t->turn[i].key);
+		t->node[i].due = contains_key(keys, &t->node[i].key);
 }
 
 bool key_rotation_has_list(const struct key_rotation *t, uint16_t id, int64_t list)
 {
-	return id < t->count && t->turn[id].heard_ms != 0 &&
-	       (!t->turn[id].key.set || t->turn[id].list >= list);
+	return id < t->count && t->node[id].heartbeat_ms != 0 &&
+	       (!t->node[id].key.set || t->node[id].list >= list);
 }
 
 enum wire_new_key key_rotation_next_step(const struct key_rotation *t, uint16_t id,
 					 const struct peer_list *list, int64_t now_ms)
 {
-	if (id >= t->count || !t->turn[id].old)
+	if (id >= t->count || !t->node[id].due)
 		return WIRE_KEY_STAYS;
-	if (!t->turn[id].next.set)
+	if (!t->node[id].next.set)
 		return WIRE_KEY_MAKE;
-	if (now_ms - t->changed_ms < PAUSE_MS || t->told != list->number ||
-	    peer_list_kind(list, &t->turn[id].next) != PEER_DAEMON)
+	if (now_ms - t->changed_ms < PAUSE_MS || t->distributed_list != list->number ||
+	    peer_list_kind(list, &t->node[id].next) != PEER_DAEMON)
 		return WIRE_KEY_STAYS;
 	for (size_t i = 0; i < id; i++)
-		if (t->turn[i].old && t->turn[i].next.set &&
-		    now_ms - t->turn[i].heard_ms < SILENT_MS)
+		if (t->node[i].due && t->node[i].next.set &&
+		    now_ms - t->node[i].heartbeat_ms < UNREACHABLE_MS)
 			return WIRE_KEY_STAYS;
 	return WIRE_KEY_USE;
 }

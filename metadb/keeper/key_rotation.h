@@ -12,19 +12,19 @@ struct key_rotation_node {
 	struct peer_key key;
 	struct peer_key next; /* generated, but not in use yet */
 	int64_t list;	      /* the version of its key list */
-	int64_t heard_ms;
-	bool old; /* its key is due for rotation */
+	int64_t heartbeat_ms;
+	bool due; /* its key is due for rotation */
 };
 
 struct key_rotation {
-	struct key_rotation_node *turn; /* by the daemon's id */
+	struct key_rotation_node *node; /* by the daemon's id */
 	size_t count;
 	int64_t changed_ms; /* when a daemon last changed its key */
 	/*
 	 * The version of the key list that all daemons have. 0 if a daemon is down or a replica
 	 * is missing.
 	 */
-	int64_t told;
+	int64_t distributed_list;
 };
 
 void key_rotation_free(struct key_rotation *t);

@@ -29,8 +29,8 @@
 	"AND l.mode = 'ShareUpdateExclusiveLock' AND l.pid <> pg_backend_pid()) "            \
 	"THEN '1500ms' ELSE '200ms' END, true)"
 
-#define PAUSE_SECONDS 1
-#define PATIENCE_MS   (10 * 60 * 1000)
+#define PAUSE_SECONDS  1
+#define RETRY_LIMIT_MS (10 * 60 * 1000)
 
 /* A result in addition to those of err.h: the statement could not get a lock. */
 #define LOCK_FAILED 1
@@ -193,7 +193,7 @@ static int wait_before_retry(const char *what, int64_t *since)
 			 "at=\"%s\" text=\"another transaction, such as a backup, has locked a "
 			 "table that the migration changes\"",
 			 what);
-	} else if (clock_now_ms() - *since > PATIENCE_MS) {
+	} else if (clock_now_ms() - *since > RETRY_LIMIT_MS) {
 		log_error("migration failed",
 			  "at=\"%s\" text=\"another transaction has locked a table for ten "
 			  "minutes; run the migration again after that transaction ends\"",

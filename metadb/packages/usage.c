@@ -21,8 +21,8 @@ static int await_row(struct pg_tx *tx, struct arena *a, struct usage *out)
 	if (rc == 0) {
 		*out = (struct usage){
 			.live = pg_int(r, 0, 0),
-			.live_alone = pg_int(r, 0, 1),
-			.gone = pg_int(r, 0, 2),
+			.live_exclusive = pg_int(r, 0, 1),
+			.deleted = pg_int(r, 0, 2),
 			.owned = pg_bool(r, 0, 3),
 			.complete = pg_bool(r, 0, 4),
 		};

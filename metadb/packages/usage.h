@@ -17,10 +17,10 @@ enum usage_of {
 struct usage {
 	int64_t live; /* of versions that are not deleted */
 	/* the part of `live` that no other package of the account, or no other account, has */
-	int64_t live_alone;
-	int64_t gone;  /* only in deleted versions: restorable, or soon collected */
-	bool owned;    /* for a package: `person` owns its namespace */
-	bool complete; /* false: after an upgrade, not all packages have been counted yet */
+	int64_t live_exclusive;
+	int64_t deleted; /* only in deleted versions: restorable, or soon collected */
+	bool owned;	 /* for a package: `person` owns its namespace */
+	bool complete;	 /* false: after an upgrade, not all packages have been counted yet */
 };
 
 /*
@@ -31,9 +31,9 @@ int await_usage(struct metadb *db, enum usage_of kind, int64_t id, int64_t perso
 		struct usage *out) MUST_CHECK;
 
 /*
- * Computes the usage of one version from its blobs. It counts as either `live` or `gone`, and
- * `live_alone` is what deleting it would free for the owner. With more than USAGE_BLOBS_MAX
- * blobs, the sums are unknown. May return ERR_NOT_FOUND.
+ * Computes the usage of one version from its blobs. It counts as either `live` or `deleted`,
+ * and `live_exclusive` is what deleting it would free for the owner. With more than
+ * USAGE_BLOBS_MAX blobs, the sums are unknown. May return ERR_NOT_FOUND.
  */
 #define USAGE_BLOBS_MAX 10000
 int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t version,
@@ -43,7 +43,7 @@ int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t versio
 struct package_usage {
 	const char *name;
 	int64_t live;
-	int64_t gone;
+	int64_t deleted;
 };
 int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, int most,
 			struct package_usage **out) MUST_CHECK;

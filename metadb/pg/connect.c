@@ -25,7 +25,7 @@ struct pg_connect {
 	void *arg;
 	struct pg_connect_options options;
 	struct pg_lookup lookup;
-	struct deferred go;
+	struct deferred start_attempts;
 	struct pg_timeout timeout;
 	unsigned count, next;
 	struct pg_address address[PG_ADDRESSES_MAX];
@@ -81,7 +81,7 @@ static void on_attempt_succeeded(struct pg_connect *c)
 
 	c->pg = NULL;
 	close_attempt(c);
-	pg_servers_worked(c->servers, &c->address[c->next - 1]);
+	pg_servers_prefer(c->servers, &c->address[c->next - 1]);
 	c->done(c->arg, pg, "connected");
 }
 
@@ -213,20 +213,20 @@ static void on_timeout(void *arg)
 
 void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o)
 {
-	assert(c->pg == NULL && !c->lookup.waits && !c->go.queued);
+	assert(c->pg == NULL && !c->lookup.waits && !c->start_attempts.queued);
 	c->options = *o;
 	c->count = c->next = 0;
 	c->why[0] = '\0';
 	if ((o->known_addresses && pg_servers_list(c->servers, c->address) > 0) ||
 	    pg_servers_resolve(c->servers, &c->lookup))
-		deferred_queue(&c->go);
+		deferred_queue(&c->start_attempts);
 	else
 		pg_timeout_start(&c->timeout, timeout_ms(c));
 }
 
 void pg_connect_stop(struct pg_connect *c)
 {
-	deferred_cancel(&c->go);
+	deferred_cancel(&c->start_attempts);
 	pg_servers_cancel(c->servers, &c->lookup);
 	close_attempt(c);
 }
@@ -242,7 +242,7 @@ struct pg_connect *pg_connect_new(struct loop *l, struct pg_servers *servers,
 	c->done = done;
 	c->arg = arg;
 	c->lookup = (struct pg_lookup){.done = on_addresses_ready, .arg = c};
-	deferred_init(&c->go, l, on_addresses_ready, c);
+	deferred_init(&c->start_attempts, l, on_addresses_ready, c);
 	pg_timeout_init(&c->timeout, l, on_timeout, c);
 	return c;
 }

@@ -21,7 +21,7 @@ struct pg_servers {
 	char *names, *addresses, *ports; /* the strings that `host` points into */
 	unsigned count;
 	struct host host[PG_SERVERS_MAX];
-	struct pg_address worked;
+	struct pg_address preferred;
 	struct resolve *lookup; /* in progress, or NULL */
 	TAILQ_HEAD(, pg_lookup) waiting;
 };
@@ -77,7 +77,7 @@ bool pg_servers_several(const struct pg_servers *s)
 	return s->count > 1;
 }
 
-static bool same(const struct pg_address *a, const struct pg_address *b)
+static bool same_address(const struct pg_address *a, const struct pg_address *b)
 {
 	return a->host == b->host && a->port == b->port && strcmp(a->numeric, b->numeric) == 0;
 }
@@ -95,7 +95,7 @@ unsigned pg_servers_list(const struct pg_servers *s,
 
 			memcpy(a.numeric, h->found.numeric[j], sizeof(a.numeric));
 			address[count] = a;
-			if (same(&a, &s->worked)) {
+			if (same_address(&a, &s->preferred)) {
 				address[count] = address[0];
 				address[0] = a;
 			}
@@ -105,9 +105,9 @@ unsigned pg_servers_list(const struct pg_servers *s,
 	return count;
 }
 
-void pg_servers_worked(struct pg_servers *s, const struct pg_address *a)
+void pg_servers_prefer(struct pg_servers *s, const struct pg_address *a)
 {
-	s->worked = *a;
+	s->preferred = *a;
 }
 
 /* ---- reading the URL ---- */

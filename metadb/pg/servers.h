@@ -47,7 +47,7 @@ bool pg_servers_several(const struct pg_servers *s);
 /* The addresses to try, the one that worked last first; returns their number. */
 unsigned pg_servers_list(const struct pg_servers *s,
 			 struct pg_address address[static PG_ADDRESSES_MAX]);
-void pg_servers_worked(struct pg_servers *s, const struct pg_address *a);
+void pg_servers_prefer(struct pg_servers *s, const struct pg_address *a);
 
 /* An option of database.url, or NULL. */
 const char *pg_servers_option(const struct pg_servers *s, const char *key);

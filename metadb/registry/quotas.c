@@ -13,17 +13,17 @@ struct found {
 	struct quota quota;
 	bool any;	  /* some quota exists in the registry */
 	bool any_package; /* some package quota exists */
-	int64_t asked_ms;
+	int64_t queried_ms;
 	int64_t found_ms;
 };
 
-int64_t quota_room(const struct quota *q)
+int64_t quota_remaining(const struct quota *q)
 {
 	return q->bytes < 0 ? INT64_MAX : q->bytes - q->used;
 }
 
 /* A lookup for a package, or for the account if package_id is 0. */
-struct look {
+struct quota_lookup {
 	struct batch_item item;
 	int64_t namespace_id;
 	int64_t package_id;
@@ -37,7 +37,7 @@ static void bind_lookups(struct pg_stmt *s, struct batch_item *const *item, size
 	pg_array_init(&namespaces, s->arena, PG_INT8, count);
 	pg_array_init(&packages, s->arena, PG_INT8, count);
 	for (size_t i = 0; i < count; i++) {
-		const struct look *l = (const struct look *)item[i];
+		const struct quota_lookup *l = (const struct quota_lookup *)item[i];
 
 		pg_array_int8(&namespaces, l->namespace_id);
 		pg_array_int8(&packages, l->package_id);
@@ -48,7 +48,7 @@ static void bind_lookups(struct pg_stmt *s, struct batch_item *const *item, size
 
 static int read_lookup(struct batch_item *item, struct pg_rows *r, int row)
 {
-	struct look *l = (struct look *)item;
+	struct quota_lookup *l = (struct quota_lookup *)item;
 
 	l->found = (struct found){
 		.quota = {.bytes = pg_int(r, row, 1),
@@ -58,7 +58,7 @@ static int read_lookup(struct batch_item *item, struct pg_rows *r, int row)
 			  .of_package = l->package_id != 0},
 		.any = pg_bool(r, row, 5),
 		.any_package = pg_bool(r, row, 6),
-		.asked_ms = l->found.asked_ms,
+		.queried_ms = l->found.queried_ms,
 		.found_ms = clock_now_ms(),
 	};
 	return r->error;
@@ -84,9 +84,9 @@ const struct batch_kind lookup_quota_kind = {
 static int await_query_quota(struct metadb *db, int64_t namespace_id, int64_t package_id,
 			     struct found *out)
 {
-	struct look l = {.namespace_id = namespace_id,
-			 .package_id = package_id,
-			 .found.asked_ms = clock_now_ms()};
+	struct quota_lookup l = {.namespace_id = namespace_id,
+				 .package_id = package_id,
+				 .found.queried_ms = clock_now_ms()};
 	int rc = await_batch(db->quota, &l.item);
 
 	*out = l.found;
@@ -134,9 +134,9 @@ static void cache_store(struct metadb *db, const struct key *key, const struct f
 static bool is_fresh_enough(const struct found *f, bool now)
 {
 	int64_t t = clock_now_ms();
-	int64_t since = now ? (t - f->asked_ms + 1) * QUOTA_PACE : 0;
+	int64_t since = now ? (t - f->queried_ms + 1) * QUOTA_FILL_RATE : 0;
 
-	return t - f->found_ms < QUOTA_CACHE_MS && quota_room(&f->quota) > since;
+	return t - f->found_ms < QUOTA_CACHE_MS && quota_remaining(&f->quota) > since;
 }
 
 static int await_cached_quota(struct metadb *db, int64_t namespace_id, int64_t package_id,
@@ -152,7 +152,7 @@ static int await_cached_quota(struct metadb *db, int64_t namespace_id, int64_t p
 	rc = await_query_quota(db, namespace_id, package_id, &latest);
 	if (rc < 0) /* fall back to a recent result */
 		return rc != -ECANCELED && known &&
-				       clock_now_ms() - out->found_ms < QUOTA_OLD_MS
+				       clock_now_ms() - out->found_ms < QUOTA_STALE_MS
 			       ? 0
 			       : rc;
 	cache_store(db, &key, &latest);
@@ -178,7 +178,8 @@ int await_quota(struct metadb *db, int64_t namespace_id, int64_t package_id, boo
 	versions = package.quota.versions;
 	if (versions < 0 || (out->versions >= 0 && out->versions < versions))
 		versions = out->versions;
-	if ((quota_room(&package.quota) < quota_room(out) || (out->bytes < 0 && out->warn < 0)))
+	if ((quota_remaining(&package.quota) < quota_remaining(out) ||
+	     (out->bytes < 0 && out->warn < 0)))
 		*out = package.quota;
 	out->versions = versions;
 	return 0;

@@ -17,12 +17,12 @@ struct quota {
 
 /*
  * A result is cached for QUOTA_CACHE_MS. Before accepting data, it is used only if the quota
- * could not have filled up at QUOTA_PACE bytes per millisecond.
+ * could not have filled up at QUOTA_FILL_RATE bytes per millisecond.
  */
-#define QUOTA_CACHE_MS 1000
-#define QUOTA_PACE     ((int64_t)1 << 20)
+#define QUOTA_CACHE_MS	1000
+#define QUOTA_FILL_RATE ((int64_t)1 << 20)
 /* How long a cached result is used while PostgreSQL is unavailable. */
-#define QUOTA_OLD_MS 60000
+#define QUOTA_STALE_MS 60000
 
 /*
  * Returns the quota of the package (0 for a new one) or of its owner, whichever has less space
@@ -32,7 +32,7 @@ struct quota {
 int await_quota(struct metadb *db, int64_t namespace_id, int64_t package_id, bool now,
 		struct quota *out) MUST_CHECK;
 /* Returns the remaining bytes: INT64_MAX if unlimited, and 0 or less if the quota is full. */
-int64_t quota_room(const struct quota *q);
+int64_t quota_remaining(const struct quota *q);
 
 /* Returns 1 if this manifest would exceed the limit of `versions`, 0 if not, or an error. */
 int await_quota_full(struct metadb *db, int64_t package_id, const struct digest *d,

@@ -364,10 +364,10 @@ static int await_note(int64_t epoch, uint16_t part, uint16_t to, uint64_t life, 
 {
 	struct move_progress move[] = {{part, to, life, full, false},
 				       {(uint16_t)(part + 1), to, life, full, false}};
-	int rc = await_moves_note(h_db, epoch, move, 2);
+	int rc = await_moves_record_progress(h_db, epoch, move, 2);
 
-	assert_false(move[1].noted); /* no such move */
-	return rc < 0 ? rc : move[0].noted;
+	assert_false(move[1].recorded); /* no such move */
+	return rc < 0 ? rc : move[0].recorded;
 }
 
 /* A node is admitted, and a place moves there: planned, full, in the next map. */
@@ -375,7 +375,7 @@ H_TEST(a_place_moves)
 {
 	struct arena *a = arena_new();
 	struct node_announcement n = notice(7);
-	struct plan_move move = {.part = 16000, .why = PLAN_EVEN};
+	struct plan_move move = {.part = 16000, .why = PLAN_BALANCE};
 	struct partition_rows rows;
 	struct cluster_map next;
 	struct layout l;
@@ -577,13 +577,13 @@ H_TEST(what_a_leaving_node_has_is_not_compared_all_the_time)
 	/* Just now, however long this takes. */
 	await_h_sql("UPDATE partition_check SET checked_at = now() + interval '10 minutes' "
 		    "WHERE part = 9");
-	assert_int_equal(await_rest_due(h_db, &part, 1), 0);
+	assert_int_equal(await_queue_leftovers(h_db, &part, 1), 0);
 	assert_int_equal(await_h_int(due), -1);
 	await_h_sql("UPDATE partition_check SET checked_at = now() - interval '1 hour'");
-	assert_int_equal(await_rest_due(h_db, &part, 1), 0);
+	assert_int_equal(await_queue_leftovers(h_db, &part, 1), 0);
 	assert_int_equal(await_h_int(due), 0);
 	await_h_sql("UPDATE partition_owes SET tries = 5");
-	assert_int_equal(await_rest_due(h_db, &part, 1), 0);
+	assert_int_equal(await_queue_leftovers(h_db, &part, 1), 0);
 	assert_int_equal(await_h_int(due), 5);
 	await_h_sql("DELETE FROM partition_owes");
 }

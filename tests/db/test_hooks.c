@@ -68,7 +68,7 @@ static bool await_next(struct arena *a, struct hook_message *m)
 
 static void await_answer(const struct hook_message *m, int status)
 {
-	struct hook_answer answer = {.status = status, .headers = "{}", .body = "x"};
+	struct hook_response answer = {.status = status, .headers = "{}", .body = "x"};
 
 	assert_int_equal(await_hook_sent(h_db, m->id, &answer), 0);
 }

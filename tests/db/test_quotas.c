@@ -76,7 +76,7 @@ H_TEST(a_blob_counts_once_from_its_commit_on)
 	await_bound(0, 100, 50);
 	assert_int_equal(await_now(0).used, 0);
 	one = await_h_blob(owner.account_id, "one", "1234567890");
-	assert_int_equal(quota_room(&(struct quota){.bytes = 100, .used = 10}), 90);
+	assert_int_equal(quota_remaining(&(struct quota){.bytes = 100, .used = 10}), 90);
 	assert_int_equal(await_now(one).used, 10);
 	two = await_h_blob(owner.account_id, "two", "1234567890");
 	assert_int_equal(await_now(two).used, 10);
@@ -428,7 +428,7 @@ H_TEST(tighter_of_two_quotas_applies)
 	assert_int_equal(await_now(package).bytes, 5);
 	await_bound(0, 2, -1);
 	assert_false(await_now(package).of_package);
-	assert_true(quota_room(&(struct quota){.bytes = 2, .used = 7}) < 0);
+	assert_true(quota_remaining(&(struct quota){.bytes = 2, .used = 7}) < 0);
 	await_bound(0, -1, -1);
 	await_bound(package, -1, -1);
 	assert_int_equal(await_h_int("SELECT count(*) FROM quota"), 0);

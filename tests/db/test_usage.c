@@ -174,26 +174,27 @@ H_TEST(each_blob_counts_once)
 	await_count_all();
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 15);
-	assert_int_equal(u.live_alone, 15);
+	assert_int_equal(u.live_exclusive, 15);
 	assert_true(u.complete);
 	second = await_image(&user[0], "second", "{2}", one, 1, NULL);
 	await_count_all();
-	assert_int_equal(await_read(USAGE_PACKAGE, first).live_alone, 10);
+	assert_int_equal(await_read(USAGE_PACKAGE, first).live_exclusive, 10);
 	assert_int_equal(await_read(USAGE_PACKAGE, second).live, 5);
-	assert_int_equal(await_read(USAGE_PACKAGE, second).live_alone, 0);
+	assert_int_equal(await_read(USAGE_PACKAGE, second).live_exclusive, 0);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 15);
 	other = await_image(&user[1], "other", "{3}", one, 1, NULL);
 	await_count_all();
 	/* What others have says nothing of one's own packages. */
-	assert_int_equal(await_read(USAGE_PACKAGE, other).live_alone, 5);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_alone, 10);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[1].account_id).live_alone, 0);
+	assert_int_equal(await_read(USAGE_PACKAGE, other).live_exclusive, 5);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_exclusive, 10);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[1].account_id).live_exclusive, 0);
 	assert_int_equal(await_read(USAGE_REGISTRY, 0).live, 15);
 
 	assert_int_equal(await_usage_of_version(h_db, first, version, user[0].account_id, &u),
 			 0);
 	assert_int_equal(u.live, 15);
-	assert_int_equal(u.live_alone, 10); /* the other blob is in the second package, too */
+	assert_int_equal(u.live_exclusive,
+			 10); /* the other blob is in the second package, too */
 	assert_true(u.owned);
 	assert_int_equal(await_usage_of_version(h_db, second, version, 0, &u), ERR_NOT_FOUND);
 
@@ -201,16 +202,16 @@ H_TEST(each_blob_counts_once)
 	await_count_all();
 	assert_int_equal(await_usage_of_version(h_db, first, version, 0, &u), 0);
 	assert_int_equal(u.live, 0);
-	assert_int_equal(u.gone, 15);
+	assert_int_equal(u.deleted, 15);
 	assert_false(u.owned);
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 0);
-	assert_int_equal(u.gone, 15);
+	assert_int_equal(u.deleted, 15);
 	assert_int_equal(await_h_int("SELECT gone_alone FROM usage_sum s JOIN package p "
 				     "ON p.id = s.id WHERE s.kind = 1 AND p.name = 'first'"),
 			 10);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 5);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).gone, 10);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).deleted, 10);
 	assert_int_equal(await_version_restore(h_db, &user[0], first, version), 0);
 	await_compare();
 	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 15);
@@ -254,7 +255,7 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	await_collect_links();
 	await_compare();
 	assert_int_equal(await_read(USAGE_PACKAGE, package).live, 0);
-	assert_int_equal(await_read(USAGE_PACKAGE, package).gone, 10);
+	assert_int_equal(await_read(USAGE_PACKAGE, package).deleted, 10);
 }
 
 static unsigned seed = 7;

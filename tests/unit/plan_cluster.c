@@ -50,7 +50,7 @@ void cluster_begin(struct plan_cluster *c, unsigned replicas, uint64_t seed)
 			c->table.table[(size_t)p * width + i++] = id;
 		}
 	c->in.replicas = replicas;
-	c->in.evening = true;
+	c->in.balancing = true;
 	cluster_settle(c, SIZE_MAX);
 }
 
@@ -77,11 +77,11 @@ size_t cluster_settle(struct plan_cluster *c, size_t slots)
 		if (p.move_count == 0) {
 			assert_int_equal(p.left, 0);
 			plan_free(&p);
-			c->in.evening = false;
+			c->in.balancing = false;
 			return moved;
 		}
 		for (size_t i = 0; i < p.move_count; i++)
-			c->in.evening = c->in.evening || p.moves[i].why == PLAN_EVEN;
+			c->in.balancing = c->in.balancing || p.moves[i].why == PLAN_BALANCE;
 		assert_int_equal(
 			plan_table(&c->in, p.moves, p.move_count, c->table.epoch + 1, &next),
 			0);

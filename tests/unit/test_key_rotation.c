@@ -58,7 +58,7 @@ static void all_generate_keys_but_switch_one_at_a_time(void **state)
 	hear(1, 11, 21, now);
 	hear(2, 12, 22, now);
 	assert_int_equal(order(1, now), WIRE_KEY_STAYS); /* not everybody has the list */
-	turns.told = 7;
+	turns.distributed_list = 7;
 	assert_int_equal(order(1, now), WIRE_KEY_USE);
 	assert_int_equal(order(2, now), WIRE_KEY_STAYS);
 
@@ -79,7 +79,7 @@ static void dead_daemon_does_not_block_rotation(void **state)
 	hear(1, 11, 21, 1);
 	hear(2, 12, 22, LONG_AFTER);
 	note_old((const unsigned char[]){11, 12}, 2);
-	turns.told = 7;
+	turns.distributed_list = 7;
 	assert_int_equal(order(2, 2 * LONG_AFTER), WIRE_KEY_USE);
 	key_rotation_free(&turns);
 }

@@ -163,7 +163,7 @@ static void small_zone_is_relieved_by_more_replicas_in_others(void **state)
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.usable_bytes / 1000000000, 2000);
 	plan_free(&p);
-	c->in.zone_copies = 2;
+	c->in.zone_replicas = 2;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_in_range(p.usable_bytes / 1000000000, 2332, 2334);
 	plan_free(&p);
@@ -215,7 +215,7 @@ static void most_urgent_move_comes_first(void **state)
 	for (; i < p.move_count && p.moves[i].why == PLAN_DRAIN; i++)
 		assert_int_equal(p.moves[i].from, 3);
 	for (; i < p.move_count; i++)
-		assert_int_equal(p.moves[i].why, PLAN_EVEN);
+		assert_int_equal(p.moves[i].why, PLAN_BALANCE);
 	assert_true(p.left >= both);
 	plan_free(&p);
 	cluster_settle(c, SIZE_MAX);
@@ -287,7 +287,7 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 	all = place * PARTITIONS / 2;
 	for (unsigned i = 0; i < 6; i++)
 		c->node[i].used = all;
-	c->node[3].holds = all;
+	c->node[3].max_bytes = all;
 	for (int i = 0; i < 5; i++) {
 		assert_int_equal(plan_moves(&c->in, &p), 0);
 		assert_true(i == 0 ? p.move_count > 0 : p.move_count == 0);
@@ -299,7 +299,7 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 		assert_in_range(places[3], PARTITIONS / 2 * 84 / 100,
 				PARTITIONS / 2 * 86 / 100);
 		c->node[3].used = places[3] * place - all / 500; /* what has gone is free */
-		c->in.evening = true;
+		c->in.balancing = true;
 	}
 	cluster_end(c);
 }
@@ -315,7 +315,7 @@ static void enlarged_disk_gains_capacity(void **state)
 	c->in.partition_bytes = c->node[0].bytes / (PARTITIONS / 2);
 	for (unsigned i = 0; i < 6; i++) {
 		c->node[i].used = c->node[i].bytes;
-		c->node[i].holds = c->node[i].bytes * (i == 3 ? 1 : 4);
+		c->node[i].max_bytes = c->node[i].bytes * (i == 3 ? 1 : 4);
 	}
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_null(p.why_not);
@@ -409,7 +409,7 @@ static void lowering_replicas_drops_unreachable_nodes(void **state)
 
 	(void)state;
 	cluster_begin(c, 3, 1);
-	c->node[1].silent = true;
+	c->node[1].unreachable = true;
 	c->in.replicas = 2;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 9, &fewer), 0);
 	for (unsigned p = 0; p < PARTITIONS; p++) {
@@ -432,8 +432,8 @@ static void added_replica_does_not_go_to_a_member(void **state)
 	while (map_is_member(&c->table, leaving.part, 4))
 		leaving.part++;
 	leaving.from = map_row(&c->table, leaving.part)[0];
-	c->in.under_way = &leaving;
-	c->in.under_way_count = 1;
+	c->in.pending = &leaving;
+	c->in.pending_count = 1;
 	c->in.replicas = 4;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.move_count, PARTITIONS - 1);
@@ -460,8 +460,8 @@ static void first_spare_replaces_a_node_that_is_out(void **state)
 	c->in.slots = 50;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.move_count, 50);
-	c->in.under_way = p.moves;
-	c->in.under_way_count = p.move_count;
+	c->in.pending = p.moves;
+	c->in.pending_count = p.move_count;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 2, &next), 0);
 	for (size_t i = 0; i < p.move_count; i++)
 		assert_int_equal(map_row(&next, p.moves[i].part)[3], p.moves[i].to);

@@ -34,7 +34,7 @@ static struct plan_cluster *random_cluster(uint64_t *seed)
 		n->host = named_hosts ? hosts[draw(seed, 8)] : NULL;
 	}
 	if (draw(seed, 4) == 0)
-		c->in.zone_copies = 2;
+		c->in.zone_replicas = 2;
 	cluster_begin(c, replicas, draw(seed, 1000));
 	return c;
 }
@@ -100,7 +100,7 @@ static bool could_move(const struct plan_cluster *c, const uint32_t *places,
 			return false;
 	return beside(c, row, at, b, true) <= beside(c, row, at, a, true) &&
 	       (beside(c, row, at, b, false) <= beside(c, row, at, a, false) ||
-		beside(c, row, at, b, false) < c->in.zone_copies);
+		beside(c, row, at, b, false) < c->in.zone_replicas);
 }
 
 static void check_table(const struct plan_cluster *c)
@@ -170,7 +170,7 @@ static void check_change(uint64_t seed)
 	check_table(c);
 	before = copy_of(c);
 	change(c, &seed);
-	c->in.evening = true;
+	c->in.balancing = true;
 	steps = copy_of(c);
 	moved = cluster_settle(c, SIZE_MAX);
 	check_table(c);
@@ -238,11 +238,11 @@ static void make_odd(struct plan_cluster *c, uint64_t *seed, struct plan_move un
 		n->zone = draw(seed, 3) == 0 ? NULL : n->zone;
 		n->id = draw(seed, 100) == 0 ? (uint16_t)odd_number(seed) : n->id;
 	}
-	c->in.under_way = under_way;
-	c->in.under_way_count = draw(seed, 2) * draw(seed, 21);
+	c->in.pending = under_way;
+	c->in.pending_count = draw(seed, 2) * draw(seed, 21);
 	c->in.node_count = draw(seed, 4) == 0 ? draw(seed, c->count + 1) : c->count;
 	c->in.replicas = (unsigned)draw(seed, 10);
-	c->in.zone_copies = (unsigned)odd_number(seed);
+	c->in.zone_replicas = (unsigned)odd_number(seed);
 	c->in.partition_bytes = odd_number(seed);
 	c->in.slots = odd_number(seed);
 }

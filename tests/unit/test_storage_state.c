@@ -17,16 +17,16 @@ static void replicas_and_capacity_are_counted(void **state)
 {
 	struct storage_node node[NODES];
 	struct map_node wanted[NODES];
-	struct storage_debt debt[2];
+	struct storage_repair debt[2];
 	struct arena *a = arena_new();
 	struct cluster_map map;
-	struct storage_state s = {.node = node, .nodes = NODES, .debt = debt, .debts = 2};
+	struct storage_state s = {.node = node, .nodes = NODES, .repair = debt, .repairs = 2};
 	unsigned part = 0;
 
 	(void)state;
 	for (int i = 0; i < NODES; i++) {
 		node[i] = (struct storage_node){.id = (uint16_t)(i + 1),
-						.heard = i > 0,
+						.reachable = i > 0,
 						.bytes = 1000,
 						.used_bytes = 300};
 		wanted[i] = (struct map_node){.id = (uint16_t)(i + 1), .weight = 100};
@@ -38,14 +38,14 @@ static void replicas_and_capacity_are_counted(void **state)
 	/* A debt of a daemon that is silent, and one that counts. */
 	while (!map_is_member(&map, part, 1) || !map_is_member(&map, part, 2))
 		part++;
-	debt[0] = (struct storage_debt){(uint16_t)part, 1};
-	debt[1] = (struct storage_debt){(uint16_t)part, 2};
+	debt[0] = (struct storage_repair){(uint16_t)part, 1};
+	debt[1] = (struct storage_repair){(uint16_t)part, 2};
 	storage_state_count(&s, a, &map);
 	assert_int_equal(node[0].places + node[1].places + node[2].places + node[3].places,
 			 3 * PARTITIONS);
-	assert_int_equal(s.copies_short[0], 0);
-	assert_int_equal(s.copies_short[1], 1);
-	assert_int_equal(s.copies_short[2], node[0].places - 1);
+	assert_int_equal(s.under_replicated[0], 0);
+	assert_int_equal(s.under_replicated[1], 1);
+	assert_int_equal(s.under_replicated[2], node[0].places - 1);
 	assert_int_equal(s.fullest_percent, 50);
 	assert_int_equal(s.used_bytes, 1400 / 3);
 	assert_in_range(s.usable_bytes, 1200, 1400); /* of 4000 / 3, as even as the map is */

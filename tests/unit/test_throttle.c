@@ -56,7 +56,7 @@ static void rate_drops_when_user_latency_rises(void **state)
 	hear(&p, 0, 400, &now);
 	assert_true(p.rate == MOST);
 	/* What nobody notices slows nothing. */
-	p.usual_us = 300;
+	p.baseline_us = 300;
 	hear(&p, 4000, 60, &now);
 	assert_true(p.rate == MOST);
 	/* The setting was lowered. */

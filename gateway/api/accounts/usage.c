@@ -25,9 +25,9 @@ static json_t *bytes_json(int64_t n, bool visible)
 json_t *api_usage_json(const struct usage *u, bool others)
 {
 	return json_pack("{s:o, s:o, s:o, s:o, s:b}", "size", bytes_json(u->live, true),
-			 "deleted_size", bytes_json(u->gone, true), "unique_size",
-			 bytes_json(u->live_alone, others), "shared_size",
-			 bytes_json(u->live < 0 ? -1 : u->live - u->live_alone, others),
+			 "deleted_size", bytes_json(u->deleted, true), "unique_size",
+			 bytes_json(u->live_exclusive, others), "shared_size",
+			 bytes_json(u->live < 0 ? -1 : u->live - u->live_exclusive, others),
 			 "complete", u->complete);
 }
 
@@ -153,7 +153,7 @@ static int await_list_largest(struct request *rq, int64_t account_id, json_t **o
 		json_array_append_new(*out,
 				      json_pack("{s:s, s:I, s:I}", "name", found[i].name,
 						"size", (json_int_t)found[i].live,
-						"deleted_size", (json_int_t)found[i].gone));
+						"deleted_size", (json_int_t)found[i].deleted));
 	return 0;
 }
 

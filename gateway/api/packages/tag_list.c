@@ -21,7 +21,7 @@
 #include "proto/model/name.h"
 #include "proto/model/version_order.h"
 
-/* The account that set the tag: only people with a role on the package see it. */
+/* The account that set the tag: only users with a role on the package see it. */
 static json_t *setter_json(struct request *rq, const struct tag *t)
 {
 	if (t->setter == 0 || rq->permissions.role == ROLE_NONE)
@@ -102,14 +102,14 @@ int await_api_newest_tags(struct request *rq, const struct package_detail *packa
 
 enum tag_sort { BY_NAME, BY_AGE, BY_VERSION, BY_DOWNLOADS, BY_LAST_DOWNLOAD, SORTS };
 
-struct tag_order_wanted {
+struct tag_sort_request {
 	enum tag_sort sort;
 	bool descending;
 	const char *part; /* substring of the name, or NULL */
 };
 
 /* The default direction is ascending by name, and descending for all other orders. */
-static int read_order(struct request *rq, struct tag_order_wanted *out)
+static int read_order(struct request *rq, struct tag_sort_request *out)
 {
 	static const char *const sorts[] = {"name", "updated", "version", "downloads",
 					    "last_downloaded"};
@@ -139,7 +139,7 @@ static int await_reply_numbered(struct request *rq, const struct api_page *page,
 	return status != 0 ? status : api_page_reply(rq, page, list, found->total);
 }
 
-static int await_list_by_page(struct request *rq, const struct tag_order_wanted *w,
+static int await_list_by_page(struct request *rq, const struct tag_sort_request *w,
 			      const struct package_detail *package)
 {
 	bool by_age = w->sort == BY_AGE;
@@ -156,7 +156,7 @@ static int await_list_by_page(struct request *rq, const struct tag_order_wanted 
 		      : await_reply_numbered(rq, &page, &found, package);
 }
 
-static int await_list_by_cursor(struct request *rq, const struct tag_order_wanted *w,
+static int await_list_by_cursor(struct request *rq, const struct tag_sort_request *w,
 				const struct package_detail *package)
 {
 	struct tag_query q = {.package_id = rq->package_id,
@@ -189,7 +189,7 @@ static int compare_numbers(int64_t a, int64_t b)
 
 static int compare_keys(const void *one, const void *other, void *arg)
 {
-	const struct tag_order_wanted *w = arg;
+	const struct tag_sort_request *w = arg;
 	const struct tag_key *a = one, *b = other;
 	int order = 0;
 
@@ -205,7 +205,7 @@ static int compare_keys(const void *one, const void *other, void *arg)
 }
 
 struct sort_job {
-	struct tag_order_wanted *wanted;
+	struct tag_sort_request *wanted;
 	struct tag_key *key;
 	size_t count;
 };
@@ -225,7 +225,7 @@ static void sort_keys(void *arg)
 }
 
 /* For orders without a database index: reads all keys and sorts them in memory. */
-static int await_list_sorted_in_memory(struct request *rq, struct tag_order_wanted *w,
+static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_request *w,
 				       const struct package_detail *package)
 {
 	struct metadb *db = rq->worker->metadb;
@@ -262,7 +262,7 @@ static int await_list_sorted_in_memory(struct request *rq, struct tag_order_want
 int api_tag_list(struct request *rq)
 {
 	struct package_detail package;
-	struct tag_order_wanted wanted = {0};
+	struct tag_sort_request wanted = {0};
 	int status = read_order(rq, &wanted);
 
 	if (status == 0 && wanted.sort >= BY_VERSION && api_after_wanted(rq))

@@ -46,13 +46,14 @@ static int await_load_state(struct request *rq, struct storage_state *s,
 /*
  * Builds {"0": …, "1": …}, keyed by remaining replicas, up to one less than the replica count.
  */
-static json_t *copies_json(struct request *rq, const struct storage_state *s, unsigned replicas)
+static json_t *under_replicated_json(struct request *rq, const struct storage_state *s,
+				     unsigned replicas)
 {
 	json_t *json = json_object();
 
 	for (unsigned left = 0; left < replicas; left++)
 		json_object_set_new(json, arena_printf(rq->arena, "%u", left),
-				    json_integer(s->copies_short[left]));
+				    json_integer(s->under_replicated[left]));
 	return json;
 }
 
@@ -105,11 +106,11 @@ static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 static json_t *node_json(const struct storage_node *n)
 {
 	return json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:i}", "name",
-			 n->name, "uuid", n->uuid, "state", n->state, "remove", n->leaves,
-			 "host", n->host, "zone", n->zone, "weight", (int)n->weight, "heard",
-			 n->heard, "silent_seconds", (json_int_t)n->silent_s, "bytes",
-			 (json_int_t)n->bytes, "used_bytes", (json_int_t)n->used_bytes,
-			 "places", (int)n->places);
+			 n->name, "uuid", n->uuid, "state", n->state, "remove",
+			 n->remove_when_empty, "host", n->host, "zone", n->zone, "weight",
+			 (int)n->weight, "heard", n->reachable, "silent_seconds",
+			 (json_int_t)n->since_heartbeat_s, "bytes", (json_int_t)n->bytes,
+			 "used_bytes", (json_int_t)n->used_bytes, "places", (int)n->places);
 }
 
 static json_t *nodes_json(const struct storage_state *s)
@@ -178,10 +179,10 @@ int api_storage_get(struct request *rq)
 	}
 	json = json_pack("{s:I, s:i, s:i, s:I, s:I, s:i, s:o, s:o, s:o, s:o}", "epoch",
 			 (json_int_t)map.epoch, "replicas", (int)map.replicas, "zone_copies",
-			 (int)s.zone_copies, "usable_bytes", (json_int_t)s.usable_bytes,
+			 (int)s.zone_replicas, "usable_bytes", (json_int_t)s.usable_bytes,
 			 "used_bytes", (json_int_t)s.used_bytes, "fullest", s.fullest_percent,
-			 "copies_short", copies_json(rq, &s, map.replicas), "moves", moves,
-			 "moves_paused_until", until_json(rq, s.paused_until),
+			 "copies_short", under_replicated_json(rq, &s, map.replicas), "moves",
+			 moves, "moves_paused_until", until_json(rq, s.paused_until),
 			 "out_paused_until", until_json(rq, s.out_paused_until));
 	json_object_set_new(json, "lost_blobs", json_integer(lost));
 	if ((wanted & 1) != 0)

@@ -60,7 +60,7 @@ static void read_state(struct node_update *t, const json_t *body)
 	bool leaves = json_is_true(json_object_get(body, "remove"));
 
 	t->changes_state = state != NULL || json_object_get(body, "remove") != NULL;
-	t->change.leaves = leaves;
+	t->change.remove_when_empty = leaves;
 	t->change.state = t->node->state;
 	if (state == NULL)
 		t->change.state = leaves ? NODE_DRAINING : t->node->state;
@@ -102,7 +102,7 @@ static int reply_plan(struct request *rq, const struct layout *l, const struct p
  * Rejects the removal of a dead disk that may hold the only replicas of lost blobs. Returns 0,
  * or the status of an error response.
  */
-static int refuse_loss(struct node_update *t)
+static int reject_data_loss(struct node_update *t)
 {
 	if (!layout_leaves_dead(&t->layout, t->node) || t->layout.lost <= t->lose)
 		return 0;
@@ -150,8 +150,8 @@ static int await_update_node(struct node_update *t, const json_t *body, bool dry
 		return reply_api_error(rq, 409, CANNOT_COMPLETE, t->why);
 	if (t->rc < 0)
 		return reply_failure(rq, t->rc, "planning partition placement");
-	t->node->leaves = t->changes_state ? t->change.leaves : t->node->leaves;
-	status = refuse_loss(t);
+	t->node->leaves = t->changes_state ? t->change.remove_when_empty : t->node->leaves;
+	status = reject_data_loss(t);
 	if (status != 0)
 		return status;
 	if (dry_run)
@@ -207,7 +207,7 @@ static int await_store_replication(struct metadb *db, const struct actor *who,
 	int rc = s->replicas > 0 ? await_replicas_set(db, who, s->replicas) : 0;
 
 	if (rc >= 0 && s->zone_copies != NULL)
-		rc = await_zone_copies_set(db, who, s->layout.zone_copies);
+		rc = await_zone_replicas_set(db, who, s->layout.zone_copies);
 	return rc;
 }
 

@@ -137,7 +137,7 @@ static int await_storage_problems(struct request *rq, json_t **out)
 		json_array_append_new(*out, json_string("lost_layers"));
 	layout_fini(&layout);
 	for (size_t i = 0; i < s.nodes; i++)
-		unreachable |= s.node[i].places > 0 && !s.node[i].heard;
+		unreachable |= s.node[i].places > 0 && !s.node[i].reachable;
 	if (unreachable)
 		json_array_append_new(*out, json_string("unreachable_disks"));
 	if (s.fullest_percent >= LOW_SPACE_PERCENT)

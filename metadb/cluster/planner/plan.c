@@ -75,7 +75,7 @@ static bool is_uneven(const struct board *b)
 		const struct disk *d = &b->disk[i];
 
 		if (d->state == PLAN_ACTIVE && (d->places > d->share + d->share / 20 + 1 ||
-						(d->takes && d->places < d->share / 2)))
+						(d->can_gain && d->places < d->share / 2)))
 			return true;
 	}
 	return false;
@@ -91,7 +91,7 @@ static enum plan_why reason_for(unsigned urgency)
 	case URGENT_RULE:
 		return PLAN_RULE;
 	case URGENT_NOT:
-		return PLAN_EVEN;
+		return PLAN_BALANCE;
 	default:
 		return PLAN_MISSING;
 	}
@@ -208,11 +208,11 @@ static size_t moves_of(const struct board *b, unsigned part, struct found out[2]
 	uint16_t taken = NO_DISK, to;
 	size_t count = 0;
 
-	if (more < b->width && !(b->under_way[part] & PART_GROWS))
+	if (more < b->width && !(b->pending[part] & PART_GROWS))
 		taken = target_for(b, part, more, NO_DISK);
 	if (taken != NO_DISK)
 		out[count++] = describe_move(b, part, more, taken);
-	if (at == b->width || b->under_way[part] & PART_MOVES)
+	if (at == b->width || b->pending[part] & PART_MOVES)
 		return count;
 	to = target_for(b, part, at, taken);
 	if (to != NO_DISK)
@@ -247,21 +247,21 @@ static bool all_placed(const struct board *b)
 	for (size_t i = 0; i < b->disks; i++) {
 		const struct disk *d = &b->disk[i];
 
-		if (d->places > (d->state == PLAN_ACTIVE ? d->most : 0))
+		if (d->places > (d->state == PLAN_ACTIVE ? d->max_places : 0))
 			return false;
 		places += d->places;
 	}
 	return places == (size_t)b->width * PARTITIONS;
 }
 
-static const char *why_not(const struct board *b)
+static const char *find_blocker(const struct board *b)
 {
 	size_t active = 0;
 	bool silent = false;
 
 	for (size_t i = 0; i < b->disks; i++) {
 		active += b->disk[i].state == PLAN_ACTIVE;
-		silent = silent || (b->disk[i].state == PLAN_ACTIVE && b->disk[i].silent);
+		silent = silent || (b->disk[i].state == PLAN_ACTIVE && b->disk[i].unreachable);
 	}
 	if (active < b->in->replicas)
 		return "there are fewer active storage daemons than replicas";
@@ -280,13 +280,13 @@ static void plan(struct board *b, struct plan *out)
 	out->usable_bytes = usable_bytes(b);
 	out->fullest_now = peak_fill_ratio(b, true);
 	board_share(b, true);
-	uneven = b->in->evening || is_uneven(b);
+	uneven = b->in->balancing || is_uneven(b);
 	board_place(b);
-	board_even(b, false);
+	board_balance(b, false);
 	if (uneven)
-		board_even(b, true);
+		board_balance(b, true);
 	out->fullest_end = peak_fill_ratio(b, false);
-	out->why_not = why_not(b);
+	out->why_not = find_blocker(b);
 	out->hosts = b->hosts;
 	find_moves(b, b->in->slots, out);
 }

@@ -25,14 +25,14 @@ struct plan_node {
 	uint16_t id;
 	const char *host;
 	const char *zone;
-	uint64_t bytes; /* size × weight; 0 (unknown) counts as the mean of the others */
-	uint64_t holds; /* maximum size, given other data on the disk; 0: unknown */
+	uint64_t bytes;	    /* size × weight; 0 (unknown) counts as the mean of the others */
+	uint64_t max_bytes; /* maximum size, given other data on the disk; 0: unknown */
 	uint64_t used;
 	int64_t filesystem; /* these two only for usable_bytes: struct disk_space */
 	uint64_t capacity;  /* 0: use `bytes` */
 	enum plan_state state;
-	bool full;   /* rejects writes: gains no places, and gives some away */
-	bool silent; /* unreachable: gains no places, and is dropped first */
+	bool full;	  /* rejects writes: gains no places, and gives some away */
+	bool unreachable; /* unreachable: gains no places, and is dropped first */
 };
 
 enum plan_why {
@@ -40,7 +40,7 @@ enum plan_why {
 	PLAN_DRAIN,
 	PLAN_FULL,
 	PLAN_RULE, /* too many replicas on a host or in a zone */
-	PLAN_EVEN,
+	PLAN_BALANCE,
 };
 
 struct plan_move {
@@ -54,8 +54,8 @@ struct plan_input {
 	const struct cluster_map *table;
 	const struct plan_node *nodes;
 	size_t node_count;
-	const struct plan_move *under_way; /* planned earlier and not switched yet */
-	size_t under_way_count;
+	const struct plan_move *pending; /* planned earlier and not switched yet */
+	size_t pending_count;
 	/*
 	 * The desired number of replicas. If it exceeds the table's, each partition gains one;
 	 * to add another, plan again with the resulting table. If it is lower, see
@@ -67,14 +67,14 @@ struct plan_input {
 	 * members.
 	 */
 	bool spares_hold;
-	unsigned zone_copies;	  /* replicas of a partition per zone; 0: as few as possible */
+	unsigned zone_replicas;	  /* replicas of a partition per zone; 0: as few as possible */
 	uint64_t partition_bytes; /* average size of one replica */
 	size_t slots;		  /* the maximum number of new moves */
 	/*
-	 * The newest epoch or a current move is for PLAN_EVEN, so balancing continues to the
+	 * The newest epoch or a current move is for PLAN_BALANCE, so balancing continues to the
 	 * end. Otherwise it starts only if the imbalance is significant.
 	 */
-	bool evening;
+	bool balancing;
 };
 
 struct plan {

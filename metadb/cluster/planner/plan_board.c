@@ -14,11 +14,11 @@
  * Fill levels in percent. A disk above the first gains no places, and one above the second
  * gives places away.
  */
-#define FILL_TARGET 85
-#define FILL_GIVE   90
-#define FILL_WORTH  1 /* less free space is ignored: usage changes in whole segments */
+#define FILL_TARGET	 85
+#define FILL_SHED	 90
+#define FREE_MIN_PERCENT 1 /* less free space is ignored: usage changes in whole segments */
 
-#define NOWHERE	    UINT32_MAX
+#define NO_DOMAIN	 UINT32_MAX
 
 static bool named(const char *name)
 {
@@ -41,8 +41,8 @@ static void find_hosts(struct board *b)
 	for (size_t i = 0; i < b->disks; i++) {
 		struct disk *d = &b->disk[i];
 
-		d->host = d->zone = NOWHERE;
-		for (size_t j = 0; d->state == PLAN_ACTIVE && j < i && d->host == NOWHERE;
+		d->host = d->zone = NO_DOMAIN;
+		for (size_t j = 0; d->state == PLAN_ACTIVE && j < i && d->host == NO_DOMAIN;
 		     j++) {
 			if (n[j].state != PLAN_ACTIVE || !same_name(n[i].zone, n[j].zone))
 				continue;
@@ -50,9 +50,9 @@ static void find_hosts(struct board *b)
 			if (named(n[i].host) && same_name(n[i].host, n[j].host))
 				d->host = b->disk[j].host;
 		}
-		if (d->state == PLAN_ACTIVE && d->zone == NOWHERE)
+		if (d->state == PLAN_ACTIVE && d->zone == NO_DOMAIN)
 			d->zone = b->zones++;
-		if (d->state == PLAN_ACTIVE && d->host == NOWHERE)
+		if (d->state == PLAN_ACTIVE && d->host == NO_DOMAIN)
 			d->host = b->hosts++;
 	}
 }
@@ -89,16 +89,16 @@ static void compute_domain_limits(struct board *b)
 {
 	unsigned all = replicas_within(b, b->width, b->width);
 
-	b->host_copies = divide_up(b->width, b->hosts);
-	while (replicas_within(b, b->host_copies, b->width) < all)
-		b->host_copies++;
-	b->zone_copies = b->in->zone_copies;
-	if (b->zone_copies == 0)
-		b->zone_copies = divide_up(b->width, b->zones);
-	if (b->zone_copies > b->width)
-		b->zone_copies = b->width;
-	while (replicas_within(b, b->host_copies, b->zone_copies) < all)
-		b->zone_copies++;
+	b->host_replicas = divide_up(b->width, b->hosts);
+	while (replicas_within(b, b->host_replicas, b->width) < all)
+		b->host_replicas++;
+	b->zone_replicas = b->in->zone_replicas;
+	if (b->zone_replicas == 0)
+		b->zone_replicas = divide_up(b->width, b->zones);
+	if (b->zone_replicas > b->width)
+		b->zone_replicas = b->width;
+	while (replicas_within(b, b->host_replicas, b->zone_replicas) < all)
+		b->zone_replicas++;
 }
 
 /* The number of places that fit in `bytes`. */
@@ -117,13 +117,14 @@ static void compute_capacity(struct board *b, size_t i, uint32_t coming, uint32_
 {
 	const struct plan_node *n = &b->in->nodes[i];
 	struct disk *d = &b->disk[i];
-	uint64_t holds = n->holds > 0 ? n->holds : d->bytes;
+	uint64_t holds = n->max_bytes > 0 ? n->max_bytes : d->bytes;
 	uint64_t target = holds / 100 * FILL_TARGET;
 	uint64_t free = n->used < target ? target - n->used : 0;
-	uint32_t room = free > 0 && free >= holds / 100 * FILL_WORTH ? places_in(b, free) : 0;
+	uint32_t room =
+		free > 0 && free >= holds / 100 * FREE_MIN_PERCENT ? places_in(b, free) : 0;
 	uint32_t over = 0;
 
-	if (n->used > holds / 100 * FILL_GIVE)
+	if (n->used > holds / 100 * FILL_SHED)
 		over = places_in(b, n->used - target) + 1;
 	else if (n->full)
 		over = places_in(b, holds / 20) + 1;
@@ -131,13 +132,13 @@ static void compute_capacity(struct board *b, size_t i, uint32_t coming, uint32_
 		over = 0;
 	over = over > going ? over - going : 0;
 	room = room > coming ? room - coming : 0;
-	d->silent = n->silent;
-	d->takes = d->state == PLAN_ACTIVE && !n->full && !n->silent && room > 0;
-	d->most = d->places + (d->takes ? room : 0);
-	d->most = over < d->most ? d->most - over : 0;
-	if (d->most > PARTITIONS)
-		d->most = PARTITIONS;
-	d->over = d->places > d->most;
+	d->unreachable = n->unreachable;
+	d->can_gain = d->state == PLAN_ACTIVE && !n->full && !n->unreachable && room > 0;
+	d->max_places = d->places + (d->can_gain ? room : 0);
+	d->max_places = over < d->max_places ? d->max_places - over : 0;
+	if (d->max_places > PARTITIONS)
+		d->max_places = PARTITIONS;
+	d->over = d->places > d->max_places;
 }
 
 static int number_disks(struct board *b)
@@ -198,7 +199,7 @@ static void apply_pending_move(struct board *b, const struct plan_move *m, uint3
 	uint16_t from = m->from == 0 ? NO_DISK : b->disk_of[m->from];
 	uint16_t *row = b->was[m->part];
 
-	b->under_way[m->part] |= m->from == 0 ? PART_GROWS : PART_MOVES;
+	b->pending[m->part] |= m->from == 0 ? PART_GROWS : PART_MOVES;
 	if (b->disk[to].state != PLAN_ACTIVE || board_has(row, b->width, to))
 		return;
 	for (unsigned i = 0; i < b->width; i++) {
@@ -218,11 +219,11 @@ static int apply_pending_moves(struct board *b)
 	uint32_t *going = xcalloc(b->disks, sizeof(*going));
 	int rc = 0;
 
-	for (size_t i = 0; i < b->in->under_way_count && rc == 0; i++) {
-		if (b->in->under_way[i].part >= PARTITIONS)
+	for (size_t i = 0; i < b->in->pending_count && rc == 0; i++) {
+		if (b->in->pending[i].part >= PARTITIONS)
 			rc = ERR_LIMIT;
 		else
-			apply_pending_move(b, &b->in->under_way[i], coming, going);
+			apply_pending_move(b, &b->in->pending[i], coming, going);
 	}
 	memcpy(b->row, b->was, PARTITIONS * sizeof(*b->row));
 	for (unsigned p = 0; p < PARTITIONS; p++)
@@ -245,7 +246,7 @@ int board_open(struct board *b, const struct plan_input *in, unsigned width)
 	    in->table->replicas < 1 || in->table->replicas > MAP_REPLICAS_MAX)
 		return ERR_LIMIT;
 	b->disk = xcalloc(b->disks, sizeof(*b->disk));
-	b->under_way = xcalloc(PARTITIONS, 1);
+	b->pending = xcalloc(PARTITIONS, 1);
 	b->was = xcalloc(PARTITIONS, sizeof(*b->was));
 	b->row = xcalloc(PARTITIONS, sizeof(*b->row));
 	rc = number_disks(b);
@@ -262,7 +263,7 @@ void board_close(struct board *b)
 {
 	free(b->disk);
 	free(b->disk_of);
-	free(b->under_way);
+	free(b->pending);
 	free(b->was);
 	free(b->row);
 }
@@ -287,12 +288,12 @@ static bool exceeds_domain_limit(const struct board *b, const uint16_t *row, uns
 		host += b->disk[row[i]].host == d->host;
 		zone += b->disk[row[i]].zone == d->zone;
 	}
-	return host > b->host_copies || zone > b->zone_copies;
+	return host > b->host_replicas || zone > b->zone_replicas;
 }
 
 bool board_fits(const struct board *b, const uint16_t *row, unsigned at, uint16_t disk)
 {
-	return b->disk[disk].takes && !board_has(row, b->width, disk) &&
+	return b->disk[disk].can_gain && !board_has(row, b->width, disk) &&
 	       !exceeds_domain_limit(b, row, at, &b->disk[disk]);
 }
 

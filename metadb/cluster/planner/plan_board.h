@@ -13,13 +13,13 @@
 struct disk {
 	unsigned host, zone;
 	enum plan_state state;
-	bool takes;	 /* it can gain places */
-	bool silent;	 /* unreachable */
-	uint64_t bytes;	 /* at least 1 */
-	uint32_t places; /* in `row` */
-	uint32_t most;	 /* the number of places that fit */
-	bool over;	 /* it started with more than `most` */
-	uint32_t share;	 /* its target number of places */
+	bool can_gain;	     /* it can gain places */
+	bool unreachable;    /* unreachable */
+	uint64_t bytes;	     /* at least 1 */
+	uint32_t places;     /* in `row` */
+	uint32_t max_places; /* the number of places that fit */
+	bool over;	     /* it started with more than `max_places` */
+	uint32_t share;	     /* its target number of places */
 };
 
 /* The kinds of move in progress for a partition. */
@@ -30,10 +30,10 @@ struct board {
 	struct disk *disk;
 	size_t disks; /* including the last one, which represents removed nodes */
 	unsigned hosts, zones;
-	unsigned width;			   /* replicas of each partition */
-	unsigned host_copies, zone_copies; /* limits per partition */
-	uint16_t *disk_of;		   /* by id */
-	unsigned char *under_way;	   /* by partition: PART_… */
+	unsigned width;			       /* replicas of each partition */
+	unsigned host_replicas, zone_replicas; /* limits per partition */
+	uint16_t *disk_of;		       /* by id */
+	unsigned char *pending;		       /* by partition: PART_… */
 	/*
 	 * The disks of each partition: after the moves in progress (`was`), and as planned
 	 * (`row`).
@@ -82,4 +82,4 @@ void board_place(struct board *b);
  * plan_even.c: moves replicas until each disk has its share, as far as the rules allow. Unless
  * `fresh` is set, it only redirects replicas that are moving anyway.
  */
-void board_even(struct board *b, bool fresh);
+void board_balance(struct board *b, bool fresh);

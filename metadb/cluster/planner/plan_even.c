@@ -22,7 +22,7 @@ struct copy {
 
 static bool is_below_share(const struct disk *d)
 {
-	return d->takes && d->places < d->share;
+	return d->can_gain && d->places < d->share;
 }
 
 static bool has_surplus(const struct board *b, uint16_t disk)
@@ -166,7 +166,7 @@ static uint16_t visit_donors(const struct board *b, struct search *s, uint16_t t
 			s->copy[from] = c;
 			if (has_surplus(b, from))
 				return from;
-			if (b->disk[from].takes)
+			if (b->disk[from].can_gain)
 				s->queue[s->count++] = from;
 		}
 	}
@@ -229,7 +229,7 @@ static void mark_stuck(bool *stuck, const struct search *s)
 		stuck[s->queue[i]] = true;
 }
 
-void board_even(struct board *b, bool fresh)
+void board_balance(struct board *b, bool fresh)
 {
 	struct search s = {.queue = xcalloc(b->disks, sizeof(*s.queue)),
 			   .next = xcalloc(b->disks, sizeof(*s.next)),

@@ -21,7 +21,7 @@ static uint16_t neediest(const struct board *b, const uint16_t *row, unsigned at
 	for (size_t i = 0; i < b->disks; i++) {
 		const struct disk *d = &b->disk[i];
 
-		if (d->takes && d->places < d->most &&
+		if (d->can_gain && d->places < d->max_places &&
 		    (best == NO_DISK || needier(d, &b->disk[best])) &&
 		    board_fits(b, row, at, (uint16_t)i))
 			best = (uint16_t)i;
@@ -37,7 +37,7 @@ static uint16_t find_spare_with_data(const struct board *b, unsigned part, unsig
 	for (unsigned i = 0; b->in->spares_hold && i < MAP_SPARES; i++) {
 		uint16_t disk = spare[i] == MAP_NODE_NONE ? NO_DISK : b->disk_of[spare[i]];
 
-		if (disk != NO_DISK && b->disk[disk].places < b->disk[disk].most &&
+		if (disk != NO_DISK && b->disk[disk].places < b->disk[disk].max_places &&
 		    board_fits(b, b->row[part], at, disk))
 			return disk;
 	}
@@ -53,7 +53,7 @@ static int64_t surplus(const struct board *b, uint16_t disk)
 
 static bool is_over(const struct board *b, uint16_t disk)
 {
-	return b->disk[disk].places > b->disk[disk].most;
+	return b->disk[disk].places > b->disk[disk].max_places;
 }
 
 /* Among equally urgent replicas, moves the one whose disk has the largest surplus. */

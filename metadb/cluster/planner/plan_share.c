@@ -41,7 +41,7 @@ static double min(double a, double b)
 static double at_level(const struct sharing *s, const struct group *g, double level)
 {
 	const struct disk *disk = s->b->disk;
-	double host_cap = (double)s->b->host_copies * PARTITIONS;
+	double host_cap = (double)s->b->host_replicas * PARTITIONS;
 	double sum = 0, of_host = 0;
 
 	for (unsigned i = g->from; i < g->end; i++) {
@@ -129,7 +129,7 @@ static unsigned group_of(const struct sharing *s, unsigned i, enum kind kind)
 static size_t groups_in(const struct sharing *s, const struct group *all, enum kind kind,
 			struct group *out)
 {
-	unsigned copies = kind == ZONE ? s->b->zone_copies : s->b->host_copies;
+	unsigned copies = kind == ZONE ? s->b->zone_replicas : s->b->host_replicas;
 	size_t count = 0;
 
 	for (unsigned i = all->from; i < all->end; i++) {
@@ -196,7 +196,7 @@ uint32_t board_share(struct board *b, bool room)
 	sort_disks(&s);
 	all.end = s.count;
 	for (size_t i = 0; i < b->disks; i++) {
-		s.cap[i] = room ? b->disk[i].most : PARTITIONS;
+		s.cap[i] = room ? b->disk[i].max_places : PARTITIONS;
 		b->disk[i].share = 0;
 	}
 	zones = groups_in(&s, &all, ZONE, zone);

@@ -75,7 +75,7 @@ static unsigned least_needed(struct board *b, const struct members *m)
 	for (unsigned i = 0; i < m->count; i++)
 		row[i] = disk_of(b, m->id[i]);
 	for (unsigned i = 0; i < m->count; i++) {
-		bool silent = row[i] != NO_DISK && b->disk[row[i]].silent;
+		bool silent = row[i] != NO_DISK && b->disk[row[i]].unreachable;
 		unsigned urgency = silent ? 0 : board_urgency(b, row, i);
 		int64_t surplus = row[i] == NO_DISK ? INT64_MAX
 						    : (int64_t)b->disk[row[i]].places -
@@ -148,7 +148,7 @@ static uint16_t best_spare(const struct board *b, unsigned part, const uint16_t 
 		double score;
 		bool same;
 
-		if (!d->takes || board_has(row, count, id))
+		if (!d->can_gain || board_has(row, count, id))
 			continue;
 		same = on_host_of(b, row, count, d);
 		score = (double)d->bytes / -log(rendezvous_hash(id, part));
@@ -172,8 +172,8 @@ static uint16_t *find_successors(const struct board *b)
 {
 	uint16_t *to = xcalloc(PARTITIONS, sizeof(*to));
 
-	for (size_t i = 0; i < b->in->under_way_count; i++) {
-		const struct plan_move *m = &b->in->under_way[i];
+	for (size_t i = 0; i < b->in->pending_count; i++) {
+		const struct plan_move *m = &b->in->pending[i];
 
 		if (m->from != 0 && b->disk[b->disk_of[m->from]].state == PLAN_OUT &&
 		    is_active(b, m->to))
@@ -193,7 +193,7 @@ static unsigned add_spares_with_data(const struct board *b, unsigned part,
 	for (unsigned i = 0; i < m->left_out + (b->in->spares_hold ? MAP_SPARES : 0); i++) {
 		uint16_t id = i < m->left_out ? m->id[m->count + i] : spare[i - m->left_out];
 
-		if (n < width && is_active(b, id) && !b->disk[b->disk_of[id]].silent &&
+		if (n < width && is_active(b, id) && !b->disk[b->disk_of[id]].unreachable &&
 		    !board_has(row, n, id))
 			row[n++] = id;
 	}

@@ -88,7 +88,7 @@ static const char usage[] =
 	"  adopt\n"
 	"      Confirm a restored or failed-over database and re-enable writes.\n";
 
-static int complain(const char *what, const char *word)
+static int usage_error(const char *what, const char *word)
 {
 	fprintf(stderr, "packhouse-metadb: %s%s; see `packhouse-metadb --help`\n", what, word);
 	return EXIT_USAGE;
@@ -102,13 +102,13 @@ struct options {
 	const char *sample; /* partitions to compare; NULL: all */
 	bool json, help;
 	bool dry_run;	  /* of migrate */
-	const char *wait; /* likewise; NULL: not at all */
+	const char *wait; /* of migrate; NULL: do not wait */
 	struct sync_options sync;
 	struct nodes_options nodes;
-	const char *key_word[2]; /* of key, secrets and verify-images */
+	const char *operand[2]; /* of key, secrets and verify-images */
 };
 
-/* NULL, or the mistake. */
+/* Returns an error message, or NULL if the options are valid. */
 static const char *check_sync(const struct sync_options *o)
 {
 	if (o->status)
@@ -133,9 +133,9 @@ static const char *check_sync(const struct sync_options *o)
 	return NULL;
 }
 
-/* Takes them out of the arguments, so that only settings are left. NULL, or the mistake. */
-static const char *take_options(struct arena *a, const char *command, int *argc, char **argv,
-				struct options *o)
+/* Moves options out of the arguments, leaving only settings. Returns an error or NULL. */
+static const char *extract_options(struct arena *a, const char *command, int *argc, char **argv,
+				   struct options *o)
 {
 	const struct command_option options[] = {
 		{"admin-token admin-password", "login", .value = &o->login},
@@ -162,7 +162,7 @@ static const char *take_options(struct arena *a, const char *command, int *argc,
 		{"sync", "create-users", .is_set = &o->sync.create_users},
 		{command, "help", .is_set = &o->help},
 		{0}};
-	struct command_syntax syntax = {command, options, .operands = o->key_word};
+	struct command_syntax syntax = {command, options, .operands = o->operand};
 	const char *error;
 
 	if (strcmp(command, "verify-images") == 0)
@@ -178,8 +178,8 @@ static const char *take_options(struct arena *a, const char *command, int *argc,
 	return error;
 }
 
-/* A number of partitions, 0 without one, -1 when it is none. */
-static long sample_of(const char *text)
+/* Returns the number of partitions, 0 if `text` is NULL, or -1 if it is invalid. */
+static long parse_sample(const char *text)
 {
 	char *end;
 	long n;
@@ -190,8 +190,8 @@ static long sample_of(const char *text)
 	return *text == '\0' || *end != '\0' || n < 1 || n > PARTITIONS ? -1 : n;
 }
 
-/* In ms; 0 without a text, -1 when it is no time. */
-static int64_t time_of(const char *text)
+/* Returns milliseconds, 0 if `text` is NULL, or -1 if it is not a valid duration. */
+static int64_t parse_wait(const char *text)
 {
 	int64_t ms = 0;
 
@@ -202,7 +202,7 @@ static int migrate(const struct options *o)
 {
 	const char *url = settings()->database_url;
 	const char *role = settings()->database_serving_role;
-	int rc = o->wait != NULL ? schema_wait(url, time_of(o->wait)) : 0;
+	int rc = o->wait != NULL ? schema_wait(url, parse_wait(o->wait)) : 0;
 
 	if (rc == 0)
 		rc = o->dry_run ? schema_migrate_plan(url, role, stdout)
@@ -219,17 +219,17 @@ static int run(const char *command, const struct options *o)
 	if (strcmp(command, "adopt") == 0)
 		return keeper_adopt();
 	if (strcmp(command, "check") == 0)
-		return keeper_check(sample_of(o->sample), o->json);
+		return keeper_check(parse_sample(o->sample), o->json);
 	if (strcmp(command, "sync") == 0)
 		return keeper_sync(&o->sync);
 	if (strcmp(command, "nodes") == 0)
 		return keeper_nodes(&o->nodes);
 	if (strcmp(command, "key") == 0)
-		return keeper_key(o->key_word[0], o->key_word[1]);
+		return keeper_key(o->operand[0], o->operand[1]);
 	if (strcmp(command, "secrets") == 0)
-		return keeper_secrets(o->key_word[0], o->key_word[1]);
+		return keeper_secrets(o->operand[0], o->operand[1]);
 	if (strcmp(command, "verify-images") == 0)
-		return keeper_verify_images(o->key_word[0]);
+		return keeper_verify_images(o->operand[0]);
 	if (strcmp(command, "admin-password") == 0)
 		return keeper_admin_password(o->login);
 	return o->new_token ? keeper_new_token() : keeper_admin_token(o->login, o->file);
@@ -259,7 +259,7 @@ static const char *command_usage(struct arena *a, const char *command)
 	return arena_memdup(a, start + 1, (size_t)(end - start));
 }
 
-/* Returns -1 to go on, or the exit status after the help or a usage error. */
+/* Returns -1 to continue, or the exit status after the help or a usage error. */
 static int parse_command(const char *command, int *argc, char **argv, struct options *o)
 {
 	struct arena *a = arena_new();
@@ -267,12 +267,12 @@ static int parse_command(const char *command, int *argc, char **argv, struct opt
 	int status = -1;
 
 	if (help == NULL)
-		status = complain(command[0] == '\0'  ? "no command given"
-				  : command[0] == '-' ? "unknown option "
-						      : "unknown command ",
-				  command);
-	else if ((error = take_options(a, command, argc, argv, o)) != NULL)
-		status = complain(error, "");
+		status = usage_error(command[0] == '\0'	 ? "no command given"
+				     : command[0] == '-' ? "unknown option "
+							 : "unknown command ",
+				     command);
+	else if ((error = extract_options(a, command, argc, argv, o)) != NULL)
+		status = usage_error(error, "");
 	else if (o->help)
 		status = printf("usage of packhouse-metadb %s:\n%s%s\n", command, help,
 				"Settings are read from --config FILE and from --key=value "
@@ -293,7 +293,7 @@ int main(int argc, char **argv)
 	if (strncmp(command, "--", 2) == 0) {
 		/* --help, --version, --dump, --check */
 		settings_load(argc, argv, usage, keeper_check_settings);
-		return complain("the command must be the first argument", "");
+		return usage_error("the command must be the first argument", "");
 	}
 	argc--;
 	argv++;
@@ -301,21 +301,22 @@ int main(int argc, char **argv)
 	if (status >= 0)
 		return status;
 	if (strncmp(command, "admin-", 6) == 0 && options.login == NULL && !options.new_token)
-		return complain(command, " requires --login NAME");
+		return usage_error(command, " requires --login NAME");
 	if (strcmp(command, "sync") == 0 && check_sync(&options.sync) != NULL)
-		return complain(check_sync(&options.sync), "");
-	if (sample_of(options.sample) < 0)
-		return complain("--sample must be a number of partitions, not ",
-				options.sample);
-	if (time_of(options.wait) < 0)
-		return complain("--wait must be a duration of at most 30d, such as 10m, not ",
-				options.wait);
+		return usage_error(check_sync(&options.sync), "");
+	if (parse_sample(options.sample) < 0)
+		return usage_error("--sample must be a number of partitions, not ",
+				   options.sample);
+	if (parse_wait(options.wait) < 0)
+		return usage_error(
+			"--wait must be a duration of at most 30d, such as 10m, not ",
+			options.wait);
 	if (strcmp(command, "serve") == 0)
 		check = keeper_check_settings;
 	else if (options.new_token || strcmp(command, "verify-images") == 0 ||
-		 (strcmp(command, "key") == 0 && options.key_word[0] == NULL) ||
-		 (strcmp(command, "secrets") == 0 && options.key_word[0] != NULL &&
-		  strcmp(options.key_word[0], "rotate") == 0))
+		 (strcmp(command, "key") == 0 && options.operand[0] == NULL) ||
+		 (strcmp(command, "secrets") == 0 && options.operand[0] != NULL &&
+		  strcmp(options.operand[0], "rotate") == 0))
 		check = NULL; /* which need no database */
 	settings_load(argc, argv, usage, check);
 	process_log_open("metadb");

@@ -1,4 +1,4 @@
-/* What github.c, gitea.c and gitlab.c share: one reading of an organization. */
+/* The state and helpers that the GitHub, Gitea and GitLab readers share. */
 #pragma once
 
 #include "metadb/keeper/forges/forge.h"
@@ -7,12 +7,12 @@ struct reader {
 	struct fetch *f;
 	struct arena *a;
 	const struct forge *forge; /* NULL: `sync --url` */
-	const char *name;	   /* of the organization there, as in a path */
-	json_t *subject;	   /* ids of people, by their folded logins */
-	/* What becomes the document: */
+	const char *name;	   /* of the organization on the forge, percent-encoded */
+	json_t *subject;	   /* forge user IDs, by lower-case login */
+	/* The contents of the document: */
 	json_t *members; /* roles by login */
 	json_t *teams, *repositories;
-	const char *base; /* each member's permission on each repository; NULL: not said */
+	const char *base; /* each member's permission on each repository; NULL: unknown */
 	json_t *warnings;
 	json_t *suspended; /* like `members` */
 	bool partial;	   /* some repositories may be hidden from the token */
@@ -20,9 +20,9 @@ struct reader {
 	int outages;	   /* objects that were skipped after status 502 or 503 */
 };
 
-/* "" when there is none, or no text. */
+/* Returns "" if the member is missing or not a string. */
 const char *reader_text(const json_t *object, const char *key);
-/* Written as in a path. */
+/* Percent-encodes a path segment. */
 const char *reader_escape(struct arena *a, const char *name);
 
 /* Adds a warning to the document: "KIND NAME: TEXT". */
@@ -34,12 +34,12 @@ void reader_warn(struct reader *r, const char *kind, const char *name, const cha
  */
 int reader_skip(struct reader *r, int rc, const char *kind, const char *name) MUST_CHECK;
 
-/* The folded login of a user, whose id is noted; NULL: they are suspended there. */
+/* Records a user's ID and returns the lower-case login, or NULL if the user is suspended. */
 const char *reader_person(struct reader *r, const json_t *user);
-/* [{naming: name, role_key: role}] of an object {name: role}. */
+/* Converts an object {name: role} to [{naming: name, role_key: role}]. */
 json_t *reader_roles(const json_t *by_name, const char *naming, const char *role_key);
 
-/* The read functions of each kind: they fill the lists. */
+/* The reader for each kind of forge. It fills the lists in struct reader. */
 int reader_github(struct reader *r) MUST_CHECK;
 int reader_gitea(struct reader *r) MUST_CHECK;
 int reader_gitlab(struct reader *r) MUST_CHECK;

@@ -238,7 +238,7 @@ static int await_old_keys(struct keeper *k)
 	bool closed = settings()->keeper_open_bind[0] == '\0';
 	int rc = await_keys_distributed(k->db, a, told, closed, &old);
 
-	k->key_turns.told = whole ? told : 0;
+	k->key_turns.distributed_list = whole ? told : 0;
 	if (rc == 0)
 		key_rotation_mark_due(&k->key_turns, old);
 	arena_free(a);
@@ -300,7 +300,7 @@ static int await_round(struct keeper *k)
 		rc = await_old_keys(k);
 	k->reachable = rc == 0;
 	if (rc != 0)
-		k->key_turns.told = 0; /* nobody would hear of another new key */
+		k->key_turns.distributed_list = 0; /* nobody would hear of another new key */
 	return rc;
 }
 

@@ -15,14 +15,14 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define FORGET_MS 3600000 /* then another keeper has taken over, or it was unlisted */
-#define WHY_MAX	  300
+#define IDLE_MS 3600000 /* after this, another keeper has taken over or it is unlisted */
+#define WHY_MAX 300
 
 struct organization {
 	struct organization *next;
 	char *login, *token; /* token: the URL and token that `fetch` uses */
 	struct fetch *fetch;
-	int64_t asked_at;
+	int64_t used_at;
 	char held[WHY_MAX], failed[WHY_MAX]; /* "": no such problem */
 	char *warnings;			     /* of the last completed sync; may be NULL */
 };
@@ -32,8 +32,8 @@ struct forge_job {
 	struct thread_pool *threads;
 	int64_t keeper;
 	struct organization *first;
-	struct fetch *asking;  /* in use by the worker thread */
-	char trouble[WHY_MAX]; /* the last logged error in the file */
+	struct fetch *active;	  /* in use by the worker thread */
+	char file_error[WHY_MAX]; /* the last logged error in the file */
 	char held[WHY_MAX], failed[WHY_MAX], skipped[WHY_MAX]; /* labels of metrics */
 	bool stopping;
 };
@@ -65,8 +65,7 @@ static void evict_idle_clients(struct forge_job *f)
 	for (struct organization **at = &f->first; *at != NULL;) {
 		struct organization *o = *at;
 
-		if (clock_now_ms() - o->asked_at <
-		    FORGET_MS + settings()->keeper_forge_interval) {
+		if (clock_now_ms() - o->used_at < IDLE_MS + settings()->keeper_forge_interval) {
 			at = &o->next;
 		} else {
 			*at = o->next;
@@ -88,8 +87,8 @@ static void update_metrics(struct forge_job *f)
 		if (o->warnings != NULL && *o->warnings != '\0')
 			format_label(f->skipped, o->login, o->warnings);
 	}
-	if (f->trouble[0] != '\0')
-		failed = f->trouble;
+	if (f->file_error[0] != '\0')
+		failed = f->file_error;
 	snprintf(f->held, WHY_MAX, "%s", held == NULL ? "" : held);
 	snprintf(f->failed, WHY_MAX, "%s", failed == NULL ? "" : failed);
 	metric_set_why(M_KEEPER_FORGE_HELD, held == NULL ? NULL : f->held);
@@ -109,7 +108,7 @@ static struct organization *get_organization(struct forge_job *f, const char *lo
 		o->next = f->first;
 		f->first = o;
 	}
-	o->asked_at = clock_now_ms();
+	o->used_at = clock_now_ms();
 	return o;
 }
 
@@ -218,9 +217,9 @@ static int await_sync_one(struct forge_job *f, struct arena *a, const struct for
 	int rc = open_client(a, o, forge, &came.why), stored;
 
 	if (rc == 0) {
-		w.fetch = f->asking = o->fetch;
+		w.fetch = f->active = o->fetch;
 		rc = await_forge_sync(a, &w, &came);
-		f->asking = NULL;
+		f->active = NULL;
 	}
 	if (f->stopping || rc == -ECANCELED)
 		return -ECANCELED;
@@ -228,11 +227,12 @@ static int await_sync_one(struct forge_job *f, struct arena *a, const struct for
 	metric_add(M_KEEPER_FORGE_CHANGED, (int64_t)came.changed);
 	metric_add(M_KEEPER_FORGE_REMOVED, (int64_t)came.removed);
 	log_result(o, forge, rc, &came);
-	o->asked_at = clock_now_ms(); /* the cached pages must outlast an hourly rate limit */
+	o->used_at = clock_now_ms(); /* the cached pages must outlast an hourly rate limit */
 	if (rc == 0)
 		log_warnings(o, came.warnings);
 	stored = await_forge_sync_record(f->db, a, forge, &came, rc);
-	return rc < 0 ? await_forge_again(f->db, forge->organization, retry_delay(o)) : stored;
+	return rc < 0 ? await_forge_reschedule(f->db, forge->organization, retry_delay(o))
+		      : stored;
 }
 
 /* Syncs the next organization that is due. Returns 1 if another may be due. */
@@ -242,21 +242,21 @@ static int await_sync_next(struct forge_job *f)
 	struct arena *a = arena_new();
 	struct forge_list list;
 	const char **login;
-	char trouble[WHY_MAX] = "";
+	char file_error[WHY_MAX] = "";
 	int rc = forge_list_read(a, path, &list, &why);
 
 	if (rc < 0)
-		format_label(trouble, path, why);
-	if (rc < 0 && strcmp(trouble, f->trouble) != 0)
+		format_label(file_error, path, why);
+	if (rc < 0 && strcmp(file_error, f->file_error) != 0)
 		log_warn("cannot load the list of forges; forge sync is not running",
-			 "why=\"%s\"", trouble);
-	memcpy(f->trouble, trouble, sizeof(trouble));
+			 "why=\"%s\"", file_error);
+	memcpy(f->file_error, file_error, sizeof(file_error));
 	login = arena_alloc(a, (list.count + 1) * sizeof(*login));
 	for (size_t i = 0; i < list.count; i++)
 		login[i] = list.at[i].organization;
 	rc = list.count == 0 ? 0
-			     : await_forge_next(f->db, f->keeper, login, list.count,
-						settings()->keeper_forge_interval);
+			     : await_forge_claim_next(f->db, f->keeper, login, list.count,
+						      settings()->keeper_forge_interval);
 	if (rc > 0) {
 		rc = await_sync_one(f, a, &list.at[rc - 1]);
 		rc = rc < 0 ? rc : 1;
@@ -271,8 +271,8 @@ static void interrupt_fetch(void *state)
 	struct forge_job *f = state;
 
 	f->stopping = true;
-	if (f->asking != NULL)
-		fetch_stop(f->asking);
+	if (f->active != NULL)
+		fetch_stop(f->active);
 }
 
 static void free_clients(void *state)

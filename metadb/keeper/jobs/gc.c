@@ -172,7 +172,7 @@ int await_gc_job(struct job *job)
 		rc = await_partitions_due_by_age(k->db, settings()->keeper_compare_interval,
 						 AGE_BATCH);
 		if (rc >= 0)
-			rc = await_storage_day_note(k->db);
+			rc = await_storage_day_record(k->db);
 		s->age_at = clock_now_ms() + AGE_MS;
 	}
 	return rc < 0 ? rc : more;

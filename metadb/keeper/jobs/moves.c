@@ -194,7 +194,7 @@ static int await_plan(struct round *r)
 	 * that must happen are started, and they take its place.
 	 */
 	if (r->layout.replicas > r->layout.map.replicas)
-		postpone_moves(&r->plan, PLAN_RULE, PLAN_EVEN);
+		postpone_moves(&r->plan, PLAN_RULE, PLAN_BALANCE);
 	/*
 	 * Data that just left a full disk is still being deleted, which may free enough space.
 	 */
@@ -226,7 +226,7 @@ static int await_queue_remaining(struct keeper *k, const struct store_listing *r
 		if (count == 0 || part[count - 1] != p)
 			part[count++] = p;
 	}
-	rc = await_rest_due(k->db, part, count);
+	rc = await_queue_leftovers(k->db, part, count);
 	arena_free(a);
 	return rc;
 }
@@ -281,11 +281,11 @@ static bool must_switch(const struct round *r)
 
 static void update_move_metrics(const struct layout *l)
 {
-	int64_t moves[PLAN_EVEN + 1] = {0};
+	int64_t moves[PLAN_BALANCE + 1] = {0};
 
 	for (size_t i = 0; i < l->moves; i++)
 		moves[l->move[i].why]++;
-	for (int why = 0; why <= PLAN_EVEN; why++) /* the metrics have the same order */
+	for (int why = 0; why <= PLAN_BALANCE; why++) /* the metrics have the same order */
 		metric_set((enum metric)(M_KEEPER_MOVES + why), moves[why]);
 }
 

@@ -162,9 +162,9 @@ static int await_note_moves(struct repair_job *f)
 	}
 	if (count == 0)
 		return 0;
-	rc = await_moves_note(f->keeper->db, v->epoch, move, count);
+	rc = await_moves_record_progress(f->keeper->db, v->epoch, move, count);
 	for (size_t i = 0; i < count; i++)
-		if (!move[i].noted)
+		if (!move[i].recorded)
 			f->result[part[i]] = NULL;
 	return rc;
 }

@@ -20,8 +20,8 @@
 #include "proto/base/log.h"
 #include "storage/client/admin.h"
 
-#define SUMS_MS 10000
-#define MANY	64 /* chunks; the rows of a larger partition are slow to read */
+#define SUMS_MS		10000
+#define LARGE_PARTITION 64 /* chunks; the rows of a larger partition are slow to read */
 
 struct holder {
 	struct node_life life;
@@ -30,16 +30,16 @@ struct holder {
 	size_t at; /* cursor into `sums` */
 };
 
-struct starts {
+struct restart_check {
 	struct keeper *keeper;
 	struct arena *arena;
 	int64_t epoch;
 	struct holder *holder; /* one per node */
 	size_t holders;
 	uint16_t *due;
-	size_t dues;
-	uint16_t *alike;
-	size_t alikes;
+	size_t due_count;
+	uint16_t *matching;
+	size_t matching_count;
 };
 
 /* Returns a node's checksum for the partition. Call it with ascending partitions. */
@@ -56,7 +56,7 @@ static struct partition_sum next_sum(struct holder *h, unsigned part)
  * True if all other responding members have the same checksum, and at least one of them has
  * been checked since its start.
  */
-static bool matches_other_members(struct starts *s, const struct cluster_map *map,
+static bool matches_other_members(struct restart_check *s, const struct cluster_map *map,
 				  unsigned part, const struct holder *started,
 				  const struct partition_sum *sum)
 {
@@ -77,33 +77,33 @@ static bool matches_other_members(struct starts *s, const struct cluster_map *ma
 	return counts;
 }
 
-static void choose_partitions(struct starts *s, const struct cluster_map *map,
+static void choose_partitions(struct restart_check *s, const struct cluster_map *map,
 			      struct holder *started)
 {
-	s->dues = s->alikes = 0;
+	s->due_count = s->matching_count = 0;
 	if (!started->sums.known) { /* it is down, or its release has no checksums */
-		s->dues =
+		s->due_count =
 			cluster_parts(&s->keeper->cluster, s->arena, started->life.id, &s->due);
 		return;
 	}
 	s->due = arena_alloc(s->arena, PARTITIONS * sizeof(s->due[0]));
-	s->alike = arena_alloc(s->arena, PARTITIONS * sizeof(s->alike[0]));
+	s->matching = arena_alloc(s->arena, PARTITIONS * sizeof(s->matching[0]));
 	for (size_t i = 0; i < s->holders; i++)
 		s->holder[i].at = 0;
 	for (unsigned part = 0; part < PARTITIONS; part++) {
 		struct partition_sum sum = next_sum(started, part);
 		bool member = map_is_member(map, part, started->life.id);
 
-		if (member && (sum.count == 0 || sum.count >= MANY) &&
+		if (member && (sum.count == 0 || sum.count >= LARGE_PARTITION) &&
 		    matches_other_members(s, map, part, started, &sum))
-			s->alike[s->alikes++] = (uint16_t)part;
+			s->matching[s->matching_count++] = (uint16_t)part;
 		else if (member || sum.count > 0)
-			s->due[s->dues++] = (uint16_t)part;
+			s->due[s->due_count++] = (uint16_t)part;
 	}
 }
 
 /* Also returns 0 if the map has changed; the next round then tries again. */
-static int await_check_restart(struct starts *s, struct holder *started)
+static int await_check_restart(struct restart_check *s, struct holder *started)
 {
 	struct keeper *k = s->keeper;
 	const struct cluster_view *view = map_watch_view(k->cluster.map);
@@ -113,18 +113,19 @@ static int await_check_restart(struct starts *s, struct holder *started)
 		return 0;
 	choose_partitions(s, &view->map, started);
 	await_failpoint(FP_START_BEFORE);
-	rc = await_node_started(k->db, &started->life, s->epoch, s->due, s->dues, s->alike,
-				s->alikes);
+	rc = await_node_started(k->db, &started->life, s->epoch, s->due, s->due_count,
+				s->matching, s->matching_count);
 	if (rc == 1) {
 		log_info("storage daemon started; partition checks scheduled",
-			 "node=%u to_compare=%zu alike=%zu", started->life.id, s->dues,
-			 s->alikes);
+			 "node=%u to_compare=%zu alike=%zu", started->life.id, s->due_count,
+			 s->matching_count);
 		started->life.compared = true;
 	}
 	return rc < 0 ? rc : 0;
 }
 
-static int await_collect_checksums(struct starts *s, const struct node_life *life, size_t count)
+static int await_collect_checksums(struct restart_check *s, const struct node_life *life,
+				   size_t count)
 {
 	s->holder = arena_alloc(s->arena, count * sizeof(s->holder[0]) + 1);
 	s->holders = count;
@@ -206,7 +207,7 @@ static int await_check_next_node(struct keeper *k, struct arena *a)
 int await_restart_check_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
-	struct starts s = {.keeper = k, .arena = arena_new()};
+	struct restart_check s = {.keeper = k, .arena = arena_new()};
 	struct node_life *life;
 	int rc = await_node_lives(k->db, s.arena, &life);
 

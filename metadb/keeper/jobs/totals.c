@@ -70,7 +70,7 @@ int await_usage_totals_job(struct job *job)
 		rc = await_usage(k->db, USAGE_REGISTRY, 0, 0, &whole);
 	if (rc >= 0) {
 		metric_set(M_KEEPER_USED_LIVE, whole.live);
-		metric_set(M_KEEPER_USED_GONE, whole.gone);
+		metric_set(M_KEEPER_USED_GONE, whole.deleted);
 	}
 	return rc;
 }

@@ -29,13 +29,13 @@ struct sending {
 static size_t on_body(char *data, size_t one, size_t count, void *arg)
 {
 	struct sending *s = arg;
-	size_t len = one * count, room = HOOK_ANSWER_MAX - s->len;
+	size_t len = one * count, room = HOOK_RESPONSE_MAX - s->len;
 
 	if (s->body == NULL)
-		s->body = arena_alloc(s->arena, HOOK_ANSWER_MAX + 1);
+		s->body = arena_alloc(s->arena, HOOK_RESPONSE_MAX + 1);
 	memcpy(s->body + s->len, data, len < room ? len : room);
 	s->len += len < room ? len : room;
-	return s->len < HOOK_ANSWER_MAX ? len : 0;
+	return s->len < HOOK_RESPONSE_MAX ? len : 0;
 }
 
 static size_t on_header(char *data, size_t one, size_t count, void *arg)
@@ -175,7 +175,7 @@ static const char *failure_reason(struct sending *s, CURLcode code)
 }
 
 void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_list *allowed,
-	       const char *ca, struct hook_answer *out)
+	       const char *ca, struct hook_response *out)
 {
 	struct sending s = {.arena = a, .message = m, .got = json_object()};
 	CURL *c = curl_easy_init();
@@ -198,7 +198,7 @@ void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_
 		curl_easy_getinfo(c, CURLINFO_TOTAL_TIME, &took);
 	}
 	headers = json_dumps(s.got, JSON_COMPACT);
-	*out = (struct hook_answer){
+	*out = (struct hook_response){
 		.status = (int)status,
 		.duration_ms = (int)(took * 1000),
 		.headers = arena_strdup(a, headers != NULL ? headers : "{}"),

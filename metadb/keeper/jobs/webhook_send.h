@@ -4,8 +4,8 @@
 #include "metadb/hooks/hooks.h"
 #include "proto/base/cidr.h"
 
-#define HOOK_TIMEOUT_MS 10000
-#define HOOK_ANSWER_MAX 65536 /* bytes of the response that are stored */
+#define HOOK_TIMEOUT_MS	  10000
+#define HOOK_RESPONSE_MAX 65536 /* bytes of the response that are stored */
 
 /*
  * Redirects are not followed. Private addresses and the registry's own addresses are blocked
@@ -14,4 +14,4 @@
  * other thread may use during the call. `ca` is a file of trusted CAs, or "" for the system's.
  */
 void hook_send(struct arena *a, const struct hook_message *m, const struct cidr_list *allowed,
-	       const char *ca, struct hook_answer *out);
+	       const char *ca, struct hook_response *out);

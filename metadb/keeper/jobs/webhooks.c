@@ -15,10 +15,10 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define SENDERS	  48
-#define SLOW_MAX  32
-#define PAUSE_MS  2000
-#define FORGET_MS 60000
+#define SENDERS		   48
+#define SLOW_MAX	   32
+#define POLL_MS		   2000
+#define EXPIRY_INTERVAL_MS 60000
 
 /* A message in flight. */
 struct sender {
@@ -26,7 +26,7 @@ struct sender {
 	struct task *task; /* NULL: the slot is free */
 	struct arena *arena;
 	struct hook_message message;
-	struct hook_answer answer;
+	struct hook_response response;
 };
 
 struct hooks {
@@ -44,7 +44,7 @@ static void run_send(void *arg)
 	struct sender *s = arg;
 
 	hook_send(s->arena, &s->message, &s->hooks->allowed, settings()->gateway_outgoing_ca,
-		  &s->answer);
+		  &s->response);
 }
 
 /* Other jobs already report that PostgreSQL is unavailable. */
@@ -59,7 +59,7 @@ static void sender_end(struct sender *s)
 	struct hooks *h = s->hooks;
 
 	h->busy--;
-	h->slow -= !s->message.answers;
+	h->slow -= !s->message.responsive;
 	arena_free(s->arena);
 	s->task = NULL;
 	if (h->ended != NULL)
@@ -74,13 +74,13 @@ static void TASK_ENTRY hooks_send_task(void *arg)
 	if (secret_decrypt(s->arena, SECRET_WEBHOOK, &s->message.secret) == 0)
 		await_work(s->hooks->threads, "a webhook's receiver", run_send, s);
 	else /* retried like a message whose receiver is unreachable */
-		s->answer = (struct hook_answer){
+		s->response = (struct hook_response){
 			.headers = "{}",
 			.body = "not sent: the registry cannot decrypt the secret of the "
 				"webhook; run `packhouse secrets` on the server"};
-	metric_add(s->answer.status / 100 == 2 ? M_KEEPER_HOOKS_SENT : M_KEEPER_HOOKS_FAILED,
+	metric_add(s->response.status / 100 == 2 ? M_KEEPER_HOOKS_SENT : M_KEEPER_HOOKS_FAILED,
 		   1);
-	log_failure(await_hook_sent(s->hooks->db, s->message.id, &s->answer));
+	log_failure(await_hook_sent(s->hooks->db, s->message.id, &s->response));
 	sender_end(s);
 }
 
@@ -96,7 +96,7 @@ static int await_claim(struct hooks *h)
 	rc = await_hook_claim(h->db, s->arena, h->slow >= SLOW_MAX, &s->message);
 	if (rc == 1) {
 		h->busy++;
-		h->slow += !s->message.answers;
+		h->slow += !s->message.responsive;
 		s->task = task_spawn(h->loop, "webhook", NULL, hooks_send_task, s);
 		if (s->task == NULL) /* it is retried when the claim expires */
 			sender_end(s);
@@ -114,7 +114,7 @@ static int await_sender_or_poll(struct hooks *h)
 
 	waiter_init(&w);
 	h->ended = &w;
-	rc = task_wait(&w, "webhooks", PAUSE_MS);
+	rc = task_wait(&w, "webhooks", POLL_MS);
 	h->ended = NULL;
 	return rc == -ETIMEDOUT ? 0 : rc;
 }
@@ -173,7 +173,7 @@ int await_webhook_events_job(struct job *job)
 		int expired = await_hooks_expire(job->keeper->db);
 
 		if (expired == 0)
-			*next_expiry = clock_now_ms() + FORGET_MS;
+			*next_expiry = clock_now_ms() + EXPIRY_INTERVAL_MS;
 		if (expired < 0)
 			rc = expired;
 	}

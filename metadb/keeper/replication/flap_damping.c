@@ -4,15 +4,15 @@
  */
 #include "metadb/keeper/replication/flap_damping.h"
 
-#define PAUSE_LEAST_MS 5000
-#define PAUSE_MOST_MS  120000
-#define CALM_MS	       (2 * PAUSE_MOST_MS)
+#define PAUSE_MIN_MS 5000
+#define PAUSE_MAX_MS 120000
+#define CALM_MS	     (2 * PAUSE_MAX_MS)
 
 static int64_t next_pause(const struct flap_damping *b, int64_t since_ms)
 {
 	if (b->pause_ms == 0 || since_ms > CALM_MS)
-		return PAUSE_LEAST_MS;
-	return 2 * b->pause_ms < PAUSE_MOST_MS ? 2 * b->pause_ms : PAUSE_MOST_MS;
+		return PAUSE_MIN_MS;
+	return 2 * b->pause_ms < PAUSE_MAX_MS ? 2 * b->pause_ms : PAUSE_MAX_MS;
 }
 
 bool flap_damping_accepts(struct flap_damping *b, uint64_t gains, int64_t now_ms)

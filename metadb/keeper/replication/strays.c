@@ -8,24 +8,24 @@
 
 #include "proto/base/err.h"
 
-struct stray_look {
+struct stray_check {
 	uint16_t node;
 	size_t count;
 	struct store_sum *sum;
 };
 
-static struct stray_look *last_check_of(struct strays *s, uint16_t node)
+static struct stray_check *last_check_of(struct strays *s, uint16_t node)
 {
-	for (size_t i = 0; i < s->looks; i++)
-		if (s->look[i].node == node)
-			return &s->look[i];
-	s->look = xrealloc(s->look, (s->looks + 1) * sizeof(*s->look));
-	s->look[s->looks] = (struct stray_look){.node = node};
-	return &s->look[s->looks++];
+	for (size_t i = 0; i < s->checks; i++)
+		if (s->check[i].node == node)
+			return &s->check[i];
+	s->check = xrealloc(s->check, (s->checks + 1) * sizeof(*s->check));
+	s->check[s->checks] = (struct stray_check){.node = node};
+	return &s->check[s->checks++];
 }
 
 /* Advances *at past all earlier partitions. */
-static bool is_unchanged(const struct stray_look *l, const struct store_sum *now, size_t *at)
+static bool is_unchanged(const struct stray_check *l, const struct store_sum *now, size_t *at)
 {
 	while (*at < l->count && l->sum[*at].part < now->part)
 		(*at)++;
@@ -37,7 +37,7 @@ size_t strays_find(struct strays *s, const struct cluster_map *map,
 		   const bool is_short[PARTITIONS], uint16_t node, const struct store_sums *has,
 		   uint16_t part[PARTITIONS])
 {
-	struct stray_look *last = last_check_of(s, node);
+	struct stray_check *last = last_check_of(s, node);
 	struct store_sum *sum = xcalloc(has->count + 1, sizeof(*sum));
 	size_t count = 0, found = 0, at = 0;
 
@@ -52,7 +52,7 @@ size_t strays_find(struct strays *s, const struct cluster_map *map,
 		sum[count++] = *now;
 	}
 	free(last->sum);
-	*last = (struct stray_look){node, count, sum};
+	*last = (struct stray_check){node, count, sum};
 	return found;
 }
 
@@ -63,8 +63,8 @@ void strays_forget(struct strays *s, uint16_t node)
 
 void strays_free(struct strays *s)
 {
-	for (size_t i = 0; i < s->looks; i++)
-		free(s->look[i].sum);
-	free(s->look);
+	for (size_t i = 0; i < s->checks; i++)
+		free(s->check[i].sum);
+	free(s->check);
 	*s = (struct strays){0};
 }

@@ -10,8 +10,8 @@
 
 /* The non-member partitions of each node at its last check. Initialize it with zeros. */
 struct strays {
-	struct stray_look *look;
-	size_t looks;
+	struct stray_check *check;
+	size_t checks;
 	size_t turn; /* selects the next node to check */
 };
 

@@ -15,23 +15,23 @@
 #define THROTTLE_MIN_RATE  ((double)(4 << 20)) /* minimum bytes per second */
 
 struct throttle {
-	double rate;	 /* bytes per second; 0: the maximum */
-	double usual_us; /* baseline latency: a slowly moving median */
+	double rate;	    /* bytes per second; 0: the maximum */
+	double baseline_us; /* baseline latency: a slowly moving median */
 	int64_t changed_ms;
-	int64_t free_ms; /* when the next transfer may start */
-	unsigned copies; /* transfers in progress */
+	int64_t next_start_ms; /* when the next transfer may start */
+	unsigned transfers;    /* transfers in progress */
 };
 
 /* Records the client latency that the daemon reported; 0 if it had too few requests. */
 void throttle_observe(struct throttle *p, uint32_t slow_us, double most, int64_t now_ms);
-/* Returns 0 if a transfer may start, or else the milliseconds to wait before asking again. */
+/* Returns 0 if a transfer may start, or else the milliseconds to wait before the next call. */
 int64_t throttle_wait(const struct throttle *p, int64_t now_ms);
 void throttle_begin(struct throttle *p, uint64_t bytes, double most, int64_t now_ms);
 void throttle_end(struct throttle *p);
 
 /* The throttles of all disks, by node ID. Initialize it with zeros. */
 struct throttles {
-	struct throttle **pace;
+	struct throttle **throttle;
 	uint16_t *node;
 	size_t count;
 };

@@ -65,7 +65,7 @@ enum sync_kind sync_change_of(struct sync *s, const struct role_row *now, int ro
 	return s->keeps ? SYNC_SKIP : SYNC_LOWER;
 }
 
-bool sync_takes(struct sync *s, bool followed)
+bool sync_should_remove(struct sync *s, bool followed)
 {
 	if (!s->options->prune && !(s->forge != NULL && followed))
 		return false;
@@ -74,7 +74,7 @@ bool sync_takes(struct sync *s, bool followed)
 	return !s->keeps;
 }
 
-void sync_forget(struct role_rows *rows, int64_t id)
+void sync_drop_row(struct role_rows *rows, int64_t id)
 {
 	size_t kept = 0;
 

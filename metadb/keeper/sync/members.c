@@ -126,8 +126,8 @@ static int await_remove(struct members *t, const struct role_row *now)
 		return rc;
 	if (now->role == MEMBERSHIP_OWNER)
 		t->owners--;
-	sync_forget(&t->rows->members, now->id);
-	sync_forget(&t->rows->people, now->id);
+	sync_drop_row(&t->rows->members, now->id);
+	sync_drop_row(&t->rows->people, now->id);
 	return 0;
 }
 
@@ -158,7 +158,7 @@ int await_sync_members(struct sync *s, int64_t organization,
 			if (w->members.at[i].role == role)
 				rc = await_one(&t, &w->members.at[i]);
 	for (size_t i = 0; i < now->count && rc == 0; i++)
-		if (!wanted(&t, now->at[i].name) && sync_takes(s, now->at[i].followed))
+		if (!wanted(&t, now->at[i].name) && sync_should_remove(s, now->at[i].followed))
 			rc = await_unlisted(&t, &now->at[i]);
 	return rc;
 }

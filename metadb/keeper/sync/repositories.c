@@ -214,7 +214,8 @@ static int await_share(const struct share *h)
 		if (h->await_set == await_set_team &&
 		    sync_partial_team(h->t->rows, h->t->w, now->id) != NULL)
 			continue;
-		if (wants(h->wanted, now->name) || !sync_takes(h->t->s, now->followed) ||
+		if (wants(h->wanted, now->name) ||
+		    !sync_should_remove(h->t->s, now->followed) ||
 		    !sync_report(h->t->s, SYNC_REMOVE, "%s %s %s", h->kind, h->repository,
 				 now->name))
 			continue;
@@ -316,7 +317,8 @@ static int await_prune(struct repositories *t, const bool *kept)
 	for (size_t i = 0; i < t->rows->repositories && rc == 0; i++) {
 		const struct repository *row = &t->rows->repository[i];
 
-		if (kept[i] || !sync_takes(t->s, t->rows->repository_forge_id[i] != 0) ||
+		if (kept[i] ||
+		    !sync_should_remove(t->s, t->rows->repository_forge_id[i] != 0) ||
 		    !sync_report(t->s, SYNC_REMOVE, "repository %s/%s", t->w->login, row->name))
 			continue;
 		rc = t->s->forge != NULL

@@ -90,9 +90,9 @@ bool sync_report(struct sync *s, enum sync_kind kind, const char *fmt, ...) PRIN
  * stays. */
 enum sync_kind sync_change_of(struct sync *s, const struct role_row *now, int role);
 /* Does it go when it is not listed? followed: the forge has given it. */
-bool sync_takes(struct sync *s, bool followed);
+bool sync_should_remove(struct sync *s, bool followed);
 /* Removes the rows of a person or team that is gone, so that a dry run goes on as if. */
-void sync_forget(struct role_rows *rows, int64_t id);
+void sync_drop_row(struct role_rows *rows, int64_t id);
 
 /* Compares one organization with the document, and changes it. */
 int await_sync_organization(struct sync *s, const struct wanted_organization *w) MUST_CHECK;

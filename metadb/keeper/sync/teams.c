@@ -193,7 +193,8 @@ static int await_members(struct teams *t, size_t i)
 	if (wanted->at == NULL || t->id[i] == 0)
 		return rc;
 	for (size_t k = 0; k < now.count && rc == 0; k++) {
-		if (wants(wanted, now.at[k].name) || !sync_takes(t->s, now.at[k].followed) ||
+		if (wants(wanted, now.at[k].name) ||
+		    !sync_should_remove(t->s, now.at[k].followed) ||
 		    !sync_report(t->s, SYNC_REMOVE, "member %s/%s %s", t->w->login,
 				 t->w->team[i].slug, now.at[k].name))
 			continue;
@@ -256,9 +257,9 @@ static int await_prune(struct teams *t)
 	for (size_t i = 0; i < t->rows->teams && rc == 0; i++) {
 		const struct team_row *row = &t->rows->team[i];
 
-		if (kept(t, row) || !sync_takes(t->s, row->forge_id != 0))
+		if (kept(t, row) || !sync_should_remove(t->s, row->forge_id != 0))
 			continue;
-		sync_forget(&t->rows->repository_teams, row->id);
+		sync_drop_row(&t->rows->repository_teams, row->id);
 		if (!sync_report(t->s, SYNC_REMOVE, "team %s/%s", t->w->login, row->slug))
 			continue;
 		rc = await_team_delete(t->s->db, &t->who, row->id);
