@@ -135,8 +135,8 @@ expire_backups() {
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
-		say "keeping $unknown older backups of an earlier release: their retention period is unknown;" \
-			"specify --keep once to let them expire"
+		say "keeping $unknown old backups that an earlier release created, because their retention period" \
+			"is unknown; to let them expire, run one backup with --keep"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"
 	fi

@@ -182,7 +182,7 @@ copy_disks() {
 expire_disk_copies() {
 	local copy
 	[ ! -d "$1" ] || while IFS= read -r copy; do
-		say "deleting $copy: no backup of the last $2 days has updated it"
+		say "deleting $copy: no backup has updated it in the last $2 days"
 		rm -rf "$copy"
 	done < <(find "$1/" -mindepth 1 -maxdepth 1 -type d -name 'storage-*' -mmin "+$(($2 * 1440))")
 }

@@ -132,8 +132,8 @@ check_with_registry() {
 	read -r now said names places <<<"$said"
 	now=$((now - $(date +%s)))
 	((now > -30 && now < 30)) ||
-		die "the clock of this host is ${now#-} seconds $( ((now < 0)) && echo ahead || echo behind):" \
-			"synchronize it first, for example with \`timedatectl set-ntp true\`"
+		die "the clock of this host is ${now#-} seconds $( ((now < 0)) && echo ahead of || echo behind)" \
+			"the database's clock: synchronize it first, for example with \`timedatectl set-ntp true\`"
 	((names == 0)) ||
 		die "the registry already has a host named $name: choose another name with --name"
 	((places == 0)) || die "another host has already joined with this invitation: create a new one"
@@ -247,7 +247,7 @@ check_same_registry() {
 	for file in "$dir"/data/storage-*/identity; do
 		theirs=$("${as_owner[@]}" sed -n 's/^cluster //p' "$file" 2>/dev/null)
 		[ -z "$theirs" ] || [ "${theirs//-/}" = "${said//-/}" ] ||
-			die "this invitation is from a different registry than the one that this host's disks belong to"
+			die "this invitation and this host's disks belong to different registries"
 	done
 }
 
@@ -345,7 +345,7 @@ remove_lost_host() {
 	mapfile -t key < <(metadb key list |
 		awk -v host="$1" '{ sub(/.*@/, "", $4) } $2 == "gateway" && $4 == host { print $1 }')
 	((${#disks[@]} + ${#key[@]} > 0)) || { use_registry_database && list_joined_hosts | grep -qxF -e "$1"; } ||
-		die "there is no host $1: \`packhouse nodes\` shows hosts with disks in its zone column"
+		die "there is no host $1: the zone column of \`packhouse nodes\` lists the hosts that have disks"
 	! serves_hosts || { revoke_database_access "$1" && sync_host_roles; } ||
 		die "could not revoke the database access of $1: try again"
 	for said in "${key[@]}"; do
@@ -354,8 +354,8 @@ remove_lost_host() {
 	say "revoked the credentials of $1"
 	((${#disks[@]} > 0)) || return 0
 	said=$(run_nodes out "${disks[@]}") && said=$(run_nodes remove "${disks[@]}") ||
-		die "cannot remove its storage daemons, because no others can take over their replicas: ${said##*: }." \
-			"Add another host, then run this command again"
+		die "cannot remove the storage daemons of $1, because no others can take over their replicas:" \
+			"${said##*: }. Add another host, then run this command again"
 	say "the keeper is rebuilding the replicas of ${disks[*]} on other disks"
 }
 

@@ -50,8 +50,8 @@ drop_original_addresses() {
 drop_original_disks() {
 	local name
 	if [ "$(backup_field dir)" != "$dir" ]; then
-		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} are not used, because they belong to the registry" \
-			"in $(backup_field dir). To restore that registry, specify --dir $(backup_field dir)"
+		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} will not be used, because they belong to the" \
+			"registry in $(backup_field dir). To restore that registry, specify --dir $(backup_field dir)"
 		disk=()
 		option[monitor]=
 		unset 'setting[gateway.public_url]'

@@ -255,7 +255,7 @@ print_status() {
 		else empty end | @tsv' <<<"$nodes" | align_columns
 	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
 		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
-		| "Daemons that share a file system each count an equal part of its free space.")' <<<"$nodes"
+		| "The free space of a shared file system is divided equally among its daemons.")' <<<"$nodes"
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
 	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'

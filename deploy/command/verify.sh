@@ -158,7 +158,7 @@ verify_backup() {
 			state=missing_layers problem='layers are missing or damaged'
 		elif lacks_layers; then
 			state=database_only
-			problem='it was taken without --disks or in a degraded registry, or other hosts hold layers'
+			problem='it was taken without --disks, the registry was degraded, or some layers are on other hosts'
 		fi
 	fi
 	jq -c --arg path "${archive:-$from}" --arg time "$(backup_field 'time // ""')" --arg state "$state" \

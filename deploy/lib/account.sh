@@ -59,7 +59,7 @@ check_folder() {
 		[ -e "$part" ] || [ -L "$part" ] || break # from here on deploy/up makes it
 		[ -d "$part" ] || die "$part is not a directory: choose another path with --dir"
 		"${as_owner[@]}" test -x "$part" ||
-			die "cannot use $path because the cluster's user, $owner, has no permission to enter $part:" \
+			die "cannot use $path because the registry's user, $owner, has no permission to enter $part:" \
 				"choose another directory (--dir /srv/packhouse) or grant access (chmod o+x $part)"
 		last=$part
 		[[ $rest = */* ]] || break
@@ -81,7 +81,7 @@ check_is_ours() {
 		case ${file##*/} in
 		'*' | '.[!.]*' | .lock | run | log | data | bin) ;; # an interrupted first start leaves these
 		packhouse.env) ;; # with the password of a database in data/postgres
-		*) die "$1 is not empty and does not contain a Packhouse cluster: choose another directory with" \
+		*) die "$1 is not empty and does not contain a Packhouse registry: choose another directory with" \
 			"--dir" ;;
 		esac
 	done

@@ -219,7 +219,7 @@ say_how_to_use() {
 		  docker pull $registry/alice/debian:12
 
 		The logs are in $dir/log. Addresses and credentials are in $dir/packhouse.env.
-		To stop the cluster: $down --dir $dir
+		To stop the registry: $down --dir $dir
 	TEXT
 	say_how_to_trust "$registry"
 }

@@ -75,7 +75,7 @@ check_disk() {
 	[ -d "$1" ] || die "--disk $1: the directory does not exist; mount the disk first"
 	[ -w "$1" ] || die "--disk $1: user $(id -un) cannot write to this directory"
 	"${as_owner[@]}" test -x "$1" ||
-		die "--disk $1: the cluster's user, $owner, has no permission to enter this directory"
+		die "--disk $1: the registry's user, $owner, has no permission to enter this directory"
 	device=$(stat -c %d "$1")
 	for other in / "${disk[@]}"; do
 		[ "$other" != "$1" ] && [ "$(stat -c %d "$other" 2>/dev/null)" = "$device" ] || continue

@@ -29,12 +29,12 @@ usage_up() {
 	cat <<TEXT
 usage: $up [OPTION]...
 
-Installs missing packages, builds Packhouse, and starts a cluster on this machine: a private PostgreSQL server, the
-keeper, storage daemons and gateways. The options that define the cluster are saved, so a later run needs only the
-options that change. On a running cluster, deploy/up starts stopped processes and applies the new build and options in a
-rolling restart, without failing a push or pull.
+Installs missing packages, builds Packhouse, and starts a registry on this machine: a private PostgreSQL server, the
+keeper, storage daemons and gateways. The options that define the registry are saved, so a later run needs only the
+options that change. On a running registry, deploy/up starts stopped processes and applies the new build and options in
+a rolling restart, without failing a push or pull.
 
-  --dir DIR        cluster directory, for data, logs and pid files (default: ./var)
+  --dir DIR        the registry's directory, for data, logs and pid files (default: ./var)
   --port N         port of the first gateway; further gateways use the following ports (default: 5000)
   --bind ADDR      comma-separated addresses on which gateways listen (default: localhost, that is 127.0.0.1 and ::1)
   --storage N      number of storage daemons (default: 3); a change rebalances the data, which can take a long time
@@ -56,10 +56,10 @@ rolling restart, without failing a push or pull.
   --no-build       use the programs that are already in the build directory
   --no-install     do not install missing Debian packages
   --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
-  --detach         exit when the cluster is ready (default: follow the logs, and stop the cluster on Ctrl-C)
+  --detach         exit when the registry is ready (default: follow the logs, and stop the registry on Ctrl-C)
 
 With --monitor, http://A:PORT/targets lists the metrics endpoints of all processes for Prometheus.
-$down [--dir DIR] [--purge] stops the cluster; --purge also deletes its directory and all data.
+$down [--dir DIR] [--purge] stops the registry; --purge also deletes its directory and all data.
 TEXT
 }
 

@@ -91,7 +91,7 @@ check_ports() {
 	look_at_holders
 	for ((port = option[port], i = 1; port <= last; port++, i++)); do
 		may_listen "$port" ||
-			die "--port ${option[port]}: the cluster's user, $owner, has no permission to listen on port" \
+			die "--port ${option[port]}: the registry's user, $owner, has no permission to listen on port" \
 				"$port; to allow it, run sysctl net.ipv4.ip_unprivileged_port_start=$port"
 		! port_is_lost "$port" ||
 			die "port $port, needed for gateway-$i, is $(name_holder "$port"): choose another with --port"
@@ -102,8 +102,8 @@ check_ports() {
 		((port >= option[port] && port <= last)) || port_is_lost "$port" || continue
 		process_runs "${name%%.*}" && continue
 		if [[ $name = postgres || $name = metadb ]] && any_process_runs; then
-			die "port $port of $name is $(name_holder "$port"): stop that program, or run $down --dir" \
-				"$dir and then $up to choose a new port"
+			die "port $port, needed for $name, is $(name_holder "$port"): stop that program, or run" \
+				"$down --dir $dir and then $up to choose a new port"
 		fi
 		unset 'ports[$name]'
 	done

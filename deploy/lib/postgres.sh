@@ -30,7 +30,7 @@ settle_postgres() {
 	[ -n "$version" ] || die "PostgreSQL is not installed: apt-get install postgresql; $other"
 	is_number "$version" 1 999 || die "$dir/data/postgres/PG_VERSION: $version is not a PostgreSQL version"
 	pg_bin=$(list_postgres | sed -n "s/^$version //p")
-	[ -x "$pg_bin/postgres" ] || die "the cluster's database needs PostgreSQL $version, which is not installed:" \
+	[ -x "$pg_bin/postgres" ] || die "the registry's database needs PostgreSQL $version, which is not installed:" \
 		"apt-get install postgresql-$version; $other"
 }
 

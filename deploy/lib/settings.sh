@@ -22,7 +22,7 @@ declare -A instead_of_setting=(
 	[storage.read_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.name]="storage daemons are named storage-1 and so on"
-	[storage.dir]="choose the cluster directory with --dir"
+	[storage.dir]="choose the registry's directory with --dir"
 )
 
 # is_setting_key TEXT: could it be one, in whatever letter case?
@@ -82,7 +82,7 @@ check_settings() {
 check_file() {
 	[[ $2 = /* ]] || die "$1: expected an absolute path, such as $(absolute_path "$2")"
 	[ -f "$2" ] || die "$1: the file does not exist"
-	"${as_owner[@]}" test -r "$2" || die "$1: the cluster's user, $owner, has no permission to read the file"
+	"${as_owner[@]}" test -r "$2" || die "$1: the registry's user, $owner, has no permission to read the file"
 }
 
 # judge_settings PROGRAM: asks a program whether it could start with the values, and refuses those that it refuses

@@ -45,7 +45,7 @@ new_key() {
 
 make_ca() {
 	local key
-	say "creating a private CA for the cluster's certificate"
+	say "creating a private CA for the registry's certificate"
 	key=$(new_key) || return 1
 	openssl req -x509 -new -key <(echo "$key") -days "$tls_ca_days" -subj "/CN=Packhouse CA of $(uname -n)" \
 		-addext keyUsage=critical,keyCertSign,cRLSign 2>openssl.log |

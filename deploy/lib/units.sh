@@ -51,7 +51,7 @@ start_unit() {
 	! process_runs "$name" || verb=reload
 	printf '%s\0' "${@:2}" | install_owned "$dir/run/$name.command"
 	[[ $name != storage-* ]] || allow_disks
-	systemctl "$verb" "$unit" || die_with_log "$name" "did not $verb, see \`systemctl status $unit\`"
+	systemctl "$verb" "$unit" || die_with_log "$name" "did not $verb; see \`systemctl status $unit\`"
 	# shellcheck disable=SC2004 # no index but a key
 	child[$name]=$(pid_of "$name" || systemctl show --property=MainPID --value "$unit")
 }

@@ -163,9 +163,8 @@ static const char *denial(struct request *rq, enum verdict verdict,
 	if (s->restriction == RESTRICTION_SSO && c->found.caller.kind != TOKEN_PERSONAL)
 		return arena_printf(
 			rq->arena,
-			"%s requires single sign-on and exempts only its own robots and "
-			"repositories: use a token of one of those, or an authorized personal "
-			"access token",
+			"%s requires single sign-on: use an authorized personal access token, "
+			"or a token of one of the organization's own robots or repositories",
 			rq->repo.namespace);
 	if (s->restriction == RESTRICTION_SSO)
 		return arena_printf(

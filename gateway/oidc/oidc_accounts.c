@@ -46,7 +46,7 @@ int oidc_accounts_check(struct arena *a, const json_t *creates, const char **fie
 	if (json_is_null(creates))
 		return 0;
 	*field = "creates";
-	*why = "must be null or an object with match, login, name and email";
+	*why = "must be null or an object with the fields match, login, name and email";
 	if (!keys_fine(creates))
 		return ERR_SYNTAX;
 	*field = "creates.match";
@@ -95,11 +95,12 @@ int oidc_accounts_apply(struct arena *a, const json_t *creates, const json_t *cl
 		return ERR_SYNTAX;
 	out->outside = login_fold(a, text, strlen(text));
 	out->login = login_from_outside(a, text, strlen(text));
-	*why = arena_printf(a,
-			    "the resulting username %.*s is invalid: a username has at most "
-			    "%d letters, digits and single inner hyphens (dots and "
-			    "underscores count as hyphens)",
-			    SHOWN_MAX, text, LOGIN_MAX);
+	*why = arena_printf(
+		a,
+		"the resulting username %.*s is invalid: a username has at most %d characters, "
+		"which are letters, digits and single hyphens between them (dots and "
+		"underscores count as hyphens)",
+		SHOWN_MAX, text, LOGIN_MAX);
 	if (!login_valid(out->login, strlen(out->login)))
 		return ERR_SYNTAX;
 	*why = arena_printf(a, "the username %.*s is reserved", SHOWN_MAX, out->login);

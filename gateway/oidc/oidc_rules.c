@@ -284,7 +284,8 @@ int oidc_rules_check(struct arena *a, const json_t *rules, const char **field, c
 		const char *packages = strict_json_text(rule, "packages"), *member = "";
 
 		if (!keys_fine(rule)) {
-			*why = "must be an object with match, repository and packages";
+			*why = "must be an object with the fields match, repository and "
+			       "packages";
 		} else if (!oidc_match_valid(json_object_get(rule, "match"))) {
 			member = ".match";
 			*why = "must map 1 to 16 claims to a string or a list of strings; "

@@ -91,7 +91,7 @@ static int read_image(struct reading *r)
 	int rc;
 
 	if (member(r->json, "manifests") != NULL)
-		return complain(r, "an image manifest must not have manifests");
+		return complain(r, "an image manifest must not have a manifests field");
 	rc = read_ref(r, json_object_get(r->json, "config"), "config", config);
 	if (rc < 0)
 		return rc;
@@ -105,7 +105,7 @@ static int read_image(struct reading *r)
 static int read_index(struct reading *r)
 {
 	if (member(r->json, "layers") != NULL || member(r->json, "config") != NULL)
-		return complain(r, "an index must not have layers or config");
+		return complain(r, "an index must not have a layers or config field");
 	return read_refs(r, "manifests");
 }
 

@@ -108,7 +108,8 @@ int await_api_json(struct request *rq, json_t **out)
 		return reply_api_error(
 			rq, 400,
 			"The request body is empty, and nothing was changed: this PUT "
-			"requires a JSON object. With curl -d @FILE, check the file name");
+			"requires a JSON object. If you used curl -d @FILE, check the file "
+			"name");
 	if (says_nothing(body) && api_params_need_body(rq))
 		return reply_api_error(rq, 400, "The request body is not a JSON object");
 	if (body.len == 0 || (api_params_closed(rq) && says_nothing(body)))

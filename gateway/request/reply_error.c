@@ -321,8 +321,8 @@ static const char *excuse(const struct request *rq, int rc)
 		return not_adopted;
 	if (rc == -ENOKEY)
 		return "this gateway lacks the key that encrypts the registry's secrets; an "
-		       "operator must restore cluster.secrets_key_file, or replace a lost "
-		       "key and enter the secret again";
+		       "operator must restore cluster.secrets_key_file or, if the key is lost, "
+		       "create a new key and enter the secret again";
 	return rc == ERR_FULL && rq->api_kind == API_REGISTRY ? no_room : NULL;
 }
 

@@ -91,7 +91,7 @@ static int check_capacity(const struct layout *l, const bool *missing, struct ar
 	if (rc == 0 && then.why_not != NULL)
 		*why_not = then.why_not;
 	else if (rc == 0 && then.hosts < l->replicas && then.hosts < now.hosts)
-		*why_not = "fewer hosts than replicas would remain";
+		*why_not = "there would be fewer hosts than replicas";
 	if (rc == 0)
 		plan_free(&then);
 	plan_free(&now);
@@ -141,7 +141,7 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 		rc = check_capacity(l, missing, a, &out->held_by);
 	if (out->held_by == NULL && !counted)
 		out->held_by = "no keeper has been in contact with a majority of the other "
-			       "daemons for all of keeper.out_after";
+			       "daemons for the whole keeper.out_after period";
 	if (out->held_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

@@ -82,12 +82,14 @@ static struct retention_globs read_globs(struct reader *r, const json_t *object,
 		glob[i] = json_string_value(json_array_get(list, i));
 		pattern[i] = glob[i] == NULL ? NULL : tag_glob_like(r->arena, glob[i]);
 		if (pattern[i] == NULL)
-			record_error(r, name,
-				     arena_printf(r->arena,
-						  "%s[%zu] must be a string of letters, digits "
-						  "and _.- with at most 8 wildcards: * matches "
-						  "any text and ? one character",
-						  name, i));
+			record_error(
+				r, name,
+				arena_printf(
+					r->arena,
+					"%s[%zu] must be a string of letters, digits, '_', "
+					"'.', '-' and at most 8 wildcards (* matches any text, "
+					"and ? matches one character)",
+					name, i));
 	}
 	return (struct retention_globs){glob, pattern, n};
 }
@@ -155,7 +157,7 @@ static void read_newest(struct reader *r, const json_t *keep, struct retention_r
 			     "must be an integer from 0 to 1000000, without quotes "
 			     "or a decimal point");
 	if (newest == NULL && (order != NULL || per != NULL))
-		record_error(r, "newest", "is required if order or per is set");
+		record_error(r, "newest", "is required if the field order or per is set");
 	if (by < 0)
 		record_error(r, "order", "must be \"pushed\" or \"version\"");
 	if (apart < 0)

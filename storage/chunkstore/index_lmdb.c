@@ -385,7 +385,8 @@ int index_lmdb_open(const char *dir, struct index_base **out)
 	b->opening = xasprintf("%s/opening", dir);
 	if (note_opening(b) >= DEATHS_MAX) {
 		log_error(
-			"the last starts crashed while opening the index; rebuilding the index",
+			"the daemon crashed repeatedly while opening the index; rebuilding the "
+			"index",
 			NULL);
 		rc = env_wipe(b);
 	} else {

@@ -283,7 +283,7 @@ def test_visibility(world):
     assert said["visibility"] == "public"
     ok(anybody.manifest(f"{world.org}/app", "v1"), 200)
     refused(world.call(world.bob, "PUT", "/visibility", {"visibility": "private"}), 403,
-            f"requires an owner of {world.org}")
+            f"Only an owner of {world.org} can change")
     ok(world.call(world.ann, "PUT", "/visibility", {"visibility": "internal"}), 200)
     assert anybody.manifest(f"{world.org}/app", "v1").status_code == 401 and world.pulls(world.cid) == 200
     ok(world.call(world.bob, "PUT", "/visibility", {"visibility": "private"}), 200)

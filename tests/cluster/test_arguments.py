@@ -111,7 +111,7 @@ def test_values_and_operands_may_start_with_a_dash(cluster):
 
 def test_a_path_that_cannot_be_resolved_does_not_become_the_root(tmp_path):
     down = ROOT / "deploy/down"
-    assert attempt(down, "--dir=-b", cwd=tmp_path) == (0, f"there is no cluster in {tmp_path}/-b\n")
+    assert attempt(down, "--dir=-b", cwd=tmp_path) == (0, f"there is no registry in {tmp_path}/-b\n")
     (tmp_path / "gone").mkdir()
     assert_refused("cannot resolve the path", "sh", "-c", 'rmdir ../gone && exec "$0" --dir var', down,
                    cwd=tmp_path / "gone")

@@ -237,7 +237,7 @@ def test_keep_is_remembered_and_deletions_are_printed(site, folder):
 def test_backups_of_an_earlier_release_expire_only_with_keep(site, folder):
     backup = as_released(newest(folder))
     older = [aged_copy(backup, days) for days in (10, 29)]
-    assert "keeping 2 older backups of an earlier release" in site.backup(folder).stderr
+    assert "keeping 2 old backups that an earlier release created" in site.backup(folder).stderr
     assert all(path.exists() for path in older)
     assert f"deleting {older[1]}" in site.backup(folder, "--keep", 20).stderr
     assert [path.exists() for path in older] == [True, False]

@@ -51,7 +51,7 @@ def test_email_match_signs_in_only_after_the_account_confirms(cluster, providers
     sign_in_otherwise(cluster, browser, user, providers())
     assert ok(browser.call("GET", REQUEST), 200).json()["matches_account"]
     ok(browser.call("POST", REQUEST, identity), 204)
-    refused(browser.call("GET", REQUEST), 404, "no such identity request")
+    refused(browser.call("GET", REQUEST), 404, "not started in this browser")
     later = Browser(cluster)
     assert later.sign_in(provider).status_code == 303 and whoami(later) == user.login
     log = ok(cluster.admin("GET", f"admin/audit-log?phrase=action:user.identity_add%20actor:{user.login}"), 200).json()
@@ -79,11 +79,11 @@ def test_confirmation_needs_both_proofs_in_one_browser(cluster, providers):
                                         headers={"Authorization": f"Bearer {victim.token}"})
     refused(with_token, 403, "")
     # Neither the confirmation page nor the provider's response can be forwarded.
-    refused(victims.call("GET", REQUEST), 404, "no such identity request")
+    refused(victims.call("GET", REQUEST), 404, "not started in this browser")
     told(victims.land(*attackers.begin(provider)), 400, "not started in this browser")
     own = claim_address_of(victim, provider, "victim")
     told(victims.sign_in(provider), 403, "must confirm")
-    refused(victims.call("POST", REQUEST, forged), 404, "no such identity request")
+    refused(victims.call("POST", REQUEST, forged), 404, "not started in this browser")
     refused(victims.call("POST", REQUEST, own, site="cross-site"), 401, "Requires authentication")
     assert identities(cluster, victim, provider) == []
 

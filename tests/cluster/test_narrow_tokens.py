@@ -115,7 +115,7 @@ def test_single_sign_on_exempts_only_own_robots_and_repositories(world):
         ok(who.registry().manifest(name, "v1"), 200)
         assert name in catalog(who)
     for who in foreign:
-        assert "only its own robots and repositories" in ok(who.registry().manifest(name, "v1"), 403).text
+        assert "organization's own robots or repositories" in ok(who.registry().manifest(name, "v1"), 403).text
         assert name not in catalog(who)
 
 

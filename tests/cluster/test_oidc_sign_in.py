@@ -460,7 +460,7 @@ def test_single_sign_on_from_end_to_end(cluster, provider, house):
     by_password = Browser(cluster)
     ok(by_password.call("POST", "session", {"login": member.login, "password": "correct horse battery"}), 201)
     refused(by_password.call("GET", f"orgs/{org}/members"), 403, "SAML enforcement")
-    refused(by_password.call("PUT", f"user/tokens/{token_id}/sso/{org}"), 403, "Sign in through")
+    refused(by_password.call("PUT", f"user/tokens/{token_id}/sso/{org}"), 403, "Sign in with single sign-on")
     said = ok(by_password.call("GET", "session"), 200).json()
     assert said["organizations"] == [] and said["sign_on_needed"] == [org]
     assert provider.url in [one["issuer"] for one in said["sign_in"]["issuers"]]

@@ -59,7 +59,7 @@ def test_restored_registry_keeps_no_address_of_the_original(folder):
                          "set=keeper.announce=192.0.2.6:7000", "set=gateway.blob_max=2G")
     said = call(folder / "var", f"from={backup}; open_registry_directory; restore_configuration")
     assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
-    assert "/srv/disk1 are not used, because they belong to the registry in /srv/first" in said
+    assert "/srv/disk1 will not be used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
     assert options[-1] == "set=gateway.blob_max=2G" and f"port={port}" in options
     assert not [line for line in options if "192.0.2" in line or "disk1" in line]

@@ -188,8 +188,8 @@ def test_a_robot_has_tokens_and_no_more(cluster, owner):
     assert ok(rest(cluster, "GET", tokens, owner.token), 200).json() == [shown]
     me = ok(rest(cluster, "GET", "user", made["token"]), 200).json()
     assert me["type"] == "Bot" and me["login"] == f"{owner.org}+builder"
-    refused(rest(cluster, "GET", "user/tokens", made["token"]), 403, "Only users")
-    refused(rest(cluster, "POST", "user/tokens", made["token"], json={}), 403, "Only users")
+    refused(rest(cluster, "GET", "user/tokens", made["token"]), 403, "Managing your own credentials")
+    refused(rest(cluster, "POST", "user/tokens", made["token"], json={}), 403, "Managing your own credentials")
     refused(cluster.admin("PUT", f"orgs/{owner.org}/memberships/{owner.org}+builder", {"role": "admin"}), 404, "Not")
     refused(cluster.admin("POST", f"admin/users/{owner.org}+builder/authorizations", {}), 404, "Not Found")
     refused(cluster.admin("POST", "admin/organizations", {"login": "of-a-robot", "admin": f"{owner.org}+builder"}), 422,

@@ -150,7 +150,7 @@ static void remaining_disks_need_free_space(void **state)
 		s.node[i].used = 300000;
 		s.node[i].host = i == 0 ? "x" : i < 5 ? "y" : "z";
 	}
-	expect(&s, "fewer hosts than replicas would remain");
+	expect(&s, "there would be fewer hosts than replicas");
 	end(&s);
 }
 
@@ -187,7 +187,7 @@ static void only_downtime_observed_by_a_keeper_counts(void **state)
 	silence(&s, 0, 10 * HALF_HOUR);
 	s.node[0].silent_ms = HALF_HOUR - 1;
 	expect(&s, "no keeper has been in contact with a majority of the other daemons "
-		   "for all of keeper.out_after");
+		   "for the whole keeper.out_after period");
 	end(&s);
 }
 

@@ -80,7 +80,7 @@ check_new_package() {
 		return 0
 	new=yes
 	refusal="the source is $visibility, but new packages of $owner are $first by default:"
-	refusal+=" change the default visibility for the import"
+	refusal+=" change that default before the import"
 	((${seen[$first]} <= ${seen[${visibility:-public}]-0}))
 }
 

@@ -148,7 +148,7 @@ list_harbor() {
 # list_registry: uses the catalog. Many registries have none, or restrict it; the path then names a single repository.
 list_registry() {
 	local check="check the name, or set PACKHOUSE_IMPORT_LOGIN"
-	[ ! -s "$work/login" ] || check="check the name, and that the credentials have access"
+	[ ! -s "$work/login" ] || check="check the name and the credentials' permissions"
 	log_in "$there/_catalog"
 	if list_pages there "$there/_catalog?n=1000" >"$work/list" &&
 		jq -c --arg path "$path" '.repositories[]? | {name: .} |

@@ -112,8 +112,8 @@ static int await_change_delegations(struct request *rq, bool revoke)
 	if (rc == ERR_FIXED_TAG)
 		return reply_api_error(
 			rq, 403,
-			"An alias cannot be revoked while it serves immutable "
-			"tags; remove the matching pattern from fixed_tags first. Nothing was "
+			"An alias cannot be revoked while immutable tags can be pulled through "
+			"it; remove the matching pattern from fixed_tags first. Nothing was "
 			"changed");
 	if (rc < 0)
 		return reply_failure(rq, rc, "changing delegations");

@@ -265,10 +265,11 @@ static int await_store_hook(struct request *rq, struct subject *s)
 	s->hook.origin = request_base_url(rq);
 	rc = await_hook_set(rq->worker->metadb, &who, &s->at, &s->hook);
 	if (rc == ERR_CONFLICT)
-		return api_json_refuse(rq, "Hook", "url", "custom",
-				       "the webhook limit is reached (20 per account or "
-				       "package, 200 per account including its packages); "
-				       "delete a webhook first");
+		return api_json_refuse(
+			rq, "Hook", "url", "custom",
+			"the webhook limit is reached (20 on each account or package, and 200 "
+			"in total on an account and its packages); "
+			"delete a webhook first");
 	if (rc == 0)
 		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->hook.id, s->base,
 				    &s->hook, &s->json);

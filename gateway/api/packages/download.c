@@ -44,7 +44,7 @@ const char *api_popular_words(struct request *rq, bool versions)
 			    "Publicly visible %s with more than %d downloads cannot be "
 			    "deleted. An owner of %s can override this with the parameter "
 			    "popular=true.",
-			    versions ? "package versions" : "packages with a version",
+			    versions ? "package versions" : "packages that have a version",
 			    DOWNLOADS_POPULAR, rq->repo.namespace);
 }
 

@@ -25,8 +25,8 @@ static int await_alias_end(struct request *rq, int64_t namespace_id, int64_t pac
 	if (rc == ERR_FIXED_TAG)
 		return reply_api_error(
 			rq, 403,
-			"This alias cannot be removed because it serves immutable tags. "
-			"Remove the matching pattern from fixed_tags first.");
+			"This alias cannot be removed because immutable tags can be pulled "
+			"through it. Remove the matching pattern from fixed_tags first.");
 	return rc < 0 ? reply_failure(rq, rc, "removing a package alias") : reply(rq, 204);
 }
 

@@ -40,16 +40,17 @@ const char *settings_words(struct request *rq, enum settings_refusal why,
 			"The repository %s must belong to %s, the owner of the package",
 			c->subject, c->there);
 	case SETTINGS_POLICY:
-		return arena_printf(rq->arena,
-				    "The organization %s does not allow %s packages: an owner "
-				    "can change its package settings",
-				    c->there, visibility_name(c->visibility));
+		return arena_printf(
+			rq->arena,
+			"The organization %s does not allow %s packages: an owner can allow "
+			"them in the organization's package settings",
+			c->there, visibility_name(c->visibility));
 	case SETTINGS_NO_INTERNAL:
 		return "Only packages of organizations can be internal";
 	case SETTINGS_OWNERS_ONLY:
 		return arena_printf(rq->arena,
-				    "Changing a public package to %s requires an owner of %s",
-				    visibility_name(c->visibility), c->there);
+				    "Only an owner of %s can change a public package to %s",
+				    c->there, visibility_name(c->visibility));
 	case SETTINGS_ALIAS:
 		return "The name is reserved as an alias of a package that was renamed or "
 		       "transferred";

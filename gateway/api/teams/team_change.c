@@ -45,7 +45,7 @@ static int refuse_answer(struct request *rq, int answer)
 			{422, "privacy", "invalid",
 			 "must be \"closed\" for a team with a parent or children"},
 		[TEAM_NO_MEMBER] = {422, "maintainers", "invalid",
-				    "must be usernames of members of the organization"},
+				    "must list only usernames of members of the organization"},
 		[TEAM_TOO_MANY] = {403, NULL, NULL, "The organization has too many teams"},
 		[TEAM_NAME_EMPTY] = {422, "name", "invalid",
 				     "must contain at least one ASCII letter or digit"},
@@ -178,10 +178,11 @@ static int await_repository(struct request *rq, const char *full, int64_t *id)
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up a repository");
 	if (rc == ERR_NOT_FOUND || (r.role < REPOSITORY_ADMIN && !rq->org->site))
-		return api_json_wrong(rq, RESOURCE, "repo_names",
-				      "must be repositories in the organization on which "
-				      "you have the admin role, such as %s/NAME",
-				      org->login);
+		return api_json_wrong(
+			rq, RESOURCE, "repo_names",
+			"must list only repositories in the organization on which "
+			"you have the admin role, such as %s/NAME",
+			org->login);
 	*id = r.id;
 	return 0;
 }

@@ -78,7 +78,7 @@ int api_identity_create(struct request *rq)
 		return api_json_wrong(
 			rq, RESOURCE, "issuer",
 			"must be the URL of an issuer listed in admin/issuers, or null if "
-			"the subject is a name used by forge sync");
+			"the subject is a forge username for forge sync");
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
 	if (rc == IDENTITY_ADDED)

@@ -19,9 +19,10 @@
 
 static int reply_no_request(struct request *rq)
 {
-	return reply_api_error(rq, 404,
-			       "This browser has no such identity request, or it has expired; "
-			       "sign in through the provider again");
+	return reply_api_error(
+		rq, 404,
+		"The request to link this identity has expired or was not started in this "
+		"browser; sign in through the identity provider again");
 }
 
 int api_identity_request_get(struct request *rq)
@@ -73,6 +74,6 @@ int api_identity_request_confirm(struct request *rq)
 		return reply_api_error(
 			rq, 403,
 			"This account cannot confirm the identity; sign in to the account "
-			"that has its email address, or ask a site administrator");
+			"that has the identity's email address, or ask a site administrator");
 	return rc < 0 ? reply_failure(rq, rc, "linking an identity") : reply(rq, 204);
 }

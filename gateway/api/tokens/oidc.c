@@ -225,8 +225,10 @@ static int await_target(struct request *rq, const struct jwt *t, const struct is
 				    "site administrator can view and change the rules at "
 				    "admin/issuers");
 	if (rc < 0)
-		return refuse_oauth(rq, "invalid_target",
-				    "the matching rule does not produce a valid OWNER/NAME");
+		return refuse_oauth(
+			rq, "invalid_target",
+			"the matching rule does not produce a valid repository name "
+			"(OWNER/NAME)");
 	rc = await_repository_find(rq->worker->metadb, rq->arena, 0, grant->owner,
 				   grant->repository, out);
 	if (rc == ERR_NOT_FOUND)

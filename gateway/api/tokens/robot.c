@@ -121,10 +121,11 @@ static const char *read_name(struct request *rq, const json_t *body, int *status
 	name = login_fold(rq->arena, text, strlen(text));
 	if (login_valid(name, strlen(name)))
 		return name;
-	*status = api_json_wrong(rq, RESOURCE, "name",
-				 "must be 1 to %d letters, digits and single inner hyphens, "
-				 "such as ci; the robot's username will be ORGANIZATION+NAME",
-				 ROBOT_NAME_MAX);
+	*status = api_json_wrong(
+		rq, RESOURCE, "name",
+		"must be 1 to %d characters (letters, digits and single hyphens between them), "
+		"such as ci; the robot's username will be ORGANIZATION+NAME",
+		ROBOT_NAME_MAX);
 	return NULL;
 }
 

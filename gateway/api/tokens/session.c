@@ -124,8 +124,8 @@ static int await_refuse_elevation(struct request *rq)
 	if (!e.auth_time_missing)
 		return reply_api_error(
 			rq, 403,
-			"Enter your password or sign in again. With an identity provider, "
-			"add prompt=login to its login URL.");
+			"Enter your password or sign in again. If you sign in through an "
+			"identity provider, add prompt=login to its login URL.");
 	return reply_api_error(
 		rq, 403,
 		"Your identity provider did not report when you authenticated (auth_time). "

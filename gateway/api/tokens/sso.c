@@ -123,11 +123,10 @@ int api_user_token_sso_put(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
-		return reply_api_error(
-			rq, 403,
-			"Sign in through the single sign-on of %s, and authorize the "
-			"token in that session",
-			org.login);
+		return reply_api_error(rq, 403,
+				       "Sign in with single sign-on for %s, then authorize the "
+				       "token in that session",
+				       org.login);
 	return rc < 0 ? reply_failure(rq, rc, "authorizing a token") : reply(rq, 204);
 }
 

@@ -210,7 +210,7 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 		return reply_api_error(
 			rq, 403,
 			"A token cannot outlive the token that creates it, which "
-			"expires at %s: request an earlier expiry, or none",
+			"expires at %s: request an earlier expiry, or omit expires_at",
 			api_json_time(rq->arena, rq->caller->expires_at));
 	case TOKEN_BEYOND_LIMITS:
 		return reply_api_error(rq, 403,
@@ -274,9 +274,10 @@ int api_token_id(struct request *rq, const char *param, int64_t *out)
 int api_token_creator(struct request *rq)
 {
 	if (rq->caller->kind != TOKEN_PERSONAL && rq->caller->kind != TOKEN_SESSION)
-		return reply_api_error(rq, 403,
-				       "Only users can manage their own credentials, with a "
-				       "personal access token or a session");
+		return reply_api_error(
+			rq, 403,
+			"Managing your own credentials requires a user's personal access token "
+			"or browser session");
 	if (!auth_has_scopes(rq, SCOPE_USER) && !auth_site_admin(rq))
 		return reply_api_error(rq, 403,
 				       "The token provided does not have the scope user");

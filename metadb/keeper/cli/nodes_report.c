@@ -65,8 +65,8 @@ static void print_sizes(const struct layout *l, FILE *out)
 				l->node[i].name, l->node[i].name);
 	}
 	if (shared)
-		fputs("Daemons that share a file system each count an equal part of its "
-		      "free space.\n",
+		fputs("The free space of a shared file system is divided equally among its "
+		      "daemons.\n",
 		      out);
 }
 

@@ -97,8 +97,8 @@ static void print_processes(struct secrets_command *c, const struct secrets_stat
 	bool waiting = !s->paused && *newest != '\0' && strcmp(newest, s->key_id) != 0;
 
 	if (waiting)
-		printf("note: key %s is not active yet: every gateway and keeper must have it, "
-		       "and all processes of older releases must have been stopped for a "
+		printf("note: key %s is not active yet: it becomes active when every gateway "
+		       "and keeper has it and no process of an older release has run for a "
 		       "minute\n",
 		       newest);
 	for (int i = 0; i < s->process_count; i++) {

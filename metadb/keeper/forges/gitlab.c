@@ -248,8 +248,9 @@ static int add_project(struct gitlab *g, const json_t *from, json_t *names)
 	bool readable = rc == 0 && levels_there != NULL;
 
 	if (levels_there == NULL)
-		reader_warn(g->r, "repository", name,
-			    "cannot read its group, so its roles are left unchanged");
+		reader_warn(
+			g->r, "repository", name,
+			"cannot read its group, so the repository's roles are left unchanged");
 	rc = reader_skip(g->r, rc, "repository", name);
 	if (rc == 0)
 		json_array_append_new(

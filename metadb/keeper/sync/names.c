@@ -42,9 +42,9 @@ static void tell_taken(struct names *n, const char *name, const char *login)
 {
 	sync_report(
 		n->s, SYNC_SKIP,
-		"user %s: maps to the existing account %s, which is not linked to that name; "
-		"if they are the same person, a site administrator can link them with POST "
-		"admin/users/%s/identities {\"issuer\": null, \"subject\": \"%s\"}",
+		"user %s: maps to the existing account %s, which is not linked to this forge "
+		"user; if they are the same person, a site administrator can link them with "
+		"POST admin/users/%s/identities {\"issuer\": null, \"subject\": \"%s\"}",
 		name, login, login, name);
 }
 
