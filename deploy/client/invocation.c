@@ -8,6 +8,7 @@
 
 #include "proto/base/plain_text.h"
 #include "proto/base/utf8.h"
+#include "proto/json/json_arena.h"
 #include "proto/json/json_text.h"
 #include "proto/settings/rows.h"
 #include "proto/settings/value.h"
@@ -218,15 +219,9 @@ const char *read_secret(const char *path, const char *prompt)
 	return arena_memdup(invocation.arena, text, len);
 }
 
-static void release(void *json)
-{
-	json_decref(json);
-}
-
 json_t *owned(json_t *json)
 {
-	arena_defer(invocation.arena, release, json);
-	return json;
+	return arena_own_json(invocation.arena, json);
 }
 
 json_t *pack(const char *fmt, ...)

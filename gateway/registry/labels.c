@@ -8,6 +8,7 @@
 
 #include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/source_url.h"
 
 static const struct {
@@ -20,15 +21,10 @@ static const struct {
 };
 #define SHOWN (sizeof(shown) / sizeof(shown[0]))
 
-static void drop(void *json)
-{
-	json_decref(json);
-}
-
 void labels_init(struct labels *l, struct arena *a)
 {
 	*l = (struct labels){.arena = a, .map = json_object()};
-	arena_defer(a, drop, l->map);
+	arena_own_json(a, l->map);
 }
 
 /* Bytes of the first `chars` characters; a text of jansson's is valid UTF-8. */

@@ -11,6 +11,7 @@
 #include "metadb/core/query.h"
 #include "proto/async/task.h"
 #include "proto/compute/compute.h"
+#include "proto/json/json_arena.h"
 
 #define PAGE  200
 #define FREED 50 /* versions whose blobs are looked at in one statement */
@@ -29,7 +30,7 @@ static int read_document(struct arena *a, const char *text, struct retention_rul
 
 	if (document == NULL)
 		return ERR_CORRUPT;
-	arena_defer(a, (void (*)(void *))json_decref, document);
+	arena_own_json(a, document);
 	return retention_rules_read(a, document, out, &field, &words) < 0 ? ERR_CORRUPT : 0;
 }
 

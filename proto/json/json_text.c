@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/utf8.h"
+#include "proto/json/json_arena.h"
 
 static const struct {
 	const char *token, *cause;
@@ -82,11 +83,6 @@ static const char *cause_of(struct arena *a, struct slice read, const json_error
 	return message_of(a, error);
 }
 
-static void release_json(void *json)
-{
-	json_decref(json);
-}
-
 int json_text_parse(struct arena *a, struct slice text, size_t flags, json_t **out,
 		    const char **why)
 {
@@ -94,7 +90,7 @@ int json_text_parse(struct arena *a, struct slice text, size_t flags, json_t **o
 
 	*out = json_loadb(text.data, text.len, flags, &error);
 	if (*out != NULL) {
-		arena_defer(a, release_json, *out);
+		arena_own_json(a, *out);
 		return 0;
 	}
 	if ((size_t)error.position < text.len)

@@ -13,6 +13,7 @@
 #include "gateway/oidc/oidc_job.h"
 #include "gateway/oidc/oidc_rules.h"
 #include "gateway/text/base64.h"
+#include "proto/json/json_arena.h"
 
 #define NOW    1700000000
 #define ISSUER "https://issuer.example/x"
@@ -344,8 +345,7 @@ static json_t *json(const char *text)
 	json_t *value = json_loads(text, 0, NULL);
 
 	assert_non_null(value);
-	arena_defer(arena, (void (*)(void *))json_decref, value);
-	return value;
+	return arena_own_json(arena, value);
 }
 
 static void patterns(void **state)

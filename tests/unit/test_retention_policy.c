@@ -15,6 +15,7 @@
 
 #include "metadb/retention/policy.h"
 #include "metadb/retention/series.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/version_order.h"
 
 #define DAY	   86400
@@ -27,7 +28,7 @@ static void read_text(struct arena *a, const char *text, struct retention_rules 
 	const char *field, *words;
 
 	assert_non_null(document);
-	arena_defer(a, (void (*)(void *))json_decref, document);
+	arena_own_json(a, document);
 	assert_int_equal(retention_rules_read(a, document, out, &field, &words), 0);
 }
 

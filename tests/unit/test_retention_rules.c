@@ -9,6 +9,7 @@
 
 #include "metadb/retention/rules.h"
 #include "metadb/retention/series.h"
+#include "proto/json/json_arena.h"
 
 static int read_text(struct arena *a, const char *text, struct retention_rules *out,
 		     const char **field, const char **words)
@@ -16,7 +17,7 @@ static int read_text(struct arena *a, const char *text, struct retention_rules *
 	json_t *document = json_loads(text, 0, NULL);
 
 	assert_non_null(document);
-	arena_defer(a, (void (*)(void *))json_decref, document);
+	arena_own_json(a, document);
 	return retention_rules_read(a, document, out, field, words);
 }
 

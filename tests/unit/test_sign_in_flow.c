@@ -13,6 +13,7 @@
 #include "gateway/oidc/oidc_accounts.h"
 #include "gateway/oidc/sign_in_flow.h"
 #include "gateway/text/base64.h"
+#include "proto/json/json_arena.h"
 
 #define NOW  1700000000
 #define KEY  "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -139,8 +140,7 @@ static json_t *json(const char *text)
 	json_t *value = json_loads(text, JSON_DECODE_ANY, NULL);
 
 	assert_non_null(value);
-	arena_defer(arena, (void (*)(void *))json_decref, value);
-	return value;
+	return arena_own_json(arena, value);
 }
 
 #define CREATES                                                                         \

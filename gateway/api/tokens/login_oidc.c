@@ -24,6 +24,7 @@
 #include "metadb/accounts/accounts.h"
 #include "metadb/credentials/identity_requests.h"
 #include "metadb/credentials/sso.h"
+#include "proto/json/json_arena.h"
 
 #define SALT_DIGITS   32
 #define ID_DIGITS     18
@@ -278,7 +279,7 @@ static int read_claims(struct request *rq, const struct issuer *i,
 	if (creates == NULL)
 		return reply_failure(rq, ERR_CORRUPT,
 				     "reading an issuer's account creation rules");
-	arena_defer(rq->arena, (void (*)(void *))json_decref, creates);
+	arena_own_json(rq->arena, creates);
 	*out = (struct identity_claims){.issuer_id = i->id};
 	out->subject = oidc_claim_text(rq->arena, t->claims, s->subject_claim);
 	if (out->subject == NULL || *out->subject == '\0' ||

@@ -18,6 +18,7 @@
 
 #include "metadb/keeper/forges/json_repair.h"
 #include "proto/base/curl_trust.h"
+#include "proto/json/json_arena.h"
 
 #define CONNECT_SECONDS 10L
 #define ANSWER_SECONDS	60L
@@ -582,11 +583,6 @@ static int get_json(struct fetch *f, const char *url, json_t **out)
 	return 0;
 }
 
-static void release_json(void *json)
-{
-	json_decref(json);
-}
-
 int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **out)
 {
 	const char *url = arena_printf(a, "%s/%s", f->url, path);
@@ -594,7 +590,7 @@ int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **ou
 
 	if (rc < 0)
 		return rc;
-	arena_defer(a, release_json, *out);
+	arena_own_json(a, *out);
 	return json_is_object(*out) ? 0
 				    : fail(f, ERR_PROTOCOL, "%s: expected a JSON object", url);
 }
@@ -650,7 +646,7 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 	const char *first = arena_printf(a, "%s/%s", f->url, path), *url = first;
 	json_t *list = json_array();
 
-	arena_defer(a, release_json, list);
+	arena_own_json(a, list);
 	note_page_size(f, strtoul(strrchr(path, '=') + 1, NULL, 10));
 	for (int pages = 1; pages <= FETCH_PAGES_MAX; pages++) {
 		int rc = add_page(f, url, list);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/base/curl_trust.h"
+#include "proto/json/json_arena.h"
 
 #define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
 #define TIMEOUT_SECONDS 10L
@@ -122,11 +123,6 @@ static int prepare(struct kubernetes *k, struct arena *a, const char *group, con
 	return 0;
 }
 
-static void release_json(void *json)
-{
-	json_decref(json);
-}
-
 /* Sends GET, or DELETE if there are `options`. Returns the status or an error. */
 static int request(struct kubernetes *k, struct arena *a, const char *group, const char *path,
 		   const char *options, json_t **response)
@@ -152,7 +148,7 @@ static int request(struct kubernetes *k, struct arena *a, const char *group, con
 		return fail(k, "cannot reach the Kubernetes API", curl_easy_strerror(code));
 	curl_easy_getinfo(k->curl, CURLINFO_RESPONSE_CODE, &status);
 	*response = json_loadb(k->response, k->len, 0, NULL);
-	arena_defer(a, release_json, *response);
+	arena_own_json(a, *response);
 	message = json_string_value(json_object_get(*response, "message"));
 	/* For the callers that treat this response as a failure. */
 	fail(k, arena_printf(a, "the Kubernetes API responded with status %ld", status),

@@ -10,6 +10,7 @@
 #include "metadb/accounts/forges.h"
 #include "metadb/credentials/issuers.h"
 #include "proto/async/thread_pool.h"
+#include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
 #define READINGS_MAX 5
@@ -28,11 +29,6 @@ struct reading {
 	int rc;
 };
 
-static void release_json(void *json)
-{
-	json_decref(json);
-}
-
 static void read_forge(void *arg)
 {
 	struct reading *r = arg;
@@ -41,7 +37,7 @@ static void read_forge(void *arg)
 	fetch_begin(r->w->fetch);
 	r->rc = forge_read(r->w->fetch, r->arena, r->w->forge, organizations);
 	r->document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
-	arena_defer(r->arena, release_json, r->document);
+	arena_own_json(r->arena, r->document);
 }
 
 struct way {

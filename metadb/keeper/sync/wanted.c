@@ -8,6 +8,7 @@
 #include "metadb/accounts/accounts.h"
 #include "proto/base/spelling.h"
 #include "proto/base/utf8.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/name.h"
 #include "proto/model/source_url.h"
 
@@ -43,11 +44,6 @@ KEYS(repository_keys, "name", "visibility", "description", "homepage", "source_u
 KEYS(member_keys, "login", "role", "email", "forge_subject");
 KEYS(collaborator_keys, "login", "permission", "email", "forge_subject");
 KEYS(team_role_keys, "slug", "permission");
-
-static void drop(void *json)
-{
-	json_decref(json);
-}
 
 static void mistake(struct reading *r, const char *place, const char *what)
 {
@@ -480,7 +476,7 @@ static void read_organizations(struct reading *r, const json_t *document, struct
 			o->partial = json_is_true(json_object_get(each, "forge_partial"));
 			o->warnings = r->warnings =
 				json_copy(json_object_get(each, "forge_warnings"));
-			arena_defer(r->arena, drop, o->warnings);
+			arena_own_json(r->arena, o->warnings);
 			read_roles(r, place, each, "forge_suspended", &member_keys,
 				   membership_of, &o->suspended);
 		}
