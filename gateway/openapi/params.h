@@ -64,6 +64,12 @@ const char *params_text(struct arena *a, const json_t *value);
  */
 const char *params_words(struct arena *a, const json_t *schema);
 
+/*
+ * The fault of a rejected text or list of texts that has the right type, such as "is not a
+ * valid digest". Returns NULL for other values, which params_words() explains.
+ */
+const char *params_fault(struct arena *a, const json_t *schema, const json_t *value);
+
 /* Is it a number with an x-unit, for which a duration such as "30m" may stand? */
 bool params_is_duration(const json_t *schema);
 

@@ -70,11 +70,16 @@ static const char *range(struct arena *a, const json_t *schema, const char *leas
 	return from > 0 ? arena_printf(a, " (at least %lld%s)", from, unit) : "";
 }
 
-static const char *words_of_text(struct arena *a, const json_t *schema)
+static bool is_time(const json_t *schema)
 {
 	const char *format = json_string_value(json_object_get(schema, "format"));
 
-	if (format != NULL && strcmp(format, "date-time") == 0)
+	return format != NULL && strcmp(format, "date-time") == 0;
+}
+
+static const char *words_of_text(struct arena *a, const json_t *schema)
+{
+	if (is_time(schema))
 		return "a time such as 2026-01-31T12:00:00Z";
 	return arena_printf(a, "text%s",
 			    range(a, schema, "minLength", "maxLength", " characters"));
@@ -123,6 +128,41 @@ const char *params_words(struct arena *a, const json_t *schema)
 	if (has_type(schema, "string"))
 		return words_of_text(a, schema);
 	return has_type(schema, "object") ? "an object" : "";
+}
+
+/* Does params_words() describe the schema only as "text"? */
+static bool is_free_text(const json_t *schema)
+{
+	return has_type(schema, "string") && !params_is_duration(schema) && !is_time(schema) &&
+	       json_object_get(schema, "enum") == NULL;
+}
+
+const char *params_fault(struct arena *a, const json_t *schema, const json_t *value)
+{
+	const json_t *items = json_object_get(schema, "items");
+	const json_t *longest = json_object_get(schema, "maxLength");
+	const json_t *most = json_object_get(schema, "maxItems");
+	const char *format = json_string_value(json_object_get(schema, "x-format"));
+	json_int_t size = (json_int_t)json_array_size(value);
+
+	if (size > 0 && is_free_text(items) &&
+	    size >= json_integer_value(json_object_get(schema, "minItems")) &&
+	    (most == NULL || size <= json_integer_value(most))) {
+		format = json_string_value(json_object_get(items, "x-format"));
+		return format == NULL ? "has an invalid element"
+				      : arena_printf(a, "has an element that is not a valid %s",
+						     format);
+	}
+	if (!json_is_string(value) || !is_free_text(schema))
+		return NULL;
+	size = (json_int_t)json_string_length(value);
+	if (size == 0)
+		return "must not be empty";
+	if (longest != NULL && size > json_integer_value(longest))
+		return arena_printf(a, "is too long%s",
+				    range(a, schema, "minLength", "maxLength", " characters"));
+	return format == NULL ? "has an invalid value"
+			      : arena_printf(a, "is not a valid %s", format);
 }
 
 static bool listed(const json_t *values, const json_t *value)

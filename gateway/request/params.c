@@ -10,6 +10,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/secret_words.h"
 #include "proto/base/log.h"
+#include "proto/json/json_arena.h"
 
 #define PREFIX	 "/api/v3"
 #define RESOURCE "Request"
@@ -106,11 +107,17 @@ const char *api_params_fit(struct request *rq, const char *field)
 	const json_t *schema = field_of(operation_of(rq), field);
 	const char *words = params_words(rq->arena, schema);
 	const char *more = json_string_value(json_object_get(schema, "description"));
+	const json_t *value = json_object_get(rq->said, field);
+	const char *query = request_query(rq, field), *fault;
 
 	if (*words == '\0')
 		return more;
-	return arena_printf(rq->arena, "must be %s%s%s", words, more != NULL ? ". " : "",
-			    more != NULL ? more : "");
+	if (value == NULL && query != NULL)
+		value = arena_own_json(rq->arena, json_string(query));
+	fault = params_fault(rq->arena, schema, value);
+	if (fault == NULL)
+		fault = arena_printf(rq->arena, "must be %s", words);
+	return more != NULL ? arena_printf(rq->arena, "%s. %s", fault, more) : fault;
 }
 
 static int refuse_unknown(struct request *rq, const json_t *operation, const char *name)
@@ -335,11 +342,6 @@ static void restate(struct request *rq, json_t *all)
 	}
 }
 
-static void drop(void *json)
-{
-	json_decref(json);
-}
-
 int api_params_merge(struct request *rq, json_t **body)
 {
 	struct reading r = {.rq = rq, .operation = operation_of(rq)};
@@ -352,8 +354,7 @@ int api_params_merge(struct request *rq, json_t **body)
 		return 0;
 	r.closed = json_is_true(json_object_get(r.operation, "closed")) ||
 		   says_any(rq, *body, json_object_get(r.operation, "closed_when"));
-	r.all = json_object();
-	arena_defer(rq->arena, drop, r.all);
+	r.all = arena_own_json(rq->arena, json_object());
 	json_object_foreach(*body, name, value) {
 		status = add_member(&r, name, value);
 		if (status != 0)

@@ -49,6 +49,8 @@ const char *api_params_meant(const struct request *rq, const char *name);
 int api_params_unchanged(struct request *rq, const char *field, const char *current,
 			 const char *hint);
 
-/* What a field of this request may be: "must be read, write or admin". NULL: the description
- * does not say. */
+/*
+ * Explains why a field of this request was rejected: "must be read, write or admin", or "is not
+ * a valid digest". Returns NULL if the OpenAPI description has nothing about the field.
+ */
 const char *api_params_fit(struct request *rq, const char *field);

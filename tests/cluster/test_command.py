@@ -96,7 +96,7 @@ def test_logs_are_merged_chronologically(packhouse, names):
     (["org", "leave", "cmd-acme", ".."], "are not valid names"),
     (["logs", "gateway"], "there is no process gateway (choose from: gateway-1 gateway-2 metadb"),
     (["logs", "--lines", "all"], "--lines all: expected a number"),
-    (["user", "add", "a b"], "login: must be text"),
+    (["user", "add", "a b"], "login: is not a valid name"),
 ])
 def test_invalid_arguments_are_reported(packhouse, words, complaint):
     with pytest.raises(Failed) as failed:

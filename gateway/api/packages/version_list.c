@@ -149,7 +149,8 @@ static int await_named(struct request *rq, const struct package_detail *package)
 	int rc = 0;
 
 	if (tag != NULL && text != NULL)
-		return invalid(rq, "digest");
+		return api_json_wrong(rq, "PackageVersion", "digest",
+				      "cannot be combined with tag");
 	if (tag != NULL && !tag_valid(tag, strlen(tag)))
 		return invalid(rq, "tag");
 	if (text != NULL && digest_parse(text, strlen(text), &digest) < 0)

@@ -87,18 +87,15 @@ static const char *decode(struct request *rq, const char *content, int *status)
 	for (; *content != '\0'; content++)
 		if (strchr("\r\n\t ", *content) == NULL)
 			*to++ = *content;
-	if (base64_decode(rq->arena, BASE64_STANDARD, plain, (size_t)(to - plain), &out) < 0 ||
-	    memchr(out.data, '\0', out.len) != NULL) {
-		*status = api_json_invalid(rq, RESOURCE, "content", "invalid");
-		return NULL;
-	}
-	if (out.len > REPOSITORY_README_MAX) {
-		*status = api_json_invalid(rq, RESOURCE, "content", "too_long");
-		return NULL;
-	}
-	if (!utf8_valid(out.data))
-		*status = api_json_invalid(rq, RESOURCE, "content", "invalid");
-	return out.data;
+	if (base64_decode(rq->arena, BASE64_STANDARD, plain, (size_t)(to - plain), &out) < 0)
+		*status = api_json_wrong(rq, RESOURCE, "content", "is not valid Base64");
+	else if (out.len > REPOSITORY_README_MAX)
+		*status = api_json_refuse(rq, RESOURCE, "content", "too_long",
+					  "must not exceed 512 KiB when decoded");
+	else if (memchr(out.data, '\0', out.len) != NULL || !utf8_valid(out.data))
+		*status = api_json_wrong(rq, RESOURCE, "content",
+					 "must be UTF-8 without NUL characters when decoded");
+	return *status == 0 ? out.data : NULL;
 }
 
 int api_readme_content(struct request *rq, const json_t *body, const char **out)
