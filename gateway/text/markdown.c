@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
+#include "proto/base/utf8.h"
 
 #define CPU_MAX_US     500000
 #define ELAPSED_MAX_S  30
@@ -39,34 +40,64 @@ static void *limited_calloc(size_t count, size_t size)
 	return memset(limited_realloc(NULL, count * size), 0, count * size);
 }
 
+/* Returns the number of bytes consumed. The library decodes &#xFFFF; to a byte that is not
+ * UTF-8. */
+static size_t print_char(const char *text, FILE *out)
+{
+	size_t len = utf8_length(text);
+
+	if (len == 0) {
+		fputs("\uFFFD", out);
+		return 1;
+	}
+	fwrite(text, 1, len, out);
+	return len;
+}
+
 /* The library leaves the entities in raw HTML, but decodes one that is a whole paragraph. */
-static void print_decoded(const char *html)
+static void print_decoded(const char *html, FILE *out)
 {
 	while (*html != '\0') {
 		size_t len = *html == '&' ? 1 + strspn(html + 1, ENTITY_CHARS) : 0;
 
 		if (len > 1 && html[len] == ';') {
 			char *p = cmark_markdown_to_html(html, len + 1, 0);
+			size_t end = strlen(p) - strlen("</p>\n");
 
-			printf("%.*s", (int)(strlen(p) - strlen("<p></p>\n")),
-			       p + strlen("<p>"));
+			for (size_t at = strlen("<p>"); at < end;)
+				at += print_char(p + at, out);
 			free(p);
 			html += len + 1;
 		} else {
-			putchar(*html++);
+			html += print_char(html, out);
 		}
 	}
 }
 
-int markdown_child_main(void)
+void markdown_convert(struct cmark_mem *memory, FILE *in, FILE *out)
 {
 	static const char *const extensions[] = {"table", "strikethrough", "autolink",
 						 "tagfilter", "tasklist"};
-	static cmark_mem memory = {limited_calloc, limited_realloc, free};
 	cmark_parser *parser;
 	char buffer[4096];
-	sigset_t none;
 	size_t len;
+
+	cmark_gfm_core_extensions_ensure_registered();
+	parser = cmark_parser_new_with_mem(OPTIONS, memory);
+	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
+		cmark_parser_attach_syntax_extension(
+			parser, cmark_find_syntax_extension(extensions[i]));
+	while ((len = fread(buffer, 1, sizeof(buffer), in)) > 0)
+		cmark_parser_feed(parser, buffer, len);
+	print_decoded(cmark_render_html(cmark_parser_finish(parser), OPTIONS,
+					cmark_parser_get_syntax_extensions(parser)),
+		      out);
+}
+
+int markdown_child_main(void)
+{
+	static cmark_mem memory = {limited_calloc, limited_realloc, free};
+	sigset_t none;
 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
@@ -75,15 +106,7 @@ int markdown_child_main(void)
 	alarm(ELAPSED_MAX_S);
 	if (setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_usec = CPU_MAX_US}, NULL))
 		return 1;
-	cmark_gfm_core_extensions_ensure_registered();
-	parser = cmark_parser_new_with_mem(OPTIONS, &memory);
-	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
-		cmark_parser_attach_syntax_extension(
-			parser, cmark_find_syntax_extension(extensions[i]));
-	while ((len = fread(buffer, 1, sizeof(buffer), stdin)) > 0)
-		cmark_parser_feed(parser, buffer, len);
-	print_decoded(cmark_render_html(cmark_parser_finish(parser), OPTIONS,
-					cmark_parser_get_syntax_extensions(parser)));
+	markdown_convert(&memory, stdin, stdout);
 	putchar('\0'); /* marks the output as complete: workers do not collect exit statuses */
 	_exit(fflush(stdout) != 0);
 }

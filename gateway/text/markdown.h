@@ -7,12 +7,19 @@
  */
 #pragma once
 
+#include <stdio.h>
+
 #include "proto/base/arena.h"
 
 #define MARKDOWN_MAX ((size_t)512 * 1024)
 
 /* The child is this program, with this as its only argument. */
 #define MARKDOWN_CHILD_ARG "--convert-markdown"
+
+struct cmark_mem;
+
+/* Converts in this process, without limits. What it allocates from `memory` is not freed. */
+void markdown_convert(struct cmark_mem *memory, FILE *in, FILE *out);
 
 /* The main function of the child: converts standard input to standard output. */
 int markdown_child_main(void);

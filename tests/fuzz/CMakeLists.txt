@@ -26,3 +26,7 @@ packhouse_fuzz_target(plain_text fuzz_plain_text.c LINK packhouse_base)
 packhouse_fuzz_target(verify_images fuzz_verify_images.c ../../metadb/keeper/cli/verify_images.c
 	LINK packhouse_model PkgConfig::JANSSON)
 packhouse_fuzz_target(client fuzz_client.c LINK packhouse_client_syntax)
+packhouse_fuzz_target(layer fuzz_layer.c ../../gateway/transfer/layer_read.c ../../gateway/text/decompress.c
+	SECONDS 3 LINK packhouse_gateway_text PkgConfig::ARCHIVE PkgConfig::ZSTD)
+packhouse_fuzz_target(markdown fuzz_markdown.c ../../gateway/text/markdown.c
+	SECONDS 3 LINK packhouse_base PkgConfig::CMARK)

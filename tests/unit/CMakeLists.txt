@@ -32,6 +32,8 @@ packhouse_unit_test(graphql test_graphql.c LINK packhouse_gateway_text)
 packhouse_unit_test(secret_words test_secret_words.c LINK packhouse_gateway_text)
 packhouse_unit_test(auth_header test_auth_header.c LINK packhouse_gateway_text)
 packhouse_unit_test(auth_cached test_auth_cached.c ../../gateway/auth/auth_cached.c LINK packhouse_requests)
+packhouse_unit_test(markdown_limit test_markdown_limit.c ../../gateway/api/site/markdown_post.c ../../gateway/api/slots.c
+	LINK packhouse_gateway_text -Wl,--wrap=task_caller,--wrap=await_sleep,--wrap=clock_now_ms,--wrap=await_compute)
 packhouse_unit_test(bearer test_bearer.c LINK packhouse_gateway_text)
 packhouse_unit_test(jwt test_jwt.c LINK packhouse_gateway_text)
 packhouse_unit_test(sign_in_flow test_sign_in_flow.c LINK packhouse_gateway_text)
