@@ -416,16 +416,17 @@ int web_reference_get(struct request *rq)
 	const char *name = path + owner_len + (path[owner_len] == '/');
 	size_t len = strcspn(name, ":@");
 	const char *version = strchr(name, '@') != NULL ? strchr(name, '@') : name + len;
+	const char *package = login_fold(rq->arena, name, len); /* tags keep their case */
 
 	if (!login_valid(owner, owner_len) || login_reserved(owner) ||
-	    (*name != '\0' && !repository_valid(name, len)) || strlen(version) > REFERENCE_MAX)
+	    (*name != '\0' && !repository_valid(package, len)) ||
+	    strlen(version) > REFERENCE_MAX)
 		return reply_not_found(rq);
 	if (*name == '\0')
 		reply_header(rq, "Location", "/%s", owner);
 	else
 		reply_header(rq, "Location", "/users/%s/packages/container/package/%s%s%s",
-			     owner,
-			     uri_escape(rq->arena, arena_memdup(rq->arena, name, len), ""),
+			     owner, uri_escape(rq->arena, package, ""),
 			     *version != '\0' ? "?version=" : "",
 			     uri_escape(rq->arena, version + (*version != '\0'), ""));
 	return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);

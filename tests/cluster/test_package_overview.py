@@ -74,6 +74,7 @@ def convert(cluster, text):
 
 @pytest.mark.parametrize("text, html", [
     ("", ""),
+    ("&#xFFFF;\n\n<div>&#xFFFE;", "<p>\ufffd</p>\n<div>\ufffd\n"),
     ("~~a~~ www.example.org", '<p><del>a</del> <a href="http://www.example.org">www.example.org</a></p>\n'),
     ("<div>&copy; &#60; &nothing; & &#10;</div>", "<div>© &lt; &amp;nothing; & \n</div>\n")])
 def test_markdown_is_converted(cluster, text, html):
@@ -96,6 +97,11 @@ def test_image_reference_redirects_whether_or_not_it_exists(cluster):
                               f":v1@{digest}": f"?version={quoted}", ":a%0d%0ab": "?version=a%0D%0Ab"}.items():
             response = requests.get(f"{cluster.url()}/{user.login}/{name}{suffix}", allow_redirects=False, timeout=300)
             assert (response.status_code, response.headers["Location"]) == (303, page + query)
+
+
+def test_image_reference_ignores_case_except_in_the_tag(cluster):
+    response = requests.get(f"{cluster.url()}/ACME/Secret:RC1", allow_redirects=False, timeout=300)
+    assert ok(response, 303).headers["Location"] == "/users/acme/packages/container/package/secret?version=RC1"
 
 
 @pytest.mark.parametrize("path", ["/settings/nothing", "/acme/No Name", "/favicon.ico", "/acme/app:" + "x" * 200])
