@@ -159,8 +159,15 @@ BEGIN
 			coalesce(m.variety, variety_undecided(m.id)) AS variety,
 			greatest(m.created_at, m.pushed_again_at, t.newest) AS pushed,
 			m.subject_digest IS NOT NULL OR (t.aside IS NOT NULL AND t.names IS NULL) AS has_subject,
-			EXISTS (SELECT FROM manifest_child c WHERE c.package_id = p_package
-				AND c.algorithm = m.algorithm AND c.digest = m.digest OFFSET 0) AS has_parent
+			-- RETENTION_CHILD or RETENTION_ORPHAN. Calling version_parents() for each row is slower.
+			CASE WHEN EXISTS (SELECT FROM manifest_child c WHERE c.package_id = p_package
+					AND c.algorithm = m.algorithm AND c.digest = m.digest
+					AND (SELECT coalesce(i.deleted_at, 'infinity') >= p_since FROM manifest i
+						WHERE i.id = c.manifest_id) OFFSET 0) THEN 4
+				WHEN t.names IS NULL AND EXISTS (SELECT FROM manifest_child c
+					WHERE c.package_id = p_package AND c.algorithm = m.algorithm
+					AND c.digest = m.digest OFFSET 0) THEN 256
+				ELSE 0 END AS listing
 		FROM (SELECT q.id FROM unnest(p_versions) AS q(id) ORDER BY q.id DESC) q
 		CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
 		CROSS JOIN LATERAL (SELECT string_agg(g.name, ' ' ORDER BY g.name) FILTER (WHERE NOT g.aside) AS names,
@@ -171,17 +178,12 @@ BEGIN
 		id := v.id;
 		algorithm := v.algorithm;
 		digest := v.digest;
-		kinds := (ARRAY[1, 2, 32, 8, 16])[v.variety] | CASE v.artifact_type
+		kinds := (ARRAY[1, 2, 32, 8, 16])[v.variety] | v.listing | CASE v.artifact_type
 			WHEN 'application/vnd.buildkit.cacheconfig.v0' THEN 64
 			WHEN 'application/vnd.cncf.helm.config.v1+json' THEN 128 ELSE 0 END;
 		attached := false;
 		IF v.has_subject THEN
 			attached := EXISTS (SELECT FROM version_subjects(p_package, v.id, p_since));
-		END IF;
-		IF v.has_parent THEN
-			-- RETENTION_CHILD or RETENTION_ORPHAN
-			kinds := kinds | coalesce((SELECT 4 FROM version_parents(ARRAY[v.id], p_since, 1)),
-				CASE WHEN v.names IS NULL THEN 256 ELSE 0 END);
 		END IF;
 		part := v.names IS NULL AND (attached OR kinds & 4 <> 0);
 		IF part AND NOT p_parts THEN
