@@ -61,6 +61,15 @@ class Managed(unittest.TestCase):
         self.assertEqual(sql(base, "SELECT relnamespace::regnamespace FROM pg_class WHERE relname = 'package'"), [role])
         self.assertRegex(metadb(role, base, "admin-token", "--login", "ann")[0], "^ph_")
 
+    def test_minimum_server_version_is_14(self):
+        role, base = self.given("dated")
+        sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role}; ALTER ROLE {role} SET search_path = {role}, pg_catalog")
+        for version, status in (130020, 1), (140000, 0):
+            sql(base, f"CREATE OR REPLACE FUNCTION {role}.current_setting(text) RETURNS text RETURN CASE $1"
+                f" WHEN 'server_version_num' THEN '{version}' ELSE pg_catalog.current_setting($1) END")
+            output, _ = metadb(role, base, "migrate", "--dry-run", status=status)
+            self.assertEqual("the minimum is version 14" in output, status == 1, output)
+
     def test_new_tables_are_created_in_the_existing_schema(self):
         role, base = self.given("moved")
         sql(base, f"CREATE SCHEMA old AUTHORIZATION {role}; ALTER ROLE {role} SET search_path = old")
