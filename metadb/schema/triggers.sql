@@ -1,7 +1,7 @@
 -- All triggers, grouped by purpose. Only pg_restore runs with an empty search_path; triggers use that to skip their
 -- checks for restored rows.
 
--- Names that are free or taken, and that walks go along.
+-- Name reservations, and the denormalized columns that scans use.
 CREATE OR REPLACE TRIGGER package_home BEFORE INSERT OR UPDATE OF namespace_id ON package
 FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION package_home();
 CREATE OR REPLACE TRIGGER package_grant_name BEFORE INSERT ON package_grant
@@ -47,7 +47,7 @@ CREATE OR REPLACE TRIGGER package_unlinked BEFORE UPDATE OF repository_id ON pac
 FOR EACH ROW WHEN (OLD.repository_id IS NOT NULL AND NEW.repository_id IS NULL)
 EXECUTE FUNCTION package_unlinked();
 
--- What versions are to each other, and what goes and comes back with them.
+-- Relations between versions, and the rows that are deleted and restored with them.
 CREATE OR REPLACE TRIGGER child_restored AFTER UPDATE OF deleted_at ON manifest
 FOR EACH ROW WHEN (OLD.deleted_at IS NOT NULL AND NEW.deleted_at IS NULL) EXECUTE FUNCTION child_arrived();
 CREATE OR REPLACE TRIGGER tags_are_back AFTER UPDATE OF deleted_at, deferred_at ON manifest FOR EACH ROW
@@ -72,7 +72,7 @@ FOR EACH STATEMENT EXECUTE FUNCTION still_needed();
 CREATE OR REPLACE TRIGGER still_needed AFTER DELETE ON instance REFERENCING OLD TABLE AS gone
 FOR EACH STATEMENT EXECUTE FUNCTION still_needed();
 
--- What leads to one version for ever.
+-- Immutable tags.
 CREATE OR REPLACE TRIGGER tag_stays BEFORE UPDATE OF manifest_id ON tag
 FOR EACH ROW WHEN (NEW.manifest_id <> OLD.manifest_id) EXECUTE FUNCTION tag_stays();
 CREATE OR REPLACE TRIGGER tag_is_there BEFORE DELETE ON tag FOR EACH ROW EXECUTE FUNCTION tag_stays();
@@ -83,7 +83,7 @@ FOR EACH ROW WHEN (NEW.kind = 1 AND (OLD.site_admin, OLD.suspended_at, OLD.delet
 	IS DISTINCT FROM (NEW.site_admin, NEW.suspended_at, NEW.deleted_at))
 EXECUTE FUNCTION account_status_changed();
 
--- What is to be counted anew: usage_sum.
+-- Queue recounts of usage_sum.
 CREATE OR REPLACE TRIGGER usage_version_changed AFTER UPDATE OF deleted_at ON manifest
 FOR EACH ROW WHEN ((OLD.deleted_at IS NULL) <> (NEW.deleted_at IS NULL)) EXECUTE FUNCTION usage_version_changed();
 CREATE OR REPLACE TRIGGER usage_package_changed AFTER UPDATE OF deleted_at, namespace_id ON package
@@ -91,9 +91,9 @@ FOR EACH ROW WHEN ((OLD.deleted_at IS NULL, OLD.namespace_id)
 	IS DISTINCT FROM (NEW.deleted_at IS NULL, NEW.namespace_id))
 EXECUTE FUNCTION usage_package_changed();
 
--- Which transactions have changed what rights are read from: rights_change. What is remembered is of a valid token
--- without limits, and a package that is there under its own name. So what only makes a new token, name, account or
--- limit changes nothing of it; nor does a token that lives longer.
+-- Record permission changes in rights_change. Gateways cache only results for a valid token without limits and a live
+-- package under its current name. Creating a token, name, account or limit therefore invalidates nothing, nor does
+-- extending a token's lifetime.
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON token FOR EACH ROW
 WHEN ((OLD.account_id, OLD.hash, OLD.kind, OLD.scopes, OLD.revoked_at, OLD.repository_id, OLD.limited)
 	IS DISTINCT FROM (NEW.account_id, NEW.hash, NEW.kind, NEW.scopes, NEW.revoked_at,
@@ -133,7 +133,7 @@ CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE OR DELETE ON rep
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE OR DELETE ON repository_team FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();
--- What a token has proved to an organization.
+-- Single sign-on authorizations.
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OR DELETE ON token_sso FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OR DELETE ON organization_sso FOR EACH STATEMENT
@@ -142,7 +142,7 @@ CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OF issuer_id OR DELETE ON 
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OF token_id, identity_id OR DELETE ON session FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();
--- What every change waits for, or is refused by.
+-- Registry modes and adoption, which can block any change.
 CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE OR DELETE ON registry_mode FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON cluster FOR EACH ROW
@@ -153,7 +153,7 @@ CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON token FOR EACH ROW EXECUTE
 CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON package FOR EACH ROW EXECUTE FUNCTION package_rights_changed();
 CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON account FOR EACH STATEMENT EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON repository FOR EACH STATEMENT EXECUTE FUNCTION rights_changed();
--- Who may speak with storage daemons.
+-- The key list for storage daemons.
 CREATE OR REPLACE TRIGGER keys_changed AFTER INSERT OR UPDATE OF kind OR DELETE ON peer_key FOR EACH ROW
 EXECUTE FUNCTION keys_changed();
 CREATE OR REPLACE TRIGGER keys_changed AFTER UPDATE OF key, next_key, retired_at ON node FOR EACH ROW

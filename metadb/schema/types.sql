@@ -1,18 +1,18 @@
 -- Composite types for function arguments and results. Named types are faster than OUT parameters, whose row type is
 -- rebuilt on each call. Add fields only at the end, because rows are read by position.
 
--- Who makes a change, as the functions get it.
+-- The author of a change, as passed to the functions.
 CREATE TYPE actor AS (account_id bigint, token_id bigint, request_id text, remote text);
 
--- Who a credential is of. account_kind: 1 a user, 3 a robot, or what owns the repository that the token acts for
--- (repository_id).
+-- The identity behind a credential. account_kind: 1 a user, 3 a robot, or the kind of the owner of the repository for
+-- which the token acts (repository_id).
 CREATE TYPE caller AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
 	kind smallint, scopes integer, site_admin boolean, expires_at bigint, unused boolean, account_kind smallint,
 	repository_id bigint, limited boolean);
 
--- Who is this, what may he do here, and where does his upload stand? Namespace and package are NULL when there are
--- none; what stands behind upload_gen is NULL unless that upload is open, the caller's, and of this package. outside:
--- token_outside(); moved_to: the full name that the package has now, when it was asked for by one that it had before.
+-- The caller, the caller's permissions on a package, and the state of an upload. The namespace and the package are NULL
+-- if they do not exist. The upload_ fields are NULL unless that upload is open and belongs to the caller and this
+-- package. outside: token_outside(). moved_to: the package's current full name, if it was requested by a former one.
 CREATE TYPE rights AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
 	kind smallint, scopes integer, site_admin boolean, expires_at bigint, unused boolean, account_kind smallint,
 	repository_id bigint, limited boolean, namespace_id bigint, package_id bigint, published boolean,
@@ -20,35 +20,34 @@ CREATE TYPE rights AS (ord bigint, state smallint, token_id bigint, account_id b
 	upload_size bigint, upload_chunks integer, upload_algorithm smallint, upload_state bytea,
 	namespace_kind smallint, outside smallint, moved_to text);
 
--- What is looked at of an upload's row.
+-- The columns of an upload that authorization reads.
 CREATE TYPE upload_place AS (package_id bigint, account_id bigint, expires_at timestamptz, gen bigint,
 	version bigint, size bigint, chunks integer, algorithm smallint, state bytea);
 
--- Within what a token stays that is made with another one: its scopes with all that they imply (-1: any), its limits,
--- its end.
+-- The bounds that a new token inherits from the one that creates it: its scopes with all that they imply (-1: any), its
+-- limits and its expiry.
 CREATE TYPE token_bounds AS (scopes integer, limits boolean, lifetime boolean);
 
--- What has to hold of the manifest that a request names: If-Match and If-None-Match as lists of digests, '*' for any.
--- named: by a tag. A guard that is NULL asks for nothing.
+-- The preconditions on the manifest that a request names: If-Match and If-None-Match as lists of digests, '*' for any.
+-- named: it is named by a tag. A NULL guard has no conditions.
 CREATE TYPE push_guard AS (named boolean, only_if text[], unless text[]);
 
--- What came of a push, as positions in the arrays that were given. status: 0 done, 1 something is missing; odd_…: each
--- position before the true size.
+-- The result of a push, as positions in the arrays that were passed. status: 0 done, 1 something is missing. odd_…: the
+-- position of each wrong size, followed by the actual size.
 CREATE TYPE manifest_pushed AS (status smallint, manifest_id bigint, package_id bigint, created boolean,
 	published boolean, absent_blobs bigint[], absent_children bigint[], odd_blobs bigint[],
 	odd_children bigint[]);
 
 -- Only retired.sql uses it.
--- A deletion of many, and how far it has come. before: versions with this id and higher ones were looked at; kept_from:
--- the last one that was kept of those that are meant (NULL: none was); stayed: one that is the last with a tag, for
--- which something was refused (NULL: nothing was); spares: what is popular stays. The others as in versions_meant() and
--- version_plan().
+-- A bulk deletion and its progress. before: versions from this ID upwards were examined. kept_from: the last selected
+-- version that was kept, or NULL. stayed: the last tagged version, if it caused a rejection. spares: popular versions
+-- are kept. The other fields are as in versions_meant() and version_plan().
 CREATE TYPE deletion_course AS (package_id bigint, before bigint, older timestamptz, untagged boolean,
 	patterns text[], kinds integer, unpulled timestamptz, mode smallint, kept_from bigint, stayed bigint,
 	spares boolean);
 
--- Whose list of packages it is, and what is wanted of it; NULL: all. whole: whoever asks may see everything. words:
--- beginnings of words, the most telling one first.
+-- The caller and the filters of a package list; a NULL filter matches all. whole: the caller may see everything. words:
+-- word prefixes, the most selective first.
 CREATE TYPE package_query AS (whose bigint, token bigint, whole boolean, namespace_id bigint,
 	visibilities integer, repository_id bigint, creator_id bigint, since timestamptz, words text[]);
 
@@ -60,14 +59,14 @@ CREATE TYPE read_scope AS (account_id bigint, role integer, internal boolean, se
 	owned bigint[], inside bigint[], teams bigint[], inheriting bigint[], repositories bigint[], listed bigint[],
 	everything boolean);
 
--- What a page of the audit log is made of: NULL is everybody's, any. action: a whole name, or a category that ends in a
--- dot. Rows behind `past` in the page's order; since and until: moments, the second not among them. tag: also where it
--- went with its version. tokens: what was done with one of them.
+-- The filters for a page of the audit log; NULL matches all. action: a full name, or a category that ends in a dot. The
+-- page starts after `past`. `until` is exclusive. tag: also matches the deletion of its version. tokens: events caused
+-- with one of them.
 CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
 
--- What audit_wish and manifest_pushed were, for functions/retired.sql.
+-- The former audit_wish and manifest_pushed, for functions/retired.sql.
 CREATE TYPE audit_query AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean);
 

@@ -3,8 +3,9 @@
 -- A username resolves to one account at a time. It is never reassigned while it still resolves, or if anyone could pull
 -- from it, because the new owner could publish images where clients expect the old ones.
 
--- NULL: the login is taken. The address is known, for only site admins and the program itself give one. Changes to
--- accounts answer NULL, or false, where the caller has to say something to a user, instead of raising.
+-- Creates an account, or returns NULL if the login is taken. The email address counts as verified, because only site
+-- admins and the program itself supply one. Functions that change accounts return NULL or false instead of raising an
+-- error when the caller must report the failure to a user.
 CREATE OR REPLACE FUNCTION account_create(who actor, of_kind smallint, its_login text, its_email text,
 	its_name text)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -27,7 +28,7 @@ BEGIN
 	RETURN made;	-- NULL: the login is taken
 END $$;
 
--- Makes the user if missing; NULL when the login is an organization's.
+-- Makes this user a site admin, and creates it if necessary. Returns NULL if the login belongs to an organization.
 CREATE OR REPLACE FUNCTION site_admin_ensure(its_login text) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	found_id bigint;
@@ -48,9 +49,9 @@ BEGIN
 	RETURN found_id;
 END $$;
 
--- The account that has a login now, or had it: then the second column says so. A join that is planned while its tables
--- are small can walk all of a table for every name later, and PL/pgSQL keeps its plans; a LATERAL (… LIMIT 1) can only
--- be a probe.
+-- Finds the account with this login or, with `moved` set, the account that used to have it. PL/pgSQL caches plans, and
+-- a join that was planned while its tables were small could later scan a whole table for every name. A LATERAL (… LIMIT
+-- 1) is always an index probe.
 CREATE OR REPLACE FUNCTION namespace_find(its_login text, OUT id bigint, OUT moved boolean)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -64,15 +65,15 @@ BEGIN
 	END IF;
 END $$;
 
--- Whatever gives or frees a login, or a site admin's rights, queues behind one advisory lock (4): these are rare, and
--- look at more than one row. It is taken before any row is locked.
+-- Advisory lock 4 serializes all changes that assign or free a login, or change who is a site admin. These are rare and
+-- read several rows. Take it before locking any row.
 CREATE OR REPLACE FUNCTION logins_lock() RETURNS void LANGUAGE sql AS $$
 	SELECT pg_advisory_xact_lock(1885430635, 4)
 $$;
 
 CREATE OR REPLACE FUNCTION public_login_note() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	-- a rename waits, or has been
+	-- Serializes with a concurrent rename.
 	PERFORM FROM account WHERE id = NEW.namespace_id FOR SHARE;
 	INSERT INTO public_login (login, account_id)
 	SELECT a.login, a.id FROM account a WHERE a.id = NEW.namespace_id
@@ -81,7 +82,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Does it lead to, or did it once, another account? An account that is still to be made is NULL.
+-- Does or did this login resolve to another account? by_account is NULL for an account that does not exist yet.
 CREATE OR REPLACE FUNCTION login_taken(its_login text, by_account bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM account a WHERE a.login = its_login AND a.deleted_at IS NULL
@@ -92,7 +93,7 @@ BEGIN
 			AND l.account_id IS DISTINCT FROM by_account);
 END $$;
 
--- What an account tells of itself; NULL leaves a value as it is. false: there is no such account
+-- Updates an account's profile; NULL leaves a value unchanged. Returns false if there is no such account.
 CREATE OR REPLACE FUNCTION profile_set(who actor, which bigint, its_name text, its_email text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -105,7 +106,7 @@ BEGIN
 	RETURN FOUND;
 END $$;
 
--- 0 done, 1 no such user or organization, 2 the login is taken. Its robots are named after it.
+-- Renames an account and its robots. 0 done, 1 no such user or organization, 2 the login is taken.
 CREATE OR REPLACE FUNCTION account_rename(who actor, which bigint, new_login text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -135,7 +136,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Nobody suspends or deletes himself, so that one site admin stays. 0 done, 1 no such user, 2 refused
+-- Site admins cannot suspend or delete themselves, so one always remains. 0 done, 1 no such user, 2 denied.
 CREATE OR REPLACE FUNCTION user_suspend(who actor, which bigint, suspended boolean, why text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
@@ -176,13 +177,13 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- What belonged to an account whose row the caller has locked FOR UPDATE; what one batch does not hold is left to
--- accounts_collect(). What led to the account by an issuer leads nowhere.
+-- Deletes an account with its identities and everything that it owns. The caller has locked its row FOR UPDATE.
+-- accounts_collect() deletes whatever exceeds the first batch.
 CREATE OR REPLACE FUNCTION account_close(who actor, which bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	n bigint := account_empty(who, which, 500);
 BEGIN
-	DELETE FROM account_alias WHERE account_id = which;	-- public_login keeps what must be kept
+	DELETE FROM account_alias WHERE account_id = which;	-- public_login keeps the reserved logins
 	DELETE FROM account_identity WHERE account_id = which;
 	DELETE FROM organization_sso WHERE organization_id = which;
 	UPDATE token SET revoked_at = now() WHERE revoked_at IS NULL AND account_id IN (
@@ -191,7 +192,7 @@ BEGIN
 	UPDATE account SET deleted_at = now(), site_admin = false, closing = n >= 500 WHERE id = which;
 END $$;
 
--- status: 0 done, 1 no such user, 2 refused, 3 an organization (`sole`) would be left without an owner
+-- status: 0 done, 1 no such user, 2 denied, 3 an organization (`sole`) would be left without an owner
 CREATE OR REPLACE FUNCTION user_delete(who actor, which bigint, OUT status smallint, OUT sole text)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -233,8 +234,8 @@ BEGIN
 	status := 0;
 END $$;
 
--- Pages of the long ones: in the order of an index, wherever they begin and however few rows there were when the plan
--- was made. Nobody sorts, or looks at rows of other pages.
+-- Returns a page of account IDs. The scan follows an index, wherever the page starts and however small the table was
+-- when the plan was cached. It never sorts or reads the rows of other pages.
 CREATE OR REPLACE FUNCTION list_accounts(organizations boolean, after bigint, most bigint)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -247,8 +248,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Repositories, packages, and what was given to the account or its teams: at most `most` rows of all these. How many
--- there were
+-- Deletes an account's repositories and packages, and the grants to it and its teams. Deletes at most `most` rows in
+-- total, and returns their number.
 CREATE OR REPLACE FUNCTION account_empty(who actor, which bigint, most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	r record;
@@ -281,7 +282,8 @@ BEGIN
 	RETURN n;
 END $$;
 
--- One account, and one deleted repository. seen: how many of both there were; gone: what went of them
+-- Continues the cleanup of one deleted account and one deleted repository. seen: how many of the two were found; gone:
+-- the number of rows removed.
 CREATE OR REPLACE FUNCTION accounts_collect(most integer, OUT seen bigint, OUT gone bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	which bigint;
@@ -309,8 +311,8 @@ BEGIN
 	END IF;
 END $$;
 
--- After a change that answered `status`, in its transaction: fields join those that are kept. kind: 1 account, 2 team,
--- 3 repository
+-- Merges `fields` into the `kept` column if the preceding change in this transaction returned `status` 0. kind: 1
+-- account, 2 team, 3 repository.
 CREATE OR REPLACE FUNCTION kept_set(status smallint, kind smallint, which bigint, fields jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
@@ -326,7 +328,7 @@ BEGIN
 	RETURN status;
 END $$;
 
--- By another person. What two had before that was looked at stays, and may be said again.
+-- Does another user have this address? An account may keep, and set again, a duplicate from before this check existed.
 CREATE OR REPLACE FUNCTION email_taken(address text, by_account bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN address <> '' AND EXISTS (SELECT FROM account a WHERE lower(a.email) = lower(address) AND a.email <> ''
@@ -334,7 +336,7 @@ BEGIN
 		AND NOT EXISTS (SELECT FROM account a WHERE a.id = by_account AND lower(a.email) = lower(address));
 END $$;
 
--- 0 done, 1 the login is taken, 2 the e-mail address is
+-- 0 done, 1 the login is taken, 2 the email address is taken
 CREATE OR REPLACE FUNCTION user_make(who actor, its_login text, its_email text, its_name text,
 	suspended boolean)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -354,7 +356,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- 0 done, 1 there is no such account, 2 the e-mail address is somebody else's
+-- 0 done, 1 no such account, 2 the email address belongs to another user
 CREATE OR REPLACE FUNCTION profile_change(who actor, which bigint, its_name text, its_email text, fields jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
@@ -366,7 +368,7 @@ BEGIN
 			which, fields);
 END $$;
 
--- '' or NULL for none
+-- Records an account's verified email address; '' or NULL removes it.
 CREATE OR REPLACE FUNCTION address_know(which bigint, its_email text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM account_address WHERE account_id = which;
@@ -375,7 +377,7 @@ BEGIN
 	END IF;
 END $$;
 
--- A site admin says what somebody's address is. false: no such user
+-- Sets a user's verified email address, for a site admin. Returns false if there is no such user.
 CREATE OR REPLACE FUNCTION address_set(who actor, which bigint, its_email text) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE account SET email = its_email, updated_at = now() WHERE id = which AND kind = 1 AND deleted_at IS NULL;
@@ -387,8 +389,8 @@ BEGIN
 	RETURN false;
 END $$;
 
--- An import gives somebody the address that he lacks, or stands for the one that he has given himself. One that is
--- another one stays. false: there was nothing to do. `dry`: it is only asked.
+-- Sets an imported address if the user has none, or marks it as verified if the user has already entered it. A
+-- different address is kept. Returns false if there is nothing to do. With `dry`, changes nothing.
 CREATE OR REPLACE FUNCTION address_import(who actor, its_login text, its_email text, dry boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -402,7 +404,8 @@ BEGIN
 	RETURN dry OR address_set(who, which, its_email);
 END $$;
 
--- What has that name now, or had it, is called so now; its_name NULL: of an account alone. NULL, NULL: nothing.
+-- Resolves a current or former repository name to the current one, or only the login if its_name is NULL. Returns NULLs
+-- if nothing matches.
 CREATE OR REPLACE FUNCTION name_now(its_login text, its_name text, OUT login text, OUT name text)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE

@@ -4,8 +4,8 @@
 -- page. It skips rows that fail the other conditions, but at most `within` rows per page. The page is then short or
 -- empty, and returns the position at which to continue.
 
--- Who did what, in the transaction of the change itself. Tokens in user text are masked. Requiring a capital letter
--- spares names such as ph_ followed by a commit hash.
+-- Writes an audit event in the transaction of the change itself. Tokens in user text are masked. Requiring a capital
+-- letter spares names such as ph_ followed by a commit hash.
 CREATE OR REPLACE FUNCTION record(who actor, what text, in_namespace bigint, in_package bigint, how jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -19,9 +19,9 @@ BEGIN
 		who.remote, how);
 END $$;
 
--- Deletes from the beginning of the log what is older than `kept` days, at most `most` rows with ids above `past`. A
--- walk begins with 0 and goes on at `upto`: rows that are gone are read again until a vacuum has been there. What it
--- passes over, because a transaction took long, goes with the next walk.
+-- Deletes events that are older than `kept` days, among the first `most` rows with IDs above `past`. A pass starts at 0
+-- and continues at `upto`, which avoids rereading deleted rows that are not vacuumed yet. The next pass deletes any row
+-- that this one missed because its transaction was slow.
 CREATE OR REPLACE FUNCTION audit_expire(kept integer, past bigint, most integer, OUT gone bigint, OUT upto bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -43,8 +43,8 @@ BEGIN
 	DELETE FROM token_made WHERE token_id = ANY (tokens);
 END $$;
 
--- The first id whose row may be as late as that. Ids follow the clock but for what transactions under way at the same
--- time have mixed, so the caller looks two minutes further on either side.
+-- Finds the first ID at or after this time by binary search. IDs are in time order except among concurrent
+-- transactions, so the caller adds a margin of two minutes on either side.
 CREATE OR REPLACE FUNCTION audit_edge(moment timestamptz)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 DECLARE
@@ -65,7 +65,7 @@ BEGIN
 	RETURN coalesce(low, 1);
 END $$;
 
--- What a phrase names: the newest of that name, also a deleted one.
+-- Resolves the names in a search phrase to the newest package and repository with that name, including deleted ones.
 CREATE OR REPLACE FUNCTION audit_named(in_namespace bigint, its_package text, its_repository text,
 	OUT package_id bigint, OUT repository_id bigint)
 LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
@@ -76,7 +76,7 @@ BEGIN
 		AND r.key = lower(its_repository COLLATE "C") ORDER BY r.id DESC LIMIT 1);
 END $$;
 
--- The rows that a query wants, as the text of a condition over audit `a`, and that of the index it walks.
+-- Builds a query's conditions on audit `a` as SQL text: `walk` for the index scan, and `also` for the filter.
 CREATE OR REPLACE FUNCTION audit_wanted(q audit_wish, OUT walk text, OUT also text) LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	low bigint := CASE WHEN q.since IS NOT NULL THEN audit_edge(q.since - interval '2 minutes') - 1 END;
@@ -87,7 +87,7 @@ BEGIN
 	ELSE
 		high := least(high, q.past);
 	END IF;
-	-- What one account did is less than what was done in a large namespace.
+	-- One account has fewer events than a large namespace.
 	walk := concat_ws(' AND ', 'a.id > ' || coalesce(low, 0),
 		'a.id < ' || coalesce(high, 9223372036854775807),
 		CASE WHEN q.package_id IS NOT NULL THEN 'a.package_id = ' || q.package_id
@@ -97,7 +97,7 @@ BEGIN
 		CASE WHEN q.package_id IS NULL AND (q.namespace_id IS NOT NULL OR q.actor_id IS NULL)
 			AND q.action NOT IN ('manifest.', 'manifest.push')
 		THEN 'a.action <> ''manifest.push''' END);
-	-- A condition on what is NULL is a text with NULL in it, so NULL, and falls out.
+	-- A condition with a NULL value is itself NULL, so concat_ws() omits it.
 	also := concat_ws(' AND ', 'true', 'a.namespace_id = ' || q.namespace_id,
 		'a.actor_id = ' || q.actor_id,
 		'a.detail ->> ''repository'' = ' || quote_literal(q.repository_id::text),
@@ -143,8 +143,8 @@ BEGIN
 	RETURN jsonb_strip_nulls(names);
 END $$;
 
--- A page. With the last eight characters of the token, and of one that acted for a repository which one that is
--- (OWNER/NAME) and what its issuer said of the job.
+-- Returns a page of events, with the last eight characters of each token. For a repository token it adds the repository
+-- (OWNER/NAME) and the issuer's claims about the job.
 CREATE OR REPLACE FUNCTION audit_rows(q audit_wish, most integer, room bigint, within integer)
 RETURNS TABLE (id bigint, at_ms bigint, action text, actor_id bigint, actor text, token_id bigint, remote text,
 request_id text, namespace_id bigint, namespace text, namespace_kind smallint, package_id bigint, package text, detail
@@ -164,7 +164,7 @@ BEGIN
 			go_on := id;
 			EXIT;
 		END IF;
-		IF r.token_id IS DISTINCT FROM token_id THEN	-- mostly it is that of the row before
+		IF r.token_id IS DISTINCT FROM token_id THEN	-- usually the same as in the previous row
 			made := (SELECT a.detail FROM token_made m JOIN audit a ON a.id = m.audit_id
 				WHERE m.token_id = r.token_id);
 			hint := coalesce((SELECT t.hint FROM token t WHERE t.id = r.token_id AND t.hint <> ''),
@@ -193,7 +193,7 @@ BEGIN
 		bytes := bytes + length(detail);
 		RETURN NEXT;
 	END LOOP;
-	IF go_on IS NULL THEN	-- the walk may have ended before the log did
+	IF go_on IS NULL THEN	-- the scan may have stopped before the end of the log
 		EXECUTE format('SELECT a.id FROM audit a WHERE %s ORDER BY a.id %s LIMIT 1 OFFSET %s',
 			c.walk, way, within - 1) INTO go_on;
 	END IF;
@@ -201,8 +201,8 @@ BEGIN
 	RETURN NEXT;
 END $$;
 
--- Which tokens end so, or have that hash: also those whose rows are gone, by their making. account: whose they are,
--- when it is one; since: when the first of them was made. ids NULL: there is none.
+-- Finds tokens by their last characters or their hash. Deleted tokens are found through their creation events. account:
+-- their owner, if they all have the same one; since: when the first was created. ids is NULL if none matches.
 CREATE OR REPLACE FUNCTION audit_tokens(its_hint text, its_hash bytea, OUT ids bigint[], OUT account bigint,
 	OUT since timestamptz)
 LANGUAGE plpgsql STABLE SET enable_seqscan = off AS $$

@@ -14,7 +14,7 @@
 -- A push that was in progress when its package was deleted may still add rows. Each package is therefore checked once
 -- more, after longer than any statement can run.
 
--- An append moves expires_at, so it and this wait for each other's row, and the second one sees.
+-- Expires uploads. An append updates expires_at, so the row lock serializes the two and the later one sees the change.
 CREATE OR REPLACE FUNCTION uploads_expire(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	gens bigint[];
@@ -37,8 +37,8 @@ BEGIN
 	RETURN coalesce(cardinality(gens), 0);
 END $$;
 
--- Manifests deleted for longer than `trash`, unless a tag or an index (deleted ones, too) needs them: an index lets its
--- children go in the next round.
+-- Removes manifests that were deleted more than `trash` ago, unless a tag or an index (even a deleted one) references
+-- them. The children of a removed index follow in the next round.
 CREATE OR REPLACE FUNCTION manifests_collect(trash interval, most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	ids bigint[];
@@ -72,8 +72,8 @@ BEGIN
 	RETURN cardinality(ids);
 END $$;
 
--- Links whose protection is over and that no manifest needs. What a manifest needs leaves the list of reviews until
--- that manifest goes. How many were looked at.
+-- Removes blob links whose protection has expired and that no manifest references. A referenced link leaves the review
+-- queue until that manifest is removed. seen: the number of links examined.
 CREATE OR REPLACE FUNCTION links_collect(most integer, OUT seen bigint, OUT gone bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	packages bigint[];
@@ -125,7 +125,7 @@ BEGIN
 	WHERE l.package_id = k.package_id AND l.algorithm = k.algorithm AND l.digest = k.digest;
 END $$;
 
--- Blobs whose last link went. One that somebody holds (a commit of the same digest) stays on the list.
+-- Removes blobs that have no links left. A blob that is locked by a commit of the same digest stays in the queue.
 CREATE OR REPLACE FUNCTION blobs_collect(most integer, OUT seen bigint, OUT gone bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	algs smallint[];
@@ -166,8 +166,9 @@ BEGIN
 	WHERE q.algorithm = k.algorithm AND q.digest = k.digest;
 END $$;
 
--- The pairs of instances that have been dead for `trash`: whole instances, about `most` pairs. An instance without
--- chunks has one row without a digest. A dead instance never lives again, so nothing is locked while the nodes delete.
+-- Lists the chunks of instances that have been dead for `trash`: whole instances, about `most` chunks. An instance
+-- without chunks yields one row without a digest. A dead instance is never revived, so nothing is locked while the
+-- nodes delete.
 CREATE OR REPLACE FUNCTION purge_list(trash interval, most bigint)
 RETURNS TABLE (gen bigint, part smallint, digest bytea) LANGUAGE sql STABLE AS $$
 	SELECT t.gen, c.part, c.digest FROM (
@@ -181,7 +182,7 @@ RETURNS TABLE (gen bigint, part smallint, digest bytea) LANGUAGE sql STABLE AS $
 	ORDER BY t.gen, c.idx
 $$;
 
--- All nodes were asked to delete the pairs of these gens; debts are of nodes that did not say yes.
+-- Removes these gens after all nodes were sent their deletions. Nodes that did not confirm are queued for repair.
 CREATE OR REPLACE FUNCTION purge_finish(gens bigint[], owing_parts smallint[], owing_nodes integer[])
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -202,9 +203,9 @@ BEGIN
 	RETURN n;
 END $$;
 
--- One package: at most `most` of its manifests, an index before its children. How many packages were looked at, and how
--- many manifests were deleted. What was purged goes at once, with the versions that were deleted before; and is looked
--- at once more as well.
+-- Deletes at most `most` manifests of one deleted package, each index before its children. seen: the packages examined;
+-- gone: the manifests deleted. A purged package is collected immediately, including versions that were deleted earlier,
+-- and is also checked once more.
 CREATE OR REPLACE FUNCTION packages_collect(trash interval, most integer, OUT seen bigint, OUT gone bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -248,8 +249,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Where the keeper has not looked yet what a version's deletion means for its blobs, it looks at the whole package.
--- What children_absent() makes and deletes for a moment has no blobs.
+-- If the keeper has not yet accounted for the blobs of a removed version, it recounts the whole package. The
+-- placeholder rows that children_absent() creates and deletes have no blobs.
 CREATE OR REPLACE FUNCTION manifest_blobs_go() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 DECLARE
 	ids bigint[] := ARRAY(SELECT g.id FROM gone g WHERE g.media_type <> '');
@@ -267,20 +268,21 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Instead of declared keys, which would look up, lock and write the row that each new row refers to, though whoever
--- writes such a row has the other in hand:
+-- This trigger replaces foreign keys. A foreign key would look up, lock and write the referenced row for each new row,
+-- although the writer already holds it:
 --
---   manifest_blob → package_blob   manifest_push() holds the links: blobs_missing()
---   tag → manifest                 whoever sets a tag has stored the manifest, or holds it
---   package_blob → blob            a commit has made the blob, or holds it: blob_adopt(), blob_mount()
---   blob → instance                a commit takes away the upload whose instance it is
+--   manifest_blob → package_blob   manifest_push() locks the links: blobs_missing()
+--   tag → manifest                 the transaction that sets a tag has stored or locked the manifest
+--   package_blob → blob            a commit has created or locked the blob: blob_adopt(), blob_mount()
+--   blob → instance                a commit deletes the upload that owned the instance
 --
--- Who deletes pays instead. As with a key, it waits for those who hold its rows, and finds afterwards what they wrote,
--- for a trigger's statements see what was committed meanwhile. metadb/cluster/consistency.c looks, too.
+-- Deletions bear the cost instead. As with a foreign key, a deletion waits for the transactions that lock its rows and
+-- then sees what they wrote, because a trigger's statements take a new snapshot. metadb/cluster/consistency.c also
+-- checks these references.
 CREATE OR REPLACE FUNCTION still_needed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 DECLARE
 	needed boolean;
-BEGIN	-- probes of an index each, whatever the tables' sizes were when the plan was made
+BEGIN	-- always index probes, whatever the size of the tables when the plan was cached
 	IF TG_TABLE_NAME = 'package_blob' THEN
 		needed := EXISTS (SELECT FROM gone g CROSS JOIN LATERAL (SELECT FROM manifest_blob r
 			WHERE r.package_id = g.package_id AND r.algorithm = g.algorithm AND r.digest = g.digest

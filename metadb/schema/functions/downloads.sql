@@ -6,7 +6,7 @@
 -- Workers only append what they have counted since their last batch, so a pull never waits for another pull or for the
 -- keeper. The keeper deletes the appended rows in the transaction that aggregates them.
 
--- Batch `number` of a worker; false: it is here already. Clocks that are ahead do not make tomorrow's rows.
+-- Appends batch `which` of a worker. Returns false if it is already stored. Future dates from a fast clock are capped.
 CREATE OR REPLACE FUNCTION downloads_append(source bigint, which bigint, packages bigint[], manifests bigint[],
 	tags text[], days integer[], got bigint[], checked bigint[], last bigint[])
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -24,7 +24,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Whoever deletes a manifest waits for a fold that adds to it, and a fold passes over one that is being deleted.
+-- Deletes the counts of removed manifests. The removal waits for a downloads_fold() that is adding to them, and
+-- downloads_fold() skips manifests that are being removed.
 CREATE OR REPLACE FUNCTION downloads_forget() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 DECLARE
 	ids bigint[] := ARRAY(SELECT g.id FROM gone g);
@@ -36,8 +37,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- The versions of what was appended: those that are there stay until the end of the transaction; `busy` ones are being
--- deleted at this moment, by a user or by the keeper.
+-- Locks these versions until the end of the transaction. `busy` lists those that a user or the keeper is deleting.
 CREATE OR REPLACE FUNCTION downloads_hold(manifests bigint[], OUT held bigint[], OUT busy bigint[])
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -47,8 +47,8 @@ BEGIN
 		WHERE l.id = q.id LIMIT 1) m WHERE q.id <> ALL (held));
 END $$;
 
--- Adds up at most `most` of the appended rows; how many. Several keepers may do so at once: each takes rows that no
--- other has, and sums are changed table by table in the order of their keys.
+-- Aggregates at most `most` appended rows and returns their number. Several keepers may run it at once: each takes
+-- different rows, and updates the totals table by table in key order.
 CREATE OR REPLACE FUNCTION downloads_fold(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	ids bigint[];
@@ -98,8 +98,8 @@ BEGIN
 	RETURN coalesce(cardinality(rows), 0);
 END $$;
 
--- At most `most` rows of each kind: days before the last `kept`, and workers that have long ended. How many went of the
--- kind of which most did.
+-- Deletes daily counts before the last `kept` days, and the rows of workers that exited long ago. Deletes at most
+-- `most` rows per table, and returns the largest number deleted from one table.
 CREATE OR REPLACE FUNCTION downloads_expire(kept integer, most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	beginning date := (now() AT TIME ZONE 'UTC')::date - kept + 1;
@@ -124,7 +124,7 @@ BEGIN
 	RETURN greatest(highest, cardinality(old));
 END $$;
 
--- {downloads, Unix seconds of the newest, 0: there was none}. In lists of columns: a probe a row.
+-- Returns {downloads, Unix time of the last one or 0}. In a select list it costs one index probe per row.
 CREATE OR REPLACE FUNCTION version_downloads(which bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	d record;
@@ -141,8 +141,8 @@ BEGIN
 	RETURN ARRAY[coalesce(d.downloads, 0), coalesce(extract(epoch FROM d.last_at)::bigint, 0)];
 END $$;
 
--- The last `most` days, today among them, oldest first, with what there was. Of a version, or (NULL) of a tag, or
--- (NULL, too) of the package.
+-- Returns the daily counts of the last `most` days including today, oldest first. They are those of the version, or of
+-- the tag if `version` is NULL, or of the package if both are NULL.
 CREATE OR REPLACE FUNCTION downloads_by_day(in_package bigint, version bigint, its_tag text, most integer)
 RETURNS TABLE (day text, downloads bigint, checks bigint) LANGUAGE plpgsql STABLE ROWS 30 AS $$
 #variable_conflict use_column
@@ -162,7 +162,7 @@ BEGIN
 	ORDER BY c.day;
 END $$;
 
--- GitHub's rule: of what is public nothing goes that many have pulled, unless its owner insists.
+-- As on GitHub, a public version with many downloads is deleted only if its owner confirms it.
 CREATE OR REPLACE FUNCTION version_popular(which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM download_version v CROSS JOIN LATERAL (SELECT * FROM package
@@ -170,7 +170,7 @@ BEGIN
 		WHERE v.manifest_id = which AND v.popular AND p.visibility = 2);
 END $$;
 
--- A live version of it is.
+-- Does the package have a live version that is popular?
 CREATE OR REPLACE FUNCTION package_popular(which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT p.visibility FROM package p WHERE p.id = which) = 2 AND EXISTS (SELECT FROM download_version v

@@ -1,6 +1,6 @@
 -- Forge sync: scheduling and state of the organizations that are synced with a forge (table organization_forge).
 
--- Is it time to ask, for this keeper? Also when somebody has come for whom rights wait.
+-- Is a sync due for this keeper? It is also due when a user with pending permissions has got an account.
 CREATE OR REPLACE FUNCTION forge_due(f organization_forge, me bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (f.keeper = me OR NOT EXISTS (SELECT FROM keeper k WHERE k.incarnation = f.keeper))
@@ -10,8 +10,8 @@ BEGIN
 				WHERE i.id > f.identity_seen AND i.subject = ANY (f.waits)));
 END $$;
 
--- Takes the first of these organizations that is to be asked about now, and says which it is, from 1; NULL: none. It is
--- due again after `pause`, whatever comes of it.
+-- Claims the first of these organizations that is due, and returns its position from 1, or NULL. It becomes due again
+-- after `pause`, whatever the result of the sync.
 CREATE OR REPLACE FUNCTION forge_next(me bigint, logins text[], pause interval) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	its_id bigint;
@@ -38,8 +38,9 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- A reading begins. Ids of teams and repositories mean something at one forge only: false, if those here are another's.
--- Who comes from now on is looked for among those who wait. A dry run changes nothing.
+-- Starts a sync. Team and repository IDs are valid on one forge only, so it returns false if the stored ones came from
+-- another forge. Accounts that are created from now on are matched against the pending users. A dry run changes
+-- nothing.
 CREATE OR REPLACE FUNCTION forge_begin(organization bigint, its_place text, dry boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE

@@ -3,7 +3,7 @@
 -- A hold counts against the account that created it, and stays in force when that account loses access. Other accounts
 -- can extend it but never shorten it.
 
--- A restored version is as old as it was: rules would delete it again within the hour. For a week they do not.
+-- Holds a restored version for a week. It keeps its age, so rules would otherwise delete it again within the hour.
 CREATE OR REPLACE FUNCTION retention_spares(in_package bigint, alg smallint, dig bytea)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -22,7 +22,7 @@ BEGIN
 			AND l.algorithm = m.algorithm AND l.digest = m.digest AND l.until > p_at LIMIT 1) h);
 END $$;
 
--- Does a cluster run it, or something of this index, however deep? An index with too many entries to check is kept.
+-- Does this version, or one that it lists at any depth, have a hold? An index with too many entries to check is kept.
 CREATE OR REPLACE FUNCTION version_held(in_package bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	tree bigint[] := CASE (SELECT l.kind FROM manifest l WHERE l.id = which)
@@ -31,7 +31,7 @@ BEGIN
 	RETURN tree IS NULL OR versions_held(in_package, tree, now());
 END $$;
 
--- Deletes `most` holds that have ended: how many there were.
+-- Deletes at most `most` expired holds and returns their number.
 CREATE OR REPLACE FUNCTION retention_holds_end(most integer) RETURNS integer LANGUAGE plpgsql SET enable_sort = off
 SET enable_bitmapscan = off AS $$
 DECLARE

@@ -6,12 +6,12 @@
 --
 -- The cost of a claim is therefore independent of the number of waiting webhooks.
 
--- Puts hooks into the queue that were told something, and those whose time has come.
+-- Queues the webhooks that have new messages, and those whose look_at time has come.
 CREATE OR REPLACE FUNCTION hooks_queue() RETURNS void LANGUAGE plpgsql
-SET enable_hashjoin = off SET enable_mergejoin = off AS $$	-- they would begin with all hooks
+SET enable_hashjoin = off SET enable_mergejoin = off AS $$	-- these joins would scan all webhooks
 DECLARE
 	told bigint[];
-BEGIN	-- one after the other: the second statement sees what others did to these hooks until they were locked
+BEGIN	-- separate statements, so that the second sees the changes that were committed before the rows were locked
 	WITH gone AS (DELETE FROM hook_told t WHERE t.ctid = ANY (ARRAY(SELECT l.ctid FROM hook_told l
 			JOIN hook h ON h.id = l.hook_id LIMIT 500 FOR NO KEY UPDATE SKIP LOCKED))
 		RETURNING t.hook_id)
@@ -24,9 +24,9 @@ BEGIN	-- one after the other: the second statement sees what others did to these
 		FOR NO KEY UPDATE SKIP LOCKED));
 END $$;
 
--- The hook in the queue that has waited longest, of those that answered soon last time, or of the others; but for these
--- hooks and owners, and what leads to these receivers (in order). If one of them has all the front of the queue, any
--- that leads elsewhere.
+-- Returns the queued webhook that has waited longest, among those that responded quickly last time (`soon`) or among
+-- the others. It excludes the given webhooks, owners and receivers (sorted). If excluded receivers fill the front of
+-- the queue, it returns any webhook with another receiver.
 CREATE OR REPLACE FUNCTION hook_oldest(soon boolean, tried bigint[], owners bigint[], receivers text[],
 	OUT which bigint, OUT since timestamptz)
 LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
@@ -47,12 +47,12 @@ BEGIN
 	END IF;
 END $$;
 
--- The hook whose turn it is; NULL: there is none. Nobody gets all places, however many webhooks somebody has: 4 of an
--- owner, and 8 that lead to one receiver, are asked at once (two keepers that look in the same moment may give one
--- more); who has none comes first. soon: only receivers that answered soon last time.
+-- Chooses the next webhook, or returns NULL. At most 4 requests per owner and 8 per receiver are in flight, or one more
+-- if two keepers claim at the same moment. Owners with no request in flight come first. With `soon`, it considers only
+-- receivers that responded quickly last time.
 CREATE OR REPLACE FUNCTION hook_next(soon boolean, tried bigint[]) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	asked bigint[];		-- owners: one time for each of their hooks that is being asked
+	asked bigint[];		-- the owner of each webhook with a request in flight
 	owners bigint[];
 	receivers text[];
 	quick record;
@@ -77,8 +77,9 @@ BEGIN
 	RETURN quick.which;
 END $$;
 
--- The first message that can go. Those about one package wait for each other. What somebody asks for is sent though the
--- hook is off. Thousands may wait: only an index that has them in order finds it without reading all.
+-- Returns a webhook's first message that is ready. Messages about one package are sent in order. Pings and redeliveries
+-- are sent even if the webhook is inactive. Thousands may be pending, so the query must use an index that has them in
+-- order.
 CREATE OR REPLACE FUNCTION hook_message(h hook) RETURNS hook_delivery LANGUAGE plpgsql STABLE
 SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
@@ -95,9 +96,9 @@ BEGIN
 	RETURN d;
 END $$;
 
--- A message that a keeper is to send now; id NULL: there is none. For two minutes nobody else sends to that hook: to
--- look up a name may take long.
--- soon: only receivers that answered soon last time, so that slow ones do not occupy all senders.
+-- Claims a message for a keeper to send; id is NULL if none is ready. The claim excludes other senders from the webhook
+-- for two minutes, because DNS lookups can be slow. With `soon`, it considers only receivers that responded quickly
+-- last time, so that slow ones do not occupy all senders.
 CREATE OR REPLACE FUNCTION hook_claim_next(soon boolean, OUT id bigint, OUT hook_id bigint, OUT guid text,
 	OUT event text, OUT payload text, OUT url text, OUT secret text, OUT format smallint, OUT form boolean,
 	OUT insecure boolean, OUT target_type text, OUT target_id bigint, OUT answers boolean)
@@ -116,11 +117,12 @@ BEGIN
 			RETURN;
 		END IF;
 		SELECT l.* INTO h FROM hook l WHERE l.id = tried[cardinality(tried)] AND l.look_at = '-infinity'
-		FOR NO KEY UPDATE SKIP LOCKED;	-- who writes a message holds its key
+		FOR NO KEY UPDATE SKIP LOCKED;	-- inserting a message takes a key share lock
 		CONTINUE WHEN NOT FOUND;
 		d := hook_message(h);
 		EXIT WHEN d.id IS NOT NULL;
-		-- At most once in 5 seconds, or a few thousand messages that wait would be read for each that can go.
+		-- Check at most every 5 seconds, or thousands of pending messages would be read for each one that is
+		-- ready.
 		UPDATE hook l SET look_at = coalesce((SELECT greatest(min(w.next_at), now() + interval '5 seconds')
 			FROM hook_delivery w WHERE w.hook_id = h.id AND w.next_at > now()
 			AND (h.active OR w.package_id IS NULL) HAVING count(*) > 0), 'infinity')
@@ -138,20 +140,21 @@ BEGIN
 		answers;
 END $$;
 
--- What came of it. Where nobody is there, or somebody is busy, the hook rests, and after three failures in a row in any
--- case; otherwise other packages go on. A message that is refused is given up after four times: what follows about the
--- package waits. 500 may be the message's fault, or the receiver's own trouble: that is seen by others, which arrive.
+-- Records the result of an attempt. The webhook backs off if its receiver is unreachable or busy, and after any three
+-- consecutive failures; otherwise messages about other packages continue. A rejected message is abandoned after four
+-- attempts, because it blocks later ones about its package. Status 500 can be caused by the message or by the receiver;
+-- the delivery of other messages shows which.
 CREATE OR REPLACE FUNCTION hook_sent(which bigint, its_status integer, took integer, headers text, body text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	h hook;
 	d hook_delivery;
 	arrived boolean := its_status BETWEEN 200 AND 299;
-	-- it, or what stands before it, is away or busy
+	-- the receiver, or a proxy in front of it, is unreachable or busy
 	away boolean := its_status IN (0, 404, 408, 425, 429, 502, 503, 504);
 	pause interval;
 	rest interval := '0';
-BEGIN	-- the hook first, as whoever claims or deletes it does
+BEGIN	-- lock the webhook first, as claims and deletions do
 	SELECT * INTO h FROM hook l WHERE l.id = (SELECT w.hook_id FROM hook_delivery w WHERE w.id = which)
 	FOR NO KEY UPDATE;
 	SELECT * INTO d FROM hook_delivery w WHERE w.id = which FOR UPDATE;
@@ -172,14 +175,14 @@ BEGIN	-- the hook first, as whoever claims or deletes it does
 			WHEN EXISTS (SELECT FROM hook_delivery w WHERE w.hook_id = h.id AND w.next_at IS NOT NULL)
 			THEN '-infinity' ELSE 'infinity' END
 	WHERE l.id = h.id;
-	IF arrived AND h.failures > 0 THEN	-- it is back
+	IF arrived AND h.failures > 0 THEN	-- the receiver has recovered
 		UPDATE hook_delivery w SET next_at = now() WHERE w.hook_id = h.id AND w.next_at > now()
 		AND (w.status IN (0, 404, 408, 425, 429) OR w.status >= 500);
 	END IF;
 END $$;
 
--- Messages are kept for three days, and of each hook the last 1,000 that are over. Hooks end with their owner,
--- and those of a package when it goes to another one.
+-- Deletes messages after three days, and all but the last 1,000 finished ones of each webhook. Also deletes the
+-- webhooks of deleted owners and of transferred packages.
 CREATE OR REPLACE FUNCTION hooks_forget(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	n bigint;

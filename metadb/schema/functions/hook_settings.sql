@@ -1,6 +1,6 @@
 -- Reads and changes webhook settings for the REST API, in GitHub's JSON format.
 
--- url: its own, below /api/v3.
+-- url: the webhook's own URL, below /api/v3.
 CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('type', CASE WHEN h.account_id IS NULL THEN 'Global'
 			WHEN h.package_id IS NULL THEN 'Organization' ELSE 'Package' END,
@@ -14,21 +14,21 @@ CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sq
 		'ping_url', url || '/pings', 'deliveries_url', url || '/deliveries')
 $$;
 
--- Those of an account, of one of its packages, or (both NULL) of the registry.
+-- Lists the webhooks of an account, of one of its packages, or (both NULL) of the registry.
 CREATE OR REPLACE FUNCTION hooks_of(account bigint, package bigint) RETURNS SETOF hook LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT * FROM hook h WHERE h.account_id IS NOT DISTINCT FROM account
 	AND h.package_id IS NOT DISTINCT FROM package ORDER BY h.id;
 END $$;
 
--- What somebody does is noted without the path and the query of the URL, which are often secrets.
+-- Audits a change without the path and query of the URL, which often contain secrets.
 CREATE OR REPLACE FUNCTION hook_record(who actor, what text, h hook) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM record(who, what, h.account_id, h.package_id, jsonb_build_object('hook', h.id,
 		'url', substring(h.url FROM '^[a-z]+://[^/?]*'), 'events', h.events, 'active', h.active));
 END $$;
 
--- A first message, by which a receiver knows that it is heard. A later one finds out whether it is back.
+-- Queues a ping, which confirms a new webhook to its receiver. A later ping tests whether the receiver has recovered.
 CREATE OR REPLACE FUNCTION hook_ping(which bigint, its_url text, sender bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	h hook := (SELECT l FROM hook l WHERE l.id = which);
@@ -43,10 +43,11 @@ BEGIN
 	UPDATE hook l SET rests_until = least(l.rests_until, now()) WHERE l.id = which;
 END $$;
 
--- its_id NULL: a new one, of which there may be 20 in each place, and 200 of an account with those of its packages
--- (PH409), but for deleted ones, where nobody can delete a webhook; otherwise one that is there (PH404). its_secret
--- NULL keeps the secret, unless the URL or the format changes: the caller could then read it. The caller becomes the
--- creator by changing the URL, or by activating a webhook that is disabled.
+-- Creates a webhook if its_id is NULL, and otherwise updates one (PH404 if it is missing). The limits are 20 per
+-- account or package, and 200 for an account together with its packages (PH409). Deleted packages do not count, because
+-- their webhooks cannot be deleted. A NULL its_secret keeps the secret, unless the URL or the format changes: the
+-- caller could then read it. The caller becomes the creator by changing the URL, or by activating a webhook that is
+-- disabled.
 CREATE OR REPLACE FUNCTION hook_set(who actor, its_id bigint, account bigint, package bigint, its_url text,
 	its_secret text, its_events text[], its_format smallint, as_form boolean, is_insecure boolean,
 	is_active boolean, its_origin text)
@@ -82,7 +83,7 @@ BEGIN
 		IF NOT FOUND THEN
 			RAISE EXCEPTION 'webhook % no longer exists', its_id USING ERRCODE = 'PH404';
 		END IF;
-		INSERT INTO hook_told VALUES (its_id);	-- what waited while it was off
+		INSERT INTO hook_told VALUES (its_id);	-- resume the messages that waited while it was inactive
 	END IF;
 	PERFORM hook_record(who, CASE WHEN its_id IS NULL THEN 'hook.create' ELSE 'hook.update' END, h);
 	RETURN h.id;
@@ -109,7 +110,7 @@ CREATE OR REPLACE FUNCTION hook_delivery_subject(p_payload jsonb) RETURNS jsonb 
 	FROM coalesce(p_payload -> 'package', p_payload -> 'registry_package') p
 $$;
 
--- As GitHub shows what was sent; whole: with request and answer.
+-- Formats a delivery as GitHub does. `whole` adds the request and the response.
 CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('id', d.id, 'guid', d.guid,
 		'delivered_at', hook_time(coalesce(d.sent_at, d.created_at)),
@@ -128,7 +129,7 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 			coalesce(d.answer, ''))) ELSE '{}' END
 $$;
 
--- The same message once more, with the same guid; false: there is none.
+-- Queues a message again with the same guid. Returns false if there is no such message.
 CREATE OR REPLACE FUNCTION hook_redeliver(its_hook bigint, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	h hook := (SELECT l FROM hook l WHERE l.id = its_hook);

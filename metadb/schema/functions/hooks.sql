@@ -85,7 +85,7 @@ CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE s
 	SELECT to_char(moment AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
 $$;
 
--- What a manifest refers to, as GitHub tells it; of an index, and of what takes long to read, nothing.
+-- Describes a manifest's config and layers in GitHub's format. They are empty for an index or a large manifest.
 CREATE OR REPLACE FUNCTION hook_manifest(m manifest, uri text) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	said jsonb := CASE WHEN m.kind = 1 AND m.size <= 65536 THEN manifest_json(m.bytes) END;
@@ -99,7 +99,7 @@ BEGIN
 			FROM jsonb_path_query(said, '$.layers[0 to 199]') l), '[]'));
 END $$;
 
--- The labels that GitHub names, and all; NULL: there are none.
+-- The labels that GitHub lists by name, and all labels; NULL if there are none.
 CREATE OR REPLACE FUNCTION hook_labels(labels jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE WHEN labels IS NOT NULL AND labels <> '{}' THEN jsonb_build_object(
 		'description', coalesce(labels ->> 'org.opencontainers.image.description', ''),
@@ -110,7 +110,7 @@ CREATE OR REPLACE FUNCTION hook_labels(labels jsonb) RETURNS jsonb LANGUAGE sql 
 		'all_labels', labels) END
 $$;
 
--- The object `package` of GitHub's event: a tag leads to a version from now on.
+-- Builds the `package` object of GitHub's event for a tag that now points to a version.
 CREATE OR REPLACE FUNCTION hook_package(h hook, r audit, its_tag text) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	p package;
@@ -221,7 +221,7 @@ BEGIN
 				CASE p.visibility WHEN 2 THEN 'public' ELSE 'private' END)));
 END $$;
 
--- Writes a message for later. At most 2,000 wait for a receiver: the newest, which say what is true now.
+-- Queues a message. Only the newest 2,000 stay pending for a receiver, because they describe the current state.
 CREATE OR REPLACE FUNCTION hook_tell(h hook, r audit, its_event text, its_action text, body jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -397,8 +397,8 @@ BEGIN
 			OR EXISTS (SELECT FROM hook_backlog b WHERE b.hook_id = h.id AND b.package_id = p.id)));
 END $$;
 
--- What one hook is told of a row of the audit log: of a push one event for each tag, however many manifests came. A
--- version that is restored may have thousands: to tell of all of them would take longer than a statement may.
+-- Queues one webhook's messages for an audit event. A push yields one per tag, however many manifests it had. A
+-- restored version may have thousands of tags, so their number is limited to stay within the statement timeout.
 CREATE OR REPLACE FUNCTION hook_hears(h hook, r audit) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	b hook_backlog;
@@ -430,8 +430,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Transactions that write to the audit log. Others are not waited for: one may take hours, in another database, too.
--- Who gets an id for a row has this lock already.
+-- Lists the transactions that are writing to the audit log; each has this lock before it gets a row ID. Other
+-- transactions are ignored, because one may run for hours, even in another database.
 CREATE OR REPLACE FUNCTION audit_writers() RETURNS text[] LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN ARRAY(SELECT l.virtualtransaction FROM pg_locks l WHERE l.relation = 'audit'::regclass
@@ -439,8 +439,8 @@ BEGIN
 		AND l.mode = 'RowExclusiveLock');
 END $$;
 
--- Notes rows of the audit log that somebody is to be told of: of the next `most`, as far as the log can be read. Can
--- more be read now? Webhooks themselves are no news for webhooks.
+-- Reads up to `most` more audit events, as far as the log is complete, and records those that a webhook may need in
+-- hook_unread. Returns true if more can be read now. Changes to webhooks cause no messages.
 CREATE OR REPLACE FUNCTION hooks_notice(most integer) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	place hook_place := (SELECT p FROM hook_place p);
@@ -466,7 +466,7 @@ BEGIN
 	RETURN place.done < place.upto;
 END $$;
 
--- Writes messages for one owner: of 20 rows, or as many as take a tenth of a second. Who is suspended hears nothing.
+-- Creates one owner's messages for up to 20 events or 100 ms. Suspended accounts get no messages.
 CREATE OR REPLACE FUNCTION hooks_tell(home bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	u hook_unread;
@@ -491,11 +491,11 @@ BEGIN
 	END LOOP;
 END $$;
 
--- The keeper's step, of about three seconds at most: reads the audit log, `most` rows at a time, then writes messages
--- for one owner after the other. Is there more to do now? When there is nothing, nothing is written.
+-- Runs one round for the keeper, of at most about three seconds. It reads the audit log, `most` rows at a time, and
+-- then creates messages for each owner in turn. Returns true if more work is waiting. An idle round writes nothing.
 CREATE OR REPLACE FUNCTION hooks_read(most integer) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-	turn bigint;	-- whose was last
+	turn bigint;	-- the owner that was processed last
 	home bigint;
 	more boolean;
 	began timestamptz := clock_timestamp();
@@ -507,7 +507,7 @@ BEGIN
 	END IF;
 	SELECT p.owner INTO turn FROM hook_place p FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND THEN
-		RETURN false;	-- another keeper does it
+		RETURN false;	-- another keeper is running this
 	END IF;
 	LOOP
 		more := hooks_notice(most);

@@ -1,7 +1,7 @@
 -- OpenID Connect issuers: the rules that map a workload's token to a repository, and the identities with which users
 -- sign in. deploy/docs/single-sign-on.md describes how identities are linked to accounts.
 
--- NULL: there is one of that URL
+-- Returns NULL if an issuer with this URL exists.
 CREATE OR REPLACE FUNCTION issuer_create(who actor, its_url text, its_audience text, its_jwks_url text,
 	its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -19,7 +19,7 @@ BEGIN
 	RETURN made;
 END $$;
 
--- Sessions that it has let in end. 0 done, 1 no such issuer, 2 somebody has changed it since that version
+-- Updates an issuer. Disabling it ends its sessions. 0 done, 1 no such issuer, 2 it was changed after `of_version`.
 CREATE OR REPLACE FUNCTION issuer_change(who actor, which bigint, of_version bigint, its_audience text,
 	its_jwks_url text, its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -42,7 +42,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Likewise; organizations that named it have no sign-on then, and what was authorized for them is no more.
+-- Deletes an issuer and ends its sessions. Organizations that used it lose single sign-on and its token authorizations.
 CREATE OR REPLACE FUNCTION issuer_delete(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	was text;
@@ -63,7 +63,7 @@ BEGIN
 	RETURN true;
 END $$;
 
--- What an identity opened ends, and what was authorized from there.
+-- Deletes an identity, and revokes the sessions and token authorizations that came from it.
 CREATE OR REPLACE FUNCTION identity_end(which bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	i account_identity;
@@ -75,7 +75,7 @@ BEGIN
 	AND s.organization_id IN (SELECT o.organization_id FROM organization_sso o WHERE o.issuer_id = i.issuer_id);
 END $$;
 
--- status: 0 done, 1 no such active user, 2 no such issuer, 3 the issuer means somebody by that subject already
+-- status: 0 done, 1 no such active user, 2 no such issuer, 3 the subject is already linked to an account
 CREATE OR REPLACE FUNCTION identity_add(who actor, owner bigint, of_issuer text, its_subject text,
 	OUT status smallint, OUT id bigint)
 LANGUAGE plpgsql AS $$
@@ -104,7 +104,7 @@ BEGIN
 	status := 0;
 END $$;
 
--- false: the account has no such one
+-- Returns false if the account has no such identity.
 CREATE OR REPLACE FUNCTION identity_remove(who actor, owner bigint, which bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -120,14 +120,15 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Sessions that an issuer opened end.
+-- Revokes the sessions that were opened through an issuer.
 CREATE OR REPLACE FUNCTION issuer_sessions_end(which bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE token SET revoked_at = now() WHERE revoked_at IS NULL AND id IN (SELECT s.token_id
 		FROM account_identity i JOIN session s ON s.identity_id = i.id WHERE i.issuer_id = which);
 END $$;
 
--- Whom it means stays known, for when it is set again. false: there was nothing
+-- Disables sign-in through an issuer. Its identities are kept, in case it is enabled again. Returns false if it was not
+-- enabled.
 CREATE OR REPLACE FUNCTION issuer_sign_in_unset(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM 1 FROM issuer WHERE id = which FOR NO KEY UPDATE;
@@ -140,9 +141,9 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Which issuer lets an organization's people in, by its URL; NULL: none. With another one ends what was authorized.
--- 0 done, 1 no such organization, 2 refused, 3 no enabled issuer of that URL signs people in, 4 the organization
--- requires it
+-- Sets the URL of an organization's single sign-on issuer; NULL removes it. A change revokes all token authorizations.
+-- 0 done, 1 no such organization, 2 denied, 3 no enabled issuer with this URL supports sign-in, 4 the organization
+-- requires single sign-on
 CREATE OR REPLACE FUNCTION organization_sso_set(who actor, which bigint, its_issuer text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -174,7 +175,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Ends the valid ones, and tells how many; the issuer's row is locked.
+-- Revokes an issuer's valid tokens and returns their number. The caller has locked the issuer's row.
 CREATE OR REPLACE FUNCTION issuer_tokens_end(which bigint) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	ended bigint;
@@ -185,7 +186,7 @@ BEGIN
 	RETURN ended;
 END $$;
 
--- Somebody is called so elsewhere. NULL: the name means somebody already, or is none.
+-- Records a user's name in an external system. Returns NULL if the name is already linked or is invalid.
 CREATE OR REPLACE FUNCTION outside_name_note(who actor, owner bigint, outside text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -201,7 +202,7 @@ BEGIN
 	RETURN made;
 END $$;
 
--- identity_add() without an issuer. status: 0 done, 1 no such active user, 3 the name means somebody already
+-- identity_add() without an issuer. status: 0 done, 1 no such active user, 3 the name is already linked
 CREATE OR REPLACE FUNCTION outside_name_add(who actor, owner bigint, outside text, OUT status smallint,
 	OUT id bigint)
 LANGUAGE plpgsql AS $$
@@ -215,8 +216,8 @@ BEGIN
 	status := CASE WHEN id IS NULL THEN 3 ELSE 0 END;
 END $$;
 
--- Whom a system outside calls so, whose name would be its_login here. status: 0 him, and login is his; 1 nobody has the
--- login; 2 it belongs to somebody who is not known by that name.
+-- Finds the user with this external name, whose login here would be its_login. status: 0 found, and `login` is the
+-- user's; 1 the login is free; 2 the login belongs to an account that does not have this external name.
 CREATE OR REPLACE FUNCTION outside_name_find(outside text, its_login text, OUT status smallint, OUT id bigint,
 	OUT login text)
 LANGUAGE plpgsql STABLE AS $$
@@ -231,7 +232,7 @@ BEGIN
 	status := CASE WHEN outside_name_find.id IS NOT NULL THEN 0 WHEN login_taken(its_login, NULL) THEN 2 ELSE 1 END;
 END $$;
 
--- account_create() for whom a system outside calls by that name, also when that is no login here.
+-- account_create() for a user with this external name, which need not be a valid login.
 CREATE OR REPLACE FUNCTION outside_account_create(who actor, its_login text, outside text, its_email text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -243,9 +244,10 @@ BEGIN
 	RETURN made;
 END $$;
 
--- Who is here already and is meant by what an issuer says, by the rule of its `links`. other NULL: nobody; otherwise
--- status is 0, 4 (suspended), 5 (a site admin, whom only a site admin links) 6 (the issuer knows him by another
--- subject) or 7 (the address matches, but the provider is not declared to verify addresses).
+-- Finds the existing account that matches an issuer's claims, according to its `links` setting. `other` is NULL if none
+-- matches. Otherwise status is 0, 4 (suspended), 5 (a site admin, whom only a site admin can link), 6 (the account is
+-- linked to another subject of this issuer) or 7 (the address matches, but the provider is not declared to verify
+-- addresses).
 CREATE OR REPLACE FUNCTION identity_meant(which bigint, subject_login text, address text, OUT status smallint,
 	OUT other bigint, OUT how text)
 LANGUAGE plpgsql AS $$
@@ -264,7 +266,7 @@ BEGIN
 		found := ARRAY(SELECT l.id FROM account l
 			WHERE l.login = subject_login AND l.kind = 1 AND l.deleted_at IS NULL);
 	END IF;
-	IF cardinality(found) <> 1 OR found IS NULL THEN	-- an address that several have tells nobody
+	IF cardinality(found) <> 1 OR found IS NULL THEN	-- an address of several accounts matches none
 		RETURN;
 	END IF;
 	SELECT * INTO a FROM account l WHERE l.id = found[1] FOR NO KEY UPDATE;
@@ -274,11 +276,12 @@ BEGIN
 		WHEN how = 'email' AND NOT verifies THEN 7 ELSE 0 END;
 END $$;
 
--- Whom an issuer has named signs in, also who was here before. address: which the issuer has verified, or NULL.
--- subject_login: the subject as a login; its_login NULL: nobody is made for it; outside: of which name its_login was
--- made. login: whose session it is, or whose the login is that is in the way. linked: by what he was linked just now.
--- status: 0 done, 1 the issuer is not enabled (any more), 2 nobody is linked, 3 the login is taken, 4 the account is
--- suspended, 5 he is a site admin, whom only a site admin links, 6 the issuer knows him by another subject already
+-- Signs in a user whom an issuer has authenticated, and links or creates the account if necessary.
+-- address: the email address that the issuer has verified, or NULL. subject_login: the subject as a login. its_login:
+-- the login of a new account; NULL creates none. outside: the external name from which its_login was derived. login:
+-- the session's user, or the conflicting login. linked: how the account was linked, if it was just now.
+-- status: 0 done, 1 the issuer is not enabled, 2 no account is linked, 3 the login is taken, 4 the account is
+-- suspended, 5 it is a site admin, whom only a site admin can link, 6 it is linked to another subject of this issuer.
 -- Status 2 with linked = 'email': the address matches an account, which must confirm the link. Gateways of the previous
 -- release report that as an unknown identity, which a site admin can link.
 CREATE OR REPLACE FUNCTION identity_enter(who actor, which bigint, its_subject text, subject_login text,
@@ -291,7 +294,7 @@ DECLARE
 	m record;
 	verifies boolean;
 BEGIN
-	-- Whoever takes its right away waits for this, or is waited for.
+	-- Serializes with a change that disables the issuer.
 	PERFORM 1 FROM issuer WHERE id = which AND enabled FOR SHARE;
 	IF FOUND THEN
 		SELECT s.verifies_email INTO verifies FROM issuer_sign_in s WHERE s.issuer_id = which;
@@ -302,7 +305,7 @@ BEGIN
 	END IF;
 	SELECT * INTO i FROM account_identity WHERE issuer_id = which AND subject = its_subject FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
-		PERFORM logins_lock();	-- as account_create() does, and nobody else makes the identity
+		PERFORM logins_lock();	-- as in account_create(); it also excludes a concurrent first sign-in
 		SELECT * INTO i FROM account_identity WHERE issuer_id = which AND subject = its_subject;
 	END IF;
 	IF i.id IS NULL THEN
@@ -395,7 +398,7 @@ BEGIN
 	END IF;
 END $$;
 
--- What is needed to let people in by an issuer, and how it knows who is here already.
+-- Stores an issuer's sign-in settings, including how its users are matched to existing accounts.
 CREATE OR REPLACE FUNCTION issuer_sign_in_put(who actor, which bigint, its_client text, its_secret text,
 	its_authorization_url text, its_token_url text, its_scopes text, its_subject_claim text, its_creates text,
 	its_links text)

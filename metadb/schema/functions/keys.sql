@@ -14,8 +14,9 @@ CREATE OR REPLACE FUNCTION key_is_old(since timestamptz) RETURNS boolean LANGUAG
 	SELECT since < greatest(keys_from, now() - interval '1 year') FROM cluster
 $$;
 
--- A gateway makes its key known, and says now and then that it still has it. in_place_of: it has that one, and waits
--- until it may use this one. 0: it was revoked, 1: not all storage daemons know it yet, 2: they do, 3: and it is old
+-- Registers a gateway's key, which the gateway repeats periodically. in_place_of: the key that it uses until this one
+-- is distributed. Returns 0 if the key is revoked, 1 if some storage daemons lack it, 2 if all have it, or 3 if it is
+-- also due for rotation.
 CREATE OR REPLACE FUNCTION gateway_key_note(its_key bytea, its_name text, in_place_of bytea) RETURNS smallint
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -41,13 +42,13 @@ BEGIN
 	END IF;
 	UPDATE peer_key SET seen_at = now(), name = its_name
 	WHERE public = its_key AND seen_at < now() - interval '1 hour';
-	PERFORM FROM cluster WHERE k.listed > keys_told AND keys_told > 0;	-- 0: daemons want no keys
+	PERFORM FROM cluster WHERE k.listed > keys_told AND keys_told > 0;	-- 0: daemons do not require keys
 	RETURN CASE WHEN FOUND THEN 1 WHEN key_is_old(k.made_at) THEN 3 ELSE 2 END;
 END $$;
 
--- All storage daemons that are heard have the list with this number; 0: not all have the newest. What gateways have
--- replaced goes when each of their workers has noticed, and when no daemon without a key is listened to any more
--- (closed), the keys that those said they would have. Answers with the keys of daemons that are to get new ones
+-- Records that all reachable storage daemons have the list with this number; 0 if some lack the newest. Deletes
+-- replaced gateway keys once every worker has had time to switch. If daemons without a key are no longer accepted
+-- (`closed`), it also deletes the next keys that they announced. Returns the daemon keys that are due for rotation.
 CREATE OR REPLACE FUNCTION keys_note_told(its_number bigint, closed boolean) RETURNS bytea LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE node SET next_key = NULL WHERE closed AND key IS NULL AND next_key IS NOT NULL;
@@ -57,7 +58,7 @@ BEGIN
 		AND key_is_old(key_since));
 END $$;
 
--- Whoever has a key gets a new one. How many
+-- Marks all keys for rotation and returns their number.
 CREATE OR REPLACE FUNCTION keys_rotate() RETURNS bigint LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE cluster SET keys_from = now();
@@ -66,14 +67,14 @@ BEGIN
 		+ (SELECT count(*) FROM peer_key WHERE kind = 1 AND replaced_at IS NULL);
 END $$;
 
--- node_announce() for a daemon with this key; NULL: it has none, and speaks with everybody. its_next: the one that it
--- will have
+-- node_announce() for a daemon with this key, or with NULL if it has none and accepts all peers. its_next: its next
+-- key.
 CREATE OR REPLACE FUNCTION node_announce_key(its_uuid uuid, its_name text, its_zone text, its_control text,
 	its_bulk text, its_incarnation bigint, total bigint, used bigint, fenced boolean, its_key bytea,
 	its_next bytea, OUT status smallint, OUT node_id integer)
 LANGUAGE plpgsql AS $$
 BEGIN
-	-- Revoked a moment ago, which this keeper has not heard yet: the row stays as it is.
+	-- If the key was revoked so recently that this keeper does not know yet, leave the row unchanged.
 	SELECT id INTO node_id FROM node WHERE uuid = its_uuid FOR NO KEY UPDATE;
 	PERFORM FROM peer_key WHERE public = its_key AND kind = 0;
 	IF FOUND THEN
@@ -89,8 +90,8 @@ BEGIN
 	END IF;
 END $$;
 
--- The packed list for daemons (struct peer_list): key and kind. What was revoked stands there as such, so that it
--- counts for nobody, whatever a daemon's own settings say. packed NULL: the list still has this number
+-- Packs the key list for daemons (struct peer_list): each key and its kind. Revoked keys are listed as such, which
+-- overrides a daemon's own settings. `packed` is NULL if the list's number is still `known`.
 CREATE OR REPLACE FUNCTION keys_packed(known bigint, most integer, OUT number bigint, OUT packed bytea)
 LANGUAGE sql STABLE AS $$
 	SELECT c.keys_number, CASE WHEN c.keys_number <> known THEN coalesce((
@@ -105,7 +106,7 @@ LANGUAGE sql STABLE AS $$
 	FROM cluster c
 $$;
 
--- false: nobody has this key
+-- Returns false if the key is not registered.
 CREATE OR REPLACE FUNCTION key_revoke(its_key bytea) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO peer_key (public, kind, name)
@@ -116,16 +117,17 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	-- Gateways and keepers take its daemon for a silent one, not for one of an older version: nobody has the key
-	-- that they want to see.
+	-- Store a key that no process has, so that gateways and keepers treat the daemon as unreachable and not as an
+	-- older release without keys.
 	UPDATE node SET key = sha256('nobody'), next_key = NULL, key_since = 'infinity', incarnation = 0,
 		compared_incarnation = 0, fenced_incarnation = 0 WHERE key = its_key;
-	UPDATE peer_key SET kind = 0 WHERE replaces = its_key;	-- who has one has the other
+	UPDATE peer_key SET kind = 0 WHERE replaces = its_key;	-- the holder of a key also has its successor
 	PERFORM record(NULL, 'key.revoke', NULL, NULL, jsonb_build_object('key', encode(its_key, 'hex')));
 	RETURN true;
 END $$;
 
--- A key that keepers had. No row names those: storage daemons know them by their settings, where it may still stand.
+-- Revokes a former keeper key. Keeper keys have no rows: storage daemons read them from their settings, which may still
+-- list this one.
 CREATE OR REPLACE FUNCTION keeper_key_revoke(its_key bytea) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO peer_key (public, kind, name) VALUES (its_key, 0, 'keeper')

@@ -12,8 +12,8 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- What a page tells of its list when one element more than `most` was looked for. NULL: how many there are at most must
--- be asked, and list_total() says the rest.
+-- Derives a list's total from a page for which `most` + 1 elements were requested. If it returns NULL, the caller
+-- computes an upper bound and passes it to list_total().
 CREATE OR REPLACE FUNCTION list_whole(found bigint, most bigint, skip bigint)
 RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE WHEN found <= most AND (found > 0 OR skip = 0) THEN skip + found END
@@ -24,7 +24,8 @@ RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE WHEN found > most THEN greatest(at_most, skip + found) ELSE least(at_most, skip) END
 $$;
 
--- How many versions a list has: exact while no more than `reach` are newer than what a keeper has counted, or are gone.
+-- An upper bound on the versions in a list. It is exact while at most `reach` are deleted or newer than the keeper's
+-- count.
 CREATE OR REPLACE FUNCTION versions_at_most(in_package bigint, gone boolean, reach bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off SET enable_bitmapscan =
 off AS $$
@@ -57,8 +58,8 @@ BEGIN
 	RETURN coalesce(known.versions, 0) + n;
 END $$;
 
--- How many tags a package has: exact up to `reach`. Beyond, tags that were set since a keeper counted, and shortly
--- before, count twice if they had been there already. In a package with few versions all are counted.
+-- An upper bound on a package's tags, exact up to `reach`. Beyond that, an existing tag counts twice if it was set
+-- again since shortly before the keeper's count. In a package with few versions, all tags are counted.
 CREATE OR REPLACE FUNCTION tags_at_most(in_package bigint, reach bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE

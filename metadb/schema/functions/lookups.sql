@@ -6,7 +6,7 @@
 -- cannot flatten into a join. This forces one index probe per table, even if the plan was cached while the table was
 -- empty.
 
--- Which manifest? By tag, or by digest when the tag is NULL.
+-- Finds manifests by tag, or by digest if the tag is NULL.
 CREATE OR REPLACE FUNCTION find_manifest(packages bigint[], tags text[], algs smallint[], digs bytea[])
 RETURNS TABLE (ord bigint, id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, size integer)
 LANGUAGE plpgsql STABLE ROWS 10 AS $$
@@ -69,9 +69,9 @@ BEGIN
 	FROM unnest(gens) WITH ORDINALITY AS q(gen, ord);
 END $$;
 
--- A page in the order of pushing: after the id `after`, at most `most` rows, and none behind those whose manifests have
--- `room` bytes together: annotations are no longer than their manifest, and their text is only read for rows of the
--- page. its_type: NULL for all, '' for those without a type. `more`: there are others behind.
+-- Returns a page of referrers in push order: at most `most` rows with IDs above `after`. The page ends once its
+-- manifests total `room` bytes. That bounds the annotations, which are no longer than their manifest and are read only
+-- for rows of the page. its_type: NULL for all, '' for those without a type. `more`: another page follows.
 CREATE OR REPLACE FUNCTION find_referrers(in_package bigint, alg smallint, dig bytea, its_type text,
 	after bigint, most integer, room bigint)
 RETURNS TABLE (id bigint, algorithm smallint, digest bytea, media_type text, size integer, artifact_type text,
@@ -94,8 +94,8 @@ BEGIN
 	ORDER BY p.id;
 END $$;
 
--- Packages that have the blob, at most `most`, those of the namespace first: a blob that everybody has (an empty
--- config) is not looked for everywhere.
+-- Lists at most `most` packages that have the blob, those of the namespace first. The search is bounded, because some
+-- blobs, such as the empty config, are in every package.
 CREATE OR REPLACE FUNCTION find_blob_sources(alg smallint, dig bytea, in_namespace bigint, most integer)
 RETURNS TABLE (namespace text, name text) LANGUAGE plpgsql STABLE ROWS 10 AS $$
 #variable_conflict use_column
@@ -110,7 +110,7 @@ BEGIN
 	ORDER BY p.namespace_id <> in_namespace, p.id LIMIT most;
 END $$;
 
--- The live version that a tag (NULL) leads to, or that has a digest.
+-- Finds a live version by its tag, or by its digest if the tag is NULL.
 CREATE OR REPLACE FUNCTION named_version(in_package bigint, its_tag text, alg smallint, dig bytea)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN

@@ -19,9 +19,9 @@
 -- removes it, so a push of that child waits for the index, and the index waits for a push that came first. Deleted
 -- children are locked, because restoring or pushing them again locks them too.
 
--- Which of the wanted digests (sorted, distinct) are not there, as positions; those that are, are locked in that order.
--- One probe for each: in one scan for all of them the digests are no condition of the index as long as statistics say
--- that packages have few blobs, and a push reads every link of its package.
+-- Returns the positions of the digests (sorted, distinct) that the package lacks, and locks the others in that order.
+-- Each digest gets its own index probe. With a single scan, the planner would leave the digests out of the index
+-- condition while statistics show few blobs per package, and a push would read every link of its package.
 CREATE OR REPLACE FUNCTION blobs_missing(in_package bigint, algs smallint[], digs bytea[])
 RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
@@ -56,8 +56,8 @@ BEGIN
 		     EXCEPT SELECT unnest(there) ORDER BY 1);
 END $$;
 
--- For the registry: what a live index needs is refused, and the last tagged version is not.
--- status: 0 done, 1 no such manifest, 2 a live index needs it (needed_by: which)
+-- Deletes a manifest for the registry API, which allows deleting the last tagged version.
+-- status: 0 done, 1 no such manifest, 2 a live index references it (needed_by)
 CREATE OR REPLACE FUNCTION manifest_delete(who actor, in_package bigint, alg smallint, dig bytea,
 	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
 LANGUAGE plpgsql AS $$
@@ -121,8 +121,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Which of these children (positions) are still not there when nobody pushes or restores them, and nobody will before
--- this transaction ends.
+-- Returns the positions of the children that are still absent after concurrent pushes and restores have finished, and
+-- blocks new ones until this transaction ends.
 CREATE OR REPLACE FUNCTION children_absent(in_package bigint, algs smallint[], digs bytea[], missed bigint[])
 RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
@@ -142,8 +142,8 @@ BEGIN
 	RETURN children_missing(in_package, algs, digs);
 END $$;
 
--- The children (sorted, distinct) of an index that manifest_push() has stored without any: those that are there, and
--- notes of the others. Also of one that was there before; it may have had, when it was deleted, some that are gone now.
+-- Records the children (sorted, distinct) of an index that manifest_push() has stored without any: references to those
+-- that exist, and markers for the others. A restored index may have lost children since it was deleted.
 CREATE OR REPLACE FUNCTION index_children(index_id bigint, in_package bigint, algs smallint[], digs bytea[])
 RETURNS void STRICT LANGUAGE plpgsql AS $$
 DECLARE
@@ -168,8 +168,8 @@ BEGIN
 	END IF;
 END $$;
 
--- A child that is there from now on, of indexes that noted it as absent. One that was pushed is told from
--- manifest_push(), a restored one by its trigger. What the index says of it is known from now on.
+-- Turns the markers of an absent child into references, and copies the index's description of it. manifest_push() calls
+-- this for a pushed child, and a trigger for a restored one.
 CREATE OR REPLACE FUNCTION child_arrives(in_package bigint, alg smallint, dig bytea)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -192,8 +192,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Before a manifest is stored where something is special: what is missing, and what an index has of its images. What is
--- missing is said as positions.
+-- Returns the positions of a manifest's missing blobs and children. manifest_push() calls it only in special cases.
 CREATE OR REPLACE FUNCTION references_missing(in_package bigint, blob_algs smallint[], blob_digs bytea[],
 	child_algs smallint[], child_digs bytea[], OUT absent_blobs bigint[], OUT absent_children bigint[],
 	OUT any_missing boolean)
@@ -210,7 +209,7 @@ BEGIN
 	any_missing := cardinality(absent_blobs) > 0 OR cardinality(absent_children) > 0;
 END $$;
 
--- What the manifest is to others, where there are any: its children, what it says of them, and who waits for it.
+-- Records a manifest's relations: its children, their descriptions, and the indexes that marked it as absent.
 CREATE OR REPLACE FUNCTION manifest_family(which bigint, is_new boolean, created boolean, in_package bigint,
 	alg smallint, dig bytea, child_algs smallint[], child_digs bytea[], told_algs smallint[], told_digs bytea[],
 	told_platforms text[], told_details text[])
@@ -237,7 +236,7 @@ CREATE OR REPLACE FUNCTION digest_text(alg smallint, dig bytea) RETURNS text LAN
 	SELECT CASE alg WHEN 1 THEN 'sha256:' ELSE 'sha512:' END || encode(dig, 'hex')
 $$;
 
--- Positions of those that are here with another size than is said of them, each before its true size.
+-- Finds blobs whose declared size is wrong. Returns the position of each, followed by its actual size.
 CREATE OR REPLACE FUNCTION blobs_odd(algs smallint[], digs bytea[], sizes bigint[])
 RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -260,16 +259,16 @@ BEGIN
 		WHERE m.size <> w.size);
 END $$;
 
--- What an index says itself goes before what its images say alike, unless it says nothing by it.
+-- Merges labels. An index's own values override those that its images share, unless they are empty.
 CREATE OR REPLACE FUNCTION labels_joined(agreed jsonb, own jsonb) RETURNS jsonb LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	RETURN coalesce(agreed || (SELECT jsonb_object_agg(o.key, o.value) FROM jsonb_each(own) o
 		WHERE o.value <> '""' OR NOT agreed ? o.key), agreed, own);
 END $$;
 
--- The manifest of that digest, when it is there, also a deleted one, which comes back. It learns what former programs
--- did not read of it: labels, platform, details of the system. A type that the push says, and does not only look like,
--- is right from now on.
+-- Updates an existing manifest with this digest, and restores it if it is deleted. It fills in what older releases did
+-- not store: labels, platform and OS details. A media type that the push declares, rather than one that was inferred,
+-- replaces the stored one.
 CREATE OR REPLACE FUNCTION manifest_known(in_package bigint, alg smallint, dig bytea, its_type text,
 	type_said boolean, its_labels jsonb, its_source text, its_variety smallint, its_platform text,
 	its_details jsonb, OUT its_id bigint, OUT came_back boolean, OUT corrected boolean)
@@ -299,15 +298,15 @@ BEGIN
 	END IF;
 END $$;
 
--- What was pushed before is known again, also a deleted one. What is odd, a size that differs from what is said of a
--- blob or a child, is stored all the same, and named by its position; so is what is missing, and then nothing is
--- stored. image_…: those children of an index whose labels count for it. its_source: normalised. pusher_role: his role
--- on the package before this push. layer_type as in version_variety(); told_…: the arguments of children_describe().
--- type_said: by the push.
+-- Stores a manifest, or reuses or restores an existing one. Wrong sizes of blobs or children are reported by position,
+-- and the manifest is still stored. Missing ones are reported in the same way, and nothing is stored.
+-- image_…: the children whose labels an index inherits. its_source: normalized. pusher_role: the pusher's role on the
+-- package before this push. layer_type: as in version_variety(). told_…: the arguments of children_describe().
+-- type_said: the push declared the media type.
 --
--- Values that go one by one to the row, not by way of a row of their own, are cheaper by a tenth of it all. Arrays may
--- be NULL instead of empty, but for tags. The package is read once all is stored, in a new statement: so that one sees
--- as well who notes this manifest as absent, and what does not fit takes all back.
+-- Separate parameters make a push a tenth cheaper than a composite one would. Arrays other than `tags` may be NULL
+-- instead of empty. The package is read in a new statement after everything is stored. That statement also sees the
+-- indexes that have marked this manifest as absent, and a conflict rolls the push back.
 CREATE OR REPLACE FUNCTION manifest_push(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean, alg smallint, dig bytea, its_kind smallint, its_type text, type_said boolean,
 	its_artifact_type text, config_alg smallint, config_dig bytea, subject_alg smallint, subject_dig bytea,
@@ -402,7 +401,7 @@ BEGIN
 		PERFORM quota_admit_push(its_package, CASE WHEN is_new THEN length(its_bytes) ELSE 0 END, blob_algs,
 			blob_digs);
 	END IF;
-	-- Of a package that has its tags there is mostly nothing else to settle.
+	-- A package that already has tags usually needs no further work.
 	SELECT l.namespace_id, l.name, l.published_at, l.description,
 		l.deleted_at IS NULL AND (was_published OR l.publisher_id = who.account_id)
 		AND l.published_at IS NOT NULL AND l.tagged_at IS NOT NULL

@@ -3,7 +3,7 @@
 -- The keeper plans without a lock, from what it has read earlier, and writes only if the newest epoch is unchanged.
 -- Epochs are created under advisory lock 2.
 
--- node_register(), and whether this start of the daemon keeps its lists true (storage/daemon/fence.h).
+-- Calls node_register(), and records whether this incarnation fences its listings (storage/daemon/fence.h).
 CREATE OR REPLACE FUNCTION node_announce(its_uuid uuid, its_name text, its_zone text, its_control text,
 	its_bulk text, its_incarnation bigint, total bigint, used bigint, fenced boolean, OUT status smallint,
 	OUT node_id integer)
@@ -17,14 +17,14 @@ BEGIN
 	END IF;
 END $$;
 
--- Waiting nodes become active: those with these names, and those that have places.
+-- Activates the waiting nodes that have one of these names, or are already in the map (`placed`).
 CREATE OR REPLACE FUNCTION nodes_admit(names text[], placed integer[]) RETURNS void LANGUAGE sql AS $$
 	UPDATE node SET state = 1, counted_bytes = total_bytes
 	WHERE state = 0 AND retired_at IS NULL AND (name = ANY (names) OR id = ANY (placed))
 $$;
 
--- An operator's word about nodes. `measure`: their disks count with the size that they have now. false: one of them is
--- gone meanwhile, and nothing has changed
+-- Applies an operator's change to nodes. With `measure`, their current disk sizes are used for placement. Returns false
+-- and changes nothing if one of them no longer exists.
 CREATE OR REPLACE FUNCTION nodes_change(who actor, ids integer[], its_state smallint, its_leaves boolean,
 	measure boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -42,7 +42,7 @@ BEGIN
 				ELSE counted_bytes END
 		WHERE id = ANY (ids) RETURNING name)
 	SELECT array_agg(name ORDER BY name) INTO names FROM changed;
-	IF its_state = 1 THEN	-- what has not left yet stays
+	IF its_state = 1 THEN	-- cancel the unfinished moves away from these nodes
 		WITH kept AS (
 			DELETE FROM partition_move WHERE from_node = ANY (ids) AND why < 2 AND filled_at IS NULL
 			RETURNING part)
@@ -73,7 +73,8 @@ BEGIN
 	PERFORM record(who, 'cluster.pause', NULL, NULL, jsonb_build_object('seconds', ms / 1000));
 END $$;
 
--- 0: as many as the map has. Fewer are a new map within seconds, more are copied first.
+-- Sets the desired number of replicas; 0 keeps that of the map. A reduction takes seconds; an increase copies data
+-- first.
 CREATE OR REPLACE FUNCTION replicas_set(who actor, its_replicas smallint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE cluster SET replicas = its_replicas WHERE replicas <> its_replicas;
@@ -82,7 +83,7 @@ BEGIN
 	END IF;
 END $$;
 
--- So many copies of each partition in one zone at most; 0: as few as possible.
+-- Sets the maximum number of replicas of a partition per zone; 0 means as few as possible.
 CREATE OR REPLACE FUNCTION zone_copies_set(who actor, copies smallint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE cluster SET zone_copies = copies WHERE zone_copies <> copies;
@@ -91,8 +92,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Copies that were left out when the number of replicas was lowered go: nobody has raised it again in time, or a disk
--- needs the room.
+-- Releases the surplus replicas that were kept after a reduction, because their time is up or a disk needs the space.
 CREATE OR REPLACE FUNCTION extras_release() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE cluster SET extras_kept_until = NULL, extras = 0 WHERE extras_kept_until IS NOT NULL;
@@ -101,8 +101,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Each partition has the copy that it lacked for the next larger number of replicas, some for long: what was pushed
--- since is missing there, so all are compared once more.
+-- Called when every partition has its added replica. Early ones may lack chunks that were pushed since, so all
+-- partitions are compared once more.
 CREATE OR REPLACE FUNCTION replicas_grown() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE cluster SET grown_at = now() WHERE grown_at IS NULL;
@@ -111,13 +111,14 @@ BEGIN
 	END IF;
 END $$;
 
--- Does a disk need room? Before it takes no writes any more.
+-- Is the disk nearly full? This becomes true before it starts to reject writes.
 CREATE OR REPLACE FUNCTION fills_up(n node) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
 	SELECT n.used_bytes > n.total_bytes / 10 * 9
 $$;
 
--- Who has a write transaction open for more than a minute: until it ends no partition is whole, and no move is over.
--- Keepers have watched it: not everybody may ask PostgreSQL when somebody else's transaction began. NULL: nobody
+-- Describes a write transaction that has been open for more than a minute, or returns NULL. Until it ends, no partition
+-- counts as fully replicated and no move completes. Keepers measure its age, because not every role may read when
+-- another role's transaction began.
 CREATE OR REPLACE FUNCTION stuck_writer() RETURNS text LANGUAGE sql STABLE AS $$
 	WITH stuck AS (
 		SELECT DISTINCT writer::text::xid8::xid AS writer FROM keeper
@@ -131,10 +132,10 @@ CREATE OR REPLACE FUNCTION stuck_writer() RETURNS text LANGUAGE sql STABLE AS $$
 	LIMIT 1
 $$;
 
--- Ends moves that cannot go on: to a node that takes nothing any more or is silent, tried without progress, or `wrong`.
--- One copy more waits for a silent node: its copies would have to be made anew. It goes elsewhere if the disk fills up.
--- What was full and whose daemon started again since is compared anew. Whatever is not full is due, and so is what has
--- ended: its copies go.
+-- Cancels moves that cannot complete: their target is inactive or unreachable, they make no progress, or they are in
+-- `wrong`. A move that adds a replica waits for an unreachable target, because its data would have to be copied again,
+-- but is canceled if the disk fills up. A completed move is compared again if its daemon has restarted. Incomplete
+-- moves are queued, and so are canceled ones, whose replicas must be deleted.
 CREATE OR REPLACE FUNCTION moves_tend(wrong smallint[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	ended smallint[];
@@ -158,9 +159,9 @@ BEGIN
 			WHERE o.part = m.part AND o.node + 0 = 0 OFFSET 0)), 0, false);
 END $$;
 
--- A partition has one move at a time, and may have two in a plan: a copy more, and one that must leave its disk. That
--- one comes first; where there is one copy more already, it moves there.
--- false: none is new, the map has changed since these were planned, or this is not the adopted server
+-- Starts moves. A partition has one move at a time, but a plan may contain two: an added replica, and one that must
+-- leave its disk. The latter takes precedence, and reuses the target of an added replica that is in progress.
+-- Returns false if no move is new, the map has changed since they were planned, or this server is not adopted.
 CREATE OR REPLACE FUNCTION moves_begin(based bigint, parts smallint[], froms integer[], tos integer[],
 	whys smallint[])
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -184,12 +185,12 @@ BEGIN
 		RETURN false;
 	END IF;
 	UPDATE cluster SET grown_at = NULL WHERE grown_at IS NOT NULL;
-	PERFORM partitions_due(begun, 0, false);	-- after what lacks copies
+	PERFORM partitions_due(begun, 0, false);	-- not urgent: repairs come first
 	RETURN true;
 END $$;
 
--- Comparisons under epoch `based` have copied something to these targets, or have found everything there. Answers with
--- the partitions that have such a move, and where nobody else is about to end it; none if there is a newer map.
+-- Records that comparisons under epoch `based` have copied chunks to these targets or found them complete. Returns the
+-- partitions whose move exists and is not locked by another transaction; none if there is a newer map.
 CREATE OR REPLACE FUNCTION moves_note(based bigint, parts smallint[], targets integer[], incarnations bigint[],
 	full_ones boolean[])
 RETURNS SETOF smallint LANGUAGE plpgsql AS $$
@@ -212,16 +213,15 @@ BEGIN
 	END LOOP;
 END $$;
 
--- The epoch after `based`, in which these partitions have their new members; NULL when something has changed meanwhile,
--- or a keeper runs whose late orders would be obeyed.
--- What was written since the last comparison is made up for by the next one, and then the old copies go. Those that are
--- left out because there are to be fewer stay for as long as `kept`.
+-- Writes the epoch after `based`, in which these partitions have their new members. Returns NULL after a concurrent
+-- change, or while a keeper runs whose commands are not fenced. The next comparison copies what was written since the
+-- last one, and then deletes the old replicas. Surplus replicas after a reduction stay for `kept`.
 CREATE OR REPLACE FUNCTION moves_switch(based bigint, heard bigint, its_replicas smallint, its_table bytea,
 	moved smallint[], why text, kept interval)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	next_epoch bigint := greatest(based, heard) + 1;
-	fewer smallint;		-- copies of each partition than before
+	fewer smallint;		-- the reduction in the number of replicas
 BEGIN
 	PERFORM pg_advisory_xact_lock(1885430635, 2);
 	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map)
@@ -246,8 +246,8 @@ BEGIN
 	RETURN next_epoch;
 END $$;
 
--- What is left on a node that leaves is compared: it goes, or members get it. Chunks of an open upload stay for up to a
--- day. So what is due already keeps its turn, and what was found whole just now is left alone for a while.
+-- Queues the partitions in which a leaving node still has chunks; a comparison deletes them or copies them to members.
+-- Chunks of an open upload stay for up to a day, so queued and recently checked partitions are skipped.
 CREATE OR REPLACE FUNCTION rest_due(parts smallint[]) RETURNS void LANGUAGE sql AS $$
 	SELECT partitions_due(ARRAY(SELECT k.part FROM partition_check k WHERE k.part = ANY (parts)
 		AND k.checked_at < now() - interval '10 seconds'
@@ -255,9 +255,10 @@ CREATE OR REPLACE FUNCTION rest_due(parts smallint[]) RETURNS void LANGUAGE sql 
 			WHERE o.part = k.part AND o.node + 0 = 0 OFFSET 0)), 0, false)
 $$;
 
--- A node that is to leave has no places under epoch `based`, and has listed nothing under it in this life. Or (life 0)
--- it is out and silent, nothing is due that only it could have, and no more than `lose` blobs are lost: their last
--- copies may be there, and a node that has left cannot bring them back. false: something has changed since
+-- Removes a leaving node that has no partitions under epoch `based` and returned an empty listing under it in this
+-- incarnation. With incarnation 0, it removes a node that is out and unreachable, provided that no repair is pending
+-- and at most `lose` blobs are lost: a removed node cannot bring back their last replicas. Returns false after a
+-- concurrent change.
 CREATE OR REPLACE FUNCTION node_leave(its_id integer, its_incarnation bigint, based bigint, lose bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE

@@ -25,10 +25,10 @@ BEGIN
 	status := 0;
 END $$;
 
--- Whoever changes others is an owner. The lock on the organization's row makes changes of its members queue, so that
--- two owners cannot leave at once; the one on the member waits for his deletion. Who is no member any more has nothing
--- left in the organization: no teams, and nothing that was given to him on its repositories and packages.
--- 0 done, 1 no such organization or user, 2 it would have no owner, 3 refused
+-- Sets or ends a membership. Only owners may change other members. Locking the organization's row serializes membership
+-- changes, so that two owners cannot leave at once; locking the member's row waits for a concurrent deletion. A former
+-- member loses all teams, and all grants on the organization's repositories and packages.
+-- 0 done, 1 no such organization or user, 2 it would have no owner, 3 denied
 CREATE OR REPLACE FUNCTION membership_set(who actor, organization bigint, member bigint, new_role smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -76,14 +76,14 @@ BEGIN
 	DELETE FROM repository_grant g USING repository r
 	WHERE g.account_id = member AND r.id = g.repository_id AND r.owner_id = organization;
 	DELETE FROM package_grant g WHERE g.account_id = member AND g.namespace_id = organization;
-	-- Public packages may list his own repositories, whose workflows would keep pushing for him.
+	-- Public packages may list the member's own repositories, whose workflows could otherwise keep pushing.
 	DELETE FROM package_actions g USING repository r, package p WHERE r.owner_id = member AND g.repository_id = r.id
 	AND p.id = g.package_id AND p.namespace_id = organization;
-	UPDATE repository SET deleted_by = NULL	-- nor does he get what he has not yet
+	UPDATE repository SET deleted_by = NULL	-- a pending unlink must not make the member an admin
 	WHERE releasing AND owner_id = organization AND deleted_by = member;
 END $$;
 
--- 0 done, 1 no such organization, 2 refused
+-- 0 done, 1 no such organization, 2 denied
 CREATE OR REPLACE FUNCTION organization_delete(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	its_login text;
@@ -104,8 +104,8 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- An organization's rules; NULL leaves a value as it is. 0 done, 1 no such organization, 2 refused, 3 the default
--- visibility is not one of those that are allowed
+-- Updates an organization's settings; NULL leaves a value unchanged. 0 done, 1 no such organization, 2 denied, 3 the
+-- default visibility is not among the allowed ones
 CREATE OR REPLACE FUNCTION organization_set(who actor, which bigint, its_name text, its_description text,
 	its_email text, its_base_role smallint, its_creators smallint, its_visibilities smallint,
 	its_default_visibility smallint, its_default_inherits boolean, its_sso_required boolean)
@@ -156,8 +156,8 @@ BEGIN
 	END IF;
 END $$;
 
--- What the actor is in an organization, whose row is locked from here on: 2 an owner (or acts as one), 1 a member, 0
--- nothing, or there is none.
+-- Locks an organization's row and returns the actor's role in it: 2 owner (or acting as one), 1 member, 0 none or no
+-- such organization.
 CREATE OR REPLACE FUNCTION organization_power(who actor, site boolean, which bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
@@ -171,8 +171,8 @@ BEGIN
 		WHERE m.organization_id = which AND m.account_id = who.account_id), 0);
 END $$;
 
--- Robots: a robot has no other name than ORGANIZATION+NAME, and nothing follows from that name. NULL: no such
--- organization, or it has one of that name.
+-- Creates a robot. Its only name is ORGANIZATION+NAME, which grants it nothing. Returns NULL if there is no such
+-- organization or the name is taken.
 CREATE OR REPLACE FUNCTION robot_create(who actor, organization bigint, its_name text, its_description text,
 	may_create boolean)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -193,7 +193,7 @@ BEGIN
 	RETURN made;
 END $$;
 
--- NULL leaves as it was. false: no such robot
+-- NULL leaves a value unchanged. Returns false if there is no such robot.
 CREATE OR REPLACE FUNCTION robot_change(who actor, organization bigint, robot bigint, its_description text,
 	may_create boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -216,7 +216,7 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Its tokens end with it, and all that it was given: a robot of the same name is another one.
+-- Deletes a robot with its tokens and grants. A new robot with the same name inherits nothing.
 CREATE OR REPLACE FUNCTION robot_delete(who actor, organization bigint, robot bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -234,8 +234,9 @@ BEGIN
 	RETURN true;
 END $$;
 
--- A member becomes one: of what he has on its repositories stays what he was given, himself or by a team; all else goes
--- as in membership_end(). status: 0 done, 1 no member, 2 nobody else owns it, 3 the actor does not
+-- Converts a member to an outside collaborator, who keeps the repository roles that were granted directly or through a
+-- team. Everything else is removed as in membership_end().
+-- status: 0 done, 1 not a member, 2 the only owner, 3 the actor is not an owner
 CREATE OR REPLACE FUNCTION outsider_make(who actor, organization bigint, person bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -274,8 +275,8 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Takes all back that somebody was given on the organization's repositories. status: 0 done, 1 there was nothing, 2 he
--- is a member, 3 the actor does not own it
+-- Removes all of an outside collaborator's roles on the organization's repositories.
+-- status: 0 done, 1 there were none, 2 the user is a member, 3 the actor is not an owner
 CREATE OR REPLACE FUNCTION outsider_end(who actor, organization bigint, person bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE

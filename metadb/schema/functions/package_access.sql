@@ -24,9 +24,8 @@ BEGIN
 	RETURN NEW;
 END $$;
 
--- The package, locked, for somebody who is its admin: that was looked up before, and again here, since whoever took it
--- from him may have come first (PH409: look up again). Of accounts, packages and what hangs on them it is the only row
--- that is locked here.
+-- Locks and returns a package for one of its admins. The role is checked again here, because it may have been revoked
+-- since the request was authorized (PH409: authorize again). No other row of an account or package is locked here.
 CREATE OR REPLACE FUNCTION package_lock(who actor, which bigint) RETURNS package LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -38,7 +37,7 @@ BEGIN
 		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	SELECT r.deleted_by INTO remover.account_id FROM repository r WHERE r.id = p.repository_id AND r.releasing;
-	IF FOUND THEN	-- the keeper has not come here yet
+	IF FOUND THEN	-- the keeper has not unlinked it yet
 		p := package_link_end(remover, p);
 	END IF;
 	IF person_role(who.account_id, p) <> 3 THEN
@@ -52,7 +51,7 @@ CREATE OR REPLACE FUNCTION role_word(role smallint) RETURNS text LANGUAGE sql IM
 	SELECT (ARRAY['none', 'read', 'write', 'admin'])[role + 1]
 $$;
 
--- new_role 0 takes the grant back, which needs no membership.
+-- new_role 0 revokes the grant, which does not require membership.
 CREATE OR REPLACE FUNCTION package_grant_set(who actor, which bigint, its_login text, new_role smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -126,8 +125,8 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Whoever ends the inheriting is the package's only direct admin: nobody keeps by accident what he had through the
--- repository. Without him there is none; owners of the namespace are admins in any case.
+-- Makes the user who ends inheritance the package's only direct admin, so that no one keeps a role from the repository
+-- by accident. Without such a user there is no direct admin; the namespace's owners are always admins.
 CREATE OR REPLACE FUNCTION package_sole_admin(which bigint, person bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM package_grant WHERE package_id = which AND account_id IS DISTINCT FROM person;
@@ -137,7 +136,7 @@ BEGIN
 	ON CONFLICT (package_id, account_id) DO UPDATE SET role = 3;
 END $$;
 
--- Either way the rights of people and teams that were there are gone.
+-- Turns inheritance on or off. Both remove the existing grants of users and teams.
 CREATE OR REPLACE FUNCTION package_inherit_set(who actor, which bigint, is_on boolean)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -161,7 +160,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- What workflows of a repository may do; 0: nothing any more. Independent of inheriting.
+-- Sets the role of a repository's workflows; 0 removes it. This is independent of inheritance.
 CREATE OR REPLACE FUNCTION package_actions_set(who actor, which bigint, its_owner text, its_name text,
 	new_role smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -192,7 +191,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Whose codespaces may read it.
+-- Grants or revokes read access for a repository's codespaces.
 CREATE OR REPLACE FUNCTION package_codespace_set(who actor, which bigint, its_owner text, its_name text,
 	is_on boolean)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -223,7 +222,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- '' takes it away.
+-- '' removes the README.
 CREATE OR REPLACE FUNCTION package_readme_set(who actor, which bigint, its_text text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -255,7 +254,7 @@ CREATE OR REPLACE FUNCTION visibility_word(visibility smallint) RETURNS text LAN
 	SELECT (ARRAY['private', 'internal', 'public'])[visibility + 1]
 $$;
 
--- May a package in that namespace be as visible as that? 0, 7 or 8
+-- Checks whether a package in this namespace may have this visibility. Returns 0, 7 or 8.
 CREATE OR REPLACE FUNCTION visibility_refusal(namespace bigint, visibility smallint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -264,7 +263,7 @@ BEGIN
 		FROM account n WHERE n.id = namespace);
 END $$;
 
--- Lists of an organization's package that is not public hold nothing of other namespaces.
+-- Removes other owners' repositories from the access lists of an organization's package that is not public.
 CREATE OR REPLACE FUNCTION package_drop_foreign(which bigint, namespace bigint, visibility smallint)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -274,8 +273,8 @@ BEGIN
 	AND NOT repository_counts(namespace, visibility, l.repository_id);
 END $$;
 
--- Grants of outsiders stay, and count again when it is public again: find_authorization() looks. What acts for a
--- repository has no membership that could be looked at, so foreign repositories leave the lists.
+-- Grants to non-members are kept, and apply again if the package becomes public again; authorization checks the
+-- membership. Workflows and codespaces have no membership to check, so other owners' repositories are removed.
 CREATE OR REPLACE FUNCTION package_visibility_set(who actor, which bigint, wanted smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE

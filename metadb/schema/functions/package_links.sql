@@ -6,8 +6,8 @@
 -- grants are removed. A later manifest links without inheritance. A label never relinks a package that is linked or was
 -- unlinked.
 
--- A package is linked to a repository that is there, and its namespace's. Whoever deletes or transfers the repository
--- meanwhile is waited for, or waits and then sees the link.
+-- Checks that the linked repository exists and has the same owner. The row lock serializes this with a deletion or
+-- transfer of the repository, which then sees the link.
 CREATE OR REPLACE FUNCTION package_link_there() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	PERFORM 1 FROM repository r WHERE r.id = NEW.repository_id AND r.deleted_at IS NULL
@@ -19,8 +19,8 @@ BEGIN
 	RETURN NEW;
 END $$;
 
--- The link ends, and with it what it gave: the access of people, while that is inherited, and the repository's line in
--- the list of workflows. Answers what the row is now.
+-- Removes a link and the access that came with it: inherited roles, and the repository's workflow access. Returns the
+-- updated row.
 CREATE OR REPLACE FUNCTION package_link_end(who actor, p package) RETURNS package LANGUAGE plpgsql AS $$
 DECLARE
 	was bigint := p.repository_id;
@@ -36,8 +36,8 @@ BEGIN
 	RETURN p;
 END $$;
 
--- Somebody's word: an admin of the package who may write to the repository, as a label needs it. Its workflows get the
--- role admin. Inheriting is switched on apart. Another repository's link ends.
+-- Links a package on request. The actor must be an admin of the package and, as for a label, have the write role on the
+-- repository. Its workflows get the admin role. Inheritance is turned on separately. An existing link is replaced.
 CREATE OR REPLACE FUNCTION package_link(who actor, which bigint, its_owner text, its_name text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -75,14 +75,14 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Whoever ends a link is not asked again by the next push: labels do not link what was unlinked.
+-- Records that a link was removed, so that the labels of later pushes do not restore it.
 CREATE OR REPLACE FUNCTION package_unlinked() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	NEW.unlinked_at := now();
 	RETURN NEW;
 END $$;
 
--- What all these versions say alike, and the source they all come from.
+-- Returns the labels and the source that all these versions share.
 CREATE OR REPLACE FUNCTION labels_agreed(in_package bigint, algs smallint[], digs bytea[], OUT labels jsonb,
 	OUT source text)
 LANGUAGE plpgsql STABLE AS $$
@@ -106,8 +106,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Which repository this push would link the package to, by what (as package.linked_by), and the role that its workflows
--- get. A workflow links its own repository only; somebody else one to which he may write.
+-- Returns the repository to which this push would link the package, the reason (as package.linked_by) and the role for
+-- its workflows. A workflow links only its own repository, and a user only one with the write role.
 CREATE OR REPLACE FUNCTION link_wanted(who actor, p package, source text, own text, pusher_role smallint,
 	OUT repo bigint, OUT by_what smallint, OUT role smallint)
 LANGUAGE plpgsql STABLE AS $$
@@ -132,9 +132,9 @@ BEGIN
 	END IF;
 END $$;
 
--- A tagged manifest has come. Nothing is locked unless something is changed, once in a package's life. Inherited access
--- replaces all grants, and gives the repository's people what they have there: so a push settles that only for who
--- could switch it on himself. Anybody else's first tag links without.
+-- Links a package after the push of a tagged manifest. It locks nothing unless there is a change, which happens once
+-- per package. Inheritance replaces all grants with the repository's roles, so a push turns it on only if the pusher
+-- could do so directly. Any other pusher's first tag links without inheritance.
 CREATE OR REPLACE FUNCTION package_settle(who actor, p package, source text, own text, pusher_role smallint)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -167,7 +167,7 @@ BEGIN
 		'role', (ARRAY['read', 'write', 'admin'])[w.role]));
 END $$;
 
--- The workflow that has published a package of its repository's namespace goes on as its admin.
+-- A workflow that publishes a package in its repository's namespace becomes an admin of it.
 CREATE OR REPLACE FUNCTION package_of_workflow(who actor, p package) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	repo bigint;

@@ -25,7 +25,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- May he read it, by this token? The rules of readable_packages(), for one package.
+-- Can this account read the package with this token? Applies the rules of readable_packages() to one package.
 CREATE OR REPLACE FUNCTION package_readable(whose bigint, token bigint, p package)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -33,8 +33,8 @@ BEGIN
 		AND (p.visibility = 1 OR person_role(whose, p) > 0));
 END $$;
 
--- Walks, newest first, each along its index from `before`. The order names every column of the index, so that no other
--- one serves.
+-- The walk_ functions scan one index each, newest first, starting at `before`. The ORDER BY lists every column of the
+-- index, so that no other index qualifies.
 CREATE OR REPLACE FUNCTION walk_namespace(in_namespace bigint, of_visibility integer, before bigint,
 	most bigint)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off SET
@@ -129,7 +129,7 @@ BEGIN
 	ORDER BY p.namespace_id DESC, p.id DESC LIMIT most;
 END $$;
 
--- The private packages that a person can read in a namespace: up to `most` for each way, with duplicates.
+-- The private packages that a user can read in a namespace: up to `most` for each access path, with duplicates.
 CREATE OR REPLACE FUNCTION walk_private(person bigint, in_namespace bigint, before bigint, most bigint)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -142,7 +142,7 @@ BEGIN
 		UNION ALL SELECT walk_inheriting(in_namespace, before, most) WHERE w.way = 5) s(id);
 END $$;
 
--- By a word that begins so, in the order of words, of one namespace or (NULL) of all.
+-- Scans the words with this prefix in order, in one namespace or (NULL) in all.
 CREATE OR REPLACE FUNCTION walk_words(in_namespace bigint, beginning text, after_word text, after_id bigint,
 	most bigint)
 RETURNS TABLE (id bigint, word text) LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off
@@ -288,8 +288,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Does it fit? Of two words that begin so the first one counts: a package comes once. by_word '': it was not found by
--- one.
+-- Does the package match the query? If several of its words have the prefix, only the first counts, so that it is
+-- listed once. by_word is '' if it was not found through a word.
 CREATE OR REPLACE FUNCTION package_fits(q package_query, p package, by_word text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -314,8 +314,8 @@ BEGIN
 	RETURN q.whole OR package_readable(q.whose, q.token, p);
 END $$;
 
--- At most `most` packages behind a place (id 0: from the start), among the first `look` candidates; and where to go on,
--- next_id 0: nowhere.
+-- Returns at most `most` packages after a position (id 0: the start), from among the first `look` candidates, and the
+-- position of the next page. next_id is 0 at the end.
 CREATE OR REPLACE FUNCTION page_packages(q package_query, at_word text, at_id bigint, most bigint, look bigint,
 	OUT ids bigint[], OUT next_id bigint, OUT next_word text)
 LANGUAGE plpgsql STABLE AS $$

@@ -3,8 +3,8 @@
 -- A former name (aliases.sql) is reserved for as long as it resolves. A deleted package disappears immediately, and can
 -- be restored unchanged until garbage collection starts to remove it. The results are those of package_access.sql.
 
--- The package a push goes to. `was_published` is what the pusher's rights were checked against: if somebody else
--- published the package since, they have to be checked again (PH409).
+-- Finds the target package of a push. `was_published` is the state against which the pusher was authorized. If another
+-- account has published the package since, the push must be authorized again (PH409).
 CREATE OR REPLACE FUNCTION package_target(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean)
 RETURNS package LANGUAGE plpgsql AS $$
@@ -25,10 +25,10 @@ BEGIN
 	IF NOT FOUND AND known <> 0 THEN
 		RAISE EXCEPTION 'package % no longer exists', known USING ERRCODE = 'PH404';
 	END IF;
-	RETURN p;	-- all NULL: it is still to be made
+	RETURN p;	-- all NULL: it does not exist yet
 END $$;
 
--- A new package begins with the visibility that its organization wants.
+-- Creates a package with its owner's default visibility.
 CREATE OR REPLACE FUNCTION package_make(who actor, in_namespace bigint, its_name text)
 RETURNS package LANGUAGE plpgsql AS $$
 DECLARE
@@ -44,7 +44,7 @@ BEGIN
 	VALUES (in_namespace, its_name, who.account_id, begins)
 	ON CONFLICT (namespace_id, name) WHERE deleted_at IS NULL DO NOTHING
 	RETURNING * INTO p;
-	IF NOT FOUND THEN	-- made in between
+	IF NOT FOUND THEN	-- created concurrently
 		RETURN package_target(who, in_namespace, its_name, 0, false);
 	END IF;
 	PERFORM record(who, 'package.create', in_namespace, p.id,
@@ -52,8 +52,8 @@ BEGIN
 	RETURN p;
 END $$;
 
--- First manifest: the pusher becomes publisher and admin. Two first pushes: the package's row decides; the other
--- pusher's rights must be checked anew.
+-- Publishes a package at its first manifest: the pusher becomes its publisher and an admin. If two first pushes race,
+-- the package's row lock decides, and the other push must be authorized again.
 CREATE OR REPLACE FUNCTION package_publish(who actor, which bigint, its_name text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -80,7 +80,7 @@ BEGIN
 	RETURN false;
 END $$;
 
--- A package is not made in an account that is being deleted: either waits for the other.
+-- Serializes the creation of a package with the deletion of its account.
 CREATE OR REPLACE FUNCTION package_home() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	PERFORM FROM account WHERE id = NEW.namespace_id AND deleted_at IS NULL FOR KEY SHARE;
@@ -90,14 +90,14 @@ BEGIN
 	RETURN NEW;
 END $$;
 
--- false: there is no such package
+-- Returns false if there is no such package.
 CREATE OR REPLACE FUNCTION package_delete(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM tags_stay(which, true);
 	RETURN package_drop(who, which);
 END $$;
 
--- The same, also with fixed tags.
+-- Like package_delete(), but ignores immutable tags.
 CREATE OR REPLACE FUNCTION package_drop(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -112,9 +112,9 @@ BEGIN
 	RETURN p.id IS NOT NULL;
 END $$;
 
--- With all tags and manifests that it had. What nobody can see, blobs of a push that is not over or was given up, is in
--- nobody's way: it goes. Who publishes it meanwhile was faster. 0 done, 1 there is no such package to be restored, 2
--- another one has its name now
+-- Restores a package with all its tags and manifests. An unpublished package with the same name holds only the blobs of
+-- unfinished pushes, and is deleted; if it is published concurrently, it keeps the name.
+-- 0 done, 1 no such restorable package, 2 another package has its name
 CREATE OR REPLACE FUNCTION package_restore(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -145,7 +145,7 @@ BEGIN
 EXCEPTION
 	WHEN SQLSTATE 'PH404' THEN
 		RETURN 1;
-	WHEN unique_violation OR SQLSTATE 'PH409' OR SQLSTATE 'PH423' THEN	-- it was taken, or leads to another one
+	WHEN unique_violation OR SQLSTATE 'PH409' OR SQLSTATE 'PH423' THEN	-- the name is taken or is an alias
 		RETURN 2;
 END $$;
 
@@ -177,7 +177,7 @@ BEGIN
 	DELETE FROM package_alias WHERE namespace_id = to_namespace AND name = to_name;
 	UPDATE package_grant SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;
 	UPDATE package_team SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;
-	-- What tokens are limited to is this package, under whichever name.
+	-- Token limits follow the package to its new name.
 	INSERT INTO token_limit (token_id, namespace_id, name)
 	SELECT l.token_id, to_namespace, to_name FROM token_limit l
 	WHERE l.namespace_id = p.namespace_id AND l.name = p.name
@@ -204,8 +204,8 @@ BEGIN
 	RETURN refused;
 END $$;
 
--- What does not fit there ends: the link, teams, robots, and people and repositories that are none of the new
--- organization's. The actor is an admin of it in any case, as if he had published it there.
+-- Transfers a package. It loses its link, its teams, and the robots, users and repositories that do not belong to the
+-- new organization. The actor always becomes an admin, as if publishing it there.
 CREATE OR REPLACE FUNCTION package_transfer(who actor, which bigint, its_login text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -254,7 +254,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- 0 done, 1 there is no such package to be restored, 2 refused
+-- 0 done, 1 no such restorable package, 2 denied
 CREATE OR REPLACE FUNCTION package_purge(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package;

@@ -16,7 +16,7 @@
 -- Mounts, manifests, restores and transfers add bytes without an upload. They record their changes first and then call
 -- quota_enforce(), which rolls them back if they added something that does not fit. Deletions are never rejected.
 
--- The package's account, when one of the two has a quota.
+-- Returns the package's account if either of the two has a quota.
 CREATE OR REPLACE FUNCTION quota_home(of_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT p.namespace_id FROM package p WHERE p.id = of_package
@@ -24,7 +24,7 @@ BEGIN
 			OR EXISTS (SELECT FROM quota q WHERE q.kind = 1 AND q.id = p.id OFFSET 0)));
 END $$;
 
--- Notes what has come to an account and to its package, or (below 0) has gone, for those that have a quota.
+-- Records bytes that were added to an account and its package, or removed if negative, for those that have a quota.
 CREATE OR REPLACE FUNCTION quota_add(home bigint, to_home bigint, in_package bigint, to_package bigint)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -148,8 +148,8 @@ BEGIN
 	PERFORM quota_enforce(home, own);
 END $$;
 
--- Layer bytes of an account (in_package 0), or one of its packages, each blob once. Takes the longer the more was
--- pushed that is in no version yet. Joins would begin with the blobs of all accounts.
+-- Counts the layer bytes of an account (in_package 0) or one of its packages, each blob once. The cost grows with the
+-- blobs that are in no version yet. Hash and merge joins would scan the blobs of all accounts.
 CREATE OR REPLACE FUNCTION quota_count(of_account bigint, in_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE
 SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 BEGIN
@@ -164,8 +164,8 @@ BEGIN
 			AND (SELECT p.deleted_at IS NULL FROM package p WHERE p.id = u.package_id)), 0);
 END $$;
 
--- The quota of an account (in_package 0), or of one of its packages; used NULL: there is none. any_quota, any_package:
--- is there a quota at all, and one of a package?
+-- Returns the quota of an account (in_package 0) or one of its packages; `used` is NULL if there is none. any_quota and
+-- any_package report whether the registry has any quota, and any package quota.
 CREATE OR REPLACE FUNCTION quota_find(home bigint, in_package bigint, OUT bytes bigint, OUT warn_bytes bigint,
 	OUT used bigint, OUT any_quota boolean, OUT any_package boolean, OUT versions bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -183,7 +183,7 @@ BEGIN
 	END IF;
 	SELECT * INTO kept FROM quota_sum s WHERE s.kind = its_kind AND s.id = its_id;
 	IF quota_seen_here(kept.seen) THEN
-		-- what was later, and what was under way: all since the oldest transaction might be millions
+		-- Read later and in-progress transactions separately: there may be millions since the oldest one.
 		used := kept.used + coalesce((SELECT sum(c.bytes) FROM quota_change c WHERE c.kind = its_kind
 				AND c.id = its_id AND c.xact >= pg_snapshot_xmax(kept.seen)), 0)
 			+ coalesce((SELECT sum(l.bytes) FROM pg_snapshot_xip(kept.seen) x(id)
@@ -194,15 +194,15 @@ BEGIN
 	END IF;
 END $$;
 
--- Was that snapshot taken on this server? After a restore numbers of transactions may begin anew.
+-- Was this snapshot taken on this server? Transaction IDs may start over after a restore.
 CREATE OR REPLACE FUNCTION quota_seen_here(seen pg_snapshot) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce(pg_snapshot_xmax(seen) <= pg_snapshot_xmax(pg_current_snapshot()), false);
 END $$;
 
--- Brings a sum up to date: adds what was noted, or (anew) counts. One statement reads, forgets and writes, so that it
--- has one snapshot. What it adds is to be counted later. Manifests are too many to read at every recount: their
--- recorded changes are added up, and they are read at the first recount of each hour.
+-- Updates a sum by adding the recorded changes or, with `anew`, by recounting. One statement reads, deletes and writes,
+-- so that it uses one snapshot. Adding changes schedules a later recount. Manifests are too many to read at every
+-- recount: their recorded changes are added up, and they are read at the first recount of each hour.
 CREATE OR REPLACE FUNCTION quota_keep(its_kind smallint, its_id bigint, anew boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -213,7 +213,7 @@ DECLARE
 	total bigint;
 BEGIN
 	SELECT * INTO kept FROM quota_sum s WHERE s.kind = its_kind AND s.id = its_id FOR NO KEY UPDATE SKIP LOCKED;
-	IF NOT FOUND THEN	-- somebody else does it, or there is no quota any more
+	IF NOT FOUND THEN	-- another keeper has the row, or the quota was removed
 		DELETE FROM quota_change c WHERE c.kind = its_kind AND c.id = its_id
 		AND NOT EXISTS (SELECT FROM quota_sum s WHERE s.kind = its_kind AND s.id = its_id);
 		RETURN;
@@ -242,7 +242,7 @@ BEGIN
 	PERFORM quota_warn(kept, home, total);
 END $$;
 
--- Has the sum passed warn_bytes? That is told once, in the audit log, until it was below again.
+-- Writes an audit event when the sum exceeds warn_bytes, and no other until it has been below again.
 CREATE OR REPLACE FUNCTION quota_warn(kept quota_sum, home bigint, total bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	bound bigint := (SELECT q.warn_bytes FROM quota q WHERE q.kind = kept.kind AND q.id = kept.id);
@@ -257,15 +257,15 @@ BEGIN
 	END IF;
 END $$;
 
--- Adds up what was noted. By keepers, and in a moment.
+-- Adds the recorded changes to the sums. This is cheap, and keepers run it.
 CREATE OR REPLACE FUNCTION quota_fold() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM quota_keep(c.kind, c.id, false) FROM (SELECT DISTINCT l.kind, l.id FROM quota_change l
 		WHERE l.bytes IS NOT NULL) c;
 END $$;
 
--- Counts anew where usage_sum has changed, or was added. While there is much to do (`busy`) each sum has its turn once
--- a minute.
+-- Recounts the sums for which usage_sum has changed or changes were added. While there is a backlog (`busy`), each sum
+-- is recounted at most once a minute.
 CREATE OR REPLACE FUNCTION quota_count_due(busy boolean) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM quota_keep(c.kind, c.id, true) FROM (SELECT DISTINCT l.kind, l.id FROM quota_change l
@@ -274,7 +274,7 @@ BEGIN
 		AND s.counted_at < now() - interval '1 minute' OFFSET 0);
 END $$;
 
--- Sums of usage_sum have changed.
+-- Schedules recounts after usage_sum has changed.
 CREATE OR REPLACE FUNCTION quota_usage_changed(changes usage_change[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO quota_change (kind, id) SELECT k.kind, k.id FROM (SELECT DISTINCT l.kind, l.id
@@ -311,13 +311,13 @@ BEGIN
 	END IF;
 END $$;
 
--- Blobs that were pushed an hour ago, and are in no version yet: those that are still there go on counting.
+-- Reviews blobs that were pushed an hour ago and are in no version yet. Those that still exist continue to count.
 CREATE OR REPLACE FUNCTION quota_begun_review() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE quota_begun q SET created_at = now() WHERE q.created_at < now() - interval '1 hour'
 	AND EXISTS (SELECT FROM package_blob l WHERE l.package_id = q.package_id AND l.algorithm = q.algorithm
 		AND l.digest = q.digest AND l.deleted_at IS NULL AND l.counted_for IS NULL
-		OFFSET 0);	-- a join would begin with all blobs
+		OFFSET 0);	-- a join would scan all blobs
 	WITH gone AS (
 		DELETE FROM quota_begun q WHERE q.created_at < now() - interval '1 hour'
 		RETURNING q.namespace_id, q.package_id
@@ -326,7 +326,7 @@ BEGIN
 	CROSS JOIN LATERAL (VALUES (1, g.package_id), (2, g.namespace_id)) k(kind, id);
 END $$;
 
--- Would that manifest be one version too many?
+-- Would this manifest exceed the version limit?
 CREATE OR REPLACE FUNCTION quota_full(in_package bigint, alg smallint, dig bytea, most bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -335,14 +335,14 @@ BEGIN
 	AND versions_at_most(in_package, false, 2000) >= most;
 END $$;
 
--- The first word of what the audit log calls it.
+-- The prefix of the audit action for this quota.
 CREATE OR REPLACE FUNCTION quota_whose(its_kind smallint, home bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE WHEN its_kind = 1 THEN 'package'
 		WHEN (SELECT a.kind FROM account a WHERE a.id = home) = 1 THEN 'user' ELSE 'org' END;
 END $$;
 
--- Of an account, or of a package; all NULL: there is none from now on.
+-- Sets the quota of an account or package; all NULL removes it.
 CREATE OR REPLACE FUNCTION quota_set(who actor, its_kind smallint, which bigint, its_bytes bigint, its_warning bigint,
 	its_versions bigint)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -363,7 +363,7 @@ BEGIN
 		INSERT INTO quota_sum (kind, id, used, seen) VALUES (its_kind, which,
 			quota_count(home, in_package) + quota_manifests_count(home, in_package), pg_current_snapshot())
 		ON CONFLICT (kind, id) DO NOTHING;
-		-- Pushes that are under way do not know of it. And warn_bytes may be passed already.
+		-- Recount, because pushes in progress record nothing for it, and warn_bytes may already be exceeded.
 		INSERT INTO quota_change (kind, id) VALUES (its_kind, which);
 	END IF;
 	PERFORM record(who, quota_whose(its_kind, home) || '.quota_set', home, CASE its_kind WHEN 1 THEN which END,

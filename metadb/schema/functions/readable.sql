@@ -53,7 +53,7 @@ BEGIN
 	ORDER BY p.name LIMIT most;
 END $$;
 
--- What inherits from one repository, and what inherits at all.
+-- The packages that inherit from one repository, and those that inherit from any.
 CREATE OR REPLACE FUNCTION repository_names(repository bigint, after text, most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
@@ -73,7 +73,7 @@ BEGIN
 	ORDER BY p.name LIMIT most;
 END $$;
 
--- What was given to one team.
+-- The packages that are granted to one team.
 CREATE OR REPLACE FUNCTION team_names(team bigint, in_namespace bigint, after text, most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
@@ -85,7 +85,7 @@ BEGIN
 	ORDER BY g.name LIMIT most;
 END $$;
 
--- His teams in an organization, with those above them.
+-- A user's teams in an organization, and their ancestors.
 CREATE OR REPLACE FUNCTION teams_of(person bigint, organization bigint) RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	SELECT DISTINCT p.ancestor_id FROM team_member m
 	CROSS JOIN LATERAL (SELECT ancestor_id FROM team_path WHERE team_path.team_id = m.team_id OFFSET 0) p
@@ -93,9 +93,9 @@ CREATE OR REPLACE FUNCTION teams_of(person bigint, organization bigint) RETURNS 
 	WHERE m.account_id = person AND t.organization_id = organization
 $$;
 
--- The ways by which a person (or a robot of `employer`) comes to private packages of a namespace: person_rights()
--- turned round. way: 1 all are his, 2 what was given to him, 3 what was given to the team `id`, 4 what inherits from
--- the repository `id`, 5 whatever inherits.
+-- The access paths of a user (or a robot of `employer`) to the private packages of a namespace: the inverse of
+-- person_rights(). way: 1 owns all, 2 direct grants, 3 grants to the team `id`, 4 packages that inherit from the
+-- repository `id`, 5 all packages that inherit.
 CREATE OR REPLACE FUNCTION reading_ways(person bigint, employer bigint, in_namespace bigint)
 RETURNS TABLE (way integer, id bigint) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 DECLARE
@@ -123,7 +123,7 @@ BEGIN
 	END IF;
 END $$;
 
--- What somebody reads in one namespace beyond what is open to everybody.
+-- The packages that a user can read in one namespace through a role.
 CREATE OR REPLACE FUNCTION person_names(person bigint, employer bigint, in_namespace bigint, after text,
 	most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
@@ -136,7 +136,7 @@ BEGIN
 		UNION ALL SELECT inheriting_names(in_namespace, after, most) WHERE w.way = 5) s(name);
 END $$;
 
--- What a token's repository reads in one namespace beyond what is open to everybody. Its packages are few.
+-- The packages that a token's repository can read in one namespace through a role. They are few.
 CREATE OR REPLACE FUNCTION acting_names(acting bigint, kind smallint, in_namespace bigint, after text,
 	most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
@@ -158,7 +158,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Of the packages that a token is limited to, those that its person, or its repository, reads.
+-- Those packages in a token's limits that its user or repository can read.
 CREATE OR REPLACE FUNCTION limited_names(token bigint, person bigint, employer bigint, in_namespace bigint,
 	after text, most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
@@ -178,7 +178,7 @@ BEGIN
 	ORDER BY p.name LIMIT most;
 END $$;
 
--- One namespace's packages that a caller may read. whose: 0 for nobody; token: NULL for a session.
+-- The packages of one namespace that a caller can read. whose: 0 if anonymous; token: NULL for a session.
 CREATE OR REPLACE FUNCTION readable_names(whose bigint, token bigint, in_namespace bigint, after text,
 	most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
@@ -204,7 +204,7 @@ BEGIN
 	ORDER BY 1 LIMIT most;
 END $$;
 
--- Namespaces in which somebody may read what is not open, whatever his token says.
+-- The namespaces in which a caller may be able to read private packages, regardless of the token's restrictions.
 CREATE OR REPLACE FUNCTION reading_namespaces(whose bigint, token bigint)
 RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	SELECT whose
@@ -234,9 +234,9 @@ RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 		WHERE t.id = token AND t.kind = 4
 $$;
 
--- At most `most` names after NAMESPACE/NAME `last`, '' for the start. The order is that of whole paths: "a-b/x" comes
--- before "a/x". Two walks in that order: one through the namespaces in which he may read more than what is open, one
--- through the open ones.
+-- Returns at most `most` names after NAMESPACE/NAME `last`, or from the start for ''. Whole paths are compared, so
+-- "a-b/x" comes before "a/x". It merges two scans in that order: the namespaces in which the caller may have a role,
+-- and those with public or internal packages.
 CREATE OR REPLACE FUNCTION readable_catalog(whose bigint, token bigint, last text, most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -313,7 +313,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- The first open namespace whose path comes after `after`, or is it when it `counts`.
+-- The first namespace with public or internal packages whose path follows `after`, or equals it if `counts` is set.
 CREATE OR REPLACE FUNCTION open_next(after text, counts boolean, OUT id bigint, OUT path text)
 LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
@@ -323,7 +323,7 @@ BEGIN
 	ORDER BY a.login || '/' LIMIT 1;
 END $$;
 
--- A numbered page of what readable_packages() lists. total: how many there are, as list_total() tells.
+-- A numbered page of readable_packages(). total: as computed by list_total().
 CREATE OR REPLACE FUNCTION numbered_packages(whose bigint, token bigint, in_namespace bigint,
 	visibilities integer, most bigint, skip bigint, reach bigint, OUT ids bigint[], OUT total bigint)
 LANGUAGE plpgsql STABLE AS $$

@@ -16,7 +16,7 @@ BEGIN
 	RETURN NEW;
 END $$;
 
--- Locked, before packages. FOR UPDATE also keeps off whoever is about to refer to it with a foreign key.
+-- Locks a repository; do this before locking packages. FOR UPDATE also blocks new foreign key references to it.
 CREATE OR REPLACE FUNCTION repository_lock(which bigint) RETURNS repository LANGUAGE plpgsql AS $$
 DECLARE
 	r repository;
@@ -36,12 +36,13 @@ CREATE OR REPLACE FUNCTION repository_role_word(role smallint) RETURNS text LANG
 	SELECT (ARRAY['none', 'read', 'triage', 'write', 'maintain', 'admin'])[role + 1]
 $$;
 
--- Which of the unique names it was that is taken.
+-- Maps a violated unique constraint to a result.
 CREATE OR REPLACE FUNCTION repository_taken(its_constraint text) RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE its_constraint WHEN 'repository_source_pkey' THEN 2 ELSE 1 END::smallint
 $$;
 
--- Where may he have repositories? His own, his organizations', and the program itself everywhere.
+-- May the actor create repositories for this owner? Users may for themselves and their organizations, and the program
+-- itself for any owner.
 CREATE OR REPLACE FUNCTION repository_may_own(who actor, owner bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN who.account_id IS NULL OR who.account_id = owner OR EXISTS (SELECT FROM membership m
@@ -91,7 +92,7 @@ BEGIN
 	WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 1;
 END $$;
 
--- Rows that tell what an update has changed.
+-- Writes the audit events for an update.
 CREATE OR REPLACE FUNCTION repository_update_record(who actor, was repository, r repository)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -117,7 +118,7 @@ BEGIN
 	END IF;
 END $$;
 
--- What is NULL stays as it is; url and source go together.
+-- NULL leaves a value unchanged. new_url and new_source are set together.
 CREATE OR REPLACE FUNCTION repository_update(who actor, which bigint, new_name text, new_visibility smallint,
 	new_description text, new_homepage text, new_url text, new_source text, new_readme text)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -150,8 +151,8 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- The repository is gone, or goes to another owner: packages are linked to it no longer, and it stands in no list of
--- theirs. At most `most` of them; how many there were.
+-- Removes the links and access list entries of a deleted or transferred repository from packages. Removes at most
+-- `most`, and returns their number.
 CREATE OR REPLACE FUNCTION repository_unlink(who actor, which bigint, most integer)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
@@ -173,8 +174,7 @@ BEGIN
 	RETURN n + ended;
 END $$;
 
--- What no repository keeps that goes, or goes to another owner: tokens that act for it, teams, and the address of its
--- source.
+-- Removes the tokens, team roles and source URL of a deleted or transferred repository.
 CREATE OR REPLACE FUNCTION repository_release(who actor, r repository) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	ended bigint;
@@ -187,8 +187,8 @@ BEGIN
 	DELETE FROM repository_team WHERE repository_id = r.id;
 END $$;
 
--- The repository goes on as a new row, and leaves its packages to the old one, which is deleted: it has more of them
--- than one transaction can unlink. Its new id.
+-- Moves a repository to a new row and returns its ID. Its packages stay linked to the old row, which is marked as
+-- deleted, because they are too many to unlink in one transaction.
 CREATE OR REPLACE FUNCTION repository_leave(who actor, r repository) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	its_id bigint := nextval(pg_get_serial_sequence('repository', 'id'));
@@ -203,9 +203,9 @@ BEGIN
 	RETURN its_id;
 END $$;
 
--- Rights are looked at before; who may transfer must also be one who may create at the new owner. The address of its
--- source is for the new owner to say: a member must not bring it along. People keep what they were given, the user who
--- had it becomes one of them; teams and robots do not.
+-- Transfers a repository. The caller has checked the actor's role, and the actor must also be allowed to create
+-- repositories for the new owner. The source URL is cleared, because only the new owner may claim one. Users keep their
+-- roles, and a user who owned it becomes an admin. Teams and robots lose theirs.
 CREATE OR REPLACE FUNCTION repository_transfer(who actor, which bigint, its_login text, new_name text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -247,8 +247,8 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- With at most `most` of its packages at once; how many there were. The others are let go of by accounts_collect():
--- rights through a deleted repository are nothing already.
+-- Deletes a repository, unlinks at most `most` of its packages and returns their number. accounts_collect() unlinks the
+-- rest; a deleted repository already grants no permissions.
 CREATE OR REPLACE FUNCTION repository_close(who actor, which bigint, most integer)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
@@ -269,7 +269,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- new_role 0 takes the grant back. Robots are given roles on repositories of their organization only.
+-- new_role 0 revokes the grant. A robot can have roles only on its organization's repositories.
 CREATE OR REPLACE FUNCTION repository_grant_set(who actor, which bigint, its_login text, new_role smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -333,7 +333,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- May he know of it? Secret teams are known to their people and to owners.
+-- Can this user see the repository?
 CREATE OR REPLACE FUNCTION repository_known(person bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce((SELECT r.visibility = 2 OR (r.visibility = 1 AND person IS NOT NULL)
@@ -359,7 +359,7 @@ BEGIN
 		AND coalesce(t.scopes & (1 | 2 | 128) <> 0, true) AND token_counts(p_token, r.owner_id));
 END $$;
 
--- NULL: there is none of that name that he may know of. Any, when `anybody`.
+-- Finds a repository by name. Returns NULL if the user cannot see it, unless `anybody` is set.
 CREATE OR REPLACE FUNCTION repository_named(person bigint, its_owner text, its_name text, anybody boolean)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -371,8 +371,7 @@ BEGIN
 	RETURN CASE WHEN anybody OR repository_known(person, found) THEN found END;
 END $$;
 
--- A repository that is called something from now on: nobody else was called so before, and what it was called leads to
--- it.
+-- When a repository gets a name, deletes any alias with that name and makes its old name an alias.
 CREATE OR REPLACE FUNCTION repository_named() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	DELETE FROM repository_alias a WHERE a.owner_id = NEW.owner_id AND a.key = NEW.key;
@@ -383,9 +382,8 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- The repository of that namespace that a normalised source names: by an address that it was given, or by its own here,
--- which is `own` (registry and namespace, normalised), a slash, and its name. Runs with every push that names its
--- source.
+-- Finds the namespace's repository that a normalized source URL refers to. The URL is either its configured source, or
+-- `own` (the registry and namespace, normalized) followed by a slash and its name. Runs for every push with a source.
 CREATE OR REPLACE FUNCTION repository_of_source(namespace bigint, source text, own text)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -400,7 +398,7 @@ BEGIN
 	RETURN found;
 END $$;
 
--- May the actor have a repository there that is so visible? An organization leaves some, or all, to its owners.
+-- May the actor create a repository with this visibility? An organization can reserve some or all for its owners.
 CREATE OR REPLACE FUNCTION repository_may_be(who actor, owner bigint, its_visibility smallint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -415,7 +413,7 @@ BEGIN
 			WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 2);
 END $$;
 
--- repository_create() where the organization's rules are looked at, with fields that are kept. 4: he may not
+-- repository_create() that checks the organization's settings and stores `fields` in `kept`. 4: not allowed.
 CREATE OR REPLACE FUNCTION repository_make(who actor, owner bigint, its_name text, its_visibility smallint,
 	its_description text, its_homepage text, its_url text, its_source text, fields jsonb, OUT status smallint,
 	OUT id bigint)
@@ -430,8 +428,7 @@ BEGIN
 	status := kept_set(status, 3::smallint, id, fields);
 END $$;
 
--- repository_update() where the organization's rules are looked at: what is more visible than before is as if it were
--- made so.
+-- repository_update() that checks the organization's settings: a wider visibility is checked as for a new repository.
 CREATE OR REPLACE FUNCTION repository_change(who actor, which bigint, new_name text, new_visibility smallint,
 	new_description text, new_homepage text, new_url text, new_source text, new_readme text, fields jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -445,7 +442,7 @@ BEGIN
 		new_source, new_readme), 3::smallint, which, fields);
 END $$;
 
--- repository_transfer() where the new owner's rules are looked at.
+-- repository_transfer() that checks the new owner's settings.
 CREATE OR REPLACE FUNCTION repository_move(who actor, which bigint, its_login text, new_name text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE

@@ -5,7 +5,7 @@
 -- they determine which rows are on it. With `most` NULL, a list of repositories returns all rows without roles, for
 -- counting.
 
--- Repositories of a namespace on which somebody has a role of his own or of his teams.
+-- The repositories of a namespace on which a user has a role, directly or through a team.
 CREATE OR REPLACE FUNCTION repositories_of(person bigint, owner bigint) RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	SELECT r.id FROM (SELECT g.repository_id AS id FROM repository_grant g WHERE g.account_id = person
 		UNION SELECT t.repository_id FROM team_member m
@@ -19,7 +19,7 @@ CREATE OR REPLACE FUNCTION repositories_of(person bigint, owner bigint) RETURNS 
 	WHERE o.owner_id = owner AND o.deleted_at IS NULL
 $$;
 
--- Those on which he has a role, by how: bits 1 he owns it, 2 he was given it, 4 through an organization.
+-- The repositories on which a user has a role. `how` is a bit mask: 1 owner, 2 direct grant, 4 through an organization.
 CREATE OR REPLACE FUNCTION repositories_of(person bigint, how integer)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -42,8 +42,8 @@ BEGIN
 	WHERE how & 4 <> 0 AND m.account_id = person;
 END $$;
 
--- Of one owner, or (NULL) on which he has a role, by `how`. visibilities: bit 1 << visibility. sorting: 1 created, 2
--- updated, 3 owner/name
+-- Lists the repositories of one owner, or (NULL) those on which the user has a role according to `how`. visibilities:
+-- bit 1 << visibility. sorting: 1 created, 2 updated, 3 owner/name.
 CREATE OR REPLACE FUNCTION list_repositories(person bigint, token bigint, scoped boolean, of_owner bigint,
 	how integer, visibilities integer, sorting integer, descending boolean, most bigint, skip bigint)
 RETURNS TABLE (id bigint, role smallint) LANGUAGE plpgsql STABLE AS $$
@@ -75,8 +75,8 @@ BEGIN
 		CASE WHEN NOT descending THEN s.key END, CASE WHEN descending THEN s.key END DESC;
 END $$;
 
--- Who has a role on it, in the order of logins. among: 1 everybody, 2 whom it was given to, 3 of these who are no
--- members of its organization. Only those with at_least.
+-- Lists the users with at least the role at_least on a repository, by login. among: 1 all, 2 direct collaborators, 3
+-- direct collaborators who are not members of its organization.
 CREATE OR REPLACE FUNCTION list_collaborators(which bigint, among integer, at_least smallint, most bigint,
 	skip bigint)
 RETURNS TABLE (id bigint, role smallint) LANGUAGE plpgsql STABLE AS $$
@@ -110,7 +110,7 @@ BEGIN
 	ORDER BY s.login;
 END $$;
 
--- Repositories of a team that somebody may see, by name, with the team's role.
+-- Lists a team's repositories that the user can see, by name, with the team's role.
 CREATE OR REPLACE FUNCTION list_team_repositories(person bigint, scoped boolean, which_team bigint, most bigint,
 	skip bigint)
 RETURNS TABLE (id bigint, role smallint) LANGUAGE plpgsql STABLE AS $$
@@ -129,8 +129,8 @@ BEGIN
 	ORDER BY s.key;
 END $$;
 
--- Organizations of which a list of repositories shows only what is public, because the token counts as nobody's there.
--- Of one owner, or (NULL) of those on whose repositories somebody has a role, as list_repositories().
+-- The organizations for which a repository list shows only public ones, because the token is not authorized for their
+-- single sign-on. of_owner and `how` select repositories as in list_repositories().
 CREATE OR REPLACE FUNCTION sso_left_out(person bigint, token bigint, of_owner bigint, how integer,
 	visibilities integer, most bigint)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE AS $$

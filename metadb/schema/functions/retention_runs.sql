@@ -4,7 +4,7 @@
 -- Each image is deleted in its own transaction, with the parts that nothing else needs. The transaction reads the facts
 -- again, and leaves the image alone if it was used after its evaluation.
 
--- Live versions that an index lists; of an image: none.
+-- The live versions that an index lists; none for an image.
 CREATE OR REPLACE FUNCTION version_children(which bigint) RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 5 AS $$
 BEGIN
 	RETURN QUERY SELECT m.id FROM (SELECT * FROM manifest_child l WHERE l.manifest_id = which OFFSET 0) c
@@ -13,9 +13,8 @@ BEGIN
 	WHERE m.deleted_at IS NULL;
 END $$;
 
--- What goes along with an image when `gone` go: what these list, or is about them, `roots`, and of no use without;
--- `most` at most. What somebody has pushed once more since the image was pushed stays: he may need it for an index that
--- comes next.
+-- Returns at most `most` parts that become unused when `gone` are deleted: versions that `roots` list or that are
+-- attached to them. A part that was pushed again after the image is kept, because an upcoming index may need it.
 CREATE OR REPLACE FUNCTION retention_along(in_package bigint, image bigint, roots bigint[], gone bigint[], most integer)
 RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -26,7 +25,7 @@ DECLARE
 	about bigint[];
 	goes bigint[];
 BEGIN
-	-- Thousands may be about one version. The first ones mostly do; more are read only where these stay.
+	-- A version may have thousands of attachments. The first ones usually suffice; more are read only if they stay.
 	LOOP
 		about := ARRAY(SELECT versions_about(in_package, roots, ahead));
 		goes := ARRAY(SELECT k.id FROM (SELECT version_children(q.id) FROM unnest(roots) AS q(id)
@@ -64,7 +63,7 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Whose rules count for a package, and since when they are as they are; NULL: it is gone.
+-- Identifies the owner and the revisions of the rules that apply to a package. NULL if the package is deleted.
 CREATE OR REPLACE FUNCTION retention_stamp(in_package bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT concat_ws(' ', p.namespace_id,
@@ -146,8 +145,8 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m ORDER BY q.n;
 END $$;
 
--- What these images take along when they go one after the other, after `without`; with them. Ends behind the image with
--- which there are `most`; done: how many images that were.
+-- Previews deleting these images in order, after `without`. gone: the images and their parts. It stops after the image
+-- that brings their number to `most`; done: the number of images covered.
 CREATE OR REPLACE FUNCTION retention_foresee(in_package bigint, images bigint[], without bigint[], most integer,
 	OUT gone bigint[], OUT done integer)
 LANGUAGE plpgsql STABLE AS $$
@@ -160,8 +159,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Bytes of blobs that the first `most` of these versions have, and no other live version. A blob that a thousand more
--- have had is supposed to be in one that stays.
+-- The bytes of the blobs that the first `most` of these versions reference and no other live version does. A blob with
+-- a thousand further references is assumed to be in a version that stays.
 CREATE OR REPLACE FUNCTION retention_frees(in_package bigint, gone bigint[], most integer)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
@@ -183,7 +182,7 @@ BEGIN
 			AND l.algorithm = b.algorithm AND l.digest = b.digest OFFSET many) END);
 END $$;
 
--- The next package, by name, of an account; that: also the one of this name.
+-- The account's next package by name. With `that`, the package with this name qualifies too.
 CREATE OR REPLACE FUNCTION retention_next_of(home bigint, behind text, that boolean, OUT id bigint, OUT name text)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -192,8 +191,8 @@ BEGIN
 	ORDER BY p.name LIMIT 1;
 END $$;
 
--- How long rules have to wait, because they were not followed for so long: nobody could say meanwhile what clusters
--- run, or pull it. An hour is nothing, a week enough.
+-- How long rules must wait after an outage, in which clusters could neither renew holds nor pull. The wait is as long
+-- as the outage, up to a week. Outages of up to an hour are ignored.
 CREATE OR REPLACE FUNCTION retention_missed(place retention_place, me bigint, pause interval)
 RETURNS interval LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -201,21 +200,21 @@ DECLARE
 BEGIN
 	IF isfinite(place.seen_at) AND place.account_id IS NULL THEN
 		missed := now() - place.seen_at - pause;
-	ELSIF isfinite(place.seen_at) AND place.keeper <> me THEN	-- or it was busy with one package
+	ELSIF isfinite(place.seen_at) AND place.keeper <> me THEN	-- the same keeper may just have been busy
 		missed := now() - place.seen_at;
 	END IF;
 	RETURN CASE WHEN missed > interval '1 hour' THEN least(missed, interval '7 days') ELSE '0' END;
 END $$;
 
--- It is still at the same package.
+-- Renews a keeper's claim while it works on one package.
 CREATE OR REPLACE FUNCTION retention_goes_on(me bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE retention_place SET seen_at = now() WHERE keeper = me AND account_id IS NOT NULL;
 END $$;
 
--- The next package whose rules are to be done by this keeper; NULL: there is none at the moment. A round begins every
--- `pause` seconds, once holds that have ended are gone. While pulls wait to be counted nobody knows what was pulled
--- last. No disk is waited for: who does not know his place any more does some packages once more.
+-- Returns the next package whose rules this keeper should apply, or NULL. A round starts every `pause` seconds, after
+-- expired holds have been deleted. Nothing is due while download counts have a backlog, because pull times are then
+-- stale. The commit is asynchronous: if the position is lost, some packages are only processed again.
 CREATE OR REPLACE FUNCTION retention_next(me bigint, pause bigint) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	place retention_place;
@@ -225,7 +224,7 @@ BEGIN
 	SELECT * INTO place FROM retention_place p WHERE (p.account_id IS NOT NULL
 		OR p.began_at <= now() - make_interval(secs => pause))
 	AND (p.keeper = me OR p.seen_at < now() - interval '10 minutes');
-	IF NOT FOUND OR (SELECT d.last_at FROM download d WHERE d.last_at IS NOT NULL	-- others were mere checks
+	IF NOT FOUND OR (SELECT d.last_at FROM download d WHERE d.last_at IS NOT NULL	-- other rows are only checks
 			ORDER BY d.id LIMIT 1) < now() - interval '10 minutes' THEN
 		RETURN NULL;
 	END IF;
@@ -263,7 +262,7 @@ BEGIN
 	RETURN next.package_id;
 END $$;
 
--- The documents of a package and of its owner, as users write them; NULL: there is none.
+-- The rule documents of a package and its owner, in the form that users write; NULL if there is none.
 CREATE OR REPLACE FUNCTION retention_documents(in_package bigint, OUT own text, OUT its_owner text, OUT stamp text,
 	OUT moment bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -276,7 +275,7 @@ BEGIN
 	stamp := retention_stamp(in_package);
 END $$;
 
--- What a keeper has done to a package in one round.
+-- Audits what a keeper deleted from a package in one round.
 CREATE OR REPLACE FUNCTION retention_ran(in_package bigint, images integer, versions integer)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE

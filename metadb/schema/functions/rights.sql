@@ -21,13 +21,13 @@ RETURNS smallint LANGUAGE sql STABLE AS $$
 		ELSE 1 END)::smallint
 $$;
 
--- Which role on a package a role on its repository is.
+-- Maps a repository role to a package role.
 CREATE OR REPLACE FUNCTION role_through(repository_role smallint) RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
 	SELECT (CASE WHEN repository_role >= 5 THEN 3 WHEN repository_role >= 3 THEN 2
 		WHEN repository_role >= 1 THEN 1 ELSE 0 END)::smallint
 $$;
 
--- The most that his teams, and those above them, were given on a package. OFFSET keeps the subquery from being
+-- The highest role that a user's teams and their ancestors have on a package. OFFSET keeps the subquery from being
 -- flattened into a join for which another plan could be chosen.
 CREATE OR REPLACE FUNCTION team_role(person bigint, package bigint) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -38,12 +38,13 @@ BEGIN
 		WHERE m.account_id = person), 0);
 END $$;
 
--- A person's role on a package and his right to create one of that name. `employer`: the organization whose robot he
--- is, and `creates`, whether that one may; NULL for people. The package's columns are NULL when there is none.
+-- Returns a user's role on a package, and whether the user may create one with that name. For a robot, `employer` is
+-- its organization and `creates` whether it may create packages; both are NULL for a user. The package's columns are
+-- NULL if it does not exist.
 --
--- A user is admin in his own namespace, an owner in his organization's. Before it is published, a package is open for
--- pushing to whoever may create it. While it inherits, only his role on its repository counts. What was given to him or
--- his teams counts, on packages of an organization that are not public, only while he is a member.
+-- Users are admins in their own namespace, and owners in their organization's. Until a package is published, anyone who
+-- may create it may push to it. While it inherits access, only the role on its repository applies. On an organization's
+-- packages that are not public, grants to a user or the user's teams apply only while the user is a member.
 CREATE OR REPLACE FUNCTION person_rights(person bigint, employer bigint, creates boolean, namespace bigint,
 	namespace_kind smallint, creators smallint, package bigint, published boolean, inherits boolean,
 	repository bigint, visibility smallint, OUT role smallint, OUT may_create boolean)
@@ -89,7 +90,7 @@ BEGIN
 	END IF;
 END $$;
 
--- His role on a published package.
+-- A user's role on a published package.
 CREATE OR REPLACE FUNCTION person_role(person bigint, p package) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	n record;
@@ -99,8 +100,8 @@ BEGIN
 		false, p.namespace_id, n.kind, n.creators, p.id, true, p.inherits, p.repository_id, p.visibility) r);
 END $$;
 
--- The ways that lead to that role, the best one first. kind: enum reason_kind (metadb/packages/explain.h). slug: the
--- team that it was given to, own: his team, which may be below that one; given: the role on the package's repository.
+-- The sources of that role, highest first. kind: enum reason_kind (metadb/packages/explain.h). slug: the team that has
+-- the grant. own: the user's team, which may be below it. given: the role on the package's repository.
 CREATE OR REPLACE FUNCTION role_ways(person bigint, p package)
 RETURNS TABLE (kind integer, role smallint, slug text, own text, given integer) LANGUAGE plpgsql STABLE AS $$
 #variable_conflict use_column
@@ -127,9 +128,9 @@ BEGIN
 	) w(kind, role, slug, own, given) ORDER BY w.role DESC, w.kind, w.slug, w.own LIMIT 100;
 END $$;
 
--- The rights of a token that acts for a repository (kind 3 a workflow, 4 a codespace), on a package of any namespace. A
--- workflow has what *Actions access* lists for its repository, and may create in the namespace of its repository where
--- members may. A codespace reads what is listed for its repository, and what inherits from it.
+-- The permissions of a repository token (kind 3 workflow, 4 codespace) on a package of any namespace. A workflow has
+-- the role that *Actions access* lists for its repository, and may create packages in its repository's namespace if
+-- members may. A codespace can read the packages that list its repository or inherit from it.
 CREATE OR REPLACE FUNCTION repository_rights(acting bigint, kind smallint, namespace bigint, creators smallint,
 	package bigint, published boolean, inherits boolean, repository bigint, OUT role smallint,
 	OUT may_create boolean)
@@ -161,8 +162,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Where a token counts as nobody's: 0 it does not, 1 outside its limits, 2 it was not authorized for an organization
--- that requires single sign-on. See sso_proved().
+-- Is a token treated as anonymous here? 0 no, 1 yes: outside its limits, 2 yes: it is not authorized for an
+-- organization that requires single sign-on. See sso_proved().
 CREATE OR REPLACE FUNCTION token_outside(token bigint, kind smallint, limited boolean, namespace bigint,
 	name text, sso_required boolean)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
@@ -235,7 +236,7 @@ BEGIN
 		state := 6;
 	END IF;
 	caller := CASE WHEN state = 1 THEN a.id END;
-	IF namespace = a.login THEN	-- mostly he is in his own
+	IF namespace = a.login THEN	-- usually the caller's own namespace
 		n := a;
 	ELSE
 		SELECT l.id, l.kind, l.login, l.site_admin, l.suspended_at, l.organization_id, l.sso_required,
@@ -263,7 +264,7 @@ BEGIN
 		IF outside <> 0 THEN
 			NULL;
 		ELSIF n.id = caller AND t.repository_id IS NULL THEN
-			role := 3;	-- as person_rights() says; most lookups end here
+			role := 3;	-- as person_rights() would return; most lookups end here
 			may_create := true;
 		ELSIF t.repository_id IS NULL THEN
 			SELECT r.role, r.may_create INTO role, may_create
@@ -306,8 +307,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Nothing has that name now: which package had it before, and where is that now? in_namespace: the account with that
--- login, if there is one. NULL, NULL: nobody. A former login leads to its account also for a name that no package has.
+-- Resolves a former package name to the package's current location. in_namespace: the account with that login, if there
+-- is one. Returns NULLs if nothing matches. A former login resolves to its account even if no package has the name.
 CREATE OR REPLACE FUNCTION package_moved(its_login text, in_namespace bigint, its_name text,
 	OUT namespace_id bigint, OUT package_id bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -336,9 +337,9 @@ BEGIN
 	END IF;
 END $$;
 
--- How a token sees a namespace:
---   1 as its person, 2 the packages of its limits, 3 as a workflow, 4 as a codespace, 5 what is public
--- A session sees what its person does, where it counts; so does whoever has no token (NULL).
+-- Which packages a token can reach in a namespace:
+-- 1 those of its user, 2 those in its limits, 3 as a workflow, 4 as a codespace, 5 public ones only
+-- A session has its user's access unless single sign-on excludes it. A caller without a token (NULL) has it too.
 CREATE OR REPLACE FUNCTION token_view(token bigint, namespace bigint) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	t record;
@@ -357,7 +358,7 @@ BEGIN
 			AND l.namespace_id = namespace) THEN 2 ELSE 5 END;
 END $$;
 
--- Does a token see a package as its person does?
+-- Does the token have its user's access to this package?
 CREATE OR REPLACE FUNCTION token_reaches(which bigint, namespace bigint, its_name text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -365,7 +366,7 @@ BEGIN
 		WHERE l.token_id = which AND l.namespace_id = namespace AND l.name = its_name) ELSE false END;
 END $$;
 
--- The actor still is what the request was let in for. The program itself is anything.
+-- Checks that the actor still has the role for which the request was authorized. The program itself has every role.
 CREATE OR REPLACE FUNCTION is_site_admin(who actor) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN who.account_id IS NULL OR EXISTS (SELECT FROM account a WHERE a.id = who.account_id
@@ -378,15 +379,15 @@ BEGIN
 		WHERE m.organization_id = organization AND m.account_id = who.account_id AND m.role = 2);
 END $$;
 
--- What somebody is to a repository: 0 nothing, 1 read, 2 triage, 3 write, 4 maintain, 5 admin.
+-- A user's role on a repository: 0 none, 1 read, 2 triage, 3 write, 4 maintain, 5 admin.
 --
--- The largest of: admin for the user who owns it and for owners of its organization; what the organization gives every
--- member (robots are no members); what he was given; what a team of his, or one above it, was given. A deleted
--- repository gives nobody anything. Visibility is no role.
+-- It is the highest of: admin for the owning user and for owners of its organization; the organization's base role
+-- (robots are not members); a direct grant; and the grants to the user's teams and their ancestors. A deleted
+-- repository grants nothing. Visibility is not a role.
 --
--- Index probes only, as many as he has teams with all above them: a subquery with OFFSET is not flattened into a join,
--- for which another plan could be chosen. With `deleted_at IS NULL` as a condition, a plan that is made while there are
--- few repositories may read the whole index of those that are not deleted.
+-- It uses only index probes, one for each of those teams. A subquery with OFFSET is not flattened into a join, for
+-- which another plan could be chosen. With `deleted_at IS NULL` as a condition, a plan that was cached while there were
+-- few repositories could scan the whole index of live ones.
 CREATE OR REPLACE FUNCTION repository_role(person bigint, which bigint) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	owner bigint;
@@ -428,7 +429,7 @@ RETURNS boolean LANGUAGE sql STABLE AS $$
 			ELSE false END END
 $$;
 
--- Does a token count in a namespace as its person's? NULL: there is none that could not.
+-- Does the token act for its user in this namespace? True for NULL, which means that there is no token.
 CREATE OR REPLACE FUNCTION token_counts(which bigint, namespace bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN which IS NULL OR coalesce((SELECT token_outside(t.id, t.kind, t.limited, namespace, '',
@@ -436,7 +437,7 @@ BEGIN
 		FROM token t WHERE t.id = which), false);
 END $$;
 
--- What somebody is to every repository of an owner: 0 when each one has to be looked at.
+-- The role that a user has on every repository of an owner; 0 if each one must be checked.
 CREATE OR REPLACE FUNCTION repository_role_floor(person bigint, owner bigint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -446,8 +447,8 @@ BEGIN
 		FROM membership m WHERE m.organization_id = owner AND m.account_id = person), 0) END;
 END $$;
 
--- Does a grant count there? An organization's package that is not public is for its people only: members, and robots of
--- its own.
+-- Does a grant to this account apply? On an organization's package that is not public, only grants to its members and
+-- its own robots do.
 CREATE OR REPLACE FUNCTION grant_counts(namespace bigint, visibility smallint, person bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -459,7 +460,7 @@ BEGIN
 			    false);
 END $$;
 
--- May a repository stand in the lists of what acts for repositories? The rule of grants.
+-- May this repository be in a package's Actions and Codespaces lists? The rule is the same as for grants.
 CREATE OR REPLACE FUNCTION repository_counts(namespace bigint, visibility smallint, which bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -484,8 +485,8 @@ BEGIN
 		WHERE a.id = person AND n.id = namespace);
 END $$;
 
--- Has the person of a token proved himself to an organization? A personal token was authorized for it, a session was
--- opened by the issuer that the organization names now. The organization's own robots and repositories are exempt.
+-- Does a token satisfy an organization's single sign-on? A personal token must be authorized for it, and a session must
+-- come from the organization's current issuer. The organization's own robots and repositories are exempt.
 CREATE OR REPLACE FUNCTION sso_proved(token bigint, kind smallint, organization bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -502,7 +503,7 @@ BEGIN
 		WHERE s.token_id = token AND o.organization_id = organization);
 END $$;
 
--- The user himself, an organization's owners; no workflow.
+-- Only the user who owns the namespace, or an owner of the organization, may purge. Workflows may not.
 CREATE OR REPLACE FUNCTION may_purge(who actor, namespace bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (namespace = who.account_id OR EXISTS (SELECT FROM membership m WHERE m.organization_id = namespace
@@ -510,7 +511,7 @@ BEGIN
 		AND NOT EXISTS (SELECT FROM token t WHERE t.id = who.token_id AND t.repository_id IS NOT NULL);
 END $$;
 
--- A caller's role on a deleted package, as on one that is there.
+-- A caller's role on a deleted package, computed as for a live one.
 CREATE OR REPLACE FUNCTION deleted_role(whose bigint, by_token bigint, p package)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -525,8 +526,8 @@ BEGIN
 		ELSE person_role(whose, p) END;
 END $$;
 
--- The package of a name that was deleted last and can be restored, which may be an older one that had been restored;
--- and the caller's role on it.
+-- Returns the most recently deleted package with this name that can be restored, and the caller's role on it. It need
+-- not be the newest one, because an older one may have been restored and deleted again.
 CREATE OR REPLACE FUNCTION deleted_package(whose bigint, by_token bigint, in_namespace bigint, its_name text,
 	OUT id bigint, OUT role smallint)
 LANGUAGE plpgsql STABLE AS $$

@@ -18,7 +18,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- What belongs to one package.
+-- For tables whose rows belong to one package.
 CREATE OR REPLACE FUNCTION package_grants_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	INSERT INTO rights_change VALUES (pg_current_xact_id(), 0,
@@ -26,9 +26,9 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Forgets what every snapshot from `before` on has seen; answers with where to begin the next time, when nobody
--- remembers a snapshot that is as old as this one any more. Numbers that this server has not reached came with a backup
--- of another one: they would be newer than every snapshot, and no cached right would count.
+-- Deletes the changes that every snapshot since `before` has seen. Returns the value to pass next time, once no cached
+-- snapshot is as old as the current one. Transaction IDs that this server has not reached came from a backup of another
+-- server. They are deleted too, because they would be newer than every snapshot and invalidate the whole cache.
 CREATE OR REPLACE FUNCTION rights_changes_forget(before xid8) RETURNS xid8 LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM rights_change c WHERE c.xid < before OR c.xid >= pg_snapshot_xmax(pg_current_snapshot());

@@ -1,7 +1,7 @@
 -- Adoption of the PostgreSQL server, allocation of generation numbers, and registry-wide modes.
 
--- Does this server tell its position in the write-ahead log? Aurora does not, whose instances share one storage: there
--- timeline and position are 0. It stays as it is, so each process of the server asks once; a standby is not asked.
+-- Does this server report its WAL position? Aurora does not, because its instances share one storage; its timeline and
+-- position count as 0. The result never changes, so each backend caches it. On a standby this raises an error.
 CREATE OR REPLACE FUNCTION server_tells_position() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	known text := current_setting('packhouse.position', true);
@@ -22,7 +22,7 @@ BEGIN
 	RETURN known = 'told';
 END $$;
 
--- The timeline that the server writes; a restore or a failover begins another one.
+-- The server's current timeline. A restore or a failover starts a new one.
 CREATE OR REPLACE FUNCTION server_timeline() RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF current_setting('packhouse.position', true) = 'told' OR server_tells_position() THEN
@@ -31,7 +31,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- What initdb gave the server, and its standbys and copies have as well; 0: it does not tell.
+-- The system identifier from initdb, which standbys and copies share; 0 if the server does not report it.
 CREATE OR REPLACE FUNCTION server_system() RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT s.system_identifier FROM pg_control_system() s);
@@ -53,11 +53,11 @@ BEGIN
 	RAISE EXCEPTION 'this server has not been adopted; run `packhouse-metadb adopt`' USING ERRCODE = 'PH503';
 END $$;
 
--- Is this server the one that was adopted? After a restore or a failover it is not, generation numbers may have gone
--- back, and neither uploads nor deletions may begin.
+-- Is this the adopted server? After a restore or a failover it is not. Generation numbers may then have gone back, so
+-- no upload or deletion may start.
 --
--- The system identifier stands in a file that PostgreSQL reads anew at each call. It cannot change while the server
--- runs, so each of its processes keeps it; the timeline can.
+-- PostgreSQL reads the system identifier from a file on every call. It cannot change while the server runs, so each
+-- backend caches it. The timeline can change.
 --
 -- Every gateway and keeper of the previous release polls with the statement below, which this release does not use.
 -- That identifies them also behind pgbouncer.
@@ -79,8 +79,8 @@ BEGIN
 		AND c.adopted_timeline = server_timeline();
 END $$;
 
--- Adopts this server. Generations continue after all that were seen, whatever the clock says. Positions in the log
--- start again with each adoption, so that a copy of the previous server is recognized as older.
+-- Adopts this server. Generation numbers continue above all known ones, regardless of the clock. WAL positions start
+-- over with each adoption, so that a copy of the previous server is recognized as older.
 CREATE OR REPLACE FUNCTION server_adopt(newest_gen bigint, automatic boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	seq regclass := pg_get_serial_sequence('instance', 'gen');
@@ -95,7 +95,8 @@ BEGIN
 		'adoption', adoption, 'automatic', automatic) FROM cluster));
 END $$;
 
--- An operator adopts this server. It may lack anything, so all partitions are compared. false: it was adopted already
+-- Adopts this server for an operator. It may lack any data, so all partitions are compared. Returns false if it was
+-- already adopted.
 CREATE OR REPLACE FUNCTION cluster_adopt() RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM pg_advisory_xact_lock(1885430635, 2);
@@ -103,12 +104,12 @@ BEGIN
 		RETURN false;
 	END IF;
 	PERFORM server_adopt(0, false);
-	DELETE FROM partition_move;	-- what was proved then says nothing about now
+	DELETE FROM partition_move;	-- their earlier comparisons are no longer valid
 	PERFORM partitions_due(ARRAY(SELECT generate_series(0, 16383)::smallint), 0, false);
 	RETURN true;
 END $$;
 
--- which: 1 or 2, as in `mode`. A message of NULL stays as it was. Who sets what is set already leaves no trace.
+-- which: 1 or 2, as in `mode`. A NULL message is left unchanged. A call that changes nothing is not audited.
 CREATE OR REPLACE FUNCTION registry_mode_set(who actor, which smallint, its_on boolean, its_message text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -133,15 +134,15 @@ BEGIN
 	END IF;
 END $$;
 
--- Gens begin there for a server that starts, or is adopted, at that time: about a million for each millisecond, so that
--- none of an earlier start comes near it.
+-- The first gen for a server that starts, or is adopted, at this time. There are about a million gens per millisecond,
+-- so those of an earlier start never reach it.
 CREATE OR REPLACE FUNCTION gens_of(moment timestamptz) RETURNS bigint LANGUAGE sql STABLE AS $$
 	SELECT floor(extract(epoch FROM moment) * 1000)::bigint << 20
 $$;
 
--- The first upload after a start of the server lets gens go ahead to the time of that start. So a server that was put
--- back does not give gens out again before a keeper has found it out, also if none runs. A clock that went back leaves
--- them where they are.
+-- The first upload after a server start advances the gen sequence to the start time. A restored server therefore does
+-- not reuse gens before a keeper detects the restore, even if none is running. If the clock went back, the sequence is
+-- unchanged.
 CREATE OR REPLACE FUNCTION gens_begin() RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	seq regclass := pg_get_serial_sequence('instance', 'gen');
@@ -163,11 +164,11 @@ BEGIN
 			END IF;
 		END IF;
 	END IF;
-	PERFORM set_config('packhouse.gens', 'begun', false);	-- this process ends before the server does
+	PERFORM set_config('packhouse.gens', 'begun', false);	-- a backend never outlives a server start
 END $$;
 
--- The mark of this server, and whether it lies behind the highest one that daemons told of (zeros: none). An adoption
--- meanwhile has the last word.
+-- Returns this server's position, and marks it as behind if daemons have reported a higher one (zeros: none). A
+-- concurrent adoption takes precedence.
 CREATE OR REPLACE FUNCTION server_seen(their_adoption bigint, their_place bigint, their_gen bigint,
 	OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint, OUT gen bigint)
 LANGUAGE plpgsql AS $$
@@ -199,15 +200,15 @@ BEGIN
 	is_adopted := adopted();
 END $$;
 
--- Has this server taken over from the adopted one, and lacks nothing that was acknowledged? Then no operator has to be
--- asked. The arguments are the highest known position of that one, and whether it was shut down in an orderly way.
+-- Has this server taken over from the adopted one without losing an acknowledged write? If so, it can be adopted
+-- automatically. The arguments are the old primary's highest known position, and whether it was shut down cleanly.
 --
--- A standby has the log of its primary without gaps up to the place where it took over. Nothing is missing if no known
--- position lies behind that place, and
---   commits waited for a standby, so that none was acknowledged that only the old primary had;
---   or the old primary was shut down in an orderly way: it then waits until its standbys have everything.
--- PostgreSQL knows the place until it is restarted; as long it also knows a position that it has received. Of several
--- failovers it knows the last place only.
+-- A standby has its primary's WAL without gaps up to its promotion. Nothing is missing if no known position is later
+-- than that, and either:
+-- - commits waited for a standby, so none was acknowledged that only the old primary had; or
+-- - the old primary was shut down cleanly, which waits until its standbys have everything.
+-- PostgreSQL reports the promotion position, and the last position that it received, only until it is restarted. After
+-- several failovers it reports only the last.
 CREATE OR REPLACE FUNCTION server_has_everything(their_adoption bigint, their_place bigint, was_shut_down boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -227,8 +228,8 @@ BEGIN
 		AND (their_adoption < c.adoption OR their_place <= took_over), false);
 END $$;
 
--- What server_seen() says, after adopting a new primary that has everything. Keepers of the previous version call
--- server_seen() itself.
+-- server_seen(), after adopting a new primary that has lost nothing. Keepers of the previous release call server_seen()
+-- directly.
 CREATE OR REPLACE FUNCTION server_look(their_adoption bigint, their_place bigint, their_gen bigint,
 	was_shut_down boolean, OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint,
 	OUT gen bigint, OUT failed_over boolean)
@@ -254,8 +255,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Of all functions, or triggers, that are here, whoever made them: part of schema_state. Functions name their schema in
--- their search_path, so those of one that got another name have to be made anew.
+-- A hash of all installed functions or triggers, regardless of who created them, for schema_state. Functions have their
+-- schema in their search_path, so they must be reinstalled if the schema is renamed.
 CREATE OR REPLACE FUNCTION schema_digest(part text) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE part WHEN 'functions' THEN (
@@ -272,7 +273,7 @@ BEGIN
 			AND NOT g.tgisinternal) t) END;
 END $$;
 
--- Does a role look into this schema when it connects? Whoever asks about himself has found it.
+-- Is this schema in a role's search path when it connects? For the current role it evidently is.
 CREATE OR REPLACE FUNCTION role_looks_here(its_name text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	path text := (SELECT substr(o.setting, length('search_path=') + 1) FROM pg_db_role_setting s
@@ -286,8 +287,8 @@ BEGIN
 		coalesce(path, '$user, public'), '"', ''), '$user', its_name), ', '));
 END $$;
 
--- What a role lacks of what gateways and keepers need, as statements that give it: they read and change rows, and use
--- sequences. They own nothing, and make nothing.
+-- Returns the statements that grant a role what gateways and keepers need and it lacks. They read and change rows and
+-- use sequences, but own and create no objects.
 CREATE OR REPLACE FUNCTION role_lacks(its_name text) RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	here name := current_schema();
@@ -313,9 +314,9 @@ BEGIN
 	GROUP BY c.relname, c.relkind ORDER BY c.relname;
 END $$;
 
--- Gives it, and the settings that the owner's role has in this database. Not every owner may set something for another
--- role: then role_lacks() goes on asking for the search_path. The others are for a pgbouncer only, else they come with
--- the connection.
+-- Grants those privileges, and copies the owner's role settings in this database. Not every owner may change another
+-- role's settings; role_lacks() then keeps reporting the search_path. The other settings matter only behind pgbouncer,
+-- because they are otherwise sent with the connection.
 CREATE OR REPLACE FUNCTION role_serve(its_name text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	one text;
@@ -339,8 +340,8 @@ BEGIN
 	END;
 END $$;
 
--- Addresses of the registry's machines, with blanks between them: of PostgreSQL, of all that are connected to it, which
--- are gateways and keepers, and of storage daemons.
+-- The addresses of the registry's machines, separated by spaces: PostgreSQL, its clients (gateways and keepers), and
+-- the storage daemons.
 CREATE OR REPLACE FUNCTION registry_addresses() RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT coalesce(string_agg(DISTINCT regexp_replace(l.address, '^::ffff:(.*[.])', '\1'), ' '), '')

@@ -1,7 +1,7 @@
 -- Password sign-in and sessions. A session is a token of kind 5 that is sent in a cookie.
 
--- A session that was opened by an organization's own sign-in passes that on to a token of the same person.
--- status: 0 done, 1 no such token, 2 the session was not opened by the organization's sign-in
+-- Authorizes a personal token for an organization's single sign-on, through the same user's session from that issuer.
+-- status: 0 done, 1 no such token, 2 the session did not come from the organization's issuer
 CREATE OR REPLACE FUNCTION token_sso_authorize(who actor, which bigint, organization bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
@@ -10,7 +10,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
-	-- Whoever names another issuer waits for this, or is waited for.
+	-- Serializes with a change of the organization's issuer.
 	PERFORM 1 FROM organization_sso WHERE organization_id = organization FOR SHARE;
 	PERFORM 1 FROM token t WHERE t.id = who.token_id AND t.kind = 5 AND t.account_id = who.account_id
 	AND sso_proved(t.id, t.kind, organization);
@@ -26,7 +26,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Of that account, or of any (NULL). false: there was nothing
+-- Revokes that authorization for a token of `owner`, or (NULL) of any account. Returns false if there was none.
 CREATE OR REPLACE FUNCTION token_sso_withdraw(who actor, owner bigint, which bigint, organization bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -153,8 +153,8 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- With what it was set before (NULL: not looked at), or with what a site admin has given. false: neither is right. All
--- sessions but that of the actor end.
+-- Sets a password, given either the previous hash (`before`) or a password link (`setup`). Returns false if that does
+-- not match. Revokes all sessions except the actor's.
 CREATE OR REPLACE FUNCTION password_store(who actor, owner bigint, its_secret text, before text, setup bytea)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -180,7 +180,7 @@ BEGIN
 	RETURN true;
 END $$;
 
--- false: no such active user
+-- Returns false if there is no such active user.
 CREATE OR REPLACE FUNCTION password_setup_make(who actor, owner bigint, its_hash bytea, life interval)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -200,7 +200,7 @@ BEGIN
 	RETURN true;
 END $$;
 
--- By an identity, or (NULL) a password. NULL: no such active user
+-- Opens a session for an identity, or (NULL) after a password sign-in. Returns NULL if there is no such active user.
 CREATE OR REPLACE FUNCTION session_make(who actor, owner bigint, by_identity bigint, its_hash bytea,
 	its_scopes integer, its_idle interval, its_life interval, its_login text, its_remote text, its_agent text)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -236,7 +236,7 @@ BEGIN
 	RETURN made;
 END $$;
 
--- An issuer's answer is taken once. false: it was already
+-- Accepts an issuer's response only once. Returns false if it was already used.
 CREATE OR REPLACE FUNCTION sign_in_state_take(its_hash bytea, life interval) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM sign_in_state WHERE ctid = ANY (ARRAY(SELECT o.ctid FROM sign_in_state o

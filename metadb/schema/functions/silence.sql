@@ -1,8 +1,8 @@
 -- Automatically marks out disks that stay unreachable. metadb/cluster/silence.h has the conditions.
 
--- `ms` have gone by for a keeper that hears most daemons. Several keepers count no more than one does, and time in
--- which none heard enough does not count. One that was given up and is heard for `back_ms` takes part again: it keeps
--- the places that have not moved yet. How many these are.
+-- Adds up to `ms` of downtime, for a keeper that reaches most daemons. Several keepers count no faster than one, and
+-- time in which no keeper reached a majority does not count. A marked-out node that has been reachable for `back_ms` is
+-- reactivated, and keeps the replicas that have not moved yet. Returns the number of reactivated nodes.
 CREATE OR REPLACE FUNCTION nodes_count_downtime(heartbeat_timeout interval, ms bigint, back_ms bigint)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
@@ -13,9 +13,9 @@ BEGIN
 	SELECT greatest(0, least(ms, extract(epoch FROM now() - silence_at) * 1000)) INTO step
 	FROM cluster FOR NO KEY UPDATE;
 	UPDATE cluster SET silence_at = now();
-	-- Below 0: heard for so long. Whoever is back is compared like one that has started: its places may have moved,
-	-- and blobs may have been called lost of which it has the last copies. An incarnation is the time of a start in
-	-- ms: who has started meanwhile is compared anyway.
+	-- A negative silent_ms is the time for which a node has been reachable. A returning node is compared as after a
+	-- start: its replicas may have moved, and it may hold the last replicas of lost blobs. An incarnation is a
+	-- start time in ms, and a node that has restarted meanwhile is compared anyway.
 	UPDATE node SET compared_incarnation = CASE WHEN seen_at > now() - heartbeat_timeout
 			AND (silent_ms > 60000 OR (state = 3 AND silent_ms > 0))
 			AND incarnation < extract(epoch FROM now()) * 1000 - silent_ms
@@ -34,7 +34,7 @@ BEGIN
 	SELECT array_agg(id) INTO back FROM noted;
 	WITH gone AS (DELETE FROM partition_move WHERE from_node = ANY (back) RETURNING part)
 	SELECT array_agg(part) INTO ended FROM gone;
-	PERFORM partitions_due(ended, 0, false);	-- what was copied for them goes
+	PERFORM partitions_due(ended, 0, false);	-- deletes the replicas that were copied for these moves
 	RETURN coalesce(cardinality(back), 0);
 END $$;
 

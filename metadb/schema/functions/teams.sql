@@ -4,8 +4,8 @@
 -- Owners may make any change. A team's maintainers may change the team and its members, and any member may create a
 -- team. Child teams inherit their parent's grants, so nesting one team under another requires maintaining both.
 
--- What the actor may do to a team: 3 all, 2 he maintains it, 1 he sees it, 0 nothing, not even see it. `site`: he acts
--- as a site admin, and is one.
+-- The actor's permission on a team: 3 all, 2 maintainer, 1 can see it, 0 cannot see it. `site`: the request is made as
+-- a site admin.
 CREATE OR REPLACE FUNCTION team_power(who actor, site boolean, which bigint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -27,15 +27,15 @@ BEGIN
 		WHEN mine = 1 OR t.privacy = 2 THEN 1 ELSE 0 END;
 END $$;
 
--- "My TEam Näme" → "my-team-name". '' when nothing is left.
+-- "My TEam Näme" → "my-team-name". Returns '' if no character is left.
 CREATE OR REPLACE FUNCTION team_slug(name text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
 	SELECT trim(both '-.' FROM left(trim(both '-.' FROM regexp_replace(lower(regexp_replace(
 		normalize(name, NFKD), '[\u0300-\u036f]', '', 'g') COLLATE "C"), '[^a-z0-9._]+', '-', 'g')),
 		100))
 $$;
 
--- Why a team cannot stand under a parent: 0 it can, 3 there is no such parent for the actor, 4 he does not maintain it,
--- 5 it is secret, 6 it stands below the team itself, 7 the tree would be too deep.
+-- Checks a team's new parent: 0 allowed, 3 the actor cannot see the parent, 4 the actor does not maintain it, 5 it is
+-- secret, 6 it is a descendant of the team, 7 the tree would be too deep.
 CREATE OR REPLACE FUNCTION team_parent_check(who actor, site boolean, organization bigint, which bigint,
 	parent bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -59,9 +59,10 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- status: 0 done, 1 no such organization for the actor, 2 the name is taken, 3 to 7 as in team_parent_check(), 8 a
--- secret team has neither parent nor children, 9 one of `maintainers` (logins) is no member, 10 there are too many, 11
--- nothing is left of the name in a URL. Whoever makes it maintains it, if he is a member.
+-- Creates a team. An actor who is a member becomes a maintainer.
+-- status: 0 done, 1 the actor is not in the organization, 2 the name is taken, 3 to 7 as in team_parent_check(), 8 a
+-- secret team cannot have a parent or children, 9 one of `maintainers` (logins) is not a member, 10 too many teams, 11
+-- the name gives an empty slug.
 CREATE OR REPLACE FUNCTION team_create(who actor, site boolean, organization bigint, its_name text,
 	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer,
 	OUT status smallint, OUT id bigint)
@@ -103,8 +104,8 @@ BEGIN
 		'slug', team_slug(its_name), 'parent', parent, 'maintainers', people));
 END $$;
 
--- 0 done, 1 no such team for the actor, 2 to 11 as in team_create(), 12 he does not maintain it. NULL leaves a value as
--- it is; a parent is set when `moves`.
+-- Updates a team. NULL leaves a value unchanged, and the parent is set if `moves` is.
+-- 0 done, 1 the actor cannot see the team, 2 to 11 as in team_create(), 12 the actor does not maintain it.
 CREATE OR REPLACE FUNCTION team_update(who actor, site boolean, which bigint, its_name text,
 	its_description text, its_privacy smallint, moves boolean, parent bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -144,7 +145,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Every team of the subtree loses what is above the subtree, and gets the new parent with all above that one.
+-- Replaces the ancestors above a subtree with the new parent and its ancestors, for every team in the subtree.
 CREATE OR REPLACE FUNCTION team_move(which bigint, parent bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	subtree bigint[] := ARRAY(SELECT team_id FROM team_path WHERE ancestor_id = which);
@@ -155,8 +156,8 @@ BEGIN
 	FROM team_path b CROSS JOIN team_path a WHERE b.ancestor_id = which AND a.team_id = parent;
 END $$;
 
--- With all below it, which only an owner may. 0 done, 1 no such team for the actor, 12 he does not maintain it, 13 it
--- has children
+-- Deletes a team. Only an owner may delete one with children, which are deleted too.
+-- 0 done, 1 the actor cannot see the team, 12 the actor does not maintain it, 13 it has children
 CREATE OR REPLACE FUNCTION team_delete(who actor, site boolean, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	t team;
@@ -179,9 +180,10 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- What somebody is in a team; 0 ends it. Members and the organization's robots can be in one; an owner makes whoever is
--- neither a member. 0 done, 1 no such team for the actor, 2 no such user, 3 he is no member of the organization, 4 the
--- actor does not maintain the team
+-- Sets an account's role in a team; 0 removes it. Members and the organization's robots can join. If an owner adds
+-- another user, that user becomes a member.
+-- 0 done, 1 the actor cannot see the team, 2 no such user, 3 the user is not a member of the organization, 4 the actor
+-- does not maintain the team
 CREATE OR REPLACE FUNCTION team_member_set(who actor, site boolean, which bigint, person bigint,
 	new_role smallint)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -226,7 +228,7 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- What a team has on a repository, also through the teams above it; 0: nothing
+-- A team's role on a repository, directly or through its ancestors; 0 if it has none.
 CREATE OR REPLACE FUNCTION team_repository_role(which_team bigint, which bigint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -244,8 +246,8 @@ BEGIN
 			WHERE t.id = which AND m.account_id = person AND m.role = 2);
 END $$;
 
--- team_create(), with repositories of the organization to which the team gets a role; the caller has looked whether the
--- actor may give it.
+-- team_create() that also gives the team a role on these repositories of the organization. The caller has checked that
+-- the actor may grant it.
 CREATE OR REPLACE FUNCTION team_make(who actor, site boolean, organization bigint, its_name text,
 	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer, fields jsonb,
 	repositories bigint[], its_role smallint, OUT status smallint, OUT id bigint)

@@ -1,15 +1,15 @@
 -- Lists tokens, and finds and revokes a leaked token by its full text or its last eight characters.
 
--- Tokens, the newest first. its_hint: of those that end so, also revoked ones. Otherwise what people and robots have,
--- or of a kind. its_state: active, expired or suspended; unused: not since then. With `within`, so many are looked at,
--- and go_on says behind which id to go on (NULL: nothing follows); without, total says how many there are, of the first
--- `counted`. Both stand in a last row, which has no id.
+-- Lists tokens, newest first. With its_hint, it lists those that end with these characters, including revoked ones.
+-- Otherwise it lists personal and robot tokens, or those of one kind. its_state: active, expired or suspended. unused:
+-- not used since this time. With `within`, it examines that many tokens and returns the next cursor in go_on (NULL at
+-- the end). Without it, `total` is their number, up to `counted`. Both are in a last row that has no id.
 CREATE OR REPLACE FUNCTION tokens_search(of_account bigint, of_kind smallint, its_hint text, its_state text,
 	unused timestamptz, past bigint, skip bigint, most bigint, within bigint, counted bigint)
 RETURNS TABLE (id bigint, go_on bigint, total bigint) LANGUAGE plpgsql STABLE SET enable_sort = off SET
 enable_bitmapscan = off AS $$
 DECLARE
-	-- A condition on what is NULL is NULL, and falls out.
+	-- A condition with a NULL value is itself NULL, so concat_ws() omits it.
 	walk text := concat_ws(' AND ',
 		CASE WHEN its_hint IS NOT NULL THEN 't.hint <> '''' AND t.hint = ' || quote_literal(its_hint)
 		WHEN of_kind IN (3, 4) THEN 't.kind IN (3, 4) AND t.revoked_at IS NULL'
@@ -39,7 +39,7 @@ BEGIN
 	IF within IS NULL THEN
 		EXECUTE format('SELECT count(*) FROM (SELECT FROM token t WHERE %s LIMIT %s) n',
 			walk, counted) INTO total;
-	ELSIF go_on IS NULL THEN	-- the walk may have ended before the tokens did
+	ELSIF go_on IS NULL THEN	-- the scan may have stopped before the last token
 		EXECUTE format('SELECT t.id FROM token t WHERE %s ORDER BY t.id DESC LIMIT 1 OFFSET %s',
 			walk, within - 1)
 		INTO go_on;
@@ -48,7 +48,7 @@ BEGIN
 	RETURN NEXT;
 END $$;
 
--- Who shows a token may end it, whoever he is. Those that were valid, or at least not revoked.
+-- Revokes leaked tokens; anyone who presents a token may do so. Returns those that were not already revoked.
 CREATE OR REPLACE FUNCTION tokens_found(who actor, hashes bytea[]) RETURNS SETOF bigint LANGUAGE plpgsql AS $$
 DECLARE
 	t token;

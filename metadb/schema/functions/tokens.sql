@@ -20,7 +20,7 @@ BEGIN
 		'scopes', its_scopes, 'token_last_eight', its_hint));
 END $$;
 
--- In whose audit log stands what happens to a token: a robot's organization, a repository's owner.
+-- The account whose audit log records a token's events: its user, its robot's organization or its repository's owner.
 CREATE OR REPLACE FUNCTION token_home(its_account bigint, its_repository bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -30,7 +30,7 @@ BEGIN
 	RETURN (SELECT coalesce(organization_id, id) FROM account WHERE id = its_account);
 END $$;
 
--- Is each of these limits within one of the token's? Always, when it has none.
+-- Is each of these limits within one of the token's own? Always true for a token without limits.
 CREATE OR REPLACE FUNCTION token_covers(maker bigint, namespaces bigint[], names text[])
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -43,10 +43,11 @@ BEGIN
 			AND l.namespace_id = w.namespace_id AND l.name IN ('', w.name)));
 END $$;
 
--- status: 0 done, 1 no such active account of that kind, 2 a scope, 3 the end, 4 a limit is beyond what the maker has,
--- 5 a limit names no namespace, 6 the account has as many tokens as it may, 7 the maker is no longer valid. logins and
--- names: limits, '' for a whole namespace; with none the maker's are passed on. Of a repository's tokens are counted
--- those of the repository (token_count()).
+-- Creates a token. logins and names are its limits, with '' for a whole namespace; without any, it inherits those of
+-- the creating token. Repository tokens are counted per repository (token_count()).
+-- status: 0 done, 1 no such active account of that kind, 2 a scope, 3 the expiry or 4 a limit exceeds that of the
+-- creating token, 5 a limit names no namespace, 6 the account has too many tokens, 7 the creating token is no longer
+-- valid.
 CREATE OR REPLACE FUNCTION token_issue(who actor, bounds token_bounds, owner bigint, of_kind smallint,
 	of_repository bigint, its_hash bytea, its_hint text, its_scopes integer, its_note text, ends timestamptz,
 	logins text[], names text[], most integer, OUT status smallint, OUT id bigint, OUT created_at timestamptz)
@@ -57,7 +58,7 @@ BEGIN
 			ends, logins, names, most, '{}') m;
 END $$;
 
--- false: no valid token of that account and one of those kinds (NULL: of any)
+-- Revokes a token. Returns false unless it is an unrevoked one of this account and one of these kinds (NULL: any).
 CREATE OR REPLACE FUNCTION token_take_back(who actor, owner bigint, kinds smallint[], which bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -76,8 +77,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Valid ones of a kind: of a repository, or else of an account. Of a repository's, which come by the job, some of those
--- are cleared away that ended more than a day ago.
+-- Counts the valid tokens of one kind, of a repository or else of an account. A repository gets a token for every job,
+-- so this also deletes some of its tokens that expired more than a day ago.
 CREATE OR REPLACE FUNCTION token_count(owner bigint, of_kind smallint, of_repository bigint, most integer)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -99,7 +100,7 @@ BEGIN
 		AND t.kind = of_kind AND t.revoked_at IS NULL AND t.expires_at > now() LIMIT most) n);
 END $$;
 
--- The log tells that a token was made, and token_made where.
+-- Audits the creation of a token, and indexes that event in token_made.
 CREATE OR REPLACE FUNCTION token_record(who actor, in_namespace bigint, how jsonb) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM record(who, 'token.create', in_namespace, NULL, how);
@@ -107,7 +108,7 @@ BEGIN
 	VALUES ((how ->> 'token')::bigint, currval('audit_id_seq'), how ->> 'token_last_eight');
 END $$;
 
--- token_issue(), where `more` is told in the audit log beside what is always.
+-- token_issue() that adds `more` to the audit event.
 CREATE OR REPLACE FUNCTION token_make(who actor, bounds token_bounds, owner bigint, of_kind smallint,
 	of_repository bigint, its_hash bytea, its_hint text, its_scopes integer, its_note text, ends timestamptz,
 	logins text[], names text[], most integer, more jsonb, OUT status smallint, OUT id bigint,
@@ -127,7 +128,7 @@ BEGIN
 		status := 2;
 		RETURN;
 	END IF;
-	-- Whoever revokes the maker waits for this, or is waited for.
+	-- Serializes with a revocation of the creating token.
 	SELECT * INTO maker FROM token t WHERE t.id = who.token_id FOR SHARE;
 	IF maker.revoked_at IS NOT NULL OR maker.expires_at <= now() THEN
 		status := 7;
@@ -172,8 +173,8 @@ BEGIN
 	status := 0;
 END $$;
 
--- token_issue() by the word of an issuer, and what that one says of the job: the audit log keeps it. status 8: there is
--- no such issuer any more. Whoever ends the issuer waits for this, or is waited for.
+-- token_issue() in exchange for an issuer's token. The audit log keeps its claims about the job. status 8: the issuer
+-- is no longer enabled. The row lock serializes this with disabling or deleting the issuer.
 CREATE OR REPLACE FUNCTION token_exchange_for(who actor, bounds token_bounds, owner bigint, of_kind smallint,
 	of_repository bigint, its_hash bytea, its_hint text, its_scopes integer, its_note text, ends timestamptz,
 	logins text[], names text[], most integer, of_issuer bigint, its_claims jsonb, OUT status smallint,
@@ -191,7 +192,7 @@ BEGIN
 	UPDATE token SET issuer_id = of_issuer WHERE token.id = token_exchange_for.id;
 END $$;
 
--- What an issuer said of the job that a token was made for; NULL: nothing is known of one.
+-- The issuer's claims about the job for which a token was created, or NULL if there are none.
 CREATE OR REPLACE FUNCTION token_claims(which bigint)
 RETURNS jsonb LANGUAGE plpgsql STABLE SET enable_seqscan = off AS $$
 BEGIN

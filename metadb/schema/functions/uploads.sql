@@ -13,8 +13,8 @@
 -- reads whole rows of one table instead of joins, and functions return one composite value and are called as `SELECT
 -- f(…)`.
 
--- An upload lives for `life` after its last progress, and up to a quarter longer: as long as the time need not move, an
--- append changes no index of the table.
+-- An upload expires `life` after its last progress, or up to a quarter later. Most appends then leave expires_at
+-- unchanged and write no index.
 CREATE OR REPLACE FUNCTION upload_start(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean, alg smallint, life interval, OUT upload_id text, OUT package_id bigint, OUT gen bigint)
 LANGUAGE plpgsql AS $$
@@ -28,7 +28,7 @@ BEGIN
 	IF current_setting('packhouse.gens', true) IS DISTINCT FROM 'begun' THEN
 		PERFORM gens_begin();
 	END IF;
-	-- Mostly it is there and the same as before; else package_target() says what is the matter.
+	-- Usually the package exists and is unchanged. Otherwise package_target() handles the case.
 	SELECT * INTO p FROM package l WHERE l.id = known;
 	IF (p.deleted_at IS NULL AND (p.published_at IS NULL OR was_published
 				      OR p.publisher_id = who.account_id)) IS NOT TRUE
@@ -46,9 +46,9 @@ BEGIN
 	package_id := p.id;
 END $$;
 
--- Makes the blob out of gen `ours`, or finds the live one; answers the gen that serves it. Of two that commit the same
--- blob one inserts; the other locks the row it finds so that it cannot be collected before the link stands. A lost blob
--- is healed: it gets our gen.
+-- Creates the blob from gen `ours`, or finds the existing one, and returns the gen that serves it. If two commits race,
+-- one inserts the row. The other locks it, so that it is not collected before the link exists. A lost blob is repaired
+-- by giving it our gen.
 CREATE OR REPLACE FUNCTION blob_adopt(alg smallint, dig bytea, ours bigint, its_size bigint)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -61,7 +61,7 @@ BEGIN
 			RETURN ours;
 		END IF;
 		SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig FOR KEY SHARE;
-		CONTINUE WHEN NOT FOUND;	-- collected in between
+		CONTINUE WHEN NOT FOUND;	-- collected concurrently
 		IF there.lost_at IS NOT NULL THEN
 			SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig
 			FOR UPDATE;
@@ -77,7 +77,7 @@ BEGIN
 	END LOOP;
 END $$;
 
--- For whoever pushed the bytes, also bytes that are here; brings a deleted link back.
+-- Creates or renews the link for a client that has pushed the bytes, even known ones. Restores a deleted link.
 CREATE OR REPLACE FUNCTION link_protect(into_package bigint, alg smallint, dig bytea, protection interval)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -89,8 +89,8 @@ BEGIN
 	WHERE l.deleted_at IS NOT NULL OR promise_due(l.protect_until, protection);
 END $$;
 
--- status: 0 done, 1 done before (a lost answer), 2 somebody else was faster, 3 no such upload. The compare-and-set is
--- the statement that takes the upload away.
+-- Commits an upload. The statement that deletes its row is the compare-and-set.
+-- status: 0 done, 1 already done (the response was lost), 2 a concurrent request changed the upload, 3 no such upload.
 CREATE OR REPLACE FUNCTION upload_commit(its_id uuid, its_version bigint, into_package bigint, parts smallint[],
 	digests bytea[], lens integer[], epochs bigint[], owing_parts smallint[], owing_nodes integer[], alg smallint,
 	dig bytea, protection interval, OUT status smallint, OUT gen bigint, OUT existed boolean)
@@ -100,9 +100,9 @@ DECLARE
 	u record;
 	seen record;
 	newest bigint;
-	compared smallint[];	-- partitions, as a whole
+	compared smallint[];	-- partitions to compare in full
 	noted bigint := 0;
-	fresh boolean := true;	-- nobody had the blob
+	fresh boolean := true;	-- the blob is new
 BEGIN
 	existed := false;
 	DELETE FROM upload l WHERE l.id = its_id AND l.version = its_version
@@ -130,7 +130,7 @@ BEGIN
 		u.chunks := u.chunks + n;
 		u.size := u.size + lens_sum(lens);
 	END IF;
-	IF u.chunks = 1 THEN	-- of several the last one has an index that is not 0
+	IF u.chunks = 1 THEN	-- if there were several, the last one's index would not be 0
 		SELECT 1::bigint AS n, idx AS low, idx AS high, len::bigint AS bytes, epoch AS first,
 			epoch AS last
 		INTO seen FROM chunk c WHERE c.gen = u.gen ORDER BY idx DESC LIMIT 1;
@@ -148,7 +148,7 @@ BEGIN
 	IF length(dig) IS DISTINCT FROM (CASE alg WHEN 1 THEN 32 WHEN 2 THEN 64 END) THEN
 		RAISE EXCEPTION 'upload %: invalid digest', its_id USING ERRCODE = 'PH500';
 	END IF;
-	-- Mostly blob and link are new; else blob_adopt() and link_protect() know what to do.
+	-- Usually the blob and the link are new. blob_adopt() and link_protect() handle the other cases.
 	gen := u.gen;
 	INSERT INTO blob (algorithm, digest, gen, size) VALUES (alg, dig, u.gen, u.size)
 	ON CONFLICT (algorithm, digest) DO NOTHING;
@@ -163,7 +163,7 @@ BEGIN
 	IF NOT FOUND THEN
 		PERFORM link_protect(into_package, alg, dig, protection);
 	END IF;
-	IF u.quota_home IS NOT NULL AND fresh THEN	-- mostly all of it was noted
+	IF u.quota_home IS NOT NULL AND fresh THEN	-- usually all its bytes are already recorded
 		INSERT INTO quota_begun (namespace_id, algorithm, digest, package_id, size)
 		VALUES (u.quota_home, alg, dig, into_package, u.size)
 		ON CONFLICT (namespace_id, algorithm, digest, package_id) DO NOTHING;
@@ -178,7 +178,7 @@ BEGIN
 		owing_parts := '{}';
 		owing_nodes := '{}';
 	ELSE
-		-- A map that changed under the upload
+		-- Compare the partitions of chunks that were written under an older map.
 		SELECT epoch INTO newest FROM cluster_map ORDER BY epoch DESC LIMIT 1;
 		IF seen.first <> newest OR seen.last <> newest THEN
 			compared := compared || ARRAY(SELECT DISTINCT c.part FROM chunk c
@@ -192,7 +192,7 @@ BEGIN
 	status := 0;
 END $$;
 
--- false: no such upload
+-- Returns false if there is no such upload.
 CREATE OR REPLACE FUNCTION upload_cancel(its_id uuid, in_package bigint, of_account bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -213,8 +213,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- In these partitions may be chunks of the upload that have no rows. While it goes on, nobody can tell them from those
--- that will get one; when it has ended, comparing finds them.
+-- Records partitions that may have chunks of this upload without rows. While the upload is open, these cannot be
+-- distinguished from chunks that will get a row. A comparison finds them after it has ended.
 CREATE OR REPLACE FUNCTION upload_leaves(its_id uuid, parts smallint[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE upload SET unrecorded = ARRAY(SELECT DISTINCT unnest(unrecorded || parts)) WHERE id = its_id;
@@ -223,8 +223,8 @@ BEGIN
 	END IF;
 END $$;
 
--- The package's link; the blob goes with its last one. status: 0 done, 1 no such link, 2 a live manifest needs it
--- (needed_by: which). Ends the protection: whoever may delete takes the promise back.
+-- Deletes a package's link to a blob and ends its retention guarantee. The blob is collected after its last link.
+-- status: 0 done, 1 no such link, 2 a live manifest references it (needed_by)
 CREATE OR REPLACE FUNCTION link_delete(who actor, in_package bigint, alg smallint, dig bytea,
 	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
 LANGUAGE plpgsql AS $$
@@ -253,14 +253,14 @@ BEGIN
 	status := 0;
 END $$;
 
--- Has a promise to be renewed?
+-- Must a link's retention guarantee be renewed?
 CREATE OR REPLACE FUNCTION promise_due(protect_until timestamptz, protection interval)
 RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT protect_until < now() + protection * 1.25
 $$;
 
--- For a writer who asks for a blob; all NULL when the package has no such link. A link that was collected while the
--- renewal waited for its row is not there: the second statement looks anew.
+-- Looks up a blob for a client that may push, and renews its guarantee. Returns NULLs if the package has no such link.
+-- The second statement takes a new snapshot, so it omits a link that was collected while the renewal waited.
 CREATE OR REPLACE FUNCTION blob_promise(in_package bigint, alg smallint, dig bytea, protection interval,
 	OUT gen bigint, OUT size bigint, OUT lost boolean)
 LANGUAGE plpgsql AS $$
@@ -274,8 +274,8 @@ BEGIN
 	AND l.deleted_at IS NULL;
 END $$;
 
--- The target's id, made when it has none yet; NULL: the source has no such blob, or no good copy of it exists. The
--- blob's row is held against being collected until the new link stands.
+-- Mounts a blob and returns the target package's ID, creating the package if necessary. Returns NULL if the source
+-- lacks the blob or it is lost. The blob's row is locked against collection until the new link exists.
 CREATE OR REPLACE FUNCTION blob_mount(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean, from_package bigint, alg smallint, dig bytea, protection interval)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -302,7 +302,7 @@ BEGIN
 	RETURN p.id;
 END $$;
 
--- Rows of the next chunks of a gen, from index `first` on; answers how many. Mostly it is one.
+-- Inserts the next chunks of a gen, starting at index `first`, and returns their number. Usually there is one.
 CREATE OR REPLACE FUNCTION chunks_add(of_gen bigint, first integer, parts smallint[], digests bytea[],
 	lens integer[], epochs bigint[])
 RETURNS integer LANGUAGE plpgsql AS $$
@@ -338,8 +338,8 @@ BEGIN
 	RETURN coalesce(lens[1], 0);
 END $$;
 
--- The compare-and-set: the version decides who appends, in one transaction with the chunk rows. false: the upload is
--- gone or somebody else was faster.
+-- Appends chunks. A compare-and-set on the version, in the transaction that inserts them, decides between concurrent
+-- requests. Returns false if the upload no longer exists or another request won.
 CREATE OR REPLACE FUNCTION upload_record(its_id uuid, its_version bigint, new_state bytea, life interval,
 	parts smallint[], digests bytea[], lens integer[], epochs bigint[], owing_parts smallint[],
 	owing_nodes integer[])
@@ -373,7 +373,7 @@ BEGIN
 	RETURN true;
 END $$;
 
--- upload_record() for one chunk that owes nothing, as that of a small blob.
+-- upload_record() for one fully replicated chunk, such as that of a small blob.
 CREATE OR REPLACE FUNCTION upload_record_one(its_id uuid, its_version bigint, new_state bytea, life interval,
 	its_part smallint, its_digest bytea, its_len integer, its_epoch bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -400,8 +400,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- upload_start() by somebody whose rights hold, and with them that the package is there as it was, and that the server
--- is the adopted one.
+-- upload_start() for a caller whose cached authorization is valid. That also proves that the package is unchanged and
+-- that the server is adopted.
 CREATE OR REPLACE FUNCTION upload_start_known(into_package bigint, its_account bigint, its_token bigint,
 	alg smallint, life interval, OUT upload_id text, OUT package_id bigint, OUT gen bigint)
 LANGUAGE plpgsql AS $$

@@ -8,9 +8,9 @@
 --
 -- Blobs that are in no version, because a push is unfinished or was abandoned, are not counted.
 
--- A version of the package that has the blob and is not deleted; 0: only deleted ones have it; NULL: none has. The
--- newest first, since people delete the oldest first; then the oldest, since rules delete the newest first: who walked
--- one way only would pass over all that have gone, again after each one that goes.
+-- Returns a live version of the package that references the blob, 0 if only deleted ones do, or NULL if none does. It
+-- tries the newest first, because users delete the oldest first, and then the oldest, because rules delete the newest
+-- first. A scan in one direction would skip all deleted versions again after each deletion.
 CREATE OR REPLACE FUNCTION usage_version(in_package bigint, alg smallint, dig bytea)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
@@ -36,15 +36,14 @@ BEGIN
 	RETURN found_version;
 END $$;
 
--- What a blob adds to a sum.
+-- A blob's contribution to a sum.
 CREATE OR REPLACE FUNCTION usage_part(kind smallint, id bigint, is_live boolean, bytes bigint, alone bigint)
 RETURNS usage_sum LANGUAGE sql IMMUTABLE AS $$
 	SELECT ROW(kind, id, CASE WHEN is_live THEN bytes ELSE 0 END, CASE WHEN is_live THEN alone ELSE 0 END,
 		CASE WHEN is_live THEN 0 ELSE bytes END, CASE WHEN is_live THEN 0 ELSE alone END, NULL)::usage_sum
 $$;
 
--- What these blobs add to the sums of the registry and of the accounts that change, and to those of whoever has one
--- alone.
+-- The contributions of these blobs to the sums of the registry, the affected accounts, and their sole holders.
 CREATE OR REPLACE FUNCTION usage_parts(changes usage_change[]) RETURNS SETOF usage_sum LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY WITH blobs AS MATERIALIZED (
@@ -70,8 +69,8 @@ BEGIN
 	SELECT (usage_part(3::smallint, 0, b.live_anywhere, b.size, b.size)).* FROM blobs b;
 END $$;
 
--- Adds up what has changed: the difference of what the blobs added before and add now. Rows are changed one by one,
--- here and in usage_look(): a join has a plan from the time when the tables were small, and compares all with all.
+-- Applies changes as the difference between the blobs' old and new contributions. Rows are changed one by one, here and
+-- in usage_look(), because a join that was planned while the tables were small would take quadratic time.
 CREATE OR REPLACE FUNCTION usage_add(changes usage_change[]) RETURNS void LANGUAGE plpgsql
 SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 DECLARE
@@ -115,9 +114,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Counts these blobs anew, each for its package. manifest_id: a version that has it and is not deleted; 0: one that has
--- gone; NULL: nobody knows of any. What somebody holds at this moment, who pushes or collects it, is looked at again
--- later.
+-- Recounts these blobs, each for its package. manifest_id: a live version that references it, 0 for a deleted one, or
+-- NULL if unknown. Links that are locked by a push or by garbage collection are queued again.
 CREATE OR REPLACE FUNCTION usage_look(links manifest_blob[]) RETURNS void LANGUAGE plpgsql
 SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 DECLARE
@@ -148,7 +146,7 @@ BEGIN
 		WHERE (f.counted_in, f.counted_for) IS DISTINCT FROM
 			(CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version)
 		ORDER BY f.package_id, f.algorithm, f.digest);
-	-- One that was collected and pushed again meanwhile is another row, which counts nowhere yet.
+	-- A link that was collected and pushed again meanwhile is a new row, which is not counted yet.
 	held := ARRAY(SELECT c FROM unnest(changes) c CROSS JOIN LATERAL (SELECT FROM package_blob l
 		WHERE l.package_id = c.package_id AND l.algorithm = c.algorithm AND l.digest = c.digest
 		AND (l.counted_in, l.counted_for) IS NOT DISTINCT FROM (c.old_home, c.old_version)
@@ -169,7 +167,7 @@ BEGIN
 		WHERE (c.old_home, c.old_version > 0) IS DISTINCT FROM (c.new_home, c.new_version > 0)));
 END $$;
 
--- Links that are gone, at most `most`.
+-- Processes at most `most` collected links.
 CREATE OR REPLACE FUNCTION usage_fold_changes(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	changes usage_change[];
@@ -183,7 +181,7 @@ BEGIN
 	RETURN coalesce(cardinality(changes), 0);
 END $$;
 
--- Versions that came, went and came back: as many as have `most` blobs together.
+-- Processes pushed, deleted and restored versions, with about `most` blobs in total.
 CREATE OR REPLACE FUNCTION usage_fold_versions(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	d record;
@@ -206,7 +204,7 @@ BEGIN
 	RETURN greatest(cardinality(taken), cardinality(links));
 END $$;
 
--- The next blobs behind one, in the order of their key, of packages up to one.
+-- The next blob links after a position, in key order, up to the package `upto`.
 CREATE OR REPLACE FUNCTION usage_walk(in_package bigint, alg smallint, dig bytea, upto bigint, most integer)
 RETURNS manifest_blob[] LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -215,7 +213,7 @@ BEGIN
 		ORDER BY l.package_id, l.algorithm, l.digest LIMIT most);
 END $$;
 
--- `most` blobs of a package that was deleted, restored or given to somebody else.
+-- Processes `most` blobs of a package that was deleted, restored or transferred.
 CREATE OR REPLACE FUNCTION usage_fold_package(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	d record;
@@ -235,11 +233,11 @@ BEGIN
 		VALUES (d.package_id, latest.algorithm, latest.digest);
 	END IF;
 	PERFORM usage_look(links);
-	RETURN most;	-- there may be another one
+	RETURN most;	-- another package may be waiting
 END $$;
 
--- `most` blobs of packages that are older than these sums. What was being pushed while the functions that tell of it
--- were made has ended a minute later.
+-- Processes `most` blobs of the packages that predate these sums. It starts a minute after the migration, when the
+-- pushes that still used the old functions have ended.
 CREATE OR REPLACE FUNCTION usage_fold_former(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	place usage_place;
@@ -261,7 +259,8 @@ BEGIN
 	RETURN cardinality(links);
 END $$;
 
--- The keeper's batch: about `most` blobs of each kind. Is there more? When there is nothing to do, nothing is written.
+-- Runs one batch for the keeper: about `most` blobs of each kind. Returns true if more may be waiting. An idle call
+-- writes nothing.
 CREATE OR REPLACE FUNCTION usage_fold(most integer) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	n bigint;
@@ -275,7 +274,7 @@ BEGIN
 	END IF;
 	PERFORM FROM usage_place FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND THEN
-		RETURN false;	-- another keeper does it
+		RETURN false;	-- another keeper is running this
 	END IF;
 	PERFORM quota_begun_review();
 	n := usage_fold_versions(most);
@@ -306,8 +305,8 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- What the REST API tells. owned: it is a package, and the person owns its namespace. complete: false: packages that
--- are older than these sums are still being counted.
+-- Reads a sum for the REST API. owned: it is a package whose namespace `person` owns. complete is false while packages
+-- that predate these sums are still being counted.
 CREATE OR REPLACE FUNCTION usage_read(its_kind smallint, its_id bigint, person bigint, OUT live bigint,
 	OUT live_alone bigint, OUT gone bigint, OUT gone_alone bigint, OUT owned boolean, OUT complete boolean)
 LANGUAGE plpgsql STABLE AS $$
@@ -321,8 +320,9 @@ BEGIN
 	complete := EXISTS (SELECT FROM usage_place p WHERE p.last = 0);
 END $$;
 
--- The same of a version, as it is now: live, or gone if it is deleted; alone: what no other version of the package and
--- no other package of the account has. All NULL: there is no such version; the sums: it has more blobs than `most`.
+-- Computes the same for one version. Its bytes count as `live`, or as `gone` if it is deleted. alone: those that no
+-- other version of the package and no other package of the account has. All columns are NULL if there is no such
+-- version, and the sums are NULL if it has more than `most` blobs.
 CREATE OR REPLACE FUNCTION usage_read_version(in_package bigint, which bigint, person bigint, most bigint,
 	OUT live bigint, OUT live_alone bigint, OUT gone bigint, OUT gone_alone bigint, OUT owned boolean,
 	OUT complete boolean)
@@ -353,7 +353,7 @@ BEGIN
 	END IF;
 END $$;
 
--- An account's packages that have most, the largest first.
+-- An account's largest packages, in descending order.
 CREATE OR REPLACE FUNCTION usage_largest(of_account bigint, most integer)
 RETURNS TABLE (name text, live bigint, gone bigint) LANGUAGE plpgsql STABLE ROWS 30 SET enable_sort = off AS $$
 #variable_conflict use_column

@@ -69,13 +69,13 @@ BEGIN
 	PERFORM versions_lock(ids);
 	SELECT * INTO m FROM manifest l WHERE l.id = which
 	AND (l.deleted_at > to_timestamp(0) OR l.deferred_at IS NOT NULL);
-	IF NOT FOUND THEN	-- collected, or pushed again
+	IF NOT FOUND THEN	-- it was collected or pushed again
 		RETURN 1;
 	END IF;
 	UPDATE package_blob l SET deleted_at = NULL FROM manifest_blob r
 	WHERE r.manifest_id = ANY (ids) AND l.package_id = r.package_id AND l.algorithm = r.algorithm
 	AND l.digest = r.digest AND l.deleted_at IS NOT NULL;
-	-- one version a name; which have none to give back that are live, for they keep what they lost once
+	-- One version per tag. Live versions are skipped: their deleted_tags are left from an earlier deletion.
 	WITH lost AS (
 		SELECT DISTINCT ON (t.name) t.name, l.id, l.pushed_by, l.created_at
 		FROM manifest l CROSS JOIN LATERAL unnest(l.deleted_tags) AS t(name)
@@ -104,7 +104,7 @@ CREATE OR REPLACE FUNCTION deletions_lock(in_package bigint) RETURNS void LANGUA
 	SELECT pg_advisory_xact_lock(1885430636, hashint8(in_package))
 $$;
 
--- Live indexes that need one of these.
+-- The live indexes that list one of these versions.
 CREATE OR REPLACE FUNCTION versions_needing(ids bigint[]) RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
 BEGIN
 	RETURN QUERY SELECT DISTINCT i.id FROM unnest(ids) AS q(id)
@@ -128,10 +128,10 @@ BEGIN
 		WHERE c.manifest_id <> ALL (p_without));
 END $$;
 
--- Live manifests that say something of one of these: by their subject, or by the tag that older clients give them,
--- unless somebody has tagged them otherwise as well. By the one index that knows subjects, and the one that knows
--- names: others look as good, and all of the package would be read for each version. Of each, the oldest `most` by
--- subject, and 3,000 by tag.
+-- The live manifests that are attached to one of these versions: by their subject, or by the tag that older clients
+-- use, unless they also have an ordinary tag. The queries force the subject index and the tag name index. Others look
+-- equally good to the planner, but would read the whole package for each version. For each version it returns the
+-- oldest `most` by subject, and 3,000 by tag.
 CREATE OR REPLACE FUNCTION versions_about(in_package bigint, ids bigint[], most integer)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 SET enable_sort = off SET enable_incremental_sort = off SET
 enable_bitmapscan = off AS $$
@@ -154,15 +154,15 @@ BEGIN
 	AND NOT version_standalone(t.manifest_id);
 END $$;
 
--- Whoever asks for all has enough of 1,000.
+-- The same with the default limit.
 CREATE OR REPLACE FUNCTION versions_about(in_package bigint, ids bigint[])
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
 BEGIN
 	RETURN QUERY SELECT versions_about(in_package, ids, 3000);
 END $$;
 
--- Deferred ones that no live index needs when `gone` are gone. `without` are deleted already: only what goes now
--- releases something.
+-- The deferred versions that no live index references once `gone` are deleted. `without` count as already deleted, and
+-- release nothing themselves.
 CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
@@ -178,7 +178,7 @@ BEGIN
 	WHERE NOT version_needed(d.id, all_gone);
 END $$;
 
--- Would the package have no tagged version any more, and has one now?
+-- Would deleting these remove the package's last tagged version?
 CREATE OR REPLACE FUNCTION versions_last(in_package bigint, gone bigint[])
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -188,11 +188,11 @@ BEGIN
 			AND t.manifest_id <> ALL (gone));
 END $$;
 
--- What comes of deleting a version, when `without` are deleted already. mode: 0 what is needed is deferred, 1 it is
--- refused, 2 what needs it goes as well, and what is said of all that goes.
+-- Plans the deletion of a version, treating `without` as already deleted. mode decides what happens if an index
+-- references it: 0 defer, 1 reject, 2 cascade to those indexes and to the attachments of everything that is deleted.
 --
--- status: 0 done, 1 no such version, 2 live indexes (`needs`) need it, 3 no tagged version would be left, and `anyway`
--- is not said, 4 more would go than `most`. goes: deleted; waits: deferred.
+-- status: 0 done, 1 no such version, 2 live indexes (`needs`) reference it, 3 no tagged version would be left and
+-- `anyway` is not set, 4 more than `most` would be deleted. goes: deleted; waits: deferred.
 CREATE OR REPLACE FUNCTION version_plan(in_package bigint, which bigint, mode smallint, anyway boolean,
 	without bigint[], OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
 LANGUAGE plpgsql STABLE AS $$
@@ -247,8 +247,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Children before the indexes that need them, else in the order of their key. Each level costs a pass over all ids, so
--- levels beyond the limit of index_check_limits(), which older releases accepted, are locked in push order.
+-- Locks children before their indexes, and otherwise in key order. Each level costs a pass over all IDs, so levels
+-- beyond the limit of index_check_limits(), which older releases accepted, are locked in push order.
 CREATE OR REPLACE FUNCTION versions_lock(ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	now_locked bigint[];
@@ -268,8 +268,8 @@ BEGIN
 	PERFORM FROM manifest m WHERE m.id = ANY (ids) ORDER BY m.id FOR UPDATE;
 END $$;
 
--- Theirs are the tags that they lose; who deferred one keeps the deed. Of what was counted, what goes is subtracted.
--- why: more for the audit log.
+-- Deletes `goes`, defers `waits`, and updates the version count. Each version stores the tags that it loses. A version
+-- that was deferred earlier keeps its deleted_by. why: more details for the audit log.
 CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[], why jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -307,7 +307,7 @@ RETURNS void LANGUAGE sql AS $$
 	SELECT versions_take(who, in_package, goes, waits, '{}')
 $$;
 
--- As planned, with what came meanwhile.
+-- Executes version_plan(), and plans again after locking to account for concurrent pushes.
 CREATE OR REPLACE FUNCTION versions_delete(who actor, in_package bigint, which bigint, mode smallint,
 	anyway boolean, OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
 LANGUAGE plpgsql AS $$
@@ -331,8 +331,8 @@ BEGIN
 	RAISE EXCEPTION 'version % is being pushed', which USING ERRCODE = '40001';
 END $$;
 
--- The same for REST, told version by version. The first row has the status; effect: 1 deleted, 2 deferred, 3 needs it
--- and keeps it, 4 is about one that goes and stays. dry: nothing happens.
+-- The same for the REST API, with one row per version. The first row has the status. effect: 1 deleted, 2 deferred, 3
+-- an index that references it and keeps it, 4 an attachment of a deleted version that stays. `dry` changes nothing.
 CREATE OR REPLACE FUNCTION version_remove(who actor, in_package bigint, which bigint, mode smallint,
 	anyway boolean, dry boolean, without bigint[])
 RETURNS TABLE (status smallint, effect smallint, id bigint, algorithm smallint, digest bytea, tags text) LANGUAGE
@@ -366,8 +366,7 @@ BEGIN
 	ORDER BY e.effect, m.id DESC;
 END $$;
 
--- status: 0 done, 1 no such deleted version, 2 refused, 3 an index that is there or can be restored (needed_by) needs
--- it
+-- status: 0 done, 1 no such deleted version, 2 denied, 3 a live or restorable index (needed_by) references it
 CREATE OR REPLACE FUNCTION version_purge(who actor, in_package bigint, which bigint, OUT status smallint,
 	OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
 LANGUAGE plpgsql AS $$

@@ -4,7 +4,7 @@
 -- version_variety() classifies a version by its content. Where the content is inconclusive, a tag such as
 -- sha256-HEX.sig decides, and the result remains when that tag is moved or deleted.
 
--- The media type of a manifest's first layer; NULL for none, and where this server cannot read it.
+-- The media type of a manifest's first layer; NULL if it has none or PostgreSQL cannot parse it.
 CREATE OR REPLACE FUNCTION first_layer_type(bytes bytea) RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	RETURN convert_from(bytes, 'UTF8')::json #>> '{layers,0,mediaType}';
@@ -24,8 +24,8 @@ BEGIN
 	RETURN kinds;
 END $$;
 
--- 1 image, 2 index, 3 artifact, 4 attestation, 5 signature. layer_type: of its first layer, '' for none. Sigstore's
--- bundles are of one type, and say in an annotation what is in them.
+-- 1 image, 2 index, 3 artifact, 4 attestation, 5 signature. layer_type: of its first layer, '' for none. All Sigstore
+-- bundles have the same type, and an annotation identifies their content.
 CREATE OR REPLACE FUNCTION version_variety(its_kind smallint, artifact_type text, layer_type text,
 	annotations jsonb)
 RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
@@ -78,8 +78,8 @@ BEGIN
 		THEN 1 END;
 END $$;
 
--- What an index says of its manifests (sorted), where they do not say it themselves. A platform that is NULL is an
--- attestation's. Mostly there is nothing to be written. Details of the system may come later than the platform.
+-- Copies an index's descriptions to those of its children (sorted) that lack them. A NULL platform marks an
+-- attestation. Usually nothing is written. OS details may be added later than the platform.
 CREATE OR REPLACE FUNCTION children_describe(in_package bigint, algs smallint[], digs bytea[], platforms text[],
 	details text[])
 RETURNS void LANGUAGE plpgsql AS $$
@@ -100,7 +100,7 @@ BEGIN
 	END LOOP;
 END $$;
 
--- NULL for what this server cannot read as JSON.
+-- Returns NULL if PostgreSQL cannot parse it as JSON.
 CREATE OR REPLACE FUNCTION manifest_json(bytes bytea) RETURNS jsonb LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	RETURN convert_from(bytes, 'UTF8')::jsonb;
@@ -159,8 +159,8 @@ BEGIN
 	RETURN finished;
 END $$;
 
--- Versions that nobody has looked at: those of former programs. Of the platform only what their index says is known
--- here; what their config says comes with their next push.
+-- Classifies versions that older releases stored without a variety. Only the platform from their index is available
+-- here; the one in their config is added by their next push.
 CREATE OR REPLACE FUNCTION versions_describe(most integer, OUT seen bigint, OUT gone bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	m manifest;
@@ -196,9 +196,9 @@ BEGIN
 	gone := seen;
 END $$;
 
--- A version's blobs, of an index: those of all that it holds, also by other indexes, each once. refs: how often they
--- are in there; alone: no other version of the package has it, also none that can still be restored. One row without a
--- digest: there are more than `most` references to blobs, or to manifests.
+-- A version's distinct blobs; for an index, those of its children at any depth. refs: the number of references in that
+-- tree. alone: no other version of the package, live or restorable, has it. A single row without a digest means that
+-- there are more than `most` references to blobs or to manifests.
 CREATE OR REPLACE FUNCTION version_blobs(which bigint, most bigint)
 RETURNS TABLE (algorithm smallint, digest bytea, size bigint, refs bigint, alone boolean)
 LANGUAGE plpgsql STABLE ROWS 10 AS $$
@@ -233,7 +233,7 @@ BEGIN
 		LIMIT b.n + 1) few) h;
 END $$;
 
--- Bytes of version_blobs(), and of those that are alone; NULL: there are more references than `most`.
+-- The total and the exclusive bytes of version_blobs(); NULL if there are more than `most` references.
 CREATE OR REPLACE FUNCTION version_sizes(which bigint, most bigint, OUT compressed bigint, OUT alone bigint)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -247,7 +247,7 @@ BEGIN
 	END IF;
 END $$;
 
--- What lists and pages tell of a version.
+-- The facts that lists and pages show for a version.
 CREATE OR REPLACE FUNCTION version_facts(which bigint, OUT variety smallint, OUT platform text,
 	OUT compressed bigint, OUT alone bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -257,7 +257,7 @@ BEGIN
 	SELECT s.compressed, s.alone INTO compressed, alone FROM version_sizes(which, 256) s;
 END $$;
 
--- 4 attestation, 5 signature; NULL: the name says nothing of what has it.
+-- 4 attestation, 5 signature; NULL if the tag implies nothing about its version.
 CREATE OR REPLACE FUNCTION tag_variety(its_name text) RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE substring(its_name FROM '^sha(?:256-[0-9a-f]{64}|512-[0-9a-f]{128})[.](sig|att|sbom)$')
 	WHEN 'sig' THEN 5 WHEN 'att' THEN 4 WHEN 'sbom' THEN 4 END::smallint
@@ -271,7 +271,7 @@ BEGIN
 		AND (SELECT variety_certain(m.artifact_type, m.bytes) FROM manifest m WHERE m.id = which) IS NULL);
 END $$;
 
--- Of a version that nobody has looked at yet: an image or an index, unless it is about others.
+-- The variety of a version that is not classified yet: an image or an index, unless it is a signature or attestation.
 CREATE OR REPLACE FUNCTION variety_undecided(which bigint) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	m record;
@@ -285,7 +285,7 @@ BEGIN
 		WHEN what <> 2 THEN coalesce(variety_by_tags(which), m.kind) ELSE m.kind END;
 END $$;
 
--- What an index says of one of its manifests; NULL: nothing.
+-- An index's descriptor for one of its manifests, or NULL.
 CREATE OR REPLACE FUNCTION index_says(index_id bigint, alg smallint, dig bytea)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -329,7 +329,7 @@ CREATE OR REPLACE FUNCTION platform_details(p jsonb) RETURNS text LANGUAGE sql I
 			'$."os.features"[0 to 15] ? (@ like_regex "^[A-Za-z0-9._-]{1,64}$")'), '[]'))), '{}')::text
 $$;
 
--- Those of an index's tree that an index outside of it lists as well.
+-- The versions in an index's tree that an index outside it also lists.
 CREATE OR REPLACE FUNCTION versions_shared(tree bigint[], root bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE
 SET enable_bitmapscan = off AS $$
 BEGIN

@@ -12,7 +12,7 @@
 -- and a request counts only newer versions. Pushes create new IDs and never update the stored count, so they do not
 -- wait for each other. Deleting a counted version decrements the count in the same transaction.
 
--- What a package's page says beside its row. The words are those of package_labels(); what is deferred does not count.
+-- The summary for a package's page. The texts come from package_labels(). Deferred versions are not counted.
 CREATE OR REPLACE FUNCTION package_summary(in_package bigint, OUT updated_at timestamptz, OUT versions bigint,
 	OUT description text, OUT licenses text)
 LANGUAGE plpgsql STABLE AS $$
@@ -36,7 +36,7 @@ BEGIN
 	source := labels ->> 'org.opencontainers.image.source';
 END $$;
 
--- gone: those that were deleted and can still be restored, among them what is deferred; what was purged is nowhere.
+-- With `gone`, lists the restorable deleted versions, including deferred ones. Purged versions are never listed.
 CREATE OR REPLACE FUNCTION list_versions(in_package bigint, gone boolean, most bigint, skip bigint)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 30 SET enable_sort = off SET enable_incremental_sort = off SET
 enable_bitmapscan = off AS $$
@@ -53,8 +53,9 @@ BEGIN
 	END IF;
 END $$;
 
--- In the order of ids[]. tags: the newest first, of a deleted version those that it had; parents: indexes that need it,
--- also what is deferred; both JSON arrays of at most `few`. A deferred one has the time and the tags of its deletion.
+-- In the order of ids[]. tags: newest first, or the former tags of a deleted version. parents: the indexes that
+-- reference it, including deferred ones. Both are JSON arrays of at most `few`. A deferred version has the time and the
+-- tags of its deletion.
 CREATE OR REPLACE FUNCTION find_versions(ids bigint[], few integer)
 RETURNS TABLE (id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, artifact_type text, size
 integer, subject_algorithm smallint, subject_digest bytea, created_at bigint, updated_at bigint, deleted_at bigint,
@@ -110,8 +111,8 @@ BEGIN
 	END IF;
 END $$;
 
--- At most `most` of those with ids less than `before`, among the first `look` candidates. tagged: NULL: all. next:
--- where to go on, 0: there are no more. Where `tagged` fits few, a page has few and there is a next one.
+-- Returns at most `most` versions with IDs below `before`, from among the first `look` candidates. tagged: NULL for
+-- all. next: the cursor, or 0 at the end. If `tagged` matches few, a page may be short although more follow.
 CREATE OR REPLACE FUNCTION page_versions(in_package bigint, gone boolean, kinds integer, tagged boolean,
 	before bigint, most bigint, look bigint, OUT ids bigint[], OUT next bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -131,9 +132,8 @@ BEGIN
 	ids := ids[:most];
 END $$;
 
--- A numbered page. total: as list_total() tells, as much as is known from what the page holds. Of what is filtered,
--- pages are full while the newest `reach` are looked at; each page behind these has what fits of the next `most`
--- versions, which may be nothing.
+-- A numbered page. total: as computed by list_total() from the page's contents. With a filter, pages are full within
+-- the newest `reach` versions. Each later page has the matches among the next `most` versions, and may be empty.
 CREATE OR REPLACE FUNCTION numbered_versions(in_package bigint, gone boolean, kinds integer, tagged boolean,
 	most bigint, skip bigint, reach bigint, OUT ids bigint[], OUT total bigint)
 LANGUAGE plpgsql STABLE AS $$
@@ -172,8 +172,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Versions with ids above one, up to another, the first `most` of them. In two indexes alone: the one of what is not
--- deleted has what is deferred, too.
+-- Counts the live versions with IDs above `above` and up to `upto`, at most `most`. It uses two index-only scans,
+-- because the index of undeleted versions also contains the deferred ones.
 CREATE OR REPLACE FUNCTION versions_between(in_package bigint, above bigint, upto bigint, most bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off SET enable_bitmapscan =
 off AS $$
@@ -189,7 +189,7 @@ BEGIN
 		AND m.deferred_at IS NOT NULL ORDER BY m.package_id, m.id LIMIT n) s WHERE s.id <= last);
 END $$;
 
--- Of packages with more than 2,000 that the keeper has not looked at yet: at least so many.
+-- Counts a package's versions. This is a lower bound if it has more than 2,000 that the keeper has not counted yet.
 CREATE OR REPLACE FUNCTION package_versions(in_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	known record;
@@ -201,7 +201,7 @@ BEGIN
 		+ versions_between(in_package, coalesce(known.upto, 0), 9223372036854775807, 2000);
 END $$;
 
--- Are there so many, with those that are deferred?
+-- Are there at least `few` versions in this range, including deferred ones?
 CREATE OR REPLACE FUNCTION versions_many(in_package bigint, above bigint, upto bigint, few bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off SET enable_bitmapscan
 = off AS $$
@@ -211,9 +211,9 @@ BEGIN
 		AND m.deleted_at IS NULL ORDER BY m.package_id, m.id OFFSET few - 1 LIMIT 1);
 END $$;
 
--- Counts a package up to an id, all of it or what is new, when that is much: what holds fewer than 500 needs no row.
--- Not while versions of it are deleted or restored: whoever does that holds the lock. What comes back while all are
--- counted may count twice until the next time.
+-- Counts a package's versions up to an ID: all of them, or only the new ones if those are many. A package with fewer
+-- than 500 needs no row. It is skipped while a deletion or restore holds its lock. A version that is restored during a
+-- full count may be counted twice until the next one.
 CREATE OR REPLACE FUNCTION versions_count_package(in_package bigint, place bigint, anew boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -249,8 +249,9 @@ BEGIN
 		tags = CASE WHEN anew THEN excluded.tags ELSE c.tags END;
 END $$;
 
--- The keeper's batch: packages of the next `most` manifests, and one package anew. Are there more? Ids are given before
--- they can be seen, so what is younger than ten minutes, longer than any push, waits.
+-- Runs one batch for the keeper: counts the packages of the next `most` manifests, and fully recounts one package.
+-- Returns true if more may be waiting. IDs are assigned before their commit, so manifests wait for ten minutes, which
+-- is longer than any push.
 CREATE OR REPLACE FUNCTION versions_count(most integer)
 RETURNS boolean LANGUAGE plpgsql SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
@@ -265,11 +266,11 @@ BEGIN
 	IF NOT EXISTS (SELECT FROM (SELECT l.created_at FROM manifest l WHERE l.id > place ORDER BY l.id LIMIT 1) f
 			WHERE f.created_at <= now() - interval '10 minutes')
 	   AND NOT EXISTS (SELECT FROM version_count c WHERE c.counted_at < now() - interval '1 hour') THEN
-		RETURN false;	-- mostly; then nothing is written
+		RETURN false;	-- the usual case, which writes nothing
 	END IF;
 	SELECT p.id INTO place FROM version_count_place p FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND THEN
-		RETURN false;	-- another keeper does it
+		RETURN false;	-- another keeper is running this
 	END IF;
 	FOR m IN SELECT l.id, l.package_id, l.created_at FROM manifest l WHERE l.id > place ORDER BY l.id LIMIT most
 	LOOP

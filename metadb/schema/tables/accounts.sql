@@ -24,18 +24,18 @@ CREATE TABLE account (
 	-- which visibilities packages may be given: bit 1 << visibility
 	visibilities smallint NOT NULL DEFAULT 7 CHECK (visibilities BETWEEN 1 AND 7),
 	default_visibility smallint NOT NULL DEFAULT 0,
-	-- packages that are published linked inherit from their repository
+	-- a package that is linked when it is published inherits from its repository
 	default_inherits boolean NOT NULL DEFAULT true,
-	-- of each member on each repository: 0 none, 1 read, 3 write, 5 admin (as repository_grant.role)
+	-- every member's role on every repository: 0 none, 1 read, 3 write, 5 admin (as repository_grant.role)
 	base_role smallint NOT NULL DEFAULT 1 CHECK (base_role IN (0, 1, 3, 5)),
-	-- deleted, and what it has goes in batches: accounts_collect(). Nobody finds that meanwhile, and none is
-	-- added: package_home()
+	-- deleted, and accounts_collect() is removing its objects in batches. They are hidden meanwhile, and
+	-- package_home() prevents new ones
 	closing boolean NOT NULL DEFAULT false,
-	-- has, or had, a package that is open: a walk may pass one in vain, but misses none
+	-- has or had a public or internal package; scans may visit such an account in vain, but miss none
 	opened boolean NOT NULL DEFAULT false,
-	-- what GitHub's REST knows and means nothing here, such as where an organization is: kept, so that a program
-	-- that compares what it has set with what it finds (Terraform) finds it. Only these mean something:
-	-- members_can_create_repositories, and members_can_create_X_repositories by visibility
+	-- fields of GitHub's REST API that have no effect here, such as an organization's location. They are stored so
+	-- that tools like Terraform read back what they wrote. Only members_can_create_repositories and
+	-- members_can_create_X_repositories (by visibility) take effect
 	kept jsonb,
 	CONSTRAINT account_login_check CHECK (CASE WHEN kind = 3
 		THEN login ~ '^[a-z0-9](-?[a-z0-9])*\+[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 79
@@ -46,15 +46,15 @@ CREATE TABLE account (
 );
 CREATE UNIQUE INDEX account_login ON account (login) WHERE deleted_at IS NULL;
 CREATE INDEX account_robots ON account (organization_id) WHERE organization_id IS NOT NULL;
--- Lists page by page, in the order of ids.
+-- For paginated lists in ID order.
 CREATE INDEX account_list ON account (id) WHERE kind <> 3 AND deleted_at IS NULL;
 CREATE INDEX account_organizations ON account (id) WHERE kind = 2 AND deleted_at IS NULL;
 CREATE INDEX account_closing ON account (id) WHERE closing;
 CREATE INDEX account_opened ON account ((login || '/')) WHERE opened AND deleted_at IS NULL;
--- A person's e-mail address is his alone, in any case. What was given twice before that was looked at stays.
+-- A user's email address is unique, ignoring case. Duplicates from before that check existed remain.
 CREATE INDEX account_email ON account (lower(email)) WHERE kind = 1 AND email <> '' AND deleted_at IS NULL;
 
--- Former logins: they lead pulls to the account. They are given to nobody else as long as they stand here.
+-- Former logins, which still resolve to the account for pulls. They cannot be reassigned while they are here.
 CREATE TABLE account_alias (
 	login text COLLATE "C" PRIMARY KEY,
 	account_id bigint NOT NULL REFERENCES account,
@@ -62,15 +62,15 @@ CREATE TABLE account_alias (
 );
 CREATE INDEX account_alias_account ON account_alias (account_id);
 
--- Addresses that somebody else than their person stands for: a site admin, an import, an issuer that had verified them.
--- One counts while it is the account's address. In lower case.
+-- Email addresses that a site admin, an import or an issuer has verified, in lower case. A row applies while it is the
+-- account's current address.
 CREATE TABLE account_address (
 	account_id bigint PRIMARY KEY REFERENCES account,
 	email text COLLATE "C" NOT NULL
 );
 CREATE INDEX account_address_email ON account_address (email, account_id);
 
--- Logins of accounts that had a public package; they stay here when the account is gone.
+-- Logins of accounts that had a public package. They stay reserved after the account is deleted.
 CREATE TABLE public_login (
 	login text COLLATE "C" PRIMARY KEY,
 	account_id bigint NOT NULL REFERENCES account,
@@ -83,20 +83,19 @@ CREATE TABLE membership (
 	account_id bigint NOT NULL REFERENCES account,
 	role smallint NOT NULL CHECK (role IN (1, 2)),	-- member, owner
 	since timestamptz NOT NULL DEFAULT now(),
-	followed boolean NOT NULL DEFAULT false,	-- by the organization's forge: organization_forge
+	followed boolean NOT NULL DEFAULT false,	-- managed by forge sync: organization_forge
 	PRIMARY KEY (organization_id, account_id)
 );
 CREATE INDEX membership_role ON membership (organization_id, role, account_id);
 CREATE INDEX membership_account ON membership (account_id, organization_id);
 
--- Whose members, teams and repositories are kept at a GitHub, a Gitea or a GitLab, which keepers follow by the
--- operator's settings. What is given by that is marked (followed, forge_id), and only that is taken away by it. waits:
--- names and ids there of people who have no account here yet; account_seen, identity_seen: the newest ones that were
--- looked at.
+-- Organizations whose members, teams and repositories keepers sync from GitHub, Gitea or GitLab, as the operator has
+-- configured. The sync marks what it creates (followed, forge_id), and removes only that. waits: the forge logins and
+-- IDs of users who have no account yet. account_seen, identity_seen: the newest ones that were checked against them.
 CREATE TABLE organization_forge (
 	organization_id bigint PRIMARY KEY REFERENCES account,
-	place text NOT NULL,		-- which forge, and which organization there
-	keeper bigint NOT NULL DEFAULT 0,	-- that reads it: its incarnation
+	place text NOT NULL,		-- the forge, and the organization on it
+	keeper bigint NOT NULL DEFAULT 0,	-- the incarnation of the keeper that syncs it
 	due_at timestamptz NOT NULL DEFAULT now(),
 	waits text[] NOT NULL DEFAULT '{}',
 	account_seen bigint NOT NULL DEFAULT 0,
@@ -129,7 +128,7 @@ CREATE TABLE account_password (
 	changed_at timestamptz NOT NULL DEFAULT now()
 );
 
--- With this whoever a site admin gives it to sets a first or a new password, once.
+-- Password links: single-use links from a site admin, with which a user sets a first or a new password.
 CREATE TABLE password_setup (
 	account_id bigint PRIMARY KEY REFERENCES account,
 	hash bytea NOT NULL UNIQUE CHECK (length(hash) = 32),

@@ -15,11 +15,11 @@ CREATE TABLE audit (
 CREATE INDEX audit_namespace ON audit (namespace_id, id);
 CREATE INDEX audit_package ON audit (package_id, id);
 CREATE INDEX audit_actor ON audit (actor_id, id);
--- Pushes are most of a log and seldom what is looked for: these indexes do without, and pushes do not write them.
+-- Pushes are most of the log and are rarely searched for. These indexes omit them, so pushes do not write them.
 CREATE INDEX audit_quiet ON audit (id) WHERE action <> 'manifest.push';
 CREATE INDEX audit_namespace_quiet ON audit (namespace_id, id) WHERE action <> 'manifest.push';
 
--- Only functions of the first release write it, as long as `migrate` has not replaced them. Nobody reads it.
+-- Written only by the first release's functions, until `migrate` replaces them. Never read.
 CREATE TABLE event (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	at timestamptz NOT NULL DEFAULT now(),

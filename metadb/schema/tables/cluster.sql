@@ -17,33 +17,34 @@ CREATE TABLE cluster (
 	adopted_system bigint NOT NULL,
 	adopted_timeline integer NOT NULL,
 	behind boolean NOT NULL DEFAULT false,
-	-- Counts adoptions. The log begins anew with each, so that the mark of one says nothing about the next.
+	-- Counts adoptions. WAL positions start over with each, so they are comparable only within one.
 	adoption bigint NOT NULL DEFAULT 1,
-	-- The highest of marks that lay before us; adopting goes beyond them.
+	-- The highest values that daemons reported ahead of this server; an adoption continues above them.
 	seen_adoption bigint NOT NULL DEFAULT 0,
 	seen_gen bigint NOT NULL DEFAULT 0,
-	-- gens_begin(): the start of the server for which gens went ahead, and which gens that passed over.
+	-- gens_begin(): the server start for which the gens were advanced, and the range that was skipped.
 	gens_since timestamptz NOT NULL DEFAULT pg_postmaster_start_time(),
 	skipped_from bigint NOT NULL DEFAULT 1,
 	skipped_to bigint NOT NULL DEFAULT 0,
-	-- Commits wait for a standby, as a keeper has seen it last on the adopted server.
+	-- Whether commits wait for a standby, as a keeper last saw it on the adopted server.
 	replicated boolean NOT NULL DEFAULT false,
 	moves_paused_until timestamptz,
-	zone_copies smallint NOT NULL DEFAULT 0,	-- of a partition in one zone at most; 0: as few as possible
-	replicas smallint NOT NULL DEFAULT 0,		-- that an operator wants; 0: as many as the map has
-	-- Each partition has got its copy for the next larger number: since then all are compared once more.
+	-- maximum replicas of a partition per zone; 0: as few as possible
+	zone_copies smallint NOT NULL DEFAULT 0,
+	replicas smallint NOT NULL DEFAULT 0,		-- desired; 0: as many as the map has
+	-- When every partition had its added replica, and the final comparison of all of them began.
 	grown_at timestamptz,
-	extras_kept_until timestamptz,	-- the number was lowered: copies that were left out stay for so long
-	silence_at timestamptz NOT NULL DEFAULT now(),	-- until then keepers have counted how long nodes are silent
-	out_paused_until timestamptz,	-- no silent node is given up
-	keys_number bigint NOT NULL DEFAULT 1,		-- of the list of keys: keys_packed()
-	extras smallint NOT NULL DEFAULT 0,		-- copies of each partition that were left out and are kept
-	keys_told bigint NOT NULL DEFAULT 0,		-- the newest one that all storage daemons had
-	keys_from timestamptz NOT NULL DEFAULT '-infinity',	-- older keys are replaced
+	extras_kept_until timestamptz,	-- surplus replicas are kept until then after a reduction
+	silence_at timestamptz NOT NULL DEFAULT now(),	-- keepers have counted downtime up to then
+	out_paused_until timestamptz,	-- no node is marked out until then
+	keys_number bigint NOT NULL DEFAULT 1,		-- version of the key list: keys_packed()
+	extras smallint NOT NULL DEFAULT 0,		-- surplus replicas per partition that are being kept
+	keys_told bigint NOT NULL DEFAULT 0,		-- the newest key list that all storage daemons had
+	keys_from timestamptz NOT NULL DEFAULT '-infinity',	-- older keys are due for rotation
 	examined_timeline integer NOT NULL DEFAULT 0	-- the last one that a keeper could not adopt automatically
 );
 
--- Storage daemons, by the identity on their disk. A name belongs to one live identity.
+-- Storage daemons, identified by the UUID on their disk. Names are unique among the nodes that are not retired.
 CREATE TABLE node (
 	id integer GENERATED ALWAYS AS IDENTITY (MAXVALUE 65534) PRIMARY KEY,
 	uuid uuid NOT NULL UNIQUE,
@@ -52,51 +53,51 @@ CREATE TABLE node (
 	control text NOT NULL,				-- ADDR:PORT
 	bulk text NOT NULL,
 	weight integer NOT NULL DEFAULT 100 CHECK (weight >= 1),
-	incarnation bigint NOT NULL DEFAULT 0,		-- another one at each start
+	incarnation bigint NOT NULL DEFAULT 0,		-- changes with each start
 	total_bytes bigint NOT NULL DEFAULT 0,
 	used_bytes bigint NOT NULL DEFAULT 0,
 	registered_at timestamptz NOT NULL DEFAULT now(),
 	seen_at timestamptz NOT NULL DEFAULT now(),
-	retired_at timestamptz,				-- gone for good, its name is free
-	compared_incarnation bigint NOT NULL DEFAULT 0,	-- the start after which its partitions were made due
-	-- 0 waiting: it announced itself, and nobody has admitted it; 1 active; 2 draining: its copies go
-	-- elsewhere; 3 out: they do not count either
+	retired_at timestamptz,				-- permanently removed; its name is free
+	compared_incarnation bigint NOT NULL DEFAULT 0,	-- the last start for which its partitions were queued
+	-- 0 waiting: announced, but not admitted; 1 active; 2 draining: its replicas are moved away; 3 out: the same,
+	-- and its replicas do not count
 	state smallint NOT NULL DEFAULT 0,
 	leaves boolean NOT NULL DEFAULT false,		-- retired as soon as it is empty
-	host text COLLATE "C" NOT NULL DEFAULT '',	-- the machine that it fails with; '': its own
-	counted_bytes bigint NOT NULL DEFAULT 0,	-- total_bytes when it was admitted: its share of places
-	fenced_incarnation bigint NOT NULL DEFAULT 0,	-- the start whose program keeps its lists true
-	silent_ms bigint NOT NULL DEFAULT 0,		-- as keepers have counted
-	out_from smallint NOT NULL DEFAULT 0,		-- it is out because it was silent: its state before
-	key bytea,					-- its daemon's public key; NULL: it speaks with everybody
-	next_key bytea,					-- the one that it will have
-	key_since timestamptz NOT NULL DEFAULT now(),	-- infinity: its key was revoked, and nobody has this one
+	host text COLLATE "C" NOT NULL DEFAULT '',	-- its failure domain; '': its own
+	counted_bytes bigint NOT NULL DEFAULT 0,	-- total_bytes at admission, which determines its share
+	fenced_incarnation bigint NOT NULL DEFAULT 0,	-- the last start that fences its listings
+	silent_ms bigint NOT NULL DEFAULT 0,		-- downtime, as counted by keepers
+	out_from smallint NOT NULL DEFAULT 0,		-- its state before it was automatically marked out
+	key bytea,					-- its daemon's public key; NULL: it accepts all peers
+	next_key bytea,					-- its key after the next rotation
+	key_since timestamptz NOT NULL DEFAULT now(),	-- infinity: revoked, and `key` is a placeholder
 	filesystem bigint NOT NULL DEFAULT 0		-- equal for daemons that share their free space; 0: unknown
 ) WITH (fillfactor = 50);
 CREATE UNIQUE INDEX node_name ON node (name) WHERE retired_at IS NULL;
 
--- What all nodes together had used at the end of each day, in UTC, for at most a year.
+-- The total disk usage at the end of each day (UTC), for at most a year.
 CREATE TABLE storage_day (
 	day date PRIMARY KEY,
 	used_bytes bigint NOT NULL
 );
 
--- Public keys of gateways, and those that were revoked, whoever had them.
+-- The public keys of gateways, and the revoked keys of any process.
 CREATE TABLE peer_key (
 	public bytea PRIMARY KEY CHECK (length(public) = 32),
 	kind smallint NOT NULL,		-- enum peer_kind: 0 revoked, 1 a gateway's
-	name text NOT NULL,		-- who has it, for people
+	name text NOT NULL,		-- its holder, for display
 	made_at timestamptz NOT NULL DEFAULT now(),
 	seen_at timestamptz NOT NULL DEFAULT now(),
-	listed bigint NOT NULL DEFAULT 0,	-- the first list of keys that has it
-	replaces bytea,				-- its gateway still uses this one
-	replaced_at timestamptz			-- its gateway uses another one since
+	listed bigint NOT NULL DEFAULT 0,	-- the first key list that contains it
+	replaces bytea,				-- the key that its gateway still uses
+	replaced_at timestamptz			-- when its gateway switched to another key
 );
 
--- Of the next host that is invited: host_number_take().
+-- The number of the next invited host: host_number_take().
 CREATE SEQUENCE host_number AS smallint MINVALUE 2 MAXVALUE 99 CYCLE;
 
--- One row an epoch: the whole table of partitions, in the form of proto/model/cluster.h.
+-- One row per epoch: the whole partition table, in the format of proto/model/cluster.h.
 CREATE TABLE cluster_map (
 	epoch bigint PRIMARY KEY,
 	replicas smallint NOT NULL,
@@ -108,48 +109,49 @@ ALTER TABLE cluster_map ALTER COLUMN parts SET STORAGE EXTERNAL;
 
 CREATE SEQUENCE partition_owes_stamp;
 
--- What is to be compared: a member that may lack chunks of a partition; node 0: the whole partition. Written with the
--- rows of the chunks themselves. `stamp` changes with each new debt, so that whoever has paid one removes only what he
--- saw.
+-- The repair queue: members that may lack chunks of a partition; node 0 means the whole partition. Rows are written in
+-- the same transaction as the chunks. `stamp` changes with each new problem, so that a keeper deletes only the entry
+-- that it has seen.
 CREATE TABLE partition_owes (
 	part smallint NOT NULL,
 	node integer NOT NULL,
 	stamp bigint NOT NULL DEFAULT nextval('partition_owes_stamp'),
 	since timestamptz NOT NULL DEFAULT now(),
-	urgent boolean NOT NULL DEFAULT true,			-- a debt, and not only a comparison
-	not_before timestamptz NOT NULL DEFAULT '-infinity',	-- in the future while somebody works on it
+	urgent boolean NOT NULL DEFAULT true,			-- a repair, not a routine comparison
+	not_before timestamptz NOT NULL DEFAULT '-infinity',	-- in the future while it is claimed
 	tries integer NOT NULL DEFAULT 0,
-	claimed_by bigint,					-- NULL: by nobody, or by a program that has no row
+	-- NULL: unclaimed, or claimed by a program that has no row in `keeper`
+	claimed_by bigint,
 	PRIMARY KEY (part, node)
 ) WITH (fillfactor = 50, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
--- What is due is found without reading past what is not: each node has an order of its own.
+-- Finds due rows without scanning the others, in a separate order for each node.
 CREATE INDEX partition_owes_due ON partition_owes (node, urgent DESC, not_before);
 CREATE INDEX partition_owes_claimed ON partition_owes (claimed_by) WHERE claimed_by IS NOT NULL;
 
--- When each partition was found whole last.
+-- When each partition was last found to be fully replicated.
 CREATE TABLE partition_check (
 	part smallint PRIMARY KEY,
 	checked_at timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 50);
 CREATE INDEX partition_check_age ON partition_check (checked_at);
 
--- A claim of a partition names the keeper that made it, and counts as long as that one has a row here. The row goes
--- when another one is in its place (only one at a time can listen there), or when it was silent for long. A keeper that
--- only stood still has a row again with its next beat, and may go on with what others have claimed meanwhile: as at the
--- end of a lease, work is done twice, and a debt is paid only under the stamp that was seen.
+-- Running keepers. A claim on a partition is valid while its keeper has a row here. The row is deleted when another
+-- keeper has its address, where only one can listen, or after a long time without heartbeats. A keeper that was only
+-- stalled gets a new row with its next heartbeat, and may continue work that others have claimed meanwhile. As after an
+-- expired lease, the work is done twice, and a queue entry is deleted only if its stamp is unchanged.
 CREATE TABLE keeper (
-	incarnation bigint PRIMARY KEY,	-- at random at each start
+	incarnation bigint PRIMARY KEY,	-- random for each start
 	place text NOT NULL,
 	beat_at timestamptz NOT NULL DEFAULT now(),
-	fenced boolean NOT NULL DEFAULT false,	-- its orders carry the epoch of their comparison
-	-- The oldest transaction that can write here, and since when this keeper has seen it: stuck_writer()
+	fenced boolean NOT NULL DEFAULT false,	-- its commands carry the epoch of their comparison
+	-- The oldest open write transaction, and since when this keeper has seen it: stuck_writer()
 	writer bigint,
 	writer_since timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 50);
 
--- A copy of a partition moves from one node to another: first it is made there, and when it is proved to be whole, a
--- new epoch says so. Nothing else is stored of any plan. For more replicas each partition gets a copy from nobody
--- (from_node 0), and one epoch names all of these together.
+-- Moves of a partition's replica from one node to another. The replica is first copied and verified, and then a new
+-- epoch lists it. No other part of a plan is stored. To add a replica, every partition gets a move with from_node 0,
+-- and one epoch switches all of them.
 CREATE TABLE partition_move (
 	part smallint PRIMARY KEY,
 	from_node integer NOT NULL,
@@ -157,12 +159,12 @@ CREATE TABLE partition_move (
 	why smallint NOT NULL,		-- enum plan_why
 	progress_at timestamptz NOT NULL DEFAULT now(),
 	filled_at timestamptz,
-	to_incarnation bigint NOT NULL DEFAULT 0	-- of the daemon that had everything then
+	to_incarnation bigint NOT NULL DEFAULT 0	-- of the target's daemon at filled_at
 ) WITH (fillfactor = 50);
 
--- Two switches for the whole registry: read-only (users change nothing) and maintenance (users are told to wait). Each
--- request asks for `mode` together with its caller, so it is one row that nothing else writes. It is enum
--- registry_mode: 0 normal, 1 read-only, 2 maintenance, which is the stronger one.
+-- The registry-wide modes: read-only (users cannot change anything) and maintenance (users are told to wait). Every
+-- request reads `mode` together with its caller, so it is in one row that nothing else writes. `mode` is enum
+-- registry_mode: 0 normal, 1 read-only, 2 maintenance, which takes precedence.
 CREATE TABLE registry_mode (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	read_only boolean NOT NULL DEFAULT false,
@@ -173,17 +175,17 @@ CREATE TABLE registry_mode (
 		(CASE WHEN maintenance THEN 2 WHEN read_only THEN 1 ELSE 0 END) STORED
 );
 
--- Which numbers of changes/ this database contains. Programs read max(version).
+-- The scripts in changes/ that this database contains. Programs read max(version).
 CREATE TABLE schema_version (
 	version integer PRIMARY KEY,
 	name text NOT NULL,
 	applied_at timestamptz NOT NULL DEFAULT now()
 );
 
--- What the last `migrate` has put here as a whole: functions, triggers.
+-- The parts that the last `migrate` installed as a whole: functions and triggers.
 CREATE TABLE schema_state (
 	part text COLLATE "C" PRIMARY KEY,
 	digest text NOT NULL,	-- of the program's files
-	found text NOT NULL,	-- schema_digest() just after
+	found text NOT NULL,	-- schema_digest() right after the installation
 	applied_at timestamptz NOT NULL DEFAULT now()
 );

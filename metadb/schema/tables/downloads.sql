@@ -7,14 +7,14 @@ CREATE TABLE download_source (
 );
 CREATE INDEX download_source_at ON download_source (at);
 
--- downloads: a manifest was sent. checks: a request was answered without one (HEAD, or 304). Rows have no keys to
--- what they are about: a version that is gone meanwhile is left out.
+-- downloads: a manifest was sent. checks: a response without one (HEAD, or 304). There are no foreign keys; versions
+-- that were removed meanwhile are skipped during aggregation.
 CREATE TABLE download (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	package_id bigint NOT NULL,
 	manifest_id bigint NOT NULL,
-	tag text COLLATE "C",	-- by which it was asked for; NULL: by its digest
-	day date NOT NULL,	-- of UTC
+	tag text COLLATE "C",	-- the requested tag; NULL: by digest
+	day date NOT NULL,	-- in UTC
 	downloads bigint NOT NULL,
 	checks bigint NOT NULL,
 	last_at timestamptz	-- of the newest download; NULL: there were only checks
@@ -35,9 +35,9 @@ CREATE TABLE download_package_day (
 );
 CREATE INDEX download_package_day_old ON download_package_day (day);
 
--- Totals. That of a package keeps what was pulled of versions that are gone.
+-- Totals. A package's total includes the downloads of removed versions.
 CREATE TABLE download_version (
-	manifest_id bigint PRIMARY KEY,	-- goes with its manifest
+	manifest_id bigint PRIMARY KEY,	-- deleted with its manifest
 	package_id bigint NOT NULL,
 	downloads bigint NOT NULL,
 	last_at timestamptz NOT NULL,
@@ -59,7 +59,7 @@ CREATE TABLE download_version_day (
 );
 CREATE INDEX download_version_day_old ON download_version_day (day);
 
--- Of the name, whatever it pointed at.
+-- Counts by tag name, regardless of the version that it pointed to.
 CREATE TABLE download_tag_day (
 	package_id bigint NOT NULL,
 	tag text COLLATE "C" NOT NULL,

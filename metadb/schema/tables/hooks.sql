@@ -5,21 +5,21 @@ CREATE TABLE hook (
 	account_id bigint REFERENCES account,	-- NULL: of the registry
 	package_id bigint REFERENCES package,	-- NULL: all packages of the account
 	url text NOT NULL,
-	secret text NOT NULL,			-- messages are signed with it, so a hash would not do; '': none
+	secret text NOT NULL,			-- signs messages, so it cannot be stored as a hash; '': none
 	events text[] COLLATE "C" NOT NULL,
 	format smallint NOT NULL,		-- 1 GitHub's, 2 Harbor's
-	form boolean NOT NULL,			-- as a form instead of JSON
-	insecure boolean NOT NULL,		-- any certificate will do
+	form boolean NOT NULL,			-- form-encoded instead of JSON
+	insecure boolean NOT NULL,		-- skip certificate verification
 	active boolean NOT NULL,
-	origin text NOT NULL,			-- of the registry, for addresses in messages, as somebody reached it
-	since bigint NOT NULL,			-- it is told what stands behind this in the audit log
+	origin text NOT NULL,			-- the registry's URL as the client reached it, for links in messages
+	since bigint NOT NULL,			-- it receives the audit events after this ID
 	created_at timestamptz NOT NULL DEFAULT now(),
 	updated_at timestamptz NOT NULL DEFAULT now(),
-	rests_until timestamptz NOT NULL DEFAULT '-infinity',	-- its receiver is away
-	claimed_until timestamptz NOT NULL DEFAULT '-infinity',	-- a keeper sends something to it
-	answers boolean NOT NULL DEFAULT false,	-- it did so soon, when it was asked last
-	failures integer NOT NULL DEFAULT 0,	-- since a message arrived
-	-- when it may have something to send (functions/hook_sending.sql); -infinity: now, it stands in the queue
+	rests_until timestamptz NOT NULL DEFAULT '-infinity',	-- backs off until then
+	claimed_until timestamptz NOT NULL DEFAULT '-infinity',	-- a keeper is sending to it
+	answers boolean NOT NULL DEFAULT false,	-- its receiver responded quickly last time
+	failures integer NOT NULL DEFAULT 0,	-- since the last delivery
+	-- when it may have a message to send (functions/hook_sending.sql); -infinity: now, it is queued
 	look_at timestamptz NOT NULL DEFAULT '-infinity',
 	-- host and port
 	receiver text COLLATE "C" GENERATED ALWAYS AS (lower(substring(url FROM '^[a-z]+://([^/?#]*)'))) STORED,
@@ -43,9 +43,9 @@ CREATE TABLE hook_delivery (
 	payload text NOT NULL,
 	redelivery boolean NOT NULL DEFAULT false,
 	created_at timestamptz NOT NULL DEFAULT now(),
-	next_at timestamptz DEFAULT now(),	-- when it is tried; NULL: it has arrived, or was given up
+	next_at timestamptz DEFAULT now(),	-- the next attempt; NULL: delivered or abandoned
 	tries integer NOT NULL DEFAULT 0,
-	-- of the last try; status 0: there was no answer, and `answer` says why
+	-- of the last attempt; status 0: there was no response, and `answer` has the reason
 	sent_at timestamptz,
 	duration_ms integer,
 	status integer,
@@ -63,7 +63,7 @@ CREATE TABLE hook_log_size (
 	bytes bigint NOT NULL
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
--- Up to where the audit log was read. Only transactions of `writers` may still have rows before `upto`.
+-- The read position in the audit log. Only the transactions in `writers` may still add rows before `upto`.
 CREATE TABLE hook_place (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	done bigint NOT NULL DEFAULT 0,
@@ -72,11 +72,11 @@ CREATE TABLE hook_place (
 	owner bigint NOT NULL DEFAULT 0	-- whose messages were written last
 );
 
--- Rows of the audit log that hooks are to be told of: of the account, and of the registry.
+-- Audit events that still have to be turned into messages, for the webhooks of the account and of the registry.
 CREATE TABLE hook_unread (
 	namespace_id bigint NOT NULL,
 	audit_id bigint NOT NULL,
-	hook bigint NOT NULL DEFAULT 0,	-- hooks up to this one have been told
+	hook bigint NOT NULL DEFAULT 0,	-- webhooks up to this ID have their messages
 	PRIMARY KEY (namespace_id, audit_id)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
@@ -90,7 +90,7 @@ CREATE TABLE hook_backlog (
 	PRIMARY KEY (hook_id, package_id)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
--- Hooks for which a message was written. Whoever writes adds a row, and holds no hook until his transaction ends.
+-- Webhooks that have a new message. Writers append a row, so that their transaction does not lock the webhook.
 CREATE TABLE hook_told (
 	hook_id bigint NOT NULL REFERENCES hook ON DELETE CASCADE
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);

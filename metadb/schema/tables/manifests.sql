@@ -27,9 +27,9 @@ CREATE TABLE manifest (
 	bytes bytea NOT NULL,
 	deleted_by bigint,			-- with deleted_at
 	deleted_tags text[] COLLATE "C",	-- the tags that pointed at it
-	source text COLLATE "C",		-- the label of that name, normalised
+	source text COLLATE "C",		-- the source label, normalized
 	deferred_at timestamptz,		-- with deleted_by and deleted_tags
-	variety smallint,			-- version_variety(); NULL: nobody has looked yet (versions_describe())
+	variety smallint,			-- version_variety(); NULL: not classified yet (versions_describe())
 	platform text COLLATE "C",		-- os/architecture[/variant]; of an image, by its config or its index
 	-- {"os.version": text, "os.features": [texts]}, either or both, by an image's config or its index
 	os_details jsonb,
@@ -39,12 +39,12 @@ CREATE TABLE manifest (
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;
 -- Referrers: manifests whose subject is a digest (OCI distribution-spec, "Listing Referrers").
 --
--- The row of a manifest is the entry of the list: it comes and goes with the manifest's transaction, in whatever order
--- subject and referrer are pushed. What an older client lists in its fallback tag (sha256-HEX) was pushed with its
--- subject, so it is an entry as well.
+-- A manifest's row is its entry in the list, so the entry changes in the manifest's own transaction, in whatever order
+-- the subject and the referrer are pushed. Manifests that an older client lists in its fallback tag (sha256-HEX) were
+-- pushed with a subject, so they are entries too.
 CREATE INDEX manifest_referrers ON manifest (package_id, subject_algorithm, subject_digest, id)
 	WHERE subject_digest IS NOT NULL AND deleted_at IS NULL;
--- The live manifests of a package, by age. They are counted, and the newest is found, in the index alone.
+-- The live manifests of a package, by age. Counting them and finding the newest are index-only scans.
 CREATE INDEX manifest_versions ON manifest (package_id, id) WHERE deleted_at IS NULL;
 CREATE INDEX manifest_deferred ON manifest (package_id, id) WHERE deferred_at IS NOT NULL;
 CREATE INDEX manifest_gone_versions ON manifest (package_id, id)
@@ -76,7 +76,7 @@ CREATE TABLE manifest_child (
 );
 CREATE INDEX manifest_child_link ON manifest_child (package_id, algorithm, digest);
 
--- Children that an index misses.
+-- Children that an index lists but that do not exist.
 CREATE TABLE manifest_absent (
 	manifest_id bigint NOT NULL REFERENCES manifest ON DELETE CASCADE,
 	package_id bigint NOT NULL,
@@ -86,20 +86,20 @@ CREATE TABLE manifest_absent (
 );
 CREATE INDEX manifest_absent_link ON manifest_absent (package_id, algorithm, digest);
 
--- Who sets a tag looks at its name: a CHECK would be read from its text at each push.
+-- The functions that set a tag validate its name, because a CHECK would be parsed again for every push.
 CREATE TABLE tag (
 	package_id bigint NOT NULL,
 	name text COLLATE "C" NOT NULL,
 	manifest_id bigint NOT NULL,
 	updated_at timestamptz NOT NULL DEFAULT now(),
 	updated_by bigint NOT NULL,
-	created_at timestamptz DEFAULT now(),	-- NULL: before anybody noted it
-	aside boolean NOT NULL DEFAULT false,	-- NOT tag_counts(name); who sets it looks
+	created_at timestamptz DEFAULT now(),	-- NULL: it predates this column
+	aside boolean NOT NULL DEFAULT false,	-- NOT tag_counts(name), set by the writer
 	PRIMARY KEY (package_id, name)
 );
 CREATE INDEX tag_manifest ON tag (manifest_id);
--- Tags by age, without those that clients make for signatures and referrers, and these. They stay two: one without a
--- condition would be taken for looking a tag up by its name, by plans that were made when packages had few.
+-- Tags by age: ordinary ones, and those for signatures and referrers. A single index without a condition would be
+-- chosen for lookups by name, in plans that were cached while packages had few tags.
 CREATE INDEX tag_newest ON tag (package_id, updated_at DESC) WHERE NOT aside;
 CREATE INDEX tag_newest_aside ON tag (package_id, updated_at DESC) WHERE aside;
 -- Release tags (1.2, v1.2.3, v2) by version number. A bare number is excluded: it is usually a build or a commit.
@@ -116,17 +116,17 @@ CREATE TABLE tag_loss (
 	PRIMARY KEY (manifest_id, name)
 );
 
--- How many versions packages with many of them have, up to some id.
+-- Version counts of large packages, up to an ID.
 CREATE TABLE version_count (
 	package_id bigint PRIMARY KEY,
 	upto bigint NOT NULL,			-- manifests with ids up to this one are counted
 	versions bigint NOT NULL,		-- those of them that are neither deleted nor deferred
-	counted_at timestamptz NOT NULL,	-- all of them, the last time
-	tags bigint				-- as many as there were when all versions were counted
+	counted_at timestamptz NOT NULL,	-- the time of the last full count
+	tags bigint				-- their number at the last full count
 );
 CREATE INDEX version_count_age ON version_count (counted_at);
 
--- Up to which manifest keepers have looked for packages that grew.
+-- The manifest up to which keepers have checked for packages that have grown.
 CREATE TABLE version_count_place (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	id bigint NOT NULL,
@@ -134,9 +134,9 @@ CREATE TABLE version_count_place (
 	reclassify_upto bigint NOT NULL DEFAULT 9223372036854775807
 );
 
--- Versions that came back, by a restore or a push, since a keeper counted the whole package: version_count lacks them.
+-- Versions that were restored or pushed again since the package's last full count, and are missing from version_count.
 CREATE TABLE version_back (
 	package_id bigint NOT NULL,
-	manifest_id bigint NOT NULL	-- as often as it came
+	manifest_id bigint NOT NULL	-- one row for each time
 );
 CREATE INDEX version_back_package ON version_back (package_id);

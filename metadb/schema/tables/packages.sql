@@ -8,22 +8,22 @@ CREATE TABLE package (
 	namespace_id bigint NOT NULL REFERENCES account,
 	name text COLLATE "C" NOT NULL CHECK (length(name) BETWEEN 1 AND 255),
 	visibility smallint NOT NULL DEFAULT 0 CHECK (visibility IN (0, 1, 2)),
-	publisher_id bigint NOT NULL,			-- until it is published: who made the row
-	inherits boolean NOT NULL DEFAULT false,	-- rights come from the linked repository only
+	publisher_id bigint NOT NULL,			-- until it is published: the account that created the row
+	inherits boolean NOT NULL DEFAULT false,	-- roles come only from the linked repository
 	created_at timestamptz NOT NULL DEFAULT now(),
-	published_at timestamptz,			-- first manifest; before, readers do not see it
+	published_at timestamptz,			-- its first manifest; until then, readers do not see it
 	deleted_at timestamptz,
-	-- the repository that it is linked to, and by what: 1 a label, 2 a workflow's push, 3 somebody's word
+	-- the linked repository, and the reason: 1 a label, 2 a workflow's push, 3 an explicit request
 	repository_id bigint REFERENCES repository,
 	linked_by smallint CHECK (linked_by IN (1, 2, 3)),
 	linked_at timestamptz,
 	deleted_by bigint,				-- with deleted_at
-	-- when the collector's window begins; NULL: not to be collected
+	-- the start of its restore window; NULL: not to be collected
 	collect_at timestamptz,
-	emptied boolean NOT NULL DEFAULT false,		-- it has begun
-	tagged_at timestamptz,				-- the first tag that it ever had
-	unlinked_at timestamptz,			-- the last time that a link ended
-	purged_at timestamptz,				-- deleted for good
+	emptied boolean NOT NULL DEFAULT false,		-- garbage collection has started
+	tagged_at timestamptz,				-- when it got its first tag
+	unlinked_at timestamptz,			-- when a link was last removed
+	purged_at timestamptz,				-- permanently deleted
 	-- the default tag's description as of the last push, for searches
 	description text,
 	restored_at timestamptz,
@@ -37,14 +37,14 @@ CREATE INDEX package_inherits ON package (namespace_id, name)
 	WHERE inherits AND deleted_at IS NULL AND published_at IS NOT NULL;
 CREATE INDEX package_collect ON package (collect_at) WHERE collect_at IS NOT NULL;
 CREATE INDEX package_ever ON package (namespace_id, name, id);
--- What is open is found by its visibility alone; what else somebody reads is private.
+-- Public and internal packages are found by visibility alone, so the other scans cover only private ones.
 CREATE INDEX package_newest ON package (namespace_id, visibility, id)
 	WHERE deleted_at IS NULL AND published_at IS NOT NULL;
 CREATE INDEX package_inherits_newest ON package (namespace_id, id) WHERE inherits AND repository_id IS NOT NULL
 	AND visibility = 0 AND deleted_at IS NULL AND published_at IS NOT NULL;
 CREATE INDEX package_repository_newest ON package (repository_id, id) WHERE inherits
 	AND visibility = 0 AND deleted_at IS NULL AND published_at IS NOT NULL;
--- What is public is found without reading past what is internal.
+-- Finds public packages without scanning internal ones.
 CREATE INDEX package_public ON package (namespace_id, name)
 	WHERE visibility = 2 AND deleted_at IS NULL AND published_at IS NOT NULL;
 CREATE INDEX package_linked ON package (repository_id, id)
@@ -57,7 +57,7 @@ CREATE INDEX package_gone ON package (namespace_id, id)
 CREATE INDEX package_gone_named ON package (namespace_id, name, deleted_at)
 	WHERE deleted_at IS NOT NULL AND NOT emptied AND published_at IS NOT NULL;
 
--- Former names of a package: they lead pulls to it.
+-- Former names of a package, which still resolve to it for pulls.
 CREATE TABLE package_alias (
 	namespace_id bigint NOT NULL REFERENCES account,
 	name text COLLATE "C" NOT NULL,
@@ -71,13 +71,13 @@ CREATE TABLE package_alias (
 );
 CREATE INDEX package_alias_package ON package_alias (package_id);
 
--- Its own readme, which comes before that of the linked repository.
+-- A package's own README, which takes precedence over that of the linked repository.
 CREATE TABLE package_readme (
 	package_id bigint PRIMARY KEY REFERENCES package,
 	text text NOT NULL
 );
 
--- Words of names and descriptions of published packages, small letters, cut at 40 characters.
+-- The words in the names and descriptions of published packages, in lower case and truncated to 40 characters.
 CREATE TABLE package_word (
 	package_id bigint NOT NULL,
 	word text COLLATE "C" NOT NULL,
@@ -92,7 +92,7 @@ CREATE INDEX package_word_open_namespace ON package_word (namespace_id, visibili
 CREATE INDEX package_word_walk ON package_word (word, package_id);
 CREATE INDEX package_word_namespace ON package_word (namespace_id, word, package_id);
 
--- For walking what somebody may read in the order of names, a grant carries its package's namespace and name.
+-- A grant carries its package's namespace and name, so that a user's packages can be scanned in name order.
 CREATE TABLE package_grant (
 	package_id bigint NOT NULL REFERENCES package,
 	account_id bigint NOT NULL REFERENCES account,
@@ -118,7 +118,7 @@ CREATE TABLE package_team (
 CREATE INDEX package_team_walk ON package_team (team_id, namespace_id, name);
 CREATE INDEX package_team_newest ON package_team (team_id, namespace_id, package_id);
 
--- What workflows of a repository may do with a package, and whose codespaces may read it.
+-- The roles of repositories' workflows on a package, and the repositories whose codespaces may read it.
 CREATE TABLE package_actions (
 	package_id bigint NOT NULL REFERENCES package,
 	repository_id bigint NOT NULL REFERENCES repository,

@@ -2,14 +2,13 @@
 CREATE TABLE quota (
 	kind smallint NOT NULL,		-- as in usage_sum: 1 package, 2 account
 	id bigint NOT NULL,
-	bytes bigint,			-- no push begins above it; NULL: no bound
-	warn_bytes bigint,		-- pushes say so above it; NULL: never
-	versions bigint,		-- of the package, or of each package of the account; NULL: no bound
+	bytes bigint,			-- no push starts above it; NULL: unlimited
+	warn_bytes bigint,		-- pushes get a warning above it; NULL: never
+	versions bigint,		-- of the package, or of each package of the account; NULL: unlimited
 	PRIMARY KEY (kind, id)
 );
 
--- Blobs that were pushed where there is a quota, and are in no version that was counted: they count while they are
--- there.
+-- Blobs that were pushed under a quota and are in no counted version yet. They count for as long as they exist.
 CREATE TABLE quota_begun (
 	namespace_id bigint NOT NULL,
 	algorithm smallint NOT NULL,
@@ -20,25 +19,25 @@ CREATE TABLE quota_begun (
 	PRIMARY KEY (namespace_id, algorithm, digest, package_id)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
--- What counts against a quota, as keepers have added it up.
+-- The usage that counts against each quota, as aggregated by keepers.
 CREATE TABLE quota_sum (
 	kind smallint NOT NULL,
 	id bigint NOT NULL,
 	used bigint NOT NULL,
-	seen pg_snapshot NOT NULL,	-- the changes of these transactions are in there
-	warned boolean NOT NULL DEFAULT false,	-- it is above warn_bytes, and that was told
+	seen pg_snapshot NOT NULL,	-- it includes the changes of these transactions
+	warned boolean NOT NULL DEFAULT false,	-- it is above warn_bytes, and the warning was issued
 	counted_at timestamptz NOT NULL DEFAULT now(),
 	manifest_bytes bigint,		-- the part of `used` that is manifests; NULL: still to be counted
 	PRIMARY KEY (kind, id),
 	FOREIGN KEY (kind, id) REFERENCES quota ON DELETE CASCADE
 ) WITH (fillfactor = 50, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
--- What has come or gone since. Pushes only append.
+-- The changes since then. Pushes only append.
 CREATE TABLE quota_change (
 	kind smallint NOT NULL,
 	id bigint NOT NULL,
 	xact xid8 NOT NULL DEFAULT pg_current_xact_id(),
-	bytes bigint,			-- NULL: the sum is to be counted anew
+	bytes bigint,			-- NULL: the sum must be recounted
 	manifests boolean NOT NULL DEFAULT false	-- the bytes are those of manifests
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX quota_change_since ON quota_change (kind, id, xact);

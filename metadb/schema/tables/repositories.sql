@@ -16,9 +16,9 @@ CREATE TABLE repository (
 	homepage text NOT NULL DEFAULT '',	-- of the project; `url` is where the source is
 	kept jsonb,				-- as account.kept
 	deleted_by bigint,			-- with deleted_at
-	-- deleted, and its packages are let go of in batches: accounts_collect()
+	-- deleted, and accounts_collect() is unlinking its packages in batches
 	releasing boolean NOT NULL DEFAULT false,
-	-- the id that people know it by, where that is another one: repository_leave()
+	-- the ID that clients see, if it differs: repository_leave()
 	public_id bigint,
 	forge_id bigint	-- as team.forge_id
 );
@@ -26,7 +26,7 @@ CREATE UNIQUE INDEX repository_name ON repository (owner_id, key) WHERE deleted_
 CREATE INDEX repository_ever ON repository (owner_id, key, id);
 CREATE INDEX repository_releasing ON repository (id) WHERE releasing;
 
--- Former names of repositories lead to them until another one has the name.
+-- Former names of repositories, which resolve until another repository takes the name.
 CREATE TABLE repository_alias (
 	owner_id bigint NOT NULL,
 	key text COLLATE "C" NOT NULL,	-- as repository.key
@@ -36,8 +36,8 @@ CREATE TABLE repository_alias (
 );
 CREATE INDEX repository_alias_repository ON repository_alias (repository_id);
 
--- Where images say they come from: normalised URLs (scheme, case, .git, slash) under which it is known to its owner's
--- packages. Another owner may say the same of a repository of his.
+-- The source URLs by which the owner's packages refer to a repository, normalized (scheme, case, .git, slash). Another
+-- owner's repository may have the same URL.
 CREATE TABLE repository_source (
 	source text COLLATE "C" NOT NULL,
 	repository_id bigint NOT NULL REFERENCES repository,

@@ -6,7 +6,7 @@ CREATE TABLE account_retention (
 	more jsonb NOT NULL DEFAULT '{}',		-- the other members of the document that users write
 	changed_at timestamptz NOT NULL DEFAULT now()
 );
--- Documents with rules among those that only fix or protect tags: one condition for the index and for who looks.
+-- Documents with deletion rules, not only immutable or protected tags. Queries must repeat this condition.
 CREATE INDEX account_retention_rules ON account_retention (account_id) WHERE more -> 'rules' <> '[]';
 
 CREATE TABLE package_retention (
@@ -18,7 +18,7 @@ CREATE TABLE package_retention (
 );
 CREATE INDEX package_retention_rules ON package_retention (package_id) WHERE more -> 'rules' <> '[]';
 
--- What clusters run: no rule deletes it until then, for nodes that have an image do not pull it.
+-- Images that clusters run. No rule deletes them before `until`, because a node does not pull an image that it has.
 CREATE TABLE retention_hold (
 	package_id bigint NOT NULL REFERENCES package,
 	algorithm smallint NOT NULL,
@@ -30,8 +30,8 @@ CREATE TABLE retention_hold (
 );
 CREATE INDEX retention_hold_until ON retention_hold (until);
 
--- How far a keeper has come that does what rules say. First come packages with rules of their own, then those of
--- accounts with rules, in the order of their names.
+-- The position of the keeper that applies the rules. Packages with their own rules come first, and then the packages of
+-- accounts with rules, in name order.
 CREATE TABLE retention_place (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	began_at timestamptz NOT NULL DEFAULT '-infinity',

@@ -18,19 +18,19 @@ CREATE TABLE issuer (
 	updated_at timestamptz NOT NULL DEFAULT now()
 );
 
--- What a registry needs to let people in by an issuer stands beside its row, so that nobody who reads issuers reads the
--- secret as well. urls: '' for both as the issuer's own description says. creates: JSON, read and checked by the
--- gateway (gateway/oidc/oidc_accounts.h); 'null': an account must have been linked.
+-- An issuer's sign-in settings. They are in a separate table, so that reading issuers does not read the secret. The
+-- URLs are both '' if they come from the discovery document. creates: JSON that the gateway validates and evaluates
+-- (gateway/oidc/oidc_accounts.h); 'null' means that the account must already be linked.
 --
--- links: '' nobody; 'email' who has the address that the issuer has verified; 'subject' who has the login that is the
--- subject. Set by site admins for each issuer; see deploy/docs/single-sign-on.md.
+-- links selects how existing accounts are matched: '' never; 'email' by the address that the issuer has verified;
+-- 'subject' by a login that equals the subject. Site admins set it for each issuer; see deploy/docs/single-sign-on.md.
 CREATE TABLE issuer_sign_in (
 	issuer_id bigint PRIMARY KEY REFERENCES issuer,
 	client_id text COLLATE "C" NOT NULL CHECK (length(client_id) BETWEEN 1 AND 1024),
-	client_secret text NOT NULL DEFAULT '',	-- '': a client without one
+	client_secret text NOT NULL DEFAULT '',	-- '': a public client
 	authorization_url text NOT NULL DEFAULT '',
 	token_url text NOT NULL DEFAULT '',
-	scopes text NOT NULL,			-- with blanks between them
+	scopes text NOT NULL,			-- separated by spaces
 	subject_claim text NOT NULL,
 	creates text NOT NULL DEFAULT 'null',
 	updated_at timestamptz NOT NULL DEFAULT now(),
@@ -39,8 +39,8 @@ CREATE TABLE issuer_sign_in (
 	verifies_email boolean NOT NULL DEFAULT false
 );
 
--- Whom an issuer means by a subject. Nothing else leads from its tokens to an account. An identity without issuer is a
--- name: how systems from which people are imported call somebody whose login here is another one, folded.
+-- Maps an issuer's subjects to accounts; nothing else does. An identity without an issuer is the lower-case name, in an
+-- external system, of an imported user whose login here is different.
 CREATE TABLE account_identity (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	issuer_id bigint REFERENCES issuer,
@@ -73,27 +73,27 @@ CREATE TABLE organization_sso (
 );
 CREATE INDEX organization_sso_issuer ON organization_sso (issuer_id);
 
--- What tells sessions apart, beside their token.
+-- The details of a session, in addition to its token.
 CREATE TABLE session (
 	token_id bigint PRIMARY KEY REFERENCES token,
-	ends_at timestamptz NOT NULL,	-- whatever happens
-	idle interval NOT NULL,		-- without a use it ends before
+	ends_at timestamptz NOT NULL,	-- the absolute expiry
+	idle interval NOT NULL,		-- it expires earlier if it is unused for this long
 	remote text NOT NULL DEFAULT '',
 	agent text NOT NULL DEFAULT '',
-	-- by what it was opened; NULL: a password. One that is gone proves nothing
+	-- the identity that opened it; NULL: a password. A deleted identity satisfies no single sign-on
 	identity_id bigint,
 	auth_time timestamptz	-- when the provider authenticated the user; NULL if it did not report that
 );
 CREATE INDEX session_identity ON session (identity_id) WHERE identity_id IS NOT NULL;
 
--- Answers of issuers that were taken, as hashes of their state, while they could come again.
+-- Hashes of the `state` of accepted issuer responses, for as long as they could be replayed.
 CREATE TABLE sign_in_state (
 	hash bytea PRIMARY KEY CHECK (length(hash) = 32),
 	ends_at timestamptz NOT NULL
 );
 CREATE INDEX sign_in_state_ends_at ON sign_in_state (ends_at);
 
--- How often somebody tried to sign in since `until` was set; remote: one of sign_in_sources().
+-- Sign-in attempts since `until` was set. remote: one of sign_in_sources().
 CREATE TABLE sign_in_try (
 	login text COLLATE "C" NOT NULL,
 	remote text COLLATE "C" NOT NULL,

@@ -6,27 +6,27 @@
 CREATE TABLE instance (
 	gen bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	created_at timestamptz NOT NULL DEFAULT now(),
-	dead_at timestamptz	-- purged some time after
+	dead_at timestamptz	-- it is purged after the deletion delay
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX instance_dead ON instance (dead_at) WHERE dead_at IS NOT NULL;
--- Whether a chunk's bytes are dead, or lost (blob_lost), is asked of each one when its partition is compared: these few
--- rows are in memory, those of all instances and blobs are not.
+-- A comparison checks for every chunk whether it is dead, or lost (blob_lost). These small indexes fit in memory, and
+-- those of all instances and blobs do not.
 CREATE INDEX instance_dead_gen ON instance (gen) WHERE dead_at IS NOT NULL;
 
--- Neither CHECKs nor keys: a CHECK is read from its text each time a statement begins to write, which costs as much as
--- the rest of the insert, and a key looks the instance up, locks and writes it for each row. The functions that write
--- uploads, chunks and blobs look themselves, and so does metadb/cluster/consistency.c: chunks are written under the
--- lock of their upload's row, and whoever lets an instance die takes that row away with it.
+-- No CHECKs or foreign keys. A CHECK is parsed again for every statement that writes, which doubles the cost of the
+-- insert. A foreign key would look up, lock and write the instance for each row. The functions that write uploads,
+-- chunks and blobs validate instead, as does metadb/cluster/consistency.c. Chunks are written under the lock of their
+-- upload's row, and the transaction that marks an instance dead deletes that row.
 CREATE TABLE chunk (
 	gen bigint NOT NULL,
 	idx integer NOT NULL,
 	part smallint NOT NULL,
 	len integer NOT NULL,
-	epoch bigint NOT NULL,	-- map it was written under
+	epoch bigint NOT NULL,	-- of the map under which it was written
 	digest bytea NOT NULL,
 	PRIMARY KEY (gen, idx)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
--- All pairs of a partition, for comparing with what nodes list.
+-- All chunks of a partition, for comparison with the nodes' listings.
 CREATE INDEX chunk_part ON chunk (part);
 
 -- Digests are algorithm (1 sha256, 2 sha512) and bytes.
@@ -36,7 +36,7 @@ CREATE TABLE blob (
 	gen bigint NOT NULL UNIQUE,
 	size bigint NOT NULL,
 	created_at timestamptz NOT NULL DEFAULT now(),
-	lost_at timestamptz,	-- proved: no good copy anywhere
+	lost_at timestamptz,	-- no intact replica of a chunk was found
 	PRIMARY KEY (algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX blob_lost ON blob (gen) WHERE lost_at IS NOT NULL;

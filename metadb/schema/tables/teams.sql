@@ -10,13 +10,13 @@ CREATE TABLE team (
 	created_at timestamptz NOT NULL DEFAULT now(),
 	updated_at timestamptz NOT NULL DEFAULT now(),
 	kept jsonb,	-- as account.kept
-	-- its id at the organization's forge, -1 if that is another forge by now; NULL: it was made here
+	-- its ID on the organization's forge; -1: on a former forge; NULL: it was created here
 	forge_id bigint,
 	UNIQUE (organization_id, slug)
 );
 CREATE INDEX team_parent ON team (parent_id) WHERE parent_id IS NOT NULL;
 
--- Each team with all above it and, at depth 0, itself: no lookup of rights walks.
+-- Each team with all its ancestors and, at depth 0, itself, so that authorization needs no recursion.
 CREATE TABLE team_path (
 	team_id bigint NOT NULL REFERENCES team ON DELETE CASCADE,
 	ancestor_id bigint NOT NULL REFERENCES team ON DELETE CASCADE,

@@ -16,9 +16,9 @@ CREATE TABLE token (
 	last_used_at timestamptz,
 	repository_id bigint REFERENCES repository,
 	limited boolean NOT NULL DEFAULT false,
-	-- by whose word it was made. Rows of issuers go and ids are not used again, so it is no foreign key
+	-- the issuer whose token was exchanged for it. No foreign key: issuers are deleted, and IDs are never reused
 	issuer_id bigint,
-	-- a site admin's session may do until then what site admins do
+	-- a site admin's session has the scope site_admin until then
 	elevated_until timestamptz,
 	-- whose permission the token depends on (token_enabled()). NULL: the operator, an issuer, or unknown
 	creator_id bigint,
@@ -29,13 +29,13 @@ CREATE TABLE token (
 CREATE INDEX token_account_id ON token (account_id, id);
 CREATE INDEX token_repository_end ON token (repository_id, expires_at) WHERE repository_id IS NOT NULL;
 CREATE INDEX token_issuer ON token (issuer_id, expires_at) WHERE issuer_id IS NOT NULL;
--- Lists of tokens walk one of these: of what people and robots have, of what acts for a repository. None has
--- last_used_at, so that noting a use writes no index.
+-- Token lists scan one of these: personal and robot tokens, or repository tokens. None includes last_used_at, so that
+-- recording a use writes no index.
 CREATE INDEX token_hint ON token (hint, id) WHERE hint <> '';
 CREATE INDEX token_standing ON token (id) WHERE kind IN (1, 2) AND revoked_at IS NULL;
 CREATE INDEX token_acting ON token (id) WHERE kind IN (3, 4) AND revoked_at IS NULL;
 
--- name '': every package of the namespace, also those to come
+-- name '': every package of the namespace, including future ones
 CREATE TABLE token_limit (
 	token_id bigint NOT NULL REFERENCES token,
 	namespace_id bigint NOT NULL REFERENCES account,
@@ -44,8 +44,8 @@ CREATE TABLE token_limit (
 );
 CREATE INDEX token_limit_package ON token_limit (namespace_id, name) WHERE name <> '';
 
--- Organizations that require single sign-on count a personal token as nobody's until its owner, signed in there, has
--- authorized it.
+-- An organization that requires single sign-on treats a personal token as anonymous until its owner has signed in there
+-- and authorized it.
 CREATE TABLE token_sso (
 	token_id bigint NOT NULL REFERENCES token,
 	organization_id bigint NOT NULL REFERENCES account,
@@ -54,12 +54,12 @@ CREATE TABLE token_sso (
 );
 CREATE INDEX token_sso_organization ON token_sso (organization_id, token_id);
 
--- Where the audit log tells of a token's making: rows of tokens of repositories go a day after their end. It is no
--- index of the log, for to build one nobody could push for as long as it takes to read all of it.
+-- The audit event of each token's creation, which outlives repository tokens: their rows are deleted a day after they
+-- expire. This is not an index on the log, because building one would block pushes while it reads the whole log.
 CREATE TABLE token_made (
 	token_id bigint PRIMARY KEY,
 	audit_id bigint NOT NULL,
-	hint text COLLATE "C"	-- NULL: the log does not tell it
+	hint text COLLATE "C"	-- NULL: the event does not include it
 );
 CREATE INDEX token_made_hint ON token_made (hint) WHERE hint IS NOT NULL;
 

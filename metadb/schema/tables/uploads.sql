@@ -9,17 +9,17 @@ CREATE TABLE upload (
 	size bigint NOT NULL DEFAULT 0,
 	chunks integer NOT NULL DEFAULT 0,
 	algorithm smallint NOT NULL,
-	state bytea NOT NULL DEFAULT '',	-- hashers after the last chunk
+	state bytea NOT NULL DEFAULT '',	-- the hash states after the last chunk
 	created_at timestamptz NOT NULL DEFAULT now(),
 	expires_at timestamptz NOT NULL,
 	quota_home bigint,			-- the package's account; NULL: there was no quota when it began
-	unrecorded smallint[]			-- partitions where chunks of it may be that have no rows
+	unrecorded smallint[]			-- partitions that may have chunks of it without rows
 ) WITH (fillfactor = 70, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX upload_expires ON upload (expires_at);
 CREATE INDEX upload_quota ON upload (quota_home) WHERE quota_home IS NOT NULL;
 
--- The right of a package to serve a blob. protect_until is a promise to whoever pushed the blob or was told that it is
--- there: until then it is not collected.
+-- Links, which allow a package to serve a blob. A link is not collected before protect_until, as a guarantee to clients
+-- that have pushed the blob or were told that it exists.
 CREATE TABLE package_blob (
 	package_id bigint NOT NULL,
 	algorithm smallint NOT NULL,
@@ -27,13 +27,14 @@ CREATE TABLE package_blob (
 	protect_until timestamptz NOT NULL,
 	created_at timestamptz NOT NULL DEFAULT now(),
 	deleted_at timestamptz,			-- hidden
-	review_at timestamptz DEFAULT now(),	-- when to look whether somebody needs it; NULL: a manifest does
-	-- For which account it is in usage_sum, and for which version: one that has it and is not deleted; 0: only
-	-- deleted ones have it. NULL: it is in no sum.
+	-- when to check whether it is still needed; NULL: a manifest references it
+	review_at timestamptz DEFAULT now(),
+	-- The account under which it is counted in usage_sum, and a live version that references it (0: only deleted
+	-- ones do). NULL: it is in no sum.
 	counted_in bigint,
 	counted_for bigint,
 	PRIMARY KEY (package_id, algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX package_blob_digest ON package_blob (algorithm, digest);
--- A link is looked at when its protection ends and when a manifest that needed it went.
+-- A link is reviewed when its protection expires, and when a manifest that referenced it is removed.
 CREATE INDEX package_blob_review ON package_blob (review_at) WHERE review_at IS NOT NULL;
