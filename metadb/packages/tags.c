@@ -191,8 +191,8 @@ int await_tag_put(struct metadb *db, const struct actor *who, const struct tag_p
 	static const int answer[] = {0, ERR_CONFLICT, ERR_NOT_FOUND};
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT status, created FROM tag_put(" ACTOR_SQL
-					  ", $5, $6, $7, $8, $9, $10, $11)");
+	struct pg_stmt *s = pg_tx_add(tx, "SELECT status, created FROM tag_replace(" ACTOR_SQL
+					  ", $5, $6, $7, $8, $9, $10, $11, $12)");
 	int rc;
 
 	pg_bind_actor(s, who);
@@ -205,6 +205,7 @@ int await_tag_put(struct metadb *db, const struct actor *who, const struct tag_p
 	pg_bind_digest(s, put->digest);
 	pg_bind_text(s, put->own_source);
 	pg_bind_int2(s, (int)put->pusher_role);
+	pg_bind_text(s, put->base);
 	rc = await_status(tx, answer, 3);
 	if (rc == 0 && pg_bool(pg_tx_rows(tx, 0), 0, 1))
 		rc = TAG_CREATED;

@@ -81,11 +81,13 @@ struct tag_put {
 	const struct digest *digest; /* or NULL */
 	const char *own_source;
 	enum role pusher_role;
+	const char *base; /* the digest that the tag must point to; "": no tag; NULL: any */
 };
 
 /*
  * Points the tag at that version, with the same effects as a push. 0: the tag existed;
  * TAG_CREATED. ERR_NOT_FOUND: no such version; ERR_CONFLICT: the package is gone.
+ * ERR_PRECONDITION: the tag does not match `base`.
  */
 #define TAG_CREATED 1
 int await_tag_put(struct metadb *db, const struct actor *who,

@@ -4,49 +4,24 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-/* Includes defaults for omitted members. */
-#define DEFAULTS \
-	"{\"fixed_tags\": [], \"protect\": [], \"minimum_age\": \"24h\", \"rules\": []}"
-#define DOCUMENT                                                          \
-	"SELECT ('" DEFAULTS "'::jsonb || retention_as_written(more) || " \
-	"jsonb_build_object('fixed_tags', fixed_tags))::text FROM "
-
 int await_retention(struct metadb *db, struct arena *a, const struct retention_owner *of,
 		    const char **document)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, of->package_id != 0 ? DOCUMENT "package_retention WHERE package_id = $1"
-					: DOCUMENT "account_retention WHERE account_id = $1");
-	int rc;
-
-	pg_bind_int8(s, of->package_id != 0 ? of->package_id : of->account_id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	*document = DEFAULTS;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) > 0)
-		*document = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	return pg_tx_error(tx);
+	return await_db_text(db, a,
+			     DB_READ("SELECT retention_document($1, $2)::text", of->account_id,
+				     db_id(of->package_id)),
+			     document);
 }
 
 int await_retention_set(struct metadb *db, const struct actor *who,
 			const struct retention_owner *of, const struct retention_globs *fixed,
-			const char *rest)
+			const char *rest, const char *base)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(
-		tx, of->package_id != 0
-			    ? "SELECT package_retention_set(" ACTOR_SQL ", $5, $6, $7, $8)"
-			    : "SELECT account_retention_set(" ACTOR_SQL ", $5, $6, $7, $8)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, of->package_id != 0 ? of->package_id : of->account_id);
-	pg_bind_texts(s, fixed->glob, fixed->count);
-	pg_bind_texts(s, fixed->pattern, fixed->count);
-	pg_bind_text(s, rest);
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT retention_replace(" ACTOR_SQL
+					  ", $5, $6, $7, $8, $9, $10)",
+					  who, of->account_id, db_id(of->package_id),
+					  db_texts(fixed->glob, fixed->count),
+					  db_texts(fixed->pattern, fixed->count), rest, base));
 }
 
 int await_retention_other_rules(struct metadb *db, const struct retention_owner *of)

@@ -48,7 +48,7 @@ static void await_fix(bool of_package, const char *glob, const char *pattern)
 	struct retention_globs r = {&glob, &pattern, glob != NULL};
 	struct retention_owner of = {owner.account_id, of_package ? package : 0};
 
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &r, "{}"), 0);
+	assert_int_equal(await_retention_set(h_db, &owner, &of, &r, "{}", NULL), 0);
 }
 
 static int await_remove(int64_t version, enum version_mode mode, bool dry)

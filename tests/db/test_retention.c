@@ -350,7 +350,8 @@ static void await_rules(void)
 
 	if (pick(2) == 0)
 		of.package_id = 0;
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &globs, documents[pick(4)]), 0);
+	assert_int_equal(
+		await_retention_set(h_db, &owner, &of, &globs, documents[pick(4)], NULL), 0);
 }
 
 static int64_t await_live_bytes(int of)

@@ -95,7 +95,7 @@ H_TEST(rules_delete_old_images)
 	of.account_id = owner.account_id;
 	await_push("{last}", "last", NULL);
 	old = await_push("{old}", "old", NULL);
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules), 0);
+	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules, NULL), 0);
 	assert_true(await_survives(old));
 	await_days_go_by();
 	assert_false(await_survives(old));

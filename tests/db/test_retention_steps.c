@@ -40,7 +40,7 @@ static void await_rules(const char *rules)
 	struct retention_globs fixed = {&none, &none, 0};
 	struct retention_owner of = {owner.account_id, 0};
 
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules), 0);
+	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules, NULL), 0);
 }
 
 /* What a preview says of the package. */

@@ -63,6 +63,19 @@ static int read_target(struct request *rq, const json_t *body, struct digest *ro
 	return 0;
 }
 
+/* The optional precondition: 0, or the status of an error response. */
+static int read_base(struct request *rq, const json_t *body, const char **out)
+{
+	struct digest parsed;
+	int status = 0;
+
+	*out = api_json_text(rq, body, "Tag", "base_digest", false, &status);
+	if (*out != NULL && **out != '\0' && digest_parse(*out, strlen(*out), &parsed) < 0)
+		return api_json_wrong(rq, "Tag", "base_digest",
+				      "must be a digest, or empty if the tag must not exist");
+	return status;
+}
+
 /* A tag that is sent back has both fields: 0 if they agree, or the status of an error. */
 static int await_same_version(struct request *rq, const struct tag_put *put)
 {
@@ -96,6 +109,8 @@ int api_tag_put(struct request *rq)
 		status = api_json_invalid(rq, "Tag", "tag", "invalid");
 	if (status == 0)
 		status = read_target(rq, body, &room, &put);
+	if (status == 0)
+		status = read_base(rq, body, &put.base);
 	if (status == 0 && put.version != 0 && put.digest != NULL)
 		status = await_same_version(rq, &put);
 	if (status != 0)
@@ -105,6 +120,9 @@ int api_tag_put(struct request *rq)
 		return reply_api_error(rq, 404, "Package version not found.");
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(rq, 404, "Package not found.");
+	if (rc == ERR_PRECONDITION)
+		return reply_api_error(
+			rq, 409, "The tag has changed: it no longer matches base_digest.");
 	if (rc == ERR_FIXED_TAG)
 		return await_reject_immutable_tag(rq, &name, 1, put.digest);
 	if (rc < 0)

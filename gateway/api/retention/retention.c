@@ -34,19 +34,40 @@ static const char *serialize_rules(struct request *rq, const json_t *body)
 	return text;
 }
 
+/*
+ * Moves the precondition from the body to *out. Omitted fields are taken from it, because it
+ * must equal the stored document for the write to succeed. Returns 0, or the status of an error
+ * response.
+ */
+static int take_base(struct request *rq, json_t *body, const char **out)
+{
+	json_t *base = json_object_get(body, "base");
+
+	if (json_unpack_ex(base, NULL, JSON_VALIDATE_ONLY, "{so so so so}", "fixed_tags",
+			   "protect", "minimum_age", "rules") < 0)
+		return api_json_wrong(rq, "Retention", "base",
+				      "must be the complete settings, as GET returns them");
+	*out = json_print(rq->arena, base);
+	json_object_update_missing(body, base);
+	json_object_del(body, "base");
+	return 0;
+}
+
 int api_retention_put(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	struct retention_owner of;
 	struct retention_rules rules;
-	const char *field, *words;
+	const char *field, *words, *base = NULL;
 	json_t *body;
 	int rc, status = await_api_retention_owner(rq, &of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
-		status = await_api_retention_fill_omitted(rq, &of, body);
+		status = json_object_get(body, "base") != NULL
+				 ? take_base(rq, body, &base)
+				 : await_api_retention_fill_omitted(rq, &of, body);
 	if (status != 0)
 		return status;
 	if (retention_rules_read(rq->arena, body, &rules, &field, &words) < 0)
@@ -55,8 +76,12 @@ int api_retention_put(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_retention_set(rq->worker->metadb, &who, &of, &rules.fixed,
-				 serialize_rules(rq, body));
-	if (of.package_id != 0)
+				 serialize_rules(rq, body), base);
+	if (rc == ERR_PRECONDITION)
+		status = reply_api_error(
+			rq, 409,
+			"The retention settings have changed: they no longer match base.");
+	else if (of.package_id != 0)
 		status = await_settings_end(
 			rq, rc, &(struct settings_change){.doing = "setting retention rules"});
 	else if (rc == ERR_NOT_FOUND)

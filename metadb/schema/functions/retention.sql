@@ -126,3 +126,36 @@ BEGIN
 	PERFORM record(who, 'package.retention_set', p.namespace_id, which,
 		retention_as_written(rest::jsonb) || jsonb_build_object('name', p.name, 'fixed_tags', globs));
 END $$;
+
+-- The document of a package or, if p_package_id is NULL, of an account. Omitted members get their defaults.
+CREATE OR REPLACE FUNCTION retention_document(p_account_id bigint, p_package_id bigint)
+RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT '{"fixed_tags": [], "protect": [], "minimum_age": "24h", "rules": []}'::jsonb || coalesce((
+		SELECT retention_as_written(r.more) || jsonb_build_object('fixed_tags', r.fixed_tags) FROM (
+			SELECT more, fixed_tags FROM package_retention WHERE package_id = p_package_id
+			UNION ALL
+			SELECT more, fixed_tags FROM account_retention
+			WHERE account_id = p_account_id AND p_package_id IS NULL) r), '{}')
+$$;
+
+-- Stores that document. Raises PH412 unless the previous one equals p_base, or p_base is NULL.
+CREATE OR REPLACE FUNCTION retention_replace(p_who actor, p_account_id bigint, p_package_id bigint, p_globs text[],
+	p_patterns text[], p_rest text, p_base text)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_package_id IS NOT NULL THEN
+		PERFORM package_lock(p_who, p_package_id);
+	ELSE
+		-- Locks the row. An account that has none gets an empty one, so that first writers also wait in turn.
+		PERFORM FROM account a WHERE a.id = p_account_id FOR KEY SHARE;
+		INSERT INTO account_retention AS r (account_id, fixed_tags, fixed_patterns)
+		VALUES (p_account_id, '{}', '{}') ON CONFLICT (account_id) DO UPDATE SET more = r.more;
+	END IF;
+	IF p_base::jsonb <> retention_document(p_account_id, p_package_id) THEN
+		RAISE EXCEPTION 'the retention settings have changed' USING ERRCODE = 'PH412';
+	ELSIF p_package_id IS NOT NULL THEN
+		PERFORM package_retention_set(p_who, p_package_id, p_globs, p_patterns, p_rest);
+	ELSE
+		PERFORM account_retention_set(p_who, p_account_id, p_globs, p_patterns, p_rest);
+	END IF;
+END $$;

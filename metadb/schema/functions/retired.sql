@@ -581,3 +581,12 @@ CREATE OR REPLACE FUNCTION retention_follow(in_package bigint, image bigint, roo
 RETURNS bigint[] LANGUAGE sql AS $$
 	SELECT image_delete_parts(ROW(NULL, NULL, NULL, NULL)::actor, in_package, image, roots, rule, most)
 $$;
+
+-- tag_replace() without a precondition.
+CREATE OR REPLACE FUNCTION tag_put(who actor, in_package bigint, its_name text, which bigint, alg smallint,
+	dig bytea, own text, pusher_role smallint, OUT status smallint, OUT created boolean)
+LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO status, created
+	FROM tag_replace(who, in_package, its_name, which, alg, dig, own, pusher_role, NULL);
+END $$;

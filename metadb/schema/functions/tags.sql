@@ -228,9 +228,10 @@ END $$;
 -- same link is made by the same rules, the same is recorded. `which` or alg and dig: a version that is there; own,
 -- pusher_role: as there. A label counts for whoever has pushed it himself: who tags what others pushed does not give
 -- their repositories what he may. Who says once more where a tag leads says as well that it is still wanted. status: 0
--- done, 1 the package is gone, 2 no such version.
-CREATE OR REPLACE FUNCTION tag_put(who actor, in_package bigint, its_name text, which bigint, alg smallint,
-	dig bytea, own text, pusher_role smallint, OUT status smallint, OUT created boolean)
+-- done, 1 the package is gone, 2 no such version. Raises PH412 unless the tag points to the digest p_base ('': the tag
+-- does not exist; NULL: no precondition).
+CREATE OR REPLACE FUNCTION tag_replace(who actor, in_package bigint, its_name text, which bigint, alg smallint,
+	dig bytea, own text, pusher_role smallint, p_base text, OUT status smallint, OUT created boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -258,7 +259,13 @@ BEGIN
 	END IF;
 	status := 0;
 	created := NOT EXISTS (SELECT FROM tag t WHERE t.package_id = in_package AND t.name = its_name);
-	moved := tags_move(who, in_package, ARRAY[its_name], m.id);
+	IF p_base IS NULL THEN
+		moved := tags_move(who, in_package, ARRAY[its_name], m.id);
+	ELSE
+		moved := tag_move_guarded(who, in_package, its_name, m.id, CASE p_base
+			WHEN '' THEN ROW(true, NULL, '{*}')::push_guard
+			ELSE ROW(true, ARRAY[p_base], NULL)::push_guard END);
+	END IF;
 	IF cardinality(moved) > 0 AND tag_counts(its_name) AND m.description IS DISTINCT FROM p.description THEN
 		PERFORM package_description_refresh(p.id);
 	END IF;
@@ -268,7 +275,8 @@ BEGIN
 	END IF;
 	IF cardinality(moved) > 0 THEN
 		PERFORM record(who, 'manifest.push', p.namespace_id, p.id, jsonb_build_object(
-			'digest', digest_text(m.algorithm, m.digest), 'tags', moved, 'created', false));
+			'digest', digest_text(m.algorithm, m.digest), 'tags', moved, 'created', false,
+			'retagged', true));
 	ELSE
 		UPDATE manifest l SET pushed_again_at = now() WHERE l.id = m.id;
 	END IF;
