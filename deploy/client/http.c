@@ -265,6 +265,18 @@ json_t *request(const char *method, const char *path, const json_t *body)
 	return http_result(&r);
 }
 
+json_t *put_if_unchanged(const char *path, const json_t *body, const char *what)
+{
+	struct response r = http_send("PUT", path, as_json(body), NULL);
+
+	if (r.status == 409) {
+		set_hint("Check the current state, and run the command again.");
+		fail("another client has just changed %s, so your change was not saved (409)",
+		     what);
+	}
+	return http_result(&r);
+}
+
 json_t *get(const char *path)
 {
 	return request("GET", path, NULL);

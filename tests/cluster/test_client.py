@@ -59,8 +59,8 @@ class Shell:
         assert done.returncode == 1, (words, done.stdout, done.stderr)
         return done.stderr
 
-    def on_terminal(self, *words, prompt, reply):
-        """Types the reply after the prompt has appeared. Returns the exit status and the terminal's contents."""
+    def on_terminal(self, *words, prompt, reply, meanwhile=lambda: None):
+        """Waits for the prompt, calls `meanwhile` and types the reply. Returns the exit status and the screen."""
         terminal, child = pty.openpty()
         with subprocess.Popen([self.program, *words], stdin=child, stdout=child, stderr=child, start_new_session=True,
                               env={"HOME": self.home}, **self.options) as process:
@@ -68,6 +68,7 @@ class Shell:
             while prompt.encode() not in screen:
                 assert select.select([terminal], [], [], 300)[0], screen
                 screen += os.read(terminal, 4096)
+            meanwhile()
             os.write(terminal, f"{reply}\n".encode())
             process.wait(300)
         os.write(child, b"\0")
@@ -188,6 +189,27 @@ def test_tags_are_moved_rolled_back_and_deleted(packhouse, owner):
     assert first[:19] in packhouse("tag", "history", package, "prod")
     packhouse("tag", "rollback", package, "prod")
     assert tags_of(packhouse, package)["prod"] == first
+
+
+def test_changes_made_during_a_confirmation_are_not_overwritten(packhouse, owner):
+    package = f"{owner.login}/app"
+    pushed = [push(owner, package, tag) for tag in ("1", "prod", "prod")]
+
+    def assert_conflict(*words, meanwhile):
+        status, screen = packhouse.on_terminal(*words, prompt="Type yes", reply="yes", meanwhile=meanwhile)
+        assert status == 1 and "your change was not saved (409)" in screen, screen
+
+    for words in (("rollback", package, "prod"), ("set", package, "prod", "1")):
+        assert_conflict("tag", *words, meanwhile=lambda: pushed.append(push(owner, package, "prod")))
+        assert tags_of(packhouse, package)["prod"] == pushed[-1]
+
+    rule = ("--tag", "pr-*", "--keep", "1")
+    packhouse("retention", "add", package, "first", *rule, "--yes")
+    for words in (("add", package, "mine", *rule), ("remove", package, "first"), ("set", package, "--no-protect")):
+        theirs = ("retention", "add", package, f"during-{words[0]}", *rule, "--yes")
+        assert_conflict("retention", *words, meanwhile=lambda theirs=theirs: packhouse(*theirs))
+    rules = packhouse.json("retention", "show", package)["rules"]
+    assert [one["name"] for one in rules] == ["first", "during-add", "during-remove", "during-set"]
 
 
 def test_versions_are_pruned_and_previewed(packhouse, owner):

@@ -155,8 +155,10 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 	confirm(later, "%s", summary);
 	if (option("--yes") != NULL && option("--json") == NULL)
 		print_line("%s", summary);
-	show_result(request("PUT", path, changes), "saved the retention settings of %s",
-		    operand(0));
+	json_object_set(changes, "base", (json_t *)stored);
+	show_result(put_if_unchanged(path, changes,
+				     format("the retention settings of %s", operand(0))),
+		    "saved the retention settings of %s", operand(0));
 }
 
 /* The values of `name`, an empty list if `negation` was given, or NULL. */
@@ -189,7 +191,7 @@ void retention_set(void)
 static void change_rule(json_t *rule)
 {
 	const char *path = retention_path();
-	json_t *stored = get(path), *rules = member(stored, "rules");
+	json_t *stored = get(path), *rules = owned(json_copy(member(stored, "rules")));
 	size_t i = 0;
 
 	while (i < json_array_size(rules) &&

@@ -45,10 +45,14 @@ void tag_history(void)
 				   COLUMN("BY", "changed_by.login")));
 }
 
-static void move_tag(const char *path, const json_t *tag, const json_t *version)
+/* With `if_unchanged`, fails if the tag has changed since `tag` was read. */
+static void move_tag(const char *path, const json_t *tag, const json_t *version,
+		     bool if_unchanged)
 {
 	const char *from = string_at(tag, "digest"), *to = text_at(version, "name");
 	bool moves = from != NULL && !equal(from, to);
+	json_t *body = pack("{ss ss*}", "digest", to, "base_digest",
+			    if_unchanged ? or_else(from, "") : NULL);
 
 	if (is_dry_run())
 		predict_permission(package_path(operand(0)), "push");
@@ -57,8 +61,9 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version)
 	if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
-	show_result(request("PUT", path, pack("{ss}", "digest", to)), "%s:%s points to %s",
-		    operand(0), operand(1), to);
+	show_result(
+		put_if_unchanged(path, body, format("the tag %s:%s", operand(0), operand(1))),
+		"%s:%s points to %s", operand(0), operand(1), to);
 }
 
 void tag_set(void)
@@ -66,7 +71,7 @@ void tag_set(void)
 	const json_t *version = find_version(operand(0), operand(2), false);
 	const char *path = tag_path();
 
-	move_tag(path, current_tag(path), version);
+	move_tag(path, current_tag(path), version, option("--yes") == NULL);
 }
 
 void tag_rollback(void)
@@ -85,7 +90,7 @@ void tag_rollback(void)
 				 "restore`.");
 			change = find_version(operand(0), digest, false);
 			set_hint(NULL);
-			move_tag(path, tag, change);
+			move_tag(path, tag, change, true);
 			return;
 		}
 	}
