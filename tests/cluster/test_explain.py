@@ -68,12 +68,12 @@ def test_through_the_repository(world):
     ok(world.call(world.ann, "PUT", "/repository", {"repository": f"{world.org}/site"}), 200)
     ok(world.call(world.ann, "PUT", "/access/inherit", {"inherit": True}), 200)
     where = f"repository {world.org}/site"
-    assert about(world, world.bob)["explanation"] == f"write: through {where}, with the maintain role on it"
+    assert about(world, world.bob)["explanation"] == f"write: has the maintain role on the linked {where}"
     assert about(world, world.cid)["explanation"] == (
         f"read: member of {world.org}, whose members have the read role on {where}")
     world.cluster.query("INSERT INTO repository_team VALUES (%s, %s, 5) RETURNING 1", site, team)
     assert about(world, world.cid)["explanation"] == (
-        f"admin: team web of {world.org}, through {where}, with the admin role on it")
+        f"admin: team web of {world.org}, with the admin role on the linked {where}")
     world.cluster.query("UPDATE account SET base_role = 0 WHERE login = %s RETURNING 1", world.org)
     world.cluster.query("DELETE FROM repository_team WHERE team_id = %s RETURNING 1", team)
     assert about(world, world.cid)["explanation"] == (

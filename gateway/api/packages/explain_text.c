@@ -30,11 +30,11 @@ static const char *reason_text(struct arena *a, const struct explanation *e,
 	case REASON_TEAM:
 		return team_text(a, e, r);
 	case REASON_REPOSITORY:
-		return arena_printf(a, "through repository %s, with the %s role on it",
-				    e->repository, r->repository_role);
+		return arena_printf(a, "has the %s role on the linked repository %s",
+				    r->repository_role, e->repository);
 	case REASON_REPOSITORY_TEAM:
-		return arena_printf(a, "%s, through repository %s, with the %s role on it",
-				    team_text(a, e, r), e->repository, r->repository_role);
+		return arena_printf(a, "%s, with the %s role on the linked repository %s",
+				    team_text(a, e, r), r->repository_role, e->repository);
 	case REASON_BASE:
 		return arena_printf(
 			a, "member of %s, whose members have the %s role on repository %s",

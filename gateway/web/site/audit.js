@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, el, icon, list, pager, showToast, table, whileBusy} from "./core.js";
+import {ago, api, el, icon, list, pager, showToast, table, translateError, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -27,15 +27,22 @@ function valuesOf({action, data, names, org, user, package: name}) {
 	return values;
 }
 
+/** Distinguishes events that share an action. "off" means removed or turned off. @param {Api.AuditEntry} entry */
+function variantOf({action, data, actor_id}) {
+	if (data.retagged) return "retag";
+	if (data.known) return "known";
+	if (action === "org.member_set" && data.role === "none" && data.account === actor_id) return "left";
+	return data.role === "none" || data.inherits === false || data.enabled === false ? "off" : "";
+}
+
 /**
- * The key of a sentence is the action, the action with ":off" if something was removed or turned off, or the part after
- * the dot if several categories share it.
+ * The key of a sentence is the action with its variant, the action, or the part after the dot if several categories
+ * share it.
  * @param {Api.AuditEntry} entry
  */
 function sentence(entry) {
-	const {action, data} = entry,
-		off = data.role === "none" || data.inherits === false || data.enabled === false,
-		keys = [off ? `${action}:off` : action, action, action.split(".")[1]],
+	const {action} = entry,
+		keys = [`${action}:${variantOf(entry)}`, action, action.split(".")[1]],
 		template = keys.map(key => log.sentences[key]).find(Boolean) ?? log.other,
 		values = valuesOf(entry);
 	const bold = (/** @type {any} */ value) => el("strong", null, el("bdi", null, [value].flat().join(", ")));
@@ -100,7 +107,7 @@ export async function auditLog(path) {
 		({data, next} = await list(`${path}?${query}`, 50));
 	} catch (error) {
 		if (/** @type {import("./core.js").ApiError} */ (error).status !== 422) throw error;
-		wrong = /** @type {Error} */ (error).message;
+		wrong = translateError(/** @type {Error} */ (error).message, log.errors);
 	}
 	const all = el(
 		"button",

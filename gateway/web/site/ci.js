@@ -110,14 +110,15 @@ export async function setUpCi(issuers, call) {
 		},
 	);
 	platforms.id = "ci-platform";
-	const save = () => {
+	const save = async () => {
 		const {claims} = PLATFORMS[kind],
 			issuer = url.value.trim().replace(/\/+$/, ""),
 			old = issuers.find(one => one.issuer === issuer),
 			match = {[claims.id]: id.value, [claims.path]: source.value},
 			repository = target.value || `{${claims.path}}`;
+		// Another site admin may have changed the rules since the page was loaded.
 		const rules = mergeRules(
-			old?.rules ?? [],
+			old ? (await call(`admin/issuers/${old.id}`)).data.rules : [],
 			{match: {...match, [claims.ref]: [`refs/heads/${branch.value}`, "refs/tags/v*"]}, repository, packages: "write"},
 			{match, repository, packages: "read"},
 		);

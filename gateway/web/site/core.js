@@ -151,12 +151,18 @@ export class ApiError extends Error {
 	}
 }
 
+/** Rewrites an API message with the first pattern that matches. @param {string} message @param {[RegExp, string][]} translations */
+export function translateError(message, translations) {
+	const match = translations.find(([pattern]) => pattern.test(message));
+	return match ? message.replace(...match) : message;
+}
+
 /** What a refusal says: the API's own sentences. @param {Response} answer @param {any} body */
-function errorFromResponse(answer, body) {
+export function errorFromResponse(answer, body) {
 	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
 	const general = body?.message ?? `${answer.status} ${answer.statusText}`;
-	const text = details.length > 0 ? details.join("; ") : (t.apiErrors[general] ?? general);
+	const text = details.length > 0 ? details.join("; ") : translateError(general, t.apiErrors);
 	const error = new ApiError(
 		answer.status === 429 && wait > 0 ? `${text}. ${t.retryIn(Math.ceil(wait / 60))}` : text,
 		answer.status,

@@ -30,7 +30,7 @@ function group(title, versions, why) {
 		el(
 			"section",
 			{class: "effects"},
-			el("h3", null, `${title} `, el("span", {class: "number"}, count(versions.length))),
+			el("h3", null, `${title} `, el("span", {class: "number"}, `(${count(versions.length)})`)),
 			why !== "" && el("p", {class: "quiet"}, why),
 			el(
 				"ul",

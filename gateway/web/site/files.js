@@ -148,7 +148,7 @@ function draw(first = 0) {
 		el(
 			"div",
 			{class: "pages"},
-			el("span", {class: "quiet", role: "status"}, rows.length === 0 ? f.none : range),
+			el("span", {class: "quiet", role: "status"}, rows.length > 0 ? range : (words !== "" || !warnings.hasChildNodes()) && f.none),
 			turn(t.previous, first - ROWS),
 			turn(t.next, first + ROWS),
 		),
@@ -162,7 +162,7 @@ function drawAndFocus(first) {
 }
 
 /**
- * Reads the layers into the tree. A layer that fails leaves a warning.
+ * Reads the layers into the tree. A layer that fails leaves a warning. Reading stops if access is denied.
  * @param {number[]} numbers @param {boolean} merge
  */
 async function load(numbers, merge) {
@@ -193,6 +193,7 @@ async function load(numbers, merge) {
 			if (abort.signal.aborted) break;
 			if (!(error instanceof ApiError)) throw error;
 			warnings.append(notice("warning", f.failed(at + 1, error.message)));
+			if ([401, 403, 404].includes(error.status)) break;
 		}
 		bar.value = done += layers[at].size;
 	}

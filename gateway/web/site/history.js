@@ -16,8 +16,9 @@ async function rollBack(path, tag, current, digest) {
 		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),
 	];
 	await confirmDialog(texts.rollBackTitle(tag), content, texts.rollBack, () =>
-		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest}}).catch(error => {
-			throw error.status === 404 ? new ApiError(texts.versionDeleted, 404) : error;
+		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest, base_digest: current ?? ""}}).catch(error => {
+			if (error.status === 409) throw new ApiError(texts.tagChanged(tag), 409);
+			throw error.message === "Package version not found." ? new ApiError(texts.versionDeleted, 404) : error;
 		}),
 	);
 	location.reload();

@@ -49,9 +49,11 @@ function edit(issuer) {
 	);
 	showDialog(issuer ? issuer.issuer : i.newIssuer, fields, issuer ? a.save : i.addIssuer, async () => {
 		const body = {audience: valueOf(fields, "audience"), rules: rulesOf(valueOf(fields, "rules"))};
-		return issuer
-			? admin(`admin/issuers/${issuer.id}`, {method: "PATCH", body})
-			: admin("admin/issuers", {method: "POST", body: {...body, issuer: valueOf(fields, "issuer")}});
+		if (!issuer) return admin("admin/issuers", {method: "POST", body: {...body, issuer: valueOf(fields, "issuer")}});
+		const {data: stored} = await admin(`admin/issuers/${issuer.id}`);
+		if (stored.audience !== issuer.audience || JSON.stringify(stored.rules) !== JSON.stringify(issuer.rules))
+			throw new ApiError(i.changed, 409);
+		return admin(`admin/issuers/${issuer.id}`, {method: "PATCH", body});
 	}).then(() => location.reload());
 }
 

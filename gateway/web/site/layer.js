@@ -1,5 +1,5 @@
 // Reads the blobs of a package: the listing of a tar layer as a stream, and single files.
-import {ApiError, t} from "./core.js";
+import {ApiError, errorFromResponse, t} from "./core.js";
 
 /** @typedef {Api.VersionContents["layers"][0]} Layer */
 /** @typedef {Required<Api.LayerLine>} Line */
@@ -17,8 +17,7 @@ async function request(url, signal) {
 	const response = await fetch(url, {signal}).catch(() => null);
 	if (response === null) throw new ApiError(t.offline, 0);
 	if (response.ok) return response;
-	const body = await response.json().catch(() => null);
-	throw new ApiError(body?.message ?? `${response.status} ${response.statusText}`, response.status);
+	throw errorFromResponse(response, await response.json().catch(() => null));
 }
 
 /**
@@ -44,7 +43,7 @@ export async function readText(url, bytes = 0, signal = undefined) {
  */
 export async function readLayer(path, layer, visit, signal) {
 	const response = await request(`${blobUrl(path, layer.digest)}/files`, signal).catch(error => {
-		throw layer.foreign && error.status === 404 ? new ApiError(faults.foreign, 404) : error;
+		throw layer.foreign && error.status === 404 ? new ApiError(faults.foreign, 422) : error;
 	});
 	const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
 	let rest = "",

@@ -25,6 +25,26 @@ function addAnchors(body) {
 	}
 }
 
+/** @type {Record<string, Parameters<typeof notice>[0]>} */
+const ALERT_TONES = {note: "", tip: "good", important: "", warning: "warning", caution: "danger"};
+
+/** Turns each top-level quote whose first line is a marker such as [!NOTE] into an alert. @param {HTMLElement} body */
+function showAlerts(body) {
+	for (const first of body.querySelectorAll(":scope > blockquote > p:first-child")) {
+		const marker = first.firstChild,
+			match = /^\[!(note|tip|important|warning|caution)\](?=\n|$)/i.exec(first.textContent ?? "");
+		if (!match || !(marker instanceof Text) || !marker.data.startsWith(match[0])) continue;
+		const quote = /** @type {HTMLElement} */ (first.parentElement),
+			kind = match[1].toLowerCase();
+		marker.deleteData(0, match[0].length);
+		if (marker.data === "" && marker.nextSibling?.nodeName === "BR") marker.nextSibling.remove();
+		if (first.textContent === "") first.remove();
+		const box = notice(ALERT_TONES[kind], el("strong", null, markdown.alerts[kind]), [...quote.childNodes]);
+		box.setAttribute("role", "note");
+		quote.replaceWith(box);
+	}
+}
+
 /** Adds copy buttons to code, and lets code and tables scroll. @param {HTMLElement} body */
 function wrapBlocks(body) {
 	for (const block of body.querySelectorAll("pre:not(pre *), table")) {
@@ -43,6 +63,7 @@ async function render(text, source) {
 	});
 	const body = response && sanitizeHtml(response.data.unsanitized_html, filesRoot(source));
 	if (!body) return [notice("warning", markdown.tooComplex), el("pre", {tabindex: "0"}, text)];
+	showAlerts(body);
 	addAnchors(body);
 	wrapBlocks(body);
 	return body;

@@ -1,5 +1,5 @@
 // The dialogs that register or edit a source repository, and that link a package to one.
-import {api, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
+import {api, ApiError, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
 
 /** @typedef {Pick<Api.Repository, "name"> & Partial<Api.Repository>} Draft */
 
@@ -42,6 +42,8 @@ export async function editRepository(owner, draft) {
 					...(visibility.value !== draft.visibility && {visibility: visibility.value}),
 					...(setsSource && {source_url: source.value.trim() || null}),
 				},
+			}).catch(error => {
+				throw error.status === 404 && !draft.id ? new ApiError(texts.notMember(owner), 404) : error;
 			}),
 		{
 			errors: {

@@ -4,6 +4,7 @@ import {
 	accountHeader,
 	ago,
 	api,
+	ApiError,
 	badge,
 	card,
 	choice,
@@ -307,22 +308,37 @@ async function showHolds() {
 	]);
 }
 
+/** @param {unknown} a @param {unknown} b */
+const differ = (a, b) => JSON.stringify(a) !== JSON.stringify(b);
+
+/** Lists the settings that another user has changed. @param {Rules} stored @param {(keyof Rules)[]} keys */
+function conflictNotice(stored, keys) {
+	const describeRule = (/** @type {Rule} */ one) => `${one.name} (${describeMatch(one)}: ${describeKeep(one.keep)})`;
+	const item = (/** @type {keyof Rules} */ key) => {
+		const value = key === "rules" ? stored.rules.map(describeRule).join("; ") : [stored[key]].flat().join(" ");
+		return el("p", null, el("strong", null, texts[key], ": "), el("bdi", null, value || texts.empty));
+	};
+	return notice("warning", el("p", null, texts.theirs), keys.map(item));
+}
+
 /** @param {Rules} now as they are stored @param {boolean} mayChange */
 function editor(now, mayChange) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
 		seen = el("div", {class: "tidy", "aria-live": "polite"}),
+		conflict = el("div"),
 		unsaved = el("span", {role: "status"}),
 		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
-	// Only the edited fields are saved, because another user may have changed the others.
-	const edits = () =>
-		Object.entries(draft).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(/** @type {any} */ (now)[key]));
+	const differences = (/** @type {Rules} */ other) =>
+		/** @type {(keyof Rules)[]} */ (Object.keys(now)).filter(key => differ(now[key], other[key]));
+	const edits = () => differences(draft);
 	guardUnsaved(() => edits().length > 0);
 	const changed = () => {
 		fill(seen);
 		save.disabled = edits().length === 0;
+		if (!save.disabled) showToast("");
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
 		fill(
 			rows,
@@ -381,13 +397,34 @@ function editor(now, mayChange) {
 		},
 		t.preview,
 	);
+	// Takes other users' changes into the draft, and fails if they have changed a field that was also edited here.
+	const mergeStored = async () => {
+		const stored = (await api(`${path}/retention`)).data,
+			theirs = differences(stored),
+			ours = edits();
+		for (const key of theirs.filter(one => !ours.includes(one))) {
+			draft[key] = structuredClone(stored[key]);
+			if (key !== "rules") form.elements[key].value = [stored[key]].flat().join(" ");
+		}
+		now = stored;
+		changed();
+		const both = theirs.filter(key => edits().includes(key));
+		if (both.length === 0) return;
+		fill(conflict, conflictNotice(stored, both));
+		throw new ApiError(texts.conflict, 409);
+	};
 	const confirmAndSave = async () => {
+		await mergeStored();
 		// The user can keep typing during the preview, so only the previewed state is saved.
 		const previewed = structuredClone(draft),
-			body = structuredClone(Object.fromEntries(edits()));
+			body = {...previewed, base: now};
 		const store = async () => {
-			now = (await api(`${path}/retention`, {method: "PUT", body})).data;
-			if (JSON.stringify(draft) === JSON.stringify(previewed)) draft = structuredClone(now);
+			const {data} = await api(`${path}/retention`, {method: "PUT", body}).catch(error => {
+				throw error.status === 409 ? new ApiError(texts.changedMeanwhile, 409) : error;
+			});
+			now = data;
+			if (!differ(draft, previewed)) draft = structuredClone(now);
+			fill(conflict);
 			changed();
 			showToast(t.saved);
 		};
@@ -414,6 +451,7 @@ function editor(now, mayChange) {
 			setting("protect", "latest stable"),
 			setting("fixed_tags", "v*.*.*"),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
+			conflict,
 			wrong,
 			seen,
 		),

@@ -30,7 +30,7 @@ function newUser() {
 				method: "POST",
 				body: {login: login.value.trim(), email: email.value.trim() || null, name: name.value.trim() || null},
 			}),
-		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule}},
+		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule, "email.already_exists": u.emailTaken}},
 	)
 		.then(({data}) => showLink(data.login))
 		.then(

@@ -244,7 +244,7 @@ function facts(contents) {
 	const rows = [
 		[t.digest, el("code", null, version.name)],
 		[t.pushed, [ago(version.created_at), version.pushed_by && ` · ${version.pushed_by.login}`]],
-		[t.platforms, platformsOf(version)],
+		[version.platforms.length > 0 ? t.platforms : t.type, platformsOf(version)],
 		[t.size, [sizeOf(version), foreignSize(contents)]],
 		[t.pullsInMonth, pulls(downloads)],
 		[t.lastPull, version.last_downloaded_at && ago(version.last_downloaded_at)],

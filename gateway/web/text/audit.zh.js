@@ -20,9 +20,22 @@ const log = {
 	other: "执行了 {action}",
 	nothing: "没有符合条件的记录。",
 	values: words({read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理", member: "成员", maintainer: "维护者", owner: "所有者", private: "私有", internal: "内部", public: "公开"}),
+	/** @type {[RegExp, string][]} translations of the API's errors for a search phrase */
+	errors: [
+		[/^unknown qualifier in the search phrase: (.*); the valid qualifiers are (.*)/s, "未知的限定词：$1。可用的限定词：$2"],
+		[/^every search term needs a qualifier.*/, "每个搜索条件都需要限定词，例如 actor:ada。"],
+		[/^the search phrase has no value for the qualifier (.*):$/s, "限定词 $1 缺少值。"],
+		[/^the search phrase contains the qualifier (.*): more than once$/s, "限定词 $1 只能出现一次。"],
+		[/^the search phrase must not exceed (\d+) bytes$/, "搜索内容不能超过 $1 字节。"],
+		[/^invalid time in the search phrase: (.*); use a form such as (\S+) or (\S+)$/s, "时间无效：$1。请使用 $2 或 $3 这样的格式。"],
+		[/^token_last_eight: must .*/, "token_last_eight: 之后必须是令牌的最后八个字符。"],
+		[/^hashed_token: must .*compute it with: (.*)/, "hashed_token: 之后必须是令牌的 SHA-256 哈希值（Base64 编码）。计算方法：$1"],
+		[/^token_last_eight: and hashed_token: .*/, "token_last_eight: 和 hashed_token: 不能同时使用。"],
+	],
 	// Each sentence follows the actor's name. site/audit.js explains the keys and fills in the braces.
 	sentences: words({
 		"manifest.push": "向 {package} 推送了 {version}",
+		"manifest.push:retag": "将 {package} 的标签 {version} 指向了 {digest}",
 		"manifest.delete": "从 {package} 删除了 {version}",
 		"manifest.defer": "将 {package} 的 {version} 标记为随父镜像删除",
 		"manifest.restore": "在 {package} 中恢复了 {version}",
@@ -73,6 +86,7 @@ const log = {
 		"org.delete": "删除了组织 {login}",
 		"org.member_set": "将 {account} 设为 {owner} 的{role}",
 		"org.member_set:off": "将 {account} 移出了 {owner}",
+		"org.member_set:left": "退出了 {owner}",
 		"org.outsider_end": "从 {owner} 移除了外部协作者 {account}",
 		"org.sso_set": "更改了 {owner} 的单点登录",
 		"org.credential_authorize": "为 {owner} 授权了一个令牌",
@@ -121,6 +135,7 @@ const log = {
 		"registry.maintenance": "开启了维护模式",
 		"registry.maintenance:off": "关闭了维护模式",
 		"node.register": "注册了磁盘 {name}",
+		"node.register:known": "重新连接了磁盘 {name}",
 		"node.replace": "更换了磁盘 {name}",
 		"node.return": "恢复使用了磁盘 {name}",
 		"node.give_up": "将 {names} 标记为失效",

@@ -20,7 +20,7 @@ const texts = {
 	done: (/** @type {string} */ platform) => `${platform} is set up`,
 	disabled: "This identity provider is disabled. Jobs cannot log in until you enable it.",
 	register: (/** @type {string} */ repository) =>
-		`Jobs act for ${repository}, which must be registered on its owner's Repositories tab. They can create packages, and use existing ones that list the repository under “Manage Actions access”.`,
+		`Jobs get the permissions of ${repository}. A job can log in only if its repository is registered on the owner's Repositories tab. It can create packages, and use existing ones that list its repository under “Manage Actions access”.`,
 	copyFiles: "Copy the directory deploy/ci from Packhouse's source code into your repository, and add this file:",
 	copy: "Copy workflow",
 };

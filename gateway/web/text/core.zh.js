@@ -53,7 +53,15 @@ const t = {
 
 	// forms and components
 	fieldErrors: words({missing_field: "此项为必填项。", already_exists: "此值已被使用。", invalid: "此值无效。"}),
-	apiErrors: words({"Not Found": "该内容不存在，或者您无权访问。", "Requires authentication": "请登录后继续。"}),
+	/** @type {[RegExp, string][]} */
+	apiErrors: [
+		[/^Not Found$/, "该内容不存在，或者您无权访问。"],
+		[/^Requires authentication$/, "请登录后继续。"],
+		[/^Package not found\.$/, "该软件包已被删除，或者您已无权访问。"],
+		[/^you need the write role on the package (\S+):.*/, "您需要 $1 的写入角色。软件包的管理员可以授予该角色。"],
+		[/^you need the admin role on the package (\S+):.*/, "您需要 $1 的管理角色。软件包的管理员可以授予该角色。"],
+		[/^the registry is temporarily unavailable; try again$/, "服务暂时不可用，请稍后重试。"],
+	],
 	noSuchUser: (/** @type {string} */ login) => `用户“${login}”不存在。`,
 	noSuchTeam: (/** @type {string} */ name) => `团队“${name}”不存在。`,
 	noSuchRepository: (/** @type {string} */ name) => `代码仓库“${name}”尚未注册，或者您无权访问。`,
@@ -115,6 +123,7 @@ const t = {
 	tags: "标签",
 	pushed: "推送时间",
 	by: "推送者",
+	type: "类型",
 	platforms: "平台",
 	size: "大小",
 	sizeCompressed: "压缩后的大小，即拉取的数据量",
@@ -163,7 +172,7 @@ const t = {
 	wrongName: "名称不匹配。",
 	historyOf: (/** @type {string} */ tag) => `${tag} 的历史`,
 	noHistory: "审计日志中没有相关记录。",
-	changes: words({set: "指向", removed: "移除自"}),
+	changes: words({set: "指向", removed: "已删除，此前指向"}),
 	deferred: "仍被需要",
 	deferredWhy: "有多平台镜像需要它。它会随最后一个这样的镜像一起删除。",
 	choose: (/** @type {string} */ name) => `选择 ${name}`,

@@ -17,7 +17,7 @@ const h = {
 	copiesFine: (/** @type {number} */ n) => `Every layer has ${plural(n, "replica", "replicas")}.`,
 	copiesOfRest: (/** @type {number} */ n) => `All layers except the lost ones have ${plural(n, "replica", "replicas")}.`,
 	copiesLeft: (/** @type {number} */ left, /** @type {number} */ all, /** @type {string} */ parts) =>
-		`${parts} of 16,384 partitions have ${left} of ${all} replicas. `,
+		`Layers are missing replicas: ${left} of ${all} available (affected partitions: ${parts} of 16,384). `,
 	beingCopied: "Repair is in progress.",
 	copiedWhenBack: "Repair starts when the disk is back online or has been replaced with an empty one.",
 	onlyReplica: "Some layers exist only on unreachable disks. Bring those disks back online: replacing them with empty ones loses these layers.",
@@ -31,7 +31,7 @@ const h = {
 	fullIn: (/** @type {string} */ days) => `At this rate, storage will be full in ${days} days.`,
 	fullest: (/** @type {string} */ percent) => `The fullest disk is ${percent} full.`,
 	answers: "Online",
-	silentSince: "Unreachable, last seen ",
+	silentSince: "Became unreachable ",
 	zone: "Zone",
 	used: "Used",
 	usedOf: (/** @type {string} */ percent, /** @type {string} */ all) => `${percent} of ${all}`,

@@ -14,6 +14,7 @@ const i = {
 	rulesWhy:
 		"A JSON array of rules that map CI jobs to repositories. The first matching rule applies. Without rules, all CI jobs are rejected.",
 	rulesWrong: (/** @type {string} */ why) => `The rules are not valid JSON: ${why}`,
+	changed: "Not saved: this provider has changed since you opened the page. Copy your changes, and reload the page.",
 	ruleCount: (/** @type {number} */ n) => (n === 1 ? "1 rule" : `${n} rules`),
 	forPeople: "User sign-in",
 	forJobs: "CI jobs",

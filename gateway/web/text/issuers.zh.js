@@ -13,6 +13,7 @@ const i = {
 	rules: "CI 任务的规则",
 	rulesWhy: "JSON 格式：哪个任务代表哪个代码仓库。以第一条符合的规则为准；没有规则时不接受任何任务。",
 	rulesWrong: (/** @type {string} */ why) => `规则不是有效的 JSON：${why}`,
+	changed: "未保存：该身份提供方在您打开本页后已被更改。请复制您的修改，然后刷新页面。",
 	ruleCount: (/** @type {number} */ n) => `${n} 条规则`,
 	forPeople: "人员",
 	forJobs: "CI 任务",

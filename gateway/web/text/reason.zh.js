@@ -11,7 +11,7 @@ const phrases = [
 	[/granted directly/, "直接授权"],
 	[/team ([^\s,]+) of ([\w-]+)/, "$2 的团队 $1"],
 	[/a parent of the team ([^\s,]+)/, "是团队 $1 的上级团队"],
-	[/through repository ([^\s,]+), with the (\w+) role on it/, "在代码仓库 $1 中拥有 $2 角色"],
+	[/(?:has|with) the (\w+) role on the linked repository ([^\s,]+)/, "在关联的代码仓库 $2 中拥有 $1 角色"],
 	[/member of ([\w-]+), whose members have the (\w+) role on repository ([^\s,]+)/, "$1 的成员在代码仓库 $3 中拥有 $2 角色"],
 	[/not a member of ([\w-]+)/, "不是 $1 的成员"],
 	[/no role was granted/, "未被授予角色"],

@@ -2,7 +2,7 @@
 import {words} from "./core.js";
 
 const texts = {
-	add: "New repository",
+	add: "Register repository",
 	find: "Search repositories",
 	none: "No repositories",
 	noMatch: "No matching repositories",

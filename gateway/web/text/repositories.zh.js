@@ -2,7 +2,7 @@
 import {words} from "./core.js";
 
 const texts = {
-	add: "新建代码仓库",
+	add: "登记代码仓库",
 	find: "搜索代码仓库",
 	none: "没有代码仓库",
 	noMatch: "没有匹配的代码仓库",

@@ -3,6 +3,7 @@ const texts = {
 	register: "Register repository",
 	registerWhy: (/** @type {string} */ owner) =>
 		`Packhouse stores no source code. Registering a repository lets you link packages of ${owner} to it, and give its users and CI jobs access.`,
+	notMember: (/** @type {string} */ owner) => `You are not a member of ${owner}, so you cannot register a repository there.`,
 	edit: "Edit repository",
 	nameRule: "Use up to 100 letters, digits, periods, hyphens and underscores.",
 	description: "Description (optional)",

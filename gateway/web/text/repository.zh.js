@@ -3,6 +3,7 @@ const texts = {
 	register: "登记代码仓库",
 	registerWhy: (/** @type {string} */ owner) =>
 		`Packhouse 不存储源代码。登记代码仓库后，可以将 ${owner} 的软件包与其关联，并向其用户和 CI 作业授权。`,
+	notMember: (/** @type {string} */ owner) => `您不是 ${owner} 的成员，因此无法在其中登记代码仓库。`,
 	edit: "编辑代码仓库",
 	nameRule: "最多 100 个字符，可使用字母、数字、句点、连字符和下划线。",
 	description: "说明（可选）",

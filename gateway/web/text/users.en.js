@@ -4,6 +4,7 @@ const u = {
 	findUser: "Search by username or name",
 	newUser: "New user",
 	makeUser: "Create user",
+	emailTaken: "Another account uses this email address.",
 	email: "Email address",
 	since: "Created",
 	siteAdmin: "Site admin",

@@ -4,6 +4,7 @@ const u = {
 	findUser: "用户名或姓名的一部分",
 	newUser: "新建用户",
 	makeUser: "创建用户",
+	emailTaken: "此邮箱地址已被其他账号使用。",
 	email: "电子邮件地址",
 	since: "创建时间",
 	siteAdmin: "站点管理员",

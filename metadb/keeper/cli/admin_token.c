@@ -52,7 +52,7 @@ static int await_job(struct job *e, struct arena *a)
 	struct token_new wanted = {
 		.kind = TOKEN_PERSONAL,
 		.scopes = SCOPE_SITE_ADMIN,
-		.note = "created by packhouse-metadb admin-token",
+		.note = "Site admin token (created on the server)",
 	};
 	struct account account;
 	struct token token;

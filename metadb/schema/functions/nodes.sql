@@ -69,7 +69,7 @@ BEGIN
 	END IF;
 	PERFORM record(NULL, 'node.register', NULL, NULL, jsonb_build_object(
 		'node', node_id, 'uuid', its_uuid, 'name', its_name, 'zone', its_zone,
-		'control', its_control, 'bulk', its_bulk));
+		'control', its_control, 'bulk', its_bulk, 'known', n.id IS NOT NULL));
 	status := 1;
 END $$;
 

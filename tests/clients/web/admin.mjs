@@ -101,6 +101,29 @@ await tests({
 					await submitAndLoad(page);
 				}
 				assert.match(await words(page, "tbody"), /4 rules/);
+
+				// Forms that were opened before another admin added a rule do not discard it.
+				const row = `tr:has-text('${given.issuer}')`,
+					other = await page.context().newPage();
+				await go(other, page.url());
+				for (const tab of [page, other]) {
+					await tab.click(`${row} summary`);
+					await tab.click(`${row} >> text=Edit audience and rules`);
+				}
+				const added = {match: {repository_owner_id: "7"}, repository: `${org}/api`, packages: "read"};
+				await other.fill("#rules", JSON.stringify([...JSON.parse(await other.inputValue("#rules")), added]));
+				await submitAndLoad(other);
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog >> text=this provider has changed");
+				await page.click("dialog button:text-is('Cancel')");
+				await page.click("text=Set up CI");
+				await page.fill("#issuer", given.issuer);
+				await page.fill("#ci-source", `${org}/*`);
+				await page.fill("#ci-id", "4242");
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog pre");
+				await submitAndLoad(page);
+				assert.match(await words(page, row), /5 rules/);
 				await go(page, "/help");
 				assert.ok((await words(page)).includes(`&audience=${new URL(given.url).host}"`));
 			},
@@ -149,7 +172,7 @@ await tests({
 				assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["api"]);
 
 				await go(page, "/settings/repositories");
-				await page.click("text=New repository");
+				await page.click("text=Register repository");
 				await page.fill("#repo-name", "dotfiles");
 				await submitAndLoad(page);
 				assert.match(await words(page), /Repositories \/ dotfiles/);

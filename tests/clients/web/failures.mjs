@@ -107,7 +107,7 @@ await tests({
 				await boxes.nth(0).check();
 				await boxes.nth(1).check();
 				await page.click(".below button");
-				await page.waitForSelector("dialog >> text=Will be deleted 2");
+				await page.waitForSelector("dialog >> text=Will be deleted (2)");
 				assert.equal(await change("DELETE", first), 204);
 				await page.click("dialog >> text=Delete 2 versions");
 				await page.waitForSelector(`tbody:not(:has([value="${second}"]))`);
@@ -153,7 +153,7 @@ await tests({
 						await go(page, VERSIONS);
 						await page.check("tbody input");
 						await page.click(".below button");
-						await page.waitForSelector("dialog >> text=Will be deleted 1");
+						await page.waitForSelector("dialog >> text=Will be deleted (1)");
 						assert.equal(await page.locator(".notice").count(), 0);
 					},
 					{login, refused: unavailable},

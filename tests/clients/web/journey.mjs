@@ -90,7 +90,7 @@ await tests({
 				await follow(page, SUBMIT);
 
 				await tab(page, "Repositories");
-				await page.click("text=New repository");
+				await page.click("text=Register repository");
 				await page.fill("#repo-name", "shop");
 				await follow(page, SUBMIT);
 				await page.click("main button:text-is('Add team')");
@@ -160,12 +160,12 @@ await tests({
 					"ada pushed pr-2 to acme/shop",
 					"ada made acme/shop inherit access from acme/shop",
 					"ada gave the workflows of acme/shop the write role on acme/shop",
-					"ada made acme/shop public",
+					"ada changed the visibility of acme/shop to public",
 					"ada changed the retention settings of acme/shop",
 					"ada restored the package acme/shop",
 				])
 					assert.ok(log.includes(sentence), `${sentence}\n${log}`);
-				await page.click("summary:has-text('made acme/shop public')");
+				await page.click("summary:has-text('changed the visibility of acme/shop to public')");
 				assert.match(await words(page, "tbody details[open]"), /package\.visibility_set[^]*"before": "private"/);
 			},
 			{permissions: ["clipboard-write", "clipboard-read"]},

@@ -145,7 +145,7 @@ await tests({
 				await page.check("#group");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("td >> text=pushed within 14d");
-				await page.selectOption("[aria-label='Preview date']", "30");
+				await page.selectOption("[aria-label='Preview as of']", "30");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=0 images would be deleted"); // each is the last of its package
 				await page.fill("#protect", "a b*c d%");
@@ -187,7 +187,7 @@ await tests({
 				assert.match(await words(page, "#pushed-error"), /Enter a duration/);
 				await page.fill("#pushed", "");
 				await page.click("dialog button[type=submit]");
-				await page.selectOption("[aria-label='Preview date']", "7");
+				await page.selectOption("[aria-label='Preview as of']", "7");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=/3\\d images would be deleted/"); // other programs may have deleted and restored some
 				await page.click("text=Images that would be kept");
@@ -212,7 +212,7 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
-				await page.click("main >> text=Cluster holds");
+				await page.click("main >> text=Images held by clusters");
 				// What other programs have restored is held there, too.
 				await page.waitForSelector("dialog >> text=/No cluster has reported|restored/");
 				await page.click("dialog button[type=submit]");

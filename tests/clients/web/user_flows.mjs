@@ -102,7 +102,7 @@ await tests({
 				await go(page, `${VERSIONS}?tag=v09`);
 				await page.check("tbody input");
 				await page.click(".below button");
-				assert.match(await words(page, "dialog"), /Will be deleted 1\s+v09/);
+				assert.match(await words(page, "dialog"), /Will be deleted \(1\)\s+v09/);
 				await page.click("dialog >> text=Cancel");
 				await page.reload();
 				await settled(page);
@@ -135,7 +135,7 @@ await tests({
 				assert.match(await words(page, "dialog .wrong"), /Run a complete preview/);
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector(".effects");
-				assert.match(await words(page, ".effects"), /Will be deleted 2/);
+				assert.match(await words(page, ".effects"), /Will be deleted \(2\)/);
 				// It stands there for a second. After a standstill timers run in their order, but frames may come late.
 				const reloaded = page.waitForEvent("load"),
 					told = page.waitForFunction(() => /2 versions deleted/.test(document.body.innerText), null, {
@@ -165,7 +165,7 @@ await tests({
 				await page.fill("#older", "0");
 				await page.fill("#keep", "2");
 				await page.click("button:text-is('Preview')");
-				assert.match(await words(page, ".effects"), /Will be deleted 1\s+pr-1$/);
+				assert.match(await words(page, ".effects"), /Will be deleted \(1\)\s+pr-1$/);
 				// Another image now matches the pattern, so pr-2 is no longer among the newest two.
 				await call(page, "PUT", "tags/pr-4", {digest: (await call(page, "GET", "tags/next")).digest});
 				await call(page, "DELETE", "tags/next");
@@ -192,7 +192,7 @@ await tests({
 				assert.match(warning, /^Warning: held or protected 2/);
 				assert.match(warning, /held held by a cluster/);
 				assert.match(warning, /stable has a protected tag/);
-				assert.match(await words(page, "dialog"), /Will be deleted 3.*signatures that are not listed are kept/s);
+				assert.match(await words(page, "dialog"), /Will be deleted \(3\).*signatures that are not listed are kept/s);
 			},
 			{login},
 		);

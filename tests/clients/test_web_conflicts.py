@@ -1,0 +1,34 @@
+"""Pages that stay open while another user changes the same data, or takes away the viewer's access."""
+
+import base64
+import io
+import tarfile
+
+from harness.people import Person, enroll
+from harness.registry import digest_of, ok
+
+SHARES_CLUSTER = True
+TAKES_LONG = True
+
+README = "> [!WARNING]\n> Back up **first**.\n\n> [!tip]\n>\n> - One\n\n> [!NOTE] Not alone\n\n- > [!NOTE]\n  > Nested"
+
+
+def layer(name):
+    data = io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w") as archive:
+        archive.addfile(tarfile.TarInfo(name))
+    return data.getvalue()
+
+
+def test_open_pages_report_concurrent_changes(cluster, web_program):
+    owner, member = Person(cluster), Person(cluster)
+    org = f"{owner.login}-org"
+    path = f"orgs/{org}/packages/container/app"
+    cluster.new_organization(org, owner.login)
+    enroll(cluster, org, member.login)
+    digests = [digest_of(owner.registry().push_image(f"{org}/app", tag, [layer(f"{n}-{at}") for at in range(3)]))
+               for n, tag in enumerate(["prod", "prod", "next"])]
+    ok(owner.ask("PUT", f"{path}/access/users/{member.login}", {"role": "admin"}))
+    ok(owner.ask("PUT", f"{path}/retention", {"protect": ["latest"]}))
+    ok(owner.ask("PUT", f"{path}/readme", {"content": base64.b64encode(README.encode()).decode()}))
+    web_program("conflicts", member, org=org, path=path, digests=digests, owner=owner.login, token=owner.token)

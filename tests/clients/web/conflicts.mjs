@@ -1,0 +1,121 @@
+// Pages that stay open while the organization's owner changes the same data, or takes away the viewer's access.
+// The scenarios run in order, and test_web_conflicts.py prepares their data.
+import assert from "node:assert/strict";
+import {given, go, open, settled, tests, words} from "./client.mjs";
+
+const {login, org, path, digests, owner, token} = given;
+const SAVE = "main button:text-is('Save'):not([aria-busy])";
+const SUBMIT = "dialog [type=submit]:not([aria-busy])";
+const refused = answer => [403, 404, 409, 422].includes(answer.status());
+
+/** Sends a request with the owner's token. */
+async function asOwner(page, method, address, body) {
+	const [status, text] = await page.evaluate(
+		async ([url, options]) => {
+			const response = await fetch(url, options);
+			return [response.status, await response.text()];
+		},
+		[`/api/v3/${address}`, {method, credentials: "omit", headers: {Authorization: `token ${token}`}, body: JSON.stringify(body)}],
+	);
+	assert.ok(status < 300, text);
+	return text && JSON.parse(text);
+}
+
+const setRole = (page, role) => asOwner(page, "PUT", `${path}/access/users/${login}`, {role});
+const error = (page, where) => words(page, `${where} .wrong:not(:empty)`);
+
+await tests({
+	async "saving retention settings keeps another admin's changes"() {
+		await open(
+			async page => {
+				const retention = body => asOwner(page, body ? "PUT" : "GET", `${path}/retention`, body);
+				await go(page, `/${path}/storage`);
+				await retention({protect: ["latest", "pr-0"], minimum_age: "2d"});
+				await page.fill("#protect", "latest stable");
+				await page.click(SAVE);
+				assert.match(await error(page, "main"), /^Not saved/);
+				assert.match(await words(page, "form .note"), /Protected tags: latest pr-0$/);
+				assert.equal(await page.inputValue("#protect"), "latest stable");
+				assert.equal(await page.inputValue("#minimum_age"), "2d");
+				assert.deepEqual((await retention()).protect, ["latest", "pr-0"]);
+				await page.fill("#protect", "latest pr-0 stable");
+				await page.click(SAVE);
+				await page.waitForSelector(".live:text-is('Saved')");
+				assert.deepEqual(await retention(), {protect: ["latest", "pr-0", "stable"], minimum_age: "2d", fixed_tags: [], rules: []});
+
+				// A change after the preview makes the preview wrong, whichever field it affects.
+				await page.click("text=Add rule");
+				await page.fill("#name", "old");
+				await page.fill("#tags", "pr-*");
+				await page.click(SUBMIT);
+				await page.waitForSelector("main :text-is('Unsaved changes')");
+				assert.equal(await page.textContent(".live"), "");
+				await page.click(SAVE);
+				await page.waitForSelector("dialog >> text=Save rules");
+				await retention({protect: []});
+				await page.click(SUBMIT);
+				assert.match(await error(page, "dialog"), /changed the settings after the preview/);
+				assert.deepEqual((await retention()).rules, []);
+				await page.click("dialog button:text-is('Cancel')");
+				await page.click(SAVE);
+				await page.click(SUBMIT);
+				await page.waitForSelector(".live:text-is('Saved')");
+				const {protect, rules} = await retention();
+				assert.deepEqual([protect, rules.length], [[], 1]);
+			},
+			{login, refused},
+		);
+	},
+
+	async "pages explain a moved tag, a lost role and a lost membership"() {
+		await open(
+			async (page, requests, context) => {
+				await go(page, `/${path}/versions?tag=prod#history`);
+				await page.click("button:text-is('Roll back')");
+				const {version_id: id} = await asOwner(page, "PUT", `${path}/tags/prod`, {digest: digests[2]});
+				await page.click(SUBMIT);
+				assert.match(await error(page, "dialog"), /prod has changed since you opened this page/);
+				assert.equal((await asOwner(page, "GET", `${path}/tags/prod`)).digest, digests[2]);
+				await setRole(page, "read");
+				await page.click(SUBMIT);
+				await page.waitForSelector(`dialog :text-is('You need the write role on ${org}/app. A package admin can grant it.')`);
+
+				await go(page, `/orgs/${org}/packages/container/package/app`);
+				await page.waitForSelector(".prose .note");
+				const alerts = await page.locator(".prose [role=note]").allInnerTexts();
+				assert.deepEqual(alerts.map(text => text.replace(/\s+/g, " ")), ["Warning Back up first.", "Tip One"]);
+				assert.equal(await page.locator(".prose blockquote").count(), 2);
+
+				const other = await context.newPage();
+				await go(other, `/orgs/${org}/repositories`);
+				await other.click("text=Register repository");
+				await other.fill("#repo-name", "late");
+				await page.route("**/blobs/*/files", async route => {
+					await asOwner(other, "DELETE", `orgs/${org}/memberships/${login}`);
+					await route.continue();
+				}, {times: 1});
+				await go(page, `/${path}/${id}?files=all`);
+				assert.deepEqual(await page.locator("main .note").allInnerTexts(), [
+					"Layer 1 could not be read, so the list is incomplete. The package has been deleted, or you no longer have access to it.",
+				]);
+				assert.equal(requests.filter(one => one.url().endsWith("/files")).length, 1);
+				assert.doesNotMatch(await words(page), /No files/);
+				await other.click(SUBMIT);
+				assert.match(await error(other, "dialog"), new RegExp(`^You are not a member of ${org}`));
+
+				await asOwner(page, "PUT", `orgs/${org}/memberships/${login}`, {role: "admin"});
+				await go(page, `/organizations/${org}/settings/audit-log`);
+				const log = await words(page, "tbody");
+				assert.ok(log.includes(`${owner} pointed the tag prod of ${org}/app to ${digests[2].slice(0, 19)}`), log);
+				assert.ok(log.includes(`${owner} pushed next to ${org}/app`), log);
+				await context.addCookies([{name: "packhouse-language", value: "zh", url: given.url}]);
+				for (const phrase of ["actr:ada", "ada", "actor:", "actor:a actor:b", "created:soon", "token_last_eight:1", "hashed_token:1"]) {
+					await page.goto(`/organizations/${org}/settings/audit-log?${new URLSearchParams({phrase})}`);
+					await settled(page);
+					assert.match(await error(page, "main"), /\p{Script=Han}/u, phrase);
+				}
+			},
+			{login, refused},
+		);
+	},
+});
