@@ -29,7 +29,7 @@ function grantRow({name: who, note, role, path: where}) {
 }
 
 /**
- * Who has something, and a form that adds one.
+ * A list of grants, and a form that adds one.
  * @param {Grant[]} grants @param {number} total @param {HTMLInputElement[]} found the field for a new one
  * @param {(text: string) => string} pathOf @param {boolean} withRole
  */
@@ -48,7 +48,7 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	];
 }
 
-/** People, and with `teams` those of the organization as ORG/TEAM. @param {string} id @param {boolean} teams */
+/** A field that suggests users and, with `teams`, teams as ORG/TEAM. @param {string} id @param {boolean} teams */
 function personFinder(id, teams) {
 	const inside = about.owner.type === "Organization" && about.visibility !== "public",
 		label = teams ? s.who : s.person;
@@ -132,7 +132,7 @@ function access() {
 	];
 }
 
-/** What the API says to "denied", before somebody has to ask. */
+/** The access check, which shows a user's role on the package and the reasons for it. */
 function why() {
 	const [input, found] = personFinder("explained", false),
 		answer = el("div", {"aria-live": "polite"}),

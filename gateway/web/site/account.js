@@ -82,7 +82,7 @@ function password() {
 	return made;
 }
 
-// Browsers name those that they are like as well: the first that fits here is the one.
+// User agents also name the browsers that they are compatible with, so the first match decides.
 const BROWSERS = {
 	Edge: /\bEdg/,
 	Opera: /\bOPR\//,

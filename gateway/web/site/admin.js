@@ -6,7 +6,7 @@ export {a};
 
 const asked = new URLSearchParams(location.search);
 
-/** What stands below /admin, with its name. @type {Record<string, string>} */
+/** The pages below /admin and their titles. @type {Record<string, string>} */
 const SECTIONS = {
 	"/admin": a.health,
 	"/admin/users": a.users,
@@ -41,7 +41,7 @@ function reauthentication({user, sign_in: ways}, target) {
 }
 
 /**
- * api() for what only site admins may. Where the time is over meanwhile, it asks for the password and goes on.
+ * api() for site admin requests. If the elevation has expired, it asks for the password and retries.
  * @type {typeof api}
  */
 export async function admin(path, options) {
@@ -62,7 +62,7 @@ export async function admin(path, options) {
 	}
 }
 
-/** This page with other parameters, at its beginning. @param {Record<string, string>} changes */
+/** The URL of the list's first page, with changed parameters. @param {Record<string, string>} changes */
 export function address(changes) {
 	const query = new URLSearchParams(location.search);
 	query.delete("after");
@@ -70,7 +70,10 @@ export function address(changes) {
 	return `${location.pathname}${query.size > 0 ? `?${query}` : ""}`;
 }
 
-/** A page of a list that goes on by `after`. @param {string} path @param {string[]} filters in the address and the request */
+/**
+ * Loads a page of a list with cursors.
+ * @param {string} path @param {string[]} filters in the address and the request
+ */
 export function pageOf(path, filters) {
 	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: "30"});
 	for (const name of filters) if (asked.get(name)) query.set(name, asked.get(name) ?? "");
@@ -98,7 +101,10 @@ export function findField(label) {
 	);
 }
 
-/** What may be done with somebody or something. @param {string} name @param {...(import("./core.js").Child | import("./core.js").Child[])} choices */
+/**
+ * The menu of actions for one row.
+ * @param {string} name @param {...(import("./core.js").Child | import("./core.js").Child[])} choices
+ */
 export function changeMenu(name, ...choices) {
 	return el(
 		"details",
@@ -167,7 +173,10 @@ export function openedBy(hash, button) {
 	return button;
 }
 
-/** The section at this address. @param {(state: import("./core.js").Session) => Promise<any>} draw */
+/**
+ * Draws the administration page for the current URL.
+ * @param {(state: import("./core.js").Session) => Promise<any>} draw
+ */
 export function adminPage(draw) {
 	page(`${SECTIONS[location.pathname]} · ${a.title}`, async state => {
 		const {user} = state;

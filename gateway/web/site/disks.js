@@ -3,7 +3,10 @@
 
 /** @typedef {keyof typeof h.changes} Change */
 
-/** What may be done with a disk, in which state. @type {[name: Change, body: object, fits: (node: Api.StorageNode) => boolean, danger?: boolean][]} */
+/**
+ * The actions on a disk, and the states in which they apply.
+ * @type {[name: Change, body: object, fits: (node: Api.StorageNode) => boolean, danger?: boolean][]}
+ */
 const CHANGES = [
 	["admit", {state: "active"}, ({state}) => state === "waiting"],
 	["keep", {state: "active"}, ({state}) => state === "draining" || state === "out"],
@@ -12,7 +15,10 @@ const CHANGES = [
 	["remove", {remove: true}, ({state, heard, remove}) => !remove && (state === "out" || heard), true],
 ];
 
-/** Says what would be copied, or why it cannot be, before anything changes. @param {Api.StorageNode} node @param {typeof CHANGES[0]} change */
+/**
+ * Asks for confirmation, showing what the change would copy or why it is not possible.
+ * @param {Api.StorageNode} node @param {typeof CHANGES[0]} change
+ */
 function confirmStateChange({name}, [word, body, , danger]) {
 	const words = h.changes[word],
 		path = `manage/v1/storage/nodes/${encodeURIComponent(name)}`,

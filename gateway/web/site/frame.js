@@ -4,7 +4,10 @@
 const live = el("div", {class: "live", role: "status", "aria-live": "polite"});
 const main = el("main", {id: "main", tabindex: "-1"});
 
-/** Cookies, so that the gateway knows them when it sends the next page. @param {string} name @param {string} value */
+/**
+ * Preferences are cookies, so that the gateway can apply them to the next page.
+ * @param {string} name @param {string} value
+ */
 function setPreference(name, value) {
 	document.cookie = `packhouse-${name}=${value}; path=/; max-age=31536000; samesite=lax`;
 }
@@ -20,7 +23,7 @@ export function choice(label, choices, now, chosen) {
 }
 
 /**
- * A choice that counts as soon as it is made. What goes wrong stands beside it, and the one before is there again.
+ * A select that saves each change immediately. On failure it shows the error and restores the previous value.
  * @param {string} label @param {[string, string][]} choices @param {string} now @param {(value: string) => Promise<any>} save
  * @returns {HTMLElement[]}
  */
@@ -123,7 +126,7 @@ function accountMenu({user, organizations}) {
 }
 
 /**
- * acme/w: names of packages there that have such a word.
+ * For acme/w, suggests the packages of acme that have a word beginning with w.
  * @param {string} words @param {(path: string) => Promise<any>} read @returns {Promise<[string, string][]>}
  */
 async function suggestPackages(words, read) {
@@ -169,7 +172,7 @@ function header(state) {
 }
 
 /**
- * Draws the frame, then what `draw` gives into it.
+ * Draws the page frame, and then the result of `draw` inside it.
  * @param {string} title @param {(state: Session) => Promise<Child | Child[]>} draw
  */
 export async function page(title, draw) {
@@ -197,7 +200,7 @@ export async function page(title, draw) {
 		link.parentElement?.scrollBy(link.getBoundingClientRect().right - innerWidth + 48, 0);
 }
 
-// Keys, unless somebody types or has switched them off
+// Keyboard shortcuts, unless the user is typing or has disabled them
 
 const KEYS = "packhouse-keys";
 

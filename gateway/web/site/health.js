@@ -2,7 +2,7 @@
 import {a, admin, adminPage, changeMenu} from "./admin.js";
 import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
 
-/** Storage and its daemons, as the API has them. @typedef {Required<Api.Storage>} Storage */
+/** The API's storage overview. @typedef {Required<Api.Storage>} Storage */
 
 /** @param {Storage} storage @param {Api.StorageNode[]} nodes */
 function replicaStatus(storage, nodes) {
@@ -14,7 +14,10 @@ function replicaStatus(storage, nodes) {
 	];
 }
 
-/** What is wrong, the worst first; nothing: all is well. @param {Storage} storage @param {Api.StorageNode[]} nodes @returns {string[]} */
+/**
+ * Lists the storage problems, most severe first.
+ * @param {Storage} storage @param {Api.StorageNode[]} nodes @returns {string[]}
+ */
 function storageProblems(storage, nodes) {
 	const silent = nodes.filter(node => !node.heard).length;
 	return [
@@ -48,7 +51,7 @@ function availability({epoch, replicas, lost_blobs, copies_short}, nodes, {read_
 	];
 }
 
-/** Copies on their way to another disk, and what holds them up. @param {Storage} storage */
+/** The progress of rebalancing, and what blocks it. @param {Storage} storage */
 function rebalancingStatus({moves}) {
 	return (
 		moves.under_way + moves.left > 0 && [
@@ -60,7 +63,7 @@ function rebalancingStatus({moves}) {
 
 const DAY = 86400000;
 
-/** How much more there is than some weeks ago, as a line and in words; and when the disks are full if that goes on. @param {Storage} storage */
+/** The recent growth as a chart and as text, and when the disks will be full at that rate. @param {Storage} storage */
 function growthTrend({days, used_bytes, usable_bytes}) {
 	const at = days.map(one => Date.parse(one.day) / DAY),
 		used = days.map(one => one.used_bytes);
@@ -138,7 +141,7 @@ function modeRow(name, message) {
 /** @param {Storage} storage @param {import("./core.js").Session} modes @returns {[status: any[], controls: any[]]} */
 function drawHealth(storage, modes) {
 	const {nodes} = storage;
-	// an old disk that was replaced need not answer; nor a daemon that waits to be admitted, or was emptied
+	// Replaced, waiting and drained daemons need not be reachable.
 	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove),
 		inUse = wanted.filter((/** @type {Api.StorageNode} */ node) => node.places > 0),
 		wrong = storageProblems(storage, inUse);

@@ -16,7 +16,10 @@ function lines(text) {
 	return el("div", {class: "lines"}, el("pre", {tabindex: "0"}, text), copyButton(text, t.copyCommand));
 }
 
-/** What stands left is a key; `id`: where links lead. @param {[any, any, string?][]} rows */
+/**
+ * A definition list. Each row has a term, its description and an optional anchor.
+ * @param {[any, any, string?][]} rows
+ */
 function facts(rows) {
 	return el(
 		"dl",
@@ -162,7 +165,7 @@ function sections(login, limits) {
 	];
 }
 
-/** The browser looked for what is behind # before it was there. */
+/** Scrolls to the URL's fragment, which did not exist yet when the browser looked for it. */
 function goToHash() {
 	const id = decodeURIComponent(location.hash.slice(1));
 	const found =

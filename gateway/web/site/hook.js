@@ -2,11 +2,14 @@
 import {ago, api, badge, count, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
-/** @typedef {typeof api} Call what asks the API */
+/** @typedef {typeof api} Call the function that sends API requests */
 
 const chosen = new URLSearchParams(location.search).get("hook");
 
-/** All of a place (below /api/v3), or the one that the address names. @param {string} place @param {Call} [call] */
+/**
+ * Loads all webhooks of an owner (a path below /api/v3), or the one that the URL names.
+ * @param {string} place @param {Call} [call]
+ */
 export async function loadHooks(place, call = api) {
 	if (chosen === null) {
 		const withResult = async (/** @type {Hook} */ hook) => {
@@ -39,7 +42,10 @@ function box(text, checked) {
 	return {input, label: el("label", null, input, text)};
 }
 
-/** Asks for a webhook, with the one before in the fields. @param {string} place @param {Hook | null} old @param {Call} call */
+/**
+ * The dialog that creates a webhook or edits `old`.
+ * @param {string} place @param {Hook | null} old @param {Call} call
+ */
 function edit(place, old, call) {
 	const url = el("input", {
 			id: "url",
@@ -142,7 +148,11 @@ function row(hook) {
 	);
 }
 
-/** What was sent and what came back, and sending it again. @param {string} path @param {Required<Api.HookDelivery> & {response: {payload: string}}} message the whole one @param {Call} call */
+/**
+ * Shows a delivery's request and response, with a button that redelivers it.
+ * @param {string} path @param {Required<Api.HookDelivery> & {response: {payload: string}}} message in full
+ * @param {Call} call
+ */
 function showDelivery(path, message, call) {
 	const part = (/** @type {string} */ title, /** @type {string} */ text) =>
 		text !== "" && el("div", null, el("h3", null, title), el("pre", {tabindex: "0"}, text));

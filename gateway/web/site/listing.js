@@ -4,9 +4,9 @@ import {ago, api, badge, chip, count, el, kindIcon, masthead, size, t, table, ta
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
 /**
- * The package that this address names. /package/NAME is always a package; what belongs to it stands at /NAME/…, and at
- * /package/NAME/… only for names that begin with that word.
- * @param {boolean} part is it the address of something that belongs to the package?
+ * Parses the package from the URL. /package/NAME is always a package's overview. Its other pages are at /NAME/…, or
+ * at /package/NAME/… if the name begins with "package".
+ * @param {boolean} part true on the package's other pages
  */
 export function packageHere(part) {
 	const [, kind, login, rest] = /** @type {string[]} */ (
@@ -85,7 +85,7 @@ export function kindName(version) {
 	return t.kinds[version.kind === "attestation" && sbom ? "sbom" : version.kind];
 }
 
-/** What a version runs on, or what else it is. @param {Version} version */
+/** A version's platforms, or else its kind. @param {Version} version */
 export function platformsOf(version) {
 	if (version.platforms.length === 0) return el("span", {class: "quiet"}, kindName(version));
 	const names = version.platforms.map(platformName);
@@ -105,7 +105,7 @@ export function tagsOf(version) {
 	);
 }
 
-/** Tags as the versions that they lead to, without signatures. @param {Api.PackageTag[]} tags @returns {Version[]} */
+/** Groups tags by version, omitting signatures and attestations. @param {Api.PackageTag[]} tags @returns {Version[]} */
 export function versionsOf(tags) {
 	const found = new Map();
 	for (const tag of tags) {
@@ -132,7 +132,7 @@ export async function versionsByPrefix(path, prefix) {
 	return data.filter((/** @type {Version} */ one) => one.name.includes(prefix.includes(":") ? prefix : `:${prefix}`));
 }
 
-/** What one pulls: of an index one of its images, so that it may be from this to that. @param {Version} version */
+/** The download size. For an index it is the range of its images' sizes. @param {Version} version */
 export function sizeOf(version) {
 	const sizes = version.platforms
 		.map(one => one.compressed_size)

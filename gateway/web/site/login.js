@@ -2,7 +2,7 @@
 // Referer header.
 import {api, ApiError, el, field, fieldError, icon, notice, onSubmit, page, redirectTo, t} from "./core.js";
 
-/** Only a path of this registry. "/.//host" becomes "//host", which is none: what counts is the path that comes out. */
+/** Accepts only a path on this registry. It checks the normalized path, because "/.//host" becomes "//host". */
 function returnAddress() {
 	const wanted = new URLSearchParams(location.search).get("return_to") ?? "/";
 	const url = URL.canParse(wanted, location.origin) ? new URL(wanted, location.origin) : null;

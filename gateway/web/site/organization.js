@@ -5,13 +5,13 @@ import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
 /**
- * What a page gets to draw with: the viewer's login, whether the registry takes changes now, and theirs as an owner's, and
- * what loads and draws once more.
+ * The context for drawing a page: the viewer's login, whether the registry accepts changes, whether the viewer can
+ * make them as an owner, and a function that reloads and redraws the page.
  * @typedef {{mine: string, mayChange: boolean, manages: boolean, again: () => Promise<void>}} Scene
  */
 
 const segments = location.pathname.split("/");
-/** Its login, as the address has it. */
+/** The organization's login, from the URL. */
 export const org = decodeURIComponent(segments[segments.length > 2 ? 2 : 1]).toLowerCase();
 
 /** @type {Record<Place, string>} */
@@ -31,7 +31,7 @@ const ADDRESSES = {
 	audit: `/organizations/${org}/settings/audit-log`,
 };
 
-/** Owners' pages, and what one must be allowed to there. @type {Record<string, string>} */
+/** The pages for owners, and the action that each requires. @type {Record<string, string>} */
 const OWNERS = {
 	general: "manage",
 	rules: "manage",
@@ -43,11 +43,12 @@ const OWNERS = {
 	audit: "read_audit_log",
 };
 
-/** What the API says about the viewer and the organization. */
+/** Loads the viewer's role and allowed actions in the organization. */
 const viewer = async () => (await api(`orgs/${org}?include=viewer`).catch(nullIfNotFound))?.data.viewer;
 
 /**
- * Is the viewer a member, or an owner? The session says so, but for site admins and whoever is in very many organizations.
+ * Is the viewer a member or an owner? The session has that information, except for site admins and for users in
+ * 100 or more organizations.
  * @param {import("./core.js").Session} state
  */
 export async function membershipOf({user, organizations, owned_organizations, sign_on_needed}) {
@@ -87,10 +88,10 @@ function withSidebar(owner, here, content) {
 }
 
 /**
- * A page of the organization: `load` begins at once, and what it gives is drawn below the heading. `draw` gives the content,
- * and first the one action of the page, or null.
+ * Draws a page of the organization. `load` starts immediately, and its result is passed to `draw`, which returns
+ * the page's main action (or null) followed by its content.
  * @param {Place} here @param {() => Promise<any>} load @param {(data: any, scene: Scene) => any[]} draw
- * @param {(data: any) => string} [nameOf] on the page of one thing below `here`: what it is called
+ * @param {(data: any) => string} [nameOf] returns the name of the item, on a detail page below `here`
  */
 export function organizationPage(here, load, draw, nameOf) {
 	page(`${texts.places[here]} · ${org}`, async state => {
@@ -145,12 +146,12 @@ export function deleteOrganization(login, call) {
 
 const asked = new URLSearchParams(location.search);
 
-/** A list with numbered pages, at the page of the address. @param {string} path @param {number} [rows] */
+/** Loads the numbered page that the URL selects. @param {string} path @param {number} [rows] */
 export function numbered(path, rows = 50) {
 	return api(`${path}${path.includes("?") ? "&" : "?"}per_page=${rows}&page=${Number(asked.get("page")) || 1}`);
 }
 
-/** The way to the pages before and after it. @param {number} last */
+/** Links to the previous and the next page. @param {number} last */
 export function pages(last) {
 	const now = Number(asked.get("page")) || 1;
 	const link = (/** @type {number} */ number, /** @type {string} */ text, /** @type {string} */ rel) => {
@@ -167,7 +168,7 @@ export function pages(last) {
 	);
 }
 
-/** What searches the list of a page: its words go into the address. @param {string} part @param {string} label */
+/** The search field of a list. It puts its text into the URL. @param {string} part @param {string} label */
 export function searchField(part, label) {
 	return el(
 		"form",
@@ -183,7 +184,7 @@ export function searchField(part, label) {
 	);
 }
 
-/** A field that finds teams by a part of their name, and holds their names in URLs. @param {string} id */
+/** A field that suggests teams by a part of their name. Its value is the slug. @param {string} id */
 export function teamField(id) {
 	return autocompleteField({id, maxlength: "100"}, async (words, read) => {
 		const teams = await read(`orgs/${org}/teams?per_page=8${words && `&q=${words}`}`);
@@ -191,7 +192,10 @@ export function teamField(id) {
 	});
 }
 
-/** A field that finds people by a part of login or name. @param {string} id @param {string} among a list of the API */
+/**
+ * A field that suggests users by a part of their login or name.
+ * @param {string} id @param {string} among a list of the API
+ */
 export function personField(id, among = "users") {
 	return autocompleteField({id, name: id, required: true, maxlength: "80"}, async (words, read) => {
 		if (words === "") return [];
@@ -202,7 +206,7 @@ export function personField(id, among = "users") {
 	});
 }
 
-/** Something to set: what it is, why, and the control. @param {string} title @param {string} why @param {any} control */
+/** A setting with its title, explanation and control. @param {string} title @param {string} why @param {any} control */
 export function rule(title, why, control) {
 	return el(
 		"div",

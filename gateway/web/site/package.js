@@ -145,13 +145,13 @@ async function versionAddress(reference) {
 page(full, async ({user}) => {
 	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source`).catch(nullIfNotFound);
 	if (found === null) {
-		// what belongs to a package stands at its own address
+		// the package's other pages have their own URLs
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
 		return shorter === location.pathname ? notFoundPage() : redirectTo(shorter + location.search);
 	}
 	const about = found.data,
 		own = new URL(about.html_url).pathname;
-	// from a former name, or GitHub's address
+	// the URL has a former name or GitHub's form
 	if (decodeURIComponent(own) !== decodeURIComponent(location.pathname))
 		return redirectTo(own + location.search + location.hash);
 	const reference = new URLSearchParams(location.search).get("version");

@@ -29,7 +29,10 @@ const owner = location.pathname === "/" ? null : decodeURIComponent(location.pat
 const asked = new URLSearchParams(location.search);
 const FILTERS = ["q", "visibility", "repository", "creator"];
 
-/** This page with other parameters; a new filter begins at the newest. @param {Record<string, string>} changes */
+/**
+ * This page's URL with changed parameters. A new filter starts at the first page.
+ * @param {Record<string, string>} changes
+ */
 function address(changes) {
 	const query = new URLSearchParams(location.search);
 	query.delete("after");
@@ -37,7 +40,7 @@ function address(changes) {
 	return `${location.pathname}${query.size > 0 ? `?${query}` : ""}`;
 }
 
-/** As the gateway has preloaded it, where there is no filter. */
+/** The request's path. Without a filter, it must match the one that the gateway preloads. */
 function request() {
 	const parts = [`after=${encodeURIComponent(asked.get("after") ?? "")}`, `per_page=${ROWS}`];
 	if (owner !== null) parts.push(`owner=${owner}`);
@@ -46,7 +49,10 @@ function request() {
 	return `packages?${parts.join("&")}`;
 }
 
-/** What one may choose among the packages. It counts when a field is left, or by Enter. @param {string | null} mine null if signed out */
+/**
+ * The filter form. A filter applies when its field loses the focus, or on Enter.
+ * @param {string | null} mine null if signed out
+ */
 function filters(mine) {
 	const [creator, people] = personField("creator");
 	const repository = autocompleteField(
@@ -118,7 +124,7 @@ function filters(mine) {
 	return form;
 }
 
-/** Three commands that end in a package here. @param {string} login @param {string} place */
+/** The three commands that push a first package. @param {string} login @param {string} place */
 function firstPush(login, place) {
 	const token = el("a", {href: "/settings/tokens/new?scopes=write:packages&description=docker"}, t.makeToken);
 	const commands = [
@@ -153,7 +159,10 @@ function emptyState({user, organizations}) {
 	return el("div", {class: "empty"}, icon("box"), el("h2", null, t.noPackages), el("p", null, t.noPackagesWhy));
 }
 
-/** Somebody who sees packages of others only. @param {import("./core.js").Session} state @param {Api.Package[]} packages */
+/**
+ * Is this a user who has no packages and no organizations yet?
+ * @param {import("./core.js").Session} state @param {Api.Package[]} packages
+ */
 function isNewcomer({user, organizations}, packages) {
 	return (
 		user !== null &&
@@ -174,7 +183,10 @@ function ownerLinks({user, organizations}) {
 	);
 }
 
-/** Organizations that hide their packages until one has signed in through them. @param {import("./core.js").Session} state */
+/**
+ * Notices for organizations that hide their packages until the user completes single sign-on.
+ * @param {import("./core.js").Session} state
+ */
 function ssoNotices({sign_on_needed}) {
 	return sign_on_needed
 		.filter(org => owner === null || org === owner)

@@ -24,7 +24,7 @@ function chart(days) {
 	return svg;
 }
 
-/** The same for those who do not see the bars. @param {Day[]} days */
+/** The same data as a table, for screen readers. @param {Day[]} days */
 function table(days) {
 	return el(
 		"div",
@@ -44,7 +44,10 @@ function table(days) {
 	);
 }
 
-/** Those of the last days, together and one by one, and all. @param {{days: Day[], download_count: number}} downloads */
+/**
+ * The recent pulls, in total and by day, and the all-time total.
+ * @param {{days: Day[], download_count: number}} downloads
+ */
 export function pulls({days, download_count}) {
 	const month = days.reduce((sum, day) => sum + day.download_count, 0);
 	return [

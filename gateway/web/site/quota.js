@@ -3,7 +3,10 @@ import {el, fieldError, showDialog, t} from "./core.js";
 
 const GB = 1e9;
 
-/** @param {string} path whose quota, below /api/v3 @param {(path: string, options?: any) => Promise<any>} call what asks the API */
+/**
+ * @param {string} path the account or package, below /api/v3
+ * @param {(path: string, options?: any) => Promise<any>} call sends the API requests
+ */
 export async function askQuota(path, call) {
 	const {data: now} = await call(`${path}/quota`);
 	const field = (/** @type {string} */ id, /** @type {string} */ label, /** @type {number | null} */ value, /** @type {number} */ unit) =>

@@ -22,7 +22,7 @@ function address(after) {
 	return `/search?${new URLSearchParams({q: words, ...(after && {after})})}`;
 }
 
-/** Packages, where the next ones begin, and accounts: only by words, since a name with a slash is a package's. */
+/** Returns packages, the next cursor and accounts. A query with a slash matches only packages. */
 async function runSearch() {
 	const after = asked.get("after") ?? "";
 	const query = new URLSearchParams({after, per_page: String(ROWS), ...(name && {q: name})});

@@ -54,18 +54,21 @@ async function draw() {
 	fill(top, await packageHeader(here, "settings", about));
 }
 
-/** Changes something, and shows all as it is then. @param {() => Promise<any>} [work] */
+/** Makes a change, then reloads and redraws the settings. @param {() => Promise<any>} [work] */
 async function save(work) {
 	const focused = document.activeElement?.id;
 	await work?.();
 	about = (await api(SHOWN)).data;
-	if (about.access === null) return location.reload(); // that was the caller's own right to be here
+	if (about.access === null) return location.reload(); // the caller has lost the admin role
 	await draw();
 	document.getElementById(focused || "")?.focus();
 	showToast(t.saved);
 }
 
-/** A button that does something at once; what goes wrong stands below. @param {string} text @param {() => Promise<any>} work */
+/**
+ * A button that acts immediately, and shows any error below it.
+ * @param {string} text @param {() => Promise<any>} work
+ */
 function button(text, work, attributes = {}) {
 	const made = el(
 		"button",
@@ -75,7 +78,10 @@ function button(text, work, attributes = {}) {
 	return made;
 }
 
-/** Whoever changes this types the name first. @returns {[HTMLElement, () => void]} the field, and what checks it */
+/**
+ * Requires the user to type the package's name.
+ * @returns {[HTMLElement, () => void]} the field, and a function that validates it
+ */
 function confirmation() {
 	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
 	return [
@@ -230,7 +236,7 @@ function ownership() {
 	);
 }
 
-/** In the place of the page, since the package is gone: the way back. */
+/** Replaces the page after the package was deleted, and offers to restore it. */
 async function gone() {
 	const {data} = await api(`${path.split("/packages/")[0]}/deleted-packages?per_page=100`).catch(() => ({
 		data: [],

@@ -8,7 +8,7 @@ import {numbered, org, organizationPage, pages, rule} from "./organization.js";
 const path = `orgs/${org}/sso`;
 const authorizations = `orgs/${org}/credential-authorizations`;
 
-/** The first tokens come with the issuer. */
+/** The first page of tokens is included with the issuer. */
 const load = async () => {
 	const [found, later, {sign_in}] = await Promise.all([
 		api(`${path}?include=authorized_tokens`).catch(nullIfNotFound),

@@ -11,7 +11,7 @@ const path = `orgs/${org}/teams/${slug}`;
 const ROLES = /** @type {[Role, string][]} */ (Object.entries(texts.roles));
 const PERMISSIONS = /** @type {[string, string][]} */ (Object.entries(texts.permissions));
 
-/** The first members come with the team. */
+/** The first page of members is included with the team. */
 const load = async () => {
 	const [{data: team}, later] = await Promise.all([
 		api(`${path}?include=viewer,members,repositories,packages`),
@@ -20,7 +20,10 @@ const load = async () => {
 	return {team, members: later?.data ?? team.members};
 };
 
-/** Takes something from the team after a question. @param {string} what @param {Team} team @param {string} address @param {Scene} scene */
+/**
+ * A button that removes something from the team after confirmation.
+ * @param {string} what @param {Team} team @param {string} address @param {Scene} scene
+ */
 function removeButton(what, team, address, {again}) {
 	const remove = () =>
 		showDialog(
@@ -88,7 +91,7 @@ function repositoryRow(repository, team, scene) {
 	);
 }
 
-/** A package that the team was given. @param {Api.TeamPackage} grant */
+/** A package on which the team has a role. @param {Api.TeamPackage} grant */
 function packageRow({package: one, role}) {
 	return el(
 		"tr",

@@ -3,7 +3,7 @@
 import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, t, table, whileBusy} from "./core.js";
 
 /**
- * Whose tokens: `path` in the API, the login for docker, and the scopes that they may have beside those of packages.
+ * The holder of tokens: their `path` in the API, the username for docker, and the scopes other than package scopes.
  * @typedef {{path: string, login: string, others: string[]}} Holder
  */
 
@@ -37,7 +37,7 @@ function lastUseOf(token) {
 	return el("span", {class: old ? "soon" : ""}, token.last_used_at === null ? t.never : ago(token.last_used_at));
 }
 
-/** @param {Api.Token} token @param {Holder} holder @param {any} [more] stands below its name */
+/** @param {Api.Token} token @param {Holder} holder @param {any} [more] shown below its name */
 function tokenRow(token, holder, more) {
 	const revoke = () =>
 		showDialog(
@@ -121,7 +121,7 @@ function tokenRequestOf(form) {
 	};
 }
 
-/** The one time that the text is there. @param {string} text @param {string} login @param {string} note */
+/** Shows a new token, which is possible only once. @param {string} text @param {string} login @param {string} note */
 function revealToken(text, login, note) {
 	let copied = false;
 	const field = el("input", {
@@ -154,7 +154,10 @@ function revealToken(text, login, note) {
 	);
 }
 
-/** @param {Holder} holder @param {(token: Api.TokenWithText) => void} done @param {URLSearchParams} [asked] what it begins with */
+/**
+ * @param {Holder} holder @param {(token: Api.TokenWithText) => void} done
+ * @param {URLSearchParams} [asked] the initial values
+ */
 function newToken({path, others}, done, asked = new URLSearchParams()) {
 	const wanted = (asked.get("scopes") ?? "").split(/[\s,]+/).filter(Boolean);
 	const right = Object.entries(RIGHTS).find(([, scopes]) => scopes.join() === wanted.join())?.[0];
@@ -276,10 +279,10 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 }
 
 /**
- * The tokens of a holder: a button for another one, the place where it is made, and the table.
+ * Returns the button that creates a token, the container for its form, and the table of the holder's tokens.
  * @param {Holder} holder @param {Api.Token[]} tokens
- * @param {{empty: string, open?: boolean, asked?: URLSearchParams, more?: (token: Api.Token) => any}} options `open`: the form is
- * there at once; `more`: what stands below the name of a token
+ * @param {{empty: string, open?: boolean, asked?: URLSearchParams, more?: (token: Api.Token) => any}} options
+ *   `open`: show the form immediately; `more`: the content below a token's name
  */
 export function tokenManager(holder, tokens, {empty, open, asked, more}) {
 	const draw = (/** @type {Api.Token} */ token) => tokenRow(token, holder, more?.(token));

@@ -4,7 +4,10 @@ import {tokenManager} from "./token.js";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log"];
 
-/** Whether a token counts for an organization, and what changes that. @param {Api.Token} token @param {Api.TokenSso} demand */
+/**
+ * Whether a token is authorized for an organization, and the control that changes it.
+ * @param {Api.Token} token @param {Api.TokenSso} demand
+ */
 function authorization(token, {organization: org, login_url, signed_in, authorized}) {
 	const line = el("div", {class: "quiet"});
 	const draw = (/** @type {boolean} */ counts) =>
@@ -37,7 +40,7 @@ function authorization(token, {organization: org, login_url, signed_in, authoriz
 	return line;
 }
 
-/** The same of a token that was made just now: it is authorized nowhere. @param {Api.Token} token */
+/** The same for a new token, which is not authorized anywhere yet. @param {Api.Token} token */
 function newTokenAuthorizations(token) {
 	const place = el("div");
 	loadInto(place, async () =>

@@ -44,7 +44,7 @@ function address(parameters) {
 }
 
 /**
- * What the view, the finder or a link to a tag asks for.
+ * Loads the versions that the view, the search or a link to a tag selects.
  * @returns {Promise<{data: Version[], next: string | null, role: string | null, counts: string, nextPage?: number}>}
  */
 async function versions() {
@@ -64,7 +64,7 @@ async function versions() {
 	return {...found, next: null, nextPage: number < last ? number + 1 : 0};
 }
 
-/** The view and the filter as they are, with another place. @param {Record<string, string>} place */
+/** The URL of another page with the same view and filter. @param {Record<string, string>} place */
 function here(place) {
 	return address({view: view === "tags" ? "" : view, q: sought, sort: order === "created" ? "" : order, ...place});
 }
@@ -91,7 +91,10 @@ function isListed(version) {
 /** Deleted versions have no page. @param {Version} version */
 const pageOf = version => (view === "deleted" ? null : below(version.id));
 
-/** Its tags; without any what it belongs to, by a name of this page. @param {Version} version @param {Version[]} versions */
+/**
+ * A version's tags or, without any, the version that it belongs to, named as on this page.
+ * @param {Version} version @param {Version[]} versions
+ */
 function nameOf(version, versions) {
 	const tags = tagsOf(version).toSorted((a, b) => Number(matches(b)) - Number(matches(a))),
 		href = pageOf(version);
@@ -265,13 +268,13 @@ function emptyState() {
 	);
 }
 
-/** How many a tab has: "tags=412, versions=10000, deleted=1000+". @param {string} counts @param {string} view */
+/** A tab's count, from "tags=412, versions=10000, deleted=1000+". @param {string} counts @param {string} view */
 function tabCount(counts, view) {
 	const [, number, more] = new RegExp(`${view === "all" ? "versions" : view}=(\\d+)(\\+?)`).exec(counts) ?? [];
 	return number && [" ", el("span", {class: "count"}, count(Number(number)), more)];
 }
 
-/** What deletes comes when somebody wants to. */
+/** The deletion dialogs are loaded on demand. */
 const deleting = () => import("./deletion.js");
 
 page(`${full} · ${t.versions}`, async state => {
