@@ -175,8 +175,6 @@ report_disabled_webhooks() {
 			"deliver to the same URLs"
 }
 
-# trap_interrupts: from now on they end what `perform` does, and not this program, which has something to put right. A
-# terminal or a connection that is gone hears no more.
 interrupted=no
 # trap_interrupts: makes signals abort run_sql_script instead of this script, which has to restart the registry. Output
 # is discarded once the terminal or pipe has closed.
@@ -236,7 +234,7 @@ list_nodes_where() {
 }
 
 # await_keeper: sets `outcome`: adopt if the keeper waits for an operator, adopted if it does not, and absent if storage
-# daemons are missing. The keeper decides some seconds after it has heard all of them.
+# daemons are missing. The keeper decides some seconds after all of them have reported.
 await_keeper() {
 	local begin=$SECONDS calm=$SECONDS told=$SECONDS absent
 	say "waiting for the storage daemons to register"

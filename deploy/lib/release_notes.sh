@@ -16,14 +16,14 @@ list_changes() {
 	"${notes_git[@]}" log --no-merges --no-show-signature --format=$'\x01%s' --name-only \
 		"${since:+$since..}HEAD" -- |
 		awk '
-		function tell() {
+		function print_change() {
 			if (programs && subject !~ /^(tests?|docs?|readme|README|style|bench|manual|release)[\/,: ]/)
 				print (manual ? "new" : "other"), subject
 		}
-		/^\001/ { tell(); subject = substr($0, 2); programs = manual = 0; next }
+		/^\001/ { print_change(); subject = substr($0, 2); programs = manual = 0; next }
 		/^deploy\/docs\// { manual = 1; next }
 		/^(gateway|metadb|storage|proto|deploy)\// && !/README/ { programs = 1 }
-		END { tell() }'
+		END { print_change() }'
 }
 
 # group_changes KIND: formats the output of list_changes as Markdown lists, grouped by area
