@@ -1,4 +1,4 @@
-"""Five daemons, two of them behind a cable that can be cut; every process has a clock of its own."""
+"""Fixtures: five daemons, two of them behind a link that can be cut. Every process has its own clock."""
 
 import os
 import random

@@ -24,7 +24,7 @@ class Members:
         self.done = {}  # command → how often it was accepted, and refused
 
     def nodes(self, *words):
-        """What the command says afterwards; None: it was refused, or there is no database now."""
+        """The command's output, or None if it was rejected or the database is unavailable."""
         try:
             said = json.loads(self.cluster.metadb("nodes", *words, "--json", timeout=300))
         except (Failed, json.JSONDecodeError):
@@ -47,7 +47,7 @@ class Members:
             self.cluster, "SELECT count(*) FROM node WHERE uuid = %s AND retired_at IS NOT NULL", found[-1]) > 0
 
     def renew(self):
-        """Whoever has left joins with an empty disk."""
+        """A daemon that has left rejoins with an empty disk."""
         for name in self.names:
             process = self.processes.all[name]
             if not process.free.acquire(blocking=False):
@@ -61,7 +61,7 @@ class Members:
                     process.start()
                     self.done["renewed"] = self.done.get("renewed", 0) + 1
             except psycopg2.Error:
-                pass  # it is away, and the next look tells
+                pass  # it is down; the next check decides
             finally:
                 process.free.release()
 

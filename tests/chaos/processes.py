@@ -15,11 +15,11 @@ from harness.whole import wait_for
 
 
 class Process:
-    """Started as deploy/up has, but that nobody waits for it."""
+    """Starts it as deploy/up did, without waiting for it."""
 
     def __init__(self, cluster, name, prefix=(), flags=()):
         self.cluster, self.name = cluster, name
-        self.free = threading.Lock()  # held by whoever does something to it
+        self.free = threading.Lock()  # held while a fault is injected
         self.clock = cluster.dir / "run" / f"{name}.skew"
         self.skew(0)
         environment, command = cluster.command(name)
@@ -110,7 +110,7 @@ class Processes:
 
     @contextlib.contextmanager
     def one(self, chance: random.Random, part=""):
-        """Some process to which nobody else does anything."""
+        """A random process that no other fault is affecting."""
         while True:
             process = self.all[chance.choice(sorted(name for name in self.all if part in name))]
             if process.free.acquire(blocking=False):
@@ -123,13 +123,13 @@ class Processes:
 
     @contextlib.contextmanager
     def alone(self):
-        """Nobody else does anything to any process."""
+        """Excludes faults on all processes."""
         with contextlib.ExitStack() as held:
             for process in self.all.values():
                 held.enter_context(process.free)
             yield
 
-    # what goes wrong, each for some seconds
+    # faults, each lasting a few seconds
 
     def crash(self, chance):
         with self.one(chance) as process:

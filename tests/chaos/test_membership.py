@@ -27,14 +27,14 @@ def await_database(cluster):
 
 
 def dump(cluster):
-    """As the manual says."""
+    """Follows the procedure in the manual."""
     await_database(cluster)
     run("pg_dump", "--format=custom", "--exclude-table-data=rights_change", f"--file={cluster.dir}/dump",
         cluster.env["PACKHOUSE_DATABASE_URL"], timeout=600)
 
 
 def restore(cluster, processes):
-    """As the manual says."""
+    """Follows the procedure in the manual."""
     url = cluster.env["PACKHOUSE_DATABASE_URL"]
     for name in SETTLED:
         processes.all[name].kill()

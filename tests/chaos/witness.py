@@ -60,7 +60,7 @@ class Witness(Client):
             self.call("GET", f"/v2/{self.package}/manifests/{self.random.choice(self.gone)}", 404)
 
     def verify(self):
-        """When nothing is wrong any more, and nobody writes."""
+        """Call it after all faults and writes have ended."""
         self.look()
         for digest in self.gone:
             self.call("GET", f"/v2/{self.package}/manifests/{digest}", 404)
@@ -84,7 +84,7 @@ class Witnesses(Load):
 
     @contextlib.contextmanager
     def paused(self):
-        """Nobody asks anything."""
+        """Pauses all requests."""
         with contextlib.ExitStack() as turns:
             for client in self.clients:
                 turns.enter_context(client.turn)

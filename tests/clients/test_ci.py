@@ -19,7 +19,7 @@ CI = ROOT / "deploy/ci"
 
 
 class Forge(Issuer):
-    """It signs tokens for its jobs; those of GitHub ask for them."""
+    """Signs tokens for its jobs. GitHub's jobs request them."""
 
     SECRET = "secret-of-the-job"
 
@@ -77,7 +77,7 @@ class Runner:
 
 
 def run_action(runner, given, **variables):
-    """What GitHub makes of action.yml with these inputs: (status, log)"""
+    """Runs action.yml with these inputs as GitHub would. Returns (status, log)."""
     action = yaml.safe_load((CI / "action.yml").read_text(encoding="utf-8"))
     assert given.keys() <= action["inputs"].keys()
     inputs = {name: given.get(name, about.get("default")) for name, about in action["inputs"].items()}
@@ -98,7 +98,7 @@ def test_github_job_logs_in_and_pushes(http_site, forge, docker, docker_archive,
     runner = job_of_github(tmp_path, forge, "docker", DOCKER_HOST=docker.socket)
     status, log = run_action(runner, {"registry": f"http://{http_site.registry}"})
     assert status == 0, log
-    # Tokens are in the log where GitHub is told to hide them, and nowhere else.
+    # Tokens appear in the log only in GitHub's masking commands.
     assert len(re.findall(r"^::add-mask::(eyJ|ph_)[\w.-]+$", log, flags=re.M)) == 2
     assert not re.search(r"eyJ|ph_|" + forge.SECRET, re.sub("^::add-mask::.*$", "", log, flags=re.M)), log
     docker("load", "-i", docker_archive)

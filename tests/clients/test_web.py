@@ -91,7 +91,7 @@ class World:
                       "chromium": shutil.which("chromium-headless-shell")}
 
     def fill_house(self):
-        """An organization whose people and teams change; names are texts that anybody may write."""
+        """An organization whose members and teams change. Its names are untrusted text."""
         self.house = f"house-{self.user.login}"
         self.cluster.new_organization(self.house, self.user.login)
         ok(self.ask("PATCH", "user", {"name": HOSTILE[:200]}))
@@ -117,7 +117,7 @@ class World:
         return org
 
     def guard(self):
-        """An organization that requires single sign-on, through an issuer to which nobody goes here."""
+        """An organization that requires single sign-on, through an issuer that is never contacted."""
         self.guarded, issuer = f"guarded-{self.user.login}", "http://127.0.0.1:9"
         self.add_issuer(issuer, {"client_id": "registry"})
         self.cluster.new_organization(self.guarded, self.user.login)
@@ -132,7 +132,7 @@ class World:
         ok(self.cluster.admin("PUT", f"{path}/sign-in", sign_in), 200)
 
     def welcome(self):
-        """An issuer through which somebody signs in who has no password, and no account before."""
+        """An issuer for the sign-in of a user who has no password and no account yet."""
         self.provider = Provider([Key("ES256", "web")])
         self.provider.person = {"sub": "a guest", "preferred_username": f"guest-{self.user.login}"}
         self.add_issuer(self.provider.url, {
@@ -173,7 +173,7 @@ class World:
         return self.ask("GET", f"orgs/{self.org}/packages/container/{name}/versions", None).json()[0]["id"]
 
     def push_hostile(self, registry):
-        """Labels, README and the name of a token are texts that anybody may write."""
+        """Labels, the README and a token's name are untrusted text."""
         name = f"{self.org}/hostile"
         ok(self.ask("POST", f"orgs/{self.org}/repos", {"name": "hostile", "description": HOSTILE[:300]}), 201)
         ok(self.ask("PUT", f"repos/{self.org}/hostile/readme", {"content": base64.b64encode(README.encode()).decode()}))
@@ -260,7 +260,7 @@ def test_ui_works_over_https(browser, https_site):
 
 
 def test_picture_for_the_readme(browser):
-    """build/package.png is how the page looks now; tests/clients/README.md says how it gets into README.md."""
+    """Writes build/package.png. tests/clients/README.md explains how it gets into README.md."""
     picture = ROOT / "build/package.png"
     picture.unlink(missing_ok=True)
     address = showcase.make(browser.world.cluster, set_password)

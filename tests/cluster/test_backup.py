@@ -70,7 +70,7 @@ def is_clean(cluster):
 
 @pytest.mark.quick
 def test_restore_recovers_deleted_images(cluster, folder):
-    """Each image that was whole at the moment of the backup can be pulled; what came later is told, and gone."""
+    """Every image that was complete at the time of the backup can be pulled. Later ones are reported as lost."""
     user = cluster.new_user(("write:packages", "delete:packages"))
     registry = user.registry()
     images = {}
@@ -106,7 +106,7 @@ def test_restore_recovers_deleted_images(cluster, folder):
     assert all_images(cluster, user, images) == images
     assert key_file.read_text(encoding="ascii").split() == keys
     assert "problem:" not in packhouse(cluster, "secrets")
-    assert cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0  # nothing is deleted before somebody says so
+    assert cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0  # nothing is deleted before the adoption
     packhouse(cluster, "adopt")
     assert cluster.admin("GET", f"users/{later.login}").status_code == 404
     user.registry().push_image(f"{user.login}/kept", "again", [random_bytes(1000)])
@@ -139,7 +139,8 @@ def group_of(restore):
 @pytest.mark.parametrize("interrupt", [group_of, subprocess.Popen.terminate, subprocess.Popen.kill],
                          ids=["ctrl-c", "its process is ended", "its process is killed"])
 def test_interrupted_restore_blocks_no_requests(cluster, folder, interrupt):
-    """It waits for somebody who reads the old rows. Pushes and pulls go on meanwhile, and when it was ended there."""
+    """The restore waits for a reader of the old rows. Pushes and pulls continue meanwhile, and after it is
+    interrupted."""
     user = cluster.new_user()
     layers = [random_bytes(1000)]
     with contextlib.closing(cluster.database()) as reader, reader.cursor() as cursor:
@@ -182,7 +183,7 @@ def test_an_interrupted_restore_changes_nothing(cluster, folder):
 
 
 def test_truncated_file_is_copied_again(cluster, folder):
-    """It is newer than its original. The folder may be given as one sees it from here."""
+    """The copy is newer than its original. The directory may be a relative path."""
     disk, = (folder / "disks").iterdir()
     segment = max(disk.rglob("*"), key=lambda path: path.stat().st_size if path.is_file() else 0)
     os.truncate(segment, segment.stat().st_size // 2)
@@ -209,8 +210,8 @@ def lose_system_disk(cluster):
 
 
 def test_restore_into_an_empty_directory_is_isolated_from_the_original(cluster, folder):
-    """As on another machine; but the first registry still runs, and hears nothing of the second, even if its settings
-    lead there. What survives of the second one's disks is used."""
+    """A restore as on another machine, while the first registry still runs. The second never contacts it, even if its
+    settings point there, and reuses its own surviving disks."""
     backup = max(folder.glob("20*"))
     with open(backup / "packhouse.options", "a", encoding="ascii") as options:
         options.write(f"set=database.url={cluster.env['PACKHOUSE_DATABASE_URL']}\n"

@@ -39,7 +39,7 @@ def ports_towards(port):
 
 
 def test_connections_dropped_by_a_firewall_are_replaced(cluster, user):
-    """What is sent on them vanishes, and nobody is told. New ones work."""
+    """Data on existing connections is silently dropped. New connections work."""
     if not may_lay():
         pytest.skip("only root in a network of its own can lose packets")
     registry, name = user.registry(), f"{user.login}/forgotten"
@@ -53,7 +53,7 @@ def test_connections_dropped_by_a_firewall_are_replaced(cluster, user):
             run("iptables", "-A", "INPUT", "-p", "tcp", "--sport", near, "--dport", far, "-j", "DROP")
     try:
         start = time.monotonic()
-        assert registry.pull_image(name, "v1")[1] == layers  # the first silence costs time, and no answer
+        assert registry.pull_image(name, "v1")[1] == layers  # the first timeout costs time, but no request fails
         print(f"the first pull took {time.monotonic() - start:.2f} s")
         registry.push_image(name, "v2", [random_bytes(2000)])
     finally:
@@ -61,7 +61,7 @@ def test_connections_dropped_by_a_firewall_are_replaced(cluster, user):
 
 
 def test_a_command_waits_for_a_busy_server(cluster):
-    """Nobody repeats a command, so it waits longer for its connection than a gateway does."""
+    """A command is not retried, so it waits longer for its connection than a gateway does."""
     with socket.create_server(("127.0.0.1", 0)) as busy:
         address = cluster.env["PACKHOUSE_DATABASE_URL"].replace(
             f":{cluster.ports()['postgres']}/", f":{busy.getsockname()[1]}/")

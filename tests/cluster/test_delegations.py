@@ -237,7 +237,7 @@ def test_nothing_acts_for_a_creator_who_lost_access(cluster, receiver, how):
 
 
 class Member:
-    """An organization with a plain member, who is the admin of the package `app` because he pushed it first."""
+    """An organization with an ordinary member, who is the admin of the package `app` as its first pusher."""
 
     def __init__(self, cluster):
         self.owner, self.member = Person(cluster, SCOPES), Person(cluster, SCOPES)

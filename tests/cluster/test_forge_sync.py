@@ -42,7 +42,7 @@ def test_sync_with_github(world, github):
     assert world.shares("web") == {world.c: "write", "core": "maintain"}
     assert world.follow(github, name=github.name) == []
 
-    # b leaves, c may only read, web and core have new names, a is nobody's maintainer, and f owns it
+    # b leaves, c may only read, web and core are renamed, a maintains no team, and f is an owner
     github.members.remove(world.b)
     github.members.remove(world.f)
     github.owners.append(world.f)
@@ -88,7 +88,7 @@ def test_sync_with_gitea(world):
 
 
 def test_sync_with_gitlab(world):
-    """Levels count in all groups below, and guests are nobody."""
+    """Levels apply to all subgroups, and guests get no role."""
     forge, top = GitLab(), f"{world.org}-there"
     forge.groups = {top: {world.owner.login: 50, world.a: 20, world.b: 10}, f"{top}/back": {world.a: 30, world.c: 40},
                     "others": {world.d: 50}}
@@ -111,7 +111,7 @@ def test_sync_with_gitlab(world):
 
 
 def test_mass_removal_needs_confirmation(world, github):
-    """Nobody loses anything until somebody confirms it; who is new comes all the same."""
+    """No access is removed until an operator confirms it. New members are still added."""
     github.teams, github.repositories, last = {}, {}, github.members.pop()
     world.follow(github, name=github.name)
     before = world.members()
@@ -128,7 +128,7 @@ def test_mass_removal_needs_confirmation(world, github):
 
 
 def at(end, status, body, **headers):
-    """That answer for paths with this end."""
+    """Returns that response for paths with this suffix."""
     return lambda path, _query: path.endswith(end) and (
         status, body, {key.replace("_", "-"): value for key, value in headers.items()}) or None
 
@@ -166,7 +166,7 @@ def test_forge_error_removes_no_access(followed, odd, words):
 
 
 def test_list_change_during_paging_removes_no_access(followed):
-    """Somebody leaves while a list is read, so that another one is on none of its pages."""
+    """A member leaves while a list is read, so that another member is on none of its pages."""
     world, forge = followed
     forge.members.append(world.b)
     missing = iter([True])
@@ -192,7 +192,7 @@ def test_only_allowed_private_addresses_are_contacted(followed):
 
 
 def test_users_are_matched_by_oidc_subject(cluster, world, github):
-    """By the issuer's subject. The same login there is somebody else."""
+    """Users are matched by the issuer's subject. The same login on the forge is a different user."""
     issuer = f"https://{world.org}.example"
     ok(cluster.admin("POST", "admin/issuers", {"issuer": issuer, "audience": "x"}), 201)
     github.owners, github.members = [world.a], ["octo.cat", world.b]
@@ -217,7 +217,7 @@ def test_invalid_sync_file_is_reported(followed, change, words):
 
 
 def test_keeper_syncs_in_the_background(cluster, world, github):
-    """Who leaves there pulls no more here; who comes here for the first time has what waits."""
+    """A user who leaves on the forge can no longer pull. A new account gets its pending permissions."""
     new = f"{world.org}-new"
     github.members.append(new)
     package = f"{world.org}/app"

@@ -28,7 +28,7 @@ def cluster(start_cluster):
 
 
 class Receiver(Mock):
-    """Takes messages at 127.0.0.1, or at ::1, which nobody has allowed."""
+    """Receives messages at 127.0.0.1, or at ::1, which is not an allowed address."""
 
     def __init__(self, host="127.0.0.1"):
         self.got, self.status, self.talks = [], 204, False
@@ -70,7 +70,7 @@ def an_organization(cluster, owner):
 
 
 def tried(owner, path):
-    """What came of the last message, once it was sent."""
+    """The result of the last message, once it was sent."""
     wait_for("it was not sent", lambda: owner.get(f"{path}/deliveries")[0]["status"] != "pending")
     return owner.get(f"{path}/deliveries")[0]
 
@@ -135,7 +135,7 @@ def test_webhook_api_is_compatible_with_github_clients(owner, org):
 
 
 def test_query_string_cannot_select_the_webhook_owner(cluster, owner):
-    """Webhooks of the registry are told of all private packages."""
+    """Registry-wide webhooks receive the events of all private packages."""
     receiver = Receiver()
     wanted = {"config": {"url": receiver.url}}
     made = ok(owner.ask("POST", "user/hooks?ref=/api/v3/admin/hooks", wanted), 201).json()
@@ -159,7 +159,7 @@ def test_endless_response_body_counts_as_delivered(owner, org):
 
 
 def test_one_owner_cannot_occupy_all_senders(cluster, owner, org):
-    """Their receiver takes its time: it is asked by some of them at once, never by all senders."""
+    """Their receiver is slow. Several senders contact it at once, but never all of them."""
     slow, other, person, crowd = Receiver(), Receiver(), Person(cluster), 20
     hooks = [ok(owner.ask("POST", f"orgs/{org}/hooks", {"config": {"url": slow.url}}), 201).json()["id"]
              for _ in range(crowd)]
@@ -181,7 +181,7 @@ def test_one_owner_cannot_occupy_all_senders(cluster, owner, org):
 
 
 def test_quota_warning_is_delivered_once(cluster, owner, org):
-    """Each is told once, though pushes go on."""
+    """Each warning is delivered once, although pushes continue."""
     receiver, registry, bound = Receiver(), owner.registry(), {"warn_size": 10000}
     config = {"url": receiver.url, "content_type": "json"}
     hook = ok(owner.ask("POST", f"orgs/{org}/hooks", {"events": ["quota"], "config": config}), 201).json()
@@ -227,7 +227,7 @@ def test_private_addresses_are_refused(owner, org):
 
 @pytest.mark.skipif(not may_lay(), reason="only where this network is the test's own")
 def test_public_addresses_of_the_registry_are_refused(owner, org):
-    """One that its machine has; nobody else is there, whatever it looks like."""
+    """An address of this machine, so no other host is contacted."""
     run("ip", "address", "add", "203.0.113.7/32", "dev", "lo")
     receiver = Receiver("203.0.113.7")
     try:

@@ -39,7 +39,7 @@ class Host:
         self.options = ["--build-dir", cluster.build_dir, "--no-build", "--no-install"]
         for disk in self.disks:
             disk.mkdir()
-        # Both namespaces live as long as somebody is in them.
+        # Both namespaces exist for as long as a process is in them.
         self.holder = subprocess.Popen(
             ["unshare", "--net", "--uts", "sh", "-c", 'hostname "$0" && echo && exec sleep infinity', self.name],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
@@ -70,7 +70,7 @@ class Host:
         return found
 
     def lose(self):
-        """Its cable is pulled, so nobody is told that its processes die."""
+        """Its link is cut first, so the other hosts do not see its connections close."""
         run("ip", "link", "set", self.cable, "down")
         pids = self.pids()
         for pid in pids:
@@ -138,7 +138,7 @@ def invite(cluster, *options):
 
 
 def changed(invitation, **values):
-    """An invitation that says something else."""
+    """A copy of the invitation with changed fields."""
     told = json.loads(gzip.decompress(base64.b64decode(invitation)))
     return base64.b64encode(gzip.compress(json.dumps({**told, **values}).encode())).decode()
 
@@ -187,7 +187,7 @@ def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts)
 
 
 def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
-    """Nobody misses an image; what the lost one had is made again on the others."""
+    """Every image stays available, and the lost host's replicas are rebuilt on the others."""
     two, three = hosts
     user = cluster.new_user()
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:
@@ -220,7 +220,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
 
 
 def test_keeper_key_is_rotated_after_a_host_is_compromised(cluster, hosts, tmp_path):
-    """host-3 had a keeper. The others get another key, while all goes on."""
+    """host-3 had a keeper. The others get a new key without downtime."""
     two, three = hosts
     stolen = shutil.copy(three.dir / "data/keys/metadb", tmp_path / "stolen")
     old = cluster.metadb("key", f"--cluster.key_file={stolen}").strip()
@@ -288,7 +288,7 @@ def test_host_leaves_once_its_disk_is_not_needed(cluster, hosts):
         two.packhouse("leave")
     cluster.query("UPDATE upload SET expires_at = now()")  # one that was refused when host-3 was lost would hold it
     change(cluster, "replicas", 2, replicas=2)
-    remove = two.disks[1] / "rm"  # somebody interrupts it, when all but the folder is gone
+    remove = two.disks[1] / "rm"  # interrupted when only the directory is left
     remove.write_text(f'#!/bin/sh\n[ "$*" != "-rf {two.dir}" ] || exit 1\nexec /bin/rm "$@"\n', encoding="ascii")
     remove.chmod(0o755)
     with pytest.raises(Failed, match="could not remove all"):
@@ -317,8 +317,8 @@ def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
 
 
 def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path):
-    """It is made anew, and lacks the roles of hosts. The backup also says what other keepers have to know: each deletes
-    layers by its own settings, also those that the backup needs."""
+    """The database is recreated without the hosts' roles. The backup also warns about other keepers: each deletes
+    layers according to its own settings, even those that the backup needs."""
     assert "packhouse up --set keeper.trash_window=8d`" in first(cluster, "backup", tmp_path).replace(
         "deploy/up", "packhouse up")
     cluster.stop()

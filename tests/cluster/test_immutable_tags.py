@@ -25,7 +25,7 @@ def an_organization(cluster, owner):
 
 
 def denied(answer, *words):
-    """What docker shows, at once and in one line."""
+    """The message that docker shows immediately, on one line."""
     [error] = ok(answer, 403).json()["errors"]
     assert error["code"] == "DENIED" and len(error["message"]) < 200
     assert all(word in error["message"] for word in words), error

@@ -54,7 +54,7 @@ class House:
 
 @pytest.fixture(name="move")
 def command(cluster, front, tmp_path):
-    """move(SOURCE, OPTION…): what the command said. No program that it runs is told a secret as an argument."""
+    """move(SOURCE, OPTION…) returns the command's output. No program that it runs gets a secret as an argument."""
     told = tmp_path / "arguments"
     told.touch()
     for name in ("curl", "jq"):
@@ -126,7 +126,7 @@ def test_all_images_are_imported_once(cluster, docker_registry, front, move):
 
 
 def test_failed_images_are_imported_by_the_next_run(cluster, docker_registry, front, move):
-    """A layer whose connection broke goes on in its middle; what is refused is told, and does not hold up the rest."""
+    """An interrupted layer resumes in the middle. Rejected images are reported and do not block the rest."""
     house = House(cluster, "moved-later")
     registry = docker_registry.registry
     large, lost = random_bytes(300_000), random_bytes(500)
@@ -150,7 +150,7 @@ def test_failed_images_are_imported_by_the_next_run(cluster, docker_registry, fr
 
 
 def test_interrupted_import_leaves_no_tokens_or_processes(cluster, docker_registry, front, move):
-    """Neither tokens nor programs that go on copying; and the next import does the rest."""
+    """No tokens or running processes remain, and the next import completes the copy."""
     house = House(cluster, "moved-halfway")
     docker_registry.registry.push_image("half/way", "1", [random_bytes(100)])
     asked, go_on = threading.Event(), threading.Event()
@@ -218,7 +218,7 @@ def test_locally_rolled_back_tag_is_not_overwritten(cluster, docker_registry, fr
 
 
 def test_tag_is_updated_after_the_source_deletes_its_old_image(cluster, docker_registry, front, move):
-    """Who keeps only the newest there has moved its tag, and nobody has pushed here: the tag follows."""
+    """The source keeps only its newest image and has moved the tag. Without a local push, the tag follows."""
     house = House(cluster, "moved-pruned")
     there = docker_registry.registry
     first = there.push_image("pruned/app", "latest", [random_bytes(100)])
@@ -230,7 +230,7 @@ def test_tag_is_updated_after_the_source_deletes_its_old_image(cluster, docker_r
 
 
 def test_deletion_at_the_source_does_not_fail_the_import(cluster, docker_registry, front, move):
-    """Nor is a repository to which somebody only began to push."""
+    """Nor is a repository that has only an unfinished push."""
     house = House(cluster, "moved-gone")
     there = docker_registry.registry
     there.push_blob("gone/begun", b"a layer without an image")

@@ -43,7 +43,7 @@ def dropped(cluster):
 
 
 def states(cluster, name):
-    """What the gateway's only worker has taken a daemon for so far: up, down, up …"""
+    """The states that the gateway's only worker has seen for a daemon so far: up, down, up …"""
     node = number(cluster, "SELECT id FROM node WHERE name = %s", name)
     return re.findall(rf'storage daemon is (up|down)" node={node} ', cluster.log("gateway-1"))
 
@@ -68,7 +68,7 @@ def push_past_the_comparison(cluster, registry, name):
 
 
 def test_replica_written_after_reconciliation_is_removed(cluster, user):
-    """Nobody has noted that a spare would get one, and it would stay there for a week."""
+    """No row records that a spare gets the chunk, so it would stay there for a week."""
     registry, name = user.registry(), f"{user.login}/late"
     for _ in range(20):  # gateways connect to a daemon when there is something for it
         registry.push_blob(name, random_bytes(1000))

@@ -47,7 +47,7 @@ def test_log_lines_are_json_with_the_trace_id(cluster):
     def is_its_line(row):
         return row.get("rq") == answer.headers["X-Request-Id"] and row["msg"] == "request"
 
-    wait_for("it has no line", lambda: any(map(is_its_line, rows_of(cluster))))  # which is written after the answer
+    wait_for("it has no line", lambda: any(map(is_its_line, rows_of(cluster))))  # which is written after the response
     rows = rows_of(cluster)
     row, = filter(is_its_line, rows)
     assert (row["trace_id"], row["parent_id"], row["status"]) == (trace, parent, answer.status_code)

@@ -49,7 +49,7 @@ def test_non_public_package_is_indistinguishable_from_a_missing_one(cluster, org
 
 
 def test_expired_session_reads_anonymously(cluster, org):
-    """Browsers go on sending its cookie."""
+    """Browsers keep sending its cookie."""
     ended = {"Cookie": "packhouse=s" + "0" * 64}
     base = f"orgs/{org}/packages/container"
     for path in (f"packages?owner={org}", f"{base}/public", f"{base}/public/versions"):
@@ -60,7 +60,7 @@ def test_expired_session_reads_anonymously(cluster, org):
 
 
 def test_cross_origin_reads_require_a_token(cluster, org):
-    """Or each page that somebody opens in a private network could read what is public there."""
+    """Otherwise any page that a user opens in a private network could read the public packages there."""
     user = cluster.new_user(("read:packages",))
     page = {"Origin": "https://page.example", "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "cors"}
     for path in (f"packages?owner={org}", f"orgs/{org}/packages/container/public"):

@@ -37,7 +37,7 @@ def is_clean(cluster):
 
 
 def await_doubts(cluster):
-    """The keeper has heard all disks, and sees that the database is another one."""
+    """All disks have reported, and the keeper has detected that the database was replaced."""
     wait_for("it waits for a word", lambda: cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0)
 
 
@@ -74,7 +74,7 @@ def test_point_in_time_recovery(start_cluster, folder):
 
 
 def test_postgresql_major_upgrade(start_cluster, folder):
-    """Debian has one version: tests/runner/get_tools brings the other, and both are seen in Debian's folder."""
+    """Debian has one version. tests/runner/get_tools provides the other, and both appear in Debian's directory."""
     newer = ROOT / "build/postgres/18"
     if not newer.exists():
         pytest.skip("there is no newer PostgreSQL")
@@ -104,7 +104,7 @@ def test_postgresql_major_upgrade(start_cluster, folder):
 
 @pytest.mark.quick
 def test_a_refused_upgrade_changes_nothing(folder):
-    """Somebody pastes the commands into a terminal, which goes on after one that fails."""
+    """The commands are pasted into a terminal, which continues after one fails."""
     data, programs, deploy = folder / "clone/var/data", folder / "versions/15/bin", folder / "clone/deploy"
     for path in (data / "postgres", programs, deploy):
         path.mkdir(parents=True)
@@ -121,7 +121,7 @@ def test_a_refused_upgrade_changes_nothing(folder):
 
 
 def test_database_password_is_never_a_process_argument():
-    """Also in a folder whose path is too long for a socket: everybody on the machine may read arguments."""
+    """Even in a directory whose path is too long for a socket. All users of the machine can read arguments."""
     said = run("bash", "-c", 'root=$0 dir=/ as_owner=(echo) pg_bin=/bin; for name in common postgres; do'
                ' . "$0/deploy/lib/$name.sh"; done; . "$0/deploy/command/database.sh"; pg_bin=/bin;'
                ' pg_url_of_programs() { echo postgresql://packhouse:secret@127.0.0.1:1/packhouse; }; pg_recovery', ROOT)

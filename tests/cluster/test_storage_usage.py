@@ -44,7 +44,7 @@ def test_each_layer_counts_once(cluster, owner, org):
     [version] = owner.get(f"{packages}/one/versions")
     said = owner.get(f"{packages}/one/versions/{version['id']}/storage")
     assert (said["unique_size"], said["shared_size"]) == (one, len(COMMON))
-    # Whether others have the same says something of their packages.
+    # Shared sizes reveal information about other packages.
     until(owner, f"orgs/{org}/storage", size=one + two + len(COMMON), deleted_size=0, unique_size=None)
     assert ok(cluster.admin("GET", f"orgs/{org}/storage"), 200).json()["unique_size"] > 0
     whole = ok(cluster.admin("GET", "manage/v1/storage?include=packages"), 200).json()["packages"]

@@ -64,7 +64,7 @@ def adoptions(cluster):
                          " ORDER BY id")
 
 
-def assert_pushes_go_on(cluster, load, begin):
+def assert_pushes_continue(cluster, load, begin):
     """By themselves, within seconds; and nothing that was acknowledged is lost."""
     load.await_more(pushed=1)
     print(f"pushes went on after {time.monotonic() - begin:.1f} s")
@@ -81,7 +81,7 @@ def test_clean_switchover_resumes_pushes(cluster, servers):
         begin = time.monotonic()
         servers.primary.control("stop", "--mode=fast")
         servers.promote(standby)
-        assert_pushes_go_on(cluster, load, begin)
+        assert_pushes_continue(cluster, load, begin)
     load.pull_everything()
 
 
@@ -114,11 +114,11 @@ def test_synchronous_failover_resumes_pushes(cluster, servers):
         servers.primary.signal(signal.SIGKILL)
         servers.promote(standby)
         standby.sql("ALTER SYSTEM SET synchronous_standby_names = ''", "SELECT pg_reload_conf()")
-        assert_pushes_go_on(cluster, load, begin)
+        assert_pushes_continue(cluster, load, begin)
     load.pull_everything()
 
 
-def keeper_says(cluster, words):
+def keeper_logs(cluster, words):
     try:
         return words in requests.get(cluster.private("metadb") + "/readyz", timeout=120).text
     except requests.ConnectionError:
@@ -126,19 +126,19 @@ def keeper_says(cluster, words):
 
 
 def assert_waits(cluster, registry, name):
-    """Whoever looks is told what to do. A balancer keeps the gateway, for pulls."""
-    def says_so():  # each worker finds out by itself
+    """The health check reports what to do. A load balancer keeps the gateway, for pulls."""
+    def is_logged():  # each worker detects it separately
         ready = requests.get(cluster.private("gateway-1") + "/readyz", timeout=120)
         lines = ready.text.splitlines()
         return ready.status_code == 200 and len(lines) == 2 and all(
             "reads only: " in line and COMMAND in line for line in lines)
 
-    wait_for("the gateway does not find out", says_so)
+    wait_for("the gateway does not find out", is_logged)
     assert cluster.metrics("gateway-1")["packhouse_gateway_unadopted"] > 0
     wait_for("its log does not say so", lambda: COMMAND in cluster.log("gateway-1"))
     wait_for("clients are not told", lambda: COMMAND in ok(
         registry.call("POST", f"/v2/{name}/blobs/uploads/"), 503).text)
-    wait_for("the keeper does not say so", lambda: keeper_says(cluster, COMMAND))
+    wait_for("the keeper does not say so", lambda: keeper_logs(cluster, COMMAND))
     assert cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0
     wait_for("its log does not say so", lambda: COMMAND in cluster.log("metadb"))
 
@@ -170,7 +170,7 @@ def test_asynchronous_failover_waits_for_an_operator(cluster, servers):
 
 
 def await_position(cluster):
-    """Until the keeper has read where the server stands now, and the daemons have heard of it."""
+    """Waits until the keeper has read the server's position and the daemons have received it."""
     def beat():
         return number(cluster, "SELECT max(beat_at) FROM keeper")
 

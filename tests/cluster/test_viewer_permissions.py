@@ -68,7 +68,7 @@ def test_package_reports_the_allowed_actions_of_each_caller(house):
 
 
 def test_package_includes_its_settings_for_admins(house):
-    """For whoever may change them."""
+    """Only for callers who may change them."""
     path = f"{house.path}open?include=access,aliases"
     ok(house.owner.ask("POST", f"{house.path}open/rename", {"name": "opened"}), 200)
     ok(house.owner.ask("POST", f"{house.path}opened/rename", {"name": "open"}), 200)
@@ -95,7 +95,7 @@ def test_reported_reason_matches_the_error_message(house):
 
 
 def test_anonymous_caller_is_told_to_authenticate(house):
-    """What is public says that an account is missing for everything else."""
+    """A public package reports that all other actions require authentication."""
     anonymous = house.cluster.anonymous()
     path = f"/api/v3/{house.path}open"
     whole = ok(anonymous.call("GET", f"{path}?include=viewer,tags,readme,downloads"), 200).json()

@@ -26,7 +26,7 @@ static char *database;
 static pthread_t main_thread;
 static atomic_int lookups_here; /* of SLOW in the loop's own thread */
 static atomic_int looking;	/* lookups of SLOW under way */
-static atomic_bool held;	/* they go on for a minute */
+static atomic_bool held;	/* they run for a minute */
 
 /* In the place of libc's: one name takes its time, and leads nowhere. */
 int getaddrinfo(const char *restrict node, const char *restrict service,
@@ -119,7 +119,7 @@ static void await_up(struct metadb *db)
 	}
 }
 
-/* How many connections came to a server that says nothing. */
+/* Counts the connections to a server that never responds. */
 static int taken_by(int listener)
 {
 	int count = 0;
@@ -129,8 +129,7 @@ static int taken_by(int listener)
 	return count;
 }
 
-/* It takes connections and says nothing: the next one gets its turn, and is the first from then
- * on. */
+/* The first server never responds. The next one is tried, and is preferred from then on. */
 H_TEST(each_host_has_its_own_timeout)
 {
 	char *silent = xstrdup("/tmp/packhouse-silent-XXXXXX");
@@ -203,7 +202,7 @@ H_TEST(only_resolvable_host_must_accept_writes)
 	free(hosts);
 }
 
-/* Nobody waits for a lookup at the end. */
+/* Closing does not wait for a DNS lookup. */
 H_TEST(closing_does_not_wait_for_dns)
 {
 	char *url;
@@ -281,7 +280,7 @@ H_TEST(server_times_out_first_behind_a_pooler)
 	close_at(db, url);
 }
 
-/* The watchdog asks several times, and is answered within the same millisecond. */
+/* The watchdog probes several times, and gets responses within the same millisecond. */
 H_TEST(slow_statement_is_not_a_stall)
 {
 	char *url;
@@ -321,7 +320,7 @@ static struct metadb *open_through_tls(char **url, int64_t connect_ms)
 	return open_at(url, "127.0.0.1", more, connect_ms);
 }
 
-/* libpq takes a part of a TLS record; OpenSSL keeps the rest, and the socket is silent. */
+/* libpq reads part of a TLS record. OpenSSL buffers the rest, so the socket is not readable. */
 H_TEST(the_rest_of_a_tls_record_is_read)
 {
 	char *url;
@@ -342,7 +341,7 @@ H_TEST(the_rest_of_a_tls_record_is_read)
 	arena_free(a);
 }
 
-/* What came meanwhile is read before anybody is called silent. */
+/* Responses that arrived meanwhile are read before a stall is reported. */
 H_TEST(paused_process_does_not_report_a_stall)
 {
 	char *url;
@@ -429,7 +428,7 @@ H_TEST(idle_connections_are_closed)
 	await_h_all(await_a_while, nothing, 1, 4);
 }
 
-/* Four are opened at once; then a job has to wait for longer than it takes to answer most. */
+/* Four are opened at once. More follow when a job waits longer than most queries take. */
 H_TEST(pool_grows_when_jobs_wait)
 {
 	char nothing[8];

@@ -61,7 +61,7 @@ H_TEST(claim_cost_is_independent_of_the_backlog)
 	arena_free(a);
 }
 
-/* Somebody was away, and there is much to be told now. */
+/* A receiver was down, and has a large backlog. */
 H_TEST(the_first_of_2000_messages_is_found_by_index)
 {
 	struct arena *a = arena_new();
@@ -82,7 +82,7 @@ H_TEST(the_first_of_2000_messages_is_found_by_index)
 	arena_free(a);
 }
 
-/* Its claim ends by itself. */
+/* Its claim expires. */
 H_TEST(deliveries_of_a_dead_keeper_are_taken_over)
 {
 	struct arena *a = arena_new();
@@ -107,7 +107,7 @@ H_TEST(deliveries_of_a_dead_keeper_are_taken_over)
 	arena_free(a);
 }
 
-/* Somebody has changed 300 packages before somebody else changes one. */
+/* One owner changes 300 packages before another owner changes one. */
 H_TEST(owners_are_served_round_robin)
 {
 	struct arena *a = arena_new();
@@ -140,7 +140,7 @@ H_TEST(owners_are_served_round_robin)
 	arena_free(a);
 }
 
-/* Their messages took longer than a statement may, so nobody heard anything any more. */
+/* Creating their messages once exceeded the statement timeout, which blocked all webhooks. */
 H_TEST(a_version_with_thousands_of_tags_is_restored)
 {
 	struct arena *a = arena_new();

@@ -66,15 +66,15 @@ static bool await_next(struct arena *a, struct hook_message *m)
 	return rc == 1;
 }
 
-static void await_answer(const struct hook_message *m, int status)
+static void await_respond(const struct hook_message *m, int status)
 {
 	struct hook_response answer = {.status = status, .headers = "{}", .body = "x"};
 
 	assert_int_equal(await_hook_sent(h_db, m->id, &answer), 0);
 }
 
-/* Hooks that were to rest after their last answer, however long ago that is. */
-static int64_t await_resting(void)
+/* The webhooks that backed off after their last attempt, however long ago. */
+static int64_t await_backing_off(void)
 {
 	return await_h_int("SELECT count(*) FROM hook h WHERE h.rests_until > (SELECT "
 			   "max(d.sent_at) FROM hook_delivery d WHERE d.hook_id = h.id)");
@@ -98,7 +98,7 @@ H_TEST(a_tag_is_one_event)
 	assert_non_null(strstr(m.payload, "\"registry.test/owner/app:1.0\""));
 	assert_null(strstr(m.payload, "before"));
 	assert_false(await_next(a, &(struct hook_message){0})); /* one at a time */
-	await_answer(&m, 204);
+	await_respond(&m, 204);
 	assert_false(await_next(a, &m));
 	arena_free(a);
 }
@@ -126,10 +126,10 @@ H_TEST(a_late_transaction_is_not_lost)
 	await_read();
 	assert_true(await_next(a, &m));
 	assert_non_null(strstr(m.payload, ":late\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	assert_true(await_next(a, &m));
 	assert_non_null(strstr(m.payload, ":early\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
@@ -147,7 +147,7 @@ H_TEST(transactions_without_audit_rows_do_not_delay_events)
 	await_read();
 	assert_true(await_next(a, &m));
 	assert_non_null(strstr(m.payload, ":meanwhile\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	assert_int_equal(await_pg_commit(long_one), 0);
 	arena_free(a);
 }
@@ -166,7 +166,7 @@ H_TEST(messages_are_sent_while_others_are_written)
 			  "SELECT h.id, 'package', '{}', NULL FROM hook h");
 	assert_int_equal(await_pg_tx(writer), 0);
 	assert_true(await_next(a, &m));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	assert_int_equal(await_pg_commit(writer), 0);
 	arena_free(a);
 }
@@ -182,24 +182,24 @@ H_TEST(failed_deliveries_are_retried_in_order)
 	await_read();
 	assert_true(await_next(a, &m));
 	assert_non_null(strstr(m.payload, ":first\""));
-	await_answer(&m, 500); /* its pause is not to end while this runs */
+	await_respond(&m, 500); /* its pause is not to end while this runs */
 	await_h_sql("UPDATE hook_delivery SET next_at = next_at + interval '1 hour' "
 		    "WHERE next_at > sent_at");
 	assert_true(await_next(a, &again)); /* another package does not wait */
 	assert_non_null(strstr(again.payload, ":elsewhere\""));
-	await_answer(&again, 200);
+	await_respond(&again, 200);
 	assert_true(await_next(a, &again)); /* the receiver is well again */
 	assert_string_equal(again.guid, m.guid);
-	await_answer(&again, 0); /* nobody is there: the hook rests */
-	assert_int_equal(await_resting(), 1);
+	await_respond(&again, 0); /* no response: it backs off */
+	assert_int_equal(await_backing_off(), 1);
 	await_h_sql("UPDATE hook_delivery SET next_at = now(), created_at = now() - interval "
 		    "'2 days' WHERE next_at IS NOT NULL");
 	await_h_sql("UPDATE hook SET rests_until = now(), look_at = now()");
 	assert_true(await_next(a, &again));
-	await_answer(&again, 500); /* after a day it is given up */
+	await_respond(&again, 500); /* after a day it is abandoned */
 	assert_true(await_next(a, &again));
 	assert_non_null(strstr(again.payload, ":second\""));
-	await_answer(&again, 200);
+	await_respond(&again, 200);
 	arena_free(a);
 }
 
@@ -210,7 +210,7 @@ static void await_time_passes(void)
 	await_h_sql("UPDATE hook SET rests_until = now(), look_at = now()");
 }
 
-/* Thousands of messages that wait are not read again for each message of somebody else. */
+/* Thousands of pending messages are not reread for each message of another package. */
 H_TEST(blocked_deliveries_are_not_rescanned)
 {
 	struct arena *a = arena_new();
@@ -231,7 +231,7 @@ H_TEST(blocked_deliveries_are_not_rescanned)
 			 1);
 	await_h_sql("UPDATE hook SET active = true, look_at = now()");
 	assert_true(await_next(a, &m));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
@@ -245,17 +245,17 @@ H_TEST(rejected_delivery_is_dropped_after_four_attempts)
 	await_push("app", "{wanted}", "wanted");
 	await_read();
 	while (tries < 10 && await_next(a, &m) && strstr(m.payload, ":refused\"") != NULL) {
-		await_answer(&m, 400);
+		await_respond(&m, 400);
 		await_time_passes();
 		tries++;
 	}
 	assert_int_equal(tries, 4);
 	assert_non_null(strstr(m.payload, ":wanted\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
-/* Somebody has many webhooks, somebody else one: all places are not for the first. */
+/* An owner with many webhooks does not take all senders from an owner with one. */
 H_TEST(one_owner_cannot_occupy_all_senders)
 {
 	struct arena *a = arena_new();
@@ -279,16 +279,16 @@ H_TEST(one_owner_cannot_occupy_all_senders)
 	lonely = m[4].hook_id;
 	assert_non_null(strstr(m[4].payload, ":lonely\""));
 	for (int i = 0; i < 5; i++)
-		await_answer(&m[i], i < 2 ? 429 : 200);
-	/* Who is busy rests; the others go on, and who has fewest comes first. */
-	assert_int_equal(await_resting(), 2);
+		await_respond(&m[i], i < 2 ? 429 : 200);
+	/* A busy receiver backs off. The others continue, starting with the least served. */
+	assert_int_equal(await_backing_off(), 2);
 	assert_true(await_next(a, &m[0]));
 	await_push("app", "{again}", "again");
 	await_read();
 	assert_true(await_next(a, &m[1]));
 	assert_int_equal(m[1].hook_id, lonely);
-	await_answer(&m[0], 200);
-	await_answer(&m[1], 200);
+	await_respond(&m[0], 200);
+	await_respond(&m[1], 200);
 	await_h_sql("DELETE FROM hook WHERE url LIKE '%crowd%'");
 	arena_free(a);
 }
@@ -324,16 +324,16 @@ H_TEST(ping_detects_a_recovered_receiver)
 	await_push("app", "{waiting}", "waiting");
 	await_read();
 	assert_int_equal(await_h_hook_claim(a, true, &m), 1);
-	await_answer(&m, 503);
+	await_respond(&m, 503);
 	for (int i = 0; i < 5; i++) {
 		await_time_passes();
 		assert_true(await_next(a, &m));
-		await_answer(&m, 0);
+		await_respond(&m, 0);
 	}
 	await_time_passes(); /* some senders leave it alone */
 	assert_int_equal(await_h_hook_claim(a, true, &m), 0);
 	assert_true(await_next(a, &m));
-	await_answer(&m, 0);
+	await_respond(&m, 0);
 	assert_false(await_next(a, &m));
 	await_h_sql("UPDATE hook SET active = false");
 	assert_int_equal(await_hook_ping(h_db, &owner, m.hook_id, "https://registry.test/1"),
@@ -341,10 +341,10 @@ H_TEST(ping_detects_a_recovered_receiver)
 	assert_true(await_next(a, &m));
 	assert_string_equal(m.event, "ping");
 	await_h_sql("UPDATE hook SET active = true");
-	await_answer(&m, 200);
-	assert_true(await_next(a, &m)); /* what waited for it waits no longer */
+	await_respond(&m, 200);
+	assert_true(await_next(a, &m)); /* the blocked messages are released */
 	assert_non_null(strstr(m.payload, ":waiting\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
@@ -379,7 +379,7 @@ H_TEST(restored_tag_is_delivered)
 	assert_true(await_next(a, &m));
 	assert_string_equal(m.event, "package");
 	assert_non_null(strstr(m.payload, ":back\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
@@ -522,7 +522,7 @@ H_TEST(webhooks_per_account_are_limited)
 		"generate_series(1, 200) WHERE h.url = 'https://all.test/' AND p.name = "
 		"'other'");
 	assert_int_equal(await_hook_set(h_db, &owner, &place, &h), ERR_CONFLICT);
-	/* where nobody can delete them any more */
+	/* they can no longer be deleted there */
 	await_h_sql("UPDATE package SET deleted_at = now() WHERE name = 'other'");
 	assert_int_equal(await_hook_set(h_db, &owner, &place, &h), 0);
 	await_h_sql("UPDATE package SET deleted_at = NULL WHERE name = 'other'");
@@ -545,15 +545,15 @@ H_TEST(server_errors_are_retried_longer_than_rejections)
 	for (int i = 0; i < 9; i++) {
 		assert_true(await_next(a, &m));
 		assert_non_null(strstr(m.payload, ":one\""));
-		await_answer(&m, 500);
+		await_respond(&m, 500);
 		await_time_passes();
 	}
 	assert_true(await_next(a, &m));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	assert_true(await_next(a, &m)); /* of each tag a message of its own */
 	assert_non_null(strstr(m.payload, ":two\""));
 	assert_null(strstr(m.payload, ":one\""));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 
@@ -579,7 +579,7 @@ H_TEST(package_change_events_and_harbor_format)
 		else
 			assert_non_null(strstr(m.payload, "\"package.delete\""));
 		assert_true(m.hook_id == harbor || m.hook_id == changes);
-		await_answer(&m, 200);
+		await_respond(&m, 200);
 	}
 	assert_false(await_next(a, &m));
 	arena_free(a);
@@ -601,7 +601,7 @@ H_TEST(quota_warning_creates_an_event)
 	assert_true(await_next(a, &m));
 	assert_string_equal(m.event, "quota");
 	assert_non_null(strstr(m.payload, "{\"used_size\": 7}"));
-	await_answer(&m, 200);
+	await_respond(&m, 200);
 	arena_free(a);
 }
 

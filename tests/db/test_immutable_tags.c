@@ -170,7 +170,7 @@ H_TEST(only_owners_can_transfer_the_package)
 	assert_int_equal(await_push("{4}", "1.0", NULL), ERR_FIXED_TAG);
 }
 
-/* What an account had goes with it, and what was deleted with its package can be collected. */
+/* An account's tags are deleted with it, and those of a deleted package can be collected. */
 H_TEST(deleting_the_account_deletes_immutable_tags)
 {
 	struct collected c = {.seen = 1};

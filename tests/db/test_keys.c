@@ -55,7 +55,7 @@ H_TEST(keys_are_listed_until_revoked)
 	assert_int_equal(await_h_int("SELECT count(*) FROM node "
 				     "WHERE fenced_incarnation <> incarnation"),
 			 0); /* that would be one of an older version */
-	/* A keeper that has not heard of it yet takes another announcement. */
+	/* A keeper that does not know of the revocation yet accepts another announcement. */
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM node n, peer_key k "
 				     "WHERE n.key = k.public"),
@@ -80,7 +80,7 @@ H_TEST(former_keeper_key_is_revoked)
 }
 
 /* Each may invite, and does not know whom the other has invited. */
-H_TEST(hosts_that_are_invited_at_two_places_have_numbers_of_their_own)
+H_TEST(concurrently_invited_hosts_get_distinct_numbers)
 {
 	int64_t first = await_h_int("SELECT host_number_take()");
 
@@ -95,7 +95,7 @@ H_TEST(hosts_that_are_invited_at_two_places_have_numbers_of_their_own)
 
 /* All storage daemons have the newest list; whether the key that begins so is to be replaced.
  */
-static bool await_told(unsigned char first)
+static bool await_distributed(unsigned char first)
 {
 	struct arena *a = arena_new();
 	struct slice old;
@@ -111,14 +111,16 @@ static bool await_told(unsigned char first)
 	return found;
 }
 
-/* 1: not told yet, 2: good, 3: old. The old one goes when all workers have had time to notice.
+/*
+ * 1: not distributed, 2: distributed, 3: due for rotation. The old key is deleted once all
+ * workers have had time to switch.
  */
 H_TEST(gateway_key_is_rotated)
 {
 	int64_t number;
 
 	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("21") ", 'g', NULL)"), 1);
-	(void)await_told(0);
+	(void)await_distributed(0);
 	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("21") ", 'g', NULL)"), 2);
 	assert_true(await_keys_rotate(h_db) > 0);
 	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("21") ", 'g', NULL)"), 3);
@@ -126,14 +128,14 @@ H_TEST(gateway_key_is_rotated)
 		await_h_int("SELECT gateway_key_note(" KEY("22") ", 'g', " KEY("21") ")"), 1);
 	assert_int_equal(
 		await_h_int("SELECT gateway_key_note(" KEY("22") ", 'g', " KEY("21") ")"), 1);
-	(void)await_told(0);
+	(void)await_distributed(0);
 	assert_int_equal(
 		await_h_int("SELECT gateway_key_note(" KEY("22") ", 'g', " KEY("21") ")"), 2);
-	(void)await_told(0);
+	(void)await_distributed(0);
 	assert_int_equal(await_kind(0x21, &number), PEER_GATEWAY);
 	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("22") ", 'g', NULL)"), 2);
 	await_h_sql("UPDATE peer_key SET replaced_at = replaced_at - interval '11 minutes'");
-	(void)await_told(0);
+	(void)await_distributed(0);
 	assert_int_equal(await_kind(0x21, &number), PEER_UNKNOWN);
 	assert_int_equal(await_kind(0x22, &number), PEER_GATEWAY);
 }
@@ -152,9 +154,9 @@ H_TEST(storage_daemon_key_is_rotated)
 	bool changed;
 
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
-	assert_false(await_told(0x31));
+	assert_false(await_distributed(0x31));
 	assert_true(await_keys_rotate(h_db) > 0);
-	assert_true(await_told(0x31));
+	assert_true(await_distributed(0x31));
 	n.next_key = key_of(0x32);
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
 	assert_int_equal(await_kind(0x31, &number), PEER_DAEMON);
@@ -164,7 +166,7 @@ H_TEST(storage_daemon_key_is_rotated)
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
 	assert_int_equal(await_kind(0x31, &number), PEER_UNKNOWN);
 	assert_int_equal(await_kind(0x32, &number), PEER_DAEMON);
-	assert_false(await_told(0x32));
+	assert_false(await_distributed(0x32));
 }
 
 int main(void)
@@ -174,8 +176,7 @@ int main(void)
 		cmocka_unit_test(gateway_key_is_rotated),
 		cmocka_unit_test(storage_daemon_key_is_rotated),
 		cmocka_unit_test(former_keeper_key_is_revoked),
-		cmocka_unit_test(
-			hosts_that_are_invited_at_two_places_have_numbers_of_their_own),
+		cmocka_unit_test(concurrently_invited_hosts_get_distinct_numbers),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

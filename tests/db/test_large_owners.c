@@ -156,7 +156,7 @@ H_TEST(large_repository_deletion_takes_effect_immediately)
 	assert_int_equal(await_accounts_collect(h_db, &c), 0);
 	assert_int_equal(c.seen, 1);
 	assert_int_equal(c.gone, COLLECT_BATCH);
-	/* What is left gives nobody anything, and looks as if it was let go of. */
+	/* The remaining links grant nothing, and appear to be removed. */
 	package = await_one_linked(id);
 	assert_int_equal(await_role(bea, package), 0);
 	assert_int_equal(await_role(carl, package), 0);
@@ -176,7 +176,7 @@ H_TEST(large_repository_deletion_takes_effect_immediately)
 	await_ended("large", id, carl);
 }
 
-/* Whoever changes a package that the keeper has not reached finds it let go of. */
+/* A change to a package that the keeper has not reached yet unlinks it first. */
 H_TEST(settings_do_not_wait_for_the_keeper)
 {
 	int64_t id = await_repository_with(org, "waiting", BATCH + 5), package;
@@ -195,7 +195,7 @@ H_TEST(settings_do_not_wait_for_the_keeper)
 	assert_int_equal(list.total, 2);
 }
 
-/* Who has left the organization gets nothing there any more, late as it may come. */
+/* A former member gets no role, however late the unlink happens. */
 H_TEST(former_member_gets_no_packages)
 {
 	int64_t dora = await_h_user("dora");
@@ -324,8 +324,10 @@ static void assert_alike(const char *what, struct work one, struct work other)
 			 (long long)other.written);
 }
 
-/* An organization whose packages a team and a robot have roles on, and a user; each of them
- * has `count` packages, on which somebody was given something. */
+/*
+ * An organization with a team and a robot, and a user. Each owner has `count` packages with
+ * grants.
+ */
 static void await_owner(const char *login, int count)
 {
 	struct account made;

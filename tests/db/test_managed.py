@@ -14,7 +14,7 @@ PROGRAM = sys.argv.pop()
 PSQL = f"{os.environ['PACKHOUSE_TEST_POSTGRES_PROGRAMS']}/psql"
 SOCKET = os.environ["PACKHOUSE_TEST_POSTGRES"]
 
-# As on Aurora. PostgreSQL calls its own functions whatever their rows say, so they get other names.
+# As on Aurora. PostgreSQL calls its built-in functions regardless of their rows, so they are renamed.
 HIDE = """
 SET allow_system_table_mods = on;
 UPDATE pg_proc SET proname = 'hidden_' || proname WHERE proname IN ('pg_current_wal_lsn', 'pg_current_wal_flush_lsn',
@@ -34,7 +34,7 @@ def sql(base, text, role="postgres"):
 
 
 def metadb(role, base, *words, status=0):
-    """What it prints, and what it logs."""
+    """Returns its output and its log."""
     done = subprocess.run([PROGRAM, *words, f"--database.url=postgresql://{role}@/{base}?host={SOCKET}"], text=True,
                           capture_output=True, check=False, timeout=600)
     assert done.returncode == status, done.stdout + done.stderr
@@ -43,7 +43,7 @@ def metadb(role, base, *words, status=0):
 
 class Managed(unittest.TestCase):
     def given(self, name, *options):
-        """A database that belongs to somebody else, and a role that may connect to it."""
+        """A database that another role owns, and a role that may connect to it."""
         sql("postgres", f"CREATE ROLE {name} LOGIN; CREATE DATABASE {name}_base {' '.join(options)}")
         sql("postgres", f"REVOKE ALL ON DATABASE {name}_base FROM PUBLIC;"
             f"GRANT CONNECT ON DATABASE {name}_base TO {name}")
@@ -96,7 +96,7 @@ class Managed(unittest.TestCase):
         self.assertIn("the tables belong to the role owner", said)
 
     def test_serving_role_finds_the_owner_schema(self):
-        """It is called like the owner, whom nobody lets change other roles."""
+        """The schema has the name of the owner, who may not alter other roles."""
         role, base = self.given("host")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role}; CREATE ROLE waiter LOGIN;"
             f"GRANT CONNECT ON DATABASE {base} TO waiter")
@@ -107,7 +107,7 @@ class Managed(unittest.TestCase):
         self.assertIn("nothing to do", metadb(role, base, "migrate", "--dry-run", "--database.serving_role=waiter")[0])
         self.assertRegex(metadb("waiter", base, "admin-token", "--login", "ann")[0], "^ph_")
         metadb("waiter", base, "migrate", "--database.serving_role=waiter")     # at each start; nothing is missing
-        # Who may change roles needs no advice. Several schemas are no single name.
+        # A role that may alter roles needs no advice. A list of schemas is not a single name.
         sql(base, f"ALTER ROLE waiter IN DATABASE {base} RESET ALL; ALTER ROLE {role} SUPERUSER;"
             f"ALTER ROLE {role} IN DATABASE {base} SET search_path = {role}, public")
         metadb(role, base, "migrate", "--database.serving_role=waiter")

@@ -83,7 +83,7 @@ H_TEST(replaced_disk_is_not_reported_as_unreachable)
 	assert_int_equal(figures.nodes_alive, 3);
 }
 
-/* What it wanted to look at others look at. */
+/* Other keepers take over its claims. */
 H_TEST(missing_keeper_is_detected)
 {
 	struct cluster_figures figures = {0};
@@ -126,7 +126,7 @@ static void accepted_data_loss_applies_to_one_disk_only(void **state)
 	assert_int_equal(count("retired_at IS NOT NULL"), 1);
 }
 
-/* With two copies of each chunk one of three disks can leave, whichever; two cannot. */
+/* With two replicas, any one of three disks can leave, but two cannot. */
 static void disks_named_together_get_one_plan(void **state)
 {
 	struct nodes_options o = {
@@ -165,7 +165,7 @@ static void replaced_disk_can_return_to_service(void **state)
 	assert_int_equal(count("state = 3 AND name = 'storage-2'"), 1);
 }
 
-/* What the dry run says follows when it is admitted. */
+/* Admitting the disk has the effect that the dry run reported. */
 H_TEST(plan_includes_the_size_of_a_waiting_disk)
 {
 	struct node_change admit = {NODE_ACTIVE, false, true, NULL};

@@ -25,7 +25,7 @@ static bool await_uses(struct pg_tx *tx, const char *sql, const char *index)
 	return found;
 }
 
-/* What each pull asks. */
+/* The lookups of every pull. */
 H_TEST(key_lookups_use_the_index_from_the_start)
 {
 	struct arena *a = arena_new();
@@ -61,8 +61,7 @@ static long await_pages(struct pg_tx *tx, const char *sql)
 	return 0;
 }
 
-/* Who pushes a layer asks whether it is there. The answer "no" took all links of the package.
- */
+/* A push checks whether a layer exists. A miss used to read all links of the package. */
 H_TEST(missing_blob_in_a_large_package_is_detected_cheaply)
 {
 	struct arena *a = arena_new();

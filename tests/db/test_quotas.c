@@ -88,7 +88,7 @@ H_TEST(a_blob_counts_once_from_its_commit_on)
 	await_h_blob(owner.account_id, "two", "12345");
 	assert_int_equal(await_now(0).used, 18);
 
-	{ /* what is deleted makes room */
+	{ /* a deletion frees quota */
 		struct version_removal v = {.package_id = one, .id = version, .force = true};
 		struct arena *a = arena_new();
 		struct version_effects found;
@@ -109,7 +109,7 @@ H_TEST(a_mount_counts)
 
 	assert_int_equal(await_blob_mount(h_db, &owner, &target, from, &d), 0);
 	assert_int_equal(await_now(0).used, 7);
-	/* Of a push that was given up it counts while it is there. */
+	/* The blob of an abandoned push counts for as long as it exists. */
 	await_h_sql("UPDATE quota_begun SET created_at = now() - interval '2 hours'");
 	await_count_all();
 	assert_int_equal(await_now(0).used, 7);
@@ -254,7 +254,7 @@ H_TEST(warning_threshold_is_reported_once)
 	await_bound(0, 100, -1);
 }
 
-/* Pushes that ask while PostgreSQL does not answer. */
+/* Pushes that check the quota while PostgreSQL does not respond. */
 H_TEST(cached_usage_is_used_when_the_query_fails)
 {
 	int64_t used = await_now(0).used;
@@ -288,7 +288,7 @@ H_TEST(recount_cost_is_independent_of_registry_size)
 		assert_int_equal(await_pg_tx(tx), 0);
 		await_h_cheap(tx, "SELECT usage_fold(500)", 1, 1000);
 	}
-	arena_free(a); /* takes it back; until PostgreSQL has noticed, nobody else adds up */
+	arena_free(a); /* rolls back; until then no other session can aggregate */
 	await_h_sql("SELECT 1 FROM usage_place FOR UPDATE");
 }
 

@@ -74,7 +74,7 @@ static const char *const world[] = {
 	"WHERE t.limited AND a.kind <> 3 AND one_in(12)",
 	"INSERT INTO token_sso (token_id, organization_id) SELECT t.id, o.id FROM token t, "
 	"account o WHERE t.kind = 1 AND o.sso_required AND one_in(2)",
-	/* and nobody */
+	/* and anonymous */
 	"CREATE TEMP TABLE asker AS SELECT id AS token, account_id AS whose, repository_id "
 	"IS NOT NULL AS acting, 7 AS visibilities FROM token WHERE id % 3 = 0 UNION ALL "
 	"SELECT 0, 0, false, 4",

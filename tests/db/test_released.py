@@ -34,7 +34,7 @@ def url(name):
 
 
 def sql(name, text, address=None):
-    """Lines of the answer."""
+    """Returns the lines of the result."""
     done = subprocess.run([BIN / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", address or url(name)], input=text, text=True,
                           capture_output=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -48,7 +48,7 @@ def await_other(name, state):
 
 @contextlib.contextmanager
 def held(name, statement):
-    """Meanwhile somebody else has run the statement, and does not end the transaction."""
+    """Another session has run the statement and keeps its transaction open."""
     words = [BIN / "psql", "-Xq", url(name), "-c", f"BEGIN; {statement}; SELECT pg_sleep(600);"]
     with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         try:
@@ -81,7 +81,7 @@ def command(name, *options):
 
 
 def migrate(name, *options, status=0):
-    """What it prints, or with another status what it logs."""
+    """Returns its output or, with another status, its log."""
     done = subprocess.run(command(name, *options), capture_output=True, text=True, check=False, timeout=600)
     assert done.returncode == status, done.stderr
     return done.stderr if status else done.stdout
@@ -176,7 +176,7 @@ class Released(unittest.TestCase):
                          ["1|t", "265|f", "|t"])
 
     def test_data_only_dump_restores_completely(self):
-        """Whoever puts it back has no search_path, and triggers run."""
+        """A restore runs with an empty search_path, and triggers fire."""
         released("source", RELEASED[0])
         migrate("source")
         create("target", dump("source", "-s"))
@@ -199,7 +199,7 @@ class Released(unittest.TestCase):
         self.assert_like_new("cut")
 
     def test_concurrent_migrations_succeed(self):
-        """Who waits for his turn must not hold up an index that the first one makes."""
+        """A waiting migration must not block an index that the first one is building."""
         released("several", RELEASED[0])
         programs = [subprocess.Popen(command("several"), stderr=subprocess.DEVNULL) for _ in range(3)]
         try:
@@ -261,7 +261,7 @@ class Released(unittest.TestCase):
         ask = "\n".join(f"BEGIN; LOCK TABLE {table} IN ROW EXCLUSIVE MODE; COMMIT;" for table in tables.split(", "))
         with held("busy", f"LOCK TABLE {tables} IN ROW EXCLUSIVE MODE"):
             program = subprocess.Popen(command("busy"), stderr=subprocess.DEVNULL)
-            for _ in range(4):  # fails when somebody waits for the others as long as they are there
+            for _ in range(4):  # fails if a migration waits for the others to exit
                 await_other("busy", "wait_event_type = 'Lock'")
                 sql("busy", "SET lock_timeout = '60s';" + ask)
         self.assertEqual(program.wait(600), 0)

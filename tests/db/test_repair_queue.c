@@ -14,7 +14,7 @@ static struct node_announcement notice(uint64_t incarnation)
 }
 
 /* Of the only daemon. */
-static struct node_debt await_debt(struct arena *a, struct node_debts *last)
+static struct node_debt await_repair_entry(struct arena *a, struct node_debts *last)
 {
 	struct node_debts now;
 
@@ -24,7 +24,7 @@ static struct node_debt await_debt(struct arena *a, struct node_debts *last)
 	return now.node[0];
 }
 
-/* A fresh cluster has no map: nobody waits for copies there. */
+/* A new cluster has no map, so nothing is under-replicated. */
 H_TEST(nothing_is_under_replicated_without_a_map)
 {
 	struct node_announcement n = notice(1);
@@ -35,15 +35,15 @@ H_TEST(nothing_is_under_replicated_without_a_map)
 	bool changed;
 
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
-	assert_false(await_debt(a, &last).known);
-	debt = await_debt(a, &last);
+	assert_false(await_repair_entry(a, &last).known);
+	debt = await_repair_entry(a, &last);
 	assert_true(debt.known);
 	assert_int_equal(debt.parts, 0);
 	arena_free(a);
 }
 
-/* It must not say that it lacks nothing before its old debts were looked at again. */
-H_TEST(what_a_daemon_lacks_is_known_at_the_second_look_after_its_start)
+/* A daemon must not count as complete before its old repairs were checked again. */
+H_TEST(missing_replicas_are_known_at_the_second_check_after_a_start)
 {
 	const char *const names[] = {"storage-5"};
 	struct node_announcement n = notice(2);
@@ -58,18 +58,18 @@ H_TEST(what_a_daemon_lacks_is_known_at_the_second_look_after_its_start)
 	assert_int_equal(await_h_int("SELECT compared_incarnation FROM node"), 1);
 	assert_int_equal(await_node_register(h_db, &n, &life.id, &changed), 0);
 	assert_int_equal(await_partition_due(h_db, 9, life.id), 0);
-	assert_false(await_debt(a, &last).known);
-	assert_false(await_debt(a, &last).known); /* it has not told what it holds */
+	assert_false(await_repair_entry(a, &last).known);
+	assert_false(await_repair_entry(a, &last).known); /* it has not reported its contents */
 	assert_int_equal(await_node_started(h_db, &life, 1, NULL, 0, NULL, 0), 1);
-	assert_false(await_debt(a, &last).known);
+	assert_false(await_repair_entry(a, &last).known);
 	/* A write that is behind for a moment does not count. */
 	assert_int_equal(await_partition_due(h_db, 10, life.id), 0);
-	debt = await_debt(a, &last);
+	debt = await_repair_entry(a, &last);
 	assert_true(debt.known);
 	assert_int_equal(debt.parts, 1);
-	assert_int_equal(await_debt(a, &last).parts, 2);
+	assert_int_equal(await_repair_entry(a, &last).parts, 2);
 	await_h_sql("DELETE FROM partition_owes");
-	assert_int_equal(await_debt(a, &last).parts, 0);
+	assert_int_equal(await_repair_entry(a, &last).parts, 0);
 	arena_free(a);
 }
 
@@ -77,8 +77,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(nothing_is_under_replicated_without_a_map),
-		cmocka_unit_test(
-			what_a_daemon_lacks_is_known_at_the_second_look_after_its_start),
+		cmocka_unit_test(missing_replicas_are_known_at_the_second_check_after_a_start),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

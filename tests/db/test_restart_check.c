@@ -67,7 +67,9 @@ H_TEST(restart_schedules_one_reconciliation)
 	assert_true(life[0].compared && !life[1].compared);
 	assert_int_equal(life[1].id, id);
 	assert_int_equal(life[1].incarnation, 2);
-	/* What is alike, where something is due: the other one may lack the same there. */
+	/*
+	 * A matching partition with a queue entry: the other member may lack the same chunks.
+	 */
 	assert_int_equal(await_partition_due(h_db, 9, 500), 0);
 	assert_int_equal(await_started(&life[1], 1), 1);
 	assert_int_equal(await_due_count(), 4);
@@ -119,7 +121,7 @@ H_TEST(empty_disk_replaces_an_unreachable_one)
 	assert_int_equal(await_h_int("SELECT count(*) FROM partition_owes WHERE urgent"),
 			 16384);
 	assert_int_equal(await_h_int("SELECT min(node) FROM partition_owes"), id);
-	/* a debt that a writer with an old map notes afterwards keeps nobody waiting */
+	/* a later repair entry from a writer with an old map blocks nothing */
 	await_h_sql("DELETE FROM partition_owes");
 	assert_int_equal(await_partition_due(h_db, 9, old), 0);
 	assert_int_equal(await_partitions_claim(h_db, a, &old, 1, 4, 60000, 1, &claim), 1);

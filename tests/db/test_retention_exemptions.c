@@ -179,8 +179,7 @@ H_TEST(restored_package_gets_a_grace_period)
 
 #define HOUR_MS 3600000
 
-/* A registry that was away, or came back from a backup: what clusters run has not been said
- * for as long. */
+/* After an outage or a restore, clusters have not renewed their holds for as long. */
 H_TEST(rules_wait_after_downtime)
 {
 	int64_t id = await_push("{away}", "away", NULL);
@@ -221,7 +220,7 @@ H_TEST(packages_without_deletions_share_one_call)
 	assert_false(await_lives(id));
 }
 
-/* Nor does its round end early, and begin anew much later. */
+/* Nor does its round end early and restart much later. */
 H_TEST(slow_keeper_is_not_considered_dead)
 {
 	struct retention_run run;
@@ -254,7 +253,7 @@ static void race(void *arg)
 	}
 }
 
-/* Whoever is told that it stays can rely on it. */
+/* A hold that was acknowledged is respected. */
 H_TEST(concurrently_reported_hold_is_respected)
 {
 	struct race r[] = {{.rules = true}, {.rules = false}};

@@ -22,7 +22,7 @@
 static struct arena *backup_memory;
 static struct pg_tx *backup;
 
-static void await_rows_of_before(void *arg)
+static void await_old_rows(void *arg)
 {
 	(void)arg;
 	await_h_sql("SELECT account_create(NULL::actor, 1::smallint, 'old-root', '', '')");
@@ -76,7 +76,7 @@ static void await_backup_begins(void *arg)
 	assert_int_equal(await_pg_tx(backup), 0);
 }
 
-static void await_others_go_on(void *arg)
+static void await_others_proceed(void *arg)
 {
 	int64_t end = clock_now_ms() + BACKUP_MS;
 
@@ -105,14 +105,14 @@ static void waiting_migration_does_not_block_other_sessions(void **state)
 	released_load(h_url, RELEASED_VERSION);
 	snprintf(url, sizeof(url), "%s%s", h_url, OTHERS_WAIT);
 	h_db = metadb_open(h_loop, &o);
-	h_run(await_rows_of_before, NULL);
+	h_run(await_old_rows, NULL);
 	h_run(await_old_aliases, NULL);
 	h_run(await_backup_begins, NULL);
 	child = fork();
 	assert_true(child >= 0);
 	if (child == 0)
 		_exit(schema_migrate(h_url, "") == 0 ? 0 : 1);
-	h_run(await_others_go_on, NULL);
+	h_run(await_others_proceed, NULL);
 	assert_int_equal(waitpid(child, &status, 0), child);
 	assert_int_equal(status, 0);
 }

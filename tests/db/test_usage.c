@@ -78,7 +78,7 @@ static struct usage await_read(enum usage_of kind, int64_t id)
 	return u;
 }
 
-/* As await_h_blob(), also into a package that somebody else has published. */
+/* As await_h_blob(), even into a package that another user has published. */
 static int64_t await_blob(const struct actor *who, const char *name, const char *text)
 {
 	struct package_target target = {
@@ -170,7 +170,7 @@ H_TEST(each_blob_counts_once)
 	struct usage u;
 
 	first = await_image(&user[0], "first", "{1}", both, 2, &version);
-	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 0); /* nobody has counted */
+	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 0); /* not counted yet */
 	await_count_all();
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 15);
@@ -184,7 +184,7 @@ H_TEST(each_blob_counts_once)
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 15);
 	other = await_image(&user[1], "other", "{3}", one, 1, NULL);
 	await_count_all();
-	/* What others have says nothing of one's own packages. */
+	/* Other accounts' blobs do not affect the sizes of these packages. */
 	assert_int_equal(await_read(USAGE_PACKAGE, other).live_exclusive, 5);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_exclusive, 10);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[1].account_id).live_exclusive, 0);
@@ -302,7 +302,7 @@ static void await_push_any(void)
 	await_image(&user[pick(USERS)], name, text, layer, 1 + (size_t)pick(3), NULL);
 }
 
-/* Deletes it, or restores it, unless somebody pushes it at this moment. */
+/* Deletes or restores it, unless it is being pushed. */
 static void await_change_version(void)
 {
 	int64_t id = await_any("manifest"), package;
@@ -331,7 +331,7 @@ static void await_change_package(void)
 	assert_true(rc == 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND);
 }
 
-/* To somebody who has none of its name. */
+/* To an account that has no package with its name. */
 static void await_move_package(void)
 {
 	long long id = await_any("package"), home = user[pick(USERS)].account_id;
@@ -371,7 +371,7 @@ H_TEST(usage_matches_a_recount_after_random_changes)
 	}
 }
 
-/* A database that is older than the sums, and pushes that go on while keepers count it. */
+/* A database that predates the sums, with pushes continuing while keepers count it. */
 H_TEST(existing_versions_are_counted_in_batches)
 {
 	await_h_sql("UPDATE package_blob SET counted_in = NULL, counted_for = NULL");
@@ -418,8 +418,10 @@ H_TEST(concurrent_counting_is_correct)
 	await_compare();
 }
 
-/* Rules delete the newest versions first, and for each it is asked who else has its layers. An
- * index that misses images deletes rows that never were versions. */
+/*
+ * Rules delete the newest versions first, and each deletion looks for other users of its
+ * layers. A sparse index deletes rows that were never versions.
+ */
 H_TEST(deleted_versions_are_not_rescanned)
 {
 	struct arena *a = arena_new();

@@ -44,7 +44,7 @@ static SSL_CTX *make_context(void)
 }
 
 /* False at the end of the connection. */
-static bool pass_answer(SSL *client, int server, char *buffer)
+static bool forward_response(SSL *client, int server, char *buffer)
 {
 	struct pollfd more = {.fd = server, .events = POLLIN};
 	size_t len = 0;
@@ -59,7 +59,7 @@ static bool pass_answer(SSL *client, int server, char *buffer)
 	return SSL_write(client, buffer, (int)len) == (int)len;
 }
 
-static bool pass_request(SSL *client, int server, char *buffer)
+static bool forward_request(SSL *client, int server, char *buffer)
 {
 	do {
 		int got = SSL_read(client, buffer, ANSWER_MAX);
@@ -84,9 +84,9 @@ static void serve(struct proxy *p, int fd, char *buffer)
 
 		poll(ready, 2, -1);
 		if (ready[0].revents != 0)
-			lives = pass_request(client, server, buffer);
+			lives = forward_request(client, server, buffer);
 		if (lives && ready[1].revents != 0)
-			lives = pass_answer(client, server, buffer);
+			lives = forward_response(client, server, buffer);
 	}
 	SSL_free(client);
 	close(server);

@@ -39,7 +39,7 @@ def all_running(cluster, points):
 
 
 def wait_until_known(cluster):
-    """deploy/up waits neither for a new keeper to hear the daemons, nor for the gateway to reach all of them."""
+    """deploy/up waits neither for the daemons to report to a new keeper, nor for the gateway to reach them all."""
     wait_for("a daemon is not heard", lambda: number(
         cluster, "SELECT count(*) FROM node WHERE name <> 'storage-4' AND seen_at < now() - interval '10 s'") == 0)
     wait_for_gateways(cluster)
@@ -78,7 +78,7 @@ def bytes_at(cluster, name):
 
 
 def delete_blob(cluster, registry, name, data):
-    """Nobody needs it any more; it goes after keeper.trash_window."""
+    """The blob is unreferenced, and is deleted after keeper.trash_window."""
     ok(registry.call("DELETE", f"/v2/{name}/blobs/{digest_of(data)}"), 202)
     cluster.query("UPDATE package_blob SET protect_until = now(), review_at = now() RETURNING 0")
     wait_for("the blob is still needed", lambda: number(
@@ -158,7 +158,7 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
 
 
 def test_blocked_drain_is_not_reported_as_complete(cluster):
-    """Without a keeper nobody hears the daemons, so no place has a disk to go to. A script would pull this one."""
+    """Without a keeper no daemon counts as reachable, so no replica has a target. A script would remove this disk."""
     cluster.kill("metadb")
     cluster.query("UPDATE node SET seen_at = now() + interval '1 hour'")
     with subprocess.Popen([cluster.dir / "bin/packhouse-metadb", "nodes", "drain", "storage-3", "--wait",
@@ -206,7 +206,7 @@ def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points
 
 
 def test_returning_disk_drops_deleted_blobs(cluster, user):
-    """Others have got its places, and nobody remembers what it has: that goes."""
+    """Other disks have taken over its partitions. Its chunks have no rows, and are deleted."""
     cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
     registry, name, data = user.registry(), f"{user.login}/month", bytes_at(cluster, "storage-3")
     registry.push_blob(name, data)
@@ -252,7 +252,7 @@ def test_database_is_restored_to_before_a_deletion(cluster, user):
 
 
 def test_database_is_restored_to_before_a_disk_joined(cluster, user):
-    """What moved there is lost to it, until that disk is heard: its daemon tells what it holds."""
+    """The database has no record of what moved there until that disk's daemon reports its contents."""
     registry, name = user.registry(), f"{user.login}/joined"
     layers = [random_bytes(1000 + size) for size in range(9)]
     pushed = registry.push_image(name, "v1", layers)

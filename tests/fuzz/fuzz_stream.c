@@ -52,7 +52,7 @@ static void on_end(void *arg, int why)
 
 static void feed(struct loop *l, int fd, const uint8_t *data, size_t size)
 {
-	/* Whoever ended the connection takes no more. */
+	/* An ended connection accepts no more data. */
 	if (size > 0 && send(fd, data, size, MSG_NOSIGNAL) < 0)
 		return;
 	loop_turn(l, 0);

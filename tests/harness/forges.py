@@ -16,7 +16,7 @@ PAGE = 2
 
 
 class Forge(Mock):
-    """`odd(path, query)` may answer instead: (status, body, headers), or None."""
+    """`odd(path, query)` may override a response by returning (status, body, headers), or else None."""
 
     kind = ""
 
@@ -60,7 +60,7 @@ class Forge(Mock):
         return 404, {"message": "Not Found"}, {}
 
     def page(self, path, query, elements):
-        """A page and where the next one is, as GitHub says it."""
+        """Returns a page and the link to the next one, as GitHub does."""
         number = int(query.get("page", 1))
         headers = {}
         if len(elements) > PAGE * number:
@@ -137,7 +137,7 @@ class GitHub(Forge):
 
 
 class Gitea(Forge):
-    """Teams {name: …} of an organization, and its repositories. Lists tell how many there are, not the next page."""
+    """An organization's teams {name: …} and repositories. Lists report their total, but no next page."""
 
     kind = "gitea"
 

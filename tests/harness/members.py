@@ -4,7 +4,7 @@ import json
 
 
 def change(cluster, *words, replicas=3):
-    """{name: what `packhouse-metadb nodes` says of it} after this command has come to its end."""
+    """Runs the command to completion, and returns {name: its entry in `packhouse-metadb nodes`}."""
     report = json.loads(cluster.metadb("nodes", *words, "--json", *(["--wait"] if words else []), timeout=1800))
     assert report["replicas"] == report["wanted_replicas"] == replicas
     assert report["moves"] == {"under_way": 0, "left": 0, "why_not": None}

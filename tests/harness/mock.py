@@ -32,7 +32,7 @@ def body_of(request):
 
 
 def send(request, status, answer=b"", **headers):
-    """Bytes as they are, anything else as JSON; also to somebody who has hung up."""
+    """Sends bytes unchanged and anything else as JSON. Tolerates a client that has disconnected."""
     body = answer if isinstance(answer, bytes) else json.dumps(answer).encode()
     request.send_response(status)
     for name, value in {"Content-Length": str(len(body)), "Content-Type": "application/json", **headers}.items():

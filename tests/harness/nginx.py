@@ -10,7 +10,7 @@ from .cluster import free_ports, is_alive
 from .run import run
 from .whole import wait_for
 
-ADDRESS = "127.0.0.9"  # from which it asks gateways: the clusters that tests share trust it, and nobody else
+ADDRESS = "127.0.0.9"  # its source address, the only proxy that the shared clusters trust
 
 # As the manual has it, but with a path behind proxy_pass, which makes nginx decode the request's: %2F becomes a slash.
 CONFIGURATION = """

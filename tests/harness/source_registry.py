@@ -28,7 +28,7 @@ class DockerRegistry:
 
     def __init__(self, folder):
         self.folder = folder
-        while not self.start():  # somebody else has got the port
+        while not self.start():  # another process has taken the port
             pass
 
     def start(self):
@@ -53,13 +53,11 @@ class DockerRegistry:
 
 
 class Front(Mock):
-    """What a hosted registry has before its images: a login, an API, limits.
-
-    `.api` is {path with query: answer as JSON, or bytes that everybody gets}, `.referrers` {digest: descriptors};
-    `.refuse(method, path)` may give (status, headers) instead of an answer. `.asked` counts (method, path) under /v2,
-    and `.ranges` has what was asked of the blob `.broken`, whose first GET ends in its middle.
-    With `.lenient`, a wrong password counts as an anonymous request, as in Harbor.
-    """
+    """The front end of a hosted registry: a login, an API and limits. `.api` is {path with query: JSON response, or
+    public bytes}, and `.referrers` is {digest: descriptors}. `.refuse(method, path)` may return (status, headers)
+    instead of the response. `.asked` counts (method, path) under /v2. `.ranges` has the requested ranges of the blob
+    `.broken`, whose first GET ends halfway. With `.lenient`, a wrong password counts as an anonymous request, as in
+    Harbor."""
 
     LOGIN = "mover:a secret/+ word"
 

@@ -9,7 +9,7 @@ from .whole import wait_for
 
 
 class Server:
-    """One PostgreSQL of a cluster, with its folder and its port."""
+    """One PostgreSQL server of a cluster, with its directory and its port."""
 
     def __init__(self, cluster, data, port):
         self.cluster = cluster

@@ -107,7 +107,7 @@ class Release:
         return {claim["spec"]["resources"]["requests"]["storage"] for claim in self.claims()}
 
     def evict(self, pod):
-        """As a drained node does: asks again while the disruption budget forbids it."""
+        """Like a node drain, it retries while the disruption budget forbids the eviction."""
         path = f"/api/v1/namespaces/{self.namespace}/pods/{pod}/eviction"
         body = json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}})
 

@@ -17,7 +17,7 @@ static int await_list(struct net *net, uint16_t node, int64_t epoch, const struc
 	return rc < 0 ? rc : (int)page.count;
 }
 
-/* Sums are lists, and keep the same rules. How many copies the chunk's partition has. */
+/* Sums are fenced like listings. Returns the chunk count of the chunk's partition. */
 static int await_sum(struct net *net, uint16_t node, int64_t epoch, const struct wire_pair *c)
 {
 	struct arena *a = arena_new();
@@ -107,7 +107,7 @@ void await_net_fences(struct net *net)
 	CHECK(await_sum(net, 2, 1, &c.pair) == 0);
 	CHECK(await_sum(net, 3, 7, &c.pair) == 1);
 	CHECK(await_store_del(net->client, 3, 6, &c.pair, 1, NET_WAIT_MS) == ERR_STALE_EPOCH);
-	/* The keeper tells it epoch 1. */
+	/* The keeper sends it epoch 1. */
 	await_restart(net, 0);
 	CHECK(await_store_del(net->client, 1, 6, &c.pair, 1, NET_WAIT_MS) == ERR_STALE_EPOCH);
 	CHECK(await_list(net, 1, 1, &c.pair) == 1);

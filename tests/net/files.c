@@ -43,7 +43,7 @@ static void compare(const struct blob *b, uint64_t at, const unsigned char *data
 		CHECK(data[i] == net_byte(b->seeds[at / LEN], (uint32_t)(at % LEN)));
 }
 
-/* What the kernel would send: how many bytes there were. */
+/* Reads what the kernel would send, and returns the number of bytes. */
 static uint64_t read_file(const struct blob *b, struct store_reader *r, uint64_t at, size_t len)
 {
 	static unsigned char bytes[1 << 20];
@@ -89,7 +89,7 @@ static uint64_t await_read_all(struct net *net, const struct blob *b)
 	return from_files;
 }
 
-/* Somebody missed bytes on these disks. The next reader's are in memory all the same. */
+/* After one reader's cache miss on these disks, the next reader's bytes are still in memory. */
 static void await_after_a_miss(struct net *net, const struct blob *b)
 {
 	struct wire_pair nowhere = b->pairs[0];
@@ -127,7 +127,7 @@ static struct store_reader *await_file(struct net *net, const struct blob *b, ui
 	return NULL;
 }
 
-/* The rest comes all the same: `r` was told of bytes from `at` on, which cannot be sent now. */
+/* The rest still arrives, although the bytes from `at` that `r` located cannot be sent now. */
 static void await_rest(struct store_reader *r, const struct blob *b, uint64_t at)
 {
 	struct store_bytes piece;
@@ -205,7 +205,7 @@ void await_net_files(struct net *net)
 	await_no_bytes(r);
 	await_rest(r, &b, at);
 
-	/* Two of three copies of the second chunk are damaged, wherever it is read. */
+	/* Two of the second chunk's three replicas are damaged, wherever it is read. */
 	CHECK(net_flip_bit(net->daemons[0].dir, b.seeds[1]));
 	CHECK(net_flip_bit(net->daemons[1].dir, b.seeds[1]));
 	for (int i = 0; i < 30; i++)

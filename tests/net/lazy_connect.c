@@ -24,7 +24,7 @@ void await_net_first_use(struct net *net)
 	for (int i = 0; i < NET_DAEMONS; i++) {
 		const struct cluster_node *node = &net->daemons[i].node;
 
-		CHECK(!await_net_has(net, node->id, &c.pair)); /* as keepers ask */
+		CHECK(!await_net_has(net, node->id, &c.pair)); /* as for keepers */
 		CHECK(net_connection(port_of(node->control), NET_CONNECTED) != 0);
 		CHECK(net_connection(port_of(node->bulk), NET_CONNECTED) == 0);
 	}
@@ -34,7 +34,7 @@ void await_net_first_use(struct net *net)
 	net_chunk_fini(&c);
 }
 
-/* A port on which nobody listens, as behind a firewall that knows one port of two. */
+/* A closed port, as behind a firewall that opens only one of the two. */
 static int closed_port(char text[NODE_ADDRESS_MAX])
 {
 	struct sockaddr_in at = {.sin_family = AF_INET,
@@ -69,8 +69,10 @@ void await_net_no_payload(struct net *net)
 	close(fd);
 }
 
-/* This process may open no more files when there is payload for the first time: the write is
- * refused, and the next one goes on when it may. */
+/*
+ * The first payload comes while the process is out of descriptors. That write fails, and the
+ * next one succeeds once descriptors are available.
+ */
 void await_net_few_files(struct net *net)
 {
 	struct rlimit all, few;

@@ -30,7 +30,7 @@ static unsigned open_segments(void)
 	return count;
 }
 
-/* Somebody else's process gets no answer. */
+/* Another user's process gets no response. */
 static void check_stranger(const struct net *net)
 {
 	struct local_request q = {.id = 1};
@@ -39,7 +39,7 @@ static void check_stranger(const struct net *net)
 	pid_t pid;
 
 	if (geteuid() != 0)
-		return; /* only root can be somebody else */
+		return; /* only root can switch users */
 	pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
@@ -59,7 +59,7 @@ static void check_stranger(const struct net *net)
 }
 
 /* A question of a wrong size ends that connection, and nothing else. */
-static void await_bad_question(struct net *net)
+static void await_bad_request(struct net *net)
 {
 	int fd = local_connect(net->daemons[0].node.uuid), none, rc = -EAGAIN;
 	struct local_response a;
@@ -73,7 +73,7 @@ static void await_bad_question(struct net *net)
 	close(fd);
 }
 
-static int await_place(int socket, const struct local_request *q, struct local_response *a)
+static int await_location(int socket, const struct local_request *q, struct local_response *a)
 {
 	int fd, rc = -EAGAIN;
 
@@ -97,7 +97,7 @@ static bool in_memory(int fd, uint64_t offset, size_t len)
 	return true;
 }
 
-/* Bytes that will be read next are in memory when the answer comes. */
+/* The bytes to be read next are in memory when the response arrives. */
 static void await_ahead(const struct net *net, const struct wire_pair *chunk)
 {
 	struct local_request q = {.id = 1, .pair = *chunk};
@@ -106,16 +106,16 @@ static void await_ahead(const struct net *net, const struct wire_pair *chunk)
 	bool there = false;
 
 	CHECK(socket >= 0);
-	/* Somebody else may need the memory at once. */
+	/* Another process may evict the pages immediately. */
 	for (int i = 0; i < 100 && !there; i++) {
 		int fd;
 
 		q.length = 0;
-		fd = await_place(socket, &q, &a);
+		fd = await_location(socket, &q, &a);
 		CHECK(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) == 0);
 		close(fd);
 		q.length = chunk->len;
-		fd = await_place(socket, &q, &a);
+		fd = await_location(socket, &q, &a);
 		there = in_memory(fd, a.offset, chunk->len);
 		close(fd);
 	}
@@ -130,7 +130,7 @@ static void await_none_open(void)
 	CHECK(open_segments() == 0);
 }
 
-/* The disk that has a chunk in memory is asked for all of it: no other has to read it. */
+/* A chunk is read entirely from the disk that has it in memory, so no other disk reads it. */
 static void await_one_disk_each(struct net *net)
 {
 	const uint32_t seeds[] = {21, 22, 23, 24, 25, 26};
@@ -146,7 +146,7 @@ static void await_one_disk_each(struct net *net)
 		pairs[i] = c.pair;
 		net_chunk_fini(&c);
 	}
-	/* A slow machine: another one is asked as well when an answer takes too long. */
+	/* On a slow machine, a late response causes a request to another node. */
 	for (int i = 0; i < 20 && open > count; i++) {
 		await_none_open();
 		CHECK(await_net_read(net, pairs, seeds, count, 0, count * LEN) == 0);
@@ -179,7 +179,7 @@ static void await_nodes_gone(struct net *net, const struct wire_pair *chunk)
 	await_net_all_up(net);
 }
 
-/* Soon all pieces are read here. No descriptor is kept: it would keep a removed file's room. */
+/* Soon all reads are local. No descriptor is kept, which would pin a removed file's space. */
 void await_net_local(struct net *net)
 {
 	int64_t before = metric_value(M_STORE_GET_LOCAL);
@@ -194,7 +194,7 @@ void await_net_local(struct net *net)
 	await_ahead(net, &c.pair);
 	await_nodes_gone(net, &c.pair);
 	check_stranger(net);
-	await_bad_question(net);
+	await_bad_request(net);
 	CHECK(await_net_read(net, &c.pair, &seed, 1, 100, 70000) == 0);
 	await_none_open();
 	await_one_disk_each(net);

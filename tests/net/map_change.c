@@ -5,7 +5,7 @@
 #include "storage/client/node.h"
 #include "tests/net/net.h"
 
-/* Until so many more copies have failed than `before`, or the write has ended. */
+/* Waits until so many more replica writes have failed than `before`, or the write has ended. */
 static void await_failed(const struct store_put *put, int64_t before, int64_t copies)
 {
 	int64_t start = clock_now_ms();
@@ -42,7 +42,7 @@ void await_net_slow_on_new_map(struct net *net)
 		struct store_put *put;
 		struct net_chunk c;
 
-		CHECK(epoch < 12); /* a busy machine may not let them go on in time */
+		CHECK(epoch < 12); /* a busy machine may resume them too late */
 		await_net_all_up(net);
 		await_net_epoch(net, epoch);
 		await_net_chunk(net, (uint32_t)epoch, 1000, &c);
@@ -54,7 +54,7 @@ void await_net_slow_on_new_map(struct net *net)
 			await_net_node(net, i, false);
 		for (int i = 0; i < NET_DAEMONS; i++)
 			net_signal(net, i, SIGCONT);
-		await_failed(put, failed, 2 * NET_DAEMONS); /* as silent, then as old */
+		await_failed(put, failed, 2 * NET_DAEMONS); /* as unreachable, then as stale */
 		net_signal(net, 0, SIGSTOP);
 		net_signal(net, 1, SIGSTOP);
 		net_set_epoch(net, epoch);
@@ -68,8 +68,10 @@ void await_net_slow_on_new_map(struct net *net)
 	}
 }
 
-/* One has taken the write, one has refused it as old, and the third one stands still: nobody
- * waits for that when the new map is there. */
+/*
+ * One daemon has accepted the write, one has rejected it as stale, and the third is paused. The
+ * write does not wait for it once the new map has arrived.
+ */
 void await_net_silent_on_new_map(struct net *net)
 {
 	int rc = ERR_UNAVAILABLE;

@@ -21,8 +21,10 @@ static void leave_out_first(struct net *net)
 	map_fini(&map);
 }
 
-/* Members and spares do not have the chunk: the other nodes are asked, and only if none of
- * these has it and all were heard it is not found. */
+/*
+ * If members and spares lack the chunk, the other nodes are queried. It is reported as not
+ * found only if all of them respond and none has it.
+ */
 void await_net_elsewhere(struct net *net)
 {
 	struct net_chunk c;
@@ -52,8 +54,10 @@ void await_net_elsewhere(struct net *net)
 	net_chunk_fini(&c);
 }
 
-/* Two of three stand still until they count as down, and go on: a write that has begun waits
- * for them. */
+/*
+ * Two of three daemons are paused until they count as down, and resume. A write in progress
+ * waits for them.
+ */
 void await_net_stand_still(struct net *net)
 {
 	int rc = ERR_UNAVAILABLE;
@@ -63,7 +67,7 @@ void await_net_stand_still(struct net *net)
 		struct net_chunk c;
 		bool writable;
 
-		CHECK(i < 10); /* a busy machine may not let them go on in time */
+		CHECK(i < 10); /* a busy machine may resume them too late */
 		await_net_all_up(net);
 		await_net_chunk(net, i, 1000, &c);
 		net_signal(net, 0, SIGSTOP);
@@ -82,8 +86,10 @@ void await_net_stand_still(struct net *net)
 	}
 }
 
-/* Two of three fall silent, and what answers there later are daemons of another cluster: soon
- * no write waits for them any more. */
+/*
+ * Two of three daemons become unreachable, and daemons of another cluster take their ports.
+ * Writes soon stop waiting for them.
+ */
 void await_net_another_answers(struct net *net)
 {
 	char own = net->cluster_uuid[0];

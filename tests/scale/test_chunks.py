@@ -40,7 +40,7 @@ CHUNK_ROWS = """
 
 
 def make_rows(cluster, user):
-    """The first generation. The keeper must not see them before their copies are there."""
+    """Returns the first generation. The keeper must not see the rows before their replicas exist."""
     user.registry().push_blob(f"{user.login}/many", b"one")
     wait_until_whole(cluster)
     cluster.kill("metadb")
@@ -55,14 +55,14 @@ def make_rows(cluster, user):
     return first
 
 
-def make_copies(cluster, first):
+def write_replicas(cluster, first):
     """On the disks of daemons that do not run."""
     nodes = dict(cluster.query("SELECT name, id FROM node WHERE retired_at IS NULL"))
     table = places.rows(cluster)
     cluster.stop()
     program = cluster.dir / "bin/fill_store"
     shutil.copy(cluster.build_dir / "tests/scale/fill_store", program)
-    program.chmod(0o755)  # the daemons' user may not be able to enter the build folder
+    program.chmod(0o755)  # the daemons' user may have no access to the build directory
     for name, node in sorted(nodes.items()):
         home = cluster.dir / "data" / name
         kept = b"".join(b"1" if node in row[:-places.SPARES] else b"0" for row in table)
@@ -86,7 +86,7 @@ def processor_seconds(cluster):
 
 
 def rows_read(cluster):
-    """So many rows of chunks were read until now. PostgreSQL tells some seconds late."""
+    """The number of chunk rows read so far. PostgreSQL reports it a few seconds late."""
     return number(cluster, "SELECT idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'chunk'")
 
 
@@ -104,7 +104,7 @@ def cluster(start_cluster):
     made = start_cluster(storage=DISKS, replicas=3, gateways=1, workers=1, settings={
         "keeper.reconcile_rate": 10000, "storage.segment_size": SEGMENT})
     user = made.new_user()
-    make_copies(made, make_rows(made, user))
+    write_replicas(made, make_rows(made, user))
     return made
 
 

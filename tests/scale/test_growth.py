@@ -23,7 +23,7 @@ MORE = 1.02  # than the least that is possible
 
 
 class Look:
-    """Who is a member of what, and what was copied until now."""
+    """A snapshot of the partitions' members and of the data copied so far."""
 
     def __init__(self, cluster):
         keeper = cluster.metrics("metadb")
@@ -31,13 +31,13 @@ class Look:
         self.places = collections.Counter(node for members in self.members for node in members)
         self.moved = keeper["packhouse_keeper_places_moved_total"]
         self.copied = keeper["packhouse_keeper_copied_bytes_total"]
-        # Copies that a push did not wait for are made later, and no move.
+        # Replicas that a push did not wait for are repaired later, and are not moves.
         self.missed = sum(cluster.metrics(f"gateway-{1 + n}")["packhouse_process_store_failed_copies_total"]
                           for n in range(cluster.gateways))
 
 
 def change_and_count(cluster, load, *words):
-    """What `nodes` says after this command; and it has moved next to nothing that it need not."""
+    """Returns the output of `nodes` after this command, and checks that it moved almost nothing unnecessarily."""
     before = Look(cluster)
     found = change(cluster, *words)
     after = Look(cluster)

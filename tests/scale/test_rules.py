@@ -42,7 +42,7 @@ def cluster(start_cluster):
 
 
 class Statements:
-    """Those of a part of the test; told at its end."""
+    """The statements of one part of the test, reported at its end."""
 
     def __init__(self, cluster, what):
         self.what = what

@@ -14,7 +14,7 @@
 struct all_orders;
 /* Another state can come next. */
 void reach(struct all_orders *o, const void *state);
-/* Calls events() with each state that is reached. True: harmful() said so of one. */
+/* Calls events() for each reachable state. Returns true if harmful() is true for one. */
 bool all_orders(const void *first, size_t size,
 		void (*events)(struct all_orders *o, const void *state),
 		bool (*harmful)(const void *state));

@@ -18,11 +18,11 @@ struct plan_node *cluster_add(struct plan_cluster *c, uint64_t gb, unsigned zone
 /* A table of random rows for the first nodes of the cluster, then evened out. */
 void cluster_begin(struct plan_cluster *c, unsigned replicas, uint64_t seed);
 void cluster_end(struct plan_cluster *c);
-/* Makes all moves that are wanted, `slots` at a time. Returns how many copies moved. */
+/* Runs all planned moves, `slots` at a time. Returns the number of replicas moved. */
 size_t cluster_settle(struct plan_cluster *c, size_t slots);
 /* Places of each node, by its position. */
 void cluster_places(const struct plan_cluster *c, uint32_t places[CLUSTER_NODES]);
-/* Fails where copies of a partition are on one node, or so many in one zone or on one host. */
+/* Fails if a partition has two replicas on one node, or too many in a zone or on a host. */
 void cluster_check_rules(const struct plan_cluster *c, unsigned zone_copies,
 			 unsigned host_copies);
 

@@ -21,10 +21,10 @@ static struct route route;
 static struct request rq;
 static struct auth_snapshot snapshot;
 
-/* What the next lookup answers, and how many there were. */
+/* The result of the next lookup, and the number of lookups. */
 static int refusal;
 static int lookups, kept, questions;
-static int unchanged; /* what they are answered */
+static int unchanged; /* their result */
 static bool cached;
 
 int await_request_authorize(struct request *r, const struct route_access *access)
@@ -120,7 +120,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* A change that finds the cached rights stale, and goes through under fresh ones. */
+/* A change that finds the cached permissions stale, and succeeds with fresh ones. */
 struct change {
 	int calls;
 	int last; /* what it returns then */
@@ -232,7 +232,7 @@ static void some_requests_bypass_the_cache(void **state)
 	assert_int_equal(questions, 0);
 }
 
-/* Without a statement of its own the request asks whether the rights hold. */
+/* A request without a statement of its own validates the cached permissions. */
 static void requests_without_a_statement_validate_the_entry_first(void **state)
 {
 	struct presented_credential presented = {0};

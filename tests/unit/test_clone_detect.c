@@ -19,7 +19,7 @@ static void restart_is_not_a_clone(void **state)
 			assert_false(clone_detect_heartbeat(&l, life, now));
 }
 
-/* What they said while the keeper stood still is read all at once, in any order. */
+/* Heartbeats from the time of a keeper's stall are read at once, in any order. */
 static void late_heartbeats_of_the_old_process_are_not_a_clone(void **state)
 {
 	struct disk_incarnations l = {0};
@@ -39,7 +39,7 @@ static void newer_of_two_clones_is_rejected(void **state)
 	int64_t now = 1000;
 
 	(void)state;
-	/* a keeper that has just started hears the copy first */
+	/* a new keeper sees the clone first */
 	for (; now < 5000; now += 1000) {
 		assert_false(clone_detect_heartbeat(&l, 8, now));
 		assert_false(clone_detect_heartbeat(&l, 7, now + 500));

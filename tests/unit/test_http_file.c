@@ -32,7 +32,7 @@ static bool next_digits(void *arg, uint64_t at, struct file_range *out)
 	return left > 0;
 }
 
-static void say_digits(struct http_stream *s, const struct http_head *h)
+static void send_digits(struct http_stream *s, const struct http_head *h)
 {
 	struct reply_head head = {.status = 200, .length = 1 + (int64_t)digits.len};
 	struct iovec first = {(void *)(uintptr_t) ">", 1};
@@ -48,7 +48,7 @@ static void say_digits(struct http_stream *s, const struct http_head *h)
 static void use_digits(uint64_t from, uint64_t len, uint64_t end)
 {
 	fake_use_files();
-	handler = say_digits;
+	handler = send_digits;
 	result = 1;
 	digits = (struct digits){tmpfile(), from, len, end, 0};
 	assert_non_null(digits.file);
@@ -64,7 +64,7 @@ static void file_body_follows_the_headers(void **state)
 	fake_sends(GET("/x"));
 	assert_int_equal(result, 30);
 	assert_non_null(strstr(fake.got, "\r\n\r\n>567890123456789012345678901234"));
-	/* The connection goes on. */
+	/* The connection stays open. */
 	fake_sends(GET("/x"));
 	assert_int_equal(requests, 2);
 	assert_int_equal(fake_count(">567890123456789012345678901234"), 2);
@@ -85,7 +85,7 @@ static void slow_client_receives_the_file(void **state)
 	assert_int_equal(result, 50);
 	assert_non_null(
 		strstr(fake.got, ">01234567890123456789012345678901234567890123456789"));
-	/* After each pause the source was asked again, and not while the socket was full. */
+	/* The source was called again after each pause, but not while the socket was full. */
 	assert_true(digits.asked > 10 && digits.asked <= 50 / 5 + 2);
 	fclose(digits.file);
 }

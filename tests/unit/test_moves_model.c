@@ -155,7 +155,7 @@ static void list(struct all_orders *o, const struct state *now, unsigned flight,
 	come(o, next);
 }
 
-/* Tells a node to delete its additional copy; the message arrives at any time, or never. */
+/* Orders a node to delete its surplus replica. The message arrives at any time, or never. */
 static void drop(struct all_orders *o, const struct state *now, unsigned flight, unsigned node)
 {
 	const struct flight *f = &now->flight[flight];

@@ -45,7 +45,7 @@ static double fullest(const struct plan_cluster *c)
 	return most / (sum / bytes);
 }
 
-/* Shares of all copies that move, and the fill, both in thousandths. */
+/* The share of all replicas that move, and the fill level, both in thousandths. */
 static void expect(struct plan_cluster *c, unsigned moved, unsigned fill)
 {
 	size_t copies = (size_t)PARTITIONS * c->table.replicas;
@@ -183,14 +183,14 @@ static void small_differences_move_nothing(void **state)
 	cluster_begin(c, 3, 1);
 	c->node[2].bytes += c->node[2].bytes / 25;
 	assert_int_equal(cluster_settle(c, SIZE_MAX), 0);
-	/* Once begun, it goes on to the end. */
+	/* Once started, balancing continues to the end. */
 	c->node[2].bytes += c->node[2].bytes / 3;
 	assert_in_range(cluster_settle(c, 500), PARTITIONS * 3 / 20, PARTITIONS * 3 / 15);
 	assert_in_range((unsigned)(fullest(c) * 10000), 10000, 10005);
 	cluster_end(c);
 }
 
-/* What is missing comes first, and of that, what has the fewest copies left. */
+/* Missing replicas come first, starting with the partitions that have the fewest. */
 static void most_urgent_move_comes_first(void **state)
 {
 	struct plan_cluster *c = equal_nodes(8, 0);
@@ -328,7 +328,7 @@ static void enlarged_disk_gains_capacity(void **state)
 	cluster_end(c);
 }
 
-/* Its daemon has not told yet. */
+/* Its daemon has not reported a size yet. */
 static void a_disk_of_unknown_size_is_not_emptied(void **state)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
@@ -368,8 +368,8 @@ static void replicas_are_raised_and_lowered(void **state)
 	cluster_end(c);
 }
 
-/* Copies that a partition of `now` has on nodes that did not have one before. */
-static size_t new_copies(const struct cluster_map *before, const struct cluster_map *now)
+/* Counts the replicas in `now` that are on nodes which did not have them before. */
+static size_t new_replicas(const struct cluster_map *before, const struct cluster_map *now)
 {
 	size_t count = 0;
 
@@ -380,7 +380,7 @@ static size_t new_copies(const struct cluster_map *before, const struct cluster_
 }
 
 /* While what was left out is still there. */
-static void replicas_that_were_lowered_by_mistake(void **state)
+static void undoing_a_reduction_reuses_the_kept_replicas(void **state)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	struct cluster_map before, fewer;
@@ -390,18 +390,18 @@ static void replicas_that_were_lowered_by_mistake(void **state)
 	map_copy(&c->table, &before);
 	c->in.replicas = 1;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 9, &fewer), 0);
-	assert_int_equal(new_copies(&before, &fewer), 0);
+	assert_int_equal(new_replicas(&before, &fewer), 0);
 	map_fini(&c->table);
 	c->table = fewer;
 	c->in.replicas = 3;
 	c->in.spares_hold = true;
 	cluster_settle(c, SIZE_MAX);
-	assert_in_range(new_copies(&before, &c->table), 0, PARTITIONS / 100);
+	assert_in_range(new_replicas(&before, &c->table), 0, PARTITIONS / 100);
 	map_fini(&before);
 	cluster_end(c);
 }
 
-/* Of three disks one is dead: with two copies each, the others have all of them. */
+/* One of three disks is dead. With two replicas, the others hold every partition. */
 static void lowering_replicas_drops_unreachable_nodes(void **state)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
@@ -420,7 +420,9 @@ static void lowering_replicas_drops_unreachable_nodes(void **state)
 	cluster_end(c);
 }
 
-/* With as many copies as nodes, the one more can only go to where another one still leaves. */
+/*
+ * With as many replicas as nodes, the added one can only go to a node that another is leaving.
+ */
 static void added_replica_does_not_go_to_a_member(void **state)
 {
 	struct plan_cluster *c = equal_nodes(4, 0);
@@ -498,7 +500,7 @@ int main(void)
 		cmocka_unit_test(enlarged_disk_gains_capacity),
 		cmocka_unit_test(a_disk_of_unknown_size_is_not_emptied),
 		cmocka_unit_test(replicas_are_raised_and_lowered),
-		cmocka_unit_test(replicas_that_were_lowered_by_mistake),
+		cmocka_unit_test(undoing_a_reduction_reuses_the_kept_replicas),
 		cmocka_unit_test(lowering_replicas_drops_unreachable_nodes),
 		cmocka_unit_test(added_replica_does_not_go_to_a_member),
 		cmocka_unit_test(first_spare_replaces_a_node_that_is_out),

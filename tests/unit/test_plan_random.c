@@ -74,7 +74,7 @@ static bool same_place(const struct plan_node *a, const struct plan_node *b, boo
 		(a->host != NULL && b->host != NULL && strcmp(a->host, b->host) == 0));
 }
 
-/* Copies of the row in the zone, or on the host, of a node; but not copy `but`. */
+/* Counts the row's replicas in a node's zone or on its host, except replica `but`. */
 static unsigned beside(const struct plan_cluster *c, const uint16_t *row, unsigned but,
 		       const struct plan_node *n, bool on_host)
 {
@@ -119,7 +119,7 @@ static void check_table(const struct plan_cluster *c)
 	}
 }
 
-/* Copies that must come to other disks for this result. */
+/* The replicas that must move to other disks for this result. */
 static size_t least_moves(const struct plan_cluster *before, const struct plan_cluster *after)
 {
 	uint32_t had[CLUSTER_NODES], has[CLUSTER_NODES];
@@ -137,8 +137,7 @@ static bool is_nearly_whole(uint32_t places)
 	return places % PARTITIONS == 0 || places % PARTITIONS > PARTITIONS * 7 / 10;
 }
 
-/* Has a disk, a host or a zone nearly as many copies as it may have? Then some moves need
- * others. */
+/* Is a disk, host or zone near its replica limit? Some moves then depend on others. */
 static bool near_limit(const struct plan_cluster *c)
 {
 	uint32_t places[CLUSTER_NODES];

@@ -29,7 +29,7 @@ struct state {
 	uint8_t epoch;	  /* of the newest map */
 	uint8_t has;	  /* nodes with the chunk */
 	uint8_t known[2]; /* epoch that the daemon knows */
-	uint8_t removed;  /* node 0 is gone for good */
+	uint8_t removed;  /* node 0 is removed */
 	uint8_t due;	  /* the partition is to be compared */
 	struct {
 		uint8_t phase;
@@ -118,7 +118,7 @@ static void list(struct all_orders *o, const struct state *now, unsigned node)
 	reach(o, &next);
 }
 
-/* All nodes are listed: the rows are read, and what they say is done. */
+/* All nodes are listed. The rows are read, and the resulting actions are applied. */
 static void conclude(struct all_orders *o, const struct state *now)
 {
 	unsigned member = 1u << now->epoch;
@@ -163,7 +163,7 @@ static void events(struct all_orders *o, const void *state)
 		next.flight.phase = LISTING;
 		next.flight.epoch = now->epoch;
 		next.flight.push_before = now->push.phase == COMMITTING;
-		next.flight.listed = now->removed; /* nobody asks node 0 any more */
+		next.flight.listed = now->removed; /* node 0 is no longer queried */
 		reach(o, &next);
 	}
 	if (now->flight.phase == LISTING && now->flight.listed == 3)

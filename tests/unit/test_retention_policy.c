@@ -32,7 +32,7 @@ static void read_text(struct arena *a, const char *text, struct retention_rules 
 	assert_int_equal(retention_rules_read(a, document, out, &field, &words), 0);
 }
 
-/* An image of so many days ago, and the answer that is wanted. */
+/* An image of this age in days, and the expected result. */
 struct example {
 	const char *tags;
 	int days;

@@ -35,7 +35,7 @@ static void replicas_and_capacity_are_counted(void **state)
 	}
 	node[3].used_bytes = 500;
 	assert_int_equal(map_compute(wanted, NODES, 3, 7, &map), 0);
-	/* A debt of a daemon that is silent, and one that counts. */
+	/* A repair entry of an unreachable daemon, and one that counts. */
 	while (!map_is_member(&map, part, 1) || !map_is_member(&map, part, 2))
 		part++;
 	debt[0] = (struct storage_repair){(uint16_t)part, 1};

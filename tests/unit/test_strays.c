@@ -42,7 +42,7 @@ static void each_stray_is_found_once(void **state)
 	assert_int_equal(strays_find(&s, &map, is_short, 2, &has, part), 0);
 	has.count = 2;
 	assert_int_equal(strays_find(&s, &map, is_short, 2, &has, part), 1);
-	/* Somebody has compared without this node. */
+	/* A keeper has compared the partition without this node. */
 	strays_forget(&s, 2);
 	assert_int_equal(strays_find(&s, &map, is_short, 2, &has, part), 2);
 	strays_free(&s);

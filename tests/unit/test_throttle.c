@@ -14,7 +14,7 @@
 #define MOST (64 * MIB)
 
 /* Announcements of a second each. */
-static void hear(struct throttle *p, uint32_t slow_us, int seconds, int64_t *now)
+static void observe(struct throttle *p, uint32_t slow_us, int seconds, int64_t *now)
 {
 	for (int i = 0; i < seconds; i++) {
 		*now += 1000;
@@ -43,21 +43,21 @@ static void rate_drops_when_user_latency_rises(void **state)
 	int64_t now = 1000000;
 
 	(void)state;
-	hear(&p, 10000, 600, &now);
+	observe(&p, 10000, 600, &now);
 	assert_true(p.rate == MOST);
-	hear(&p, 19000, 60, &now);
+	observe(&p, 19000, 60, &now);
 	assert_true(p.rate == MOST);
-	hear(&p, 25000, 10, &now);
+	observe(&p, 25000, 10, &now);
 	assert_true(p.rate == MOST / 2);
-	hear(&p, 25000, 60, &now);
+	observe(&p, 25000, 60, &now);
 	assert_true(p.rate == THROTTLE_MIN_RATE);
-	hear(&p, 10000, 10, &now);
+	observe(&p, 10000, 10, &now);
 	assert_true(p.rate > THROTTLE_MIN_RATE && p.rate < 2 * THROTTLE_MIN_RATE);
-	hear(&p, 0, 400, &now);
+	observe(&p, 0, 400, &now);
 	assert_true(p.rate == MOST);
-	/* What nobody notices slows nothing. */
+	/* Imperceptible latency causes no slowdown. */
 	p.baseline_us = 300;
-	hear(&p, 4000, 60, &now);
+	observe(&p, 4000, 60, &now);
 	assert_true(p.rate == MOST);
 	/* The setting was lowered. */
 	throttle_observe(&p, 0, 2 * MIB, now);

@@ -253,7 +253,7 @@ static SSL *server_with_certificate(SSL_CTX *ctx, int fd)
 	return ssl;
 }
 
-/* Who does not know the secret cannot play the server with a certificate of its own. */
+/* A peer without the secret cannot impersonate the server with its own certificate. */
 static void certificate_cannot_replace_the_shared_secret(void **state)
 {
 	struct stream_side side = client_side(9, 7);

@@ -127,7 +127,7 @@ static void turn_for(int64_t ms)
 		loop_turn(loop, 20);
 }
 
-static void say(struct zsock *z, size_t bytes)
+static void send_text(struct zsock *z, size_t bytes)
 {
 	struct zmsg msg = {.head = "head", .head_len = 4, .parts = bytes > 0};
 
@@ -155,7 +155,7 @@ static void test_message_identifies_its_sender(void **state)
 
 	(void)state;
 	await_up(z);
-	say(z, FRAME);
+	send_text(z, FRAME);
 	await_received(1);
 	assert_int_equal(received_bytes, FRAME);
 	assert_true(peer_key_same(&received_key, &client_pair.public));
@@ -204,10 +204,10 @@ static void test_clients_with_and_without_keys_coexist(void **state)
 	assert_int_equal(zsock_router_add_open(router, "127.0.0.1:0", address), 0);
 	without = connect_to(address, &client_pair, NULL);
 	await_up(without);
-	say(without, 10);
+	send_text(without, 10);
 	await_received(1);
 	assert_false(received_key.set);
-	say(with, 10);
+	send_text(with, 10);
 	await_received(2);
 	assert_true(received_key.set);
 	zsock_close(with);
@@ -224,7 +224,7 @@ struct relay {
 	bool ended;
 };
 
-static void pass_on(struct relay *r, int from)
+static void forward(struct relay *r, int from)
 {
 	unsigned char bytes[4096];
 	ssize_t len = read(r->side[from], bytes, sizeof(bytes));
@@ -243,13 +243,13 @@ static void pass_on(struct relay *r, int from)
 static void on_client(void *arg, int ready)
 {
 	(void)ready;
-	pass_on(arg, 0);
+	forward(arg, 0);
 }
 
 static void on_server(void *arg, int ready)
 {
 	(void)ready;
-	pass_on(arg, 1);
+	forward(arg, 1);
 }
 
 static void on_accept(void *arg, int ready)
@@ -305,10 +305,10 @@ static void test_one_changed_bit_ends_the_connection(void **state)
 	relay_open(&relay);
 	z = connect_to(relay.address, &client_pair, right_key);
 	await_up(z);
-	say(z, 1000);
+	send_text(z, 1000);
 	await_received(1);
 	relay.turn_a_bit = true;
-	say(z, 1000);
+	send_text(z, 1000);
 	while (!relay.ended) {
 		assert_true(clock_now_ms() < end);
 		loop_turn(loop, 100);

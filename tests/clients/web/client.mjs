@@ -35,7 +35,7 @@ export async function open(run, {login = null, refused = () => false, others = [
 		...options,
 	});
 	context.setDefaultTimeout(300000);
-	// Pages take back what they have said after some seconds, in which a busy machine may not have looked: here it stays.
+	// Pages remove a message after a few seconds, which a busy machine may miss. This keeps it.
 	await context.addInitScript(() => {
 		const {setTimeout} = window;
 		window.setTimeout = (work, wait, ...more) => (wait > 5000 ? 0 : setTimeout(work, wait, ...more));
@@ -73,7 +73,7 @@ export async function signIn(page, login) {
 	await settled(page);
 }
 
-/** Everything that the page asked for has come, and is drawn. A network may also be idle before the page has begun. */
+/** Waits until all requests are done and drawn. The network can also be idle before the page has started. */
 export async function settled(page) {
 	await page.waitForLoadState("networkidle");
 	await page.waitForFunction(

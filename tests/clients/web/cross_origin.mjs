@@ -17,7 +17,7 @@ const {port} = server.address();
 const OTHERS = [`http://localhost:${port}`, `http://other.test:${port}`];
 const options = {others: [...OTHERS, issuer], refused: () => true};
 
-/** A form of that page, sent as a click does. @returns the status of the answer */
+/** Submits a form of that page as a click would. @returns the response's status */
 async function submit(page, action, name, value) {
 	const answered = page.waitForResponse(answer => answer.url() === action);
 	await page.evaluate(
@@ -36,7 +36,7 @@ async function submit(page, action, name, value) {
 	return (await answered).status();
 }
 
-/** Who is signed in, as a page of the registry sees it. */
+/** The signed-in user, as a page of the registry sees it. */
 async function whoIs(context) {
 	const page = await context.newPage();
 	await go(page, "/");

@@ -8,7 +8,7 @@ const PEOPLE = `/orgs/${house}/people`,
 	TEAMS = `/orgs/${house}/teams`,
 	SETTINGS = `/organizations/${house}/settings`;
 
-/** Does it, and waits until the list stands there anew. */
+/** Performs the action, and waits until the list is redrawn. */
 async function andAgain(page, act) {
 	await act();
 	await page.waitForSelector("dialog", {state: "detached"});
@@ -213,7 +213,7 @@ await tests({
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
 				await page.click("main >> text=Images held by clusters");
-				// What other programs have restored is held there, too.
+				// Versions that other programs have restored also have a hold.
 				await page.waitForSelector("dialog >> text=/No cluster has reported|restored/");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("dialog", {state: "detached"});

@@ -5,7 +5,7 @@ import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
 const {admin, login, org} = given;
 const host = new URL(given.url).host;
 
-/** The page of the disks. They pass for silent for a moment where the machine stood still. */
+/** Opens the disks page. Disks appear unreachable for a moment after the machine has stalled. */
 async function goToDisks(page) {
 	for (let tries = 0; tries < 100; tries++) {
 		await go(page, "/admin");
