@@ -135,8 +135,8 @@ expire_backups() {
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
-		say "keeping $unknown old backups that an earlier release created, because their retention period" \
-			"is unknown; to let them expire, run one backup with --keep"
+		say "keeping $unknown old backups that an earlier release created: their retention period is" \
+			"unknown. To let them expire, run \`packhouse backup\` once with --keep"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"
 	fi

@@ -100,7 +100,7 @@ copy_disk() {
 	local name=$1 from=$dir/data/$1 to=$2/.part/$1 begin copied=yes
 	can_stop_daemon "$name" && mkdir -p "$to" || return 1
 	[ ! -d "$2/$name" ] || cp -al "$2/$name/." "$to/" 2>/dev/null ||
-		say "cannot create hard links in $2: the disk of $name is copied in full"
+		say "cannot create hard links in $2, so the disk of $name will be copied in full"
 	delete_stale_files "$from" "$to"
 	has_free_space "$from" "$to" || return 1
 	begin=$(($(date +%s) - 2))

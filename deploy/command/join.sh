@@ -60,7 +60,7 @@ check_version() {
 check_join_state() {
 	if [ ! -e "$dir/packhouse.options" ]; then
 		[ "$(invitation_field number)" != 0 ] ||
-			die "this invitation is for a host that has already joined: create one without --again"
+			die "this host has not joined yet: it needs an invitation that was created without --again"
 		return
 	fi
 	read_options
@@ -198,7 +198,7 @@ accept_invitation() {
 	new=$(jq -j '.encryption // ""' <<<"$secrets") # an older release sends none
 	if [ -n "$new" ]; then
 		own=$(read_secrets_keys) && new=$(wrap_secrets_keys "$(invitation_field password)" -d <<<"$new") ||
-			die "cannot read the encryption keys of the invitation"
+			die "cannot read the encryption keys in the invitation"
 		write_secrets_keys "$own" "$new"
 	fi
 	if runs_keeper; then

@@ -101,8 +101,8 @@ run_verifier() {
 	done
 	has_source && ! up_option --no-build ||
 		die "verification needs this version of $1, which is neither installed nor built in $build_dir"
-	say "verification needs $1: building it in $build_dir, which can take minutes (--build-dir names" \
-		"an existing build, and --no-build disables building)"
+	say "verification needs $1: building it in $build_dir, which can take minutes (use --build-dir to" \
+		"select an existing build, or --no-build to prevent the build)"
 	{ install_missing build run && build_programs; } </dev/null >&2
 	"$build_dir/${program_paths[0]}" "${@:2}"
 }

@@ -133,7 +133,7 @@ write_environment() {
 	local ca=''
 	[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
 	install_file "$dir/packhouse.env" 0600 "$caller" <<-TEXT
-		# Addresses and credentials of this cluster. Load them with: . $dir/packhouse.env
+		# Addresses and credentials of this registry. Load them with: . $dir/packhouse.env
 		PACKHOUSE_URL='$(url_for_users)'
 		PACKHOUSE_REGISTRY='$(host_for_users):${option[port]}'
 		PACKHOUSE_CA='$ca'

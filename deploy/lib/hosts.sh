@@ -138,8 +138,8 @@ stop_for_address_change() {
 	[ -n "${option[hosts]}" ] && [ "$hosts_before" != "${option[hosts]}" ] && ! is_joined &&
 		{ [ -n "$hosts_before" ] || list_saved_host_roles | grep -q ' joined '; } &&
 		any_process_runs || return 0
-	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still use" \
-		"another address need an invitation from \`packhouse invite --again\`"
+	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still" \
+		"connect to an earlier address need an invitation from \`packhouse invite --again\`"
 	stop_cluster
 }
 

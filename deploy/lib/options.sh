@@ -40,12 +40,12 @@ a rolling restart, without failing a push or pull.
   --storage N      number of storage daemons (default: 3); a change rebalances the data, which can take a long time
   --disk DIR       run a storage daemon on the disk mounted at DIR; repeatable (default: all data is in --dir)
   --no-disk DIR    move the data off the disk mounted at DIR, then remove its storage daemon
-  --replicas N     replicas of each chunk (default: 0, which means 3, or one per storage daemon if there are fewer)
+  --replicas N     replicas of each chunk (default: 0, which selects 3, or the number of daemons if that is lower)
   --gateways N     number of gateways (default: 1)
   --workers N      worker processes per gateway (default: 2)
   --tls            serve HTTPS with a certificate from a generated private CA
   --no-tls         stop using the generated certificate
-  --keys           authenticate cluster processes with cluster keys (automatic once other machines can connect)
+  --keys           authenticate processes with cluster keys (enabled automatically when other machines can connect)
   --no-keys        disable cluster keys, so that storage daemons accept requests from any program
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
   --monitor A:PORT also serve health checks and metrics at address A, on ports from PORT upward; '' turns this off
@@ -167,7 +167,7 @@ remember_setting() {
 write_options() {
 	local name
 	{
-		echo "# Saved options of this cluster. $up reuses them at every start."
+		echo "# Saved options of this registry. $up reuses them at every start."
 		for name in "${option_order[@]}"; do
 			# which versions before know only by their absence
 			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes) ]] ||

@@ -8,7 +8,7 @@ list_packages() {
 	local list
 	for list in "$@"; do
 		sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$root/deploy/packages/$list" ||
-			die "no package list $list"
+			die "cannot read deploy/packages/$list"
 	done
 }
 

@@ -136,7 +136,7 @@ settle_ports() {
 		ports[$name]=$value
 	done
 	{
-		echo "# Ports chosen by $up. To get a new port, remove its line while the cluster is stopped."
+		echo "# Ports chosen by $up. To get a new port, remove its line while the registry is stopped."
 		for name in "${!ports[@]}"; do
 			echo "$name=${ports[$name]}"
 		done | sort -V

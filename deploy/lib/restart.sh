@@ -60,7 +60,7 @@ bring_postgres() {
 		return
 	fi
 	if (($(pg_connections) > ${has:-0})); then
-		say "restarting postgres because it allows $has connections and the registry needs $(pg_connections):" \
+		say "restarting postgres to raise max_connections (now $has; the registry needs $(pg_connections)):" \
 			"requests may fail briefly"
 		stop_processes INT 60 postgres
 		pg_start

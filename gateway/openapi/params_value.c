@@ -122,7 +122,7 @@ const char *params_words(struct arena *a, const json_t *schema)
 	if (has_type(schema, "integer"))
 		return arena_printf(
 			a, "an integer%s%s", range(a, schema, "minimum", "maximum", ""),
-			params_is_duration(schema) ? ", or a duration with its unit" : "");
+			params_is_duration(schema) ? ", or a duration with a unit" : "");
 	if (params_is_list(schema))
 		return words_of_list(a, schema);
 	if (has_type(schema, "string"))

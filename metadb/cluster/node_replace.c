@@ -92,7 +92,7 @@ static int await_take_place(struct pg_tx *tx, struct arena *a, uint16_t old, uin
 				pg_array_int2(&part, (int)p);
 			}
 	map.epoch = (map.epoch > heard_epoch ? map.epoch : heard_epoch) + 1;
-	rc = await_epoch_store(tx, a, &map, "a disk took the place of a lost one");
+	rc = await_epoch_store(tx, a, &map, "a new disk replaced a lost disk");
 	map_fini(&map);
 	if (rc < 0)
 		return rc;

@@ -140,8 +140,9 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 	if (out->held_by == NULL)
 		rc = check_capacity(l, missing, a, &out->held_by);
 	if (out->held_by == NULL && !counted)
-		out->held_by = "no keeper has been in contact with a majority of the other "
-			       "daemons for the whole keeper.out_after period";
+		out->held_by =
+			"its downtime counts toward keeper.out_after only while a keeper is "
+			"in contact with a majority of the other daemons";
 	if (out->held_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

@@ -324,8 +324,8 @@ static off_t note_opening(const struct lmdb_base *b)
 	if (fd < 0)
 		return 0;
 	if (fstat(fd, &st) < 0 || write(fd, "x", 1) < 0)
-		log_warn("cannot write the file that counts attempts to open the index",
-			 "reason=\"%s\"", err_text(-errno));
+		log_warn("cannot record this attempt to open the index", "reason=\"%s\"",
+			 err_text(-errno));
 	close(fd);
 	return st.st_size;
 }

@@ -80,7 +80,7 @@ static void note_cluster(struct announcer *a, const char *uuid)
 	if (other != s->wrong_cluster)
 		log_error(other ? "the keeper belongs to a different cluster than this disk; "
 				  "rejecting all requests"
-				: "the keeper belongs to this disk's cluster again",
+				: "the keeper and this disk belong to the same cluster again",
 			  "mine=%s keeper=%s", s->cluster_uuid, uuid);
 	s->wrong_cluster = other;
 	if (s->cluster_uuid[0] != '\0' || a->joining || uuid_parse(uuid, a->cluster) < 0)

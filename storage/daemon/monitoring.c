@@ -20,8 +20,7 @@ static bool ready(void *arg, FILE *why)
 	else if (!s->announced)
 		fprintf(why, "no keeper has responded yet\n");
 	else if (chunkstore_poisoned(s->store))
-		fprintf(why, "fdatasync failed; check the disk, then restart the daemon to "
-			     "recover it\n");
+		fprintf(why, "fdatasync failed; check the disk, then restart the daemon\n");
 	else
 		return true;
 	return false;

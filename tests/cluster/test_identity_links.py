@@ -100,7 +100,7 @@ def test_dots_and_underscores_are_hyphens_here(cluster, provider):  # noqa: F811
     assert browser.sign_in(provider).status_code == 303 and whoami(browser) == login
     # Somebody else whose name comes to the same gets nothing, and both are named.
     provider.person = {**provider.person, "sub": "another one", "preferred_username": f"{first}_{last}"}
-    told(Browser(cluster).sign_in(provider), 403, f"{first}_{last} maps to the username {login}, and {login} is")
+    told(Browser(cluster).sign_in(provider), 403, f"{first}_{last} maps to the existing account {login}, which")
     names = {one["subject"]: one["issuer"] for one in
              ok(cluster.admin("GET", f"admin/users/{login}/identities"), 200).json()}
     assert names == {f"subject of {login}": provider.url, f"{first}.{last}@corp.example": None}

@@ -195,7 +195,7 @@ def test_long_write_transaction_blocks_reconciliation_and_is_reported(cluster):
     with contextlib.closing(cluster.database(superuser=True, name=name)) as holder, holder.cursor() as cursor:
         cursor.execute("SET application_name = 'forgotten'; SET idle_in_transaction_session_timeout = 0; BEGIN;"
                        " SELECT pg_current_xact_id(), pg_backend_pid()")
-        who = f"process {cursor.fetchone()[1]} of PostgreSQL (postgres, forgotten)"
+        who = f"PostgreSQL process {cursor.fetchone()[1]} (postgres, forgotten)"
         cluster.query("SELECT 0 FROM partitions_due(ARRAY[7::smallint], 0, false)")
 
         def is_named():
@@ -336,7 +336,7 @@ def test_disks_join_and_leave_without_failed_requests(cluster, user):
         wait_in_silence(cluster, ["storage-5"], "a lost disk is not given up", lambda: number(
             cluster, "SELECT count(*) FROM node WHERE name = 'storage-5' AND state = 3") == 1)
         cluster.metadb("nodes", "out", "storage-5")
-        with pytest.raises(Failed, match="may hold the last replicas of lost layers.*N is 1"):
+        with pytest.raises(Failed, match="reported as lost, and .* may hold their last replicas.*N is 1"):
             cluster.metadb("nodes", "remove", "storage-5", "--wait", timeout=1800)
         assert number(cluster, "SELECT count(*) FROM node WHERE name = 'storage-5' AND retired_at IS NULL") == 1
         cluster.query("UPDATE node SET seen_at = now() - interval '1 hour' WHERE name = 'storage-5' RETURNING 0")

@@ -85,7 +85,7 @@ def test_restore_reuses_surviving_disks(folder):
 
     (home / "data/storage-1").unlink()
     (disk / "storage-1.Ef34Gh").mkdir()
-    with pytest.raises(Failed, match="several directories could belong to storage-1"):
+    with pytest.raises(Failed, match="found several data directories for storage-1"):
         call(home, words)
     shutil.rmtree(disk)
     disk.mkdir()

@@ -79,7 +79,8 @@ def test_progress_counts_all_replicas_and_leaves_out_what_is_copied(cluster):
     report = nodes(cluster)
     copied, left = report["moves"]["under_way"], report["places_to_copy"]
     assert copied > 0 and left == report["moves"]["left"]
-    assert f"{left} partition replicas left to copy (0 in progress); {copied} are copied" in cluster.metadb("nodes")
+    progress = f"{left} partition replicas left to copy (0 in progress); {copied} have been copied"
+    assert progress in cluster.metadb("nodes")
     assert ok(cluster.admin("GET", "manage/v1/storage"), 200).json()["moves"]["to_copy"] == left
 
 

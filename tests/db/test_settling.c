@@ -70,7 +70,7 @@ H_TEST(long_write_transaction_is_reported)
 {
 	static const char named[] =
 		"SELECT count(*) FROM pg_stat_activity WHERE stuck_writer() = "
-		"format('process %s of PostgreSQL (%s, %s)', pid, usename, application_name)";
+		"format('PostgreSQL process %s (%s, %s)', pid, usename, application_name)";
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 	int64_t begin_ms = clock_now_ms();

@@ -186,8 +186,8 @@ static void only_downtime_observed_by_a_keeper_counts(void **state)
 	begin(&s);
 	silence(&s, 0, 10 * HALF_HOUR);
 	s.node[0].silent_ms = HALF_HOUR - 1;
-	expect(&s, "no keeper has been in contact with a majority of the other daemons "
-		   "for the whole keeper.out_after period");
+	expect(&s, "its downtime counts toward keeper.out_after only while a keeper is in "
+		   "contact with a majority of the other daemons");
 	end(&s);
 }
 

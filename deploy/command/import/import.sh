@@ -62,7 +62,7 @@ name_package() {
 	if [[ ! $package =~ ^$repository_shape$ ]] || ((${#package} > 255)); then
 		refusal="$package is not a valid package name: copy it to another name with \`skopeo copy --all\`"
 	elif [ -n "${imported[$package]-}" ]; then
-		refusal="$package is already the target of ${imported[$package]}: import $name with another --to"
+		refusal="$package is already the target of ${imported[$package]}: use a different --to for $name"
 	else
 		imported[$package]=$name
 		return 0

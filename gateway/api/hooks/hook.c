@@ -267,9 +267,9 @@ static int await_store_hook(struct request *rq, struct subject *s)
 	if (rc == ERR_CONFLICT)
 		return api_json_refuse(
 			rq, "Hook", "url", "custom",
-			"the webhook limit is reached (20 on each account or package, and 200 "
-			"in total on an account and its packages); "
-			"delete a webhook first");
+			"the webhook limit is reached: an account or package can have 20 "
+			"webhooks, and an account and its packages can have 200 in total. "
+			"Delete a webhook first");
 	if (rc == 0)
 		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->hook.id, s->base,
 				    &s->hook, &s->json);

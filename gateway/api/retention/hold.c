@@ -104,9 +104,9 @@ int api_hold_put(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return api_json_refuse(
 			rq, "Hold", "cluster", "custom",
-			"Your account already has holds for 100 other clusters on this "
-			"package. Reuse one of those cluster names, or ask an admin of the "
-			"package to remove some holds");
+			"Your account's holds on this package already use 100 cluster names, "
+			"which is the limit. Reuse one of those names, or ask a package "
+			"admin to remove some holds");
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing a hold");
 	unknown = json_array();

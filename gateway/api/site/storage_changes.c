@@ -108,8 +108,8 @@ static int reject_data_loss(struct node_update *t)
 		return 0;
 	return reply_api_error(
 		t->rq, 409,
-		"This disk may hold the last replicas of lost layers. Bring the disk back "
-		"online, or accept the loss with \"lose\": %lld",
+		"Some layers are reported as lost, and this disk may hold their last "
+		"replicas. Bring the disk back online, or accept the loss with \"lose\": %lld",
 		(long long)t->layout.lost);
 }
 

@@ -325,12 +325,13 @@ static int refuse_taken(struct request *rq, const struct issuer *i,
 		return refuse_unknown(
 			rq, i, c,
 			arena_printf(rq->arena, "the username %s is already taken", holder));
-	return refuse_unknown(rq, i, c,
-			      arena_printf(rq->arena,
-					   "your name %s maps to the username %s, and %s is "
-					   "an existing account that is not linked to your "
-					   "identity",
-					   c->outside, holder, holder));
+	return refuse_unknown(
+		rq, i, c,
+		arena_printf(
+			rq->arena,
+			"your provider username %s maps to the existing account %s, which is "
+			"not linked to your identity",
+			c->outside, holder));
 }
 
 /* Refuses an unconfirmed email match, and sends the browser to the confirmation page. */

@@ -30,7 +30,7 @@ static const char usage[] =
 	"      Print a new token for the site administrator NAME. With --file, activate\n"
 	"      the token in FILE instead.\n"
 	"  admin-token --new\n"
-	"      Print an inactive token to store in a file for --file.\n"
+	"      Print an inactive token. Save it in a file, then activate it with --file.\n"
 	"  admin-password --login NAME\n"
 	"      Print a code for setting the password of the site administrator NAME.\n"
 	"      To use it, open /setup#CODE on the registry in a browser.\n"
@@ -52,9 +52,11 @@ static const char usage[] =
 	"  nodes [--json]\n"
 	"      List the storage daemons and show the progress of rebalancing.\n"
 	"  nodes admit|drain|keep|out|remove NAME… [lose=N] [--dry-run] [--wait]\n"
-	"      admit: add daemons to the cluster. drain: move their data to the others.\n"
-	"      keep: return them to service. out: rebuild their data from other replicas.\n"
-	"      remove: drain them, then remove them; lose=N accepts N lost layers.\n"
+	"      admit: add the named daemons to the cluster.\n"
+	"      drain: move their data to other daemons.\n"
+	"      keep: return them to service.\n"
+	"      out: rebuild their data from other replicas.\n"
+	"      remove: drain and remove them; lose=N accepts the loss of N layers.\n"
 	"      --wait returns when rebalancing has finished.\n"
 	"  nodes set NAME [weight=N] [host=NAME]\n"
 	"      Set a daemon's weight (a percentage of its normal share) or its host.\n"
@@ -124,7 +126,7 @@ static const char *check_sync(const struct sync_options *o)
 	if (o->removals != NULL &&
 	    (!o->forges || *o->removals == '\0' || strlen(o->removals) > 9 ||
 	     strspn(o->removals, "0123456789") != strlen(o->removals)))
-		return "--removals requires --forges and a number (the most removals to allow)";
+		return "--removals requires --forges and the maximum number of removals";
 	if (!o->export && !o->forges && (o->file == NULL) == (o->url == NULL))
 		return "sync requires exactly one of --file FILE, --url URL and --forges";
 	if (o->url != NULL && strncmp(o->url, "http://", 7) != 0 &&

@@ -120,13 +120,13 @@ static bool is_named(const struct command *c, const struct layout_node *n)
 
 static int print_loss_error(const struct command *c, const struct layout_node *n)
 {
-	char text[256], count[32];
+	char text[320], count[32];
 
-	snprintf(
-		text, sizeof(text),
-		"%s may hold the last replicas of lost layers. Reconnect the disk and run "
-		"`nodes keep`, or accept the loss with `nodes remove NAME lose=N`, where N is ",
-		n->name);
+	snprintf(text, sizeof(text),
+		 "some layers are reported as lost, and %s may hold their last replicas. "
+		 "Reconnect the disk and run `nodes keep`, or accept the loss with `nodes "
+		 "remove NAME lose=N`, where N is ",
+		 n->name);
 	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost);
 	return print_error(REFUSED, text, count);
 }

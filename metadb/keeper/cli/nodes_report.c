@@ -81,7 +81,7 @@ static void print_progress(const struct layout *l, const struct plan *p, FILE *o
 	else
 		fprintf(out,
 			"Rebalancing: %zu partition replicas left to copy (%zu in progress); "
-			"%zu are copied and waiting for the next cluster map.\n",
+			"%zu have been copied and are waiting for the next cluster map.\n",
 			to_copy, copying, l->moves - copying);
 }
 

@@ -97,9 +97,9 @@ static void print_processes(struct secrets_command *c, const struct secrets_stat
 	bool waiting = !s->paused && *newest != '\0' && strcmp(newest, s->key_id) != 0;
 
 	if (waiting)
-		printf("note: key %s is not active yet: it becomes active when every gateway "
-		       "and keeper has it and no process of an older release has run for a "
-		       "minute\n",
+		printf("note: key %s is not active yet: every gateway and keeper must have "
+		       "the key, and all processes of older releases must have been stopped "
+		       "for a minute\n",
 		       newest);
 	for (int i = 0; i < s->process_count; i++) {
 		const struct secrets_process *p = &s->processes[i];
@@ -135,7 +135,8 @@ static int await_print_rows(struct secrets_command *c, bool active)
 			      : "note: secrets that are still encrypted: %lld\n",
 		       (long long)scan.pending);
 	for (int i = 0; i < scan.unreadable && i < SECRETS_LISTED_MAX; i++)
-		printf("problem: cannot decrypt the %s: restore its key, or enter it again\n",
+		printf("problem: cannot decrypt the %s: restore its key, or enter the secret "
+		       "again\n",
 		       scan.listed[i]);
 	if (scan.unreadable > SECRETS_LISTED_MAX)
 		printf("problem: cannot decrypt %lld more secrets\n",

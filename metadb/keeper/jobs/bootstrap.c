@@ -178,7 +178,7 @@ static int await_adoption(struct keeper *k)
 	k->catching_up = k->catching_up || k->waits;
 	now.adopted = now.adopted && heard;
 	if (now.adopted && !k->adopted) {
-		log_info("this PostgreSQL server is adopted", NULL);
+		log_info("this PostgreSQL server has been adopted", NULL);
 		if (now.position.wal_end == 0)
 			log_warn("PostgreSQL does not report its write-ahead log position; a "
 				 "restore from backup is detected only if layers were pushed "

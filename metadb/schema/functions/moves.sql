@@ -123,7 +123,7 @@ CREATE OR REPLACE FUNCTION stuck_writer() RETURNS text LANGUAGE sql STABLE AS $$
 	WITH stuck AS (
 		SELECT DISTINCT writer::text::xid8::xid AS writer FROM keeper
 		WHERE writer_since < now() - interval '1 minute')
-	SELECT format('process %s of PostgreSQL (%s)', s.pid,
+	SELECT format('PostgreSQL process %s (%s)', s.pid,
 		concat_ws(', ', s.usename, nullif(s.application_name, '')))
 	FROM stuck JOIN pg_stat_activity s ON s.backend_xid = stuck.writer
 	UNION ALL

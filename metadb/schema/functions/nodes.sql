@@ -292,7 +292,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	INSERT INTO cluster_map (epoch, replicas, parts, reason)
-	SELECT heard + 1, m.replicas, m.parts, 'storage daemons knew a newer epoch' FROM cluster_map m
+	SELECT heard + 1, m.replicas, m.parts, 'storage daemons reported a newer epoch' FROM cluster_map m
 	WHERE m.epoch = (SELECT max(l.epoch) FROM cluster_map l) AND m.epoch < heard;
 	IF NOT FOUND THEN
 		RETURN false;
