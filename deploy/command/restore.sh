@@ -270,7 +270,7 @@ report_available_images() {
 			"the keeper copies their layers to this host, and \`packhouse check\` reports the layers" \
 			"that were stored only on this host."
 	else
-		say "Warning: only $(print_count). The others cannot be pulled until they are pushed again;" \
+		say "Warning: only $(print_count). The other images cannot be pulled until they are pushed again;" \
 			"\`packhouse backup verify\` lists them."
 	fi
 }
