@@ -24,6 +24,7 @@
 #include "gateway/text/strict_json.h"
 #include "metadb/accounts/repositories.h"
 #include "proto/base/plain_text.h"
+#include "proto/json/json_arena.h"
 #include "proto/settings/value.h"
 
 #define FORM_MAX    (32 * 1024)
@@ -217,7 +218,7 @@ static int await_target(struct request *rq, const struct jwt *t, const struct is
 
 	if (rules == NULL)
 		return reply_failure(rq, ERR_CORRUPT, "reading the rules of an issuer");
-	arena_defer(rq->arena, (void (*)(void *))json_decref, rules);
+	arena_own_json(rq->arena, rules);
 	rc = oidc_rules_apply(rq->arena, rules, t->claims, grant);
 	if (rc == ERR_NOT_FOUND)
 		return refuse_oauth(rq, "invalid_request",
