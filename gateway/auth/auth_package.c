@@ -62,9 +62,7 @@ static int decide(struct request *rq, const struct package_check *c)
 	enum verdict verdict = access_decide(&rq->permissions, access->action, access->creates);
 
 	if (access->deleted_package) /* a former name leads to another package */
-		return c->found.moved_to[0] == '\0'
-			       ? 0
-			       : reply_api_error(rq, 404, "Package not found.");
+		return c->found.moved_to[0] == '\0' ? 0 : reply_package_not_found(rq);
 	if (access->allow_site_admins && auth_site_admin(rq) && rq->permissions.published)
 		return 0;
 	if (verdict != VERDICT_ALLOWED && !(verdict == VERDICT_ABSENT && access->allow_missing))
@@ -189,7 +187,7 @@ int await_auth_package(struct request *rq, const struct route_access *access,
 	if (rest && rq->caller == NULL && !(is_public(rq, &c) && auth_set_anonymous(rq)))
 		return auth_refuse_401(rq, access, false);
 	if (rest && !rest_finds(rq, &c))
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	rq->permissions = c.found.permissions;
 	if (p->scoped)
 		auth_limit_scopes(&rq->permissions, actions);

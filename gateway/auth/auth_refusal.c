@@ -273,7 +273,7 @@ static int refuse_rest(struct request *rq, enum verdict verdict, const struct pa
 		return reply_api_error(rq, 403, "%s",
 				       auth_missing_role(rq, c->access->action,
 							 c->found.caller.repository_id != 0));
-	return reply_api_error(rq, 404, "Package not found.");
+	return reply_package_not_found(rq);
 }
 
 int auth_refuse_package(struct request *rq, enum verdict verdict, const struct package_check *c)

@@ -86,6 +86,8 @@ static void add_fields(const json_t *document, const json_t *schema, json_t *ope
 		json_object_set_new(operation, "closed", json_true());
 	if (json_object_get(s, "x-only") != NULL)
 		json_object_set(operation, "only", json_object_get(s, "x-only"));
+	if (json_object_get(s, "x-too-large") != NULL)
+		json_object_set(operation, "too_large", json_object_get(s, "x-too-large"));
 	when = json_object_get(s, "x-closed-when");
 	if (when != NULL)
 		json_object_set(operation, "closed_when", (json_t *)when);

@@ -97,6 +97,8 @@ int await_api_json(struct request *rq, json_t **out)
 		return reply_api_error(rq, 415,
 				       "Unsupported Media Type: send application/json");
 	rc = await_body_all(rq, API_BODY_MAX, &body);
+	if (rc == ERR_LIMIT && api_params_too_large(rq) != NULL)
+		return reply_api_error(rq, 413, "%s", api_params_too_large(rq));
 	if (rc == ERR_LIMIT)
 		return reply_api_error(rq, 413, "The request body must not exceed %d bytes",
 				       API_BODY_MAX);

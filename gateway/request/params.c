@@ -63,6 +63,11 @@ json_t *api_params_kept(const char *schema)
 	return json_object_get(json_object_get(table, PARAMS_KEPT), schema);
 }
 
+const char *api_params_too_large(const struct request *rq)
+{
+	return json_string_value(json_object_get(operation_of(rq), "too_large"));
+}
+
 bool api_params_closed(const struct request *rq)
 {
 	return json_is_true(json_object_get(operation_of(rq), "closed"));

@@ -30,6 +30,9 @@ int api_params_merge(struct request *rq, json_t **body) MUST_CHECK;
 /* Does the request refuse what it does not know, whatever else it says? */
 bool api_params_closed(const struct request *rq);
 
+/* The operation's own message for a body above the general limit, or NULL. */
+const char *api_params_too_large(const struct request *rq);
+
 /* Is it a PUT that replaces a document, with none of its fields in the query? */
 bool api_params_need_body(const struct request *rq);
 

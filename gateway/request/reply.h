@@ -101,6 +101,8 @@ int reply_error_by_kind(struct request *rq, enum error_code code, const char *fm
 const char *reply_documentation(struct request *rq, int status);
 /* The REST body {message, documentation_url, status}. */
 int reply_api_error(struct request *rq, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* 404 for a package that does not exist, or that the caller may not see. */
+int reply_package_not_found(struct request *rq);
 /* With "errors": a JSON array as text. */
 int reply_api_errors(struct request *rq, int status, const char *errors_json, const char *fmt,
 		     ...) PRINTF_LIKE(4, 5);

@@ -224,6 +224,17 @@ int reply_api_error(struct request *rq, int status, const char *fmt, ...)
 	return api_error(rq, status, text, NULL);
 }
 
+int reply_package_not_found(struct request *rq)
+{
+	if (!rq->match.name_joined)
+		return reply_api_error(rq, 404, "Package not found.");
+	/* A mistyped route below a package looks like a package name with slashes. */
+	return reply_api_error(
+		rq, 404,
+		"Not Found: no route matches this path, and no package named %s was found",
+		request_param(rq, "package_name"));
+}
+
 int reply_api_errors(struct request *rq, int status, const char *errors_json, const char *fmt,
 		     ...)
 {

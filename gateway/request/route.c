@@ -147,7 +147,7 @@ static const struct route *find_decoded(const struct route *rows, struct arena *
 	const struct route *best = NULL;
 
 	for (const struct route *r = rows; r->pattern != NULL; r++) {
-		struct route_match m = {0};
+		struct route_match m = {.name_joined = true};
 
 		if ((best == NULL || segments_of(r->pattern) > segments_of(best->pattern)) &&
 		    match(r->pattern, "{package_name}", a, path, &m)) {

@@ -108,6 +108,7 @@ struct route_param {
 struct route_match {
 	const struct route *route; /* NULL: 404, or 405 when `allowed` is not 0 */
 	unsigned allowed;	   /* methods that the path knows */
+	bool name_joined;	   /* {package_name} consists of several path segments */
 	unsigned count;
 	struct route_param param[ROUTE_PARAMS_MAX];
 };

@@ -34,3 +34,24 @@ def owner(cluster):
 def test_rejected_value_is_explained(owner, method, path, body, fault):
     [error] = ok(owner.ask(method, path, body), 422).json()["errors"]
     assert error["message"].startswith(fault)
+
+
+def test_oversized_readme_is_rejected_with_the_readme_limit(owner):
+    ok(owner.ask("POST", "user/repos", {"name": "documented"}), 201)
+    body = {"content": base64.b64encode(b"x" * 800_000).decode()}
+    for path in PACKAGE, f"repos/{owner.login}/documented":
+        assert ok(owner.ask("PUT", f"{path}/readme", body), 413).json()["message"] == "A README must not exceed 512 KiB"
+
+
+@pytest.mark.parametrize("typo", ["versionz", f"blobs/sha256:{'0' * 64}/file"])
+def test_mistyped_route_is_not_reported_as_a_missing_package(owner, typo):
+    assert owner.get(f"{PACKAGE}/{typo}", 404)["message"] == (
+        f"Not Found: no route matches this path, and no package named app/{typo} was found")
+
+
+def test_unencoded_name_does_not_reveal_a_private_package(cluster, owner):
+    stranger, path = Person(cluster), f"users/{owner.login}/packages/container/team/secret"
+    missing = stranger.get(path, 404)
+    owner.registry().push_image(f"{owner.login}/team/secret", "v1", [b"layer"])
+    owner.get("user/packages/container/team%2Fsecret")
+    assert stranger.get(path, 404) == missing

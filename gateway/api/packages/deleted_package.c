@@ -64,7 +64,7 @@ static int await_find(struct request *rq, const struct account *owner, enum acti
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up a deleted package");
 	if (rc < 0 || role != ROLE_ADMIN)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (!auth_has_scopes(rq, restores ? SCOPE_WRITE_PACKAGES : SCOPE_DELETE_PACKAGES))
 		return reply_api_error(
 			rq, 403, "You need at least %s:packages scope to %s a package.",
@@ -82,7 +82,7 @@ static int await_restore(struct request *rq, const struct account *owner)
 		return status;
 	rc = await_package_restore(rq->worker->metadb, &actor, id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
@@ -103,7 +103,7 @@ static int await_purge(struct request *rq, const struct account *owner)
 		return status;
 	rc = await_package_purge(rq->worker->metadb, &actor, id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_DENIED)
 		return api_refuse_purge(rq, owner->login);
 	return rc < 0 ? reply_failure(rq, rc, "purging the package") : reply(rq, 204);

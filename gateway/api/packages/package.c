@@ -138,7 +138,7 @@ int await_api_package(struct request *rq, struct package_detail *out)
 				      api_package_viewer(rq), out);
 
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	return rc < 0 ? reply_failure(rq, rc, "looking up a package") : 0;
 }
 

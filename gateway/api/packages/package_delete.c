@@ -18,7 +18,7 @@ int api_package_delete(struct request *rq)
 		return status;
 	rc = await_package_delete(rq->worker->metadb, &who, rq->package_id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_FIXED_TAG)
 		return await_reject_immutable_tag(rq, NULL, 0, NULL);
 	return rc < 0 ? reply_failure(rq, rc, "deleting the package") : reply(rq, 204);
@@ -56,7 +56,7 @@ static int check_role(struct request *rq, enum role role, enum action action)
 	if (rq->permissions.restriction == RESTRICTION_SSO)
 		return auth_refuse_restricted(rq, RESTRICTION_SSO, rq->repo.namespace);
 	if (role != ROLE_ADMIN || rq->permissions.restriction != RESTRICTION_NONE)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (access_decide(&s, action, false) != VERDICT_ALLOWED)
 		return reply_api_error(rq, 403,
 				       "You need at least %s:packages scope to %s a package.",
@@ -88,7 +88,7 @@ int api_package_restore(struct request *rq)
 		return status;
 	rc = await_package_restore(rq->worker->metadb, &who, package_id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
@@ -110,7 +110,7 @@ int api_package_purge(struct request *rq)
 		return status;
 	rc = await_package_purge(rq->worker->metadb, &who, package_id);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_DENIED)
 		return api_refuse_purge(rq, rq->repo.namespace);
 	return rc < 0 ? reply_failure(rq, rc, "purging the package") : reply(rq, 204);

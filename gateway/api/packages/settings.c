@@ -108,7 +108,7 @@ int await_settings_end(struct request *rq, int rc, const struct settings_change 
 	if (rc > 0)
 		return refuse_change(rq, (enum settings_refusal)rc, c);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_FIXED_TAG)
 		return await_reject_immutable_tag(rq, NULL, 0, NULL);
 	if (rc == ERR_DENIED)

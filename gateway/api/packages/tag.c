@@ -119,7 +119,7 @@ int api_tag_put(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Package version not found.");
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	if (rc == ERR_PRECONDITION)
 		return reply_api_error(
 			rq, 409, "The tag has changed: it no longer matches base_digest.");

@@ -291,7 +291,7 @@ int api_version_delete_many(struct request *rq)
 	if (rc >= 0)
 		rc = await_bulk_delete(rq->worker->metadb, rq->arena, &q, &cursor, &page);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	return rc < 0 ? reply_failure(rq, rc, "deleting versions")
 		      : await_reply(rq, &q, &cursor, &page);
 }

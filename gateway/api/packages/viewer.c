@@ -31,7 +31,7 @@ static int await_load_obstacles(struct request *rq, int64_t version, struct obst
 		rc = await_package_limits(rq->worker->metadb, rq->package_id, version, person,
 					  &out->limits);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's permissions") : 0;
 }
 
