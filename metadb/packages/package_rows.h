@@ -31,16 +31,16 @@ void repository_brief_from_row(struct pg_rows *r, int row, int column, struct ar
 void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v);
 
 /* A package p as package_detail.h shows it. */
-#define DETAIL_COLUMNS                                                                      \
-	"p.id, p.namespace_id, p.name, p.visibility, p.publisher_id, "                      \
-	"extract(epoch FROM p.created_at)::bigint, "                                        \
-	"extract(epoch FROM p.published_at)::bigint, "                                      \
-	"extract(epoch FROM v.updated_at)::bigint, v.versions, w.description, w.licenses, " \
-	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                         \
-	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                      \
-	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                            \
-	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "               \
-	"deleter.id, deleter.login, newest_tag(p.id), package_kind(p.id), " ACCOUNT_BRIEF   \
+#define DETAIL_COLUMNS                                                                          \
+	"p.id, p.namespace_id, p.name, p.visibility, p.publisher_id, "                          \
+	"extract(epoch FROM p.created_at)::bigint, "                                            \
+	"extract(epoch FROM p.published_at)::bigint, "                                          \
+	"extract(epoch FROM v.updated_at)::bigint, v.versions, w.description, w.licenses, "     \
+	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                             \
+	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                          \
+	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                                \
+	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "                   \
+	"deleter.id, deleter.login, newest.tag, package_kind(p.id, newest.tag), " ACCOUNT_BRIEF \
 	", " REPOSITORY_BRIEF
 
 #define DETAIL_COLUMNS_COUNT (20 + ACCOUNT_BRIEF_COLUMNS + REPOSITORY_BRIEF_COLUMNS)
@@ -52,6 +52,7 @@ void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v);
 	"LEFT JOIN LATERAL (SELECT d.id, d.login FROM account d WHERE d.id = "             \
 	"p.deleted_by AND d.deleted_at IS NULL LIMIT 1) deleter ON true "                  \
 	"CROSS JOIN LATERAL package_summary(p.id) v "                                      \
+	"CROSS JOIN LATERAL newest_tag(p.id) newest(tag) "                                 \
 	"CROSS JOIN LATERAL package_labels(p.id) w "                                       \
 	"LEFT JOIN LATERAL (SELECT * FROM repository r WHERE r.id = p.repository_id "      \
 	"AND r.deleted_at IS NULL AND " VISIBLE_TO_VIEWER " LIMIT 1) r ON true "           \

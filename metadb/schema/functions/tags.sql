@@ -118,14 +118,14 @@ BEGIN
 		ORDER BY t.updated_at DESC, t.name LIMIT 1);
 END $$;
 
--- The kind of the version that newest_tag() points to, for the package's icon. NULL if it is unknown.
-CREATE OR REPLACE FUNCTION package_kind(p_package_id bigint) RETURNS text LANGUAGE plpgsql STABLE SET enable_sort = off
-SET enable_bitmapscan = off AS $$
+-- The kind of the version that a tag points to, for the package's icon. NULL if it is unknown.
+CREATE OR REPLACE FUNCTION package_kind(p_package_id bigint, p_tag text) RETURNS text LANGUAGE plpgsql STABLE STRICT
+AS $$
 BEGIN
 	RETURN (SELECT CASE WHEN m.artifact_type = 'application/vnd.cncf.helm.config.v1+json' THEN 'chart'
 			ELSE (ARRAY['image', 'index', 'artifact', 'artifact', 'artifact'])[m.variety] END
 		FROM manifest m WHERE m.id = (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package_id
-			AND NOT t.aside ORDER BY t.updated_at DESC, t.name LIMIT 1));
+			AND t.name = p_tag));
 END $$;
 
 -- Those of one age stand in the order of their names. A page costs what stands before it.
