@@ -38,7 +38,7 @@ packhouse_library(packhouse_metadb
 	registry/lookup_caller.c registry/lookup_manifest.c registry/manifests.c registry/mounts.c registry/packages.c
 	registry/quotas.c
 	registry/referrers.c registry/uploads.c
-	retention/evaluate.c retention/delete_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
+	retention/evaluate.c retention/int64_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
 	retention/bulk.c retention/remove.c retention/series.c retention/stored.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
 	${schema_c}

@@ -32,10 +32,10 @@ struct bulk {
 	struct retention_rules rules[3]; /* the request's, then the stored ones */
 	size_t rules_count;
 	const char *stamp;
-	unsigned part_kinds;		   /* parts of these kinds are selected on their own */
-	struct retention_delete_list gone; /* deleted so far */
-	struct bulk_page *page;		   /* NULL during a replay */
-	size_t capacity;		   /* of page->effect */
+	unsigned part_kinds;	/* parts of these kinds are selected on their own */
+	struct int64_list gone; /* deleted so far */
+	struct bulk_page *page; /* NULL during a replay */
+	size_t capacity;	/* of page->effect */
 };
 
 /*
@@ -103,15 +103,13 @@ static int compare_ranks(const void *left, const void *right)
 }
 
 /* The holders of the images that are not among the images, by descending id. */
-static struct retention_delete_list missing_holders(struct arena *a,
-						    const struct retention_case *c)
+static struct int64_list missing_holders(struct arena *a, const struct retention_case *c)
 {
-	struct retention_delete_list ids = {0};
+	struct int64_list ids = {0};
 	size_t count = 0;
 
 	for (size_t i = 0; i < c->count; i++)
-		retention_delete_list_add(a, &ids, c->image[i].holders,
-					  c->image[i].holders_count);
+		int64_list_add(a, &ids, c->image[i].holders, c->image[i].holders_count);
 	if (ids.count > 0)
 		qsort(ids.id, ids.count, sizeof(*ids.id), compare_ids);
 	for (size_t i = 0; i < ids.count; i++)
@@ -123,13 +121,13 @@ static struct retention_delete_list missing_holders(struct arena *a,
 }
 
 /* Evaluates these versions, which are in descending order, together with their holders. */
-static int await_evaluate(const struct bulk *b, struct arena *a,
-			  const struct retention_delete_list *ids, struct retention_case *c)
+static int await_evaluate(const struct bulk *b, struct arena *a, const struct int64_list *ids,
+			  struct retention_case *c)
 {
 	const struct retention_scope scope = {.package_id = b->request->package_id,
 					      .since = b->cursor->started,
 					      .parts = b->part_kinds != 0};
-	struct retention_delete_list holders;
+	struct int64_list holders;
 	int rc;
 
 	*c = (struct retention_case){.rules = b->rules,
@@ -159,7 +157,7 @@ static bool matches(const struct bulk *b, const struct retention_image *image)
 
 static bool is_requested(const struct bulk *b, int64_t id)
 {
-	const struct retention_delete_list *ids = &b->request->ids;
+	const struct int64_list *ids = &b->request->ids;
 
 	for (size_t i = 0; i < ids->count; i++)
 		if (ids->id[i] == id)
@@ -192,7 +190,7 @@ static bool is_recent(const struct bulk *b, const struct retention_image *image)
 	       (compare_ranks(&own, oldest) <= 0 || compare_ranks(&counted, oldest) <= 0);
 }
 
-/* A matching version. It consists of int64_t, so that a retention_delete_list can hold it. */
+/* A matching version. It consists of int64_t, so that a int64_list can hold it. */
 struct entry {
 	struct bulk_rank rank; /* first, for compare_ranks() */
 	int64_t unit, standing;
@@ -209,7 +207,7 @@ static int compare_entries(const void *left, const void *right)
 
 struct survey {
 	struct bulk *bulk;
-	struct retention_delete_list entries[RETENTION_GROUPS];
+	struct int64_list entries[RETENTION_GROUPS];
 	size_t images;
 	int64_t stays;	   /* the highest standing among the versions that stay */
 	struct entry last; /* the best candidate for the last tagged version */
@@ -230,9 +228,9 @@ static void survey_image(struct survey *s, struct arena *a, const struct retenti
 
 	s->images++;
 	if (match && s->bulk->request->keep > 0)
-		retention_delete_list_add(
-			a, &s->entries[unit->group],
-			(int64_t[]){rank.sequence, rank.id, unit->id, standing}, ENTRY_NUMBERS);
+		int64_list_add(a, &s->entries[unit->group],
+			       (int64_t[]){rank.sequence, rank.id, unit->id, standing},
+			       ENTRY_NUMBERS);
 	if (!match || image->why != RETENTION_GOES || !is_requested(s->bulk, image->id)) {
 		s->stays = higher(s->stays, standing);
 		return;
@@ -299,7 +297,7 @@ static int await_survey(struct bulk *b)
 	while (rc == 0 && before != 0 && (q->keep > 0 || s.stays < STANDING_TAGGED_IMAGE) &&
 	       s.images < RETENTION_IMAGES_MAX) {
 		struct arena *a = arena_new();
-		struct retention_delete_list ids;
+		struct int64_list ids;
 		struct retention_case c;
 		/* The first few usually settle a request without `keep`. */
 		int32_t most = before == INT64_MAX ? STEP : BULK_PAGE_MAX;
@@ -324,7 +322,7 @@ static int await_survey(struct bulk *b)
 static int await_check_children(const struct bulk *b, struct retention_image *index)
 {
 	struct arena *a = arena_new();
-	struct retention_delete_list ids;
+	struct int64_list ids;
 	struct retention_case c = {0};
 	int rc = await_retention_ids(
 		b->db, a, DB_READ("SELECT version_tagged_children($1)", index->id), &ids);
@@ -389,8 +387,8 @@ static const char *refusal(const struct bulk *b, const struct retention_image *i
 
 /* The versions that a cascade deletes in addition to the selected one, without their parts. */
 struct cascade {
-	struct retention_delete_list ids; /* in descending order */
-	bool tagged;			  /* one of them is */
+	struct int64_list ids; /* in descending order */
+	bool tagged;	       /* one of them is */
 };
 
 /* Sets *reason if one of the versions must stay. */
@@ -500,7 +498,7 @@ static int await_image(struct bulk *b, const struct retention_image *image)
 }
 
 /* Returns the number of versions that it has processed, which is at least one of them. */
-static int await_versions(struct bulk *b, const struct retention_delete_list *ids)
+static int await_versions(struct bulk *b, const struct int64_list *ids)
 {
 	size_t done = 0, limit = b->gone.count + EFFECTS_MAX;
 	struct retention_case c;
@@ -513,9 +511,9 @@ static int await_versions(struct bulk *b, const struct retention_delete_list *id
 
 /* For a dry run: fills b->gone with what earlier pages would have deleted near these versions.
  */
-static int await_replay(struct bulk *b, const struct retention_delete_list *ids)
+static int await_replay(struct bulk *b, const struct int64_list *ids)
 {
-	struct retention_delete_list earlier;
+	struct int64_list earlier;
 	int rc = await_retention_ids(
 		b->db, b->arena,
 		DB_READ("SELECT ARRAY(SELECT q.id FROM (SELECT id "
@@ -567,7 +565,7 @@ static int await_describe(struct bulk *b)
 }
 
 /* Like await_retention_page(), but reads only the requested versions if there are any. */
-static int await_page(const struct bulk *b, int64_t *before, struct retention_delete_list *out)
+static int await_page(const struct bulk *b, int64_t *before, struct int64_list *out)
 {
 	const struct bulk_request *q = b->request;
 	int rc;
@@ -597,7 +595,7 @@ int await_bulk_delete(struct metadb *db, struct arena *a, const struct bulk_requ
 		      struct bulk_cursor *cursor, struct bulk_page *out)
 {
 	struct bulk b = {.db = db, .arena = a, .request = request, .cursor = cursor};
-	struct retention_delete_list ids;
+	struct int64_list ids;
 	int64_t next = cursor->before;
 	int rc = await_prepare(&b);
 

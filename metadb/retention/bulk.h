@@ -7,7 +7,7 @@
 #pragma once
 
 #include "metadb/packages/version_deletes.h"
-#include "metadb/retention/delete_list.h"
+#include "metadb/retention/int64_list.h"
 #include "metadb/retention/policy.h"
 
 #define BULK_PAGE_MAX 1000
@@ -27,7 +27,7 @@ struct bulk_request {
 	bool popular; /* also popular versions */
 	bool dry_run;
 	/* If not empty, only these versions are selected. `keep` still ranks all images. */
-	struct retention_delete_list ids;
+	struct int64_list ids;
 };
 
 /* The position of an image in the order by age. */

@@ -71,27 +71,28 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 	return pg_tx_error(tx);
 }
 
-struct id_list {
+struct ids_result {
 	struct arena *arena;
-	struct retention_delete_list *ids;
+	struct int64_list *ids;
 };
 
 static void read_ids(void *out, struct pg_rows *r, int row)
 {
-	struct id_list *list = out;
+	struct ids_result *list = out;
 
-	list->ids->room = list->ids->count = pg_int8s(r, row, 0, list->arena, &list->ids->id);
+	list->ids->capacity = list->ids->count =
+		pg_int8s(r, row, 0, list->arena, &list->ids->id);
 }
 
 int await_retention_ids(struct metadb *db, struct arena *a, const struct db_query *query,
-			struct retention_delete_list *out)
+			struct int64_list *out)
 {
-	*out = (struct retention_delete_list){0};
-	return await_db_row(db, a, query, read_ids, &(struct id_list){a, out});
+	*out = (struct int64_list){0};
+	return await_db_row(db, a, query, read_ids, &(struct ids_result){a, out});
 }
 
 int await_retention_page(struct metadb *db, struct arena *a, int64_t package_id, int32_t most,
-			 int64_t *before, struct retention_delete_list *out)
+			 int64_t *before, struct int64_list *out)
 {
 	int rc = await_retention_ids(
 		db, a,
@@ -136,9 +137,8 @@ static void add_image(struct pg_rows *r, int row, struct arena *a, struct retent
 
 /* Loads some of the versions from *at on, and advances *at past them. */
 static int await_load_step(struct metadb *db, struct arena *a,
-			   const struct retention_scope *scope,
-			   const struct retention_delete_list *ids, size_t *at,
-			   struct retention_case *c)
+			   const struct retention_scope *scope, const struct int64_list *ids,
+			   size_t *at, struct retention_case *c)
 {
 	struct arena *page = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, page, PG_READ);
@@ -174,8 +174,8 @@ static int await_load_step(struct metadb *db, struct arena *a,
 }
 
 int await_retention_load(struct metadb *db, struct arena *a,
-			 const struct retention_scope *scope,
-			 const struct retention_delete_list *ids, struct retention_case *c)
+			 const struct retention_scope *scope, const struct int64_list *ids,
+			 struct retention_case *c)
 {
 	int rc = 0;
 
@@ -249,7 +249,7 @@ int await_retention_evaluate(struct metadb *db, struct arena *a, int64_t package
 		return rc;
 	while (rc == 0 && before != 0 && c->count < RETENTION_IMAGES_MAX) {
 		struct arena *page = arena_new();
-		struct retention_delete_list ids;
+		struct int64_list ids;
 
 		rc = await_retention_page(db, page, package_id, PAGE, &before, &ids);
 		if (rc == 0)
@@ -267,7 +267,7 @@ int await_retention_evaluate(struct metadb *db, struct arena *a, int64_t package
  */
 static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t package_id,
 				  const struct retention_image *const *image, size_t count,
-				  struct retention_delete_list *g, size_t *done)
+				  struct int64_list *g, size_t *done)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s =
@@ -287,7 +287,7 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
 	if (rc < 0)
 		return rc;
 	n = pg_int8s(pg_tx_rows(tx, 0), 0, 0, a, &gone);
-	retention_delete_list_add(a, g, gone, n);
+	int64_list_add(a, g, gone, n);
 	*done = (size_t)pg_int(pg_tx_rows(tx, 0), 0, 1);
 	return pg_tx_error(tx);
 }
@@ -296,7 +296,7 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
  * Appends the remaining parts of an image that has many. `first` is the image's position in *g.
  */
 static int await_preview_parts(struct metadb *db, struct arena *a, int64_t package_id,
-			       size_t first, struct retention_delete_list *g)
+			       size_t first, struct int64_list *g)
 {
 	size_t at = first, roots, n = 0;
 	int64_t *gone;
@@ -307,7 +307,7 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_along($1, $2, $3, $4, $5)");
 
-		roots = retention_delete_list_roots(g, at);
+		roots = retention_root_count(g, at);
 		pg_bind_int8(s, package_id);
 		pg_bind_int8(s, g->id[first]);
 		pg_bind_int8s(s, g->id + at, roots);
@@ -317,14 +317,14 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 		if (rc < 0)
 			break;
 		n = pg_int8s(pg_tx_rows(tx, 0), 0, 0, a, &gone);
-		retention_delete_list_add(a, g, gone, n);
+		int64_list_add(a, g, gone, n);
 		rc = pg_tx_error(tx);
 	}
 	return rc;
 }
 
-static int await_bytes(struct metadb *db, int64_t package_id,
-		       const struct retention_delete_list *g, int64_t *bytes)
+static int await_bytes(struct metadb *db, int64_t package_id, const struct int64_list *g,
+		       int64_t *bytes)
 {
 	int rc = 0;
 
@@ -350,7 +350,7 @@ static int await_bytes(struct metadb *db, int64_t package_id,
  * Returns the position of the last image in *g, or the end of the list if an index keeps it
  * alive.
  */
-static size_t find_last(const struct retention_delete_list *g, int64_t image)
+static size_t find_last(const struct int64_list *g, int64_t image)
 {
 	for (size_t at = g->count; at-- > 0;)
 		if (g->id[at] == image)
@@ -367,7 +367,7 @@ static int await_preview_batch(struct metadb *db, int64_t package_id,
 			       size_t *done, struct retention_freed *out)
 {
 	struct arena *a = arena_new();
-	struct retention_delete_list g = {0};
+	struct int64_list g = {0};
 	int rc = 0;
 
 	*done = 0;

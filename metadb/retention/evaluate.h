@@ -5,7 +5,7 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
-#include "metadb/retention/delete_list.h"
+#include "metadb/retention/int64_list.h"
 #include "metadb/retention/policy.h"
 
 /*
@@ -19,6 +19,15 @@ struct retention_draft {
 	const struct retention_rules *rules; /* NULL: use the stored rules */
 	bool of_package;
 };
+
+/* An image can have thousands of attachments. One statement deletes about this many. */
+#define RETENTION_ALONG 20
+
+/* Returns how many of these versions, starting at `at`, are passed to one query. */
+static inline size_t retention_root_count(const struct int64_list *versions, size_t at)
+{
+	return versions->count - at < RETENTION_ALONG ? versions->count - at : RETENTION_ALONG;
+}
 
 struct retention_evaluation {
 	struct retention_rules rules[2];
@@ -47,12 +56,12 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 /* Runs a query that returns one bigint[]. */
 struct db_query;
 int await_retention_ids(struct metadb *db, struct arena *a, const struct db_query *query,
-			struct retention_delete_list *out) MUST_CHECK;
+			struct int64_list *out) MUST_CHECK;
 
 /* The next `most` live versions below *before, which then becomes the lowest of them, or 0 if
  * there were fewer. */
 int await_retention_page(struct metadb *db, struct arena *a, int64_t package_id, int32_t most,
-			 int64_t *before, struct retention_delete_list *out) MUST_CHECK;
+			 int64_t *before, struct int64_list *out) MUST_CHECK;
 
 /* The arguments of image_versions(). */
 struct retention_scope {
@@ -63,8 +72,7 @@ struct retention_scope {
 };
 /* Appends the images among these versions, which are in descending order, to c->image. */
 int await_retention_load(struct metadb *db, struct arena *a,
-			 const struct retention_scope *scope,
-			 const struct retention_delete_list *ids,
+			 const struct retention_scope *scope, const struct int64_list *ids,
 			 struct retention_case *c) MUST_CHECK;
 
 /* Runs the evaluator in steps, on the compute thread unless they are cheap. */

@@ -7,6 +7,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+#include "metadb/retention/evaluate.h"
 #include "proto/async/task.h"
 
 #define PAUSE_FACTOR 3
@@ -15,7 +16,7 @@
 
 struct step {
 	struct arena *arena; /* of gone */
-	struct retention_delete_list *gone;
+	struct int64_list *gone;
 	int64_t status;
 	bool deferred;
 };
@@ -34,7 +35,7 @@ static void read_step(void *out, struct pg_rows *r, int row)
 	int64_t *ids;
 	size_t count = pg_int8s(r, row, 0, step->arena, &ids);
 
-	retention_delete_list_add(step->arena, step->gone, ids, count);
+	int64_list_add(step->arena, step->gone, ids, count);
 	step->status = pg_int(r, row, 1);
 	step->deferred = pg_bool(r, row, 2);
 }
@@ -98,8 +99,7 @@ static int await_parts(struct metadb *db, const struct retention_removal *r,
 
 int await_retention_remove(struct metadb *db, struct arena *a,
 			   const struct retention_removal *r,
-			   const struct retention_image *image,
-			   struct retention_delete_list *gone)
+			   const struct retention_image *image, struct int64_list *gone)
 {
 	static const int results[] = {
 		0, ERR_NOT_FOUND, ERR_CONFLICT, VERSION_LAST, VERSION_MANY, ERR_FIXED_TAG};
@@ -116,7 +116,7 @@ int await_retention_remove(struct metadb *db, struct arena *a,
 	if (gone->count - at <= RETENTION_ALONG)
 		return step.deferred ? RETENTION_DEFERRED : results[step.status];
 	while (rc == 0 && at < gone->count) {
-		size_t before = gone->count, roots = retention_delete_list_roots(gone, at);
+		size_t before = gone->count, roots = retention_root_count(gone, at);
 
 		if (r->who == NULL)
 			rc = await_retention_pause(began);

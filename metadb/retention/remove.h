@@ -5,7 +5,7 @@
 #pragma once
 
 #include "metadb/packages/version_deletes.h"
-#include "metadb/retention/delete_list.h"
+#include "metadb/retention/int64_list.h"
 #include "metadb/retention/policy.h"
 
 /* For how long the keeper deletes images before it evaluates the package again. */
@@ -32,7 +32,7 @@ struct retention_removal {
 int await_retention_remove(struct metadb *db, struct arena *a,
 			   const struct retention_removal *r,
 			   const struct retention_image *image,
-			   struct retention_delete_list *gone) MUST_CHECK;
+			   struct int64_list *gone) MUST_CHECK;
 
 /* Sleeps three times as long as the work since began_ms took, so that pushes do not slow down.
  */

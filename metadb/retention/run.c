@@ -18,7 +18,7 @@ static int await_delete_image(struct metadb *db, int64_t package_id, const char 
 	const struct retention_removal removal = {
 		.package_id = package_id, .stamp = stamp, .mode = VERSION_REFUSE};
 	struct arena *a = arena_new();
-	struct retention_delete_list gone = {0};
+	struct int64_list gone = {0};
 	int rc = await_retention_remove(db, a, &removal, image, &gone);
 
 	*versions = (int64_t)gone.count;

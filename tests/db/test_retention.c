@@ -437,7 +437,7 @@ static void await_run(int of)
 
 /* All pages, as a text: the effects that a dry run must predict. */
 static const char *await_bulk_pages(struct arena *a, const struct bulk_request *q,
-				    struct retention_delete_list *deleted)
+				    struct int64_list *deleted)
 {
 	struct bulk_cursor cursor = {.before = INT64_MAX};
 	const char *text = "";
@@ -452,7 +452,7 @@ static const char *await_bulk_pages(struct arena *a, const struct bulk_request *
 			text = arena_printf(a, "%s %lld:%d", text, (long long)e->id,
 					    e->outcome);
 			if (e->outcome == BULK_DELETED && !q->dry_run)
-				retention_delete_list_add(a, deleted, &e->id, 1);
+				int64_list_add(a, deleted, &e->id, 1);
 		}
 	}
 	return text;
@@ -477,7 +477,7 @@ static void await_bulk(int of)
 	const int days = 2 + pick(4);
 	struct bulk_request q = {.package_id = package[of].id, .who = &owner, .dry_run = true};
 	struct arena *a = arena_new();
-	struct retention_delete_list deleted = {0};
+	struct int64_list deleted = {0};
 	int64_t held = await_h_int(running);
 	int conditions = pick(3);
 	const char *predicted;

@@ -6,7 +6,6 @@
 
 #include "metadb/core/pg_tx.h"
 #include "metadb/registry/manifests.h"
-#include "metadb/retention/delete_list.h"
 #include "metadb/retention/evaluate.h"
 #include "metadb/retention/run.h"
 #include "metadb/retention/stored.h"

@@ -85,7 +85,7 @@ static int read_ids(struct request *rq, const json_t *body, struct bulk_request 
 
 		if (id < 1)
 			return invalid(rq, "ids");
-		retention_delete_list_add(rq->arena, &q->ids, &id, 1);
+		int64_list_add(rq->arena, &q->ids, &id, 1);
 	}
 	return 0;
 }
