@@ -158,7 +158,8 @@ verify_backup() {
 			state=missing_layers problem='layers are missing or damaged'
 		elif lacks_layers; then
 			state=database_only
-			problem='it was taken without --disks, the registry was degraded, or some layers are on other hosts'
+			problem='it was taken without --disks, the registry was degraded, '
+			problem+='or some layers are on other hosts'
 		fi
 	fi
 	jq -c --arg path "${archive:-$from}" --arg time "$(backup_field 'time // ""')" --arg state "$state" \

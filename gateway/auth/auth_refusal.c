@@ -109,9 +109,9 @@ const char *auth_wrong_state(enum caller_state state)
 		return "the account that owns this token is suspended: ask a site "
 		       "administrator to resume it";
 	case CALLER_DISABLED:
-		return "the token is disabled because its creator no longer has the "
+		return "the token is disabled because its creator no longer has "
 		       "permission to issue it: create a new token, or ask an owner or site "
-		       "administrator to take it over";
+		       "administrator to take over this token";
 	default:
 		return "authentication required";
 	}

@@ -87,8 +87,9 @@ static int await_same_version(struct request *rq, const struct tag_put *put)
 		return reply_failure(rq, rc, "looking up a version");
 	if (rc == 0 && digest_equal(&v.digest, put->digest))
 		return 0;
-	return api_json_wrong(rq, "Tag", "version_id",
-			      "does not match digest: send only one of the two");
+	return api_json_wrong(
+		rq, "Tag", "version_id",
+		"does not match the digest field; send only one of the two fields");
 }
 
 int api_tag_put(struct request *rq)

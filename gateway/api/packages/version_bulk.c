@@ -154,7 +154,7 @@ static int read_cursor(struct request *rq, const json_t *body, const struct bulk
 	if (count == CURSOR_PARTS && n[1] != ranking_checksum(q))
 		return api_json_wrong(
 			rq, "PackageVersion", "cursor",
-			"was returned for a request with different conditions; repeat those "
+			"belongs to a request with different conditions; repeat those "
 			"conditions, or start again without a cursor");
 	*out = (struct bulk_cursor){.before = n[0],
 				    .started = q->keep > 0 && count < CURSOR_PARTS ? 0 : n[2],
