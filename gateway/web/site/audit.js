@@ -83,8 +83,8 @@ function row(entry) {
 }
 
 /**
- * What fits as JSON lines, for other systems. The browser writes it into a file while it comes, however long it is; first it
- * is asked whether it comes, since a download does not say why not.
+ * Exports the matching events as JSON lines, which the browser streams into a file. A small request comes first,
+ * because a failed download shows no error message.
  * @param {string} path @param {string} phrase
  */
 async function download(path, phrase) {
@@ -94,7 +94,7 @@ async function download(path, phrase) {
 }
 
 /**
- * The page: its search phrase and its place stand in the address.
+ * The audit log page. Its search phrase and cursor are in the URL.
  * @param {string} path of the log in the API: orgs/ORG/audit-log
  */
 export async function auditLog(path) {

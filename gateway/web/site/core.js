@@ -3,7 +3,7 @@
 
 export {t};
 
-/** @typedef {any} Child an element, a text, a list of them; null, undefined and false are nothing */
+/** @typedef {any} Child an element, a text or a list of them; null, undefined and false are skipped */
 /** @typedef {{expires_at: string | null, needs_password: boolean, auth_time_missing?: true}} Elevation */
 /** @typedef {{login: string, id: number, site_admin: boolean, elevation: Elevation | null}} Person */
 /** @typedef {{field?: string, code: string, message?: string}} FieldError */
@@ -11,7 +11,7 @@ export {t};
 /** @typedef {{user: Person | null, organizations: string[], owned_organizations: string[], sign_on_needed: string[], read_only: string | null, maintenance: string | null,
  *   sign_in: {password: boolean, issuers: {name: string, issuer: string, url: string}[]}}} Session */
 
-// Elements. Texts become text nodes, whatever stands in them: nothing here reads HTML.
+// Elements. Strings always become text nodes; nothing here parses HTML.
 
 /**
  * el("a", {href: "/", class: "name"}, "text", el(…)): listeners are functions, false and null leave an attribute out.
@@ -51,7 +51,7 @@ export function table(headings, rows, attributes) {
 	return el("table", {class: "rows", ...attributes}, el("thead", null, el("tr", null, cells)), el("tbody", null, rows));
 }
 
-/** Puts new children in the place of the old ones. @param {Element} place @param {...(Child | Child[])} children */
+/** Replaces an element's children. @param {Element} place @param {...(Child | Child[])} children */
 export function fill(place, ...children) {
 	place.replaceChildren(...toNodes(children));
 }
@@ -95,7 +95,7 @@ export function icon(name) {
 	return svg;
 }
 
-// Words for numbers and times
+// Formatting of numbers and times
 
 const language = document.documentElement.lang;
 
@@ -157,7 +157,7 @@ export function translateError(message, translations) {
 	return match ? message.replace(...match) : message;
 }
 
-/** What a refusal says: the API's own sentences. @param {Response} answer @param {any} body */
+/** Converts an error response to an ApiError with the API's message. @param {Response} answer @param {any} body */
 export function errorFromResponse(answer, body) {
 	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
@@ -173,7 +173,7 @@ export function errorFromResponse(answer, body) {
 }
 
 /**
- * Asks /api/v3/PATH. A session that ended meanwhile is begun again in a dialog, and the request goes on; not if `anonymous`.
+ * Requests /api/v3/PATH. If the session has expired, it shows a sign-in dialog and retries, unless `anonymous` is set.
  * @param {string} path
  * @param {{method?: string, body?: any, anonymous?: boolean}} [options]
  * @returns {Promise<Answer>}
@@ -213,7 +213,7 @@ export async function api(path, options = {}) {
 }
 
 /**
- * Lists with cursors may give short pages while there are more: reads on, five requests at most.
+ * A list with cursors may return short pages, so this reads up to five of them.
  * @param {string} path with after= @param {number} wanted
  */
 export async function list(path, wanted) {
@@ -235,7 +235,7 @@ session.catch(() => null); // page() says what went wrong
 /** @type {Promise<any> | null} */
 let again = null; // the dialog that stands there already
 
-/** By password, or through an issuer in another window. Fails when one does not want to. */
+/** Signs in again, by password or through an issuer in another window. Rejects if the user cancels. */
 async function signInAgain() {
 	const {user, sign_in} = await session,
 		login = user?.login ?? "";
@@ -271,25 +271,28 @@ async function signInAgain() {
 	return again;
 }
 
-/** Where an organization wants one to sign in; one comes back. @param {string} address */
+/** The URL of an organization's single sign-on, which returns to this page. @param {string} address */
 export function signOnAddress(address) {
 	return `${new URL(address, location.origin).pathname}?return_to=${encodeURIComponent(location.pathname)}`;
 }
 
-/** Where to sign in, and come back from. */
+/** The URL of the sign-in page, which returns to this page. */
 export function signInAddress() {
 	return `/login?return_to=${encodeURIComponent(location.pathname + location.search)}`;
 }
 
-/** Never done: until the page there has come, this one is busy. @param {string} address @returns {Promise<null>} */
+/**
+ * Never resolves, so this page stays busy until the next one loads.
+ * @param {string} address @returns {Promise<null>}
+ */
 export function redirectTo(address) {
 	location.replace(address);
 	return new Promise(() => null);
 }
 
-// What a click does
+// Actions and their feedback
 
-/** A message that goes by itself, and that screen readers say. @param {string} text */
+/** Shows a temporary message, which screen readers announce. @param {string} text */
 export function showToast(text) {
 	fill(live, text);
 	clearTimeout(Number(live.dataset.timer));
@@ -302,7 +305,7 @@ async function copy(text) {
 		await navigator.clipboard.writeText(text);
 		return true;
 	} catch {
-		// over plain http there is no clipboard
+		// the clipboard API is unavailable over plain HTTP
 		const field = el("textarea", {class: "away", readonly: true}, text);
 		(document.querySelector("dialog[open]") ?? document.body).append(field);
 		field.select();
@@ -340,11 +343,11 @@ export function command(text, then) {
 }
 
 /**
- * A field that finds while one types; the browser offers what was found, for arrow keys and Enter. `find` reads the API by
- * `read`, which asks nobody to sign in again in the middle of a word.
- * @param {Record<string, any>} attributes an id among them
- * @param {(words: string, read: (path: string) => Promise<any>) => Promise<[string, string][]>} find what may be written
- *   there, each with a line about it
+ * A field with suggestions, which the browser offers for the arrow keys and Enter. `find` calls the API through
+ * `read`, which never opens the sign-in dialog while the user is typing.
+ * @param {Record<string, any>} attributes must include an id
+ * @param {(words: string, read: (path: string) => Promise<any>) => Promise<[string, string][]>} find
+ *   returns the suggested values, each with a description
  * @returns {HTMLInputElement[]} the field first
  */
 export function autocompleteField(attributes, find) {
@@ -376,7 +379,10 @@ export function autocompleteField(attributes, find) {
 	return [field, found];
 }
 
-/** While it runs, the button says so and does not run again. @param {HTMLButtonElement} button @param {() => any} work */
+/**
+ * Marks the button as busy, and ignores clicks, while `work` runs.
+ * @param {HTMLButtonElement} button @param {() => any} work
+ */
 export async function whileBusy(button, work) {
 	if (button.getAttribute("aria-busy") === "true") return undefined;
 	button.setAttribute("aria-busy", "true");
@@ -388,7 +394,7 @@ export async function whileBusy(button, work) {
 }
 
 /**
- * A part of a page: shows what `load` gives, or what went wrong with a button that tries again.
+ * Fills a part of the page with the result of `load`, or with its error and a retry button.
  * @param {Element} place @param {() => Promise<any>} load
  */
 export async function loadInto(place, load) {
@@ -413,13 +419,13 @@ export async function loadInto(place, load) {
 	place.removeAttribute("aria-busy");
 }
 
-/** For catch(): null where there is nothing that one may see. @param {any} error */
+/** For catch(): returns null if the resource is missing or not visible to the user. @param {any} error */
 export function nullIfNotFound(error) {
 	if (error.status === 404 || error.status === 401) return null;
 	throw error;
 }
 
-/** "Nothing here, or you may not see it": also what an address of a private package shows. */
+/** The "not found" page, which is also shown for a private package that the user cannot see. */
 export async function notFoundPage() {
 	const {user} = await session;
 	return el(

@@ -145,7 +145,7 @@ export async function deletion(path, versions, matches, done) {
 			for (const version of left)
 				await api(`${path}/versions/${version.id}`, {method: "DELETE"}).catch(error => {
 					if (error.status !== 404)
-						// somebody else was faster
+						// it was deleted concurrently
 						failed.push(
 							`${version.metadata.container.tags[0] ?? version.name.slice(0, 19)}: ${error.message}`,
 						);
@@ -157,7 +157,10 @@ export async function deletion(path, versions, matches, done) {
 	return undefined;
 }
 
-/** Deletes a deleted version for good. @param {string} path @param {Api.PackageVersion} version @param {string} name of its package */
+/**
+ * Purges a deleted version permanently.
+ * @param {string} path @param {Api.PackageVersion} version @param {string} name of its package
+ */
 export function purge(path, version, name) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", t.purgeWhy);
 	const send = () => api(`${path}/versions/${version.id}/purge`, {method: "POST"});
@@ -184,7 +187,10 @@ function conditionsOf(form) {
 	);
 }
 
-/** Page by page. @param {string} path @param {Api.VersionQuery} rules @param {(effects: Effects) => boolean} goesOn */
+/**
+ * Runs a bulk deletion page by page.
+ * @param {string} path @param {Api.VersionQuery} rules @param {(effects: Effects) => boolean} goesOn
+ */
 async function bulkDelete(path, rules, goesOn) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};

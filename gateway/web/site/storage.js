@@ -74,7 +74,11 @@ function usageSummary(used) {
 	];
 }
 
-/** Owners set those of their packages, site admins the others: not whom one binds. Few need it, so it comes when it is asked for. @param {any} used */
+/**
+ * The quota button. Owners set the quotas of their packages and site admins all others, so no one sets their own.
+ * The dialog is rarely needed and is loaded on demand.
+ * @param {any} used
+ */
 function quota(used) {
 	const mayChange = OF_PACKAGE ? used.unique_size !== null : used.by_site_admin;
 	const change = async () => {
@@ -140,7 +144,7 @@ function describeMatch(one) {
 	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(" ");
 }
 
-/** Asks for a rule, with the one before in the fields. @param {Rule | null} old @returns {Promise<Rule>} */
+/** The dialog that creates a rule or edits `old`. @param {Rule | null} old @returns {Promise<Rule>} */
 function editRule(old) {
 	const keep = old?.keep ?? {pushed_within: "30d"};
 	const per = choice(texts.per, Object.entries(texts.perChoices), keep.per ?? "rule", () => undefined),
@@ -277,7 +281,7 @@ async function previewEffects(draft, days = 0) {
 	return {deletes, content};
 }
 
-/** What clusters have said that they run, and ending that. */
+/** Shows the holds by cluster, with buttons that release them. */
 async function showHolds() {
 	const {data, last} = await api(`${path}/holds?per_page=100`);
 	/** @type {Map<string, {images: number, until: string}>} */
@@ -365,7 +369,7 @@ function editor(now, mayChange) {
 				: el("p", {class: "quiet"}, OF_PACKAGE ? texts.noneOfPackage : texts.none),
 		);
 	};
-	/** In the place of one; without a new one it is gone. @param {number} place @param {...Rule} made */
+	/** Replaces a rule, or removes it if there is no new one. @param {number} place @param {...Rule} made */
 	const put = (place, ...made) => {
 		draft.rules.splice(place, 1, ...made);
 		changed();
@@ -464,7 +468,7 @@ function editor(now, mayChange) {
 
 let mine = "";
 
-/** All that the page shows. */
+/** The request for everything that the page shows. */
 async function load() {
 	const {data} = await api(`${path}/storage?include=${OF_PACKAGE ? "" : "packages,"}quota,retention`);
 	return {...data, by_site_admin: (await session).user?.site_admin};

@@ -3,7 +3,7 @@ import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pageOf, 
 import {ago, badge, choice, command, confirmDialog, el, field, loadInto, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
 import {askQuota} from "./quota.js";
 
-/** A link that works once: whoever opens it chooses the password. @param {string} login */
+/** Creates and shows a single-use link for setting the user's password. @param {string} login */
 async function showLink(login) {
 	const {data} = await admin(`admin/users/${login}/password-setup`, {method: "POST", body: {}});
 	await showDialog(

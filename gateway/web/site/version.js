@@ -120,7 +120,10 @@ function platforms(contents) {
 	);
 }
 
-/** The steps of the build with the layers that they made; without a history the layers alone. @param {Api.VersionContents} contents */
+/**
+ * The build steps with the layers that they created, or only the layers if there is no history.
+ * @param {Api.VersionContents} contents
+ */
 function layers({layers: made, history}) {
 	const most = Math.max(1, ...made.map(one => one.size));
 	const steps =
