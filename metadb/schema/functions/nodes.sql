@@ -9,7 +9,7 @@
 -- could then scan the whole table for each row. The statements therefore allow only probes of one index: `node + 0`
 -- matches no index, and OFFSET 0 keeps a subquery out of joins. tests/db/test_plans.c fills the queue under such plans.
 
--- Members that may lack chunks of these partitions.
+-- Queues members that may lack chunks of these partitions.
 CREATE OR REPLACE FUNCTION owes_add(parts smallint[], nodes integer[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO partition_owes (part, node)
@@ -17,11 +17,11 @@ BEGIN
 	ON CONFLICT (part, node) DO UPDATE SET stamp = nextval('partition_owes_stamp');
 END $$;
 
--- Storage daemons make themselves known; the keeper calls this for each announcement worth it.
+-- Registers a storage daemon. The keeper calls this for announcements that nodes_seen() does not cover.
 --
--- The uuid on a disk is the identity. A second disk under a name that a live one has is refused: an empty disk must not
--- pass for the one whose chunks are counted on.
--- status: 0 known, 1 new or changed, 2 refused: the name belongs to another disk, 3 refused: retired
+-- A disk is identified by its UUID. A second disk with the name of a live one is rejected, so that an empty disk is not
+-- mistaken for the one that holds the chunks.
+-- status: 0 known, 1 new or changed, 2 rejected: another disk has the name, 3 rejected: retired
 CREATE OR REPLACE FUNCTION node_register(its_uuid uuid, its_name text, its_zone text, its_control text,
 	its_bulk text, its_incarnation bigint, total bigint, used bigint, OUT status smallint, OUT node_id integer)
 LANGUAGE plpgsql AS $$
@@ -34,7 +34,7 @@ BEGIN
 		RETURN;
 	END IF;
 	IF n.name = left(its_name, 50) || '.' || n.id THEN
-		its_name := n.name;		-- node_retire()
+		its_name := n.name;		-- it was renamed by node_retire()
 	END IF;
 	IF n.id IS NOT NULL AND (n.name, n.zone, n.control, n.bulk, n.incarnation)
 	   = (its_name, its_zone, its_control, its_bulk, its_incarnation) THEN
@@ -56,7 +56,7 @@ BEGIN
 		WHERE id = n.id;
 		node_id := n.id;
 	ELSE
-		-- Two keepers may hear the same new daemon: the unique indexes decide.
+		-- Two keepers may register the same new daemon at once; the unique indexes decide.
 		INSERT INTO node (uuid, name, zone, control, bulk, incarnation, total_bytes, used_bytes)
 		VALUES (its_uuid, its_name, its_zone, its_control, its_bulk, its_incarnation, total,
 			used)
@@ -73,8 +73,7 @@ BEGIN
 	status := 1;
 END $$;
 
--- Daemons that were heard and say what they said before. Answers with those for which that holds: the others have to
--- register.
+-- Records the heartbeats of daemons whose incarnation is unchanged, and returns their IDs. The others must register.
 CREATE OR REPLACE FUNCTION nodes_seen(ids integer[], incarnations bigint[], totals bigint[], useds bigint[])
 RETURNS SETOF integer LANGUAGE sql AS $$
 	WITH heard AS (
@@ -82,12 +81,12 @@ RETURNS SETOF integer LANGUAGE sql AS $$
 		JOIN unnest(ids, incarnations, totals, useds) AS h(id, incarnation, total, used)
 			ON h.id = n.id AND h.incarnation = n.incarnation
 		WHERE n.retired_at IS NULL
-		ORDER BY n.id FOR NO KEY UPDATE OF n)	-- in one order, as every keeper hears all
+		ORDER BY n.id FOR NO KEY UPDATE OF n)	-- a fixed order, because every keeper updates all rows
 	UPDATE node n SET seen_at = now(), total_bytes = heard.total, used_bytes = heard.used
 	FROM heard WHERE n.id = heard.id RETURNING n.id
 $$;
 
--- Makes partitions due. What is due already becomes newer, and is looked at soon.
+-- Queues partitions for comparison. A row that is already queued gets a new stamp and loses its delay.
 CREATE OR REPLACE FUNCTION partitions_due(parts smallint[], of_node integer, is_urgent boolean)
 RETURNS void LANGUAGE sql AS $$
 	INSERT INTO partition_owes (part, node, urgent)
@@ -96,18 +95,18 @@ RETURNS void LANGUAGE sql AS $$
 		urgent = partition_owes.urgent OR excluded.urgent, not_before = '-infinity', tries = 0
 $$;
 
--- Copies are there that the last comparisons did not see. Whoever compares one of these now is not disturbed, and does
--- so once more.
+-- Queues partitions with replicas that their last comparison did not see. A running comparison keeps its claim and is
+-- then repeated.
 CREATE OR REPLACE FUNCTION partitions_doubt(parts smallint[]) RETURNS void LANGUAGE sql AS $$
 	INSERT INTO partition_owes (part, node, urgent)
 	SELECT DISTINCT p.part, 0, false FROM unnest(parts) AS p(part) ORDER BY 1
 	ON CONFLICT (part, node) DO UPDATE SET stamp = nextval('partition_owes_stamp')
 $$;
 
--- A daemon has started: its disk may have gone back in time, and its old debts can be paid now. Under the map of epoch
--- `based` it was asked what it holds. `alike`: the same as another member, whose own start was dealt with before. That
--- one lacks nothing but what is due, so these are compared only if something is due there. One statement, so that all
--- rows are locked in order of their key, as everywhere. false: there is a newer map
+-- Queues comparisons after a daemon's start: its disk may have been rolled back, and its pending repairs can run now.
+-- The daemon reported its contents under epoch `based`. `alike`: partitions that match another member whose own start
+-- was already checked. That member lacks only what is queued, so these are compared only if they have a queue entry.
+-- One statement locks all rows in key order, as everywhere. Returns false if there is a newer map.
 CREATE OR REPLACE FUNCTION node_resume(its_id integer, its_incarnation bigint, based bigint, parts smallint[],
 	alike smallint[])
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -132,8 +131,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Takes rows that are due for as long as `lease`; those of nodes that are down have to wait, those of nodes that are
--- gone for good (a writer with an old map) need nobody.
+-- Claims due rows for the duration of `lease`. Rows of unreachable nodes wait. Rows of retired nodes, which come from
+-- writers with an old map, can always be claimed.
 CREATE OR REPLACE FUNCTION partitions_claim(up integer[], most integer, lease interval, its_incarnation bigint)
 RETURNS TABLE (part smallint, node integer, stamp bigint) LANGUAGE plpgsql ROWS 16 SET enable_sort = off SET
 enable_hashjoin = off SET enable_mergejoin = off AS $$
@@ -160,17 +159,16 @@ BEGIN
 	INSERT INTO partition_owes (part, node) VALUES (p_part, p_node) ON CONFLICT (part, node) DO NOTHING;
 END $$;
 
--- verdicts: 0 found whole, 1 mended: compare again at once, 2 not possible now: some time later, 3 there is more to
--- copy than in one go. What is settled nobody claims any more.
+-- Records the results of comparisons and releases their claims. verdicts: 0 fully replicated, 1 repaired: compare again
+-- at once, 2 not possible now: retry later, 3 more to copy than one round allows.
 --
--- Where something was ordered is compared again, also when the row is gone meanwhile. Two can work on one partition: a
--- lease ran out, or a daemon's start made its debts due anew. The faster one finds it whole and pays the debt; a copy
--- that the slower one makes after that may be of a chunk that was purged in between, and only the next comparison can
--- know.
+-- A partition in which anything was copied or deleted is compared again, even if its row is gone. Two keepers can work
+-- on one partition after a lease has expired or a daemon's start has requeued it. The faster one finds it complete and
+-- deletes the row. The slower one may then copy a chunk that was purged meanwhile, which only another comparison finds.
 --
--- What does not succeed is tried less and less often, so that thousands of partitions that wait for a dead disk cost
--- little. A few may be tried every some seconds. And whatever kept one back is gone when that one is whole: some others
--- have their turn at once, and so on until none waits for longer than it has to.
+-- Failed rows are retried with exponential back-off, so that thousands of partitions that wait for a dead disk cost
+-- little. A short queue is retried every few seconds. When a row succeeds after several failures, the cause is probably
+-- gone, so a batch of other delayed rows becomes due at once, and so on until none is left.
 --
 -- The first statement takes all locks, claim by claim in key order: the row of partition_check, then the row of
 -- partition_owes, which it inserts if that is missing. Each lateral subquery refers to the previous one, so the planner
@@ -182,7 +180,7 @@ DECLARE
 	longest integer := CASE WHEN EXISTS (SELECT FROM partition_owes OFFSET 100) THEN 300 ELSE 8 END;
 	checked tid[];
 	paid tid[];
-	renewed tid[];		-- due again at once, with no failed try
+	renewed tid[];		-- due again at once, without counting a failure
 	unpaid tid[];
 	repaired tid[];		-- of the unpaid rows, those that need no delay
 	most_tried integer;	-- of the paid rows
@@ -216,9 +214,9 @@ BEGIN
 	END IF;
 END $$;
 
--- A storage daemon is there again, or its disk has room again: nobody knows who has waited for that. Where somebody is
--- at work he may have come too early, and tries again soon. All rows are locked in order of their key first, and those
--- that come to wait meanwhile are not among them.
+-- Resets the back-off of all rows, because a storage daemon is reachable again or its disk has free space. A claimed
+-- row keeps its lease, and is retried soon if that attempt fails. All rows are locked in key order first; rows that
+-- start to back off meanwhile are not affected.
 CREATE OR REPLACE FUNCTION partitions_retry() RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	waiting tid[] := ARRAY(
@@ -229,7 +227,7 @@ BEGIN
 	WHERE o.ctid = ANY (waiting);
 END $$;
 
--- Those that nobody has compared for so long; how many.
+-- Queues partitions that have not been compared for `age`, and returns their number.
 CREATE OR REPLACE FUNCTION partitions_due_by_age(age interval, most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	old smallint[];
@@ -243,8 +241,8 @@ BEGIN
 	RETURN cardinality(old);
 END $$;
 
--- Blobs of these gens have a chunk of which no node has a copy. Of a chunk that was deleted or replaced meanwhile
--- nothing is said. How many became lost.
+-- Marks the blobs of these gens as lost, because no node has one of their chunks. Ignores chunks that were deleted or
+-- replaced meanwhile. Returns the number of newly lost blobs.
 CREATE OR REPLACE FUNCTION blobs_mark_lost(gens bigint[], digs bytea[]) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	n bigint;
@@ -267,8 +265,8 @@ BEGIN
 	RETURN n;
 END $$;
 
--- Every chunk of this lost blob is on some node again. Its copies were left alone meanwhile, so they are compared.
--- false: it was not lost
+-- Clears the lost state of a blob whose chunks are all available again. Its partitions are compared, because it was not
+-- repaired while it was lost. Returns false if it was not lost.
 CREATE OR REPLACE FUNCTION blob_mark_found(its_gen bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	b blob;
@@ -283,8 +281,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Storage daemons know epoch `heard`, and refuse writes under older ones, but this server was restored to before it.
--- Its newest map goes on above that. false: there is a newer one already, or this is not the adopted server
+-- Copies the newest map to an epoch above `heard`. This is needed after a restore, because storage daemons that know
+-- epoch `heard` reject writes under older ones. Returns false if a newer map exists or this server is not adopted.
 CREATE OR REPLACE FUNCTION epoch_pass(heard bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM pg_advisory_xact_lock(1885430635, 2);
@@ -301,13 +299,13 @@ BEGIN
 	RETURN true;
 END $$;
 
--- A disk without a row under the name of a node that is gone: it gets the old one's place in a new map. It is empty,
--- or this server was restored to before it came. Called under the advisory lock of epochs. NULL: there is nothing to
--- replace (any more).
+-- Lets an unregistered disk take over the name of an unreachable node, and that node's partitions in a new map. The
+-- disk is empty, or it joined after the backup from which this server was restored. The caller holds the advisory lock
+-- for epochs. Returns the old node's ID, or NULL if there is nothing to replace.
 --
--- The old disk may be good: its cable was pulled, or its pod began with another volume. So it is only out, and has a
--- name of its own here, whatever its daemon says. If that comes back, others get from it what they lack. Once all is
--- whole, it leaves.
+-- The old disk may be intact: its cable was pulled, or its pod started with another volume. It is therefore only marked
+-- out, and is renamed here whatever name its daemon announces. If it returns, it serves as a source for repairs. It is
+-- removed once everything is fully replicated.
 CREATE OR REPLACE FUNCTION node_retire(its_name text, its_uuid uuid, silence interval)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
@@ -325,8 +323,8 @@ BEGIN
 	RETURN old;
 END $$;
 
--- This server's clock was set back: what is noted for later has not happened yet, and whoever waits until then has
--- waited long enough. Otherwise repairs stand still, and dead nodes pass for heard, until the clock is there again.
+-- Moves future timestamps to the present after this server's clock was set back. Otherwise repairs would stall, and
+-- dead nodes would count as reachable, until the clock caught up.
 CREATE OR REPLACE FUNCTION clock_went_back() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM FROM keeper WHERE beat_at > now() ORDER BY incarnation FOR UPDATE;
@@ -345,8 +343,8 @@ BEGIN
 	WHERE greatest(since, not_before) > now();
 END $$;
 
--- This keeper lives. Ends claims of those that are dead; how many. Rows that somebody holds have their turn at the next
--- beat. Its commit waits for standbys as all others do: the keeper concludes from it what they have.
+-- Records this keeper's heartbeat, releases the claims of dead keepers and returns their number. Locked rows are left
+-- for the next heartbeat. The commit waits for standbys like any other, from which the keeper infers what they have.
 CREATE OR REPLACE FUNCTION keeper_beat(its_incarnation bigint, its_place text, silence interval)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
@@ -371,8 +369,8 @@ BEGIN
 	RETURN ended;
 END $$;
 
--- The number of a host that is invited, by which its storage daemons will be called. After the last one those come
--- again that nobody has. NULL: all are taken
+-- Allocates the number of an invited host, which determines the names of its storage daemons. The sequence wraps around
+-- and skips numbers that are in use. Returns NULL if all are taken.
 CREATE OR REPLACE FUNCTION host_number_take() RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	its_number integer;
@@ -387,7 +385,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Today's row of storage_day, as it is now.
+-- Records the current disk usage in today's row of storage_day.
 CREATE OR REPLACE FUNCTION storage_day_note() RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	today date := now() AT TIME ZONE 'UTC';

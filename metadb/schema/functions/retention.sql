@@ -8,7 +8,7 @@
 -- Anyone who may change a rule may also remove it: the account's owners or the package's admins. Deleting an account
 -- does not check for immutable tags.
 
--- Globs and patterns for LIKE that fix tags of a package which is there.
+-- The globs and LIKE patterns that make tags of a live package immutable.
 CREATE OR REPLACE FUNCTION tag_rules(in_package bigint)
 RETURNS TABLE (rule text, pattern text, of_package boolean) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 #variable_conflict use_column
@@ -27,7 +27,7 @@ BEGIN
 	WHERE a.package_id = in_package AND a.namespace_id <> home AND NOT a.disabled AND f.rule = ANY (a.fixed_tags);
 END $$;
 
--- The glob that fixes a tag of that name; NULL: none does.
+-- The glob that makes this tag immutable, or NULL.
 CREATE OR REPLACE FUNCTION tag_rule(in_package bigint, its_name text) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT r.rule FROM tag_rules(in_package) r WHERE its_name LIKE r.pattern AND tag_counts(its_name)
@@ -42,8 +42,8 @@ BEGIN
 	RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
--- For words: a fixed tag, and by what; NULL: there is none. Of these names those that lead elsewhere than to that
--- digest; without names, those that lead there; with neither, any of the package.
+-- Finds an immutable tag and its rule for an error message, or NULL. With `names`, it finds one of those that points to
+-- another digest. Without names, it finds one that points to the digest. With neither, it finds any in the package.
 CREATE OR REPLACE FUNCTION fixed_tag(in_package bigint, names text[], alg smallint, dig bytea,
 	OUT name text, OUT rule text, OUT of_package boolean)
 LANGUAGE plpgsql STABLE AS $$
@@ -69,7 +69,7 @@ BEGIN
 	WHERE fixed_tag.name LIKE r.pattern LIMIT 1;
 END $$;
 
--- Refuses what would take all tags of a package along; own: also where the package's own rules say so.
+-- Rejects an operation that would remove all tags of a package if one is immutable. `own` includes the package's rules.
 CREATE OR REPLACE FUNCTION tags_stay(in_package bigint, own boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	patterns text[] := ARRAY(SELECT r.pattern FROM tag_rules(in_package) r WHERE own OR NOT r.of_package);
@@ -80,7 +80,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Has one of these versions a fixed tag?
+-- Does one of these versions have an immutable tag?
 CREATE OR REPLACE FUNCTION versions_fixed(in_package bigint, ids bigint[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	patterns text[] := ARRAY(SELECT r.pattern FROM tag_rules(in_package) r);
@@ -95,8 +95,8 @@ CREATE OR REPLACE FUNCTION retention_as_written(p_more jsonb) RETURNS jsonb LANG
 	SELECT coalesce(p_more -> 'as_written', p_more)
 $$;
 
--- Rules of an account, or of a package, instead of those before. rest: members of the document beside fixed_tags; what
--- they mean is decided elsewhere (metadb/retention/rules.h).
+-- Replaces the rules of an account or package. rest: the document's members other than fixed_tags, which
+-- metadb/retention/rules.h interprets.
 CREATE OR REPLACE FUNCTION account_retention_set(who actor, which bigint, globs text[], patterns text[], rest text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
