@@ -11,8 +11,8 @@ const char *await_immutable_tag_message(struct request *rq, const char *const *n
 					size_t count, const struct digest *d)
 {
 	struct fixed_tag why;
-	int rc = await_fixed_tag(rq->worker->metadb, rq->arena, rq->package_id, names, count, d,
-				 &why);
+	int rc = await_immutable_tag_find(rq->worker->metadb, rq->arena, rq->package_id, names,
+					  count, d, &why);
 
 	if (rq->package_id == 0)
 		return arena_printf(rq->arena,

@@ -8,7 +8,8 @@
 
 /*
  * Names the immutable tag of the request's package, its rule, and who can change the rule.
- * `names` and `d` are as in await_fixed_tag(). Clients display the message after "denied:".
+ * `names` and `d` are as in await_immutable_tag_find(). Clients display the message after
+ * "denied:".
  */
 const char *await_immutable_tag_message(struct request *rq, const char *const *names,
 					size_t count, const struct digest *d);

@@ -21,8 +21,8 @@ int await_forge_begin(struct metadb *db, int64_t organization, const char *place
 		db, DB_WRITE("SELECT forge_begin($1, $2, $3)", organization, place, dry));
 }
 
-int await_forge_waits(struct metadb *db, int64_t organization, const char *const *waits,
-		      size_t count)
+int await_forge_pending_users_set(struct metadb *db, int64_t organization,
+				  const char *const *waits, size_t count)
 {
 	return await_db_exec(db, DB_WRITE("UPDATE organization_forge SET waits = $2 "
 					  "WHERE organization_id = $1 AND waits <> $2",

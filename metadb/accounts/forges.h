@@ -22,8 +22,8 @@ int await_forge_claim_next(struct metadb *db, int64_t keeper, const char *const 
 int await_forge_begin(struct metadb *db, int64_t organization, const char *place,
 		      bool dry) MUST_CHECK;
 /* Stores the forge logins and IDs of users who have no account yet. */
-int await_forge_waits(struct metadb *db, int64_t organization, const char *const *waits,
-		      size_t count) MUST_CHECK;
+int await_forge_pending_users_set(struct metadb *db, int64_t organization,
+				  const char *const *waits, size_t count) MUST_CHECK;
 /* Schedules the next sync after `pause_ms`. */
 int await_forge_reschedule(struct metadb *db, const char *login, int64_t pause_ms) MUST_CHECK;
 

@@ -39,8 +39,8 @@ static void read_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 		l->node[i] = (struct layout_node){
 			.id = (uint16_t)pg_int(r, i, 0),
 			.state = (enum node_state)pg_int(r, i, 1),
-			.leaves = pg_bool(r, i, 2),
-			.heard = pg_bool(r, i, 3),
+			.remove_when_empty = pg_bool(r, i, 2),
+			.reachable = pg_bool(r, i, 3),
 			.name = arena_strdup(a, pg_text(r, i, 4)),
 			.host = arena_strdup(a, pg_text(r, i, 5)),
 			.zone = arena_strdup(a, pg_text(r, i, 6)),
@@ -48,9 +48,9 @@ static void read_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 			.used = pg_int(r, i, 8),
 			.weight = (unsigned)pg_int(r, i, 9),
 			.uuid = arena_strdup(a, pg_text(r, i, 10)),
-			.unheard_ms = pg_int(r, i, 11),
-			.silent_ms = pg_int(r, i, 12),
-			.holds = pg_int(r, i, 13),
+			.since_heartbeat_ms = pg_int(r, i, 11),
+			.downtime_ms = pg_int(r, i, 12),
+			.max_bytes = pg_int(r, i, 13),
 			.filesystem = pg_int(r, i, 14),
 			.capacity = pg_int(r, i, 15),
 			.shares_filesystem = pg_bool(r, i, 16),
@@ -75,15 +75,15 @@ static void read_moves(struct layout *l, struct arena *a, struct pg_rows *r)
 			    pg_bool(r, i, 6);
 		l->waited =
 			l->waited || (l->move[i].from != 0 && l->filled[i] && pg_bool(r, i, 5));
-		l->evening = l->evening || l->move[i].why == PLAN_BALANCE;
+		l->balancing = l->balancing || l->move[i].why == PLAN_BALANCE;
 	}
 }
 
 static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 {
-	l->zone_copies = (unsigned)pg_int(r, 0, 0);
+	l->zone_replicas = (unsigned)pg_int(r, 0, 0);
 	l->paused = pg_bool(r, 0, 1);
-	l->old = pg_null(r, 0, 2) ? NULL : arena_strdup(a, pg_text(r, 0, 2));
+	l->older_release = pg_null(r, 0, 2) ? NULL : arena_strdup(a, pg_text(r, 0, 2));
 	l->lost = pg_int(r, 0, 3);
 	l->replicas = pg_int(r, 0, 4) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 4);
 	l->extras_kept = pg_bool(r, 0, 5);
@@ -92,7 +92,7 @@ static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 	l->out_paused = pg_bool(r, 0, 8);
 	l->mode = (unsigned)pg_int(r, 0, 9);
 	l->extras = l->extras_kept ? (unsigned)pg_int(r, 0, 10) : 0;
-	l->writer = pg_null(r, 0, 11) ? NULL : arena_strdup(a, pg_text(r, 0, 11));
+	l->stuck_writer = pg_null(r, 0, 11) ? NULL : arena_strdup(a, pg_text(r, 0, 11));
 }
 
 static int read_map(struct layout *l, struct pg_rows *r)
@@ -103,7 +103,7 @@ static int read_map(struct layout *l, struct pg_rows *r)
 		return 0;
 	parts = pg_bytes(r, 0, 1);
 	l->recent = pg_bool(r, 0, 2);
-	l->evening = strcmp(pg_text(r, 0, 3), EVENING) == 0;
+	l->balancing = strcmp(pg_text(r, 0, 3), EVENING) == 0;
 	return map_decode(parts.data, parts.len, pg_int(r, 0, 0), &l->map);
 }
 
@@ -201,11 +201,11 @@ static struct plan_node plan_node(const struct layout_node *n)
 				.host = n->host,
 				.zone = n->zone,
 				.bytes = (uint64_t)n->bytes,
-				.max_bytes = (uint64_t)n->holds,
+				.max_bytes = (uint64_t)n->max_bytes,
 				.used = (uint64_t)n->used,
 				.filesystem = n->filesystem,
 				.capacity = (uint64_t)n->capacity,
-				.unreachable = !n->heard};
+				.unreachable = !n->reachable};
 
 	out.state = n->state == NODE_OUT	? PLAN_OUT
 		    : n->state == NODE_DRAINING ? PLAN_DRAINING
@@ -272,8 +272,8 @@ void layout_input(const struct layout *l, struct arena *a, struct plan_input *ou
 				   .pending_count = l->moves,
 				   .replicas = l->replicas,
 				   .spares_hold = l->extras_kept,
-				   .zone_replicas = l->zone_copies,
-				   .balancing = l->evening};
+				   .zone_replicas = l->zone_replicas,
+				   .balancing = l->balancing};
 	for (size_t i = 0; i < l->nodes; i++) {
 		used += (uint64_t)l->node[i].used;
 		if (l->node[i].state != NODE_WAITING)

@@ -14,16 +14,17 @@ const char *node_state_name(enum node_state s);
 struct layout_node {
 	uint16_t id;
 	enum node_state state;
-	bool leaves;	    /* it is removed once it is empty */
-	bool heard;	    /* it sent a heartbeat recently */
-	int64_t unheard_ms; /* since its last heartbeat */
-	int64_t silent_ms;  /* the part of that in which a keeper reached most other nodes */
+	bool remove_when_empty;	    /* it is removed once it is empty */
+	bool reachable;		    /* it sent a heartbeat recently */
+	int64_t since_heartbeat_ms; /* since its last heartbeat */
+	int64_t downtime_ms; /* the part of that in which a keeper reached most other nodes */
 	const char *uuid, *name, *host, *zone;
-	int64_t bytes; /* admitted size × weight; the current size if it is waiting */
-	int64_t holds; /* maximum size, given other data on the disk */
+	int64_t bytes;	   /* admitted size × weight; the current size if it is waiting */
+	int64_t max_bytes; /* maximum size, given other data on the disk */
 	int64_t used;
 	int64_t filesystem;
-	int64_t capacity; /* like `holds`, but shared free space is divided among the daemons */
+	int64_t capacity; /* like `max_bytes`, but shared free space is divided among the
+			     daemons */
 	bool shares_filesystem;
 	bool enlarged; /* by more than a quarter since it was admitted */
 	unsigned weight;
@@ -45,16 +46,16 @@ struct layout {
 	unsigned extras;   /* how many per partition; they are its first spares */
 	bool extras_due;   /* their time is up, or a disk needs the space */
 	bool last_round;   /* all added replicas are complete and are being rechecked */
-	unsigned zone_copies;
-	bool paused;	 /* by an operator */
-	bool out_paused; /* automatic marking out is paused */
-	unsigned mode;	 /* of the registry: enum registry_mode */
-	const char *old; /* a daemon or keeper that runs an older release, or NULL */
+	unsigned zone_replicas;
+	bool paused;		   /* by an operator */
+	bool out_paused;	   /* automatic marking out is paused */
+	unsigned mode;		   /* of the registry: enum registry_mode */
+	const char *older_release; /* a daemon or keeper that runs an older release, or NULL */
 	/* the holder of a long write transaction that blocks moves, or NULL */
-	const char *writer;
-	bool recent;  /* the newest epoch is only a few seconds old */
-	bool evening; /* the newest epoch or a current move is for balancing */
-	int64_t lost; /* blobs that lack a chunk, except perhaps on a node that is out */
+	const char *stuck_writer;
+	bool recent;	/* the newest epoch is only a few seconds old */
+	bool balancing; /* the newest epoch or a current move is for balancing */
+	int64_t lost;	/* blobs that lack a chunk, except perhaps on a node that is out */
 };
 
 /* Loads the layout. Everything except the map is allocated in the arena. */

@@ -36,17 +36,17 @@ size_t layout_places_to_copy(const struct layout *l, const struct plan *p)
 	return places;
 }
 
-const char *layout_held_by(const struct layout *l, const struct plan *p, char text[HELD_MAX])
+const char *layout_blocked_by(const struct layout *l, const struct plan *p, char text[HELD_MAX])
 {
 	if (l->paused)
 		return "paused by an operator";
-	if (l->old == NULL && l->writer == NULL)
-		return p->why_not;
-	if (l->old != NULL)
-		snprintf(text, HELD_MAX, "%s runs an older release", l->old);
+	if (l->older_release == NULL && l->stuck_writer == NULL)
+		return p->blocked_by;
+	if (l->older_release != NULL)
+		snprintf(text, HELD_MAX, "%s runs an older release", l->older_release);
 	else
 		snprintf(text, HELD_MAX, "a long-running write transaction is still open: %s",
-			 l->writer);
+			 l->stuck_writer);
 	return text;
 }
 
@@ -71,7 +71,7 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 	for (size_t i = 0; i < count; i++) {
 		struct layout_node *n = node[i];
 
-		if (!n->heard && change->state == NODE_DRAINING && n->state != NODE_OUT) {
+		if (!n->reachable && change->state == NODE_DRAINING && n->state != NODE_OUT) {
 			*why = "cannot drain an unreachable storage daemon (if its disk is "
 			       "lost, run `nodes out` first)";
 			*which = n;
@@ -84,8 +84,8 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 			n->bytes = UNKNOWN_SIZE;
 	}
 	rc = layout_plan(l, out);
-	if (rc == 0 && change->state != NODE_ACTIVE && out->why_not != NULL) {
-		*why = out->why_not;
+	if (rc == 0 && change->state != NODE_ACTIVE && out->blocked_by != NULL) {
+		*why = out->blocked_by;
 		return ERR_CONFLICT;
 	}
 	return rc;
@@ -93,7 +93,8 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 
 bool layout_leaves_dead(const struct layout *l, const struct layout_node *n)
 {
-	return n->leaves && n->state == NODE_OUT && !n->heard && !layout_has_place(l, n->id);
+	return n->remove_when_empty && n->state == NODE_OUT && !n->reachable &&
+	       !layout_has_place(l, n->id);
 }
 
 int await_nodes_apply(struct metadb *db, struct layout_node *const *node, size_t count,

@@ -22,7 +22,8 @@ size_t layout_places_queued(const struct layout *l, const struct plan *p);
 size_t layout_places_to_copy(const struct layout *l, const struct plan *p);
 #define HELD_MAX 256
 /* Returns the reason why rebalancing is fully or partly blocked, or NULL. */
-const char *layout_held_by(const struct layout *l, const struct plan *p, char text[HELD_MAX]);
+const char *layout_blocked_by(const struct layout *l, const struct plan *p,
+			      char text[HELD_MAX]);
 /* The average size of one partition replica. */
 uint64_t layout_place_bytes(const struct layout *l);
 

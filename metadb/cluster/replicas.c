@@ -32,18 +32,19 @@ static int simulate_step(struct plan_input *in, struct plan_node *node,
 	out->moves = NULL;
 	out->move_count = 0;
 	out->left = places + p.move_count + p.left;
-	if (more && p.why_not == NULL && p.hosts < in->replicas)
-		out->why_not = "there are fewer hosts than replicas, so some replicas would "
-			       "share a host";
-	if (out->why_not == NULL) {
+	if (more && p.blocked_by == NULL && p.hosts < in->replicas)
+		out->blocked_by = "there are fewer hosts than replicas, so some replicas would "
+				  "share a host";
+	if (out->blocked_by == NULL) {
 		rc = plan_table(in, p.moves, p.move_count, table->epoch, &next);
 		add_planned_usage(in, node, &p);
 		map_fini(table);
 		*table = next;
 	}
 	if (rc == ERR_CONFLICT) {
-		out->why_not = "other replicas must be moved first; try again when rebalancing "
-			       "has finished";
+		out->blocked_by =
+			"other replicas must be moved first; try again when rebalancing "
+			"has finished";
 		rc = 0;
 	}
 	plan_free(&p);
@@ -71,7 +72,7 @@ int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *
 	in.slots = SIZE_MAX;
 	do
 		rc = simulate_step(&in, node, &table, out);
-	while (rc == 0 && out->why_not == NULL && table.replicas < replicas);
+	while (rc == 0 && out->blocked_by == NULL && table.replicas < replicas);
 	map_fini(&table);
 	arena_free(a);
 	return rc;

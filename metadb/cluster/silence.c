@@ -15,7 +15,7 @@
 
 static bool is_missing(const struct layout *l, const struct layout_node *n)
 {
-	return !n->heard && n->state != NODE_WAITING &&
+	return !n->reachable && n->state != NODE_WAITING &&
 	       (n->state != NODE_OUT || layout_places(l, n->id) > 0);
 }
 
@@ -88,8 +88,8 @@ static int check_capacity(const struct layout *l, const bool *missing, struct ar
 	in.nodes = node;
 	if (rc == 0)
 		rc = plan_moves(&in, &then);
-	if (rc == 0 && then.why_not != NULL)
-		*why_not = then.why_not;
+	if (rc == 0 && then.blocked_by != NULL)
+		*why_not = then.blocked_by;
 	else if (rc == 0 && then.hosts < l->replicas && then.hosts < now.hosts)
 		*why_not = "there would be fewer hosts than replicas";
 	if (rc == 0)
@@ -100,11 +100,11 @@ static int check_capacity(const struct layout *l, const bool *missing, struct ar
 
 static const char *check_paused(const struct layout *l)
 {
-	return l->out_paused	? "an operator has paused automatic marking out"
-	       : l->paused	? "an operator has paused rebalancing"
-	       : l->mode != 0	? "the registry is in read-only or maintenance mode"
-	       : l->old != NULL ? "some processes still run an older release"
-				: NULL;
+	return l->out_paused		  ? "an operator has paused automatic marking out"
+	       : l->paused		  ? "an operator has paused rebalancing"
+	       : l->mode != 0		  ? "the registry is in read-only or maintenance mode"
+	       : l->older_release != NULL ? "some processes still run an older release"
+					  : NULL;
 }
 
 int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a,
@@ -121,10 +121,11 @@ int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a
 
 		missing[i] = is_missing(l, n);
 		if (!missing[i] || n->state == NODE_OUT || out_after_ms == 0 ||
-		    (n->silent_ms < out_after_ms && n->unheard_ms < out_after_ms + LAG_MS))
+		    (n->downtime_ms < out_after_ms &&
+		     n->since_heartbeat_ms < out_after_ms + LAG_MS))
 			continue;
 		first = first == NULL ? n : first;
-		if (n->silent_ms >= out_after_ms)
+		if (n->downtime_ms >= out_after_ms)
 			out->out[out->count++] = n->id;
 		else
 			counted = false;

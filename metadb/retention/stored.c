@@ -38,9 +38,9 @@ int await_retention_other_rules(struct metadb *db, const struct retention_owner 
 			    of->account_id));
 }
 
-int await_fixed_tag(struct metadb *db, struct arena *a, int64_t package_id,
-		    const char *const *names, size_t count, const struct digest *d,
-		    struct fixed_tag *out)
+int await_immutable_tag_find(struct metadb *db, struct arena *a, int64_t package_id,
+			     const char *const *names, size_t count, const struct digest *d,
+			     struct fixed_tag *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s = pg_tx_add(

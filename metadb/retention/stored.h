@@ -46,6 +46,6 @@ struct fixed_tag {
  * than `d` (to any digest if `d` is NULL). Without names, it finds one that points to `d`. With
  * neither, it finds any in the package.
  */
-int await_fixed_tag(struct metadb *db, struct arena *a, int64_t package_id,
-		    const char *const *names, size_t count, const struct digest *d,
-		    struct fixed_tag *out) MUST_CHECK;
+int await_immutable_tag_find(struct metadb *db, struct arena *a, int64_t package_id,
+			     const char *const *names, size_t count, const struct digest *d,
+			     struct fixed_tag *out) MUST_CHECK;

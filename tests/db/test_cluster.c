@@ -334,16 +334,16 @@ H_TEST(an_older_version_runs)
 	await_h_sql("UPDATE node SET state = 1, seen_at = now() - interval '1 day', "
 		    "fenced_incarnation = incarnation - (name = 'storage-2')::integer");
 	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_null(l.old);
+	assert_null(l.older_release);
 	await_h_sql("UPDATE node SET seen_at = now()");
 	layout_fini(&l);
 	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_string_equal(l.old, "storage-2");
+	assert_string_equal(l.older_release, "storage-2");
 	await_h_sql("UPDATE node SET fenced_incarnation = incarnation");
 	await_h_sql("INSERT INTO keeper (incarnation, place) VALUES (77, 'elsewhere')");
 	layout_fini(&l);
 	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_string_equal(l.old, "a keeper");
+	assert_string_equal(l.older_release, "a keeper");
 	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &l.map, NULL, 0, 0), 0);
 	await_h_sql("DELETE FROM keeper WHERE incarnation = 77");
 	layout_fini(&l);
@@ -429,7 +429,7 @@ H_TEST(a_place_moves)
 	/* Just now, however long this takes. */
 	await_h_sql("UPDATE cluster_map SET created_at = created_at + interval '10 minutes'");
 	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_true(map_is_member(&l.map, move.part, id) && l.recent && l.evening);
+	assert_true(map_is_member(&l.map, move.part, id) && l.recent && l.balancing);
 
 	layout_fini(&l);
 	arena_free(a);

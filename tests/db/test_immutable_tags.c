@@ -117,8 +117,8 @@ static struct fixed_tag await_why(struct arena *a, const char *name, const char 
 	struct digest d = h_digest(text != NULL ? text : "");
 	struct fixed_tag why;
 
-	assert_int_equal(await_fixed_tag(h_db, a, package, &name, name != NULL,
-					 text != NULL ? &d : NULL, &why),
+	assert_int_equal(await_immutable_tag_find(h_db, a, package, &name, name != NULL,
+						  text != NULL ? &d : NULL, &why),
 			 0);
 	return why;
 }

@@ -31,7 +31,7 @@ static void begin(struct scene *s)
 	for (int i = 0; i < NODES; i++) {
 		s->node[i] = (struct layout_node){.id = (uint16_t)(i + 1),
 						  .state = NODE_ACTIVE,
-						  .heard = true,
+						  .reachable = true,
 						  .name = names[i],
 						  .host = names[i],
 						  .zone = "hall",
@@ -53,8 +53,8 @@ static void end(struct scene *s)
 
 static void silence(struct scene *s, int node, int64_t ms)
 {
-	s->node[node].heard = false;
-	s->node[node].unheard_ms = s->node[node].silent_ms = ms;
+	s->node[node].reachable = false;
+	s->node[node].since_heartbeat_ms = s->node[node].downtime_ms = ms;
 }
 
 static size_t judge(struct scene *s)
@@ -117,7 +117,7 @@ static void two_lost_hosts_are_not_marked_out(void **state)
 	/* The other one is out, but not made up for. */
 	s.node[6].state = NODE_OUT;
 	expect(&s, "storage daemons on other hosts are also unreachable");
-	s.node[6].heard = true;
+	s.node[6].reachable = true;
 	assert_int_equal(judge(&s), 1);
 	end(&s);
 }
@@ -170,9 +170,9 @@ static void operator_can_pause_marking_out(void **state)
 	s.layout.mode = 1;
 	expect(&s, "the registry is in read-only or maintenance mode");
 	s.layout.mode = 0;
-	s.layout.old = "storage-1";
+	s.layout.older_release = "storage-1";
 	expect(&s, "some processes still run an older release");
-	s.layout.old = NULL;
+	s.layout.older_release = NULL;
 	assert_int_equal(judge(&s), 1);
 	end(&s);
 }
@@ -185,7 +185,7 @@ static void only_downtime_observed_by_a_keeper_counts(void **state)
 	(void)state;
 	begin(&s);
 	silence(&s, 0, 10 * HALF_HOUR);
-	s.node[0].silent_ms = HALF_HOUR - 1;
+	s.node[0].downtime_ms = HALF_HOUR - 1;
 	expect(&s, "its downtime counts toward keeper.out_after only while a keeper is in "
 		   "contact with a majority of the other daemons");
 	end(&s);

@@ -246,7 +246,7 @@ static void nothing_moves_to_a_full_disk(void **state)
 	assert_in_range(places[1], 1, 164);
 	assert_in_range(places[3], 1, PARTITIONS / 4);
 	assert_string_equal(
-		p.why_not,
+		p.blocked_by,
 		"no eligible storage daemon has enough free space for more replicas");
 	plan_free(&p);
 	cluster_end(c);
@@ -318,7 +318,7 @@ static void enlarged_disk_gains_capacity(void **state)
 		c->node[i].max_bytes = c->node[i].bytes * (i == 3 ? 1 : 4);
 	}
 	assert_int_equal(plan_moves(&c->in, &p), 0);
-	assert_null(p.why_not);
+	assert_null(p.blocked_by);
 	assert_true(p.move_count > 0);
 	for (size_t i = 0; i < p.move_count; i++) {
 		assert_int_equal(p.moves[i].why, PLAN_FULL);

@@ -120,7 +120,7 @@ static bool secret_valid(const char *secret)
 }
 
 /* `path` is that of the configuration in the body: "config." or "". */
-static int refuse_config(struct request *rq, const char *path, const char *name,
+static int reject_config(struct request *rq, const char *path, const char *name,
 			 const char *why)
 {
 	return api_json_wrong(rq, "Hook", arena_printf(rq->arena, "%s%s", path, name), "%s",
@@ -143,7 +143,7 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		const json_t *value = json_object_get(config, strings[i]);
 
 		if (value != NULL && !json_is_null(value) && !json_is_string(value))
-			return refuse_config(rq, path, strings[i], "must be a string");
+			return reject_config(rq, path, strings[i], "must be a string");
 	}
 	if (url != NULL)
 		h->url = json_string_value(url);
@@ -152,13 +152,13 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 	if (h->secret != NULL && strcmp(h->secret, "********") == 0)
 		h->secret = NULL; /* the mask from a response was sent back */
 	if (h->secret != NULL && !secret_valid(h->secret))
-		return refuse_config(rq, path, "secret",
+		return reject_config(rq, path, "secret",
 				     "must be one line of at most 255 bytes, without control "
 				     "characters");
 	if (type != NULL && strcmp(type, "json") != 0 && strcmp(type, "form") != 0)
-		return refuse_config(rq, path, "content_type", "must be json or form");
+		return reject_config(rq, path, "content_type", "must be json or form");
 	if (format != NULL && strcmp(format, "github") != 0 && strcmp(format, "harbor") != 0)
-		return refuse_config(rq, path, "format", "must be github or harbor");
+		return reject_config(rq, path, "format", "must be github or harbor");
 	if (type != NULL)
 		h->form = strcmp(type, "form") == 0;
 	if (format != NULL)
@@ -169,7 +169,7 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 			      (json_is_string(insecure) &&
 			       strcmp(json_string_value(insecure), "1") == 0);
 	if (!url_valid(h->url))
-		return refuse_config(rq, path, "url",
+		return reject_config(rq, path, "url",
 				     "must be a URL such as https://example.org/path, "
 				     "without a user name or fragment");
 	return 0;
@@ -189,7 +189,7 @@ static size_t find_event(const char *const *events, size_t count, const char *wo
 	return i;
 }
 
-static int refuse_events(struct request *rq, const char *field)
+static int reject_events(struct request *rq, const char *field)
 {
 	return api_json_wrong(rq, "Hook", field,
 			      "must contain only package, registry_package, package_change, "
@@ -207,7 +207,7 @@ static int edit_events(struct request *rq, const json_t *body, const char *field
 	if (list == NULL || json_is_null(list))
 		return 0;
 	if (!json_is_array(list) || json_array_size(list) > EVENTS)
-		return refuse_events(rq, field);
+		return reject_events(rq, field);
 	events = arena_alloc(rq->arena, (h->events_count + EVENTS) * sizeof(*events));
 	for (i = 0; i < h->events_count; i++)
 		if (find_event(events, count, h->events[i]) == count)
@@ -217,7 +217,7 @@ static int edit_events(struct request *rq, const json_t *body, const char *field
 		size_t at = find_event(events, count, word);
 
 		if (find_event(known_events, EVENTS, word) == EVENTS)
-			return refuse_events(rq, field);
+			return reject_events(rq, field);
 		if (add && at == count)
 			events[count++] = word;
 		else if (!add && at < count)
@@ -243,7 +243,7 @@ static int read_events(struct request *rq, const json_t *body, struct hook *h)
 	if (status == 0)
 		status = edit_events(rq, body, "add_events", true, h);
 	if (status == 0 && h->events_count == 0)
-		return refuse_events(rq, "events");
+		return reject_events(rq, "events");
 	if (status == 0)
 		status = edit_events(rq, body, "remove_events", false, h);
 	if (status == 0 && h->events_count == 0)

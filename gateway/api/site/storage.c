@@ -97,7 +97,7 @@ static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 			"{s:I, s:I, s:I, s:s?}", "under_way", (json_int_t)l.layout.moves,
 			"left", (json_int_t)layout_places_queued(&l.layout, &l.plan), "to_copy",
 			(json_int_t)layout_places_to_copy(&l.layout, &l.plan), "why_not",
-			layout_held_by(&l.layout, &l.plan, why));
+			layout_blocked_by(&l.layout, &l.plan, why));
 	plan_free(&l.plan);
 	layout_fini(&l.layout);
 	return l.rc < 0 ? reply_failure(rq, l.rc, "planning rebalancing") : 0;

@@ -150,7 +150,8 @@ static int await_update_node(struct node_update *t, const json_t *body, bool dry
 		return reply_api_error(rq, 409, CANNOT_COMPLETE, t->why);
 	if (t->rc < 0)
 		return reply_failure(rq, t->rc, "planning partition placement");
-	t->node->leaves = t->changes_state ? t->change.remove_when_empty : t->node->leaves;
+	t->node->remove_when_empty =
+		t->changes_state ? t->change.remove_when_empty : t->node->remove_when_empty;
 	status = reject_data_loss(t);
 	if (status != 0)
 		return status;
@@ -207,7 +208,7 @@ static int await_store_replication(struct metadb *db, const struct actor *who,
 	int rc = s->replicas > 0 ? await_replicas_set(db, who, s->replicas) : 0;
 
 	if (rc >= 0 && s->zone_copies != NULL)
-		rc = await_zone_replicas_set(db, who, s->layout.zone_copies);
+		rc = await_zone_replicas_set(db, who, s->layout.zone_replicas);
 	return rc;
 }
 
@@ -223,12 +224,12 @@ static int await_update_replication(struct request *rq, const struct actor *who,
 			"There is no cluster map yet. The keeper creates it once all storage "
 			"daemons have registered.");
 	if (s->zone_copies != NULL)
-		s->layout.zone_copies = (unsigned)json_integer_value(s->zone_copies);
+		s->layout.zone_replicas = (unsigned)json_integer_value(s->zone_copies);
 	await_work(rq->worker->threads, "a replication plan", plan_replication, s);
 	if (s->rc < 0)
 		return reply_failure(rq, s->rc, "planning a change of the replica count");
-	if (s->replicas > s->layout.map.replicas && s->plan.why_not != NULL)
-		return reply_api_error(rq, 409, CANNOT_COMPLETE, s->plan.why_not);
+	if (s->replicas > s->layout.map.replicas && s->plan.blocked_by != NULL)
+		return reply_api_error(rq, 409, CANNOT_COMPLETE, s->plan.blocked_by);
 	if (dry_run)
 		return reply_plan(rq, &s->layout, &s->plan);
 	rc = await_store_replication(rq->worker->metadb, who, s);

@@ -286,7 +286,7 @@ static void plan(struct board *b, struct plan *out)
 	if (uneven)
 		board_balance(b, true);
 	out->fullest_end = peak_fill_ratio(b, false);
-	out->why_not = find_blocker(b);
+	out->blocked_by = find_blocker(b);
 	out->hosts = b->hosts;
 	find_moves(b, b->in->slots, out);
 }

@@ -83,9 +83,9 @@ struct plan {
 	size_t left; /* places that remain after these and the current moves */
 	/* The fullest disk's fill level divided by the mean, measured in places. */
 	double fullest_now, fullest_end;
-	uint64_t usable_bytes; /* capacity for blobs, before replication */
-	unsigned hosts;	       /* with active disks; an unnamed host counts once per disk */
-	const char *why_not;   /* why the plan is incomplete (a constant string), or NULL */
+	uint64_t usable_bytes;	/* capacity for blobs, before replication */
+	unsigned hosts;		/* with active disks; an unnamed host counts once per disk */
+	const char *blocked_by; /* why the plan is incomplete (a constant string), or NULL */
 };
 
 /* Returns ERR_LIMIT if the input exceeds the limits of a cluster. */

@@ -160,7 +160,7 @@ static int await_pending_removals(struct command *c, bool *leaving)
 		if (layout_leaves_dead(&c->layout, n))
 			rc = await_remove_dead_node(c, n, leaving);
 		else
-			*leaving = *leaving || n->leaves;
+			*leaving = *leaving || n->remove_when_empty;
 	}
 	return rc;
 }
@@ -299,9 +299,9 @@ static int await_replicas(struct command *c)
 	rc = layout_try_replicas(&c->layout, (unsigned)n, &c->plan);
 	if (rc < 0)
 		return rc;
-	if (n > now && c->plan.why_not != NULL)
+	if (n > now && c->plan.blocked_by != NULL)
 		return print_error(REFUSED,
-				   "the change could not be completed: ", c->plan.why_not);
+				   "the change could not be completed: ", c->plan.blocked_by);
 	if (o->dry_run) {
 		nodes_print_plan(&c->layout, &c->plan, o->json, stdout);
 		return 0;

@@ -29,8 +29,8 @@ static json_t *node_json(const struct layout *l, const struct layout_node *n)
 	return json_pack(
 		"{s:s, s:s, s:s, s:b, s:b, s:s, s:s, s:i, s:I, s:I, s:i, s:I, s:b, s:b}",
 		"name", n->name, "uuid", n->uuid, "state", node_state_name(n->state), "leaves",
-		n->leaves, "heard", n->heard, "host", n->host, "zone", n->zone, "weight",
-		(int)n->weight, "bytes", (json_int_t)n->capacity, "used_bytes",
+		n->remove_when_empty, "heard", n->reachable, "host", n->host, "zone", n->zone,
+		"weight", (int)n->weight, "bytes", (json_int_t)n->capacity, "used_bytes",
 		(json_int_t)n->used, "places", (int)layout_places(l, n->id), "placement_bytes",
 		(json_int_t)n->bytes, "shares_filesystem", n->shares_filesystem, "enlarged",
 		n->enlarged);
@@ -42,7 +42,7 @@ static json_t *moves_json(const struct layout *l, const struct plan *p)
 
 	return json_pack("{s:I, s:I, s:s?}", "under_way", (json_int_t)l->moves, "left",
 			 (json_int_t)layout_places_queued(l, p), "why_not",
-			 layout_held_by(l, p, text));
+			 layout_blocked_by(l, p, text));
 }
 
 static void print_json(json_t *json, FILE *out)
@@ -88,7 +88,7 @@ static void print_progress(const struct layout *l, const struct plan *p, FILE *o
 static void print_text(const struct layout *l, const struct plan *p, FILE *out)
 {
 	char text[HELD_MAX], silent[HELD_MAX];
-	const char *held = layout_held_by(l, p, text);
+	const char *held = layout_blocked_by(l, p, text);
 
 	fprintf(out, "%-20s %-9s %-9s %10s %10s %10s  %s\n", "NAME", "STATE", "REACHABLE",
 		"PARTITIONS", "USED GiB", "SIZE GiB", "ZONE");
@@ -96,8 +96,8 @@ static void print_text(const struct layout *l, const struct plan *p, FILE *out)
 		const struct layout_node *n = &l->node[i];
 
 		fprintf(out, "%-20s %-9s %-9s %10u %10.1f %10.1f  %s\n", n->name,
-			n->leaves ? "leaving" : node_state_name(n->state),
-			n->heard ? "yes" : "no", layout_places(l, n->id),
+			n->remove_when_empty ? "leaving" : node_state_name(n->state),
+			n->reachable ? "yes" : "no", layout_places(l, n->id),
 			(double)n->used / GIBIBYTE, (double)n->capacity / GIBIBYTE, n->zone);
 	}
 	fprintf(out, "%u replicas of each of %d partitions", l->map.replicas, PARTITIONS);

@@ -20,13 +20,13 @@
 #include "proto/base/curl_trust.h"
 #include "proto/json/json_arena.h"
 
-#define CONNECT_SECONDS 10L
-#define ANSWER_SECONDS	60L
-#define REDIRECTS	3L
-#define TRIES		4
-#define KEPT_READINGS	5 /* including reads that failed partway */
-#define LINK_MAX	4096
-#define ETAG_MAX	256
+#define CONNECT_SECONDS	 10L
+#define RESPONSE_SECONDS 60L
+#define REDIRECTS	 3L
+#define TRIES		 4
+#define KEPT_READINGS	 5 /* including reads that failed partway */
+#define LINK_MAX	 4096
+#define ETAG_MAX	 256
 
 /* Times in seconds. */
 #define WAIT_MAX	 60 /* the keeper reschedules the sync instead of waiting longer */
@@ -213,7 +213,7 @@ static void set_curl_options(struct fetch *f)
 	curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
 	curl_easy_setopt(c, CURLOPT_MAXREDIRS, REDIRECTS);
 	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, CONNECT_SECONDS);
-	curl_easy_setopt(c, CURLOPT_TIMEOUT, ANSWER_SECONDS);
+	curl_easy_setopt(c, CURLOPT_TIMEOUT, RESPONSE_SECONDS);
 	curl_easy_setopt(c, CURLOPT_ACCEPT_ENCODING, "");
 	curl_easy_setopt(c, CURLOPT_USERAGENT, "packhouse-metadb/" PACKHOUSE_VERSION);
 	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
@@ -246,7 +246,7 @@ int fetch_trust(struct fetch *f, const char *path)
 	return rc;
 }
 
-int fetch_reach(struct fetch *f, const struct cidr_list *allowed)
+int fetch_restrict_addresses(struct fetch *f, const struct cidr_list *allowed)
 {
 	f->allowed = *allowed;
 	return curl_reach_only(f->curl, &f->reach, &f->allowed);
@@ -318,7 +318,7 @@ void fetch_stop(struct fetch *f)
 	atomic_store(&f->stopping, true);
 }
 
-const char *fetch_why(const struct fetch *f)
+const char *fetch_error(const struct fetch *f)
 {
 	return f->why;
 }
@@ -510,7 +510,7 @@ static void drop_unused_fields(json_t *object)
 	}
 }
 
-/* Parses the body. Returns NULL if it is not JSON; fetch_why() then has the reason. */
+/* Parses the body. Returns NULL if it is not JSON; fetch_error() then has the reason. */
 static json_t *parse_body(struct fetch *f, const char *url)
 {
 	json_error_t error;

@@ -22,11 +22,11 @@ struct fetch *fetch_open(const char *url, const char *token);
 void fetch_close(struct fetch *f);
 /*
  * Trusts only the CAs in a PEM file, or the system's CAs if `path` is "". On failure, see
- * fetch_why().
+ * fetch_error().
  */
 int fetch_trust(struct fetch *f, const char *path) MUST_CHECK;
 /* Blocks private addresses other than those in the list, which is copied. */
-int fetch_reach(struct fetch *f, const struct cidr_list *allowed) MUST_CHECK;
+int fetch_restrict_addresses(struct fetch *f, const struct cidr_list *allowed) MUST_CHECK;
 /*
  * Starts a new read of the same lists, and enables the cache: pages with an ETag are kept, so
  * that unchanged ones are not transferred again. Pages that recent reads did not request are
@@ -38,7 +38,7 @@ void fetch_wait_for_limits(struct fetch *f);
 /* Makes the current request and all later ones fail soon with ERR_UNAVAILABLE. Any thread. */
 void fetch_stop(struct fetch *f);
 /* The reason for the last failure, as one line. Valid until the next call. */
-const char *fetch_why(const struct fetch *f);
+const char *fetch_error(const struct fetch *f);
 /*
  * The seconds to wait before a retry, according to the last response; 0 if it gave no
  * indication.
@@ -51,7 +51,7 @@ long fetch_status(const struct fetch *f);
  * app's, or a classic one that lacks the scope `repo`. */
 bool fetch_token_restricted(const struct fetch *f);
 
-/* Reports an unusable response: returns ERR_PROTOCOL and makes fetch_why() return `why`. */
+/* Reports an unusable response: returns ERR_PROTOCOL and makes fetch_error() return `why`. */
 int fetch_reject(struct fetch *f, const char *why) MUST_CHECK;
 
 /*

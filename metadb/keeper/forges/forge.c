@@ -57,7 +57,7 @@ int reader_skip(struct reader *r, int rc, const char *kind, const char *name)
 		return rc;
 	reader_warn(r, kind, name,
 		    arena_printf(r->a, "cannot read its roles, so they are left unchanged: %s",
-				 fetch_why(r->f)));
+				 fetch_error(r->f)));
 	return 0;
 }
 

@@ -21,9 +21,9 @@
 #include "metadb/keeper/forges/reader.h"
 #include "proto/model/name.h"
 
-#define PAGE	     "per_page=100"
-#define OWNER	     50
-#define NAME_LONGEST 80 /* limit for generated names */
+#define PAGE		   "per_page=100"
+#define OWNER		   50
+#define GENERATED_NAME_MAX 80 /* limit for generated names */
 
 /* Guests cannot pull from private projects, so they get no role. */
 static const struct level {
@@ -103,9 +103,10 @@ static const char *flatten_path(struct gitlab *g, const char *path, json_int_t i
 	for (char *c = out; *c != '\0'; c++)
 		if (*c == '/')
 			*c = '.';
-	if (strlen(out) <= NAME_LONGEST)
+	if (strlen(out) <= GENERATED_NAME_MAX)
 		return out;
-	return arena_printf(g->r->a, "%.*s-%" JSON_INTEGER_FORMAT, NAME_LONGEST / 2, out, id);
+	return arena_printf(g->r->a, "%.*s-%" JSON_INTEGER_FORMAT, GENERATED_NAME_MAX / 2, out,
+			    id);
 }
 
 /* Adds the people of one level as a team, and returns its slug; null if there are none.

@@ -211,7 +211,7 @@ static int await_sync_one(struct forge_job *f, struct arena *a, const struct for
 			       .threads = f->threads,
 			       .forge = forge,
 			       .removals = -1,
-			       .tell = log_change,
+			       .report = log_change,
 			       .arg = (void *)forge};
 	struct forge_sync_result came = {0};
 	int rc = open_client(a, o, forge, &came.why), stored;

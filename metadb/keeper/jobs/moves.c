@@ -172,7 +172,7 @@ static void update_progress_metrics(struct round *r)
 	metric_set(M_KEEPER_MOVES_LEFT_BYTES, bytes);
 	metric_set(M_KEEPER_MOVES_SECONDS_LEFT,
 		   eta_seconds(&r->keeper->remaining, clock_now_ms(), bytes));
-	metric_set_why(M_KEEPER_MOVES_HELD, r->plan.why_not);
+	metric_set_why(M_KEEPER_MOVES_HELD, r->plan.blocked_by);
 }
 
 static int await_plan(struct round *r)
@@ -185,10 +185,10 @@ static int await_plan(struct round *r)
 	if (rc < 0)
 		return rc;
 	update_progress_metrics(r);
-	if (r->plan.why_not != k->why_not && r->plan.why_not != NULL)
+	if (r->plan.blocked_by != k->why_not && r->plan.blocked_by != NULL)
 		log_warn("rebalancing cannot move all replicas to their targets", "why=\"%s\"",
-			 r->plan.why_not);
-	k->why_not = r->plan.why_not;
+			 r->plan.blocked_by);
+	k->why_not = r->plan.blocked_by;
 	/*
 	 * A partition has one move at a time. While a replica is being added, only the moves
 	 * that must happen are started, and they take its place.
@@ -241,7 +241,7 @@ static int await_remove_node(struct round *r, const struct layout_node *n)
 	if (store_node_up(k->cluster.store, n->id))
 		rc = await_store_list(k->cluster.store, n->id, epoch, 0, PARTITIONS, NULL,
 				      WIRE_PAIRS_MAX, LIST_MS, r->arena, &rest);
-	else if (n->heard)
+	else if (n->reachable)
 		return 0;
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : 0;
@@ -260,7 +260,7 @@ static int await_remove_empty_nodes(struct round *r)
 	int rc = 0;
 
 	for (size_t i = 0; i < l->nodes && rc >= 0; i++)
-		if (l->node[i].leaves && l->node[i].state >= NODE_DRAINING &&
+		if (l->node[i].remove_when_empty && l->node[i].state >= NODE_DRAINING &&
 		    !layout_has_place(l, l->node[i].id))
 			rc = await_remove_node(r, &l->node[i]);
 	return rc;
@@ -307,7 +307,7 @@ static int await_steps(struct round *r)
 	if (rc < 0 || l->map.epoch == 0)
 		return rc;
 	update_move_metrics(l);
-	report_stuck_writer(r->keeper, l->writer);
+	report_stuck_writer(r->keeper, l->stuck_writer);
 	rc = await_admit(r);
 	if (rc != 0)
 		return rc;
@@ -315,7 +315,7 @@ static int await_steps(struct round *r)
 	if (rc != 0)
 		return rc;
 	rc = await_cancel_stuck_moves(r);
-	if (rc < 0 || l->paused || l->old != NULL)
+	if (rc < 0 || l->paused || l->older_release != NULL)
 		return rc;
 	layout_input(l, r->arena, &r->in);
 	find_filled(r);

@@ -52,7 +52,7 @@ static bool must_count(const struct layout *l)
 		const struct layout_node *n = &l->node[i];
 
 		if (n->state != NODE_WAITING &&
-		    (!n->heard || n->silent_ms != 0 || n->state == NODE_OUT))
+		    (!n->reachable || n->downtime_ms != 0 || n->state == NODE_OUT))
 			return true;
 	}
 	return false;

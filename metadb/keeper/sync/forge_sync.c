@@ -13,10 +13,10 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define READINGS_MAX 5
-#define ALWAYS	     2 /* this many removals never need confirmation */
-#define LOST_MAX     20
-#define WARNINGS_MAX 50
+#define READINGS_MAX	     5
+#define REMOVALS_UNCONFIRMED 2 /* this many removals never need confirmation */
+#define LOST_MAX	     20
+#define WARNINGS_MAX	     50
 
 /* One read of the forge and its result. */
 struct reading {
@@ -40,7 +40,7 @@ static void read_forge(void *arg)
 	arena_own_json(r->arena, r->document);
 }
 
-struct way {
+struct compare_mode {
 	bool dry_run, keeps, silent;
 };
 
@@ -57,7 +57,7 @@ static int await_save_pending_users(struct sync *s, int64_t organization)
 
 	for (size_t i = 0; i < count; i++)
 		names[i] = json_string_value(json_array_get(s->waits, i));
-	return await_forge_waits(s->db, organization, names, count);
+	return await_forge_pending_users_set(s->db, organization, names, count);
 }
 
 static int await_save_names(struct sync *s, const struct reading *r)
@@ -96,17 +96,17 @@ static const char *join_first_keys(struct arena *a, const json_t *lines, size_t 
  * Compares the document with the database, and applies it unless this is a dry run. On failure,
  * out->why has the reason.
  */
-static int await_compare(struct reading *r, const struct way *way, json_t *lost,
-			 struct forge_sync_result *out)
+static int await_compare(struct reading *r, const struct compare_mode *compare_mode,
+			 json_t *lost, struct forge_sync_result *out)
 {
-	struct sync_options options = {.dry_run = way->dry_run, .prune = r->w->prune};
+	struct sync_options options = {.dry_run = compare_mode->dry_run, .prune = r->w->prune};
 	struct actor who = {.remote = r->w->forge->place, .follows = true};
 	struct sync s = {.db = r->w->db,
 			 .options = &options,
 			 .arena = r->arena,
 			 .forge = r->w->forge,
 			 .who = &who,
-			 .keeps = way->keeps,
+			 .keeps = compare_mode->keeps,
 			 .foreign = r->foreign,
 			 .lost = lost,
 			 .waits = json_array(),
@@ -115,17 +115,17 @@ static int await_compare(struct reading *r, const struct way *way, json_t *lost,
 			 .user_names = json_object(),
 			 .external_names = json_object(),
 			 .email = json_object(),
-			 .tell = way->silent ? ignore_report : r->w->tell,
+			 .tell = compare_mode->silent ? ignore_report : r->w->report,
 			 .tell_arg = r->w->arg};
 	int rc;
 
 	wanted_read_api(r->arena, r->document, &s.wanted);
 	rc = await_sync_resolve_names(&s);
-	if (rc == 0 && !way->dry_run)
+	if (rc == 0 && !compare_mode->dry_run)
 		rc = await_save_names(&s, r);
 	if (rc == 0)
 		rc = await_sync_organization(&s, &s.wanted.organization[0]);
-	if (rc == 0 && !way->dry_run)
+	if (rc == 0 && !compare_mode->dry_run)
 		rc = await_save_pending_users(&s, r->organization);
 	*out = (struct forge_sync_result){
 		.added = s.added,
@@ -147,7 +147,7 @@ static int await_read(struct reading *r, struct forge_sync_result *out)
 {
 	await_work(r->w->threads, "a forge", read_forge, r);
 	if (r->rc < 0)
-		out->why = fetch_why(r->w->fetch);
+		out->why = fetch_error(r->w->fetch);
 	return r->rc;
 }
 
@@ -157,11 +157,11 @@ static int await_read(struct reading *r, struct forge_sync_result *out)
  */
 static int await_stable_read(struct reading *r, json_t **lost, struct forge_sync_result *out)
 {
-	const struct way way = {.dry_run = true, .silent = true};
+	const struct compare_mode compare_mode = {.dry_run = true, .silent = true};
 
 	*lost = json_object();
 	for (int i = 1; i <= READINGS_MAX; i++) {
-		json_t *goes = json_object();
+		json_t *removals_seen = json_object();
 		bool settled;
 		int rc;
 
@@ -170,10 +170,11 @@ static int await_stable_read(struct reading *r, json_t **lost, struct forge_sync
 		r->arena = arena_new();
 		rc = await_read(r, out);
 		if (rc == 0)
-			rc = await_compare(r, &way, goes, out);
-		settled = json_object_size(goes) == 0 || (i > 1 && json_equal(goes, *lost));
+			rc = await_compare(r, &compare_mode, removals_seen, out);
+		settled = json_object_size(removals_seen) == 0 ||
+			  (i > 1 && json_equal(removals_seen, *lost));
 		json_decref(*lost);
-		*lost = goes;
+		*lost = removals_seen;
 		if (rc < 0 || settled)
 			return rc;
 	}
@@ -183,7 +184,7 @@ static int await_stable_read(struct reading *r, json_t **lost, struct forge_sync
 
 static bool exceeds_removal_limit(const struct sync_tally *t)
 {
-	return t->gone > ALWAYS && t->gone * 10 > t->had;
+	return t->gone > REMOVALS_UNCONFIRMED && t->gone * 10 > t->had;
 }
 
 static bool needs_confirmation(const struct forge_sync *w, const struct forge_sync_result *plan)
@@ -196,14 +197,14 @@ static bool needs_confirmation(const struct forge_sync *w, const struct forge_sy
 static int await_read_and_apply(struct arena *a, struct reading *r,
 				struct forge_sync_result *out)
 {
-	struct way way = {.dry_run = r->w->dry_run};
+	struct compare_mode compare_mode = {.dry_run = r->w->dry_run};
 	struct forge_sync_result plan = {0};
 	json_t *lost;
 	int rc = await_stable_read(r, &lost, &plan);
 
 	if (rc == 0) {
-		way.keeps = needs_confirmation(r->w, &plan) && !way.dry_run;
-		rc = await_compare(r, &way, NULL, out);
+		compare_mode.keeps = needs_confirmation(r->w, &plan) && !compare_mode.dry_run;
+		rc = await_compare(r, &compare_mode, NULL, out);
 	} else {
 		*out = plan;
 	}
@@ -286,11 +287,11 @@ int forge_sync_open(struct arena *a, const struct forge *forge, struct fetch **o
 	*out = fetch_open(forge->url, token);
 	rc = cidr_list_parse(settings()->keeper_forge_networks, &allowed);
 	if (rc == 0)
-		rc = fetch_reach(*out, &allowed);
+		rc = fetch_restrict_addresses(*out, &allowed);
 	if (rc == 0)
 		rc = fetch_trust(*out, settings()->gateway_outgoing_ca);
 	if (rc < 0) {
-		*why = arena_strdup(a, fetch_why(*out));
+		*why = arena_strdup(a, fetch_error(*out));
 		fetch_close(*out);
 		*out = NULL;
 	}

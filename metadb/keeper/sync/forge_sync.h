@@ -17,7 +17,7 @@ struct forge_sync {
 	bool prune;    /* also remove what was added in the registry */
 	long removals; /* the most removals to allow; −1: a tenth */
 	/* Called for each change and each skipped object. */
-	void (*tell)(void *arg, enum sync_kind kind, const char *line);
+	void (*report)(void *arg, enum sync_kind kind, const char *line);
 	void *arg;
 };
 

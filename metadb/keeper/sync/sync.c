@@ -132,7 +132,7 @@ static int gather_from(struct sync *s, struct fetch *f, json_t *organizations)
 			rc = 0;
 		}
 	}
-	return rc < 0 ? complain(s->options->url, fetch_why(f)) : 0;
+	return rc < 0 ? complain(s->options->url, fetch_error(f)) : 0;
 }
 
 static int gather_api(struct sync *s)
@@ -157,7 +157,7 @@ static int gather_api(struct sync *s)
 	f = fetch_open(s->options->url, token);
 	fetch_wait_for_limits(f);
 	rc = fetch_trust(f, settings()->gateway_outgoing_ca);
-	rc = rc < 0 ? complain(s->options->url, fetch_why(f))
+	rc = rc < 0 ? complain(s->options->url, fetch_error(f))
 		    : gather_from(s, f, organizations);
 	fetch_close(f);
 	document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
@@ -234,7 +234,7 @@ static int await_forge(struct sync *s, struct thread_pool *threads, const struct
 			       .prune = o->prune,
 			       .removals =
 				       o->removals == NULL ? -1 : strtol(o->removals, NULL, 10),
-			       .tell = tell};
+			       .report = tell};
 	struct forge_sync_result f = {0};
 	int rc = forge_sync_open(s->arena, forge, &w.fetch, &f.why);
 
