@@ -50,7 +50,7 @@ def lost(cluster, data):
 
 
 def test_heartbeats_are_recorded_in_one_statement(cluster):
-    """All in one statement; who says something else than its row registers again."""
+    """One statement records all heartbeats. A daemon that differs from its row registers again."""
     cluster.query("UPDATE node SET seen_at = now() - interval '1 day', incarnation = CASE name WHEN 'storage-1' THEN 5"
                   " ELSE incarnation END RETURNING id")
     wait_for("a daemon is not noted", lambda: number(
@@ -95,7 +95,7 @@ def push_lost(cluster, user):
 
 
 def test_absent_daemon_outside_the_map_blocks_nothing(cluster, user):
-    """Nobody waits for it: what is deleted is owed to nobody, and a lost blob is known to be lost."""
+    """Nothing waits for it: deletions queue no repair, and a lost blob is reported as lost."""
     with Beside(cluster, "storage-4", "storage-4"):
         wait_for("the daemon is not known", lambda: number(
             cluster, "SELECT count(*) FROM node WHERE name = 'storage-4'") == 1)
@@ -122,17 +122,17 @@ def places(cluster):
 
 
 def test_lowering_replicas_loses_nothing_while_a_disk_is_unreachable(cluster, user):
-    """The new map does not name it, but it may have the last copy of something: nothing is lost before it is heard."""
+    """The new map omits it, but it may hold a last replica, so nothing counts as lost before it reports."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("storage-3")
-    cluster.restart("metadb", flags=["--keeper.out_after=0"])  # this one has never heard it, and gives nobody up
+    cluster.restart("metadb", flags=["--keeper.out_after=0"])  # this keeper has never seen it, and marks no node out
     cluster.query("UPDATE node SET seen_at = now() - interval '1 hour' WHERE name = 'storage-3' RETURNING 0")
     cluster.metadb("nodes", "replicas", "2")
     wait_for("there are as many copies as before", lambda: number(
         cluster, "SELECT replicas FROM cluster_map ORDER BY epoch DESC LIMIT 1") == 2)
     assert places(cluster)["storage-3"] == 0
     cluster.query("SELECT 0 FROM partitions_due(ARRAY[7::smallint], (SELECT id FROM node WHERE name = 'storage-3'"
-                  " AND retired_at IS NULL), true)")  # a gateway had the older map: nobody waits for that
+                  " AND retired_at IS NULL), true)")  # a gateway had the older map, which blocks nothing
     wait_until_whole(cluster)
     data, part = push_without_a_chunk(cluster, user)
     wait_for("nobody looks for the chunk", lambda: number(
@@ -166,7 +166,7 @@ def test_lost_blob_is_recovered_when_its_replicas_return(cluster, user):
 
 
 def test_cloned_disk_is_rejected(cluster, user):
-    """Two daemons that run on copies of one disk: the younger is refused, and the keeper says so."""
+    """Two daemons run on clones of one disk. The newer is rejected, and the keeper logs it."""
     where = "SELECT control FROM node WHERE name = 'storage-2'"
     right = number(cluster, where)
     cluster.kill("storage-2")
@@ -177,7 +177,7 @@ def test_cloned_disk_is_rejected(cluster, user):
     with Beside(cluster, "storage-2", "copy"):
         wait_for("nobody is told", lambda: "clones of the same disk" in cluster.log("metadb"))
         wait_for("the older one is not back in its place", lambda: number(cluster, where) == right)
-        time.sleep(3)  # gateways hear of it
+        time.sleep(3)  # gateways notice it
         for _ in range(20):
             assert number(cluster, where) == right
             time.sleep(0.2)
@@ -190,7 +190,7 @@ def test_cloned_disk_is_rejected(cluster, user):
 
 
 def test_long_write_transaction_blocks_reconciliation_and_is_reported(cluster):
-    """Nothing is found whole before its end, and operators are told whose it is."""
+    """No partition counts as fully replicated until it ends, and the report names its session."""
     name = cluster.query("SELECT current_database()")[0][0]
     with contextlib.closing(cluster.database(superuser=True, name=name)) as holder, holder.cursor() as cursor:
         cursor.execute("SET application_name = 'forgotten'; SET idle_in_transaction_session_timeout = 0; BEGIN;"
@@ -273,7 +273,8 @@ def test_database_is_restored_to_before_a_disk_replacement(cluster, user):
 
 
 def test_data_on_replaced_but_intact_disks_is_recoverable(cluster, user):
-    """A cable was pulled, and two pods began with empty volumes: what only the old disks have is not lost for good."""
+    """Two pods started with empty volumes after a cable was pulled. Data that only the old disks have is
+    recoverable."""
     cluster.kill("storage-1")
     data = random_bytes(200_000)
     user.registry().push_blob(f"{user.login}/cable", data)
@@ -297,8 +298,8 @@ def test_data_on_replaced_but_intact_disks_is_recoverable(cluster, user):
     assert_clean(cluster)
 
 
-def wait_in_silence(cluster, names, what, happened):
-    """These were killed, and it is as if that was an hour ago; but the keeper may still note what it heard before."""
+def simulate_long_outage(cluster, names, what, happened):
+    """Backdates the death of these daemons by an hour. The keeper may still record earlier heartbeats."""
     def look():
         cluster.query("UPDATE node SET seen_at = now() - interval '1 hour' WHERE name = ANY (%s) RETURNING 0", names)
         return happened()
@@ -306,12 +307,12 @@ def wait_in_silence(cluster, names, what, happened):
 
 
 def test_majority_outage_starts_no_rebalancing(cluster):
-    """Two of three are silent: nothing moves, and the keeper says why."""
+    """Two of three daemons are unreachable. Nothing moves, and the keeper reports why."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
     cluster.kill("storage-2")
     cluster.kill("storage-3")
     said = r"storage-[23] is unreachable but has not been marked out: storage daemons on other hosts"
-    wait_in_silence(cluster, ["storage-2", "storage-3"], "nobody is told", lambda: cluster.metrics("metadb").get(
+    simulate_long_outage(cluster, ["storage-2", "storage-3"], "nobody is told", lambda: cluster.metrics("metadb").get(
         'packhouse_keeper_out_held{why="storage daemons on other hosts are also unreachable"}') == 1
         and re.search(said, cluster.metadb("nodes")))  # one of the two: which of their disks came first is chance
     cluster.up()
@@ -322,8 +323,8 @@ def test_majority_outage_starts_no_rebalancing(cluster):
 
 @pytest.mark.quick
 def test_disks_join_and_leave_without_failed_requests(cluster, user):
-    """Three, five, four, three, while images are pushed and pulled: nobody is refused anything. One of them dies. One
-    leaves while an upload rests that has chunks there."""
+    """Three, five, four, then three disks, during pushes and pulls, and no request fails. One disk dies. One leaves
+    while it holds chunks of an idle upload."""
     with Beside(cluster, "storage-4", "storage-4"), Load(user, clients=1, largest=300_000, kind=Resting) as load:
         with Beside(cluster, "storage-5", "storage-5"):
             wait_for("the daemons are not known", lambda: number(
@@ -333,7 +334,7 @@ def test_disks_join_and_leave_without_failed_requests(cluster, user):
             assert_even(change(cluster, "admit", "storage-4", "storage-5"), 3)
             load.await_more(pushed=3, pulled=3)
             data = push_lost(cluster, user)
-        wait_in_silence(cluster, ["storage-5"], "a lost disk is not given up", lambda: number(
+        simulate_long_outage(cluster, ["storage-5"], "a lost disk is not given up", lambda: number(
             cluster, "SELECT count(*) FROM node WHERE name = 'storage-5' AND state = 3") == 1)
         cluster.metadb("nodes", "out", "storage-5")
         with pytest.raises(Failed, match="reported as lost, and .* may hold their last replicas.*N is 1"):
@@ -360,7 +361,7 @@ def test_disks_join_and_leave_without_failed_requests(cluster, user):
 
 
 def test_replica_count_changes_without_failed_requests(cluster, user):
-    """Nobody who pushes or pulls is refused anything. Lowered by mistake, no copy is made to have as many again."""
+    """No push or pull fails. Undoing a mistaken reduction copies no data."""
     with Load(user, clients=1, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3)
         for replicas in (1, 3):

@@ -118,7 +118,7 @@ ONE_DISK = """
 
 
 def test_disk_copy_holds_the_lock_only_while_a_daemon_is_paused(folder):
-    """Which takes hours: only while a daemon stands still, nobody else may start or stop anything."""
+    """A copy takes hours, so it blocks other commands only while a daemon is stopped."""
     said = call(folder, ONE_DISK + """
         copy_while_running() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
         copy_disks "$dir/disks" """)

@@ -10,8 +10,10 @@
 #include "proto/base/metrics.h"
 #include "tests/db/harness.h"
 
-/* Transactions of other tests on this server may count for a moment, so one asks again, as the
- * keeper does. */
+/*
+ * Transactions of other tests on this server may count briefly, so it polls, as the keeper
+ * does.
+ */
 static void await_moment(int64_t since_ms)
 {
 	assert_true(clock_now_ms() - since_ms < H_WAIT_MS);
@@ -65,7 +67,7 @@ H_TEST(a_transaction_of_another_database_is_not_waited_for)
 	PQfinish(other);
 }
 
-/* Until it ends no partition is whole: operators are told whose it is. */
+/* No partition is fully replicated until it ends, so the report names its session. */
 H_TEST(long_write_transaction_is_reported)
 {
 	static const char named[] =
@@ -105,8 +107,10 @@ static void retry(void *rc)
 	*(int *)rc = await_partitions_retry(h_db);
 }
 
-/* While a retry waits for the first row, more of them come to wait, and the last one is first
- * in the table. Whoever locks them as they lie there can wait for ever. */
+/*
+ * While a retry waits for the first row, more rows back off, and the last one is first in the
+ * table. Locking them in table order could deadlock.
+ */
 H_TEST(pending_rows_are_locked_in_key_order)
 {
 	uint16_t part[] = {1, 3, 5};
@@ -144,8 +148,10 @@ H_TEST(pending_rows_are_locked_in_key_order)
 	arena_free(a);
 }
 
-/* Somebody pays one debt, and tries to pay another, while a retry waits for him. What is paid
- * does not come back: the debt of a disk that was replaced nobody could pay any more. */
+/*
+ * A keeper completes one repair and starts another while a retry waits for it. A completed
+ * repair must not reappear, because that of a replaced disk could never be completed.
+ */
 H_TEST(repair_completed_during_a_retry_stays_completed)
 {
 	uint16_t part[] = {1, 3};

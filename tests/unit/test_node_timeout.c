@@ -22,7 +22,7 @@ struct scene {
 	struct silence found;
 };
 
-/* Eight disks in one zone, each on a host of its own; three copies. */
+/* Eight disks in one zone, each on its own host, with three replicas. */
 static void begin(struct scene *s)
 {
 	struct map_node wanted[NODES];
