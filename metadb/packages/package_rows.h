@@ -31,17 +31,17 @@ void repository_brief_from_row(struct pg_rows *r, int row, int column, struct ar
 void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v);
 
 /* A package p as package_detail.h shows it. */
-#define DETAIL_COLUMNS                                                                          \
-	"p.id, p.namespace_id, p.name, p.visibility, p.publisher_id, "                          \
-	"extract(epoch FROM p.created_at)::bigint, "                                            \
-	"extract(epoch FROM p.published_at)::bigint, "                                          \
-	"extract(epoch FROM v.updated_at)::bigint, v.versions, w.description, w.licenses, "     \
-	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                             \
-	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                          \
-	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                                \
-	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "                   \
-	"deleter.id, deleter.login, newest.tag, package_kind(p.id, newest.tag), " ACCOUNT_BRIEF \
-	", " REPOSITORY_BRIEF
+#define DETAIL_COLUMNS                                                                      \
+	"p.id, p.namespace_id, p.name, p.visibility, p.publisher_id, "                      \
+	"extract(epoch FROM p.created_at)::bigint, "                                        \
+	"extract(epoch FROM p.published_at)::bigint, "                                      \
+	"extract(epoch FROM v.updated_at)::bigint, v.versions, w.description, w.licenses, " \
+	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                         \
+	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                      \
+	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                            \
+	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "               \
+	"deleter.id, deleter.login, newest.tag, package_kind(p.id, newest.tag)"             \
+	", " ACCOUNT_BRIEF ", " REPOSITORY_BRIEF
 
 #define DETAIL_COLUMNS_COUNT (20 + ACCOUNT_BRIEF_COLUMNS + REPOSITORY_BRIEF_COLUMNS)
 /* Joins for package p and the viewer in $2, $3 and $4. LATERAL … LIMIT 1 makes each of them one
