@@ -136,6 +136,7 @@ struct response http_send(const char *method, const char *path, const char *body
 	CURLcode code;
 
 	reject_dot_segments(path);
+	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
 	head_stream = open_memstream(&head_data, &r.head.len);
@@ -261,6 +262,18 @@ json_t *request(const char *method, const char *path, const json_t *body)
 {
 	struct response r = http_send(method, path, body != NULL ? as_json(body) : NULL, NULL);
 
+	return http_result(&r);
+}
+
+json_t *put_if_unchanged(const char *path, const json_t *body, const char *what)
+{
+	struct response r = http_send("PUT", path, as_json(body), NULL);
+
+	if (r.status == 409) {
+		set_hint("Check the current state, and run the command again.");
+		fail("another client has just changed %s, so your change was not saved (409)",
+		     what);
+	}
 	return http_result(&r);
 }
 

@@ -50,8 +50,8 @@ drop_original_addresses() {
 drop_original_disks() {
 	local name
 	if [ "$(backup_field dir)" != "$dir" ]; then
-		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} are not used, because they belong to the registry" \
-			"in $(backup_field dir). To restore that registry, specify --dir $(backup_field dir)"
+		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} will not be used, because they belong to the" \
+			"registry in $(backup_field dir). To restore that registry, specify --dir $(backup_field dir)"
 		disk=()
 		option[monitor]=
 		unset 'setting[gateway.public_url]'
@@ -127,8 +127,8 @@ find_data_directory() {
 	[ -z "$folder" ] || [ ! -d "$folder" ] || return 0
 	[ -d "${found[0]}" ] || return 1
 	folder=${found[0]}
-	[ ${#found[@]} = 1 ] || die "several directories could belong to $1; create the symbolic link $dir/data/$1 to" \
-		"the right one: ${found[*]}"
+	[ ${#found[@]} = 1 ] || die "found several data directories for $1; make $dir/data/$1 a symbolic link to" \
+		"the correct one: ${found[*]}"
 }
 
 # restore_disk NAME: uses the daemon's existing directory, the one on its disk, or the backup's copy, in this order.

@@ -133,7 +133,7 @@ write_environment() {
 	local ca=''
 	[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
 	install_file "$dir/packhouse.env" 0600 "$caller" <<-TEXT
-		# Addresses and credentials of this cluster. Load them with: . $dir/packhouse.env
+		# Addresses and credentials of this registry. Load them with: . $dir/packhouse.env
 		PACKHOUSE_URL='$(url_for_users)'
 		PACKHOUSE_REGISTRY='$(host_for_users):${option[port]}'
 		PACKHOUSE_CA='$ca'
@@ -219,7 +219,7 @@ say_how_to_use() {
 		  docker pull $registry/alice/debian:12
 
 		The logs are in $dir/log. Addresses and credentials are in $dir/packhouse.env.
-		To stop the cluster: $down --dir $dir
+		To stop the registry: $down --dir $dir
 	TEXT
 	say_how_to_trust "$registry"
 }

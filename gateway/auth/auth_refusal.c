@@ -109,9 +109,9 @@ const char *auth_wrong_state(enum caller_state state)
 		return "the account that owns this token is suspended: ask a site "
 		       "administrator to resume it";
 	case CALLER_DISABLED:
-		return "the token is disabled because its creator no longer has the "
+		return "the token is disabled because its creator no longer has "
 		       "permission to issue it: create a new token, or ask an owner or site "
-		       "administrator to take it over";
+		       "administrator to take over this token";
 	default:
 		return "authentication required";
 	}
@@ -163,9 +163,8 @@ static const char *denial(struct request *rq, enum verdict verdict,
 	if (s->restriction == RESTRICTION_SSO && c->found.caller.kind != TOKEN_PERSONAL)
 		return arena_printf(
 			rq->arena,
-			"%s requires single sign-on and exempts only its own robots and "
-			"repositories: use a token of one of those, or an authorized personal "
-			"access token",
+			"%s requires single sign-on: use an authorized personal access token, "
+			"or a token of one of the organization's own robots or repositories",
 			rq->repo.namespace);
 	if (s->restriction == RESTRICTION_SSO)
 		return arena_printf(
@@ -274,7 +273,7 @@ static int refuse_rest(struct request *rq, enum verdict verdict, const struct pa
 		return reply_api_error(rq, 403, "%s",
 				       auth_missing_role(rq, c->access->action,
 							 c->found.caller.repository_id != 0));
-	return reply_api_error(rq, 404, "Package not found.");
+	return reply_package_not_found(rq);
 }
 
 int auth_refuse_package(struct request *rq, enum verdict verdict, const struct package_check *c)

@@ -30,6 +30,9 @@ int api_params_merge(struct request *rq, json_t **body) MUST_CHECK;
 /* Does the request refuse what it does not know, whatever else it says? */
 bool api_params_closed(const struct request *rq);
 
+/* The operation's own message for a body above the general limit, or NULL. */
+const char *api_params_too_large(const struct request *rq);
+
 /* Is it a PUT that replaces a document, with none of its fields in the query? */
 bool api_params_need_body(const struct request *rq);
 
@@ -49,6 +52,8 @@ const char *api_params_meant(const struct request *rq, const char *name);
 int api_params_unchanged(struct request *rq, const char *field, const char *current,
 			 const char *hint);
 
-/* What a field of this request may be: "must be read, write or admin". NULL: the description
- * does not say. */
+/*
+ * Explains why a field of this request was rejected: "must be read, write or admin", or "is not
+ * a valid digest". Returns NULL if the OpenAPI description has nothing about the field.
+ */
 const char *api_params_fit(struct request *rq, const char *field);

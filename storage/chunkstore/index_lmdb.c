@@ -324,8 +324,8 @@ static off_t note_opening(const struct lmdb_base *b)
 	if (fd < 0)
 		return 0;
 	if (fstat(fd, &st) < 0 || write(fd, "x", 1) < 0)
-		log_warn("cannot write the file that counts attempts to open the index",
-			 "reason=\"%s\"", err_text(-errno));
+		log_warn("cannot record this attempt to open the index", "reason=\"%s\"",
+			 err_text(-errno));
 	close(fd);
 	return st.st_size;
 }
@@ -385,7 +385,8 @@ int index_lmdb_open(const char *dir, struct index_base **out)
 	b->opening = xasprintf("%s/opening", dir);
 	if (note_opening(b) >= DEATHS_MAX) {
 		log_error(
-			"the last starts crashed while opening the index; rebuilding the index",
+			"the daemon crashed repeatedly while opening the index; rebuilding the "
+			"index",
 			NULL);
 		rc = env_wipe(b);
 	} else {

@@ -59,7 +59,7 @@ def test_restored_registry_keeps_no_address_of_the_original(folder):
                          "set=keeper.announce=192.0.2.6:7000", "set=gateway.blob_max=2G")
     said = call(folder / "var", f"from={backup}; open_registry_directory; restore_configuration")
     assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
-    assert "/srv/disk1 are not used, because they belong to the registry in /srv/first" in said
+    assert "/srv/disk1 will not be used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
     assert options[-1] == "set=gateway.blob_max=2G" and f"port={port}" in options
     assert not [line for line in options if "192.0.2" in line or "disk1" in line]
@@ -85,7 +85,7 @@ def test_restore_reuses_surviving_disks(folder):
 
     (home / "data/storage-1").unlink()
     (disk / "storage-1.Ef34Gh").mkdir()
-    with pytest.raises(Failed, match="several directories could belong to storage-1"):
+    with pytest.raises(Failed, match="found several data directories for storage-1"):
         call(home, words)
     shutil.rmtree(disk)
     disk.mkdir()
@@ -118,7 +118,7 @@ ONE_DISK = """
 
 
 def test_disk_copy_holds_the_lock_only_while_a_daemon_is_paused(folder):
-    """Which takes hours: only while a daemon stands still, nobody else may start or stop anything."""
+    """A copy takes hours, so it blocks other commands only while a daemon is stopped."""
     said = call(folder, ONE_DISK + """
         copy_while_running() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
         copy_disks "$dir/disks" """)

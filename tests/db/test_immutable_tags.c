@@ -48,7 +48,7 @@ static void await_fix(bool of_package, const char *glob, const char *pattern)
 	struct retention_globs r = {&glob, &pattern, glob != NULL};
 	struct retention_owner of = {owner.account_id, of_package ? package : 0};
 
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &r, "{}"), 0);
+	assert_int_equal(await_retention_set(h_db, &owner, &of, &r, "{}", NULL), 0);
 }
 
 static int await_remove(int64_t version, enum version_mode mode, bool dry)
@@ -117,8 +117,8 @@ static struct fixed_tag await_why(struct arena *a, const char *name, const char 
 	struct digest d = h_digest(text != NULL ? text : "");
 	struct fixed_tag why;
 
-	assert_int_equal(await_fixed_tag(h_db, a, package, &name, name != NULL,
-					 text != NULL ? &d : NULL, &why),
+	assert_int_equal(await_immutable_tag_find(h_db, a, package, &name, name != NULL,
+						  text != NULL ? &d : NULL, &why),
 			 0);
 	return why;
 }
@@ -170,7 +170,7 @@ H_TEST(only_owners_can_transfer_the_package)
 	assert_int_equal(await_push("{4}", "1.0", NULL), ERR_FIXED_TAG);
 }
 
-/* What an account had goes with it, and what was deleted with its package can be collected. */
+/* An account's tags are deleted with it, and those of a deleted package can be collected. */
 H_TEST(deleting_the_account_deletes_immutable_tags)
 {
 	struct collected c = {.seen = 1};

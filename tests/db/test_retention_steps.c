@@ -6,7 +6,6 @@
 
 #include "metadb/core/pg_tx.h"
 #include "metadb/registry/manifests.h"
-#include "metadb/retention/delete_list.h"
 #include "metadb/retention/evaluate.h"
 #include "metadb/retention/run.h"
 #include "metadb/retention/stored.h"
@@ -40,7 +39,7 @@ static void await_rules(const char *rules)
 	struct retention_globs fixed = {&none, &none, 0};
 	struct retention_owner of = {owner.account_id, 0};
 
-	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules), 0);
+	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules, NULL), 0);
 }
 
 /* What a preview says of the package. */

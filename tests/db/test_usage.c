@@ -78,7 +78,7 @@ static struct usage await_read(enum usage_of kind, int64_t id)
 	return u;
 }
 
-/* As await_h_blob(), also into a package that somebody else has published. */
+/* As await_h_blob(), even into a package that another user has published. */
 static int64_t await_blob(const struct actor *who, const char *name, const char *text)
 {
 	struct package_target target = {
@@ -170,30 +170,31 @@ H_TEST(each_blob_counts_once)
 	struct usage u;
 
 	first = await_image(&user[0], "first", "{1}", both, 2, &version);
-	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 0); /* nobody has counted */
+	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 0); /* not counted yet */
 	await_count_all();
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 15);
-	assert_int_equal(u.live_alone, 15);
+	assert_int_equal(u.live_exclusive, 15);
 	assert_true(u.complete);
 	second = await_image(&user[0], "second", "{2}", one, 1, NULL);
 	await_count_all();
-	assert_int_equal(await_read(USAGE_PACKAGE, first).live_alone, 10);
+	assert_int_equal(await_read(USAGE_PACKAGE, first).live_exclusive, 10);
 	assert_int_equal(await_read(USAGE_PACKAGE, second).live, 5);
-	assert_int_equal(await_read(USAGE_PACKAGE, second).live_alone, 0);
+	assert_int_equal(await_read(USAGE_PACKAGE, second).live_exclusive, 0);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 15);
 	other = await_image(&user[1], "other", "{3}", one, 1, NULL);
 	await_count_all();
-	/* What others have says nothing of one's own packages. */
-	assert_int_equal(await_read(USAGE_PACKAGE, other).live_alone, 5);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_alone, 10);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[1].account_id).live_alone, 0);
+	/* Other accounts' blobs do not affect the sizes of these packages. */
+	assert_int_equal(await_read(USAGE_PACKAGE, other).live_exclusive, 5);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_exclusive, 10);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[1].account_id).live_exclusive, 0);
 	assert_int_equal(await_read(USAGE_REGISTRY, 0).live, 15);
 
 	assert_int_equal(await_usage_of_version(h_db, first, version, user[0].account_id, &u),
 			 0);
 	assert_int_equal(u.live, 15);
-	assert_int_equal(u.live_alone, 10); /* the other blob is in the second package, too */
+	assert_int_equal(u.live_exclusive,
+			 10); /* the other blob is in the second package, too */
 	assert_true(u.owned);
 	assert_int_equal(await_usage_of_version(h_db, second, version, 0, &u), ERR_NOT_FOUND);
 
@@ -201,16 +202,16 @@ H_TEST(each_blob_counts_once)
 	await_count_all();
 	assert_int_equal(await_usage_of_version(h_db, first, version, 0, &u), 0);
 	assert_int_equal(u.live, 0);
-	assert_int_equal(u.gone, 15);
+	assert_int_equal(u.deleted, 15);
 	assert_false(u.owned);
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 0);
-	assert_int_equal(u.gone, 15);
+	assert_int_equal(u.deleted, 15);
 	assert_int_equal(await_h_int("SELECT gone_alone FROM usage_sum s JOIN package p "
 				     "ON p.id = s.id WHERE s.kind = 1 AND p.name = 'first'"),
 			 10);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 5);
-	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).gone, 10);
+	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).deleted, 10);
 	assert_int_equal(await_version_restore(h_db, &user[0], first, version), 0);
 	await_compare();
 	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 15);
@@ -254,7 +255,7 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	await_collect_links();
 	await_compare();
 	assert_int_equal(await_read(USAGE_PACKAGE, package).live, 0);
-	assert_int_equal(await_read(USAGE_PACKAGE, package).gone, 10);
+	assert_int_equal(await_read(USAGE_PACKAGE, package).deleted, 10);
 }
 
 static unsigned seed = 7;
@@ -301,7 +302,7 @@ static void await_push_any(void)
 	await_image(&user[pick(USERS)], name, text, layer, 1 + (size_t)pick(3), NULL);
 }
 
-/* Deletes it, or restores it, unless somebody pushes it at this moment. */
+/* Deletes or restores it, unless it is being pushed. */
 static void await_change_version(void)
 {
 	int64_t id = await_any("manifest"), package;
@@ -330,7 +331,7 @@ static void await_change_package(void)
 	assert_true(rc == 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND);
 }
 
-/* To somebody who has none of its name. */
+/* To an account that has no package with its name. */
 static void await_move_package(void)
 {
 	long long id = await_any("package"), home = user[pick(USERS)].account_id;
@@ -370,7 +371,7 @@ H_TEST(usage_matches_a_recount_after_random_changes)
 	}
 }
 
-/* A database that is older than the sums, and pushes that go on while keepers count it. */
+/* A database that predates the sums, with pushes continuing while keepers count it. */
 H_TEST(existing_versions_are_counted_in_batches)
 {
 	await_h_sql("UPDATE package_blob SET counted_in = NULL, counted_for = NULL");
@@ -417,8 +418,10 @@ H_TEST(concurrent_counting_is_correct)
 	await_compare();
 }
 
-/* Rules delete the newest versions first, and for each it is asked who else has its layers. An
- * index that misses images deletes rows that never were versions. */
+/*
+ * Rules delete the newest versions first, and each deletion looks for other users of its
+ * layers. A sparse index deletes rows that were never versions.
+ */
 H_TEST(deleted_versions_are_not_rescanned)
 {
 	struct arena *a = arena_new();

@@ -45,7 +45,7 @@ static double fullest(const struct plan_cluster *c)
 	return most / (sum / bytes);
 }
 
-/* Shares of all copies that move, and the fill, both in thousandths. */
+/* The share of all replicas that move, and the fill level, both in thousandths. */
 static void expect(struct plan_cluster *c, unsigned moved, unsigned fill)
 {
 	size_t copies = (size_t)PARTITIONS * c->table.replicas;
@@ -163,7 +163,7 @@ static void small_zone_is_relieved_by_more_replicas_in_others(void **state)
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.usable_bytes / 1000000000, 2000);
 	plan_free(&p);
-	c->in.zone_copies = 2;
+	c->in.zone_replicas = 2;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_in_range(p.usable_bytes / 1000000000, 2332, 2334);
 	plan_free(&p);
@@ -183,14 +183,14 @@ static void small_differences_move_nothing(void **state)
 	cluster_begin(c, 3, 1);
 	c->node[2].bytes += c->node[2].bytes / 25;
 	assert_int_equal(cluster_settle(c, SIZE_MAX), 0);
-	/* Once begun, it goes on to the end. */
+	/* Once started, balancing continues to the end. */
 	c->node[2].bytes += c->node[2].bytes / 3;
 	assert_in_range(cluster_settle(c, 500), PARTITIONS * 3 / 20, PARTITIONS * 3 / 15);
 	assert_in_range((unsigned)(fullest(c) * 10000), 10000, 10005);
 	cluster_end(c);
 }
 
-/* What is missing comes first, and of that, what has the fewest copies left. */
+/* Missing replicas come first, starting with the partitions that have the fewest. */
 static void most_urgent_move_comes_first(void **state)
 {
 	struct plan_cluster *c = equal_nodes(8, 0);
@@ -215,7 +215,7 @@ static void most_urgent_move_comes_first(void **state)
 	for (; i < p.move_count && p.moves[i].why == PLAN_DRAIN; i++)
 		assert_int_equal(p.moves[i].from, 3);
 	for (; i < p.move_count; i++)
-		assert_int_equal(p.moves[i].why, PLAN_EVEN);
+		assert_int_equal(p.moves[i].why, PLAN_BALANCE);
 	assert_true(p.left >= both);
 	plan_free(&p);
 	cluster_settle(c, SIZE_MAX);
@@ -246,7 +246,7 @@ static void nothing_moves_to_a_full_disk(void **state)
 	assert_in_range(places[1], 1, 164);
 	assert_in_range(places[3], 1, PARTITIONS / 4);
 	assert_string_equal(
-		p.why_not,
+		p.blocked_by,
 		"no eligible storage daemon has enough free space for more replicas");
 	plan_free(&p);
 	cluster_end(c);
@@ -287,7 +287,7 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 	all = place * PARTITIONS / 2;
 	for (unsigned i = 0; i < 6; i++)
 		c->node[i].used = all;
-	c->node[3].holds = all;
+	c->node[3].max_bytes = all;
 	for (int i = 0; i < 5; i++) {
 		assert_int_equal(plan_moves(&c->in, &p), 0);
 		assert_true(i == 0 ? p.move_count > 0 : p.move_count == 0);
@@ -299,7 +299,7 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 		assert_in_range(places[3], PARTITIONS / 2 * 84 / 100,
 				PARTITIONS / 2 * 86 / 100);
 		c->node[3].used = places[3] * place - all / 500; /* what has gone is free */
-		c->in.evening = true;
+		c->in.balancing = true;
 	}
 	cluster_end(c);
 }
@@ -315,10 +315,10 @@ static void enlarged_disk_gains_capacity(void **state)
 	c->in.partition_bytes = c->node[0].bytes / (PARTITIONS / 2);
 	for (unsigned i = 0; i < 6; i++) {
 		c->node[i].used = c->node[i].bytes;
-		c->node[i].holds = c->node[i].bytes * (i == 3 ? 1 : 4);
+		c->node[i].max_bytes = c->node[i].bytes * (i == 3 ? 1 : 4);
 	}
 	assert_int_equal(plan_moves(&c->in, &p), 0);
-	assert_null(p.why_not);
+	assert_null(p.blocked_by);
 	assert_true(p.move_count > 0);
 	for (size_t i = 0; i < p.move_count; i++) {
 		assert_int_equal(p.moves[i].why, PLAN_FULL);
@@ -328,7 +328,7 @@ static void enlarged_disk_gains_capacity(void **state)
 	cluster_end(c);
 }
 
-/* Its daemon has not told yet. */
+/* Its daemon has not reported a size yet. */
 static void a_disk_of_unknown_size_is_not_emptied(void **state)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
@@ -368,8 +368,8 @@ static void replicas_are_raised_and_lowered(void **state)
 	cluster_end(c);
 }
 
-/* Copies that a partition of `now` has on nodes that did not have one before. */
-static size_t new_copies(const struct cluster_map *before, const struct cluster_map *now)
+/* Counts the replicas in `now` that are on nodes which did not have them before. */
+static size_t new_replicas(const struct cluster_map *before, const struct cluster_map *now)
 {
 	size_t count = 0;
 
@@ -380,7 +380,7 @@ static size_t new_copies(const struct cluster_map *before, const struct cluster_
 }
 
 /* While what was left out is still there. */
-static void replicas_that_were_lowered_by_mistake(void **state)
+static void undoing_a_reduction_reuses_the_kept_replicas(void **state)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	struct cluster_map before, fewer;
@@ -390,18 +390,18 @@ static void replicas_that_were_lowered_by_mistake(void **state)
 	map_copy(&c->table, &before);
 	c->in.replicas = 1;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 9, &fewer), 0);
-	assert_int_equal(new_copies(&before, &fewer), 0);
+	assert_int_equal(new_replicas(&before, &fewer), 0);
 	map_fini(&c->table);
 	c->table = fewer;
 	c->in.replicas = 3;
 	c->in.spares_hold = true;
 	cluster_settle(c, SIZE_MAX);
-	assert_in_range(new_copies(&before, &c->table), 0, PARTITIONS / 100);
+	assert_in_range(new_replicas(&before, &c->table), 0, PARTITIONS / 100);
 	map_fini(&before);
 	cluster_end(c);
 }
 
-/* Of three disks one is dead: with two copies each, the others have all of them. */
+/* One of three disks is dead. With two replicas, the others hold every partition. */
 static void lowering_replicas_drops_unreachable_nodes(void **state)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
@@ -409,7 +409,7 @@ static void lowering_replicas_drops_unreachable_nodes(void **state)
 
 	(void)state;
 	cluster_begin(c, 3, 1);
-	c->node[1].silent = true;
+	c->node[1].unreachable = true;
 	c->in.replicas = 2;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 9, &fewer), 0);
 	for (unsigned p = 0; p < PARTITIONS; p++) {
@@ -420,7 +420,9 @@ static void lowering_replicas_drops_unreachable_nodes(void **state)
 	cluster_end(c);
 }
 
-/* With as many copies as nodes, the one more can only go to where another one still leaves. */
+/*
+ * With as many replicas as nodes, the added one can only go to a node that another is leaving.
+ */
 static void added_replica_does_not_go_to_a_member(void **state)
 {
 	struct plan_cluster *c = equal_nodes(4, 0);
@@ -432,8 +434,8 @@ static void added_replica_does_not_go_to_a_member(void **state)
 	while (map_is_member(&c->table, leaving.part, 4))
 		leaving.part++;
 	leaving.from = map_row(&c->table, leaving.part)[0];
-	c->in.under_way = &leaving;
-	c->in.under_way_count = 1;
+	c->in.pending = &leaving;
+	c->in.pending_count = 1;
 	c->in.replicas = 4;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.move_count, PARTITIONS - 1);
@@ -460,8 +462,8 @@ static void first_spare_replaces_a_node_that_is_out(void **state)
 	c->in.slots = 50;
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.move_count, 50);
-	c->in.under_way = p.moves;
-	c->in.under_way_count = p.move_count;
+	c->in.pending = p.moves;
+	c->in.pending_count = p.move_count;
 	assert_int_equal(plan_table(&c->in, NULL, 0, 2, &next), 0);
 	for (size_t i = 0; i < p.move_count; i++)
 		assert_int_equal(map_row(&next, p.moves[i].part)[3], p.moves[i].to);
@@ -498,7 +500,7 @@ int main(void)
 		cmocka_unit_test(enlarged_disk_gains_capacity),
 		cmocka_unit_test(a_disk_of_unknown_size_is_not_emptied),
 		cmocka_unit_test(replicas_are_raised_and_lowered),
-		cmocka_unit_test(replicas_that_were_lowered_by_mistake),
+		cmocka_unit_test(undoing_a_reduction_reuses_the_kept_replicas),
 		cmocka_unit_test(lowering_replicas_drops_unreachable_nodes),
 		cmocka_unit_test(added_replica_does_not_go_to_a_member),
 		cmocka_unit_test(first_spare_replaces_a_node_that_is_out),

@@ -34,7 +34,7 @@ static struct plan_cluster *random_cluster(uint64_t *seed)
 		n->host = named_hosts ? hosts[draw(seed, 8)] : NULL;
 	}
 	if (draw(seed, 4) == 0)
-		c->in.zone_copies = 2;
+		c->in.zone_replicas = 2;
 	cluster_begin(c, replicas, draw(seed, 1000));
 	return c;
 }
@@ -74,7 +74,7 @@ static bool same_place(const struct plan_node *a, const struct plan_node *b, boo
 		(a->host != NULL && b->host != NULL && strcmp(a->host, b->host) == 0));
 }
 
-/* Copies of the row in the zone, or on the host, of a node; but not copy `but`. */
+/* Counts the row's replicas in a node's zone or on its host, except replica `but`. */
 static unsigned beside(const struct plan_cluster *c, const uint16_t *row, unsigned but,
 		       const struct plan_node *n, bool on_host)
 {
@@ -100,7 +100,7 @@ static bool could_move(const struct plan_cluster *c, const uint32_t *places,
 			return false;
 	return beside(c, row, at, b, true) <= beside(c, row, at, a, true) &&
 	       (beside(c, row, at, b, false) <= beside(c, row, at, a, false) ||
-		beside(c, row, at, b, false) < c->in.zone_copies);
+		beside(c, row, at, b, false) < c->in.zone_replicas);
 }
 
 static void check_table(const struct plan_cluster *c)
@@ -119,7 +119,7 @@ static void check_table(const struct plan_cluster *c)
 	}
 }
 
-/* Copies that must come to other disks for this result. */
+/* The replicas that must move to other disks for this result. */
 static size_t least_moves(const struct plan_cluster *before, const struct plan_cluster *after)
 {
 	uint32_t had[CLUSTER_NODES], has[CLUSTER_NODES];
@@ -137,8 +137,7 @@ static bool is_nearly_whole(uint32_t places)
 	return places % PARTITIONS == 0 || places % PARTITIONS > PARTITIONS * 7 / 10;
 }
 
-/* Has a disk, a host or a zone nearly as many copies as it may have? Then some moves need
- * others. */
+/* Is a disk, host or zone near its replica limit? Some moves then depend on others. */
 static bool near_limit(const struct plan_cluster *c)
 {
 	uint32_t places[CLUSTER_NODES];
@@ -170,7 +169,7 @@ static void check_change(uint64_t seed)
 	check_table(c);
 	before = copy_of(c);
 	change(c, &seed);
-	c->in.evening = true;
+	c->in.balancing = true;
 	steps = copy_of(c);
 	moved = cluster_settle(c, SIZE_MAX);
 	check_table(c);
@@ -238,11 +237,11 @@ static void make_odd(struct plan_cluster *c, uint64_t *seed, struct plan_move un
 		n->zone = draw(seed, 3) == 0 ? NULL : n->zone;
 		n->id = draw(seed, 100) == 0 ? (uint16_t)odd_number(seed) : n->id;
 	}
-	c->in.under_way = under_way;
-	c->in.under_way_count = draw(seed, 2) * draw(seed, 21);
+	c->in.pending = under_way;
+	c->in.pending_count = draw(seed, 2) * draw(seed, 21);
 	c->in.node_count = draw(seed, 4) == 0 ? draw(seed, c->count + 1) : c->count;
 	c->in.replicas = (unsigned)draw(seed, 10);
-	c->in.zone_copies = (unsigned)odd_number(seed);
+	c->in.zone_replicas = (unsigned)odd_number(seed);
 	c->in.partition_bytes = odd_number(seed);
 	c->in.slots = odd_number(seed);
 }

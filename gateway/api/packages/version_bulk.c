@@ -85,7 +85,7 @@ static int read_ids(struct request *rq, const json_t *body, struct bulk_request 
 
 		if (id < 1)
 			return invalid(rq, "ids");
-		retention_delete_list_add(rq->arena, &q->ids, &id, 1);
+		int64_list_add(rq->arena, &q->ids, &id, 1);
 	}
 	return 0;
 }
@@ -154,7 +154,7 @@ static int read_cursor(struct request *rq, const json_t *body, const struct bulk
 	if (count == CURSOR_PARTS && n[1] != ranking_checksum(q))
 		return api_json_wrong(
 			rq, "PackageVersion", "cursor",
-			"was returned for a request with different conditions; repeat those "
+			"belongs to a request with different conditions; repeat those "
 			"conditions, or start again without a cursor");
 	*out = (struct bulk_cursor){.before = n[0],
 				    .started = q->keep > 0 && count < CURSOR_PARTS ? 0 : n[2],
@@ -291,7 +291,7 @@ int api_version_delete_many(struct request *rq)
 	if (rc >= 0)
 		rc = await_bulk_delete(rq->worker->metadb, rq->arena, &q, &cursor, &page);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Package not found.");
+		return reply_package_not_found(rq);
 	return rc < 0 ? reply_failure(rq, rc, "deleting versions")
 		      : await_reply(rq, &q, &cursor, &page);
 }

@@ -24,6 +24,7 @@
 #include "metadb/accounts/accounts.h"
 #include "metadb/credentials/identity_requests.h"
 #include "metadb/credentials/sso.h"
+#include "proto/json/json_arena.h"
 
 #define SALT_DIGITS   32
 #define ID_DIGITS     18
@@ -278,7 +279,7 @@ static int read_claims(struct request *rq, const struct issuer *i,
 	if (creates == NULL)
 		return reply_failure(rq, ERR_CORRUPT,
 				     "reading an issuer's account creation rules");
-	arena_defer(rq->arena, (void (*)(void *))json_decref, creates);
+	arena_own_json(rq->arena, creates);
 	*out = (struct identity_claims){.issuer_id = i->id};
 	out->subject = oidc_claim_text(rq->arena, t->claims, s->subject_claim);
 	if (out->subject == NULL || *out->subject == '\0' ||
@@ -324,12 +325,13 @@ static int refuse_taken(struct request *rq, const struct issuer *i,
 		return refuse_unknown(
 			rq, i, c,
 			arena_printf(rq->arena, "the username %s is already taken", holder));
-	return refuse_unknown(rq, i, c,
-			      arena_printf(rq->arena,
-					   "your name %s maps to the username %s, and %s is "
-					   "an existing account that is not linked to your "
-					   "identity",
-					   c->outside, holder, holder));
+	return refuse_unknown(
+		rq, i, c,
+		arena_printf(
+			rq->arena,
+			"your provider username %s maps to the existing account %s, which is "
+			"not linked to your identity",
+			c->outside, holder));
 }
 
 /* Refuses an unconfirmed email match, and sends the browser to the confirmation page. */

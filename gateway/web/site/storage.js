@@ -4,6 +4,7 @@ import {
 	accountHeader,
 	ago,
 	api,
+	ApiError,
 	badge,
 	card,
 	choice,
@@ -73,7 +74,11 @@ function usageSummary(used) {
 	];
 }
 
-/** Owners set those of their packages, site admins the others: not whom one binds. Few need it, so it comes when it is asked for. @param {any} used */
+/**
+ * The quota button. Owners set the quotas of their packages and site admins all others, so no one sets their own.
+ * The dialog is rarely needed and is loaded on demand.
+ * @param {any} used
+ */
 function quota(used) {
 	const mayChange = OF_PACKAGE ? used.unique_size !== null : used.by_site_admin;
 	const change = async () => {
@@ -139,7 +144,7 @@ function describeMatch(one) {
 	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(" ");
 }
 
-/** Asks for a rule, with the one before in the fields. @param {Rule | null} old @returns {Promise<Rule>} */
+/** The dialog that creates a rule or edits `old`. @param {Rule | null} old @returns {Promise<Rule>} */
 function editRule(old) {
 	const keep = old?.keep ?? {pushed_within: "30d"};
 	const per = choice(texts.per, Object.entries(texts.perChoices), keep.per ?? "rule", () => undefined),
@@ -276,7 +281,7 @@ async function previewEffects(draft, days = 0) {
 	return {deletes, content};
 }
 
-/** What clusters have said that they run, and ending that. */
+/** Shows the holds by cluster, with buttons that release them. */
 async function showHolds() {
 	const {data, last} = await api(`${path}/holds?per_page=100`);
 	/** @type {Map<string, {images: number, until: string}>} */
@@ -307,22 +312,37 @@ async function showHolds() {
 	]);
 }
 
+/** @param {unknown} a @param {unknown} b */
+const differ = (a, b) => JSON.stringify(a) !== JSON.stringify(b);
+
+/** Lists the settings that another user has changed. @param {Rules} stored @param {(keyof Rules)[]} keys */
+function conflictNotice(stored, keys) {
+	const describeRule = (/** @type {Rule} */ one) => `${one.name} (${describeMatch(one)}: ${describeKeep(one.keep)})`;
+	const item = (/** @type {keyof Rules} */ key) => {
+		const value = key === "rules" ? stored.rules.map(describeRule).join("; ") : [stored[key]].flat().join(" ");
+		return el("p", null, el("strong", null, texts[key], ": "), el("bdi", null, value || texts.empty));
+	};
+	return notice("warning", el("p", null, texts.theirs), keys.map(item));
+}
+
 /** @param {Rules} now as they are stored @param {boolean} mayChange */
 function editor(now, mayChange) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
 		seen = el("div", {class: "tidy", "aria-live": "polite"}),
+		conflict = el("div"),
 		unsaved = el("span", {role: "status"}),
 		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
-	// Only the edited fields are saved, because another user may have changed the others.
-	const edits = () =>
-		Object.entries(draft).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(/** @type {any} */ (now)[key]));
+	const differences = (/** @type {Rules} */ other) =>
+		/** @type {(keyof Rules)[]} */ (Object.keys(now)).filter(key => differ(now[key], other[key]));
+	const edits = () => differences(draft);
 	guardUnsaved(() => edits().length > 0);
 	const changed = () => {
 		fill(seen);
 		save.disabled = edits().length === 0;
+		if (!save.disabled) showToast("");
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
 		fill(
 			rows,
@@ -349,7 +369,7 @@ function editor(now, mayChange) {
 				: el("p", {class: "quiet"}, OF_PACKAGE ? texts.noneOfPackage : texts.none),
 		);
 	};
-	/** In the place of one; without a new one it is gone. @param {number} place @param {...Rule} made */
+	/** Replaces a rule, or removes it if there is no new one. @param {number} place @param {...Rule} made */
 	const put = (place, ...made) => {
 		draft.rules.splice(place, 1, ...made);
 		changed();
@@ -381,13 +401,34 @@ function editor(now, mayChange) {
 		},
 		t.preview,
 	);
+	// Takes other users' changes into the draft, and fails if they have changed a field that was also edited here.
+	const mergeStored = async () => {
+		const stored = (await api(`${path}/retention`)).data,
+			theirs = differences(stored),
+			ours = edits();
+		for (const key of theirs.filter(one => !ours.includes(one))) {
+			draft[key] = structuredClone(stored[key]);
+			if (key !== "rules") form.elements[key].value = [stored[key]].flat().join(" ");
+		}
+		now = stored;
+		changed();
+		const both = theirs.filter(key => edits().includes(key));
+		if (both.length === 0) return;
+		fill(conflict, conflictNotice(stored, both));
+		throw new ApiError(texts.conflict, 409);
+	};
 	const confirmAndSave = async () => {
+		await mergeStored();
 		// The user can keep typing during the preview, so only the previewed state is saved.
 		const previewed = structuredClone(draft),
-			body = structuredClone(Object.fromEntries(edits()));
+			body = {...previewed, base: now};
 		const store = async () => {
-			now = (await api(`${path}/retention`, {method: "PUT", body})).data;
-			if (JSON.stringify(draft) === JSON.stringify(previewed)) draft = structuredClone(now);
+			const {data} = await api(`${path}/retention`, {method: "PUT", body}).catch(error => {
+				throw error.status === 409 ? new ApiError(texts.changedMeanwhile, 409) : error;
+			});
+			now = data;
+			if (!differ(draft, previewed)) draft = structuredClone(now);
+			fill(conflict);
 			changed();
 			showToast(t.saved);
 		};
@@ -414,6 +455,7 @@ function editor(now, mayChange) {
 			setting("protect", "latest stable"),
 			setting("fixed_tags", "v*.*.*"),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
+			conflict,
 			wrong,
 			seen,
 		),
@@ -426,7 +468,7 @@ function editor(now, mayChange) {
 
 let mine = "";
 
-/** All that the page shows. */
+/** The request for everything that the page shows. */
 async function load() {
 	const {data} = await api(`${path}/storage?include=${OF_PACKAGE ? "" : "packages,"}quota,retention`);
 	return {...data, by_site_admin: (await session).user?.site_admin};

@@ -120,7 +120,10 @@ function platforms(contents) {
 	);
 }
 
-/** The steps of the build with the layers that they made; without a history the layers alone. @param {Api.VersionContents} contents */
+/**
+ * The build steps with the layers that they created, or only the layers if there is no history.
+ * @param {Api.VersionContents} contents
+ */
 function layers({layers: made, history}) {
 	const most = Math.max(1, ...made.map(one => one.size));
 	const steps =
@@ -244,7 +247,7 @@ function facts(contents) {
 	const rows = [
 		[t.digest, el("code", null, version.name)],
 		[t.pushed, [ago(version.created_at), version.pushed_by && ` · ${version.pushed_by.login}`]],
-		[t.platforms, platformsOf(version)],
+		[version.platforms.length > 0 ? t.platforms : t.type, platformsOf(version)],
 		[t.size, [sizeOf(version), foreignSize(contents)]],
 		[t.pullsInMonth, pulls(downloads)],
 		[t.lastPull, version.last_downloaded_at && ago(version.last_downloaded_at)],

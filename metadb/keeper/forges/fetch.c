@@ -18,14 +18,15 @@
 
 #include "metadb/keeper/forges/json_repair.h"
 #include "proto/base/curl_trust.h"
+#include "proto/json/json_arena.h"
 
-#define CONNECT_SECONDS 10L
-#define ANSWER_SECONDS	60L
-#define REDIRECTS	3L
-#define TRIES		4
-#define KEPT_READINGS	5 /* including reads that failed partway */
-#define LINK_MAX	4096
-#define ETAG_MAX	256
+#define CONNECT_SECONDS	 10L
+#define RESPONSE_SECONDS 60L
+#define REDIRECTS	 3L
+#define TRIES		 4
+#define KEPT_READINGS	 5 /* including reads that failed partway */
+#define LINK_MAX	 4096
+#define ETAG_MAX	 256
 
 /* Times in seconds. */
 #define WAIT_MAX	 60 /* the keeper reschedules the sync instead of waiting longer */
@@ -212,7 +213,7 @@ static void set_curl_options(struct fetch *f)
 	curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
 	curl_easy_setopt(c, CURLOPT_MAXREDIRS, REDIRECTS);
 	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, CONNECT_SECONDS);
-	curl_easy_setopt(c, CURLOPT_TIMEOUT, ANSWER_SECONDS);
+	curl_easy_setopt(c, CURLOPT_TIMEOUT, RESPONSE_SECONDS);
 	curl_easy_setopt(c, CURLOPT_ACCEPT_ENCODING, "");
 	curl_easy_setopt(c, CURLOPT_USERAGENT, "packhouse-metadb/" PACKHOUSE_VERSION);
 	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
@@ -245,7 +246,7 @@ int fetch_trust(struct fetch *f, const char *path)
 	return rc;
 }
 
-int fetch_reach(struct fetch *f, const struct cidr_list *allowed)
+int fetch_restrict_addresses(struct fetch *f, const struct cidr_list *allowed)
 {
 	f->allowed = *allowed;
 	return curl_reach_only(f->curl, &f->reach, &f->allowed);
@@ -317,7 +318,7 @@ void fetch_stop(struct fetch *f)
 	atomic_store(&f->stopping, true);
 }
 
-const char *fetch_why(const struct fetch *f)
+const char *fetch_error(const struct fetch *f)
 {
 	return f->why;
 }
@@ -509,7 +510,7 @@ static void drop_unused_fields(json_t *object)
 	}
 }
 
-/* Parses the body. Returns NULL if it is not JSON; fetch_why() then has the reason. */
+/* Parses the body. Returns NULL if it is not JSON; fetch_error() then has the reason. */
 static json_t *parse_body(struct fetch *f, const char *url)
 {
 	json_error_t error;
@@ -582,11 +583,6 @@ static int get_json(struct fetch *f, const char *url, json_t **out)
 	return 0;
 }
 
-static void release_json(void *json)
-{
-	json_decref(json);
-}
-
 int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **out)
 {
 	const char *url = arena_printf(a, "%s/%s", f->url, path);
@@ -594,7 +590,7 @@ int fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **ou
 
 	if (rc < 0)
 		return rc;
-	arena_defer(a, release_json, *out);
+	arena_own_json(a, *out);
 	return json_is_object(*out) ? 0
 				    : fail(f, ERR_PROTOCOL, "%s: expected a JSON object", url);
 }
@@ -650,7 +646,7 @@ int fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 	const char *first = arena_printf(a, "%s/%s", f->url, path), *url = first;
 	json_t *list = json_array();
 
-	arena_defer(a, release_json, list);
+	arena_own_json(a, list);
 	note_page_size(f, strtoul(strrchr(path, '=') + 1, NULL, 10));
 	for (int pages = 1; pages <= FETCH_PAGES_MAX; pages++) {
 		int rc = add_page(f, url, list);

@@ -118,14 +118,14 @@ BEGIN
 		ORDER BY t.updated_at DESC, t.name LIMIT 1);
 END $$;
 
--- The kind of the version that newest_tag() points to, for the package's icon. NULL if it is unknown.
-CREATE OR REPLACE FUNCTION package_kind(p_package_id bigint) RETURNS text LANGUAGE plpgsql STABLE SET enable_sort = off
-SET enable_bitmapscan = off AS $$
+-- The kind of the version that a tag points to, for the package's icon. NULL if it is unknown.
+CREATE OR REPLACE FUNCTION package_kind(p_package_id bigint, p_tag text) RETURNS text LANGUAGE plpgsql STABLE STRICT
+AS $$
 BEGIN
 	RETURN (SELECT CASE WHEN m.artifact_type = 'application/vnd.cncf.helm.config.v1+json' THEN 'chart'
 			ELSE (ARRAY['image', 'index', 'artifact', 'artifact', 'artifact'])[m.variety] END
 		FROM manifest m WHERE m.id = (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package_id
-			AND NOT t.aside ORDER BY t.updated_at DESC, t.name LIMIT 1));
+			AND t.name = p_tag));
 END $$;
 
 -- Those of one age stand in the order of their names. A page costs what stands before it.
@@ -228,9 +228,10 @@ END $$;
 -- same link is made by the same rules, the same is recorded. `which` or alg and dig: a version that is there; own,
 -- pusher_role: as there. A label counts for whoever has pushed it himself: who tags what others pushed does not give
 -- their repositories what he may. Who says once more where a tag leads says as well that it is still wanted. status: 0
--- done, 1 the package is gone, 2 no such version.
-CREATE OR REPLACE FUNCTION tag_put(who actor, in_package bigint, its_name text, which bigint, alg smallint,
-	dig bytea, own text, pusher_role smallint, OUT status smallint, OUT created boolean)
+-- done, 1 the package is gone, 2 no such version. Raises PH412 unless the tag points to the digest p_base ('': the tag
+-- does not exist; NULL: no precondition).
+CREATE OR REPLACE FUNCTION tag_replace(who actor, in_package bigint, its_name text, which bigint, alg smallint,
+	dig bytea, own text, pusher_role smallint, p_base text, OUT status smallint, OUT created boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -258,7 +259,13 @@ BEGIN
 	END IF;
 	status := 0;
 	created := NOT EXISTS (SELECT FROM tag t WHERE t.package_id = in_package AND t.name = its_name);
-	moved := tags_move(who, in_package, ARRAY[its_name], m.id);
+	IF p_base IS NULL THEN
+		moved := tags_move(who, in_package, ARRAY[its_name], m.id);
+	ELSE
+		moved := tag_move_guarded(who, in_package, its_name, m.id, CASE p_base
+			WHEN '' THEN ROW(true, NULL, '{*}')::push_guard
+			ELSE ROW(true, ARRAY[p_base], NULL)::push_guard END);
+	END IF;
 	IF cardinality(moved) > 0 AND tag_counts(its_name) AND m.description IS DISTINCT FROM p.description THEN
 		PERFORM package_description_refresh(p.id);
 	END IF;
@@ -268,7 +275,8 @@ BEGIN
 	END IF;
 	IF cardinality(moved) > 0 THEN
 		PERFORM record(who, 'manifest.push', p.namespace_id, p.id, jsonb_build_object(
-			'digest', digest_text(m.algorithm, m.digest), 'tags', moved, 'created', false));
+			'digest', digest_text(m.algorithm, m.digest), 'tags', moved, 'created', false,
+			'retagged', true));
 	ELSE
 		UPDATE manifest l SET pushed_again_at = now() WHERE l.id = m.id;
 	END IF;
