@@ -46,7 +46,13 @@ fail() {
 # rows DUMP TABLE
 rows() { pg_restore --data-only --table="$2" --file=- "$1" | sed -n '/^COPY /,/^\\\.$/p' | sed '1d; $d'; }
 count() { rows "$@" | wc -l; }
-describe() { echo "$1 (accounts: $(count "$1" account), packages: $(count "$1" package))"; }
+describe() {
+	if pg_restore --list "$1" >/dev/null 2>&1; then
+		echo "$1 (accounts: $(count "$1" account), packages: $(count "$1" package))"
+	else
+		echo "$1 (damaged, or from a newer PostgreSQL)"
+	fi
+}
 
 # has_data DUMP: a database that replaces a lost one has no tables or no storage map. A new one has only site-admin.
 has_data() {

@@ -117,6 +117,7 @@ def test_restore_of_a_missing_or_damaged_dump_stops_no_pod(operator):
         done = attempt(CHART / "restore", "-n", operator.release.namespace, *arguments)
         assert done.returncode != 0 and message in done.stdout, done.stdout
     assert operator.release.pods() == before
+    assert "uploaded.dump (damaged" in operator.backup("list")
 
 
 def test_recover_a_lost_database_volume(operator):
