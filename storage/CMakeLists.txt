@@ -10,7 +10,7 @@ packhouse_library(packhouse_chunkstore
 packhouse_library(packhouse_storage_client
 	client/admin.c client/await.c client/cache.c client/cache_dir.c client/cache_index.c client/client.c client/get.c
 	client/local.c client/local_link.c client/mapping.c client/node.c client/placement.c client/put.c
-	client/read_link.c client/reader.c client/rpc.c
+	client/read_link.c client/reader.c client/rpc.c client/write_link.c
 	LINK packhouse_wire)
 
 # The storage daemon.
@@ -18,5 +18,5 @@ packhouse_program(packhouse-storage
 	daemon/announce.c daemon/check_settings.c daemon/epoch.c daemon/fence.c daemon/keyring.c daemon/local_reads.c
 	daemon/list_chunks.c daemon/main.c daemon/monitoring.c daemon/op_admin.c daemon/op_get.c daemon/op_put.c daemon/peers.c
 	daemon/pull.c daemon/read_port.c daemon/reservation.c daemon/server.c daemon/threads/checkpointer.c
-	daemon/threads/committer.c daemon/threads/maintenance_thread.c daemon/client_latency.c
+	daemon/threads/committer.c daemon/threads/maintenance_thread.c daemon/client_latency.c daemon/write_port.c
 	LINK packhouse_chunkstore packhouse_wire)

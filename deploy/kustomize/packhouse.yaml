@@ -210,6 +210,13 @@ spec:
           app.kubernetes.io/name: packhouse
           app.kubernetes.io/instance: packhouse
           app.kubernetes.io/component: keeper
+  - ports: [{port: 7004, protocol: TCP}]
+    from:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: packhouse
+          app.kubernetes.io/instance: packhouse
+          app.kubernetes.io/component: gateway
   - ports: [{port: 9090, protocol: TCP}]
     from:
     - namespaceSelector:
@@ -1013,6 +1020,7 @@ spec:
         - --storage.port=7001
         - --storage.bulk_port=7002
         - --storage.read_port=7003
+        - --storage.write_port=7004
         - --storage.private=*:9090
         - --keeper.announce=packhouse-keepers:7000
         env:
@@ -1028,6 +1036,7 @@ spec:
         - {name: control, containerPort: 7001, protocol: TCP}
         - {name: bulk, containerPort: 7002, protocol: TCP}
         - {name: read, containerPort: 7003, protocol: TCP}
+        - {name: write, containerPort: 7004, protocol: TCP}
         - {name: private, containerPort: 9090, protocol: TCP}
         startupProbe:
           httpGet: {path: /livez, port: private}

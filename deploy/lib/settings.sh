@@ -20,6 +20,7 @@ declare -A instead_of_setting=(
 	[keeper.open_bind]="--keys opens and closes that port"
 	[storage.port]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.bulk_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
+	[storage.write_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.read_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.name]="storage daemons are named storage-1 and so on"

@@ -13,7 +13,8 @@ command_of() {
 	storage-*)
 		command=("$dir/bin/packhouse-storage" "--storage.name=$name" "--storage.dir=$dir/data/$name"
 			"--storage.port=${ports[$name]}" "--storage.bulk_port=${ports[$name.bulk]}"
-			"--storage.read_port=${ports[$name.read]-0}" "--storage.private=$(metrics_addresses "$name")")
+			"--storage.read_port=${ports[$name.read]-0}" "--storage.write_port=${ports[$name.write]-0}"
+			"--storage.private=$(metrics_addresses "$name")")
 		;;
 	gateway-*)
 		command=("$dir/bin/packhouse-gateway" "--gateway.name=$(qualify_gateway_name "$name")"

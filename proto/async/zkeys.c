@@ -26,12 +26,15 @@
 /* Frames: version, id, domain, address, identity, mechanism, credentials, and what follows. */
 #define ZAP_FRAMES 8
 #define ID_MAX	   255
+#define ZAP_DOMAIN "packhouse"
 
 static struct {
 	void *socket;
 	struct watch watch;
 	bool (*known)(void *arg, const struct peer_key *key);
 	void *arg;
+	bool (*redeem)(void *arg, const unsigned char *token, struct peer_key *owner);
+	void *redeem_arg;
 } zap;
 
 static struct zkey_pair own;
@@ -222,6 +225,18 @@ static bool authorize_client(const char *mechanism, const struct peer_key *key,
 	return true;
 }
 
+static bool authorize_token(const char *token, int len, char name[PEER_KEY_TEXT])
+{
+	struct peer_key owner;
+
+	name[0] = '\0';
+	if (len != PEER_TOKEN_BYTES || zap.redeem == NULL ||
+	    !zap.redeem(zap.redeem_arg, (const unsigned char *)token, &owner))
+		return false;
+	peer_key_print(&owner, name);
+	return true;
+}
+
 static bool handle_zap_request(void)
 {
 	char frame[ZAP_FRAMES][ID_MAX + 1] = {{0}}, name[PEER_KEY_TEXT];
@@ -239,7 +254,10 @@ static bool handle_zap_request(void)
 		memcpy(key.bytes, frame[6], PEER_KEY_BYTES);
 		key.set = true;
 	}
-	status = authorize_client(frame[5], &key, name) ? "200" : "300";
+	if (strcmp(frame[5], "PLAIN") == 0)
+		status = authorize_token(frame[7], len[7], name) ? "200" : "400";
+	else
+		status = authorize_client(frame[5], &key, name) ? "200" : "300";
 	send_frame("1.0", 3, true);
 	send_frame(frame[1], (size_t)(len[1] < ID_MAX ? len[1] : ID_MAX), true);
 	send_frame(status, 3, true);
@@ -274,6 +292,14 @@ void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key 
 	on_request(NULL, 0);
 }
 
+void zkeys_admit_tokens(bool (*redeem)(void *arg, const unsigned char *token,
+				       struct peer_key *owner),
+			void *arg)
+{
+	zap.redeem = redeem;
+	zap.redeem_arg = arg;
+}
+
 static void set_option(void *socket, int option, const void *value, size_t len)
 {
 	if (zmq_setsockopt(socket, option, value, len) < 0)
@@ -281,15 +307,30 @@ static void set_option(void *socket, int option, const void *value, size_t len)
 }
 
 /* Requires a ZAP handler. Without one, ZeroMQ would accept every client. */
-void zkeys_setup_server(void *socket)
+static void require_mechanism(void *socket, int server_option)
 {
-	static const char domain[] = "packhouse";
 	int yes = 1;
 
 	assert(own.public.set && zap.socket != NULL);
-	set_option(socket, ZMQ_ZAP_DOMAIN, domain, sizeof(domain) - 1);
-	set_option(socket, ZMQ_CURVE_SERVER, &yes, sizeof(yes));
+	set_option(socket, ZMQ_ZAP_DOMAIN, ZAP_DOMAIN, strlen(ZAP_DOMAIN));
+	set_option(socket, server_option, &yes, sizeof(yes));
+}
+
+void zkeys_setup_server(void *socket)
+{
+	require_mechanism(socket, ZMQ_CURVE_SERVER);
 	set_option(socket, ZMQ_CURVE_SECRETKEY, own.secret, sizeof(own.secret));
+}
+
+void zkeys_setup_token_server(void *socket)
+{
+	require_mechanism(socket, ZMQ_PLAIN_SERVER);
+}
+
+void zkeys_setup_token_client(void *socket, const unsigned char *token)
+{
+	set_option(socket, ZMQ_PLAIN_USERNAME, ZAP_DOMAIN, strlen(ZAP_DOMAIN));
+	set_option(socket, ZMQ_PLAIN_PASSWORD, token, PEER_TOKEN_BYTES);
 }
 
 void zkeys_setup_client(void *socket, const struct peer_key *server)

@@ -48,5 +48,13 @@ const struct zkey_pair *zkeys_own(void);
  */
 void zkeys_admit(struct loop *l, bool (*known)(void *arg, const struct peer_key *key),
 		 void *arg);
+/*
+ * Sets the callback that authorizes clients of sockets that require a token. It returns the key
+ * to which the token was issued, and the client's messages are attributed to that key. Call
+ * this after zkeys_admit(). With NULL, every token is rejected.
+ */
+void zkeys_admit_tokens(bool (*redeem)(void *arg, const unsigned char *token,
+				       struct peer_key *owner),
+			void *arg);
 /* After the last of these sockets is closed, and before zsock_teardown(). */
 void zkeys_close(void);

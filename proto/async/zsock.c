@@ -438,9 +438,11 @@ int zsock_router(struct loop *l, struct buf_pool *pool, const char *address,
 
 	if (rc < 0)
 		return rc;
-	z->keyed = o->keyed;
+	z->keyed = o->keyed || o->needs_token;
 	if (o->keyed)
 		zkeys_setup_server(z->socket);
+	else if (o->needs_token)
+		zkeys_setup_token_server(z->socket);
 	rc = open_at(z, address, zmq_bind);
 	if (rc < 0) {
 		zsock_close(z);
@@ -473,6 +475,8 @@ int zsock_dealer(struct loop *l, struct buf_pool *pool, const char *address,
 	if (rc < 0)
 		return rc;
 	snprintf(z->endpoint, sizeof(z->endpoint), "%s", address);
+	if (o->token != NULL)
+		zkeys_setup_token_client(z->socket, o->token);
 	rc = start_monitor(z);
 	if (rc < 0) {
 		zsock_close(z);
@@ -507,6 +511,11 @@ void zsock_close(struct zsock *z)
 const char *zsock_endpoint(const struct zsock *z)
 {
 	return z->endpoint;
+}
+
+uint16_t zsock_port(const struct zsock *z)
+{
+	return (uint16_t)strtol(strrchr(z->endpoint, ':') + 1, NULL, 10);
 }
 
 bool zsock_up(const struct zsock *z)

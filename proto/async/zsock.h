@@ -59,6 +59,9 @@ struct zsock_options {
 	int recv_hwm;
 	size_t max_frame; /* larger frames cut the connection */
 	bool keyed;	  /* ROUTER: only for clients with a key (proto/async/zkeys.h) */
+	/* Authentication without encryption; see zkeys_admit_tokens(). */
+	bool needs_token;	    /* ROUTER */
+	const unsigned char *token; /* DEALER: PEER_TOKEN_BYTES, or NULL */
 };
 
 /* Call it once in a process, before the first socket and after any fork. */
@@ -79,7 +82,8 @@ int zsock_dealer(struct loop *l, struct buf_pool *pool, const char *address,
 		 struct zsock **out) MUST_CHECK;
 void zsock_close(struct zsock *z);
 const char *zsock_endpoint(const struct zsock *z); /* "ADDR:PORT" */
-bool zsock_up(const struct zsock *z);		   /* DEALER: connected */
+uint16_t zsock_port(const struct zsock *z);
+bool zsock_up(const struct zsock *z); /* DEALER: connected */
 
 /*
  * Queue a message: 0; -EAGAIN when the pipe is full or (DEALER) not connected; ERR_PEER_GONE

@@ -54,6 +54,7 @@ METRIC(STORE_NODES,      GAUGE,     "packhouse_process_store_nodes_up", "", "Rea
 METRIC(STORE_BAD,        COUNTER,   "packhouse_process_store_bad_copies_total", "", "Replicas that failed verification when they were read")
 METRIC(STORE_MISSING,    COUNTER,   "packhouse_process_store_missing_copies_total", "", "Replicas that were missing when they were read")
 METRIC(STORE_PUT_FAILED, COUNTER,   "packhouse_process_store_failed_copies_total", "", "Replica writes that a storage daemon did not acknowledge. The keeper repairs these replicas later")
+METRIC(STORE_PUT_ENCRYPTED, COUNTER, "packhouse_process_store_encrypted_writes_total", "", "Replicas written through a storage daemon's storage.write_port")
 METRIC(STORE_GET_NEXT,   COUNTER,   "packhouse_process_store_next_copy_total", "", "Reads that failed over to another replica")
 METRIC(STORE_GET_HEDGED, COUNTER,   "packhouse_process_store_hedged_total", "", "Hedged reads, which requested a second replica because the first was slow")
 METRIC(STORE_GET_LOCAL,  COUNTER,   "packhouse_process_store_local_reads_total", "", "Reads directly from a local disk, bypassing its storage daemon")

@@ -11,6 +11,8 @@
 
 #define PEER_KEY_BYTES 32
 #define PEER_KEY_TEXT  (2 * PEER_KEY_BYTES + 1) /* with its NUL */
+/* A single-use token, which identifies a peer on a connection without CURVE. */
+#define PEER_TOKEN_BYTES 16
 
 struct peer_key {
 	unsigned char bytes[PEER_KEY_BYTES];

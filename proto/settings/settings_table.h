@@ -95,6 +95,8 @@ SETTING_FORM(storage_advertise, "storage.advertise", (), BY_STORAGE, "", form_pe
 SETTING_INT(storage_port, "storage.port", (), BY_STORAGE, 0, 0, 65535, "7100", "Port for control messages. `0`: any free port.")
 SETTING_INT(storage_bulk_port, "storage.bulk_port", (), BY_STORAGE, 0, 0, 65535, "7101", "Port for layer data.")
 SETTING_INT(storage_read_port, "storage.read_port", (), BY_STORAGE, 0, 0, 65535, "7103", "Port from which gateways on other machines read layers. If they cannot reach it, they use `storage.bulk_port`, which needs several times as much CPU time.")
+SETTING_INT(storage_write_port, "storage.write_port", (), BY_STORAGE, 0, 0, 65535, "7104", "Port to which gateways send encrypted layer data when cluster keys are enabled. If they cannot reach it, they use `storage.bulk_port`, which needs about twice as much CPU time.")
+SETTING_BOOL(storage_encrypt_once, "storage.encrypt_once", (), BY_STORAGE, true, "off", "Lets a gateway [encrypt a chunk once](security.md#encryption-of-layer-data) for all replicas and send it to `storage.write_port`. `off`: the daemon does not open that port.")
 SETTING_FORM(storage_private, "storage.private", ("storage.metrics_bind"), BY_STORAGE, "127.0.0.1:0", form_listeners, "127.0.0.1:7102", "List of addresses and ports for the daemon's health and metrics listener.")
 SETTING_SIZE(storage_floor, "storage.floor", ("storage.min_free"), BY_STORAGE, 256 * MIB, 0, 1024 * GIB, "10G", "Free space to reserve on the disk. New data never uses it.")
 SETTING_SIZE(storage_segment_size, "storage.segment_size", (), BY_STORAGE, 64 * MIB, 1 * MIB, 4 * GIB, "256M", "Size of the segment files in which data is stored. Each file is preallocated in full.")

@@ -8,5 +8,5 @@ add_custom_command(
 	VERBATIM)
 
 packhouse_library(packhouse_wire
-	wire.c pg_position.c pair.c list.c frame_encode.c frame_decode.c call.c link.c local.c stream.c stream_tls.c ${WIRE_PB}.c ${WIRE_PB}.h
+	wire.c pg_position.c pair.c list.c frame_encode.c frame_decode.c call.c chunk_cipher.c link.c local.c stream.c stream_tls.c ${WIRE_PB}.c ${WIRE_PB}.h
 	LINK packhouse_model PkgConfig::PROTOBUFC PkgConfig::SSL PkgConfig::CRYPTO)

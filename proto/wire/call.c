@@ -46,16 +46,10 @@ static void arm(struct calls *t, int64_t now_ms)
 	timer_start(&t->timer, left > 0 ? left : 0);
 }
 
-uint64_t call_begin(struct calls *t, struct call *c, enum wire_op op, int64_t now_ms,
-		    int64_t timeout_ms, call_done_fn *done)
+void call_continue(struct calls *t, struct call *c, int64_t now_ms, call_done_fn *done)
 {
 	struct call *before = TAILQ_LAST(&t->list, calls_list);
 
-	assert(timeout_ms > 0);
-	c->id = t->next_id++;
-	c->op = op;
-	c->started_ms = now_ms;
-	c->deadline_ms = now_ms + timeout_ms;
 	c->done = done;
 	c->waiting = true;
 
@@ -69,6 +63,17 @@ uint64_t call_begin(struct calls *t, struct call *c, enum wire_op op, int64_t no
 	}
 	LIST_INSERT_HEAD(&t->bucket[c->id % CALL_BUCKETS], c, hash);
 	t->waiting++;
+}
+
+uint64_t call_begin(struct calls *t, struct call *c, enum wire_op op, int64_t now_ms,
+		    int64_t timeout_ms, call_done_fn *done)
+{
+	assert(timeout_ms > 0);
+	c->id = t->next_id++;
+	c->op = op;
+	c->started_ms = now_ms;
+	c->deadline_ms = now_ms + timeout_ms;
+	call_continue(t, c, now_ms, done);
 	return c->id;
 }
 

@@ -56,6 +56,8 @@ void calls_fini(struct calls *t);
 /* Register a call; returns the id to send. */
 uint64_t call_begin(struct calls *t, struct call *c, enum wire_op op, int64_t now_ms,
 		    int64_t timeout_ms, call_done_fn *done);
+/* From done(), after an interim reply: waits for another reply until the same deadline. */
+void call_continue(struct calls *t, struct call *c, int64_t now_ms, call_done_fn *done);
 /* Its done() is not called any more. Ignored for a call that is not in flight. */
 void call_cancel(struct calls *t, struct call *c);
 

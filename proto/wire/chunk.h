@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "proto/model/digest.h"
+#include "proto/wire/chunk_cipher.h"
 #include "proto/wire/pair.h"
 
 #define WIRE_CHUNK_MAX	((uint32_t)4 * 1024 * 1024)
@@ -45,6 +46,12 @@ struct wire_put {
 	unsigned crcs;		       /* 0, or all */
 	/* NULL, or one per complete block, which lets the daemon hash blocks in parallel. */
 	const struct sha256_midstate *midstates;
+	/*
+	 * An encrypted PUT has no payload, ticket or `crc`. The daemon sends an interim reply
+	 * with a ticket, and then receives the payload on its write port.
+	 */
+	bool encrypted;
+	struct chunk_cipher cipher;
 };
 
 /* Reads a range that starts on a WIRE_BLOCK boundary and ends on one or at the chunk's end. */

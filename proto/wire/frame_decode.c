@@ -92,6 +92,13 @@ static bool take_put(struct wire_put *to, const Wire__Put *from)
 			return false;
 		to->midstates = (const struct sha256_midstate *)from->midstates.data;
 	}
+	to->encrypted = from->cipher.len > 0;
+	if (to->encrypted) {
+		if (from->cipher.len != sizeof(to->cipher))
+			return false;
+		memcpy(&to->cipher, from->cipher.data, sizeof(to->cipher));
+		return to->ticket == 0 && to->crcs == 0 && to->pair.len > 0;
+	}
 	return to->ticket != 0 || to->pair.len <= WIRE_INLINE_MAX;
 }
 
@@ -161,6 +168,7 @@ static bool take_request(struct wire_request *out, const Wire__Request *m)
 	switch (m->body_case) {
 	case WIRE__REQUEST__BODY_PING:
 		out->op = WIRE_PING;
+		out->ping.wants_write_offer = m->ping->wants_write_offer;
 		return TAKE(out->ping.name, m->ping->name) &&
 		       TAKE(out->ping.cluster_uuid, m->ping->cluster_uuid);
 	case WIRE__REQUEST__BODY_RESERVE:
@@ -228,6 +236,17 @@ static bool take_offer(struct stream_offer *to, const Wire__Pong *from)
 	return true;
 }
 
+static bool take_write_offer(struct wire_write_offer *to, const Wire__Pong *from)
+{
+	if (from->write_port == 0)
+		return true;
+	if (from->write_port > UINT16_MAX || from->write_token.len != sizeof(to->token))
+		return false;
+	to->port = (uint16_t)from->write_port;
+	memcpy(to->token, from->write_token.data, sizeof(to->token));
+	return true;
+}
+
 static bool take_pong(struct wire_pong *to, const Wire__Pong *from)
 {
 	to->state = from->state;
@@ -236,7 +255,7 @@ static bool take_pong(struct wire_pong *to, const Wire__Pong *from)
 	to->free = from->free;
 	to->incarnation = from->incarnation;
 	return TAKE(to->uuid, from->uuid) && TAKE(to->cluster_uuid, from->cluster_uuid) &&
-	       take_offer(&to->reads, from);
+	       take_offer(&to->reads, from) && take_write_offer(&to->writes, from);
 }
 
 static bool take_got(struct wire_got *to, const Wire__Got *from)
@@ -306,6 +325,8 @@ static bool take_reply(struct wire_reply *out, const Wire__Reply *m)
 {
 	Wire__Reply__BodyCase needed = body_of(out->op);
 
+	if (out->op == WIRE_PUT && m->body_case == WIRE__REPLY__BODY_RESERVED_ROOM)
+		needed = m->body_case; /* an interim reply */
 	if (needed == WIRE__REPLY__BODY__NOT_SET)
 		return true;
 	if (m->body_case != needed)
@@ -314,6 +335,7 @@ static bool take_reply(struct wire_reply *out, const Wire__Reply *m)
 	case WIRE_PING:
 		return take_pong(&out->pong, m->pong);
 	case WIRE_RESERVE:
+	case WIRE_PUT:
 		out->reserved.ticket = m->reserved_room->ticket;
 		return out->reserved.ticket != 0;
 	case WIRE_GET:

@@ -110,6 +110,9 @@ static void fill_chunk_request(Wire__Request *out, struct request_parts *p,
 			p->put.midstates = (ProtobufCBinaryData){
 				m->put.pair.len / WIRE_BLOCK * sizeof(*m->put.midstates),
 				(uint8_t *)(uintptr_t)m->put.midstates};
+		if (m->put.encrypted)
+			p->put.cipher = (ProtobufCBinaryData){
+				sizeof(m->put.cipher), (uint8_t *)(uintptr_t)&m->put.cipher};
 		out->body_case = WIRE__REQUEST__BODY_PUT;
 		out->put = &p->put;
 		break;
@@ -150,6 +153,7 @@ static void fill_request(Wire__Request *out, struct request_parts *p,
 		wire__ping__init(&p->ping);
 		p->ping.name = text(m->ping.name);
 		p->ping.cluster_uuid = text(m->ping.cluster_uuid);
+		p->ping.wants_write_offer = m->ping.wants_write_offer;
 		out->body_case = WIRE__REQUEST__BODY_PING;
 		out->ping = &p->ping;
 		break;
@@ -245,6 +249,9 @@ static void fill_pong(Wire__Pong *to, const struct wire_pong *from)
 	to->read_port = from->reads.port;
 	to->read_secret.data = (uint8_t *)(uintptr_t)from->reads.secret;
 	to->read_secret.len = from->reads.keyed ? sizeof(from->reads.secret) : 0;
+	to->write_port = from->writes.port;
+	to->write_token.data = (uint8_t *)(uintptr_t)from->writes.token;
+	to->write_token.len = from->writes.port != 0 ? sizeof(from->writes.token) : 0;
 }
 
 static void fill_got(Wire__Got *to, const struct wire_got *from)
@@ -277,6 +284,9 @@ static void fill_reply(Wire__Reply *out, struct reply_parts *p, const struct wir
 		out->pong = &p->pong;
 		break;
 	case WIRE_RESERVE:
+	case WIRE_PUT:
+		if (m->op == WIRE_PUT && m->reserved.ticket == 0)
+			break;
 		wire__reserved__init(&p->reserved);
 		p->reserved.ticket = m->reserved.ticket;
 		out->body_case = WIRE__REPLY__BODY_RESERVED_ROOM;
@@ -314,7 +324,7 @@ static void fill_reply(Wire__Reply *out, struct reply_parts *p, const struct wir
 		out->body_case = WIRE__REPLY__BODY_ANNOUNCED;
 		out->announced = &p->announced;
 		break;
-	default: /* RELEASE, PUT, DEL, PULL: the status says all */
+	default: /* RELEASE, DEL, PULL: the status says all */
 		break;
 	}
 }

@@ -137,6 +137,11 @@ int link_call(struct link *k, struct call *c, struct wire_request *req,
 	return rc;
 }
 
+void link_continue(struct link *k, struct call *c, call_done_fn *done)
+{
+	call_continue(&k->calls, c, clock_now_ms(), done);
+}
+
 void link_cancel(struct link *k, struct call *c)
 {
 	call_cancel(&k->calls, c);

@@ -43,4 +43,6 @@ const char *link_address(const struct link *k);
 int link_call(struct link *k, struct call *c, struct wire_request *req,
 	      struct buf *const *parts, unsigned count, int64_t timeout_ms,
 	      call_done_fn *done) MUST_CHECK;
+/* As call_continue(). */
+void link_continue(struct link *k, struct call *c, call_done_fn *done);
 void link_cancel(struct link *k, struct call *c);

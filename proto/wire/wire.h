@@ -6,8 +6,9 @@
  * reply. A request also has its id, the sender's epoch, the time left, and an id for the log.
  *
  *   socket                     operations
- *   daemon, control ROUTER     PING RESERVE RELEASE DEL LIST PULL VERIFY
+ *   daemon, control ROUTER     PING RESERVE RELEASE DEL LIST PULL VERIFY, encrypted PUT
  *   daemon, bulk ROUTER        PUT GET
+ *   daemon, write ROUTER       the payloads of encrypted PUTs, without a header
  *   keeper ROUTER              ANNOUNCE
  *
  * All operations are idempotent: after a lost reply the client repeats them under a new id.
@@ -62,6 +63,12 @@ enum wire_state {
 struct wire_ping {
 	char name[WIRE_NAME_MAX];	  /* name of the client, for the log */
 	char cluster_uuid[WIRE_UUID_MAX]; /* "" when not known */
+	bool wants_write_offer;
+};
+/* Where a gateway may send encrypted chunks. */
+struct wire_write_offer {
+	uint16_t port;			       /* 0: none */
+	unsigned char token[PEER_TOKEN_BYTES]; /* valid for one connection */
 };
 struct wire_pong {
 	char uuid[WIRE_UUID_MAX]; /* of the daemon: another one may have this address now */
@@ -69,6 +76,7 @@ struct wire_pong {
 	unsigned state; /* enum wire_state */
 	uint64_t total, used, free, incarnation;
 	struct stream_offer reads; /* where it answers GETs, too */
+	struct wire_write_offer writes;
 };
 
 /* Answered when all copies are durably deleted; missing ones are ignored. */
@@ -154,7 +162,7 @@ struct wire_reply {
 	char text[WIRE_TEXT_MAX]; /* more about a failure, for the log */
 	union {
 		struct wire_pong pong;
-		struct wire_reserved reserved;
+		struct wire_reserved reserved; /* also the interim reply to an encrypted PUT */
 		struct wire_got got;
 		struct wire_listed listed;
 		struct wire_verified verified;

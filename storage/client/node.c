@@ -114,11 +114,12 @@ static void on_pong(struct call *call, int rc, const struct wire_reply *reply, s
 	if (!wrong_daemon) {
 		client_note_epoch(n->client, reply->epoch);
 		read_link_set_offer(n, &reply->pong.reads);
+		write_link_connect(n, &reply->pong.writes);
 	}
 	update_state(n, n->pong_ms);
 }
 
-static void ping(struct node *n, int64_t now_ms)
+void node_ping(struct node *n, int64_t now_ms)
 {
 	struct wire_request req;
 
@@ -127,6 +128,7 @@ static void ping(struct node *n, int64_t now_ms)
 	client_request(n->client, WIRE_PING, &req);
 	memcpy(req.ping.name, n->client->name, sizeof(req.ping.name));
 	memcpy(req.ping.cluster_uuid, n->client->cluster_uuid, sizeof(req.ping.cluster_uuid));
+	req.ping.wants_write_offer = n->write_link.wants_offer;
 	/* Not the same for each, so that they do not all come at once. */
 	n->ping_ms = now_ms - ping_interval_ms(n) * (n->self.id % 16) / 64;
 	if (link_call(n->control, &n->ping, &req, NULL, 0, NODE_SILENCE_MS, on_pong) < 0)
@@ -139,7 +141,7 @@ static void on_change(void *arg, bool up)
 	int64_t now = clock_now_ms();
 
 	if (up)
-		ping(n, now);
+		node_ping(n, now);
 	if (n->bulk != NULL && link_up(n->bulk))
 		n->bulk_late_ms = 0;
 	/* Whether it is silent only a tick can tell, which knows if this process stood still.
@@ -163,19 +165,21 @@ static void on_released(struct rpc *a, int rc, const struct wire_reply *reply, s
 	free(a);
 }
 
+void node_release_ticket(struct node *n, uint64_t ticket)
+{
+	struct rpc *a = xcalloc(1, sizeof(*a));
+
+	client_request(n->client, WIRE_RELEASE, &a->req);
+	a->req.release.ticket = ticket;
+	if (rpc_start(a, n, NULL, 0, clock_now_ms() + NODE_SILENCE_MS, on_released) < 0)
+		free(a);
+}
+
 /* A reservation was granted to a PUT that has been cancelled meanwhile: release it at once. */
 static void on_late(void *arg, const struct wire_reply *reply)
 {
-	struct node *n = arg;
-	struct rpc *a;
-
-	if (reply->op != WIRE_RESERVE || reply->status < 0)
-		return;
-	a = xcalloc(1, sizeof(*a));
-	client_request(n->client, WIRE_RELEASE, &a->req);
-	a->req.release.ticket = reply->reserved.ticket;
-	if (rpc_start(a, n, NULL, 0, clock_now_ms() + NODE_SILENCE_MS, on_released) < 0)
-		free(a);
+	if ((reply->op == WIRE_RESERVE || reply->op == WIRE_PUT) && reply->reserved.ticket != 0)
+		node_release_ticket(arg, reply->reserved.ticket);
 }
 
 static const struct peer_key *key_of_daemon(void *arg, unsigned attempt)
@@ -259,6 +263,7 @@ static void close_links(struct node *n)
 	n->control = n->bulk = NULL;
 	n->bulk_late_ms = 0;
 	read_link_close(n);
+	write_link_close(n);
 }
 
 int node_open(struct store_client *c, const struct cluster_node *self, struct node **out)
@@ -341,13 +346,14 @@ void node_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	if (now_ms >= n->bulk_late_ms)
 		n->bulk_late_ms = 0;
 	if (now_ms - n->ping_ms >= ping_interval_ms(n))
-		ping(n, now_ms);
+		node_ping(n, now_ms);
 	update_state(n, now_ms);
 	if (now_ms >= n->again_ms &&
 	    (n->control == NULL || (was_up && !n->up && link_up(n->control))))
 		renew_links(n);
 	local_link_tick(&n->local, now_ms);
 	read_link_tick(n, now_ms, paused_ms);
+	write_link_tick(n, now_ms, paused_ms);
 	rpc_pump(n);
 }
 

@@ -19,6 +19,7 @@
 #include "storage/client/local_link.h"
 #include "storage/client/read_link.h"
 #include "storage/client/rpc.h"
+#include "storage/client/write_link.h"
 
 /* A node is pinged every second, and at least three times within NODE_SILENCE_MS. With more
  * than a hundred of them that is less often, so that a client sends a hundred pings a second at
@@ -62,6 +63,7 @@ struct node {
 	unsigned pieces;    /* GETs in flight */
 	struct local_link local;
 	struct read_link read_link;
+	struct write_link write_link;
 	struct lane lane[LANES];
 	TAILQ_HEAD(, rpc) rpcs;
 	TAILQ_ENTRY(node) link;
@@ -75,6 +77,10 @@ void node_close(struct node *n);
 /* Ping if due, go down after silence. paused_ms: for so long this process itself was not
  * running, which does not count as silence. */
 void node_tick(struct node *n, int64_t now_ms, int64_t paused_ms);
+/* Sends a ping now, unless one is in flight. */
+void node_ping(struct node *n, int64_t now_ms);
+/* Tells the daemon that the payload for a reservation will not come. */
+void node_release_ticket(struct node *n, uint64_t ticket);
 /* Connects anew if this process has another key now, when no request is in flight, or after a
  * while. True: it did. */
 bool node_renew(struct node *n, int64_t now_ms);

@@ -16,6 +16,9 @@
  * only stand still: the put goes on when they answer, unless others need its memory. If there
  * is a newer map by then, it goes on under that instead, where others may have their places.
  *
+ * A large chunk is encrypted once for all daemons whose write link is up. The put then keeps
+ * only the ciphertext, and decrypts it again if a replica must use the bulk link after all.
+ *
  * A put lives until its owner has ended it and no copy is in flight. After store_put_end()
  * nothing is reported through the handle.
  */
@@ -45,6 +48,12 @@ struct target {
 	struct store_put *put;
 };
 
+/* The chunk's bytes, as plaintext or as ciphertext. */
+struct blocks {
+	struct buf *buf[ZMSG_PARTS];
+	unsigned count; /* 0: the put does not hold this form */
+};
+
 struct store_put {
 	struct store_client *client;
 	struct wire_pair chunk;
@@ -52,8 +61,9 @@ struct store_put {
 	unsigned crc_count; /* 0: there are no sums, and all daemons hash the chunk */
 	bool unhashed;	    /* the copy that need not be was sent */
 	char rq[LOG_RQ_MAX];
-	struct buf *blocks[ZMSG_PARTS];
-	unsigned block_count;
+	struct blocks plaintext, ciphertext;
+	struct chunk_cipher cipher;
+	bool sent_plaintext; /* on a bulk link */
 	int64_t epoch;
 	int64_t deadline_ms;
 	unsigned replicas;
@@ -74,11 +84,39 @@ struct store_put {
 };
 
 static void advance(struct store_put *p);
+static void start_copy(struct store_put *p, int i, bool may_encrypt);
+
+static void release_blocks(struct blocks *b)
+{
+	while (b->count > 0)
+		buf_unref(b->buf[--b->count]);
+}
 
 static void drop_blocks(struct store_put *p)
 {
-	while (p->block_count > 0)
-		buf_unref(p->blocks[--p->block_count]);
+	release_blocks(&p->plaintext);
+	release_blocks(&p->ciphertext);
+}
+
+/* Returns the chunk in one form, which it creates from the other if necessary. */
+static const struct blocks *get_blocks(struct store_put *p, bool encrypted)
+{
+	struct blocks *to = encrypted ? &p->ciphertext : &p->plaintext;
+	const struct blocks *from = encrypted ? &p->plaintext : &p->ciphertext;
+
+	if (to->count > 0 || from->count == 0)
+		return to;
+	for (; to->count < from->count; to->count++) {
+		size_t len = from->buf[to->count]->len;
+
+		to->buf[to->count] = buf_get_reserved(p->client->pool, len);
+		to->buf[to->count]->len = len;
+	}
+	if (encrypted)
+		chunk_encrypt(&p->chunk, from->buf, to->buf, to->count, &p->cipher);
+	else /* the daemon verifies the result */
+		(void)chunk_decrypt(&p->chunk, from->buf, to->buf, to->count, &p->cipher);
+	return to;
 }
 
 static void put_free(struct store_put *p)
@@ -146,6 +184,14 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 		rc = reply->status;
 	if (rc == 0) {
 		c->state = COPY_ACKED;
+		if (a->req.put.encrypted)
+			metric_inc(M_STORE_PUT_ENCRYPTED);
+	} else if (a->req.put.encrypted && (rc == -ECONNRESET || rc == ERR_CORRUPT)) {
+		if (rc == ERR_CORRUPT)
+			log_warn("a chunk was damaged on its way to a write port; sending it "
+				 "again through the bulk port",
+				 "rq=%s node=%u", p->rq, c->node);
+		start_copy(p, (int)(t - p->targets), false);
 	} else {
 		c->state = fell_silent(p, c) ? COPY_IDLE : COPY_FAILED;
 		note_failure(p, rc);
@@ -158,23 +204,29 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 	advance(p);
 }
 
-static void start_copy(struct store_put *p, int i)
+static void start_copy(struct store_put *p, int i, bool may_encrypt)
 {
 	struct node *n = client_node(p->client, p->copies[i].node);
 	struct rpc *a = &p->targets[i].rpc;
-	bool by_crcs = !p->unhashed && map_write_quorum(p->replicas) > 1;
+	bool encrypted = may_encrypt && p->chunk.len > WIRE_INLINE_MAX && write_link_up(n);
+	const struct blocks *blocks = get_blocks(p, encrypted);
+	/* The other replicas know the key, and could forge data with the same tag and CRCs. */
+	bool by_crcs = !encrypted && !p->unhashed && map_write_quorum(p->replicas) > 1;
 
 	client_request(p->client, WIRE_PUT, &a->req);
 	memcpy(a->req.rq, p->rq, sizeof(p->rq));
 	a->req.epoch = p->epoch;
 	a->req.put.pair = p->chunk;
+	a->req.put.encrypted = encrypted;
+	a->req.put.cipher = p->cipher;
+	p->sent_plaintext = p->sent_plaintext || !encrypted;
 	a->req.put.crcs = by_crcs ? p->crc_count : 0;
 	a->req.put.midstates = !by_crcs && p->crc_count > 0 ? p->sums.midstate : NULL;
 	p->unhashed = p->unhashed || by_crcs;
 	memcpy(a->req.put.crc, p->sums.crc, p->crc_count * sizeof(p->sums.crc[0]));
 	p->copies[i].state = COPY_BUSY;
 	p->copies[i].stands_in = (unsigned)i >= p->replicas;
-	if (rpc_start(a, n, p->blocks, p->block_count, p->deadline_ms, on_copy) < 0)
+	if (rpc_start(a, n, blocks->buf, blocks->count, p->deadline_ms, on_copy) < 0)
 		p->copies[i].state = COPY_FAILED;
 }
 
@@ -257,7 +309,9 @@ static void start_copies(struct store_put *p)
 	while ((i = placement_next_copy(p->copies, p->count, p->replicas, p->use_spares)) >=
 		       0 &&
 	       !(p->ended && (unsigned)i >= p->replicas))
-		start_copy(p, i);
+		start_copy(p, i, true);
+	if (p->ciphertext.count > 0 && !p->sent_plaintext)
+		release_blocks(&p->plaintext);
 }
 
 static void advance(struct store_put *p)
@@ -334,7 +388,7 @@ struct store_put *store_put_start(struct store_client *c, const struct wire_pair
 	snprintf(p->rq, sizeof(p->rq), "%s", log_rq());
 	for (unsigned i = 0; i < count; i++) {
 		assert(blocks[i]->len > 0 && (i + 1 == count || blocks[i]->len == BUF_BLOCK));
-		p->blocks[i] = buf_ref(blocks[i]);
+		p->plaintext.buf[i] = buf_ref(blocks[i]);
 		len += blocks[i]->len;
 	}
 	assert(len == chunk->len);
@@ -342,7 +396,7 @@ struct store_put *store_put_start(struct store_client *c, const struct wire_pair
 		p->crc_count = (chunk->len + WIRE_BLOCK - 1) / WIRE_BLOCK;
 		p->sums = *sums;
 	}
-	p->block_count = count;
+	p->plaintext.count = count;
 	p->deadline_ms = clock_now_ms() + timeout_ms;
 	p->result = 1;
 	c->operations++;

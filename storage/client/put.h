@@ -28,7 +28,8 @@ struct store_put;
  *
  * sums: may be NULL; they are copied. One daemon compares the checksums instead of hashing the
  * chunk. The others hash it, helped by the midstates, so that there is one in each quorum:
- * checksums do not tell that the digest itself is wrong.
+ * checksums do not tell that the digest itself is wrong. Every daemon that receives the chunk
+ * on its write port hashes it.
  */
 struct store_put *store_put_start(struct store_client *c, const struct wire_pair *chunk,
 				  const struct wire_block_sums *sums, struct buf *const *blocks,

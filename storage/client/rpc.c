@@ -5,6 +5,9 @@
  *                         │ └──────────▶ RESERVING: waits for the answer to RESERVE
  *                         └─ the pipe was full ─┘ (keeps its ticket)
  *
+ * An encrypted PUT is its own reservation: it is RESERVING until the daemon's interim reply,
+ * and then sends its payload on the write link.
+ *
  * When a request leaves its lane, the next ones are sent. A request that finds the pipe full
  * goes back to the head of its queue and is tried again when the socket is writable, and at
  * every tick.
@@ -136,10 +139,46 @@ static void on_reserved(struct call *c, int rc, const struct wire_reply *reply,
 	}
 }
 
+static void on_interim_reply(struct call *c, int rc, const struct wire_reply *reply,
+			     struct zmsg *msg)
+{
+	struct rpc *a = (struct rpc *)((char *)c - offsetof(struct rpc, call));
+	struct node *n = a->node;
+
+	if (rc < 0 || reply->status < 0) {
+		on_reply(c, rc, reply, msg);
+		return;
+	}
+	note_reply(n, reply);
+	a->req.put.ticket = reply->reserved.ticket;
+	if (!write_link_send(n, a->req.put.ticket, a->parts, a->count)) {
+		node_release_ticket(n, a->req.put.ticket);
+		finish(a, -ECONNRESET, NULL, NULL);
+		return;
+	}
+	a->state = RPC_SENT;
+	a->sent_us = clock_now_us();
+	link_continue(n->control, c, on_reply);
+}
+
+static bool is_encrypted(const struct rpc *a)
+{
+	return a->req.op == WIRE_PUT && a->req.put.encrypted;
+}
+
+/* Do its request and its reply use the control link? */
+static bool uses_control(const struct rpc *a)
+{
+	return a->lane == LANE_CONTROL || is_encrypted(a);
+}
+
 static int reserve(struct rpc *a, int64_t left_ms)
 {
 	struct wire_request req;
 
+	if (is_encrypted(a))
+		return link_call(a->node->control, &a->call, &a->req, NULL, 0, left_ms,
+				 on_interim_reply);
 	client_request(a->node->client, WIRE_RESERVE, &req);
 	memcpy(req.rq, a->req.rq, sizeof(req.rq));
 	req.epoch = a->req.epoch;
@@ -180,7 +219,7 @@ static bool send_one(struct rpc *a, int64_t now_ms)
 	int64_t left = a->deadline_ms - now_ms;
 	bool room = a->lane == LANE_CHUNK && a->req.put.ticket == 0;
 
-	if (a->lane != LANE_CONTROL && !uses_read_link(a) && !node_bulk_up(a->node))
+	if (!uses_control(a) && !uses_read_link(a) && !node_bulk_up(a->node))
 		return false;
 	/* Too late: its owner's timer is about to report it. */
 	if (left <= 0)
@@ -247,7 +286,7 @@ static void cancel_call(struct rpc *a)
 
 	if (a->state == RPC_SENT && a->streamed)
 		call_cancel(&n->read_link.calls, &a->call);
-	else if (a->state == RPC_RESERVING || (a->state == RPC_SENT && a->lane == LANE_CONTROL))
+	else if (a->state == RPC_RESERVING || (a->state == RPC_SENT && uses_control(a)))
 		link_cancel(n->control, &a->call);
 	else if (a->state == RPC_SENT)
 		link_cancel(n->bulk, &a->call);
@@ -268,6 +307,23 @@ void rpc_cancel(struct rpc *a)
 bool rpc_unsent(const struct rpc *a)
 {
 	return a->state == RPC_QUEUED || a->state == RPC_RESERVING;
+}
+
+void rpc_fail_encrypted(struct node *n)
+{
+	struct rpc *a = TAILQ_FIRST(&n->rpcs);
+
+	while (a != NULL) {
+		if (!is_encrypted(a)) {
+			a = TAILQ_NEXT(a, link);
+			continue;
+		}
+		cancel_call(a);
+		if (a->state == RPC_SENT)
+			node_release_ticket(n, a->req.put.ticket);
+		finish(a, -ECONNRESET, NULL, NULL);
+		a = TAILQ_FIRST(&n->rpcs); /* the callback may have changed the list */
+	}
 }
 
 void rpc_fail_all(struct node *n, int rc)

@@ -72,3 +72,5 @@ bool rpc_unsent(const struct rpc *a);
 /* For the node: send what is queued; fail all requests. */
 void rpc_pump(struct node *n);
 void rpc_fail_all(struct node *n, int rc);
+/* The write link has broken: ends the encrypted PUTs with -ECONNRESET. */
+void rpc_fail_encrypted(struct node *n);

@@ -52,8 +52,9 @@ static void check_listeners(void)
 		int64_t port;
 	} ports[] = {{"storage.port", settings()->storage_port},
 		     {"storage.bulk_port", settings()->storage_bulk_port},
-		     {"storage.read_port", settings()->storage_read_port}};
-	struct settings_listener l[SETTINGS_LISTENERS_MAX + 3];
+		     {"storage.read_port", settings()->storage_read_port},
+		     {"storage.write_port", settings()->storage_write_port}};
+	struct settings_listener l[SETTINGS_LISTENERS_MAX + 4];
 	size_t count = settings_listeners_of("storage.private", settings()->storage_private, l);
 
 	for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {

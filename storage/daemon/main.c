@@ -34,6 +34,7 @@
 #include "storage/daemon/server.h"
 #include "storage/daemon/threads/checkpointer.h"
 #include "storage/daemon/threads/maintenance_thread.h"
+#include "storage/daemon/write_port.h"
 
 #define CHECKPOINT_BYTES (64u << 20)
 #define DRAIN_MS	 5000
@@ -130,6 +131,7 @@ static int start(struct daemon *d)
 	if (rc < 0)
 		return rc;
 	s->read_port = read_port_open(s);
+	s->write_port = write_port_open(s);
 	d->announcer = announcer_new(s);
 	d->local_reads = local_reads_open(s);
 	return 0;
@@ -184,6 +186,7 @@ static int stop(struct daemon *d)
 	announcer_free(d->announcer);
 	local_reads_close(d->local_reads);
 	read_port_close(s->read_port);
+	write_port_close(s->write_port);
 	peers_free(s->peers);
 	server_close(s);
 	new_key_free(s->new_key);

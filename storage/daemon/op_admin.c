@@ -9,6 +9,7 @@
 #include "proto/model/digest.h"
 #include "storage/daemon/read_port.h"
 #include "storage/daemon/server.h"
+#include "storage/daemon/write_port.h"
 
 void on_ping(struct job *j)
 {
@@ -23,6 +24,8 @@ void on_ping(struct job *j)
 	reply.pong.total = server_capacity(s);
 	reply.pong.incarnation = s->incarnation;
 	read_port_offer(s->read_port, &j->key, &reply.pong.reads);
+	if (j->req.ping.wants_write_offer)
+		write_port_offer(s->write_port, &j->key, &reply.pong.writes);
 	job_reply(j, &reply, NULL);
 }
 

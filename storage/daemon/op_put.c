@@ -4,6 +4,9 @@
  *   RESERVE ─▶ memory ─▶ ticket ─▶ RELEASE, or
  *   PUT (with a ticket, or small) ─▶ thread pool: CRCs or SHA-256 ─▶ committer ─▶ answer
  *
+ * An encrypted PUT makes its own reservation, sends the ticket in an interim reply, and waits
+ * for its payload (write_port.c). The thread pool decrypts that in place.
+ *
  * Of few bytes the checksums cost less than it takes to wake a thread: the loop computes them.
  *
  * A PUT of a good copy that exists goes to the committer as well; the store then returns 0
@@ -17,6 +20,7 @@
 #include "proto/model/cluster.h"
 #include "proto/model/digest.h"
 #include "storage/daemon/server.h"
+#include "storage/daemon/write_port.h"
 
 /* So many bytes are verified on the loop, with a SHA-256 in some 10 µs. */
 #define VERIFY_HERE_MAX 16384
@@ -60,6 +64,7 @@ void on_reserve(struct job *j)
 
 void on_release(struct job *j)
 {
+	write_port_cancel(j->server->write_port, j->req.release.ticket);
 	reservation_release(j->server->reservations, j->req.release.ticket);
 	job_status(j, 0, "");
 }
@@ -120,6 +125,11 @@ static void run_verify(struct work *work)
 		j->rc = -ETIMEDOUT;
 		return;
 	}
+	if (p->told->encrypted &&
+	    !chunk_decrypt(&p->told->pair, j->part, j->part, j->parts, &p->told->cipher)) {
+		j->rc = ERR_CORRUPT;
+		return;
+	}
 	count = chunkstore_block_crcs(p->parts, (int)j->parts, p->crcs);
 	if (p->told->crcs > 0 ? memcmp(p->crcs, p->told->crc, count * sizeof(p->crcs[0])) != 0
 			      : !digest_fits(p, j->parts)) {
@@ -152,7 +162,10 @@ static void on_verified(struct work *work)
 		return;
 	}
 	if (j->rc < 0) {
-		job_status(j, j->rc, "the data does not match its digest or checksum");
+		job_status(j, j->rc,
+			   j->rc == ERR_CORRUPT
+				   ? "the encrypted data was modified in transit"
+				   : "the data does not match its digest or checksum");
 		return;
 	}
 	p->op = (struct chunkstore_op){.kind = CHUNKSTORE_PUT,
@@ -178,7 +191,8 @@ void job_store_chunk(struct job *j, const struct wire_put *put)
 		len += j->part[i]->len;
 	}
 	if (len != pair->len) {
-		job_status(j, ERR_PROTOCOL, "the payload length does not match the header");
+		job_status(j, put->encrypted ? ERR_CORRUPT : ERR_PROTOCOL,
+			   "the payload length does not match the header");
 		return;
 	}
 	rc = disk_refuses(j->server);
@@ -199,10 +213,44 @@ void job_store_chunk(struct job *j, const struct wire_put *put)
 	on_verified(&j->work);
 }
 
+static void on_encrypted_reserved(void *arg, int rc, uint64_t ticket)
+{
+	struct job *j = arg;
+	struct server *s = j->server;
+	struct wire_reply reply = {.reserved.ticket = ticket};
+
+	if (rc < 0) {
+		job_drop(j);
+		return;
+	}
+	j->req.put.ticket = ticket;
+	write_port_await(s->write_port, j);
+	if (!job_interim_reply(j, &reply))
+		write_port_cancel(s->write_port, ticket);
+}
+
+static void begin_encrypted(struct job *j)
+{
+	struct server *s = j->server;
+	int rc = disk_refuses(s);
+
+	if (s->write_port == NULL || j->parts > 0)
+		job_status(j, ERR_PROTOCOL, "an encrypted payload must use the write port");
+	else if (rc < 0)
+		job_status(j, rc, "not accepting writes");
+	else
+		reservation_request(s->reservations, &j->wait, j->req.put.pair.len,
+				    j->deadline_ms, on_encrypted_reserved, j);
+}
+
 void on_put(struct job *j)
 {
 	const struct wire_put *put = &j->req.put;
 
+	if (put->encrypted) {
+		begin_encrypted(j);
+		return;
+	}
 	/* The bytes are here and count themselves, also when their reservation has run out. */
 	if (put->ticket != 0)
 		reservation_release(j->server->reservations, put->ticket);

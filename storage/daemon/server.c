@@ -19,11 +19,9 @@
 #include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
 #include "storage/daemon/keyring.h"
+#include "storage/daemon/write_port.h"
 
 #define RESUME_CHECK_MS 5
-/* More than a client has requests in flight on a connection, because a full ROUTER pipe drops
- * replies. */
-#define SERVER_HWM 1024
 
 enum socket_kind { CONTROL = 1, BULK = 2 };
 
@@ -137,7 +135,7 @@ static void note_end(struct job *j, int status)
 		  wire_op_name(j->req.op), hex, err_text(status), (long long)us);
 }
 
-void job_reply(struct job *j, struct wire_reply *reply, struct buf *part)
+static bool send_reply(struct job *j, struct wire_reply *reply, struct buf *part)
 {
 	struct zsock *sock = j->bulk ? j->server->bulk : j->server->control;
 	struct zmsg msg = {.peer = j->peer, .parts = part != NULL};
@@ -146,7 +144,6 @@ void job_reply(struct job *j, struct wire_reply *reply, struct buf *part)
 	reply->op = j->req.op;
 	reply->id = j->req.id;
 	reply->epoch = j->server->epoch;
-	note_end(j, reply->status);
 	msg.head = frame_encode_reply(j->arena, reply, &msg.head_len);
 	msg.part[0] = part;
 	rc = sock == NULL ? ERR_PEER_GONE : zsock_send(sock, &msg);
@@ -156,6 +153,18 @@ void job_reply(struct job *j, struct wire_reply *reply, struct buf *part)
 			  wire_op_name(j->req.op), err_text(rc));
 		buf_unref(part);
 	}
+	return rc == 0;
+}
+
+bool job_interim_reply(struct job *j, struct wire_reply *reply)
+{
+	return send_reply(j, reply, NULL);
+}
+
+void job_reply(struct job *j, struct wire_reply *reply, struct buf *part)
+{
+	note_end(j, reply->status);
+	send_reply(j, reply, part);
 	job_drop(j);
 }
 
@@ -171,18 +180,21 @@ static void on_resume_check(void *arg)
 {
 	struct server *s = arg;
 
-	if (buf_used(s->pool) <= buf_budget(s->pool) + buf_budget(s->pool) / 8)
+	if (buf_used(s->pool) <= buf_budget(s->pool) + buf_budget(s->pool) / 8) {
 		zsock_resume(s->bulk);
-	else
+		write_port_pause(s->write_port, false);
+	} else {
 		timer_start(&s->resume_check, RESUME_CHECK_MS);
+	}
 }
 
 static void pause_if_over_budget(struct server *s)
 {
-	if (timer_running(&s->resume_check) ||
+	if (timer_running(&s->resume_check) || s->bulk == NULL ||
 	    buf_used(s->pool) <= buf_budget(s->pool) + buf_budget(s->pool) / 4)
 		return;
 	zsock_pause(s->bulk);
+	write_port_pause(s->write_port, true);
 	timer_start(&s->resume_check, RESUME_CHECK_MS);
 	metric_inc(M_STORAGE_PAUSED);
 }
@@ -214,10 +226,11 @@ static void dispatch(struct job *j, enum socket_kind kind)
 {
 	struct server *s = j->server;
 	const struct operation *o = &operations[j->req.op];
+	bool encrypted = j->req.op == WIRE_PUT && j->req.put.encrypted;
 	const char *why;
 	int status;
 
-	if (o->handle == NULL || o->socket != kind) {
+	if (o->handle == NULL || (encrypted ? CONTROL : o->socket) != kind) {
 		log_warn("request received on the wrong socket", "op=%s",
 			 wire_op_name(j->req.op));
 		job_drop(j);
@@ -238,6 +251,28 @@ static void dispatch(struct job *j, enum socket_kind kind)
 	o->handle(j);
 }
 
+static void take_parts(struct job *j, const struct zmsg *msg)
+{
+	j->arrived_us = clock_now_us();
+	for (; j->parts < msg->parts; j->parts++)
+		j->part[j->parts] = msg->part[j->parts];
+}
+
+/* The sender's key may have been revoked, or the epoch raised, since the request arrived. */
+void job_resume(struct job *j, struct zmsg *msg)
+{
+	struct server *s = j->server;
+	int status;
+	const char *why = refusal(s, j, &status);
+
+	take_parts(j, msg);
+	if (why != NULL)
+		job_status(j, status, why);
+	else
+		job_store_chunk(j, &j->req.put);
+	pause_if_over_budget(s);
+}
+
 static void receive(struct server *s, enum socket_kind kind, struct zmsg *msg)
 {
 	struct job *j = xcalloc(1, sizeof(*j));
@@ -249,9 +284,7 @@ static void receive(struct server *s, enum socket_kind kind, struct zmsg *msg)
 	j->peer = msg->peer;
 	j->key = msg->key;
 	j->arena = arena_new();
-	j->arrived_us = clock_now_us();
-	for (; j->parts < msg->parts; j->parts++)
-		j->part[j->parts] = msg->part[j->parts];
+	take_parts(j, msg);
 	s->jobs++;
 	rc = frame_decode_request(j->arena, msg->head, msg->head_len, &j->req);
 	if (rc < 0) {
@@ -314,7 +347,7 @@ static int open_socket(struct server *s, int port, void (*fn)(void *, struct zms
 	if (rc < 0)
 		return rc;
 	print_address(address, *told != '\0' ? told : settings()->storage_bind,
-		      port_of(zsock_endpoint(*out)));
+		      zsock_port(*out));
 	return 0;
 }
 
@@ -350,6 +383,7 @@ int server_reopen(struct server *s)
 {
 	if (s->control != NULL && s->bulk != NULL) {
 		timer_stop(&s->resume_check);
+		write_port_pause(s->write_port, false);
 		zsock_close(s->control);
 		zsock_close(s->bulk);
 		s->control = s->bulk = NULL;
@@ -360,6 +394,7 @@ int server_reopen(struct server *s)
 void server_drain(struct server *s)
 {
 	s->draining = true;
+	write_port_drain(s->write_port);
 }
 
 void server_close(struct server *s)

@@ -22,10 +22,14 @@ struct peers;
 struct keyring;
 struct new_key;
 struct read_port;
+struct write_port;
 struct checkpointer;
 
 /* Most requests in flight; more are refused as too busy. */
 #define SERVER_JOBS_MAX 8192
+/* More than a client has requests in flight on a connection, because a full ROUTER pipe drops
+ * replies. */
+#define SERVER_HWM 1024
 
 /* Writes the newest epoch to the disk: epoch.c. */
 struct epoch_save {
@@ -49,6 +53,7 @@ struct server {
 	struct zsock *control;
 	struct zsock *bulk;
 	struct read_port *read_port;
+	struct write_port *write_port;
 	char control_address[WIRE_ADDRESS_MAX]; /* as told to others */
 	char bulk_address[WIRE_ADDRESS_MAX];
 	struct timer resume_check; /* while the bulk socket is paused: may it be read again? */
@@ -87,6 +92,7 @@ struct job {
 	struct fence_list list;
 	struct buf_claim claim;
 	struct reservation_wait wait;
+	TAILQ_ENTRY(job) waiting; /* for its payload: write_port.c */
 	int rc;
 	void *state; /* in the arena */
 };
@@ -124,6 +130,10 @@ uint64_t server_capacity(const struct server *s);
 void job_reply(struct job *j, struct wire_reply *reply, struct buf *part);
 /* The same with nothing but a status. */
 void job_status(struct job *j, int status, const char *text);
+/* Sends a reply, and keeps the job. Returns false if the reply was dropped. */
+bool job_interim_reply(struct job *j, struct wire_reply *reply);
+/* Continues an encrypted PUT with its payload. Takes ownership of the message's parts. */
+void job_resume(struct job *j, struct zmsg *msg);
 /* Free the job without an answer, because nobody waits for it any more. */
 void job_drop(struct job *j);
 bool job_expired(const struct job *j);

@@ -150,6 +150,19 @@ def test_layer_reads_are_encrypted(cluster, user):
             assert len(heard) < 20  # at most an alert of TLS
 
 
+def test_large_chunks_use_the_write_ports(cluster, user):
+    """Those ports reject a client without a token."""
+    def push_uses_all():
+        before = cluster.metrics()["packhouse_process_store_encrypted_writes_total"]
+        data = random_bytes(300_000)
+        digest = user.registry().push_blob(f"{user.login}/large", data)
+        assert user.registry().blob(f"{user.login}/large", digest).content == data
+        return cluster.metrics()["packhouse_process_store_encrypted_writes_total"] >= before + 3
+
+    wait_for("chunks use the bulk ports", push_uses_all)
+    assert not any(speaks_without_key(("127.0.0.1", cluster.ports()[f"{name}.write"])) for name in DAEMONS)
+
+
 def test_garbage_on_cluster_ports_is_harmless(cluster, user):
     greeting = GREETING % b"CURVE".ljust(20, b"\0")
     for address in addresses(cluster):
@@ -172,7 +185,7 @@ def test_unknown_key_is_rejected(cluster, tmp_path):
     folder = cluster.dir / "data/stranger"
     process = cluster.launch("stranger", [
         *environment, *command, "--storage.name=stranger", f"--storage.dir={folder}", "--storage.port=0",
-        "--storage.bulk_port=0", "--storage.read_port=0", "--storage.private=127.0.0.1:0",
+        "--storage.bulk_port=0", "--storage.read_port=0", "--storage.write_port=0", "--storage.private=127.0.0.1:0",
         f"--pidfile={folder}.pid", "--cluster.token=wrong"])
     try:
         assert owner.st_uid == pathlib.Path(f"/proc/{process.pid}").stat().st_uid or process.poll() is None

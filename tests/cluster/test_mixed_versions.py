@@ -100,7 +100,7 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, dry_run):
 
 def test_upgrade_and_downgrade_reject_no_request(cluster, user):
     """Connections to a gateway of the first release may break while it is restarted; no request is refused."""
-    with Load(user, clients=4, largest=1 << 16, breaks=True) as load:
+    with Load(user, clients=4, largest=1 << 20, breaks=True) as load:
         for root in (TODAY, RELEASED, TODAY):
             up(cluster, root)
             load.await_more(pushed=20, pulled=20, seconds=600)

@@ -17,7 +17,7 @@ class Beside:
         self.pidfile = cluster.dir / "run" / f"{folder}.beside"
         self.process = cluster.launch(folder, [
             *environment, *command, f"--storage.name={name}", f"--storage.dir={self.folder}", "--storage.port=0",
-            "--storage.bulk_port=0", "--storage.read_port=0", "--storage.private=127.0.0.1:0",
+            "--storage.bulk_port=0", "--storage.read_port=0", "--storage.write_port=0", "--storage.private=127.0.0.1:0",
             f"--pidfile={self.pidfile}", *flags])
 
     def __enter__(self):

@@ -19,11 +19,12 @@
 #include "proto/model/digest.h"
 #include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
+#include "storage/client/client_private.h"
 
 #define POOL_BUDGET  ((size_t)256 << 20)
 #define PEER_TIMEOUT "--cluster.peer_timeout=1m"
 
-bool net_remote;
+bool net_remote, net_keyed;
 
 static void on_announce(void *arg, struct zmsg *msg)
 {
@@ -45,7 +46,9 @@ static void on_announce(void *arg, struct zmsg *msg)
 	memcpy(d->node.uuid, req.announce.uuid, sizeof(d->node.uuid));
 	memcpy(d->node.control, req.announce.control, sizeof(d->node.control));
 	memcpy(d->node.bulk, req.announce.bulk, sizeof(d->node.bulk));
+	d->node.key = msg->key;
 	reply.id = req.id;
+	reply.announced.keys = net->keys;
 	memcpy(reply.announced.cluster_uuid, net->cluster_uuid, sizeof(net->cluster_uuid));
 	reply.announced.node_id = d->node.id;
 	out.head = frame_encode_reply(a, &reply, &out.head_len);
@@ -79,7 +82,7 @@ static void on_copy_problem(void *arg, enum store_copy_problem what, uint16_t no
 void net_start(struct net *net, int i)
 {
 	struct net_daemon *d = &net->daemons[i];
-	char name[64], dir[300], keeper[128];
+	char name[64], dir[300], keeper[128], key[PEER_KEY_TEXT], keys[128];
 
 	d->announced = 0;
 	d->pid = fork();
@@ -91,7 +94,9 @@ void net_start(struct net *net, int i)
 	snprintf(dir, sizeof(dir), "--storage.dir=%s", d->dir);
 	snprintf(keeper, sizeof(keeper), "--keeper.announce=127.0.0.1:%s",
 		 strrchr(zsock_endpoint(net->keeper), ':') + 1);
-	execl(PACKHOUSE_STORAGE, "packhouse-storage", name, dir, keeper,
+	peer_key_print(&net->keeper_key, key);
+	snprintf(keys, sizeof(keys), "--cluster.keeper_keys=%s", key);
+	execl(PACKHOUSE_STORAGE, "packhouse-storage", name, dir, keeper, keys,
 	      "--storage.segment_size=16M", "--storage.floor=0", "--log.level=warn",
 	      net_remote ? "--storage.local_reads=off" : "--storage.local_reads=on",
 	      PEER_TIMEOUT, net->setting, (char *)NULL);
@@ -139,6 +144,19 @@ void await_net_epoch(struct net *net, int64_t epoch)
 	for (int i = 0; i < NET_DAEMONS; i++)
 		while (net->daemons[i].announced < seen[i] + 2)
 			CHECK(await_sleep(10) == 0);
+}
+
+static void set_client_kind(struct net *net, enum peer_kind kind)
+{
+	memcpy(net->client_entry, zkeys_own()->public.bytes, PEER_KEY_BYTES);
+	net->client_entry[PEER_KEY_BYTES] = (unsigned char)kind;
+	net->keys = (struct peer_list){net->keys.number + 1, net->client_entry, 1};
+}
+
+void await_net_client_kind(struct net *net, enum peer_kind kind)
+{
+	set_client_kind(net, kind);
+	await_net_epoch(net, net->epoch);
 }
 
 void await_net_node(struct net *net, int i, bool up)
@@ -322,15 +340,34 @@ TASK_ENTRY static void case_main(void *arg)
 	}
 	net_set_epoch(net, 1);
 	await_net_all_up(net);
+	for (int i = 0; net_keyed && i < NET_DAEMONS; i++)
+		while (!write_link_up(client_node(net->client, net->daemons[i].node.id)))
+			CHECK(await_sleep(10) == 0);
 	if (net_remote)
 		await_streamed(net);
 	r->fn(net);
 	loop_stop(net->loop);
 }
 
+static bool admit_all(void *arg, const struct peer_key *key)
+{
+	(void)arg, (void)key;
+	return true;
+}
+
+/* Sockets that are opened from now on use a new key. */
+static void use_key(const struct net *net, const char *name)
+{
+	char path[300];
+
+	snprintf(path, sizeof(path), "%s/%s.key", net->dir, name);
+	CHECK(zkeys_open(path) == 0);
+}
+
 static void net_open(struct net *net)
 {
-	struct zsock_options options = {.send_hwm = 64, .recv_hwm = 64, .max_frame = 1 << 18};
+	struct zsock_options options = {
+		.send_hwm = 64, .recv_hwm = 64, .max_frame = 1 << 18, .keyed = net_keyed};
 	struct zsock_handler handler = {.on_message = on_announce};
 	struct store_hooks hooks = {on_stale, on_copy_problem, net};
 
@@ -344,8 +381,17 @@ static void net_open(struct net *net)
 	net->loop = loop_new();
 	net->pool = buf_pool_new(net->loop, POOL_BUDGET);
 	zsock_setup(1);
+	if (net_keyed) {
+		use_key(net, "keeper");
+		net->keeper_key = zkeys_own()->public;
+		zkeys_admit(net->loop, admit_all, NULL);
+	}
 	CHECK(zsock_router(net->loop, net->pool, "127.0.0.1:0", &options, &handler, net,
 			   &net->keeper) == 0);
+	if (net_keyed) {
+		use_key(net, "gateway");
+		set_client_kind(net, PEER_GATEWAY);
+	}
 	net->client = store_client_new(net->loop, net->pool, "net-test", &hooks);
 	for (int i = 0; i < NET_DAEMONS; i++) {
 		struct net_daemon *d = &net->daemons[i];
@@ -371,6 +417,7 @@ static void net_close(struct net *net)
 		CHECK(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 	}
 	zsock_close(net->keeper);
+	zkeys_close();
 	zsock_teardown();
 	buf_pool_free(net->pool);
 	map_fini(&net->map);

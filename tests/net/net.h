@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 #include "proto/async/task.h"
+#include "proto/async/zkeys.h"
 #include "storage/client/admin.h"
 #include "storage/client/client.h"
 #include "storage/client/get.h"
@@ -52,10 +53,16 @@ struct net {
 	bool adopt_stale; /* on_stale gives the client the new map */
 	unsigned stale_calls;
 	unsigned bad, missing;
+	/* With net_keyed: the keeper's key, and the key list that it sends. */
+	struct peer_key keeper_key;
+	struct peer_list keys;
+	unsigned char client_entry[PEER_ENTRY_BYTES];
 };
 
 /* The daemons do as if they were on other machines: nobody reads their files. */
 extern bool net_remote;
+/* Cluster keys are enabled, and the client has the role of a gateway. */
+extern bool net_keyed;
 
 /* Runs the case with all daemons up and the client knowing the map of epoch 1; returns 0. The
  * client and the daemons use a generous cluster.peer_timeout, and then `setting`: a flag, or
@@ -73,6 +80,8 @@ void await_net_all_up(struct net *net);
 void net_set_epoch(struct net *net, int64_t epoch);
 /* Until all daemons know that epoch from the keeper. */
 void await_net_epoch(struct net *net, int64_t epoch);
+/* Gives the client's key a role, or revokes it, and waits until all daemons know. */
+void await_net_client_kind(struct net *net, enum peer_kind kind);
 /* Anonymous resident memory of a daemon. */
 size_t net_anonymous_bytes(const struct net *net, int i);
 /* Bytes of a daemon's log on its disk. */
@@ -115,6 +124,12 @@ void await_net_silent_on_new_map(struct net *net);
 void await_net_stand_in_on_new_map(struct net *net);
 void await_net_wrong_digest(struct net *net);
 void await_net_flipped_bit(struct net *net);
+
+/* encrypted.c: cases that need net_keyed. */
+void await_net_tampering(struct net *net);
+void await_net_replay(struct net *net);
+void await_net_revoked_key(struct net *net);
+void await_net_fallback(struct net *net);
 
 /* copies.c: flip a bit in the middle of the payload, wherever that lies in the daemon's
  * segments. */

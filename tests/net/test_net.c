@@ -529,14 +529,19 @@ static const struct {
 	{"first_use", await_net_first_use, NULL},
 	{"no_payload", await_net_no_payload, "--cluster.peer_timeout=2s"},
 	{"few_files", await_net_few_files, NULL},
+	{"tampering", await_net_tampering, NULL},
+	{"replay", await_net_replay, NULL},
+	{"revoked_key", await_net_revoked_key, NULL},
+	{"fallback", await_net_fallback, NULL},
 };
 
 int main(int argc, char **argv)
 {
-	net_remote = argc == 3 && strcmp(argv[2], "remote") == 0;
+	net_keyed = argc == 3 && strcmp(argv[2], "keyed") == 0;
+	net_remote = net_keyed || (argc == 3 && strcmp(argv[2], "remote") == 0);
 	for (size_t i = 0; argc == 2 + net_remote && i < sizeof(cases) / sizeof(cases[0]); i++)
 		if (strcmp(argv[1], cases[i].name) == 0)
 			return net_run(cases[i].name, cases[i].fn, cases[i].setting);
-	fprintf(stderr, "usage: test_net CASE [remote]\n");
+	fprintf(stderr, "usage: test_net CASE [remote|keyed]\n");
 	return 2;
 }

@@ -272,6 +272,31 @@ static void test_every_reply_comes_back(void **state)
 	assert_int_equal(out.listed.pairs.count, 0);
 }
 
+static void test_encrypted_put(void **state)
+{
+	struct wire_request req = request_of(WIRE_PUT), out;
+	struct wire_reply m = {.op = WIRE_PUT, .reserved.ticket = 7}, reply;
+
+	(void)state;
+	req.put = (struct wire_put){.pair = pair_of(1, 1, WIRE_CHUNK_MAX),
+				    .encrypted = true,
+				    .cipher = {{1}, {2}, {[15] = 3}}};
+	assert_int_equal(there_and_back(&req, &out), 0);
+	assert_true(out.put.encrypted);
+	assert_memory_equal(&out.put.cipher, &req.put.cipher, sizeof(req.put.cipher));
+	req.put.crcs = WIRE_BLOCKS_MAX; /* would let the daemon skip the digest */
+	assert_int_equal(there_and_back(&req, &out), ERR_PROTOCOL);
+	req.put.crcs = 0;
+	req.put.ticket = 1;
+	assert_int_equal(there_and_back(&req, &out), ERR_PROTOCOL);
+
+	assert_int_equal(reply_there_and_back(&m, &reply), 0);
+	assert_int_equal(reply.reserved.ticket, 7);
+	m = (struct wire_reply){.op = WIRE_PING, .pong.writes = {7004, {[15] = 9}}};
+	assert_int_equal(reply_there_and_back(&m, &reply), 0);
+	assert_memory_equal(&reply.pong.writes, &m.pong.writes, sizeof(m.pong.writes));
+}
+
 static void assert_refused(const struct wire_request *req)
 {
 	struct wire_request out;
@@ -445,6 +470,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_lists_of_several_partitions, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(test_sums_of_partitions, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_encrypted_put, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_ranges_are_checked, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_versions, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_unknown_fields, setup, teardown),

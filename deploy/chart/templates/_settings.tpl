@@ -23,7 +23,7 @@ gateway.outgoing_ca: use the chart value outgoing.caSecret instead
 gateway.tls_certificate: use the chart value tls.secretName instead
 gateway.tls_key: use the chart value tls.secretName instead
 gateway.workers: use the chart value gateway.workers instead
-{{- range list "pidfile" "keeper.announce" "keeper.bind" "keeper.open_bind" "keeper.private" "storage.advertise" "storage.bind" "storage.bulk_port" "storage.dir" "storage.name" "storage.port" "storage.private" "storage.read_port" "storage.zone" "gateway.bind" "gateway.handover" "gateway.name" "gateway.port" "gateway.private" }}
+{{- range list "pidfile" "keeper.announce" "keeper.bind" "keeper.open_bind" "keeper.private" "storage.advertise" "storage.bind" "storage.bulk_port" "storage.dir" "storage.name" "storage.port" "storage.private" "storage.read_port" "storage.write_port" "storage.zone" "gateway.bind" "gateway.handover" "gateway.name" "gateway.port" "gateway.private" }}
 {{ . }}: the chart sets it for each pod
 {{- end }}
 {{- end }}

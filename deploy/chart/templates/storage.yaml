@@ -92,6 +92,7 @@ spec:
         - --storage.port=7001
         - --storage.bulk_port=7002
         - --storage.read_port=7003
+        - --storage.write_port=7004
         - --storage.private=*:9090
         - --keeper.announce={{ $name }}-keepers:7000
         {{- with include "packhouse.settings" (dict "root" $ "reader" "storage") }}
@@ -108,6 +109,7 @@ spec:
         - {name: control, containerPort: 7001, protocol: TCP}
         - {name: bulk, containerPort: 7002, protocol: TCP}
         - {name: read, containerPort: 7003, protocol: TCP}
+        - {name: write, containerPort: 7004, protocol: TCP}
         - {name: private, containerPort: 9090, protocol: TCP}
         {{- include "packhouse.probes" dict | nindent 8 }}
         # A daemon is ready only after its missing replicas are repaired, so that updates and node drains wait before they stop

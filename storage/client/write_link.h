@@ -1,0 +1,36 @@
+/*
+ * The connection to a daemon's write port, which carries the payloads of encrypted PUTs
+ * (proto/wire/README.md).
+ *
+ * It is opened on the first large write to a daemon that has a cluster key. PUTs use the bulk
+ * connection instead while this one is connecting, if the port is unreachable, or if the daemon
+ * does not offer one.
+ */
+#pragma once
+
+#include "proto/async/zsock.h"
+#include "proto/wire/wire.h"
+
+struct node;
+
+struct write_link {
+	struct zsock *socket; /* NULL: none */
+	bool wants_offer;     /* pings request a token */
+	bool used;	      /* `socket` has been up */
+	bool broken;	      /* its token is spent, so the next tick closes it */
+	int64_t opened_ms;    /* when `socket` was created */
+	int64_t retry_ms;     /* the earliest time to reconnect */
+};
+
+/* True if the connection is up. Otherwise it may request an offer from the daemon. */
+bool write_link_up(struct node *n);
+/* Connects, if an offer was requested and the daemon has made one. */
+void write_link_connect(struct node *n, const struct wire_write_offer *offer);
+/* No encrypted PUT may be in flight. Do not call it from this link's callbacks. */
+void write_link_close(struct node *n);
+/* paused_ms: as for node_tick(). */
+void write_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms);
+
+/* Queues the payload for a ticket, and takes its own references. Returns false if it cannot. */
+bool write_link_send(struct node *n, uint64_t ticket, struct buf *const *parts,
+		     unsigned count) MUST_CHECK;
