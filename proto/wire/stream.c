@@ -3,11 +3,13 @@
  *
  *     CONNECTING ──▶ HANDSHAKING (TLS only) ──▶ UP ──▶ ENDED
  *
- * On every event, step() attempts all possible I/O. It therefore does not matter whether TLS
- * must read in order to write, or has buffered data that does not make the socket readable.
+ * On every event, step() attempts all possible I/O.
  *
  * Each read requests exactly the missing bytes of the current lengths, header or payload. No
  * part of the next message needs buffering, and the payload is read into its final location.
+ *
+ * An encrypted message is read from its file, encrypted and sent in slices, and is also
+ * decrypted in slices. Each slice stays in the CPU's cache between those steps.
  */
 #include "proto/wire/stream.h"
 
@@ -16,6 +18,7 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -26,11 +29,8 @@
 #define TURN_BYTES ((size_t)2 << 20)
 /* The connection is closed if the peer does not acknowledge or read data for this long. */
 #define TIMEOUT_MS peer_timeout_ms(20000)
-/*
- * Bytes after which the TLS key is updated. AES-GCM is safe for about 380 GiB in records of
- * this size (RFC 8446 §5.5).
- */
-#define KEY_BYTES ((uint64_t)64 << 30)
+/* Payload bytes per slice. */
+#define SLICE_BYTES ((size_t)128 * 1024)
 
 enum state { CONNECTING, HANDSHAKING, UP, ENDED };
 
@@ -47,14 +47,16 @@ struct wire_stream {
 	struct watch watch;
 	struct deferred next_step;
 	struct stream_side side;
-	struct ssl_st *tls; /* NULL without TLS */
-	bool blocked;	    /* the socket has to become writable first */
-	uint64_t keyed;	    /* bytes sent with the current TLS key */
+	struct stream_tls *tls; /* NULL without TLS */
+	bool blocked;		/* the socket has to become writable first */
 	TAILQ_HEAD(, wire_stream_out) out;
+	struct buf *slice; /* ciphertext of the first message in `out`, or NULL */
+	size_t slice_sent;
 	/* The incoming message, of which `have` bytes have arrived. */
 	size_t have, head_len, payload_len;
 	unsigned char lead[STREAM_LEAD + STREAM_HEAD_MAX];
 	unsigned char *payload;
+	unsigned char tag[STREAM_TAG];
 };
 
 static int system_failure(struct wire_stream *s)
@@ -70,8 +72,6 @@ static ssize_t read_bytes(struct wire_stream *s, void *to, size_t len)
 {
 	ssize_t n;
 
-	if (s->tls != NULL)
-		return stream_tls_read(s->tls, to, len, &s->blocked);
 	do {
 		n = recv(s->fd, to, len, 0);
 	} while (n < 0 && errno == EINTR);
@@ -81,68 +81,97 @@ static ssize_t read_bytes(struct wire_stream *s, void *to, size_t len)
 /* Returns the number of bytes sent, or a negative error. */
 static ssize_t write_bytes(struct wire_stream *s, const void *from, size_t len, bool more)
 {
-	ssize_t n;
+	ssize_t n = send(s->fd, from, len, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
 
-	if (s->tls != NULL)
-		return stream_tls_write(s->tls, from, len, &s->blocked);
-	n = send(s->fd, from, len, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
 	return n >= 0 ? n : system_failure(s);
 }
 
 static ssize_t write_file(struct wire_stream *s, const struct wire_stream_out *o, size_t from)
 {
 	off_t at = (off_t)(o->offset + from);
-	ssize_t n;
+	ssize_t n = sendfile(s->fd, o->fd, &at, o->len - from);
 
-	assert(s->tls == NULL);
-	n = sendfile(s->fd, o->fd, &at, o->len - from);
 	/* 0 means that the file was truncated. */
 	return n > 0 ? n : n == 0 ? ERR_CORRUPT : system_failure(s);
 }
 
-static ssize_t write_next(struct wire_stream *s, const struct wire_stream_out *o)
-{
-	size_t from = o->sent - o->lead_len;
-
-	if (o->sent < o->lead_len)
-		return write_bytes(s, o->lead + o->sent, o->lead_len - o->sent, o->len > 0);
-	if (o->bytes == NULL)
-		return write_file(s, o, from);
-	return write_bytes(s, (const char *)o->bytes + from, o->len - from, false);
-}
-
 static void finish_message(struct wire_stream *s, struct wire_stream_out *o)
 {
+	buf_unref(s->slice);
+	s->slice = NULL;
 	TAILQ_REMOVE(&s->out, o, link);
 	free(o->lead);
 	o->done(o);
 }
 
-static void update_tls_key(struct wire_stream *s)
+static int send_plaintext(struct wire_stream *s, struct wire_stream_out *o)
 {
-	if (s->tls != NULL && s->keyed >= KEY_BYTES && stream_tls_update_key(s->tls))
-		s->keyed = 0;
+	ssize_t n = o->sent < o->lead_len ? write_bytes(s, o->lead + o->sent,
+							o->lead_len - o->sent, o->len > 0)
+					  : write_file(s, o, o->sent - o->lead_len);
+
+	if (n < 0)
+		return (int)n;
+	o->sent += (size_t)n;
+	if (o->sent == o->lead_len + o->len)
+		finish_message(s, o);
+	return 0;
+}
+
+/* The first slice starts with the lengths and the header, and the last ends with the tag. */
+static int encrypt_slice(struct wire_stream *s, struct wire_stream_out *o)
+{
+	size_t lead = o->sent == 0 ? o->lead_len : 0, from = o->sent + lead - o->lead_len;
+	size_t len = MIN(o->len - from, SLICE_BYTES);
+	unsigned char *bytes;
+
+	if (lead > 0) {
+		s->slice = buf_get_reserved(s->pool, lead + len + STREAM_TAG);
+		memcpy(s->slice->data, o->lead, lead);
+		stream_tls_begin(s->tls, STREAM_SEND, o->lead, STREAM_LEAD);
+		stream_tls_apply(s->tls, STREAM_SEND, s->slice->data + STREAM_LEAD,
+				 lead - STREAM_LEAD);
+	}
+	bytes = s->slice->data + lead;
+	if (len > 0 && pread(o->fd, bytes, len, (off_t)(o->offset + from)) != (ssize_t)len)
+		return ERR_CORRUPT;
+	stream_tls_apply(s->tls, STREAM_SEND, bytes, len);
+	o->sent += lead + len;
+	s->slice->len = lead + len;
+	s->slice_sent = 0;
+	if (from + len == o->len) {
+		stream_tls_tag(s->tls, bytes + len);
+		s->slice->len += STREAM_TAG;
+	}
+	return 0;
+}
+
+static int send_encrypted(struct wire_stream *s, struct wire_stream_out *o)
+{
+	ssize_t n =
+		s->slice == NULL || s->slice_sent == s->slice->len ? encrypt_slice(s, o) : 0;
+	bool last = o->sent == o->lead_len + o->len;
+
+	if (n == 0)
+		n = write_bytes(s, s->slice->data + s->slice_sent,
+				s->slice->len - s->slice_sent, !last);
+	if (n < 0)
+		return (int)n;
+	s->slice_sent += (size_t)n;
+	if (last && s->slice_sent == s->slice->len)
+		finish_message(s, o);
+	return 0;
 }
 
 static int send_queued(struct wire_stream *s)
 {
 	struct wire_stream_out *o;
+	int rc = 0;
 
 	s->blocked = false;
-	while (!s->closed && (o = TAILQ_FIRST(&s->out)) != NULL) {
-		ssize_t n;
-
-		if (o->sent == 0)
-			update_tls_key(s);
-		n = write_next(s, o);
-		if (n < 0)
-			return (int)n;
-		o->sent += (size_t)n;
-		s->keyed += (size_t)n;
-		if (o->sent == o->lead_len + o->len)
-			finish_message(s, o);
-	}
-	return 0;
+	while (rc == 0 && !s->closed && (o = TAILQ_FIRST(&s->out)) != NULL)
+		rc = s->tls != NULL ? send_encrypted(s, o) : send_plaintext(s, o);
+	return rc;
 }
 
 static uint32_t read_le32(const unsigned char *bytes)
@@ -160,6 +189,8 @@ static int read_lengths(struct wire_stream *s)
 	if (s->head_len == 0 || s->head_len > STREAM_HEAD_MAX ||
 	    s->payload_len > s->payload_max)
 		return ERR_PROTOCOL;
+	if (s->tls != NULL)
+		stream_tls_begin(s->tls, STREAM_RECEIVE, s->lead, STREAM_LEAD);
 	return 0;
 }
 
@@ -180,7 +211,7 @@ static void deliver(struct wire_stream *s)
 /* Accounts for `n` received bytes, and delivers the message once it is complete. */
 static int note_received(struct wire_stream *s, size_t n)
 {
-	size_t head_end;
+	size_t head_end, end;
 	int rc = 0;
 
 	s->have += n;
@@ -191,21 +222,37 @@ static int note_received(struct wire_stream *s, size_t n)
 	head_end = STREAM_LEAD + s->head_len;
 	if (rc == 0 && s->have == head_end && s->payload_len > 0)
 		s->payload = xmalloc(s->payload_len);
-	if (rc == 0 && s->have == head_end + s->payload_len)
-		deliver(s);
-	return rc;
+	end = head_end + s->payload_len + (s->tls != NULL ? STREAM_TAG : 0);
+	if (rc < 0 || s->have < end)
+		return rc;
+	if (s->tls != NULL && !stream_tls_verify(s->tls, s->tag))
+		return ERR_CORRUPT;
+	deliver(s);
+	return 0;
+}
+
+static ssize_t read_and_decrypt(struct wire_stream *s, void *to, size_t len)
+{
+	ssize_t n = read_bytes(s, to, s->tls != NULL ? MIN(len, SLICE_BYTES) : len);
+
+	if (n > 0 && s->tls != NULL)
+		stream_tls_apply(s->tls, STREAM_RECEIVE, to, (size_t)n);
+	return n;
 }
 
 static ssize_t receive_some(struct wire_stream *s)
 {
-	size_t head_end = STREAM_LEAD + s->head_len;
+	size_t head_end = STREAM_LEAD + s->head_len, payload_end = head_end + s->payload_len;
 
 	if (s->have < STREAM_LEAD)
 		return read_bytes(s, s->lead + s->have, STREAM_LEAD - s->have);
 	if (s->have < head_end)
-		return read_bytes(s, s->lead + s->have, head_end - s->have);
-	return read_bytes(s, s->payload + (s->have - head_end),
-			  head_end + s->payload_len - s->have);
+		return read_and_decrypt(s, s->lead + s->have, head_end - s->have);
+	if (s->have < payload_end)
+		return read_and_decrypt(s, s->payload + (s->have - head_end),
+					payload_end - s->have);
+	return read_bytes(s, s->tag + (s->have - payload_end),
+			  payload_end + STREAM_TAG - s->have);
 }
 
 static int receive(struct wire_stream *s)

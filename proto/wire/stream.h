@@ -4,7 +4,8 @@
  *     | header length: u32 | payload length: u32 | header | payload |     little-endian
  *
  * The kernel sends payloads directly from files, and received data is copied once. Processes
- * with cluster keys use TLS (stream_tls.h). Loop thread only.
+ * with cluster keys encrypt the header and the payload, and append a tag (stream_tls.h). Loop
+ * thread only.
  */
 #pragma once
 
@@ -46,8 +47,7 @@ struct wire_stream_options {
 
 /* An outgoing message, embedded in its owner. */
 struct wire_stream_out {
-	/* The payload is in memory or, if `bytes` is NULL, in a file (not with TLS). */
-	const void *bytes;
+	/* The payload, if `len` is not 0. It should be in the page cache. */
 	int fd;
 	uint64_t offset;
 	size_t len;
@@ -58,7 +58,8 @@ struct wire_stream_out {
 	void (*done)(struct wire_stream_out *o);
 	/* The rest is private to stream.c. */
 	unsigned char *lead; /* both lengths, and the header */
-	size_t lead_len, sent;
+	size_t lead_len;
+	size_t sent; /* on an encrypted stream: including the current slice */
 	TAILQ_ENTRY(wire_stream_out) link;
 };
 

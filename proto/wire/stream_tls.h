@@ -1,19 +1,25 @@
 /*
- * TLS 1.3 between two processes that share a secret (PSK with ephemeral Diffie-Hellman),
- * without certificates. The client identifies itself by its public key, and both sides prove
- * that they know the secret for that key. Any thread.
+ * Encrypts a connection between two processes that share a secret.
+ *
+ * A TLS 1.3 handshake (PSK with ephemeral Diffie-Hellman, no certificates) authenticates both
+ * sides. The client identifies itself by its public key, and both sides prove that they know
+ * the secret for that key. Each message is then encrypted in place with AES-128-GCM, under keys
+ * exported from the handshake. TLS records are not used, because libssl copies every byte three
+ * times and makes a system call for every 16 KiB. Any thread.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <sys/types.h>
 
 #include "proto/base/peer_key.h"
 
 #define STREAM_SECRET 32
+#define STREAM_TAG    16
 
-struct ssl_st;
+struct stream_tls;
+
+enum stream_direction { STREAM_SEND, STREAM_RECEIVE };
 
 /* The server's callback for authenticating clients. */
 struct stream_authenticator {
@@ -37,18 +43,21 @@ struct stream_offer {
 };
 
 /* Starts TLS on a connected socket. `side` must outlive the connection. */
-struct ssl_st *stream_tls_new(int fd, struct stream_side *side);
-void stream_tls_free(struct ssl_st *ssl);
+struct stream_tls *stream_tls_new(int fd, struct stream_side *side);
+void stream_tls_free(struct stream_tls *t);
 
 /*
- * Perform the handshake, then read and write. Reads and writes return a byte count. -EAGAIN
- * means that the socket must become readable or, if *blocked is set, writable. Other failures
- * return ERR_PEER_GONE.
+ * Returns 0 when the handshake is complete. -EAGAIN means that the socket must become readable
+ * or, if *blocked is set, writable. Other failures return ERR_PEER_GONE.
  */
-int stream_tls_handshake(struct ssl_st *ssl, bool *blocked) MUST_CHECK;
-ssize_t stream_tls_read(struct ssl_st *ssl, void *to, size_t len, bool *blocked) MUST_CHECK;
-/* After a partial write, retry with at least the bytes that were not sent. */
-ssize_t stream_tls_write(struct ssl_st *ssl, const void *from, size_t len,
-			 bool *blocked) MUST_CHECK;
-/* Updates the encryption key. Returns false if that is not possible now. */
-bool stream_tls_update_key(struct ssl_st *ssl);
+int stream_tls_handshake(struct stream_tls *t, bool *blocked) MUST_CHECK;
+
+/* Starts the next message. Its first `len` bytes are authenticated, but not encrypted. */
+void stream_tls_begin(struct stream_tls *t, enum stream_direction d, const void *start,
+		      size_t len);
+/* Encrypts or decrypts the next bytes of the message in place. */
+void stream_tls_apply(struct stream_tls *t, enum stream_direction d, void *bytes, size_t len);
+/* Ends an outgoing message, and returns the tag that must follow it. */
+void stream_tls_tag(struct stream_tls *t, unsigned char tag[STREAM_TAG]);
+/* Ends an incoming message. Its decrypted bytes must not be used unless this returns true. */
+bool stream_tls_verify(struct stream_tls *t, unsigned char tag[STREAM_TAG]) MUST_CHECK;

@@ -1,7 +1,7 @@
 /*
  * Serves GET requests on the read port:
  *
- *   request ──▶ reserve memory (TLS only) ──▶ thread: locate and load the data ──▶ response
+ *   request ──▶ thread: locate the data and load it into the page cache ──▶ response
  *
  * Responses are sent as they become ready, so one that waits for the disk delays no others. A
  * piece lives until its last byte is sent.
@@ -58,12 +58,10 @@ struct piece {
 	struct reader *reader;
 	struct wire_request req;
 	int64_t arrived_us, deadline_ms;
-	struct buf_claim claim; /* bytes: 0 without TLS */
 	struct work work;
 	int rc;
 	struct chunkstore_piece chunk;
 	struct wire_stream_out out;
-	void *bytes;
 };
 
 static void free_if_idle(struct reader *r)
@@ -90,10 +88,8 @@ static void free_piece(struct piece *p)
 	struct reader *r = p->reader;
 	struct server *s = r->port->server;
 
-	buf_unreserve(s->pool, p->claim.bytes);
 	if (p->out.fd >= 0)
 		close(p->out.fd);
-	free(p->bytes);
 	free(p);
 	s->jobs--;
 	if (r->pieces-- == PIECES_MAX && r->stream != NULL)
@@ -143,7 +139,6 @@ static void send_response(struct piece *p, const char *text)
 	arena_free(a);
 }
 
-/* Loads the data into a buffer for TLS, or otherwise into the page cache. */
 static int read_piece(struct piece *p)
 {
 	const struct wire_get *get = &p->req.get;
@@ -160,14 +155,7 @@ static int read_piece(struct piece *p)
 	left = p->chunk.chunk_len - get->offset;
 	o->len = get->length < left ? get->length : left;
 	o->offset += get->offset;
-	if (p->claim.bytes == 0) {
-		page_cache_fetch(o->fd, o->offset, o->len);
-		return 0;
-	}
-	o->bytes = p->bytes = xmalloc(o->len);
-	if (pread(o->fd, p->bytes, o->len, (off_t)o->offset) != (ssize_t)o->len)
-		return ERR_CORRUPT;
-	return 0;
+	return page_cache_fetch(o->fd, o->offset, o->len) ? 0 : ERR_CORRUPT;
 }
 
 static void run_read(struct work *work)
@@ -192,14 +180,6 @@ static void on_read(struct work *work)
 		free_piece(p);
 	else
 		send_response(p, "");
-}
-
-static void submit_read(void *arg)
-{
-	struct piece *p = arg;
-
-	p->work = (struct work){.run = run_read, .done = on_read};
-	thread_pool_submit(p->reader->port->server->threads, &p->work);
 }
 
 /* Returns false if the message is not a valid GET. */
@@ -242,10 +222,9 @@ static void on_message(void *arg, struct zmsg *msg)
 		send_response(
 			p,
 			"the daemon is overloaded, is stopping, or has not joined a cluster");
-	} else if (s->keyring != NULL) {
-		buf_claim_queue(s->pool, &p->claim, p->req.get.length, submit_read, p);
 	} else {
-		submit_read(p);
+		p->work = (struct work){.run = run_read, .done = on_read};
+		thread_pool_submit(s->threads, &p->work);
 	}
 }
 

@@ -2,7 +2,7 @@
  * The port on which gateways on other machines read chunks. It serves GETs over
  * proto/wire/stream.h, in addition to the bulk socket.
  *
- * Data is sent from the page cache without copying, or through TLS if cluster keys are enabled.
+ * Data is sent from the page cache without copying, or encrypted if cluster keys are enabled.
  * The client verifies it against the checksums in the response. If that fails, the client
  * repeats the read on the bulk socket, where the daemon looks for an intact replica.
  */

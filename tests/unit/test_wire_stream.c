@@ -143,11 +143,11 @@ static struct stream_side client_side(unsigned char key, unsigned char secret)
 	return side;
 }
 
-static void exchange(bool tls)
+static void exchange(void)
 {
 	static unsigned char bytes[PAYLOAD_MAX];
-	const size_t sizes[] = {0, 1, 16384, 65536, PAYLOAD_MAX};
-	struct wire_stream_out out[2 * sizeof(sizes) / sizeof(sizes[0])] = {{.len = 0}};
+	const size_t sizes[] = {0, 1, 16384, 131072, 131073, PAYLOAD_MAX};
+	struct wire_stream_out out[sizeof(sizes) / sizeof(sizes[0])] = {{.len = 0}};
 	FILE *file = tmpfile();
 	unsigned count = 0;
 
@@ -159,22 +159,17 @@ static void exchange(bool tls)
 	assert_int_equal(fflush(file), 0);
 	sent = 0;
 	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
-		for (int from_file = 0; from_file < 2 - tls; from_file++) {
-			struct wire_stream_out *o = &out[count++];
-			char head[20];
+		struct wire_stream_out *o = &out[count++];
+		char head[20];
 
-			*o = (struct wire_stream_out){.bytes = from_file ? NULL : bytes,
-						      .fd = fileno(file),
-						      .offset = 3,
-						      .len = sizes[i],
-						      .done = count_sent};
-			snprintf(head, sizeof(head), "answer %u", count);
-			wire_stream_send(server.stream, head, strlen(head), o);
-			TURN_UNTIL(client.messages == count);
-			assert_string_equal(client.head, head);
-			assert_int_equal(client.payload, sizes[i]);
-			assert_true(client.payload_right);
-		}
+		*o = (struct wire_stream_out){
+			.fd = fileno(file), .offset = 3, .len = sizes[i], .done = count_sent};
+		snprintf(head, sizeof(head), "answer %u", count);
+		wire_stream_send(server.stream, head, strlen(head), o);
+		TURN_UNTIL(client.messages == count);
+		assert_string_equal(client.head, head);
+		assert_int_equal(client.payload, sizes[i]);
+		assert_true(client.payload_right);
 	}
 	TURN_UNTIL(sent == (int)count);
 	fclose(file);
@@ -191,7 +186,7 @@ static void messages_arrive_complete(void **state)
 	TURN_UNTIL(server.messages == 1);
 	assert_string_equal(server.head, "question");
 	assert_false(server.key.set);
-	exchange(false);
+	exchange();
 	close_both();
 }
 
@@ -206,7 +201,7 @@ static void shared_secret_enables_tls(void **state)
 	wire_stream_send(client.stream, "question", 8, &question);
 	TURN_UNTIL(server.messages == 1);
 	assert_true(peer_key_same(&server.key, &side.key));
-	exchange(true);
+	exchange();
 	close_both();
 }
 
@@ -228,6 +223,93 @@ static void unknown_peers_are_rejected(void **state)
 			 &(struct wire_stream_out){.done = count_sent});
 	TURN_UNTIL(server.ended != 0);
 	assert_false(server.up);
+	close_both();
+}
+
+#define RECORDED (STREAM_LEAD + 6 + STREAM_TAG)
+
+/* Connects both ends, and intercepts two messages from the client. fds[0] is the client's. */
+static void record_messages(int fds[2], unsigned char recorded[2][RECORDED])
+{
+	struct stream_side side = client_side(9, 7);
+	struct wire_stream_out out[2] = {{.done = count_sent}, {.done = count_sent}};
+
+	close_both();
+	make_pair(fds);
+	open_end(&client, fds[0], &side);
+	open_end(&server, fds[1], &server_side);
+	TURN_UNTIL(client.up && server.up);
+	wire_stream_pause(server.stream, true);
+	sent = 0;
+	wire_stream_send(client.stream, "secret", 6, &out[0]);
+	wire_stream_send(client.stream, "secret", 6, &out[1]);
+	TURN_UNTIL(sent == 2);
+	assert_int_equal(read(fds[1], recorded, 2 * RECORDED), 2 * RECORDED);
+	assert_null(memmem(recorded, 2 * RECORDED, "secret", 6));
+	assert_memory_not_equal(recorded[0] + STREAM_LEAD, recorded[1] + STREAM_LEAD, 6);
+	wire_stream_pause(server.stream, false);
+}
+
+static void expect_rejection(int fd, const unsigned char *message, struct end *receiver)
+{
+	unsigned before = receiver->messages;
+
+	assert_int_equal(write(fd, message, RECORDED), RECORDED);
+	TURN_UNTIL(receiver->ended != 0);
+	assert_int_equal(receiver->ended, ERR_CORRUPT);
+	assert_int_equal(receiver->messages, before);
+}
+
+static void modified_or_replayed_messages_end_the_stream(void **state)
+{
+	unsigned char recorded[2][RECORDED], earlier[RECORDED];
+	int fds[2];
+
+	(void)state;
+	for (size_t at = STREAM_LEAD; at < RECORDED; at += 7) {
+		record_messages(fds, recorded);
+		recorded[0][at] ^= 1;
+		expect_rejection(fds[0], recorded[0], &server);
+	}
+	record_messages(fds, recorded); /* a byte moves from the header to the payload */
+	recorded[0][0]--;
+	recorded[0][4]++;
+	expect_rejection(fds[0], recorded[0], &server);
+
+	record_messages(fds, recorded); /* omitted */
+	expect_rejection(fds[0], recorded[1], &server);
+
+	record_messages(fds, recorded); /* reflected */
+	expect_rejection(fds[1], recorded[0], &client);
+
+	record_messages(fds, recorded); /* repeated */
+	assert_int_equal(write(fds[0], recorded[0], RECORDED), RECORDED);
+	TURN_UNTIL(server.messages == 1);
+	assert_string_equal(server.head, "secret");
+	expect_rejection(fds[0], recorded[0], &server);
+
+	memcpy(earlier, recorded[0], RECORDED); /* from another connection */
+	record_messages(fds, recorded);
+	expect_rejection(fds[0], earlier, &server);
+	close_both();
+}
+
+/* More messages than one key may encrypt. */
+static void both_ends_change_the_key_together(void **state)
+{
+	static struct wire_stream_out out[1000];
+	struct stream_side side = client_side(9, 7);
+
+	(void)state;
+	open_both(&side, &server_side);
+	for (unsigned total = 1000; total <= 66000; total += 1000) {
+		for (size_t i = 0; i < 1000; i++) {
+			out[i] = (struct wire_stream_out){.done = count_sent};
+			wire_stream_send(client.stream, "x", 1, &out[i]);
+		}
+		TURN_UNTIL(server.messages == total || server.ended != 0);
+		assert_int_equal(server.ended, 0);
+	}
 	close_both();
 }
 
@@ -364,6 +446,8 @@ int main(void)
 		cmocka_unit_test(messages_arrive_complete),
 		cmocka_unit_test(shared_secret_enables_tls),
 		cmocka_unit_test(unknown_peers_are_rejected),
+		cmocka_unit_test(modified_or_replayed_messages_end_the_stream),
+		cmocka_unit_test(both_ends_change_the_key_together),
 		cmocka_unit_test(certificate_cannot_replace_the_shared_secret),
 		cmocka_unit_test(message_lengths_are_limited),
 		cmocka_unit_test(paused_stream_does_not_read),
