@@ -135,9 +135,10 @@ json_t *option_list(const char *name)
 	json_t *list = pack("[]");
 
 	for (size_t i = 0; i < invocation.args.option_count; i++)
-		if (equal(invocation.args.options[i].name, name))
+		if (equal(invocation.args.options[i].name, name) &&
+		    *invocation.args.options[i].value != '\0')
 			json_array_append(list, pack("s", invocation.args.options[i].value));
-	return json_array_size(list) > 0 ? list : NULL;
+	return arguments_find(&invocation.args, name) != NULL ? list : NULL;
 }
 
 json_t *option_count(const char *name, int64_t min)

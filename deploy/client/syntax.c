@@ -8,8 +8,9 @@
 #include "proto/settings/args.h"
 
 #define GLOBAL_OPTIONS "[--json] [--yes] [--dir DIR] [-h|--help]"
-/* An empty value of these types means the same as omitting the option. */
-#define MAY_BE_EMPTY " ADDRESS JSON KIND N NAME STATE TEXT URL WORD "
+/* An empty value of these types means "none". */
+#define MAY_BE_EMPTY \
+	" ADDRESS JSON KIND N NAME SCOPE STATE TEAM=ROLE TEXT URL USERNAME=ROLE WORD "
 
 /* Removes the closing bracket and the ellipsis from the last word of a parameter. */
 static const char *strip_marks(char *word, struct parameter *p)
@@ -70,6 +71,19 @@ static const char *similar_option(const struct syntax *s, const char *name)
 	return NULL;
 }
 
+/* Free text may start with a dash, unless it resembles one of the command's options. */
+static bool is_option_instead_of_value(struct arena *a, const struct syntax *s,
+				       const struct parameter *p, const char *word)
+{
+	if (!args_looks_like_option(word))
+		return false;
+	if (strcmp(p->metavar, "TEXT") != 0 && strcmp(p->metavar, "NAME") != 0)
+		return true;
+	word = arena_memdup(a, word, strcspn(word, "="));
+	return strlen(word) == 2 || find_option(s, word) != NULL ||
+	       similar_option(s, word) != NULL;
+}
+
 /* Stores the option at **argv, and advances *argv if the next word is its value. */
 static const char *take_option(struct arena *a, const struct syntax *s, char *const **argv,
 			       struct arguments *args)
@@ -92,7 +106,7 @@ static const char *take_option(struct arena *a, const struct syntax *s, char *co
 		value += *value == '=';
 	} else if (next == NULL) {
 		return arena_printf(a, "%s needs a value", name);
-	} else if (args_looks_like_option(next)) {
+	} else if (is_option_instead_of_value(a, s, p, next)) {
 		return arena_printf(
 			a, "%s needs a value (write %s=VALUE if the value starts with a dash)",
 			name, p->name);

@@ -259,6 +259,15 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
     assert packhouse.json("delegation", "list") == []
 
 
+def test_empty_lists_and_text_with_a_leading_dash_are_accepted(packhouse, owner):
+    """Scripts for release f17b25ec can pass such values."""
+    token = packhouse.json("token", "add", owner.login, "--scope", "", "--note", "--nightly--")
+    assert (token["scopes"], token["note"]) == ([], "--nightly--")
+    assert packhouse.json("repo", "add", f"{owner.org}/app", "--team", "", "--user", "")["name"] == "app"
+    for option in ("--days=3", "--jsno", "-h"):
+        assert "--note needs a value" in packhouse.error("token", "add", owner.login, "--note", option)
+
+
 def test_packages_are_renamed_transferred_and_unlinked(packhouse, owner):
     push(owner, f"{owner.login}/old", "1")
     packhouse("repo", "add", f"{owner.login}/source")
