@@ -189,7 +189,7 @@ await tests({
 				for (const tag of ["held", "stable", "pr-3"]) await page.check(`tbody tr:has-text('${tag}') input`);
 				await page.click(".below button");
 				const warning = await words(page, "dialog .content [role=alert]");
-				assert.match(warning, /^Warning: held or protected 2/);
+				assert.match(warning, /^Warning: held or protected \(2\)/);
 				assert.match(warning, /held held by a cluster/);
 				assert.match(warning, /stable has a protected tag/);
 				assert.match(await words(page, "dialog"), /Will be deleted \(3\).*signatures that are not listed are kept/s);
