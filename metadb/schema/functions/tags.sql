@@ -4,8 +4,8 @@
 -- but would read all tags of a large one. Sorting is therefore disabled here, which forces an index scan from the start
 -- of the page.
 
--- Tags that really moved. Nearly always it is one, says nothing of what has it, and is not set aside. The condition is
--- cheap, for each tag that is pushed is asked; tag_variety() and tag_counts() know.
+-- Points tags at a version and returns those that changed. The fast path handles one ordinary tag. Its condition runs
+-- for every push, so it only approximates tag_variety() and tag_counts().
 CREATE OR REPLACE FUNCTION tags_move(who actor, in_package bigint, names text[], target bigint)
 RETURNS text[] LANGUAGE plpgsql AS $$
 DECLARE
@@ -51,7 +51,7 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Only the name; the manifest stays. false: no such tag
+-- Deletes a tag but not its manifest. Returns false if there is no such tag.
 CREATE OR REPLACE FUNCTION tag_delete(who actor, in_package bigint, its_name text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -77,7 +77,7 @@ BEGIN
 	ORDER BY tag.name LIMIT most;
 END $$;
 
--- Tags that clients make for signatures and referrers make no version a tagged one.
+-- False for the tags that clients create for signatures and referrers, which do not make a version a tagged one.
 CREATE OR REPLACE FUNCTION tag_counts(its_name text) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
 	SELECT its_name !~ '^sha(256-[0-9a-f]{64}|512-[0-9a-f]{128})([.]|$)'
 $$;
@@ -110,7 +110,7 @@ BEGIN
 	UPDATE package SET description = wanted WHERE id = p_package_id AND description IS DISTINCT FROM wanted;
 END $$;
 
--- The newest, for lists of packages; NULL: there is none.
+-- The newest tag, for package lists; NULL if there is none.
 CREATE OR REPLACE FUNCTION newest_tag(in_package bigint) RETURNS text LANGUAGE plpgsql STABLE SET enable_sort = off
 SET enable_bitmapscan = off AS $$
 BEGIN
@@ -128,7 +128,7 @@ BEGIN
 			AND t.name = p_tag));
 END $$;
 
--- Those of one age stand in the order of their names. A page costs what stands before it.
+-- A page of tags by age, and then by name. The cost grows with the offset.
 CREATE OR REPLACE FUNCTION tags_by_age(in_package bigint, oldest boolean, most bigint, skip bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE ROWS 30 SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -155,7 +155,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Likewise in the order of names.
+-- The same by name.
 CREATE OR REPLACE FUNCTION tags_by_name(in_package bigint, backwards boolean, most bigint, skip bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE ROWS 30 SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -168,7 +168,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Either order from a tag on, which is `after` of this `moment` (microseconds since 1970); '' is the start.
+-- A cursor page in either order. It starts after the tag `after` with the time `moment` (Unix microseconds), or at the
+-- beginning for ''.
 CREATE OR REPLACE FUNCTION tags_from(in_package bigint, by_age boolean, backwards boolean, after text, moment bigint,
 	most bigint)
 RETURNS TABLE (its_name text, its_moment bigint) LANGUAGE plpgsql STABLE ROWS 30 SET enable_sort = off
@@ -181,7 +182,7 @@ BEGIN
 		RETURN QUERY SELECT t.name, 0::bigint FROM tag t WHERE t.package_id = in_package AND t.name > after
 		ORDER BY t.name LIMIT most;
 	ELSIF NOT by_age THEN
-		after := coalesce(nullif(after, ''), '~');	-- no name begins with it, and all are less
+		after := coalesce(nullif(after, ''), '~');	-- sorts after every tag
 		RETURN QUERY SELECT t.name, 0::bigint FROM tag t WHERE t.package_id = in_package AND t.name < after
 		ORDER BY t.name DESC LIMIT most;
 	ELSIF backwards THEN
@@ -207,7 +208,7 @@ BEGIN
 	END IF;
 END $$;
 
--- In the order of names[]. setter: NULL when the account is gone.
+-- In the order of names[]. setter is NULL if the account is deleted.
 CREATE OR REPLACE FUNCTION find_tags(in_package bigint, names text[])
 RETURNS TABLE (name text, version bigint, algorithm smallint, digest bytea, created_at bigint, updated_at bigint,
 setter bigint, login text) LANGUAGE plpgsql STABLE ROWS 30 AS $$
@@ -224,12 +225,12 @@ BEGIN
 	ORDER BY q.ord;
 END $$;
 
--- As a push of that manifest with this tag does (manifest_push()): the same row is written by the same function, the
--- same link is made by the same rules, the same is recorded. `which` or alg and dig: a version that is there; own,
--- pusher_role: as there. A label counts for whoever has pushed it himself: who tags what others pushed does not give
--- their repositories what he may. Who says once more where a tag leads says as well that it is still wanted. status: 0
--- done, 1 the package is gone, 2 no such version. Raises PH412 unless the tag points to the digest p_base ('': the tag
--- does not exist; NULL: no precondition).
+-- Sets a tag as if this manifest were pushed with it (manifest_push()): the same tag row, repository link and audit
+-- event result. `which`, or alg and dig, identify a live version. own, pusher_role: as in manifest_push(). The source
+-- label applies only if the actor pushed the manifest, so that tagging another user's image does not pass the actor's
+-- role to that user's repository. Setting an unchanged tag counts as a use of the version. status: 0 done, 1 the
+-- package is deleted, 2 no such version. Raises PH412 unless the tag points to the digest p_base ('': the tag does not
+-- exist; NULL: no precondition).
 CREATE OR REPLACE FUNCTION tag_replace(who actor, in_package bigint, its_name text, which bigint, alg smallint,
 	dig bytea, own text, pusher_role smallint, p_base text, OUT status smallint, OUT created boolean)
 LANGUAGE plpgsql AS $$
@@ -282,7 +283,7 @@ BEGIN
 	END IF;
 END $$;
 
--- there: the digest of what is there, NULL for nothing.
+-- Checks a request's preconditions. there: the current digest, or NULL if there is none.
 CREATE OR REPLACE FUNCTION guard_check(g push_guard, there text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF (g.only_if IS NOT NULL AND (there = ANY (g.only_if) OR
@@ -293,7 +294,7 @@ BEGIN
 	END IF;
 END $$;
 
--- What a tag leads to; its row is locked, so that it stays so.
+-- Locks a tag and returns the digest that it points to.
 CREATE OR REPLACE FUNCTION tag_leads_to(in_package bigint, its_name text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	target bigint;
@@ -303,7 +304,8 @@ BEGIN
 	RETURN (SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = target);
 END $$;
 
--- Of those who make one tag at the same moment one does; the others find it there.
+-- Moves a tag if the preconditions hold. If several requests create it at once, one wins and the others check against
+-- it.
 CREATE OR REPLACE FUNCTION tag_move_guarded(who actor, in_package bigint, its_name text, target bigint,
 	g push_guard)
 RETURNS text[] LANGUAGE plpgsql AS $$
@@ -328,7 +330,7 @@ BEGIN
 	END LOOP;
 END $$;
 
--- false: there is no such tag.
+-- Returns false if there is no such tag.
 CREATE OR REPLACE FUNCTION tag_delete_guarded(who actor, in_package bigint, its_name text, only_if text[],
 	unless text[])
 RETURNS boolean LANGUAGE plpgsql AS $$
