@@ -86,13 +86,13 @@ bool auth_may(const struct request *rq, enum action action);
  * an organization do, with these scopes; a new package, where `s` are the permissions for the
  * empty name.
  */
-const char *auth_why_not(struct request *rq, enum action action);
-const char *auth_why_not_scopes(struct request *rq, unsigned scopes);
-const char *auth_why_not_owner(struct request *rq, const char *organization,
-			       enum membership role, enum token_restriction restriction,
-			       unsigned scopes);
-const char *auth_why_not_create(struct request *rq, const char *owner,
-				const struct permissions *s);
+const char *auth_denial_reason(struct request *rq, enum action action);
+const char *auth_scope_denial_reason(struct request *rq, unsigned scopes);
+const char *auth_owner_denial_reason(struct request *rq, const char *organization,
+				     enum membership role, enum token_restriction restriction,
+				     unsigned scopes);
+const char *auth_create_denial_reason(struct request *rq, const char *owner,
+				      const struct permissions *s);
 /* Likewise *why the registry's mode stops every change. Codes of metadb/core/metadb.h. */
 int await_auth_changes_stopped(struct request *rq, const char **why) MUST_CHECK;
 

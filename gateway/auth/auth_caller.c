@@ -78,7 +78,8 @@ bool auth_site_admin(const struct request *rq)
 
 int auth_require_scopes(struct request *rq, unsigned scopes)
 {
-	return auth_why_not_scopes(rq, scopes) == NULL ? 0 : auth_refuse_scopes(rq, scopes);
+	return auth_scope_denial_reason(rq, scopes) == NULL ? 0
+							    : auth_refuse_scopes(rq, scopes);
 }
 
 int await_auth_check_restriction(struct request *rq, int64_t account, const char *login)

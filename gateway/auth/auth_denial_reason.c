@@ -4,7 +4,7 @@
  */
 #include "gateway/auth/auth_private.h"
 
-const char *auth_why_not(struct request *rq, enum action action)
+const char *auth_denial_reason(struct request *rq, enum action action)
 {
 	const struct permissions *s = &rq->permissions;
 	bool for_repository = rq->caller->repository_id != 0;
@@ -23,16 +23,16 @@ const char *auth_why_not(struct request *rq, enum action action)
 	return auth_missing_role(rq, action, for_repository);
 }
 
-const char *auth_why_not_scopes(struct request *rq, unsigned scopes)
+const char *auth_scope_denial_reason(struct request *rq, unsigned scopes)
 {
 	return auth_site_admin(rq) || auth_has_scopes(rq, scopes)
 		       ? NULL
 		       : auth_missing_scopes(rq, scopes);
 }
 
-const char *auth_why_not_owner(struct request *rq, const char *organization,
-			       enum membership role, enum token_restriction restriction,
-			       unsigned scopes)
+const char *auth_owner_denial_reason(struct request *rq, const char *organization,
+				     enum membership role, enum token_restriction restriction,
+				     unsigned scopes)
 {
 	if (auth_site_admin(rq))
 		return NULL;
@@ -44,8 +44,8 @@ const char *auth_why_not_owner(struct request *rq, const char *organization,
 	return restriction == RESTRICTION_NONE ? NULL : auth_restriction_words(restriction);
 }
 
-const char *auth_why_not_create(struct request *rq, const char *owner,
-				const struct permissions *s)
+const char *auth_create_denial_reason(struct request *rq, const char *owner,
+				      const struct permissions *s)
 {
 	if (s->restriction != RESTRICTION_NONE)
 		return auth_restriction_words(s->restriction);

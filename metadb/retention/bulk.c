@@ -231,7 +231,7 @@ static void survey_image(struct survey *s, struct arena *a, const struct retenti
 		int64_list_add(a, &s->entries[unit->group],
 			       (int64_t[]){rank.sequence, rank.id, unit->id, standing},
 			       ENTRY_NUMBERS);
-	if (!match || image->why != RETENTION_GOES || !is_requested(s->bulk, image->id)) {
+	if (!match || image->why != RETENTION_DELETE || !is_requested(s->bulk, image->id)) {
 		s->stays = higher(s->stays, standing);
 		return;
 	}
@@ -375,10 +375,10 @@ static void add_effect(struct bulk *b, int64_t id, enum bulk_outcome outcome,
 /* Why a matching version must stay, or NULL. */
 static const char *refusal(const struct bulk *b, const struct retention_image *image)
 {
-	if (image->why != RETENTION_GOES)
-		return retention_why_words[image->why];
+	if (image->why != RETENTION_DELETE)
+		return retention_reason_names[image->why];
 	if (image->id == b->cursor->last)
-		return retention_why_words[RETENTION_LAST];
+		return retention_reason_names[RETENTION_LAST];
 	for (size_t i = 0; i < image->holders_count; i++)
 		if (image->holders[i] == b->cursor->last)
 			return "needed";
@@ -416,7 +416,7 @@ static int await_plan_cascade(struct bulk *b, const struct retention_image *imag
 			continue;
 		out->tagged |= retention_standing(other) != STANDING_UNTAGGED;
 		if (retention_guarded(other->why))
-			*reason = retention_why_words[other->why];
+			*reason = retention_reason_names[other->why];
 	}
 	arena_free(a);
 	return rc;
@@ -468,11 +468,13 @@ static int await_remove(struct bulk *b, const struct retention_image *image,
 	else if (rc == ERR_CONFLICT)
 		add_effect(b, image->id, BULK_REFUSED, "needed");
 	else if (rc == VERSION_LAST)
-		add_effect(b, image->id, BULK_REFUSED, retention_why_words[RETENTION_LAST]);
+		add_effect(b, image->id, BULK_REFUSED, retention_reason_names[RETENTION_LAST]);
 	else if (rc == VERSION_MANY)
-		add_effect(b, image->id, BULK_REFUSED, retention_why_words[RETENTION_TOO_MANY]);
+		add_effect(b, image->id, BULK_REFUSED,
+			   retention_reason_names[RETENTION_TOO_MANY]);
 	else if (rc == ERR_FIXED_TAG)
-		add_effect(b, image->id, BULK_REFUSED, retention_why_words[RETENTION_FIXED]);
+		add_effect(b, image->id, BULK_REFUSED,
+			   retention_reason_names[RETENTION_IMMUTABLE]);
 	else if (rc != ERR_NOT_FOUND)
 		return rc;
 	return 0;

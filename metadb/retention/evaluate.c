@@ -13,11 +13,11 @@
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
-#define PAGE  200
-#define FREED 50 /* versions whose blobs are looked at in one statement */
+#define PAGE	   200
+#define FREED_STEP 50 /* versions whose blobs one statement examines */
 /* Dependent versions that a preview finds in one statement. Each statement reads all children
  * of an index again, so there must be few. */
-#define FORESEEN_STEP 500
+#define PREVIEW_STEP 500
 /* An evaluation within both limits does not wait for the compute thread. */
 #define CHEAP_GLOBS 24
 #define CHEAP_TAGS  2000
@@ -192,7 +192,7 @@ static bool any_rule(const struct retention_case *c)
 	return false;
 }
 
-struct judge_job {
+struct policy_job {
 	struct arena *arena;
 	struct retention_case *verdict;
 	bool more;
@@ -200,7 +200,7 @@ struct judge_job {
 
 static void run_policy_step(void *arg)
 {
-	struct judge_job *job = arg;
+	struct policy_job *job = arg;
 
 	job->more = retention_policy_step(job->arena, job->verdict);
 }
@@ -224,7 +224,7 @@ static bool is_cheap(const struct retention_case *c)
 
 int await_retention_apply_policy(struct arena *a, struct retention_case *c)
 {
-	struct judge_job job = {a, c, c->count > 0};
+	struct policy_job job = {a, c, c->count > 0};
 	size_t size = is_cheap(c) ? 0 : COMPUTE_MIN_BYTES;
 	int rc = 0;
 
@@ -272,17 +272,17 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s =
 		pg_tx_add(tx, "SELECT gone, done FROM retention_foresee($1, $2, $3, $4)");
-	int64_t id[RETENTION_ALONG], *gone;
+	int64_t id[RETENTION_PARTS_BATCH], *gone;
 	size_t n;
 	int rc;
 
-	count = count < RETENTION_ALONG ? count : RETENTION_ALONG;
+	count = count < RETENTION_PARTS_BATCH ? count : RETENTION_PARTS_BATCH;
 	for (size_t i = 0; i < count; i++)
 		id[i] = image[i]->id;
 	pg_bind_int8(s, package_id);
 	pg_bind_int8s(s, id, count);
 	pg_bind_int8s(s, g->id, g->count);
-	pg_bind_int4(s, RETENTION_ALONG);
+	pg_bind_int4(s, RETENTION_PARTS_BATCH);
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
@@ -302,8 +302,8 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 	int64_t *gone;
 	int rc = 0;
 
-	for (; rc == 0 && at < g->count && g->count < RETENTION_FORESEEN;
-	     at += n < FORESEEN_STEP ? roots : 0) {
+	for (; rc == 0 && at < g->count && g->count < RETENTION_PREVIEW_MAX;
+	     at += n < PREVIEW_STEP ? roots : 0) {
 		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_along($1, $2, $3, $4, $5)");
 
@@ -312,7 +312,7 @@ static int await_preview_parts(struct metadb *db, struct arena *a, int64_t packa
 		pg_bind_int8(s, g->id[first]);
 		pg_bind_int8s(s, g->id + at, roots);
 		pg_bind_int8s(s, g->id, g->count);
-		pg_bind_int4(s, FORESEEN_STEP);
+		pg_bind_int4(s, PREVIEW_STEP);
 		rc = await_pg_tx(tx);
 		if (rc < 0)
 			break;
@@ -328,14 +328,14 @@ static int await_bytes(struct metadb *db, int64_t package_id, const struct int64
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < g->count && rc == 0; i += FREED) {
+	for (size_t i = 0; i < g->count && rc == 0; i += FREED_STEP) {
 		struct arena *a = arena_new();
 		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_frees($1, $2, $3)");
 
 		pg_bind_int8(s, package_id);
 		pg_bind_int8s(s, g->id + i, g->count - i);
-		pg_bind_int4(s, FREED);
+		pg_bind_int4(s, FREED_STEP);
 		rc = await_pg_tx(tx);
 		if (rc == 0) {
 			*bytes += pg_int(pg_tx_rows(tx, 0), 0, 0);
@@ -359,8 +359,8 @@ static size_t find_last(const struct int64_list *g, int64_t image)
 }
 
 /*
- * Previews the next images, up to about RETENTION_FORESEEN versions. *done receives the number
- * of images covered.
+ * Previews the next images, up to about RETENTION_PREVIEW_MAX versions. *done receives the
+ * number of images covered.
  */
 static int await_preview_batch(struct metadb *db, int64_t package_id,
 			       const struct retention_image *const *image, size_t count,
@@ -371,7 +371,7 @@ static int await_preview_batch(struct metadb *db, int64_t package_id,
 	int rc = 0;
 
 	*done = 0;
-	while (rc == 0 && *done < count && g.count < RETENTION_FORESEEN) {
+	while (rc == 0 && *done < count && g.count < RETENTION_PREVIEW_MAX) {
 		size_t n = 0, last;
 
 		rc = await_preview_deletion(db, a, package_id, image + *done, count - *done, &g,
@@ -380,7 +380,7 @@ static int await_preview_batch(struct metadb *db, int64_t package_id,
 			break;
 		*done += n;
 		last = find_last(&g, image[*done - 1]->id);
-		if (g.count - last > RETENTION_ALONG)
+		if (g.count - last > RETENTION_PARTS_BATCH)
 			rc = await_preview_parts(db, a, package_id, last, &g);
 	}
 	if (rc == 0)

@@ -21,12 +21,13 @@ struct retention_draft {
 };
 
 /* An image can have thousands of attachments. One statement deletes about this many. */
-#define RETENTION_ALONG 20
+#define RETENTION_PARTS_BATCH 20
 
 /* Returns how many of these versions, starting at `at`, are passed to one query. */
 static inline size_t retention_root_count(const struct int64_list *versions, size_t at)
 {
-	return versions->count - at < RETENTION_ALONG ? versions->count - at : RETENTION_ALONG;
+	return versions->count - at < RETENTION_PARTS_BATCH ? versions->count - at
+							    : RETENTION_PARTS_BATCH;
 }
 
 struct retention_evaluation {
@@ -79,12 +80,12 @@ int await_retention_load(struct metadb *db, struct arena *a,
 int await_retention_apply_policy(struct arena *a, struct retention_case *c) MUST_CHECK;
 
 /*
- * Computes the bytes and versions that deleting these images (RETENTION_GOES) and their parts
- * would remove. The result is exact for up to RETENTION_FORESEEN versions. Beyond that, it is
- * the sum of what each batch of that size frees on its own, and at most that many parts are
+ * Computes the bytes and versions that deleting these images (RETENTION_DELETE) and their parts
+ * would remove. The result is exact for up to RETENTION_PREVIEW_MAX versions. Beyond that, it
+ * is the sum of what each batch of that size frees on its own, and at most that many parts are
  * counted per image.
  */
-#define RETENTION_FORESEEN 2000
+#define RETENTION_PREVIEW_MAX 2000
 struct retention_freed {
 	int64_t bytes;
 	int64_t versions;

@@ -12,10 +12,10 @@
 #include "metadb/retention/series.h"
 #include "proto/model/tag_glob.h"
 
-const char *const retention_why_words[] = {
-	[RETENTION_GOES] = "rule",
+const char *const retention_reason_names[] = {
+	[RETENTION_DELETE] = "rule",
 	[RETENTION_HELD] = "held",
-	[RETENTION_FIXED] = "fixed_tag",
+	[RETENTION_IMMUTABLE] = "fixed_tag",
 	[RETENTION_PROTECTED] = "protected",
 	[RETENTION_YOUNG] = "minimum_age",
 	[RETENTION_POPULAR] = "popular",
@@ -221,12 +221,12 @@ static enum retention_why evaluate_claim(const struct retention_case *c,
 	if (r->pulled_within > 0 && (claim->image->pulled_at > c->at - r->pulled_within ||
 				     claim->image->pushed_at > c->at - r->pulled_within))
 		return RETENTION_PULLED;
-	return RETENTION_GOES;
+	return RETENTION_DELETE;
 }
 
 /*
- * Returns the safeguard that keeps the image regardless of rules, or RETENTION_GOES if there is
- * none.
+ * Returns the safeguard that keeps the image regardless of rules, or RETENTION_DELETE if there
+ * is none.
  */
 static enum retention_why guard(const struct retention_case *c, const struct claim *claim)
 {
@@ -235,7 +235,7 @@ static enum retention_why guard(const struct retention_case *c, const struct cla
 	if (image->held)
 		return RETENTION_HELD;
 	if (claim->fixed)
-		return RETENTION_FIXED;
+		return RETENTION_IMMUTABLE;
 	if (claim->protected)
 		return RETENTION_PROTECTED;
 	for (size_t i = 0; i < c->rules_count; i++)
@@ -245,7 +245,7 @@ static enum retention_why guard(const struct retention_case *c, const struct cla
 		return RETENTION_POPULAR;
 	if (image->unchecked)
 		return RETENTION_TOO_MANY;
-	return image->attached && !c->bulk ? RETENTION_PART : RETENTION_GOES;
+	return image->attached && !c->bulk ? RETENTION_PART : RETENTION_DELETE;
 }
 
 /* Records the first reason for keeping an image. Safeguards take precedence over rules. */
@@ -254,17 +254,17 @@ static void evaluate_image(const struct retention_case *c, const struct claim *c
 {
 	struct retention_image *image = claim->image;
 
-	image->why = RETENTION_GOES;
+	image->why = RETENTION_DELETE;
 	image->rule = claim->rule;
 	image->tag = NULL;
 	image->expired = true;
 	for (size_t i = 0; i < count; i++)
-		image->expired &= evaluate_claim(c, &claim[i]) == RETENTION_GOES;
+		image->expired &= evaluate_claim(c, &claim[i]) == RETENTION_DELETE;
 	for (size_t pass = 0; pass < 2; pass++) {
-		for (size_t i = 0; i < count && image->why == RETENTION_GOES; i++) {
+		for (size_t i = 0; i < count && image->why == RETENTION_DELETE; i++) {
 			image->why =
 				pass == 0 ? guard(c, &claim[i]) : evaluate_claim(c, &claim[i]);
-			if (image->why == RETENTION_GOES)
+			if (image->why == RETENTION_DELETE)
 				continue;
 			image->rule = claim[i].rule;
 			image->tag = claim[i].tag;
@@ -281,14 +281,14 @@ static void keep_with_holders(const struct retention_case *c)
 	for (size_t i = 0; i < c->count; i++) {
 		struct retention_image *image = &c->image[i];
 
-		for (size_t k = 0; image->why == RETENTION_GOES && k < image->holders_count;
+		for (size_t k = 0; image->why == RETENTION_DELETE && k < image->holders_count;
 		     k++) {
 			const struct retention_image *holder =
 				retention_find(c, image->holders[k]);
 
 			if (c->bulk && holder != NULL && retention_guarded(holder->why))
 				image->why = holder->why;
-			else if (!c->bulk && (holder != NULL ? holder->why != RETENTION_GOES
+			else if (!c->bulk && (holder != NULL ? holder->why != RETENTION_DELETE
 							     : image->unit == image))
 				image->why = RETENTION_PART;
 		}
@@ -306,7 +306,7 @@ static struct retention_image *find_last(const struct retention_case *c,
 
 		if (retention_standing(image) < least)
 			continue;
-		if (image->why != RETENTION_GOES)
+		if (image->why != RETENTION_DELETE)
 			return NULL;
 		if (least == STANDING_TAGGED_IMAGE && retention_standing(image->unit) == least)
 			image = image->unit;

@@ -9,10 +9,10 @@
 
 enum retention_why {
 	/* Deleted: rules release all its tags, or it is untagged and a rule releases it. */
-	RETENTION_GOES,
+	RETENTION_DELETE,
 	/* Kept by a safeguard, regardless of the rules: */
 	RETENTION_HELD,	     /* a cluster runs it */
-	RETENTION_FIXED,     /* it has an immutable tag */
+	RETENTION_IMMUTABLE, /* it has an immutable tag */
 	RETENTION_PROTECTED, /* it has a protected tag */
 	RETENTION_YOUNG,
 	RETENTION_POPULAR,
@@ -25,7 +25,7 @@ enum retention_why {
 	RETENTION_PUSHED,
 	RETENTION_PULLED,
 };
-extern const char *const retention_why_words[];
+extern const char *const retention_reason_names[];
 
 /* Must it stay even if a cascade would delete it? */
 static inline bool retention_guarded(enum retention_why why)

@@ -65,7 +65,7 @@ static int await_image(struct metadb *db, const struct retention_removal *r,
 					  "FROM image_plan($1, $2, $3, $4, $5, $6)",
 					  r->package_id, image->id, db_int2(r->mode), r->force,
 					  db_int8s(step->gone->id, step->gone->count),
-					  RETENTION_ALONG),
+					  RETENTION_PARTS_BATCH),
 				  step);
 	return await_step(
 		db,
@@ -73,7 +73,7 @@ static int await_image(struct metadb *db, const struct retention_removal *r,
 			 ", $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
 			 r->who, r->package_id, image->id, db_int2(r->mode), r->force, r->stamp,
 			 image->tags, image->pushed_at, image->pulled_at, rule_name(r, image),
-			 RETENTION_ALONG),
+			 RETENTION_PARTS_BATCH),
 		step);
 }
 
@@ -103,7 +103,7 @@ int await_retention_remove(struct metadb *db, struct arena *a,
 {
 	static const int results[] = {
 		0, ERR_NOT_FOUND, ERR_CONFLICT, VERSION_LAST, VERSION_MANY, ERR_FIXED_TAG};
-	const int32_t most = r->dry_run ? DRY_RUN_STEP : RETENTION_ALONG;
+	const int32_t most = r->dry_run ? DRY_RUN_STEP : RETENTION_PARTS_BATCH;
 	struct step step = {.arena = a, .gone = gone};
 	size_t at = gone->count;
 	int64_t began = clock_now_ms();
@@ -113,7 +113,7 @@ int await_retention_remove(struct metadb *db, struct arena *a,
 		return rc;
 	if ((uint64_t)step.status >= sizeof(results) / sizeof(results[0]))
 		return ERR_PROTOCOL;
-	if (gone->count - at <= RETENTION_ALONG)
+	if (gone->count - at <= RETENTION_PARTS_BATCH)
 		return step.deferred ? RETENTION_DEFERRED : results[step.status];
 	while (rc == 0 && at < gone->count) {
 		size_t before = gone->count, roots = retention_root_count(gone, at);

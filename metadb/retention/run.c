@@ -71,7 +71,7 @@ static int await_evaluate_and_delete(struct metadb *db, int64_t package_id,
 	int64_t end = clock_now_ms() + RETENTION_VERDICT_MS;
 
 	for (size_t i = 0; rc == 0 && i < course.verdict.count; i++) {
-		if (course.verdict.image[i].why != RETENTION_GOES)
+		if (course.verdict.image[i].why != RETENTION_DELETE)
 			continue;
 		gone = 0;
 		rc = await_retention_pause(began);

@@ -120,8 +120,10 @@ static int64_t await_tagged(int of, const char *tag)
 	return id;
 }
 
-/* The text says what the manifest has: so who pushes the same again pushes the same. Remembers
- * it; 0 if a child has gone meanwhile. */
+/*
+ * The text determines the manifest's content, so the same text pushes the same manifest.
+ * Records it, and returns 0 if a child was deleted meanwhile.
+ */
 static int64_t await_put(int of, struct manifest_new *m, const char *text, const char *tag)
 {
 	struct arena *a = arena_new();
@@ -366,7 +368,7 @@ static int64_t await_live_bytes(int of)
 	return u.live;
 }
 
-/* What must never be there, and how often it is. */
+/* Counts violations of the invariants. */
 static const struct {
 	const char *what, *sql;
 } broken[] = {
@@ -392,7 +394,7 @@ static void await_check(void)
 			fail_msg("%s", broken[i].what);
 }
 
-/* What clusters run, and is there: no rule changes that. */
+/* Rules never delete an existing image that a cluster runs. */
 static const char running[] =
 	"SELECT count(*) FROM retention_hold h JOIN manifest m USING (package_id, algorithm, "
 	"digest) WHERE h.until > now() AND m.deleted_at IS NULL";
@@ -414,7 +416,7 @@ static void await_run(int of)
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)
-		if (course.verdict.image[i].why == RETENTION_GOES)
+		if (course.verdict.image[i].why == RETENTION_DELETE)
 			goes[n++] = &course.verdict.image[i];
 	assert_int_equal(await_retention_freed(h_db, package[of].id, goes, n, &freed), 0);
 	assert_int_equal(await_retention_run(h_db, package[of].id, &run), 0);
@@ -425,9 +427,9 @@ static void await_run(int of)
 					   "deleted_at IS NULL AND deferred_at IS NULL",
 					   image->id);
 
-		if (live != (image->why != RETENTION_GOES))
+		if (live != (image->why != RETENTION_DELETE))
 			fail_msg("%s is %s: %s", image->tags, live ? "there" : "gone",
-				 retention_why_words[image->why]);
+				 retention_reason_names[image->why]);
 	}
 	assert_int_equal(before - await_live_bytes(of), freed.bytes);
 	await_check();

@@ -42,8 +42,8 @@ static void await_rules(const char *rules)
 	assert_int_equal(await_retention_set(h_db, &owner, &of, &fixed, rules, NULL), 0);
 }
 
-/* What a preview says of the package. */
-static void await_foreseen(struct retention_freed *out)
+/* Returns a preview's result for the package. */
+static void await_preview(struct retention_freed *out)
 {
 	struct arena *a = arena_new();
 	const struct retention_image **goes;
@@ -55,7 +55,7 @@ static void await_foreseen(struct retention_freed *out)
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)
-		if (course.verdict.image[i].why == RETENTION_GOES)
+		if (course.verdict.image[i].why == RETENTION_DELETE)
 			goes[n++] = &course.verdict.image[i];
 	assert_int_equal(await_retention_freed(h_db, package, goes, n, out), 0);
 	arena_free(a);
@@ -87,7 +87,7 @@ H_TEST(dependent_versions_are_deleted_in_batches)
 	await_rules("{\"rules\": [{\"name\": \"all\", \"tags\": [\"*\"], \"keep\": "
 		    "{\"newest\": 1}}]}");
 
-	await_foreseen(&freed);
+	await_preview(&freed);
 	assert_int_equal(freed.versions, 331);
 	assert_int_equal(await_retention_run(h_db, package, &run), 0);
 	assert_int_equal(run.images, 1);
@@ -97,7 +97,7 @@ H_TEST(dependent_versions_are_deleted_in_batches)
 	/* Those of one transaction have the same time. */
 	assert_in_range(await_h_int("SELECT max(n) FROM (SELECT count(*) AS n FROM manifest "
 				    "GROUP BY deleted_at) t"),
-			1, 2 * RETENTION_ALONG + 1);
+			1, 2 * RETENTION_PARTS_BATCH + 1);
 }
 
 /* A round begins once they are gone. */

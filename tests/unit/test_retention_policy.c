@@ -66,8 +66,9 @@ static void check(const char *rules, const char *of_owner, const struct example 
 		;
 	for (size_t i = 0; i < count; i++)
 		if (image[i].why != e[i].why)
-			fail_msg("%s: %s, not %s", e[i].tags, retention_why_words[image[i].why],
-				 retention_why_words[e[i].why]);
+			fail_msg("%s: %s, not %s", e[i].tags,
+				 retention_reason_names[image[i].why],
+				 retention_reason_names[e[i].why]);
 	arena_free(a);
 }
 #define CHECK(rules, of_owner, ...)                                           \
@@ -85,9 +86,9 @@ static void newest_by_push_time_are_kept(void **state)
 	      "\"untagged\": true, \"keep\": {\"pushed_within\": \"7d\"}}]}",
 	      NULL, {"latest sha-8", 2, RETENTION_NO_RULE, 0, 0},
 	      {"sha-7", 3, RETENTION_NEWEST, 0, 0}, {"sha-6", 4, RETENTION_PULLED, 0, 0},
-	      {"sha-5", 50, RETENTION_PULLED, 29, 0}, {"sha-4", 50, RETENTION_GOES, 30, 0},
+	      {"sha-5", 50, RETENTION_PULLED, 29, 0}, {"sha-4", 50, RETENTION_DELETE, 30, 0},
 	      {"sha-3 stable", 50, RETENTION_PROTECTED, 0, 0}, {"", 6, RETENTION_PUSHED, 0, 0},
-	      {"", 8, RETENTION_GOES, 0, 0});
+	      {"", 8, RETENTION_DELETE, 0, 0});
 }
 
 /* A patch for an old branch pushes out no newer release; variants are counted apart. */
@@ -97,11 +98,12 @@ static void newest_by_version_are_kept(void **state)
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*.*\"], \"keep\": {\"newest\": 2, "
 	      "\"order\": \"version\", \"per\": \"minor\"}}]}",
 	      NULL, {"1.9.3", 2, RETENTION_NEWEST, 0, 0}, {"1.10.0", 3, RETENTION_NEWEST, 0, 0},
-	      {"1.9.2", 4, RETENTION_NEWEST, 0, 0}, {"1.9.1", 5, RETENTION_GOES, 0, 0},
+	      {"1.9.2", 4, RETENTION_NEWEST, 0, 0}, {"1.9.1", 5, RETENTION_DELETE, 0, 0},
 	      {"1.9.1-alpine", 6, RETENTION_NEWEST, 0, 0},
 	      {"1.9.4-rc1", 7, RETENTION_NEWEST, 0, 0},
 	      {"1.9 1.9.0", 8, RETENTION_NO_RULE, 0, 0},
-	      {"1.9.0-rc9", 9, RETENTION_NEWEST, 0, 0}, {"1.9.0-rc8", 9, RETENTION_GOES, 0, 0});
+	      {"1.9.0-rc9", 9, RETENTION_NEWEST, 0, 0},
+	      {"1.9.0-rc8", 9, RETENTION_DELETE, 0, 0});
 }
 
 /* 1.10 and 1.10.3 on one image are one. */
@@ -111,7 +113,7 @@ static void image_with_several_tags_counts_once(void **state)
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*\"], \"keep\": {\"newest\": 2, "
 	      "\"order\": \"version\"}}]}",
 	      NULL, {"1.10 1.10.3 1.10.3-1", 2, RETENTION_NEWEST, 0, 0},
-	      {"1.10.2", 3, RETENTION_NEWEST, 0, 0}, {"1.10.1", 4, RETENTION_GOES, 0, 0});
+	      {"1.10.2", 3, RETENTION_NEWEST, 0, 0}, {"1.10.1", 4, RETENTION_DELETE, 0, 0});
 }
 
 #define NEWEST_VERSION(more)                                                           \
@@ -129,21 +131,21 @@ static void image_with_several_tags_counts_once(void **state)
 static void numbered_suffix_never_displaces_the_release(void **state)
 {
 	(void)state;
-	CHECK(NEWEST_VERSION(""), NULL, IMAGE("2.0.0-2", NEWEST), IMAGE("2.0.0-1", GOES),
-	      IMAGE("2.0.0-rc1", NEWEST), IMAGE("2.0.0", NEWEST), IMAGE("1.9.0", GOES));
+	CHECK(NEWEST_VERSION(""), NULL, IMAGE("2.0.0-2", NEWEST), IMAGE("2.0.0-1", DELETE),
+	      IMAGE("2.0.0-rc1", NEWEST), IMAGE("2.0.0", NEWEST), IMAGE("1.9.0", DELETE));
 	CHECK(NEWEST_VERSION(", \"group_suffixes\": true"), NULL, CHART("2.0.0-2_x", NEWEST),
-	      CHART("2.0.0-1", GOES), CHART("2.0.0-1-gcde3456", NEWEST),
-	      CHART("2.0.0-r1", NEWEST), CHART("2.0.0", NEWEST), CHART("1.9.0", GOES));
+	      CHART("2.0.0-1", DELETE), CHART("2.0.0-1-gcde3456", NEWEST),
+	      CHART("2.0.0-r1", NEWEST), CHART("2.0.0", NEWEST), CHART("1.9.0", DELETE));
 }
 
 /* The examples are listed newest push first, which decides between equal versions. */
 static void only_charts_ignore_build_metadata(void **state)
 {
 	(void)state;
-	CHECK(NEWEST_VERSION(""), NULL, CHART("9.0.2_up1.1.0", GOES), CHART("10.0.0_a", NEWEST),
-	      CHART("10.0.0_rc1", GOES), CHART("11.0.0-rc.2_b", GOES),
-	      CHART("11.0.0-rc.10_a", NEWEST), IMAGE("1.0.0_arm", NEWEST),
-	      IMAGE("1.0.1_x86", NEWEST));
+	CHECK(NEWEST_VERSION(""), NULL, CHART("9.0.2_up1.1.0", DELETE),
+	      CHART("10.0.0_a", NEWEST), CHART("10.0.0_rc1", DELETE),
+	      CHART("11.0.0-rc.2_b", DELETE), CHART("11.0.0-rc.10_a", NEWEST),
+	      IMAGE("1.0.0_arm", NEWEST), IMAGE("1.0.1_x86", NEWEST));
 }
 
 static void suffixes_are_grouped_only_on_request(void **state)
@@ -153,12 +155,12 @@ static void suffixes_are_grouped_only_on_request(void **state)
 	      IMAGE("1.0.0-main.10", NEWEST), CHART("1.0.0-r9", NEWEST),
 	      CHART("1.0.0-r10", NEWEST), IMAGE("v1.0.0-3-gcde3456", NEWEST),
 	      IMAGE("v1.0.0-10-gabc1234", NEWEST));
-	CHECK(NEWEST_VERSION(", \"group_suffixes\": true"), NULL, IMAGE("1.0.0-main.9", GOES),
+	CHECK(NEWEST_VERSION(", \"group_suffixes\": true"), NULL, IMAGE("1.0.0-main.9", DELETE),
 	      IMAGE("1.0.0-main.10", NEWEST), IMAGE("1.0.0-main.8-arm64", NEWEST),
-	      IMAGE("1.0.0-main.7-arm64", GOES), IMAGE("1.0.0-next.1", NEWEST),
-	      CHART("1.0.0-r9", GOES), CHART("1.0.0-r10", NEWEST),
-	      IMAGE("v1.0.0-3-gcde3456", GOES), IMAGE("v1.0.0-10-gabc1234", NEWEST),
-	      IMAGE("1.0.0-debian-11-r7", NEWEST), IMAGE("1.0.0-debian-12-r4", GOES),
+	      IMAGE("1.0.0-main.7-arm64", DELETE), IMAGE("1.0.0-next.1", NEWEST),
+	      CHART("1.0.0-r9", DELETE), CHART("1.0.0-r10", NEWEST),
+	      IMAGE("v1.0.0-3-gcde3456", DELETE), IMAGE("v1.0.0-10-gabc1234", NEWEST),
+	      IMAGE("1.0.0-debian-11-r7", NEWEST), IMAGE("1.0.0-debian-12-r4", DELETE),
 	      IMAGE("1.0.1-debian-12-r0", NEWEST), IMAGE("1.0.0-jdk17", NEWEST),
 	      IMAGE("1.0.0-jdk21", NEWEST), IMAGE("1.0.0-alpine3.19", NEWEST),
 	      IMAGE("1.0.0-alpine3.20", NEWEST), IMAGE("0.9.0", NEWEST));
@@ -167,10 +169,10 @@ static void suffixes_are_grouped_only_on_request(void **state)
 static void update_numbers_and_dev_variants_are_separate_series(void **state)
 {
 	(void)state;
-	CHECK(NEWEST_VERSION(""), NULL, IMAGE("1.10.0_10", NEWEST), IMAGE("1.10.0_9", GOES),
+	CHECK(NEWEST_VERSION(""), NULL, IMAGE("1.10.0_10", NEWEST), IMAGE("1.10.0_9", DELETE),
 	      IMAGE("1.10.0-1", NEWEST), IMAGE("1.10.0", NEWEST), IMAGE("2.0.0-rc10", NEWEST),
-	      IMAGE("1.10.0-dev", NEWEST), IMAGE("1.9.0-dev", GOES),
-	      IMAGE("1.11.0-dev.3", GOES));
+	      IMAGE("1.10.0-dev", NEWEST), IMAGE("1.9.0-dev", DELETE),
+	      IMAGE("1.11.0-dev.3", DELETE));
 }
 
 static void platform_tags(void **state)
@@ -193,7 +195,7 @@ static void prefixes_are_counted_separately(void **state)
 	CHECK("{\"rules\": [{\"name\": \"e\", \"tags\": [\"env*-*\"], \"keep\": "
 	      "{\"newest\": 1, \"per\": \"prefix\"}}]}",
 	      NULL, {"env-eu-3", 2, RETENTION_NEWEST, 0, 0},
-	      {"env-us-2", 3, RETENTION_NEWEST, 0, 0}, {"env-eu-2", 4, RETENTION_GOES, 0, 0});
+	      {"env-us-2", 3, RETENTION_NEWEST, 0, 0}, {"env-eu-2", 4, RETENTION_DELETE, 0, 0});
 }
 
 static void package_rules_precede_account_rules(void **state)
@@ -203,10 +205,10 @@ static void package_rules_precede_account_rules(void **state)
 	      "\"kinds\": [\"image\"], \"keep\": {\"newest\": 0}}]}",
 	      "{\"minimum_age\": \"3d\", \"fixed_tags\": [\"a1\"], \"rules\": [{\"name\": "
 	      "\"all\", \"tags\": [\"*\"], \"keep\": {\"newest\": 9}}]}",
-	      {"a4", 2, RETENTION_YOUNG, 0, 0}, {"a3", 4, RETENTION_GOES, 0, 0},
+	      {"a4", 2, RETENTION_YOUNG, 0, 0}, {"a3", 4, RETENTION_DELETE, 0, 0},
 	      {"b", 5, RETENTION_NEWEST, 0, 0},
 	      {"a2", 5, RETENTION_NEWEST, 0, RETENTION_ARTIFACT},
-	      {"a1", 6, RETENTION_FIXED, 0, 0});
+	      {"a1", 6, RETENTION_IMMUTABLE, 0, 0});
 }
 
 static void last_tagged_image_is_kept(void **state)
@@ -214,7 +216,7 @@ static void last_tagged_image_is_kept(void **state)
 	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"all\", \"tags\": [\"*\"], \"untagged\": true, "
 	      "\"keep\": {\"newest\": 0}}]}",
-	      NULL, {"", 2, RETENTION_GOES, 0, 0}, {"b", 4, RETENTION_GOES, 0, 0},
+	      NULL, {"", 2, RETENTION_DELETE, 0, 0}, {"b", 4, RETENTION_DELETE, 0, 0},
 	      {"a", 3, RETENTION_LAST, 0, 0});
 }
 
@@ -404,9 +406,9 @@ static void decisions_match_the_model(void **state)
 		for (size_t i = 0; i < c.count; i++) {
 			bool stays = model_keeps(a, &c, &image[i]);
 
-			if (stays != (image[i].why != RETENTION_GOES))
+			if (stays != (image[i].why != RETENTION_DELETE))
 				fail_msg("round %d: %s (%s)", round, image[i].tags,
-					 retention_why_words[image[i].why]);
+					 retention_reason_names[image[i].why]);
 			kept += stays;
 			gone += !stays;
 		}

@@ -98,15 +98,16 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 		rc = await_auth_changes_stopped(rq, &mode);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller's permissions");
-	create = auth_why_not_create(rq, a->login, &found.permissions);
-	manage = auth_why_not_owner(rq, a->login, s->role, s->restriction, SCOPE_ADMIN_ORG);
+	create = auth_create_denial_reason(rq, a->login, &found.permissions);
+	manage = auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
+					  SCOPE_ADMIN_ORG);
 	actions = json_object();
 	api_viewer_add(actions, "create_package", mode != NULL ? mode : create, NULL);
 	api_viewer_add(actions, "manage", mode != NULL ? mode : manage, NULL);
-	api_viewer_add(
-		actions, "read_audit_log",
-		auth_why_not_owner(rq, a->login, s->role, s->restriction, SCOPE_READ_AUDIT_LOG),
-		NULL);
+	api_viewer_add(actions, "read_audit_log",
+		       auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
+						SCOPE_READ_AUDIT_LOG),
+		       NULL);
 	json_object_set_new(
 		json, "viewer",
 		json_pack("{s:s?, s:o}", "role", roles[s->role], "actions", actions));

@@ -38,7 +38,7 @@ static int await_load_obstacles(struct request *rq, int64_t version, struct obst
 static const char *denial_reason(struct request *rq, const struct obstacles *o,
 				 enum action action)
 {
-	return o->mode != NULL ? o->mode : auth_why_not(rq, action);
+	return o->mode != NULL ? o->mode : auth_denial_reason(rq, action);
 }
 
 /* Some deletions are allowed only with a confirming parameter. */

@@ -121,8 +121,8 @@ static json_t *image_json(struct request *rq, const char *package,
 			 package, "id", (json_int_t)i->id, "name",
 			 digest_str(rq->arena, &i->digest), "tags", tags_json(i->tags),
 			 "pushed_at", time_json(rq, i->pushed_at), "pulled_at",
-			 time_json(rq, i->pulled_at), "deleted", i->why == RETENTION_GOES,
-			 "reason", retention_why_words[i->why], "rule",
+			 time_json(rq, i->pulled_at), "deleted", i->why == RETENTION_DELETE,
+			 "reason", retention_reason_names[i->why], "rule",
 			 i->rule != NULL ? i->rule->name : NULL, "tag", i->tag);
 }
 
@@ -148,9 +148,9 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 		if (p->below != 0 && image->id >= p->below)
 			continue;
 		last = image->id;
-		if (image->why == RETENTION_GOES)
+		if (image->why == RETENTION_DELETE)
 			to_delete[n++] = image;
-		if (image->why != RETENTION_GOES && !p->kept)
+		if (image->why != RETENTION_DELETE && !p->kept)
 			continue;
 		json_array_append_new(p->images, image_json(rq, name, image));
 		if (++p->listed % TURN_IMAGES == 0)

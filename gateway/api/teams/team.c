@@ -84,7 +84,7 @@ static int await_add_viewer(struct request *rq, enum team_power power, json_t *j
 	if (why == NULL && power < TEAM_MAINTAINS)
 		why = "You must be a maintainer of the team";
 	else if (why == NULL)
-		why = auth_why_not_scopes(rq, SCOPE_ADMIN_ORG);
+		why = auth_scope_denial_reason(rq, SCOPE_ADMIN_ORG);
 	actions = json_object();
 	api_viewer_add(actions, "manage", why, NULL);
 	json_object_set_new(json, "viewer", json_pack("{s:o}", "actions", actions));
