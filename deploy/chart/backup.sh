@@ -22,7 +22,7 @@ decode() {
 	printf %s "$rest"
 }
 
-# Everybody on the node may read arguments: the password is none.
+# Keeps the password out of the arguments, which are visible on the node.
 url=$PACKHOUSE_DATABASE_URL
 who=${url#*://}
 who=${who%%@*}
@@ -83,7 +83,7 @@ dump() {
 	has_data "$part" || fail "the database is empty; no dump was created or deleted"
 	mv "$part" "$file"
 	echo "created $(describe "$file")"
-	# An hour less: the one of so many days ago is a little younger.
+	# Subtract an hour, because the dump of exactly DAYS days ago is slightly younger than that.
 	find . -name '*.dump' -mmin "+$((DAYS * 1440 - 60))" -exec rm -fv {} +
 }
 
@@ -100,13 +100,13 @@ verify() {
 		fail "$file is a dump of another registry, and this one contains packages"
 }
 
-# statements FILE: one transaction, so that without its last word everything is as before. While it waits for a table,
-# everybody else does, too: it soon gives up, and the job is tried again. Nor does it wait for a client that is gone.
+# statements FILE: one transaction, which changes nothing without its final COMMIT. A waiting lock request blocks all
+# other sessions, so it times out soon and the job is retried. It also ends if the client disconnects.
 statements() {
 	echo "SET client_connection_check_interval = '1s'; SET client_min_messages = error;"
 	echo "BEGIN; SET LOCAL lock_timeout = '2s'; DROP SCHEMA public CASCADE; CREATE SCHEMA public;"
 	pg_restore --no-owner --file=- "$1" ||
-		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the dump cannot be read'; END \$\$;" # also amid rows
+		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the dump cannot be read'; END \$\$;" # even inside a COPY
 	echo "COMMIT;"
 }
 
