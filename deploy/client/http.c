@@ -255,7 +255,7 @@ json_t *http_result(const struct response *r)
 	http_check(r);
 	if (r->body.len == 0)
 		return NULL;
-	return parse_json(r->body.data, format("the response of %s", credentials()->origin));
+	return parse_json(r->body.data, format("the response from %s", credentials()->origin));
 }
 
 json_t *request(const char *method, const char *path, const json_t *body)
@@ -302,7 +302,7 @@ static json_t *next_page(const char **path, size_t *pages)
 	json_t *page = http_result(&r);
 
 	if (!json_is_array(page))
-		fail("the response of %s is not a list", credentials()->origin);
+		fail("the response from %s is not a list", credentials()->origin);
 	count_page(pages);
 	*path = r.next_page;
 	return page;

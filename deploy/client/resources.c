@@ -54,7 +54,7 @@ struct full_name split_package(const char *text)
 	if (name != text &&
 	    strcasecmp(without_scheme(text),
 		       format("%s/%s", without_scheme(credentials()->origin), name)) != 0)
-		fail("%s does not name the registry %s; give OWNER/NAME without a host", text,
+		fail("%s is not in the registry %s; give OWNER/NAME without a host", text,
 		     credentials()->origin);
 	return split_at_slash(name, "OWNER/NAME without a tag or digest, such as acme/web",
 			      ":@");

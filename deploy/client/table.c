@@ -87,8 +87,8 @@ const struct command command_table[] = {
 	 "shows the retention rules, protected tags and immutable tags", retention_show},
 	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
-	 "adds or replaces a rule that deletes the matching images; needs --keep, "
-	 "--pushed-within or --pulled-within",
+	 "adds or replaces a rule that deletes matching images unless --keep, "
+	 "--pushed-within or --pulled-within applies",
 	 retention_add},
 	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
 	 retention_remove},
@@ -98,8 +98,8 @@ const struct command command_table[] = {
 	 "for standard input",
 	 retention_set},
 	{"retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
-	 "lists the images that the stored rules or those in FILE delete, now or after "
-	 "DURATION; --kept adds the others",
+	 "lists images that the saved rules (or FILE) would delete now or after "
+	 "DURATION; --kept also lists kept images",
 	 retention_preview},
 
 	{"quota show TARGET", "shows the storage in use and its limits", quota_show},
@@ -110,8 +110,8 @@ const struct command command_table[] = {
 
 	{"webhook list TARGET", "lists webhooks", webhook_list},
 	{"webhook add TARGET URL [--event EVENT]… [--secret-file FILE]",
-	 "creates a webhook that sends JSON; the default event is package, and FILE `-` is a "
-	 "prompt or standard input",
+	 "creates a JSON webhook (default event: package); FILE `-` reads the secret "
+	 "from a prompt or standard input",
 	 webhook_add},
 	{"webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping},
 	{"webhook deliveries TARGET ID [--limit COUNT]",
@@ -131,8 +131,8 @@ const struct command command_table[] = {
 	 robot_remove},
 
 	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
-	 "lists the audit log of ORG, newest first; without ORG, your own log or, for a site "
-	 "administrator, the registry's",
+	 "lists ORG's audit log, newest first; without ORG, lists your own (site "
+	 "administrators get the registry's log)",
 	 audit_list},
 
 	{"user list [TEXT]", "lists all users, or those whose username or name contains TEXT",
@@ -161,8 +161,8 @@ const struct command command_table[] = {
 	{"org members ORG", "lists the members of an organization and their roles",
 	 org_members},
 	{"org join ORG USERNAME [--owner]",
-	 "makes a user a member of an organization, or an owner with --owner; without it, "
-	 "an owner is demoted",
+	 "adds a user to an organization, as an owner with --owner; without --owner, "
+	 "demotes an existing owner to member",
 	 org_join},
 	{"org leave ORG USERNAME",
 	 "removes a user from an organization, with all access that the membership granted",
@@ -184,8 +184,8 @@ const struct command command_table[] = {
 	{"team remove ORG/TEAM [--dry-run]", "deletes a team", team_remove},
 
 	{"token list [USERNAME]",
-	 "lists a user's tokens, without their secret values; the default is your own, or all "
-	 "for a site administrator",
+	 "lists a user's tokens, without secrets; without USERNAME, lists your own (site "
+	 "administrators get all tokens)",
 	 token_list},
 	{"token add USERNAME [--scope SCOPE]… [--note TEXT] [--days N]",
 	 "creates and prints a token, which is the password for `docker login`; the default "
@@ -206,13 +206,13 @@ const struct command command_table[] = {
 	 "permanently revokes delegations", delegation_revoke},
 
 	{"repo list OWNER",
-	 "lists an account's source repositories; a user's role may include the roles of "
-	 "the user's teams",
+	 "lists an account's source repositories and their roles; the role shown for a user "
+	 "may come from a team",
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; pushing an image whose source label is URL "
-	 "links its package",
+	 "creates or updates a source repository; pushing an image with the source label URL "
+	 "links its package to it",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},

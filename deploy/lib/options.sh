@@ -29,8 +29,8 @@ usage_up() {
 	cat <<TEXT
 usage: $up [OPTION]...
 
-Installs missing packages, builds Packhouse, and starts a registry on this machine: a private PostgreSQL server, the
-keeper, storage daemons and gateways. The options that define the registry are saved, so a later run needs only the
+Installs missing Debian packages, builds Packhouse, and starts a registry on this machine: a private PostgreSQL server,
+the keeper, storage daemons and gateways. The options that define the registry are saved, so a later run needs only the
 options that change. On a running registry, deploy/up starts stopped processes and applies the new build and options in
 a rolling restart, without failing a push or pull.
 

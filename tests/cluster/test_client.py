@@ -147,10 +147,11 @@ def test_journey_from_another_account(cluster, packhouse):
 
     rule = ("retention", "add", package, "pull requests", "--tag", "pr-*", "--pushed-within", "12h")
     preview = packhouse(*rule, "--dry-run")
-    assert old[:19] in preview and "0 images now, and 1 in total after the minimum age" in preview
+    summary = "0 images now, and 1 in total once all images reach the minimum age"
+    assert old[:19] in preview and summary in preview
     assert packhouse.json("retention", "show", package)["rules"] == []
     saved = packhouse(*rule, "--yes")
-    assert re.search(r"pr-1 +delete later ", saved) and "0 images now, and 1 in total after the minimum age" in saved
+    assert re.search(r"pr-1 +delete later ", saved) and summary in saved
     assert re.search(r"^pull requests +pr-\* .*pushed_within=12h", packhouse("retention", "show", package), flags=re.M)
 
     packhouse("version", "delete", package, "pr-1", "--yes")
@@ -404,7 +405,7 @@ def test_image_references_and_bare_digests_are_accepted(cluster, packhouse, owne
     assert packhouse.json("version", "view", f"{host}/{package}", short)["name"] == digest
     for too_short in (digest[:12], "abcdef1"):
         assert "at least 7 hexadecimal digits" in packhouse.error("version", "view", package, too_short)
-    assert "does not name the registry" in packhouse.error("package", "delete", f"other.invalid/{package}", "--yes")
+    assert "is not in the registry" in packhouse.error("package", "delete", f"other.invalid/{package}", "--yes")
 
     # A tag that resembles another version's digest selects the tagged version, also in a repeated deletion.
     tagged = push(owner, package, short)
@@ -488,7 +489,7 @@ def test_retention_set_names_the_patterns_that_it_removes(packhouse, owner):
     packhouse(*change, "--immutable", "v*", "--immutable", "r*", "--protect", "latest", "--yes")
     assert "no longer" not in packhouse(*change, "--minimum-age", "2d", "--dry-run")
     warning = packhouse.error(*change, "--immutable", "r*", "--no-protect")
-    assert "no longer make tags immutable: v*." in warning and "no longer make tags protected: latest." in warning
+    assert "removed from the immutable tags: v*." in warning and "removed from the protected tags: latest." in warning
     stored = packhouse.json(*change, "--no-immutable", "--yes")
     assert (stored["fixed_tags"], stored["protect"]) == ([], ["latest"])
 
@@ -575,7 +576,7 @@ def test_errors_name_what_was_not_found(packhouse, owner):
     (["status"], "on the server"),
     (["quota", "set", "a", "--size", "lots"], "expected a size"),
     (["api", "user", "-H", "A: b\r\nC: d"], "must be one line"),
-    (["api", "user", "-f", "a=1", "-f", "a[b]=2"], "one type for each key"),
+    (["api", "user", "-f", "a=1", "-f", "a[b]=2"], "without mixing these forms for one key"),
     (["login", "ftp://127.0.0.1"], "must be a URL such as"),
 ])
 def test_usage_errors(packhouse, words, message):

@@ -78,9 +78,9 @@ static void set_field(json_t *object, const char *key, json_t *value)
 			break;
 	}
 	if (*name == '\0' || *rest != '\0' || json_object_set(object, name, value) < 0)
-		usage_error(
-			"%s: expected KEY, KEY[SUBKEY] or KEY[], with one type for each key",
-			key);
+		usage_error("%s: expected KEY, KEY[SUBKEY] or KEY[], without mixing these "
+			    "forms for one key",
+			    key);
 }
 
 /* Adds the fields to `object`, or to the query of `path` if that is NULL. Returns the path. */

@@ -123,7 +123,7 @@ static const char *removed_patterns(const json_t *stored, const json_t *changes,
 			json_array_append(removed, pattern);
 	if (json_array_size(removed) == 0)
 		return "";
-	return format(" These patterns will no longer make tags %s: %s.", kind,
+	return format(" These patterns will be removed from the %s tags: %s.", kind,
 		      as_text(removed));
 }
 
@@ -147,8 +147,8 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 	if (option("--json") == NULL && json_array_size(later) > 0)
 		print_schedule(now, later);
 	summary = format(
-		"The retention settings of %s will delete %s now, and %zu in total after the "
-		"minimum age of %s.%s%s",
+		"The retention settings of %s will delete %s now, and %zu in total once all "
+		"images reach the minimum age of %s.%s%s",
 		operand(0), counted(json_array_size(now), "image"), json_array_size(later), age,
 		removed_patterns(stored, changes, "fixed_tags", "immutable"),
 		removed_patterns(stored, changes, "protect", "protected"));

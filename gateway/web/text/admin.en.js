@@ -22,7 +22,7 @@ const a = {
 	quota: "Quota",
 	rename: "Rename…",
 	renameTitle: (/** @type {string} */ login) => `Rename ${login}`,
-	renameWhy: "The name in image references changes. The old name redirects to this account, and no other account can take it.",
+	renameWhy: "Image references will use the new name. The old name redirects to this account, and no other account can take it.",
 	newName: "New name",
 	delete: "Delete…",
 };

@@ -26,7 +26,7 @@ const texts = {
 		revoke: (/** @type {number} */ n) => `Revoke ${n} ${n === 1 ? "delegation" : "delegations"}?`,
 	},
 	effect: {
-		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens, and may still control the servers that receive the webhooks and the images that the aliases point to.",
+		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control a webhook's receiving server or an alias's target package.",
 		revoke: "Tokens, webhooks, links and aliases stop working permanently. Retention rules may delete images that were held.",
 	},
 };

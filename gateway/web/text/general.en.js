@@ -3,7 +3,7 @@ const texts = {
 	profile: "Profile",
 	displayName: "Display name",
 	description: "Description",
-	renameWhy: "A site admin can change the name in image references under Administration → Organizations.",
+	renameWhy: "To change the organization name that appears in image references, a site admin must use Administration → Organizations.",
 	delete: "Delete this organization",
 	deleteWhy: "Permanently deletes the organization and all of its packages.",
 	deleteIt: "Delete organization…",

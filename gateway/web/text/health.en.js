@@ -17,7 +17,7 @@ const h = {
 	copiesFine: (/** @type {number} */ n) => `Every layer has ${plural(n, "replica", "replicas")}.`,
 	copiesOfRest: (/** @type {number} */ n) => `All layers except the lost ones have ${plural(n, "replica", "replicas")}.`,
 	copiesLeft: (/** @type {number} */ left, /** @type {number} */ all, /** @type {string} */ parts) =>
-		`Layers are missing replicas: ${left} of ${all} available (affected partitions: ${parts} of 16,384). `,
+		`Some layers have only ${left} of ${all} replicas available (affected partitions: ${parts} of 16,384). `,
 	beingCopied: "Repair is in progress.",
 	copiedWhenBack: "Repair starts when the disk is back online or has been replaced with an empty one.",
 	onlyReplica: "Some layers exist only on unreachable disks. Bring those disks back online: replacing them with empty ones loses these layers.",

@@ -25,7 +25,7 @@ const help = {
 	pullDigestFor: "Use that reference with `docker pull`, or after `FROM` in a Dockerfile.",
 
 	labels: "Describe an image",
-	labelsHow: "The package page shows metadata from the labels of the image tagged `latest`. Without that tag, it uses the highest release, or else the newest tag. Set the labels in your Dockerfile:",
+	labelsHow: "The package page shows metadata from the labels of the image tagged `latest`. Without that tag, it uses the tag with the highest release number (such as `1.2.3`), or else the newest tag. Set the labels in your Dockerfile:",
 	labelList: /** @type {[string, string][]} */ ([
 		["org.opencontainers.image.description", "A plain-text description of up to 512 characters"],
 		["org.opencontainers.image.licenses", "The license, such as `Apache-2.0`, in up to 256 characters"],

@@ -39,7 +39,7 @@ const i = {
 	verifies: "Does the provider verify email addresses?",
 	verifiesNo: "No: an email match needs confirmation",
 	verifiesYes: "Yes: an email match signs the user in",
-	verifiesWhy: "Choose Yes only if users cannot set an address that they do not own. Gitea and Forgejo allow that by default.",
+	verifiesWhy: "Choose Yes only if the provider makes users prove that they own their address. By default, Gitea and Forgejo do not.",
 	disabled: "Disabled",
 	disable: "Disable",
 	disableWhy: "All sessions and tokens obtained through this provider are revoked immediately.",

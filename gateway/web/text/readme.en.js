@@ -6,5 +6,5 @@ const readme = {
 	content: "Content",
 	hint: "GitHub Flavored Markdown. Overrides the README of a linked repository. Save an empty text to remove it.",
 	theirs: "The README changed while you were editing. It now reads:",
-	conflict: "Not saved. Merge the changes into your text, or save again to replace them.",
+	conflict: "Not saved. Merge the other changes into your text, or save again to overwrite them.",
 };

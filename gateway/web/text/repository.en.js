@@ -8,7 +8,7 @@ const texts = {
 	nameRule: "Use up to 100 letters, digits, periods, hyphens and underscores.",
 	description: "Description (optional)",
 	source: "Source URL (optional)",
-	sourceWhy: "Pushing an image with this URL in its org.opencontainers.image.source label links the package.",
+	sourceWhy: "Pushing an image with this URL in its org.opencontainers.image.source label links its package to this repository.",
 	sourceOwners: "Only owners of the organization can set the source URL.",
 	sourceTaken: "Another repository already has this URL.",
 	sourceRule: "Enter a URL such as https://github.com/acme/web.",

@@ -60,7 +60,7 @@ const s = {
 	transfer: "Transfer…",
 	transferWhy:
 		"The repository is unlinked, and permissions that do not apply under the new owner are removed. " +
-		"The old name keeps working for pulls only while you are an owner of the current namespace.",
+		"Pulls that use the old name keep working as long as you remain an owner of the old namespace.",
 	newOwner: "New owner",
 	noOtherOwner: "You do not belong to an organization that this package could be transferred to.",
 

@@ -44,7 +44,7 @@ static const char usage[] =
 	"      or from a GitHub-compatible API.\n"
 	"  sync --forges [--org LOGIN] [--dry-run] [--prune] [--removals N]\n"
 	"      Sync organizations with the GitHub, Gitea or GitLab servers listed in\n"
-	"      keeper.forges. --removals confirms up to N removals.\n"
+	"      keeper.forges. --removals allows up to N removals in this run.\n"
 	"  sync --status [--org LOGIN]\n"
 	"      Print the problems and warnings of the last forge sync.\n"
 	"  sync --export [--org LOGIN]\n"
