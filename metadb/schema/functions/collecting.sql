@@ -250,7 +250,7 @@ BEGIN
 END $$;
 
 -- If the keeper has not yet accounted for the blobs of a removed version, it recounts the whole package. The
--- placeholder rows that children_absent() creates and deletes have no blobs.
+-- temporary rows that children_absent() creates and deletes have no blobs.
 CREATE OR REPLACE FUNCTION manifest_blobs_go() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 DECLARE
 	ids bigint[] := ARRAY(SELECT g.id FROM gone g WHERE g.media_type <> '');

@@ -71,7 +71,7 @@ CREATE TABLE node (
 	out_from smallint NOT NULL DEFAULT 0,		-- its state before it was automatically marked out
 	key bytea,					-- its daemon's public key; NULL: it accepts all peers
 	next_key bytea,					-- its key after the next rotation
-	key_since timestamptz NOT NULL DEFAULT now(),	-- infinity: revoked, and `key` is a placeholder
+	key_since timestamptz NOT NULL DEFAULT now(),	-- infinity: revoked, and no process has `key`
 	filesystem bigint NOT NULL DEFAULT 0		-- equal for daemons that share their free space; 0: unknown
 ) WITH (fillfactor = 50);
 CREATE UNIQUE INDEX node_name ON node (name) WHERE retired_at IS NULL;
