@@ -9,8 +9,8 @@ namespace=namespaces/$(cat $account/namespace)
 url=$api/api/v1/$namespace/secrets
 secret=$2-$1
 
-# ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-ask() {
+# request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+request() {
 	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
 		Authorization: Bearer $(cat $account/token)
 	HEADER
@@ -18,36 +18,36 @@ ask() {
 	status=${answer##* }
 }
 
-refuse() {
+fail() {
 	echo "cannot $1; the Kubernetes API returned: $answer" >&2
 	exit 1
 }
 
-# is_there SECRET
-is_there() {
-	ask "$url/$1"
+# secret_exists SECRET
+secret_exists() {
+	request "$url/$1"
 	case $status in
 	200) ;;
 	404) return 1 ;;
-	*) refuse "read the Secret $1" ;;
+	*) fail "read the Secret $1" ;;
 	esac
 }
 
-# make KEY VALUE...: somebody else may have been faster, and theirs counts
-make() {
+# create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+create_secret() {
 	data=
 	while [ $# -gt 0 ]; do
 		data="$data${data:+, }\"$1\": \"$2\""
 		shift 2
 	done
-	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
 		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
 		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
 	JSON
 	case $status in
 	201) echo "created the Secret $secret" ;;
 	409) echo "the Secret $secret already exists" ;;
-	*) refuse "create the Secret $secret" ;;
+	*) fail "create the Secret $secret" ;;
 	esac
 }
 
@@ -59,35 +59,35 @@ random_word() { head -c 24 /dev/urandom | od -An -v -tx1 | tr -d ' \n'; }
 case $1 in
 database)
 	password=$(random_word)
-	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
 	;;
 database-pod)
 	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
 	revision=$(field updateRevision)
 	pod=$api/api/v1/$namespace/pods/$2-database-0
-	ask "$pod"
+	request "$pod"
 	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
 		echo "deleting the outdated pod $2-database-0: status $status"
 	fi
 	;;
 cluster)
 	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
 	;;
 encryption)
-	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
 	;;
 admin)
-	if is_there "$secret"; then
+	if secret_exists "$secret"; then
 		echo "the Secret $secret already exists"
 		exit
 	fi
 	packhouse-metadb migrate --wait 10m
-	# Who is interrupted begins again with the same token.
+	# An interrupted run continues with the same token.
 	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
 	packhouse-metadb admin-token --login site-admin --file /tmp/token
-	make login site-admin token "$(cat /tmp/token)"
+	create_secret login site-admin token "$(cat /tmp/token)"
 	;;
 esac

@@ -1062,7 +1062,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-c14d7148 # a Job is immutable
+  name: packhouse-setup-43424b42 # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
@@ -1115,8 +1115,8 @@ spec:
           url=$api/api/v1/$namespace/secrets
           secret=$2-$1
           
-          # ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-          ask() {
+          # request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+          request() {
           	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
           		Authorization: Bearer $(cat $account/token)
           	HEADER
@@ -1124,36 +1124,36 @@ spec:
           	status=${answer##* }
           }
           
-          refuse() {
+          fail() {
           	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
-          # is_there SECRET
-          is_there() {
-          	ask "$url/$1"
+          # secret_exists SECRET
+          secret_exists() {
+          	request "$url/$1"
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "read the Secret $1" ;;
+          	*) fail "read the Secret $1" ;;
           	esac
           }
           
-          # make KEY VALUE...: somebody else may have been faster, and theirs counts
-          make() {
+          # create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+          create_secret() {
           	data=
           	while [ $# -gt 0 ]; do
           		data="$data${data:+, }\"$1\": \"$2\""
           		shift 2
           	done
-          	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+          	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
           		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
           	201) echo "created the Secret $secret" ;;
           	409) echo "the Secret $secret already exists" ;;
-          	*) refuse "create the Secret $secret" ;;
+          	*) fail "create the Secret $secret" ;;
           	esac
           }
           
@@ -1165,36 +1165,36 @@ spec:
           case $1 in
           database)
           	password=$(random_word)
-          	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+          	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
           	;;
           database-pod)
           	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-          	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+          	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
           	revision=$(field updateRevision)
           	pod=$api/api/v1/$namespace/pods/$2-database-0
-          	ask "$pod"
+          	request "$pod"
           	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-          		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+          		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
           		echo "deleting the outdated pod $2-database-0: status $status"
           	fi
           	;;
           cluster)
           	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-          	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+          	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
           	;;
           encryption)
-          	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+          	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
           	;;
           admin)
-          	if is_there "$secret"; then
+          	if secret_exists "$secret"; then
           		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
-          	# Who is interrupted begins again with the same token.
+          	# An interrupted run continues with the same token.
           	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
           	packhouse-metadb admin-token --login site-admin --file /tmp/token
-          	make login site-admin token "$(cat /tmp/token)"
+          	create_secret login site-admin token "$(cat /tmp/token)"
           	;;
           esac
         - setup
@@ -1228,8 +1228,8 @@ spec:
           url=$api/api/v1/$namespace/secrets
           secret=$2-$1
           
-          # ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-          ask() {
+          # request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+          request() {
           	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
           		Authorization: Bearer $(cat $account/token)
           	HEADER
@@ -1237,36 +1237,36 @@ spec:
           	status=${answer##* }
           }
           
-          refuse() {
+          fail() {
           	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
-          # is_there SECRET
-          is_there() {
-          	ask "$url/$1"
+          # secret_exists SECRET
+          secret_exists() {
+          	request "$url/$1"
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "read the Secret $1" ;;
+          	*) fail "read the Secret $1" ;;
           	esac
           }
           
-          # make KEY VALUE...: somebody else may have been faster, and theirs counts
-          make() {
+          # create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+          create_secret() {
           	data=
           	while [ $# -gt 0 ]; do
           		data="$data${data:+, }\"$1\": \"$2\""
           		shift 2
           	done
-          	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+          	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
           		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
           	201) echo "created the Secret $secret" ;;
           	409) echo "the Secret $secret already exists" ;;
-          	*) refuse "create the Secret $secret" ;;
+          	*) fail "create the Secret $secret" ;;
           	esac
           }
           
@@ -1278,36 +1278,36 @@ spec:
           case $1 in
           database)
           	password=$(random_word)
-          	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+          	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
           	;;
           database-pod)
           	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-          	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+          	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
           	revision=$(field updateRevision)
           	pod=$api/api/v1/$namespace/pods/$2-database-0
-          	ask "$pod"
+          	request "$pod"
           	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-          		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+          		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
           		echo "deleting the outdated pod $2-database-0: status $status"
           	fi
           	;;
           cluster)
           	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-          	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+          	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
           	;;
           encryption)
-          	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+          	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
           	;;
           admin)
-          	if is_there "$secret"; then
+          	if secret_exists "$secret"; then
           		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
-          	# Who is interrupted begins again with the same token.
+          	# An interrupted run continues with the same token.
           	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
           	packhouse-metadb admin-token --login site-admin --file /tmp/token
-          	make login site-admin token "$(cat /tmp/token)"
+          	create_secret login site-admin token "$(cat /tmp/token)"
           	;;
           esac
         - setup
@@ -1341,8 +1341,8 @@ spec:
           url=$api/api/v1/$namespace/secrets
           secret=$2-$1
           
-          # ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-          ask() {
+          # request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+          request() {
           	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
           		Authorization: Bearer $(cat $account/token)
           	HEADER
@@ -1350,36 +1350,36 @@ spec:
           	status=${answer##* }
           }
           
-          refuse() {
+          fail() {
           	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
-          # is_there SECRET
-          is_there() {
-          	ask "$url/$1"
+          # secret_exists SECRET
+          secret_exists() {
+          	request "$url/$1"
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "read the Secret $1" ;;
+          	*) fail "read the Secret $1" ;;
           	esac
           }
           
-          # make KEY VALUE...: somebody else may have been faster, and theirs counts
-          make() {
+          # create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+          create_secret() {
           	data=
           	while [ $# -gt 0 ]; do
           		data="$data${data:+, }\"$1\": \"$2\""
           		shift 2
           	done
-          	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+          	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
           		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
           	201) echo "created the Secret $secret" ;;
           	409) echo "the Secret $secret already exists" ;;
-          	*) refuse "create the Secret $secret" ;;
+          	*) fail "create the Secret $secret" ;;
           	esac
           }
           
@@ -1391,36 +1391,36 @@ spec:
           case $1 in
           database)
           	password=$(random_word)
-          	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+          	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
           	;;
           database-pod)
           	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-          	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+          	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
           	revision=$(field updateRevision)
           	pod=$api/api/v1/$namespace/pods/$2-database-0
-          	ask "$pod"
+          	request "$pod"
           	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-          		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+          		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
           		echo "deleting the outdated pod $2-database-0: status $status"
           	fi
           	;;
           cluster)
           	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-          	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+          	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
           	;;
           encryption)
-          	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+          	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
           	;;
           admin)
-          	if is_there "$secret"; then
+          	if secret_exists "$secret"; then
           		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
-          	# Who is interrupted begins again with the same token.
+          	# An interrupted run continues with the same token.
           	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
           	packhouse-metadb admin-token --login site-admin --file /tmp/token
-          	make login site-admin token "$(cat /tmp/token)"
+          	create_secret login site-admin token "$(cat /tmp/token)"
           	;;
           esac
         - setup
@@ -1454,8 +1454,8 @@ spec:
           url=$api/api/v1/$namespace/secrets
           secret=$2-$1
           
-          # ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-          ask() {
+          # request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+          request() {
           	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
           		Authorization: Bearer $(cat $account/token)
           	HEADER
@@ -1463,36 +1463,36 @@ spec:
           	status=${answer##* }
           }
           
-          refuse() {
+          fail() {
           	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
-          # is_there SECRET
-          is_there() {
-          	ask "$url/$1"
+          # secret_exists SECRET
+          secret_exists() {
+          	request "$url/$1"
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "read the Secret $1" ;;
+          	*) fail "read the Secret $1" ;;
           	esac
           }
           
-          # make KEY VALUE...: somebody else may have been faster, and theirs counts
-          make() {
+          # create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+          create_secret() {
           	data=
           	while [ $# -gt 0 ]; do
           		data="$data${data:+, }\"$1\": \"$2\""
           		shift 2
           	done
-          	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+          	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
           		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
           	201) echo "created the Secret $secret" ;;
           	409) echo "the Secret $secret already exists" ;;
-          	*) refuse "create the Secret $secret" ;;
+          	*) fail "create the Secret $secret" ;;
           	esac
           }
           
@@ -1504,36 +1504,36 @@ spec:
           case $1 in
           database)
           	password=$(random_word)
-          	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+          	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
           	;;
           database-pod)
           	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-          	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+          	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
           	revision=$(field updateRevision)
           	pod=$api/api/v1/$namespace/pods/$2-database-0
-          	ask "$pod"
+          	request "$pod"
           	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-          		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+          		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
           		echo "deleting the outdated pod $2-database-0: status $status"
           	fi
           	;;
           cluster)
           	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-          	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+          	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
           	;;
           encryption)
-          	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+          	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
           	;;
           admin)
-          	if is_there "$secret"; then
+          	if secret_exists "$secret"; then
           		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
-          	# Who is interrupted begins again with the same token.
+          	# An interrupted run continues with the same token.
           	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
           	packhouse-metadb admin-token --login site-admin --file /tmp/token
-          	make login site-admin token "$(cat /tmp/token)"
+          	create_secret login site-admin token "$(cat /tmp/token)"
           	;;
           esac
         - setup
@@ -1568,8 +1568,8 @@ spec:
           url=$api/api/v1/$namespace/secrets
           secret=$2-$1
           
-          # ask ARGUMENT...: sets answer and status. No token among the arguments, which everybody on the node may read.
-          ask() {
+          # request ARGUMENT...: sets answer and status. Keeps the token out of the arguments, which are visible on the node.
+          request() {
           	answer=$(curl -sS -m 30 --cacert $account/ca.crt -H @/dev/fd/3 -w ' %{http_code}' "$@" 3<<-HEADER
           		Authorization: Bearer $(cat $account/token)
           	HEADER
@@ -1577,36 +1577,36 @@ spec:
           	status=${answer##* }
           }
           
-          refuse() {
+          fail() {
           	echo "cannot $1; the Kubernetes API returned: $answer" >&2
           	exit 1
           }
           
-          # is_there SECRET
-          is_there() {
-          	ask "$url/$1"
+          # secret_exists SECRET
+          secret_exists() {
+          	request "$url/$1"
           	case $status in
           	200) ;;
           	404) return 1 ;;
-          	*) refuse "read the Secret $1" ;;
+          	*) fail "read the Secret $1" ;;
           	esac
           }
           
-          # make KEY VALUE...: somebody else may have been faster, and theirs counts
-          make() {
+          # create_secret KEY VALUE...: keeps a Secret that another job has created meanwhile
+          create_secret() {
           	data=
           	while [ $# -gt 0 ]; do
           		data="$data${data:+, }\"$1\": \"$2\""
           		shift 2
           	done
-          	ask -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
+          	request -H 'Content-Type: application/json' --data-binary @- "$url" <<-JSON
           		{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "$secret",
           		"labels": {"app.kubernetes.io/name": "packhouse"}}, "stringData": {$data}}
           	JSON
           	case $status in
           	201) echo "created the Secret $secret" ;;
           	409) echo "the Secret $secret already exists" ;;
-          	*) refuse "create the Secret $secret" ;;
+          	*) fail "create the Secret $secret" ;;
           	esac
           }
           
@@ -1618,36 +1618,36 @@ spec:
           case $1 in
           database)
           	password=$(random_word)
-          	make password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
+          	create_secret password "$password" url "postgresql://packhouse:$password@$secret:5432/packhouse"
           	;;
           database-pod)
           	# A StatefulSet does not replace a pod that is not ready, so a rollback would leave a broken one in place.
-          	ask "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
+          	request "$api/apis/apps/v1/$namespace/statefulsets/$2-database"
           	revision=$(field updateRevision)
           	pod=$api/api/v1/$namespace/pods/$2-database-0
-          	ask "$pod"
+          	request "$pod"
           	if [ -n "$revision" ] && [ "$status" = 200 ] && [ "$(field controller-revision-hash)" != "$revision" ]; then
-          		ask -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
+          		request -X DELETE --json "{\"preconditions\": {\"uid\": \"$(field uid)\"}}" "$pod"
           		echo "deleting the outdated pod $2-database-0: status $status"
           	fi
           	;;
           cluster)
           	public=$(packhouse-metadb key --cluster.key_file=/tmp/keeper.key)
-          	make keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
+          	create_secret keeper.key "$(tr '\n' ' ' </tmp/keeper.key)" keeper_keys "$public" token "$(random_word)"
           	;;
           encryption)
-          	make keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
+          	create_secret keys "$(head -c 32 /dev/urandom | od -An -v -tx1 | tr -d ' \n')"
           	;;
           admin)
-          	if is_there "$secret"; then
+          	if secret_exists "$secret"; then
           		echo "the Secret $secret already exists"
           		exit
           	fi
           	packhouse-metadb migrate --wait 10m
-          	# Who is interrupted begins again with the same token.
+          	# An interrupted run continues with the same token.
           	[ -s /tmp/token ] || packhouse-metadb admin-token --new >/tmp/token
           	packhouse-metadb admin-token --login site-admin --file /tmp/token
-          	make login site-admin token "$(cat /tmp/token)"
+          	create_secret login site-admin token "$(cat /tmp/token)"
           	;;
           esac
         - setup
