@@ -21,7 +21,7 @@ TAKES_LONG = True
 
 DAEMONS = ("storage-1", "storage-2", "storage-3")
 HERE = "10.77.0.1"  # another address of this machine
-# What a client of ZeroMQ says first: its signature, version 3.0, and how it wants to speak.
+# A ZeroMQ client's greeting: its signature, version 3.0 and the security mechanism.
 GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00%s" + bytes(32)
 READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
 
@@ -35,8 +35,8 @@ def cluster(start_cluster):
     made.stop()
 
 
-def let_others_in():
-    """What opens a cluster to other machines; without a network of their own tests only ask for keys."""
+def expose_cluster():
+    """These options expose a cluster to other machines. Without a private network, tests only enable keys."""
     if not may_lay():
         return ["--keys"]
     run("ip", "address", "add", f"{HERE}/32", "dev", "lo")
@@ -54,7 +54,7 @@ def addresses(cluster):
     return [(host, int(port)) for host, port in (text.rsplit(":", 1) for text in texts)]
 
 
-def speaks_without_key(address):
+def accepts_without_key(address):
     """Is a client without a key answered, beyond the greeting?"""
     with socket.create_connection(address, timeout=120) as client:
         heard = b""
@@ -79,7 +79,7 @@ def has_keys(cluster, name):
     return "cluster.keeper_keys" in (cluster.dir / f"run/{name}.started").read_text(encoding="utf-8")
 
 
-def miss_a_copy(cluster, user, up):
+def miss_a_replica(cluster, user, up):
     """The last daemon without a key stands still: what is pushed then, it can only get from those with keys.
 
     deploy/up waits meanwhile. If it was faster than this test, there is no such daemon any more.
@@ -99,16 +99,16 @@ def miss_a_copy(cluster, user, up):
 
 
 def test_keys_are_enabled_without_downtime(cluster, user):
-    """Also when the last daemon without one lacks copies. The keeper's own key is replaced, too."""
-    assert all(map(speaks_without_key, addresses(cluster)))
+    """Even if the last daemon without a key lacks replicas. The keeper's own key is replaced too."""
+    assert all(map(accepts_without_key, addresses(cluster)))
     before, keeper = cluster.pid("gateway-1"), cluster.metadb("key")
     with Load(user, clients=2, largest=300_000, kind=Resting) as load, ThreadPoolExecutor(1) as beside:
         load.await_more(pushed=3, pulled=3)
-        words = (ROOT / "deploy/up", *cluster.common, *let_others_in(), "--new-keeper-key")
+        words = (ROOT / "deploy/up", *cluster.common, *expose_cluster(), "--new-keeper-key")
         up = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True)
         said = beside.submit(up.communicate, timeout=1800)
-        miss_a_copy(cluster, user, up)
+        miss_a_replica(cluster, user, up)
         said = said.result()[0]
         assert up.returncode == 0, said
         load.await_more(pushed=3, pulled=3)
@@ -125,7 +125,7 @@ def test_keys_are_enabled_without_downtime(cluster, user):
 def test_peer_without_a_key_is_rejected(cluster):
     places = addresses(cluster)
     assert len(places) == 7 and (not may_lay() or {host for host, _ in places} == {HERE})
-    assert not any(map(speaks_without_key, places))
+    assert not any(map(accepts_without_key, places))
     assert "metadb.open" not in cluster.ports()
 
 
@@ -214,7 +214,7 @@ def test_revoked_key_is_rejected_on_open_connections(cluster, user):
 
 
 def test_daemon_with_a_revoked_key_counts_as_unreachable(cluster, user):
-    """Nobody waits for it. With another key, and the token, it takes part again."""
+    """No request waits for it. With a new key and the token, it rejoins."""
     wait_for("the gateway does not reach all", lambda: reached(cluster) == 6)  # or 4 may be others than are meant
     keys = {line.split()[3]: line.split()[0] for line in cluster.metadb("key", "list").splitlines()}
     cluster.metadb("key", "revoke", keys["storage-3"])
@@ -248,13 +248,13 @@ def test_all_keys_are_rotated_without_downtime(cluster, user):
 
 
 def test_keys_are_disabled_without_downtime(cluster, user):
-    """What a daemon missed in its restart comes from those that still want to see a key."""
+    """Chunks that a daemon missed during its restart come from daemons that still require a key."""
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)
         run(ROOT / "deploy/up", *cluster.common, "--no-keys", timeout=900)
         load.await_more(pushed=3, pulled=3)
     assert load.counts()["refused"] == 0
-    assert all(map(speaks_without_key, addresses(cluster)))
+    assert all(map(accepts_without_key, addresses(cluster)))
     load.pull_everything()
     wait_until_whole(cluster)
     assert_clean(cluster)

@@ -29,7 +29,7 @@ pytestmark = pytest.mark.skipif(not RELEASED, reason="tests/soak/upgrade builds 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(openapi, "check", lambda *_: None)  # today's description is not of released answers
+        patch.setattr(openapi, "check", lambda *_: None)  # the current schema does not apply to released gateways
         with patch.context() as start:
             start.setattr(harness.cluster, "ROOT", pathlib.Path(RELEASED))
             unknown = {"database.stall_timeout": None, "cluster.peer_timeout": None}  # to the releases

@@ -4,7 +4,8 @@ import shutil
 
 
 class Beside:
-    """One more daemon, with the settings of storage-3 but for its name, its folder below data/, and these flags."""
+    """An extra daemon with the settings of storage-3, except for its name, its directory below data/ and these
+    flags."""
 
     def __init__(self, cluster, name, folder, flags=()):
         self.folder = cluster.dir / "data" / folder
