@@ -107,15 +107,15 @@ static const char *check_paused(const struct layout *l)
 					  : NULL;
 }
 
-int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a,
-		   struct silence *out)
+int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct arena *a,
+			 struct mark_out *out)
 {
 	bool *missing = arena_alloc(a, l->nodes * sizeof(*missing) + 1);
 	const struct layout_node *first = NULL;
 	bool counted = true;
 	int rc = 0;
 
-	*out = (struct silence){.out = arena_alloc(a, l->nodes * sizeof(uint16_t) + 1)};
+	*out = (struct mark_out){.out = arena_alloc(a, l->nodes * sizeof(uint16_t) + 1)};
 	for (size_t i = 0; i < l->nodes; i++) {
 		const struct layout_node *n = &l->node[i];
 

@@ -8,7 +8,7 @@
 
 #include "metadb/cluster/layout.h"
 
-struct silence {
+struct mark_out {
 	uint16_t *out; /* IDs of the nodes to mark out now, in the arena */
 	size_t count;
 	const char *first;   /* the name of a node that is past the timeout, or NULL */
@@ -16,8 +16,8 @@ struct silence {
 };
 
 /* Pure, and as expensive as a plan. An out_after_ms of 0 disables marking out. */
-int layout_silence(const struct layout *l, int64_t out_after_ms, struct arena *a,
-		   struct silence *out) MUST_CHECK;
+int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct arena *a,
+			 struct mark_out *out) MUST_CHECK;
 
 /*
  * Called every `interval_ms` by a keeper that reaches most daemons. Adds to the downtime of the

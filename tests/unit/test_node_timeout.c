@@ -19,7 +19,7 @@ struct scene {
 	struct arena *arena;
 	struct layout_node node[NODES];
 	struct layout layout;
-	struct silence found;
+	struct mark_out found;
 };
 
 /* Eight disks in one zone, each on its own host, with three replicas. */
@@ -51,21 +51,21 @@ static void end(struct scene *s)
 	arena_free(s->arena);
 }
 
-static void silence(struct scene *s, int node, int64_t ms)
+static void set_unreachable(struct scene *s, int node, int64_t ms)
 {
 	s->node[node].reachable = false;
 	s->node[node].since_heartbeat_ms = s->node[node].downtime_ms = ms;
 }
 
-static size_t judge(struct scene *s)
+static size_t evaluate(struct scene *s)
 {
-	assert_int_equal(layout_silence(&s->layout, HALF_HOUR, s->arena, &s->found), 0);
+	assert_int_equal(layout_plan_mark_out(&s->layout, HALF_HOUR, s->arena, &s->found), 0);
 	return s->found.count;
 }
 
 static void expect(struct scene *s, const char *why)
 {
-	assert_int_equal(judge(s), 0);
+	assert_int_equal(evaluate(s), 0);
 	assert_non_null(s->found.held_by);
 	assert_string_equal(s->found.held_by, why);
 }
@@ -76,15 +76,15 @@ static void lost_disk_is_marked_out(void **state)
 
 	(void)state;
 	begin(&s);
-	assert_int_equal(judge(&s), 0);
-	silence(&s, 2, HALF_HOUR - 1);
-	assert_int_equal(judge(&s), 0);
+	assert_int_equal(evaluate(&s), 0);
+	set_unreachable(&s, 2, HALF_HOUR - 1);
+	assert_int_equal(evaluate(&s), 0);
 	assert_null(s.found.held_by);
-	silence(&s, 2, HALF_HOUR);
-	assert_int_equal(judge(&s), 1);
+	set_unreachable(&s, 2, HALF_HOUR);
+	assert_int_equal(evaluate(&s), 1);
 	assert_int_equal(s.found.out[0], 3);
 	assert_null(s.found.held_by);
-	assert_int_equal(layout_silence(&s.layout, 0, s.arena, &s.found), 0);
+	assert_int_equal(layout_plan_mark_out(&s.layout, 0, s.arena, &s.found), 0);
 	assert_int_equal(s.found.count, 0);
 	end(&s);
 }
@@ -97,9 +97,9 @@ static void lost_host_is_marked_out(void **state)
 	(void)state;
 	begin(&s);
 	s.node[4].host = s.node[5].host = "m";
-	silence(&s, 4, HALF_HOUR);
-	silence(&s, 5, HALF_HOUR);
-	assert_int_equal(judge(&s), 2);
+	set_unreachable(&s, 4, HALF_HOUR);
+	set_unreachable(&s, 5, HALF_HOUR);
+	assert_int_equal(evaluate(&s), 2);
 	s.node[5].bytes += 400000;
 	expect(&s, "more than a quarter of the storage capacity is unreachable");
 	end(&s);
@@ -111,14 +111,14 @@ static void two_lost_hosts_are_not_marked_out(void **state)
 
 	(void)state;
 	begin(&s);
-	silence(&s, 1, HALF_HOUR);
-	silence(&s, 6, 20000);
+	set_unreachable(&s, 1, HALF_HOUR);
+	set_unreachable(&s, 6, 20000);
 	expect(&s, "storage daemons on other hosts are also unreachable");
 	/* The other one is out, but not made up for. */
 	s.node[6].state = NODE_OUT;
 	expect(&s, "storage daemons on other hosts are also unreachable");
 	s.node[6].reachable = true;
-	assert_int_equal(judge(&s), 1);
+	assert_int_equal(evaluate(&s), 1);
 	end(&s);
 }
 
@@ -129,8 +129,8 @@ static void a_dead_rack_moves_nothing(void **state)
 	(void)state;
 	begin(&s);
 	s.node[0].zone = s.node[1].zone = "rack";
-	silence(&s, 0, 2 * HALF_HOUR);
-	silence(&s, 1, 2 * HALF_HOUR);
+	set_unreachable(&s, 0, 2 * HALF_HOUR);
+	set_unreachable(&s, 1, 2 * HALF_HOUR);
 	expect(&s, "its entire zone is unreachable");
 	assert_string_equal(s.found.first, "a");
 	end(&s);
@@ -142,7 +142,7 @@ static void remaining_disks_need_free_space(void **state)
 
 	(void)state;
 	begin(&s);
-	silence(&s, 0, HALF_HOUR);
+	set_unreachable(&s, 0, HALF_HOUR);
 	for (int i = 0; i < NODES; i++)
 		s.node[i].used = 840000;
 	expect(&s, "no eligible storage daemon has enough free space for more replicas");
@@ -160,7 +160,7 @@ static void operator_can_pause_marking_out(void **state)
 
 	(void)state;
 	begin(&s);
-	silence(&s, 0, HALF_HOUR);
+	set_unreachable(&s, 0, HALF_HOUR);
 	s.layout.out_paused = true;
 	expect(&s, "an operator has paused automatic marking out");
 	s.layout.out_paused = false;
@@ -173,7 +173,7 @@ static void operator_can_pause_marking_out(void **state)
 	s.layout.older_release = "storage-1";
 	expect(&s, "some processes still run an older release");
 	s.layout.older_release = NULL;
-	assert_int_equal(judge(&s), 1);
+	assert_int_equal(evaluate(&s), 1);
 	end(&s);
 }
 
@@ -184,7 +184,7 @@ static void only_downtime_observed_by_a_keeper_counts(void **state)
 
 	(void)state;
 	begin(&s);
-	silence(&s, 0, 10 * HALF_HOUR);
+	set_unreachable(&s, 0, 10 * HALF_HOUR);
 	s.node[0].downtime_ms = HALF_HOUR - 1;
 	expect(&s, "its downtime counts toward keeper.out_after only while a keeper is in "
 		   "contact with a majority of the other daemons");

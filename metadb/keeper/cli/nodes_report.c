@@ -15,10 +15,11 @@
 static void explain_not_marked_out(const struct layout *l, char text[HELD_MAX])
 {
 	struct arena *a = arena_new();
-	struct silence s;
+	struct mark_out s;
 
 	text[0] = '\0';
-	if (layout_silence(l, settings()->keeper_out_after, a, &s) == 0 && s.held_by != NULL)
+	if (layout_plan_mark_out(l, settings()->keeper_out_after, a, &s) == 0 &&
+	    s.held_by != NULL)
 		snprintf(text, HELD_MAX, "%s is unreachable but has not been marked out: %s",
 			 s.first, s.held_by);
 	arena_free(a);

@@ -20,7 +20,7 @@
 struct timeout_check {
 	const struct layout *layout;
 	struct arena *arena;
-	struct silence silence;
+	struct mark_out mark_out;
 	int rc;
 };
 
@@ -28,7 +28,8 @@ static void run_timeout_check(void *arg)
 {
 	struct timeout_check *j = arg;
 
-	j->rc = layout_silence(j->layout, settings()->keeper_out_after, j->arena, &j->silence);
+	j->rc = layout_plan_mark_out(j->layout, settings()->keeper_out_after, j->arena,
+				     &j->mark_out);
 }
 
 /* A keeper on the minority side of a network partition must not judge the other side. */
@@ -70,7 +71,7 @@ static int await_count_downtime(struct keeper *k)
 	return rc;
 }
 
-static int await_mark_out(struct keeper *k, const struct silence *s)
+static int await_mark_out(struct keeper *k, const struct mark_out *s)
 {
 	int rc = await_nodes_mark_out(k->db, s->out, s->count, settings()->keeper_out_after);
 
@@ -91,11 +92,11 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 	await_work(k->planner, "the check for daemons to mark out", run_timeout_check, &j);
 	if (j.rc < 0)
 		return j.rc;
-	metric_set_why(M_KEEPER_OUT_HELD, j.silence.held_by);
-	if (j.silence.held_by != k->out_held_by && j.silence.held_by != NULL)
+	metric_set_why(M_KEEPER_OUT_HELD, j.mark_out.held_by);
+	if (j.mark_out.held_by != k->out_held_by && j.mark_out.held_by != NULL)
 		log_warn("a storage daemon has been unreachable for longer than "
 			 "keeper.out_after but cannot be marked out",
-			 "name=%s why=\"%s\"", j.silence.first, j.silence.held_by);
-	k->out_held_by = j.silence.held_by;
-	return j.silence.count > 0 ? await_mark_out(k, &j.silence) : 0;
+			 "name=%s why=\"%s\"", j.mark_out.first, j.mark_out.held_by);
+	k->out_held_by = j.mark_out.held_by;
+	return j.mark_out.count > 0 ? await_mark_out(k, &j.mark_out) : 0;
 }
