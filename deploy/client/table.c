@@ -211,8 +211,8 @@ const struct command command_table[] = {
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; pushing an image with the source label URL "
-	 "links its package to it",
+	 "creates or updates a source repository; pushing an image whose source label is URL "
+	 "links its package",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},
