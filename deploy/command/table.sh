@@ -9,7 +9,7 @@ list_commands() {
 up [OPTION]…
 	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
 up --from DIR
-	switches a registry that deploy/up created in DIR to the installed package, without moving its data
+	switches the registry in DIR from deploy/up to the installed Debian package, without moving its data
 down [--purge]
 	stops the registry until the next `packhouse up`; --purge also deletes all of its data
 status
@@ -25,7 +25,7 @@ backup DIR [--disks] [--keep DAYS]
 restore FROM [--port N] [--no-build] [--no-install] [--build-dir DIR]
 	restores the database from a backup, along with any missing configuration and layers; `-` reads standard input
 invite [--keeper] [--again] [--hours N] [--out FILE]
-	prints an invitation for `packhouse join`; --keeper: the host will run a keeper; --again: it has already joined
+	prints an invitation for `packhouse join`; --keeper adds a keeper; --again is for a host that already joined
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
 	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
 leave [HOST]
