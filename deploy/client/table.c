@@ -25,8 +25,8 @@ const struct command command_table[] = {
 	{"package unlink OWNER/NAME",
 	 "removes the link between a package and its source repository", package_unlink},
 	{"package rename OWNER/NAME NEW",
-	 "renames a package to OWNER/NEW; NEW may include `OWNER/`, and pulls by the old "
-	 "name keep working",
+	 "renames a package within its namespace; `OWNER/` is optional in NEW; pulls by the "
+	 "old name keep working",
 	 package_rename},
 	{"package transfer OWNER/NAME NEW-OWNER [--dry-run]",
 	 "transfers a package to another user or organization", package_transfer},
@@ -206,13 +206,13 @@ const struct command command_table[] = {
 	 "permanently revokes delegations", delegation_revoke},
 
 	{"repo list OWNER",
-	 "lists an account's source repositories and their roles; the role shown for a user "
+	 "lists an account's source repositories and who has which role; a user's role "
 	 "may come from a team",
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; pushing an image whose source label is URL "
-	 "links its package",
+	 "creates or updates a source repository; pushing an image with the source label URL "
+	 "links the package to it",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},

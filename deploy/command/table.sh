@@ -9,7 +9,7 @@ list_commands() {
 up [OPTION]…
 	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
 up --from DIR
-	switches the registry in DIR from deploy/up to the installed Debian package, without moving its data
+	turns the registry that deploy/up started in DIR into a service of the Debian package; the data is not moved
 down [--purge]
 	stops the registry until the next `packhouse up`; --purge also deletes all of its data
 status
@@ -19,13 +19,13 @@ logs [PROCESS]… [--follow] [--problems] [--lines N]
 import SOURCE… [--to OWNER] [--login FILE] [--kind WORD] [--api URL] [--create-users] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--no-build] [--no-install] [--build-dir DIR]
-	verifies a backup and counts its complete images; exits with 1 if damaged or incomplete, 2 if it lacks layers
+	verifies a backup and counts its complete images; exits with 2 if intact but lacking layers, 1 if it is faulty
 backup DIR [--disks] [--keep DAYS]
 	backs up the database, configuration and keys, and with --disks the layers; DIR `-` is standard output
 restore FROM [--port N] [--no-build] [--no-install] [--build-dir DIR]
 	restores the database from a backup, along with any missing configuration and layers; `-` reads standard input
 invite [--keeper] [--again] [--hours N] [--out FILE]
-	prints an invitation for `packhouse join`; --keeper adds a keeper; --again is for a host that already joined
+	prints an invitation for `packhouse join`; --keeper lets the host run a keeper; --again re-invites a host
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
 	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
 leave [HOST]
@@ -59,7 +59,7 @@ print_usage() {
 	cat <<-'TEXT'
 
 		Global options:
-		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var in a clone, else /var/lib/packhouse)
+		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else a Git clone's var/, else /var/lib/packhouse)
 		  --json     print the result as JSON
 		  --yes      do not ask for confirmation
 	TEXT
