@@ -59,7 +59,7 @@ print_usage() {
 	cat <<-'TEXT'
 
 		Global options:
-		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else a Git clone's var/, else /var/lib/packhouse)
+		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else the clone's var, else /var/lib/packhouse)
 		  --json     print the result as JSON
 		  --yes      do not ask for confirmation
 	TEXT
