@@ -13,7 +13,8 @@ sys.path.insert(0, str(HERE))
 sys.dont_write_bytecode = True
 
 from harness import nginx, openapi  # noqa: E402
-from harness.cluster import Cluster  # noqa: E402
+from harness.chunk_cache import damaging_caches  # noqa: E402
+from harness.cluster import DEPLOYED, Cluster  # noqa: E402
 
 openapi.watch()
 
@@ -82,7 +83,8 @@ def start_cluster(request):
         cluster.up()
         return cluster
 
-    yield start
+    with damaging_caches(clusters) if DEPLOYED else contextlib.nullcontext():
+        yield start
     with contextlib.ExitStack() as ends:  # all of them, also after one that fails
         for cluster in clusters:
             ends.callback(cluster.down, purge=not getattr(request.session, "packhouse_failed", False))

@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import os
 import pathlib
+import secrets
 import shlex
 import shutil
 import signal
@@ -13,6 +15,8 @@ import time
 import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# As on Kubernetes or across hosts: every byte between a gateway and a storage daemon crosses an encrypted connection.
+DEPLOYED = ["--keys", "--set", "storage.local_reads=off"]
 
 
 def free_port():
@@ -104,7 +108,7 @@ class Other:
 log: {{level: error, accesslog: {{disabled: true}}}}
 storage:
   cache: {{blobdescriptor: inmemory}}
-  filesystem: {{rootdirectory: {data}}}
+  {driver}
   delete: {{enabled: true}}
 http: {{addr: "127.0.0.1:{port}", headers: {{X-Content-Type-Options: [nosniff]}}{tls}}}
 health: {{storagedriver: {{enabled: true, interval: 10s, threshold: 3}}}}
@@ -116,17 +120,22 @@ health: {{storagedriver: {{enabled: true, interval: 10s, threshold: 3}}}}
         self.folder, self.certificate = pathlib.Path(folder), certificate
         self.access, self._process = [], None
 
+    def driver(self):
+        return f"filesystem: {{rootdirectory: {self.folder / 'data'}}}"
+
     def start(self):
         port = free_port()
         self.folder.mkdir(parents=True, exist_ok=True)
         config = self.folder / "config.yml"
         own = self.certificate
         tls = f", tls: {{certificate: {own.file}, key: {own.key}}}" if own else ""
-        config.write_text(self.CONFIG.format(data=self.folder / "data", port=port, tls=tls), encoding="utf-8")
+        config.write_text(self.CONFIG.format(driver=self.driver(), port=port, tls=tls), encoding="utf-8")
         places = {"port": port, "data": self.folder / "data", "config": config}
         command = [word.format(**places) for word in shlex.split(self.command)]
         with open(self.folder / "log", "ab") as log:
-            self._process = subprocess.Popen(command, stdout=log, stderr=log)
+            # Without this variable, distribution 3 sends traces to a collector.
+            self._process = subprocess.Popen(command, stdout=log, stderr=log,
+                                             env={**os.environ, "OTEL_TRACES_EXPORTER": "none"})
         wait_for(port, self._process)
         self.access = ["--url", f"http{'s' if own else ''}://127.0.0.1:{port}", "--repository", "bench/load",
                        *(own.access if own else [])]
@@ -135,15 +144,54 @@ health: {{storagedriver: {{enabled: true, interval: 10s, threshold: 3}}}}
         return {self._process.pid: self.name}
 
     def stop(self, keep):
-        if self._process is not None:
-            self._process.send_signal(signal.SIGTERM)
-            try:
-                self._process.wait(10)
-            except subprocess.TimeoutExpired:
-                self._process.kill()
-                self._process.wait()
+        terminate(self._process)
         if not keep:
             shutil.rmtree(self.folder, ignore_errors=True)
+
+
+class OnMinio(Other):
+    """distribution with its data in a local MinIO. Without redirects, the data takes two unencrypted hops."""
+
+    def __init__(self, name, folder, minio, certificate=None, command=Other.COMMAND):
+        super().__init__(name, folder, certificate, command)
+        self.minio, self.secret = minio, secrets.token_hex(16)
+        self._minio, self._address = None, None
+
+    def driver(self):
+        return (f"s3: {{regionendpoint: 'http://{self._address}', region: us-east-1, bucket: layers, accesskey: bench, "
+                f"secretkey: '{self.secret}', secure: false, forcepathstyle: true}}\n  redirect: {{disable: true}}")
+
+    def start(self):
+        port = free_port()
+        self._address = f"127.0.0.1:{port}"
+        self.folder.mkdir(parents=True, exist_ok=True)
+        with open(self.folder / "minio.log", "ab") as log:
+            self._minio = subprocess.Popen(
+                [self.minio, "server", "--quiet", "--address", self._address, self.folder / "minio"], stdout=log,
+                stderr=log, env={"HOME": str(self.folder), "MINIO_ROOT_USER": "bench", "MINIO_UPDATE": "off",
+                                 "MINIO_ROOT_PASSWORD": self.secret, "MINIO_BROWSER": "off"})
+        wait_for(port, self._minio)
+        subprocess.run(["curl", "-fsS", "--retry", "10", "--max-time", "30", "--aws-sigv4", "aws:amz:us-east-1:s3",
+                        "-u", f"bench:{self.secret}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", "PUT",
+                        f"http://{self._address}/layers"], check=True)
+        super().start()
+
+    def roots(self):
+        return {**super().roots(), self._minio.pid: "minio"}
+
+    def stop(self, keep):
+        terminate(self._minio)
+        super().stop(keep)
+
+
+def terminate(process):
+    if process is not None:
+        process.send_signal(signal.SIGTERM)
+        try:
+            process.wait(10)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
 
 
 def wait_for(port, process):

@@ -1,12 +1,47 @@
-"""A cluster whose gateway reads over the network, and observations of that gateway's chunk cache."""
+"""Observes and damages the chunk cache of a gateway that reads over the network."""
 
 import contextlib
+import os
+import random
+import threading
 
 from .registry import ok, random_bytes
 
 MIB = 1 << 20
 SIZE = 64 * MIB
 SETTINGS = {"storage.local_reads": "off", "storage.segment_size": "16M", "gateway.cache_size": SIZE}
+
+
+@contextlib.contextmanager
+def damaging_caches(clusters):
+    """Deletes, truncates or corrupts a random cache file of these clusters five times per second.
+
+    Like a failing disk, it leaves the pages alone that the kernel is already sending: it replaces the file.
+    """
+    chance, stop, count = random.Random(os.environ.get("PACKHOUSE_TEST_SEED")), threading.Event(), 0
+
+    def damage(path):
+        nonlocal count
+        data, status = bytearray(path.read_bytes()), path.stat()
+        kind, at = chance.choice(["delete", "truncate", "corrupt"]), chance.randrange(len(data))
+        data[at] ^= 1
+        path.unlink()
+        if kind != "delete":
+            path.write_bytes(data[:at] if kind == "truncate" else data)
+            os.chown(path, status.st_uid, status.st_gid)
+        count += 1
+
+    def work():
+        while not stop.wait(0.2):
+            with contextlib.suppress(OSError, IndexError, ValueError):  # no file, or one that is gone or still empty
+                damage(chance.choice([path for one in clusters for path in one.dir.glob("cache/*/*.chunk")]))
+
+    thread = threading.Thread(target=work, daemon=True)
+    thread.start()
+    yield
+    stop.set()
+    thread.join()
+    print(f"\ndamaged {count} cache files")
 
 
 class CachedBlobs:

@@ -24,6 +24,8 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # Tests whose subject is one of these timeouts set a short one. None selects the default.
 SETTINGS = {"storage.segment_size": "1M", "database.timeout": "1m", "gateway.storage_timeout": "2m",
             "database.connect_timeout": "1m", "database.stall_timeout": "2m", "cluster.peer_timeout": "1m"}
+# For soaks: all data crosses encrypted connections and a small chunk cache.
+DEPLOYED = os.environ.get("PACKHOUSE_TEST_DEPLOYED") and {"storage.local_reads": "off", "gateway.cache_size": "128M"}
 
 
 def free_ports(count):
@@ -56,8 +58,8 @@ class Cluster:
         self.port = free_ports(gateways)
         self.first = ["--port", self.port, "--storage", storage, "--replicas", replicas, "--gateways", gateways,
                       "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
-                      *(["--keys"] if keys else [])]
-        for key, value in {**SETTINGS, **(settings or {})}.items():
+                      *(["--keys"] if keys or DEPLOYED else [])]
+        for key, value in {**SETTINGS, **(DEPLOYED or {}), **(settings or {})}.items():
             if value is not None:
                 self.first += ["--set", f"{key}={value}".replace("{dir}", str(self.dir))]
         self.common = ["--dir", self.dir, "--build-dir", self.build_dir, "--no-build", "--no-install", "--detach"]

@@ -35,6 +35,7 @@ PACKAGES = {  # lists of deploy/packages beyond build, run and test
     **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
+    "soak:fanout": ["bench"],
 }
 
 
