@@ -160,7 +160,7 @@ def test_large_chunks_use_the_write_ports(cluster, user):
         return cluster.metrics()["packhouse_process_store_encrypted_writes_total"] >= before + 3
 
     wait_for("chunks use the bulk ports", push_uses_all)
-    assert not any(speaks_without_key(("127.0.0.1", cluster.ports()[f"{name}.write"])) for name in DAEMONS)
+    assert not any(accepts_without_key(("127.0.0.1", cluster.ports()[f"{name}.write"])) for name in DAEMONS)
 
 
 def test_garbage_on_cluster_ports_is_harmless(cluster, user):
