@@ -1,8 +1,10 @@
 /*
  * Feeds the input in two parts to a connection of proto/wire/stream.h. Complete messages within
- * the limits are delivered, and anything else closes the connection.
+ * the limits are delivered, and anything else closes the connection. An encrypted connection
+ * delivers nothing, because the input has no valid tag.
  */
 #include <stdint.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -58,24 +60,45 @@ static void feed(struct loop *l, int fd, const uint8_t *data, size_t size)
 	loop_turn(l, 0);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static bool find_secret(void *arg, const struct peer_key *key, unsigned char *secret)
 {
-	static const struct wire_stream_handler handler = {on_message, on_up, on_end};
-	struct wire_stream_options o = {.payload_max = PAYLOAD_MAX};
+	(void)arg, (void)key;
+	memset(secret, 0, STREAM_SECRET);
+	return true;
+}
+
+static const struct wire_stream_handler handler = {on_message, on_up, on_end};
+static struct buf_pool *pool;
+
+/* Performs the client's side of the handshake on `fd`, and leaves the connection open. */
+static void shake_hands(struct loop *l, int fd, const struct end *server)
+{
+	struct stream_side side = {.key.set = true};
+	struct wire_stream_options o = {.side = &side};
+	struct end client = {.delivered = 0};
+
+	client.stream = wire_stream_new(l, pool, dup(fd), &o, &handler, &client);
+	while (!wire_stream_up(server->stream))
+		loop_turn(l, 100);
+	wire_stream_close(client.stream);
+}
+
+static void run(struct loop *l, const uint8_t *data, size_t size, bool encrypted)
+{
+	static const struct stream_authenticator authenticator = {find_secret, NULL};
+	struct stream_side side = {.authenticator = &authenticator};
+	struct wire_stream_options o = {.payload_max = PAYLOAD_MAX,
+					.side = encrypted ? &side : NULL};
 	struct end e = {.delivered = 0};
-	static struct buf_pool *pool;
-	static struct loop *l;
 	size_t first = size > 0 ? data[0] % size : 0;
 	int fds[2];
 
-	if (l == NULL) {
-		l = loop_new();
-		pool = buf_pool_new(l, 1 << 20);
-	}
-	if (size > 50000 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) < 0)
-		return 0;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) < 0)
+		return;
 	e.stream = wire_stream_new(l, pool, fds[0], &o, &handler, &e);
 	loop_turn(l, 0);
+	if (encrypted)
+		shake_hands(l, fds[1], &e);
 	feed(l, fds[1], data, first);
 	feed(l, fds[1], data + first, size - first);
 	close(fds[1]);
@@ -84,7 +107,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			__builtin_trap();
 		loop_turn(l, 100);
 	}
-	if (e.delivered > size)
+	if (e.delivered > (encrypted ? 0 : size))
 		__builtin_trap();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static struct loop *l;
+	static unsigned runs;
+
+	if (l == NULL) {
+		l = loop_new();
+		pool = buf_pool_new(l, 1 << 20);
+	}
+	if (size > 50000)
+		return 0;
+	run(l, data, size, false);
+	if (runs++ % 64 == 0) /* a handshake is slow */
+		run(l, data, size, true);
 	return 0;
 }

@@ -156,15 +156,16 @@ static bool token_is_accepted(const struct wire_write_offer *offer)
 				 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	char greeting[64] = "\xff\0\0\0\0\0\0\0\0\x7f\x03\0PLAIN", command[8];
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	ssize_t len;
 
 	CHECK(fd >= 0 && connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0);
 	CHECK(send(fd, greeting, sizeof(greeting), 0) == sizeof(greeting));
 	CHECK(recv(fd, greeting, sizeof(greeting), MSG_WAITALL) == sizeof(greeting));
 	CHECK(send(fd, hello, strlen(hello), 0) == (ssize_t)strlen(hello));
 	CHECK(send(fd, offer->token, PEER_TOKEN_BYTES, 0) == PEER_TOKEN_BYTES);
-	CHECK(recv(fd, command, sizeof(command), MSG_WAITALL) == sizeof(command));
+	len = recv(fd, command, sizeof(command), MSG_WAITALL);
 	close(fd);
-	return memcmp(command + 3, "WELCO", 5) == 0;
+	return len == sizeof(command) && memcmp(command + 3, "WELCO", 5) == 0;
 }
 
 void await_net_tampering(struct net *net)
