@@ -8,11 +8,13 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "storage/chunkstore/disk.h"
 
 #define DIRECT_BUFFER ((size_t)4 * 1024 * 1024)
+#define HUGE_PAGE     ((size_t)2 * 1024 * 1024)
 
 struct direct {
 	pthread_mutex_t lock;
@@ -76,6 +78,18 @@ static size_t gather(unsigned char *buffer, const struct iovec **part, size_t *c
 	return len;
 }
 
+/* With huge pages, the kernel pins fewer pages for a write and sends the disk fewer requests.
+ */
+static unsigned char *allocate_buffer(void)
+{
+	void *buffer;
+
+	if (posix_memalign(&buffer, HUGE_PAGE, DIRECT_BUFFER) != 0)
+		fatal("out of memory");
+	(void)madvise(buffer, DIRECT_BUFFER, MADV_HUGEPAGE);
+	return buffer;
+}
+
 int direct_write(struct direct *d, int fd, const struct iovec *parts, size_t count,
 		 uint64_t offset)
 {
@@ -83,9 +97,8 @@ int direct_write(struct direct *d, int fd, const struct iovec *parts, size_t cou
 	int rc = 0;
 
 	pthread_mutex_lock(&d->lock);
-	if (d->buffer == NULL &&
-	    posix_memalign((void **)&d->buffer, DISK_PAGE, DIRECT_BUFFER) != 0)
-		fatal("out of memory");
+	if (d->buffer == NULL)
+		d->buffer = allocate_buffer();
 	while (rc == 0 && count > 0) {
 		size_t len = gather(d->buffer, &parts, &count, &at);
 
