@@ -71,6 +71,7 @@ PRIVATE = {
     "gateway/auth/auth_private.h": r"tests/unit/test_auth_cached\.c",
     "metadb/core/metadb_private.h": r"metadb/(?!keeper/).*|tests/db/.*",
     "metadb/registry/registry_private.h": r"metadb/open\.c|tests/db/.*",
+    "storage/client/client_private.h": r"tests/net/(encrypted|net)\.c",
 }
 
 # header of a foreign library: the files that may include it
