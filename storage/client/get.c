@@ -264,14 +264,28 @@ static struct read_source source_of(const struct node *n, int64_t now)
 				    .in_flight = n->pieces};
 }
 
+/* Is another piece of the chunk in flight? The daemon's kernel then reads ahead into this one.
+ */
+static bool is_reading(const struct node *n, const struct wire_pair *chunk)
+{
+	const struct rpc *a;
+
+	TAILQ_FOREACH(a, &n->rpcs, link)
+		if (a->req.op == WIRE_GET &&
+		    memcmp(a->req.get.pair.digest, chunk->digest, sizeof(chunk->digest)) == 0)
+			return true;
+	return false;
+}
+
 /* One that has read the chunk into memory comes before all others, which would have to. */
 static void ready_first(const struct store_client *c, const struct wire_pair *chunk,
 			struct read_source *nodes, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		struct read_source ready = nodes[i];
+		struct node *n = client_node(c, ready.id);
 
-		if (!local_replica_prefetched(&client_node(c, ready.id)->local.files, chunk))
+		if (!local_replica_prefetched(&n->local.files, chunk) && !is_reading(n, chunk))
 			continue;
 		memmove(nodes + 1, nodes, i * sizeof(*nodes));
 		nodes[0] = ready;
