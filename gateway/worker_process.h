@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "storage/client/cache_dir.h"
+#include "storage/client/cache/cache_dir.h"
 
 struct tls;
 struct conn_counts;

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "storage/client/cache_dir.h"
+#include "storage/client/cache/cache_dir.h"
 #include "storage/client/client.h"
 
 struct chunk_cache;

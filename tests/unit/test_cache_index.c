@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "storage/client/cache_index.h"
+#include "storage/client/cache/cache_index.h"
 
 #define CHUNKS	    16
 #define SIZE	    ((uint64_t)CHUNKS * WIRE_CHUNK_MAX)

@@ -1,5 +1,5 @@
 /* Writes, opens and deletes cache files. Files with other names are never touched. */
-#include "storage/client/cache_dir.h"
+#include "storage/client/cache/cache_dir.h"
 
 #include <dirent.h>
 #include <fcntl.h>

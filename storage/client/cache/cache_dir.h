@@ -8,7 +8,7 @@
 #include <sys/uio.h>
 
 #include "proto/base/err.h"
-#include "storage/client/cache_index.h"
+#include "storage/client/cache/cache_index.h"
 
 /* The cache writes nothing while less than this share of its file system is free. */
 #define CACHE_FREE_PERCENT 15

@@ -3,7 +3,7 @@
  * address in all workers, so it can contain pointers. If a worker dies while it holds the lock,
  * the next one empties the index, and the next sweep deletes the files.
  */
-#include "storage/client/cache_index.h"
+#include "storage/client/cache/cache_index.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
