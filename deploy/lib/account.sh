@@ -79,7 +79,7 @@ check_is_ours() {
 	[ ! -e "$1/packhouse.options" ] || return 0
 	for file in "$1"/* "$1"/.[!.]*; do
 		case ${file##*/} in
-		'*' | '.[!.]*' | .lock | run | log | data | bin) ;; # an interrupted first start leaves these
+		'*' | '.[!.]*' | .lock | run | log | data | cache | bin) ;; # an interrupted first start leaves these
 		packhouse.env) ;; # with the password of a database in data/postgres
 		*) die "$1 is not empty and does not contain a Packhouse registry: choose another directory with" \
 			"--dir" ;;
