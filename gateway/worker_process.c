@@ -208,7 +208,7 @@ static void on_tick(void *arg)
 		metric_set(M_CACHE_BYTES, (int64_t)cache_index_bytes(p->cache));
 	report_readiness(p);
 	listen_when_ready(p);
-	timer_start(&p->tick, p->listening ? TICK_MS : START_TICK_MS);
+	timer_start_aligned(&p->tick, p->listening ? TICK_MS : START_TICK_MS);
 }
 
 static void dump_tasks(char **text, size_t *len)

@@ -18,7 +18,7 @@ packhouse_library(packhouse_metadb
 	accounts/audit_log.c accounts/forges.c accounts/former_names.c accounts/organization_rows.c accounts/repositories.c
 	accounts/repository_access.c accounts/robots.c accounts/teams.c
 	cluster/cluster_rows.c cluster/collect.c cluster/consistency.c cluster/gateway_key.c cluster/keys.c cluster/layout.c
-	cluster/map_watch.c
+	cluster/map_watch.c cluster/pending_work.c
 	cluster/moves.c cluster/replicas.c cluster/silence.c
 	cluster/node_beats.c cluster/node_change.c cluster/node_replace.c cluster/partitions.c
 	cluster/storage_state.c

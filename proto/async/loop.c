@@ -16,6 +16,10 @@
 #include "proto/base/metrics.h"
 
 #define LAG_PROBE_MS 200
+/* In a loop with fewer turns per second, the probes would be a large part of its work. */
+#define IDLE_TURNS	  100
+#define IDLE_LAG_US	  20000
+#define IDLE_LAG_PROBE_MS 1000
 
 TAILQ_HEAD(deferred_list, deferred);
 
@@ -34,6 +38,8 @@ struct loop {
 	bool stopping;
 	struct timer lag_timer;
 	int64_t lag_due_us;
+	int64_t lag_armed_us;
+	uint64_t lag_armed_turn;
 	int64_t lag_us;
 };
 
@@ -50,10 +56,18 @@ int64_t clock_now_ms(void)
 	return clock_now_us() / 1000;
 }
 
-static void arm_lag_timer(struct loop *l)
+/* A loop that has few turns because it was delayed is not idle. */
+static void arm_lag_timer(struct loop *l, int64_t late_us)
 {
-	l->lag_due_us = clock_now_us() + LAG_PROBE_MS * 1000;
-	timer_start(&l->lag_timer, LAG_PROBE_MS);
+	int64_t now = clock_now_us();
+	int64_t turns = (int64_t)(l->turn - l->lag_armed_turn);
+	bool idle =
+		late_us < IDLE_LAG_US && turns * (1000000 / IDLE_TURNS) < now - l->lag_armed_us;
+	int64_t ms = idle ? IDLE_LAG_PROBE_MS : LAG_PROBE_MS;
+
+	l->lag_armed_us = now;
+	l->lag_armed_turn = l->turn;
+	l->lag_due_us = now + timer_start_aligned(&l->lag_timer, ms);
 }
 
 static void on_lag_timer(void *arg)
@@ -64,7 +78,7 @@ static void on_lag_timer(void *arg)
 	metric_observe_us(M_LOOP_LAG_SECONDS, late > 0 ? late : 0);
 	if (late > l->lag_us)
 		l->lag_us = late;
-	arm_lag_timer(l);
+	arm_lag_timer(l, late);
 }
 
 int64_t loop_take_lag_us(struct loop *l)
@@ -133,7 +147,7 @@ static void run_turn(struct loop *l, int flags)
 void loop_run(struct loop *l)
 {
 	l->stopping = false;
-	arm_lag_timer(l);
+	arm_lag_timer(l, 0);
 	while (!l->stopping)
 		run_turn(l, 0);
 	timer_stop(&l->lag_timer);
@@ -216,6 +230,22 @@ void timer_start(struct timer *t, int64_t ms)
 	tv.tv_usec = ms % 1000 * 1000;
 	if (event_add(t->ev, &tv) < 0)
 		fatal("cannot start a timer");
+}
+
+int64_t timer_start_aligned(struct timer *t, int64_t period_ms)
+{
+	struct event_base *base = event_get_base(t->ev);
+	int64_t period_us = period_ms * 1000, us;
+	struct timeval tv;
+
+	/* Deadlines are equal only if they are computed from libevent's own, coarse clock. */
+	if (event_base_update_cache_time(base) < 0 || event_gettime_monotonic(base, &tv) < 0)
+		fatal("cannot read the clock");
+	us = period_us - ((int64_t)tv.tv_sec * 1000000 + tv.tv_usec) % period_us;
+	tv = (struct timeval){us / 1000000, us % 1000000};
+	if (event_add(t->ev, &tv) < 0)
+		fatal("cannot start a timer");
+	return us;
 }
 
 void timer_stop(struct timer *t)

@@ -52,6 +52,11 @@ struct timer {
 void timer_init(struct timer *t, struct loop *l, void (*fn)(void *), void *arg);
 /* Once, in ms milliseconds; a running timer is set anew. */
 void timer_start(struct timer *t, int64_t ms);
+/*
+ * Once, at the next multiple of period_ms on the monotonic clock. For periodic timers: those
+ * that are due together share one wake-up. Returns the time until then, in microseconds.
+ */
+int64_t timer_start_aligned(struct timer *t, int64_t period_ms);
 void timer_stop(struct timer *t);
 bool timer_running(const struct timer *t);
 void timer_fini(struct timer *t);

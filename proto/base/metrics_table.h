@@ -10,7 +10,7 @@
  */
 /* clang-format off */
 METRIC(LOOP_LAG_US,      GAUGE,     "packhouse_process_loop_lag_microseconds", "", "Longest delay of the event loop since the last scrape. A gateway reports only the last half second, summed over its workers, so prefer the histogram")
-METRIC(LOOP_LAG_SECONDS, HISTOGRAM, "packhouse_process_loop_lag_seconds", "", "Delay of the event loop, sampled five times per second. All requests of the process wait during a delay")
+METRIC(LOOP_LAG_SECONDS, HISTOGRAM, "packhouse_process_loop_lag_seconds", "", "Delay of the event loop, sampled five times per second, or once per second in an idle process. All requests of the process wait during a delay")
 METRIC(BUF_USED,         GAUGE,     "packhouse_process_buffer_bytes", "", "Bytes of layer data in memory, limited by buffers.budget")
 METRIC(TASKS,            GAUGE,     "packhouse_process_tasks", "", "Requests and other tasks in progress")
 

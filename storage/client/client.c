@@ -55,7 +55,7 @@ static void on_tick(void *arg)
 		chunk_cache_tick(c->cache, now);
 	if (c->newest_epoch > c->map.epoch)
 		deferred_queue(&c->stale);
-	timer_start(&c->tick, TICK_MS);
+	timer_start_aligned(&c->tick, TICK_MS);
 }
 
 static void on_stale(void *arg)
@@ -87,7 +87,7 @@ struct store_client *store_client_new(struct loop *l, struct buf_pool *pool, con
 	TAILQ_INIT(&c->puts);
 	deferred_init(&c->stale, l, on_stale, c);
 	timer_init(&c->tick, l, on_tick, c);
-	timer_start(&c->tick, TICK_MS);
+	timer_start_aligned(&c->tick, TICK_MS);
 	c->tick_ms = clock_now_ms();
 	return c;
 }

@@ -159,11 +159,13 @@ int await_gc_job(struct job *job)
 
 	/* The mode as of the last poll of the cluster map. */
 	if (mode_seen(k->db) == MODE_NORMAL) {
-		rc = await_collect(k);
-		more = rc == 1;
-		if (rc >= 0)
-			rc = await_purge(k);
-		more = more || rc > 0;
+		if (await_job_has_work(job, WORK_GARBAGE)) {
+			rc = await_collect(k);
+			more = rc == 1;
+			if (rc >= 0)
+				rc = await_purge(k);
+			more = more || rc > 0;
+		}
 		if (rc >= 0)
 			rc = await_audit(k, s);
 		more = more || rc > 0;
@@ -195,7 +197,7 @@ int await_retention_job(struct job *job)
 	struct retention_run run;
 	int rc = 0;
 
-	if (mode_seen(k->db) != MODE_NORMAL)
+	if (mode_seen(k->db) != MODE_NORMAL || !await_job_has_work(job, WORK_RETENTION))
 		return 0;
 	rc = await_retention_next(k->db, k->lease.incarnation,
 				  settings()->keeper_retention_interval, &run);

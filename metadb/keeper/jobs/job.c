@@ -1,13 +1,17 @@
 /* Runs the jobs of job_table.h: scheduling, error logging and shutdown. */
 #include "metadb/keeper/jobs/job.h"
 
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/pg/batch.h"
 #include "metadb/registry/auth_cache.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
+
+#define TICK_MS 500
 
 struct job_runner {
 	const char *name;
@@ -17,9 +21,14 @@ struct job_runner {
 	int64_t backlog_ms;
 	struct task *task; /* NULL after it has ended */
 	struct job job;
+	bool backlog;		/* the last round reported one */
+	struct waiter *sleeper; /* while it waits for a tick */
+	int64_t due_ms;
 };
 
 struct jobs {
+	struct batch *pending_work;
+	struct timer tick;
 	size_t count;
 	struct job_runner runner[];
 };
@@ -29,6 +38,55 @@ void *job_state(struct job *job, size_t size)
 	if (job->state == NULL)
 		job->state = xcalloc(1, size);
 	return job->state;
+}
+
+bool await_job_has_work(struct job *job, enum work_kind kind)
+{
+	struct job_runner *r = (void *)((char *)job - offsetof(struct job_runner, job));
+	struct work_delays delays = {settings()->keeper_restore_window,
+				     settings()->keeper_trash_window,
+				     settings()->keeper_retention_interval};
+
+	return r->backlog ||
+	       await_pending_work(job->keeper->jobs->pending_work, kind, delays) != 0;
+}
+
+/* Wakes the jobs for which this is the nearest tick. */
+static void on_tick(void *arg)
+{
+	struct jobs *jobs = arg;
+
+	for (size_t i = 0; i < jobs->count; i++) {
+		struct job_runner *r = &jobs->runner[i];
+
+		if (r->sleeper != NULL && r->due_ms <= clock_now_ms() + TICK_MS / 2) {
+			waiter_done(r->sleeper, 0);
+			r->sleeper = NULL;
+		}
+	}
+	timer_start_aligned(&jobs->tick, TICK_MS);
+}
+
+/*
+ * A delay that is a multiple of TICK_MS ends at the nearest tick. Jobs that wake up together
+ * share their check for work, and cost the keeper and PostgreSQL less CPU time.
+ */
+static int await_next_round(struct job_runner *r)
+{
+	int64_t delay_ms = r->job.delay_ms;
+	struct waiter w;
+	int rc;
+
+	if (r->backlog)
+		return await_sleep(r->backlog_ms);
+	if (delay_ms < TICK_MS || delay_ms % TICK_MS != 0)
+		return await_sleep(delay_ms);
+	waiter_init(&w);
+	r->sleeper = &w;
+	r->due_ms = clock_now_ms() + delay_ms;
+	rc = task_wait(&w, "the next round", TASK_NO_TIMEOUT);
+	r->sleeper = NULL;
+	return rc;
 }
 
 static bool requirement_met(const struct keeper *k, enum job_requirement requirement)
@@ -54,7 +112,8 @@ static void TASK_ENTRY run_job(void *arg)
 		if (rc < 0)
 			log_warn("background job failed and will be retried",
 				 "job=\"%s\" err=\"%s\"", r->name, err_text(rc));
-		if (await_sleep(rc > 0 ? r->backlog_ms : job->delay_ms) < 0)
+		r->backlog = rc > 0;
+		if (await_next_round(r) < 0)
 			break;
 	}
 	r->task = NULL;
@@ -64,7 +123,7 @@ int jobs_start(struct keeper *k)
 {
 	const struct job_runner table[] = {
 #define JOB(name, function, requirement, interval, backlog) \
-	{name, function, JOB_REQUIRES_##requirement, interval, backlog, NULL, {.keeper = k}},
+	{name, function, JOB_REQUIRES_##requirement, interval, backlog, .job = {.keeper = k}},
 #include "metadb/keeper/jobs/job_table.h"
 #undef JOB
 	};
@@ -72,6 +131,9 @@ int jobs_start(struct keeper *k)
 	k->jobs = xcalloc(1, sizeof(*k->jobs) + sizeof(table));
 	k->jobs->count = sizeof(table) / sizeof(table[0]);
 	memcpy(k->jobs->runner, table, sizeof(table));
+	k->jobs->pending_work = pending_work_new(k->loop, k->db);
+	timer_init(&k->jobs->tick, k->loop, on_tick, k->jobs);
+	timer_start_aligned(&k->jobs->tick, TICK_MS);
 	for (size_t i = 0; i < k->jobs->count; i++) {
 		struct job_runner *r = &k->jobs->runner[i];
 
@@ -96,12 +158,16 @@ void jobs_stop(struct jobs *jobs)
 
 void jobs_free(struct jobs *jobs)
 {
-	for (size_t i = 0; jobs != NULL && i < jobs->count; i++) {
+	if (jobs == NULL)
+		return;
+	for (size_t i = 0; i < jobs->count; i++) {
 		struct job *job = &jobs->runner[i].job;
 
 		if (job->cleanup != NULL)
 			job->cleanup(job->state);
 		free(job->state);
 	}
+	batch_free(jobs->pending_work);
+	timer_fini(&jobs->tick);
 	free(jobs);
 }

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "metadb/cluster/pending_work.h"
 #include "metadb/keeper/keeper.h"
 
 /* A job's rounds are skipped while its requirement is not met. */
@@ -27,6 +28,13 @@ struct job {
 
 /* Memory that persists between the job's rounds: zeroed at first, freed by jobs_free(). */
 void *job_state(struct job *job, size_t size);
+
+/*
+ * False if the database has no work of this kind, so that the round can skip its statements.
+ * True if the check fails, and after a round that reported a backlog. Concurrent checks
+ * share one statement.
+ */
+bool await_job_has_work(struct job *job, enum work_kind kind) MUST_CHECK;
 
 /* A round returns 0, a positive number if more work is waiting, or an error, which is logged.
  */

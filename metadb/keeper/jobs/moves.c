@@ -6,23 +6,36 @@
  *
  * No plan is stored. The moves in progress are database rows, and everything else is recomputed
  * in each round. Any keeper may run any step, and a step that another keeper has already run
- * has no effect.
+ * has no effect. Planning is expensive, so a balanced cluster is planned again only when the
+ * planner's input changes, or after REPLAN_MS.
  */
+#include <string.h>
+
 #include "metadb/cluster/moves.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/jobs/node_timeout.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/thread_pool.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
-#define LIST_MS 30000
-#define BATCH	15 /* plan only when the free slots are this many times the busy ones */
+#define LIST_MS	  30000
+#define BATCH	  15 /* plan only when the free slots are this many times the busy ones */
+#define REPLAN_MS 60000
+
+/* The last input for which the planner found nothing to move. */
+struct balanced {
+	uint32_t checksum;
+	int64_t until_ms;
+};
+
 /* The planner's input and output for one round, shared with its thread. */
 struct round {
 	struct keeper *keeper;
+	struct balanced *balanced;
 	struct arena *arena;
 	struct layout layout;
 	struct plan_input in;
@@ -43,12 +56,18 @@ static int await_admit(struct round *r)
 {
 	const struct layout *l = &r->layout;
 	uint16_t *placed = arena_alloc(r->arena, l->nodes * sizeof(*placed) + 1);
-	size_t count = 0;
+	size_t waiting = 0, count = 0;
 	int rc;
 
-	for (size_t i = 0; i < l->nodes; i++)
-		if (l->node[i].state == NODE_WAITING && layout_has_place(l, l->node[i].id))
+	for (size_t i = 0; i < l->nodes; i++) {
+		if (l->node[i].state != NODE_WAITING)
+			continue;
+		waiting++;
+		if (layout_has_place(l, l->node[i].id))
 			placed[count++] = l->node[i].id;
+	}
+	if (waiting == 0)
+		return 0;
 	rc = await_nodes_admit(r->keeper->db, r->keeper->daemon, r->keeper->daemons, placed,
 			       count);
 	return rc < 0 ? rc : count > 0;
@@ -175,15 +194,45 @@ static void update_progress_metrics(struct round *r)
 	metric_set_why(M_KEEPER_MOVES_HELD, r->plan.blocked_by);
 }
 
+/*
+ * The space available to a disk varies with other data on its file system, so only its eight
+ * most significant bits count.
+ */
+static uint32_t input_checksum(const struct plan_input *in)
+{
+	uint64_t all[] = {(uint64_t)in->table->epoch, in->replicas, in->zone_replicas,
+			  in->pending_count};
+	uint32_t sum = crc32c_add(in->spares_hold * 2u + in->balancing, all, sizeof(all));
+
+	for (size_t i = 0; i < in->node_count; i++) {
+		const struct plan_node *n = &in->nodes[i];
+		int shift = 56 - __builtin_clzll(n->max_bytes | 0xff);
+		uint64_t space = n->max_bytes >> shift << shift;
+		uint64_t own[] = {n->id,   n->bytes, space,
+				  n->used, n->state, n->full * 2u + n->unreachable};
+
+		sum = crc32c_add(sum, own, sizeof(own));
+		sum = crc32c_add(sum, n->host, strlen(n->host) + 1);
+		sum = crc32c_add(sum, n->zone, strlen(n->zone) + 1);
+	}
+	return sum;
+}
+
 static int await_plan(struct round *r)
 {
 	struct keeper *k = r->keeper;
+	uint32_t checksum = input_checksum(&r->in);
 	int rc;
 
+	if (checksum == r->balanced->checksum && clock_now_ms() < r->balanced->until_ms)
+		return 0;
+	r->balanced->until_ms = 0;
 	await_work(k->planner, "the next moves", run_plan, r);
 	rc = r->rc;
 	if (rc < 0)
 		return rc;
+	if (r->plan.left + r->plan.move_count + r->layout.moves == 0)
+		*r->balanced = (struct balanced){checksum, clock_now_ms() + REPLAN_MS};
 	update_progress_metrics(r);
 	if (r->plan.blocked_by != k->why_not && r->plan.blocked_by != NULL)
 		log_warn("rebalancing cannot move all replicas to their targets", "why=\"%s\"",
@@ -332,7 +381,9 @@ static int await_steps(struct round *r)
 
 int await_moves_job(struct job *job)
 {
-	struct round r = {.keeper = job->keeper, .arena = arena_new()};
+	struct round r = {.keeper = job->keeper,
+			  .balanced = job_state(job, sizeof(*r.balanced)),
+			  .arena = arena_new()};
 	int rc = await_steps(&r);
 
 	plan_free(&r.plan);

@@ -420,6 +420,9 @@ int await_reconcile_job(struct job *job)
 		job->delay_ms = 5;
 	else if (r->slot_ms > now)
 		job->delay_ms = r->slot_ms - now;
+	else if (is_idle(r) && !r->keeper->catching_up &&
+		 !await_job_has_work(job, WORK_REPAIRS))
+		job->delay_ms = IDLE_MS;
 	else
 		job->delay_ms = await_claim(r, f);
 	return job->delay_ms < 0 ? -ECANCELED : 0;

@@ -208,8 +208,10 @@ int await_restart_check_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
 	struct restart_check s = {.keeper = k, .arena = arena_new()};
-	struct node_life *life;
-	int rc = await_node_lives(k->db, s.arena, &life);
+	struct node_life *life = NULL;
+	int rc = await_job_has_work(job, WORK_RESTARTS)
+			 ? await_node_lives(k->db, s.arena, &life)
+			 : 0;
 
 	s.epoch = cluster_epoch(&k->cluster);
 	if (rc > 0)

@@ -79,5 +79,5 @@ int await_usage_totals_job(struct job *job)
  * that is not aggregated yet. */
 int await_quota_totals_job(struct job *job)
 {
-	return await_quota_fold(job->keeper->db);
+	return await_job_has_work(job, WORK_QUOTAS) ? await_quota_fold(job->keeper->db) : 0;
 }

@@ -150,7 +150,7 @@ static void init_delivery(struct job *job, struct hooks *h)
 	job->cleanup = free_threads;
 }
 
-/* Waits here instead of sleeping for an interval, so that a finished sender can wake it. */
+/* While messages are in flight it waits here, so that a finished sender can wake it. */
 int await_webhook_delivery_job(struct job *job)
 {
 	struct hooks *h = job_state(job, sizeof(*h));
@@ -158,6 +158,10 @@ int await_webhook_delivery_job(struct job *job)
 
 	if (h->threads == NULL)
 		init_delivery(job, h);
+	if (h->busy == 0 && !await_job_has_work(job, WORK_WEBHOOK_DELIVERIES)) {
+		job->delay_ms = POLL_MS;
+		return 0;
+	}
 	rc = h->busy == SENDERS ? 0 : await_claim(h);
 	log_failure(rc);
 	return rc > 0 || rc == -ECANCELED ? rc : await_sender_or_poll(h);
@@ -167,7 +171,9 @@ int await_webhook_delivery_job(struct job *job)
 int await_webhook_events_job(struct job *job)
 {
 	int64_t *next_expiry = job_state(job, sizeof(*next_expiry));
-	int rc = await_hooks_read(job->keeper->db);
+	int rc = await_job_has_work(job, WORK_WEBHOOK_EVENTS)
+			 ? await_hooks_read(job->keeper->db)
+			 : 0;
 
 	if (rc >= 0 && clock_now_ms() >= *next_expiry) {
 		int expired = await_hooks_expire(job->keeper->db);

@@ -119,18 +119,22 @@ $$;
 -- Describes a write transaction that has been open for more than a minute, or returns NULL. Until it ends, no partition
 -- counts as fully replicated and no move completes. Keepers measure its age, because not every role may read when
 -- another role's transaction began.
-CREATE OR REPLACE FUNCTION stuck_writer() RETURNS text LANGUAGE sql STABLE AS $$
-	WITH stuck AS (
-		SELECT DISTINCT writer::text::xid8::xid AS writer FROM keeper
-		WHERE writer_since < now() - interval '1 minute')
-	SELECT format('PostgreSQL process %s (%s)', s.pid,
-		concat_ws(', ', s.usename, nullif(s.application_name, '')))
-	FROM stuck JOIN pg_stat_activity s ON s.backend_xid = stuck.writer
-	UNION ALL
-	SELECT format('the prepared transaction %L', left(p.gid, 100))
-	FROM stuck JOIN pg_prepared_xacts p ON p.transaction = stuck.writer
-	LIMIT 1
-$$;
+CREATE OR REPLACE FUNCTION stuck_writer() RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	stuck xid[] := ARRAY(SELECT writer::text::xid8::xid FROM keeper
+		WHERE writer IS NOT NULL AND writer_since < now() - interval '1 minute');
+BEGIN
+	IF cardinality(stuck) = 0 THEN	-- the system views are expensive to read
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT format('PostgreSQL process %s (%s)', s.pid,
+			concat_ws(', ', s.usename, nullif(s.application_name, '')))
+		FROM pg_stat_activity s WHERE s.backend_xid = ANY (stuck)
+		UNION ALL
+		SELECT format('the prepared transaction %L', left(p.gid, 100))
+		FROM pg_prepared_xacts p WHERE p.transaction = ANY (stuck)
+		LIMIT 1);
+END $$;
 
 -- Cancels moves that cannot complete: their target is inactive or unreachable, they make no progress, or they are in
 -- `wrong`. A move that adds a replica waits for an unreachable target, because its data would have to be copied again,

@@ -1,0 +1,1 @@
+-- Adds the function work_pending(). No table changes.

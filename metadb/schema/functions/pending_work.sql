@@ -1,0 +1,41 @@
+-- Whether a job of the keeper may have work. p_kind is an enum work_kind of cluster/pending_work.h.
+--
+-- An idle keeper calls this instead of the jobs' own functions, which are much more expensive. Each condition must be
+-- true whenever one of those functions would do anything; it may also be true when they would not. NULL means false.
+CREATE OR REPLACE FUNCTION work_pending(p_kind integer, p_restore_window interval, p_deletion_delay interval,
+	p_retention_interval interval)
+RETURNS boolean LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	CASE p_kind
+	WHEN 0 THEN	-- partitions_claim()
+		RETURN EXISTS (SELECT FROM partition_owes);
+	WHEN 1 THEN	-- collecting.sql, accounts_collect(), versions_describe() and versions_count()
+		RETURN (SELECT true FROM upload WHERE expires_at <= now() ORDER BY expires_at LIMIT 1)
+		OR (SELECT true FROM account WHERE closing ORDER BY id LIMIT 1)
+		OR (SELECT true FROM repository WHERE releasing ORDER BY id LIMIT 1)
+		OR (SELECT true FROM package WHERE collect_at <= now() - p_restore_window ORDER BY collect_at LIMIT 1)
+		OR (SELECT true FROM manifest WHERE deleted_at <= now() - p_restore_window ORDER BY deleted_at LIMIT 1)
+		OR (SELECT true FROM package_blob WHERE review_at <= now() ORDER BY review_at LIMIT 1)
+		OR EXISTS (SELECT FROM blob_review)
+		OR (SELECT true FROM instance WHERE dead_at <= now() - p_deletion_delay ORDER BY dead_at LIMIT 1)
+		OR (SELECT true FROM manifest WHERE variety IS NULL ORDER BY id LIMIT 1)
+		OR (SELECT p.reclassify_upto > 0 OR (SELECT m.created_at FROM manifest m WHERE m.id > p.id
+			ORDER BY m.id LIMIT 1) <= now() - interval '10 minutes' FROM version_count_place p)
+		OR (SELECT true FROM version_count WHERE counted_at < now() - interval '1 hour'
+			ORDER BY counted_at LIMIT 1);
+	WHEN 2 THEN	-- retention_next()
+		RETURN EXISTS (SELECT FROM retention_place
+			WHERE account_id IS NOT NULL OR began_at <= now() - p_retention_interval);
+	WHEN 3 THEN	-- quota_fold()
+		RETURN EXISTS (SELECT FROM quota_change WHERE bytes IS NOT NULL);
+	WHEN 4 THEN	-- hooks_read()
+		RETURN EXISTS (SELECT FROM hook_unread) OR EXISTS (SELECT FROM hook_backlog)
+		OR NOT EXISTS (SELECT FROM hook_place p
+			WHERE p.done = p.upto AND p.upto >= coalesce((SELECT max(a.id) FROM audit a), 0));
+	WHEN 5 THEN	-- hook_claim_next()
+		RETURN EXISTS (SELECT FROM hook_told) OR EXISTS (SELECT FROM hook WHERE look_at = '-infinity')
+		OR EXISTS (SELECT FROM hook WHERE look_at > '-infinity' AND look_at <= now());
+	WHEN 6 THEN	-- node_resume()
+		RETURN EXISTS (SELECT FROM node WHERE retired_at IS NULL AND incarnation <> compared_incarnation);
+	END CASE;
+END $$;
