@@ -8,6 +8,9 @@
 #include <pthread.h>
 #include <sys/sendfile.h>
 
+/* The sequential hint doubles readahead, which mostly overshoots a range of up to this size. */
+#define SHORT_RANGE ((size_t)1 << 20)
+
 static int dev_null;
 
 static void open_dev_null(void)
@@ -22,7 +25,8 @@ bool page_cache_fetch(int fd, uint64_t offset, size_t len)
 	ssize_t n = 1;
 
 	pthread_once(&once, open_dev_null);
-	(void)posix_fadvise(fd, at, (off_t)len, POSIX_FADV_SEQUENTIAL);
+	if (len > SHORT_RANGE)
+		(void)posix_fadvise(fd, at, (off_t)len, POSIX_FADV_SEQUENTIAL);
 	for (; len > 0 && n > 0; len -= (size_t)n)
 		n = sendfile(dev_null, fd, &at, len);
 	return n > 0;
