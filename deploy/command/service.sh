@@ -17,7 +17,7 @@ find_program() {
 # that deploy/up created.
 list_owned_files() {
 	local file name folder
-	for file in "$1"/{data,run,log,tls/server.{crt,key}}; do
+	for file in "$1"/{data,cache,run,log,tls/server.{crt,key}}; do
 		[ ! -e "$file" ] || echo "$file"
 	done
 	for file in "$1"/data/storage-*; do
