@@ -4,6 +4,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import requests
 
 from harness.people import Person, invalid, refused
 from harness.registry import digest_of, ok
@@ -69,3 +70,29 @@ def test_tag_moves_only_from_its_base_digest(cluster):
     push(owner, "prod")
     refused(owner.ask("PUT", path, {"digest": digests[0], "base_digest": base}), 409, "base_digest")
     assert ok(owner.ask("PUT", path, {"digest": digests[0]})).json()["digest"] == digests[0]
+
+
+def test_tag_is_deleted_only_at_its_base_digest(cluster):
+    owner, path = Person(cluster), "user/packages/container/app/tags/prod"
+    other, current = push(owner, "1"), push(owner, "prod")
+    refused(owner.ask("DELETE", f"{path}?base_digest={other}"), 409, "base_digest")
+    refused(owner.ask("DELETE", path, {"base_digest": other}), 409, "base_digest")
+    for malformed in ("", "*"):
+        invalid(owner.ask("DELETE", f"{path}?base_digest={malformed}"), "base_digest", "invalid")
+    ok(owner.ask("DELETE", f"{path}?base_digest={current}"), 204)
+    refused(owner.ask("DELETE", f"{path}?base_digest={current}"), 404)
+
+
+def test_unsupported_tag_conditions_are_rejected(cluster):
+    owner, path = Person(cluster), "user/packages/container/app/tags/prod"
+    other, current = push(owner, "1"), push(owner, "prod")
+    for condition in ({"base_digest": None}, {"base_sha": other}, {"expected_digest": other}):
+        answer = owner.ask("PUT", path, {"digest": other, **condition})
+        assert answer.status_code == 422 and "base_digest" in answer.text, condition
+    for headers in ({"If-Match": f'"{other}"'}, {"If-None-Match": "*"}):
+        for method, body in (("PUT", {"digest": other}), ("DELETE", None)):
+            invalid(requests.request(method, f"{cluster.url()}/api/v3/{path}", json=body, timeout=120,
+                                     headers={"Authorization": f"token {owner.token}", **headers}),
+                    "base_digest", "invalid")
+    refused(owner.ask("PUT", path, {"digest": other, "base_digest": ""}), 409, "already exists")
+    assert owner.get(path)["digest"] == current

@@ -11,6 +11,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/packages/versions.h"
 #include "metadb/registry/deletes.h"
+#include "metadb/registry/manifests.h"
 
 /* Answers with the current state of the tag. */
 static int await_tag_reply(struct request *rq, int status)
@@ -63,17 +64,34 @@ static int read_target(struct request *rq, const json_t *body, struct digest *ro
 	return 0;
 }
 
-/* The optional precondition: 0, or the status of an error response. */
-static int read_base(struct request *rq, const json_t *body, const char **out)
+/*
+ * The optional precondition: 0, or the status of an error response. Conditional headers and a
+ * null are rejected, because ignoring them would make the change unconditional.
+ */
+static int read_base(struct request *rq, const json_t *body, bool may_be_empty,
+		     const char **out)
 {
+	const json_t *base = json_object_get(body, "base_digest");
 	struct digest parsed;
-	int status = 0;
 
-	*out = api_json_text(rq, body, "Tag", "base_digest", false, &status);
-	if (*out != NULL && **out != '\0' && digest_parse(*out, strlen(*out), &parsed) < 0)
+	*out = json_string_value(base);
+	if (request_header(rq, "If-Match") != NULL ||
+	    request_header(rq, "If-None-Match") != NULL)
 		return api_json_wrong(rq, "Tag", "base_digest",
-				      "must be a digest, or empty if the tag must not exist");
-	return status;
+				      "must be used instead of If-Match and If-None-Match");
+	if (base == NULL || (*out != NULL && may_be_empty && **out == '\0') ||
+	    (*out != NULL && digest_parse(*out, strlen(*out), &parsed) == 0))
+		return 0;
+	return api_json_wrong(rq, "Tag", "base_digest", "must be a digest%s",
+			      may_be_empty ? ", or empty if the tag must not exist" : "");
+}
+
+static int reply_base_mismatch(struct request *rq, const char *base)
+{
+	return reply_api_error(
+		rq, 409, "%s",
+		*base == '\0' ? "The tag already exists, but base_digest is empty."
+			      : "The tag has changed: it no longer matches base_digest.");
 }
 
 /* A tag that is sent back has both fields: 0 if they agree, or the status of an error. */
@@ -111,7 +129,7 @@ int api_tag_put(struct request *rq)
 	if (status == 0)
 		status = read_target(rq, body, &room, &put);
 	if (status == 0)
-		status = read_base(rq, body, &put.base);
+		status = read_base(rq, body, true, &put.base);
 	if (status == 0 && put.version != 0 && put.digest != NULL)
 		status = await_same_version(rq, &put);
 	if (status != 0)
@@ -122,8 +140,7 @@ int api_tag_put(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return reply_package_not_found(rq);
 	if (rc == ERR_PRECONDITION)
-		return reply_api_error(
-			rq, 409, "The tag has changed: it no longer matches base_digest.");
+		return reply_base_mismatch(rq, put.base);
 	if (rc == ERR_FIXED_TAG)
 		return await_reject_immutable_tag(rq, &name, 1, put.digest);
 	if (rc < 0)
@@ -135,8 +152,20 @@ int api_tag_delete(struct request *rq)
 {
 	const char *name = request_param(rq, "tag");
 	struct actor who = auth_actor(rq);
-	int rc = await_tag_delete(rq->worker->metadb, &who, rq->package_id, name, NULL);
+	const char *base = NULL;
+	struct manifest_precondition unchanged = {
+		.by_tag = true, .if_match = &base, .if_match_count = 1};
+	json_t *body;
+	int rc, status = await_api_json(rq, &body);
 
+	if (status == 0)
+		status = read_base(rq, body, false, &base);
+	if (status != 0)
+		return status;
+	rc = await_tag_delete(rq->worker->metadb, &who, rq->package_id, name,
+			      base != NULL ? &unchanged : NULL);
+	if (rc == ERR_PRECONDITION && base != NULL)
+		return reply_base_mismatch(rq, base);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Tag not found.");
 	if (rc == ERR_FIXED_TAG)
