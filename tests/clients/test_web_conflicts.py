@@ -28,6 +28,9 @@ def test_open_pages_report_concurrent_changes(cluster, web_program):
     enroll(cluster, org, member.login)
     digests = [digest_of(owner.registry().push_image(f"{org}/app", tag, [layer(f"{n}-{at}") for at in range(3)]))
                for n, tag in enumerate(["prod", "prod", "next"])]
+    owner.registry().push_image(f"{org}/nested/{owner.login}", "1", [layer("nested")])
+    ok(owner.ask("PUT", f"orgs/{org}/packages/container/nested%2F{owner.login}/access/users/{member.login}",
+                 {"role": "read"}))
     ok(owner.ask("PUT", f"{path}/access/users/{member.login}", {"role": "admin"}))
     ok(owner.ask("PUT", f"{path}/retention", {"protect": ["latest"]}))
     ok(owner.ask("PUT", f"{path}/readme", {"content": base64.b64encode(README.encode()).decode()}))

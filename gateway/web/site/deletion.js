@@ -111,7 +111,13 @@ function tagRemoval(path, versions, matches) {
 	const choices = matched.length > 0 && matched.length < all.length ? [matched] : single;
 	const failed = el("p", {class: "wrong", role: "alert"});
 	const remove = async (/** @type {string[]} */ tags) => {
-		for (const tag of tags) await api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "DELETE"}).catch(nullIfNotFound);
+		for (const tag of tags) {
+			const digest = versions.find(one => one.metadata.container.tags.includes(tag))?.name;
+			await api(`${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`, {method: "DELETE"}).catch(error => {
+				if (error.status === 409) throw new ApiError(texts.tagMoved(tag), 409);
+				nullIfNotFound(error);
+			});
+		}
 		location.reload();
 	};
 	const buttons = choices.map(tags => {

@@ -16,6 +16,8 @@ const [, owner, name, version] = /^([a-z\d-]+)\/([^\s:@]*)(?:(?::[^\s@]*)?@|:)?(
 	digest || words,
 	digest || "",
 ];
+// The query as a package name without its owner, such as team/web or app:1.0.
+const [, bareName, bareVersion] = /^(?!sha\d+:)([\w.-]+(?:\/[\w.-]+)*)(?:(?:(?::[^\s@]*)?@|:)(\S+))?$/.exec(reference) ?? [];
 
 /** @param {string} [after] */
 function address(after) {
@@ -40,6 +42,14 @@ async function runSearch() {
 		next = more.next;
 	}
 	return {data, next, accounts};
+}
+
+/** If the query finds nothing, searches all owners for the package name in it. */
+async function searchWithFallback() {
+	const found = await runSearch();
+	if (found.data.length + found.accounts.length > 0 || found.next !== null || !bareName || !(owner || bareVersion)) return found;
+	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: String(ROWS), q: bareName});
+	return {...(await list(`packages?${query}`, ROWS)), accounts: []};
 }
 
 /** The newest packages of the account that the query names. @returns {Promise<Api.Package[]>} */
@@ -67,12 +77,14 @@ page(words === "" ? search.title : words, async state => {
 		el("h1", null, words === "" ? search.title : el("bdi", null, words)),
 	);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
-	const [{data: found, next, accounts}, owned] = await Promise.all([runSearch(), ownerPackages()]);
+	const [{data: found, next, accounts}, owned] = await Promise.all([searchWithFallback(), ownerPackages()]);
 	/** @type {Api.Package[]} */
 	const data = [...new Map([...found, ...owned].map(one => [one.id, one])).values()];
 	const exact = data.find(one => digest || `${one.owner.login}/${one.name}` === `${owner}/${name}`.toLowerCase());
 	if (exact && ((data.length === 1 && next === null) || (owner && (version || reference !== words))))
 		return redirectTo(new URL(exact.html_url).pathname + (version ? `?${new URLSearchParams({version})}` : ""));
+	if (bareVersion && data.length === 1 && next === null && data[0].name === bareName)
+		return redirectTo(`${new URL(data[0].html_url).pathname}?${new URLSearchParams({version: bareVersion})}`);
 	if (data.length + accounts.length === 0 && next === null && !asked.get("after")) {
 		// Lists print a digest as 12 hex digits.
 		if (/^[\da-f]{12,63}$/i.test(words)) return redirectTo(`/search?q=sha256:${words}`);
@@ -83,6 +95,7 @@ page(words === "" ? search.title : words, async state => {
 			{class: "empty"},
 			icon("find"),
 			el("h1", null, search.nothing(words)),
+			/^sha(256|512):[\da-f]{0,6}$/i.test(words) && el("p", null, search.shortDigest),
 			el("p", null, state.user === null ? search.signInWhy : search.how),
 		);
 	}

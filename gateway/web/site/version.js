@@ -3,6 +3,7 @@
 import {
 	ago,
 	api,
+	ApiError,
 	card,
 	command,
 	el,
@@ -49,13 +50,16 @@ function addTag() {
 	).then(() => location.reload());
 }
 
-/** @param {string} tag */
-function removeTag(tag) {
+/** @param {string} tag @param {string} digest of the version on this page */
+function removeTag(tag, digest) {
 	showDialog(
 		t.removeTag(tag),
 		el("p", null, t.removeTagWhy),
 		t.remove,
-		() => api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "DELETE"}),
+		() =>
+			api(`${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`, {method: "DELETE"}).catch(error => {
+				throw error.status === 409 ? new ApiError(texts.tagMoved(tag), 409) : error;
+			}),
 		{danger: true},
 	).then(() => location.reload());
 }
@@ -78,7 +82,7 @@ function tags(version, changes) {
 					changes &&
 					el(
 						"button",
-						{type: "button", "aria-label": t.removeTag(tag), click: () => removeTag(tag)},
+						{type: "button", "aria-label": t.removeTag(tag), click: () => removeTag(tag, version.name)},
 						"×",
 					),
 			),

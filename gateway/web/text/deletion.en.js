@@ -5,4 +5,5 @@ const texts = {
 	removeOnly: (/** @type {string} */ tags) => `Remove only ${tags}`,
 	removeMatching: (/** @type {number} */ n) => `Remove only the ${n} matching tags`,
 	example: "e.g. pr-* edge-*",
+	tagMoved: (/** @type {string} */ tag) => `Not removed: ${tag} now points to another version. Reload the page.`,
 };

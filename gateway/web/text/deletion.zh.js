@@ -5,4 +5,5 @@ const texts = {
 	removeOnly: (/** @type {string} */ tags) => `只移除 ${tags}`,
 	removeMatching: (/** @type {number} */ n) => `只移除匹配的 ${n} 个标签`,
 	example: "例如 pr-* edge-*",
+	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,
 };

@@ -10,4 +10,5 @@ const texts = {
 	configuration: "Configuration",
 	labels: "Labels",
 	annotations: "Annotations",
+	tagMoved: (/** @type {string} */ tag) => `Not removed: ${tag} now points to another version. Reload the page.`,
 };

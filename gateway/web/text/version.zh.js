@@ -10,4 +10,5 @@ const texts = {
 	configuration: "配置",
 	labels: "标记",
 	annotations: "注解",
+	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,
 };

@@ -67,6 +67,41 @@ await tests({
 		);
 	},
 
+	async "a tag that has moved to another version is not removed"() {
+		await open(
+			async page => {
+				const point = digest => asOwner(page, "PUT", `${path}/tags/moving`, {digest});
+				await go(page, `/${path}/versions`);
+				const {version_id: id} = await point(digests[1]);
+				await go(page, `/${path}/${id}`);
+				await page.click("[aria-label='Remove tag moving']");
+				await point(digests[0]);
+				await page.click(SUBMIT);
+				assert.match(await error(page, "dialog"), /moving now points to another version/);
+				assert.equal((await asOwner(page, "GET", `${path}/tags/moving`)).digest, digests[0]);
+				await asOwner(page, "DELETE", `${path}/tags/moving`);
+			},
+			{login, refused},
+		);
+	},
+
+	async "the search finds a package by its name without the owner"() {
+		await open(
+			async page => {
+				await go(page, `/search?q=nested/${owner}`);
+				assert.match(await words(page, "tbody"), new RegExp(`${org}/nested/${owner}`));
+				await page.goto(`/search?q=nested/${owner}:1`, {waitUntil: "commit"});
+				await page.waitForURL(/\/\d+\?tag=1$/);
+				await settled(page);
+				await go(page, `/search?q=${owner}:1`);
+				assert.match(await words(page, "tbody"), new RegExp(`${org}/nested/${owner}`));
+				await go(page, "/search?q=sha256:de81");
+				assert.match(await words(page), /The digest is too short/);
+			},
+			{login},
+		);
+	},
+
 	async "pages explain a moved tag, a lost role and a lost membership"() {
 		await open(
 			async (page, requests, context) => {
