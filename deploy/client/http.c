@@ -265,9 +265,10 @@ json_t *request(const char *method, const char *path, const json_t *body)
 	return http_result(&r);
 }
 
-json_t *put_if_unchanged(const char *path, const json_t *body, const char *what)
+json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
+			     const char *what)
 {
-	struct response r = http_send("PUT", path, as_json(body), NULL);
+	struct response r = http_send(method, path, body != NULL ? as_json(body) : NULL, NULL);
 
 	if (r.status == 409) {
 		set_hint("Check the current state, and run the command again.");

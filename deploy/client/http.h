@@ -24,8 +24,9 @@ json_t *http_result(const struct response *r);
 
 /* Sends `body`, which may be NULL, and returns http_result(). */
 json_t *request(const char *method, const char *path, const json_t *body);
-/* A PUT with a precondition in its body. After a 409, the error names `what` as changed. */
-json_t *put_if_unchanged(const char *path, const json_t *body, const char *what);
+/* A request with a precondition. After a 409, the error names `what` as changed. */
+json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
+			     const char *what);
 json_t *get(const char *path);
 /* The same, but NULL instead of an error response. */
 json_t *try_get(const char *path);

@@ -246,8 +246,13 @@ static json_t *matching_versions(const char *package, const char *reference, boo
 /* Returns NULL if no version matches, and fails if several do. */
 static json_t *lookup_version(const char *package, const char *reference, bool deleted)
 {
-	json_t *matches = matching_versions(package, reference, deleted);
+	json_t *matches;
 
+	if (reference != NULL && strchr(reference, '*') != NULL)
+		fail("%s: expected one version, not a pattern; to delete by pattern, run "
+		     "`packhouse version prune --tag`",
+		     reference);
+	matches = matching_versions(package, reference, deleted);
 	if (json_array_size(matches) > 1)
 		fail("%s matches several versions of %s; give id:%s or id:%s instead",
 		     reference, package, text_at(json_array_get(matches, 0), "id"),
@@ -263,7 +268,8 @@ static void explain_missing_version(const char *reference)
 	if (strspn(reference, "0123456789") == len)
 		set_hint(format("If %s is a version ID, write id:%s.", reference, reference));
 	else if (has_prefix ? len < DIGEST_PREFIX_MIN
-			    : strspn(reference, HEX_DIGITS) == len && len < BARE_DIGEST_MIN)
+			    : strspn(reference, HEX_DIGITS) == len && len < BARE_DIGEST_MIN &&
+				      len >= DIGEST_PREFIX_MIN - strlen("sha256:"))
 		set_hint("A digest needs at least 7 hexadecimal digits after sha256:, or 12 "
 			 "without that prefix.");
 }

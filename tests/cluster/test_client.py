@@ -200,7 +200,7 @@ def test_changes_made_during_a_confirmation_are_not_overwritten(packhouse, owner
         status, screen = packhouse.on_terminal(*words, prompt="Type yes", reply="yes", meanwhile=meanwhile)
         assert status == 1 and "your change was not saved (409)" in screen, screen
 
-    for words in (("rollback", package, "prod"), ("set", package, "prod", "1")):
+    for words in (("rollback", package, "prod"), ("set", package, "prod", "1"), ("delete", package, "prod")):
         assert_conflict("tag", *words, meanwhile=lambda: pushed.append(push(owner, package, "prod")))
         assert tags_of(packhouse, package)["prod"] == pushed[-1]
 
@@ -211,6 +211,27 @@ def test_changes_made_during_a_confirmation_are_not_overwritten(packhouse, owner
         assert_conflict("retention", *words, meanwhile=lambda theirs=theirs: packhouse(*theirs))
     rules = packhouse.json("retention", "show", package)["rules"]
     assert [one["name"] for one in rules] == ["first", "during-add", "during-remove", "during-set"]
+
+
+def test_versions_tagged_during_a_confirmation_are_kept(packhouse, owner):
+    package = f"{owner.login}/app"
+    digests = {tag: push(owner, package, tag) for tag in ("pr-1", "pr-2", "pr-3", "stable")}
+
+    def confirm(*words, meanwhile=lambda: None):
+        return packhouse.on_terminal("version", *words, prompt="Type yes", reply="yes", meanwhile=meanwhile)
+
+    status, screen = confirm("delete", package, "pr-2", "pr-1",
+                             meanwhile=lambda: packhouse("tag", "set", package, "prod", "pr-1"))
+    assert status == 1 and "nothing was deleted" in screen, screen
+    assert tags_of(packhouse, package) == {**digests, "prod": digests["pr-1"]}
+    assert confirm("delete", package, "pr-1")[0] == 0
+
+    status, screen = confirm("prune", package, "--tag", "pr-*",
+                             meanwhile=lambda: packhouse("tag", "set", package, "prod", "pr-2"))
+    assert status == 0 and re.findall(r"skipped \S+@(\S+),", screen) == [digests["pr-2"]], screen
+    assert set(tags_of(packhouse, package)) == {"pr-2", "prod", "stable"}
+    assert "version prune --tag" in packhouse.error("version", "delete", package, "pr-*")
+    assert "digest" not in packhouse.error("version", "delete", package, "b999")
 
 
 def test_versions_are_pruned_and_previewed(packhouse, owner):
@@ -400,8 +421,11 @@ def test_image_references_and_bare_digests_are_accepted(cluster, packhouse, owne
     push(owner, f"{owner.org}/other", "1")
     short = digest[7:19]
     for words in ([short], [short.upper()], [digest[7:]], [f"{package}:1"], [f"{host}/{package}@{digest}"],
-                  [f"{package}:1", owner.org], ["deep/app", owner.org]):
+                  [f"{package}:1", owner.org], ["deep/app", owner.org], [f" {digest} "], ["app:1", owner.org],
+                  [f"app@{digest}", owner.org]):
         assert [one["name"] for one in packhouse.json("package", "list", "--search", *words)] == ["deep/app"], words
+    for text in ("deep/app", "deep/app:1"):
+        assert package in packhouse("package", "list", "--search", text).split()
     assert packhouse.json("version", "view", f"{host}/{package}", short)["name"] == digest
     for too_short in (digest[:12], "abcdef1"):
         assert "at least 7 hexadecimal digits" in packhouse.error("version", "view", package, too_short)
@@ -492,6 +516,15 @@ def test_retention_set_names_the_patterns_that_it_removes(packhouse, owner):
     assert "removed from the immutable tags: v*." in warning and "removed from the protected tags: latest." in warning
     stored = packhouse.json(*change, "--no-immutable", "--yes")
     assert (stored["fixed_tags"], stored["protect"]) == ([], ["latest"])
+    assert "added to the protected tags: new." in packhouse.error(*change, "--protect", "latest", "--protect", "new")
+
+
+def test_retention_add_names_the_rule_that_it_replaces(packhouse, owner):
+    add = ("retention", "add", owner.org, "prs", "--tag", "pr-*")
+    assert "replaced" not in packhouse(*add, "--keep", "1", "--yes")
+    summary = packhouse(*add, "--pushed-within", "30d", "--dry-run")
+    assert "rule prs (tags: pr-*; keep: newest=1) will be replaced" in summary and "preview --in" in summary
+    assert "add --in" in packhouse.attempt("retention", "preview", owner.org).stderr
 
 
 def test_join_reports_a_demotion(cluster, packhouse, owner):

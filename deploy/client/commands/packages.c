@@ -21,32 +21,58 @@ static void list_deleted_packages(const char *owner)
 			  COLUMN("RESTORABLE-UNTIL", "restorable_until")));
 }
 
-/* Like the web UI's search, this accepts words, an image reference or a digest. */
-static json_t *search_packages(const char *owner, const char *text)
+static json_t *packages_matching(const char *owner, const char *words)
 {
 	const char *path = is_site_admin() ? "admin/packages" : "packages";
-	const char *reference = without_host(or_else(text, "")), *name = strchr(reference, '/');
-	const char *prefix = format("%.*s", (int)strcspn(reference, "/"), reference);
-	json_t *found;
 
-	if (name != NULL && name != reference &&
-	    (owner == NULL || strcasecmp(owner, prefix) == 0)) {
-		int len = (int)strcspn(++name, ":@");
-
-		owner = prefix;
-		text = len > 0 ? format("%.*s", len, name) : NULL;
-	}
 	path = with_query(with_query(path, "owner", owner), "visibility",
 			  option("--visibility"));
-	found = get_all(with_query(path, "q", text));
-	if (json_array_size(found) == 0 && text != NULL && bare_digest(text) != NULL)
-		return get_all(with_query(path, "q", bare_digest(text)));
-	return found;
+	return get_all(with_query(path, "q", words));
+}
+
+static const char *trimmed(const char *text)
+{
+	const char *start = text + strspn(text, " \t");
+	size_t len = strlen(start);
+
+	while (len > 0 && strchr(" \t", start[len - 1]) != NULL)
+		len--;
+	return format("%.*s", (int)len, start);
+}
+
+/*
+ * Like the web UI's search, this accepts words, an image reference or a digest. It returns the
+ * results of the first interpretation that has any.
+ */
+static json_t *search_packages(const char *owner, const char *text)
+{
+	const char *reference = without_host(text);
+	const char *name = format("%.*s", (int)strcspn(reference, ":@"), reference);
+	const char *slash = strchr(name, '/');
+	const char *prefix = format("%.*s", (int)strcspn(name, "/"), name);
+	bool is_reference = *name != '\0' && !equal(name, "sha256") && !equal(name, "sha512");
+	json_t *found;
+
+	if (slash != NULL && slash != name &&
+	    (owner == NULL || strcasecmp(owner, prefix) == 0)) {
+		if (slash[1] == '\0')
+			return packages_matching(prefix, NULL);
+		found = packages_matching(prefix, slash + 1);
+	} else {
+		found = packages_matching(owner, text);
+	}
+	if (json_array_size(found) > 0)
+		return found;
+	if (bare_digest(text) != NULL)
+		return packages_matching(owner, bare_digest(text));
+	return is_reference && (slash != NULL || !equal(name, text))
+		       ? packages_matching(owner, name)
+		       : found;
 }
 
 void package_list(void)
 {
-	const char *owner = operand(0);
+	const char *owner = operand(0), *text = option("--search");
 
 	if (option("--deleted") != NULL) {
 		list_deleted_packages(owner);
@@ -54,7 +80,8 @@ void package_list(void)
 	}
 	if (owner != NULL)
 		owner_path(owner); /* an unknown owner is an error, not an empty list */
-	show_list(search_packages(owner, option("--search")),
+	show_list(text != NULL ? search_packages(owner, trimmed(text))
+			       : packages_matching(owner, NULL),
 		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("VISIBILITY", "visibility"),
 			  COLUMN("VERSIONS", "version_count"),
 			  COLUMN("REPOSITORY", "repository.full_name"),

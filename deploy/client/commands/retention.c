@@ -95,11 +95,14 @@ static json_t *document_from_file(void)
 
 void retention_preview(void)
 {
-	json_t *trial = document_from_file();
+	json_t *trial = document_from_file(), *images;
 
 	json_object_update(trial, pack("{ss* sb}", "at", option_time("--in", 1), "kept",
 				       option("--kept") != NULL));
-	show_images(preview(retention_path(), trial));
+	images = preview(retention_path(), trial);
+	show_images(images);
+	if (json_array_size(images) == 0 && option("--in") == NULL && option("--json") == NULL)
+		notice("No image is due for deletion now. To preview a later time, add --in.");
 }
 
 static bool contains(const json_t *list, const json_t *value)
@@ -110,25 +113,36 @@ static bool contains(const json_t *list, const json_t *value)
 	return false;
 }
 
-/* A sentence about the patterns that `changes` removes from a list, or "". */
-static const char *removed_patterns(const json_t *stored, const json_t *changes,
-				    const char *field, const char *kind)
+/* A sentence about the patterns of `list` that `other` lacks, or "". */
+static const char *pattern_difference(const json_t *list, const json_t *other,
+				      const char *change, const char *kind)
 {
-	const json_t *remaining = member(changes, field);
-	json_t *removed = pack("[]"), *pattern;
+	json_t *missing = pack("[]"), *pattern;
 	size_t i;
 
-	json_array_foreach(member(stored, field), i, pattern)
-		if (json_is_array(remaining) && !contains(remaining, pattern))
-			json_array_append(removed, pattern);
-	if (json_array_size(removed) == 0)
+	json_array_foreach(list, i, pattern)
+		if (json_is_array(other) && !contains(other, pattern))
+			json_array_append(missing, pattern);
+	if (json_array_size(missing) == 0)
 		return "";
-	return format(" These patterns will be removed from the %s tags: %s.", kind,
-		      as_text(removed));
+	return format(" These patterns will be %s the %s tags: %s.", change, kind,
+		      as_text(missing));
 }
 
-/* Previews `changes` now and at the time when all present images have the minimum age. */
-static void store(const char *path, const json_t *stored, json_t *changes)
+static const char *changed_patterns(const json_t *stored, const json_t *changes,
+				    const char *field, const char *kind)
+{
+	const json_t *before = member(stored, field), *after = member(changes, field);
+
+	return format("%s%s", pattern_difference(after, before, "added to", kind),
+		      pattern_difference(before, after, "removed from", kind));
+}
+
+/*
+ * Previews `changes` now and at the time when all present images have the minimum age. `notes`
+ * is appended to the summary.
+ */
+static void store(const char *path, const json_t *stored, json_t *changes, const char *notes)
 {
 	const char *age =
 		or_else(string_at(changes, "minimum_age"), text_at(stored, "minimum_age"));
@@ -148,16 +162,16 @@ static void store(const char *path, const json_t *stored, json_t *changes)
 		print_schedule(now, later);
 	summary = format(
 		"The retention settings of %s will delete %s now, and %zu in total once all "
-		"images reach the minimum age of %s.%s%s",
+		"images reach the minimum age of %s.%s%s%s",
 		operand(0), counted(json_array_size(now), "image"), json_array_size(later), age,
-		removed_patterns(stored, changes, "fixed_tags", "immutable"),
-		removed_patterns(stored, changes, "protect", "protected"));
+		changed_patterns(stored, changes, "fixed_tags", "immutable"),
+		changed_patterns(stored, changes, "protect", "protected"), notes);
 	confirm(later, "%s", summary);
 	if (option("--yes") != NULL && option("--json") == NULL)
 		print_line("%s", summary);
 	json_object_set(changes, "base", (json_t *)stored);
-	show_result(put_if_unchanged(path, changes,
-				     format("the retention settings of %s", operand(0))),
+	show_result(request_if_unchanged("PUT", path, changes,
+					 format("the retention settings of %s", operand(0))),
 		    "saved the retention settings of %s", operand(0));
 }
 
@@ -184,7 +198,26 @@ void retention_set(void)
 	if (json_object_size(changes) == 0)
 		usage_error("give at least one setting");
 	path = retention_path();
-	store(path, get(path), changes);
+	store(path, get(path), changes, "");
+}
+
+/* The effects of a new rule that its preview does not show. `replaced` may be NULL. */
+static const char *rule_notes(const json_t *replaced)
+{
+	const char *notes = "";
+
+	if (replaced != NULL)
+		notes = format(" The existing rule %s (tags: %s; keep: %s) will be replaced.",
+			       operand(1),
+			       json_array_size(member(replaced, "tags")) > 0
+				       ? text_at(replaced, "tags")
+				       : "none",
+			       as_conditions(member(replaced, "keep")));
+	if (option("--pushed-within") == NULL && option("--pulled-within") == NULL)
+		return notes;
+	return format("%s The rule can delete more images as they age; see "
+		      "`packhouse retention preview --in`.",
+		      notes);
 }
 
 /* Replaces or appends the rule that the second operand names; NULL removes it. */
@@ -201,7 +234,8 @@ static void change_rule(json_t *rule)
 		fail("the retention rule %s of %s was not found", operand(1), operand(0));
 	if (rule != NULL)
 		json_array_insert(rules, i, rule);
-	store(path, stored, pack("{sO}", "rules", rules));
+	store(path, stored, pack("{sO}", "rules", rules),
+	      rule != NULL ? rule_notes(json_array_get(member(stored, "rules"), i)) : "");
 }
 
 void retention_add(void)

@@ -19,9 +19,14 @@ static const char *tag_path(void)
 	return format("%s/tags/%s", package_path(operand(0)), encoded(operand(1)));
 }
 
+static const char *tag_description(void)
+{
+	return format("the tag %s:%s", operand(0), operand(1));
+}
+
 static const char *required_tag(const char *path)
 {
-	return depends_on(path, format("the tag %s:%s", operand(0), operand(1)));
+	return depends_on(path, tag_description());
 }
 
 /* Returns NULL if the tag does not exist. */
@@ -61,9 +66,8 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version,
 	if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
-	show_result(
-		put_if_unchanged(path, body, format("the tag %s:%s", operand(0), operand(1))),
-		"%s:%s points to %s", operand(0), operand(1), to);
+	show_result(request_if_unchanged("PUT", path, body, tag_description()),
+		    "%s:%s points to %s", operand(0), operand(1), to);
 }
 
 void tag_set(void)
@@ -109,7 +113,10 @@ void tag_delete(void)
 		request("POST", format("%s/versions/delete", package_path(operand(0))),
 			pack("{sb s[O*]}", "dry_run", true, "ids", member(tag, "version_id")));
 	predict_immutable(tag);
-	confirm(tag, "The tag %s:%s will be deleted.", operand(0), operand(1));
-	show_result(request("DELETE", path, NULL), "deleted the tag %s:%s", operand(0),
-		    operand(1));
+	confirm(tag, "The tag %s:%s, which points to %s, will be deleted.", operand(0),
+		operand(1), text_at(tag, "digest"));
+	if (option("--yes") == NULL)
+		path = with_query(path, "base_digest", text_at(tag, "digest"));
+	show_result(request_if_unchanged("DELETE", path, NULL, tag_description()), "deleted %s",
+		    tag_description());
 }

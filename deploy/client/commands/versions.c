@@ -130,6 +130,20 @@ static bool is_remaining_tag(const json_t *tag, const void *deletions)
 	       json_object_get(deletions, text_at(tag, "digest")) == NULL;
 }
 
+/* The combined dry runs of deleting each version. */
+static json_t *deletion_plan(const char *package, json_t *deletions)
+{
+	json_t *plan = empty_outcome(), *version;
+	const char *digest;
+
+	json_object_foreach(deletions, digest, version)
+		add_outcome(plan, request("DELETE",
+					  with_query(deletion_path(package, version), "dry_run",
+						     "true"),
+					  NULL));
+	return plan;
+}
+
 void version_delete(void)
 {
 	const char *package = package_path(operand(0)), *tags = format("%s/tags", package),
@@ -152,13 +166,14 @@ void version_delete(void)
 		fail("this would delete the last tagged version of %s; add --force, or run "
 		     "`packhouse package delete`",
 		     operand(0));
-	json_object_foreach(deletions, digest, version)
-		add_outcome(plan, request("DELETE",
-					  with_query(deletion_path(package, version), "dry_run",
-						     "true"),
-					  NULL));
+	plan = deletion_plan(package, deletions);
 	print_outcome(plan);
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
+	if (option("--yes") == NULL && !json_equal(plan, deletion_plan(package, deletions))) {
+		set_hint("Run the command again to see the current state.");
+		fail("another client has just changed these versions or their tags; "
+		     "nothing was deleted");
+	}
 	json_object_foreach(deletions, digest, version) {
 		struct response r =
 			http_send("DELETE", deletion_path(package, version), NULL, NULL);
@@ -200,6 +215,26 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 	} while (string_at(page, "cursor") != NULL);
 }
 
+/* Names the confirmed versions that the registry did not delete. */
+static void report_skipped(const json_t *selected, const json_t *done)
+{
+	json_t *gone = pack("{}"), *version, *part;
+	size_t i, p;
+
+	json_array_foreach(member(done, "deleted"), i, version) {
+		json_object_set(gone, text_at(version, "id"), version);
+		json_array_foreach(member(version, "parts"), p, part)
+			json_object_set(gone, text_at(part, "id"), part);
+	}
+	json_array_foreach(member(done, "deferred"), i, version)
+		json_object_set(gone, text_at(version, "id"), version);
+	json_array_foreach(selected, i, version)
+		if (json_object_get(gone, text_at(version, "id")) == NULL)
+			notice("packhouse: skipped %s@%s, which has changed since "
+			       "it was listed",
+			       operand(0), text_at(version, "name"));
+}
+
 void version_prune(void)
 {
 	json_t *conditions = pack(
@@ -233,6 +268,7 @@ void version_prune(void)
 			json_array_append(ids, member(json_array_get(selected, i), "id"));
 		delete_matching(path, conditions, pack("{sO}", "ids", ids), done);
 	}
+	report_skipped(selected, done);
 	show_result(done, "deleted %s of %s", deleted_count(done), operand(0));
 }
 
