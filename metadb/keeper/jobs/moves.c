@@ -195,8 +195,8 @@ static void update_progress_metrics(struct round *r)
 }
 
 /*
- * The space available to a disk varies with other data on its file system, so only its eight
- * most significant bits count.
+ * The space available to a disk varies with other data on its file system, so only its most
+ * significant bits count: eight, or two while the disk is less than a quarter full.
  */
 static uint32_t input_checksum(const struct plan_input *in)
 {
@@ -206,7 +206,8 @@ static uint32_t input_checksum(const struct plan_input *in)
 
 	for (size_t i = 0; i < in->node_count; i++) {
 		const struct plan_node *n = &in->nodes[i];
-		int shift = 56 - __builtin_clzll(n->max_bytes | 0xff);
+		int bits = n->used < n->max_bytes / 4 ? 2 : 8;
+		int shift = 64 - bits - __builtin_clzll(n->max_bytes | 0xff);
 		uint64_t space = n->max_bytes >> shift << shift;
 		uint64_t own[] = {n->id,   n->bytes, space,
 				  n->used, n->state, n->full * 2u + n->unreachable};
