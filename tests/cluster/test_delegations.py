@@ -272,7 +272,7 @@ def test_workflow_token_stops_when_a_team_loses_its_role(cluster, m):
     job.push_image(f"{m.org}/built", "1", [b"layer"])
     bearer = ok(job.call("GET", f"/token?scope=repository:{m.org}/built:pull"), 200).json()["token"]
     ok(m.owner.ask("PUT", f"{team}/repos/{m.org}/code", {"permission": "push"}), 204)
-    assert "its creator no longer has the permission" in ok(job.manifest(f"{m.org}/built", "1"), 401).text
+    assert "its creator no longer has permission" in ok(job.manifest(f"{m.org}/built", "1"), 401).text
     ok(requests.get(f"{cluster.url()}/v2/{m.org}/built/manifests/1", headers={"Authorization": f"Bearer {bearer}"},
                     timeout=60), 401)
     assert ok(cluster.admin("GET", f"admin/tokens/{made.json()['id']}"), 200).json()["state"] == "suspended"
