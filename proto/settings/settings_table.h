@@ -131,7 +131,7 @@ SETTING_FORM(gateway_web_folder, "gateway.web_folder", (), BY_GATEWAY, "", form_
 SETTING_FORM(gateway_outgoing_ca, "gateway.outgoing_ca", (), BY_GATEWAY | BY_KEEPER, "", form_path, "/etc/packhouse/ca.crt", "PEM file with the only CAs that gateways, keepers and `packhouse-metadb sync` trust when they connect to other servers. By default, they trust the system's CAs.")
 
 SETTING_SECTION("limits")
-SETTING_INT(gateway_connections, "gateway.connections", (), BY_GATEWAY, 10000, 1, 100000, "20000", "Maximum number of open connections per worker. Further connections wait until one is closed.")
+SETTING_INT(gateway_connections, "gateway.connections", (), BY_GATEWAY, 10000, 1, 100000, "20000", "Maximum number of open connections per worker. At the limit, new connections wait until an open one is closed.")
 SETTING_INT(gateway_connections_per_address, "gateway.connections_per_address", (), BY_GATEWAY, 0, 0, 65535, "200", "Maximum number of open connections per client address, across all workers of a gateway. Further connections are reset. `0`: no limit.")
 SETTING_INT(gateway_tls_handshakes, "gateway.tls_handshakes", (), BY_GATEWAY, 1000, 1, 100000, "2000", "Maximum number of concurrent TLS handshakes per worker. A further handshake aborts the oldest one.")
 SETTING_INT(gateway_requests, "gateway.requests", (), BY_GATEWAY, 4000, 1, 15000, "8000", "Maximum number of concurrent requests per worker. Further requests get 503 with `Retry-After: 5`.")
@@ -154,11 +154,11 @@ SETTING_INT(gateway_blob_chunks, "gateway.blob_chunks", (), BY_GATEWAY, 65536, 4
 SETTING_SIZE(gateway_manifest_max, "gateway.manifest_max", (), BY_GATEWAY, 4 * MIB, 64 * KIB, 16 * MIB, "1M", "Size of the largest manifest that can be pushed.")
 SETTING_BOOL(gateway_sparse_indexes, "gateway.sparse_indexes", (), BY_GATEWAY, false, "on", "Accepts an image index even if some of its images are missing. Mirrors that copy only one platform need this.")
 SETTING_TIME(gateway_upload_life, "gateway.upload_life", ("gateway.upload_ttl"), BY_GATEWAY | BY_KEEPER, 86400000, 1000, 2592000000, "7d", "An unfinished upload can be resumed for at least this long after its last progress.")
-SETTING_TIME(gateway_blob_protection, "gateway.blob_protection", (), BY_GATEWAY | BY_KEEPER, 86400000, 0, 2592000000, "2d", "A blob that no manifest references is kept for at least this long after a client pushed it or confirmed its existence with a `HEAD` request. The protection can last for up to twice this time.")
+SETTING_TIME(gateway_blob_protection, "gateway.blob_protection", (), BY_GATEWAY | BY_KEEPER, 86400000, 0, 2592000000, "2d", "A blob that no manifest references is kept for at least this long after a client pushed it or confirmed its existence with a `HEAD` request. The blob may be kept for up to twice this time.")
 
 SETTING_SECTION("tokens")
 SETTING_TIME(gateway_token_life, "gateway.token_life", ("gateway.token_ttl"), BY_GATEWAY, 3600000, 60000, 86400000, "15m", "Lifetime of the bearer tokens that clients such as Docker get from `/token`. Permissions are still checked on each request. A request that has started may finish after its token has expired.")
-SETTING_TIME(gateway_session_idle, "gateway.session_idle", (), BY_GATEWAY, 43200000, 7200000, 31536000000, "2h", "A browser session expires when it has not been used for this long. Use is recorded once per hour.")
+SETTING_TIME(gateway_session_idle, "gateway.session_idle", (), BY_GATEWAY, 43200000, 7200000, 31536000000, "2h", "A browser session expires when it has not been used for this long. The time of its last use is updated once per hour.")
 SETTING_TIME(gateway_session_life, "gateway.session_life", ("gateway.session_ttl"), BY_GATEWAY, 1209600000, 60000, 31536000000, "1d", "Maximum lifetime of a browser session, whether it is used or not.")
 SETTING_TIME(gateway_issuer_keys_life, "gateway.issuer_keys_life", ("gateway.issuer_keys_ttl"), BY_GATEWAY, 600000, 1000, 86400000, "1h", "How long the keys (JWKS) of an OpenID Connect provider are cached before they are fetched again.")
 SETTING_TIME(gateway_issuer_keys_pause, "gateway.issuer_keys_pause", (), BY_GATEWAY, 30000, 1000, 3600000, "10s", "Minimum interval between two fetches of a provider's keys, even for a token with an unknown key. If it exceeds `gateway.issuer_keys_life`, it also delays the periodic fetch.")
