@@ -19,7 +19,7 @@ packhouse_library(packhouse_metadb
 	accounts/repository_access.c accounts/robots.c accounts/teams.c
 	cluster/cluster_rows.c cluster/collect.c cluster/consistency.c cluster/gateway_key.c cluster/keys.c cluster/layout.c
 	cluster/map_watch.c cluster/pending_work.c
-	cluster/moves.c cluster/replicas.c cluster/silence.c
+	cluster/moves.c cluster/replicas.c cluster/mark_out.c
 	cluster/node_beats.c cluster/node_change.c cluster/node_replace.c cluster/partitions.c
 	cluster/storage_state.c
 	core/cache.c core/metadb.c core/modes.c core/pg_tx.c core/query.c

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "metadb/cluster/cluster_rows.h"
+#include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/moves.h"
 #include "metadb/cluster/partitions.h"
-#include "metadb/cluster/silence.h"
 #include "metadb/core/pg_tx.h"
 #include "tests/db/harness.h"
 

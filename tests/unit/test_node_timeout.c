@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "metadb/cluster/silence.h"
+#include "metadb/cluster/mark_out.h"
 
 #define NODES	  8
 #define HALF_HOUR 1800000
@@ -66,8 +66,8 @@ static size_t evaluate(struct scene *s)
 static void expect(struct scene *s, const char *why)
 {
 	assert_int_equal(evaluate(s), 0);
-	assert_non_null(s->found.held_by);
-	assert_string_equal(s->found.held_by, why);
+	assert_non_null(s->found.blocked_by);
+	assert_string_equal(s->found.blocked_by, why);
 }
 
 static void lost_disk_is_marked_out(void **state)
@@ -79,11 +79,11 @@ static void lost_disk_is_marked_out(void **state)
 	assert_int_equal(evaluate(&s), 0);
 	set_unreachable(&s, 2, HALF_HOUR - 1);
 	assert_int_equal(evaluate(&s), 0);
-	assert_null(s.found.held_by);
+	assert_null(s.found.blocked_by);
 	set_unreachable(&s, 2, HALF_HOUR);
 	assert_int_equal(evaluate(&s), 1);
-	assert_int_equal(s.found.out[0], 3);
-	assert_null(s.found.held_by);
+	assert_int_equal(s.found.node[0], 3);
+	assert_null(s.found.blocked_by);
 	assert_int_equal(layout_plan_mark_out(&s.layout, 0, s.arena, &s.found), 0);
 	assert_int_equal(s.found.count, 0);
 	end(&s);

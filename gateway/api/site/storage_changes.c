@@ -12,9 +12,9 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/replicas.h"
-#include "metadb/cluster/silence.h"
 #include "proto/async/thread_pool.h"
 
 #define RESOURCE	"StorageNode"

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/replicas.h"
-#include "metadb/cluster/silence.h"
 #include "metadb/keeper/keeper.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"

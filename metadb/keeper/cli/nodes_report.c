@@ -1,8 +1,8 @@
 /* Prints the output of `nodes` as text or JSON. */
 #include <jansson.h>
 
+#include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/node_change.h"
-#include "metadb/cluster/silence.h"
 #include "metadb/keeper/cli/nodes.h"
 #include "proto/settings/settings.h"
 
@@ -19,9 +19,9 @@ static void explain_not_marked_out(const struct layout *l, char text[HELD_MAX])
 
 	text[0] = '\0';
 	if (layout_plan_mark_out(l, settings()->keeper_out_after, a, &s) == 0 &&
-	    s.held_by != NULL)
+	    s.blocked_by != NULL)
 		snprintf(text, HELD_MAX, "%s is unreachable but has not been marked out: %s",
-			 s.first, s.held_by);
+			 s.first, s.blocked_by);
 	arena_free(a);
 }
 

@@ -1,9 +1,10 @@
 /*
- * Tracks the downtime of storage daemons and marks lost ones out. See metadb/cluster/silence.h.
+ * Tracks the downtime of storage daemons and marks lost ones out. See
+ * metadb/cluster/mark_out.h.
  */
 #include "metadb/keeper/jobs/node_timeout.h"
 
-#include "metadb/cluster/silence.h"
+#include "metadb/cluster/mark_out.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -73,7 +74,7 @@ static int await_count_downtime(struct keeper *k)
 
 static int await_mark_out(struct keeper *k, const struct mark_out *s)
 {
-	int rc = await_nodes_mark_out(k->db, s->out, s->count, settings()->keeper_out_after);
+	int rc = await_nodes_mark_out(k->db, s->node, s->count, settings()->keeper_out_after);
 
 	if (rc > 0)
 		log_warn("unreachable storage daemons marked out; their replicas will be "
@@ -92,11 +93,11 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 	await_work(k->planner, "the check for daemons to mark out", run_timeout_check, &j);
 	if (j.rc < 0)
 		return j.rc;
-	metric_set_why(M_KEEPER_OUT_HELD, j.mark_out.held_by);
-	if (j.mark_out.held_by != k->out_held_by && j.mark_out.held_by != NULL)
+	metric_set_why(M_KEEPER_OUT_HELD, j.mark_out.blocked_by);
+	if (j.mark_out.blocked_by != k->out_held_by && j.mark_out.blocked_by != NULL)
 		log_warn("a storage daemon has been unreachable for longer than "
 			 "keeper.out_after but cannot be marked out",
-			 "name=%s why=\"%s\"", j.mark_out.first, j.mark_out.held_by);
-	k->out_held_by = j.mark_out.held_by;
+			 "name=%s why=\"%s\"", j.mark_out.first, j.mark_out.blocked_by);
+	k->out_held_by = j.mark_out.blocked_by;
 	return j.mark_out.count > 0 ? await_mark_out(k, &j.mark_out) : 0;
 }

@@ -1,4 +1,4 @@
--- Automatically marks out disks that stay unreachable. metadb/cluster/silence.h has the conditions.
+-- Automatically marks out disks that stay unreachable. metadb/cluster/mark_out.h has the conditions.
 
 -- Adds up to `ms` of downtime, for a keeper that reaches most daemons. Several keepers count no faster than one, and
 -- time in which no keeper reached a majority does not count. A marked-out node that has been reachable for `back_ms` is

@@ -9,10 +9,10 @@
 #include "metadb/cluster/layout.h"
 
 struct mark_out {
-	uint16_t *out; /* IDs of the nodes to mark out now, in the arena */
+	uint16_t *node; /* IDs of the nodes to mark out now, in the arena */
 	size_t count;
-	const char *first;   /* the name of a node that is past the timeout, or NULL */
-	const char *held_by; /* why it cannot be marked out (a constant string), or NULL */
+	const char *first;	/* the name of a node that is past the timeout, or NULL */
+	const char *blocked_by; /* why it cannot be marked out (a constant string), or NULL */
 };
 
 /* Pure, and as expensive as a plan. An out_after_ms of 0 disables marking out. */

@@ -4,7 +4,7 @@
  * those past the timeout are marked out together. The SQL functions are in
  * schema/functions/silence.sql.
  */
-#include "metadb/cluster/silence.h"
+#include "metadb/cluster/mark_out.h"
 
 #include <string.h>
 
@@ -115,7 +115,7 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 	bool counted = true;
 	int rc = 0;
 
-	*out = (struct mark_out){.out = arena_alloc(a, l->nodes * sizeof(uint16_t) + 1)};
+	*out = (struct mark_out){.node = arena_alloc(a, l->nodes * sizeof(uint16_t) + 1)};
 	for (size_t i = 0; i < l->nodes; i++) {
 		const struct layout_node *n = &l->node[i];
 
@@ -126,25 +126,25 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 			continue;
 		first = first == NULL ? n : first;
 		if (n->downtime_ms >= out_after_ms)
-			out->out[out->count++] = n->id;
+			out->node[out->count++] = n->id;
 		else
 			counted = false;
 	}
 	if (first == NULL)
 		return 0;
 	out->first = first->name;
-	out->held_by = check_paused(l);
-	if (out->held_by == NULL)
-		out->held_by = check_single_host(l, missing, first);
-	if (out->held_by == NULL)
-		out->held_by = check_missing_share(l, missing);
-	if (out->held_by == NULL)
-		rc = check_capacity(l, missing, a, &out->held_by);
-	if (out->held_by == NULL && !counted)
-		out->held_by =
+	out->blocked_by = check_paused(l);
+	if (out->blocked_by == NULL)
+		out->blocked_by = check_single_host(l, missing, first);
+	if (out->blocked_by == NULL)
+		out->blocked_by = check_missing_share(l, missing);
+	if (out->blocked_by == NULL)
+		rc = check_capacity(l, missing, a, &out->blocked_by);
+	if (out->blocked_by == NULL && !counted)
+		out->blocked_by =
 			"its downtime counts toward keeper.out_after only while a keeper is "
 			"in contact with a majority of the other daemons";
-	if (out->held_by != NULL || rc < 0)
+	if (out->blocked_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;
 }
