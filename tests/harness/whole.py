@@ -51,9 +51,16 @@ def check(cluster, *options, able=True, seconds=600):
 
 
 def assert_clean(cluster, seconds=600):
-    """The report, in which nothing is wrong."""
-    status, report = check(cluster, seconds=seconds)
-    assert status == 0 and report["clean"], report
+    """The report, in which nothing is wrong.
+
+    Gateways report missing replicas a second after the read, which can queue a partition that is already repaired.
+    """
+    def settled_report():
+        status, found = check(cluster, seconds=seconds)
+        assert status == 0 and found["clean"], found
+        return found if found["warnings"]["partition_owes_copies"] == 0 else None
+
+    report = wait_for("partitions remain in the repair queue", settled_report, seconds)
     assert report["partitions"] == 16384
     assert report["warnings"] == {"postgresql_has_no_synchronous_standby": 1, "partition_owes_copies": 0}
     return report
