@@ -49,10 +49,7 @@ packhouse_library(packhouse_requests
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
-file(GLOB_RECURSE remotes CONFIGURE_DEPENDS api/remotes/*.c remote/*.c upstream/*.c)
-
 packhouse_program(packhouse-gateway
-	${remotes}
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
 	api/kept.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
@@ -89,6 +86,16 @@ packhouse_program(packhouse-gateway
 	registry/v2_base.c registry/v2_blob.c registry/v2_catalog.c registry/v2_delete.c registry/v2_manifest.c
 	registry/v2_referrers.c registry/v2_tag.c registry/v2_token.c registry/v2_upload.c
 	request/json.c request/page.c request/params.c
+	api/remotes/fields.c api/remotes/imports.c api/remotes/mirrors.c api/remotes/remote.c
+	remote/blob_download.c remote/complete.c remote/fill.c remote/fill_transfer.c remote/fill_window.c
+	remote/manifest_store.c remote/mirror.c remote/runner.c
+	remote/cache/blob.c remote/cache/blob_follow.c remote/cache/blob_miss.c remote/cache/blob_relay.c
+	remote/cache/cache.c remote/cache/listing.c remote/cache/lookup.c remote/cache/manifests.c remote/cache/referrers.c
+	remote/cache/tags.c
+	remote/rules/common.c remote/rules/copy.c remote/rules/import.c remote/rules/local.c remote/rules/peer.c
+	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/rule.c remote/rules/tag.c
+	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c
+	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/chunk_fill.c transfer/config_read.c transfer/rehash.c transfer/upload_inflight.c
 	transfer/layer_read.c transfer/upload_stream.c text/decompress.c
 	text/markdown.c web/asset.c web/page.c ${web_c}

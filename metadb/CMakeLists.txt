@@ -12,10 +12,8 @@ packhouse_library(packhouse_planner
 	cluster/planner/plan_share.c cluster/planner/plan_table.c
 	LINK packhouse_model)
 
-file(GLOB remotes CONFIGURE_DEPENDS remotes/*.c)
-
 packhouse_library(packhouse_metadb
-	open.c ${remotes}
+	open.c
 	accounts/account_changes.c accounts/account_list.c accounts/account_row.c accounts/accounts.c
 	accounts/audit_log.c accounts/forges.c accounts/former_names.c accounts/organization_rows.c accounts/repositories.c
 	accounts/repository_access.c accounts/robots.c accounts/teams.c
@@ -36,6 +34,8 @@ packhouse_library(packhouse_metadb
 	packages/usage.c packages/versions.c
 	pg/batch.c pg/bind.c pg/conn.c pg/connect.c pg/error.c pg/timeout.c pg/poller.c pg/pool.c pg/prepared.c
 	pg/group.c pg/rows.c pg/servers.c pg/socket.c pg/url.c pg/watchdog.c
+	remotes/cache_refs.c remotes/eviction.c remotes/fills.c remotes/gauges.c remotes/jobs.c remotes/manage.c
+	remotes/mirrors.c remotes/remotes.c remotes/rule_state.c
 	registry/auth_cache.c registry/blobs.c registry/deletes.c registry/lookup_authorize.c registry/lookup_blob.c
 	registry/lookup_caller.c registry/lookup_manifest.c registry/manifests.c registry/mounts.c registry/packages.c
 	registry/quotas.c
