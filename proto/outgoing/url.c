@@ -30,13 +30,17 @@ static bool split_url(struct arena *a, CURLU *u, struct outgoing_url *out)
 {
 	const char *scheme = get_part(a, u, CURLUPART_SCHEME, 0);
 	const char *port = get_part(a, u, CURLUPART_PORT, CURLU_DEFAULT_PORT);
-	char *host = get_part(a, u, CURLUPART_HOST, CURLU_PUNYCODE);
+	char *host = get_part(a, u, CURLUPART_HOST, 0);
 
 	if (scheme == NULL || host == NULL || port == NULL ||
 	    (strcmp(scheme, "https") != 0 && strcmp(scheme, "http") != 0))
 		return false;
-	for (char *c = host; *c != '\0'; c++)
+	for (char *c = host; *c != '\0'; c++) {
+		/* CURLU_PUNYCODE fails in the C locale, and libcurl 7.88 then leaks. */
+		if ((unsigned char)*c > '~')
+			return false;
 		*c = (char)tolower((unsigned char)*c);
+	}
 	*out = (struct outgoing_url){
 		.https = strcmp(scheme, "https") == 0,
 		.host = host,

@@ -162,6 +162,7 @@ static void unread_body_stays_in_the_kernel(void)
 
 static void decompression_pauses_and_resumes(void)
 {
+	static const char last_chunk[] = "\r\n0\r\n\r\n";
 	uLongf len = compressBound(LARGE);
 	Bytef *packed = arena_alloc(arena, len);
 
@@ -172,6 +173,16 @@ static void decompression_pauses_and_resumes(void)
 		  packed, len);
 	assert_int_equal(SEND(.decompress = true), 0);
 	assert_int_equal(r->length, -1);
+	await_expect_pattern();
+
+	/* As GitHub sends it. The last chunk arrives while the transfer is paused. */
+	memcpy(packed + len, last_chunk, strlen(last_chunk));
+	set_reply(arena_printf(arena,
+			       OK "Content-Encoding: deflate\r\n"
+				  "Transfer-Encoding: chunked\r\n\r\n%lx\r\n",
+			       len),
+		  packed, len + strlen(last_chunk));
+	assert_int_equal(SEND(.decompress = true), 0);
 	await_expect_pattern();
 }
 
@@ -296,6 +307,7 @@ static void locations_and_origins(void)
 					      {"http://a.example/", NULL},
 					      {"https://user:secret@b.example/", NULL},
 					      {"file:///b", NULL},
+					      {"//b\303\274.example/", NULL},
 					      {"https://b.example/a b", NULL},
 					      {NULL, NULL}};
 
