@@ -9,27 +9,6 @@
 
 #define OUTAGES_MAX 5 /* more of them mean that the server is down */
 
-/* Percent-encodes everything except letters, digits and "-._". */
-const char *reader_escape(struct arena *a, const char *name)
-{
-	static const char digits[] = "0123456789ABCDEF";
-	char *out = arena_alloc(a, 3 * strlen(name) + 1), *to = out;
-
-	for (; *name != '\0'; name++) {
-		unsigned char c = (unsigned char)*name;
-
-		if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-		    (c >= '0' && c <= '9') || strchr("-._", c) != NULL) {
-			*to++ = (char)c;
-		} else {
-			*to++ = '%';
-			*to++ = digits[c >> 4];
-			*to++ = digits[c & 15];
-		}
-	}
-	return out;
-}
-
 const char *reader_text(const json_t *object, const char *key)
 {
 	const char *text = json_string_value(json_object_get(object, key));
@@ -173,7 +152,7 @@ int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge
 						       [FORGE_GITEA] = await_reader_gitea,
 						       [FORGE_GITLAB] = await_reader_gitlab};
 	struct reader r = {
-		.f = f, .a = a, .forge = forge, .name = reader_escape(a, forge->name)};
+		.f = f, .a = a, .forge = forge, .name = outgoing_url_escape(a, forge->name)};
 
 	return await_read_with(read[forge->kind], &r, forge->organization, organizations);
 }
@@ -181,7 +160,7 @@ int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge
 int await_forge_import(struct fetch *f, struct arena *a, const char *login,
 		       json_t *organizations)
 {
-	struct reader r = {.f = f, .a = a, .name = reader_escape(a, login)};
+	struct reader r = {.f = f, .a = a, .name = outgoing_url_escape(a, login)};
 
 	return await_read_with(await_reader_github, &r, login, organizations);
 }

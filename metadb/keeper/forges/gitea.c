@@ -46,11 +46,11 @@ static int await_check_owner(struct reader *r)
 	r->shows_active = rc == 0 && json_is_true(json_object_get(me, "is_admin"));
 	if (rc < 0 || r->shows_active)
 		return rc;
-	rc = await_fetch_object(r->f, r->a,
-				arena_printf(r->a, "users/%s/orgs/%s/permissions",
-					     reader_escape(r->a, reader_text(me, "login")),
-					     r->name),
-				&may);
+	rc = await_fetch_object(
+		r->f, r->a,
+		arena_printf(r->a, "users/%s/orgs/%s/permissions",
+			     outgoing_url_escape(r->a, reader_text(me, "login")), r->name),
+		&may);
 	if (rc == ERR_NOT_FOUND)
 		return fetch_reject(r->f, "the organization does not exist, or the token's "
 					  "user is not a member of it (status 404)");
@@ -161,7 +161,7 @@ static int await_add_team(struct reader *r, const json_t *from, const json_t *re
 static int await_read_collaborators(struct reader *r, const char *name, json_t *out)
 {
 	const char *path =
-		arena_printf(r->a, "repos/%s/%s", r->name, reader_escape(r->a, name));
+		arena_printf(r->a, "repos/%s/%s", r->name, outgoing_url_escape(r->a, name));
 	json_t *list, *each, *role;
 	size_t i;
 	int rc = await_fetch_list(r->f, r->a,
@@ -176,7 +176,7 @@ static int await_read_collaborators(struct reader *r, const char *name, json_t *
 			continue;
 		rc = await_fetch_object(r->f, r->a,
 					arena_printf(r->a, "%s/collaborators/%s/permission",
-						     path, reader_escape(r->a, login)),
+						     path, outgoing_url_escape(r->a, login)),
 					&role);
 		permission = rc < 0 ? NULL : permission_of(reader_text(role, "permission"));
 		if (rc < 0 || permission != NULL)

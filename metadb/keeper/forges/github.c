@@ -65,7 +65,7 @@ static int await_add_repository(struct reader *r, const json_t *from)
 {
 	const char *name = reader_text(from, "name");
 	const char *path =
-		arena_printf(r->a, "repos/%s/%s", r->name, reader_escape(r->a, name));
+		arena_printf(r->a, "repos/%s/%s", r->name, outgoing_url_escape(r->a, name));
 	const json_t *source = json_object_get(from, "source_url"); /* from a Packhouse */
 	json_t *people = NULL, *teams = NULL;
 	int rc;
@@ -141,8 +141,8 @@ static int await_add_people(struct reader *r)
 static int await_add_team(struct reader *r, const json_t *from)
 {
 	const char *slug = reader_text(from, "slug");
-	const char *path =
-		arena_printf(r->a, "orgs/%s/teams/%s", r->name, reader_escape(r->a, slug));
+	const char *path = arena_printf(r->a, "orgs/%s/teams/%s", r->name,
+					outgoing_url_escape(r->a, slug));
 	const char *parent = reader_text(json_object_get(from, "parent"), "slug");
 	bool secret = strcmp(reader_text(from, "privacy"), "secret") == 0;
 	json_t *members = json_object();
@@ -181,33 +181,28 @@ static void remove_child_members(json_t *members, const json_t *child)
 }
 
 /*
- * Converts a team's members to the document's list format, without the members of its children.
+ * Converts the teams' members to the document's list format, without the members of their
+ * children. It works on copies, because a parent needs the complete lists of its children.
  */
-static json_t *listed_members(const json_t *teams, const json_t *team)
-{
-	json_t *members = json_copy(json_object_get(team, "members")), *list, *child;
-	size_t i;
-
-	json_array_foreach(teams, i, child)
-		if (strcmp(reader_text(child, "parent"), reader_text(team, "slug")) == 0)
-			remove_child_members(members, child);
-	list = reader_roles(members, "login", "role");
-	json_decref(members);
-	return list;
-}
-
-/* All lists are made before any is replaced, because each needs the members of other teams. */
 static void convert_member_lists(json_t *teams)
 {
-	json_t *lists = json_array(), *team;
+	json_t *by_slug = json_object(), *team;
 	size_t i;
 
 	json_array_foreach(teams, i, team)
-		json_array_append_new(lists, listed_members(teams, team));
+		json_object_set_new(by_slug, reader_text(team, "slug"),
+				    json_copy(json_object_get(team, "members")));
 	json_array_foreach(teams, i, team)
+		remove_child_members(json_object_get(by_slug, reader_text(team, "parent")),
+				     team);
+	json_array_foreach(teams, i, team) {
+		const json_t *members = json_object_get(by_slug, reader_text(team, "slug"));
+
 		if (json_object_get(team, "members") != NULL)
-			json_object_set(team, "members", json_array_get(lists, i));
-	json_decref(lists);
+			json_object_set_new(team, "members",
+					    reader_roles(members, "login", "role"));
+	}
+	json_decref(by_slug);
 }
 
 static json_int_t count_of(const json_t *number)

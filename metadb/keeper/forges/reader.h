@@ -22,8 +22,6 @@ struct reader {
 
 /* Returns "" if the member is missing or not a string. */
 const char *reader_text(const json_t *object, const char *key);
-/* Percent-encodes a path segment. */
-const char *reader_escape(struct arena *a, const char *name);
 
 /* Adds a warning to the document: "KIND NAME: TEXT". */
 void reader_warn(struct reader *r, const char *kind, const char *name, const char *text);

@@ -205,7 +205,6 @@ static int await_sync_one(struct forge_job *f, struct arena *a, const struct for
 {
 	struct organization *o = get_organization(f, forge->organization);
 	struct forge_sync w = {.db = f->db,
-
 			       .forge = forge,
 			       .removals = -1,
 			       .report = log_change,

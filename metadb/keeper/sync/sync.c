@@ -221,7 +221,6 @@ static int await_forge(struct sync *s, const struct forge *forge)
 {
 	const struct sync_options *o = s->options;
 	struct forge_sync w = {.db = s->db,
-
 			       .forge = forge,
 			       .dry_run = o->dry_run,
 			       .prune = o->prune,
