@@ -2,6 +2,7 @@
 #include "gateway/oidc/fetch.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "gateway/request/worker.h"
 #include "proto/base/log.h"
@@ -41,8 +42,11 @@ static int await_request(struct worker *w, struct arena *a, struct outgoing_requ
 	}
 	request->networks = OUTGOING_ANY_NETWORK;
 	request->total_ms = FETCH_TIMEOUT_MS;
-	/* Otherwise a client that disconnects could keep the issuer's keys from being loaded.
-	 */
+	request->close_connection = true;
+	/* Plain HTTP is allowed only because it does not leave this machine. */
+	if (strncasecmp(request->url, "https:", 6) != 0)
+		request->proxy = OUTGOING_PROXY_NONE;
+	/* Otherwise a client could keep an issuer's keys from loading by disconnecting. */
 	request->uninterruptible = true;
 	rc = await_outgoing(w->outgoing, a, request, &r);
 	if (rc == 0)

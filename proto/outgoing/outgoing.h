@@ -30,10 +30,8 @@
 struct outgoing;
 
 enum outgoing_proxy {
-	OUTGOING_PROXY_DEFAULT, /* gateway.outgoing_proxy, or else https_proxy and its relatives
-				 */
-	OUTGOING_PROXY_TRUSTED, /* the same, but a proxy from the environment bypasses the guard
-				 */
+	OUTGOING_PROXY_DEFAULT, /* gateway.outgoing_proxy, or else the environment's */
+	OUTGOING_PROXY_TRUSTED, /* the same, but the environment's bypasses the guard */
 	OUTGOING_PROXY_SETTING, /* gateway.outgoing_proxy only */
 	OUTGOING_PROXY_NONE,
 };
@@ -54,8 +52,7 @@ struct outgoing_source {
 struct outgoing_request {
 	const char *method; /* default: GET */
 	const char *url;    /* http or https */
-	/* "Name: value" lines, ending with NULL. A line with a control character is rejected.
-	 */
+	/* "Name: value" lines, ending with NULL. Control characters are rejected. */
 	const char *const *headers;
 	const char *user, *password; /* Basic authentication, or the AWS key ID and secret */
 	const char *aws_sigv4;	     /* CURLOPT_AWS_SIGV4, such as "aws:amz:us-east-1:ecr" */
@@ -79,9 +76,10 @@ struct outgoing_request {
 	int64_t connect_ms; /* including DNS, the proxy and TLS; default: 3 s */
 	int64_t idle_ms;    /* longest wait without a byte in either direction; default: 30 s */
 	int64_t total_ms;   /* until the end of the response body; default: unlimited */
-	/* Finish even if the task is canceled, because others need the result. Needs total_ms.
-	 */
+	/* Finish even if the task is canceled. Needs total_ms. */
 	bool uninterruptible;
+	/* Do not keep the connection: while idle, it would occupy a single-threaded server. */
+	bool close_connection;
 };
 
 enum outgoing_failure {
@@ -136,8 +134,7 @@ bool outgoing_header_at(const struct outgoing_response *r, size_t index, const c
  */
 /* Waits for data: 1, 0 at the end, or an error. Sets *remaining if the length is known. */
 int await_outgoing_ready(void *response, uint64_t *remaining) MUST_CHECK;
-/* Reads what has arrived, and waits only if nothing has: the count, 0 at the end, or an error.
- */
+/* Waits only if no byte has arrived. Returns the count, 0 at the end, or an error. */
 int64_t await_outgoing_read(void *response, void *data, size_t capacity) MUST_CHECK;
 
 /*
@@ -156,7 +153,7 @@ struct outgoing_url {
 	bool has_credentials, has_fragment;
 };
 
-/* Returns false unless `url` is an absolute http or https URL. */
+/* Returns false unless `url` is an absolute http or https URL with an ASCII host. */
 bool outgoing_url_parse(struct arena *a, const char *url, struct outgoing_url *out) MUST_CHECK;
 /* Whether both URLs are valid and have the same scheme, host and port. */
 bool outgoing_same_origin(const char *one, const char *other);
@@ -168,6 +165,5 @@ const char *outgoing_url_resolve(struct arena *a, const char *base, const char *
 				 const char **why);
 /* Percent-encodes everything except letters, digits and "-._~". */
 const char *outgoing_url_escape(struct arena *a, const char *text);
-/* Retry-After, which is a delay or a date, in seconds from now. -1: it is missing or invalid.
- */
+/* Retry-After (a delay or a date) in seconds from now. -1: it is missing or invalid. */
 int64_t outgoing_retry_after(const struct outgoing_response *r);

@@ -207,13 +207,13 @@ static void set_options(struct transfer *t, const struct outgoing_request *reque
 	/* Otherwise ending a transfer blocks the loop until its DNS lookup returns. */
 	curl_easy_setopt(c, CURLOPT_QUICK_EXIT, 1L);
 	curl_easy_setopt(c, CURLOPT_MAXAGE_CONN, CONNECTION_IDLE_S);
+	curl_easy_setopt(c, CURLOPT_FORBID_REUSE, (long)request->close_connection);
 	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, t->error);
 	curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, transfer_on_header);
 	curl_easy_setopt(c, CURLOPT_HEADERDATA, t);
 	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, transfer_on_body);
 	curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
-	if (request->decompress) /* with the default buffer, which limits what one read expands
-				    to */
+	if (request->decompress) /* the small default buffer limits the expansion of a read */
 		curl_easy_setopt(c, CURLOPT_ACCEPT_ENCODING, "gzip");
 	else
 		curl_easy_setopt(c, CURLOPT_BUFFERSIZE, RECEIVE_BYTES);

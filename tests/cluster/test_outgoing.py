@@ -1,5 +1,6 @@
 """Outgoing connections: OIDC, webhooks and forge sync through a proxy, the address guard, and the trusted CAs."""
 
+import contextlib
 import os
 import shutil
 import ssl
@@ -77,16 +78,17 @@ def serve(tls, proxy):
 
 
 class Receiver(Mock):
-    """Keeps its connections open, so that the keeper can reuse them."""
+    """Leaves it to the client to close a connection."""
 
     def __init__(self):
         super().__init__()
         self.server.RequestHandlerClass.protocol_version = "HTTP/1.1"
-        self.headers = []
+        self.headers, self.sockets = [], []
 
     def answer(self, request):
         body_of(request)
         self.headers.append(request.headers)
+        self.sockets.append(request.connection)
         send(request, 200)
 
 
@@ -103,15 +105,35 @@ def ping(cluster, url, **config):
     return result
 
 
-def test_oidc_keys_are_fetched_through_the_proxy(cluster, proxy, serve):
-    issuer, owner = serve(Issuer([Key("EdDSA", "key")])), Person(cluster, ("repo",))
+def exchange_token(cluster, issuer):
+    owner = Person(cluster, ("repo",))
     ok(owner.ask("POST", "user/repos", {"name": "app"}), 201)
     ok(cluster.admin("POST", "admin/issuers", {"issuer": issuer.url, "audience": "packhouse", "rules": [
         {"match": {"sub": "a job"}, "repository": f"{owner.login}/app", "packages": "read"}]}), 201)
     ok(requests.post(f"{cluster.url()}/api/v3/oidc/token", timeout=60, data={
         "grant_type": "urn:ietf:params:oauth:grant-type:token-exchange", "subject_token": issuer.token(),
         "subject_token_type": "urn:ietf:params:oauth:token-type:jwt"}), 200)
+
+
+def test_oidc_keys_are_fetched_through_the_proxy(cluster, proxy, serve):
+    issuer = serve(Issuer([Key("EdDSA", "key")]))
+    exchange_token(cluster, issuer)
     assert ("CONNECT", issuer.target) in proxy.seen
+
+
+def test_plain_http_to_an_issuer_does_not_leave_the_machine(cluster, proxy):
+    proxy.seen.clear()
+    with contextlib.closing(Issuer([Key("EdDSA", "key")])) as issuer:
+        exchange_token(cluster, issuer)
+    assert not proxy.seen
+
+
+def test_webhook_leaves_no_idle_connection(cluster, serve):
+    """It would block a single-threaded receiver."""
+    receiver = serve(Receiver())
+    assert [ping(cluster, receiver.url)["status_code"] for _ in range(2)] == [200, 200]
+    assert len(set(receiver.sockets)) == 2
+    wait_for("a connection is still open", lambda: all(each.fileno() < 0 for each in receiver.sockets))
 
 
 def test_webhook_uses_the_proxy_and_a_replaced_ca_file(cluster, proxy, serve, tls):
@@ -120,7 +142,7 @@ def test_webhook_uses_the_proxy_and_a_replaced_ca_file(cluster, proxy, serve, tl
     assert proxy.seen == [("CONNECT", receiver.target)]
     assert "Proxy-Authorization" not in receiver.headers[0]
     trust(cluster, tls.other)
-    try:  # neither the verified nor the unverified connection may be reused
+    try:
         assert ping(cluster, receiver.url, insecure_ssl="1")["status_code"] == 200
         assert "certificate" in ping(cluster, receiver.url)["error"]
     finally:

@@ -126,7 +126,8 @@ int await_hook_send(struct outgoing *o, struct arena *a, const struct hook_messa
 					   .proxy = OUTGOING_PROXY_SETTING,
 					   .skip_verify = m->insecure,
 					   .connect_ms = HOOK_TIMEOUT_MS,
-					   .total_ms = HOOK_TIMEOUT_MS};
+					   .total_ms = HOOK_TIMEOUT_MS,
+					   .close_connection = true};
 	int64_t start_ms = clock_now_ms();
 	struct outgoing_response *r;
 	struct slice body = {"", 0};
