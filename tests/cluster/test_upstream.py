@@ -279,6 +279,13 @@ def test_inactive_remote_sends_nothing(cluster, upstream):
     assert not result["ok"] and "inactive" in result["message"] and not upstream.requests
 
 
+def test_keeper_counts_failing_packages_of_rules(cluster, upstream):
+    upstream.put_image("app", "v1")
+    upstream.fault("/tags/", status=500)
+    Remote(cluster, upstream, "pull", packages=["app"])
+    wait_for("no gauge", lambda: cluster.metrics("metadb")["packhouse_keeper_remote_packages_failing"] > 0)
+
+
 def test_another_packhouse_accepts_the_login(cluster, user):
     user.registry().push_image(f"{user.login}/app", "v1", [b"layer"])
     cache = Cache(cluster, None, url=f"{cluster.url()}/{user.login}", username=user.login, password=user.token)

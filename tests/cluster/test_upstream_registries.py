@@ -12,7 +12,7 @@ import pytest
 from harness.mock import Mock, body_of, send
 from harness.registry import ok
 from harness.run import wait_for
-from harness.upstream import Cache, registry_error
+from harness.upstream import Cache, Remote, registry_error
 
 SHARES_CLUSTER = True
 DENIED = registry_error("DENIED", "denied")
@@ -89,6 +89,17 @@ def test_quay(cluster, upstream):
     cache = Cache(cluster, upstream)
     assert cache.test()["ok"]
     assert pull(cache) == image.manifest
+
+
+def test_quay_deletes_with_the_push_action(cluster, upstream):
+    upstream.actions["DELETE"] = "push"
+    override_tokens(upstream, quay_refusal)
+    rule = Remote(cluster, upstream, "push", prune=True, **upstream.login)
+    registry = rule.owner.registry()
+    registry.push_image(f"{rule.org}/app", "v1", [b"layer"])
+    wait_for("not pushed", lambda: any(package["copied_tags"] for package in rule.owner.get(rule.path + "/packages")))
+    ok(registry.call("DELETE", f"/v2/{rule.org}/app/manifests/v1"))
+    wait_for("not deleted", lambda: upstream.count("DELETE"))
 
 
 def test_registry_k8s_io(cluster, upstream):
