@@ -80,12 +80,12 @@ int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who
 
 int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, bool purge)
 {
-	enum { DELETED, HAS_PACKAGES, UNFINISHED };
+	enum { DELETED, HAS_PACKAGES, UNFINISHED, MIRRORED };
 	int rc;
 
 	do
 		rc = await_db_count(db, DB_WRITE("SELECT remote_delete(" ACTOR_SQL ", $5, $6)",
 						 who, id, purge));
 	while (rc == UNFINISHED);
-	return rc == HAS_PACKAGES ? ERR_CONFLICT : rc;
+	return rc == HAS_PACKAGES ? ERR_CONFLICT : rc == MIRRORED ? ERR_PRECONDITION : rc;
 }

@@ -50,7 +50,8 @@ int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who
 		     struct remote_change *change) MUST_CHECK;
 /*
  * Deletes a remote. ERR_CONFLICT: it is a cache that has packages, and `purge` is false. A
- * purge that is interrupted leaves the cache inactive, and can be repeated.
+ * purge that is interrupted leaves the cache inactive, and can be repeated. ERR_PRECONDITION:
+ * it is a cache that a mirror uses.
  */
 int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id,
 			bool purge) MUST_CHECK;

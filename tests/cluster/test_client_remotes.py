@@ -29,6 +29,9 @@ def test_cache_with_its_organization_and_mirror(cluster, packhouse, admin, upstr
         output = packhouse("remote", "add", org, "--cache", upstream.url, "--owner", user.login, "--max-size", "1G",
                            "--visibility", "public", "--default-path", "library", "--mirror", "cli.example")
         assert re.search(rf"docker pull \S+/{org}/NAME:TAG$", output, flags=re.M) and "private" not in output
+        remote = org, packhouse.json("remote", "list", org)[0]["id"]
+        assert re.search(r"^Mirror of: +cli.example$", packhouse("remote", "show", *remote), flags=re.M)
+        assert "the mirror of cli.example" in packhouse.error("remote", "remove", *remote, "--dry-run")
         packhouse("mirror", "set", "cli.example", org, "--server-name", "hub.cli.example")
         packhouse("mirror", "set", "cli.example", "--local")
         assert re.search(r"^cli.example +this registry's own packages +hub.cli.example$", packhouse("mirror", "list"),
@@ -95,7 +98,8 @@ def test_status_names_a_failing_remote(cluster, packhouse, owner, upstream):
 
 def test_run_waits_and_reports_failures(packhouse, owner, upstream):
     digest = push(owner, f"{owner.login}/app", "1")
-    export = packhouse.json("remote", "add", owner.login, "--push", upstream.url, "--interval", "0")
+    export = packhouse.json("remote", "add", owner.login, "--push", upstream.url, "--interval", "0", "--login", "-",
+                            stdin=f"{upstream.username}:{upstream.password}")
     assert [one["id"] for one in packhouse.json("remote", "list")] == [export["id"]]
     assert re.search(r"^app +done +1 ", packhouse("remote", "run", owner.login, export["id"], "--wait"), flags=re.M)
 

@@ -8,12 +8,13 @@ import copy
 import itertools
 import json
 import ssl
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from harness.people import Person, enroll, refused, walk
 from harness.registry import ok
-from harness.run import run
+from harness.run import run, wait_for
 from harness.upstream import Front
 
 pytestmark = pytest.mark.asan
@@ -372,3 +373,27 @@ def test_connection_test_with_a_private_ca(org, upstream, tmp_path):
         rejected(test(package="app", tag="../x"), "tag", "such as")
         rejected(test(tag="1"), "package", "required")
     assert org.owner.get(f"orgs/{org.name}/packages?package_type=container") == []
+
+
+def test_owner_cannot_delete_or_redirect_a_mirrored_cache(cluster, org):
+    """The mirror is created while the first deletion runs."""
+    path, host = org.add(), f"{org.name}.example"
+    assert org.owner.get(path)["mirrors"] == []
+    try:
+        with ThreadPoolExecutor() as pool, cluster.database() as database, database.cursor() as cursor:
+            cursor.execute("BEGIN; SELECT pg_backend_pid(), mirror_set(ROW(NULL, NULL, NULL, NULL), %s, %s, NULL, 100)",
+                           [host, org.name])
+            blocked = "SELECT pid FROM pg_stat_activity WHERE %s = ANY (pg_blocking_pids(pid))", cursor.fetchone()[0]
+            deletion = pool.submit(org.owner.ask, "DELETE", path)
+            wait_for("the deletion does not wait", lambda: deletion.done() or cluster.query(*blocked))
+            cursor.execute("COMMIT")
+        refused(deletion.result(), 409, "A mirror uses the cache")
+        refused(org.owner.ask("DELETE", path + "?purge=true"), 409, "A mirror uses the cache")
+        assert org.owner.get(path)["mirrors"] == [host]
+        for fields in ({"url": "other.example.org"}, {"default_path": "other"}):
+            refused(org.patch(path, **fields), 403, "site administrator")
+            ok(cluster.admin("PATCH", path, fields), 200)
+        ok(org.patch(path, url="other.example.org", max_age=5, **LOGIN), 200)
+    finally:
+        cluster.admin("DELETE", f"admin/mirrors/{host}")
+    ok(org.owner.ask("DELETE", path), 204)

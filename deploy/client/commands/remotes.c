@@ -158,8 +158,8 @@ static void show_remote(const json_t *remote)
 			    {"Maximum size", "max_size", as_size_limit},
 			    COLUMN("Default path", "default_path"), COLUMN("Team", "team"),
 			    COLUMN("Share private", "share_private"),
-			    COLUMN("Creator", "creator.login"), {"State", "", remote_state},
-			    COLUMN("Message", "status.message"),
+			    COLUMN("Mirror of", "mirrors"), COLUMN("Creator", "creator.login"),
+			    {"State", "", remote_state}, COLUMN("Message", "status.message"),
 			    COLUMN("Last success", "status.succeeded_at"),
 			    COLUMN("Paused until", "status.rests_until"),
 			    COLUMN("Requests left", "status.rate_limit_remaining"),
@@ -413,12 +413,17 @@ void remote_remove(void)
 {
 	const char *path = remote_path();
 	const json_t *remote = get(path);
+	const char *mirror = json_string_value(json_array_get(member(remote, "mirrors"), 0));
 	bool purge = option("--purge") != NULL;
 
 	if (purge && !is_cache(remote))
 		fail("--purge applies only to a cache; deleting a rule deletes no packages");
 	if (purge && !is_site_admin() && !has_scope("delete:packages"))
 		fail("--purge requires a token with the delete:packages scope");
+	if (mirror != NULL)
+		fail("the cache serves the mirror of %s; a site administrator must first "
+		     "change or remove that mirror",
+		     mirror);
 	if (!purge && json_is_true(member(remote, "has_packages")))
 		fail("the cache has packages; add --purge to delete them permanently");
 	confirm(remote, "The %s%s %s of %s for %s will be deleted%s.", text_at(remote, "mode"),

@@ -291,6 +291,15 @@ static int check_permissions(struct form *f)
 			"Only a site administrator with the site_admin scope can set "
 			"allow_private_network, or change the URLs, login or packages of a "
 			"remote that has it");
+	/* Otherwise an owner could serve any image under the mirrored host's names. */
+	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
+	    !auth_site_admin(f->rq) &&
+	    (changed(f, "url") || changed(f, "default_path") ||
+	     text_of(f, "ca_certificate") != NULL))
+		return reply_api_error(
+			f->rq, 403,
+			"Only a site administrator with the site_admin scope can change the "
+			"url, default_path or ca_certificate of a cache that a mirror uses");
 	/* A demoted admin's flag shows as false. It must not return with a new creator. */
 	if (f->change->take_over)
 		json_object_set_new(f->body, private,

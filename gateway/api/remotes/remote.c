@@ -187,6 +187,11 @@ int api_remote_delete(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_remote_delete(rq->worker->metadb, &who, remote.id, purge);
+	if (rc == ERR_PRECONDITION)
+		return reply_api_error(
+			rq, 409,
+			"A mirror uses the cache. A site administrator must first change "
+			"or remove the mirror");
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,

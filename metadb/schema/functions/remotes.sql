@@ -89,7 +89,8 @@ BEGIN
 			'succeeded_at', hook_time(r.succeeded_at),
 			'rests_until', CASE WHEN r.rests_until > now() THEN hook_time(r.rests_until) END,
 			'rate_limit_remaining', r.rate_limit_remaining) || to_jsonb(remote_job_counts(r.id)))
-	|| CASE r.mode WHEN 1 THEN jsonb_build_object('has_packages', account_has_packages(r.account_id)) ELSE '{}' END;
+	|| CASE r.mode WHEN 1 THEN jsonb_build_object('has_packages', account_has_packages(r.account_id), 'mirrors',
+		ARRAY(SELECT m.host FROM mirror m WHERE m.account_id = r.account_id ORDER BY m.host)) ELSE '{}' END;
 END $$;
 
 -- One page of an account's remotes, or (NULL) of all, as a JSON array, and their total.
@@ -206,7 +207,8 @@ BEGIN
 END $$;
 
 -- Deletes a remote. Returns 0 if it is gone, and 1 for a cache that has packages unless p_purge is set. With p_purge it
--- stops the cache and permanently deletes up to 200 of its packages; 2 means that it must be called again.
+-- stops the cache and permanently deletes up to 200 of its packages; 2 means that it must be called again. It returns 3
+-- for a cache that a mirror uses, because the organization's members could then push images under the mirrored names.
 CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -214,7 +216,10 @@ DECLARE
 	ids bigint[];
 BEGIN
 	SELECT * INTO r FROM remote l WHERE l.id = p_id FOR UPDATE;	-- waits for remote_package()
-	IF r.mode = 1 AND NOT p_purge AND account_has_packages(r.account_id) THEN
+	PERFORM FROM account a WHERE a.id = r.account_id AND r.mode = 1 FOR NO KEY UPDATE;	-- and for mirror_set()
+	IF r.mode = 1 AND EXISTS (SELECT FROM mirror m WHERE m.account_id = r.account_id) THEN
+		RETURN 3;
+	ELSIF r.mode = 1 AND NOT p_purge AND account_has_packages(r.account_id) THEN
 		RETURN 1;
 	ELSIF r.mode = 1 AND p_purge THEN
 		ids := ARRAY(SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.deleted_at IS NULL
