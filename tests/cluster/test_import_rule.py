@@ -80,6 +80,33 @@ def test_interrupted_import_leaves_no_rule(cluster, upstream, owner, stop, left)
     assert cluster.admin("GET", "admin/remotes").json() == []
 
 
+def expire_rules(cluster):
+    def gone():
+        cluster.query("UPDATE remote SET updated_at = updated_at - interval '1 hour' RETURNING id")
+        cluster.query("UPDATE remote_job SET succeeded_at = succeeded_at - interval '1 hour' RETURNING name")
+        return not cluster.admin("GET", "admin/remotes").json()
+
+    wait_for("the rule does not expire", gone)
+
+
+def test_idle_rule_expires_and_a_running_import_replaces_it(cluster, upstream, owner):
+    """While the command waits for the source, its rule is as idle as that of a killed one."""
+    upstream.put_image("acme/app", "v1")
+    upstream.put_image("acme/web", "v1")
+    pause = upstream.fault("/acme/web/", hang=True)
+    with subprocess.Popen(import_command(cluster, upstream, owner.org), env=environment(upstream)) as process, pause:
+        wait_for("the first package is not done", lambda: upstream.count(pattern="/acme/web/"))
+        assert len(cluster.admin("GET", "admin/remotes").json()) == 1
+        expire_rules(cluster)
+    assert process.returncode == 0
+    ok(owner.registry().manifest(f"{owner.org}/web", "v1"), 200)
+
+
+def test_http_url_needs_a_permitted_network(owner):
+    response = owner.ask("POST", f"orgs/{owner.org}/remotes", {"mode": "pull", "url": "http://127.0.0.1:1"})
+    assert "gateway.remote_networks" in ok(response, 422).json()["errors"][0]["message"]
+
+
 def test_invalid_batch_is_rejected(cluster, owner):
     remotes = f"orgs/{owner.org}/remotes"
     rule = ok(owner.ask("POST", remotes, {"mode": "pull", "url": "https://127.0.0.1:1", "active": False}), 201).json()

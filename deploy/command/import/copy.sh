@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Has the gateways copy the images in $work/group (TAG DIGEST), through a temporary pull rule of the owner.
 
-rule_marker=packhouse-import # the rule's only pattern, by which the next import finds it even after a kill
+rule_marker=packhouse-import # the rule's only pattern, by which the next import and rule_import_expired() find it
 rule='' rule_home=''
 
 # call_admin METHOD PATH [BODY]: sets `answer`, or fails with `refusal`. It waits out a rate limit or a restart.
@@ -40,14 +40,22 @@ create_rule() {
 	rule=$(jq -r .id <<<"$answer") rule_home=$home
 }
 
-# run_batch IMAGES: sets `answer` to the rule's report, or fails with `refusal`
-run_batch() {
-	local idle=0 state
+# start_batch IMAGES: fails with `refusal`
+start_batch() {
 	create_rule && call_admin PUT "admin/remotes/$rule/import" "$(jq -c --arg source "$name" \
 		--arg package "${homes[$owner]+${package#*/}}" --arg publisher "${publishers[$owner]-}" \
 		--arg dry "${flag[dry-run]+true}" '{images: ., $source, $package, dry_run: ($dry != "")} +
-			{publisher_id: ($publisher | tonumber? // "")} | del(.[] | select(. == ""))' <<<"$1")" ||
-		return 1
+			{publisher_id: ($publisher | tonumber? // "")} | del(.[] | select(. == ""))' <<<"$1")"
+}
+
+# run_batch IMAGES: sets `answer` to the rule's report, or fails with `refusal`. It replaces a rule that has expired.
+run_batch() {
+	local idle=0 state
+	if ! start_batch "$1"; then
+		[[ $rule_home && $refusal = *'(404)' ]] || return 1
+		rule_home=
+		start_batch "$1" || return 1
+	fi
 	while call_admin GET "admin/remotes/$rule/import"; do
 		state=$(jq -r .state <<<"$answer")
 		[ "$state" != 'done' ] || return 0

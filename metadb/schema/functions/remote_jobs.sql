@@ -127,8 +127,8 @@ DECLARE
 	publisher bigint := p_request::jsonb ->> 'publisher_id';
 	account bigint;
 BEGIN
-	UPDATE remote r SET version = r.version + 1, rests_until = NULL WHERE r.id = p_remote_id AND r.mode = 2
-	RETURNING r.account_id INTO account;
+	UPDATE remote r SET version = r.version + 1, updated_at = now(), rests_until = NULL
+	WHERE r.id = p_remote_id AND r.mode = 2 RETURNING r.account_id INTO account;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'there is no pull rule %', p_remote_id USING ERRCODE = 'PH404';
 	ELSIF publisher IS NOT NULL AND NOT namespace_owned(account, publisher) THEN
@@ -143,6 +143,18 @@ CREATE OR REPLACE FUNCTION remote_importing(r remote) RETURNS boolean LANGUAGE p
 BEGIN
 	RETURN r.mode = 2 AND EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id AND j.request IS NOT NULL
 		AND j.report IS NULL);
+END $$;
+
+-- Whether a remote with the pattern packhouse-import is an import's temporary rule that has been idle for ten minutes.
+-- It is then deleted with its password, since the command may have been killed. A live command creates another one.
+CREATE OR REPLACE FUNCTION rule_import_expired(r remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN r.mode = 2 AND r.interval_seconds = 0 AND r.allow_private_network
+		AND r.updated_at < now() - interval '10 minutes'
+		AND NOT EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id
+			AND (remote_job_state(j) = 'running'
+				OR (j.tries = 0
+					AND greatest(j.due_at, j.succeeded_at) > now() - interval '10 minutes')));
 END $$;
 
 -- Whether push rules have audit events to read. The keeper reads them too, but a gateway that finds them first saves
@@ -164,7 +176,8 @@ BEGIN
 			RETURN true;
 		END IF;
 	END IF;
-	RETURN rules_behind() OR (SELECT min(m.expires_at) <= now() FROM rule_manifest m) IS TRUE;
+	RETURN rules_behind() OR (SELECT min(m.expires_at) <= now() FROM rule_manifest m) IS TRUE
+		OR EXISTS (SELECT FROM remote r WHERE r.packages = '{packhouse-import}' AND rule_import_expired(r));
 END $$;
 
 -- Leases one due job for 30 seconds. The account with the fewest running jobs goes first, and a remote runs at most
@@ -185,6 +198,11 @@ BEGIN
 	END IF;
 	DELETE FROM rule_manifest m WHERE m.ctid = ANY (ARRAY(SELECT l.ctid FROM rule_manifest l
 		WHERE l.expires_at <= now() ORDER BY l.expires_at LIMIT 500 FOR UPDATE SKIP LOCKED));
+	FOR r IN SELECT * FROM remote l WHERE l.packages = '{packhouse-import}' AND rule_import_expired(l)
+		FOR UPDATE SKIP LOCKED
+	LOOP
+		PERFORM remote_delete(ROW(NULL, NULL, NULL, NULL)::actor, r.id, false);
+	END LOOP;
 	FOR r IN WITH running AS (SELECT l.id, l.account_id FROM remote_job j JOIN remote l ON l.id = j.remote_id
 			WHERE j.lease IS NOT NULL AND j.due_at > now())
 		SELECT l.* FROM remote l WHERE l.active AND l.account_id <> ALL (p_busy)
