@@ -10,6 +10,7 @@ from harness.issuer import Key
 from harness.provider import Browser, Provider
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
+from harness.upstream import Cache
 from test_hooks import Receiver
 
 HOOK_SECRET = "the webhook's secret"
@@ -21,7 +22,8 @@ OLD_SIGNER = """SELECT encode(seed, 'hex'), encrypted_seed FROM signing_key WHER
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=1, gateways=2, workers=1, settings={"keeper.hook_networks": "127.0.0.1"})
+    made = start_cluster(storage=1, gateways=2, workers=1, settings={
+        "keeper.hook_networks": "127.0.0.1", "gateway.remote_networks": "127.0.0.1"})
     yield made
     made.stop()
 
@@ -134,7 +136,8 @@ def test_a_dump_contains_no_secret(cluster, secrets):
     assert "expected status, rotate" in problems(cluster, "secrets", "forget")
 
 
-def test_rotation_waits_until_every_process_has_the_key(cluster, secrets):
+def test_rotation_waits_until_every_process_has_the_key(cluster, secrets, upstream):
+    cache = Cache(cluster, upstream, **upstream.login)
     before, token = active_key(cluster), bearer(cluster, 1)
     cluster.query("INSERT INTO secret_process (instance, name, key_ids, seen_at) "
                   "VALUES (2, 'remote/1', ARRAY[%s], 'infinity')", before)
@@ -149,6 +152,10 @@ def test_rotation_waits_until_every_process_has_the_key(cluster, secrets):
     secrets.wait_until_encrypted()
     secrets.assert_usable()
     assert_accepted(cluster, token)
+    wait_for("a remote's password has the old key", lambda: cluster.query(
+        "SELECT id FROM remote WHERE password LIKE %s", f"packhouse:v1:{active_key(cluster)}:%"))
+    assert cache.test()["ok"] and any(request.login for request in upstream.requests)
+    ok(cache.owner.ask("DELETE", cache.path), 204)
 
 
 def test_an_older_release_suspends_encryption(cluster, secrets):
