@@ -55,6 +55,10 @@ static int await_get(struct manifest_source *s, const char *reference,
 			&body);
 	if (rc < 0)
 		return rc;
+	s->unsupported =
+		body.parse_error < 0 &&
+		((expected != NULL && digest_equal(expected, &body.digest)) ||
+		 (type != NULL && media_manifest_kind(type, strlen(type)) == MANIFEST_SCHEMA1));
 	/* The digest of a signed schema 1 manifest is not that of its bytes, so this comes
 	 * first. */
 	if (body.parse_error < 0)

@@ -21,6 +21,8 @@ struct manifest_source {
 
 	/* The last response. After ERR_UPSTREAM and ERR_NOT_FOUND it has a message. */
 	struct upstream_response *response;
+	/* The manifest arrived intact but cannot be parsed, so a retry is pointless. */
+	bool unsupported;
 };
 
 /* Registries do not distinguish content that is missing from content that is private. */
@@ -54,13 +56,13 @@ int await_remote_package(struct manifest_source *source, bool private,
 
 struct manifest_target {
 	int64_t package_id; /* 0: found or created by name */
-	/* Blobs and children may be missing; only for caches. Otherwise they must be stored. */
+	/* Blobs and children may be missing; otherwise they must be stored. */
 	bool sparse;
 	/* An owner who counts as the pusher, so that labels can link a repository; or 0. */
 	int64_t publisher_id;
 	const char *const *tags;
 	size_t tags_count;
-	const struct manifest_precondition *precondition; /* or NULL; not with `sparse` */
+	const struct manifest_precondition *precondition; /* or NULL */
 };
 
 /*

@@ -201,6 +201,9 @@ static void put_sparse(struct pg_tx *tx, const struct actor *who, const struct m
 	"remote_manifest_finish(" remote ", p, (SELECT coalesce(max(id), 0) FROM audit " \
 	"WHERE package_id = $7), " blobs ")"
 #define FINISH_COMPLETE(remote) "SELECT p, " FINISH(remote, "NULL, NULL, NULL") " FROM "
+#define CACHED(children, remote, blobs)                                   \
+	"SELECT p, index_children(p.manifest_id, p.package_id, " children \
+	"), " FINISH(remote, blobs) " FROM "
 
 static void put_replicated(struct pg_tx *tx, const struct actor *who,
 			   const struct manifest_new *m, const struct digest_set *blobs,
@@ -222,12 +225,13 @@ static void put_cached(struct pg_tx *tx, const struct actor *who, const struct m
 	const struct digest_set none = {NULL, NULL, 0};
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT remote_manifest_lock($1, $2, $3)");
 
-	assert(m->remote_id != 0 && m->precondition == NULL);
+	assert(m->remote_id != 0);
 	pg_bind_int8(s, m->target.package_id);
 	bind_set(s, blobs->digest, blobs->count);
-	s = pg_tx_add(
-		tx, "SELECT p, index_children(p.manifest_id, p.package_id, $41, $42), " FINISH(
-			    "$43", "$44, $45, $46") " FROM " UNGUARDED " AS p");
+	s = pg_tx_add(tx, m->precondition != NULL
+				  ? CACHED("$44, $45", "$46", "$47, $48, $49") GUARDED " AS p"
+				  : CACHED("$41, $42", "$43", "$44, $45, $46") UNGUARDED
+				  " AS p");
 	bind_put(s, who, m, &none, &none, images);
 	bind_set(s, children->digest, children->count);
 	pg_bind_int8(s, m->remote_id);

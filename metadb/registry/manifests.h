@@ -68,7 +68,7 @@ struct manifest_new {
 	/* The remote that fetched it, or 0. The actor is then the remote's account, and gets no
 	 * role. */
 	int64_t remote_id;
-	bool sparse_blobs; /* of a cache: blobs and children may be absent; no precondition */
+	bool sparse_blobs; /* of a remote: blobs and children may be absent */
 	/* Media type of the first layer, "" for none; NULL: unknown, the keeper fills it in. */
 	const char *layer_type;
 	const char *platform; /* by its config; or NULL */

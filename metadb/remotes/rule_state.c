@@ -1,6 +1,9 @@
 /* Statements that visit a whole list work on 1,000 rows at a time. */
 #include "metadb/remotes/rule_state.h"
 
+#include <errno.h>
+#include <sys/param.h>
+
 #include "metadb/core/query.h"
 
 int await_rule_package(struct metadb *db, const struct remote_job *job, int64_t *id)
@@ -83,27 +86,31 @@ static void read_tag(void *arg, struct pg_rows *r, int row)
 		.conflict = pg_bool(r, row, 4),
 		.unlisted = pg_bool(r, row, 5),
 		.stamp = pg_int(r, row, 6),
+		.selected = pg_bool(r, row, 7),
 	};
 }
 
 int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_job *job,
 			struct rule_tag *out)
 {
-	return await_db_row(
-		db, a,
-		DB_READ("SELECT * FROM rule_tag_next($1, $2)", job->remote_id, job->name),
-		read_tag, out);
+	return await_db_row(db, a,
+			    DB_READ("SELECT * FROM rule_tag_next($1, $2::uuid)", job->remote_id,
+				    job->lease),
+			    read_tag, out);
 }
 
 int await_rule_tag_attempt(struct metadb *db, const struct remote_job *job,
 			   const struct rule_tag *tag, const char *digest)
 {
-	return await_db_exec(
+	int rc = await_db_bool(
 		db, DB_WRITE("UPDATE rule_tag t SET digest = $4, owned = $5, attempted = $6 "
 			     "FROM remote_job j WHERE j.remote_id = $1 AND j.lease = $2::uuid "
-			     "AND (t.remote_id, t.name, t.reference) = ($1, j.name, $3)",
+			     "AND (t.remote_id, t.name, t.reference) = ($1, j.name, $3) "
+			     "RETURNING true",
 			     job->remote_id, job->lease, tag->reference, tag->digest,
 			     tag->owned, digest));
+
+	return rc == 0 || rc == ERR_NOT_FOUND ? -ECANCELED : MIN(rc, 0);
 }
 
 int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
@@ -116,6 +123,34 @@ int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
 			"SELECT rule_tag_record($1, $2::uuid, $3, $4, $5, $6, $7, $8, $9, $10)",
 			job->remote_id, job->lease, tag->reference, tag->stamp, tag->digest,
 			tag->owned, tag->conflict, forget, failure, db_texts(copied, count)));
+}
+
+int await_rule_has_referrer(struct metadb *db, const struct remote_job *job,
+			    const char *subject, const char *referrer)
+{
+	return await_db_bool(db,
+			     DB_READ("SELECT EXISTS (SELECT FROM rule_tag WHERE remote_id = $1 "
+				     "AND name = $2 AND reference = $3 || '/' || $4)",
+				     job->remote_id, job->name, subject, referrer));
+}
+
+int await_rule_add_referrer(struct metadb *db, const struct remote_job *job,
+			    const char *subject, const char *referrer)
+{
+	return await_db_exec(
+		db, DB_WRITE("INSERT INTO rule_tag (remote_id, name, reference) "
+			     "SELECT $1, name, $3 || '/' || $4 FROM remote_job "
+			     "WHERE remote_id = $1 AND lease = $2::uuid ON CONFLICT DO NOTHING",
+			     job->remote_id, job->lease, subject, referrer));
+}
+
+int await_rule_forget_referrers(struct metadb *db, const struct remote_job *job,
+				const char *subject)
+{
+	return await_db_exec(db,
+			     DB_WRITE("DELETE FROM rule_tag WHERE remote_id = $1 AND name = $2 "
+				      "AND reference BETWEEN $3 || '/' AND $3 || '0'",
+				      job->remote_id, job->name, subject));
 }
 
 int await_rule_manifest_keep(struct metadb *db, int64_t account_id, const char *digest,

@@ -16,6 +16,7 @@ struct rule_tag {
 	bool conflict;
 	bool unlisted; /* the last complete list of the source did not have it */
 	int64_t stamp;
+	bool selected; /* the rule's patterns still match it */
 };
 
 /* The ID of the job's package, or 0 if it does not exist. ERR_DENIED: the rule's creator has no
@@ -38,16 +39,25 @@ int await_rule_tags_sweep(struct metadb *db, struct arena *a,
 /* Returns 1 if the rule has seen any tag of the package, otherwise 0. */
 int await_rule_has_tags(struct metadb *db, const struct remote_job *job) MUST_CHECK;
 
-/* The most urgent of the tags that are due. ERR_NOT_FOUND: there is none. */
+/* The most urgent tag that is due. ERR_NOT_FOUND: there is none, or the lease is lost. */
 int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_job *job,
 			struct rule_tag *out) MUST_CHECK;
-/* Must precede a change of the tag at the target. */
+/* Must precede a change of the tag at the target. -ECANCELED: the lease is lost. */
 int await_rule_tag_attempt(struct metadb *db, const struct remote_job *job,
 			   const struct rule_tag *tag, const char *digest) MUST_CHECK;
 /* See rule_tag_record(). */
 int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
 			  const struct rule_tag *tag, bool forget, const char *failure,
 			  const char *const *copied, size_t count) MUST_CHECK;
+
+/* The referrers of a manifest that a pull rule has copied. await_rule_has_referrer() returns 1
+ * or 0. */
+int await_rule_has_referrer(struct metadb *db, const struct remote_job *job,
+			    const char *subject, const char *referrer) MUST_CHECK;
+int await_rule_add_referrer(struct metadb *db, const struct remote_job *job,
+			    const char *subject, const char *referrer) MUST_CHECK;
+int await_rule_forget_referrers(struct metadb *db, const struct remote_job *job,
+				const char *subject) MUST_CHECK;
 
 /* A manifest that was downloaded but not stored. Only its account can find it again. */
 struct kept_manifest {

@@ -1,5 +1,7 @@
 """Push and pull rules, with docker-registry as the other registry."""
 
+import json
+
 import pytest
 
 from harness.image import LAYER_GZIP
@@ -55,6 +57,56 @@ def test_index_that_lists_blobs_is_copied(cluster, upstream):
     pull = Rule(cluster, upstream, "pull", path=push.org)
     assert pull.run()["cache"]["copied_size"] == len(layer)
     assert pull.here.digest("cache", "main") == index.digest
+
+
+def serve_manifest(rule, upstream, fields, media):
+    """The upstream serves a manifest that docker-registry would reject, as app:v1. Returns its digest."""
+    body = json.dumps(fields).encode()
+    upstream.fault(f"/app/manifests/(v1|{digest_of(body)})$", status=200, body=body,
+                   headers={"Content-Type": media, "Docker-Content-Digest": digest_of(body)})
+    upstream.fault(f"{rule.org}/app/tags/list", status=200, body={"tags": ["v1"]})
+    return digest_of(body)
+
+
+def test_index_entries_without_a_media_type_are_copied(cluster, upstream):
+    rule, blob = Rule(cluster, upstream, "pull", interval=0), random_bytes(100)
+    image = rule.there.put_image("app", None)
+    rule.there.registry.push_blob("app", blob)
+    upstream.fault(f"/manifests/{digest_of(blob)}", status=404)  # docker-registry responds with 500
+    entries = [{"digest": digest_of(data), "size": len(data)} for data in (image.manifest, blob)]
+    digest = serve_manifest(rule, upstream, {"schemaVersion": 2, "mediaType": INDEX, "manifests": entries}, INDEX)
+    assert rule.run(packages=["app"])["app"]["message"] is None
+    assert rule.here.digest("app", "v1") == digest
+    assert rule.here.pull("app", image.digest) == (image.manifest, image.layers)
+    assert ok(rule.here.registry.blob("app", digest_of(blob)), 200).content == blob
+
+
+def test_unsupported_manifest_is_downloaded_once(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    serve_manifest(rule, upstream, {"schemaVersion": 1, "name": "app", "tag": "v1", "fsLayers": [], "history": []},
+                   "application/vnd.docker.distribution.manifest.v1+prettyjws")
+    for again, downloads in ((False, 1), (False, 1), (True, 2)):
+        assert "unsupported manifest" in rule.run(packages=["app"], again=again)["app"]["message"]
+        assert upstream.count("GET", "/manifests/") == downloads
+
+
+def test_pull_rule_reads_all_pages_of_the_catalog_and_of_tags(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    for name, tag in (("app", "v1"), ("app", "v2"), ("web", "v1")):
+        rule.there.put_image(name, tag)
+    for path, key, items in (("_catalog", "repositories", [f"{rule.org}/app", f"{rule.org}/web"]),
+                             (f"{rule.org}/app/tags/list", "tags", ["v1", "v2"])):
+        upstream.fault(path, status=200, body={key: items[1:]})
+        upstream.fault(path, times=1, status=200, body={key: items[:1]},
+                       headers={"Link": f'</v2/{path}?last=first>; rel="next"'})
+    assert {name: job["copied_tags"] for name, job in rule.run().items()} == {"app": 2, "web": 1}
+    assert sum(request.query == {"last": ["first"]} for request in upstream.seen()) == 2
+
+
+def test_push_rule_creates_no_jobs_for_unknown_packages(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", interval=0)
+    rule.here.put_image("app", "v1")
+    assert list(rule.run(packages=["app", "typo"])) == ["app"]
 
 
 def test_signature_follows_a_subject_that_is_tagged_later(cluster, upstream):
@@ -164,7 +216,9 @@ def test_endless_tag_list_is_cut_off(cluster, upstream):
     rule = Rule(cluster, upstream, "pull", interval=0)
     link = {"Link": f'</v2/{rule.org}/app/tags/list?last=x>; rel="next"'}
     with upstream.fault("/tags/list", status=200, body={"tags": []}, headers=link):
+        upstream.fault("/tags/list", times=1, status=200, body={"tags": ["v1"]}, headers=link)
         assert "more than 1000 pages" in rule.run(packages=["app"])["app"]["message"]
+    assert not cluster.query("SELECT reference FROM rule_tag WHERE remote_id = %s", rule.id)
 
 
 def test_pull_rule_without_a_catalog_uses_the_given_names(cluster, upstream):
@@ -185,7 +239,10 @@ def test_broken_tag_does_not_block_the_others(cluster, upstream):
     with upstream.fault(broken, "GET", status=404):
         job = rule.run()["app"]
     assert job["state"] == "failing" and job["message"].startswith(f"a: {images['a'].layer_digests[0]}")
-    assert rule.here.tags("app") == {"e"}
+    assert rule.here.tags("app") == {"e"} and "404 Not Found" in job["message"]
+    with upstream.fault(broken, "GET", status=403):
+        message = rule.run()["app"]["message"]
+    assert " 403" in message and " 404" not in message
     assert rule.run()["app"]["state"] == "done"
     assert rule.here.tags("app") == set(images)
     assert upstream.count("GET", "/manifests/" + images["a"].digest) == 1

@@ -15,7 +15,8 @@ TAKES_LONG = True
 
 @pytest.fixture(name="registries", scope="module")
 def two_registries(start_cluster):
-    both = [start_cluster(storage=1, workers=1, settings={"gateway.remote_networks": "127.0.0.1"}) for _ in range(2)]
+    both = [start_cluster(storage=1, workers=1, settings={
+        "gateway.remote_networks": "127.0.0.1", "gateway.sparse_indexes": sparse}) for sparse in ("off", "on")]
     yield both
     for registry in both:
         registry.stop()
@@ -77,6 +78,21 @@ def test_pull_rule_reads_the_catalog_and_new_referrers(registries, upstream):
     sbom = east.here.put_referrer("tools/app", image)
     west.run()
     assert west.here.referrers("tools/app", image) == [sbom.digest]
+    west.here.delete("tools/app", sbom)
+    west.run()
+    assert west.here.referrers("tools/app", image) == []
+    west.run(again=True)
+    assert west.here.referrers("tools/app", image) == [sbom.digest]
+
+
+def test_incomplete_index_is_pulled_only_with_sparse_indexes(registries, upstream):
+    strict, sparse = (Rule(registry, upstream, "pull", path="acme", interval=0) for registry in registries)
+    index = strict.there.put_index("app", "v1")
+    upstream.fault(f"/manifests/{index.children[0].digest}", status=404)
+    assert "gateway.sparse_indexes" in strict.run()["app"]["message"]
+    assert sparse.run()["app"]["message"] is None
+    assert (strict.here.digest("app", "v1"), sparse.here.digest("app", "v1")) == (None, index.digest)
+    assert sparse.here.pull("app", index.children[1].digest)[1] == index.children[1].layers
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
@@ -125,3 +141,15 @@ def test_cache_completes_an_image_of_which_one_layer_was_pulled(registries, upst
     wait_for("the job has ended", lambda: upstream.count("GET", "/blobs/") == 7 and not cache.status()["waiting"])
     upstream.stop()
     assert client.pull_image(f"{cache.org}/app", image.digest) == (image.manifest, image.layers)
+
+
+@pytest.mark.slow
+def test_tags_of_a_pull_rule_are_limited(registries, upstream):
+    rule = Rule(registries[0], upstream, "pull", interval=0)
+    rule.there.put_image("app", "v1")
+    rule.cluster.query("INSERT INTO rule_tag (remote_id, name, reference) "
+                       "SELECT %s, 'other', n FROM generate_series(1000001, 1999999) n", rule.id)
+    assert rule.run()["app"]["message"] is None
+    rule.there.put_image("app", "v2")
+    assert "more than 1,000,000 tags" in rule.run()["app"]["message"]
+    assert rule.here.tags("app") == {"v1"}

@@ -50,6 +50,16 @@ static int await_copy_blob(void *arg, struct arena *a, size_t i)
 
 static int await_visit(struct copy *c, const struct digest *d, bool present, int depth);
 
+/* An entry without a media type is a blob if the source has no such manifest. */
+static int await_copy_untyped(struct rule *r, const struct manifest_ref *ref)
+{
+	struct arena *a = arena_new();
+	int rc = r->target->await_copy_blob(r, a, ref);
+
+	arena_free(a);
+	return rc == ERR_NOT_FOUND ? ERR_UPSTREAM : rc;
+}
+
 /* A child may be missing at the source. The target decides whether it accepts a sparse index.
  */
 static int await_visit_children(struct copy *c, const struct manifest *m, bool present,
@@ -57,10 +67,22 @@ static int await_visit_children(struct copy *c, const struct manifest *m, bool p
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < m->ref_count && (rc == 0 || rc == ERR_NOT_FOUND); i++)
-		if (!is_blob(m, &m->refs[i]))
-			rc = await_visit(c, &m->refs[i].digest, present, depth + 1);
+	for (size_t i = 0; i < m->ref_count && (rc == 0 || rc == ERR_NOT_FOUND); i++) {
+		const struct manifest_ref *ref = &m->refs[i];
+
+		if (is_blob(m, ref))
+			continue;
+		rc = await_visit(c, &ref->digest, present, depth + 1);
+		if (rc == ERR_NOT_FOUND && !present && *ref->media_type == '\0')
+			rc = await_copy_untyped(c->rule, ref);
+	}
 	return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* A pull rule does not restore a referrer that was deleted here. An import does. */
+static bool tracks_referrers(const struct rule *r)
+{
+	return r->source == &peer_side && r->run->job.request == NULL;
 }
 
 static int await_copy_missing(struct copy *c, struct arena *a, const struct manifest_body *m,
@@ -75,6 +97,8 @@ static int await_copy_missing(struct copy *c, struct arena *a, const struct mani
 
 	if (rc == 0)
 		rc = await_visit_children(c, &m->parsed, false, depth);
+	if (rc == 0 && tracks_referrers(r)) /* they return together with their subject */
+		rc = await_rule_forget_referrers(r->db, &r->run->job, digest);
 	if (rc == 0 && r->planned_blobs == NULL)
 		rc = r->target->await_write(r, a, m, NULL, NULL);
 	if (rc == 0)
@@ -135,7 +159,8 @@ int await_copy_manifest(struct copy *c, const struct digest *d, bool present)
 	if (rc == ERR_NOT_FOUND)
 		return rule_fail(
 			c->rule, rc,
-			"%s could not be copied: 404 the source does not have this manifest",
+			"%s could not be copied: 404 Not Found: the source does not have "
+			"this manifest",
 			digest_text(d, digest));
 	return rc;
 }
@@ -143,6 +168,18 @@ int await_copy_manifest(struct copy *c, const struct digest *d, bool present)
 static bool can_continue(const struct copy *c, int rc)
 {
 	return rc != -ECANCELED && rc != ERR_LIMIT && !c->rule->failure.limited;
+}
+
+static int await_pull_referrer(struct copy *c, const char *subject, const struct digest *d)
+{
+	struct rule *r = c->rule;
+	char digest[DIGEST_TEXT_MAX];
+	int rc = await_rule_has_referrer(r->db, &r->run->job, subject, digest_text(d, digest));
+
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
+	rc = await_visit(c, d, false, 1);
+	return rc < 0 ? rc : await_rule_add_referrer(r->db, &r->run->job, subject, digest);
 }
 
 static int await_copy_referrers_of(struct copy *c, struct arena *a,
@@ -167,7 +204,9 @@ static int await_copy_referrers_of(struct copy *c, struct arena *a,
 
 		if (digest_parse(key, strlen(key), &d) < 0)
 			continue;
-		rc = await_visit(c, &d, present, 1);
+		rc = !present && tracks_referrers(r)
+			     ? await_pull_referrer(c, digest_str(a, subject), &d)
+			     : await_visit(c, &d, present, 1);
 		if (rc == 0 && !present)
 			json_array_append(added, descriptor);
 		else if (rc < 0 && !can_continue(c, rc))

@@ -1,4 +1,6 @@
 /* This registry as the source of a push rule or the target of a pull rule. */
+#include <string.h>
+
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule_private.h"
 #include "metadb/registry/deletes.h"
@@ -122,8 +124,10 @@ static int await_copy_blob(struct rule *r, struct arena *a, const struct manifes
 	if (rc == ERR_FULL)
 		return rule_fail(r, rc, "%s could not be copied: this registry: %s (507)",
 				 digest, fill.message);
-	return rule_fail(r, rc, "%s could not be copied: %s%s", digest,
-			 rc == ERR_NOT_FOUND ? "404 " : "", fill.message);
+	/* A fill also returns ERR_NOT_FOUND for 401 and 403, whose message is more useful. */
+	if (rc == ERR_NOT_FOUND && strstr(fill.message, " 404") != NULL)
+		fill.message = "404 Not Found: the source does not have this blob";
+	return rule_fail(r, rc, "%s could not be copied: %s", digest, fill.message);
 }
 
 static int conflict_or(int rc)
@@ -154,21 +158,22 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 	if (rc == ERR_NOT_FOUND && put.missing_children_count > 0 &&
 	    r->run->worker->set->gateway_sparse_indexes) {
 		target.sparse = true;
-		target.precondition = NULL;
 		rc = await_manifest_store(&package, m, &target, &put);
 	}
 	if (rc == 0)
 		r->package_id = put.package_id;
 	else if (rc == ERR_DENIED)
 		return rule_fail(r, rc,
-				 "%s could not be copied: this registry: the"
-				 " storage quota is full (403)",
+				 "%s could not be copied: this registry: the quota for storage "
+				 "or versions is exhausted (403)",
 				 digest);
 	else if (rc == ERR_NOT_FOUND && put.missing_children_count > 0)
-		return rule_fail(r, rc,
-				 "%s could not be copied: 404 the source does "
-				 "not have this child of the index %s",
-				 digest_str(a, put.missing_children), digest);
+		return rule_fail(
+			r, rc,
+			"%s could not be copied: 404 Not Found: the source does not have "
+			"this child of the index %s. To copy incomplete indexes, set "
+			" gateway.sparse_indexes",
+			digest_str(a, put.missing_children), digest);
 	return conflict_or(rc);
 }
 

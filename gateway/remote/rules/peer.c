@@ -17,6 +17,11 @@ int await_peer(struct rule *r, struct arena *a, struct upstream_request *request
 	return rc == ERR_UPSTREAM ? rule_fail_response(r, rc, *out) : rc;
 }
 
+bool peer_ignored_login(const struct rule *r, const struct upstream_response *response)
+{
+	return response->anonymous && *r->run->remote.username != '\0';
+}
+
 /* A request to manifests/REFERENCE whose response has no body of interest. */
 static int await_manifest_request(struct rule *r, struct arena *a, enum method method,
 				  const char *reference, const struct manifest_body *m,
@@ -66,7 +71,7 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 					    ref->is_digest ? digest_str(a, &ref->digest)
 							   : ref->tag,
 					    NULL, &response);
-		if (rc < 0 || response->status == 404)
+		if (rc < 0 || (response->status == 404 && !peer_ignored_login(r, response)))
 			return rc < 0 ? rc : ERR_NOT_FOUND;
 		if (response->status != 200)
 			return rule_fail_response(r, rc, response);
@@ -78,9 +83,33 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 	return source_result(r, rc, &source);
 }
 
-static int await_read(struct rule *r, struct arena *a, struct manifest_body *m)
+/* Remembers an unsupported manifest, because each download counts against the peer's pull
+ * limit. The digest of schema 1 cannot be verified, so the record applies only to this host. */
+static int await_download(struct rule *r, struct arena *a, struct manifest_body *m)
 {
 	struct manifest_source source = peer_package(r, a);
+	const char *key = arena_printf(a, "%s/%s", upstream_host(a, &r->run->remote),
+				       digest_str(a, &m->digest));
+	struct kept_manifest error;
+	int rc = await_rule_manifest_find(r->db, a, r->run->job.account_id, key, &error);
+
+	if (rc == 0)
+		return rule_fail(r, ERR_UPSTREAM, "%.*s", (int)error.bytes.len,
+				 error.bytes.data);
+	if (rc != ERR_NOT_FOUND)
+		return rc;
+	rc = source_result(r, await_manifest_download(&source, m), &source);
+	r->downloads += rc == 0;
+	if (!source.unsupported)
+		return rc;
+	error = (struct kept_manifest){
+		"", {source.response->message, strlen(source.response->message)}};
+	rc = await_rule_manifest_keep(r->db, r->run->job.account_id, key, &error);
+	return rc < 0 ? rc : ERR_UPSTREAM;
+}
+
+static int await_read(struct rule *r, struct arena *a, struct manifest_body *m)
+{
 	struct kept_manifest kept;
 	int rc = await_rule_manifest_find(r->db, a, r->run->job.account_id,
 					  digest_str(a, &m->digest), &kept);
@@ -89,10 +118,7 @@ static int await_read(struct rule *r, struct arena *a, struct manifest_body *m)
 		m->bytes = kept.bytes;
 		return await_rule_parse(r, a, kept.media_type, m);
 	}
-	if (rc == ERR_NOT_FOUND)
-		rc = source_result(r, await_manifest_download(&source, m), &source);
-	r->downloads += rc == 0;
-	return rc;
+	return rc == ERR_NOT_FOUND ? await_download(r, a, m) : rc;
 }
 
 /* Registries have no common status for an immutable tag. */

@@ -78,6 +78,7 @@ int await_peer_list(struct rule *r, struct paged_list *list)
 			rc = response->status;
 			break;
 		}
+		list->partial |= peer_ignored_login(r, response);
 		url = upstream_next_page(response);
 		rc = response->status != 200 ? rule_fail_response(r, 0, response)
 					     : await_read_list(r, a, response, PAGE_BYTES_MAX,
@@ -155,8 +156,7 @@ static int await_read_fallback(struct rule *r, struct arena *a, const struct dig
 	return rc;
 }
 
-/* A source's fallback tag is not read here: a pull rule copies it as a tag, with its children.
- */
+/* A pull rule does not read the fallback tag here, because it copies that as a tag. */
 int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *subject,
 			 json_t *out)
 {
@@ -192,8 +192,8 @@ int await_peer_add_referrers(struct rule *r, struct arena *a, const struct diges
 	rc = await_read_fallback(r, a, subject, &index);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < json_array_size(descriptors);
-	     i++) /* another thread may free `index` */
+	/* Deep copies, because another thread may free `index`. */
+	for (size_t i = 0; i < json_array_size(descriptors); i++)
 		json_array_append_new(json_object_get(index, "manifests"),
 				      json_deep_copy(json_array_get(descriptors, i)));
 	text = json_dumps(index, JSON_COMPACT);

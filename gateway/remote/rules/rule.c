@@ -87,7 +87,8 @@ static int await_mark_local_tags(struct rule *r)
 	return rc < 0 ? rc : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
 }
 
-/* An empty list or a missing repository may be a fault of the peer, so it prunes nothing. */
+/* An empty list, a missing repository or a rejected login may be a fault of the peer, so it
+ * prunes nothing. */
 static int await_mark_peer_tags(struct rule *r)
 {
 	size_t count = 0;
@@ -98,12 +99,17 @@ static int await_mark_peer_tags(struct rule *r)
 				  .arg = &count};
 	int rc = await_peer_list(r, &tags);
 
+	if (rc == ERR_LIMIT)
+		return rule_fail(r, rc,
+				 "the rule matches more than 1,000,000 tags; "
+				 "use narrower patterns in `packages` or `tags`");
 	if (rc == 404 && await_rule_has_tags(r->db, &r->run->job) > 0)
 		return 0;
 	if (rc > 0)
 		return rule_fail(r, ERR_UPSTREAM, "%s", tags.refusal);
-	return rc < 0 || count == 0 ? rc
-				    : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
+	return rc < 0 || count == 0 || tags.partial
+		       ? rc
+		       : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
 }
 
 static int await_due_tags(struct rule *r)
@@ -116,8 +122,8 @@ static int await_due_tags(struct rule *r)
 
 		r->failure = (struct rule_failure){0};
 		rc = await_rule_tag_next(r->db, a, &r->run->job, &r->tag);
-		if (rc ==
-		    0) /* after the tag, because the package may have been created with it */
+		/* After the tag, because the package may have been created with it. */
+		if (rc == 0)
 			rc = await_rule_package(r->db, &r->run->job, &r->package_id);
 		if (rc == 0)
 			rc = await_rule_tag(r, a);

@@ -91,6 +91,8 @@ int await_copy_tag(struct rule *r, struct arena *a, const char *tag, const struc
 /* peer.c: a request for the rule's package. Returns 0 for a status below 500 other than 429. */
 int await_peer(struct rule *r, struct arena *a, struct upstream_request *request,
 	       struct upstream_response **out) MUST_CHECK;
+/* Whether the rule has a login, but the request had to go without it. */
+bool peer_ignored_login(const struct rule *r, const struct upstream_response *response);
 int await_peer_push_blob(struct rule *r, struct arena *a,
 			 const struct manifest_ref *blob) MUST_CHECK;
 
@@ -105,6 +107,7 @@ struct paged_list {
 	int (*await_page)(struct rule *r, struct arena *a, const json_t *items, void *arg);
 	void *arg;
 	const char *refusal; /* the message for that status */
+	bool partial;	     /* the login was rejected, so private entries may be missing */
 };
 int await_peer_list(struct rule *r, struct paged_list *list) MUST_CHECK;
 int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *subject,

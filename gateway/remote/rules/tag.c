@@ -67,7 +67,9 @@ static int await_prune(struct rule *r, struct arena *a)
 		return 1;
 	if (!same(current, tag->digest))
 		return ERR_CONFLICT;
-	rc = r->target->await_delete(r, a, tag->reference, current);
+	rc = await_rule_tag_attempt(r->db, &r->run->job, tag, current);
+	if (rc == 0)
+		rc = r->target->await_delete(r, a, tag->reference, current);
 	return rc == 0 || rc == ERR_NOT_FOUND ? 1 : rc;
 }
 
@@ -126,6 +128,8 @@ static int await_sync(struct copy *c, struct arena *a)
 	struct digest d;
 	int rc;
 
+	if (!tag->selected)
+		return 1;
 	if (digest_parse(tag->reference, strlen(tag->reference), &d) == 0)
 		return await_sync_referrer(c, a, &d);
 	if (tag->digest == NULL && !tag->unlisted && tag_subject(a, tag->reference, &d) &&

@@ -1,4 +1,3 @@
--- Adds the job queue of remotes and the state of their rules.
 CREATE TABLE remote_job (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,
@@ -22,6 +21,7 @@ CREATE INDEX remote_job_queue ON remote_job (remote_id, due_at) WHERE due_at IS 
 CREATE INDEX remote_job_running ON remote_job (remote_id) WHERE lease IS NOT NULL;
 
 -- The state of each tag of a rule. A digest in `reference` is a referrer that has yet to be pushed.
+-- SUBJECT/REFERRER, two digests, is a referrer that was pulled; it is not pulled again after it is deleted here.
 CREATE TABLE rule_tag (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,
@@ -43,7 +43,8 @@ CREATE INDEX rule_tag_failed ON rule_tag (remote_id, name, reference) WHERE mess
 CREATE INDEX rule_tag_conflict ON rule_tag (remote_id, name, reference) WHERE conflict;
 
 -- Manifests that a pull rule has downloaded but not stored, after a failure or a dry run. Some registries count each
--- download against a limit, so the next attempt reads them from here.
+-- download against a limit, so the next attempt reads them from here. For a manifest that is not
+-- supported, `digest` is HOST/DIGEST, `media_type` is empty and `bytes` is the error message.
 CREATE TABLE rule_manifest (
 	account_id bigint NOT NULL REFERENCES account ON DELETE CASCADE,
 	digest text COLLATE "C" NOT NULL,

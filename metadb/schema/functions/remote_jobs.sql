@@ -73,7 +73,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Runs a rule for the named packages that match it, or (NULL) for all. Returns the number of waiting jobs.
+-- Runs a rule for the named packages that match it, or (NULL) for all. Returns the number of waiting jobs. A push rule
+-- has no limit on its jobs, so it ignores unknown names. p_again also retries the manifests that were not supported.
 CREATE OR REPLACE FUNCTION rule_run(p_remote_id bigint, p_names text[], p_again boolean)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -81,6 +82,14 @@ DECLARE
 BEGIN
 	SELECT * INTO r FROM remote l WHERE l.id = p_remote_id AND l.mode <> 1 FOR KEY SHARE;
 	IF FOUND THEN
+		IF r.mode = 3 AND p_names IS NOT NULL THEN
+			p_names := ARRAY(SELECT n FROM unnest(p_names) n
+				WHERE EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id AND j.name = n)
+				OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id AND p.name = n
+					AND p.deleted_at IS NULL));
+		ELSIF r.mode = 2 AND p_again THEN
+			DELETE FROM rule_manifest m WHERE m.account_id = r.account_id AND m.media_type = '';
+		END IF;
 		PERFORM rule_add_packages(r.id, p_names);
 		PERFORM rule_compare(r.id, CASE WHEN p_names IS NULL
 			THEN ARRAY(SELECT j.name FROM remote_job j WHERE j.remote_id = r.id) || ''::text
@@ -253,6 +262,11 @@ BEGIN
 		j.compare_at := (SELECT now() + nullif(r.interval_seconds, 0) * interval '1 second' FROM remote r
 			WHERE r.id = p_remote_id);
 	END IF;
+	IF p_stamp < 0 AND (p_interrupted OR p_failure IS NOT NULL) AND j.compare_at <= now() THEN
+		-- The comparison will be repeated. Otherwise, lists that never end could add new tags without limit.
+		DELETE FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name AND t.listed_by = p_lease
+		AND t.digest IS NULL AND t.attempted IS NULL AND t.message IS NULL AND NOT t.conflict;
+	END IF;
 	IF p_interrupted THEN
 		j.due_at := now();
 	ELSIF p_failure IS NOT NULL THEN
@@ -280,13 +294,15 @@ CREATE OR REPLACE FUNCTION rule_selects(r remote, p_tag text) RETURNS boolean LA
 		ELSE r.mode = 2 OR p_tag LIKE '%.%' END
 $$;
 
--- Marks the tags that a comparison has found at the source.
+-- Marks the tags that a comparison has found at the source. Raises PH413 if that gives a pull rule too many, because
+-- no quota applies to the tags that another registry lists.
 CREATE OR REPLACE FUNCTION rule_tags_mark(p_remote_id bigint, p_lease uuid, p_tags text[])
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = p_remote_id);
 	j remote_job;
 	here bigint;
+	growing boolean;
 BEGIN
 	SELECT * INTO j FROM remote_job l WHERE l.remote_id = p_remote_id AND l.lease = p_lease FOR UPDATE;
 	IF NOT FOUND THEN
@@ -294,43 +310,58 @@ BEGIN
 	END IF;
 	here := (SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.name = j.name
 		AND p.deleted_at IS NULL);
-	INSERT INTO rule_tag AS t (remote_id, name, reference, listed_by, due_at)
+	WITH marked AS (INSERT INTO rule_tag AS t (remote_id, name, reference, listed_by, due_at)
 	SELECT r.id, j.name, n.tag, p_lease, now() FROM (SELECT DISTINCT unnest(p_tags) AS tag) n
 	WHERE rule_selects(r, n.tag)
 	ON CONFLICT (remote_id, name, reference) DO UPDATE
 	SET listed_by = p_lease, unlisted = false, due_at = least(t.due_at, now()),
 		digest = CASE WHEN j.again AND r.mode = 2 AND NOT EXISTS (SELECT FROM tag l
-			WHERE l.package_id = here AND l.name = t.reference) THEN NULL ELSE t.digest END;
+			WHERE l.package_id = here AND l.name = t.reference) THEN NULL ELSE t.digest END
+	RETURNING t.xmax = 0 AS inserted) SELECT bool_or(m.inserted) INTO growing FROM marked m;
+	IF growing AND r.mode = 2 THEN
+		IF EXISTS (SELECT FROM rule_tag t WHERE t.remote_id = r.id OFFSET 1000000) THEN
+			RAISE EXCEPTION 'a pull rule can have at most 1,000,000 tags' USING ERRCODE = 'PH413';
+		END IF;
+	END IF;
 END $$;
 
--- Marks the tags that a complete comparison has not found, up to 1,000 rows after p_after, and forgets those that the
--- rule no longer selects. Returns the last reference that it visited, or NULL at the end.
+-- Marks the tags that a complete comparison has not found, up to 1,000 rows after p_after. A pull rule forgets
+-- those that it has never copied, and with `again` its referrers.
+-- Returns the last reference that it visited, or NULL at the end.
 CREATE OR REPLACE FUNCTION rule_tags_sweep(p_remote_id bigint, p_lease uuid, p_after text)
 RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = p_remote_id);
 	package text;
+	again boolean;
 	upto text;
 BEGIN
-	SELECT l.name INTO package FROM remote_job l WHERE l.remote_id = r.id AND l.lease = p_lease FOR UPDATE;
+	SELECT l.name, l.again INTO package, again FROM remote_job l WHERE l.remote_id = r.id AND l.lease = p_lease
+	FOR UPDATE;
 	upto := (SELECT max(n.reference) FROM (SELECT t.reference FROM rule_tag t WHERE t.remote_id = r.id
 		AND t.name = package AND t.reference > p_after ORDER BY t.reference LIMIT 1000) n);
 	DELETE FROM rule_tag t WHERE t.remote_id = r.id AND t.name = package AND t.reference > p_after
-	AND t.reference <= upto AND t.reference NOT LIKE '%:%' AND NOT rule_selects(r, t.reference);
+	AND t.reference <= upto AND r.mode = 2 AND CASE WHEN t.reference LIKE '%:%' THEN again
+		ELSE t.listed_by IS DISTINCT FROM p_lease AND t.digest IS NULL AND t.attempted IS NULL END;
 	UPDATE rule_tag t SET unlisted = true, due_at = least(t.due_at, now())
 	WHERE t.remote_id = r.id AND t.name = package AND t.reference > p_after AND t.reference <= upto
-	AND t.listed_by IS DISTINCT FROM p_lease AND (r.prune OR NOT t.unlisted);
+	AND t.reference NOT LIKE '%:%' AND t.listed_by IS DISTINCT FROM p_lease AND (r.prune OR NOT t.unlisted);
 	RETURN upto;
 END $$;
 
--- The most urgent tag that is due. Without the settings, a plan for a small package would sort all due tags each time.
-CREATE OR REPLACE FUNCTION rule_tag_next(p_remote_id bigint, p_name text)
+-- The most urgent tag that is due, or none if the run has lost its lease. `selected` is false if the rule's patterns
+-- no longer match. Without the settings, a plan for a small package would sort all due tags each time.
+CREATE OR REPLACE FUNCTION rule_tag_next(p_remote_id bigint, p_lease uuid)
 RETURNS TABLE (reference text, digest text, attempted text, owned boolean, conflict boolean, unlisted boolean,
-	stamp bigint)
+	stamp bigint, selected boolean)
 LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
+DECLARE
+	r remote := (SELECT l FROM remote l WHERE l.id = p_remote_id);
+	package text := (SELECT j.name FROM remote_job j WHERE j.remote_id = p_remote_id AND j.lease = p_lease);
 BEGIN
-	RETURN QUERY SELECT t.reference, t.digest, t.attempted, t.owned, t.conflict, t.unlisted, t.stamp
-	FROM rule_tag t WHERE t.remote_id = p_remote_id AND t.name = p_name AND t.due_at <= now()
+	RETURN QUERY SELECT t.reference, t.digest, t.attempted, t.owned, t.conflict, t.unlisted, t.stamp,
+		remote_globs_match(r.packages, package) AND (t.reference LIKE '%:%' OR rule_selects(r, t.reference))
+	FROM rule_tag t WHERE t.remote_id = p_remote_id AND t.name = package AND t.due_at <= now()
 	ORDER BY t.due_at, t.reference LIMIT 1;
 END $$;
 
