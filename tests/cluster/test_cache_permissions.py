@@ -72,6 +72,17 @@ def test_private_upstream_content_stays_private(cluster, upstream):
     assert puller.pull_image(f"{cache.org}/app", "v1") == (image.manifest, image.layers)
 
 
+def test_removing_the_login_does_not_expose_private_referrers(cluster, upstream):
+    image = upstream.put_image("app", "v1")
+    upstream.put_referrer("app", image)
+    upstream.private.add("app")
+    cache = Cache(cluster, upstream, visibility="public", **upstream.login)
+    path = f"app/referrers/{image.digest}"
+    assert statuses(cache, path, cache.owner.registry()) == [200]
+    cache.update(username=None, password=None)
+    assert statuses(cache, path, cluster.anonymous(), Person(cluster).registry()) == [404, 404]
+
+
 def test_rejected_password_leaves_public_content_available(cluster, upstream):
     image, private = upstream.put_image("app", "v1"), upstream.put_image("private", "v1")
     upstream.private.add("private")

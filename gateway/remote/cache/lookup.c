@@ -129,7 +129,8 @@ static void await_run(struct lookup *l, int64_t remote_id)
 
 	if (!await_prepare(&l->source, remote_id, l->open, &l->remote, result))
 		return;
-	key.anonymous = l->source.anonymous;
+	/* Removing the login must not expose the results that needed it. */
+	key.anonymous = l->source.anonymous || l->remote.username[0] == '\0';
 	if (!l->read_only)
 		rc = await_claim(l, &key, &claim);
 	if (rc < 0) {
