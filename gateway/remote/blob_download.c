@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "gateway/registry/range.h"
+#include "gateway/remote/manifest_store.h"
 #include "gateway/request/worker.h"
 
 #define TRIES	       5 /* without progress */
@@ -31,12 +32,21 @@ static int PRINTF_LIKE(2, 3) reject_content(struct blob_download *d, const char 
 static int note_result(struct blob_download *d, int rc)
 {
 	const struct upstream_response *r = d->response;
-	bool hidden = r->status == 401 || r->status == 403 || r->status == 404;
 
 	if (rc == ERR_UPSTREAM)
-		d->failure = (struct fill_outcome){
-			hidden ? FILL_NOT_FOUND : FILL_UPSTREAM_FAILED, r->state,
-			r->retry_after, arena_strdup(d->arena, r->message)};
+		d->failure =
+			(struct fill_outcome){FILL_UPSTREAM_FAILED, r->state, r->retry_after,
+					      arena_strdup(d->arena, r->message)};
+	return rc;
+}
+
+/* For a status that the upstream client has accepted, and that does not provide the blob. */
+static int reject_status(struct blob_download *d)
+{
+	int rc = note_result(d, upstream_reject(d->response, NULL));
+
+	if (upstream_hides(d->response))
+		d->failure.status = FILL_NOT_FOUND;
 	return rc;
 }
 
@@ -56,27 +66,39 @@ static int64_t end_of(const struct blob_download *d)
 	return d->end >= 0 ? d->end : d->size;
 }
 
-/* Each request has its own arena, because the number of requests is not bounded. */
-static int await_request(struct blob_download *d, enum method method, const char *range)
+static struct upstream_request blob_request(struct arena *a, const struct fill_spec *spec)
 {
-	const struct fill_spec *spec = d->spec;
-	char text[DIGEST_TEXT_MAX];
+	return (struct upstream_request){
+		.remote = spec->remote,
+		.name = spec->name,
+		.path = arena_printf(a, "blobs/%s", digest_str(a, &spec->digest)),
+		.job = spec->job};
+}
 
+int await_blob_probe(struct worker *w, struct arena *a, const struct fill_spec *spec,
+		     struct upstream_response **out)
+{
+	struct upstream_request request = blob_request(a, spec);
+	int rc;
+
+	request.method = METHOD_HEAD;
+	request.anonymous = spec->anonymous;
+	request.small = true;
+	rc = await_upstream(w, a, &request, out);
+	if (upstream_rejects_head(rc, *out)) {
+		upstream_close(*out);
+		request.method = METHOD_GET;
+		rc = await_upstream(w, a, &request, out);
+	}
+	upstream_close(*out);
+	return rc;
+}
+
+/* Each request has its own arena, because the number of requests is not bounded. */
+static struct arena *begin_attempt(struct blob_download *d)
+{
 	end_attempt(d);
-	d->attempt = arena_new();
-	return await_upstream(
-		d->worker, d->attempt,
-		&(struct upstream_request){
-			.remote = spec->remote,
-			.method = method,
-			.name = spec->name,
-			.path = arena_printf(d->attempt, "blobs/%s",
-					     digest_text(&spec->digest, text)),
-			.range = range == NULL ? NULL : arena_strdup(d->attempt, range),
-			.anonymous = method == METHOD_HEAD && spec->anonymous,
-			.job = spec->job,
-			.small = end_of(d) >= 0 && end_of(d) - d->offset <= SMALL_MAX},
-		&d->response);
+	return d->attempt = arena_new();
 }
 
 static int check_size(struct blob_download *d, int64_t size)
@@ -103,11 +125,12 @@ static int accept_length(struct blob_download *d)
 
 int await_blob_download_head(struct blob_download *d)
 {
-	int rc = await_request(d, METHOD_HEAD, NULL);
+	int rc = await_blob_probe(d->worker, begin_attempt(d), d->spec, &d->response);
 
-	if (rc == 0 && d->response->status != 200)
-		rc = upstream_reject(d->response, NULL);
-	rc = rc < 0 ? note_result(d, rc) : accept_length(d);
+	if (rc < 0)
+		rc = note_result(d, rc);
+	else
+		rc = d->response->status == 200 ? accept_length(d) : reject_status(d);
 	d->confirmed = rc == 0;
 	end_attempt(d);
 	return rc;
@@ -129,14 +152,19 @@ static int accept_range(struct blob_download *d)
 /* Requests the bytes from `offset` on. */
 static int await_get(struct blob_download *d)
 {
-	char range[64];
-	int rc, len = snprintf(range, sizeof(range), "bytes=%lld-", (long long)d->offset);
+	struct arena *a = begin_attempt(d);
+	struct upstream_request request = blob_request(a, d->spec);
+	int rc;
 
 	if (d->end >= 0)
-		snprintf(range + len, sizeof(range) - (size_t)len, "%lld",
-			 (long long)d->end - 1);
+		request.range = arena_printf(a, "bytes=%lld-%lld", (long long)d->offset,
+					     (long long)d->end - 1);
+	else if (d->offset > 0)
+		request.range = arena_printf(a, "bytes=%lld-", (long long)d->offset);
+	request.small = end_of(d) >= 0 && end_of(d) - d->offset <= SMALL_MAX;
+	request.ignore_pause = d->progressed; /* TRIES limits the requests instead */
 	d->tries++;
-	rc = await_request(d, METHOD_GET, d->offset > 0 || d->end >= 0 ? range : NULL);
+	rc = await_upstream(d->worker, a, &request, &d->response);
 	if (rc < 0)
 		return note_result(d, rc);
 	if (d->response->status == 206)
@@ -146,7 +174,7 @@ static int await_get(struct blob_download *d)
 		return accept_length(d);
 	}
 	if (d->response->status != 416 || d->size >= 0)
-		return note_result(d, upstream_reject(d->response, NULL));
+		return reject_status(d);
 	/* A response of unknown length was interrupted after its last byte. */
 	d->size = d->offset;
 	end_attempt(d);
@@ -252,6 +280,7 @@ int64_t await_blob_download_read(struct blob_download *d, void *data, size_t cap
 		return note_result(d, (int)n);
 	d->offset += n;
 	d->tries = 0;
+	d->progressed = true;
 	return check_size(d, d->offset) < 0 ? ERR_UPSTREAM : n;
 }
 

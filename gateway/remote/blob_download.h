@@ -25,10 +25,18 @@ struct blob_download {
 	struct upstream_response *response; /* in `attempt` */
 	int64_t skip;			    /* bytes of the response before `offset` */
 	int tries;			    /* requests since the last progress */
-	bool confirmed;			    /* by HEAD */
+	bool progressed;		    /* upstream has sent bytes of the blob */
+	bool confirmed;			    /* by a probe */
 };
 
-/* Asks upstream with HEAD whether it has the blob, and sets `size`. */
+/*
+ * Asks upstream whether it has the blob: with HEAD or, if that method is rejected, with a GET
+ * whose body is not read. Returns like await_upstream(); the response is closed.
+ */
+int await_blob_probe(struct worker *w, struct arena *a, const struct fill_spec *spec,
+		     struct upstream_response **out) MUST_CHECK;
+
+/* Probes the blob, and sets `size`. */
 int await_blob_download_head(struct blob_download *d) MUST_CHECK;
 /* Sends the request and waits for the headers. The download ends when the arena is freed. */
 int await_blob_download_open(struct blob_download *d) MUST_CHECK;

@@ -78,7 +78,7 @@ int await_manifest_resolve(struct manifest_source *s, const struct reference *re
 	int rc = await_request(s, METHOD_HEAD, text, s->anonymous);
 
 	*out = (struct manifest_body){0};
-	if (rc < 0)
+	if (rc < 0 && !upstream_rejects_head(rc, s->response))
 		return rc;
 	if (s->response->status == 200 && ref->is_digest) {
 		out->digest = ref->digest;

@@ -31,6 +31,14 @@ static inline bool upstream_hides(const struct upstream_response *r)
 	return r->status == 401 || r->status == 403 || r->status == 404;
 }
 
+/* Whether a GET may succeed after this result of a HEAD. An object store responds with 403 if
+ * the registry has signed its URL only for GET. */
+static inline bool upstream_rejects_head(int rc, const struct upstream_response *r)
+{
+	return rc == 0 ? r->status != 200 && !upstream_hides(r)
+		       : rc == ERR_UPSTREAM && (r->status == 403 || r->status == 501);
+}
+
 /*
  * Resolves a tag or digest with HEAD and sets out->digest. If upstream does not support HEAD or
  * names no digest, the manifest is downloaded instead; otherwise out->bytes.data is NULL.

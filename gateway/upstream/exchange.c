@@ -128,6 +128,10 @@ static int await_check_status(struct call *c)
 						   : (int)MAX(MIN(wait, RETRY_AFTER_MAX), 1);
 		return rc;
 	}
+	/* Such a server rejects only the method, so it must not be paused. */
+	if (c->request.method == METHOD_HEAD &&
+	    (status == 501 || (c->foreign && status == 403)))
+		return call_fail(c, REMOTE_UNREACHABLE, FAILURE_NONE, message);
 	/* Another origin's refusal, as of an expired signed URL, is not about permissions. */
 	if (status < 400 || status >= 500 || (c->foreign && (status == 401 || status == 403)))
 		return call_fail(c, REMOTE_UNREACHABLE, FAILURE_REPOSITORY, message);

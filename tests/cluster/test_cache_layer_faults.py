@@ -12,6 +12,7 @@ from harness.failpoints import Failpoints
 from harness.memory import Watch, anonymous_of
 from harness.registry import digest_of, ok
 from harness.run import wait_for
+from harness.upstream import Cache
 from harness.whole import check, wait_for_gateways
 
 TAKES_LONG = True
@@ -158,3 +159,32 @@ def test_deleting_the_package_does_not_fail_a_running_pull(cluster, upstream):
         ok(layer.cache.owner.ask("DELETE", f"orgs/{layer.cache.org}/packages/container/library%2Fapp"), 204)
     assert download.finish() == layer.data
     assert layer.pull() == "miss"
+
+
+def test_large_manifests_do_not_pile_up_behind_their_configs(cluster, upstream):
+    cache = Cache(cluster, upstream)
+    tags = [f"v{number}" for number in range(5)]
+    for tag in tags:
+        upstream.put_image("app", tag, annotations={"padding": "x" * (7 * MIB // 2)})
+
+    def pull(tag):
+        return ok(cache.owner.registry().manifest(f"{cache.org}/app", tag), 200).headers["X-Packhouse-Cache"]
+
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        with upstream.fault("/blobs/", "GET", hang=True):
+            waiting = pool.map(pull, tags[:4])
+            wait_for("the configs are not requested", lambda: upstream.count("GET", "/blobs/") == 4)
+            assert pull(tags[4]) == "relayed"
+        assert list(waiting) == ["miss"] * 4
+    assert pull(tags[4]) == "miss"
+
+
+def test_layer_is_relayed_if_its_package_cannot_be_created(cluster, upstream):
+    cache, data = Cache(cluster, upstream), b"a layer"
+    digest = upstream.registry.push_blob("refused", data)
+    cluster.query("ALTER TABLE package ADD CONSTRAINT refused CHECK (name <> 'refused')")
+    try:
+        response = ok(cache.owner.registry().blob(f"{cache.org}/refused", digest), 200)
+    finally:
+        cluster.query("ALTER TABLE package DROP CONSTRAINT refused")
+    assert (response.content, response.headers["X-Packhouse-Cache"]) == (data, "relayed")

@@ -266,3 +266,65 @@ def test_new_fill_removes_old_and_abandoned_ones(cluster, upstream):
     assert cluster.query("SELECT digest::text FROM fill WHERE remote_id = %s", layer.cache.id) == [
         ("\\x" + layer.digest[7:],)]
     assert layer.count("SELECT count(*) FROM upload WHERE package_id IN (TABLE mine)") == 0
+
+
+@pytest.mark.asan
+def test_refusal_by_a_redirect_target_is_not_a_missing_blob(cluster, upstream):
+    layer, storage = CachedLayer(cluster, upstream, 1000), upstream.storage()
+    with layer.fault(redirect=storage.url), storage.fault(status=403):
+        assert_names_upstream(layer.get(), upstream)
+
+
+@pytest.mark.asan
+def test_resume_continues_while_its_own_failures_pause_the_repository(cluster, upstream):
+    layer = CachedLayer(cluster, upstream, 2 * MIB)
+    layer.fault(times=3, status=503)
+    layer.fault(times=1, cut_after=MIB)
+    assert layer.pull() == "miss" and layer.ranges() == [None] + [f"bytes={MIB}-"] * 4
+
+
+@pytest.mark.asan
+@pytest.mark.parametrize("rejection", ["status", "redirect"])
+def test_get_replaces_a_rejected_head(cluster, upstream, rejection):
+    """An object store rejects HEAD for a URL that was signed for GET."""
+    storage = upstream.storage()
+    storage.fault(status=403)
+    upstream.fault("/blobs/", "HEAD", **{"status": {"status": 405}, "redirect": {"redirect": storage.url}}[rejection])
+    first = CachedLayer(cluster, upstream, 5000, visibility="public", **upstream.login)
+    assert first.pull() == "miss"
+    assert [request.login for request in upstream.seen("GET", first.digest)] == [False, True]
+    second = CachedLayer(cluster, upstream, first.data, cache=first.cache, repository="library/other")
+    assert [second.pull(), second.pull()] == ["miss", "hit"]
+    upstream.registry.push_blob("library/secret", first.data)
+    upstream.private.add("library/secret")
+    ok(cluster.anonymous().blob(f"{first.cache.org}/library/secret", first.digest), 401)
+
+
+def test_rejected_head_requests_do_not_pause_the_repository(cluster, upstream):
+    layer, storage = CachedLayer(cluster, upstream, 1000), upstream.storage()
+    unlisted = upstream.registry.push_blob("library/app", random_bytes(700))
+    registry = layer.cache.owner.registry
+    with storage.fault(status=403, hang=True) as held, concurrent.futures.ThreadPoolExecutor(8) as pool:
+        upstream.fault(unlisted, "HEAD", redirect=storage.url)
+        probes = [pool.submit(registry().has_blob, layer.name, unlisted) for _ in range(8)]
+        wait_for("not all probes have arrived", lambda: storage.count("HEAD") == 8)
+        with upstream.fault(unlisted, "GET", hang=True):
+            held.end()
+            wait_for("not all probes fall back", lambda: upstream.count("GET", unlisted) == 8)
+            assert layer.pull() == "miss"
+        assert all(probe.result() for probe in probes)
+
+
+def test_conditional_request_for_a_missing_layer_fetches_nothing(cluster, upstream):
+    layer = CachedLayer(cluster, upstream, 1000)
+    for digest, status in ((layer.digest, 304), (digest_of(b"unknown"), 404)):
+        ok(layer.cache.owner.registry().blob(layer.name, digest, headers={"If-None-Match": f'"{digest}"'}), status)
+        assert upstream.count("GET", digest) == 0
+
+
+@pytest.mark.asan
+def test_lost_layer_is_fetched_again(cluster, upstream):
+    layer = CachedLayer(cluster, upstream, 2 * MIB)
+    layer.pull()
+    cluster.query("UPDATE blob SET lost_at = now() WHERE digest = %s", bytes.fromhex(layer.digest[7:]))
+    assert [layer.pull(), layer.pull(2)] == ["miss", "hit"] and len(layer.ranges()) == 2

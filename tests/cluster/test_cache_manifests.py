@@ -106,7 +106,7 @@ def test_tag_is_revalidated_with_head_and_follows_upstream(cluster, upstream):
     assert upstream.count("GET", "/manifests/") == 2
 
 
-@pytest.mark.parametrize("fault", [{"status": 405}, {"headers": {"Docker-Content-Digest": None}}])
+@pytest.mark.parametrize("fault", [{"status": 405}, {"status": 501}, {"headers": {"Docker-Content-Digest": None}}])
 def test_get_replaces_a_head_without_a_digest(cluster, upstream, fault):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)
@@ -168,6 +168,13 @@ def test_unknown_names_are_remembered_and_create_nothing(cluster, upstream):
     assert upstream.count(None, "/other/") == 0 and package_rows(cache) == []
 
 
+def test_unknown_tag_is_not_remembered_beyond_max_age(cluster, upstream):
+    cache = Cache(cluster, upstream, max_age=0)
+    ok(get(cache, "app/manifests/v1"), 404)
+    image = upstream.put_image("app", "v1")
+    assert get(cache, "app/manifests/v1").content == image.manifest
+
+
 def test_remembered_misses_are_bounded(cluster, upstream):
     upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)
@@ -183,9 +190,10 @@ def test_remembered_misses_are_bounded(cluster, upstream):
 def test_claim_of_a_dead_gateway_expires(cluster, upstream):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)
-    cluster.query("INSERT INTO remote_ref (remote_id, name, reference, claimed_until) "
-                  "VALUES (%s, 'app', 'v1', now() + interval '0.5 s') RETURNING 1", cache.id)
+    cluster.query("INSERT INTO remote_ref (remote_id, name, reference, anonymous, claimed_until) "
+                  "VALUES (%s, 'app', 'v1', true, now() + interval '0.5 s') RETURNING 1", cache.id)
     assert get(cache, "app/manifests/v1").content == image.manifest
+    assert cluster.query("SELECT lookups FROM remote_ref WHERE remote_id = %s", cache.id) == [(1,)]
 
 
 def test_invalid_manifests_store_nothing(cluster, upstream):

@@ -3,9 +3,10 @@
 #include "gateway/remote/blob_download.h"
 #include "gateway/remote/cache/blob_miss.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/etag.h"
 
-/* HEAD starts no fill. */
-static int await_head(struct blob_miss *m)
+/* A response without a body starts no fill. */
+static int await_head(struct blob_miss *m, bool client_has)
 {
 	struct request *rq = m->rq;
 	struct blob_download d = {
@@ -16,6 +17,11 @@ static int await_head(struct blob_miss *m)
 		return blob_miss_fail(m, &d.failure);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the blob upstream");
+	if (client_has) {
+		cache_report(rq, CACHE_MISS);
+		blob_describe(rq, &m->spec.digest);
+		return reply(rq, 304);
+	}
 	m->end = d.size;
 	return await_blob_miss_finish(m, CACHE_MISS);
 }
@@ -24,6 +30,8 @@ static int await_miss(struct request *rq, const struct digest *digest)
 {
 	struct cache_access *access = arena_alloc(rq->arena, sizeof(*access));
 	struct blob_miss m = {.rq = rq};
+	bool client_has =
+		etag_listed(request_header(rq, "If-None-Match"), digest_str(rq->arena, digest));
 	int rc, status = await_cache_blob_access(rq, digest, access);
 
 	if (status != 0)
@@ -38,8 +46,8 @@ static int await_miss(struct request *rq, const struct digest *digest)
 				    .size = m.size,
 				    .anonymous = access->anonymous};
 	hasher_init(&m.prefix, digest->algorithm);
-	if (request_is(rq, METHOD_HEAD))
-		return await_head(&m);
+	if (request_is(rq, METHOD_HEAD) || client_has)
+		return await_head(&m, client_has);
 	if (!access->read_only)
 		status = await_blob_miss_follow(&m);
 	return status != 0 ? status : await_blob_miss_relay(&m);

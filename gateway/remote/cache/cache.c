@@ -2,8 +2,10 @@
 #include "gateway/remote/cache/cache.h"
 
 #include "gateway/auth/auth.h"
+#include "gateway/remote/blob_download.h"
 #include "gateway/remote/cache/lookup.h"
 #include "gateway/request/worker.h"
+#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
 void cache_report(struct request *rq, enum cache_result result)
@@ -23,19 +25,17 @@ void cache_report(struct request *rq, enum cache_result result)
 	metric_inc(results[result].metric);
 }
 
-/* `path` is NULL if the package is published, which needs no confirmation of its name. */
-static int await_confirm_blob(struct manifest_source *s, void *path)
+/* `digest` is NULL if the package is published, which needs no confirmation of its name. */
+static int await_confirm_blob(struct manifest_source *s, void *digest)
 {
-	const struct upstream_request request = {.remote = s->remote,
-						 .method = METHOD_HEAD,
-						 .name = s->name,
-						 .path = path,
-						 .anonymous = s->anonymous};
+	struct fill_spec spec = {
+		.remote = s->remote, .name = s->name, .anonymous = s->anonymous};
 	int rc;
 
-	if (path == NULL)
+	if (digest == NULL)
 		return 0;
-	rc = await_upstream(s->worker, s->arena, &request, &s->response);
+	spec.digest = *(struct digest *)digest;
+	rc = await_blob_probe(s->worker, s->arena, &spec, &s->response);
 	if (rc < 0 || s->response->status == 200)
 		return rc;
 	return upstream_hides(s->response) ? ERR_NOT_FOUND : upstream_reject(s->response, NULL);
@@ -44,13 +44,12 @@ static int await_confirm_blob(struct manifest_source *s, void *path)
 int await_cache_blob_access(struct request *rq, const struct digest *digest,
 			    struct cache_access *out)
 {
-	char *path = rq->permissions.published ? NULL
-					       : arena_printf(rq->arena, "blobs/%s",
-							      digest_str(rq->arena, digest));
+	struct digest wanted = *digest;
 	struct lookup_result result;
 	int rc;
 
-	await_lookup_direct(rq, &out->remote, await_confirm_blob, path, &result);
+	await_lookup_direct(rq, &out->remote, await_confirm_blob,
+			    rq->permissions.published ? NULL : &wanted, &result);
 	if (result.ref.outcome != CACHE_FETCHED)
 		return lookup_refuse(rq, &result, BLOB_UNKNOWN);
 	if (rq->cache.hidden)
@@ -63,5 +62,11 @@ int await_cache_blob_access(struct request *rq, const struct digest *digest,
 	rc = await_remote_package_create(rq->worker->metadb, &out->remote, rq->cache.name,
 					 cache_guards_login(&out->remote) && !result.anonymous,
 					 &out->package_id);
-	return rc < 0 ? reply_failure(rq, rc, "creating the package") : 0;
+	if (rc == -ECANCELED)
+		return reply_failure(rq, rc, "creating the package");
+	if (rc < 0)
+		log_info("relaying a blob whose package cannot be created",
+			 "remote=%lld why=\"%s\"", (long long)rq->remote_id, err_text(rc));
+	out->read_only = rc < 0;
+	return 0;
 }

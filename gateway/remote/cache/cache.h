@@ -27,7 +27,7 @@ struct cache_access {
 	/* The package is public or internal: upstream must confirm the content to a HEAD
 	 * without the login. */
 	bool anonymous;
-	bool read_only; /* the registry's mode or an unadopted database forbids storing */
+	bool read_only; /* nothing can be stored now, so the blob is relayed */
 };
 
 /*

@@ -17,6 +17,12 @@
 /* Eviction or a deletion may remove a manifest between its lookup and the response. */
 #define ATTEMPTS 3
 
+/* A manifest stays in memory while upstream sends its config. Large ones are relayed while the
+ * worker is storing this many bytes of manifests. */
+#define STORING_MAX ((size_t)12 * 1024 * 1024)
+#define LARGE_BYTES ((size_t)64 * 1024)
+static size_t storing;
+
 /*
  * The tags that this worker knows to be fresh, so that a hit needs no statement beyond those of
  * an ordinary pull. A new entry replaces the one in its slot.
@@ -153,10 +159,12 @@ static int await_fetch(struct lookup *l)
 	if (l->probe || out->outcome == CACHE_UNCHANGED)
 		return 0;
 	rc = await_load(l, m);
-	if (rc < 0 || l->read_only)
+	if (rc < 0 || l->read_only || (m->bytes.len > LARGE_BYTES && storing >= STORING_MAX))
 		return rc;
 	/* The manifest is valid, so whatever prevents storing it must not fail the pull. */
+	storing += m->bytes.len;
 	rc = await_store(l, &ref, m);
+	storing -= m->bytes.len;
 	if (rc == 0)
 		out->outcome = CACHE_FETCHED;
 	else if (rc != ERR_DENIED && rc != ERR_FULL)
