@@ -15,6 +15,7 @@ import pytest
 from harness.cluster import ROOT, Cluster
 from harness.registry import INDEX, digest_of, ok, random_bytes
 from harness.run import Failed, run
+from harness.upstream import Cache
 from harness.whole import check, wait_for_copies
 
 TAKES_LONG = True
@@ -418,3 +419,30 @@ def test_restore_reports_whether_other_hosts_hold_the_layers(places, message):
     assert run("bash", "-c", f"""root={ROOT}; . $root/deploy/lib/common.sh; . $root/deploy/command/verify.sh
         . $root/deploy/command/restore.sh; run_nodes() {{ echo '{nodes}'; }}
         known=(storage-2) report='{report}'; report_available_images""").startswith(message)
+
+
+def test_partly_cached_images_are_complete_and_can_be_finished_after_a_restore(start_cluster, upstream, tmp_path):
+    cluster = start_cluster(workers=1, settings={"gateway.remote_networks": "127.0.0.1", "keeper.trash_window": "40d"})
+    site, cache = Site(cluster, tmp_path), Cache(cluster, upstream, **upstream.login)
+    name, registry = f"{cache.org}/app", cache.owner.registry()
+    index, whole = upstream.put_index("app", "partial"), upstream.put_image("app", "whole")
+    upstream.private.add("app")
+    for reference in ("partial", index.children[0].digest):
+        ok(registry.manifest(name, reference), 200)
+    registry.pull_image(name, "whole")
+    site.backup(tmp_path / "backup", "--disks")
+    status, [result] = site.verify(tmp_path / "backup")
+    assert (status, result["images"], result["incomplete"]) == (0, 2, []), result
+
+    ok(cache.owner.ask("DELETE", cache.path + "?purge=true"), 204)
+    done = site.packhouse("restore", tmp_path / "backup", "--yes", "--no-build", "--no-install")
+    assert done.returncode == 0, done.stderr
+    assert site.packhouse("adopt").returncode == 0
+    registry = cache.owner.registry()
+    assert registry.pull_image(name, "whole") == (whole.manifest, whole.layers)
+    assert upstream.count("GET", whole.layer_digests[0]) == 1
+    cache.update(active=True)
+    for child in index.children:
+        assert registry.pull_image(name, child.digest) == (child.manifest, child.layers)
+    assert check(cluster)[0] == 0
+    cluster.stop()

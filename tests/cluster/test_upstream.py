@@ -294,20 +294,27 @@ def test_another_packhouse_accepts_the_login(cluster, user):
     assert "the login was rejected" in cache.test(package="app", tag="v1")["message"]
 
 
-def test_https_through_a_connect_proxy(cluster, proxy, upstream, tmp_path):
-    certificate, key = tmp_path / "crt", tmp_path / "key"
+def self_signed(directory, name):
+    """A server's TLS context, and its certificate as text."""
+    certificate, key = directory / "crt", directory / "key"
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-        "-subj", "/CN=test", "-addext", "subjectAltName=DNS:registry.test", "-keyout", key, "-out", certificate)
+        "-subj", "/CN=test", "-addext", f"subjectAltName={name}", "-keyout", key, "-out", certificate)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
+    return tls, certificate.read_text()
+
+
+def test_https_through_a_connect_proxy(cluster, proxy, upstream, tmp_path):
+    tls, certificate = self_signed(tmp_path, "DNS:registry.test")
     image = upstream.put_image("app", "v1", [300_000])
     secure = upstream.storage(tls=tls)
     address = f"registry.test:{secure.bind[1]}"
     secure.auth, secure.realm, secure.private = "bearer", f"https://{address}/token", {"app"}
     cache = Cache(cluster, secure, url=f"https://{address}", **secure.login)
     assert "certificate" in cache.test()["message"] and not secure.requests
-    cache.update(ca_certificate=certificate.read_text(), **secure.login)
+    cache.update(ca_certificate=certificate, **secure.login)
     assert pull(cache) == image.manifest
+    cache.check_attachments(upstream, "app", image)
 
     with secure.fault("/manifests/", redirect=upstream.url):
         assert "unusable redirect" in cache.test(package="app", tag="v1")["message"]
@@ -319,3 +326,34 @@ def test_https_through_a_connect_proxy(cluster, proxy, upstream, tmp_path):
     upstream.fault("/manifests/", redirect=f"http://{address}")
     result = Cache(cluster, upstream).test(package="app", tag="v1")
     assert result["state"] == "refused" and ("HEAD", address) not in proxy.seen
+
+
+def test_ca_certificate_applies_only_to_its_remote(cluster, upstream, tmp_path):
+    """The other remotes must not inherit the open connection or the TLS session either."""
+    tls, certificate = self_signed(tmp_path, "IP:127.0.0.1")
+    other_tls, other_certificate = self_signed(tmp_path, "DNS:other.test")
+    image, secure = upstream.put_image("app", "v1"), upstream.storage(tls=tls)
+    cache = Cache(cluster, secure, ca_certificate=other_certificate + certificate)
+    assert pull(cache) == image.manifest
+    secure.requests.clear()
+    wrong_name = upstream.storage(tls=other_tls)
+    cache.update(ca_certificate=None)
+    for untrusting in (cache, Cache(cluster, secure), Cache(cluster, secure, ca_certificate=other_certificate),
+                       Cache(cluster, wrong_name, ca_certificate=other_certificate)):
+        assert "certificate" in untrusting.test()["message"]
+    assert not secure.requests and not wrong_name.requests
+
+
+def test_guard_resolves_names_before_it_uses_the_proxy(cluster, proxy, upstream, tmp_path):
+    hosts = tmp_path / "hosts"
+    hosts.write_text("127.0.0.1 localhost allowed.test mixed.test\n127.0.0.2 inside.test mixed.test\n")
+    cluster.restart("gateway-1", ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts])
+    tls, certificate = self_signed(tmp_path, "DNS:allowed.test,DNS:inside.test,DNS:mixed.test")
+    port = upstream.storage(tls=tls).bind[1]
+    proxy.seen.clear()
+    assert Cache(cluster, None, url=f"https://allowed.test:{port}", ca_certificate=certificate).test()["ok"]
+    for host in ("inside.test", "mixed.test"):
+        cache = Cache(cluster, None, url=f"https://{host}:{port}", ca_certificate=certificate)
+        for result in (cache.test(), cache.test()):  # a refusal is not remembered as a pass
+            assert result["state"] == "refused" and "127.0.0.2 is a private address" in result["message"]
+    assert set(proxy.seen) == {("CONNECT", f"allowed.test:{port}")}

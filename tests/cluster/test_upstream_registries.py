@@ -167,6 +167,7 @@ def test_ecr(cluster, upstream):
             assert revalidates() and api.calls == 2
         wait_for("the password is not renewed", lambda: revalidates() and api.calls == 3)
         assert pull(cache) == image.manifest
+        cache.check_attachments(upstream, "app", image)
 
         cache.update(password="wrong")
         result = cache.test()

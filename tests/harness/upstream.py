@@ -401,3 +401,11 @@ class Remote:
 class Cache(Remote):
     def __init__(self, cluster, upstream, **options):
         super().__init__(cluster, upstream, "cache", **options)
+
+    def check_attachments(self, upstream, name, subject):
+        """Attaches a referrer and a signature upstream, and pulls both through the cache."""
+        referrer, signature = upstream.put_referrer(name, subject), upstream.put_signature(name, subject)
+        registry, name = self.owner.registry(), f"{self.org}/{name}"
+        [entry] = ok(registry.call("GET", f"/v2/{name}/referrers/{subject.digest}"), 200).json()["manifests"]
+        assert registry.pull_image(name, entry["digest"])[0] == referrer.manifest
+        assert registry.pull_image(name, subject.digest.replace(":", "-") + ".sig")[0] == signature.manifest
