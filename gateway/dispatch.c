@@ -11,7 +11,6 @@
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
 #include "gateway/net/client_net.h"
-#include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
 #include "gateway/request/cors.h"
@@ -163,29 +162,6 @@ static void set_task_caller(struct request *rq)
 	caller->id |= UINT64_C(1) << 63;
 }
 
-/* The handlers that replace the ordinary ones for a pull from a cache. */
-static const struct {
-	int (*ordinary)(struct request *rq);
-	int (*cache)(struct request *rq);
-} cache_handlers[] = {
-	{v2_manifest_get, cache_manifest_get},
-	{v2_blob_get, cache_blob_get},
-	{v2_tag_list, cache_tag_list},
-	{v2_referrers_list, cache_referrers_list},
-};
-
-static int await_handler(struct request *rq)
-{
-	int (*handler)(struct request * rq) = rq->match.route->handler;
-
-	if (rq->remote_id == 0)
-		return handler(rq);
-	for (size_t i = 0; i < sizeof(cache_handlers) / sizeof(cache_handlers[0]); i++)
-		if (cache_handlers[i].ordinary == handler)
-			return cache_handlers[i].cache(rq);
-	return handler(rq);
-}
-
 static void await_serve(struct request *rq)
 {
 	const char *fault = find_route(rq);
@@ -207,7 +183,8 @@ static void await_serve(struct request *rq)
 		rc = await_request_params(rq);
 	}
 	if (rc == 0)
-		rc = await_handler(rq);
+		rc = rq->remote_id != 0 ? await_cache_serve(rq)
+					: rq->match.route->handler(rq);
 	if (rq->cached_auth != NULL)
 		await_auth_cached_recheck(rq);
 	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL)

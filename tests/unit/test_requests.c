@@ -15,6 +15,7 @@
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
 #include "gateway/dispatch.h"
+#include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
 #include "gateway/request/cors.h"
 #include "gateway/request/params.h"
@@ -32,6 +33,11 @@ int await_mirror_resolve(struct request *rq)
 {
 	(void)rq;
 	return 0;
+}
+
+int await_cache_serve(struct request *rq)
+{
+	return rq->match.route->handler(rq);
 }
 
 /* As a registry in maintenance, or a read-only one. */

@@ -1,12 +1,31 @@
-/* What the cache's handlers share: the result header, and the permission to fetch a blob. */
+/* Selects the handler for a request to a cache, and holds what those handlers share. */
 #include "gateway/remote/cache/cache.h"
 
 #include "gateway/auth/auth.h"
+#include "gateway/registry/handlers.h"
 #include "gateway/remote/blob_download.h"
 #include "gateway/remote/cache/lookup.h"
 #include "gateway/request/worker.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+
+static const struct {
+	int (*ordinary)(struct request *rq);
+	int (*cache)(struct request *rq);
+} cache_handlers[] = {
+	{v2_manifest_get, cache_manifest_get},
+	{v2_blob_get, cache_blob_get},
+	{v2_tag_list, cache_tag_list},
+	{v2_referrers_list, cache_referrers_list},
+};
+
+int await_cache_serve(struct request *rq)
+{
+	for (size_t i = 0; i < sizeof(cache_handlers) / sizeof(cache_handlers[0]); i++)
+		if (cache_handlers[i].ordinary == rq->match.route->handler)
+			return cache_handlers[i].cache(rq);
+	return rq->match.route->handler(rq);
+}
 
 void cache_report(struct request *rq, enum cache_result result)
 {

@@ -10,6 +10,9 @@
 #include "gateway/remote/manifest_store.h"
 #include "gateway/request/reply.h"
 
+/* Calls the cache's handler for the request's route, or else the ordinary one. */
+int await_cache_serve(struct request *rq);
+
 int cache_manifest_get(struct request *rq);
 int cache_blob_get(struct request *rq);
 int cache_tag_list(struct request *rq);
