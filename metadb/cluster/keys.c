@@ -77,8 +77,9 @@ int await_keys_rotate(struct metadb *db)
 
 static void read_key_row(void *element, struct pg_rows *r, int i)
 {
-	*(struct key_row *)element = (struct key_row){pg_text(r, i, 0), pg_text(r, i, 1),
-						      pg_text(r, i, 2), pg_text(r, i, 3)};
+	*(struct key_row *)element =
+		(struct key_row){pg_text(r, i, 0), pg_text(r, i, 1), pg_text(r, i, 2),
+				 pg_text(r, i, 3), pg_text(r, i, 4)};
 }
 
 int await_key_rows(struct metadb *db, struct arena *a, struct key_row **out)
@@ -86,10 +87,16 @@ int await_key_rows(struct metadb *db, struct arena *a, struct key_row **out)
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	int rc;
 
+	/* keys_note_told() deletes a replaced key after the same interval. */
 	pg_tx_add(tx, "SELECT encode(public, 'hex'), CASE kind WHEN 0 THEN 'revoked' "
 		      "ELSE 'gateway' END, name, to_char(made_at AT TIME ZONE 'UTC', "
-		      "'YYYY-MM-DD') FROM peer_key UNION ALL SELECT encode(key, 'hex'), "
-		      "'storage', name, to_char(key_since AT TIME ZONE 'UTC', 'YYYY-MM-DD') "
+		      "'YYYY-MM-DD'), CASE WHEN kind = 0 THEN '' "
+		      "WHEN replaced_at IS NOT NULL THEN 'replaced; expires at ' || "
+		      "to_char((replaced_at + interval '10 minutes') AT TIME ZONE 'UTC', "
+		      "'YYYY-MM-DD HH24:MI') || ' UTC' "
+		      "WHEN replaces IS NOT NULL THEN 'new; not in use yet' ELSE '' END "
+		      "FROM peer_key UNION ALL SELECT encode(key, 'hex'), 'storage', name, "
+		      "to_char(key_since AT TIME ZONE 'UTC', 'YYYY-MM-DD'), '' "
 		      "FROM node WHERE key_since < 'infinity' AND retired_at IS NULL "
 		      "AND key IS NOT NULL ORDER BY 2, 3, 1");
 	*out = await_pg_list(tx, sizeof(**out), read_key_row, &rc);

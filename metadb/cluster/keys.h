@@ -32,6 +32,7 @@ int await_keeper_key_revoke(struct metadb *db, const struct peer_key *key) MUST_
 
 struct key_row {
 	const char *key, *kind, *name, *since; /* kind: gateway, storage, revoked */
+	const char *note; /* a gateway key's state during a rotation, or empty */
 };
 /* Loads all registered keys and returns their number. */
 int await_key_rows(struct metadb *db, struct arena *a, struct key_row **out) MUST_CHECK;

@@ -70,7 +70,8 @@ static int await_list(struct metadb *db)
 	int count = await_key_rows(db, a, &row);
 
 	for (int i = 0; i < count; i++)
-		printf("%s  %-8s %s  %s\n", row[i].key, row[i].kind, row[i].since, row[i].name);
+		printf("%s  %-8s %s  %s%s%s\n", row[i].key, row[i].kind, row[i].since,
+		       row[i].name, row[i].note[0] != '\0' ? "  " : "", row[i].note);
 	arena_free(a);
 	return count < 0 ? count : 0;
 }
