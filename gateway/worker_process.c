@@ -211,7 +211,7 @@ static void on_tick(void *arg)
 	metric_set(M_TASKS, (int64_t)task_count());
 	metric_set(M_HTTP_UNADOPTED, !metadb_adopted(p->worker.metadb));
 	if (p->cache != NULL && p->worker.index == 1) /* the workers' values are summed */
-		metric_set(M_CACHE_BYTES, (int64_t)cache_index_bytes(p->cache));
+		metric_set(M_CACHE_BYTES, (int64_t)cache_index_ready_bytes(p->cache));
 	report_readiness(p);
 	listen_when_ready(p);
 	timer_start_aligned(&p->tick, p->listening ? TICK_MS : START_TICK_MS);

@@ -180,6 +180,14 @@ groups:
       summary: "A write to the disk of {{ $labels.namespace }}/{{ $labels.pod }} has failed"
       runbook: "Check the kernel log, and restart the storage daemon. If the error recurs, replace the disk"
       manual: "alerts.md#packhousediskfails"
+  - alert: PackhouseChunkCacheFails
+    expr: increase(packhouse_gateway_cache_pauses_total[15m]) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "The gateway {{ $labels.namespace }}/{{ $labels.pod }} cannot use its chunk cache, so pulls are slower"
+      runbook: "The gateway's log names the directory and the reason. Free space there, or make it writable"
+      manual: "alerts.md#packhousechunkcachefails"
   - alert: PackhouseModeOn
     expr: max by (namespace) (packhouse_keeper_mode) > 0
     for: 1d

@@ -110,6 +110,21 @@ inspect_writes() {
 			"check the kernel log, then replace the disk or restart the storage daemon"
 }
 
+# Pulls succeed without the chunk cache, so this is only a hint.
+inspect_chunk_cache() {
+	local workers
+	workers=$(metric_of "$1" packhouse_gateway_cache_failing_workers)
+	((${workers:-0} == 0)) ||
+		report_hint "$1 could not use its chunk cache in the last five minutes, so pulls are slower" \
+			"see \`packhouse logs $1 --problems\` and \"Unusable chunk cache\" in troubleshooting.md"
+}
+
+inspect_keeper_key() {
+	[ "${option[keys]}" = yes ] && "${as_owner[@]}" test -e "$dir/data/keys/metadb.next" || return 0
+	report_hint "the rotation of the keeper key is unfinished, and the old key is still in use" \
+		"run \`packhouse up\`; with several hosts, see \"Keeper key rotation\" in the manual (keys.md)"
+}
+
 inspect_processes() {
 	local i name names=()
 	runs_postgres && names+=(postgres)
@@ -119,6 +134,7 @@ inspect_processes() {
 	done
 	for ((i = 1; i <= option[gateways]; i++)); do
 		start_check inspect_process "gateway-$i"
+		start_check inspect_chunk_cache "gateway-$i"
 	done
 	for name in "${known[@]}"; do
 		start_check inspect_writes "$name"
@@ -302,6 +318,7 @@ inspect_registry() {
 		settle_postgres
 		inspect_processes
 		start_check inspect_keeper
+		start_check inspect_keeper_key
 		start_check inspect_disks
 		start_check inspect_secrets
 		! runs_keeper || start_check inspect_forges

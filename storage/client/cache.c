@@ -24,6 +24,7 @@
 #define FETCH_MS     peer_timeout_ms(15000)
 #define SLOW_MS	     peer_timeout_ms(2000) /* for a file operation, including its queue */
 #define PAUSE_MS     30000		   /* after a slow or failed one */
+#define FAILING_MS   300000		   /* how long M_CACHE_FAILING reports it */
 #define SWEEP_MAX_MS 600000
 #define OPEN_THREADS 2
 
@@ -41,7 +42,8 @@ struct job {
 	struct fetch piece[LOCAL_PIECES];
 	unsigned pieces, missing;
 	int64_t submitted_ms;
-	int fd; /* or an error */
+	int fd;		/* or an error */
+	bool announced; /* by chunk_cache_prefetch() */
 	TAILQ_ENTRY(job) link;
 };
 
@@ -56,14 +58,14 @@ struct chunk_cache {
 	unsigned jobs;
 	size_t fill_bytes; /* memory of the chunks that are being fetched or written */
 	struct timer poll;
-	int64_t paused_until_ms;
+	int64_t paused_until_ms, failing_until_ms;
 	struct work sweep;
 	bool sweeping;
 };
 
 void chunk_cache_create(struct cache_dir *d)
 {
-	if (d->path[0] != '\0' && d->size > 0)
+	if (d->path[0] != '\0')
 		d->index = cache_index_new(
 			&(struct cache_index_limits){d->size, WAIT_MS, 2 * (int64_t)FETCH_MS});
 }
@@ -82,8 +84,10 @@ static void pause_cache(struct chunk_cache *k, const char *why)
 	if (now >= k->paused_until_ms) {
 		metric_inc(M_CACHE_PAUSES);
 		log_warn("cannot use gateway.cache_dir; bypassing the chunk cache for 30 s",
-			 "why=\"%s\"", why);
+			 "path=\"%s\" why=\"%s\"", k->dir->path, why);
 	}
+	metric_set(M_CACHE_FAILING, 1);
+	k->failing_until_ms = now + FAILING_MS;
 	k->paused_until_ms = now + PAUSE_MS;
 }
 
@@ -116,6 +120,8 @@ static void finish(struct job *j, struct jobs *list)
 		buf_unref(j->piece[i].buf);
 		k->fill_bytes -= piece_length(j, i);
 	}
+	if (j->announced && j->pieces == 0)
+		metric_inc(fd < 0 ? M_CACHE_BYPASSES : M_CACHE_HITS);
 	if (fd < 0)
 		cache_index_discard(k->dir->index, j->entry.id);
 	memcpy(response.crc, j->entry.crc, sizeof(response.crc));
@@ -237,7 +243,8 @@ static bool locate(struct local *files, struct local_request *q)
 	struct job *j;
 	bool fill;
 
-	if (now < k->paused_until_ms || k->jobs >= LOCAL_REPLICAS_MAX)
+	if (now < k->paused_until_ms || k->jobs >= LOCAL_REPLICAS_MAX ||
+	    MAX(q->pair.len, CACHE_ENTRY_MIN) > k->dir->size)
 		return false;
 	fill = q->length > 0 && q->length >= q->pair.len / 2 && reserve_fill(k, q->pair.len);
 	state = cache_index_find(k->dir->index, &entry, fill, now);
@@ -247,6 +254,7 @@ static bool locate(struct local *files, struct local_request *q)
 		return false;
 	j = xmalloc(sizeof(*j));
 	*j = (struct job){.cache = k, .request_id = q->id, .entry = entry, .fd = ERR_NOT_FOUND};
+	j->announced = q->length > 0;
 	k->jobs++;
 	if (state == CACHE_CLAIMED) {
 		start_fetch(j);
@@ -272,13 +280,13 @@ static void on_damaged(struct local *files, const struct wire_pair *chunk)
 
 void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, uint32_t length)
 {
-	size_t filling = k->fill_bytes;
+	unsigned jobs = k->jobs;
 
 	if (!local_replica_prefetch(&k->files, chunk, 0, length)) {
 		metric_inc(M_CACHE_BYPASSES);
 		return;
 	}
-	if (k->fill_bytes <= filling)
+	if (k->jobs == jobs) /* a new job counts its own result */
 		metric_inc(M_CACHE_HITS);
 	cache_index_count_use(k->dir->index, chunk, clock_now_ms());
 }
@@ -308,6 +316,7 @@ void chunk_cache_tick(struct chunk_cache *k, int64_t now_ms)
 	const struct job *oldest = TAILQ_FIRST(&k->on_threads);
 
 	(void)local_expire(&k->files, now_ms); /* every job responds, or is overdue below */
+	metric_set(M_CACHE_FAILING, now_ms < k->failing_until_ms);
 	if (oldest != NULL && now_ms - oldest->submitted_ms > SLOW_MS) {
 		pause_cache(k, "its disk is too slow");
 		local_close(&k->files);

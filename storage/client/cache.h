@@ -11,8 +11,8 @@
 struct chunk_cache;
 struct local;
 
-/* In the parent, before it starts the workers. Creates d->index, unless the path is empty or
- * the size is 0. */
+/* In the parent, before it starts the workers. Creates d->index, unless the path is empty. A
+ * cache of size 0 stores nothing, but still deletes the files of a crashed gateway. */
 void chunk_cache_create(struct cache_dir *d);
 /* In the parent, after the workers have exited. Deletes the files. */
 void chunk_cache_destroy(struct cache_dir *d);

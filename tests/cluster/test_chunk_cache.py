@@ -7,7 +7,8 @@ import shutil
 import pytest
 
 from harness.chunk_cache import MIB, SETTINGS, SIZE, CachedBlobs
-from harness.registry import ok
+from harness.cluster import ROOT
+from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
 pytestmark = pytest.mark.asan
@@ -78,6 +79,16 @@ def test_permissions_and_deletion_apply_to_cached_blobs(blobs):
     ok(blobs.user.registry().blob(blobs.name, digest), 404)
 
 
+def test_a_layer_of_a_deleted_version_is_served_until_it_is_deleted_too(blobs):
+    registry, layer = blobs.user.registry(), random_bytes(MIB)
+    manifest = registry.push_image(blobs.name, "1", [layer])
+    registry.push_image(blobs.name, "2", [b"another layer"])
+    ok(registry.call("DELETE", f"/v2/{blobs.name}/manifests/{digest_of(manifest)}"), 202)
+    ok(registry.blob(blobs.name, digest_of(layer)), 200)
+    ok(registry.call("DELETE", f"/v2/{blobs.name}/blobs/{digest_of(layer)}"), 202)
+    ok(registry.blob(blobs.name, digest_of(layer)), 404)
+
+
 def flip_a_byte(path):
     with path.open("r+b") as file:
         file.seek(700_000)
@@ -96,11 +107,37 @@ def test_a_damaged_file_is_fetched_again(blobs, damage):
 
     blobs.pull(digest)
     (path,) = wait_for("the chunk is not cached", good_files)
-    damaged = blobs.metric("damaged_total")
+    damaged, bypassed = blobs.metric("damaged_total"), blobs.metric('chunks_total{result="bypass"}')
     damage(path)
+    deleted = not path.exists()
     wait_for("the chunk is not cached again", lambda: blobs.pull(digest) or good_files())
     assert blobs.metric("damaged_total") > damaged
+    assert not deleted or blobs.metric('chunks_total{result="bypass"}') > bypassed, "a missing file is not a hit"
     warm(blobs, digest)
+
+
+@pytest.mark.parametrize("size", ["0", "1K"])
+def test_a_disabled_or_tiny_cache_deletes_leftovers_and_is_bypassed(blobs, size):
+    digest = blobs.push(MIB)
+    warm(blobs, digest)
+    wait_for("nothing is cached", blobs.files)
+    blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_size={size}"])
+    wait_for("the killed gateway's files remain", lambda: not blobs.files())
+    blobs.pull(digest)
+    assert [blobs.metric(f'chunks_total{{result="{result}"}}') for result in ("fill", "bypass")] == [0, 1]
+    blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_size={SIZE}"])
+
+
+def test_an_unusable_directory_is_reported(blobs):
+    missing = blobs.directory / "missing/parent"
+    blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_dir={missing}"])
+    blobs.pull(blobs.push(MIB))
+    wait_for("no worker reports the failure", lambda: blobs.metric("failing_workers") == 1)
+    assert "gateway-1 could not use its chunk cache" in run(ROOT / "deploy/packhouse", "--dir", blobs.cluster.dir,
+                                                            "status")
+    assert f'path="{missing}"' in blobs.cluster.log("gateway-1")
+    assert blobs.metric("bytes") == 0
+    blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_dir={blobs.directory}"])
 
 
 def test_expired_and_leftover_files_are_deleted_and_other_files_are_not(blobs):

@@ -258,6 +258,9 @@ def test_all_keys_are_rotated_without_downtime(cluster, user):
         load.await_more(pushed=3, pulled=3)
     assert load.counts()["refused"] == 0
     assert len(keys()) == len(before) + 1
+    (old,) = wait_for("no key is marked as replaced", lambda: re.findall(
+        r"(?m)^(\w+) .*  replaced; expires at [-\d]{10} \d\d:\d\d UTC$", cluster.metadb("key", "list")))
+    assert (old, "gateway") in before
 
 
 def test_keys_are_disabled_without_downtime(cluster, user):
@@ -280,4 +283,6 @@ def test_a_new_cluster_with_keys_serves_layers_over_encrypted_links(start_cluste
     manifest = user.registry().push_image(f"{user.login}/keyed", "v1", layers)
     assert user.registry().pull_image(f"{user.login}/keyed", "v1") == (manifest, layers)
     assert has_keys(keyed, "storage-1")
+    (keyed.dir / "data/keys/metadb.next").touch()  # as after an interrupted `up --new-keeper-key`
+    assert "keeper key is unfinished" in run(ROOT / "deploy/packhouse", "--dir", keyed.dir, "status")
     keyed.stop()

@@ -45,7 +45,7 @@ struct cache_index {
 	uint32_t touched; /* later slots have never been used, and need no memory */
 	uint64_t serial;
 	_Atomic int64_t sweep_ms;
-	_Atomic uint64_t bytes[SEGMENTS];
+	_Atomic uint64_t bytes[SEGMENTS], ready_bytes;
 	struct slots segment[SEGMENTS]; /* most recently used first */
 	struct slots free;
 	struct bucket *buckets; /* `capacity` of them, after the slots */
@@ -60,6 +60,7 @@ static void reset(struct cache_index *x)
 	}
 	TAILQ_INIT(&x->free);
 	x->touched = 0;
+	x->ready_bytes = 0;
 }
 
 struct cache_index *cache_index_new(const struct cache_index_limits *limits)
@@ -151,6 +152,8 @@ static void discard(struct cache_index *x, struct slot *s)
 {
 	if (s->state == SLOT_DISCARDED)
 		return;
+	if (s->state == SLOT_READY)
+		x->ready_bytes -= cost_of(s);
 	LIST_REMOVE(s, in_bucket);
 	s->state = SLOT_DISCARDED;
 	move(x, s, PROBATION);
@@ -258,6 +261,7 @@ bool cache_index_commit(struct cache_index *x, const struct cache_entry *entry)
 	if (claimed) {
 		s->entry = *entry;
 		s->state = SLOT_READY;
+		x->ready_bytes += cost_of(s);
 	}
 	unlock(x);
 	return claimed;
@@ -320,6 +324,11 @@ bool cache_index_has(struct cache_index *x, uint64_t id)
 uint64_t cache_index_bytes(const struct cache_index *x)
 {
 	return x->bytes[PROBATION] + x->bytes[PROTECTED];
+}
+
+uint64_t cache_index_ready_bytes(const struct cache_index *x)
+{
+	return x->ready_bytes;
 }
 
 bool cache_index_sweep_due(struct cache_index *x, int64_t now_ms, int64_t interval_ms)

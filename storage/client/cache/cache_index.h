@@ -63,6 +63,8 @@ void cache_index_expire(struct cache_index *x, int64_t before_ms);
 uint64_t cache_index_evict(struct cache_index *x, uint64_t max_bytes);
 /* False only if the ID has certainly been evicted, or belongs to another index. */
 bool cache_index_has(struct cache_index *x, uint64_t id);
+/* The total that counts toward the size limit, including claimed and discarded entries. */
 uint64_t cache_index_bytes(const struct cache_index *x);
+uint64_t cache_index_ready_bytes(const struct cache_index *x);
 /* Returns true to one caller per interval, and to the first caller. */
 bool cache_index_sweep_due(struct cache_index *x, int64_t now_ms, int64_t interval_ms);
