@@ -56,6 +56,21 @@ int call_fail(struct call *c, enum remote_state state, enum failure_scope scope,
 	return ERR_UPSTREAM;
 }
 
+/* Whether allow_private_network applies to this URL. */
+static bool is_configured_origin(const struct call *c, const char *url)
+{
+	return outgoing_same_origin(url, c->origin) ||
+	       (c->remote->token_url != NULL &&
+		outgoing_same_origin(url, c->remote->token_url));
+}
+
+static const char *refusal_hint(const struct call *c)
+{
+	return !c->remote->importing && is_configured_origin(c, c->url)
+		       ? ". A site administrator can also set allow_private_network"
+		       : "";
+}
+
 int call_fail_transfer(struct call *c, int rc)
 {
 	const struct outgoing_response *http = c->http;
@@ -65,8 +80,9 @@ int call_fail_transfer(struct call *c, int rc)
 	if (rc >= 0 || http->failure == OUTGOING_OK || http->failure == OUTGOING_ABORTED)
 		return rc;
 	if (http->failure == OUTGOING_REFUSED)
-		return call_fail(c, REMOTE_REFUSED, FAILURE_REPOSITORY,
-				 call_message(c, "is not allowed: %s", http->reason));
+		return call_fail(
+			c, REMOTE_REFUSED, FAILURE_REPOSITORY,
+			call_message(c, "is not allowed: %s%s", http->reason, refusal_hint(c)));
 	return call_fail(
 		c, REMOTE_UNREACHABLE,
 		connected || c->foreign ? FAILURE_REPOSITORY : FAILURE_REMOTE,
@@ -143,8 +159,7 @@ static void apply_guard(const struct call *c, struct outgoing_request *request)
 	const struct remote *remote = c->remote;
 
 	if (remote->allow_private_network &&
-	    (remote->importing || outgoing_same_origin(request->url, c->origin) ||
-	     (remote->token_url && outgoing_same_origin(request->url, remote->token_url)))) {
+	    (remote->importing || is_configured_origin(c, request->url))) {
 		request->networks = OUTGOING_ANY_NETWORK;
 		request->networks_only = false;
 		return;

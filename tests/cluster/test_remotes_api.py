@@ -278,7 +278,7 @@ def test_private_network_needs_a_site_admin(cluster, org):
     for fields in ({"url": "other.example.org"}, {"token_url": "auth.example.org"}, {"packages": ["*"]}, LOGIN):
         refused(org.patch(path, **fields), 403, "site administrator")
     assert ok(org.patch(path, interval=0), 200).json()["allow_private_network"]
-    second = org.add("pull", admin, allow_private_network=True)
+    second, third = (org.add("pull", admin, allow_private_network=True) for _ in range(2))
     assert not ok(org.patch(second, url="other.example.org", allow_private_network=False), 200).json()[
         "allow_private_network"]
 
@@ -287,6 +287,11 @@ def test_private_network_needs_a_site_admin(cluster, org):
     subset(org.owner.get(path), {"allow_private_network": False, "disabled": False})
     ok(change_delegation(org, cluster.admin, "take-over", path), 204)
     assert not org.owner.get(path)["allow_private_network"]
+    ok(cluster.admin("DELETE", f"orgs/{org.name}/memberships/{admin.login}"), 204)
+    for remote in (org.owner.get(path), ok(org.patch(third, active=True), 200).json()):
+        assert remote["status"]["state"] == "refused" and "allow_private_network" in remote["status"]["message"]
+    assert org.owner.get(second)["status"]["state"] == "ok"
+    assert ok(cluster.admin("PATCH", third, {"allow_private_network": True}), 200).json()["status"]["state"] == "ok"
 
 
 def test_organization_names_its_cache_to_those_who_can_pull(cluster, org):

@@ -183,6 +183,7 @@ def test_address_outside_remote_networks_is_refused(cluster, upstream, way):
     assert "gateway.remote_networks" in message_of(get(cache), 503)
     for result in (cache.status(), cache.test(package="app", tag="v1")):
         assert result["state"] == "refused" and "gateway.remote_networks" in result["message"]
+        assert ("allow_private_network" in result["message"]) == (way == "url")  # it does not cover the others
         assert "127.0.0.2" in result["message"] and "hush" not in result["message"]
     assert not hidden.requests
 

@@ -150,6 +150,16 @@ BEGIN
 		WHEN EXISTS (SELECT FROM secret_processes() p WHERE p.key_ids IS NULL) THEN 8 END;
 END $$;
 
+-- Sets the state to "refused" if a takeover has cleared allow_private_network, which the same URL probably still needs.
+-- The next request replaces this state. p_old is the row before the takeover.
+CREATE OR REPLACE FUNCTION remote_report_lost_network(p_old remote) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE remote r SET state = 4, reported_at = NULL, rests_until = NULL,
+		message = 'the takeover turned off allow_private_network; if the other registry has a private address '
+			'or uses plain HTTP, a site administrator must turn it on again'
+	WHERE r.id = p_old.id AND r.url = p_old.url AND p_old.allow_private_network AND NOT r.allow_private_network;
+END $$;
+
 -- Applies p_changes, which has validated fields of remote_settings(), to the remote p_id if it still has p_version.
 -- Creates a remote if p_id is NULL. A NULL p_password keeps the password. `refusal` is 0 or an enum remote_refusal.
 CREATE OR REPLACE FUNCTION remote_set(p_who actor, p_account bigint, p_id bigint, p_version bigint, p_mode smallint,
@@ -194,6 +204,7 @@ BEGIN
 		UPDATE remote l SET state = 0, message = NULL, rests_until = NULL, rate_limit_remaining = NULL,
 			reported_at = NULL, succeeded_at = CASE WHEN l.url = old.url THEN l.succeeded_at END
 		WHERE l.id = r.id;
+		PERFORM remote_report_lost_network(old) WHERE creator_standing(old.creator_id) <> 2;
 		PERFORM remote_cache_expire(r.id, NULL);
 	END IF;
 	PERFORM remote_jobs_reset(r.id, r.url <> old.url);
@@ -253,8 +264,10 @@ END $$;
 -- Makes the actor the creator. Raises PH403 for a push rule unless the actor is an owner.
 CREATE OR REPLACE FUNCTION remote_take_over(p_who actor, p_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+	old remote;
 	r remote;
 BEGIN
+	SELECT * INTO old FROM remote l WHERE l.id = p_id FOR NO KEY UPDATE;
 	UPDATE remote l SET creator_id = p_who.account_id, version = l.version + 1, updated_at = now(),
 		allow_private_network = l.allow_private_network AND creator_standing(l.creator_id) = 2
 			AND creator_standing(p_who.account_id) = 2
@@ -262,4 +275,5 @@ BEGIN
 	IF FOUND AND NOT remote_permitted(r.creator_id, r.account_id, r.mode) THEN
 		RAISE EXCEPTION 'only an owner can take over push rule %', p_id USING ERRCODE = 'PH403';
 	END IF;
+	PERFORM remote_report_lost_network(old);
 END $$;
