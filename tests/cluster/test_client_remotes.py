@@ -23,6 +23,8 @@ def test_cache_with_its_organization_and_mirror(cluster, packhouse, admin, upstr
     org = f"{user.login}-hub"
     upstream.put_image("library/app", "1")
     assert "--max-age" in packhouse.error("remote", "add", org, "--cache", upstream.url, "--max-age", "soon")
+    assert f"team add {org}/plat" in packhouse.error("remote", "add", org, "--cache", upstream.url, "--team", "plat")
+    assert "--mirror" in packhouse.error("remote", "add", org, "--cache", upstream.url, "--mirror", "https://a")
     ok(cluster.admin("GET", f"orgs/{org}"), 404)
 
     try:
@@ -32,8 +34,12 @@ def test_cache_with_its_organization_and_mirror(cluster, packhouse, admin, upstr
         remote = org, packhouse.json("remote", "list", org)[0]["id"]
         assert re.search(r"^Mirror of: +cli.example$", packhouse("remote", "show", *remote), flags=re.M)
         assert "the mirror of cli.example" in packhouse.error("remote", "remove", *remote, "--dry-run")
-        packhouse("mirror", "set", "cli.example", org, "--server-name", "hub.cli.example")
-        packhouse("mirror", "set", "cli.example", "--local")
+        assert "certificate" in packhouse("mirror", "set", "cli.example", org, "--server-name", "hub.cli.example")
+        for replace in (("mirror", "set", "CLI.example:443", "--local"),
+                        ("remote", "add", f"{org}2", "--cache", upstream.url, "--mirror", "cli.example")):
+            assert re.search(rf"served from {org}\. .*Confirm with --yes", packhouse.error(*replace))
+        ok(cluster.admin("GET", f"orgs/{org}2"), 404)
+        packhouse("mirror", "set", "cli.example:443", "--local", "--yes")
         assert re.search(r"^cli.example +this registry's own packages +hub.cli.example$", packhouse("mirror", "list"),
                          flags=re.M)
         assert "either ORG or --local" in packhouse.error("mirror", "set", "cli.example")

@@ -58,7 +58,7 @@ static json_t *setting_value(size_t i)
 	if (SETTINGS[i].kind != SIZE_OR_NONE)
 		return pack("s", SETTINGS[i].kind == FILE_OR_NONE ? read_input(text) : text);
 	if (setting_number_parse(SETTING_KIND_SIZE, text, &size) < 0)
-		usage_error("%s %s: expected a size such as 50G, or none", name, text);
+		usage_error("%s %s: expected a size such as 50G (50 GiB), or none", name, text);
 	return pack("I", (json_int_t)size);
 }
 
@@ -228,6 +228,9 @@ static bool create_organization(const char *name)
 		fail("the organization %s was not found, and only a site "
 		     "administrator can create it",
 		     name);
+	if (option("--team") != NULL && !equal(option("--team"), "none"))
+		fail("--team: the new organization %s has no teams. Create the cache without --team, then run `packhouse team add %s/%s` and `packhouse remote update %s ID --team %s`",
+		     name, name, option("--team"), name, option("--team"));
 	owner = text_at(owner != NULL ? find_user(owner) : caller(), "login");
 	request("POST", "admin/organizations", pack("{ss ss}", "login", name, "admin", owner));
 	return true;
@@ -266,6 +269,10 @@ void remote_add(void)
 	json_t *fields = given_settings(), *remote;
 
 	add_mode(fields);
+	if (mirror != NULL) {
+		label_field("host", "--mirror");
+		confirm_mirror_change(mirror, operand(0));
+	}
 	remote = create_remote(fields);
 	done = format("created the %s%s %s of %s for %s", text_at(remote, "mode"),
 		      is_cache(remote) ? "" : " rule", text_at(remote, "id"), operand(0),

@@ -23,10 +23,10 @@ static json_t *mirror_json(const struct mirror *m)
 			 "server_name", m->server_name);
 }
 
-/* The {host} of the path, or NULL if it is invalid. Clients call Docker Hub docker.io. */
-static const char *path_host(struct request *rq)
+/* A mirror's host as it is stored, or NULL if it is invalid. Docker Hub is docker.io. */
+static const char *mirror_host(struct request *rq, const char *text)
 {
-	const char *host = host_normalize(rq->arena, request_param(rq, "host"));
+	const char *host = host_normalize(rq->arena, text);
 
 	if (host != NULL &&
 	    (strcmp(host, "index.docker.io") == 0 || strcmp(host, "registry-1.docker.io") == 0))
@@ -36,21 +36,29 @@ static const char *path_host(struct request *rq)
 
 int api_mirror_list(struct request *rq)
 {
+	const char *host = request_query(rq, "host");
 	struct mirror_list all;
+	int64_t total = 0;
 	struct api_page page;
 	json_t *list;
 	int rc = api_page_read(rq, &page);
 
 	if (rc != 0)
 		return rc;
+	if (host != NULL && (host = mirror_host(rq, host)) == NULL)
+		return api_json_wrong(rq, RESOURCE, "host", NOT_A_HOST, "docker.io");
 	rc = await_mirror_list(rq->worker->metadb, rq->arena, &all);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing mirrors");
 	list = json_array();
-	for (int64_t i = page.offset; i < (int64_t)all.count && i - page.offset < page.size;
-	     i++)
-		json_array_append_new(list, mirror_json(&all.item[i]));
-	return api_page_reply(rq, &page, list, (int64_t)all.count);
+	for (size_t i = 0; i < all.count; i++) {
+		if (host != NULL && strcmp(host, all.item[i].host) != 0)
+			continue;
+		if (total >= page.offset && total - page.offset < page.size)
+			json_array_append_new(list, mirror_json(&all.item[i]));
+		total++;
+	}
+	return api_page_reply(rq, &page, list, total);
 }
 
 /* Returns 0, or the status of an error response. */
@@ -64,7 +72,7 @@ static int read_mirror(struct request *rq, const json_t *body, struct mirror *m)
 		return status;
 	if (json_object_get(body, "organization") == NULL)
 		return api_json_invalid(rq, RESOURCE, "organization", "missing_field");
-	m->host = path_host(rq);
+	m->host = mirror_host(rq, request_param(rq, "host"));
 	if (m->host == NULL)
 		return api_json_wrong(rq, RESOURCE, "host", NOT_A_HOST, "docker.io");
 	if (login != NULL)
@@ -116,7 +124,7 @@ int api_mirror_set(struct request *rq)
 int api_mirror_delete(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	const char *host = path_host(rq);
+	const char *host = mirror_host(rq, request_param(rq, "host"));
 	int rc = host != NULL ? await_mirror_delete(rq->worker->metadb, &who, host)
 			      : ERR_NOT_FOUND;
 
