@@ -24,7 +24,8 @@ def test_cache_is_created_used_mirrored_and_deleted(cluster, upstream, web_progr
     image = upstream.put_image("app", "v1", layers=(50_000,))
     upstream.fault(upstream.put_image("partial", "v1").layer_digests[0], status=404)  # so that it stays incomplete
     web_program("cache", admin, token=admin.token, upstream=upstream.url, username=upstream.username,
-                secret=upstream.password, digest=image.digest, layer=image.layer_digests[0], failing=failing.org)
+                secret=upstream.password, digest=image.digest, layer=image.layer_digests[0], failing=failing.org,
+                failingId=failing.id)
     assert upstream.count("GET", image.layer_digests[0]) == 1
 
 

@@ -32,7 +32,7 @@ function passwordField() {
  * @param {import("./core.js").Session} state @param {string | null} target
  */
 function reauthentication({user, sign_in: ways}, target) {
-	const query = new URLSearchParams({prompt: "login", return_to: location.pathname});
+	const query = new URLSearchParams({prompt: "login", return_to: location.pathname + location.search});
 	return [
 		ways.issuers.map(({name, url}) =>
 			el("a", {class: "button wide", target, href: `${url}?${query}`}, t.signInWith(name)),
@@ -133,9 +133,10 @@ export async function renameAccount(kind, login) {
 	location.assign(address({q: input.value.trim()}));
 }
 
-/** @param {import("./core.js").Session} state */
-function elevationForm(state) {
-	const password = passwordField(),
+/** Elevates the session and reloads the page. @param {import("./core.js").Session} state */
+export function elevationForm(state) {
+	const needsPassword = state.user?.elevation?.needs_password,
+		password = passwordField(),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		button = el("button", {type: "submit", class: "main wide"}, a.confirmIt);
 	password.required = true;
@@ -157,10 +158,10 @@ function elevationForm(state) {
 			},
 			el("h1", null, a.confirm),
 			el("p", {class: "quiet"}, a.confirmWhy),
-			el("div", {class: "field"}, el("label", {for: "confirm"}, t.password), password),
+			needsPassword && el("div", {class: "field"}, el("label", {for: "confirm"}, t.password), password),
 			wrong,
 			button,
-			reauthentication(state, null),
+			needsPassword && reauthentication(state, null),
 		),
 	);
 }

@@ -1,6 +1,6 @@
 // /admin/remotes: the mirrors, and the remotes of all accounts with the failing ones first.
 import {a, admin, adminPage, changeMenu, menuItem, openedBy} from "./admin.js";
-import {autocompleteField, badge, confirmDialog, el, field, showDialog, t, table} from "./core.js";
+import {autocompleteField, badge, confirmDialog, el, field, fieldError, showDialog, t, table} from "./core.js";
 import {isFailing, remoteTable} from "./remote.js";
 
 const NAME = {autocomplete: "off", autocapitalize: "none", spellcheck: "false", maxlength: "255"};
@@ -24,8 +24,17 @@ function addressOf({id, owner: {login, type}}) {
 /** @param {string} host */
 const mirrorPath = host => `admin/mirrors/${encodeURIComponent(host)}`;
 
-/** @param {Api.Mirror | null} old @param {Api.Mirror[]} mirrors @param {Api.Remote[]} remotes */
-async function editMirror(old, mirrors, remotes) {
+/** Resolves to false if the user cancels. @param {Api.Mirror} current @param {string | null} next @returns {Promise<boolean>} */
+function confirmReplacement({host, organization, organization_deleted}, next) {
+	if (!organization_deleted && organization === next) return Promise.resolve(true);
+	const why = texts.replaceWhy(host, organization_deleted ? texts.deletedSource : (organization ?? texts.ownSource), next ?? texts.ownSource);
+	return new Promise(resolve => {
+		showDialog(texts.replaceTitle(host), el("p", null, why), texts.replace, async () => resolve(true), {danger: true, cancelled: () => resolve(false)});
+	});
+}
+
+/** @param {Api.Mirror | null} old @param {Api.Remote[]} remotes */
+async function editMirror(old, remotes) {
 	const host = el("input", {id: "host", ...NAME, required: true, pattern: "[^\\/]+", title: texts.hostRule, value: old?.host, readonly: old !== null}),
 		server = el("input", {id: "server_name", ...NAME, value: old?.server_name}),
 		own = el("input", {
@@ -36,10 +45,15 @@ async function editMirror(old, mirrors, remotes) {
 		[organization, caches] = autocompleteField({id: "organization", required: true, disabled: own.checked, value: old?.organization}, async () =>
 			remotes.filter(one => one.mode === "cache").map(one => [one.owner.login, one.url]),
 		);
-	// PUT would replace the existing mirror.
-	host.addEventListener("input", () =>
-		host.setCustomValidity(mirrors.some(one => one.host === host.value.trim().toLowerCase()) ? texts.hostTaken : ""),
-	);
+	const save = async () => {
+		const name = host.value.trim(),
+			next = own.checked ? null : organization.value.trim().toLowerCase();
+		const [current] = (await admin(`admin/mirrors?host=${encodeURIComponent(name)}`)).data;
+		if (current && !(await confirmReplacement(current, next))) throw fieldError("", texts.notReplaced);
+		// "Add mirror" does not show the server name of a mirror that it replaces, so an empty field keeps it.
+		const server_name = server.value.trim() || (old ? null : current?.server_name);
+		return admin(mirrorPath(name), {method: "PUT", body: {organization: next, server_name}});
+	};
 	await showDialog(
 		old ? texts.editMirror : texts.addMirror,
 		[
@@ -49,11 +63,7 @@ async function editMirror(old, mirrors, remotes) {
 			field(texts.serverName, server, texts.serverNameWhy),
 		],
 		t.save,
-		() =>
-			admin(mirrorPath(host.value.trim()), {
-				method: "PUT",
-				body: {organization: own.checked ? null : organization.value.trim(), server_name: server.value.trim() || null},
-			}),
+		save,
 		{guard: true, errors: {host: texts.hostRule, organization: texts.noOrganization, "server_name.already_exists": t.nameTaken}},
 	);
 	location.reload();
@@ -96,12 +106,12 @@ adminPage(async ({user, read_only}) => {
 	const mayChange = read_only === null;
 	const button = (/** @type {string} */ text, /** @type {() => any} */ click) => el("button", {type: "button", click}, text);
 	return [
-		el("div", {class: "tools"}, el("h2", null, texts.mirrors), mayChange && button(texts.addMirror, () => editMirror(null, mirrors, remotes))),
+		el("div", {class: "tools"}, el("h2", null, texts.mirrors), mayChange && button(texts.addMirror, () => editMirror(null, remotes))),
 		el("p", {class: "quiet"}, texts.mirrorsWhy),
 		mirrors.length > 0 &&
 			table(
 				[texts.host, texts.organization, texts.serverName, el("th", {class: "act"}, el("span", {class: "away"}, a.change))],
-				mirrors.map(one => mirrorRow(one, mayChange && (() => editMirror(one, mirrors, remotes)))),
+				mirrors.map(one => mirrorRow(one, mayChange && (() => editMirror(one, remotes)))),
 			),
 		el(
 			"section",

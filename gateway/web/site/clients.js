@@ -2,6 +2,8 @@
 // the clients with it.
 import {card, choice, command, copyButton, el, fill, notice, t} from "./core.js";
 
+const CONTAINERD_CA = "/etc/containerd/certs.d/packhouse-ca.crt";
+
 /** @param {string} file @param {(string | false)[]} lines */
 function configuration(file, ...lines) {
 	const text = lines.filter(Boolean).join("\n");
@@ -13,27 +15,33 @@ function configuration(file, ...lines) {
 
 /**
  * @param {string} org @param {string} url of the cached registry @param {string | undefined} visibility of new packages
- * @param {Api.Mirror[]} [mirrors] if the viewer can list them
+ * @param {string[]} [hosts] for which the cache is the mirror, if the viewer can see them
+ * @param {Api.Mirror[]} [mirrors] of the whole registry, if the viewer can list them
  */
-export function cacheClients(org, url, visibility, mirrors) {
+export function cacheClients(org, url, visibility, hosts, mirrors) {
 	const source = url.replace(/^https?:\/\//, ""),
 		prefix = `${location.host}/${org}`,
 		hub = source === "docker.io",
 		restricted = visibility !== "public";
-	const mirror = mirrors?.find(one => one.host === source && one.organization === org);
+	const mirrored = hosts?.length ? hosts : null,
+		serverName = mirrors?.find(one => one.host === "docker.io" && one.organization === org)?.server_name;
+	/** @param {string} file */
+	const privateCa = file => location.protocol === "https:" && el("p", {class: "quiet"}, texts.privateCa, el("code", null, file));
 	const token = () => el("a", {href: "/settings/tokens/new?scopes=read:packages"}, t.makeToken);
 	const logIn = (/** @type {string} */ client) =>
 		restricted && el("p", {class: "quiet"}, t.firstLogIn, el("code", null, `${client} login ${location.host}`), " ", token());
-	/** @param {string} text @param {string} options */
-	const needsAdmin = (text, options) =>
-		notice(
+	/** Offers no command if it would replace another organization's mirror. @param {string} host @param {string} text @param {string} options */
+	const needsAdmin = (host, text, options) => {
+		const other = mirrors?.find(one => one.host === host && one.organization !== org);
+		return notice(
 			mirrors ? "warning" : "",
-			el("p", null, text, " ", mirrors && el("a", {href: "/admin/remotes"}, texts.manageMirrors)),
-			command(`packhouse mirror set ${source} ${org}${options}`),
+			el("p", null, other ? texts.otherMirror(host, other.organization) : text, " ", mirrors && el("a", {href: "/admin/remotes"}, texts.manageMirrors)),
+			mirrors && !other && command(`packhouse mirror set ${host} ${org}${options}`),
 		);
+	};
 	/** @type {Record<string, () => any[]>} */
 	const views = {
-		name: () => [el("p", null, texts.byName(source)), command(`docker pull ${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`), logIn("docker")],
+		name: () => [el("p", null, texts.byName(source)), command(`docker pull ${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`), logIn("docker"), privateCa(`/etc/docker/certs.d/${location.host}/ca.crt`)],
 		podman: () => [
 			el("p", null, texts.unchangedNames(source)),
 			configuration(
@@ -43,27 +51,31 @@ export function cacheClients(org, url, visibility, mirrors) {
 				`mirror = [{location = "${prefix}"${location.protocol === "http:" ? ", insecure = true" : ""}}]`,
 			),
 			logIn("podman"),
+			privateCa(`/etc/containers/certs.d/${location.host}/ca.crt`),
 		],
 	};
 	// A mirror stands for a whole host, and dockerd uses mirrors only for Docker Hub.
-	if (!source.includes("/"))
+	if (mirrored || !source.includes("/"))
 		views.containerd = () => [
-			el("p", null, texts.unchangedNames(source), texts.containerd),
-			!mirror && needsAdmin(texts.needsMirror(source), ""),
+			el("p", null, texts.unchangedNames(mirrored?.join(", ") ?? source), texts.containerd),
+			!mirrored && needsAdmin(source, hosts ? texts.needsMirror(source) : texts.onlyAsMirror(source), ""),
 			configuration(
 				"/etc/containerd/certs.d/_default/hosts.toml",
 				`[host."${location.origin}"]`,
 				`  capabilities = ["pull", "resolve"]`,
 				restricted && `  header = {authorization = "Bearer TOKEN"}`,
+				location.protocol === "https:" && `  # ca = "${CONTAINERD_CA}"`,
 			),
 			restricted && el("p", {class: "quiet"}, texts.replaceToken, token()),
+			location.protocol === "https:" && el("p", {class: "quiet"}, texts.containerdCa),
 		];
-	if (hub)
+	if (hub || mirrored?.includes("docker.io"))
 		views.dockerd = () => [
-			el("p", null, texts.unchangedNames(source), texts.dockerd),
+			el("p", null, texts.unchangedNames("docker.io"), texts.dockerd),
 			restricted && notice("warning", texts.needsPublic),
-			!mirror?.server_name && needsAdmin(texts.needsServerName, " --server-name SERVER_NAME"),
-			configuration("/etc/docker/daemon.json", `{"registry-mirrors": ["${location.protocol}//${mirror?.server_name ?? "SERVER_NAME"}"]}`),
+			!serverName && needsAdmin("docker.io", mirrors ? texts.needsServerName : texts.askServerName, " --server-name SERVER_NAME"),
+			configuration("/etc/docker/daemon.json", `{"registry-mirrors": ["${location.protocol}//${serverName ?? "SERVER_NAME"}"]}`),
+			privateCa(`/etc/docker/certs.d/${serverName ?? "SERVER_NAME"}/ca.crt`),
 		];
 	const output = el("div", {class: "tidy"});
 	const draw = (/** @type {string} */ client) => fill(output, views[client]());

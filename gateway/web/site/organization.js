@@ -110,6 +110,8 @@ export function organizationPage(here, load, draw, nameOf) {
 			);
 		const renamed = await newLoginOf(org, state);
 		if (renamed) return redirectTo(segments.with(2, renamed).join("/") + location.search);
+		// A site admin can manage every organization, but only in an elevated session.
+		if (!member && here in OWNERS && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
 		if (!member || absent) return notFoundPage();
 		const action = el("div"),
 			content = el("div"),

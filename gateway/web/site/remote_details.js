@@ -37,6 +37,9 @@ function button(text, work) {
 	return made;
 }
 
+/** ago() would show the next minute as "just now". @param {string} time @param {"short"} [style] */
+const upcoming = (time, style) => (Date.parse(time) < Date.now() + 60000 ? texts.soon : ago(time, style));
+
 /** @param {Api.Remote} remote */
 function facts(remote) {
 	const {status, mode} = remote;
@@ -44,16 +47,17 @@ function facts(remote) {
 	const rows = [
 		[texts.status, [statusBadge(remote), status.state !== "ok" && el("p", {class: "reason"}, el("bdi", null, status.message))]],
 		[texts.lastSuccess, status.succeeded_at ? ago(status.succeeded_at) : t.never],
-		[texts.pausedUntil, status.rests_until && ago(status.rests_until)],
+		[texts.pausedUntil, status.rests_until && upcoming(status.rests_until)],
 		[texts.rateLimit, status.rate_limit_remaining !== null && count(status.rate_limit_remaining)],
 		[texts.waiting, status.waiting > 0 && count(status.waiting)],
 		[texts.login, el("bdi", null, remote.username ?? texts.anonymous)],
 		[t.packages, patterns(remote.packages)],
 		[t.tags, patterns(remote.tags)],
 		[texts.sizeLimit, mode === "cache" && (remote.max_size ? size(remote.max_size) : texts.noLimit)],
+		[texts.mirrorOf, remote.mirrors?.join(", ")],
 		[texts.creator, remote.creator.login],
 	];
-	return el("dl", {class: "config"}, rows.map(([name, value]) => value && [el("dt", null, name), el("dd", null, value)]));
+	return el("dl", {class: "config"}, rows.filter(([, value]) => value).map(([name, value]) => [el("dt", null, name), el("dd", null, value)]));
 }
 
 /** @param {Api.RemotePackage} one */
@@ -71,7 +75,7 @@ function packageRow({name, state, message, conflicts, copied_tags, copied_size, 
 		el("td", null, badge(texts.states[state], TONES[state])),
 		el("td", {"data-label": texts.copied}, name !== "*" && texts.copiedTags(copied_tags, size(copied_size))),
 		el("td", {class: "time minor"}, succeeded_at && ago(succeeded_at, "short")),
-		el("td", {class: "time", "data-label": texts.nextRun}, next_at && (Date.parse(next_at) < Date.now() + 60000 ? texts.soon : ago(next_at, "short"))),
+		el("td", {class: "time", "data-label": texts.nextRun}, next_at && upcoming(next_at, "short")),
 	);
 }
 
@@ -164,7 +168,7 @@ function deletion(path, {mode, owner}, listAddress) {
 }
 
 /** Who can pull from a cache, and how. @param {Api.Remote} remote */
-async function cacheUsage({owner: {login}, url, team, share_private, has_password}) {
+async function cacheUsage({owner: {login}, url, team, share_private, has_password, mirrors: hosts}) {
 	const {user} = await session;
 	const [about, mirrors] = await Promise.all([
 		api(`orgs/${login}`),
@@ -177,7 +181,7 @@ async function cacheUsage({owner: {login}, url, team, share_private, has_passwor
 			visibility !== "private" && has_password && el("p", null, share_private ? texts.privateShared : texts.privateKept),
 			el("p", null, el("a", {href: `/organizations/${login}/settings/packages`}, texts.changeVisibility), texts.visibilityWhy),
 		]),
-		cacheClients(login, url, visibility, mirrors?.data),
+		cacheClients(login, url, visibility, hosts, mirrors?.data),
 	];
 }
 

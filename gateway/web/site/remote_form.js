@@ -14,6 +14,9 @@ const PRESETS = {
 /** The API's defaults. They are only displayed, because the form omits unedited fields. */
 const DEFAULTS = {auth: "basic", packages: ["*"], tags: ["*"], active: true, max_age: 300, keep_days: 30, interval: 3600};
 
+/** Rounds a size for display; the form sends it only if it is edited. @param {number} value @param {number} unit */
+const inUnits = (value, unit) => Number(value < unit ? (value / unit).toPrecision(3) : (value / unit).toFixed(2));
+
 /** Builds controls for the fields of a remote, and collects the edited ones. @param {Record<string, any>} values */
 function controls(values) {
 	/** @type {Record<string, any>} */
@@ -41,7 +44,7 @@ function controls(values) {
 		patterns: name => text(name, {value: values[name].join(", "), required: true}, list => list.split(/[\s,]+/).filter(Boolean)),
 		/** @param {string} name @param {Record<string, any>} attributes @param {number} [unit] */
 		number: (name, attributes, unit = 1) =>
-			text(name, {type: "number", value: values[name] && values[name] / unit, ...attributes}, value =>
+			text(name, {type: "number", value: values[name] && inUnits(values[name], unit), ...attributes}, value =>
 				value === "" ? null : Math.round(Number(value) * unit),
 			),
 		/** @param {string} name @param {string} [label] */

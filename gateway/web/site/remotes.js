@@ -64,6 +64,7 @@ if (!OWN) organizationPage("remotes", load, (draw, {manages}) => draw(manages));
 else
 	page(t.accountPages.remotes, async state => {
 		if (state.user === null) return redirectTo(signInAddress());
+		if (user && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
 		const [action, ...content] = (await load())(state.read_only === null);
 		return [
 			user ? el("div", {class: "title"}, el("h1", null, el("bdi", null, user))) : accountHeader("remotes"),

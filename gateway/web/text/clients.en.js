@@ -11,6 +11,11 @@ const texts = {
 	replaceToken: "Replace TOKEN with a token that can pull from this cache. ",
 	needsMirror: (/** @type {string} */ source) => `A site admin must first make this cache the mirror of ${source}.`,
 	needsServerName: "A site admin must first give the mirror a server name: a second host name of this registry, with a DNS record and an entry in the TLS certificate.",
+	onlyAsMirror: (/** @type {string} */ source) => `This works only if a site admin has made this cache the mirror of ${source}.`,
+	otherMirror: (/** @type {string} */ host, /** @type {string | null} */ org) => `The mirror of ${host} ${org ? `uses ${org} instead of` : "does not use"} this cache.`,
+	askServerName: "Replace SERVER_NAME with the server name of the mirror, which a site admin can look up or set.",
+	privateCa: "If this registry's certificate comes from a private CA, install the CA certificate as ",
+	containerdCa: "If this registry's certificate comes from a private CA, install the CA certificate at the path in the last line, and remove the #.",
 	needsPublic: "A server name serves only public images, so the default visibility of this cache must be public.",
 	manageMirrors: "Manage mirrors",
 };

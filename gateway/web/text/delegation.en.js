@@ -29,7 +29,7 @@ const texts = {
 		revoke: (/** @type {number} */ n) => `Revoke ${n} ${n === 1 ? "delegation" : "delegations"}?`,
 	},
 	effect: {
-		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control a webhook's receiving server or an alias's target package.",
+		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control a webhook's receiving server or an alias's target package. A remote may lose its access to private networks, which a site admin can restore.",
 		revoke: "Tokens, webhooks, replication rules, links and aliases stop working permanently. A cache becomes inactive and loses its login. Retention rules may delete images that were held.",
 	},
 };

@@ -13,6 +13,7 @@ const texts = {
 	anonymous: "Anonymous",
 	sizeLimit: "Size limit",
 	noLimit: "None",
+	mirrorOf: "Mirror of",
 	creator: "Creator",
 
 	downloads: "Background downloads",

@@ -13,6 +13,7 @@ const texts = {
 	anonymous: "匿名",
 	sizeLimit: "容量上限",
 	noLimit: "不限制",
+	mirrorOf: "镜像源主机",
 	creator: "创建者",
 
 	downloads: "后台下载",

@@ -6,7 +6,7 @@ const {login, upstream, secret} = given;
 const {host, origin} = new URL(given.url);
 const SETTINGS = "/organizations/hub/settings";
 const PACKAGE = "/orgs/hub/packages/container";
-let details;
+let details, storageState;
 
 async function pull(path) {
 	const response = await fetch(`${given.url}/v2/hub/${path}`, {
@@ -14,6 +14,12 @@ async function pull(path) {
 	});
 	await response.arrayBuffer();
 	return response.status;
+}
+
+async function directLink(page) {
+	await go(page, `/organizations/${given.failing}/settings/remotes?remote=${given.failingId}`);
+	await page.click("form:has-text('Confirm access') button");
+	await page.waitForSelector(".config >> text=Login rejected");
 }
 
 async function create(page) {
@@ -34,7 +40,7 @@ async function create(page) {
 	await page.click("dialog [type=submit]");
 	assert.match(await words(page, "#remote-password-error"), /Enter the password/);
 	await page.fill("#remote-password", secret);
-	await page.fill("#remote-max_size", "1.5");
+	await page.fill("#remote-max_size", "1.500123");
 	await page.click("dialog summary");
 	await page.fill("#remote-team", "absent");
 	await page.click("dialog summary");
@@ -57,6 +63,7 @@ async function testAndEdit(page) {
 	await page.click("button:text-is('Edit')");
 	assert.equal(await page.inputValue("#remote-password"), "");
 	assert.ok(!(await page.content()).includes(secret));
+	assert.equal(await page.inputValue("#remote-max_size"), "1.5");
 	await page.fill("#remote-max_size", "");
 	const patch = page.waitForRequest(request => request.method() === "PATCH");
 	await submitDialog(page);
@@ -85,13 +92,16 @@ async function mirror(page) {
 	// Only the page sees Docker Hub's URL, so the gateway never contacts it.
 	await page.route(/api.*remotes\/\d+$/, async route => {
 		const response = await route.fetch();
-		await route.fulfill({response, json: {...(await response.json()), url: "https://docker.io"}});
+		const remote = await response.json();
+		remote.status.rests_until = new Date(Date.now() + 30000).toISOString();
+		await route.fulfill({response, json: {...remote, url: "https://docker.io"}});
 	});
 	const configuration = async client => {
 		await page.selectOption("[aria-label=Client]", client);
 		return words(page, ".tidy");
 	};
 	await go(page, details);
+	assert.match(await words(page, ".config"), /Requests resume\s+within a minute/);
 	assert.ok((await configuration("podman")).includes(`location = "docker.io"\nmirror = [{location = "${host}/hub", insecure = true}]`));
 	assert.match(await configuration("containerd"), new RegExp(`site admin must first[^]*host."${origin}"[^]*Bearer TOKEN`));
 	assert.match(await configuration("dockerd"), /must be public[^]*site admin must first[^]*SERVER_NAME/);
@@ -104,13 +114,23 @@ async function mirror(page) {
 	await page.click("dialog [type=submit]");
 	assert.match(await words(page, "#organization-error"), /no organization named “absent”/);
 	assert.deepEqual(await layoutFaults(page), []);
-	await page.fill("#organization", "hub");
-	await submitDialog(page);
-	await page.click("tbody summary");
-	await page.click("text=Edit…");
-	await page.fill("#server_name", "hub.test");
+	await page.fill("#organization", given.failing);
 	await submitDialog(page);
 	await go(page, details);
+	assert.match(await configuration("containerd"), new RegExp(`uses ${given.failing} instead of this cache(?![^]*mirror set)`));
+	await page.click("text=Manage mirrors");
+	await page.click("tbody summary");
+	await page.click("text=Edit…");
+	await page.fill("#organization", "hub");
+	await page.fill("#server_name", "hub.test");
+	const question = `dialog:has-text('docker.io are served from ${given.failing}.')`;
+	await page.click("dialog [type=submit]");
+	await page.click(`${question} >> text=Cancel`);
+	await page.waitForSelector("text=The mirror was not changed");
+	await page.click("dialog [type=submit]");
+	await Promise.all([page.waitForEvent("load"), page.click(`${question} [type=submit]`)]);
+	await go(page, details);
+	assert.match(await words(page, ".config"), /Mirror of\s+docker.io/);
 	assert.doesNotMatch(await configuration("containerd"), /site admin/);
 	assert.match(await configuration("dockerd"), /\{"registry-mirrors": \["http:\/\/hub.test"\]\}/);
 }
@@ -118,10 +138,11 @@ async function mirror(page) {
 await tests({
 	async "a cache is created, tested, used and mirrored"() {
 		await open(
-			async page => {
-				for (const step of [create, testAndEdit, usePackage, mirror]) await step(page);
+			async (page, _, context) => {
+				for (const step of [directLink, create, testAndEdit, usePackage, mirror]) await step(page);
+				storageState = await context.storageState();
 			},
-			{login, refused: response => response.status() === 422},
+			{login, refused: response => response.status() === 422 || (response.status() === 404 && response.url().includes(given.failing))},
 		);
 	},
 
@@ -133,7 +154,7 @@ await tests({
 					assert.deepEqual(await layoutFaults(page), []);
 				}
 			},
-			{login, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
+			{storageState, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
 		);
 	},
 
@@ -152,7 +173,7 @@ await tests({
 				assert.match(await words(page), /No remotes/);
 				assert.equal(await pull("app/manifests/v1"), 404);
 			},
-			{login},
+			{storageState},
 		);
 	},
 });

@@ -1,14 +1,16 @@
 // An owner creates and runs a pull rule, and takes over the push rule of a former owner.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, reloadUntil, settled, submitDialog, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, settled, submitDialog, tests, words} from "./client.mjs";
 
 const {login, org, upstream} = given;
 const BROKEN = Array.from({length: 30}, (_, at) => `broken${10 + at}`); // with app, more than a page
+let storageState;
 
 await tests({
 	async "a user's pull rule reports copies, conflicts and failures"() {
 		await open(
-			async page => {
+			async (page, _, context) => {
+				storageState = await context.storageState();
 				await go(page, "/settings/remotes");
 				await page.click("text=Add pull rule");
 				await page.fill("#remote-url", upstream);
@@ -21,7 +23,7 @@ await tests({
 				await page.fill("#run-packages", `app ${BROKEN.join(", ")}`);
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("text=The run is queued");
-				await reloadUntil(page, page.url(), /app\s+Conflicts: v1\s+Done\s+1 tag[^]*status 403[^\n]*\s+Failing/);
+				await page.locator("main", {hasText: /appConflicts: v1Done1 tag.*status 403.*Failing/}).waitFor(); // the page polls
 				assert.deepEqual(await layoutFaults(page), []);
 				await page.click("text=Next page");
 				await page.waitForSelector("tbody >> text=broken39");
@@ -56,7 +58,7 @@ await tests({
 				assert.match(await words(page, ".config"), new RegExp(`Creator\\s+${login}`));
 				assert.doesNotMatch(await words(page), /Disabled/);
 			},
-			{login},
+			{storageState},
 		);
 	},
 });
