@@ -32,7 +32,8 @@ void confirm_mirror_change(const char *host, const char *org)
 	     strcasecmp(or_else(string_at(mirror, "organization"), ""), or_else(org, "")) == 0))
 		return;
 	confirm(mirror,
-		"Images of %s are served from %s. All clients of the mirror will get them from %s instead.",
+		"Images of %s are served from %s. All clients of the mirror "
+		"will get them from %s instead.",
 		text_at(mirror, "host"), mirror_source(mirror), or_else(org, OWN_PACKAGES));
 }
 
@@ -67,8 +68,8 @@ void mirror_set(void)
 		    mirror_source(mirror));
 	if (option("--server-name") != NULL && string_at(mirror, "server_name") != NULL &&
 	    option("--json") == NULL)
-		print_line(
-			"The server name needs a DNS record and, for HTTPS, an entry in the registry's certificate.");
+		print_line("The server name needs a DNS record and, for HTTPS, "
+			   "an entry in the registry's certificate.");
 }
 
 void mirror_remove(void)

@@ -229,7 +229,9 @@ static bool create_organization(const char *name)
 		     "administrator can create it",
 		     name);
 	if (option("--team") != NULL && !equal(option("--team"), "none"))
-		fail("--team: the new organization %s has no teams. Create the cache without --team, then run `packhouse team add %s/%s` and `packhouse remote update %s ID --team %s`",
+		fail("--team: the new organization %s has no teams. Create the cache "
+		     "without --team, then run `packhouse team add %s/%s` and "
+		     "`packhouse remote update %s ID --team %s`",
 		     name, name, option("--team"), name, option("--team"));
 	owner = text_at(owner != NULL ? find_user(owner) : caller(), "login");
 	request("POST", "admin/organizations", pack("{ss ss}", "login", name, "admin", owner));
