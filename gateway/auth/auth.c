@@ -168,6 +168,8 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 	struct presented_credential p;
 	int rc;
 
+	if (auth_is_ambiguous(rq))
+		return auth_refuse_ambiguous(rq, access);
 	if (access->need == NEED_NOTHING)
 		return 0;
 	rc = await_auth_credential(rq, &p);

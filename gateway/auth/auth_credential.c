@@ -58,12 +58,20 @@ static int await_verify_bearer(struct request *rq, const char *token,
 	return 0;
 }
 
+bool auth_is_ambiguous(const struct request *rq)
+{
+	return http_head_field(rq->head, "Authorization") !=
+	       http_head_last_field(rq->head, "Authorization");
+}
+
 static int await_parse_credential(struct request *rq, struct presented_credential *out)
 {
 	const char *text = request_header(rq, "Authorization");
 	struct auth_header h;
 	size_t len;
 
+	if (auth_is_ambiguous(rq))
+		return ERR_DENIED;
 	if (text != NULL && strncasecmp(text, "Basic ", 6) == 0 && session_basic_is_ambient(rq))
 		text = NULL;
 	if (auth_header_parse(rq->arena, text, text == NULL ? 0 : strlen(text), &h) < 0)

@@ -61,6 +61,9 @@ int auth_refuse_401(struct request *rq, const struct route_access *access, bool 
 /* 401 for an invalid credential: says whether it is unknown, expired or revoked. */
 int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 			enum caller_state state);
+/* Whether the request has several Authorization headers. None of them is ever used. */
+bool auth_is_ambiguous(const struct request *rq);
+int auth_refuse_ambiguous(struct request *rq, const struct route_access *access);
 /* What is wrong with a credential, for its owner. */
 const char *auth_wrong_state(enum caller_state state);
 /*

@@ -127,6 +127,18 @@ int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 	return refuse_401(rq, access, "invalid_token", auth_wrong_state(state));
 }
 
+/* After a 401, containerd sends a new token in addition to the header from its hosts.toml. */
+int auth_refuse_ambiguous(struct request *rq, const struct route_access *access)
+{
+	if (rq->api_kind != API_REGISTRY)
+		return reply_api_error(rq, 400,
+				       "The request has more than one Authorization header");
+	return refuse_401(rq, access, "invalid_token",
+			  "the request has more than one Authorization header, as containerd "
+			  "sends after the token in its hosts.toml was rejected: replace that "
+			  "token if it is mistyped, expired or revoked");
+}
+
 int auth_refuse_basic(struct request *rq, enum caller_state state)
 {
 	int status = rate_limit(rq, 0);

@@ -194,11 +194,12 @@ const struct slice *http_head_last_field(const struct http_head *h, const char *
 	return NULL;
 }
 
-/* Fields that decide about framing, rights or ranges: a second line would be read either way.
+/*
+ * Fields that decide about framing or ranges: a second line would be read either way. A
+ * repeated Authorization is refused by gateway/auth, because the response needs a challenge.
  */
 static const char *const singles[] = {
-	"Host",		 "Content-Length", "Transfer-Encoding",
-	"Authorization", "Content-Type",   "Range",
+	"Host",		 "Content-Length", "Transfer-Encoding", "Content-Type", "Range",
 	"Content-Range", "Expect",	   "If-Range",
 };
 

@@ -167,6 +167,13 @@ def test_containerd_uses_one_file_for_all_mirrors(cluster, upstream, containerd,
     upstream.stop()
     assert pull(private_name, token=private.owner.token) == images[private_name].digest
 
+    # After a 401, containerd sends an anonymous token in addition to the configured one.
+    revoked = Person(cluster)
+    ok(cluster.anonymous().call("POST", "/api/v3/credentials/revoke", json={"credentials": [revoked.token]}), 202)
+    for token in (revoked.token, user.token[:-1]):
+        with pytest.raises(Failed, match="server message: invalid_token"):
+            pull(public_name, token=token)
+
     def fetch_local(host):
         return containerd("content", "fetch", "--hosts-dir", hosts_directory(tmp_path, cluster, user.token),
                           f"{host}/{user.login}/copied:v1")

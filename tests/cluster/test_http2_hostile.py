@@ -76,7 +76,7 @@ MALFORMED = {
 REFUSED = {
     "other-host": (bad_fields(("host", "elsewhere")), 400),
     "fragment": (lambda h2: h2.fields("GET", "/v2/#a"), 400),
-    "two-authorizations": (bad_fields(("authorization", "Bearer x"), ("authorization", "Bearer y")), 400),
+    "two-ranges": (bad_fields(("range", "bytes=0-"), ("range", "bytes=1-")), 400),
     "expectation": (bad_fields(("expect", "a miracle")), 417),
     "large": (bad_fields(("x", "y" * 33000)), 431),
     "many": (bad_fields(*[("x", str(n)) for n in range(101)]), 431),
@@ -90,6 +90,19 @@ def test_malformed_heads(cluster, fields):
         answer = h2.answer(stream)
         assert answer.reset == PROTOCOL_ERROR or answer.status == 400
         assert h2.call("GET", "/v2/").status == 401
+
+
+def test_two_authorization_headers_are_never_accepted(cluster, user):
+    valid, invalid = ("authorization", f"Bearer {user.token}"), ("authorization", "Bearer x")
+    with Frames(cluster) as h2:
+        def get(path, *fields):
+            return h2.answer(h2.headers([*h2.fields("GET", path), *fields], end=True))
+
+        for path, status in (("/v2/", 401), ("/token", 401), ("/api/v3/user", 400)):
+            assert get(path, valid).status == 200
+            for pair in ((valid, invalid), (invalid, valid), (valid, valid)):
+                response = get(path, *pair)
+                assert response.status == status and b"more than one Authorization header" in response.body
 
 
 @pytest.mark.parametrize("fields, status", REFUSED.values(), ids=REFUSED.keys())

@@ -173,7 +173,6 @@ static const struct {
 	{400, "GET http:///p HTTP/1.1\r\n" H "\r\n"},
 	{400, "GET http://u@h/p HTTP/1.1\r\n" H "\r\n"},
 	/* other fields that may stand once */
-	{400, "GET / HTTP/1.1\r\n" H "Authorization: a\r\nauthorization: b\r\n\r\n"},
 	{400, "GET / HTTP/1.1\r\n" H "Range: a\r\nRange: b\r\n\r\n"},
 	/* request line */
 	{400, "GET  / HTTP/1.1\r\n" H "\r\n"},
