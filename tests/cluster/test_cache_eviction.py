@@ -181,6 +181,28 @@ def test_age_does_not_count_while_images_cannot_be_fetched_again(cluster, upstre
     cache.expect()
 
 
+def test_outage_suspends_max_size_until_the_cache_grows(cluster, upstream):
+    cache = AgingCache(cluster, upstream, **upstream.login)
+    images = [cache.add("app", f"v{number}") for number in range(4)]
+    cache.wait_for_counts()
+    for hours, image in enumerate(reversed(images), 1):
+        cache.age(f"{hours} hours", image)
+    # With a wrong password the state keeps failing, although public images are still fetched.
+    cache.update(password="wrong")
+    assert cache.test()["state"] == "unauthorized"
+    cache.update(max_size=2 * LAYER)
+    cache.expect(*images)
+    wait_for("the size is not noted", lambda: cluster.query(
+        "SELECT FROM cache_eviction WHERE remote_id = %s AND outage_size IS NOT NULL", cache.id), 60)
+    images.append(cache.add("app", "large", [random_bytes(LAYER * 3 // 2)]))
+    cache.expect(*images[2:])
+    assert cache.status()["state"] == "unauthorized"
+    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": LAYER * 7 // 2}), 200)
+    cache.expect(*images[3:])
+    cache.update(**upstream.login)
+    cache.expect(images[4])
+
+
 def test_expired_lookups_are_deleted(cluster, upstream):
     cache = AgingCache(cluster, upstream)
     cache.add("app", "v1")

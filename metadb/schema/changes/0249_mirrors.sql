@@ -14,5 +14,6 @@ CREATE TABLE cache_eviction (
 	scanned_at timestamptz NOT NULL DEFAULT now(),
 	scan_time interval NOT NULL DEFAULT '0',
 	draining boolean NOT NULL DEFAULT false,
+	outage_size bigint,
 	age_paused_until timestamptz NOT NULL DEFAULT '-infinity'
 ) WITH (fillfactor = 50);

@@ -1,7 +1,8 @@
 -- Eviction of cached images by least recent use. metadb/remotes/eviction.c scans a cache and selects the images.
 --
 -- Eviction by size starts above 90% of max_size or of the organization's quota, and ends at 80%. Eviction by age
--- applies only while the image could be fetched again.
+-- applies only while the image could be fetched again. Otherwise max_size is raised, so that the usage at the start
+-- of the outage is at most 80% of it. Nothing is then evicted unless the cache grows in spite of its state.
 
 -- Is the cache enabled, and did its last request to upstream succeed?
 CREATE OR REPLACE FUNCTION cache_can_refetch(p_remote remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
@@ -10,9 +11,12 @@ BEGIN
 END $$;
 
 -- The bytes by which the cache exceeds this percentage of its limits; NULL if it has none.
-CREATE OR REPLACE FUNCTION cache_excess(p_remote remote, p_percent integer) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION cache_excess(p_remote remote, p_outage_size bigint, p_percent integer)
+RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	most bigint := least(p_remote.max_size, (SELECT q.bytes - coalesce(s.manifest_bytes, 0) FROM quota q
+	soft bigint := CASE WHEN p_remote.max_size IS NOT NULL
+		THEN greatest(p_remote.max_size, ceil(p_outage_size / 0.8)) END;
+	most bigint := least(soft, (SELECT q.bytes - coalesce(s.manifest_bytes, 0) FROM quota q
 		LEFT JOIN quota_sum s USING (kind, id) WHERE q.kind = 2 AND q.id = p_remote.account_id));
 BEGIN
 	IF most IS NULL THEN
@@ -28,6 +32,17 @@ BEGIN
 	OR EXISTS (SELECT FROM usage_due d
 		WHERE (SELECT p.namespace_id FROM package p WHERE p.id = d.package_id) = p_account_id
 		AND (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = d.manifest_id) IS NOT TRUE);
+END $$;
+
+-- The account's usage, or NULL while it does not include all new versions.
+CREATE OR REPLACE FUNCTION cache_usage_settled(p_account_id bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF EXISTS (SELECT FROM usage_change c WHERE p_account_id IN (c.old_home, c.new_home))
+	OR EXISTS (SELECT FROM usage_due d
+		WHERE (SELECT p.namespace_id FROM package p WHERE p.id = d.package_id) = p_account_id) THEN
+		RETURN NULL;
+	END IF;
+	RETURN quota_count(p_account_id, 0);
 END $$;
 
 -- Deletes a batch of expired lookups that belong to no stored manifest.
@@ -54,6 +69,7 @@ DECLARE
 	r remote;
 	e cache_eviction;
 	missed interval;
+	spared bigint;
 BEGIN
 	IF (SELECT d.last_at FROM download d WHERE d.last_at IS NOT NULL ORDER BY d.id LIMIT 1)
 	   < now() - interval '10 minutes' THEN
@@ -67,8 +83,15 @@ BEGIN
 			CONTINUE WHEN NOT FOUND;
 		END IF;
 		CONTINUE WHEN e.claimed_until > now() AND e.keeper <> p_keeper;
-		excess := cache_excess(r, 80);
-		e.draining := coalesce(excess > 0 AND (e.draining OR cache_excess(r, 90) > 0), false);
+		IF cache_can_refetch(r) THEN
+			e.outage_size := NULL;
+			spared := NULL;
+		ELSE
+			e.outage_size := coalesce(e.outage_size, cache_usage_settled(r.account_id));
+			spared := coalesce(e.outage_size, quota_count(r.account_id, 0));
+		END IF;
+		excess := cache_excess(r, spared, 80);
+		e.draining := coalesce(excess > 0 AND (e.draining OR cache_excess(r, spared, 90) > 0), false);
 		CONTINUE WHEN e.draining AND cache_usage_outdated(r.account_id);
 		CONTINUE WHEN r.updated_at < e.scanned_at AND now() < e.scanned_at
 			+ least(e.scan_time * CASE WHEN e.draining THEN 10 ELSE 200 END, interval '1 hour');
@@ -79,7 +102,7 @@ BEGIN
 		PERFORM set_config('synchronous_commit', 'off', true);
 		-- Matches nothing if another keeper has claimed or scanned the cache meanwhile.
 		UPDATE cache_eviction l SET keeper = p_keeper, claimed_until = now() + interval '2 minutes',
-			draining = e.draining, age_paused_until = e.age_paused_until
+			draining = e.draining, outage_size = e.outage_size, age_paused_until = e.age_paused_until
 		WHERE l.remote_id = r.id AND (l.claimed_until, l.scanned_at) = (e.claimed_until, e.scanned_at);
 		CONTINUE WHEN NOT FOUND;
 		PERFORM cache_refs_expire(r);
@@ -158,7 +181,9 @@ DECLARE
 	keeper actor;
 	gone bigint[];
 BEGIN
-	IF p_by_age AND NOT (SELECT cache_can_refetch(r) FROM remote r WHERE r.id = p_remote_id) THEN
+	-- Without outage_size, the scan may have computed its excess before the outage.
+	IF NOT (SELECT cache_can_refetch(r) FROM remote r WHERE r.id = p_remote_id)
+	AND (p_by_age OR (SELECT e.outage_size IS NULL FROM cache_eviction e WHERE e.remote_id = p_remote_id)) THEN
 		gone := '{}';
 	ELSE
 		gone := (image_delete(keeper, p_package_id, p_image, 1::smallint, true, p_stamp, p_tags, p_pushed,
