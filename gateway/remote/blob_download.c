@@ -8,9 +8,11 @@
 #include "gateway/remote/manifest_store.h"
 #include "gateway/request/worker.h"
 
-#define TRIES	       5 /* without progress */
-#define SMALL_MAX      (1 << 20)
-#define RETRY_DELAY_MS 125 /* before the second try; then it doubles */
+#define TRIES		5     /* without progress */
+#define OUTAGE_MS	20000 /* for which an unavailable upstream gets further tries */
+#define SMALL_MAX	(1 << 20)
+#define RETRY_DELAY_MS	125 /* before the second try; then it doubles */
+#define RETRY_DOUBLINGS 4
 
 static int PRINTF_LIKE(2, 3) reject_content(struct blob_download *d, const char *fmt, ...)
 {
@@ -72,7 +74,8 @@ static struct upstream_request blob_request(struct arena *a, const struct fill_s
 		.remote = spec->remote,
 		.name = spec->name,
 		.path = arena_printf(a, "blobs/%s", digest_str(a, &spec->digest)),
-		.job = spec->job};
+		.job = spec->job,
+		.may_probe = !spec->job};
 }
 
 int await_blob_probe(struct worker *w, struct arena *a, const struct fill_spec *spec,
@@ -162,9 +165,11 @@ static int await_get(struct blob_download *d)
 	else if (d->offset > 0)
 		request.range = arena_printf(a, "bytes=%lld-", (long long)d->offset);
 	request.small = end_of(d) >= 0 && end_of(d) - d->offset <= SMALL_MAX;
-	request.ignore_pause = d->progressed; /* TRIES limits the requests instead */
+	request.ignore_pause = d->progressed; /* await_resume() backs off instead */
+	request.retry = d->progressed || d->tries > 0;
 	d->tries++;
 	rc = await_upstream(d->worker, a, &request, &d->response);
+	d->unavailable = rc == ERR_UPSTREAM && d->response->state == REMOTE_UNREACHABLE;
 	if (rc < 0)
 		return note_result(d, rc);
 	if (d->response->status == 206)
@@ -184,10 +189,13 @@ static int await_get(struct blob_download *d)
 /* Repeats the request after `rc`, unless another try cannot help. */
 static int await_resume(struct blob_download *d, int rc)
 {
+	int64_t deadline_ms = clock_now_ms() + OUTAGE_MS;
+
 	while (rc == ERR_UPSTREAM && d->failure.status != FILL_BAD_CONTENT &&
-	       d->tries < TRIES) {
+	       (d->tries < TRIES || (d->unavailable && clock_now_ms() < deadline_ms))) {
 		end_attempt(d);
-		if (d->tries > 0 && await_sleep(RETRY_DELAY_MS << (d->tries - 1)) < 0)
+		if (d->tries > 0 &&
+		    await_sleep(RETRY_DELAY_MS << MIN(d->tries - 1, RETRY_DOUBLINGS)) < 0)
 			return -ECANCELED;
 		rc = await_get(d);
 	}

@@ -26,6 +26,7 @@ struct blob_download {
 	int64_t skip;			    /* bytes of the response before `offset` */
 	int tries;			    /* requests since the last progress */
 	bool progressed;		    /* upstream has sent bytes of the blob */
+	bool unavailable;		    /* the last request got no response, or 5xx */
 	bool confirmed;			    /* by a probe */
 };
 

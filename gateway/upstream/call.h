@@ -33,6 +33,7 @@ struct remote_session {
 	unsigned failures, repository_failures;
 	char failing_repository[2 * REPOSITORY_MAX + 2];
 	int64_t repository_paused_until;
+	int64_t next_probe_ms; /* during a pause; INT64_MAX while a probe is running */
 
 	TAILQ_ENTRY(remote_session) link;
 };
@@ -56,6 +57,7 @@ struct call {
 	const char *repository; /* "" for requests below /v2/ itself */
 	bool blob;		/* the request reads or uploads a blob */
 	bool test;		/* use no cached credential, and always report the status */
+	bool probe;		/* it was let through a pause */
 	int64_t started_us;
 
 	/* The last HTTP exchange. */
@@ -120,7 +122,7 @@ void token_cache_clear(void);
 /* session.c */
 
 struct remote_session *session_acquire(const struct remote *remote);
-void session_release(struct remote_session *s);
+void call_release_session(struct call *c);
 /* Returns ERR_UPSTREAM if the remote is disabled, or paused for this kind of request. */
 int call_check_pause(struct call *c) MUST_CHECK;
 /* Updates the remote's status with the call's outcome, and starts a pause if one is due. */

@@ -16,6 +16,7 @@
 #define SESSIONS_MAX	   256
 #define FAILURES_TO_PAUSE  3
 #define PAUSE_SECONDS	   30
+#define PROBE_SECONDS	   3
 #define REPORT_INTERVAL_MS 60000
 
 static TAILQ_HEAD(, remote_session) sessions =
@@ -74,9 +75,12 @@ struct remote_session *session_acquire(const struct remote *remote)
 	return s;
 }
 
-void session_release(struct remote_session *s)
+void call_release_session(struct call *c)
 {
-	s->users--;
+	if (c->probe)
+		c->session->next_probe_ms = clock_now_ms() + PROBE_SECONDS * INT64_C(1000);
+	c->session->users--;
+	c->session = NULL;
 }
 
 void upstream_shutdown(void)
@@ -92,16 +96,35 @@ static int64_t pause_end(int seconds)
 	return time(NULL) + 1 + seconds;
 }
 
-static int fail_paused(struct call *c, enum remote_state state, int64_t until,
+/* Fails the call, unless it is the one at a time that probes an unreachable registry. */
+static int apply_pause(struct call *c, enum remote_state state, int64_t until,
 		       const char *reason)
 {
-	int seconds = (int)MAX(until - pause_end(0), 1);
-	int rc = call_fail(
+	int seconds = (int)MAX(until - pause_end(0), 1), rc;
+
+	if (c->request.may_probe && state == REMOTE_UNREACHABLE) {
+		if (c->probe || clock_now_ms() >= c->session->next_probe_ms) {
+			c->probe = true;
+			c->session->next_probe_ms = INT64_MAX;
+			return 0;
+		}
+		seconds = MIN(seconds, PROBE_SECONDS);
+	}
+	rc = call_fail(
 		c, state, FAILURE_NONE,
 		arena_printf(c->arena, "%s; the next attempt is in %d s", reason, seconds));
-
 	c->response.retry_after = seconds;
 	return rc;
+}
+
+/* The status may name another repository, which the clients of a cache must not learn. */
+static const char *pause_reason(struct call *c)
+{
+	if (c->remote->mode != REMOTE_CACHE)
+		return c->session->message;
+	return call_message(c, c->session->status.state == REMOTE_LIMITED
+				       ? "is rate-limiting requests"
+				       : "is unavailable");
 }
 
 int call_check_pause(struct call *c)
@@ -119,10 +142,10 @@ int call_check_pause(struct call *c)
 		return 0;
 	/* Rate limits count manifests, and a client that has the manifest needs the layers. */
 	if (s->status.rests_until > now && !(s->status.state == REMOTE_LIMITED && c->blob))
-		return fail_paused(c, s->status.state, s->status.rests_until, s->message);
+		return apply_pause(c, s->status.state, s->status.rests_until, pause_reason(c));
 	if (s->repository_paused_until > now &&
 	    strcmp(s->failing_repository, c->repository) == 0)
-		return fail_paused(c, REMOTE_UNREACHABLE, s->repository_paused_until,
+		return apply_pause(c, REMOTE_UNREACHABLE, s->repository_paused_until,
 				   call_message(c, "failed repeatedly for this repository"));
 	return 0;
 }
@@ -135,6 +158,8 @@ static bool count_failure(const struct call *c)
 {
 	struct remote_session *s = c->session;
 
+	if (c->request.retry)
+		return false;
 	if (c->failure == FAILURE_REMOTE)
 		return ++s->failures >= FAILURES_TO_PAUSE;
 	if (s->repository_failures > 0 && strcmp(s->failing_repository, c->repository) == 0) {
@@ -162,13 +187,15 @@ static void count_success(const struct call *c)
 static struct remote_status evaluate(const struct call *c)
 {
 	const struct upstream_response *r = &c->response;
-	const struct remote_session *s = c->session;
+	struct remote_session *s = c->session;
 	struct remote_status next = {.state = r->state, .message = r->message};
 
 	if (r->state == REMOTE_LIMITED) {
 		next.rests_until = pause_end(r->retry_after);
 	} else if (r->state == REMOTE_UNREACHABLE) {
 		next.rests_until = count_failure(c) ? pause_end(PAUSE_SECONDS) : 0;
+		if (s->next_probe_ms != INT64_MAX && !c->request.retry)
+			s->next_probe_ms = clock_now_ms() + PROBE_SECONDS * INT64_C(1000);
 	} else if (r->state == REMOTE_OK) {
 		count_success(c);
 		next.message = c->login_problem;

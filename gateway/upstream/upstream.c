@@ -194,8 +194,7 @@ int await_call(struct worker *w, struct arena *a, const struct upstream_request 
 	}
 	if (rc < 0 || r->status >= 400 || r->length == 0 || c->request.method == METHOD_HEAD)
 		upstream_close(r);
-	session_release(c->session);
-	c->session = NULL;
+	call_release_session(c);
 	return rc;
 }
 

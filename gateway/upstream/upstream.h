@@ -63,6 +63,9 @@ struct upstream_request {
 	bool job;	   /* no client waits for it: it uses the slots of background jobs */
 	bool small;	   /* a blob of at most a few MiB, which must not queue behind layers */
 	bool ignore_pause; /* for callers that back off themselves */
+	bool retry;	   /* it repeats a failed request, and does not count toward a pause */
+	/* There is no stored copy to serve instead, so it may test whether a pause can end. */
+	bool may_probe;
 };
 
 struct upstream_response {

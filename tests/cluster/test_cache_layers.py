@@ -276,7 +276,7 @@ def test_refusal_by_a_redirect_target_is_not_a_missing_blob(cluster, upstream):
 
 
 @pytest.mark.asan
-def test_resume_continues_while_its_own_failures_pause_the_repository(cluster, upstream):
+def test_resume_continues_after_error_responses(cluster, upstream):
     layer = CachedLayer(cluster, upstream, 2 * MIB)
     layer.fault(times=3, status=503)
     layer.fault(times=1, cut_after=MIB)

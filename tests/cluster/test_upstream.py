@@ -234,7 +234,7 @@ def test_pause_in_the_status_row_applies_to_every_worker(cluster, upstream):
     cache = Cache(cluster, upstream)
     cluster.query("SELECT remote_report(id, version, 3::smallint, 'limited elsewhere',"
                   " extract(epoch FROM now())::bigint + 600, -1) FROM remote WHERE id = %s", cache.id)
-    assert "limited elsewhere" in message_of(get(cache), 429)
+    assert message_of(get(cache), 429).startswith(f"{upstream.address} is rate-limiting requests; the next attempt")
     assert not upstream.requests
 
 
@@ -246,7 +246,8 @@ def test_three_failures_pause_the_remote(cluster, upstream):
         assert cache.status()["rests_until"] is None
         assert message_of(get(cache, tag=f"t{attempt}"), 503).startswith(f"{upstream.address} is unreachable")
     upstream.start()
-    assert "the next attempt is in" in message_of(get(cache), 503) and not upstream.requests
+    tags = cache.owner.registry().call("GET", f"/v2/{cache.org}/app/tags/list")  # which never probes
+    assert "the next attempt is in" in message_of(tags, 503) and not upstream.requests
     status = cache.status()
     assert status["state"] == "unreachable" and status["rests_until"]
     wait_for("no gauge", lambda: cluster.metrics("metadb")['packhouse_keeper_remotes{state="unreachable"}'] > 0)
@@ -260,7 +261,7 @@ def test_failing_repository_does_not_pause_the_others(cluster, upstream):
     upstream.fault("/v2/bad/", status=500)
     for attempt in range(6):
         ok(get(cache, "bad", f"t{attempt}"), 503)
-    assert upstream.count(None, "/v2/bad/") == 3
+    assert 3 <= upstream.count(None, "/v2/bad/") < 6  # a slow machine lets a probe through
     pull(cache)
     assert cache.status()["state"] == "ok"
 
