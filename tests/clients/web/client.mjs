@@ -124,8 +124,12 @@ export function clippedPlaceholders(page) {
 export async function layoutFaults(page) {
 	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
 	await page.evaluate(await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
-	const {violations} = await page.evaluate(() =>
-		window.axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"], rules: {"landmark-unique": {enabled: true}}}),
+	const violations = await page.evaluate(() =>
+		window.axe.run({
+			runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"],
+			rules: {"landmark-unique": {enabled: true}},
+			resultTypes: ["violations"], // describing and transferring every element that passes is slow
+		}).then(result => result.violations),
 	);
 	return [
 		...(wide > 0 ? [`${page.url()} is ${wide} too wide at ${page.viewportSize().width}`] : []),

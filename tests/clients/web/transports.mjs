@@ -34,6 +34,14 @@ await tests({
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector(".chips >> text=stable", {state: "detached"});
 				await settled(page);
+				const containerd = await page.evaluate(async () => {
+					const {cacheClients} = await import(new URL("clients.js", document.querySelector("script[src]").src));
+					const card = cacheClients("hub", "https://docker.io", "public", ["docker.io"]);
+					Object.assign(card.querySelector("select"), {value: "containerd"}).dispatchEvent(new Event("change"));
+					return card.textContent;
+				});
+				assert.equal(/# ca = [^]*private CA/.test(containerd), given.url.startsWith("https:"));
+				assert.doesNotMatch(containerd, /site admin|mirror set/); // an owner's view of an existing mirror
 				await page.click(".menu summary");
 				await page.click("text=Sign out");
 				await page.waitForURL(`${given.url}/`);
