@@ -183,8 +183,7 @@ static void await_serve(struct request *rq)
 		rc = await_request_params(rq);
 	}
 	if (rc == 0)
-		rc = rq->remote_id != 0 ? await_cache_serve(rq)
-					: rq->match.route->handler(rq);
+		rc = rq->remote_id != 0 ? await_cache_serve(rq) : rq->match.route->handler(rq);
 	if (rq->cached_auth != NULL)
 		await_auth_cached_recheck(rq);
 	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL)
