@@ -130,7 +130,8 @@ const struct command command_table[] = {
 	 "METHOD] [--token-url URL] [--ca FILE] [--allow-private-network] [--packages "
 	 "PATTERN]… [--prune] [--tags PATTERN]… [--interval DURATION] [--replace] [--owner "
 	 "USERNAME] [--visibility WORD] [--team TEAM] [--mirror HOST] [--max-age DURATION] "
-	 "[--keep-days N] [--max-size SIZE] [--default-path PATH] [--share-private]",
+	 "[--keep-days N] [--max-size SIZE] [--default-path PATH] [--share-private] "
+	 "[--prefetch PLATFORM]…",
 	 "creates a rule, or a cache and its organization; the --login FILE (or `-`) contains "
 	 "USERNAME:PASSWORD",
 	 remote_add},
@@ -138,7 +139,7 @@ const struct command command_table[] = {
 	 "[--token-url URL] [--ca FILE] [--allow-private-network STATE] [--packages "
 	 "PATTERN]… [--prune STATE] [--tags PATTERN]… [--interval DURATION] [--replace "
 	 "STATE] [--team TEAM] [--max-age DURATION] [--keep-days N] [--max-size SIZE] "
-	 "[--default-path PATH] [--share-private STATE]",
+	 "[--default-path PATH] [--share-private STATE] [--prefetch PLATFORM]…",
 	 "changes the given settings; STATE is on or off, and `none` removes a login, a limit "
 	 "or another optional value",
 	 remote_update},

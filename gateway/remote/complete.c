@@ -3,10 +3,11 @@
 #include "gateway/remote/complete.h"
 
 #include "gateway/remote/fill.h"
+#include "gateway/remote/manifest_store.h"
 
 struct completion {
 	struct job_run *run;
-	const struct missing_blob *blobs;
+	const struct missing_content *blobs;
 };
 
 static int await_fetch_blob(void *arg, struct arena *a, size_t i)
@@ -28,11 +29,56 @@ static int await_fetch_blob(void *arg, struct arena *a, size_t i)
 	return rc;
 }
 
+/* Stores a child of the job's index, under the rules of a client's request for its digest. */
+static int await_fetch_image(struct job_run *run, struct arena *a,
+			     const struct missing_content *image)
+{
+	const struct reference ref = {.is_digest = true, .digest = image->digest};
+	struct manifest_source source = {.worker = run->worker,
+					 .arena = a,
+					 .remote = &run->remote,
+					 .name = run->job.name,
+					 .job = true};
+	struct manifest_body m = {.digest = image->digest};
+	struct package package;
+	int rc = await_package_get(run->worker->metadb, a, image->package_id, &package);
+
+	if (rc < 0)
+		return rc;
+	source.anonymous =
+		package.visibility != VISIBILITY_PRIVATE && cache_guards_login(&run->remote);
+	if (source.anonymous)
+		rc = await_manifest_resolve(&source, &ref, &m);
+	if (rc == 0)
+		rc = await_manifest_download(&source, &m);
+	if (rc == 0)
+		return await_manifest_cache(&source, &m, NULL, &package.id);
+	if (rc == ERR_UPSTREAM || rc == ERR_NOT_FOUND)
+		run->result.failure = arena_strdup(run->arena, source.response->message);
+	return rc;
+}
+
 int await_complete_image(struct job_run *run)
 {
-	int count;
-	struct completion c = {run, await_missing_blobs(run->worker->metadb, run->arena,
-							run->job.manifest_id, &count)};
+	struct metadb *db = run->worker->metadb;
+	struct completion c = {.run = run};
+	int count, rc, failed = 0;
+	const struct missing_content *images =
+		await_missing_images(db, run->arena, &run->job, &count);
 
-	return count < 0 ? count : await_job_items(run, (size_t)count, await_fetch_blob, &c);
+	/* A child that cannot be fetched does not keep the other platforms incomplete. */
+	for (int i = 0; i < count; i++) {
+		struct arena *a = arena_new();
+
+		rc = await_fetch_image(run, a, &images[i]);
+		arena_free(a);
+		if (rc == -ECANCELED)
+			return rc;
+		if (rc < 0)
+			failed = rc;
+	}
+	if (count >= 0)
+		c.blobs = await_missing_blobs(db, run->arena, &run->job, &count);
+	rc = count < 0 ? count : await_job_items(run, (size_t)count, await_fetch_blob, &c);
+	return rc < 0 ? rc : failed;
 }

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "gateway/registry/labels.h"
+#include "gateway/remote/fill.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/quotas.h"
 #include "metadb/remotes/cache_refs.h"
@@ -152,4 +154,40 @@ int await_manifest_store(struct manifest_source *s, const struct manifest_body *
 		rc = await_manifest_put(s->worker->metadb, s->arena, &owner, &record, out);
 	}
 	return rc;
+}
+
+/* Labels and platform are recorded with the manifest, so the config is stored first. */
+static int await_fill_config(struct manifest_source *s, int64_t package_id,
+			     const struct manifest *m)
+{
+	const struct fill_spec spec = {.remote = s->remote,
+				       .name = s->name,
+				       .package_id = package_id,
+				       .digest = m->config.digest,
+				       .size = m->config.size,
+				       .job = s->job,
+				       .anonymous = s->anonymous};
+	struct fill_result filled;
+	int rc;
+
+	if (m->kind != MANIFEST_IMAGE || m->config.size > (int64_t)LABEL_CONFIG_MAX ||
+	    !media_config_speaks(m->config.media_type, m->config.size))
+		return 0;
+	rc = await_fill(s->worker, s->arena, &spec, &filled);
+	return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int await_manifest_cache(struct manifest_source *s, const struct manifest_body *m,
+			 const char *tag, int64_t *package_id)
+{
+	struct manifest_target target = {
+		.sparse = true, .tags = &tag, .tags_count = tag != NULL};
+	struct manifest_put put;
+	int rc = await_remote_package(s, cache_guards_login(s->remote) && !s->anonymous,
+				      package_id);
+
+	target.package_id = *package_id;
+	if (rc == 0)
+		rc = await_fill_config(s, *package_id, &m->parsed);
+	return rc == 0 ? await_manifest_store(s, m, &target, &put) : rc;
 }

@@ -25,6 +25,13 @@ struct manifest_source {
 	bool unsupported;
 };
 
+/* Whether the remote has a login whose content must stay out of public and internal packages.
+ */
+static inline bool cache_guards_login(const struct remote *remote)
+{
+	return remote->username[0] != '\0' && !remote->share_private;
+}
+
 /* Registries do not distinguish content that is missing from content that is private. */
 static inline bool upstream_hides(const struct upstream_response *r)
 {
@@ -81,3 +88,10 @@ struct manifest_target {
 int await_manifest_store(struct manifest_source *source, const struct manifest_body *m,
 			 const struct manifest_target *target,
 			 struct manifest_put *out) MUST_CHECK;
+
+/*
+ * Stores a downloaded manifest and its config in a cache, without layers and children. `tag`
+ * may be NULL. *package_id receives the package, which is found or created by name.
+ */
+int await_manifest_cache(struct manifest_source *source, const struct manifest_body *m,
+			 const char *tag, int64_t *package_id) MUST_CHECK;

@@ -111,24 +111,35 @@ int await_remote_job_finish(struct metadb *db, const struct remote_job *job,
 			     result->report, result->copied_tags, result->copied_size));
 }
 
-static void read_missing_blob(void *arg, struct pg_rows *r, int row)
+static void read_missing(void *arg, struct pg_rows *r, int row)
 {
-	struct missing_blob *blob = arg;
+	struct missing_content *missing = arg;
 
-	blob->package_id = pg_int(r, row, 0);
-	pg_digest(r, row, 1, &blob->digest);
-	blob->size = pg_int(r, row, 3);
+	missing->package_id = pg_int(r, row, 0);
+	pg_digest(r, row, 1, &missing->digest);
+	missing->size = pg_int(r, row, 3);
 }
 
-struct missing_blob *await_missing_blobs(struct metadb *db, struct arena *a,
-					 int64_t manifest_id, int *rc)
+struct missing_content *await_missing_images(struct metadb *db, struct arena *a,
+					     const struct remote_job *job, int *rc)
+{
+	return await_db_rows(db, a,
+			     DB_READ("SELECT package_id, algorithm, digest, -1::bigint "
+				     "FROM cache_prefetch_images($1, $2) WHERE id IS NULL",
+				     job->remote_id, job->manifest_id),
+			     read_missing, sizeof(struct missing_content), rc);
+}
+
+struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
+					    const struct remote_job *job, int *rc)
 {
 	return await_db_rows(
 		db, a,
-		DB_READ("SELECT b.package_id, b.algorithm, b.digest, b.size "
+		DB_READ("SELECT DISTINCT b.package_id, b.algorithm, b.digest, b.size "
 			"FROM manifest_missing_blob b JOIN manifest m ON m.id = b.manifest_id "
-			"JOIN package p ON p.id = m.package_id WHERE b.manifest_id = $1 "
+			"JOIN package p ON p.id = m.package_id WHERE b.manifest_id = ANY "
+			"(ARRAY(SELECT id FROM cache_prefetch_images($1, $2)) || $2) "
 			"AND m.deleted_at IS NULL AND p.deleted_at IS NULL",
-			manifest_id),
-		read_missing_blob, sizeof(struct missing_blob), rc);
+			job->remote_id, job->manifest_id),
+		read_missing, sizeof(struct missing_content), rc);
 }

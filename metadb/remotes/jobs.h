@@ -73,11 +73,15 @@ int await_remote_job_renew(struct metadb *db, int64_t remote_id, const char *lea
 int await_remote_job_finish(struct metadb *db, const struct remote_job *job,
 			    const struct remote_job_result *result) MUST_CHECK;
 
-struct missing_blob {
+struct missing_content {
 	int64_t package_id;
 	struct digest digest;
 	int64_t size; /* -1: unknown */
 };
-/* The blobs that a live cached manifest lacks. *rc receives their number, or an error. */
-struct missing_blob *await_missing_blobs(struct metadb *db, struct arena *a,
-					 int64_t manifest_id, int *rc);
+/* The children of the job's index that the cache's `prefetch` selects and that are not stored.
+ * *rc receives their number, or an error. */
+struct missing_content *await_missing_images(struct metadb *db, struct arena *a,
+					     const struct remote_job *job, int *rc);
+/* Likewise the missing blobs of the job's manifest and of its selected children. */
+struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
+					    const struct remote_job *job, int *rc);

@@ -80,6 +80,53 @@ def test_stored_image_is_an_ordinary_version(cluster, upstream):
     assert len(cluster.query("SELECT FROM manifest_blob WHERE manifest_id = %s", version["id"])) == 3
 
 
+def jobs(cache):
+    return cache.cluster.query("SELECT message FROM remote_job WHERE remote_id = %s", cache.id)
+
+
+def test_head_of_a_tag_prefetches_the_selected_platforms(cluster, upstream):
+    index = upstream.put_index("app", "v1", ("amd64", "arm64", "s390x"))
+    one, other = upstream.put_image("app", "one"), upstream.put_image("app", "other", architecture="s390x")
+    cache = Cache(cluster, upstream, max_age=0)
+    assert result(get(cache, "app/manifests/v1", method="HEAD")) == "miss"
+    assert jobs(cache) == [] and cache.owner.get(rest(cache, "/versions"))[0]["missing_size"] is None
+
+    cache.update(prefetch=["linux/amd64", "linux/arm64/v8"])
+    for tag, expected in (("v1", "revalidated"), ("one", "miss"), ("other", "miss")):
+        assert result(get(cache, f"app/manifests/{tag}", method="HEAD")) == expected
+    wait_for("the jobs did not end", lambda: jobs(cache) == [])
+    assert upstream.count(None, index.children[2].digest) == 0
+    assert upstream.count(None, other.layer_digests[0]) == 0
+    for tag in ("v1", "one", "other"):
+        assert result(get(cache, f"app/manifests/{tag}", method="HEAD")) == "revalidated"
+        assert jobs(cache) == []
+    with upstream.fault("/v2/", status=503):
+        for image in (*index.children[:2], one):
+            assert cache.owner.registry().pull_image(f"{cache.org}/app", image.digest) == (image.manifest, image.layers)
+
+
+def test_missing_child_does_not_stop_the_prefetch_of_others(cluster, upstream):
+    lost, kept = upstream.put_index("app", "v1").children
+    cache = Cache(cluster, upstream, prefetch=["linux/amd64", "linux/arm64"])
+    with upstream.fault(lost.digest, status=404):
+        ok(get(cache, "app/manifests/v1", method="HEAD"), 200)
+        wait_for("the job did not fail", lambda: jobs(cache)[0][0])
+    assert "404" in jobs(cache)[0][0]
+    assert result(get(cache, f"app/blobs/{kept.layer_digests[0]}")) == "hit"
+
+
+def test_status_reports_a_layer_that_exceeds_the_quota(cluster, upstream):
+    image = upstream.put_image("app", "v1", [200_000])
+    cache = Cache(cluster, upstream)
+    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": 100_000}), 200)
+    assert not cache.owner.get(cache.path)["status"]["quota_full"]
+    assert cache.owner.registry().pull_image(f"{cache.org}/app", "v1")[1] == image.layers
+    remote = cache.owner.get(cache.path)
+    assert remote["status"]["quota_full"] and remote["used_size"] == len(image.config)
+    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": 1_000_000}), 200)
+    assert not cache.owner.get(cache.path)["status"]["quota_full"]
+
+
 def test_concurrent_misses_cause_one_request(cluster, upstream):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)

@@ -4,6 +4,7 @@ import pytest
 
 from harness.people import OWNER_SCOPES, Person, enroll, refused
 from harness.registry import digest_of, ok
+from harness.run import wait_for
 from harness.upstream import Cache
 
 SHARES_CLUSTER = True
@@ -110,6 +111,15 @@ def test_public_package_takes_only_public_content(cluster, upstream):
     assert cluster.anonymous().tags(f"{cache.org}/app") == ["v1"]
     cache.update(share_private=True)
     assert cluster.anonymous(2).pull_image(f"{cache.org}/app", "v2")[0] == secret.manifest
+
+
+def test_prefetch_into_a_public_package_takes_only_public_content(cluster, upstream):
+    child = upstream.put_index("app", "v1").children[0]
+    cache = Cache(cluster, upstream, visibility="public", prefetch=["linux/amd64"], **upstream.login)
+    with upstream.fault(child.digest, status=403):
+        assert statuses(cache, "app/manifests/v1", cluster.anonymous()) == [200]
+        wait_for("the job did not fail", lambda: cache.status()["failing"])
+    assert {request.login for request in upstream.seen(None, child.digest)} == {False}
 
 
 @pytest.mark.parametrize("status", [None, 404, 502])

@@ -57,6 +57,17 @@ def test_cache_with_its_organization_and_mirror(cluster, packhouse, admin, upstr
     assert "the test failed" in packhouse.error("remote", "test", org, cache["id"], "app:2")
     assert f"{upstream.url}/library/app" in packhouse("package", "view", f"{org}/library/app")
 
+    assert re.search(r"B \(\S+ \S+ not cached\)", packhouse("version", "list", f"{org}/library/app"))
+    upstream.put_index("library/app", "2")
+    ok(user.registry().manifest(f"{org}/app", "2"), 200)
+    assert re.search(r"index +not cached", packhouse("version", "list", f"{org}/library/app"))
+    shown = packhouse("remote", "update", *remote, "--prefetch", "linux/s390x", "--prefetch", "linux/arm/v7")
+    assert re.search(r"^Used size: +\d.*\nPrefetch: +linux/s390x, ?linux/arm/v7$", shown, flags=re.M)
+    assert packhouse.json("remote", "update", *remote, "--prefetch", "none")["prefetch"] == []
+    ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1}), 200)
+    assert re.search(r"^State: +quota-full$", packhouse("remote", "show", *remote), flags=re.M)
+    ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1 << 30}), 200)
+
     upstream.put_image("library/app", "1")
     assert ok(user.registry().manifest(f"{org}/app", "1"), 200).headers["Docker-Content-Digest"] == digest
     packhouse("remote", "run", org, cache["id"], "app")

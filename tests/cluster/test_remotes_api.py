@@ -72,7 +72,7 @@ def test_create_update_list_and_delete(org):
                    "default_path": "library", "username": "bot", "has_password": True, "password": "absent",
                    "packages": ["*"], "max_age": 300, "keep_days": 30, "max_size": None, "tags": "absent"})
     assert cache["status"] == {"state": "ok", "message": None, "succeeded_at": None, "rests_until": None,
-                               "rate_limit_remaining": None, "waiting": 0, "failing": 0}
+                               "rate_limit_remaining": None, "quota_full": False, "waiting": 0, "failing": 0}
     assert org.owner.get(path) == cache and org.owner.get(org.remotes) == [cache]
 
     changed = ok(org.patch(path, max_age="1h", keep_days=None, max_size=1 << 40, packages="alpine,grafana/*"), 200)
@@ -115,6 +115,10 @@ INVALID = [
     ({"max_age": -1}, "max_age", "0 to"),
     ({"keep_days": 0}, "keep_days", "1 to"),
     ({"max_size": 0}, "max_size", "at least 1"),
+    ({"prefetch": ["linux/amd64", "arm64"]}, "prefetch", "prefetch[1] must be one lowercase platform"),
+    ({"prefetch": ["linux/arm/v7/x"]}, "prefetch", "such as linux/amd64"),
+    ({"prefetch": ["linux/amd64"] * 17}, "prefetch", "at most 16"),
+    ({"mode": "pull", "prefetch": ["linux/amd64"]}, "prefetch", "only to a cache"),
     ({"default_path": "/library"}, "default_path", "such as library"),
     ({"team": "nobody"}, "team", "slug"),
     ({"mode": "push", "tag": ["v*"]}, "tag", "Did you mean tags?"),

@@ -16,7 +16,15 @@
 /* The options of `remote add` and `remote update` that map to one field each. */
 static const struct {
 	const char *option, *field;
-	enum { TEXT, TEXT_OR_NONE, LIST, SIZE_OR_NONE, FILE_OR_NONE, SWITCH } kind;
+	enum {
+		TEXT,
+		TEXT_OR_NONE,
+		LIST,
+		LIST_OR_NONE,
+		SIZE_OR_NONE,
+		FILE_OR_NONE,
+		SWITCH
+	} kind;
 } SETTINGS[] = {
 	{"--url", "url", TEXT},
 	{"--auth", "auth", TEXT},
@@ -28,6 +36,7 @@ static const struct {
 	{"--keep-days", "keep_days", TEXT_OR_NONE},
 	{"--max-size", "max_size", SIZE_OR_NONE},
 	{"--default-path", "default_path", TEXT_OR_NONE},
+	{"--prefetch", "prefetch", LIST_OR_NONE},
 	{"--team", "team", TEXT_OR_NONE},
 	{"--interval", "interval", TEXT},
 	{"--active", "active", SWITCH},
@@ -43,7 +52,9 @@ static json_t *setting_value(size_t i)
 	const char *name = SETTINGS[i].option, *text = option(name);
 	int64_t size;
 
-	if (SETTINGS[i].kind == LIST)
+	if (SETTINGS[i].kind == LIST_OR_NONE && equal(text, "none"))
+		return pack("[]");
+	if (SETTINGS[i].kind == LIST || SETTINGS[i].kind == LIST_OR_NONE)
 		return option_list(name);
 	if (text == NULL)
 		return NULL;
@@ -122,8 +133,12 @@ static const char *remote_state(const json_t *remote)
 {
 	if (json_is_true(member(remote, "disabled")))
 		return "disabled";
-	return json_is_true(member(remote, "active")) ? text_at(remote, "status.state")
-						      : "inactive";
+	if (!json_is_true(member(remote, "active")))
+		return "inactive";
+	if (equal(string_at(remote, "status.state"), "ok") &&
+	    json_is_true(member(remote, "status.quota_full")))
+		return "quota-full";
+	return text_at(remote, "status.state");
 }
 
 static const char *as_limit(const json_t *limit)
@@ -156,6 +171,8 @@ static void show_remote(const json_t *remote)
 			    {"Maximum age", "max_age", as_seconds},
 			    {"Days to keep", "keep_days", as_limit},
 			    {"Maximum size", "max_size", as_size_limit},
+			    {"Used size", "used_size", as_size_limit},
+			    COLUMN("Prefetch", "prefetch"),
 			    COLUMN("Default path", "default_path"), COLUMN("Team", "team"),
 			    COLUMN("Share private", "share_private"),
 			    COLUMN("Mirror of", "mirrors"), COLUMN("Creator", "creator.login"),

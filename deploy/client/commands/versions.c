@@ -8,6 +8,18 @@
 #define TAGS	"metadata.container.tags"
 #define IDS_MAX 1000 /* in one request for bulk deletion */
 
+static const char *version_size(const json_t *version)
+{
+	const json_t *stored = member(version, "compressed_size"),
+		     *missing = member(version, "missing_size");
+
+	if (json_integer_value(missing) > 0)
+		return format("%s (%s not cached)", as_size(stored), as_size(missing));
+	if (json_is_null(missing) && equal(as_text(stored), "0"))
+		return "not cached";
+	return as_size(stored);
+}
+
 void version_list(void)
 {
 	bool deleted = option("--deleted") != NULL;
@@ -17,7 +29,7 @@ void version_list(void)
 	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
 	show_list(get_all(path),
 		  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
-			  COLUMN("KIND", "kind"), {"SIZE", "compressed_size", as_size},
+			  COLUMN("KIND", "kind"), {"SIZE", "", version_size},
 			  COLUMN(deleted ? "DELETED" : "PUSHED",
 				 deleted ? "deleted_at" : "created_at"),
 			  COLUMN("TAGS", TAGS)));
@@ -49,8 +61,7 @@ void version_view(void)
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
 			    COLUMN("Kind", "kind"), COLUMN("Media type", "media_type"),
 			    {"Platforms", "platforms", as_platforms},
-			    {"Size", "compressed_size", as_size},
-			    COLUMN("Description", "description"),
+			    {"Size", "", version_size}, COLUMN("Description", "description"),
 			    COLUMN("Pushed", "created_at"),
 			    COLUMN("Pushed by", "pushed_by.login"),
 			    COLUMN("Downloads", "download_count"),

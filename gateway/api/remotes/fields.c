@@ -12,12 +12,14 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/json_print.h"
+#include "gateway/text/platform.h"
 #include "gateway/upstream/upstream.h"
 #include "proto/model/tag_glob.h"
 #include "proto/settings/settings.h"
 
 #define GLOBS_MAX     100
 #define WILDCARDS_MAX 8
+#define PLATFORMS_MAX 16
 #define USERNAME_MAX  255
 #define PASSWORD_MAX  8192 /* a Google service account key has about 2,400 bytes */
 #define CA_MAX	      (256 * 1024)
@@ -61,9 +63,9 @@ static void set_text(struct form *f, const char *field, const char *text)
 
 static int read_mode(struct form *f)
 {
-	static const char *const cache_fields[] = {"max_age", "keep_days",    "max_size",
-						   "team",    "default_path", "share_private",
-						   NULL};
+	static const char *const cache_fields[] = {
+		"max_age",	"keep_days",	 "max_size", "team",
+		"default_path", "share_private", "prefetch", NULL};
 	static const char *const rule_fields[] = {"tags", "interval", "replace", NULL};
 	const char *mode = text_of(f, "mode");
 	bool cache;
@@ -256,6 +258,37 @@ static int read_globs(struct form *f, const char *field, bool tags)
 	return 0;
 }
 
+/* OS/ARCHITECTURE[/VARIANT] */
+static bool platform_valid(const char *text)
+{
+	for (int words = 1; words <= 3; words++) {
+		size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789._-");
+
+		if (len == 0 || len > PLATFORM_WORD_MAX)
+			return false;
+		if (text[len] != '/')
+			return text[len] == '\0' && words > 1;
+		text += len + 1;
+	}
+	return false;
+}
+
+static int read_prefetch(struct form *f)
+{
+	json_t *list = json_object_get(f->body, "prefetch"), *one;
+	size_t i;
+
+	if (json_array_size(list) > PLATFORMS_MAX)
+		return REJECT(f, "prefetch", "must have at most %d platforms", PLATFORMS_MAX);
+	json_array_foreach(list, i, one)
+		if (!platform_valid(json_string_value(one)))
+			return REJECT(f, "prefetch",
+				      "prefetch[%zu] must be one lowercase platform such as "
+				      "linux/amd64 or linux/arm/v7",
+				      i);
+	return 0;
+}
+
 static int read_cache_limits(struct form *f)
 {
 	const json_t *size = json_object_get(f->body, "max_size");
@@ -325,7 +358,7 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 			set_text(&f, optional[i], NULL);
 	if ((status = read_mode(&f)) != 0 || (status = read_urls(&f)) != 0 ||
 	    (status = read_ca_certificate(&f)) != 0 || (status = read_login(&f)) != 0 ||
-	    (status = read_cache_limits(&f)) != 0 ||
+	    (status = read_cache_limits(&f)) != 0 || (status = read_prefetch(&f)) != 0 ||
 	    (status = read_globs(&f, "packages", false)) != 0 ||
 	    (status = read_globs(&f, "tags", true)) != 0 ||
 	    (status = check_permissions(&f)) != 0)

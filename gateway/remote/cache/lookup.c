@@ -35,11 +35,6 @@ struct shared_lookup {
 
 static LIST_HEAD(, shared_lookup) running;
 
-bool cache_guards_login(const struct remote *remote)
-{
-	return remote->username[0] != '\0' && !remote->share_private;
-}
-
 /* Returns NULL, or why the cache does not contact upstream for this name. */
 static const char *cache_exclusion(const struct remote *remote, const char *name)
 {

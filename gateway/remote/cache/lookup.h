@@ -59,10 +59,6 @@ int lookup_refuse(struct request *rq, const struct lookup_result *result,
 /* For a stored copy that upstream has not confirmed: `stale` with a warning, or `hit`. */
 void lookup_report_stale(struct request *rq, const struct lookup_result *result);
 
-/* Whether the remote has a login whose content must stay out of public and internal packages.
- */
-bool cache_guards_login(const struct remote *remote);
-
 /*
  * Calls await_attempt() in the request's own task, without the login and then with it as
  * await_lookup() does. It returns like await_fetch. *remote receives the cache's configuration.

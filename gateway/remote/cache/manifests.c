@@ -7,9 +7,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
-#include "gateway/registry/labels.h"
 #include "gateway/remote/cache/lookup.h"
-#include "gateway/remote/fill.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/deletes.h"
 #include "proto/base/log.h"
@@ -84,41 +82,6 @@ static int await_load(struct lookup *l, struct manifest_body *m)
 	return await_manifest_download(&l->source, m);
 }
 
-/* Labels and platform are recorded with the manifest, so the config is stored first. */
-static int await_fill_config(struct lookup *l, const struct manifest *m)
-{
-	const struct fill_spec spec = {.remote = &l->remote,
-				       .name = l->source.name,
-				       .package_id = l->result.package_id,
-				       .digest = m->config.digest,
-				       .size = m->config.size,
-				       .anonymous = l->source.anonymous};
-	struct fill_result filled;
-	int rc;
-
-	if (m->kind != MANIFEST_IMAGE || m->config.size > (int64_t)LABEL_CONFIG_MAX ||
-	    !media_config_speaks(m->config.media_type, m->config.size))
-		return 0;
-	rc = await_fill(l->source.worker, l->source.arena, &spec, &filled);
-	return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
-static int await_store(struct lookup *l, const struct reference *ref,
-		       const struct manifest_body *m)
-{
-	struct manifest_target target = {
-		.sparse = true, .tags = &ref->tag, .tags_count = ref->is_digest ? 0 : 1};
-	struct manifest_put put;
-	int rc = await_remote_package(&l->source,
-				      cache_guards_login(&l->remote) && !l->source.anonymous,
-				      &l->result.package_id);
-
-	target.package_id = l->result.package_id;
-	if (rc == 0)
-		rc = await_fill_config(l, &m->parsed);
-	return rc == 0 ? await_manifest_store(&l->source, m, &target, &put) : rc;
-}
-
 /* A 404 after a rejected login proves nothing about a private package. */
 static void await_prune(struct lookup *l, const char *tag)
 {
@@ -163,7 +126,8 @@ static int await_fetch(struct lookup *l)
 		return rc;
 	/* The manifest is valid, so whatever prevents storing it must not fail the pull. */
 	storing += m->bytes.len;
-	rc = await_store(l, &ref, m);
+	rc = await_manifest_cache(&l->source, m, ref.is_digest ? NULL : ref.tag,
+				  &l->result.package_id);
 	storing -= m->bytes.len;
 	if (rc == 0)
 		out->outcome = CACHE_FETCHED;

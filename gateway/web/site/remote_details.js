@@ -46,6 +46,7 @@ function facts(remote) {
 	const patterns = (/** @type {string[] | undefined} */ list) => list && el("span", {class: "tags"}, list.map(one => chip(one)));
 	const rows = [
 		[texts.status, [statusBadge(remote), status.state !== "ok" && el("p", {class: "reason"}, el("bdi", null, status.message))]],
+		[texts.quota, status.quota_full && texts.quotaFullWhy],
 		[texts.lastSuccess, status.succeeded_at ? ago(status.succeeded_at) : t.never],
 		[texts.pausedUntil, status.rests_until && upcoming(status.rests_until)],
 		[texts.rateLimit, status.rate_limit_remaining !== null && count(status.rate_limit_remaining)],
@@ -54,6 +55,8 @@ function facts(remote) {
 		[t.packages, patterns(remote.packages)],
 		[t.tags, patterns(remote.tags)],
 		[texts.sizeLimit, mode === "cache" && (remote.max_size ? size(remote.max_size) : texts.noLimit)],
+		[texts.usedSize, remote.used_size !== undefined && size(remote.used_size)],
+		[texts.prefetch, Boolean(remote.prefetch?.length) && patterns(remote.prefetch)],
 		[texts.mirrorOf, remote.mirrors?.join(", ")],
 		[texts.creator, remote.creator.login],
 	];

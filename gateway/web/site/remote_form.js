@@ -12,7 +12,7 @@ const PRESETS = {
 	[ECR]: "",
 };
 /** The API's defaults. They are only displayed, because the form omits unedited fields. */
-const DEFAULTS = {auth: "basic", packages: ["*"], tags: ["*"], active: true, max_age: 300, keep_days: 30, interval: 3600};
+const DEFAULTS = {auth: "basic", packages: ["*"], tags: ["*"], prefetch: [], active: true, max_age: 300, keep_days: 30, interval: 3600};
 
 /** Rounds a size for display; the form sends it only if it is edited. @param {number} value @param {number} unit */
 const inUnits = (value, unit) => Number(value < unit ? (value / unit).toPrecision(3) : (value / unit).toFixed(2));
@@ -41,7 +41,7 @@ function controls(values) {
 		labeled,
 		text,
 		/** @param {string} name */
-		patterns: name => text(name, {value: values[name].join(", "), required: true}, list => list.split(/[\s,]+/).filter(Boolean)),
+		patterns: (name, required = true) => text(name, {value: values[name].join(", "), required}, list => list.split(/[\s,]+/).filter(Boolean)),
 		/** @param {string} name @param {Record<string, any>} attributes @param {number} [unit] */
 		number: (name, attributes, unit = 1) =>
 			text(name, {type: "number", value: values[name] && inUnits(values[name], unit), ...attributes}, value =>
@@ -91,6 +91,7 @@ export async function editRemote(path, mode, old) {
 		text("password", {type: "password", autocomplete: "new-password", placeholder: old?.has_password && texts.unchanged}, secret => secret),
 		patterns("packages"),
 		cache ? number("max_size", {min: "0.000000001", max: "9000000", step: "any"}, GB) : patterns("tags"),
+		cache && patterns("prefetch", false),
 	];
 	const advanced = el(
 		"details",

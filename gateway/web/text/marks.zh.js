@@ -5,6 +5,7 @@ const texts = {
 	sbomWhy: "已附加软件物料清单。",
 	immutable: "不可变",
 	immutableWhy: (/** @type {string} */ tags) => `不能移动或删除：${tags}`,
+	layers: "镜像层",
 	missing: (/** @type {string} */ size) => `${size} 未缓存`,
 	missingWhy: "客户端拉取这些层时，才会从对方镜像仓库获取。",
 };

@@ -12,6 +12,7 @@ const texts = {
 	allPackages: "All packages",
 	disabled: "Disabled",
 	inactive: "Inactive",
+	quotaFull: "Quota full",
 	unused: "Not used yet",
 	failing: (/** @type {number} */ n) => `${plural(n, "package", "packages")} failing`,
 };

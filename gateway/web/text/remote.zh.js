@@ -12,6 +12,7 @@ const texts = {
 	allPackages: "所有软件包",
 	disabled: "已禁用",
 	inactive: "未启用",
+	quotaFull: "配额已满",
 	unused: "尚未使用",
 	failing: (/** @type {number} */ n) => `${n} 个软件包失败`,
 };

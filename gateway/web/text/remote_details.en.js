@@ -13,6 +13,10 @@ const texts = {
 	anonymous: "Anonymous",
 	sizeLimit: "Size limit",
 	noLimit: "None",
+	usedSize: "Used size",
+	prefetch: "Prefetched platforms",
+	quota: "Quota",
+	quotaFullWhy: "Images that do not fit are relayed without being stored, and are unavailable during an outage. Raise the quota or delete images.",
 	mirrorOf: "Mirror of",
 	creator: "Creator",
 

@@ -13,6 +13,10 @@ const texts = {
 	anonymous: "匿名",
 	sizeLimit: "容量上限",
 	noLimit: "不限制",
+	usedSize: "已用容量",
+	prefetch: "预取的平台",
+	quota: "配额",
+	quotaFullWhy: "超出配额的镜像只转发而不存储，对方镜像仓库故障时将无法拉取。请提高配额或删除镜像。",
 	mirrorOf: "镜像源主机",
 	creator: "创建者",
 

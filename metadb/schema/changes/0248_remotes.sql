@@ -21,6 +21,7 @@ CREATE TABLE remote (
 	default_path text COLLATE "C",
 	team_id bigint REFERENCES team ON DELETE SET NULL,
 	share_private boolean NOT NULL DEFAULT false,
+	prefetch text[] COLLATE "C" NOT NULL DEFAULT '{}',
 	tags text[] COLLATE "C" NOT NULL DEFAULT '{*}',
 	interval_seconds integer NOT NULL DEFAULT 3600,
 	replace boolean NOT NULL DEFAULT false,

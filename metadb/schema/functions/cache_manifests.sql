@@ -124,12 +124,19 @@ BEGIN
 END $$;
 
 -- The bytes that a cached version and the stored images below it have not fetched yet. Returns NULL for an index with
--- too many of them.
+-- too many of them, or with none, because only their manifests have the sizes.
 CREATE OR REPLACE FUNCTION version_missing_size(p_version bigint, p_package bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	tree bigint[];
 BEGIN
+	IF EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = p_version) THEN
+		IF NOT EXISTS (SELECT FROM manifest_child c WHERE c.manifest_id = p_version)
+			AND (SELECT a.cache_id IS NOT NULL FROM package p JOIN account a ON a.id = p.namespace_id
+				WHERE p.id = p_package) THEN
+			RETURN NULL;
+		END IF;
+	END IF;
 	IF NOT EXISTS (SELECT FROM manifest_missing_blob b WHERE b.package_id = p_package) THEN
 		RETURN 0;
 	END IF;
@@ -138,6 +145,58 @@ BEGIN
 		FROM (SELECT max(b.size) AS size FROM manifest_missing_blob b WHERE b.manifest_id = ANY (tree)
 			GROUP BY b.algorithm, b.digest) s
 		HAVING tree IS NOT NULL);
+END $$;
+
+-- Whether a list of platforms selects this one. An entry without a variant selects all variants, and arm64 is arm64/v8.
+CREATE OR REPLACE FUNCTION platform_selected(p_platform text, p_list text[]) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_list && ARRAY[p_platform, substring(p_platform FROM '^[^/]+/[^/]+'),
+		CASE WHEN p_platform LIKE '%/arm64' THEN p_platform || '/v8' END]
+$$;
+
+-- The images that a cache's `prefetch` selects: the version itself, or up to 32 children of an index. `id` is NULL for
+-- a child that is not stored.
+CREATE OR REPLACE FUNCTION cache_prefetch_images(p_remote bigint, p_version bigint)
+RETURNS TABLE (id bigint, package_id bigint, algorithm smallint, digest bytea) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	platforms text[] := (SELECT r.prefetch FROM remote r WHERE r.id = p_remote);
+	m manifest;
+BEGIN
+	SELECT * INTO m FROM manifest l WHERE platforms <> '{}' AND l.id = p_version AND l.deleted_at IS NULL
+	AND (SELECT p.deleted_at IS NULL FROM package p WHERE p.id = l.package_id);
+	IF m.kind = 1 THEN
+		RETURN QUERY SELECT m.id, m.package_id, m.algorithm, m.digest
+		WHERE platform_selected(m.platform, platforms);
+	ELSIF m.kind = 2 THEN
+		RETURN QUERY SELECT (SELECT c.id FROM manifest c WHERE c.package_id = m.package_id
+				AND c.algorithm = s.alg AND c.digest = s.dig AND c.deleted_at IS NULL),
+			m.package_id, s.alg, s.dig
+		FROM (SELECT DISTINCT CASE WHEN d ->> 'digest' LIKE 'sha256:%' THEN 1 ELSE 2 END::smallint AS alg,
+				decode(split_part(d ->> 'digest', ':', 2), 'hex') AS dig
+			FROM jsonb_path_query(manifest_json(m.bytes), '$.manifests[*]') AS d
+			WHERE platform_selected(version_platform(d -> 'platform'), platforms)
+			ORDER BY 1, 2 LIMIT 32) s;
+	END IF;
+END $$;
+
+-- Queues a job for a tag whose selected images are incomplete. With a full quota, each attempt would only use up
+-- upstream's rate limit.
+CREATE OR REPLACE FUNCTION cache_prefetch(p_remote bigint, p_package bigint, p_tag text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	r remote;
+	tagged bigint;
+BEGIN
+	SELECT * INTO r FROM remote l WHERE l.id = p_remote AND l.prefetch <> '{}';
+	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	tagged := (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package AND t.name = p_tag);
+	IF EXISTS (SELECT FROM cache_prefetch_images(p_remote, tagged) i
+			WHERE i.id IS NULL OR EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = i.id))
+		AND cache_quota_left(r.account_id) IS DISTINCT FROM 0 AND adopted() THEN
+		PERFORM remote_job_complete(p_remote, (SELECT p.name FROM package p WHERE p.id = p_package), tagged);
+	END IF;
 END $$;
 
 -- Claims a lookup for p_lease, unless its last result is still valid or another gateway holds the claim. Returns the
@@ -157,6 +216,7 @@ BEGIN
 	package_id := (SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.name = p_name
 		AND p.deleted_at IS NULL);
 	IF p_stored IS NOT NULL AND tag_rule(package_id, p_reference) IS NOT NULL THEN
+		PERFORM cache_prefetch(p_remote, package_id, p_reference);
 		verdict := 4;
 		RETURN;
 	END IF;
@@ -209,6 +269,7 @@ BEGIN
 		AND m.algorithm = CASE WHEN p_reference LIKE '%/sha256:%' THEN 1 ELSE 2 END::smallint
 		AND m.digest = decode(split_part(p_reference, ':', 2), 'hex');
 	ELSE
+		PERFORM cache_prefetch(p_remote, package, p_reference) WHERE p_outcome IN (1, 2);
 		SELECT t.manifest_id INTO owner FROM tag t WHERE t.package_id = package AND t.name = p_reference;
 	END IF;
 	SELECT m.id INTO owner FROM manifest m WHERE m.id = owner FOR KEY SHARE;

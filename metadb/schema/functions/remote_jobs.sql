@@ -118,7 +118,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Queues the download of the layers that an image of a cache lacks.
+-- Queues the download of what a cached version is missing: its layers, and its children that `prefetch` selects.
 CREATE OR REPLACE FUNCTION remote_job_complete(p_remote_id bigint, p_name text, p_manifest_id bigint)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

@@ -60,7 +60,7 @@ BEGIN
 		'allow_private_network', r.allow_private_network AND creator_standing(r.creator_id) = 2,
 		'packages', r.packages, 'active', r.active, 'prune', r.prune)
 	|| CASE r.mode WHEN 1 THEN jsonb_build_object('max_age', r.max_age, 'keep_days', r.keep_days,
-			'max_size', r.max_size, 'default_path', r.default_path,
+			'max_size', r.max_size, 'default_path', r.default_path, 'prefetch', r.prefetch,
 			'team', (SELECT t.slug FROM team t WHERE t.id = r.team_id), 'share_private', r.share_private)
 		ELSE jsonb_build_object('tags', r.tags, 'interval', r.interval_seconds, 'replace', r.replace) END;
 END $$;
@@ -69,6 +69,26 @@ CREATE OR REPLACE FUNCTION account_has_packages(p_account bigint) RETURNS boolea
 BEGIN
 	RETURN EXISTS (SELECT FROM package p WHERE p.namespace_id = p_account AND p.deleted_at IS NULL
 		AND p.published_at IS NOT NULL);
+END $$;
+
+-- The bytes that a cache's quota has left: NULL without a quota, and 0 if a typical manifest and config may not fit.
+CREATE OR REPLACE FUNCTION cache_quota_left(p_account bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT CASE WHEN q.bytes - q.used < 16384 THEN 0 ELSE q.bytes - q.used END
+		FROM quota_find(p_account, 0) q);
+END $$;
+
+-- Whether the quota makes a cache relay: it has no space for another image, or for a layer of a stored one.
+CREATE OR REPLACE FUNCTION cache_quota_full(p_account bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	space bigint := cache_quota_left(p_account);
+BEGIN
+	IF space IS NULL THEN
+		RETURN false;
+	END IF;
+	RETURN space = 0 OR EXISTS (SELECT FROM package p JOIN manifest_missing_blob b ON b.package_id = p.id
+		WHERE p.namespace_id = p_account AND p.deleted_at IS NULL AND b.size > space
+		AND (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = b.manifest_id));
 END $$;
 
 -- A remote as the REST API shows it.
@@ -88,8 +108,11 @@ BEGIN
 		'status', jsonb_build_object('state', remote_state_name(r.state), 'message', r.message,
 			'succeeded_at', hook_time(r.succeeded_at),
 			'rests_until', CASE WHEN r.rests_until > now() THEN hook_time(r.rests_until) END,
-			'rate_limit_remaining', r.rate_limit_remaining) || to_jsonb(remote_job_counts(r.id)))
-	|| CASE r.mode WHEN 1 THEN jsonb_build_object('has_packages', account_has_packages(r.account_id), 'mirrors',
+			'rate_limit_remaining', r.rate_limit_remaining,
+			'quota_full', r.mode = 1 AND cache_quota_full(r.account_id))
+			|| to_jsonb(remote_job_counts(r.id)))
+	|| CASE r.mode WHEN 1 THEN jsonb_build_object('has_packages', account_has_packages(r.account_id),
+		'used_size', quota_count(r.account_id, 0), 'mirrors',
 		ARRAY(SELECT m.host FROM mirror m WHERE m.account_id = r.account_id ORDER BY m.host)) ELSE '{}' END;
 END $$;
 
@@ -197,7 +220,7 @@ BEGIN
 		allow_private_network = r.allow_private_network, packages = r.packages, active = r.active,
 		prune = r.prune, max_age = r.max_age, keep_days = r.keep_days, max_size = r.max_size,
 		default_path = r.default_path, share_private = r.share_private, tags = r.tags, replace = r.replace,
-		team_id = CASE WHEN p_changes ? 'team' THEN new_team ELSE l.team_id END,
+		prefetch = r.prefetch, team_id = CASE WHEN p_changes ? 'team' THEN new_team ELSE l.team_id END,
 		interval_seconds = coalesce((p_changes -> 'interval')::integer, l.interval_seconds)
 	WHERE l.id = old.id RETURNING * INTO r;
 	IF p_take_over THEN	-- the status may describe another server or login

@@ -23,6 +23,7 @@ CREATE TABLE remote (
 	default_path text COLLATE "C",		-- prefix of names without a slash, such as library
 	team_id bigint REFERENCES team ON DELETE SET NULL,	-- may read each new package
 	share_private boolean NOT NULL DEFAULT false,
+	prefetch text[] COLLATE "C" NOT NULL DEFAULT '{}',	-- platforms; see cache_prefetch_images()
 	-- rules only
 	tags text[] COLLATE "C" NOT NULL DEFAULT '{*}',
 	interval_seconds integer NOT NULL DEFAULT 3600,	-- between full comparisons; 0: on request only

@@ -41,6 +41,7 @@ async function create(page) {
 	assert.match(await words(page, "#remote-password-error"), /Enter the password/);
 	await page.fill("#remote-password", secret);
 	await page.fill("#remote-max_size", "1.500123");
+	await page.fill("#remote-prefetch", "linux/s390x, linux/arm/v7");
 	await page.click("dialog summary");
 	await page.fill("#remote-team", "absent");
 	await page.click("dialog summary");
@@ -50,7 +51,7 @@ async function create(page) {
 	await page.fill("#remote-team", "");
 	await submitDialog(page);
 	details = page.url();
-	assert.match(await words(page), /Size limit\s+1.5\sGB[^]*owners can pull through this cache/);
+	assert.match(await words(page), /Size limit\s+1.5\sGB\s+Used size\s+0[^]*linux\/s390x\s*linux\/arm\/v7[^]*owners can pull through this cache/);
 }
 
 async function testAndEdit(page) {
@@ -79,7 +80,10 @@ async function usePackage(page) {
 	assert.match(await words(page, "tbody"), /kB not cached/);
 	await page.click("tbody a.tag");
 	await page.waitForSelector(".version-title");
+	assert.match(await words(page), /kB not cached/);
 	assert.doesNotMatch(await words(page), /Add tag/);
+	await go(page, `${PACKAGE}/package/partial`);
+	assert.match(await words(page, "tbody"), /kB not cached/);
 	await go(page, `${PACKAGE}/package/app`);
 	assert.match(await words(page, "aside"), new RegExp(`Cached from\\s+${new URL(upstream).host}/app`));
 	await go(page, `${PACKAGE}/app/settings`);
