@@ -32,8 +32,6 @@ static void add_sizes(json_t *json, const struct version *v)
 	json_object_set_new(json, "unique_size", known ? json_integer(v->unique) : json_null());
 	json_object_set_new(json, "shared_size",
 			    known ? json_integer(v->compressed - v->unique) : json_null());
-	json_object_set_new(json, "missing_size",
-			    v->missing >= 0 ? json_integer(v->missing) : json_null());
 }
 
 /*
@@ -84,6 +82,8 @@ void api_version_facts_add(struct request *rq, json_t *json, const struct versio
 	json_object_set_new(json, "platforms", platforms_json(rq, v));
 	json_object_set_new(json, "compressed_size",
 			    v->compressed >= 0 ? json_integer(v->compressed) : json_null());
+	json_object_set_new(json, "missing_size",
+			    v->missing >= 0 ? json_integer(v->missing) : json_null());
 	json_object_set_new(json, "signed", json_boolean(v->is_signed));
 	json_object_set_new(json, "has_sbom", json_boolean(v->has_sbom));
 	api_download_add(rq, json, &v->downloads);
