@@ -93,7 +93,8 @@ packhouse_program(packhouse-gateway
 	remote/cache/cache.c remote/cache/listing.c remote/cache/lookup.c remote/cache/manifests.c remote/cache/referrers.c
 	remote/cache/tags.c
 	remote/rules/common.c remote/rules/copy.c remote/rules/import.c remote/rules/local.c remote/rules/peer.c
-	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/rule.c remote/rules/tag.c
+	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/rule.c remote/rules/signature.c
+	remote/rules/tag.c
 	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c
 	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/chunk_fill.c transfer/config_read.c transfer/rehash.c transfer/upload_inflight.c

@@ -143,6 +143,14 @@ groups:
       summary: "A replication rule in {{ $labels.namespace }} has been failing to copy packages for an hour"
       runbook: "Run `packhouse remote list` to find the rule, and `packhouse remote run ORG ID --wait` to see the error of each package"
       manual: "alerts.md#packhousereplicationfails"
+  - alert: PackhouseReplicationConflicts
+    expr: max by (namespace) (packhouse_keeper_remote_tags_conflicting) > 0
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "A replication rule in {{ $labels.namespace }} has had conflicting tags for an hour"
+      runbook: "Run `packhouse remote list` to find the rule, and `packhouse remote packages ORG ID` to see the tags"
+      manual: "alerts.md#packhousereplicationconflicts"
   - alert: PackhouseLayersLost
     expr: sum by (namespace) (increase(packhouse_keeper_blobs_lost_total[1h])) > 0
     labels: {severity: critical}

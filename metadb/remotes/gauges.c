@@ -1,4 +1,4 @@
-/* Counts remotes by state, and the packages that rules fail to copy. */
+/* Counts remotes by state, the packages that rules fail to copy, and conflicting tags. */
 #include "metadb/remotes/gauges.h"
 
 #include "metadb/core/query.h"
@@ -6,10 +6,11 @@
 
 #define INTERVAL_MS 5000
 
-/* In the order of enum remote_state, followed by the failing packages. */
+/* In the order of enum remote_state, followed by the failing packages and the conflicts. */
 static const enum metric gauges[] = {
-	M_KEEPER_REMOTES_OK,	  M_KEEPER_REMOTES_UNREACHABLE, M_KEEPER_REMOTES_UNAUTHORIZED,
-	M_KEEPER_REMOTES_LIMITED, M_KEEPER_REMOTES_REFUSED,	M_KEEPER_REMOTE_FAILING,
+	M_KEEPER_REMOTES_OK,	   M_KEEPER_REMOTES_UNREACHABLE, M_KEEPER_REMOTES_UNAUTHORIZED,
+	M_KEEPER_REMOTES_LIMITED,  M_KEEPER_REMOTES_REFUSED,	 M_KEEPER_REMOTE_FAILING,
+	M_KEEPER_REMOTE_CONFLICTS,
 };
 
 /* Without rows, it resets the gauges. */
@@ -40,7 +41,9 @@ int await_remote_gauges_update(struct metadb *db, bool any_remote)
 			"count(*) FILTER (WHERE state = 3), count(*) FILTER (WHERE state = 4), "
 			"(SELECT count(*) FROM remote r "
 			"JOIN remote_job j ON j.remote_id = r.id "
-			"WHERE r.active AND r.mode <> 1 AND j.message IS NOT NULL) "
+			"WHERE r.active AND r.mode <> 1 AND j.message IS NOT NULL), "
+			"(SELECT count(*) FROM remote r "
+			"JOIN rule_tag t ON t.remote_id = r.id WHERE r.active AND t.conflict) "
 			"FROM remote WHERE active AND greatest(reported_at, rests_until) "
 			"> now() - interval '15 minutes'"),
 		set_gauges, NULL);

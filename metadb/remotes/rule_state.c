@@ -76,6 +76,38 @@ int await_rule_has_tags(struct metadb *db, const struct remote_job *job)
 					 job->remote_id, job->name));
 }
 
+int await_rule_drop_unknown(struct metadb *db, const struct remote_job *job)
+{
+	int rc = await_db_bool(
+		db, DB_WRITE("DELETE FROM remote_job j USING remote r WHERE r.id = $1 "
+			     "AND j.remote_id = r.id AND j.lease = $2::uuid AND j.stamp = $3 "
+			     "AND j.message IS NOT NULL AND j.succeeded_at IS NULL "
+			     "AND j.name <> ALL (r.packages) AND NOT EXISTS (SELECT "
+			     "FROM rule_tag t WHERE t.remote_id = r.id AND t.name = j.name) "
+			     "RETURNING true",
+			     job->remote_id, job->lease, job->stamp));
+
+	return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static void read_name(void *arg, struct pg_rows *r, int row)
+{
+	*(const char **)arg = pg_text(r, row, 0);
+}
+
+const char **await_rule_tags_maybe_on(struct metadb *db, struct arena *a,
+				      const struct remote_job *job, const char *const *tags,
+				      size_t count, const char *digest, int *rc)
+{
+	return await_db_rows(db, a,
+			     DB_READ("SELECT n FROM unnest($3) n WHERE tag_counts(n) "
+				     "AND (SELECT t.digest <> $4 AND NOT t.conflict "
+				     "FROM rule_tag t WHERE t.remote_id = $1 AND t.name = $2 "
+				     "AND t.reference = n) IS NOT TRUE",
+				     job->remote_id, job->name, db_texts(tags, count), digest),
+			     read_name, sizeof(char *), rc);
+}
+
 static void read_tag(void *arg, struct pg_rows *r, int row)
 {
 	*(struct rule_tag *)arg = (struct rule_tag){

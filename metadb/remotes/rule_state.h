@@ -38,6 +38,14 @@ int await_rule_tags_sweep(struct metadb *db, struct arena *a,
 			  const struct remote_job *job) MUST_CHECK;
 /* Returns 1 if the rule has seen any tag of the package, otherwise 0. */
 int await_rule_has_tags(struct metadb *db, const struct remote_job *job) MUST_CHECK;
+/* Deletes the job of a package that the source does not have, if it has failed before, has
+ * never succeeded and is not named in the rule's patterns. Returns 1 if it did, otherwise 0. */
+int await_rule_drop_unknown(struct metadb *db, const struct remote_job *job) MUST_CHECK;
+/* Those of the target's `tags` that may point to the image: all but signature tags and those on
+ * which both registries agree with another digest. *rc receives their number, or an error. */
+const char **await_rule_tags_maybe_on(struct metadb *db, struct arena *a,
+				      const struct remote_job *job, const char *const *tags,
+				      size_t count, const char *digest, int *rc);
 
 /* The most urgent tag that is due. ERR_NOT_FOUND: there is none, or the lease is lost. */
 int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_job *job,

@@ -174,6 +174,7 @@ METRIC(KEEPER_REMOTES_UNAUTHORIZED, GAUGE, "packhouse_keeper_remotes", "state=\"
 METRIC(KEEPER_REMOTES_LIMITED, GAUGE, "packhouse_keeper_remotes", "state=\"limited\"", "")
 METRIC(KEEPER_REMOTES_REFUSED, GAUGE, "packhouse_keeper_remotes", "state=\"refused\"", "")
 METRIC(KEEPER_REMOTE_FAILING, GAUGE, "packhouse_keeper_remote_packages_failing", "", "Packages that an active replication rule failed to copy, which are retried")
+METRIC(KEEPER_REMOTE_CONFLICTS, GAUGE, "packhouse_keeper_remote_tags_conflicting", "", "Tags that an active replication rule did not overwrite or delete, because someone else set them or they are immutable")
 METRIC(KEEPER_PURGED,    COUNTER,   "packhouse_keeper_instances_purged_total", "", "Deleted blobs whose replicas were removed from all disks")
 METRIC(KEEPER_MOVES,     GAUGE,     "packhouse_keeper_moves", "why=\"missing\"", "Partition replicas that are moving to another storage daemon, by reason: a missing replica, a draining disk, a full disk, too many replicas on one host or in one zone (rule), or uneven usage (even)")
 METRIC(KEEPER_MOVES_DRAIN, GAUGE,   "packhouse_keeper_moves", "why=\"drain\"", "")

@@ -162,6 +162,7 @@ def test_tag_that_someone_else_set_is_a_conflict(cluster, upstream, mode):
     for image in (images["changed"], images["pruned"], foreign):
         rule.source.delete("app", image)
     assert rule.run()["app"]["conflicts"] == ["changed", "taken"]
+    wait_for("the gauge", lambda: cluster.metrics("metadb")["packhouse_keeper_remote_tags_conflicting"] >= 2)
     assert rule.target.tags("app") == {"taken", "only-there", "equal", "moved", "changed", "kept"}
     assert rule.target.digest("app", "moved") == moved.digest
     assert rule.target.digest("app", "taken") == foreign.digest
@@ -172,6 +173,38 @@ def test_tag_that_someone_else_set_is_a_conflict(cluster, upstream, mode):
     assert rule.target.digest("app", "taken") == images["taken"].digest
     assert rule.target.digest("app", "changed") == foreign.digest
     assert rule.target.digest("app", "kept") == images["kept"].digest
+
+
+@pytest.mark.asan
+@pytest.mark.parametrize("mode", ["push", "pull"])
+def test_signature_is_pruned_only_when_its_image_has_no_tag_at_the_target(cluster, upstream, mode):
+    rule = Rule(cluster, upstream, mode, prune=True, interval=0)
+    rule.source.put_image("app", "kept")
+    index, plain = rule.source.put_index("app", "v1"), rule.source.put_image("app", "v2")
+    signatures = [rule.source.put_signature("app", image) for image in (index, index.children[0], plain)]
+    rule.run()
+    rule.target.put_tag("app", "prod", index)
+    for image in (*signatures, index, plain):
+        rule.source.delete("app", image)
+    assert rule.run()["app"]["state"] == "done"
+    assert rule.target.tags("app") == {"kept", "prod", fallback_tag(index) + ".sig",
+                                       fallback_tag(index.children[0]) + ".sig"}
+    rule.target.put_image("app", "prod")
+    rule.run()
+    assert rule.target.tags("app") == {"kept", "prod"}
+
+
+def test_signature_is_kept_if_the_target_has_too_many_other_tags(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", prune=True, interval=0)
+    image = rule.here.put_image("app", "v1")
+    signature = rule.here.put_signature("app", image)
+    rule.run()
+    with upstream.fault("/tags/list", status=200, body={"tags": [f"t{n}" for n in range(51)]}):
+        for deleted in (signature, image):
+            rule.here.delete("app", deleted)
+        assert rule.run()["app"]["state"] == "done"
+    assert rule.there.tags("app") == {fallback_tag(image) + ".sig"}
+    assert not upstream.seen(pattern=r"/manifests/t\d")
 
 
 def test_prune_leaves_the_tag_if_the_target_cannot_delete(cluster, upstream):
@@ -228,7 +261,8 @@ def test_pull_rule_without_a_catalog_uses_the_given_names(cluster, upstream):
     with upstream.fault("_catalog", status=404):
         assert {name: job["state"] for name, job in rule.run().items()} == {"app": "done", "typo": "failing"}
         assert rule.run(packages=["tools/cli"])["tools/cli"]["copied_tags"] == 1
-    assert "other" not in rule.run()
+        assert rule.run(packages=["tools/typo"])["tools/typo"]["state"] == "failing"
+    assert set(rule.run()) == {"app", "typo", "tools/cli"}
 
 
 @pytest.mark.asan

@@ -73,12 +73,12 @@ int await_peer_list(struct rule *r, struct paged_list *list)
 		rc = await_peer(r, a, &request, &response);
 		if (rc < 0)
 			break;
+		list->partial |= peer_ignored_login(r, response);
 		if (response->status >= 400 && pages == 0) {
 			list->refusal = arena_strdup(r->run->arena, response->message);
 			rc = response->status;
 			break;
 		}
-		list->partial |= peer_ignored_login(r, response);
 		url = upstream_next_page(response);
 		rc = response->status != 200 ? rule_fail_response(r, 0, response)
 					     : await_read_list(r, a, response, PAGE_BYTES_MAX,

@@ -105,6 +105,8 @@ static int await_mark_peer_tags(struct rule *r)
 				 "use narrower patterns in `packages` or `tags`");
 	if (rc == 404 && await_rule_has_tags(r->db, &r->run->job) > 0)
 		return 0;
+	if (rc == 404 && !tags.partial && await_rule_drop_unknown(r->db, &r->run->job) > 0)
+		return 0;
 	if (rc > 0)
 		return rule_fail(r, ERR_UPSTREAM, "%s", tags.refusal);
 	return rc < 0 || count == 0 || tags.partial

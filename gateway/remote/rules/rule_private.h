@@ -116,6 +116,10 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 int await_peer_add_referrers(struct rule *r, struct arena *a, const struct digest *subject,
 			     const json_t *descriptors) MUST_CHECK;
 
+/* signature.c: returns 1 if the target has a tag on the image, or may have one; otherwise 0. */
+int await_target_tags_image(struct rule *r, struct arena *a,
+			    const struct digest *subject) MUST_CHECK;
+
 /* tag.c: checks r->tag, brings the target up to date and records the result. A failure of the
  * tag is left in r->failure; the return value is that of recording it. */
 int await_rule_tag(struct rule *r, struct arena *a) MUST_CHECK;

@@ -54,6 +54,7 @@ static int await_prune(struct rule *r, struct arena *a)
 {
 	struct rule_tag *tag = &r->tag;
 	const char *current;
+	struct digest subject;
 	int rc;
 
 	if (tag->digest == NULL && tag->attempted == NULL)
@@ -67,6 +68,12 @@ static int await_prune(struct rule *r, struct arena *a)
 		return 1;
 	if (!same(current, tag->digest))
 		return ERR_CONFLICT;
+	if (tag_subject(a, tag->reference, &subject))
+		rc = await_target_has(r, a, &subject);
+	if (rc > 0)
+		rc = await_target_tags_image(r, a, &subject);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
 	rc = await_rule_tag_attempt(r->db, &r->run->job, tag, current);
 	if (rc == 0)
 		rc = r->target->await_delete(r, a, tag->reference, current);
@@ -148,6 +155,7 @@ static int await_sync(struct copy *c, struct arena *a)
 int await_rule_tag(struct rule *r, struct arena *a)
 {
 	struct copy c = copy_new(r, a);
+	const char *previous = r->tag.digest;
 	int rc = await_sync(&c, a);
 	size_t count = json_array_size(c.copied);
 	const char **copied = arena_alloc(a, (count + 1) * sizeof(*copied));
@@ -160,6 +168,10 @@ int await_rule_tag(struct rule *r, struct arena *a)
 		(void)rule_fail(r, rc, "%s", err_text(rc));
 	for (size_t i = 0; i < count; i++)
 		copied[i] = json_string_value(json_array_get(c.copied, i));
+	/* The previous image may have lost its last tag, which releases its signatures. */
+	if (r->run->remote.prune && previous != NULL &&
+	    (rc == 1 || !same(previous, r->tag.digest)))
+		copied[count++] = previous;
 	return await_rule_tag_record(r->db, &r->run->job, &r->tag, rc == 1, r->failure.message,
 				     copied, count);
 }
