@@ -84,8 +84,8 @@ static int decide_cache_pull(struct request *rq, const struct package_check *c)
 	if (verdict != VERDICT_ALLOWED)
 		return auth_refuse_package(rq, verdict, c);
 	s.visibility = VISIBILITY_PRIVATE;
-	rq->cache.may_create_private = !rq->permissions.published && !rq->cache.hidden &&
-				       access_decide(&s, ACTION_PULL, false) == VERDICT_ALLOWED;
+	rq->cache.may_read_private =
+		!rq->cache.hidden && access_decide(&s, ACTION_PULL, false) == VERDICT_ALLOWED;
 	return 0;
 }
 

@@ -342,7 +342,9 @@ static int await_outcome(struct worker *w, struct arena *a, const struct fill_sp
 	int rc = 0;
 
 	while (rc == 0 && outcome->status == FILL_RUNNING)
-		rc = await_fill_progress(f, FILL_STALL_MS);
+		rc = await_fill_progress(f, spec->deadline_ms != 0
+						    ? MAX(spec->deadline_ms - clock_now_ms(), 1)
+						    : FILL_STALL_MS);
 	out->transferred = first ? f->transferred : 0;
 	if (rc == 0 && outcome->status != FILL_STORED) {
 		rc = codes[MIN(outcome->status, FILL_CANNOT_STORE)];

@@ -17,9 +17,10 @@ struct fill_spec {
 	const char *name; /* as in struct upstream_request */
 	int64_t package_id;
 	struct digest digest;
-	int64_t size;	/* according to a manifest; -1: unknown */
-	bool job;	/* background work, which has fewer transfer slots than clients */
-	bool anonymous; /* upstream must confirm the blob to a HEAD without the login */
+	int64_t size;	     /* according to a manifest; -1: unknown */
+	int64_t deadline_ms; /* of await_fill(), by clock_now_ms(); 0: none */
+	bool job;	     /* background work, which has fewer transfer slots than clients */
+	bool anonymous;	     /* upstream must confirm the blob to a HEAD without the login */
 };
 
 struct fill_result {
@@ -40,6 +41,7 @@ struct fill_result {
  *   ERR_UPSTREAM      see gateway/upstream/upstream.h
  *   ERR_FULL          this registry cannot store it now: quota, read-only mode, an unadopted
  *                     database or no write quorum
+ *   -ETIMEDOUT        no progress, or the deadline has passed; the fill continues
  *   -ECANCELED        the caller was canceled; the fill continues
  *   others            of metadb/core/metadb.h
  */

@@ -2,12 +2,15 @@
 #include "gateway/remote/manifest_store.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "gateway/registry/labels.h"
 #include "gateway/remote/fill.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/quotas.h"
 #include "metadb/remotes/cache_refs.h"
+
+#define CONFIG_WAIT_MIN_MS 2000 /* even if the manifest has used up the time */
 
 /* Returns 0 for every response except 401, 403 and 404. */
 static int await_request(struct manifest_source *s, enum method method, const char *reference,
@@ -21,6 +24,7 @@ static int await_request(struct manifest_source *s, enum method method, const ch
 		.accept = UPSTREAM_ACCEPT_MANIFESTS,
 		.anonymous = anonymous,
 		.job = s->job,
+		.may_probe = s->may_probe,
 	};
 	int rc = await_upstream(s->worker, s->arena, &request, &s->response);
 
@@ -160,19 +164,22 @@ int await_manifest_store(struct manifest_source *s, const struct manifest_body *
 static int await_fill_config(struct manifest_source *s, int64_t package_id,
 			     const struct manifest *m)
 {
-	const struct fill_spec spec = {.remote = s->remote,
-				       .name = s->name,
-				       .package_id = package_id,
-				       .digest = m->config.digest,
-				       .size = m->config.size,
-				       .job = s->job,
-				       .anonymous = s->anonymous};
+	struct fill_spec spec = {.remote = s->remote,
+				 .name = s->name,
+				 .package_id = package_id,
+				 .digest = m->config.digest,
+				 .size = m->config.size,
+				 .job = s->job,
+				 .anonymous = s->anonymous};
 	struct fill_result filled;
 	int rc;
 
 	if (m->kind != MANIFEST_IMAGE || m->config.size > (int64_t)LABEL_CONFIG_MAX ||
 	    !media_config_speaks(m->config.media_type, m->config.size))
 		return 0;
+	if (s->config_deadline_ms != 0)
+		spec.deadline_ms =
+			MAX(s->config_deadline_ms, clock_now_ms() + CONFIG_WAIT_MIN_MS);
 	rc = await_fill(s->worker, s->arena, &spec, &filled);
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }

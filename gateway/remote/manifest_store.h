@@ -13,11 +13,13 @@ struct manifest_source {
 	struct worker *worker;
 	struct arena *arena; /* holds all results */
 	const struct remote *remote;
-	const char *name; /* of the package here, without the account */
-	bool job;	  /* as in struct upstream_request */
+	const char *name;    /* of the package here, without the account */
+	bool job, may_probe; /* as in struct upstream_request */
 	/* Take only what upstream shows to everybody. The GET after a successful anonymous
 	 * HEAD still uses the login, for its higher rate limit. */
 	bool anonymous;
+	/* await_manifest_cache() fails if the config has not arrived by then; 0: no limit. */
+	int64_t config_deadline_ms;
 
 	/* The last response. After ERR_UPSTREAM and ERR_NOT_FOUND it has a message. */
 	struct upstream_response *response;

@@ -84,10 +84,8 @@ struct request {
 		/* A private package has this name, and the caller may not read it. package_id
 		 * and permissions are those of a name that is not stored. */
 		bool hidden;
-		/* The package is not published, and the caller could read it if it were
-		 * private. */
-		bool may_create_private;
-		bool read_only; /* the registry's mode */
+		bool may_read_private; /* the caller could read the package if private */
+		bool read_only;	       /* the registry's mode */
 	} cache;
 	struct upload *upload; /* with right.session, in the arena; or NULL */
 	/* The rights above come from a cache, and the statement of the change must check that

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import signal
 
 import pytest
@@ -29,7 +30,8 @@ def points():
 @pytest.fixture(scope="module")
 def cluster(start_cluster, points):  # pylint: disable=unused-argument # it must exist first
     made = start_cluster(storage=3, gateways=2, workers=1, settings={
-        "gateway.remote_networks": "127.0.0.1", "buffers.budget": BUDGET, "gateway.drain_timeout": "5m"})
+        "gateway.remote_networks": "127.0.0.1", "buffers.budget": BUDGET, "gateway.drain_timeout": "5m",
+        "gateway.manifest_max": "128K"})
     yield made
     status, findings = check(made)
     assert status == 0, findings
@@ -162,21 +164,82 @@ def test_deleting_the_package_does_not_fail_a_running_pull(cluster, upstream):
 
 
 def test_large_manifests_do_not_pile_up_behind_their_configs(cluster, upstream):
-    cache = Cache(cluster, upstream)
-    tags = [f"v{number}" for number in range(5)]
-    for tag in tags:
-        upstream.put_image("app", tag, annotations={"padding": "x" * (7 * MIB // 2)})
+    cache, numbers = Cache(cluster, upstream), itertools.count()
 
-    def pull(tag):
-        return ok(cache.owner.registry().manifest(f"{cache.org}/app", tag), 200).headers["X-Packhouse-Cache"]
+    def put_image():
+        name = f"app{next(numbers)}"
+        upstream.put_image(name, "v1", annotations={"padding": "x" * 110_000})
+        return name
 
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        with upstream.fault("/blobs/", "GET", hang=True):
-            waiting = pool.map(pull, tags[:4])
-            wait_for("the configs are not requested", lambda: upstream.count("GET", "/blobs/") == 4)
-            assert pull(tags[4]) == "relayed"
-        assert list(waiting) == ["miss"] * 4
-    assert pull(tags[4]) == "miss"
+    def pull(name):
+        return cache.owner.registry().manifest(f"{cache.org}/{name}", "v1").headers.get("X-Packhouse-Cache")
+
+    def relayed_without_its_config():
+        """Fails if the machine is so slow that the first four have stopped waiting for their configs."""
+        *first, last = (put_image() for _ in range(5))
+        with concurrent.futures.ThreadPoolExecutor(4) as pool, upstream.fault("/blobs/", "GET", hang=True):
+            pool.map(pull, first)
+            wait_for("the configs are not requested", lambda: all(upstream.count("GET", f"/{n}/blobs/") for n in first))
+            return pull(last) == "relayed" and not upstream.count("GET", f"/{last}/blobs/") and last
+
+    name = wait_for("a fifth manifest waits for its config", relayed_without_its_config, 120)
+    wait_for("the manifest is not stored later", lambda: pull(name) in ("miss", "hit"), 120)
+
+
+def test_manifest_is_relayed_if_its_config_hangs(cluster, upstream):
+    cache, image = Cache(cluster, upstream), upstream.put_image("app", "v1")
+
+    def pull(gateway):
+        response = ok(cache.owner.registry(gateway).manifest(f"{cache.org}/app", "v1"), 200)
+        assert response.content == image.manifest
+        return response.headers["X-Packhouse-Cache"]
+
+    with concurrent.futures.ThreadPoolExecutor(2) as pool, upstream.fault("/blobs/", "GET", hang=True):
+        assert list(pool.map(pull, (1, 2))) == ["relayed"] * 2
+    assert pull(1) == "miss"
+
+
+def test_download_outlasts_a_restart_of_upstream_and_pauses_nothing(cluster, upstream):
+    layer = CachedLayer(cluster, upstream, 2 * MIB)
+
+    def failures():
+        return cluster.metrics()['packhouse_gateway_remote_requests_total{outcome="unreachable"}']
+
+    before = failures()
+    with layer.fault(times=1, stall_after=MIB):
+        download = layer.open().read(MIB // 2)
+        upstream.stop()
+    wait_for("the download gives up", lambda: failures() >= before + 6, 60)
+    status = layer.cache.status()
+    upstream.start()
+    assert (status["state"], status["rests_until"]) == ("unreachable", None)
+    assert download.finish() == layer.data
+
+
+def test_miss_ends_a_pause_once_upstream_is_back(cluster, upstream):
+    for tag in ("stored", "new"):
+        upstream.put_image("app", tag)
+    cache = Cache(cluster, upstream, max_age=0)
+
+    def get(tag, gateway=1):
+        return cache.owner.registry(gateway).manifest(f"{cache.org}/app", tag)
+
+    ok(get("stored"), 200)
+    cluster.query("UPDATE remote SET state = 1, message = 'secret/app failed', rests_until = now() + interval '1 hour'"
+                  " WHERE id = %s", cache.id)
+    upstream.requests.clear()
+    warning = ok(get("stored"), 200).headers["Warning"]
+    assert f"{upstream.address} is unavailable" in warning and "secret" not in warning and not upstream.requests
+    assert cache.status()["message"] == "secret/app failed"
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, upstream.fault("/manifests/", hang=True):
+        probe = pool.submit(get, "new")
+        wait_for("no request is let through", lambda: upstream.count(None, "/manifests/new"), 60)
+        refusal = ok(get("other"), 503)
+        assert refusal.headers["Retry-After"] == "3" and "secret" not in refusal.text
+        assert not upstream.count(None, "/manifests/other")
+    ok(probe.result(), 200)
+    assert cache.status()["rests_until"] is None
+    assert ok(get("stored", 2), 200).headers["X-Packhouse-Cache"] == "revalidated"
 
 
 def test_layer_is_relayed_if_its_package_cannot_be_created(cluster, upstream):

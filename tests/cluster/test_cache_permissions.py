@@ -73,6 +73,24 @@ def test_private_upstream_content_stays_private(cluster, upstream):
     assert puller.pull_image(f"{cache.org}/app", "v1") == (image.manifest, image.layers)
 
 
+def test_image_that_became_private_upstream_is_explained_to_owners_and_the_team(cluster, upstream):
+    upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, visibility="internal", max_age=0, **upstream.login)
+    puller, outsider, name = member(cache, "pullers").registry(), Person(cluster).registry(), f"{cache.org}/app"
+    ok(outsider.manifest(name, "v1"), 200)
+    upstream.put_image("app", "secret")
+    upstream.private.add("app")
+    upstream.tokens.clear()
+    for client, explained in ((cache.owner.registry(), True), (puller, True), (outsider, False)):
+        existing, missing = (ok(client.manifest(name, tag), 404).json()["errors"][0]["message"]
+                             for tag in ("secret", "missing"))
+        assert existing == missing
+        for text in (existing, ok(client.manifest(name, "v1"), 200).headers["Warning"]):
+            assert ("make the package private" in text, "share_private" in text) == (explained, explained)
+    ok(cache.owner.ask("PUT", package(cache) + "/visibility", {"visibility": "private"}), 200)
+    ok(puller.manifest(name, "secret"), 200)
+
+
 def test_removing_the_login_does_not_expose_private_referrers(cluster, upstream):
     image = upstream.put_image("app", "v1")
     upstream.put_referrer("app", image)

@@ -9,11 +9,12 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define STALE_WAIT_MS 3000
-#define MISS_WAIT_MS  20000
-#define POLL_MIN_MS   5
-#define POLL_MAX_MS   100
-#define LOOKUPS_MAX   1024 /* of a worker */
+#define STALE_WAIT_MS  3000
+#define MISS_WAIT_MS   20000
+#define CONFIG_WAIT_MS (MISS_WAIT_MS / 2)
+#define POLL_MIN_MS    5
+#define POLL_MAX_MS    100
+#define LOOKUPS_MAX    1024 /* of a worker */
 /* One cache cannot use up the lookups of the others. */
 #define LOOKUPS_PER_CACHE 256
 
@@ -229,6 +230,7 @@ static struct shared_lookup *find_or_start(struct request *rq, const struct look
 			   .read_only = rq->cache.read_only,
 			   .source = {.worker = rq->worker,
 				      .arena = a,
+				      .config_deadline_ms = clock_now_ms() + CONFIG_WAIT_MS,
 				      .name = arena_strdup(a, rq->cache.name)}},
 		.remote_id = rq->remote_id,
 		.version = rq->cache.version,
@@ -303,7 +305,7 @@ static bool is_open(const struct request *rq)
 
 static bool needs_login(const struct request *rq, const struct lookup_result *result)
 {
-	return result->anonymous && rq->cache.may_create_private &&
+	return result->anonymous && rq->cache.may_read_private && !rq->permissions.published &&
 	       (result->ref.outcome == CACHE_ABSENT || result->ref.outcome == CACHE_DENIED);
 }
 
@@ -338,6 +340,20 @@ void await_lookup_direct(struct request *rq, struct remote *remote,
 	}
 }
 
+/* The hint reveals nothing about the reference, because the lookup did not use the login. */
+static const char *explain(struct request *rq, const struct lookup_result *result)
+{
+	if (result->ref.outcome != CACHE_DENIED || !result->anonymous ||
+	    !rq->cache.may_read_private)
+		return result->ref.message;
+	return arena_printf(
+		rq->arena,
+		"%s. The cache did not use its login, because this package is not "
+		"private. If the image is private upstream, make the package private, "
+		"or set share_private on the cache",
+		result->ref.message);
+}
+
 int lookup_refuse(struct request *rq, const struct lookup_result *result,
 		  enum error_code absent)
 {
@@ -349,7 +365,7 @@ int lookup_refuse(struct request *rq, const struct lookup_result *result,
 		return reply_upstream_state(rq, ref->state, ref->retry_after, ref->message);
 	if (ref->outcome == CACHE_DENIED && result->anonymous && !rq->permissions.published)
 		return auth_refuse_private(rq);
-	return reply_error(rq, absent, "not found: %s", ref->message);
+	return reply_error(rq, absent, "not found: %s", explain(rq, result));
 }
 
 void lookup_report_stale(struct request *rq, const struct lookup_result *result)
@@ -360,5 +376,5 @@ void lookup_report_stale(struct request *rq, const struct lookup_result *result)
 	}
 	cache_report(rq, CACHE_STALE);
 	reply_warning(rq, "serving a stored copy that may be outdated: %s",
-		      result->ref.message);
+		      explain(rq, result));
 }

@@ -16,8 +16,8 @@
 #define ATTEMPTS 3
 
 /* A manifest stays in memory while upstream sends its config. Large ones are relayed while the
- * worker is storing this many bytes of manifests. */
-#define STORING_MAX ((size_t)12 * 1024 * 1024)
+ * worker's manifests in memory amount to this multiple of gateway.manifest_max. */
+#define STORING_MAX 3
 #define LARGE_BYTES ((size_t)64 * 1024)
 static size_t storing;
 
@@ -107,6 +107,7 @@ static int await_fetch(struct lookup *l)
 	int rc = reference_parse(l->source.arena, l->query.reference,
 				 strlen(l->query.reference), &ref);
 
+	l->source.may_probe = l->query.stored == NULL;
 	if (rc == 0 && ref.is_digest && !l->source.anonymous && !l->probe)
 		m->digest = ref.digest;
 	else if (rc == 0)
@@ -122,7 +123,9 @@ static int await_fetch(struct lookup *l)
 	if (l->probe || out->outcome == CACHE_UNCHANGED)
 		return 0;
 	rc = await_load(l, m);
-	if (rc < 0 || l->read_only || (m->bytes.len > LARGE_BYTES && storing >= STORING_MAX))
+	if (rc < 0 || l->read_only ||
+	    (m->bytes.len > LARGE_BYTES &&
+	     storing >= STORING_MAX * (size_t)l->source.worker->set->gateway_manifest_max))
 		return rc;
 	/* The manifest is valid, so whatever prevents storing it must not fail the pull. */
 	storing += m->bytes.len;
