@@ -137,14 +137,14 @@ def test_failed_images_are_imported_by_the_next_run(cluster, docker_registry, fr
         next(waits, None) if "/blobs/" in path else None)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/later/app", "--to", house.login)
-    assert "Copied 1 tags. 0 were already imported, 1 failed." in failed.value.output
+    assert "Copied 1 tag. 0 were already imported, 1 failed." in failed.value.output
     assert re.search(rf"moved-later/app:b +{digest_of(lost)} could not be copied: 404", failed.value.output)
     assert front.ranges == [None, "bytes=150000-"]
     assert house.registry.pull_image("moved-later/app", "a")[1] == [large]
 
     front.refuse = lambda method, path: None
     front.asked.clear()
-    assert "Copied 1 tags. 1 were already imported, 0 failed." in move(f"{front.url}/later/app", "--to", house.login)
+    assert "Copied 1 tag. 1 was already imported, 0 failed." in move(f"{front.url}/later/app", "--to", house.login)
     assert house.registry.pull_image("moved-later/app", "b")[0] == images["b"]
     assert not [path for method, path in front.asked if method == "GET" and "/manifests/" in path]
 
@@ -170,7 +170,7 @@ def test_interrupted_import_leaves_no_tokens_or_processes(cluster, docker_regist
     go_on.set()
     tokens = cluster.admin("GET", f"admin/users/{house.owner.login}/authorizations?per_page=100").json()
     assert {one["note"] for one in tokens} == {"test"}
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/half", "--to", house.login)
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/half", "--to", house.login)
 
 
 def runs_with(word):
@@ -191,11 +191,55 @@ def test_locally_pushed_tag_is_not_overwritten(cluster, docker_registry, front, 
     ours = house.registry.push_image("moved-on/app", "kept", [random_bytes(100)])
     theirs = there.push_image("on/app", "followed", [random_bytes(100)])
     said = move(f"{front.url}/on", "--to", house.login)
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in said and "pushed to this registry after" in said
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in said and "pushed to this registry after" in said
     assert house.registry.manifest("moved-on/app", "kept").content == ours
     assert house.registry.manifest("moved-on/app", "followed").content == theirs
-    assert "Copied 1 tags. 1 were already imported" in move(f"{front.url}/on", "--to", house.login, "--replace")
+    assert "Copied 1 tag. 1 was already imported" in move(f"{front.url}/on", "--to", house.login, "--replace")
     assert house.registry.manifest("moved-on/app", "kept").content == there.manifest("on/app", "kept").content
+
+
+def test_tag_from_another_source_is_not_overwritten(cluster, docker_registry, front, move):
+    house = House(cluster, "moved-twice")
+    there, layer = docker_registry.registry, random_bytes(100)
+    first, second = (there.push_image(f"{team}/api", "1", [random_bytes(100)]) for team in "pq")
+    shared = there.push_image("p/api", "shared", [layer])
+    for blob in json.loads(shared)["layers"] + [json.loads(shared)["config"]]:
+        there.push_blob("q/api", there.call("GET", f"/v2/p/api/blobs/{blob['digest']}").content)
+    ok(there.put_manifest("q/api", "shared", shared, MANIFEST), 201)
+
+    def run_import(team, *options):
+        return move(f"{front.url}/{team}", "--to", house.login, *options)
+
+    run_import("p")
+    assert re.search(f"api:1 +the tag was imported from {front.address}/p/api; use --replace", run_import("q"))
+    assert house.registry.manifest("moved-twice/api", "1").content == first
+    shared = there.push_image("p/api", "shared", [random_bytes(100)])
+    run_import("p")
+    assert house.registry.manifest("moved-twice/api", "shared").content == shared
+    assert re.search(r"NEW +MOVED.*\n.* q/api +2 +0 +2 ", run_import("q", "--replace", "--dry-run"))
+    run_import("q", "--replace")
+    assert house.registry.manifest("moved-twice/api", "1").content == second
+
+
+def test_tag_that_an_earlier_release_imported_is_updated(cluster, docker_registry, front, move):
+    """Its record has no source."""
+    house = House(cluster, "moved-earlier")
+    old = house.registry.push_image("moved-earlier/app", "1", [random_bytes(100)])
+    new = docker_registry.registry.push_image("earlier/app", "1", [random_bytes(100)])
+    (cluster.dir / "import").mkdir(exist_ok=True)
+    with open(cluster.dir / "import/led", "a", encoding="ascii") as records:
+        records.write(f"moved-earlier/app:1 {digest_of(old)}\n")
+    move(f"{front.url}/earlier", "--to", house.login)
+    assert house.registry.manifest("moved-earlier/app", "1").content == new
+
+
+def test_password_in_a_url_is_not_printed(front, move):
+    secret_url = front.url.replace("//", "//bot:Hunter2@")
+    for arguments, message in (([f"{secret_url}/team"], "cannot contain credentials"),
+                               ([f"{front.url}/team", "--kind", "github", "--api", f"{secret_url}/none"], "/none: ")):
+        with pytest.raises(Failed) as failed:
+            move(*arguments)
+        assert message in failed.value.output and "Hunter2" not in failed.value.output
 
 
 def test_locally_rolled_back_tag_is_not_overwritten(cluster, docker_registry, front, move):
@@ -225,7 +269,7 @@ def test_tag_is_updated_after_the_source_deletes_its_old_image(cluster, docker_r
     move(f"{front.url}/pruned", "--to", house.login)
     newer = there.push_image("pruned/app", "latest", [random_bytes(100)])
     ok(there.call("DELETE", f"/v2/pruned/app/manifests/{digest_of(first)}"), 202)
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/pruned", "--to", house.login)
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/pruned", "--to", house.login)
     assert house.registry.manifest("moved-pruned/app", "latest").content == newer
 
 
@@ -241,7 +285,7 @@ def test_deletion_at_the_source_does_not_fail_the_import(cluster, docker_registr
             there.call("DELETE", f"/v2/gone/app/manifests/{digest_of(lost)}")
 
     front.refuse = delete
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/gone", "--to", house.login)
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/gone", "--to", house.login)
     assert house.registry.manifest("moved-gone/app", "kept").content == kept
 
 
@@ -274,7 +318,7 @@ def test_retry_after_is_honored_as_seconds_and_as_a_date(cluster, docker_registr
     docker_registry.registry.push_image("slowly/app", "1", [random_bytes(100)])
     answers = iter([(401, {}), (429, {"Retry-After": "0", "X-Retry-After": "1700000000"}), (401, {})])
     front.refuse = lambda method, path: next(answers, None) if method == "HEAD" and path.endswith("/1") else None
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
 
 
 def test_tag_is_kept_when_the_local_lookup_fails(cluster, docker_registry, front, move, tmp_path):
@@ -313,7 +357,7 @@ def test_suspended_owner_does_not_block_the_import(cluster, docker_registry, fro
     ok(cluster.admin("PUT", f"orgs/moved-anyway/memberships/{other.login}", {"role": "admin"}), 200)
     docker_registry.registry.push_image("anyway/app", "1", [random_bytes(100)])
     ok(cluster.admin("PUT", f"users/{house.owner.login}/suspended", {"reason": "away"}), 204)
-    assert "Copied 1 tags." in move(f"{front.url}/anyway", "--to", house.login)
+    assert "Copied 1 tag." in move(f"{front.url}/anyway", "--to", house.login)
 
 
 def test_distributable_layer_with_urls_is_copied(cluster, docker_registry, front, move):
@@ -324,7 +368,7 @@ def test_distributable_layer_with_urls_is_copied(cluster, docker_registry, front
     image["layers"][0]["urls"] = []
     data = json.dumps(image).encode()
     ok(registry.put_manifest("addresses/app", "plain", data), 201)
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in move(f"{front.url}/addresses", "--to", house.login)
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/addresses", "--to", house.login)
     assert house.registry.manifest("moved-addresses/app", "plain").content == data
 
 
@@ -341,7 +385,7 @@ def test_source_without_a_catalog_requires_names(cluster, docker_registry, front
     assert "(404); check the name" in failed.value.output and "OWNER/NAME" not in failed.value.output
     arguments = (f"{front.url}/unlisted/app", "--to", house.login)
     assert re.search(r"^\d+ B would be copied", move(*arguments, "--dry-run"), re.MULTILINE)
-    assert "Copied 1 tags." in move(*arguments)
+    assert "Copied 1 tag." in move(*arguments)
     assert "Nothing would be copied.\nTags that are already imported: 1." in move(*arguments, "--dry-run")
 
 
@@ -425,7 +469,7 @@ def test_harbor_proxy_caches_numeric_names_and_pull_policies(cluster, docker_reg
     front.refuse = lambda method, path: (412, {}) if path.endswith("/manifests/blocked") else None
     with pytest.raises(Failed) as failed:
         move(front.url, "--to", house.login)
-    assert "Copied 1 tags. 0 were already imported, 1 failed." in failed.value.output
+    assert "Copied 1 tag. 0 were already imported, 1 failed." in failed.value.output
     assert re.search("app:blocked .*412: a pull policy", failed.value.output)
     assert re.search("cache +is a proxy cache", failed.value.output)
 
@@ -435,7 +479,7 @@ def test_a_named_docker_hub_repository_needs_no_listing(cluster, docker_registry
     docker_registry.registry.push_image("named/app", "1", [random_bytes(100)])
     front.api["/v2/namespaces/named/repositories/app"] = {"namespace": "named", "name": "app", "is_private": False}
     front.refuse = lambda method, path: (403, {}) if "/repositories?" in path else None
-    assert "Copied 1 tags." in move(f"{front.url}/named/app", "--to", house.login, "--kind", "hub", "--api", front.url)
+    assert "Copied 1 tag." in move(f"{front.url}/named/app", "--to", house.login, "--kind", "hub", "--api", front.url)
     assert house.package("app")["visibility"] == "public"
 
 
@@ -482,7 +526,7 @@ def test_a_six_hour_rate_limit_is_waited_out(cluster, docker_registry, front, mo
         said = move(f"{front.url}/window{copied}", "--to", house.login)
     except Failed as failed:
         said = failed.output
-    assert f"Copied {copied} tags. 0 were already imported, {2 - copied} failed." in said
+    assert f"Copied {copied} tag{'s' * (copied != 1)}. 0 were already imported, {2 - copied} failed." in said
 
 
 @pytest.mark.parametrize("words, complaint", [

@@ -22,4 +22,4 @@ def test_import_waits_out_the_local_rate_limit(cluster, tmp_path):
     finally:
         front.close()
         there.stop()
-    assert "Copied 1 tags. 0 were already imported, 0 failed." in said
+    assert "Copied 1 tag. 0 were already imported, 0 failed." in said

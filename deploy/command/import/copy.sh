@@ -86,7 +86,7 @@ copy_images() {
 		tries=$((tries + 1)) waited=$((waited + pause))
 		results+=$(jq -c '.images[] | select(.retry | not)' <<<"$answer")
 		images=$(jq -c '[.images[] | select(.retry) | {tag, digest}]' <<<"$answer")
-		pause_for "$pause"
+		pause_for "$pause" there "$(jq -r 'first(.images[] | select(.retry).message)' <<<"$answer")"
 	done
 	results+=$(jq -c '.images[]' <<<"$answer")
 }

@@ -55,7 +55,7 @@ request_all() {
 # segment. It prints STATUS|URL|DIGEST|LINK|REASON for each URL, and retries temporary failures up to six times.
 fetch() {
 	local side=$1 to=$2 urls again status url digest link after until left reset reason pause longest tries=0
-	local limit line refused waited=0 progress expired renewed=
+	local limit line refused waited=0 progress expired error renewed=
 	shift 2
 	urls=$(cat)
 	while [ -n "$urls" ]; do
@@ -74,7 +74,7 @@ fetch() {
 				progress=yes
 				continue
 			fi
-			again+=$url$'\n' refused+=$line$'\n'
+			again+=$url$'\n' refused+=$line$'\n' error=${reason:-status $status}
 		done < <(request_all "$side" "$to" "$@" <<<"$urls")
 		urls=$again
 		if [ -z "$urls" ] || [[ $tries -ge 6 && -z $progress$expired ]]; then
@@ -85,16 +85,17 @@ fetch() {
 		renewed=$expired
 		[ -z "$progress" ] || tries=0 waited=0
 		waited=$((waited + longest))
-		pause_for "$longest" "$side"
+		pause_for "$longest" "$side" "$error"
 		[ -z "$expired" ] || log_in "$(head -n 1 <<<"$urls")"
 	done
 }
 
-# pause_for SECONDS [SIDE]
+# pause_for SECONDS SIDE [ERROR]
 pause_for() {
 	local who=$host
-	[ "${2-}" != here ] || who="this registry"
-	(($1 < 30)) || say "$who is unavailable or is rate limiting: resuming at $(date -d "$1 seconds" +%H:%M)"
+	[ "$2" != here ] || who="this registry"
+	(($1 < 30)) || say "$who is unavailable or is rate limiting:" \
+		"resuming at $(date -d "$1 seconds" +%H:%M)${3:+; last error: $3}"
 	sleep "$1"
 }
 

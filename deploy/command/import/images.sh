@@ -2,7 +2,7 @@
 # Finds the tags and referrers of a source repository that this registry lacks.
 #
 # The lists are files in $work, sorted for `join`. `tags` has all source tags, `lead` their digests (TAG DIGEST), and
-# `wanted` those to copy.
+# `wanted` those to copy. `moved` has the wanted tags that exist here with another digest.
 
 oci=application/vnd.oci.image docker=application/vnd.docker.distribution.manifest
 accept="Accept: $oci.index.v1+json, $oci.manifest.v1+json, $docker.list.v2+json, $docker.v2+json"
@@ -69,33 +69,50 @@ find_wanted_tags() {
 	skip_unchecked_tags
 	LC_ALL=C comm -23 "$work/lead" "$work/ours" | LC_ALL=C join -v 1 - "$work/untold" >"$work/wanted"
 	LC_ALL=C comm -12 "$work/lead" "$work/ours" >"$work/same"
-	[ -n "${flag[replace]-}" ] || skip_locally_pushed
+	[ -n "${flag[replace]-}" ] || skip_foreign_tags
+	LC_ALL=C join "$work/wanted" "$work/ours" >"$work/moved"
 	cut -d ' ' -f 2 "$work/same" | sorted | list_referrers | list_missing | sed 's/^/- /' >>"$work/wanted"
 }
 
-# record_import TAG DIGEST: records the digest to which the import has set the tag
+# record_import TAG DIGEST: records the digest to which the import has set the tag, and its source
 record_import() {
-	echo "$package:$1 $2" >>"$led"
+	echo "$package:$1 $2 ${host,,}/$name" >>"$led"
 }
 
-# skip_locally_pushed: skips a tag that was pushed here after the import, even back to an older image: its digest
-# differs from the recorded one. Without a record, it skips tags whose digest the source lacks.
-skip_locally_pushed() {
-	local tag
+# list_records: prints `TAG DIGEST SOURCE` for $package. Older releases recorded no source; this one is assumed.
+list_records() {
+	awk -v start="$package:" -v from="${host,,}/$name" \
+		'index($1, start) == 1 { print substr($1, length(start) + 1), $2, $3 == "" ? from : $3 }' "$led"
+}
+
+# record_same_tags: a tag that another source has set to the same image stays with that source, except with --replace
+record_same_tags() {
+	list_records >"$work/known"
+	awk -v start="$package:" -v from="${host,,}/$name" -v replace="${flag[replace]-}" '
+		FILENAME == ARGV[1] { if ($3 != from && replace == "") foreign[$1 " " $2]; next }
+		!($0 in foreign) { print start $0, from }' "$work/known" "$work/same" >>"$led"
+}
+
+# skip_foreign_tags: skips a tag that was imported from another source, or that was pushed here after the import, even
+# back to an older image: its digest differs from the recorded one. Without a record, it skips tags whose digest the
+# source lacks.
+skip_foreign_tags() {
+	local tag reason from=${host,,}/$name
 	LC_ALL=C join -o 2.1,2.2 "$work/wanted" "$work/ours" >"$work/changed"
-	awk -v start="$package:" 'index($1, start) == 1 { print substr($1, length(start) + 1), $2 }' "$led" \
-		>"$work/known"
+	list_records >"$work/known"
 	if [ ! -s "$work/known" ]; then
 		cut -d ' ' -f 2 "$work/changed" | sorted | list_digests there "$there/$name" >"$work/images"
-		awk 'FILENAME == ARGV[1] { known[$1]; next } $2 in known' "$work/images" "$work/changed" >"$work/known"
+		awk -v from="$from" 'FILENAME == ARGV[1] { known[$1]; next } $2 in known { print $0, from }' \
+			"$work/images" "$work/changed" >"$work/known"
 	fi
-	awk 'FILENAME == ARGV[1] { known[$1] = $2; next } known[$1] != $2 { print $1 }' "$work/known" "$work/changed" \
-		>"$work/newer"
-	while read -r tag; do
-		record_result left "$package:$tag" "the tag was pushed to this registry after the last import;" \
-			"use --replace to overwrite it"
-	done <"$work/newer"
-	LC_ALL=C join -v 1 "$work/wanted" "$work/newer" >"$work/rest"
+	awk -v from="$from" 'FILENAME == ARGV[1] { digest[$1] = $2; source[$1] = $3; next }
+		digest[$1] != $2 { print $1, "pushed to this registry after the last import"; next }
+		source[$1] != from { print $1, "imported from", source[$1] }' "$work/known" "$work/changed" \
+		>"$work/foreign"
+	while read -r tag reason; do
+		record_result left "$package:$tag" "the tag was $reason; use --replace to overwrite it"
+	done <"$work/foreign"
+	LC_ALL=C join -v 1 "$work/wanted" "$work/foreign" >"$work/rest"
 	mv "$work/rest" "$work/wanted"
 }
 

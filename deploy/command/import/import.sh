@@ -5,13 +5,15 @@
 #                                     └ a new one: settings.sh
 #
 # A tag that is already imported costs one HEAD request on each side. DIR/import/led records the digest to which an
-# import set each tag, as PACKAGE:TAG DIGEST; the last line for a tag counts.
+# import set each tag, as PACKAGE:TAG DIGEST HOST/REPOSITORY; the last line for a tag counts.
 
 repository_shape='[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)+'
 
 # read_source SOURCE: sets `origin` and `host` to the source registry, and `path` to the owner or repository
 read_source() {
 	local rest=${1#http://}
+	[[ $1 != *@* ]] || usage_error "a source cannot contain credentials or a digest; put USER:PASSWORD in" \
+		"PACKHOUSE_IMPORT_LOGIN or in the file of --login"
 	origin=https://
 	[ "$rest" = "$1" ] || origin=http://
 	rest=${rest#https://}
@@ -99,8 +101,8 @@ copy_tags() {
 		copy_group
 	done
 	sum=$(sorted "$work/blobs" | tee -a "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
-	printf '%s\t%s\t%s\t%s\t%s\t%s\n' \
-		"$package" "$name" "$(wc -l <"$work/tags")" "$all" "$sum" "$visibility" >>"$work/plan"
+	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$package" "$name" "$(wc -l <"$work/tags")" "$all" \
+		"$(wc -l <"$work/moved")" "$sum" "$visibility" >>"$work/plan"
 }
 
 # import_repository: imports the source repository $name
@@ -123,7 +125,7 @@ import_repository() {
 		return
 	fi
 	find_wanted_tags
-	[ -n "${flag[dry-run]-}" ] || sed "s|^|$package:|" "$work/same" >>"$led"
+	[ -n "${flag[dry-run]-}" ] || record_same_tags
 	sed "s|^\([^ ]*\) .*|same\|$package:\1\||" "$work/same" >>"$work/report"
 	if [ ! -s "$work/wanted" ]; then
 		return
@@ -141,7 +143,7 @@ end_import() {
 }
 
 import() {
-	local work cache=$dir/import led=$dir/import/led origin host path kind api there here url trust=()
+	local work cache=$dir/import led=$dir/import/led origin host path kind api api_name there here url trust=()
 	local name rest visibility project source about number=0 refusal='' as_token=''
 	local -A imported=()
 	umask 077
@@ -149,8 +151,9 @@ import() {
 	url=${environment[PACKHOUSE_URL]}
 	choose_tls_options
 	here=$url/v2
-	mkdir -p "$cache" && exec 8>"$cache/lock" || die "cannot write to $cache"
-	flock -n 8 || die "another import is running"
+	mkdir -p "$cache" && exec 8>>"$cache/lock" || die "cannot write to $cache"
+	flock -n 8 || die "another import is running$(sed 's/.*/ (process &)/' "$cache/lock"); wait until it ends"
+	echo $$ >"$cache/lock"
 	work=$(mktemp -d) || die "cannot create a temporary directory"
 	scratch+=("$work")
 	trap end_import EXIT

@@ -31,7 +31,9 @@ show_report() {
 			.[$what] += [{image: $image, reason: $reason}]) |
 			(.copied, .same) |= map(.image)' "$work/report"
 	else
-		echo "Copied $copied tags. $same were already imported, $failed failed."
+		((copied == 1)) && copied+=' tag' || copied+=' tags'
+		((same == 1)) && same+=' was' || same+=' were'
+		echo "Copied $copied. $same already imported, $failed failed."
 		list_notes failed "Failed (run the command again to retry):"
 		list_notes left "Skipped:"
 		printf '\nNot imported: %s.\n' "${lost[$kind]}"
@@ -41,19 +43,19 @@ show_report() {
 
 # show_plan: prints the result of --dry-run
 show_plan() {
-	local package from tags new size visibility same total
+	local package from tags new moved size visibility same total
 	same=$(grep -c '^same|' "$work/report")
 	if [ -n "${flag[json]-}" ]; then
 		jq -Rnc '[inputs | split("\t") | {package: .[0], from: .[1], tags: (.[2] | tonumber),
-			new: (.[3] | tonumber), size: (.[4] | tonumber),
-			visibility: (if .[5] == "" then null else .[5] end)}]' "$work/plan"
+			new: (.[3] | tonumber), moved: (.[4] | tonumber), size: (.[5] | tonumber),
+			visibility: (if .[6] == "" then null else .[6] end)}]' "$work/plan"
 	else
 		if [ -s "$work/plan" ]; then
 			{
-				printf 'PACKAGE\tFROM\tTAGS\tNEW\tSIZE\tVISIBILITY\n'
-				while IFS=$'\t' read -r package from tags new size visibility; do
-					printf '%s\t' "$package" "$from" "$tags" "$new" "$(format_size "$size")"
-					echo "$visibility"
+				printf 'PACKAGE\tFROM\tTAGS\tNEW\tMOVED\tSIZE\tVISIBILITY\n'
+				while IFS=$'\t' read -r package from tags new moved size visibility; do
+					printf '%s\t' "$package" "$from" "$tags" "$((new - moved))" "$moved"
+					printf '%s\t%s\n' "$(format_size "$size")" "$visibility"
 				done <"$work/plan"
 			} | align_columns
 			total=$(sorted -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')

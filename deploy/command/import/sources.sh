@@ -79,6 +79,7 @@ detect_source_kind() {
 	harbor*) api=${api:-$origin/api/v2.0} ;;
 	esac
 	api=${api%/}
+	api_name=${api/\/\/*@/\/\/} # for messages, without credentials
 }
 
 # list_from URL: writes all pages to $work/list
@@ -91,7 +92,7 @@ list_github() {
 	[ -n "$owner" ] || usage_error "the owner is missing: specify $host/OWNER"
 	list_from "$api/orgs/$owner/$all" ||
 		{ [[ $refusal = *'(404)' ]] && list_from "$api/users/$owner/$all"; } ||
-		die "$api: $refusal; the credentials must be a token with the read:packages scope"
+		die "$api_name: $refusal; the credentials must be a token with the read:packages scope"
 	jq -c --arg owner "${owner,,}" '.[] | {name: "\($owner)/\(.name)", visibility,
 		repository: (.repository | if . then {name, source_url: .html_url, description,
 			visibility: (.visibility // if .private then "private" else "public" end)} else null end)}' \
@@ -105,7 +106,7 @@ list_hub() {
 		list_from "$api/v2/namespaces/$owner/repositories/${path#*/}" || [[ $refusal = *'(404)' ]]
 	else
 		list_from "$api/v2/namespaces/$owner/repositories?page_size=100"
-	fi || die "$api: $refusal"
+	fi || die "$api_name: $refusal"
 	jq -c '(.results // [.])[] | {name: "\(.namespace)/\(.name)", readme: .description,
 		visibility: (if .is_private then "private" else "public" end)}' "$work/list"
 }
@@ -122,9 +123,9 @@ read_hub_page() {
 list_harbor() {
 	local project public upstream
 	if [ -n "$path" ]; then
-		list_from "$api/projects?name=${path%%/*}&page_size=100" || die "$api: $refusal"
+		list_from "$api/projects?name=${path%%/*}&page_size=100" || die "$api_name: $refusal"
 	else
-		list_from "$api/projects?page_size=100" || die "$api: $refusal"
+		list_from "$api/projects?page_size=100" || die "$api_name: $refusal"
 	fi
 	jq -r '.[] | "\(.name) \(.registry_id // 0) \(.metadata.public)"' "$work/list" |
 		grep -E '^[a-z0-9._-]+ ' >"$work/projects"
@@ -138,7 +139,7 @@ list_harbor() {
 		list_from "$api/projects/$project/members?page_size=100" ||
 			record_result left "$project" "cannot list the project members: $refusal"
 		jq -sc 'add // []' "$work/list" >"$work/members.$project"
-		list_from "$api/projects/$project/repositories?page_size=100" || die "$api: $refusal"
+		list_from "$api/projects/$project/repositories?page_size=100" || die "$api_name: $refusal"
 		jq -c --arg project "$project" --arg public "$public" '.[] | {name, readme: .description,
 			project: $project, visibility: (if $public == "true" then "public" else "private" end)}' \
 			"$work/list"
