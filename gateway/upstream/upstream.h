@@ -177,5 +177,11 @@ struct upstream_url {
  */
 const char *upstream_url_parse(struct arena *a, const char *text, struct upstream_url *out);
 
+/*
+ * Rejects a remote's `url` whose path begins with /v2, which could be the API's root or a
+ * namespace. The namespace v2 is written /v2/v2. Returns NULL or a phrase, as above.
+ */
+const char *upstream_url_check_namespace(struct arena *a, const struct upstream_url *url);
+
 /* Frees the worker's tokens and state. No response may be open. */
 void upstream_shutdown(void);

@@ -121,7 +121,7 @@ const char *upstream_url_parse(struct arena *a, const char *text, struct upstrea
 		return why;
 	if (strcmp(out->host, "hub.docker.com") == 0)
 		return "names Docker Hub's website; the registry is https://docker.io";
-	out->path = strcmp(path, "v2") == 0 ? "" : path;
+	out->path = path;
 	if (*out->path != '\0' && !repository_valid(path, strlen(path)))
 		return "must have a path that is valid in a repository name, without a tag";
 
@@ -136,6 +136,25 @@ const char *upstream_url_parse(struct arena *a, const char *text, struct upstrea
 			arena_printf(a, "https://api.ecr.%s.amazonaws.com%s", out->aws_region,
 				     has_suffix(out->host, ".cn") ? ".cn" : "");
 	return NULL;
+}
+
+/* Returns what follows a first segment "v2", with its slash, or NULL. */
+static const char *after_v2(const char *path)
+{
+	return strncmp(path, "v2", 2) == 0 && (path[2] == '\0' || path[2] == '/') ? path + 2
+										  : NULL;
+}
+
+const char *upstream_url_check_namespace(struct arena *a, const struct upstream_url *url)
+{
+	const char *rest = after_v2(url->path);
+
+	if (rest == NULL || (*rest == '/' && after_v2(rest + 1) != NULL))
+		return NULL;
+	return arena_printf(a,
+			    "is ambiguous, because /v2 is the root of the registry API. Use "
+			    "%s%s, or %s/v2/%s if the repository names begin with %s/",
+			    url->origin, rest, url->origin, url->path, url->path);
 }
 
 const char *upstream_url_host(struct arena *a, const char *url)
@@ -164,6 +183,8 @@ const char *upstream_repository(struct arena *a, const struct remote *remote, co
 {
 	const char *path = strchr(strstr(remote->url, "://") + 3, '/');
 
+	if (path != NULL && strncmp(path, "/v2/", 4) == 0) /* /v2/v2 is the namespace v2 */
+		path += 3;
 	if (path != NULL)
 		return arena_printf(a, "%s/%s", path + 1, name);
 	/* Docker Hub keeps its official images in library/. */

@@ -86,7 +86,7 @@ def test_create_update_list_and_delete(org):
 
 
 @pytest.mark.parametrize("typed, stored", [
-    ("GHCR.io/acme/", "https://ghcr.io/acme"), ("https://registry.example.org:443/v2/", "https://registry.example.org"),
+    ("GHCR.io/acme/", "https://ghcr.io/acme"), ("https://registry.example.org:443/", "https://registry.example.org"),
     ("https://registry-1.docker.io", "https://docker.io")])
 def test_url_is_normalized(org, typed, stored):
     assert ok(org.post("pull", url=typed), 201).json()["url"] == stored
@@ -96,6 +96,8 @@ INVALID = [
     ({"mode": "proxy"}, "mode", "cache, pull or push"),
     ({"url": f"https://bot:{PASSWORD}@registry.example.org"}, "url", "must not contain a user name"),
     ({"url": "ftp://registry.example.org"}, "url", "https://"),
+    ({"url": "a.example/v2/"}, "url", "Use https://a.example, or https://a.example/v2/v2 if"),
+    ({"url": "a.example/v2/acme"}, "url", "Use https://a.example/acme, or https://a.example/v2/v2/acme if"),
     ({"url": ""}, "url", "valid host"),
     ({"token_url": "https://auth.example.org/?a=b"}, "token_url", "query"),
     ({"username": "bot"}, "password", "required"),

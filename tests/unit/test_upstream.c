@@ -75,7 +75,10 @@ static void test_url_is_normalized(void **state)
 	static const char *const cases[][4] = {
 		/* input, URL, the repository of "app", AWS region */
 		{"docker.io", "https://docker.io", "library/app"},
-		{"https://Registry-1.Docker.io:443/v2/", "https://docker.io", "library/app"},
+		{"https://Registry-1.Docker.io:443/", "https://docker.io", "library/app"},
+		{"quay.io/v2/v2/", "https://quay.io/v2/v2", "v2/app"},
+		{"quay.io/v2/v2/a", "https://quay.io/v2/v2/a", "v2/a/app"},
+		{"quay.io/v2a/v2", "https://quay.io/v2a/v2", "v2a/v2/app"},
 		{"index.docker.io/acme", "https://docker.io/acme", "acme/app"},
 		{"http://[::1]:080/A/b/", "http://[::1]/a/b", "a/b/app"},
 		{"quay.io:8443", "https://quay.io:8443", "app"},
@@ -96,6 +99,7 @@ static void test_url_is_normalized(void **state)
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		assert_text(upstream_url_parse(arena, cases[i][0], &url), NULL);
 		assert_text(url.url, cases[i][1]);
+		assert_null(upstream_url_check_namespace(arena, &url));
 		assert_text(upstream_repository(arena, &(struct remote){.url = url.url}, "app"),
 			    cases[i][2]);
 		assert_text(url.aws_region, cases[i][3]);

@@ -94,6 +94,8 @@ static int read_url(struct form *f, const char *field, struct upstream_url *url)
 {
 	const char *why = upstream_url_parse(f->rq->arena, text_of(f, field), url);
 
+	if (why == NULL && strcmp(field, "url") == 0)
+		why = upstream_url_check_namespace(f->rq->arena, url);
 	if (why != NULL)
 		return REJECT(f, field, "%s", why);
 	if (!given(f, field))
