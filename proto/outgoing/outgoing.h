@@ -70,7 +70,7 @@ struct outgoing_request {
 	const char *own_addresses;
 	enum outgoing_proxy proxy;
 	const char *ca_file;  /* replaces gateway.outgoing_ca */
-	const char *extra_ca; /* PEM text with CAs that are trusted in addition; may be "" */
+	const char *extra_ca; /* PEM text with more CAs, not for the proxy; may be "" */
 	bool skip_verify;     /* accept any certificate */
 
 	int64_t connect_ms; /* including DNS, the proxy and TLS; default: 3 s */

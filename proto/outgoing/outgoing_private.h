@@ -56,7 +56,8 @@ struct transfer {
 	CURL *curl;
 	struct curl_slist *request_headers;
 	X509_STORE *store;
-	const char *proxy; /* its URL without credentials, or NULL */
+	X509_STORE *proxy_store; /* for an HTTPS proxy, otherwise NULL */
+	const char *proxy;	 /* its URL without credentials, or NULL */
 	const char *networks_setting;
 	bool decompress, uninterruptible;
 	int64_t idle_ms;
@@ -78,6 +79,7 @@ struct transfer {
 	uint64_t received, delivered, delivered_at_wait;
 
 	char refused[ADDRESS_HOST_MAX];
+	bool address_allowed; /* the guard let libcurl connect to at least one address */
 	char error[CURL_ERROR_SIZE];
 };
 
@@ -125,12 +127,14 @@ int await_guard_host(struct transfer *t, const char *host, int64_t timeout_ms) M
 bool proxy_excluded(const char *list, const char *host);
 /* The URL of the proxy for a request, or NULL for a direct connection. */
 const char *proxy_select(enum outgoing_proxy mode, bool https, const char *host);
+/* Whether the connection to a proxy, which may be NULL, uses TLS. */
+bool proxy_uses_tls(const char *proxy);
 
 /* trust.c */
 /*
  * Makes the transfer trust the CAs in a PEM file (the system's if `path` is ""), and those in
- * the text `extra`, which may be NULL. Returns a positive number that identifies this set of
- * CAs, or an error and *why.
+ * the text `extra`, which may be NULL and does not apply to the proxy. Returns a positive
+ * number that identifies this set of CAs, or an error and *why.
  */
 int trust_apply(struct outgoing *o, struct transfer *t, const char *path, const char *extra,
 		const char **why) MUST_CHECK;

@@ -75,3 +75,8 @@ const char *proxy_select(enum outgoing_proxy mode, bool https, const char *host)
 	}
 	return *proxy != '\0' ? proxy : NULL;
 }
+
+bool proxy_uses_tls(const char *proxy)
+{
+	return proxy != NULL && strncasecmp(proxy, "https:", 6) == 0;
+}

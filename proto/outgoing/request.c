@@ -64,7 +64,7 @@ void transfer_finish(struct transfer *t, CURLcode code)
 	else if (t->header_bytes > OUTGOING_HEADERS_MAX)
 		transfer_fail(t, OUTGOING_TOO_LARGE, "the response headers exceed %d bytes",
 			      OUTGOING_HEADERS_MAX);
-	else if (code == CURLE_COULDNT_CONNECT && t->refused[0] != '\0')
+	else if (code == CURLE_COULDNT_CONNECT && t->refused[0] != '\0' && !t->address_allowed)
 		fail_refused(t);
 	else if (tunnel >= 300)
 		transfer_fail(t, OUTGOING_UNREACHABLE,
@@ -238,7 +238,7 @@ static int join_pool(struct outgoing *o, struct transfer *t,
 	const char *why;
 	int version = 0;
 
-	if (https || (t->proxy != NULL && strncasecmp(t->proxy, "https:", 6) == 0))
+	if (https || proxy_uses_tls(t->proxy))
 		version = trust_apply(o, t, path, request->extra_ca, &why);
 	if (version < 0)
 		return transfer_fail(

@@ -29,9 +29,10 @@ void transfer_end(struct transfer *t)
 	curl_easy_cleanup(t->curl);
 	curl_slist_free_all(t->request_headers);
 	X509_STORE_free(t->store);
+	X509_STORE_free(t->proxy_store);
 	t->curl = NULL;
 	t->request_headers = NULL;
-	t->store = NULL;
+	t->store = t->proxy_store = NULL;
 	transfer_wake(t);
 }
 

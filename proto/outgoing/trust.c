@@ -155,9 +155,15 @@ static struct trust *get_trust(struct outgoing *o, const char *path, const char 
 	return trust;
 }
 
-static CURLcode on_ssl_context(CURL *curl, void *context, void *store)
+/* libcurl calls this for an HTTPS proxy too. The server's handshake follows the CONNECT. */
+static CURLcode on_ssl_context(CURL *curl, void *context, void *transfer)
 {
-	(void)curl;
+	const struct transfer *t = transfer;
+	X509_STORE *store;
+	long tunnel = 0;
+
+	curl_easy_getinfo(curl, CURLINFO_HTTP_CONNECTCODE, &tunnel);
+	store = t->proxy_store != NULL && tunnel / 100 != 2 ? t->proxy_store : t->store;
 	return SSL_CTX_set1_verify_cert_store((SSL_CTX *)context, store) == 1
 		       ? CURLE_OK
 		       : CURLE_SSL_CONNECT_ERROR;
@@ -177,11 +183,15 @@ int trust_apply(struct outgoing *o, struct transfer *t, const char *path, const 
 	}
 	X509_STORE_up_ref(trust->store);
 	t->store = trust->store;
+	if (proxy_uses_tls(t->proxy)) {
+		X509_STORE_up_ref(base->store);
+		t->proxy_store = base->store;
+	}
 	curl_easy_setopt(t->curl, CURLOPT_CAINFO, NULL);
 	curl_easy_setopt(t->curl, CURLOPT_CAPATH, NULL);
 	curl_easy_setopt(t->curl, CURLOPT_PROXY_CAINFO, NULL);
 	curl_easy_setopt(t->curl, CURLOPT_PROXY_CAPATH, NULL);
-	curl_easy_setopt(t->curl, CURLOPT_SSL_CTX_DATA, t->store);
+	curl_easy_setopt(t->curl, CURLOPT_SSL_CTX_DATA, t);
 	if (curl_easy_setopt(t->curl, CURLOPT_SSL_CTX_FUNCTION, on_ssl_context) == CURLE_OK)
 		return trust->version;
 	*why = "libcurl was built without OpenSSL";

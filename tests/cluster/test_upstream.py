@@ -1,13 +1,15 @@
 """The client for other registries: credentials, redirects, the address guard, pauses and messages."""
 
 import concurrent.futures
+import os
 import ssl
 
 import pytest
 
+from harness.cluster import ROOT
 from harness.proxy import Proxy
 from harness.registry import ok
-from harness.run import run, wait_for
+from harness.run import Failed, run, wait_for
 from harness.upstream import Cache, Remote, basic, registry_error
 
 pytestmark = pytest.mark.asan
@@ -296,11 +298,11 @@ def test_another_packhouse_accepts_the_login(cluster, user):
     assert "the login was rejected" in cache.test(package="app", tag="v1")["message"]
 
 
-def self_signed(directory, name):
+def self_signed(directory, name, subject="test"):
     """A server's TLS context, and its certificate as text."""
     certificate, key = directory / "crt", directory / "key"
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-        "-subj", "/CN=test", "-addext", f"subjectAltName={name}", "-keyout", key, "-out", certificate)
+        "-subj", f"/CN={subject}", "-addext", f"subjectAltName={name}", "-keyout", key, "-out", certificate)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
     return tls, certificate.read_text()
@@ -344,6 +346,34 @@ def test_ca_certificate_applies_only_to_its_remote(cluster, upstream, tmp_path):
                        Cache(cluster, wrong_name, ca_certificate=other_certificate)):
         assert "certificate" in untrusting.test()["message"]
     assert not secure.requests and not wrong_name.requests
+
+
+def test_ca_certificate_does_not_apply_to_the_proxy(cluster, proxy, upstream, tmp_path):
+    proxy_tls, proxy_certificate = self_signed(tmp_path, "IP:127.0.0.1", "proxy")
+    tls, certificate = self_signed(tmp_path, "DNS:registry.test")
+    url, trusted = f"https://registry.test:{upstream.storage(tls=tls).bind[1]}", cluster.dir / "trusted.crt"
+    trusted.write_text(certificate)
+    with Proxy(tls=proxy_tls) as secure:
+        cluster.restart("gateway-1", flags=[f"--gateway.outgoing_proxy={secure.url}",
+                                            f"--gateway.outgoing_ca={trusted}"])
+        try:
+            result = Cache(cluster, None, url=url, ca_certificate=proxy_certificate).test()
+            assert not result["ok"] and "certificate" in result["message"] and not secure.seen
+            trusted.write_text(proxy_certificate)
+            assert Cache(cluster, None, url=url, ca_certificate=certificate).test()["ok"]
+        finally:
+            cluster.restart("gateway-1", flags=[f"--gateway.outgoing_proxy={proxy.url}", "--gateway.outgoing_ca="])
+
+
+def test_import_prints_the_proxy_error_while_it_waits(cluster, proxy, upstream, user, tmp_path, monkeypatch):
+    upstream.put_image("acme/app", "v1")
+    (tmp_path / "sleep").symlink_to("/bin/true")
+    monkeypatch.setattr(proxy, "authorization", "another password")
+    with pytest.raises(Failed) as failed:
+        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"http://localhost:{upstream.bind[1]}/acme/app",
+            "--to", user.login, env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    waits = [line for line in failed.value.output.splitlines() if "resuming at" in line]
+    assert waits and all("status 407" in line for line in waits)
 
 
 def test_guard_resolves_names_before_it_uses_the_proxy(cluster, proxy, upstream, tmp_path):

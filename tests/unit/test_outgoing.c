@@ -254,6 +254,25 @@ static void connections_are_shared_only_under_the_same_guard(void)
 	assert_int_equal(connections, before + 1);
 }
 
+/* libcurl resolves localhost to 127.0.0.1, which is allowed, and to ::1, which is not. */
+static void outage_is_not_reported_as_a_refusal(void)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET,
+				      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof(address);
+	int fd = socket(AF_INET, SOCK_STREAM, 0); /* reserves a port without listening */
+	const char *stopped;
+
+	assert_int_equal(bind(fd, (struct sockaddr *)&address, len), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
+	stopped = arena_printf(arena, "http://localhost:%d/", ntohs(address.sin_port));
+	assert_int_equal(SEND(.url = stopped), ERR_UNAVAILABLE);
+	assert_int_equal(r->failure, OUTGOING_UNREACHABLE);
+	assert_int_equal(SEND(.url = stopped, .networks = ""), ERR_UNAVAILABLE);
+	assert_int_equal(r->failure, OUTGOING_REFUSED);
+	close(fd);
+}
+
 static void invalid_requests_are_not_sent(void)
 {
 	static const char *const headers[] = {"X-A: b\r\nX-C: d", NULL};
@@ -418,6 +437,7 @@ int main(void)
 		TEST(truncated_response_is_an_error),
 		TEST(timeouts_and_cancellation),
 		TEST(connections_are_shared_only_under_the_same_guard),
+		TEST(outage_is_not_reported_as_a_refusal),
 		TEST(invalid_requests_are_not_sent),
 		TEST(streamed_request_body),
 		TEST(locations_and_origins),
