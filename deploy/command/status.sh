@@ -230,11 +230,13 @@ inspect_remotes() {
 	while IFS=$'\t' read -r what help; do
 		report_hint "$what" "$help"
 	done < <(api_seconds=5 && api_get_all admin/remotes 2>/dev/null && jq -r '
-		map(select(.disabled or (.active and (.status.state != "ok" or .status.failing > 0)))) |
+		map(select(.disabled or (.active and (.status.state != "ok" or
+			.status.failing + .status.conflicts > 0)))) |
 		(sort_by(.mode, -.id)[:10][] | ["the remote \(.id) of \(.owner.login) (\(.mode), \(.url)) " +
 			if .disabled then "is disabled, because its creator lost access"
 			elif .status.state != "ok" then "is failing: \(.status.message // .status.state)"
-			else "has failing packages: \(.status.failing)" end,
+			elif .status.failing > 0 then "has failing packages: \(.status.failing)"
+			else "has conflicting tags: \(.status.conflicts)" end,
 			"see `packhouse remote show \(.owner.login) \(.id)`"]),
 		(select(length > 10) | ["more failing remotes: \(length - 10)", "see `packhouse remote list`"]) |
 		@tsv' <<<"$answer")

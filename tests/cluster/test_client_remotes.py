@@ -103,14 +103,37 @@ def test_settings_and_login(packhouse, owner, upstream):
     assert f"the remote 0 of {owner.org} was not found" in packhouse.error("remote", "show", owner.org, 0)
 
 
-def test_status_names_a_failing_remote(cluster, packhouse, owner, upstream):
+def test_status_names_failing_remotes_and_conflicts(cluster, packhouse, owner, upstream):
+    push(owner, f"{owner.login}/app", "1")
+    upstream.put_image(f"{owner.login}/app", "1")
+    rule = (owner.login, packhouse.json("remote", "add", owner.login, "--push", f"{upstream.url}/{owner.login}",
+                                        "--login", "-", stdin=f"{upstream.username}:{upstream.password}")["id"])
+    packhouse("remote", "run", *rule, "--wait")
+    assert re.search(r"^Conflicts: +1$", packhouse("remote", "show", *rule), flags=re.M)
+    assert re.search(r"FAILING +CONFLICTS.*\n.* ok +0 +0 +1\b", packhouse("remote", "list"))
     cache = packhouse.json("remote", "add", owner.org, "--cache", upstream.url)
     upstream.fault(status=500)
     assert "500" in packhouse.error("remote", "test", owner.org, cache["id"], "app")
     status = subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, "status"], capture_output=True, text=True,
                             timeout=300, check=False)
     assert f"the remote {cache['id']} of {owner.org} (cache, {upstream.url}) is failing: " in status.stdout
+    assert f"(push, {upstream.url}/{owner.login}) has conflicting tags: 1" in status.stdout
+    packhouse("remote", "remove", *rule, "--yes")
     packhouse("remote", "remove", owner.org, cache["id"], "--yes")
+
+
+def test_run_reports_typos(packhouse, owner, upstream):
+    rule = (owner.org, packhouse.json("remote", "add", owner.org, "--push", upstream.url, "--login", "-",
+                                      stdin=f"{upstream.username}:{upstream.password}")["id"])
+    empty = packhouse.attempt("remote", "run", *rule, "--wait")
+    assert empty.returncode == 0 and "no packages match" in empty.stderr
+    for wait in ((), ("--wait",)):
+        assert "not found at the rule's source: ap" in packhouse.error("remote", "run", *rule, "ap", *wait)
+    packhouse("remote", "update", *rule, "--active", "off")
+    assert "--active on" in packhouse.error("remote", "run", *rule)
+    assert "use --login none" in packhouse.error("remote", "update", *rule, "--url", f"{upstream.url}/other",
+                                                 "--token-url", upstream.url)
+    packhouse("remote", "remove", *rule, "--yes")
 
 
 def test_run_waits_and_reports_failures(packhouse, owner, upstream):
@@ -124,9 +147,13 @@ def test_run_waits_and_reports_failures(packhouse, owner, upstream):
     packhouse("remote", "run", *rule, "app", "--wait")
     assert tags_of(packhouse, f"{owner.org}/app") == {"1": digest}
 
+    with upstream.fault("_catalog", status=200, body=b"<html>"):
+        assert "(package discovery)" in packhouse.attempt("remote", "run", *rule, "--wait").stdout
+    packhouse("remote", "test", *rule)
+
     upstream.fault("/tags/list", status=500)
     assert "1 package failed" in packhouse.error("remote", "run", *rule, "app", "--wait")
-    assert [one["name"] for one in packhouse.json("remote", "packages", *rule, "--state", "failing")] == ["app"]
+    assert [one["name"] for one in packhouse.json("remote", "packages", *rule, "--state", "failing")] == ["*", "app"]
     packhouse("remote", "remove", *rule, "--yes")
     packhouse("remote", "remove", owner.login, export["id"], "--yes")
     assert tags_of(packhouse, f"{owner.org}/app") == {"1": digest}

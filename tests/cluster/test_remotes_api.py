@@ -72,7 +72,8 @@ def test_create_update_list_and_delete(org):
                    "default_path": "library", "username": "bot", "has_password": True, "password": "absent",
                    "packages": ["*"], "max_age": 300, "keep_days": 30, "max_size": None, "tags": "absent"})
     assert cache["status"] == {"state": "ok", "message": None, "succeeded_at": None, "rests_until": None,
-                               "rate_limit_remaining": None, "quota_full": False, "waiting": 0, "failing": 0}
+                               "rate_limit_remaining": None, "quota_full": False, "waiting": 0, "failing": 0,
+                               "conflicts": 0}
     assert org.owner.get(path) == cache and org.owner.get(org.remotes) == [cache]
 
     changed = ok(org.patch(path, max_age="1h", keep_days=None, max_size=1 << 40, packages="alpine,grafana/*"), 200)

@@ -162,6 +162,7 @@ def test_tag_that_someone_else_set_is_a_conflict(cluster, upstream, mode):
     for image in (images["changed"], images["pruned"], foreign):
         rule.source.delete("app", image)
     assert rule.run()["app"]["conflicts"] == ["changed", "taken"]
+    assert rule.status()["conflicts"] == 2
     wait_for("the gauge", lambda: cluster.metrics("metadb")["packhouse_keeper_remote_tags_conflicting"] >= 2)
     assert rule.target.tags("app") == {"taken", "only-there", "equal", "moved", "changed", "kept"}
     assert rule.target.digest("app", "moved") == moved.digest
@@ -308,6 +309,19 @@ def test_push_rule_follows_a_renamed_package(cluster, upstream):
     ok(rule.owner.ask("POST", f"orgs/{rule.org}/packages/container/app/rename", {"name": "app2"}), 200)
     wait_for("the tag moves", lambda: (rule.there.tags("app"), rule.there.tags("app2")) == (set(), {"v1"}))
     assert not upstream.seen(pattern=f"{rule.org}/secret")
+    assert list(rule.run()) == ["app2"]
+
+
+def test_push_rule_without_prune_forgets_a_package_that_cannot_be_restored(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", interval=0)
+    for name in ("deleted", "old"):
+        rule.here.put_image(name, "v1")
+    rule.run()
+    ok(rule.owner.ask("DELETE", f"orgs/{rule.org}/packages/container/deleted"), 204)
+    ok(rule.owner.ask("POST", f"orgs/{rule.org}/packages/container/old/rename", {"name": "new"}), 200)
+    wait_for("the job is deleted", lambda: list(rule.run()) == ["deleted", "new"])
+    assert not cluster.query("SELECT FROM rule_tag WHERE remote_id = %s AND name = 'old'", rule.id)
+    assert rule.there.tags("old") == {"v1"}
 
 
 def test_rule_stops_when_its_creator_is_no_longer_an_owner(cluster, upstream):

@@ -181,7 +181,8 @@ static void show_remote(const json_t *remote)
 			    COLUMN("Paused until", "status.rests_until"),
 			    COLUMN("Requests left", "status.rate_limit_remaining"),
 			    COLUMN("Waiting", "status.waiting"),
-			    COLUMN("Failing", "status.failing")));
+			    COLUMN("Failing", "status.failing"),
+			    COLUMN("Conflicts", "status.conflicts")));
 }
 
 void remote_list(void)
@@ -193,6 +194,7 @@ void remote_list(void)
 			  COLUMN("MODE", "mode"), COLUMN("URL", "url"),
 			  {"STATE", "", remote_state}, COLUMN("WAITING", "status.waiting"),
 			  COLUMN("FAILING", "status.failing"),
+			  COLUMN("CONFLICTS", "status.conflicts"),
 			  COLUMN("MESSAGE", "status.message")));
 }
 
@@ -342,12 +344,17 @@ void remote_test(void)
 	     or_else(string_at(result, "message"), text_at(result, "state")));
 }
 
+static const char *as_job_name(const json_t *name)
+{
+	return equal(as_text(name), "*") ? "(package discovery)" : as_text(name);
+}
+
 static void show_packages(const json_t *packages)
 {
 	show_list(packages,
-		  COLUMNS(COLUMN("PACKAGE", "name"), COLUMN("STATE", "state"),
-			  COLUMN("COPIED-TAGS", "copied_tags"),
-			  {"COPIED-SIZE", "copied_size", as_size},
+		  COLUMNS({"PACKAGE", "name", as_job_name}, COLUMN("STATE", "state"),
+			  COLUMN("TAG-UPDATES", "copied_tags"),
+			  {"TRANSFERRED", "copied_size", as_size},
 			  {"LAST-SUCCESS", "succeeded_at", as_time_or_never},
 			  COLUMN("CONFLICTS", "conflicts"), COLUMN("MESSAGE", "message")));
 }
@@ -380,6 +387,21 @@ static json_t *selected_packages(const char *path, const json_t *names)
 		if (is_among(names, string_at(one, "name")))
 			json_array_append(selected, one);
 	return selected;
+}
+
+/* A rule has no job for a name that its source does not have. */
+static void require_packages(const json_t *names, const json_t *packages)
+{
+	json_t *known = pack("[]"), *unknown = pack("[]"), *one;
+	size_t i;
+
+	json_array_foreach(packages, i, one)
+		json_array_append(known, json_object_get(one, "name"));
+	json_array_foreach(names, i, one)
+		if (!is_among(known, json_string_value(one)))
+			json_array_append(unknown, one);
+	if (json_array_size(unknown) > 0)
+		fail("not found at the rule's source: %s", as_enumeration(unknown));
 }
 
 /* Polls until the remote has no pending work. Failed packages do not count as pending. */
@@ -419,6 +441,8 @@ void remote_run(void)
 		return;
 	}
 	if (option("--wait") == NULL) {
+		if (names != NULL)
+			require_packages(names, selected_packages(path, names));
 		show_result(
 			result,
 			"started a run; `packhouse remote packages %s %s` shows its progress",
@@ -428,6 +452,11 @@ void remote_run(void)
 	wait_for_remote(path, deadline);
 	result = selected_packages(path, names);
 	show_packages(result);
+	require_packages(names, result);
+	if (json_array_size(result) == 0)
+		notice("packhouse: warning: no packages match the rule. Check its URL and "
+		       "--packages; if the source has no catalog, name the packages without "
+		       "wildcards");
 	/* A package has a message until a run succeeds, also while it is retried. */
 	json_array_foreach(result, i, one)
 		failed += string_at(one, "message") != NULL;

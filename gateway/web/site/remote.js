@@ -3,7 +3,7 @@ import {ago, badge, el, table} from "./core.js";
 
 /** Whether a remote needs attention. @param {Api.Remote} remote */
 export function isFailing({active, disabled, status}) {
-	return disabled || (active && (status.state !== "ok" || status.failing > 0 || status.quota_full));
+	return disabled || (active && (status.state !== "ok" || status.failing + status.conflicts > 0 || status.quota_full));
 }
 
 /** @param {Api.Remote} remote */
@@ -13,6 +13,7 @@ export function statusBadge({active, disabled, status}) {
 	if (status.state !== "ok") return badge(stateName(status.state), status.state === "limited" ? "warning" : "danger", "warning");
 	if (status.quota_full) return badge(texts.quotaFull, "warning", "warning");
 	if (status.failing > 0) return badge(texts.failing(status.failing), "danger", "warning");
+	if (status.conflicts > 0) return badge(texts.conflicts(status.conflicts), "warning", "warning");
 	return status.succeeded_at === null ? badge(texts.unused) : badge(stateName("ok"), "good", "done");
 }
 

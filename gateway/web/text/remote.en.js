@@ -15,4 +15,5 @@ const texts = {
 	quotaFull: "Quota full",
 	unused: "Not used yet",
 	failing: (/** @type {number} */ n) => `${plural(n, "package", "packages")} failing`,
+	conflicts: (/** @type {number} */ n) => plural(n, "conflict", "conflicts"),
 };

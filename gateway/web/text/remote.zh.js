@@ -15,4 +15,5 @@ const texts = {
 	quotaFull: "配额已满",
 	unused: "尚未使用",
 	failing: (/** @type {number} */ n) => `${n} 个软件包失败`,
+	conflicts: (/** @type {number} */ n) => `${n} 个冲突`,
 };

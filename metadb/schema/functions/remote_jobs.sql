@@ -18,12 +18,14 @@ CREATE OR REPLACE FUNCTION remote_job_state(j remote_job) RETURNS text LANGUAGE 
 $$;
 
 -- `waiting` includes running jobs. A job that is being retried counts as waiting, not as failing.
-CREATE OR REPLACE FUNCTION remote_job_counts(p_remote_id bigint, OUT waiting bigint, OUT failing bigint)
+CREATE OR REPLACE FUNCTION remote_job_counts(p_remote_id bigint, OUT waiting bigint, OUT failing bigint,
+	OUT conflicts bigint)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	SELECT count(*) FILTER (WHERE remote_job_state(j) IN ('waiting', 'running')),
 		count(*) FILTER (WHERE remote_job_state(j) = 'failing')
 	INTO waiting, failing FROM remote_job j WHERE j.remote_id = p_remote_id AND j.due_at IS NOT NULL;
+	conflicts := (SELECT count(*) FROM rule_tag t WHERE t.remote_id = p_remote_id AND t.conflict);
 END $$;
 
 -- One page of jobs as a JSON array, and the number of matches. The job that finds packages is listed as "*" unless it
@@ -240,6 +242,22 @@ BEGIN
 	RETURN FOUND;
 END $$;
 
+-- Whether a push rule no longer needs the job of a package that is gone. It keeps tags that are still to be pruned,
+-- and those of a package that can be restored, which would otherwise become conflicts.
+CREATE OR REPLACE FUNCTION rule_job_obsolete(j remote_job) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	r remote := (SELECT l FROM remote l WHERE l.id = j.remote_id);
+BEGIN
+	IF r.mode <> 3 OR j.name = '' OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
+		AND p.name = j.name AND p.deleted_at IS NULL) THEN
+		RETURN false;
+	END IF;
+	RETURN NOT EXISTS (SELECT FROM rule_tag t WHERE t.remote_id = r.id AND t.name = j.name)
+		OR NOT (r.prune OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
+			AND p.name = j.name AND p.deleted_at IS NOT NULL AND NOT p.emptied
+			AND p.published_at IS NOT NULL));
+END $$;
+
 -- Ends a run and schedules the next one. p_stamp: the job's stamp when the run began, if it has completed a comparison.
 -- p_failure: why the run failed as a whole. An interrupted job is due again at once. A cache abandons an image after
 -- five failures, since a client's request fetches a missing layer anyway.
@@ -275,6 +293,11 @@ BEGIN
 		j.message := left(p_failure, 500);
 	ELSE
 		next_tag := (SELECT min(t.due_at) FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name);
+		IF next_tag IS NULL AND j.stamp = p_stamp AND rule_job_obsolete(j) THEN
+			DELETE FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name;
+			DELETE FROM remote_job l WHERE l.remote_id = p_remote_id AND l.lease = p_lease;
+			RETURN;
+		END IF;
 		j.due_at := least(j.compare_at, CASE WHEN next_tag < now() THEN now() ELSE next_tag END);
 		j.tries := 0;
 		j.message := (SELECT t.reference || ': ' || t.message FROM rule_tag t WHERE t.remote_id = j.remote_id

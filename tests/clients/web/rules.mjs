@@ -23,8 +23,9 @@ await tests({
 				await page.fill("#run-packages", `app ${BROKEN.join(", ")}`);
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("text=The run is queued");
-				await page.locator("main", {hasText: /appConflicts: v1Done1 tag.*status 403.*Failing/}).waitFor(); // the page polls
+				await page.locator("main", {hasText: /appConflicts: v1Done1 tag update.*status 403.*Failing/}).waitFor(); // the page polls
 				assert.deepEqual(await layoutFaults(page), []);
+				assert.match(await words(page, ".config"), /Every 3,?600 seconds\s+Deleted tags\s+Kept at the target\s+Conflicting tags\s+Kept and reported/);
 				await page.click("text=Next page");
 				await page.waitForSelector("tbody >> text=broken39");
 				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Status]", "done")]);
