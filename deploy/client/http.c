@@ -257,26 +257,6 @@ static const char *field_error(const json_t *error)
 	return format("%s: %s", or_else(label, field), message);
 }
 
-/* Replaces advice that names API fields with the equivalent options. */
-static const char *with_options(const char *text)
-{
-	static const char *const phrases[][2] = {
-		{"url, token_url, auth or ca_certificate",
-		 "--url, --token-url, --auth or --ca"},
-		{"the login, set it to null", "the login, use --login none"},
-		{"set active to true", "run `packhouse remote update OWNER ID --active on`"},
-	};
-
-	for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
-		const char *found = strstr(text, phrases[i][0]);
-
-		if (found != NULL)
-			text = format("%.*s%s%s", (int)(found - text), text, phrases[i][1],
-				      found + strlen(phrases[i][0]));
-	}
-	return text;
-}
-
 static const char *error_message(const struct response *r)
 {
 	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
@@ -307,7 +287,7 @@ void http_check(const struct response *r)
 	if (r->status == 403 && c->dir != NULL && !c->is_local_admin)
 		set_hint("To act as the site administrator, put PACKHOUSE_TOKEN= before the "
 			 "command.");
-	fail("%s (%ld)", with_options(error_message(r)), r->status);
+	fail("%s (%ld)", error_message(r), r->status);
 }
 
 json_t *http_result(const struct response *r)

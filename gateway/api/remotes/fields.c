@@ -201,9 +201,10 @@ static int read_login(struct form *f)
 	if (username != NULL && password == NULL && (!stored || given(f, "password")))
 		return REJECT(f, "password", "is required with a username");
 	if (username != NULL && password == NULL && destination_changed(f))
-		return REJECT(f, "password",
-			      "must be sent again when url, token_url, auth or ca_certificate "
-			      "changes. To remove the login, set it to null");
+		return REJECT(
+			f, "password",
+			"must be sent again when url, token_url, auth or ca_certificate "
+			"changes. To remove the login, set it to null, or use --login none");
 	if (auth != NULL && strcmp(auth, "aws") == 0) {
 		if (username == NULL)
 			return REJECT(
