@@ -419,13 +419,9 @@ static void run_in_task(void **state)
 	arena_free(arena);
 }
 
-#define TEST(f)                                                  \
-	{                                                        \
-#		f, run_in_task, NULL, NULL, &(struct test_case) \
-		{                                                \
-			.run = f                                 \
-		}                                                \
-	}
+/* clang-format off */
+#define TEST(f) {#f, run_in_task, NULL, NULL, &(struct test_case){.run = (f)}}
+/* clang-format on */
 
 int main(void)
 {
