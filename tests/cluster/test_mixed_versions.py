@@ -32,7 +32,8 @@ def cluster(start_cluster):
         patch.setattr(openapi, "check", lambda *_: None)  # the current schema does not apply to released gateways
         with patch.context() as start:
             start.setattr(harness.cluster, "ROOT", pathlib.Path(RELEASED))
-            unknown = {"database.stall_timeout": None, "cluster.peer_timeout": None}  # to the releases
+            unknown = dict.fromkeys(  # to the releases
+                ["database.stall_timeout", "cluster.peer_timeout", "gateway.cache_size"])
             made = start_cluster(storage=3, gateways=2, template=False, settings=unknown,
                                  build_dir=f"{RELEASED}/build/release")
         yield made
