@@ -275,7 +275,8 @@ int api_remote_run(struct request *rq)
 		return reply_api_error(
 			rq, 409,
 			"The remote is disabled because its creator lost access or its account "
-			"is suspended. Check its URL, then set active to true (--active on) to take it over");
+			"is suspended. Check its URL, then set active to true (--active on) "
+			"to take it over");
 	if (remote.mode == REMOTE_CACHE)
 		rc = await_remote_cache_expire(rq->worker->metadb, remote.id, names, count);
 	if (rc == 0)
