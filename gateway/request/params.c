@@ -161,9 +161,13 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 			const json_t *said)
 {
 	const json_t *items = json_object_get(schema, "items");
+	const json_t *by_default = json_object_get(schema, "default");
 	json_t *one;
 	size_t i;
 
+	if (json_is_null(said) && json_is_array(by_default) && json_array_size(by_default) == 0)
+		return api_json_refuse(rq, RESOURCE, name, "missing_field",
+				       "must not be null. Use [] for an empty list");
 	json_array_foreach(said, i, one) {
 		json_t *taken = params_take(items, one);
 

@@ -105,6 +105,21 @@ def test_head_of_a_tag_prefetches_the_selected_platforms(cluster, upstream):
             assert cache.owner.registry().pull_image(f"{cache.org}/app", image.digest) == (image.manifest, image.layers)
 
 
+def test_previous_image_is_served_by_digest_after_an_interrupted_prefetch(cluster, upstream):
+    old = upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, max_age=0, prefetch=["linux/amd64"])
+    ok(get(cache, "app/manifests/v1", method="HEAD"), 200)
+    wait_for("the job did not end", lambda: jobs(cache) == [])
+    new = upstream.put_image("app", "v1")
+    with upstream.fault(new.layer_digests[0], status=503):
+        ok(get(cache, "app/manifests/v1", method="HEAD"), 200)
+        with upstream.fault("/v2/", status=503):
+            assert ok(get(cache, "app/manifests/v1"), 200).headers["Docker-Content-Digest"] == new.digest
+            ok(get(cache, f"app/blobs/{new.layer_digests[0]}"), 503)
+            [previous] = cache.owner.get(rest(cache, "/versions?tagged=false"))
+            assert cache.owner.registry().pull_image(f"{cache.org}/app", previous["name"]) == (old.manifest, old.layers)
+
+
 def test_missing_child_does_not_stop_the_prefetch_of_others(cluster, upstream):
     lost, kept = upstream.put_index("app", "v1").children
     cache = Cache(cluster, upstream, prefetch=["linux/amd64", "linux/arm64"])

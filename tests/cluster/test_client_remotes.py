@@ -58,10 +58,16 @@ def test_cache_with_its_organization_and_mirror(cluster, packhouse, admin, upstr
     assert f"{upstream.url}/library/app" in packhouse("package", "view", f"{org}/library/app")
 
     assert re.search(r"B \(\S+ \S+ not cached\)", packhouse("version", "list", f"{org}/library/app"))
-    upstream.put_index("library/app", "2")
+    index = upstream.put_index("library/app", "2")
     ok(user.registry().manifest(f"{org}/app", "2"), 200)
     assert re.search(r"index +not cached", packhouse("version", "list", f"{org}/library/app"))
-    shown = packhouse("remote", "update", *remote, "--prefetch", "linux/s390x", "--prefetch", "linux/arm/v7")
+    user.registry().pull_image(f"{org}/app", index.children[0].digest)
+    assert re.search(r"index .*1 of 2 platforms not cached", packhouse("version", "list", f"{org}/library/app"))
+    assert "1 of 2 platforms not cached" in packhouse("version", "view", f"{org}/library/app", "2")
+    user.registry().pull_image(f"{org}/app", index.children[1].digest)
+    assert "not cached" not in packhouse("version", "view", f"{org}/library/app", "2")
+    shown = packhouse("remote", "update", *remote, "--prefetch", "linux/s390x",
+                      "--prefetch", "linux/arm/v7, linux/s390x")
     assert re.search(r"^Used size: +\d.*\nPrefetch: +linux/s390x, ?linux/arm/v7$", shown, flags=re.M)
     assert packhouse.json("remote", "update", *remote, "--prefetch", "none")["prefetch"] == []
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1}), 200)

@@ -46,6 +46,23 @@ static const struct {
 	{"--allow-private-network", "allow_private_network", SWITCH},
 };
 
+/* Splits each value at commas and spaces, as the web UI does. */
+static json_t *split_values(const json_t *values)
+{
+	json_t *list = pack("[]"), *value;
+	size_t i;
+
+	json_array_foreach(values, i, value)
+		for (const char *text = json_string_value(value); *text != '\0';) {
+			size_t len = strcspn(text, ", ");
+
+			if (len > 0)
+				json_array_append(list, pack("s%", text, len));
+			text += len > 0 ? len : 1;
+		}
+	return list;
+}
+
 /* Returns NULL if the option was not given. */
 static json_t *setting_value(size_t i)
 {
@@ -54,8 +71,11 @@ static json_t *setting_value(size_t i)
 
 	if (SETTINGS[i].kind == LIST_OR_NONE && equal(text, "none"))
 		return pack("[]");
-	if (SETTINGS[i].kind == LIST || SETTINGS[i].kind == LIST_OR_NONE)
-		return option_list(name);
+	if (SETTINGS[i].kind == LIST || SETTINGS[i].kind == LIST_OR_NONE) {
+		json_t *list = option_list(name);
+
+		return list == NULL || SETTINGS[i].kind == LIST ? list : split_values(list);
+	}
 	if (text == NULL)
 		return NULL;
 	if (SETTINGS[i].kind == SWITCH) {

@@ -8,7 +8,7 @@
 #define TAGS	"metadata.container.tags"
 #define IDS_MAX 1000 /* in one request for bulk deletion */
 
-static const char *version_size(const json_t *version)
+static const char *stored_size(const json_t *version)
 {
 	const json_t *stored = member(version, "compressed_size"),
 		     *missing = member(version, "missing_size");
@@ -20,19 +20,73 @@ static const char *version_size(const json_t *version)
 	return as_size(stored);
 }
 
+static const char *version_size(const json_t *version)
+{
+	const char *note = string_at(version, "platform_note");
+
+	return note != NULL ? format("%s, %s", stored_size(version), note)
+			    : stored_size(version);
+}
+
+/* A version's `platforms` are only the stored ones; the contents of an index list all. */
+static void add_platform_note(const char *package, json_t *version)
+{
+	size_t total = 0, absent = 0, i;
+	struct response r = http_send(
+		"GET",
+		format("%s/versions/%s/contents", package, encoded(text_at(version, "id"))),
+		NULL, NULL);
+	json_t *children, *child;
+
+	if (r.status == 404) /* it was just evicted */
+		return;
+	children = member(http_result(&r), "manifests");
+	json_array_foreach(children, i, child)
+		if (json_is_object(member(child, "platform"))) {
+			total++;
+			absent += json_is_null(member(child, "kind"));
+		}
+	if (absent > 0)
+		json_object_set(
+			version, "platform_note",
+			pack("s", format("%zu of %zu platforms not cached", absent, total)));
+}
+
+/* Marks the indexes of a cache that are partly stored. */
+static void add_platform_notes(const char *package, json_t *versions)
+{
+	const json_t *details = NULL;
+	json_t *version;
+	size_t i;
+
+	if (option("--json") != NULL || option("--deleted") != NULL)
+		return;
+	json_array_foreach(versions, i, version) {
+		if (!equal(string_at(version, "kind"), "index") ||
+		    json_array_size(member(version, "platforms")) == 0)
+			continue;
+		if (details == NULL)
+			details = get(package);
+		if (json_is_object(member(details, "remote")))
+			add_platform_note(package, version);
+	}
+}
+
 void version_list(void)
 {
 	bool deleted = option("--deleted") != NULL;
-	const char *path = format("%s/versions", package_path(operand(0)));
+	const char *package = package_path(operand(0)), *path = format("%s/versions", package);
+	json_t *versions;
 
 	path = with_query(path, "state", deleted ? "deleted" : NULL);
 	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
-	show_list(get_all(path),
-		  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
-			  COLUMN("KIND", "kind"), {"SIZE", "", version_size},
-			  COLUMN(deleted ? "DELETED" : "PUSHED",
-				 deleted ? "deleted_at" : "created_at"),
-			  COLUMN("TAGS", TAGS)));
+	versions = get_all(path);
+	add_platform_notes(package, versions);
+	show_list(versions, COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
+				    COLUMN("KIND", "kind"), {"SIZE", "", version_size},
+				    COLUMN(deleted ? "DELETED" : "PUSHED",
+					   deleted ? "deleted_at" : "created_at"),
+				    COLUMN("TAGS", TAGS)));
 }
 
 static const char *as_platforms(const json_t *platforms)
@@ -54,10 +108,13 @@ void version_view(void)
 {
 	const char *package = operand(0);
 	const char *version = operand(1) != NULL ? operand(1) : split_version(&package);
+	json_t *found;
 
 	if (version == NULL)
 		usage_error("VERSION is missing");
-	show_fields(find_version(package, version, false),
+	found = find_version(package, version, false);
+	add_platform_notes(package_path(package), pack("[O]", found));
+	show_fields(found,
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
 			    COLUMN("Kind", "kind"), COLUMN("Media type", "media_type"),
 			    {"Platforms", "platforms", as_platforms},

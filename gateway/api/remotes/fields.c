@@ -276,19 +276,66 @@ static bool platform_valid(const char *text)
 	return false;
 }
 
+/*
+ * The OCI image specification refers to Go's GOOS and GOARCH values. WebAssembly images also
+ * use "wasi", "wasip2" and "wasm32".
+ */
+static const char SYSTEMS[] =
+	" aix android darwin dragonfly freebsd hurd illumos ios js linux "
+	"nacl netbsd openbsd plan9 solaris wasi wasip1 wasip2 windows zos ";
+static const char ARCHITECTURES[] =
+	" 386 amd64 amd64p32 arm arm64 arm64be armbe loong64 mips mips64 mips64le mips64p32 "
+	"mips64p32le mipsle ppc ppc64 ppc64le riscv riscv64 s390 s390x sparc sparc64 wasm "
+	"wasm32 ";
+
+static int check_platform(struct form *f, size_t i, const char *text)
+{
+	struct arena *arena = f->rq->arena;
+	const char *os, *arch, *hint = "Use a GOARCH value such as amd64 or arm64";
+
+	if (!platform_valid(text))
+		return REJECT(f, "prefetch",
+			      "prefetch[%zu] must be one lowercase platform such as "
+			      "linux/amd64 or linux/arm/v7",
+			      i);
+	os = arena_printf(arena, "%.*s", (int)strcspn(text, "/"), text);
+	text += strlen(os) + 1;
+	arch = arena_printf(arena, "%.*s", (int)strcspn(text, "/"), text);
+	if (strstr(SYSTEMS, arena_printf(arena, " %s ", os)) == NULL)
+		return REJECT(f, "prefetch",
+			      "prefetch[%zu] has the unknown operating system %s. Use a GOOS "
+			      "value such as linux or windows",
+			      i, os);
+	if (strstr(ARCHITECTURES, arena_printf(arena, " %s ", arch)) != NULL)
+		return 0;
+	if (strcmp(arch, "x86_64") == 0)
+		hint = "Did you mean amd64?";
+	else if (strcmp(arch, "aarch64") == 0)
+		hint = "Did you mean arm64?";
+	return REJECT(f, "prefetch", "prefetch[%zu] has the unknown architecture %s. %s", i,
+		      arch, hint);
+}
+
+static void drop_duplicates(json_t *list)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		for (size_t k = json_array_size(list) - 1; k > i; k--)
+			if (json_equal(json_array_get(list, i), json_array_get(list, k)))
+				json_array_remove(list, k);
+}
+
 static int read_prefetch(struct form *f)
 {
 	json_t *list = json_object_get(f->body, "prefetch"), *one;
+	int status;
 	size_t i;
 
 	if (json_array_size(list) > PLATFORMS_MAX)
 		return REJECT(f, "prefetch", "must have at most %d platforms", PLATFORMS_MAX);
 	json_array_foreach(list, i, one)
-		if (!platform_valid(json_string_value(one)))
-			return REJECT(f, "prefetch",
-				      "prefetch[%zu] must be one lowercase platform such as "
-				      "linux/amd64 or linux/arm/v7",
-				      i);
+		if ((status = check_platform(f, i, json_string_value(one))) != 0)
+			return status;
+	drop_duplicates(list);
 	return 0;
 }
 
