@@ -1,3 +1,4 @@
+-- The job queue of remotes, and the state of replication rules.
 CREATE TABLE remote_job (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,
