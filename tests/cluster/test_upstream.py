@@ -365,6 +365,7 @@ def test_ca_certificate_does_not_apply_to_the_proxy(cluster, proxy, upstream, tm
             cluster.restart("gateway-1", flags=[f"--gateway.outgoing_proxy={proxy.url}", "--gateway.outgoing_ca="])
 
 
+@pytest.mark.slow
 def test_import_prints_the_proxy_error_while_it_waits(cluster, proxy, upstream, user, tmp_path, monkeypatch):
     upstream.put_image("acme/app", "v1")
     (tmp_path / "sleep").symlink_to("/bin/true")
