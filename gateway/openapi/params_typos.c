@@ -131,6 +131,10 @@ static void match_mistaken(const struct search *s, const struct level *at, struc
 	json_t *schema, *one;
 	size_t i;
 
+	/* A typo of a field is the better explanation. */
+	json_object_foreach(at->fields, field, schema)
+		if (distance_to(m->name, field) <= 1)
+			return;
 	json_object_foreach(at->fields, field, schema) {
 		json_array_foreach(json_object_get(mistaken, field), i, one) {
 			const char *pattern = normalize(json_string_value(one), buffer);
