@@ -110,6 +110,7 @@ def test_settings_and_login(packhouse, owner, upstream):
 
 
 def test_status_names_failing_remotes_and_conflicts(cluster, packhouse, owner, upstream):
+    cluster.query("UPDATE remote SET active = false RETURNING id")  # status lists only ten, and other tests leave some
     push(owner, f"{owner.login}/app", "1")
     upstream.put_image(f"{owner.login}/app", "1")
     rule = (owner.login, packhouse.json("remote", "add", owner.login, "--push", f"{upstream.url}/{owner.login}",
