@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import itertools
+import pathlib
 import signal
 
 import pytest
@@ -22,13 +23,13 @@ ERR_UNAVAILABLE = -1001
 
 
 @pytest.fixture(scope="module")
-def points():
+def failpoint_directory():
     with contextlib.closing(Failpoints()) as made:
         yield made
 
 
 @pytest.fixture(scope="module")
-def cluster(start_cluster, points):  # pylint: disable=unused-argument # it must exist first
+def cluster(start_cluster, failpoint_directory):  # pylint: disable=unused-argument # it must exist first
     made = start_cluster(storage=3, gateways=2, workers=1, settings={
         "gateway.remote_networks": "127.0.0.1", "buffers.budget": BUDGET, "gateway.drain_timeout": "5m",
         "gateway.manifest_max": "128K"})
@@ -36,6 +37,13 @@ def cluster(start_cluster, points):  # pylint: disable=unused-argument # it must
     status, findings = check(made)
     assert status == 0, findings
     made.stop()
+
+
+@pytest.fixture
+def points(cluster, failpoint_directory):
+    if "-DPACKHOUSE_FAILPOINTS" not in pathlib.Path(cluster.build_dir, "compile_commands.json").read_text("utf-8"):
+        pytest.skip("this build has no failpoints")
+    return failpoint_directory
 
 
 def revive(cluster):
@@ -76,6 +84,7 @@ def test_other_gateway_continues_the_fill_from_the_recorded_byte(cluster, upstre
     assert layer.pull(1) == "hit"
 
 
+@pytest.mark.asan
 def test_fill_that_died_before_its_commit_needs_no_further_request(cluster, upstream, points):
     layer = CachedLayer(cluster, upstream, MIB)
     points.set("gateway.append.done", "crash once")
