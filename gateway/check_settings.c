@@ -10,6 +10,7 @@
 #include "proto/settings/check.h"
 #include "proto/settings/settings.h"
 #include "proto/wire/wire.h"
+#include "storage/bucket/config.h"
 
 /* Report a problem with the file that `key` names; `why` may begin with its path. */
 static void blame(const char *key, const char *path, const char *why)
@@ -112,6 +113,7 @@ void gateway_check_settings(void)
 			       "as https://ui.example.org");
 	check_certificate();
 	check_ca();
+	bucket_check_settings();
 	check_listeners();
 	settings_check_pidfile();
 }

@@ -4,7 +4,7 @@ packhouse_library(packhouse_base
 	base/address.c base/arena.c base/cidr.c base/crc32c.c base/err.c base/log.c base/log_json.c base/metrics.c base/peer_key.c base/pem.c
 	base/spelling.c base/plain_text.c base/siphash.c base/utf8.c base/uuid.c
 	compute/compute.c
-	settings/args.c settings/check.c settings/forms.c settings/load.c settings/process.c settings/settings.c
+	settings/args.c settings/check.c settings/forms.c settings/forms_bucket.c settings/load.c settings/process.c settings/settings.c
 	settings/value.c
 	LINK PkgConfig::LIBEVENT PkgConfig::ZMQ Threads::Threads)
 

@@ -13,6 +13,11 @@ packhouse_library(packhouse_storage_client
 	client/read_link.c client/reader.c client/rpc.c client/write_link.c
 	LINK packhouse_wire)
 
+# The client of an S3-compatible bucket, for gateway workers and keepers.
+packhouse_library(packhouse_bucket
+	bucket/config.c
+	LINK packhouse_outgoing packhouse_json packhouse_model PkgConfig::EXPAT PkgConfig::CRYPTO)
+
 # The storage daemon.
 packhouse_program(packhouse-storage
 	daemon/announce.c daemon/check_settings.c daemon/epoch.c daemon/fence.c daemon/keyring.c daemon/local_reads.c

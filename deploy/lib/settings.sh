@@ -71,7 +71,7 @@ check_settings() {
 		check_setting_name "$key" "$from"
 		[[ ${setting[$key]} != *[$'\n\r']* ]] || die "$from $key: the value must be a single line"
 		case $key in
-		gateway.tls_certificate | gateway.tls_key | gateway.outgoing_ca)
+		gateway.tls_certificate | gateway.tls_key | gateway.outgoing_ca | bucket.ca | bucket.credentials_file | bucket.token_file)
 			# shellcheck disable=SC2004 # no index but a key; the programs run in the cluster's folder
 			[ ! -f "$dir/${setting[$key]}" ] || setting[$key]=$dir/${setting[$key]}
 			[ -z "${setting[$key]}" ] || check_file "$from $key=${setting[$key]}" "${setting[$key]}"

@@ -25,6 +25,8 @@ setting_form form_text, form_path, form_level, form_log_format, form_database, f
 	form_secret, form_names, form_host, form_hosts, form_endpoint, form_endpoint_if_any,
 	form_endpoints, form_listeners, form_peer_host, form_keys, form_url, form_origins,
 	form_networks, form_proxy, form_no_proxy;
+setting_form form_bucket_url, form_bucket_endpoint, form_bucket_region, form_bucket_mode,
+	form_bucket_addressing, form_bucket_credentials, form_bucket_redirect;
 
 /* The programs whose code reads a setting; tests/lint/check_settings.py verifies that. */
 enum setting_readers {

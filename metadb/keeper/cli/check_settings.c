@@ -7,6 +7,7 @@
 #include "metadb/pg/url.h"
 #include "proto/settings/check.h"
 #include "proto/settings/settings.h"
+#include "storage/bucket/config.h"
 
 static void check_daemons(void)
 {
@@ -48,6 +49,7 @@ void keeper_check_settings(void)
 	metadb_check_url();
 	check_daemons();
 	check_keys();
+	bucket_check_settings();
 	l[count++] = settings_listener_of("keeper.bind", settings()->keeper_bind);
 	if (*open_bind != '\0')
 		l[count++] = settings_listener_of("keeper.open_bind", open_bind);

@@ -1,0 +1,29 @@
+/*
+ * The `bucket.*` settings that need interpretation. Read the others from settings().
+ *
+ * Settings are constant in a process. An operator changes the mode with a rolling restart, so
+ * processes in different modes run side by side.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+enum bucket_mode {
+	BUCKET_NONE, /* bucket.url is empty */
+	BUCKET_COPY,
+	BUCKET_TIER,
+	BUCKET_PRIMARY,
+	BUCKET_DRAIN,
+};
+
+enum bucket_redirect { BUCKET_REDIRECT_NEVER, BUCKET_REDIRECT_COLD, BUCKET_REDIRECT_ALL };
+
+/* The configured mode, whatever bucket.read_only is. Its name is settings()->bucket_mode. */
+enum bucket_mode bucket_mode(void);
+/* Whether there is a bucket and bucket.read_only is off. */
+bool bucket_writable(void);
+/* BUCKET_REDIRECT_NEVER if there is no bucket. */
+enum bucket_redirect bucket_redirect(void);
+
+/* Reports contradictory settings and unusable files; for the `check` of settings_load(). */
+void bucket_check_settings(void);
