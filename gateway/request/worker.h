@@ -28,6 +28,8 @@ struct thread_pool;
 struct outgoing;
 struct issuer_keys;
 struct issuer_places;
+struct bucket;
+struct object_usage;
 
 struct worker {
 	struct loop *loop;
@@ -44,6 +46,8 @@ struct worker {
 	struct issuer_keys *issuer_keys;
 	struct issuer_places *issuer_places;
 	struct store_client *store;
+	struct bucket *bucket;		   /* NULL: bucket.url is empty */
+	struct object_usage *object_usage; /* likewise */
 	struct bad_copy_reports
 		*bad_copies; /* bad and missing copies, to be reported to the keeper */
 	struct download_counter *downloads;
