@@ -13,6 +13,7 @@ sys.path.insert(0, str(HERE))
 sys.dont_write_bytecode = True
 
 from harness import nginx, openapi  # noqa: E402
+from harness.bucket import open_store  # noqa: E402
 from harness.chunk_cache import damaging_caches  # noqa: E402
 from harness.cluster import DEPLOYED, Cluster  # noqa: E402
 from harness.upstream import Upstream  # noqa: E402
@@ -69,7 +70,14 @@ def pytest_runtest_makereport(item):
 
 
 @pytest.fixture(scope="session")
-def start_cluster(request):
+def start_store():
+    """start_store("mock"), "minio" or "garage" starts an S3 store with an empty bucket; all end with the session."""
+    with contextlib.ExitStack() as ends:
+        yield lambda kind="mock", **options: ends.enter_context(contextlib.closing(open_store(kind, **options)))
+
+
+@pytest.fixture(scope="session")
+def start_cluster(request, start_store):
     """start_cluster(storage=1, set={…}) starts one more cluster; all end with the session.
 
     The folders of a session with a failed test are kept, for their logs.
