@@ -16,10 +16,24 @@ publicUrl: ""
 # Packhouse settings, such as gateway.blob_max: 20Gi. Use any name or alias listed in settings.md in the manual.
 settings: {}
 
+bucket: # stores layers in an S3-compatible bucket; see bucket.md in the manual
+  url: "" # s3://NAME or s3://NAME/PREFIX; the bucket must exist
+  endpoint: "" # such as https://s3.example.org; default: Amazon S3
+  region: "" # default: us-east-1
+  mode: copy # copy, tier, primary or drain
+  credentials: file # file uses existingSecret; web_identity, container and instance use a role
+  existingSecret: "" # a Secret whose `credentials` has the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…
+  caSecret: "" # a Secret whose ca.crt signed the endpoint's certificate
+  redirect: never # cold or all: clients download those layers from the bucket
+
+serviceAccount:
+  annotations: {} # for the accounts of gateways, keepers and backups, such as eks.amazonaws.com/role-arn
+
 storage:
   replicas: 3 # the number of storage daemons, each with its own volume
   size: 50Gi # of each volume; can be increased later
   storageClassName: "" # default: the cluster's default class
+  ephemeral: false # true: an emptyDir of that size replaces each volume; requires bucket.mode primary
   zones: [] # zone names; each zone gets `replicas` daemons. Choose them before installation
   zoneLabel: topology.kubernetes.io/zone # the node label that holds the zone; "" allows any node
   spread: preferred # preferred: separate nodes if possible; required: at most one daemon per node
@@ -144,6 +158,7 @@ backup: # scheduled database dumps, on a separate volume
   enabled: false
   schedule: "0 3 * * *"
   keep: 7 # days to keep dumps; deleted layers stay on disk one day longer than this, so that every dump can be restored
+  toBucket: false # also uploads each dump to the bucket
   size: 20Gi
   storageClassName: ""
   image: "" # needs a pg_dump at least as new as the server; default: database.embedded.image

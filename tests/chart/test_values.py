@@ -16,7 +16,8 @@ ROUTE = ("gateway-api", "--set=tls.secretName=tls")
 WORKLOADS = {"gateway": "Deployment", "keeper": "Deployment", "storage": "StatefulSet"}
 # Values that the first chart did not have. `helm upgrade --reuse-values` from that chart leaves them undefined.
 ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes", "extraVolumeMounts", "encryption",
-         "backendTls", "nodePort", "loadBalancerIP", "preflight", "updateStrategy"}
+         "backendTls", "nodePort", "loadBalancerIP", "preflight", "updateStrategy", "bucket", "serviceAccount",
+         "ephemeral", "toBucket"}
 
 
 def objects_with(**values):

@@ -1,4 +1,4 @@
-{{/* A ServiceAccount and its Role: (dict "root" $ "component" "keeper" "rules" LIST), optionally with "annotations" */}}
+{{/* A ServiceAccount: (dict "root" $ "component" "keeper"), optionally with "annotations", and with the "rules" of its Role */}}
 {{- define "packhouse.account" -}}
 {{- $name := printf "%s-%s" (include "packhouse.name" .root) .component }}
 {{- $metadata := printf "name: %s\nlabels:%s" $name (include "packhouse.labels" . | nindent 2) }}
@@ -7,6 +7,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {{- $metadata | nindent 2 }}
 automountServiceAccountToken: false
+{{- if .rules }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -22,4 +23,5 @@ metadata: {{- $metadata | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
 - {kind: ServiceAccount, name: {{ $name }}}
+{{- end }}
 {{- end }}

@@ -9,6 +9,11 @@ cluster.daemons: use the chart value storage.replicas instead
 {{- if .Values.backup.enabled }}
 keeper.trash_window: use the chart value backup.keep instead, so that deleted layers are retained longer than dumps
 {{- end }}
+{{- range list "url" "endpoint" "region" "mode" "credentials" "redirect" }}
+bucket.{{ . }}: use the chart value bucket.{{ . }} instead
+{{- end }}
+bucket.credentials_file: use the chart value bucket.existingSecret instead
+bucket.ca: use the chart value bucket.caSecret instead
 keeper.storage_pods: use the chart value storage.updateStrategy instead
 gateway.cache_dir: use the chart value gateway.cacheVolume instead, or set gateway.cache_size to 0 to turn the cache off
 gateway.drain_delay: use the chart value gateway.drainDelay instead
@@ -39,6 +44,7 @@ gateway.workers: use the chart value gateway.workers instead
 
 {{/*
 Renders the flags as YAML list items, or nothing: (dict "root" $ "reader" "gateway"), optionally with a "pattern" that keys must match.
+With "bucket", it renders only the settings of the bucket, which it otherwise omits.
 Rejects a setting that would prevent the programs from starting. An alias is replaced by its key, so both render identically.
 */}}
 {{- define "packhouse.settings" -}}
@@ -55,7 +61,7 @@ Rejects a setting that would prevent the programs from starting. An alias is rep
 {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end -}}
 {{- $row := get $table $key | splitList " " -}}
 {{- include "packhouse.checkNumber" (dict "name" $name "text" (toString $value) "row" $row) -}}
-{{- if and (first $row | splitList "," | has $.reader) (regexMatch ($.pattern | default "") $key) -}}
+{{- if and (first $row | splitList "," | has $.reader) (regexMatch ($.pattern | default "") $key) (eq (hasPrefix "bucket." $key) ($.bucket | default false)) -}}
 {{- $_ := set $flags $key (printf "--%s=%v" $key $value) -}}
 {{- end -}}
 {{- end -}}

@@ -1,10 +1,14 @@
-{{/* (dict "root" $ "component" … "values" .Values.backup "container" FIELDS), optionally with "affinity" */}}
+{{/* (dict "root" $ "component" … "values" .Values.backup "container" FIELDS "upload" COMMAND), optionally with "affinity" */}}
 {{- define "packhouse.backupPod" -}}
 {{- $ := .root }}
 {{- $name := include "packhouse.name" $ }}
 {{- include "packhouse.podSecurity" . }}
+{{- if .values.toBucket }}
+{{ include "packhouse.useAccount" (dict "root" $ "component" "backup") }}
+{{- end }}
 automountServiceAccountToken: false
-containers:
+{{- $dumpsFirst := and .values.toBucket (eq .component "backup") }}
+{{ if $dumpsFirst }}initContainers{{ else }}containers{{ end }}:
 - name: backup
   image: {{ .values.image | default $.Values.database.embedded.image }}
   imagePullPolicy: {{ $.Values.image.pullPolicy }}
@@ -19,12 +23,32 @@ containers:
   - {name: script, mountPath: /usr/local/bin/backup, subPath: backup, readOnly: true}
   {{- with include "packhouse.databaseMount" $ }}{{ . | nindent 2 }}{{ end }}
   {{- with .values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- if .values.toBucket }}
+{{- if $dumpsFirst }}
+containers:
+{{- end }}
+- name: bucket
+  {{- include "packhouse.container" $ | nindent 2 }}
+  command: {{ toJson .upload }}
+  {{- include "packhouse.smallResources" $ | nindent 2 }}
+  env:
+  - {name: DAYS, value: {{ .values.keep | quote }}}
+  {{- include "packhouse.databaseUrl" $ | nindent 2 }}
+  {{- include "packhouse.bucketEnv" (dict "root" $ "reader" "keeper") | nindent 2 }}
+  {{- with .values.extraEnv }}{{ toYaml . | nindent 2 }}{{ end }}
+  volumeMounts:
+  - {name: backup, mountPath: /backup}
+  {{- with include "packhouse.databaseMount" $ }}{{ . | nindent 2 }}{{ end }}
+  {{- with include "packhouse.bucketMount" $ }}{{ trim . | nindent 2 }}{{ end }}
+  {{- with .values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}
 volumes:
 - name: backup
   persistentVolumeClaim: {claimName: {{ $name }}-backup}
 - name: script
   configMap: {name: {{ $name }}-backup, defaultMode: 365} # 0555
 {{- with include "packhouse.databaseVolume" $ }}{{ . | nindent 0 }}{{ end }}
+{{- if .values.toBucket }}{{ include "packhouse.bucketVolume" $ }}{{ end }}
 {{- with .values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}
 
@@ -60,6 +84,7 @@ data:
 {{- $tools := dict "root" $ "component" "backup-tools" "values" .Values.backup "annotations" (dict "checksum/script" (.Files.Get "backup.sh" | sha256sum)) }}
 {{- $resources := dict "requests" (dict "cpu" "10m" "memory" "32Mi") "limits" (dig "resources" "limits" dict .Values.backup) }}
 {{- $_ := set $tools "container" (dict "command" (list "sleep" "2147483647") "resources" $resources) }}
+{{- $_ := set $tools "upload" $tools.container.command }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -80,6 +105,7 @@ spec:
 {{- $_ := set $who "affinity" (deepCopy (.Values.backup.affinity | default dict)) }}
 {{- include "packhouse.addAffinity" (dict "to" $who.affinity "kind" "podAffinity" "when" "required" "term" (include "packhouse.nodesOf" $tools | fromYaml)) }}
 {{- $_ := set $who "container" (dict "command" (list "backup") "args" (list "dump") "resources" .Values.backup.resources) }}
+{{- $_ := set $who "upload" (list "sh" "-c" (.Files.Get "backup-upload.sh")) }}
 apiVersion: batch/{{ ternary "v1" "v1beta1" (semverCompare ">=1.21-0" .Capabilities.KubeVersion.Version) }}
 kind: CronJob
 metadata:

@@ -59,6 +59,7 @@ spec:
     {{- include "packhouse.podMetadata" $who | nindent 4 }}
     spec:
       {{- include "packhouse.podSecurity" $who | nindent 6 }}
+      {{- if include "packhouse.hasAccounts" . }}{{ include "packhouse.useAccount" $who | nindent 6 }}{{ end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ add $delay $drain 10 }}
       topologySpreadConstraints:
@@ -104,6 +105,7 @@ spec:
         {{- include "packhouse.databaseUrl" . | nindent 8 }}
         {{- with include "packhouse.encryptionEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingEnv" . }}{{ . | nindent 8 }}{{ end }}
+        {{- with include "packhouse.bucketEnv" (dict "root" $ "reader" "gateway") }}{{ . | nindent 8 }}{{ end }}
         {{- with .Values.gateway.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         ports:
         - {name: users, containerPort: 5000, protocol: TCP}
@@ -124,6 +126,7 @@ spec:
         {{- with include "packhouse.encryptionMount" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.databaseMount" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingMount" . }}{{ . | nindent 8 }}{{ end }}
+        {{- with include "packhouse.bucketMount" . }}{{ trim . | nindent 8 }}{{ end }}
         {{- with .Values.gateway.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
       - {name: keys, emptyDir: {medium: Memory}}
@@ -136,6 +139,7 @@ spec:
       {{- with include "packhouse.encryptionVolume" . }}{{ . | nindent 6 }}{{ end }}
       {{- with include "packhouse.databaseVolume" . }}{{ . | nindent 6 }}{{ end }}
       {{- with include "packhouse.outgoingVolume" . }}{{ . | nindent 6 }}{{ end }}
+      {{- with include "packhouse.bucketVolume" . }}{{ trim . | nindent 6 }}{{ end }}
       {{- with .Values.gateway.extraVolumes }}{{ toYaml . | nindent 6 }}{{ end }}
 {{- if $scaled }}
 ---

@@ -30,10 +30,7 @@ spec:
     {{- include "packhouse.podMetadata" $who | nindent 4 }}
     spec:
       {{- include "packhouse.podSecurity" $who | nindent 6 }}
-      {{- if $rollout }}
-      serviceAccountName: {{ $name }}-keeper
-      serviceAccount: {{ $name }}-keeper # Kubernetes fills in this alias; unless Helm manages it, a rollback cannot unset the account
-      {{- end }}
+      {{- if or $rollout (include "packhouse.hasAccounts" .) }}{{ include "packhouse.useAccount" $who | nindent 6 }}{{ end }}
       automountServiceAccountToken: {{ $rollout }}
       initContainers: {{- include "packhouse.migrate" $who | nindent 6 }}
       containers:
@@ -58,6 +55,9 @@ spec:
         {{- if .Values.backup.enabled }}
         - --keeper.trash_window={{ add 1 .Values.backup.keep }}d # longer than the oldest dump is kept
         {{- end }}
+        {{- if and .Values.storage.ephemeral (not (hasKey .Values.settings "keeper.replace_after")) }}
+        - --keeper.replace_after=10s # a new pod always has an empty disk
+        {{- end }}
         {{- with include "packhouse.settings" (dict "root" $ "reader" "keeper") }}
         {{- . | nindent 8 }}
         {{- end }}
@@ -68,6 +68,7 @@ spec:
         {{- include "packhouse.databaseUrl" . | nindent 8 }}
         {{- with include "packhouse.encryptionEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingEnv" . }}{{ . | nindent 8 }}{{ end }}
+        {{- with include "packhouse.bucketEnv" (dict "root" $ "reader" "keeper") }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.keys" . }}
         - {name: PACKHOUSE_CLUSTER_KEY_FILE, value: /etc/packhouse/keys/keeper.key}
         {{- . | nindent 8 }}
@@ -83,7 +84,7 @@ spec:
           timeoutSeconds: 3
         resources: {{- toYaml .Values.keeper.resources | nindent 10 }}
         {{- $keys := include "packhouse.clusterSecret" . }}
-        {{- if or $keys (include "packhouse.encryptionSecret" .) .Values.database.caSecret .Values.outgoing.caSecret .Values.keeper.forgesSecret .Values.keeper.extraVolumes }}
+        {{- if or $keys (include "packhouse.encryptionSecret" .) (include "packhouse.bucketSecrets" .) .Values.database.caSecret .Values.outgoing.caSecret .Values.keeper.forgesSecret .Values.keeper.extraVolumes }}
         volumeMounts:
         {{- if $keys }}
         - {name: keys, mountPath: /etc/packhouse/keys, readOnly: true}
@@ -94,6 +95,7 @@ spec:
         {{- with include "packhouse.encryptionMount" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.databaseMount" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingMount" . }}{{ . | nindent 8 }}{{ end }}
+        {{- with include "packhouse.bucketMount" . }}{{ trim . | nindent 8 }}{{ end }}
         {{- with .Values.keeper.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
       {{- with $keys }}
@@ -107,5 +109,6 @@ spec:
       {{- with include "packhouse.encryptionVolume" . }}{{ . | nindent 6 }}{{ end }}
       {{- with include "packhouse.databaseVolume" . }}{{ . | nindent 6 }}{{ end }}
       {{- with include "packhouse.outgoingVolume" . }}{{ . | nindent 6 }}{{ end }}
+      {{- with include "packhouse.bucketVolume" . }}{{ trim . | nindent 6 }}{{ end }}
       {{- with .Values.keeper.extraVolumes }}{{ toYaml . | nindent 6 }}{{ end }}
       {{- end }}

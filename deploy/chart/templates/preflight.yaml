@@ -85,6 +85,13 @@ env:
 {{- range $name, $source := $sources }}{{ $volumes = append $volumes (set $source "name" (printf "%s-%s" $component $name)) }}{{ end }}
 {{- range $container.volumeMounts }}{{ $_ := set . "name" (printf "%s-%s" $component .name) }}{{ end }}
 {{- $containers = append $containers (merge $container (include "packhouse.smallResources" $ | fromYaml)) }}
+{{- /* A role cannot be tested here, because it is bound to a ServiceAccount that may not exist yet. */}}
+{{- if and (eq $component "keeper") (include "packhouse.bucketUrl" $) }}
+{{- if eq ($.Values.bucket.credentials | default "file") "file" }}
+{{- $test := dict "name" "bucket" "command" (list "packhouse-metadb" "bucket" "test") }}
+{{- $containers = append $containers (merge $test (omit $container "args")) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- include "packhouse.preflightJob" (dict "root" $ "name" "preflight" "values" .Values.gateway "containers" $containers "volumes" $volumes) }}
 {{- if not .Values.database.existingSecret }}

@@ -5,7 +5,7 @@
   (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "verbs" (list "list"))
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "delete") "resourceNames" (include "packhouse.daemons" . | splitList ",")) }}
-{{- include "packhouse.account" (dict "root" $ "component" "keeper" "rules" $rules) }}
+{{- include "packhouse.account" (dict "root" $ "component" "keeper" "rules" $rules "annotations" (.Values.serviceAccount | default dict).annotations) }}
 
 {{- $sets := list }}
 {{- range $set, $_ := include "packhouse.storageSets" . | fromJson }}

@@ -6,6 +6,9 @@
 {{- if and (deepEqual $ours (pick (.metadata.labels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component")) (not (hasKey (include "packhouse.storageSets" $ | fromJson) .metadata.name)) }}
 {{- fail (printf "these values would remove the storage daemons of %s: restore the previous fullnameOverride and storage.zones, or run `packhouse-metadb nodes remove` for its daemons and delete that StatefulSet first" .metadata.name) }}
 {{- end }}
+{{- if and (hasKey (include "packhouse.storageSets" $ | fromJson) .metadata.name) (ne (empty .spec.volumeClaimTemplates) ($.Values.storage.ephemeral | default false)) }}
+{{- fail (printf "storage.ephemeral cannot change while the StatefulSet %s exists: run `packhouse-metadb bucket wait` in mode primary, then delete that StatefulSet" .metadata.name) }}
+{{- end }}
 {{- end }}
 # The headless Service that a StatefulSet requires. No client connects to it.
 apiVersion: v1
@@ -19,7 +22,7 @@ spec:
   ports:
   - {name: private, port: 9090, targetPort: private, protocol: TCP}
 {{- range $set, $zone := include "packhouse.storageSets" . | fromJson }}
-{{- range $i := until (int $.Values.storage.replicas) }}
+{{- range $i := until (ternary 0 (int $.Values.storage.replicas) ($.Values.storage.ephemeral | default false)) }}
 ---
 # The chart creates the claims so that they can be resized: a StatefulSet's claim template is immutable.
 apiVersion: v1
@@ -122,9 +125,14 @@ spec:
         volumeMounts:
         - {name: data, mountPath: /data}
         {{- with $.Values.storage.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
-      {{- with $.Values.storage.extraVolumes }}
+      {{- $volumes := $.Values.storage.extraVolumes | default list }}
+      {{- if $.Values.storage.ephemeral }}
+      {{- $volumes = prepend $volumes (dict "name" "data" "emptyDir" (dict "sizeLimit" $.Values.storage.size)) }}
+      {{- end }}
+      {{- with $volumes }}
       volumes: {{- toYaml . | nindent 6 }}
       {{- end }}
+  {{- if not $.Values.storage.ephemeral }}
   volumeClaimTemplates:
   - apiVersion: v1
     kind: PersistentVolumeClaim
@@ -132,4 +140,5 @@ spec:
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: 1Gi}}
+  {{- end }}
 {{- end }}

@@ -1,0 +1,16 @@
+# Uploads the newest dump in /backup to the bucket, and deletes the dumps there that are older than $DAYS days.
+# shellcheck shell=sh
+set -eu
+cd "${1:-/backup}"
+dump=$(printf '%s\n' packhouse-2*Z.dump | sort | tail -n 1)
+
+# A dump is only useful if the bucket also has its layers. Status 1 reports lost layers, which waiting cannot fix.
+packhouse-metadb bucket wait || incomplete=$?
+packhouse-metadb bucket put "$dump" "$dump"
+[ -z "${incomplete-}" ] || exit "$incomplete"
+
+oldest=packhouse-$(date -u -d "$((DAYS * 24 - 1)) hours ago" +%Y-%m-%dT%H%M%SZ).dump
+names=$(packhouse-metadb bucket list)
+echo "$names" | awk -v oldest="$oldest" -v newest="$dump" \
+	'$1 ~ /^packhouse-2[0-9-]*T[0-9]*Z\.dump$/ && $1 < oldest && $1 != newest { print $1 }' |
+	xargs -r -n 1 packhouse-metadb bucket delete

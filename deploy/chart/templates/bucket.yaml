@@ -1,0 +1,31 @@
+{{- $bucket := .Values.bucket | default dict }}
+{{- if $bucket.url }}
+{{- if and (eq ($bucket.credentials | default "file") "file") (not $bucket.existingSecret) }}
+{{- fail "bucket.existingSecret must name a Secret with the key `credentials`; to use a role instead, set bucket.credentials" }}
+{{- end }}
+{{- else }}
+{{- range $name, $_ := .Values.settings }}
+{{- if hasPrefix "bucket." $name }}{{ fail (printf "settings: %s requires the chart value bucket.url" $name) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if .Values.storage.ephemeral }}
+{{- if not (and $bucket.url (eq ($bucket.mode | default "copy") "primary")) }}
+{{- fail "storage.ephemeral requires bucket.url and bucket.mode primary: in any other mode, layers are lost with the pods" }}
+{{- end }}
+{{- if has (get .Values.settings "bucket.read_only" | toString | lower) (list "true" "yes" "on" "1") }}
+{{- fail "storage.ephemeral cannot be combined with bucket.read_only, which keeps new layers only on the pods' disks" }}
+{{- end }}
+{{- end }}
+{{- if and .Values.backup.toBucket (not (and $bucket.url .Values.backup.enabled)) }}
+{{- fail "backup.toBucket requires backup.enabled and bucket.url" }}
+{{- end }}
+{{- if include "packhouse.hasAccounts" . }}
+{{- /* Each component has its own account, because only the keepers may delete pods. With OnDelete, rollout.yaml has theirs. */}}
+{{- $components := list "gateway" }}
+{{- if ne (include "packhouse.updateStrategy" .) "OnDelete" }}{{ $components = append $components "keeper" }}{{ end }}
+{{- if .Values.backup.toBucket }}{{ $components = append $components "backup" }}{{ end }}
+{{- range $components }}
+---
+{{ include "packhouse.account" (dict "root" $ "component" . "annotations" ($.Values.serviceAccount | default dict).annotations) }}
+{{- end }}
+{{- end }}

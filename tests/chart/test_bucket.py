@@ -1,0 +1,82 @@
+"""The values for a bucket: its settings and Secrets, service accounts, ephemeral storage and uploaded dumps."""
+
+import pytest
+
+from test_chart import check_objects, find, objects_of, render, render_error
+from test_values import HELM, objects_with, pod_spec
+
+KEYS = {"url": "s3://layers/prod", "endpoint": "https://s3.example.org", "existingSecret": "keys", "caSecret": "ca"}
+URL = ("bucket.url=s3://layers", "bucket.existingSecret=keys")
+
+
+def bucket_variables(container):
+    return {variable["name"].removeprefix("PACKHOUSE_BUCKET_"): variable["value"] for variable in container["env"]
+            if variable["name"].startswith("PACKHOUSE_BUCKET_")}
+
+
+def test_every_container_that_uses_the_bucket_has_its_settings_and_secrets():
+    objects = objects_with(bucket=KEYS, settings={"bucket.addressing": "path", "bucket.read_only": False},
+                           backup={"enabled": True, "toBucket": True}, secrets={"create": False})
+    check_objects(objects)
+    for kind, name, wanted in (("Deployment", "gateway", "gateway"), ("Deployment", "keeper", "keeper"),
+                               ("Deployment", "backup", "bucket"), ("CronJob", "backup", "bucket"),
+                               ("Job", "preflight", "bucket")):
+        pod = pod_spec(objects, kind, name)
+        [container] = [one for one in pod["containers"] if one["name"] == wanted]
+        assert bucket_variables(container) == {
+            "URL": "s3://layers/prod", "ENDPOINT": "https://s3.example.org", "MODE": "copy", "CREDENTIALS": "file",
+            "REDIRECT": "never", "ADDRESSING": "path", "READ_ONLY": "false", "CA": "/etc/packhouse/bucket-ca/ca.crt",
+            "CREDENTIALS_FILE": "/etc/packhouse/bucket/credentials"}
+        secrets = {volume["name"]: volume.get("secret", {}).get("secretName") for volume in pod["volumes"]}
+        mounted = {mount["mountPath"]: secrets[mount["name"]] for mount in container["volumeMounts"]}
+        assert (mounted["/etc/packhouse/bucket"], mounted["/etc/packhouse/bucket-ca"]) == ("keys", "ca")
+    assert container["command"] == ["packhouse-metadb", "bucket", "test"] and "args" not in container
+    assert [one["name"] for one in pod_spec(objects, "CronJob", "backup")["initContainers"]] == ["backup"]
+
+
+def test_enabling_a_bucket_restarts_neither_storage_daemons_nor_postgresql():
+    before, after = objects_with(), objects_with(bucket=KEYS)
+    for name in ("packhouse-storage", "packhouse-database"):
+        assert find(after, "StatefulSet", name) == find(before, "StatefulSet", name)
+
+
+@pytest.mark.parametrize("strategy", ["OnDelete", "RollingUpdate"])
+def test_annotated_accounts_give_no_kubernetes_permissions_to_gateways_or_backups(strategy):
+    objects = objects_of(render(HELM, "bucket", f"--set=storage.updateStrategy={strategy}"))
+    for kind, name in (("Deployment", "gateway"), ("Deployment", "keeper"), ("CronJob", "backup")):
+        account = find(objects, "ServiceAccount", pod_spec(objects, kind, name)["serviceAccountName"])
+        assert "eks.amazonaws.com/role-arn" in account["metadata"]["annotations"]
+    bound = {subject["name"] for thing in objects if thing["kind"] == "RoleBinding" for subject in thing["subjects"]}
+    assert not bound & {"packhouse-gateway", "packhouse-backup"}
+    assert "serviceAccountName" not in pod_spec(objects, "StatefulSet", "storage")
+
+
+def test_ephemeral_storage_has_no_claims_and_a_bounded_cache():
+    objects = objects_of(render(HELM, "bucket"))
+    assert [thing["metadata"]["name"] for thing in objects if thing["kind"] == "PersistentVolumeClaim"] == [
+        "packhouse-backup"]
+    assert "volumeClaimTemplates" not in find(objects, "StatefulSet", "packhouse-storage")["spec"]
+    assert pod_spec(objects, "StatefulSet", "storage")["volumes"] == [
+        {"name": "data", "emptyDir": {"sizeLimit": "100Gi"}}]
+    [keeper] = pod_spec(objects, "Deployment", "keeper")["containers"]
+    assert "--keeper.replace_after=10s" in keeper["args"]
+    assert bucket_variables(keeper)["CACHE_SIZE"] == f"{50 << 20}Ki"
+
+    objects = objects_of(render(HELM, "bucket", r"--set=settings.bucket\.cache_size=1G,settings.keeper\.replace_after=1m"))
+    [keeper] = pod_spec(objects, "Deployment", "keeper")["containers"]
+    assert [flag for flag in keeper["args"] if "replace_after" in flag] == ["--keeper.replace_after=1m"]
+    assert bucket_variables(keeper)["CACHE_SIZE"] == "1G"
+
+
+@pytest.mark.parametrize("values, message", [
+    (("storage.ephemeral=true",), "requires bucket.url and bucket.mode primary"),
+    ((*URL, "bucket.mode=tier", "storage.ephemeral=true"), "requires bucket.url and bucket.mode primary"),
+    ((*URL, "bucket.mode=primary", "storage.ephemeral=true", r"settings.bucket\.read_only=true"), "bucket.read_only"),
+    (("backup.enabled=true", "backup.toBucket=true"), "requires backup.enabled and bucket.url"),
+    (("bucket.url=s3://layers",), "bucket.existingSecret must name a Secret"),
+    (("bucket.url=https://layers",), "/bucket/url"),
+    ((*URL, "bucket.mode=cache"), "/bucket/mode"),
+    ((*URL, r"settings.bucket\.mode=tier"), "use the chart value bucket.mode"),
+    ((r"settings.bucket\.tasks=8",), "requires the chart value bucket.url")])
+def test_invalid_values_are_rejected(values, message):
+    assert message in render_error(*values)
