@@ -57,31 +57,26 @@ const PAGES = {
 	"/admin/audit-log": given.admin,
 };
 
-/** The texts of others that the world has: they must stand there as they were written, and nothing more. */
-async function unharmed(page) {
+/** Asserts the page's language and that hostile texts are escaped. Returns its layout and accessibility faults. */
+async function pageFaults(page, language) {
+	assert.equal(await page.getAttribute("html", "lang"), language);
 	assert.equal(await page.evaluate(() => window.harmed), undefined);
 	assert.equal(await page.locator("main img, main script, main iframe, main [href^='javascript']").count(), 0);
+	return layoutFaults(page);
 }
 
 await tests({
-	async "pages are accessible, fit the window and escape hostile texts"() {
+	async "pages are accessible on a phone, in the dark theme and in Chinese"() {
 		const faults = [];
-		for (const [width, colorScheme, locale, who] of [
-			[1280, "light", "en", login],
-			[1280, "light", "en", given.admin],
-			[360, "dark", "zh-CN", login],
-			[360, "dark", "zh-CN", given.admin],
-		])
+		for (const who of [login, given.admin])
 			await open(
 				async page => {
 					for (const address of Object.keys(PAGES).filter(one => (PAGES[one] ?? login) === who)) {
 						await go(page, address);
-						assert.equal(await page.getAttribute("html", "lang"), locale.slice(0, 2));
-						faults.push(...(await layoutFaults(page)));
-						await unharmed(page);
+						faults.push(...(await pageFaults(page, "zh")));
 					}
 				},
-				{login: who, viewport: {width, height: 800}, colorScheme, locale},
+				{login: who, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
 			);
 		assert.deepEqual(faults, []);
 	},
@@ -128,7 +123,8 @@ await tests({
 		);
 	},
 
-	async "pages stay within their size and request budgets"() {
+	async "pages are accessible on a desktop, and stay within their size and request budgets"() {
+		const faults = [];
 		for (const who of [null, login, given.admin])
 			await open(
 				async (page, requests, context) => {
@@ -176,10 +172,12 @@ await tests({
 								.filter(one => !window.fetched.includes(one)),
 						);
 						assert.deepEqual(unused, [], address);
+						faults.push(...(await pageFaults(page, "en")));
 					}
 				},
 				{login: who},
 			);
+		assert.deepEqual(faults, []);
 	},
 
 	async "the version page is reachable from the list on a phone"() {
