@@ -52,9 +52,9 @@ class Patcher(Client):
 
 def unreached(points):
     """Places do not move here, and keys stay: test_moves.py and test_key_rotation.py have those points.
-    Reads are local, so the chunk cache is unused: see test_chunk_cache_stalls.py."""
-    return [name for name in names()
-            if not name.startswith(("keeper.moves.", "storage.key.", "gateway.cache.")) and not points.is_reached(name)]
+    Reads are local, so the chunk cache is unused: see test_chunk_cache_stalls.py. There is no bucket."""
+    elsewhere = ("keeper.moves.", "storage.key.", "gateway.cache.", "bucket.")
+    return [name for name in names() if not name.startswith(elsewhere) and not points.is_reached(name)]
 
 
 def arm(points, *which):
