@@ -10,7 +10,7 @@ import time
 import pytest
 
 from harness.cable import Cable, may_lay
-from harness.load import Load
+from harness.load import Load, Resting
 from harness.whole import assert_mended, number, wait_for_gateways
 
 TAKES_LONG = True
@@ -48,7 +48,7 @@ def live_on(cluster, load, **wanted):
 
 
 def test_a_stopped_daemon(cluster, user):
-    with Load(user, clients=2, largest=256 << 10) as load:
+    with Load(user, clients=2, largest=256 << 10, kind=Resting) as load:
         load.await_more(pushed=3)
         cluster.kill("storage-1", signal.SIGSTOP)
         try:
@@ -73,7 +73,7 @@ def test_who_lets_other_machines_in_has_keys(cluster, cable):
 def test_lost_packets(cluster, cable, user):
     if cable is None:
         pytest.skip("only root in a network of its own can lose packets")
-    with Load(user, clients=2, largest=256 << 10) as load:
+    with Load(user, clients=2, largest=256 << 10, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)
         cable.cut()
         live_on(cluster, load, pushed=5, pulled=5)

@@ -10,7 +10,7 @@ import pytest
 import requests
 
 from harness.cluster import ROOT, free_ports, is_alive
-from harness.load import Load
+from harness.load import Load, Resting
 from harness.run import Failed, run
 from harness.whole import wait_for
 
@@ -75,7 +75,7 @@ def is_served(port):
 
 def test_200_pushes_and_pulls_go_on_while_all_is_replaced(cluster, user, new_build):
     before, database = processes(cluster), cluster.pid("postgres")
-    with Load(user, clients=4, largest=1 << 20) as load:
+    with Load(user, clients=4, largest=1 << 20, kind=Resting) as load:
         load.await_more(pushed=5, pulled=5)
         counted = load.counts()
         new_build()
