@@ -50,15 +50,14 @@ function(packhouse_unit_test name)
 	add_test(NAME unit_${name} COMMAND test_${name})
 endfunction()
 
-# packhouse_fuzz_target(NAME FILE… [SECONDS N] [LINK TARGET…]): a libFuzzer program, built with PACKHOUSE_FUZZ only
+# packhouse_fuzz_target(NAME FILE… [LINK TARGET…]): a libFuzzer program, built with PACKHOUSE_FUZZ only
 function(packhouse_fuzz_target name)
-	cmake_parse_arguments(F "" "SECONDS" "LINK" ${ARGN})
+	cmake_parse_arguments(F "" "" "LINK" ${ARGN})
 	if(PACKHOUSE_FUZZ)
 		add_executable(fuzz_${name} ${F_UNPARSED_ARGUMENTS})
 		target_link_libraries(fuzz_${name} PRIVATE ${F_LINK})
 		target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-		add_test(NAME fuzz_${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/fuzz $<TARGET_FILE:fuzz_${name}>
-			${F_SECONDS})
+		add_test(NAME fuzz_${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/fuzz $<TARGET_FILE:fuzz_${name}>)
 		set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 604800) # PACKHOUSE_FUZZ_SECONDS ends it
 	endif()
 endfunction()

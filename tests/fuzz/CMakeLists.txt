@@ -31,6 +31,6 @@ packhouse_fuzz_target(verify_images fuzz_verify_images.c ../../metadb/keeper/cli
 	LINK packhouse_model PkgConfig::JANSSON)
 packhouse_fuzz_target(client fuzz_client.c LINK packhouse_client_syntax)
 packhouse_fuzz_target(layer fuzz_layer.c ../../gateway/transfer/layer_read.c ../../gateway/text/decompress.c
-	SECONDS 3 LINK packhouse_gateway_text PkgConfig::ARCHIVE PkgConfig::ZSTD)
+	LINK packhouse_gateway_text PkgConfig::ARCHIVE PkgConfig::ZSTD)
 packhouse_fuzz_target(markdown fuzz_markdown.c ../../gateway/text/markdown.c
-	SECONDS 3 LINK packhouse_base PkgConfig::CMARK)
+	LINK packhouse_base PkgConfig::CMARK)
