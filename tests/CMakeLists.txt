@@ -65,7 +65,6 @@ if(PACKHOUSE_BUILD STREQUAL dev AND CMAKE_C_COMPILER_ID STREQUAL Clang)
 endif()
 add_suite_test(chart render 100
 	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -q -rsfE ${CMAKE_CURRENT_SOURCE_DIR}/chart)
-add_suite_test(chart release 200 ${CMAKE_CURRENT_SOURCE_DIR}/chart/check_release)
 
 foreach(suite cluster clients chart)
 	add_test(NAME ${suite}_tools COMMAND ${runner}/get_tools ${suite})

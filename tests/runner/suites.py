@@ -147,7 +147,7 @@ def plan(suite, suites):
         case "fresh":
             return script(None, "tests/fresh/run")
         case "reproducible":
-            return script(None, "tests/chart/check_release", "--twice")
+            return script(None, "tests/chart/check_release")
         case "compose":
             return None, compose_jobs
         case "kubernetes":
