@@ -32,6 +32,8 @@ leave [HOST]
 	drains this host's disks and removes the host from the registry; to remove a dead or compromised one, pass HOST
 nodes [ARGUMENT]…
 	lists, admits, drains and removes storage daemons; `packhouse nodes --help` lists the subcommands
+bucket [ARGUMENT]…
+	shows, tests, checks and detaches the S3 bucket; `packhouse bucket --help` lists the subcommands
 check [--sample N]
 	checks the consistency of the database, and compares it with the replicas on the storage daemons
 sync [OPTION]…
@@ -72,6 +74,7 @@ complete_words() {
 	logs*) list_logs | sed 's/^metadb$/&\nkeeper/' ;;
 	up | 'up '* | join*) grep -oE -- '--[a-z-]+' <<<"$up_options" ;;
 	nodes) printf '%s\n' admit drain keep out remove set replicas pause resume ;;
+	bucket) printf '%s\n' status test wait check sweep detach own put get list delete ;;
 	key) printf '%s\n' list rotate add revoke ;;
 	secrets) printf '%s\n' status rotate decrypt encrypt ;;
 	esac
