@@ -15,7 +15,8 @@ packhouse_library(packhouse_storage_client
 
 # The client of an S3-compatible bucket, for gateway workers and keepers.
 packhouse_library(packhouse_bucket
-	bucket/config.c
+	bucket/bucket.c bucket/config.c bucket/credentials.c bucket/errors.c bucket/parse.c bucket/probe.c bucket/reader.c
+	bucket/request.c bucket/roles.c bucket/sign.c bucket/xml.c
 	LINK packhouse_outgoing packhouse_json packhouse_model PkgConfig::EXPAT PkgConfig::CRYPTO)
 
 # The storage daemon.

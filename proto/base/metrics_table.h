@@ -194,4 +194,26 @@ METRIC(KEEPER_PLACES_MOVED, COUNTER, "packhouse_keeper_places_moved_total", "", 
 METRIC(KEEPER_COUNTED,   COUNTER,   "packhouse_keeper_downloads_folded_total", "", "Download records aggregated into the download counts")
 METRIC(KEEPER_USED_LIVE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"live\"", "Bytes of the layers of all packages, counting each layer once. The state `deleted` counts layers that are used only by deleted versions")
 METRIC(KEEPER_USED_GONE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"deleted\"", "")
+
+/* storage/bucket/request.c computes these IDs, so the order matters. */
+#define BUCKET_OP(id, name, op, help) \
+	METRIC(id##_NONE, COUNTER, name, "op=\"" op "\",status=\"none\"", help) \
+	METRIC(id##_2XX,  COUNTER, name, "op=\"" op "\",status=\"2xx\"", "") \
+	METRIC(id##_3XX,  COUNTER, name, "op=\"" op "\",status=\"3xx\"", "") \
+	METRIC(id##_4XX,  COUNTER, name, "op=\"" op "\",status=\"4xx\"", "") \
+	METRIC(id##_5XX,  COUNTER, name, "op=\"" op "\",status=\"5xx\"", "")
+#define BUCKET_OPS(id, name) \
+	BUCKET_OP(id##_GET, name, "get", "Requests to the bucket, including retries, by operation and response status class. The class is `none` if there was no response") \
+	BUCKET_OP(id##_HEAD, name, "head", "") \
+	BUCKET_OP(id##_LIST, name, "list", "") \
+	BUCKET_OP(id##_PUT, name, "put", "") \
+	BUCKET_OP(id##_DELETE, name, "delete", "") \
+	BUCKET_OP(id##_CREATE, name, "create", "") \
+	BUCKET_OP(id##_PART, name, "part", "") \
+	BUCKET_OP(id##_COMPLETE, name, "complete", "") \
+	BUCKET_OP(id##_ABORT, name, "abort", "")
+BUCKET_OPS(GATEWAY_BUCKET, "packhouse_gateway_bucket_requests_total")
+BUCKET_OPS(KEEPER_BUCKET, "packhouse_keeper_bucket_requests_total")
+#undef BUCKET_OPS
+#undef BUCKET_OP
 /* clang-format on */

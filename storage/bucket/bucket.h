@@ -56,8 +56,8 @@ void bucket_free(struct bucket *b);
 
 /* What the most recent attempts of this process showed. No request is made. */
 struct bucket_health {
-	/* False after an attempt that failed as ERR_UNAVAILABLE or ERR_DENIED does, until one
-	 * succeeds. True before the first request. */
+	/* False after an attempt without a response, or a request that the store denied or
+	 * failed, until a request succeeds. True before the first request. */
 	bool reachable;
 	const char *error; /* the reason, or "" if reachable; valid until the task waits */
 };
@@ -144,6 +144,8 @@ struct bucket_reader;
 /* Reads `length` bytes from `offset`, which must lie within `size`. The key is copied. */
 struct bucket_reader *bucket_reader_start(struct bucket *b, const char *key, uint64_t size,
 					  uint64_t offset, uint64_t length);
+/* Replaces bucket.timeout for this reader. Call it before the first read. */
+void bucket_reader_set_timeout(struct bucket_reader *r, int64_t ms);
 /* Waits for data without needing a buffer. Returns 1, 0 at the end, or an error. */
 int await_bucket_ready(struct bucket_reader *r) MUST_CHECK;
 /*

@@ -1,0 +1,206 @@
+/* The interfaces between the files of the bucket client. */
+#pragma once
+
+#include <sys/queue.h>
+
+#include "proto/outgoing/outgoing.h"
+#include "storage/bucket/bucket.h"
+
+#define XML_BYTES_MAX ((size_t)4 * 1024 * 1024)
+
+/* Where requests go. */
+struct s3_address {
+	const char *scheme; /* "https://" or "http://" */
+	const char *host;   /* with the port, unless that is the default */
+	const char *path;   /* "/NAME", or "" if the host contains the bucket's name */
+};
+
+struct s3_keys {
+	const char *id, *secret;
+	const char *token;   /* NULL: none */
+	int64_t lifetime_ms; /* from the time of the response; 0: unlimited */
+};
+
+struct s3_credentials {
+	struct arena *arena; /* of `keys`; NULL: there are none yet */
+	struct s3_keys keys;
+	unsigned version; /* changes when the keys do; the first is 1 */
+	/* These times are on the monotonic clock. */
+	int64_t expires_ms, renew_ms, next_forced_ms;
+	bool renewing;
+	int result; /* of the last renewal */
+	struct bucket_error error;
+};
+
+struct bucket {
+	struct outgoing *outgoing;
+	enum bucket_program program;
+	struct arena *arena;
+	struct s3_address address, public_address;
+	const char *prefix; /* "" or "PREFIX/" */
+	struct s3_credentials credentials;
+	int64_t clock_offset;	    /* seconds by which the store's clock is ahead */
+	struct bucket_error health; /* the reason is "" while the store is reachable */
+	size_t open_readers;
+	TAILQ_HEAD(, bucket_reader) idle_readers; /* open ones, least recently used first */
+};
+
+/* config.c */
+/* `endpoint` is "" for Amazon S3. */
+struct s3_address s3_address_of(struct arena *a, const char *endpoint);
+/* The URL of an AWS service in bucket.region. */
+const char *s3_aws_url(struct arena *a, const char *service);
+
+/* sign.c: AWS Signature Version 4. These are pure functions. */
+
+struct s3_signing {
+	const struct s3_keys *keys;
+	const char *region;
+	int64_t time; /* Unix time */
+	const char *method, *host;
+	const char *path;  /* percent-encoded */
+	const char *query; /* percent-encoded and sorted, with '=' in each pair; may be "" */
+};
+
+/* Percent-encodes like outgoing_url_escape(), but keeps slashes. */
+const char *s3_encode_path(struct arena *a, const char *path);
+/*
+ * Returns the request's header lines, ending with NULL. `content_type` and `range` may be NULL.
+ * `payload_hash` is hexadecimal or "UNSIGNED-PAYLOAD".
+ */
+const char *const *s3_sign_headers(struct arena *a, const struct s3_signing *s,
+				   const char *content_type, const char *range,
+				   const char *payload_hash);
+/* Returns the query string of a presigned URL. Ignores s->query. */
+const char *s3_sign_query(struct arena *a, const struct s3_signing *s, int64_t ttl_seconds);
+
+/* xml.c */
+
+struct xml {
+	const char *name;
+	const char *text; /* "" if the element has children */
+	const struct xml *child, *next;
+};
+
+/* Returns the root element, or NULL if the text is invalid, has a DTD or exceeds a limit. */
+const struct xml *xml_parse(struct arena *a, struct slice text);
+/* The first child with this name, or NULL. `parent` may be NULL. */
+const struct xml *xml_child(const struct xml *parent, const char *name);
+/* The text of that child, or "". */
+const char *xml_text(const struct xml *parent, const char *name);
+
+/* parse.c: values in responses and files. These are pure functions. */
+
+/* Parses an ISO 8601 or HTTP date into Unix time. Returns 0 if it is NULL or invalid. */
+int64_t s3_parse_time(const char *text);
+/* Whether the text has 1 to size - 1 printable ASCII characters. */
+bool s3_printable(const char *text, size_t size);
+/* Parses "bytes FIRST-LAST/TOTAL", which may be NULL. */
+bool s3_parse_content_range(const char *text, uint64_t *first, uint64_t *last, uint64_t *total);
+/*
+ * Parses a ListBucketResult whose keys must start with `prefix`. In the page, the first `skip`
+ * bytes of each key are replaced with `lead`. Returns false if the document is invalid.
+ */
+bool s3_parse_listing(struct arena *a, const struct xml *root, const char *prefix, size_t skip,
+		      const char *lead, struct bucket_page *out);
+/* Parses the text of bucket.credentials_file. Returns NULL, or a reason without any value. */
+const char *s3_parse_keys(struct arena *a, const char *text, struct s3_keys *out);
+
+/* credentials.c */
+/* Reads bucket.credentials_file. Returns NULL or the reason for the failure. */
+const char *s3_read_keys(struct arena *a, struct s3_keys *out);
+/*
+ * After it returns 0, b->credentials.keys is usable until the task waits. `rejected` is the
+ * version that the store has just rejected, or 0.
+ */
+int await_s3_credentials(struct bucket *b, unsigned rejected,
+			 struct bucket_error *error) MUST_CHECK;
+
+/* roles.c */
+
+/* The source of temporary credentials, from the settings and the environment. */
+struct s3_role_source {
+	const char *url, *token_file, *role; /* the last two may be "" */
+};
+
+/* Returns NULL, or a message that names the missing setting. */
+const char *s3_role_source(struct arena *a, struct s3_role_source *out);
+/* Makes one attempt to obtain temporary credentials. */
+int await_s3_role_keys(struct bucket *b, struct arena *a, struct s3_keys *out,
+		       struct bucket_error *error) MUST_CHECK;
+
+/* errors.c */
+
+/* In the order of the rows in metrics_table.h. */
+enum s3_op {
+	S3_GET,
+	S3_HEAD,
+	S3_LIST,
+	S3_PUT,
+	S3_DELETE,
+	S3_CREATE,
+	S3_PART,
+	S3_COMPLETE,
+	S3_ABORT
+};
+
+/* Sets error->reason, as printable ASCII, and returns `result`. */
+int s3_fail(struct bucket_error *error, int result, const char *format, ...) PRINTF_LIKE(3, 4);
+/*
+ * Sets the status, the code and the reason from a failed response. `document` is its Error
+ * element or NULL. The reason starts with `what` and never contains `secret`, which may be
+ * NULL.
+ */
+void s3_describe(struct bucket_error *error, const char *what,
+		 const struct outgoing_response *r, const struct xml *document,
+		 const char *secret);
+/* The result for an error response. ERR_UNAVAILABLE means that a retry may succeed. */
+int s3_classify(enum s3_op op, const struct bucket_error *error);
+/* Whether the error's code is in a list of codes that are separated by spaces. */
+bool s3_code_in(const struct bucket_error *error, const char *codes);
+/* Whether the error shows that the credentials are invalid or have expired. */
+bool s3_keys_rejected(const struct bucket_error *error);
+bool s3_wrong_region(const struct bucket_error *error);
+
+/* request.c */
+
+struct s3_request {
+	enum s3_op op;
+	const char *key;   /* NULL: the request is for the bucket */
+	const char *query; /* as in struct s3_signing, or NULL */
+	const char *range; /* the Range header; the caller then reads the response body */
+	const struct bucket_body *body;
+	size_t max;	    /* limit of the response body of a GET without a range */
+	const char *root;   /* if set, the response must be XML with this root element */
+	const char *url;    /* if set, the request goes to this URL without a signature */
+	bool fail_fast;	    /* give up early if the store does not respond */
+	int64_t timeout_ms; /* default: bucket.timeout */
+
+	struct bucket_error error;
+	int64_t progress_ms; /* when the request started or last made progress */
+	int64_t backoff_ms;
+	uint64_t sent, most_sent; /* body bytes of this attempt, and of any attempt */
+	int source_result;
+
+	/* The last attempt. s3_request_end() frees these. */
+	struct arena *arena;
+	struct outgoing_response *response;
+	struct slice text;
+	const struct xml *xml;
+};
+
+/* Sends the request, with retries, until it gets a successful response. */
+int await_s3_request(struct bucket *b, struct s3_request *q) MUST_CHECK;
+/* Waits before a retry. ERR_UNAVAILABLE: the timeout has passed since q->progress_ms. */
+int await_s3_backoff(struct bucket *b, struct s3_request *q) MUST_CHECK;
+/* Frees the last attempt, copies its error to `error` unless that is NULL, and returns `rc`. */
+int s3_request_end(struct s3_request *q, int rc, struct bucket_error *error);
+/* The object's name in the bucket. */
+const char *s3_full_key(const struct bucket *b, struct arena *a, const char *key);
+/* Like await_bucket_presign(), for either address. */
+int await_s3_presign(struct bucket *b, struct arena *a, const struct s3_address *address,
+		     const char *key, const char **url, struct bucket_error *error) MUST_CHECK;
+
+/* bucket.c */
+const char *s3_list_query(const struct bucket *b, struct arena *a, const char *prefix,
+			  const char *token);

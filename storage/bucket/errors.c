@@ -1,0 +1,115 @@
+/* Turns the store's error responses into result codes and printable reasons. */
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/log.h"
+#include "storage/bucket/bucket_private.h"
+
+static void make_printable(char *text)
+{
+	for (; *text != '\0'; text++)
+		if (*text < ' ' || *text > '~')
+			*text = '?';
+}
+
+int s3_fail(struct bucket_error *error, int result, const char *format, ...)
+{
+	char reason[sizeof(error->reason)]; /* an argument may be the old reason */
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(reason, sizeof(reason), format, args);
+	va_end(args);
+	make_printable(reason);
+	redact_tokens(reason);
+	memcpy(error->reason, reason, strlen(reason) + 1);
+	return result;
+}
+
+void s3_describe(struct bucket_error *error, const char *what,
+		 const struct outgoing_response *r, const struct xml *document,
+		 const char *secret)
+{
+	const char *message = xml_text(document, "Message");
+	const char *region = outgoing_header(r, "x-amz-bucket-region");
+
+	error->status = r->status;
+	snprintf(error->code, sizeof(error->code), "%s", xml_text(document, "Code"));
+	make_printable(error->code);
+	if (secret != NULL && strstr(message, secret) != NULL)
+		message = "";
+	s3_fail(error, 0, "%.200s: %d%s%s%s%.200s", what, r->status,
+		*error->code != '\0' ? " " : "", error->code, *message != '\0' ? ": " : "",
+		message);
+	if (region == NULL)
+		region = xml_text(document, "Region");
+	if (*region != '\0' && s3_wrong_region(error))
+		s3_fail(error, 0, "%s (the bucket is in the region %.40s)", error->reason,
+			region);
+}
+
+bool s3_code_in(const struct bucket_error *error, const char *codes)
+{
+	for (size_t len; *codes != '\0'; codes += len + (codes[len] == ' ')) {
+		len = strcspn(codes, " ");
+		if (strncmp(codes, error->code, len) == 0 && error->code[len] == '\0')
+			return true;
+	}
+	return false;
+}
+
+bool s3_keys_rejected(const struct bucket_error *error)
+{
+	/* Garage reports both an unknown key and a wrong secret as AccessDenied. */
+	return error->status == 401 ||
+	       s3_code_in(error, "InvalidAccessKeyId SignatureDoesNotMatch ExpiredToken "
+				 "InvalidToken InvalidTokenId TokenRefreshRequired "
+				 "InvalidSecurity") ||
+	       (error->status == 403 && (strstr(error->reason, "No such key") != NULL ||
+					 strstr(error->reason, "Invalid signature") != NULL));
+}
+
+bool s3_wrong_region(const struct bucket_error *error)
+{
+	return error->status == 301 ||
+	       s3_code_in(error, "AuthorizationHeaderMalformed PermanentRedirect "
+				 "TemporaryRedirect IllegalLocationConstraintException "
+				 "InvalidRegion InvalidRegionName");
+}
+
+/*
+ * Only the store can report that an object is missing. A 404 without an error code may come
+ * from a proxy that has lost its route to the store.
+ */
+static int classify_not_found(enum s3_op op, const struct bucket_error *error)
+{
+	if (op == S3_HEAD)
+		return ERR_NOT_FOUND;
+	if (*error->code == '\0')
+		return ERR_PROTOCOL;
+	if (op == S3_GET || op == S3_DELETE)
+		return ERR_NOT_FOUND;
+	return op == S3_PART || op == S3_COMPLETE || op == S3_ABORT ? ERR_CONFLICT : ERR_DENIED;
+}
+
+int s3_classify(enum s3_op op, const struct bucket_error *error)
+{
+	int status = error->status;
+
+	if (s3_code_in(error, "NoSuchUpload InvalidPart InvalidPartOrder EntityTooSmall"))
+		return ERR_CONFLICT;
+	if (s3_code_in(error, "XAmzContentSHA256Mismatch BadDigest InvalidDigest"))
+		return ERR_BAD_DIGEST;
+	if (s3_code_in(error, "NoSuchBucket InvalidBucketName AccessDenied") ||
+	    s3_keys_rejected(error) || s3_wrong_region(error) || status / 100 == 3 ||
+	    status == 403 || (status == 400 && op == S3_HEAD))
+		return ERR_DENIED;
+	/* An error in the body of a 200 is a failure of the store itself. */
+	if (status / 100 == 2 || (status >= 500 && status != 501) || status == 408 ||
+	    status == 429 ||
+	    s3_code_in(error, "RequestTimeout IncompleteBody OperationAborted SlowDown"))
+		return ERR_UNAVAILABLE;
+	if (status == 404)
+		return classify_not_found(op, error);
+	return status == 416 ? ERR_CORRUPT : ERR_PROTOCOL;
+}

@@ -1,0 +1,335 @@
+/*
+ * Makes each kind of request that the registry needs, and turns failures into findings with a
+ * hint. Object names are random, so that concurrent probes do not interfere.
+ */
+#include "storage/bucket/probe.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+#include "proto/async/task.h"
+#include "proto/base/hex.h"
+#include "proto/model/digest.h"
+#include "proto/settings/settings.h"
+#include "storage/bucket/bucket_private.h"
+
+#define CONTENT_BYTES	 1000
+#define RANGE_OFFSET	 300
+#define RANGE_BYTES	 200
+#define MARKER_BYTES_MAX ((size_t)64 * 1024)
+#define VISIBLE_MS	 10000 /* how long a new object may be missing */
+#define POLL_MS		 250
+
+#define UNSUITABLE	 "Packhouse cannot use this store. "
+
+struct probe {
+	struct bucket *bucket;
+	struct arena *arena;
+	struct bucket_probe *out;
+	struct bucket_error error;
+	const char *key;
+	char content[CONTENT_BYTES];
+	unsigned char sha256[SHA256_BYTES];
+	struct bucket_body body;
+	bool stopped; /* further requests would fail for the same reason */
+	bool canceled;
+	bool readable; /* the test object was read back */
+};
+
+static void add_finding(struct probe *p, const char *name, const char *request,
+			const char *hint)
+{
+	if (p->out->count < BUCKET_FINDINGS_MAX)
+		p->out->findings[p->out->count++] = (struct bucket_finding){
+			.name = name,
+			.request = request,
+			.code = arena_strdup(p->arena, p->error.code),
+			.message = arena_strdup(p->arena, p->error.reason),
+			.hint = hint};
+}
+
+/* For a request that succeeded although it should not have, or with a wrong result. */
+static void add_violation(struct probe *p, const char *name, const char *request,
+			  const char *message, const char *hint)
+{
+	p->error = (struct bucket_error){0};
+	s3_fail(&p->error, 0, "%s", message);
+	add_finding(p, name, request, hint);
+}
+
+/* Findings that apply to all requests. Returns false if the error is not one of them. */
+static bool diagnose_setup(struct probe *p, const char *request, int rc)
+{
+	const struct s3_credentials *c = &p->bucket->credentials;
+	const struct bucket_error *e = &p->error;
+
+	if (e->status == 0 && strcmp(e->reason, c->error.reason) == 0) {
+		add_finding(p, "no_credentials", request,
+			    "Check bucket.credentials and the settings of that source: "
+			    "bucket.credentials_file, or bucket.credentials_url, "
+			    "bucket.token_file and bucket.role.");
+	} else if (e->status == 0 && rc == ERR_UNAVAILABLE) {
+		p->out->unreachable = p->out->checks == 0 && p->out->count == 0;
+		add_finding(p, "unreachable", request,
+			    "Check bucket.endpoint and the network. For a private CA, set "
+			    "bucket.ca. To bypass a proxy, set gateway.outgoing_no_proxy.");
+	} else if (s3_keys_rejected(e)) {
+		add_finding(p, "wrong_credentials", request,
+			    "Check the access key ID and the secret access key, and that they "
+			    "belong to this store and have not expired.");
+	} else if (s3_code_in(e, "NoSuchBucket InvalidBucketName")) {
+		add_finding(p, "missing_bucket", request,
+			    "Create the bucket, or correct its name in bucket.url.");
+	} else if (s3_wrong_region(e)) {
+		add_finding(p, "wrong_region", request,
+			    "Set bucket.region to the bucket's region.");
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* Records the result of a request that needs `permission`. Returns true if it succeeded. */
+static bool check(struct probe *p, const char *request, const char *permission, int rc)
+{
+	if (rc == 0)
+		p->out->checks++;
+	else if (rc == -ECANCELED)
+		p->stopped = p->canceled = true;
+	else if (diagnose_setup(p, request, rc))
+		p->stopped = true;
+	else if (rc == ERR_DENIED && p->error.status == 403)
+		add_finding(p, "missing_permission", request,
+			    arena_printf(p->arena, "Grant these credentials %s on %s.",
+					 permission, settings()->bucket_url));
+	else
+		add_finding(p, "request_failed", request,
+			    "Check that bucket.endpoint is the store's S3 API and not its web "
+			    "console, and check the store's log.");
+	p->stopped = p->stopped || rc == ERR_UNAVAILABLE;
+	return rc == 0;
+}
+
+static bool check_content(struct probe *p, const char *request, struct slice got, size_t offset,
+			  size_t len)
+{
+	if (got.len == len && memcmp(got.data, p->content + offset, len) == 0)
+		return true;
+	add_violation(p, "wrong_content", request,
+		      "the store returned other bytes than those that were written",
+		      UNSUITABLE "Check for a proxy that compresses or rewrites the data.");
+	return false;
+}
+
+static void await_check_list(struct probe *p)
+{
+	struct s3_request q = {.op = S3_LIST,
+			       .query = s3_list_query(p->bucket, p->arena, "test/", NULL),
+			       .root = "ListBucketResult",
+			       .fail_fast = true};
+	int rc = s3_request_end(&q, await_s3_request(p->bucket, &q), &p->error);
+
+	check(p, "list", "s3:ListBucket", rc);
+	p->stopped = p->stopped || rc == ERR_PROTOCOL;
+}
+
+/* The registry tolerates a store on which a new object appears after a delay. */
+static bool await_check_get(struct probe *p, const char *key)
+{
+	int64_t deadline = clock_now_ms() + VISIBLE_MS;
+	struct slice got;
+	int rc;
+
+	do {
+		rc = await_bucket_get(p->bucket, p->arena, key, (size_t)2 * CONTENT_BYTES, &got,
+				      &p->error);
+	} while (rc == ERR_NOT_FOUND && clock_now_ms() < deadline &&
+		 (rc = await_sleep(POLL_MS)) == 0);
+	return check(p, "get", "s3:GetObject", rc) &&
+	       check_content(p, "get", got, 0, CONTENT_BYTES);
+}
+
+static void await_check_head(struct probe *p)
+{
+	struct bucket_object object;
+	int rc = await_bucket_head(p->bucket, p->key, &object, &p->error);
+
+	if (check(p, "head", "s3:GetObject", rc) && object.size != CONTENT_BYTES)
+		add_violation(
+			p, "wrong_content", "head", "the store reported a wrong object size",
+			UNSUITABLE "Check for a proxy that compresses or rewrites the data.");
+}
+
+static void await_check_range(struct probe *p)
+{
+	struct bucket_reader *r = bucket_reader_start(p->bucket, p->key, CONTENT_BYTES,
+						      RANGE_OFFSET, RANGE_BYTES);
+	char data[RANGE_BYTES];
+	size_t len = 0;
+	int64_t rc = 0;
+
+	while (len < sizeof(data) &&
+	       (rc = await_bucket_read(r, data + len, sizeof(data) - len)) > 0)
+		len += (size_t)rc;
+	p->error = *bucket_reader_error(r);
+	bucket_reader_end(r);
+	if (rc == ERR_PROTOCOL || rc == ERR_CORRUPT)
+		add_finding(p, "ranges_ignored", "range",
+			    UNSUITABLE
+			    "It must respond to a range request with 206 and that "
+			    "range. Check for a proxy that removes the Range header.");
+	else if (check(p, "range", "s3:GetObject", rc < 0 ? (int)rc : 0))
+		check_content(p, "range", (struct slice){data, len}, RANGE_OFFSET, RANGE_BYTES);
+}
+
+static int await_unsigned_get(struct probe *p, const char *url, struct slice *out)
+{
+	struct s3_request q = {
+		.op = S3_GET, .key = p->key, .url = url, .max = MARKER_BYTES_MAX};
+	int rc = await_s3_request(p->bucket, &q);
+
+	if (rc == 0)
+		*out = (struct slice){arena_memdup(p->arena, q.text.data, q.text.len),
+				      q.text.len};
+	return s3_request_end(&q, rc, &p->error);
+}
+
+/* It uses bucket.endpoint, because the public endpoint may be unreachable from this machine. */
+static void await_check_urls(struct probe *p)
+{
+	struct slice got = {"", 0};
+	const char *url;
+	int rc = await_s3_presign(p->bucket, p->arena, &p->bucket->address, p->key, &url,
+				  &p->error);
+
+	if (rc < 0) {
+		check(p, "presign", "s3:GetObject", rc);
+		return;
+	}
+	if (bucket_redirect() != BUCKET_REDIRECT_NEVER &&
+	    check(p, "presign", "s3:GetObject", await_unsigned_get(p, url, &got)))
+		check_content(p, "presign", got, 0, CONTENT_BYTES);
+	rc = await_unsigned_get(p, arena_memdup(p->arena, url, strcspn(url, "?")), &got);
+	if (rc == 0 && got.len == CONTENT_BYTES)
+		add_violation(p, "public_read", "anonymous_get",
+			      "the test object can be read without credentials",
+			      "Remove public access from the bucket. It would expose private "
+			      "layers and backups.");
+	else
+		check(p, "anonymous_get", "",
+		      rc == -ECANCELED || rc == ERR_UNAVAILABLE ? rc : 0);
+}
+
+/* Overwrites the test object with bytes that do not match the hash that is sent. */
+static void await_check_payload_hash(struct probe *p)
+{
+	struct bucket_body body = {.bytes = {p->content, CONTENT_BYTES - 1},
+				   .sha256 = p->sha256};
+	int rc = await_bucket_put(p->bucket, p->key, &body, &p->error);
+
+	if (rc == 0)
+		add_violation(
+			p, "payload_hash_ignored", "put_wrong_hash",
+			"the store accepted data that does not match x-amz-content-sha256",
+			UNSUITABLE "It would not detect data that is corrupted in transit.");
+	else
+		check(p, "put_wrong_hash", "s3:PutObject", p->error.status / 100 == 4 ? 0 : rc);
+}
+
+static bool await_check_create(struct probe *p, const char *key,
+			       char id[static BUCKET_UPLOAD_ID_MAX])
+{
+	return !p->stopped &&
+	       check(p, "multipart_create", "s3:PutObject",
+		     await_bucket_multipart_create(p->bucket, key, id, &p->error));
+}
+
+/* Completes one upload and aborts another. Returns true if the object may exist. */
+static bool await_check_multipart(struct probe *p, const char *key)
+{
+	struct bucket_body body = {.bytes = p->body.bytes}; /* parts have unsigned payloads */
+	char id[BUCKET_UPLOAD_ID_MAX], etag[BUCKET_ETAG_MAX];
+	const char *etags[] = {etag};
+	bool complete = false;
+	int rc;
+
+	if (!await_check_create(p, key, id))
+		return false;
+	rc = await_bucket_multipart_put(p->bucket, key, id, 1, &body, etag, &p->error);
+	if (check(p, "multipart_put", "s3:PutObject", rc)) {
+		rc = await_bucket_multipart_complete(p->bucket, key, id, etags, 1, &p->error);
+		/* After a lost response, the retry fails, but the object exists. */
+		complete = check(p, "multipart_complete", "s3:PutObject",
+				 rc == ERR_CONFLICT && p->error.status == 404 ? 0 : rc);
+	}
+	if (complete && p->readable)
+		await_check_get(p, key);
+	if (!p->stopped && (!complete || await_check_create(p, key, id)))
+		check(p, "multipart_abort", "s3:AbortMultipartUpload",
+		      await_bucket_multipart_abort(p->bucket, key, id, &p->error));
+	return complete;
+}
+
+static bool await_check_delete(struct probe *p, const char *key)
+{
+	return !p->stopped && check(p, "delete", "s3:DeleteObject",
+				    await_bucket_delete(p->bucket, key, &p->error));
+}
+
+static void await_check_writes(struct probe *p)
+{
+	const char *multipart_key = arena_printf(p->arena, "%s-multipart", p->key);
+	bool has_multipart;
+
+	if (!check(p, "put", "s3:PutObject",
+		   await_bucket_put(p->bucket, p->key, &p->body, &p->error)))
+		return;
+	p->readable = await_check_get(p, p->key);
+	if (p->readable)
+		await_check_head(p);
+	if (p->readable && !p->stopped)
+		await_check_range(p);
+	if (p->readable && !p->stopped)
+		await_check_urls(p);
+	if (!p->stopped)
+		await_check_payload_hash(p);
+	has_multipart = await_check_multipart(p, multipart_key);
+	if (await_check_delete(p, p->key) && has_multipart)
+		await_check_delete(p, multipart_key);
+}
+
+/* The keeper reports a missing marker, because only the database shows whether one is due. */
+static void await_check_marker(struct probe *p)
+{
+	struct s3_request q = {.op = S3_GET,
+			       .key = BUCKET_MARKER_KEY,
+			       .max = MARKER_BYTES_MAX,
+			       .fail_fast = true};
+	int rc = s3_request_end(&q, await_s3_request(p->bucket, &q), &p->error);
+
+	check(p, "get", "s3:GetObject and s3:ListBucket", rc == ERR_NOT_FOUND ? 0 : rc);
+}
+
+int await_bucket_probe(struct bucket *b, struct arena *a, struct bucket_probe *out)
+{
+	struct probe p = {.bucket = b, .arena = a, .out = out};
+	char name[2 * SHA256_BYTES + 1];
+
+	*out = (struct bucket_probe){0};
+	if (getrandom(p.sha256, sizeof(p.sha256), 0) != sizeof(p.sha256))
+		fatal("getrandom failed");
+	hex_encode(p.sha256, sizeof(p.sha256), name);
+	p.key = arena_printf(a, "test/%.16s", name);
+	for (size_t i = 0; i < CONTENT_BYTES; i++) /* no two ranges have the same content */
+		p.content[i] = (char)(p.sha256[i % SHA256_BYTES] + i / SHA256_BYTES);
+	sha256_of(p.content, CONTENT_BYTES, p.sha256);
+	p.body = (struct bucket_body){.bytes = {p.content, CONTENT_BYTES}, .sha256 = p.sha256};
+	if (!bucket_writable()) {
+		await_check_marker(&p);
+	} else {
+		await_check_list(&p);
+		if (!p.stopped)
+			await_check_writes(&p);
+	}
+	return p.canceled ? -ECANCELED : 0;
+}
