@@ -52,6 +52,7 @@ function(add_pytest_suite suite)
 endfunction()
 
 add_pytest_suite(cluster)
+add_pytest_suite(bucket)
 add_pytest_suite(clients)
 if(TEST clients_web)
 	set_tests_properties(clients_web PROPERTIES COST 400) # the longest elapsed time
@@ -66,7 +67,7 @@ endif()
 add_suite_test(chart render 100
 	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -q -rsfE ${CMAKE_CURRENT_SOURCE_DIR}/chart)
 
-foreach(suite cluster clients chart)
+foreach(suite bucket cluster clients chart)
 	add_test(NAME ${suite}_tools COMMAND ${runner}/get_tools ${suite})
 	set_tests_properties(${suite}_tools PROPERTIES FIXTURES_SETUP ${suite})
 endforeach()

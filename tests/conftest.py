@@ -13,7 +13,7 @@ sys.path.insert(0, str(HERE))
 sys.dont_write_bytecode = True
 
 from harness import nginx, openapi  # noqa: E402
-from harness.bucket import open_store  # noqa: E402
+from harness.bucket import VARIANT, VARIANT_SETTINGS, open_store  # noqa: E402
 from harness.chunk_cache import damaging_caches  # noqa: E402
 from harness.cluster import DEPLOYED, Cluster  # noqa: E402
 from harness.upstream import Upstream  # noqa: E402
@@ -85,7 +85,12 @@ def start_cluster(request, start_store):
     clusters = []
 
     def start(template=True, build_dir=None, **options):
-        cluster = Cluster(build_dir or request.config.getoption("--build-dir"), **options)
+        store, settings = None, options.pop("settings", None) or {}
+        if VARIANT and "bucket.url" not in settings:
+            store = start_store(VARIANT[0], host="127.0.0.2", on_disk=options.get("on_disk", False))
+            settings = {**store.settings(**VARIANT_SETTINGS), **settings}
+        cluster = Cluster(build_dir or request.config.getoption("--build-dir"), settings=settings, **options)
+        cluster.store = store
         if template and len(clusters) < 3:  # few sessions start more
             cluster.clone_database(len(clusters))
         clusters.append(cluster)

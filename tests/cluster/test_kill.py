@@ -1,8 +1,10 @@
 """Every process is killed with -9 at random moments of a load: nothing acknowledged is lost or wrong.
 
-Five rounds; tests/run soak:kill makes a hundred (PACKHOUSE_TEST_KILLS, PACKHOUSE_TEST_SEED).
+Five rounds; tests/run soak:kill makes a hundred (PACKHOUSE_TEST_KILLS, PACKHOUSE_TEST_SEED). With
+PACKHOUSE_TEST_BUCKET, some rounds also wipe disks or pause the store.
 """
 
+import contextlib
 import os
 import random
 import time
@@ -10,7 +12,8 @@ import time
 import pytest
 import requests
 
-from harness.load import Load
+from harness.bucket import VARIANT, assert_bucket_clean, wipe_disks
+from harness.load import Client, Load, LosingUploads
 from harness.whole import assert_clean, number, wait_for, wait_until_whole
 
 TAKES_LONG = True
@@ -22,21 +25,37 @@ CLIENTS = 6
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=3, gateways=2, settings={"keeper.reconcile_rate": 10000}, on_disk=True)
+    wipes = {"keeper.replace_after": "3s", "bucket.timeout": "3s"} if VARIANT else {}
+    made = start_cluster(storage=3, gateways=2, settings={"keeper.reconcile_rate": 10000, **wipes}, on_disk=True)
     yield made
     made.stop()
+
+
+def kill_some(cluster, chance):
+    for name in chance.sample(sorted(cluster.pids()), chance.choice([1, 1, 1, 2])):
+        cluster.kill(name)
+        time.sleep(chance.uniform(0, 0.5))
+
+
+def disturb_with_bucket(cluster, chance):
+    """The store is paused in half of the rounds, sometimes for longer than bucket.timeout."""
+    with cluster.store.paused() if chance.random() < 0.5 else contextlib.nullcontext():
+        time.sleep(chance.uniform(0, 2))
+        kill_some(cluster, chance)
+        wipe_disks(cluster, keep=chance.sample(range(1, 4), chance.choice([0, 0, 1, 2, 3, 3, 3, 3])))
+        time.sleep(chance.uniform(0, 2))
 
 
 def test_kill_rounds(cluster, user):
     print(f"\nseed {SEED}")
     chance = random.Random(SEED)
-    with Load(user, CLIENTS, SEED, largest=20 << 20, breaks=True) as load:
+    with Load(user, CLIENTS, SEED, largest=20 << 20, breaks=True, kind=LosingUploads if VARIANT else Client) as load:
         for _ in range(KILLS):
             time.sleep(chance.uniform(0.3, 3))
-            for name in chance.sample(sorted(cluster.pids()), chance.choice([1, 1, 1, 2])):
-                cluster.kill(name)
-                time.sleep(chance.uniform(0, 0.5))
+            (disturb_with_bucket if VARIANT else kill_some)(cluster, chance)
             cluster.up()
+            if VARIANT:  # or the next wipe may come before the new disks accept a push
+                load.await_more(pushed=3)
             load.assert_right()
         wait_for("somebody pushes nothing", lambda: all(
             client.wrong or client.counts["pushed"] > 0 for client in load.clients))
@@ -44,6 +63,8 @@ def test_kill_rounds(cluster, user):
     load.pull_everything()
     wait_until_whole(cluster)
     assert_clean(cluster)
+    if VARIANT:
+        assert_bucket_clean(cluster)
 
 
 def test_the_keeper_is_killed_between_batches(cluster):

@@ -7,27 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.memory import Watch
+from harness.memory import Watch, digest_of_stream, stream
 from harness.registry import digest_of, ok, random_bytes
 
 TAKES_LONG = True
 
 MIB = 1 << 20
 LARGE = int(os.environ.get("PACKHOUSE_TEST_LARGE_MIB", "1024")) * MIB
-BLOCK = random_bytes(MIB, seed="memory")
-
-
-def stream(size):
-    """Blocks of a blob in which no two MiB are equal."""
-    for number in range(0, size, MIB):
-        yield (number.to_bytes(8, "big") + BLOCK)[:min(MIB, size - number)]
-
-
-def digest_of_stream(size):
-    sha = hashlib.sha256()
-    for block in stream(size):
-        sha.update(block)
-    return "sha256:" + sha.hexdigest()
 
 
 def test_one_large_blob(start_cluster):

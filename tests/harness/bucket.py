@@ -1,13 +1,17 @@
 """S3 stores for tests, and helpers for clusters that use one. The fixture start_store(kind) calls open_store()."""
 
+import os
 import shutil
 
 from .bucket_mock import MockStore
 from .bucket_store import Garage, Minio
-from .registry import ok
+from .registry import digest_of, ok
 from .run import wait_for
 
 STORES = {store.kind: store for store in (MockStore, Minio, Garage)}
+# PACKHOUSE_TEST_BUCKET="minio redirect=all" gives each cluster a bucket in `primary`, with these bucket.* settings.
+VARIANT = os.environ.get("PACKHOUSE_TEST_BUCKET", "").split()
+VARIANT_SETTINGS = {"mode": "primary", **dict(word.split("=", 1) for word in VARIANT[1:])}
 
 
 def open_store(kind="mock", **options):
@@ -65,10 +69,35 @@ def object_key(cluster, digest):
     return rows[0][0] if rows else None
 
 
-def wipe_disks(cluster):
-    """Kills all storage daemons and empties their disks. cluster.up() then starts new daemons."""
-    for name, pid in cluster.pids().items():
-        if name.startswith("storage-") and cluster.is_ours(pid):
+def metric_sum(cluster, start):
+    """The sum of the series that begin with `start`, over all gateways and the keeper."""
+    names = ["metadb", *(f"gateway-{number + 1}" for number in range(cluster.gateways))]
+    return sum(value for name in names for series, value in cluster.metrics(name).items() if series.startswith(start))
+
+
+def assert_served(registry, name, data):
+    """The blob is correct as a whole, and in ranges at its start, at its end and across the end of its first part."""
+    digest, size = digest_of(data), len(data)
+    assert ok(registry.call("HEAD", f"/v2/{name}/blobs/{digest}"), 200).headers["Content-Length"] == str(size)
+    assert digest_of(ok(registry.blob(name, digest), 200).content) == digest
+    for first in {0, min(size - 1, (32 << 20) - 5), size - 1} if size else ():
+        response = ok(registry.blob(name, digest, headers={"Range": f"bytes={first}-{first + 9}"}), 206)
+        assert response.content == data[first:first + 10]
+        assert response.headers["Content-Range"] == f"bytes {first}-{min(first + 9, size - 1)}/{size}"
+
+
+def assert_bucket_clean(cluster):
+    """Every blob has an object with the right digest, and no blob is lost."""
+    cluster.metadb("bucket", "wait")
+    cluster.metadb("bucket", "check", "--read")
+    assert count_blobs(cluster, "b.lost_at IS NOT NULL OR o.stored_at IS NULL", ()) == 0
+
+
+def wipe_disks(cluster, keep=()):
+    """Kills the storage daemons, except those with these numbers, and deletes their data. cluster.up() then starts
+    new daemons."""
+    pids = cluster.pids()
+    for name in (f"storage-{number}" for number in range(1, cluster.storage + 1) if number not in keep):
+        if name in pids and cluster.is_ours(pids[name]):
             cluster.kill(name)
-    for disk in (cluster.dir / "data").glob("storage-*"):
-        shutil.rmtree(disk)
+        shutil.rmtree(cluster.dir / "data" / name)

@@ -3,11 +3,9 @@
 import calendar
 import collections
 import contextlib
-import dataclasses
 import hashlib
 import http.server
 import os
-import random
 import re
 import socket
 import ssl
@@ -19,68 +17,14 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 from . import bucket_sign as sign
+from .bucket_faults import Faults, Request, S3Error
 from .bucket_store import Store, flipped
 from .cluster import free_ports
-from .run import run, wait_for
+from .run import run
 
 Credentials = collections.namedtuple("Credentials", "access_key secret token expires")
 Object = collections.namedtuple("Object", "data etag written visible")
 Upload = collections.namedtuple("Upload", "key parts")  # parts: {number: Object}
-
-
-@dataclasses.dataclass(eq=False)
-class Request:
-    op: str  # get, head, put, delete, list, create, part, complete, abort or unsupported
-    key: str  # as Store.relative() returns it
-    query: dict
-    headers: object
-    part: int  # 0 unless op is "part"
-    size: int = 0  # of the request body
-    access_key: str = ""
-    status: int = 0  # 0 until the response begins
-    code: str = ""  # of an error
-
-    def matches(self, op=None, key="", part=None):
-        """op: one name or several; key: a regular expression that must match the beginning of the key."""
-        return ((op is None or self.op in ([op] if isinstance(op, str) else op)) and re.match(key, self.key)
-                and part in (None, self.part))
-
-
-class S3Error(Exception):
-    def __init__(self, status, code, message=""):
-        super().__init__(message or code)
-        self.status, self.code = status, code
-
-
-class Fault:
-    """Applies to `share` of the matching requests, at most `times` times. As a context manager, it ends on exit."""
-
-    def __init__(self, kind, match, times=None, share=1, error=None):
-        self.kind, self.match, self.times, self.share, self.error = kind, match, times, share, error
-        self.requests = []  # those that it was applied to
-        self.released = threading.Event()
-
-    def applies(self, request):
-        if (self.released.is_set() or len(self.requests) == self.times or not request.matches(**self.match)
-                or random.random() >= self.share):
-            return False
-        self.requests.append(request)
-        return True
-
-    def wait(self, count=1):
-        """Waits until it has been applied to `count` requests, and returns the last of them."""
-        wait_for(f"no request matches {self.match}", lambda: len(self.requests) >= count)
-        return self.requests[count - 1]
-
-    def release(self):
-        """Ends the fault. Held requests continue."""
-        self.released.set()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.release()
 
 
 def xml(name, *children, **fields):
@@ -135,7 +79,7 @@ class Server(http.server.ThreadingHTTPServer):
     request_queue_size = 1024
 
 
-class MockStore(Store):
+class MockStore(Store, Faults):
     """list(), read(), write(), delete() and uploads() access its memory: they are not recorded and see no faults.
 
     Like the strictest real stores, it always refuses parts of unequal size, checksum headers, aws-chunked bodies,
@@ -145,25 +89,24 @@ class MockStore(Store):
     kind = "mock"
 
     def __init__(self, tls=False, **options):
-        super().__init__(free_ports(1), **options)
+        Store.__init__(self, free_ports(1), **options)
+        Faults.__init__(self)
         self.objects, self.multipart = {}, {}  # by absolute key; by upload id
         self.credentials = {self.access_key: Credentials(self.access_key, self.secret, None, None)}
-        self.requests, self.faults = [], []
-        self.lock, self.running = threading.Lock(), threading.Event()
+        self.requests, self.running = [], threading.Event()
         self.server, self.ca = None, None
         if tls:
             self.scheme, self.ca = "https", self.dir / "ca.pem"
             run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=bucket", "-addext",
-                "subjectAltName=IP:127.0.0.1", "-keyout", self.dir / "key.pem", "-out", self.ca)
+                f"subjectAltName=IP:{self.host}", "-keyout", self.dir / "key.pem", "-out", self.ca)
             self.ca.chmod(0o644)
-        self.heal()
         self.start()
 
     def settings(self, mode=None, **more):
         return super().settings(mode, **{"ca": self.ca, **more})
 
     def start(self):
-        server = Server(("127.0.0.1", self.port), Handler)
+        server = Server((self.host, self.port), Handler)
         server.store, server.connections = self, set()
         if self.ca:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -218,68 +161,6 @@ class MockStore(Store):
                              os.urandom(400).hex() + "/+==", int(self.now() + lifetime))
         self.credentials[issued.access_key] = issued
         return issued
-
-    # Faults. `match` is op=, key= and part=, as in Request.matches().
-
-    def heal(self):
-        """Ends all faults."""
-        for fault in self.faults:
-            fault.release()
-        self.faults = []
-        self.empty_listings = False
-        self.hide_for = 0  # seconds for which an object that is written from now on is not found or listed
-        self.clock_ahead = 0  # seconds
-        self.ignores_ranges = False
-        self.public = False  # anonymous clients may read objects
-        self.page_size = 1000
-
-    def add_fault(self, *arguments, **options):
-        self.faults.append(fault := Fault(*arguments, **options))
-        return fault
-
-    def refuse(self, status=503, code="SlowDown", share=1, times=None, **match):
-        """Responds with an error and changes nothing. refuse(200, "InternalError", op="complete") is valid in S3."""
-        return self.add_fault("refuse", match, times, share, (status, code))
-
-    def fail_after(self, status=500, code="InternalError", times=1, **match):
-        """Executes the request, and then responds with an error."""
-        return self.add_fault("fail_after", match, times, error=(status, code))
-
-    def lose_response(self, times=1, **match):
-        """Executes the request, and then closes the connection without a response."""
-        return self.add_fault("lose_response", match, times)
-
-    def hold(self, times=1, **match):
-        """Receives the request, but does not execute it until release()."""
-        return self.add_fault("hold", match, times)
-
-    def hold_response(self, times=1, **match):
-        """Executes the request, but does not respond until release()."""
-        return self.add_fault("hold_response", match, times)
-
-    def hold_body(self, times=1, op="get", **match):
-        """Sends half of the response body, and the rest after release()."""
-        return self.add_fault("hold_body", {"op": op, **match}, times)
-
-    def break_body(self, times=1, op="get", **match):
-        """Sends half of the response body, and closes the connection."""
-        return self.add_fault("break_body", {"op": op, **match}, times)
-
-    def flip_bit(self, times=1, op=("put", "part"), key="blobs/", **match):
-        """Changes one bit of what it stores or, with op="get", of what it sends."""
-        return self.add_fault("flip_bit", {"op": op, "key": key, **match}, times)
-
-    def fault(self, kind, request):
-        with self.lock:
-            return next((one for one in self.faults if one.kind == kind and one.applies(request)), None)
-
-    def block(self, kind, request):
-        if fault := self.fault(kind, request):
-            fault.released.wait(1500)
-
-    def fail(self, kind, request):
-        if fault := self.fault(kind, request):
-            raise S3Error(*fault.error)
 
     # the server
 

@@ -22,7 +22,7 @@ MARKER = "packhouse.json"
 
 
 class Store:
-    """A server on 127.0.0.1 with one bucket.
+    """A server on a loopback address with one bucket. Redirects need host="127.0.0.2": not the registry's host.
 
     Keys are relative to `prefix`. A key that begins with "/" is relative to the root of the bucket.
     Subclasses implement start(), stop(), pause() and resume(). A restarted server has the same address and objects.
@@ -30,18 +30,18 @@ class Store:
 
     bucket, region, scheme = "layers", "us-east-1", "http"
 
-    def __init__(self, port, prefix="prod", on_disk=False):
+    def __init__(self, port, prefix="prod", host="127.0.0.1", on_disk=False):
         tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-bucket-", dir=tmpfs or "/var/tmp"))
         self.dir.chmod(0o755)
-        self.port, self.prefix = port, prefix
+        self.host, self.port, self.prefix = host, port, prefix
         self.access_key, self.secret = "GK" + os.urandom(12).hex(), os.urandom(32).hex()  # Garage requires this form
         self.credentials_file = self.dir / "credentials"
         self.write_credentials(self.access_key, self.secret)
 
     @property
     def endpoint(self):
-        return f"{self.scheme}://127.0.0.1:{self.port}"
+        return f"{self.scheme}://{self.host}:{self.port}"
 
     @property
     def url(self):
@@ -94,7 +94,7 @@ class Store:
         path, query = f"/{self.bucket}/{self.absolute(key)}".removesuffix("/"), query or {}
         now = time.strftime(sign.TIME_FORMAT, time.gmtime())
         scope = f"{now[:8]}/{self.region}/s3/aws4_request"
-        signed = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": sign.UNSIGNED, "x-amz-date": now}
+        signed = {"host": f"{self.host}:{self.port}", "x-amz-content-sha256": sign.UNSIGNED, "x-amz-date": now}
         proof = sign.signature(self.secret, scope, now, method, path, query, signed, sign.UNSIGNED)
         authorization = (f"{sign.ALGORITHM} Credential={self.access_key}/{scope}, SignedHeaders={';'.join(signed)}, "
                          f"Signature={proof}")
@@ -187,7 +187,7 @@ class Minio(RealStore):
     kind = "minio"
 
     def start(self):
-        self.launch("server", "--quiet", "--address", f"127.0.0.1:{self.port}", self.dir / "data", MINIO_UPDATE="off",
+        self.launch("server", "--quiet", "--address", f"{self.host}:{self.port}", self.dir / "data", MINIO_UPDATE="off",
                     MINIO_BROWSER="off", MINIO_ROOT_USER=self.access_key, MINIO_ROOT_PASSWORD=self.secret)
 
 
@@ -202,7 +202,7 @@ rpc_secret = "{secret}"
 rpc_bind_addr = "127.0.0.1:{rpc}"
 rpc_public_addr = "127.0.0.1:{rpc}"
 [s3_api]
-api_bind_addr = "127.0.0.1:{port}"
+api_bind_addr = "{host}:{port}"
 s3_region = "{region}"
 """
 
@@ -210,8 +210,8 @@ s3_region = "{region}"
         def garage(*arguments):
             return run(self.program, "-c", self.dir / "garage.toml", *arguments, env={"RUST_LOG": "error"})
 
-        (self.dir / "garage.toml").write_text(self.CONFIG.format(
-            dir=self.dir, secret=self.secret, port=self.port, rpc=self.port + 1, region=self.region), encoding="utf-8")
+        config = self.CONFIG.format(**vars(self), rpc=self.port + 1, region=self.region)
+        (self.dir / "garage.toml").write_text(config, encoding="utf-8")
         self.start()
         garage("layout", "assign", "-z", "a", "-c", "100G", garage("node", "id", "-q")[:16])
         garage("layout", "apply", "--version", "1")

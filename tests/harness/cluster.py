@@ -66,6 +66,7 @@ class Cluster:
         self.env = {}
         self.hosts = {}  # of processes whose private listener is not on 127.0.0.1
         self.users = 0
+        self.store = None  # with PACKHOUSE_TEST_BUCKET
         self.idle = []  # connections that query() has opened
 
     # start and stop

@@ -27,6 +27,8 @@ class Interrupted(Exception):
 class Client(threading.Thread):
     """Pushes, pulls and deletes, and remembers what was acknowledged."""
 
+    loses_uploads = False
+
     def __init__(self, user, number, stop, seed, largest, breaks):
         super().__init__(name=f"client-{number}")
         self.random = random.Random(f"{seed}-{number}")
@@ -68,6 +70,8 @@ class Client(threading.Thread):
         if answer.status_code == 503:
             assert answer.headers["Retry-After"]
             raise Interrupted("refused")
+        if self.loses_uploads and answer.status_code == 404 and "BLOB_UPLOAD_UNKNOWN" in answer.text:
+            raise Interrupted("broken")
         assert answer.status_code == wanted, f"{method} {path}: {answer.status_code} {answer.text[:300]}"
         # requests does not tell when a body ends early
         if len(answer.content) < int(answer.headers["Content-Length"]):
@@ -108,6 +112,12 @@ class Client(threading.Thread):
         del self.present[digest]
         self.call("DELETE", f"/v2/{self.package}/manifests/{digest}", 202)
         self.counts["deleted"] += 1
+
+
+class LosingUploads(Client):
+    """For tests that wipe disks: an unfinished upload whose chunks are gone ends with 404."""
+
+    loses_uploads = True
 
 
 class Resting(Client):

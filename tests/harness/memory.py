@@ -1,6 +1,25 @@
-"""How much memory the processes of a cluster hold of their own."""
+"""How much memory the processes of a cluster hold of their own, and blobs that are too large to hold."""
 
+import hashlib
 import threading
+
+from .registry import random_bytes
+
+MIB = 1 << 20
+BLOCK = random_bytes(MIB, seed="memory")
+
+
+def stream(size):
+    """Blocks of a blob in which no two MiB are equal."""
+    for number in range(0, size, MIB):
+        yield (number.to_bytes(8, "big") + BLOCK)[:min(MIB, size - number)]
+
+
+def digest_of_stream(size):
+    sha = hashlib.sha256()
+    for block in stream(size):
+        sha.update(block)
+    return "sha256:" + sha.hexdigest()
 
 
 class Watch(threading.Thread):

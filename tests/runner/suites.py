@@ -4,6 +4,7 @@ It builds each configuration once, and runs the tests of all suites in one pool.
 package lists that the suites need.
 """
 
+import itertools
 import json
 import os
 import pathlib
@@ -29,10 +30,10 @@ ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0", "UBS
         "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 
 ALL = ["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]
-BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "gitea", "bench", "kubernetes"]
+BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond build, run and test
-    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", *SOAKS], ["clients"]),
+    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", "bucket", *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"],
@@ -106,6 +107,28 @@ def gitea_jobs():
     return [Job("gitea", "get_gitea", [RUNNER / "get_conda", "gitea", "gitea=1.25.5"], then=lambda: [test])]
 
 
+def bucket_jobs():
+    """tests/bucket; then the protocol and client tests on each real store, with and without redirects.
+
+    Of the browser tests, only the one that reads layers is repeated.
+    """
+    def repeats():
+        protocol = [f"cluster/test_{name}.py" for name in ("protocol", "push_pull", "uploads", "manifests", "delete")]
+        for store, redirect in itertools.product(("minio", "garage"), ("never", "all")):
+            prefix = f"{store}_redirect_{redirect}_"
+            environment = {"PACKHOUSE_TEST_BUCKET": f"{store} redirect={redirect} evict_after=2s"}
+            yield Job("bucket", prefix + "protocol", [RUNNER / "pytest", *protocol, "bucket/variant.py"], 100,
+                      environment=environment)
+            yield from ctest_jobs("bucket", "release", "clients", environment, prefix, tools=False,
+                                  needs_file=lambda path: not re.match("test_web(?!_files)", path.stem))
+
+    def tests():
+        return [*ctest_jobs("bucket", "release", "bucket", tools=False), *repeats()]
+
+    clients = Job("bucket", "get_clients", [RUNNER / "get_tools", "clients"], 1000, then=tests)
+    return [Job("bucket", "get_stores", [RUNNER / "get_tools", "bucket"], 1000, then=lambda: [clients])]
+
+
 def plan(suite, suites):
     """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
     def labels(preset, *names, **options):
@@ -142,6 +165,8 @@ def plan(suite, suites):
             return "dev", postgres_jobs
         case "gitea":
             return "dev", gitea_jobs
+        case "bucket":
+            return "release", bucket_jobs
         case "install":
             return script(None, "tests/fresh/run", "root")
         case "fresh":
@@ -218,6 +243,8 @@ def main():
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     shutil.rmtree(REPORTS, ignore_errors=True)
     print(f"running {' '.join(suites)}; logs are in {REPORTS}", flush=True)
+    if os.environ.get("PACKHOUSE_TEST_BUCKET"):
+        subprocess.run([RUNNER / "get_tools", "bucket"], check=True)
     # Benchmarks and soaks have the machine to themselves, and their output is their result.
     alone = [suite for suite in suites if suite == "bench" or suite in SOAKS]
     jobs += run_jobs(first_jobs([suite for suite in suites if suite not in alone]))
