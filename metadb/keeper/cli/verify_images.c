@@ -21,11 +21,11 @@
 
 enum table { ACCOUNT, PACKAGE, MANIFEST, LAYER, CHILD, TAG, BLOB, CHUNK, STORED, TABLES };
 
-/* The member of struct row that a column fills. */
-enum role { UNUSED, ID, DIGEST, REF, SIZE, NAME, GONE, ROLES };
+/* The member of struct row that a column fills. Older dumps have no column for OBJECT. */
+enum role { UNUSED, ID, DIGEST, REF, SIZE, NAME, GONE, OBJECT, ROLES };
 
 /* In ascending severity. */
-enum state { UNKNOWN, COMPLETE, LOST, MISSING };
+enum state { UNKNOWN, COMPLETE, IN_BUCKET, LOST, MISSING };
 
 static const struct {
 	const char *name;
@@ -44,7 +44,11 @@ static const struct {
 	[CHILD] = {"manifest_child", {[ID] = "manifest_id", [DIGEST] = "digest"}},
 	[TAG] = {"tag", {[ID] = "manifest_id", [NAME] = "name"}},
 	[BLOB] = {"blob",
-		  {[DIGEST] = "digest", [REF] = "gen", [SIZE] = "size", [GONE] = "lost_at"}},
+		  {[DIGEST] = "digest",
+		   [REF] = "gen",
+		   [SIZE] = "size",
+		   [GONE] = "lost_at",
+		   [OBJECT] = "object"}},
 	[CHUNK] = {"chunk", {[ID] = "gen", [DIGEST] = "digest", [SIZE] = "len"}},
 };
 
@@ -57,6 +61,7 @@ struct row {
 	const char *name; /* of a manifest: its digest as text */
 	enum state state;
 	bool gone;
+	bool has_object;
 	bool in_index;
 };
 
@@ -178,6 +183,9 @@ static bool parse_field(struct verifier *v, enum table table, enum role role, co
 	case GONE:
 		row->gone = strcmp(text, "\\N") != 0;
 		return true;
+	case OBJECT:
+		row->has_object = strcmp(text, "\\N") != 0;
+		return true;
 	case DIGEST:
 		if (strncmp(text, "\\\\x", 3) != 0)
 			return false;
@@ -207,7 +215,7 @@ static bool parse_columns(enum table table, char *list, enum role role[COLUMNS_M
 			}
 		name = strtok_r(NULL, ", \")", &rest);
 	}
-	return missing == 0;
+	return (missing & ~(1 << OBJECT)) == 0;
 }
 
 /* Reads the rows of a COPY block. Of chunks it keeps only those that are stored. */
@@ -274,7 +282,10 @@ static enum state blob_state(struct verifier *v, const unsigned char *digest)
 		return blob->state;
 	for (struct row *chunk = NULL; (chunk = next_row(&v->table[CHUNK], blob->ref, chunk));)
 		stored += chunk->size;
-	blob->state = stored == blob->size ? COMPLETE : blob->gone ? LOST : MISSING;
+	if (stored == blob->size)
+		blob->state = COMPLETE;
+	else
+		blob->state = blob->gone ? LOST : blob->has_object ? IN_BUCKET : MISSING;
 	return blob->state;
 }
 
@@ -324,7 +335,7 @@ static json_t *describe_image(struct verifier *v, const struct row *package,
 static json_t *report_images(struct verifier *v)
 {
 	const struct rows *manifests = &v->table[MANIFEST];
-	json_int_t images = 0, complete = 0;
+	json_int_t images = 0, complete = 0, in_bucket = 0;
 	json_t *incomplete = json_array();
 
 	for (size_t i = 0; i < manifests->count; i++)
@@ -338,13 +349,15 @@ static json_t *report_images(struct verifier *v)
 		    (m->in_index && find_row(&v->table[TAG], m->ref, NULL) == NULL))
 			continue;
 		images++;
-		if (m->state == COMPLETE)
+		in_bucket += m->state == IN_BUCKET;
+		if (m->state <= IN_BUCKET)
 			complete++;
 		else
 			json_array_append_new(incomplete, describe_image(v, package, m));
 	}
-	return json_pack("{s:I, s:I, s:o}", "images", images, "complete", complete,
-			 "incomplete", incomplete);
+	return json_pack("{s:I, s:I, s:o, s:o*}", "images", images, "complete", complete,
+			 "incomplete", incomplete, "in_bucket",
+			 in_bucket > 0 ? json_integer(in_bucket) : NULL);
 }
 
 json_t *verify_images(FILE *chunks, FILE *dump, const char **error)

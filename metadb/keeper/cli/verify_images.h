@@ -10,6 +10,8 @@
  *
  * Returns {"images": N, "complete": N, "incomplete": [{"package", "digest", "tags", "lost"}]}.
  * "lost" is true if the registry itself already lacked every layer that is missing.
+ * A layer that has an object in the bucket needs no chunks. If complete images depend on such
+ * layers, "in_bucket" is their number. The bucket itself is not read.
  * Returns NULL and sets *error if the input is malformed.
  */
 json_t *verify_images(FILE *chunks, FILE *dump, const char **error);
