@@ -11,7 +11,7 @@
 
 marker=SHA256SUMS
 default_keep=7
-layers=none # which layers this run has copied: none, some or all
+layers=none # which layers this run has copied: none, some, all, or all to the bucket
 degraded=   # why --disks could not copy any
 
 # lock_registry [SECONDS]: keeps other commands from starting or stopping processes, until unlock_registry
@@ -167,6 +167,7 @@ backup_to_directory() {
 	mkdir "$new.part" || die "cannot write to $1"
 	dump_into "$new.part"
 	[ -z "${flag[disks]-}" ] || copy_disks "$1/disks"
+	[ $layers != all ] || ! has_cold_blobs || layers=some # evicted during the copy
 	write_checksums "$new.part"
 	sync_tree "$new.part" && mv -T "$new.part" "$new" && sync "$1" || die "cannot write to $1"
 	expire_backups "$1" "$keep"
@@ -180,17 +181,31 @@ backup() {
 	if [ -n "${flag[keep]+set}" ]; then
 		keep=$(duration_option keep days 364) || exit
 	fi
+	[ $# -gt 0 ] || [ -n "${flag[bucket]-}" ] || usage_error "DIR is missing"
+	[ $# = 0 ] || [ -z "${flag[bucket]-}" ] || usage_error "specify either DIR or --bucket"
+	[[ ${1-} != s3://* ]] || usage_error "$1 is not a directory: to back up to the registry's bucket, use --bucket"
 	settle_account
 	settle_postgres
 	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"
 	read_registry
 	use_database "$(read_setting database.url)"
-	folder=$(absolute_path "$1") || exit
-	[ "$1" = - ] || check_destination "$folder"
-	[ "$1" = - ] || : "${keep:=$(read_saved_keep "$folder")}"
+	if [ $# = 0 ]; then
+		check_bucket_destination
+		[ -n "$keep" ] || keep=$(read_bucket_keep) || exit
+	elif [ "$1" != - ]; then
+		folder=$(absolute_path "$1") || exit
+		check_destination "$folder"
+		: "${keep:=$(read_saved_keep "$folder")}"
+	fi
+	[ -z "${flag[disks]-}" ] || ! has_cold_blobs || die "--disks would miss the layers that are only in the" \
+		"bucket: omit it, or set bucket.mode=copy and run \`packhouse bucket wait\` first"
 	raise_deletion_delay "${keep:-$default_keep}"
 	umask 077
-	if [ "$1" = - ]; then backup_to_pipe; else backup_to_directory "$folder"; fi
+	case ${1-} in
+	'') backup_to_bucket ;;
+	-) backup_to_pipe ;;
+	*) backup_to_directory "$folder" ;;
+	esac
 	"${as_owner[@]}" touch "$dir/run/backup"
 	[ -n "$degraded" ] || return 0
 	say "$program: the layers were not copied: $degraded." \

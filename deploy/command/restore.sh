@@ -30,9 +30,10 @@ choose_backup() {
 			say "skipping $(backup_name): $problem"
 			continue
 		fi
-		! has_surviving_disks || return 0
+		! has_surviving_disks && [ "$(backup_field layers)" != bucket ] || return 0
 		count_images
-		say "the backup holds the layers of $(jq -r '"\(.complete) of \(.images)"' <<<"$report") images"
+		say "the backup$(jq -r 'if .in_bucket then " or the bucket" else "" end' <<<"$report") holds the layers of" \
+			"$(jq -r '"\(.complete) of \(.images)"' <<<"$report") images"
 		lacks_layers && ! has_other_hosts || return 0
 		[ -n "$fallback" ] || promises_layers || return 0
 		[ -n "$fallback" ] || fallback=$from fallback_report=$report
@@ -265,7 +266,9 @@ await_keeper() {
 # report_available_images: reports which images can be pulled, and from where
 report_available_images() {
 	local others
-	if [ -z "$report" ]; then
+	if [ "$(backup_field layers)" = bucket ]; then
+		say "Images can be pulled from the bucket."
+	elif [ -z "$report" ]; then
 		say "Images can be pulled from the registry's existing disks."
 	elif [ "$(jq '.incomplete == []' <<<"$report")" = true ]; then
 		say "Images can be pulled: $(print_count)."
@@ -301,6 +304,7 @@ restore() {
 	fi
 	[ -z "$report" ] || "${as_owner[@]}" touch "$dir/run/restoring"
 	restore_missing_files
+	restore_bucket_settings
 	replace_database $had
 	"${as_owner[@]}" touch "$dir/run/backup" # for `packhouse status`
 	rm -f "$dir"/run/{restoring,needs-restore}
@@ -311,6 +315,7 @@ restore() {
 	read_ports # deploy/up may have chosen new ones
 	show_done "restored the database from the backup of $(backup_field time)"
 	report_disabled_webhooks
+	report_read_only_bucket
 	await_keeper
 	if [ "$outcome" = absent ]; then
 		say "Some storage daemons are unreachable, and images on them cannot be pulled. Start them" \

@@ -16,14 +16,14 @@ status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
 logs [PROCESS]… [--follow] [--problems] [--lines N]
 	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
-import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--create-users] [--replace] [--dry-run]
+import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-place ROOT] [--create-users] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
-backup verify FROM [--no-build] [--no-install] [--build-dir DIR]
+backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies the backup FROM and counts its complete images; exits with 1 on failure, or 2 if it only lacks layers
-backup DIR [--disks] [--keep DAYS]
-	backs up the database, configuration and keys, and with --disks the layers; DIR `-` is standard output
-restore FROM [--port N] [--no-build] [--no-install] [--build-dir DIR]
-	restores the database, and any missing configuration and layers, from the backup FROM (`-` is standard input)
+backup [DIR] [--bucket] [--disks] [--keep DAYS]
+	backs up the database, configuration and keys to DIR (`-` is standard output) or the bucket; --disks adds layers
+restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
+	restores the database, and any missing configuration and layers, from a directory, an archive, `-` or s3://NAME
 invite [--keeper] [--again] [--hours N] [--out FILE]
 	prints an invitation for `packhouse join`; --keeper lets the host run a keeper; --again re-invites a known host
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…

@@ -7,6 +7,9 @@ archive=    # the tar archive that `from` was extracted from, or "-"
 chunk_list= # a file that lists the intact chunks in `disks`
 report=     # the result of count_images, as JSON
 
+count_text='"\(.complete) of \(.images) images are complete" +
+	if .in_bucket then " (\(.in_bucket) with layers in the bucket)" else "" end'
+
 # make_scratch: sets `folder` to a new temporary directory
 make_scratch() {
 	folder=$(mktemp -d "${TMPDIR:-/var/tmp}/packhouse-backup-XXXXXX") || die "cannot create a temporary directory"
@@ -21,11 +24,18 @@ read_build_options() {
 # open_backups FROM: sets `backups`, newest first, and `disks`, the directory of their layers
 open_backups() {
 	local folder
-	if [ "$1" = - ] || [ -f "$1" ]; then
+	read_bucket_options
+	if [[ $1 = - || $1 = s3://* || -f $1 ]]; then
+		archive=$1
+		if [[ $1 = s3://* ]]; then
+			make_scratch
+			download_backup "$1" "$folder/backup.tar"
+			set -- "$folder/backup.tar"
+		fi
 		make_scratch
 		if [ "$1" = - ]; then tar -C "$folder" -x; else tar -C "$folder" -x <"$1"; fi ||
-			die "$1 is truncated, or is not a backup"
-		backups=("$folder") disks=$folder/disks archive=$1
+			die "$archive is truncated, or is not a backup"
+		backups=("$folder") disks=$folder/disks
 		return
 	fi
 	folder=$(absolute_path "$1") || exit
@@ -127,7 +137,7 @@ count_images() {
 }
 
 print_count() {
-	jq -r '"\(.complete) of \(.images) images are complete"' <<<"$report"
+	jq -r "$count_text" <<<"$report"
 }
 
 # lacks_layers: apart from those that the registry itself had lost
@@ -151,6 +161,8 @@ verify_backup() {
 	if ! check_files; then
 		state=unusable
 		[[ $from != *.part ]] || state=skipped
+	elif [ "$(backup_field layers)" = bucket ]; then
+		state=complete problem="the files are intact; \`packhouse bucket check\` verifies the layers"
 	else
 		count_images
 		state=complete problem=
@@ -169,7 +181,7 @@ verify_backup() {
 # print_results: the JSON of verify_backup as text. Without any layers, it would be pointless to name every image.
 print_results() {
 	jq -r --arg archive "$archive" '.path + (if $archive != "" and .time != "" then " (\(.time))" else "" end) +
-		": " + ([if .images then "\(.complete) of \(.images) images are complete" else empty end,
+		": " + ([if .images then '"$count_text"' else empty end,
 		.problem | select(. != "")] | join("; ")),
 		(select(.state != "database_only" or .complete > 0) | .incomplete[]? |
 		"  incomplete: \(.package)\(if .tags == [] then "" else ":" + (.tags | join(",")) end)@\(.digest)" +

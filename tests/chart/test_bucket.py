@@ -62,7 +62,8 @@ def test_ephemeral_storage_has_no_claims_and_a_bounded_cache():
     assert "--keeper.replace_after=10s" in keeper["args"]
     assert bucket_variables(keeper)["CACHE_SIZE"] == f"{50 << 20}Ki"
 
-    objects = objects_of(render(HELM, "bucket", r"--set=settings.bucket\.cache_size=1G,settings.keeper\.replace_after=1m"))
+    objects = objects_of(render(HELM, "bucket", r"--set=settings.bucket\.cache_size=1G",
+                                r"--set=settings.keeper\.replace_after=1m"))
     [keeper] = pod_spec(objects, "Deployment", "keeper")["containers"]
     assert [flag for flag in keeper["args"] if "replace_after" in flag] == ["--keeper.replace_after=1m"]
     assert bucket_variables(keeper)["CACHE_SIZE"] == "1G"

@@ -18,7 +18,7 @@ from .run import wait_for
 
 CONFIG = """version: 0.1
 log: {{level: error, accesslog: {{disabled: true}}}}
-storage: {{filesystem: {{rootdirectory: {folder}/data}}, delete: {{enabled: true}}}}
+storage: {storage}
 http: {{addr: "127.0.0.1:{port}"}}
 """
 
@@ -26,15 +26,16 @@ http: {{addr: "127.0.0.1:{port}"}}
 class DockerRegistry:
     """Without authentication; .registry pushes there."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, storage=None):
         self.folder = folder
+        self.storage = {**(storage or {"filesystem": {"rootdirectory": f"{folder}/data"}}), "delete": {"enabled": True}}
         while not self.start():  # another process has taken the port
             pass
 
     def start(self):
         port = free_ports(1)
         config = self.folder / "config.yml"
-        config.write_text(CONFIG.format(folder=self.folder, port=port), encoding="ascii")
+        config.write_text(CONFIG.format(storage=json.dumps(self.storage), port=port), encoding="ascii")
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(["docker-registry", "serve", config], stdout=log, stderr=log)
         self.url = f"http://127.0.0.1:{port}"

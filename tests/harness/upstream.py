@@ -326,8 +326,8 @@ class Image:
 class Upstream(Front):
     """The fixture `upstream`. `.registry` is a client that bypasses the front, as the put_… methods do."""
 
-    def __init__(self, directory, **options):
-        self.docker_registry = DockerRegistry(directory)
+    def __init__(self, directory, storage=None, **options):
+        self.docker_registry = DockerRegistry(directory, storage)
         self.registry = self.docker_registry.registry
         super().__init__(self.docker_registry.url.removeprefix("http://"), **options)
 

@@ -1,0 +1,130 @@
+# shellcheck shell=bash
+# Backups of a registry that has a bucket. `packhouse backup --bucket` stores PREFIX/backups/TIME.tar, which has the
+# files of an ordinary backup. Its layers are the registry's own objects, which the deletion delay protects.
+
+declare -A bucket_given=() # the settings of --set, by key
+made_read_only=no
+
+# list_bucket_backups COMMAND…: prints their names, oldest first. COMMAND runs packhouse-metadb.
+list_bucket_backups() {
+	local names
+	names=$("$@" bucket list) || return 1
+	cut -f 1 <<<"$names" | sed -nE '/^20[0-9]{2}-[0-9]{2}-[0-9]{2}T[0-9]{6}Z\.tar$/p' | LC_ALL=C sort
+}
+
+has_cold_blobs() {
+	[ -n "$(read_setting bucket.url)" ] && [ "$(run_query 'SELECT EXISTS (SELECT FROM blob WHERE cold)')" = t ]
+}
+
+check_bucket_destination() {
+	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot be combined with --bucket: the bucket has the layers"
+	[ -n "$(read_setting bucket.url)" ] || die "this registry has no bucket: set bucket.url, or specify a directory"
+	case $(metadb --dump) in
+	*$'\nbucket.read_only = true'*) die "cannot store a backup in the bucket, because bucket.read_only is set" ;;
+	*$'\nbucket.mode = drain'*) die "the bucket receives no new layers in mode drain: specify a directory" ;;
+	esac
+}
+
+# read_bucket_keep: prints the --keep that the newest backup passes on, as backups in a directory do
+read_bucket_keep() {
+	local name days
+	name=$(list_bucket_backups metadb) || die "cannot list the backups in the bucket: run \`packhouse bucket test\`"
+	[ -n "$name" ] || return 0
+	days=$(metadb bucket get "${name##*$'\n'}" - | tar -xO ./about.json | jq -r .keep)
+	[ "$days" = null ] || is_number "$days" 1 364 ||
+		die "cannot read the retention period from backups/${name##*$'\n'}: specify --keep"
+	echo "${days#null}"
+}
+
+# expire_bucket_backups NEWEST DAYS
+expire_bucket_backups() {
+	local names name oldest
+	names=$(list_bucket_backups metadb) || die "cannot list the backups in the bucket"
+	oldest=$(date -u -d "$(($2 * 24 - 1)) hours ago" +%Y-%m-%dT%H%M%SZ).tar
+	for name in $names; do
+		[[ $name < $oldest && $name != "$1" ]] || continue
+		say "deleting backups/$name: backups are kept for $2 days"
+		metadb bucket delete "$name" >/dev/null || die "cannot delete backups/$name from the bucket"
+	done
+}
+
+# backup_to_bucket: waits after the dump, so that the bucket has every layer that the dump refers to
+backup_to_bucket() {
+	local folder files name
+	name=$(date -u +%Y-%m-%dT%H%M%SZ).tar
+	make_scratch
+	files=$folder/files
+	mkdir "$files" || die "cannot write to $folder"
+	dump_into "$files"
+	say "waiting until the bucket has all layers"
+	if metadb bucket wait >&2; then layers=bucket; fi
+	write_checksums "$files"
+	tar -C "$files" -cf "$folder/$name" . || die "cannot write to $folder"
+	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"
+	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in $(read_setting bucket.url | sed 's|/*$||')/backups/$name"
+	if [ "$layers" = bucket ]; then
+		expire_bucket_backups "$name" "${keep:-$default_keep}"
+	else
+		degraded="the bucket does not have all of them (see \`packhouse bucket status\`)"
+	fi
+}
+
+# read_bucket_options: sets `bucket_given` from --set
+read_bucket_options() {
+	local pair key value
+	[ -z "${flag[set]+given}" ] || while IFS= read -r pair; do
+		key=${pair%%=*} value=${pair#*=}
+		[[ $pair = *=* && $key =~ ^bucket\.[a-z_]+$ && -n ${readers_of_setting[$key]-} ]] ||
+			usage_error "--set $key: expected a setting of the bucket, such as bucket.endpoint=URL"
+		[[ $key != bucket.@(ca|*_file) || -z $value ]] || value=$(absolute_path "$value") || exit
+		bucket_given[$key]=$value
+	done <<<"${flag[set]}"
+}
+
+# run_with_bucket ARGUMENT…: runs packhouse-metadb with the settings of --set, and the registry's own if it has any
+run_with_bucket() {
+	local key flags=()
+	[ ! -r "$dir/packhouse.conf" ] || flags=("--config=$dir/packhouse.conf")
+	for key in "${!bucket_given[@]}"; do
+		flags+=("--$key=${bucket_given[$key]}")
+	done
+	run_verifier packhouse-metadb "$@" "${flags[@]}"
+}
+
+# download_backup s3://NAME[/PREFIX][/backups/TIME.tar] FILE: sets `archive` to its URL. The default is the newest.
+download_backup() {
+	local url=${1%/} name
+	if [[ $url = */backups/*.tar ]]; then
+		name=${url##*/} url=${url%/backups/*}
+	fi
+	bucket_given[bucket.url]=$url
+	if [ -z "${name-}" ]; then
+		name=$(list_bucket_backups run_with_bucket) || die "cannot list the backups in $url: specify the" \
+			"endpoint and the credentials with --set bucket.endpoint=URL --set bucket.credentials_file=FILE"
+		[ -n "$name" ] || die "there is no backup in $url/backups"
+		name=${name##*$'\n'}
+	fi
+	archive=$url/backups/$name
+	say "downloading $archive"
+	run_with_bucket bucket get "$name" "$2" >/dev/null || die "cannot download $archive"
+}
+
+# restore_bucket_settings: saves the settings before the rows are restored. A copy of a registry must never start with
+# write access to the bucket: it would delete objects that the original still uses.
+restore_bucket_settings() {
+	local key
+	[ -n "${bucket_given[bucket.url]-${setting[bucket.url]-}}" ] || return 0
+	if [ "$(backup_field dir)" != "$dir" ] && [ -z "${bucket_given[bucket.read_only]+given}" ]; then
+		bucket_given[bucket.read_only]=true made_read_only=yes
+	fi
+	for key in "${!bucket_given[@]}"; do
+		remember_setting "$key" "${bucket_given[$key]}"
+	done
+	write_options
+}
+
+report_read_only_bucket() {
+	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the registry in" \
+		"$(backup_field dir) may still use it. New layers are stored only on the disks. To take over, stop that" \
+		"registry permanently, then run \`$up --dir $dir --detach --unset bucket.read_only\`."
+}
