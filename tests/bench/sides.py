@@ -47,7 +47,15 @@ class Certificate:
         self.access = ["--ca", str(self.file)]
 
 
-class Packhouse:
+class Side:
+    def takes_part(self, work):
+        return True
+
+    def after_prepare(self, pushed):
+        """Called when `pushed` operations have prepared a workload, before it is measured."""
+
+
+class Packhouse(Side):
     def __init__(self, name, folder, build, storage, replicas, options=(), certificate=None):
         self.name, self.folder, self.build = name, pathlib.Path(folder), build
         self.storage, self.replicas, self.options = storage, replicas, list(options)
@@ -79,8 +87,8 @@ class Packhouse:
         return self.admin(f"admin/users/{login}/authorizations",
                            {"scopes": ["write:packages", *more_scopes], "note": "bench"})["token"]
 
-    def admin(self, path, body):
-        with self.open(f"api/v3/{path}", json.dumps(body).encode(), self._admin_token,
+    def admin(self, path, body=None):
+        with self.open(f"api/v3/{path}", body and json.dumps(body).encode(), self._admin_token,
                        **{"Content-Type": "application/json"}) as answer:
             return json.load(answer)
 
@@ -100,7 +108,7 @@ class Packhouse:
                        check=False, stdout=subprocess.DEVNULL)
 
 
-class Other:
+class Other(Side):
     """A registry without authentication: Debian's docker-registry (CNCF distribution), as its package configures it, or
     whatever a command starts. In that, {port}, {data} and {config} are filled in; {config} is for distribution."""
 
@@ -154,39 +162,96 @@ health: {{storagedriver: {{enabled: true, interval: 10s, threshold: 3}}}}
             shutil.rmtree(self.folder, ignore_errors=True)
 
 
-class OnMinio(Other):
+class Minio:
+    """A local MinIO with the bucket `layers`. It runs while any side uses it."""
+
+    def __init__(self, folder, program):
+        self.folder, self.program, self.secret = pathlib.Path(folder), program, secrets.token_hex(16)
+        self.endpoint, self.process, self.users = None, None, set()
+
+    def start(self, user):
+        self.users.add(user)
+        if self.process is not None:
+            return
+        port = free_port()
+        self.endpoint = f"http://127.0.0.1:{port}"
+        self.folder.mkdir(parents=True, exist_ok=True)
+        with open(self.folder / "log", "ab") as log:
+            self.process = subprocess.Popen(
+                [self.program, "server", "--quiet", "--address", f"127.0.0.1:{port}", self.folder / "data"], stdout=log,
+                stderr=log, env={"HOME": str(self.folder), "MINIO_ROOT_USER": "bench", "MINIO_UPDATE": "off",
+                                 "MINIO_ROOT_PASSWORD": self.secret, "MINIO_BROWSER": "off"})
+        wait_for(port, self.process)
+        subprocess.run(["curl", "-fsS", "--retry", "10", "--max-time", "30", "--aws-sigv4", "aws:amz:us-east-1:s3",
+                        "-u", f"bench:{self.secret}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", "PUT",
+                        f"{self.endpoint}/layers"], check=True)
+
+    def stop(self, user, keep):
+        self.users.discard(user)
+        if not self.users:
+            terminate(self.process)
+            if not keep:
+                shutil.rmtree(self.folder, ignore_errors=True)
+
+
+class UsesMinio:
+    """For a side with the attribute `minio`, whose CPU time and memory count as the side's."""
+
+    def roots(self):
+        return {**super().roots(), self.minio.process.pid: "minio"}
+
+    def stop(self, keep):
+        super().stop(keep)
+        self.minio.stop(self, keep)
+
+
+class OnMinio(UsesMinio, Other):
     """distribution with its data in a local MinIO. Without redirects, the data takes two unencrypted hops."""
 
     def __init__(self, name, folder, minio, certificate=None, command=Other.COMMAND):
         super().__init__(name, folder, certificate, command)
-        self.minio, self.secret = minio, secrets.token_hex(16)
-        self._minio, self._address = None, None
+        self.minio = minio
 
     def driver(self):
-        return (f"s3: {{regionendpoint: 'http://{self._address}', region: us-east-1, bucket: layers, accesskey: bench, "
-                f"secretkey: '{self.secret}', secure: false, forcepathstyle: true}}\n  redirect: {{disable: true}}")
+        return (f"s3: {{regionendpoint: '{self.minio.endpoint}', region: us-east-1, bucket: layers, accesskey: bench, "
+                f"secretkey: '{self.minio.secret}', secure: false, forcepathstyle: true}}\n"
+                "  redirect: {disable: true}")
 
     def start(self):
-        port = free_port()
-        self._address = f"127.0.0.1:{port}"
-        self.folder.mkdir(parents=True, exist_ok=True)
-        with open(self.folder / "minio.log", "ab") as log:
-            self._minio = subprocess.Popen(
-                [self.minio, "server", "--quiet", "--address", self._address, self.folder / "minio"], stdout=log,
-                stderr=log, env={"HOME": str(self.folder), "MINIO_ROOT_USER": "bench", "MINIO_UPDATE": "off",
-                                 "MINIO_ROOT_PASSWORD": self.secret, "MINIO_BROWSER": "off"})
-        wait_for(port, self._minio)
-        subprocess.run(["curl", "-fsS", "--retry", "10", "--max-time", "30", "--aws-sigv4", "aws:amz:us-east-1:s3",
-                        "-u", f"bench:{self.secret}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", "PUT",
-                        f"http://{self._address}/layers"], check=True)
+        self.minio.start(self)
         super().start()
 
-    def roots(self):
-        return {**super().roots(), self._minio.pid: "minio"}
 
-    def stop(self, keep):
-        terminate(self._minio)
-        super().stop(keep)
+class InBucket(UsesMinio, Packhouse):
+    """Packhouse with one storage daemon, in mode `primary`. With `cold`, it keeps no large blob on its disk."""
+
+    def __init__(self, name, folder, build, minio, options=(), certificate=None, cold=False):
+        super().__init__(name, folder, build, 1, 1, options, certificate)
+        self.minio, self.cold, self.pushed = minio, cold, 0
+        self.promise = ("201 = chunks durable (fdatasync) on 1 copy and the object complete in the bucket, then the "
+                        "PostgreSQL commit durable")
+
+    def start(self):
+        self.minio.start(self)
+        keys = self.minio.folder / f"{self.name}.keys"
+        keys.write_text(f"AWS_ACCESS_KEY_ID=bench\nAWS_SECRET_ACCESS_KEY={self.minio.secret}\n", encoding="ascii")
+        keys.chmod(0o644)  # for the user that runs the registry
+        settings = {"url": f"s3://layers/{self.name}", "endpoint": self.minio.endpoint, "credentials_file": keys,
+                    "mode": "primary", "cache_size": "1M" if self.cold else "1000G"}
+        self.options[:0] = [word for name, value in settings.items() for word in ("--set", f"bucket.{name}={value}")]
+        super().start()
+
+    def takes_part(self, work):
+        return not self.cold or work.wanted_cold is not None
+
+    def after_prepare(self, pushed):
+        """Waits for the eviction of the blobs that were just pushed."""
+        self.pushed += pushed
+        deadline = time.monotonic() + 600
+        while self.cold and self.admin("manage/v1/storage/bucket")["cold_blobs"] < self.pushed:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"{self.name} has not evicted its blobs after 10 minutes")
+            time.sleep(1)
 
 
 def terminate(process):

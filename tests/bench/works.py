@@ -13,6 +13,8 @@ class Work:
     wanted: tuple = None  # speed, and work for a CPU second, against docker-registry; one replica
     wanted3: tuple = None  # the same, three replicas
     wanted_deployed: tuple = None  # the same, three replicas behind encrypted connections
+    wanted_bucket: tuple = None  # speed against distribution on the same MinIO, in mode primary
+    wanted_cold: tuple = None  # the same, for blobs that are only in the bucket
     cold: bool = False  # each round pulls new data; otherwise the data has been pulled before the first round
 
 
@@ -22,10 +24,10 @@ def all_works(seconds, big, huge):
     return [
         Work("push-256m", f"push {big} MiB blobs, 1 connection",
              ["push-blob", "--size", f"{big}MiB", "--count", "4"], unit="MB/s", wanted=(2.0, 1.8),
-             wanted3=(1.4, 1.0), wanted_deployed=(1.2, 0.8)),
+             wanted3=(1.4, 1.0), wanted_deployed=(1.2, 0.8), wanted_bucket=(1.4,)),
         Work("push-4k", "push 4 KiB blobs, 8 connections",
              ["push-blob", "--size", "4KiB", "--connections", "8", *each], wanted=(8, 7),
-             wanted_deployed=(8, 6)),
+             wanted_deployed=(8, 6), wanted_bucket=(5,)),
         Work("push-4k-1", "push 4 KiB blobs, 1 connection",
              ["push-blob", "--size", "4KiB", "--connections", "1", *each]),
         Work("push-4k-put", "push 4 KiB blobs without PATCH, 8 connections",
@@ -40,23 +42,24 @@ def all_works(seconds, big, huge):
              ["put-manifest", "--layers", "3", "--connections", "8", "--count", "200"]),
         Work("get-16k", "GET 16 KiB blob, 16 connections",
              ["pull-blob", "--connections", "16", *each],
-             ["push-blob", "--size", "16KiB", "--connections", "8", "--count", "200"], wanted=(25, 16)),
+             ["push-blob", "--size", "16KiB", "--connections", "8", "--count", "200"], wanted=(25, 16),
+             wanted_bucket=(15,)),
         Work("get-1g-cold", f"GET {huge} MiB blob for the first time, 1 connection",
              ["pull-blob", "--check", "bytes", "--count", "1"],
              ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s", cold=True),
         Work("get-1g", f"GET {huge} MiB blob, 1 connection",
              ["pull-blob", "--check", "bytes", "--count", "3"],
-             ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s"),
+             ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s", wanted_cold=(0.9,)),
         Work("get-1g-4", f"GET {huge} MiB blob, 4 connections",
              ["pull-blob", "--check", "bytes", "--connections", "4", "--count", "8"],
              ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s",
-             wanted=(1.5, 1.5), wanted3=(1.5, 1.5), wanted_deployed=(1.8, 2.5)),
+             wanted=(1.5, 1.5), wanted3=(1.5, 1.5), wanted_deployed=(1.8, 2.5), wanted_bucket=(1.5,), wanted_cold=(0.9,)),
         Work("push-image", "push images of 3 layers 16 KiB to 4 MiB, 4 connections",
              ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", *each]),
         Work("pull-image", "pull those images, 8 connections",
              ["pull-image", "--connections", "8", *each],
              ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", "--count", "40"],
-             wanted=(3, 3), wanted_deployed=(3.5, 5)),
+             wanted=(3, 3), wanted_deployed=(3.5, 5), wanted_bucket=(3,)),
         *(Work(f"get-5m-{clients}", f"GET 5 MiB blobs, {clients} connections that come at once",
                ["pull-blob", "--check", "bytes", "--connections", str(clients), "--seconds", str(4 * seconds)],
                ["push-blob", "--size", "5MiB", "--count", "20"]) for clients in (64, 1000)),
