@@ -100,5 +100,5 @@ packhouse_program(packhouse-gateway
 	transfer/blob_cache.c transfer/blob_read.c transfer/chunk_fill.c transfer/config_read.c transfer/rehash.c transfer/upload_inflight.c
 	transfer/layer_read.c transfer/upload_stream.c text/decompress.c
 	text/markdown.c web/asset.c web/page.c ${web_c}
-	LINK packhouse_requests packhouse_openapi packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
+	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
 		PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

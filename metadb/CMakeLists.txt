@@ -12,6 +12,8 @@ packhouse_library(packhouse_planner
 	cluster/planner/plan_share.c cluster/planner/plan_table.c
 	LINK packhouse_model)
 
+file(GLOB object_rows CONFIGURE_DEPENDS objects/*.c)
+
 packhouse_library(packhouse_metadb
 	open.c
 	accounts/account_changes.c accounts/account_list.c accounts/account_row.c accounts/accounts.c
@@ -43,11 +45,16 @@ packhouse_library(packhouse_metadb
 	retention/evaluate.c retention/int64_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
 	retention/bulk.c retention/remove.c retention/series.c retention/stored.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
-	${schema_c}
+	${object_rows} ${schema_c}
 	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
 
+# Moves bytes between the disks and the bucket, for gateways and keepers.
+file(GLOB transfer_sources CONFIGURE_DEPENDS transfer/*.c)
+packhouse_library(packhouse_transfer ${transfer_sources}
+	LINK packhouse_metadb packhouse_storage_client packhouse_bucket)
+
 # A new job needs no entry here: see keeper/jobs/README.md.
-file(GLOB keeper_jobs CONFIGURE_DEPENDS keeper/jobs/*.c)
+file(GLOB keeper_jobs CONFIGURE_DEPENDS keeper/jobs/*.c keeper/bucket/*.c)
 
 packhouse_program(packhouse-metadb
 	${keeper_jobs}
@@ -64,4 +71,4 @@ packhouse_program(packhouse-metadb
 	keeper/sync/common.c keeper/sync/export.c keeper/sync/forge_sync.c keeper/sync/members.c
 	keeper/sync/names.c keeper/sync/organization.c keeper/sync/repositories.c keeper/sync/sync.c keeper/sync/teams.c
 	keeper/sync/status.c keeper/sync/wanted.c
-	LINK packhouse_metadb packhouse_json packhouse_storage_client packhouse_bucket packhouse_wire packhouse_outgoing PkgConfig::JANSSON)
+	LINK packhouse_transfer packhouse_metadb packhouse_json packhouse_storage_client packhouse_bucket packhouse_wire packhouse_outgoing PkgConfig::JANSSON)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/async/task.h"
+#include "proto/async/parallel.h"
 #include "proto/base/log.h"
 
 #define RUNS_MAX	 8
@@ -187,56 +187,9 @@ void remote_runner_free(struct remote_runner *r)
 	free(r);
 }
 
-struct items {
-	int (*await_item)(void *arg, struct arena *a, size_t i);
-	void *arg;
-	size_t next, count;
-	int rc;
-	struct task_caller caller;
-	struct task *task[ITEM_TASKS]; /* NULL when it has ended */
-	int running;
-	struct waiter ended;
-};
-
-static void TASK_ENTRY items_task(void *arg)
-{
-	struct items *items = arg;
-
-	*task_caller() = items->caller;
-	while (items->rc == 0 && items->next < items->count) {
-		struct arena *a = arena_new();
-		int rc = items->await_item(items->arg, a, items->next++);
-
-		arena_free(a);
-		if (items->rc == 0)
-			items->rc = rc;
-	}
-	for (int i = 0; i < ITEM_TASKS; i++)
-		if (items->task[i] == task_self())
-			items->task[i] = NULL;
-	if (--items->running == 0)
-		waiter_done(&items->ended, 0);
-}
-
 int await_job_items(struct job_run *run, size_t count,
 		    int (*await_item)(void *arg, struct arena *a, size_t i), void *arg)
 {
-	struct items items = {
-		.await_item = await_item, .arg = arg, .count = count, .caller = *task_caller()};
-
-	waiter_init(&items.ended);
-	for (size_t i = 0; i < ITEM_TASKS && i < count; i++) {
-		items.task[i] = task_spawn(run->worker->loop, "remote job item", NULL,
-					   items_task, &items);
-		items.running += items.task[i] != NULL;
-	}
-	if (items.running == 0)
-		return count == 0 ? 0 : ERR_UNAVAILABLE;
-	if (task_wait(&items.ended, "the items of a job", TASK_NO_TIMEOUT) == 0)
-		return items.rc;
-	for (int i = 0; i < ITEM_TASKS; i++)
-		if (items.task[i] != NULL)
-			task_cancel(items.task[i]);
-	(void)task_wait_done(&items.ended, "the canceled items of a job");
-	return -ECANCELED;
+	return await_parallel(run->worker->loop, "remote job item", ITEM_TASKS, count, await_item,
+			      arg);
 }

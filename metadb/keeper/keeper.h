@@ -7,6 +7,7 @@
 #include "metadb/cluster/cluster_rows.h"
 #include "metadb/cluster/partitions.h"
 #include "metadb/core/metadb.h"
+#include "metadb/keeper/bucket/keeper_bucket.h"
 #include "metadb/keeper/key_rotation.h"
 #include "metadb/keeper/replication/cluster.h"
 #include "metadb/keeper/replication/eta.h"
@@ -38,6 +39,7 @@ struct keeper {
 	struct keeper_lease lease;
 	struct jobs *jobs;
 	struct outgoing *outgoing; /* the HTTP client for other servers */
+	struct keeper_bucket bucket;
 	struct throttles paces;
 	struct strays strays;
 	struct thread_pool *planner; /* one thread, for the planner of places */

@@ -9,3 +9,4 @@ INSERT INTO usage_place (last) VALUES (0);
 INSERT INTO retention_place DEFAULT VALUES;
 INSERT INTO hook_place DEFAULT VALUES;
 INSERT INTO secret_state DEFAULT VALUES;
+INSERT INTO bucket_state DEFAULT VALUES;

@@ -1,10 +1,10 @@
 -- Garbage collection, in independent steps:
 --
---   upload ──24 h without progress──▶ instance marked dead
+--   upload ──24 h without progress──▶ instance and object marked dead
 --   deleted package ──window──▶ its tags are removed, its manifests are marked deleted
 --   deleted manifest ──window──▶ row removed; its links are queued for review
 --   link ──unprotected, in no manifest──▶ row removed; its blob is queued for review
---   blob ──without a link──▶ row removed, instance marked dead
+--   blob ──without a link──▶ row removed, instance and object marked dead
 --   dead instance ──window──▶ its replicas are deleted on every node ──▶ chunk and instance rows removed
 --
 -- Each step locks a row, checks it again in a NEW statement, and then deletes it. Batches are in key order, locked rows
@@ -32,6 +32,7 @@ BEGIN
 		WHERE g.quota_home IS NOT NULL
 	)
 	SELECT array_agg(gen), ARRAY(SELECT unnest(unrecorded) FROM gone) INTO gens, left_in FROM gone;
+	PERFORM objects_end(gens);
 	UPDATE instance SET dead_at = now() WHERE gen = ANY (gens);
 	PERFORM partitions_due(left_in, 0, false);
 	RETURN coalesce(cardinality(gens), 0);
@@ -133,6 +134,8 @@ DECLARE
 	locked_algs smallint[];
 	locked_digs bytea[];
 	gens bigint[];
+	objects bigint[];
+	stored_gens bigint[];
 BEGIN
 	seen := 0;
 	gone := 0;
@@ -151,10 +154,18 @@ BEGIN
 		WHERE b.algorithm = k.algorithm AND b.digest = k.digest
 		AND NOT EXISTS (SELECT FROM package_blob l
 			WHERE l.algorithm = k.algorithm AND l.digest = k.digest)
-		RETURNING b.gen
+		RETURNING b.gen, b.object
 	)
-	SELECT array_agg(gen) INTO gens FROM freed;
-	UPDATE instance SET dead_at = now() WHERE gen = ANY (gens);
+	SELECT array_agg(gen), array_agg(object) INTO gens, objects FROM freed;
+	IF cardinality(array_remove(objects, NULL)) > 0 THEN
+		-- If the disks are a cache, the object alone keeps the bytes during the deletion delay.
+		stored_gens := ARRAY(SELECT f.gen FROM unnest(gens, objects) AS f(gen, object)
+			WHERE (SELECT o.stored_at FROM object o WHERE o.id = f.object) IS NOT NULL
+			AND (SELECT evicts FROM bucket_state));
+		PERFORM objects_end(objects);
+	END IF;
+	UPDATE instance SET dead_at = CASE WHEN gen = ANY (stored_gens) THEN to_timestamp(0) ELSE now() END
+	WHERE gen = ANY (gens);
 	gone := coalesce(cardinality(gens), 0);
 	DELETE FROM blob_review q USING (
 		SELECT * FROM unnest(locked_algs, locked_digs)
@@ -191,6 +202,8 @@ BEGIN
 	IF NOT adopted() THEN
 		RETURN 0;
 	END IF;
+	-- A gateway in another mode may have committed an upload that has an object as a duplicate of an existing blob.
+	PERFORM objects_end(ARRAY(SELECT id FROM object WHERE id = ANY (gens) AND digest IS NULL));
 	PERFORM FROM instance i WHERE i.gen = ANY (gens) AND i.dead_at IS NOT NULL
 	ORDER BY i.gen FOR UPDATE;
 	DELETE FROM chunk c USING instance i

@@ -203,6 +203,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
+	PERFORM objects_end(ARRAY[u.gen]);
 	UPDATE instance SET dead_at = now() WHERE gen = u.gen;
 	IF u.unrecorded IS NOT NULL THEN
 		PERFORM partitions_due(u.unrecorded, 0, false);

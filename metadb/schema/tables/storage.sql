@@ -37,9 +37,12 @@ CREATE TABLE blob (
 	size bigint NOT NULL,
 	created_at timestamptz NOT NULL DEFAULT now(),
 	lost_at timestamptz,	-- no intact replica of a chunk was found
+	object bigint,		-- its object in the bucket, which may not be complete yet
+	cold boolean NOT NULL DEFAULT false,	-- only the object has its bytes; its instance has no chunks
 	PRIMARY KEY (algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX blob_lost ON blob (gen) WHERE lost_at IS NOT NULL;
+CREATE INDEX blob_waiting ON blob (gen) WHERE object IS NULL AND size > 0;
 
 -- Blobs that lost a link.
 CREATE TABLE blob_review (

@@ -13,7 +13,8 @@ CREATE TABLE upload (
 	created_at timestamptz NOT NULL DEFAULT now(),
 	expires_at timestamptz NOT NULL,
 	quota_home bigint,			-- the package's account; NULL: there was no quota when it began
-	unrecorded smallint[]			-- partitions that may have chunks of it without rows
+	unrecorded smallint[],			-- partitions that may have chunks of it without rows
+	sealed boolean NOT NULL DEFAULT false	-- its digest is verified, and it accepts no more bytes
 ) WITH (fillfactor = 70, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX upload_expires ON upload (expires_at);
 CREATE INDEX upload_quota ON upload (quota_home) WHERE quota_home IS NOT NULL;

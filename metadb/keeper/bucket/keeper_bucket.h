@@ -1,0 +1,30 @@
+/* The state that the keeper's bucket jobs share: `k->bucket`. */
+#pragma once
+
+#include "metadb/objects/queue.h"
+#include "metadb/transfer/transfer.h"
+
+struct keeper_bucket {
+	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */
+	struct transfer transfer;
+	/* The last read of the marker found ours. Until then, no job uses the bucket. */
+	bool usable;
+	/* bucket.cache_size, or its default. 0 until the figures have been counted. */
+	int64_t cache_size;
+	int64_t hot_bytes; /* of the last figures */
+};
+
+/* How the work on a due object ended, in addition to its return value. */
+struct object_outcome {
+	int64_t again_ms; /* after success: when it is due again; preset to -1, only on request
+			   */
+	struct bucket_error error; /* after a failure; if left empty, err_text() is used */
+};
+
+/*
+ * Processes a claimed object that does not wait to be copied: it is stored, or its blob is cold
+ * or lost. Runs in one of bucket.tasks tasks, while the marker is ours and the database is
+ * adopted. An error makes the object due again with backoff, and appears in the status.
+ */
+int await_object_tend(struct keeper_bucket *b, const struct due_object *o,
+		      struct object_outcome *out) MUST_CHECK;

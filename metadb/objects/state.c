@@ -1,0 +1,43 @@
+/* Calls the functions of schema/functions/bucket_state.sql. */
+#include "metadb/objects/state.h"
+
+#include "metadb/core/query.h"
+
+static void read_identity(void *out, struct pg_rows *r, int row)
+{
+	*(struct bucket_identity *)out = (struct bucket_identity){
+		pg_text(r, row, 0), pg_text(r, row, 1), pg_text(r, row, 2), pg_bool(r, row, 3)};
+}
+
+int await_bucket_identity(struct metadb *db, struct arena *a, const char *url,
+			  const char *cluster, const char *marker_id, bool create,
+			  struct bucket_identity *out)
+{
+	return await_db_row(
+		db, a,
+		DB_WRITE("SELECT * FROM bucket_identity($1, $2::uuid, $3::uuid, $4)", url,
+			 cluster, marker_id, create),
+		read_identity, out);
+}
+
+int await_bucket_marker_due(struct metadb *db, int64_t age_ms)
+{
+	return await_db_bool(
+		db,
+		DB_WRITE("SELECT bucket_marker_due($1 * interval '1 millisecond')", age_ms));
+}
+
+int await_bucket_figures_update(struct metadb *db, struct arena *a, const char *known,
+				bool evicts, int64_t age_ms, const char **figures)
+{
+	return await_db_text(db, a,
+			     DB_WRITE("SELECT bucket_figures_update($1::jsonb, $2, "
+				      "$3 * interval '1 millisecond')::text",
+				      known, evicts, age_ms),
+			     figures);
+}
+
+int await_bucket_unset(struct metadb *db)
+{
+	return await_db_bool(db, DB_WRITE("SELECT bucket_unset()"));
+}

@@ -1,0 +1,78 @@
+-- The identity of the bucket, and its figures.
+
+-- Returns the identity that a marker must have. The marker's ID distinguishes a bucket that the cluster used earlier, in
+-- which every object would appear to be lost. It changes only while there are no objects: to that of a marker of this
+-- cluster that was found at p_url, or with p_create to a new one. Callers that race for one URL receive the same ID.
+CREATE OR REPLACE FUNCTION bucket_identity(p_url text, p_cluster uuid, p_marker_id uuid, p_create boolean,
+	OUT cluster text, OUT marker_id text, OUT url text, OUT has_objects boolean)
+LANGUAGE plpgsql AS $$
+BEGIN
+	cluster := (SELECT c.uuid FROM cluster c);
+	has_objects := EXISTS (SELECT FROM object);
+	IF NOT has_objects AND p_cluster::text = cluster THEN
+		UPDATE bucket_state s SET marker_id = p_marker_id, marker_url = p_url WHERE s.marker_id <> p_marker_id;
+	ELSIF NOT has_objects AND p_create THEN
+		PERFORM deletion_check();
+		UPDATE bucket_state s SET marker_id = gen_random_uuid(), marker_url = p_url, marked_at = '-infinity'
+		WHERE s.marker_url <> p_url;
+	END IF;
+	SELECT s.marker_id, s.marker_url INTO marker_id, url FROM bucket_state s;
+END $$;
+
+-- Returns true to one keeper per p_age, which then writes the database's position into the marker.
+CREATE OR REPLACE FUNCTION bucket_marker_due(p_age interval) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE bucket_state SET marked_at = now() WHERE marked_at NOT BETWEEN now() - p_age AND now() + p_age;
+	RETURN FOUND;
+END $$;
+
+-- Counts objects and blobs in one snapshot. It reads all rows of `object`. Lost blobs are neither stored nor waiting.
+-- `error` is the reason for a recent failure of work that has not succeeded since.
+CREATE OR REPLACE FUNCTION bucket_count() RETURNS jsonb LANGUAGE sql STABLE AS $$
+	WITH waiting AS (
+		SELECT b.size, b.created_at FROM blob b WHERE b.object IS NULL AND b.size > 0 AND b.lost_at IS NULL
+		UNION ALL
+		SELECT b.size, b.created_at FROM object o CROSS JOIN LATERAL (SELECT l.* FROM blob l
+			WHERE l.algorithm = o.algorithm AND l.digest = o.digest LIMIT 1) b
+		WHERE o.stored_at IS NULL AND o.dead_at IS NULL AND b.lost_at IS NULL
+	), w AS (
+		SELECT count(*) AS waiting_blobs, coalesce(sum(size), 0) AS waiting_bytes,
+			greatest(floor(extract(epoch FROM now() - min(created_at))), 0) AS oldest_waiting_seconds
+		FROM waiting
+	), s AS (
+		SELECT count(*) FILTER (WHERE stored) AS stored_blobs,
+			coalesce(sum(size) FILTER (WHERE stored), 0) AS stored_bytes,
+			count(*) FILTER (WHERE stored AND cold) AS cold_blobs,
+			coalesce(sum(size) FILTER (WHERE stored AND cold), 0) AS cold_bytes,
+			count(*) FILTER (WHERE stored AND adopted) AS adopted_blobs,
+			count(dead_at) FILTER (WHERE NOT adopted) AS dead_objects,
+			(max(ARRAY[lpad(id::text, 19, '0'), error]) FILTER (WHERE error IS NOT NULL))[2] AS error
+		FROM (SELECT o.*, o.stored_at IS NOT NULL AND o.dead_at IS NULL AND o.digest IS NOT NULL AS stored
+			FROM object o) o
+	)
+	SELECT to_jsonb(w) || to_jsonb(s)
+		|| jsonb_build_object('hot_bytes', s.stored_bytes - s.cold_bytes + w.waiting_bytes)
+	FROM w, s
+$$;
+
+-- Stores the figures for the status, unless another keeper has done so within p_age, and returns the stored ones.
+-- p_keeper has the fields that the caller knows. Its `error` takes precedence.
+CREATE OR REPLACE FUNCTION bucket_figures_update(p_keeper jsonb, p_evicts boolean, p_age interval) RETURNS jsonb
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF EXISTS (SELECT FROM bucket_state WHERE counted_at <= now() - p_age OR evicts <> p_evicts) THEN
+		p_keeper := bucket_count() || jsonb_strip_nulls(p_keeper);	-- before the row is locked
+		UPDATE bucket_state SET figures = p_keeper, evicts = p_evicts, counted_at = now();
+	END IF;
+	RETURN (SELECT figures FROM bucket_state);
+END $$;
+
+-- For a keeper that has no bucket. Returns true if there are objects nevertheless, and otherwise clears the figures.
+CREATE OR REPLACE FUNCTION bucket_unset() RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	IF EXISTS (SELECT FROM object) THEN
+		RETURN true;
+	END IF;
+	UPDATE bucket_state SET figures = NULL, evicts = false WHERE figures IS NOT NULL;
+	RETURN false;
+END $$;

@@ -1,0 +1,40 @@
+/*
+ * The marker, PREFIX/packhouse.json. It identifies the bucket that has this cluster's objects,
+ * and records the database's position as storage daemons do, because all disks may be empty.
+ */
+#pragma once
+
+#include "metadb/transfer/transfer.h"
+#include "proto/wire/wire.h"
+
+struct marker {
+	char cluster[37]; /* UUIDs */
+	char id[37];	  /* distinguishes the buckets that one cluster has used */
+	struct wire_pg_position position;
+};
+
+/* Returns 0 or ERR_SYNTAX. */
+int marker_parse(struct slice text, struct marker *out) MUST_CHECK;
+
+/*
+ * Reads the marker now, and checks that it is ours. With `create`, it writes one if there is
+ * neither a marker nor a row of `object`, unless bucket.read_only is set. `t` needs no `store`.
+ *
+ *   ERR_NOT_FOUND   There is no marker.
+ *   ERR_CONFLICT    It belongs to another cluster or to an earlier bucket, or is invalid.
+ *
+ * Other errors are those of the bucket and the database. *error, which must not be NULL, always
+ * describes the failure for an operator.
+ */
+int await_marker_read(struct transfer *t, bool create, struct marker *out,
+		      struct bucket_error *error) MUST_CHECK;
+
+/*
+ * Every writer calls this before it creates a row of `object` or sends a byte. It returns 0
+ * without a request if this process has read our marker within the last minute or so, and
+ * otherwise reads or creates it. A missing or foreign marker is ERR_DENIED.
+ */
+int await_marker_check(struct transfer *t, struct bucket_error *error) MUST_CHECK;
+
+int await_marker_write(struct transfer *t, const struct marker *m,
+		       struct bucket_error *error) MUST_CHECK;
