@@ -37,6 +37,7 @@
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule.h"
 #include "gateway/request/worker.h"
+#include "gateway/transfer/object_usage.h"
 #include "gateway/transfer/upload_stream.h"
 #include "gateway/upstream/upstream.h"
 #include "metadb/cluster/gateway_key.h"
@@ -55,6 +56,7 @@
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
 #include "proto/settings/process.h"
+#include "storage/bucket/bucket.h"
 #include "storage/client/cache.h"
 #include "storage/client/client.h"
 
@@ -122,7 +124,8 @@ static void on_copy_problem(void *arg, enum store_copy_problem what, uint16_t no
 /*
  * Readiness: the reasons why something cannot be served, a line each; empty when all can. While
  * one storage daemon is up the gateway still counts as ready, for pulls: otherwise every
- * gateway would leave its load balancer, and no pull would work.
+ * gateway would leave its load balancer, and no pull would work. With a bucket, pulls need no
+ * daemon. The state of the bucket is ignored, because hot pulls do not depend on it.
  */
 static void describe_readiness(struct worker *w, FILE *why)
 {
@@ -140,7 +143,9 @@ static void describe_readiness(struct worker *w, FILE *why)
 		fprintf(why,
 			"%s%u storage daemons are reachable, too few for a write "
 			"quorum\n",
-			store_client_nodes_up(w->store) > 0 ? CHANNEL_READS_ONLY : "",
+			store_client_nodes_up(w->store) > 0 || w->bucket != NULL
+				? CHANNEL_READS_ONLY
+				: "",
 			store_client_nodes_up(w->store));
 	else if (store_client_full(w->store))
 		fprintf(why,
@@ -393,6 +398,8 @@ static void open_clients(struct worker_process *p)
 					 w->set->gateway_name);
 	}
 	w->store = store_client_new(w->loop, w->bufs, w->name, &hooks);
+	w->bucket = bucket_new(w->loop, BUCKET_IN_GATEWAY);
+	w->object_usage = object_usage_new(w->loop, w->metadb);
 	p->jobs = remote_runner_new(w, await_rule_job, await_complete_image);
 	w->map = map_watch_new(w->metadb, on_map, w);
 }
@@ -471,6 +478,8 @@ static void tear_down(struct worker_process *p)
 	download_counter_free(w->downloads);
 	bad_copy_reports_free(w->bad_copies);
 	w->bad_copies = NULL;
+	object_usage_free(w->object_usage);
+	w->object_usage = NULL;
 	map_watch_free(w->map);
 	remote_runner_free(p->jobs);
 	gateway_key_free(p->key);
@@ -484,6 +493,7 @@ static void tear_down(struct worker_process *p)
 	/* Tasks of the watches unwind in their next turns. */
 	for (int i = 0; i < 100 && task_count() > 0; i++)
 		loop_turn(w->loop, 10);
+	bucket_free(w->bucket);
 	upstream_shutdown();
 	zsock_teardown();
 	cache_free(w->blobs);

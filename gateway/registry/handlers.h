@@ -15,7 +15,7 @@ struct page;
 struct referrer_query;
 struct request;
 struct store_bytes;
-struct store_reader;
+struct blob_reader;
 
 /* /v2/ and /token: gateway/registry/v2_base.c, gateway/registry/v2_token.c */
 int v2_base_get(struct request *rq);   /* GET HEAD /v2/ */
@@ -77,5 +77,5 @@ enum range_kind blob_ranges(struct request *rq, const struct digest *d, int64_t 
 			    struct range_set *out);
 int reply_range_unsatisfiable(struct request *rq, int64_t size);
 /* Sends `lead` and then the piece that was read last, and releases that piece. */
-int await_blob_send_piece(struct request *rq, struct store_reader *r, const char *lead,
+int await_blob_send_piece(struct request *rq, struct blob_reader *r, const char *lead,
 			  const struct store_bytes *piece) MUST_CHECK;

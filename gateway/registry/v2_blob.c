@@ -1,6 +1,6 @@
 /*
  * GET and HEAD /v2/{name}/blobs/{digest}: PostgreSQL knows the blob's chunks, storage has the
- * bytes.
+ * bytes. Those of a cold blob are in the bucket, to which GET may also be redirected.
  *
  * Small blobs that were pulled before come from the worker's memory.
  *
@@ -12,17 +12,23 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
+#include "gateway/registry/redirect.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
 #include "gateway/transfer/blob_cache.h"
 #include "gateway/transfer/blob_read.h"
+#include "gateway/transfer/object_read.h"
+#include "gateway/transfer/object_usage.h"
 #include "metadb/cluster/map_watch.h"
 #include "metadb/registry/auth_cache.h"
 #include "metadb/registry/blobs.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
+
+/* A request for a cold blob may always have this many ranges. */
+#define COLD_RANGES_MIN 16
 
 static const char octets[] = BLOB_CONTENT_TYPE;
 
@@ -66,9 +72,9 @@ void blob_describe(struct request *rq, const struct digest *d)
  * can only be cut off.
  */
 static int await_explain(struct request *rq, const struct digest *d,
-			 const struct store_reader *r, int rc, bool begun)
+			 const struct blob_reader *r, int rc, bool begun)
 {
-	const struct wire_pair *chunk = store_reader_failed(r);
+	const struct wire_pair *chunk = blob_reader_failed(r);
 	struct digest missing = {.algorithm = DIGEST_SHA256};
 	struct blob_info again;
 
@@ -104,13 +110,13 @@ struct plan {
 /* Instead of a status: the part was sent, the answer has not ended. */
 #define GOES_ON (-1)
 
-static int await_file_piece(struct request *rq, struct store_reader *r)
+static int await_file_piece(struct request *rq, struct blob_reader *r)
 {
-	int64_t n = await_send_file(rq, store_reader_file, r);
+	int64_t n = await_send_file(rq, blob_reader_file, r);
 
 	if (n < 0)
 		return (int)n;
-	store_reader_used(r, (uint64_t)n);
+	blob_reader_used(r, (uint64_t)n);
 	return 0;
 }
 
@@ -125,14 +131,14 @@ static int await_piece(struct request *rq, const char *lead, const struct store_
 	return rc;
 }
 
-int await_blob_send_piece(struct request *rq, struct store_reader *r, const char *lead,
+int await_blob_send_piece(struct request *rq, struct blob_reader *r, const char *lead,
 			  const struct store_bytes *piece)
 {
 	return piece->buf == NULL ? await_file_piece(rq, r) : await_piece(rq, lead, piece);
 }
 
 /* Send what the reader brings, beginning with `piece`, which it has brought already. */
-static int await_pieces(struct request *rq, const struct digest *d, struct store_reader *r,
+static int await_pieces(struct request *rq, const struct digest *d, struct blob_reader *r,
 			const char *lead, struct store_bytes piece)
 {
 	int rc;
@@ -142,7 +148,7 @@ static int await_pieces(struct request *rq, const struct digest *d, struct store
 		lead = "";
 		if (rc < 0)
 			return reply_failure(rq, rc, "sending the blob");
-		rc = await_store_read(r, &piece);
+		rc = await_blob_read(r, &piece);
 	} while (rc == 0 && piece.len > 0);
 	return rc < 0 ? await_explain(rq, d, r, rc, true) : GOES_ON;
 }
@@ -163,19 +169,15 @@ static void start(struct request *rq, const struct digest *d, const struct plan 
  * Part i: GOES_ON, or the status of an answer that has ended. The answer begins when its first
  * bytes are there: until then it may still be a 503.
  */
-static int await_part(struct request *rq, const struct digest *d,
-		      const struct blob_source *source, const struct plan *p, unsigned i)
+static int await_part(struct request *rq, const struct digest *d, struct blob_reader *r,
+		      const struct plan *p, unsigned i)
 {
 	const struct byte_range *range = &p->set.part[i];
 	struct store_bytes piece;
-	struct store_reader *r;
 	int rc;
 
-	r = blob_read_start(source, (uint64_t)range->first,
-			    (uint64_t)(range->last - range->first + 1));
-	if (rq->stream->sends_files)
-		store_reader_use_files(r);
-	rc = await_store_read(r, &piece);
+	blob_reader_seek(r, (uint64_t)range->first, (uint64_t)(range->last - range->first + 1));
+	rc = await_blob_read(r, &piece);
 	if (rc == 0 && piece.len == (uint64_t)p->size)
 		blob_cache_add(
 			rq->worker, d,
@@ -186,25 +188,28 @@ static int await_part(struct request *rq, const struct digest *d,
 		rc = await_pieces(rq, d, r, p->lead == NULL ? "" : p->lead[i], piece);
 	else
 		rc = await_explain(rq, d, r, rc, i > 0);
-	store_reader_end(r);
 	return rc;
 }
 
 static int await_parts(struct request *rq, const struct digest *d, const struct blob_info *blob,
 		       const struct plan *p)
 {
-	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob->chunks);
+	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob);
+	struct blob_reader *r = blob_read_start(&source, 0, 0);
+	int status = GOES_ON;
 
-	for (unsigned i = 0; i < p->set.count; i++) {
-		int status;
-
+	if (rq->stream->sends_files)
+		blob_reader_use_files(r);
+	for (unsigned i = 0; i < p->set.count && status == GOES_ON; i++) {
 		/* A short range costs a whole block, and a local read may never wait. */
 		if (i > 0 && await_turn() < 0)
-			return reply_failure(rq, -ECANCELED, "sending the blob");
-		status = await_part(rq, d, &source, p, i);
-		if (status != GOES_ON)
-			return status;
+			status = reply_failure(rq, -ECANCELED, "sending the blob");
+		else
+			status = await_part(rq, d, r, p, i);
 	}
+	blob_reader_end(r);
+	if (status != GOES_ON)
+		return status;
 	if (*p->tail != '\0') {
 		int rc = await_send(rq, p->tail, strlen(p->tail));
 
@@ -252,12 +257,23 @@ int reply_range_unsatisfiable(struct request *rq, int64_t size)
 	return reply_error(rq, RANGE_INVALID, NULL);
 }
 
+/*
+ * Each range of a large cold blob costs a request to the bucket, which takes about as long as
+ * transferring a MiB. If the whole blob is cheaper, Range is ignored, as RFC 9110 §14.2 allows.
+ */
+static bool too_many_cold_ranges(const struct blob_info *blob, unsigned count)
+{
+	return blob->cold && blob->size > OBJECT_VERIFIED_MAX && count > COLD_RANGES_MIN &&
+	       count > blob->size >> 20;
+}
+
 static int await_get(struct request *rq, const struct digest *d, const struct blob_info *blob)
 {
 	int64_t size = (int64_t)blob->size;
 	struct byte_range whole = {0, size - 1};
 	struct plan p = {.type = octets, .tail = "", .size = size};
 	enum range_kind kind = blob_ranges(rq, d, size, &p.set);
+	int status;
 
 	if (kind == RANGE_UNSATISFIABLE)
 		return reply_range_unsatisfiable(rq, size);
@@ -265,6 +281,10 @@ static int await_get(struct request *rq, const struct digest *d, const struct bl
 		blob_describe(rq, d);
 		return reply_bytes(rq, 200, octets, "", 0);
 	}
+	if ((status = await_blob_redirect(rq, blob, kind)) != 0)
+		return status;
+	if (kind == RANGE_PART && too_many_cold_ranges(blob, p.set.count))
+		kind = RANGE_WHOLE;
 	if (kind == RANGE_WHOLE)
 		p.set = (struct range_set){1, &whole};
 	p.status = kind == RANGE_PART ? 206 : 200;
@@ -310,6 +330,8 @@ int await_blob_pull_reply(struct request *rq, const struct blob_pull *pull, int 
 		return reply(rq, 304);
 	}
 	await_failpoint(FP_READ_ROW);
+	if (request_is(rq, METHOD_GET))
+		object_usage_add(rq->worker->object_usage, &pull->blob, OBJECT_PULLED);
 	if (request_is(rq, METHOD_GET) && !pull->cached)
 		return await_get(rq, d, &pull->blob);
 	blob_describe(rq, d);

@@ -1,6 +1,15 @@
 /*
- * Bytes of a blob out of storage: from what the database knows about its chunks to a reader
- * (storage/client/reader.h) with the gateway's time-out.
+ * Reads a blob from the storage daemons, or from its object in the bucket.
+ *
+ *   r = blob_read_start(&source, first, length);
+ *   while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
+ *           …
+ *           buf_unref(piece.buf);
+ *   }
+ *   blob_reader_end(r);
+ *
+ * A cold blob comes from its object. A hot blob comes from the daemons, and the rest of it from
+ * its object if they fail or stall. The functions follow storage/client/reader.h.
  */
 #pragma once
 
@@ -8,18 +17,38 @@
 #include "metadb/registry/lookups.h"
 #include "storage/client/reader.h"
 
-/* A blob's chunks as storage addresses them. One source serves any number of readers. */
+/* One source serves any number of readers. What it points to must outlive them. */
 struct blob_source {
-	struct store_client *store;
-	const struct wire_pair *chunks; /* in the arena */
+	struct worker *worker;
+	const struct blob_info *blob; /* NULL: the chunks of an upload, which have no object */
+	const struct wire_pair *chunks;
 	size_t count;
-	int64_t timeout_ms; /* for each piece; initially gateway.storage_timeout */
+	int64_t timeout_ms; /* for each piece; 0: gateway.storage_timeout or bucket.timeout */
 };
 
-struct blob_source blob_source_of(struct worker *w, struct arena *a,
-				  const struct chunk_list *list);
+struct blob_reader;
 
-/* Read `length` bytes from `first` on, which must be inside the blob. End it with
- * store_reader_end(). */
-struct store_reader *blob_read_start(const struct blob_source *source, uint64_t first,
-				     uint64_t length);
+/* For a blob that was looked up with its chunks. */
+struct blob_source blob_source_of(struct worker *w, struct arena *a,
+				  const struct blob_info *blob);
+struct blob_source blob_source_of_chunks(struct worker *w, struct arena *a,
+					 const struct chunk_list *list);
+
+/* Reads `length` bytes from `first` on, which must be inside the blob. */
+struct blob_reader *blob_read_start(const struct blob_source *source, uint64_t first,
+				    uint64_t length);
+/* Continues with another range of the same blob. */
+void blob_reader_seek(struct blob_reader *r, uint64_t first, uint64_t length);
+/*
+ * Returns the errors of await_store_read(). Every failure of the bucket, including a missing
+ * object, is ERR_UNAVAILABLE. After an error the reader can only be ended.
+ */
+int await_blob_read(struct blob_reader *r, struct store_bytes *out) MUST_CHECK;
+/* The chunk that the daemons could not deliver, or NULL. */
+const struct wire_pair *blob_reader_failed(const struct blob_reader *r);
+void blob_reader_end(struct blob_reader *r);
+
+/* For callers that can send from files; see store_reader_use_files(). */
+void blob_reader_use_files(struct blob_reader *r);
+bool blob_reader_file(void *reader, uint64_t at, struct file_range *out);
+void blob_reader_used(struct blob_reader *r, uint64_t bytes);

@@ -43,22 +43,22 @@ static char *await_reserve_buffer(struct worker *w, struct arena *a, size_t byte
 	return arena_alloc(a, bytes);
 }
 
-static int await_read_chunks(struct worker *w, struct arena *a, const struct chunk_list *list,
-			     char *to)
+static int await_read_all(struct worker *w, struct arena *a, const struct blob_info *blob,
+			  char *to)
 {
-	struct blob_source source = blob_source_of(w, a, list);
+	struct blob_source source = blob_source_of(w, a, blob);
 	struct store_bytes piece;
-	struct store_reader *r;
+	struct blob_reader *r;
 	int rc;
 
 	source.timeout_ms = CONFIG_WAIT_MS;
-	r = blob_read_start(&source, 0, list->size);
-	while ((rc = await_store_read(r, &piece)) == 0 && piece.len > 0) {
+	r = blob_read_start(&source, 0, blob->size);
+	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
 		memcpy(to, piece.buf->data + piece.offset, piece.len);
 		to += piece.len;
 		buf_unref(piece.buf);
 	}
-	store_reader_end(r);
+	blob_reader_end(r);
 	return rc;
 }
 
@@ -78,7 +78,7 @@ int await_config_read(struct worker *w, struct arena *a, int64_t package_id, boo
 	if (sparse && blob_cache_find(w, a, d, out))
 		return 0;
 	text = await_reserve_buffer(w, a, blob.size);
-	rc = text == NULL ? ERR_FULL : await_read_chunks(w, a, blob.chunks, text);
+	rc = text == NULL ? ERR_FULL : await_read_all(w, a, &blob, text);
 	if (rc < 0)
 		return rc;
 	*out = (struct slice){text, blob.size};

@@ -32,7 +32,7 @@ static const struct layer_fault
 
 struct layer_reader {
 	struct arena *arena;
-	struct store_reader *store;
+	struct blob_reader *store;
 	struct buf *piece;  /* from storage; NULL before the first and after the last */
 	struct slice input; /* the unread part of the piece */
 	struct decompressor *decompressor;
@@ -67,7 +67,7 @@ static int await_fetch(struct layer_reader *r)
 	if (r->piece != NULL)
 		buf_unref(r->piece);
 	r->piece = NULL;
-	rc = await_store_read(r->store, &next);
+	rc = await_blob_read(r->store, &next);
 	if (rc < 0)
 		return rc;
 	r->piece = next.buf;
@@ -128,14 +128,14 @@ static void release(void *arg)
 	archive_read_free(r->tar);
 	if (r->piece != NULL)
 		buf_unref(r->piece);
-	store_reader_end(r->store);
+	blob_reader_end(r->store);
 	free(r);
 }
 
 struct layer_reader *layer_open(struct request *rq, const struct blob_info *blob,
 				layer_progress_fn *progress, void *arg)
 {
-	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob->chunks);
+	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob);
 	struct layer_reader *r = xmalloc(sizeof(*r));
 
 	memset(r, 0, offsetof(struct layer_reader, block));

@@ -12,13 +12,13 @@
 
 static int await_hash(struct request *rq, const struct chunk_list *list, struct hasher *h)
 {
-	struct blob_source source = blob_source_of(rq->worker, rq->arena, list);
-	struct store_reader *r = blob_read_start(&source, 0, list->size);
+	struct blob_source source = blob_source_of_chunks(rq->worker, rq->arena, list);
+	struct blob_reader *r = blob_read_start(&source, 0, list->size);
 	struct store_bytes piece;
 	size_t since_turn = 0;
 	int rc;
 
-	while ((rc = await_store_read(r, &piece)) == 0 && piece.len > 0) {
+	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
 		hasher_add(h, piece.buf->data + piece.offset, piece.len);
 		since_turn += piece.len;
 		buf_unref(piece.buf);
@@ -29,7 +29,7 @@ static int await_hash(struct request *rq, const struct chunk_list *list, struct 
 		if (rc < 0)
 			break;
 	}
-	store_reader_end(r);
+	blob_reader_end(r);
 	return rc == 0 || rc == -ECANCELED ? rc : ERR_UNAVAILABLE;
 }
 

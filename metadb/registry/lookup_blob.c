@@ -89,18 +89,24 @@ static const struct chunk_list *list_make(struct blob_lookup *l, struct slice ra
 	return list;
 }
 
-/* gen, size, lost and chunks, from that column on. */
+static bool needs_chunks(const struct blob_lookup *l)
+{
+	return l->with_chunks && !l->out->cold && l->out->chunks == NULL;
+}
+
+/* gen, size, lost, cold and chunks, from that column on. */
 static int read_find(struct blob_lookup *l, struct pg_rows *r, int row, int column)
 {
 	l->out->gen = pg_int(r, row, column);
 	l->out->size = (uint64_t)pg_int(r, row, column + 1);
 	l->out->lost = pg_bool(r, row, column + 2);
-	if (!l->with_chunks || r->error != 0)
+	l->out->cold = pg_bool(r, row, column + 3);
+	if (!needs_chunks(l) || r->error != 0)
 		return r->error;
 	l->out->chunks = cache_find(l->db->chunk_cache, l->arena, &l->out->gen,
 				    sizeof(l->out->gen), NULL);
-	if (l->out->chunks == NULL && (!pg_null(r, row, column + 3) || l->out->size == 0))
-		l->out->chunks = list_make(l, pg_bytes(r, row, column + 3));
+	if (l->out->chunks == NULL && (!pg_null(r, row, column + 4) || l->out->size == 0))
+		l->out->chunks = list_make(l, pg_bytes(r, row, column + 4));
 	return r->error;
 }
 
@@ -125,11 +131,11 @@ static int take_find_one(struct batch_item *item, struct pg_rows *r)
 	return read_find((struct blob_lookup *)item, r, 0, 0);
 }
 
-/* find_blob() for one. A plan from the time when there was no blob would go through all
+/* find_blobs() for one. A plan from the time when there was no blob would go through all
  * packages that have it: hence the first link from this key on, in an order that only the
  * primary key has. That may be the next one, so it is compared. */
 static const struct batch_single find_one = {
-	.sql = "SELECT b.gen, b.size, b.lost_at IS NOT NULL, "
+	.sql = "SELECT b.gen, b.size, b.lost_at IS NOT NULL, b.cold, "
 	       "CASE WHEN $4 AND b.size <= 67108864 THEN chunk_list(b.gen) END "
 	       "FROM (SELECT * FROM package_blob l "
 	       "WHERE (l.package_id, l.algorithm, l.digest) >= ($1, $2, $3) "
@@ -144,7 +150,7 @@ static const struct batch_single find_one = {
 
 const struct batch_kind lookup_blob_kind = {
 	.what = "the blob lookup",
-	.sql = "SELECT ord, gen, size, lost, chunks FROM find_blob($1, $2, $3, $4)",
+	.sql = "SELECT ord, gen, size, lost, cold, chunks FROM find_blobs($1, $2, $3, $4)",
 	.max = 256,
 	.bind = bind_find,
 	.take = take_find,
@@ -183,7 +189,7 @@ static int await_once(struct metadb *db, struct blob_lookup *l)
 {
 	int rc = await_batch(db->blob, &l->item);
 
-	if (rc == 0 && l->with_chunks && l->out->chunks == NULL)
+	if (rc == 0 && needs_chunks(l))
 		rc = await_batch(db->chunks, &l->item);
 	return rc;
 }
@@ -201,15 +207,15 @@ int await_blob_find(struct metadb *db, struct arena *a, int64_t package_id,
 	};
 	char text[DIGEST_TEXT_MAX];
 
-	/* Two tries: between the two statements a lost blob may have been uploaded again, and
-	 * its old generation purged. */
+	/* Two tries: between the two statements the blob may have been evicted, or a lost one
+	 * uploaded again, and its old generation purged. */
 	for (int i = 0; i < 2; i++) {
 		int rc;
 
 		memset(out, 0, sizeof(*out));
 		out->digest = *d;
 		rc = await_once(db, &l);
-		if (rc < 0 || !with_chunks || out->chunks != NULL)
+		if (rc < 0 || !needs_chunks(&l))
 			return rc;
 	}
 	log_error("the chunk sizes of a blob do not add up to its size",

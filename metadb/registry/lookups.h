@@ -138,6 +138,7 @@ struct blob_info {
 	uint64_t size;
 	bool lost; /* no good replica exists: GET is answered 503, HEAD of a caller who may push
 		      404 */
+	bool cold; /* its bytes are only in the bucket, so `chunks` is NULL */
 	const struct chunk_list *chunks; /* NULL unless asked for; valid as long as the arena */
 };
 /* The blob with that digest in this package; ERR_NOT_FOUND when the package has no link to it.

@@ -86,19 +86,25 @@ static void on_reader(void *arg)
 		waiter_done(w, 0);
 }
 
-int await_store_read(struct store_reader *r, struct store_bytes *out)
+int await_store_ready(struct store_reader *r, int64_t timeout_ms)
 {
-	int rc;
+	int rc = 0;
 
-	while ((rc = reader_take(r, out)) == 1) {
+	while (rc == 0 && !reader_ready(r)) {
 		struct waiter w;
 
 		waiter_init(&w);
 		reader_on_change(r, on_reader, &w);
-		rc = task_wait(&w, "the next piece of a blob", reader_wait_max_ms(r));
+		rc = task_wait(&w, "the next piece of a blob", timeout_ms);
 		reader_on_change(r, NULL, NULL);
-		if (rc < 0)
-			return rc;
 	}
 	return rc;
+}
+
+int await_store_read(struct store_reader *r, struct store_bytes *out)
+{
+	int rc = await_store_ready(r, reader_wait_max_ms(r));
+
+	*out = (struct store_bytes){0};
+	return rc < 0 ? rc : reader_take(r, out);
 }

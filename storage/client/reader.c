@@ -304,15 +304,20 @@ void reader_on_change(struct store_reader *r, void (*fn)(void *arg), void *arg)
 	r->arg = arg;
 }
 
+bool reader_ready(struct store_reader *r)
+{
+	if (r->failure == 0 && r->count == 0 && r->left > 0 && r->file == NULL)
+		fill(r); /* the first read */
+	return r->failure != 0 || r->file != NULL || r->count == 0 ||
+	       at(r, 0)->state == PIECE_READY;
+}
+
 int reader_take(struct store_reader *r, struct store_bytes *out)
 {
 	struct piece *p = at(r, 0);
 
-	*out = (struct store_bytes){0};
 	if (r->failure != 0)
 		return r->failure;
-	if (r->count == 0 && r->left > 0 && r->file == NULL)
-		fill(r); /* the first read */
 	if (r->file != NULL) {
 		out->len = r->file_end - r->offset;
 		return 0;
@@ -321,8 +326,6 @@ int reader_take(struct store_reader *r, struct store_bytes *out)
 		assert(r->left == 0);
 		return 0;
 	}
-	if (p->state != PIECE_READY)
-		return 1;
 	r->here = store_get_was_here(p->get);
 	store_get_end(p->get);
 	p->get = NULL;

@@ -60,6 +60,10 @@ void store_reader_used(struct store_reader *r, uint64_t bytes);
  */
 int await_store_read(struct store_reader *r, struct store_bytes *out) MUST_CHECK;
 
+/* Waits until await_store_read() would not wait: 0, -ETIMEDOUT or -ECANCELED. The reader stays
+ * usable after a timeout. */
+int await_store_ready(struct store_reader *r, int64_t timeout_ms) MUST_CHECK;
+
 /* The chunk on which await_store_read() failed; NULL when it did not fail because of a
  * chunk. */
 const struct wire_pair *store_reader_failed(const struct store_reader *r);

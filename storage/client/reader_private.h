@@ -3,7 +3,9 @@
 
 #include "storage/client/reader.h"
 
-/* 0: taken, or at the end; 1: not there yet; an error. Never waits. */
+/* Whether reader_take() has a result. The first call starts the reading. */
+bool reader_ready(struct store_reader *r);
+/* After reader_ready(). 0: taken, or at the end; or an error. */
 int reader_take(struct store_reader *r, struct store_bytes *out) MUST_CHECK;
 /* fn runs on the loop when reader_take() may have something new; NULL: no callback. */
 void reader_on_change(struct store_reader *r, void (*fn)(void *arg), void *arg);

@@ -18,21 +18,21 @@ static struct slice unread;
 static size_t piece_max;
 
 struct blob_source blob_source_of(struct worker *w, struct arena *a,
-				  const struct chunk_list *list)
+				  const struct blob_info *blob)
 {
-	(void)w, (void)a, (void)list;
+	(void)w, (void)a, (void)blob;
 	return (struct blob_source){0};
 }
 
-struct store_reader *blob_read_start(const struct blob_source *source, uint64_t first,
-				     uint64_t length)
+struct blob_reader *blob_read_start(const struct blob_source *source, uint64_t first,
+				    uint64_t length)
 {
 	(void)source;
 	assert(first == 0 && length == unread.len);
 	return NULL;
 }
 
-int await_store_read(struct store_reader *r, struct store_bytes *out)
+int await_blob_read(struct blob_reader *r, struct store_bytes *out)
 {
 	(void)r;
 	*out = (struct store_bytes){.len = unread.len < piece_max ? unread.len : piece_max};
@@ -50,7 +50,7 @@ void buf_unref(struct buf *b)
 	free(b);
 }
 
-void store_reader_end(struct store_reader *r)
+void blob_reader_end(struct blob_reader *r)
 {
 	(void)r;
 }

@@ -54,7 +54,7 @@ int api_blob_download(struct request *rq)
 {
 	const char *name = request_query(rq, "filename");
 	struct blob_source source;
-	struct store_reader *r;
+	struct blob_reader *r;
 	struct store_bytes piece;
 	struct blob_info blob;
 	int rc, status = await_load_blob(rq, &blob);
@@ -65,15 +65,15 @@ int api_blob_download(struct request *rq)
 		       (int64_t)blob.size);
 	if (request_is(rq, METHOD_HEAD))
 		return 200;
-	source = blob_source_of(rq->worker, rq->arena, blob.chunks);
+	source = blob_source_of(rq->worker, rq->arena, &blob);
 	r = blob_read_start(&source, 0, blob.size);
-	while ((rc = await_store_read(r, &piece)) == 0 && piece.len > 0) {
+	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
 		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
 		buf_unref(piece.buf);
 		if (rc < 0)
 			break;
 	}
-	store_reader_end(r);
+	blob_reader_end(r);
 	return rc < 0 ? reply_failure(rq, rc, "sending the blob") : 200;
 }
 

@@ -26,15 +26,15 @@ static int await_send_stored(struct blob_miss *m, const struct blob_source *sour
 			     int64_t base, int64_t end)
 {
 	struct request *rq = m->rq;
-	struct store_reader *r = blob_read_start(source, (uint64_t)(m->offset - base),
-						 (uint64_t)(end - m->offset));
+	struct blob_reader *r = blob_read_start(source, (uint64_t)(m->offset - base),
+						(uint64_t)(end - m->offset));
 	struct store_bytes piece;
 	int rc = 0;
 
 	if (rq->stream->sends_files && m->end >= 0)
-		store_reader_use_files(r);
+		blob_reader_use_files(r);
 	while (rc == 0 && m->offset < end) {
-		rc = await_store_read(r, &piece);
+		rc = await_blob_read(r, &piece);
 		if (rc < 0) {
 			rc = rc == -ECANCELED ? rc : MUST_RELAY;
 			break;
@@ -43,15 +43,14 @@ static int await_send_stored(struct blob_miss *m, const struct blob_source *sour
 		rc = await_blob_send_piece(rq, r, "", &piece);
 		m->offset = m->first + rq->answer.sent;
 	}
-	store_reader_end(r);
+	blob_reader_end(r);
 	return rc;
 }
 
 static int await_send_chunks(struct blob_miss *m, const struct fill_progress *p, int64_t end)
 {
 	struct wire_pair chunks[READ_CHUNKS]; /* p->chunks moves when it grows */
-	struct blob_source source = {m->rq->worker->store, chunks, 0,
-				     m->rq->worker->set->gateway_storage_timeout};
+	struct blob_source source = {.worker = m->rq->worker, .chunks = chunks};
 	int64_t base = (int64_t)p->recorded.total, covered;
 	uint32_t i = p->count;
 
@@ -92,7 +91,7 @@ static int await_send_committed(struct blob_miss *m)
 		return rc == -ECANCELED ? rc : MUST_RELAY;
 	if (m->size >= 0 && (uint64_t)m->size != blob.size)
 		return MUST_RELAY;
-	source = blob_source_of(rq->worker, rq->arena, blob.chunks);
+	source = blob_source_of(rq->worker, rq->arena, &blob);
 	return await_send_stored(m, &source, 0, m->end >= 0 ? m->end : (int64_t)blob.size);
 }
 

@@ -3,7 +3,7 @@
 #include "gateway/transfer/blob_read.h"
 
 struct blob_body {
-	struct store_reader *reader;
+	struct blob_reader *reader;
 	struct store_bytes piece;
 };
 
@@ -20,7 +20,7 @@ static int await_piece(void *arg, struct slice *out)
 	int rc;
 
 	release_piece(body);
-	rc = await_store_read(body->reader, &body->piece);
+	rc = await_blob_read(body->reader, &body->piece);
 	if (rc < 0 || body->piece.len == 0)
 		return rc;
 	*out = (struct slice){(const char *)body->piece.buf->data + body->piece.offset,
@@ -52,7 +52,7 @@ static int await_step(struct rule *r, struct arena *a, struct upstream_request *
 static int await_upload(struct rule *r, struct arena *a, const struct blob_info *blob)
 {
 	const char *query = arena_printf(a, "digest=%s", digest_str(a, &blob->digest));
-	struct blob_source source = blob_source_of(r->run->worker, a, blob->chunks);
+	struct blob_source source = blob_source_of(r->run->worker, a, blob);
 	struct blob_body body = {0};
 	const char *url = NULL;
 	int rc = await_step(
@@ -72,7 +72,7 @@ static int await_upload(struct rule *r, struct arena *a, const struct blob_info 
 						   .body_size = (int64_t)blob->size},
 			query, &url);
 		release_piece(&body);
-		store_reader_end(body.reader);
+		blob_reader_end(body.reader);
 	}
 	if (rc == 0)
 		rc = await_step(

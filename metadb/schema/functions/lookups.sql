@@ -45,14 +45,16 @@ BEGIN
 		FROM chunk WHERE gen = of_gen);
 END $$;
 
-CREATE OR REPLACE FUNCTION find_blob(packages bigint[], algs smallint[], digs bytea[], with_chunks boolean[])
-RETURNS TABLE (ord bigint, gen bigint, size bigint, lost boolean, chunks bytea) LANGUAGE plpgsql STABLE ROWS 10 AS $$
+CREATE OR REPLACE FUNCTION find_blobs(p_packages bigint[], p_algorithms smallint[], p_digests bytea[],
+	p_with_chunks boolean[])
+RETURNS TABLE (ord bigint, gen bigint, size bigint, lost boolean, cold boolean, chunks bytea)
+LANGUAGE plpgsql STABLE ROWS 10 AS $$
 #variable_conflict use_column
 BEGIN
 	RETURN QUERY
-	SELECT q.ord, b.gen, b.size, b.lost_at IS NOT NULL,
+	SELECT q.ord, b.gen, b.size, b.lost_at IS NOT NULL, b.cold,
 		CASE WHEN q.wanted AND b.size <= 67108864 THEN chunk_list(b.gen) END
-	FROM unnest(packages, algs, digs, with_chunks)
+	FROM unnest(p_packages, p_algorithms, p_digests, p_with_chunks)
 		WITH ORDINALITY AS q(package_id, algorithm, digest, wanted, ord)
 	CROSS JOIN LATERAL (SELECT FROM package_blob l WHERE l.package_id = q.package_id
 		AND l.algorithm = q.algorithm AND l.digest = q.digest AND l.deleted_at IS NULL

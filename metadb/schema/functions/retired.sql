@@ -590,3 +590,20 @@ BEGIN
 	SELECT * INTO status, created
 	FROM tag_replace(who, in_package, its_name, which, alg, dig, own, pusher_role, NULL);
 END $$;
+
+-- find_blobs() without `cold`. Its callers fail to read a cold blob, because that has no chunks, and respond with 503.
+CREATE OR REPLACE FUNCTION find_blob(packages bigint[], algs smallint[], digs bytea[], with_chunks boolean[])
+RETURNS TABLE (ord bigint, gen bigint, size bigint, lost boolean, chunks bytea) LANGUAGE plpgsql STABLE ROWS 10 AS $$
+#variable_conflict use_column
+BEGIN
+	RETURN QUERY
+	SELECT q.ord, b.gen, b.size, b.lost_at IS NOT NULL,
+		CASE WHEN q.wanted AND b.size <= 67108864 THEN chunk_list(b.gen) END
+	FROM unnest(packages, algs, digs, with_chunks)
+		WITH ORDINALITY AS q(package_id, algorithm, digest, wanted, ord)
+	CROSS JOIN LATERAL (SELECT FROM package_blob l WHERE l.package_id = q.package_id
+		AND l.algorithm = q.algorithm AND l.digest = q.digest AND l.deleted_at IS NULL
+		LIMIT 1) l
+	CROSS JOIN LATERAL (SELECT * FROM blob
+		WHERE blob.algorithm = q.algorithm AND blob.digest = q.digest LIMIT 1) b;
+END $$;

@@ -1,0 +1,78 @@
+/*
+ * A client repeats its request headers at the redirect's target. The gateway therefore
+ * redirects only requests that the bucket handles as it would, and that do not carry the
+ * client's credentials there.
+ */
+#include "gateway/registry/redirect.h"
+
+#include <string.h>
+
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "gateway/text/host.h"
+#include "gateway/transfer/object_read.h"
+#include "metadb/objects/reads.h"
+#include "proto/base/metrics.h"
+#include "proto/outgoing/outgoing.h"
+#include "storage/bucket/bucket.h"
+
+/*
+ * A browser would need CORS headers from the bucket. The object has another ETag than the blob,
+ * and stores support only one range.
+ */
+static bool bucket_can_serve(struct request *rq, enum range_kind kind)
+{
+	const char *range = request_header(rq, "Range");
+
+	if (request_header(rq, "Origin") != NULL || request_header(rq, "If-Range") != NULL ||
+	    request_header(rq, "If-Match") != NULL)
+		return false;
+	return range == NULL || (kind == RANGE_PART && strchr(range, ',') == NULL);
+}
+
+/* Whether `host` is the normalized HOST[:PORT] `own` or a subdomain of it, on any port. */
+static bool is_within(const char *host, const char *own)
+{
+	size_t len = strlen(host), own_len;
+
+	if (own == NULL || *own == '\0')
+		return false;
+	own_len = *own == '[' ? strcspn(own, "]") + 1 : strcspn(own, ":");
+	return len >= own_len && memcmp(host + len - own_len, own, own_len) == 0 &&
+	       (len == own_len || host[len - own_len - 1] == '.');
+}
+
+/* Clients keep their Authorization header for such a target, and stores reject it. */
+static bool receives_credentials(struct request *rq, const char *url)
+{
+	struct outgoing_url target;
+	const char *host;
+
+	if (!outgoing_url_parse(rq->arena, url, &target) ||
+	    (host = host_normalize(rq->arena, target.host)) == NULL)
+		return true;
+	return is_within(host, request_host(rq)) || is_within(host, request_public_host(rq)) ||
+	       is_within(host, host_normalize(rq->arena, rq->head->host.data));
+}
+
+int await_blob_redirect(struct request *rq, const struct blob_info *blob, enum range_kind range)
+{
+	enum bucket_redirect mode = bucket_redirect();
+	struct blob_object object;
+	const char *url;
+
+	if (mode == BUCKET_REDIRECT_NEVER || (mode == BUCKET_REDIRECT_COLD && !blob->cold) ||
+	    blob->size <= OBJECT_VERIFIED_MAX || !bucket_can_serve(rq, range))
+		return 0;
+	/* During an outage, hot blobs come from the disks and cold ones get a 503 from us. */
+	if (await_blob_object(rq->worker->metadb, rq->arena, &blob->digest, &object) < 0 ||
+	    !object.stored || !object.reachable ||
+	    await_bucket_presign(rq->worker->bucket, rq->arena, object.key, &url, NULL) < 0 ||
+	    receives_credentials(rq, url))
+		return 0;
+	metric_inc(M_BLOB_READS_REDIRECT);
+	reply_header(rq, "Location", "%s", url);
+	reply_header(rq, "Docker-Content-Digest", "%s", digest_str(rq->arena, &blob->digest));
+	reply_header(rq, "Cache-Control", "no-store");
+	return reply(rq, 307);
+}

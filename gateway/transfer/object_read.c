@@ -1,0 +1,189 @@
+/*
+ * A large object is streamed: the reader fills one buffer, and does not read the socket again
+ * until the caller asks for the next. A small object is read whole and verified, and every
+ * range is then served from that copy.
+ */
+#include "gateway/transfer/object_read.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "gateway/transfer/object_share.h"
+#include "gateway/transfer/object_usage.h"
+#include "proto/base/log.h"
+#include "storage/bucket/bucket.h"
+
+struct object_reader {
+	struct worker *worker;
+	const struct blob_info *blob;
+	char *key;
+	int64_t timeout_ms;
+	struct object_share share;
+	struct bucket_reader *stream;
+	uint64_t offset, left; /* the unread part of the stream */
+	struct buf *whole;     /* a small object, verified */
+};
+
+struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
+					const char *key, int64_t timeout_ms)
+{
+	struct object_reader *r = xmalloc(sizeof(*r));
+
+	*r = (struct object_reader){
+		.worker = w,
+		.blob = blob,
+		.key = xstrdup(key),
+		.timeout_ms = timeout_ms > 0 ? timeout_ms : w->set->bucket_timeout,
+	};
+	return r;
+}
+
+static int fail(const struct object_reader *r, int rc, const char *reason)
+{
+	char digest[DIGEST_TEXT_MAX], quoted[1024];
+
+	if (rc == -ECANCELED)
+		return rc;
+	log_warn("cannot read a blob from the bucket", "digest=%s why=%s",
+		 digest_text(&r->blob->digest, digest),
+		 log_quote(quoted, sizeof(quoted), reason, strlen(reason)));
+	return ERR_UNAVAILABLE;
+}
+
+static int fail_stream(const struct object_reader *r, int rc)
+{
+	if (rc != -ECANCELED)
+		object_usage_add(r->worker->object_usage, r->blob, OBJECT_UNREADABLE);
+	return fail(r, rc, bucket_reader_error(r->stream)->reason);
+}
+
+static int fail_memory(const struct object_reader *r, int rc)
+{
+	return fail(r, rc, "too many concurrent reads; consider raising buffers.budget");
+}
+
+/* Waits until the first byte of the range has arrived, so that no buffer is held until then. */
+static int await_stream_at(struct object_reader *r, uint64_t offset, uint64_t length)
+{
+	int rc;
+
+	if (r->stream == NULL || r->offset != offset || r->left != length) {
+		bucket_reader_end(r->stream);
+		r->stream = bucket_reader_start(r->worker->bucket, r->key, r->blob->size,
+						offset, length);
+		bucket_reader_set_timeout(r->stream, r->timeout_ms);
+		r->offset = offset;
+		r->left = length;
+	}
+	rc = await_bucket_ready(r->stream);
+	return rc < 0 ? fail_stream(r, rc) : 0;
+}
+
+/* Fills the whole buffer, because each piece costs the caller a system call. */
+static int await_fill(struct object_reader *r, struct buf *b)
+{
+	for (b->len = 0; b->len < b->capacity;) {
+		int64_t n =
+			await_bucket_read(r->stream, b->data + b->len, b->capacity - b->len);
+
+		assert(n != 0);
+		if (n < 0)
+			return fail_stream(r, (int)n);
+		b->len += (size_t)n;
+	}
+	r->offset += b->len;
+	r->left -= b->len;
+	return 0;
+}
+
+static int verify(const struct object_reader *r, const struct buf *b)
+{
+	struct digest actual;
+
+	digest_of(r->blob->digest.algorithm, b->data, b->len, &actual);
+	if (digest_equal(&actual, &r->blob->digest))
+		return 0;
+	object_usage_add(r->worker->object_usage, r->blob, OBJECT_CORRUPT);
+	return fail(r, ERR_CORRUPT, "the object has a different digest");
+}
+
+static int await_load_whole(struct object_reader *r)
+{
+	struct buf_pool *pool = r->worker->bufs;
+	size_t size = (size_t)r->blob->size;
+	struct buf *b;
+	void *data;
+	int rc = await_stream_at(r, 0, size);
+
+	if (rc < 0)
+		return rc;
+	rc = await_reserve(pool, size, r->timeout_ms);
+	if (rc < 0)
+		return fail_memory(r, rc);
+	data = xmalloc(size);
+	b = buf_wrap(pool, data, size, free, data);
+	buf_unreserve(pool, size);
+	rc = await_fill(r, b);
+	if (rc == 0)
+		rc = verify(r, b);
+	if (rc < 0)
+		buf_unref(b);
+	else
+		r->whole = b;
+	return rc;
+}
+
+static int await_next_piece(struct object_reader *r, uint64_t offset, uint64_t length,
+			    struct store_bytes *out)
+{
+	struct buf *b;
+	int rc = await_stream_at(r, offset, length);
+
+	if (rc < 0)
+		return rc;
+	rc = await_buf(r->worker->bufs, MIN(length, r->share.bytes), r->timeout_ms, &b);
+	if (rc < 0)
+		return fail_memory(r, rc);
+	rc = await_fill(r, b);
+	if (rc < 0)
+		buf_unref(b);
+	else
+		*out = (struct store_bytes){.buf = b, .len = b->len};
+	return rc;
+}
+
+int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
+		      struct store_bytes *out)
+{
+	bool small = r->blob->size <= OBJECT_VERIFIED_MAX;
+	int rc = 0;
+
+	if (r->share.bytes == 0)
+		rc = await_object_share(&r->share, buf_budget(r->worker->bufs),
+					small ? (size_t)r->blob->size : 0, r->timeout_ms);
+	if (rc < 0)
+		return fail_memory(r, rc);
+	if (!small)
+		rc = await_next_piece(r, offset, length, out);
+	else if (r->whole == NULL)
+		rc = await_load_whole(r);
+	if (r->left == 0) { /* the connection is free while the client takes the last piece */
+		bucket_reader_end(r->stream);
+		r->stream = NULL;
+	}
+	if (rc == 0 && small)
+		*out = (struct store_bytes){buf_ref(r->whole), (size_t)offset, (size_t)length};
+	return rc;
+}
+
+void object_reader_end(struct object_reader *r)
+{
+	if (r == NULL)
+		return;
+	bucket_reader_end(r->stream);
+	buf_unref(r->whole);
+	object_share_release(&r->share);
+	free(r->key);
+	free(r);
+}

@@ -1,0 +1,23 @@
+/* Reads a blob's object from the bucket into payload buffers. Only blob_read.c uses it. */
+#pragma once
+
+#include "gateway/request/worker.h"
+#include "metadb/registry/lookups.h"
+#include "storage/client/reader.h"
+
+/* The gateway verifies the digest of blobs up to this size. Clients verify larger ones. */
+#define OBJECT_VERIFIED_MAX ((uint64_t)1024 * 1024)
+
+struct object_reader;
+
+/* The blob must outlive the reader; the key is copied. timeout_ms 0: bucket.timeout. */
+struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
+					const char *key, int64_t timeout_ms);
+/*
+ * Returns the first piece of a range that is not empty. Consecutive calls for the rest of one
+ * range share a request. Returns 0, -ECANCELED or ERR_UNAVAILABLE, whose cause it has logged.
+ */
+int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
+		      struct store_bytes *out) MUST_CHECK;
+/* NULL is allowed. */
+void object_reader_end(struct object_reader *r);

@@ -1,0 +1,32 @@
+/* What gateways read and write about objects while they serve pulls. */
+#pragma once
+
+#include "metadb/core/metadb.h"
+#include "proto/model/digest.h"
+
+struct blob_object {
+	const char *key; /* in the arena */
+	/* False: the object has no row. It may exist nevertheless if the database was restored.
+	 */
+	bool stored;
+	bool reachable; /* false if the keeper has reported that the bucket is unreachable */
+};
+
+/* ERR_NOT_FOUND: the blob does not exist, or its object is not complete. */
+int await_blob_object(struct metadb *db, struct arena *a, const struct digest *d,
+		      struct blob_object *out) MUST_CHECK;
+
+/* The numbers are those of objects_report() in the schema. */
+enum object_event { OBJECT_PULLED = 0, OBJECT_UNREADABLE = 1, OBJECT_CORRUPT = 2 };
+
+struct object_report {
+	struct digest digest; /* of the blob */
+	enum object_event event;
+};
+
+/*
+ * A pull updates used_at if that is older than precision_ms and, with `warm`, makes a cold
+ * object due. A failure always makes the object due. `reports` is read before the first wait.
+ */
+int await_objects_report(struct metadb *db, const struct object_report *reports, size_t count,
+			 int64_t precision_ms, bool warm) MUST_CHECK;
