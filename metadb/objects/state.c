@@ -28,13 +28,12 @@ int await_bucket_marker_due(struct metadb *db, int64_t age_ms)
 }
 
 int await_bucket_figures_update(struct metadb *db, struct arena *a, const char *known,
-				bool evicts, int64_t age_ms, const char **figures)
+				bool evicts, const char **figures)
 {
-	return await_db_text(db, a,
-			     DB_WRITE("SELECT bucket_figures_update($1::jsonb, $2, "
-				      "$3 * interval '1 millisecond')::text",
-				      known, evicts, age_ms),
-			     figures);
+	return await_db_text(
+		db, a,
+		DB_WRITE("SELECT bucket_figures_update($1::jsonb, $2)::text", known, evicts),
+		figures);
 }
 
 int await_bucket_unset(struct metadb *db)

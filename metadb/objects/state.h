@@ -23,11 +23,11 @@ int await_bucket_identity(struct metadb *db, struct arena *a, const char *url,
 int await_bucket_marker_due(struct metadb *db, int64_t age_ms) MUST_CHECK;
 
 /*
- * Stores the figures, unless a keeper has done so within `age_ms`, and returns the stored ones.
+ * Stores and returns the figures. They are counted again if that takes at most 1% of the time.
  * Both `known` and *figures are JSON objects; `known` has the fields that are not counted.
  */
 int await_bucket_figures_update(struct metadb *db, struct arena *a, const char *known,
-				bool evicts, int64_t age_ms, const char **figures) MUST_CHECK;
+				bool evicts, const char **figures) MUST_CHECK;
 
 /* For a keeper without a bucket. Returns 1 if there are objects; otherwise clears the figures.
  */

@@ -216,4 +216,17 @@ BUCKET_OPS(GATEWAY_BUCKET, "packhouse_gateway_bucket_requests_total")
 BUCKET_OPS(KEEPER_BUCKET, "packhouse_keeper_bucket_requests_total")
 #undef BUCKET_OPS
 #undef BUCKET_OP
+METRIC(KEEPER_BUCKET_ENABLED, GAUGE, "packhouse_keeper_bucket_enabled", "", "1 if a bucket is configured or the registry has objects in one")
+METRIC(KEEPER_BUCKET_REACHABLE, GAUGE, "packhouse_keeper_bucket_reachable", "", "1 if this keeper can read the registry's marker in the bucket")
+METRIC(KEEPER_BUCKET_STORED_BLOBS, GAUGE, "packhouse_keeper_bucket_stored_blobs", "", "Layers that are complete in the bucket")
+METRIC(KEEPER_BUCKET_STORED_BYTES, GAUGE, "packhouse_keeper_bucket_stored_bytes", "", "Size of the layers that are complete in the bucket")
+METRIC(KEEPER_BUCKET_WAITING_BLOBS, GAUGE, "packhouse_keeper_bucket_waiting_blobs", "", "Layers that are not yet in the bucket")
+METRIC(KEEPER_BUCKET_WAITING_BYTES, GAUGE, "packhouse_keeper_bucket_waiting_bytes", "", "Size of the layers that are not yet in the bucket")
+METRIC(KEEPER_BUCKET_OLDEST_WAITING, GAUGE, "packhouse_keeper_bucket_oldest_waiting_seconds", "", "Age of the oldest layer that is not yet in the bucket")
+METRIC(KEEPER_BUCKET_HOT_BYTES, GAUGE, "packhouse_keeper_bucket_hot_bytes", "", "Size of the layers on the disks, counting each once")
+METRIC(KEEPER_BUCKET_CACHE_SIZE, GAUGE, "packhouse_keeper_bucket_cache_size", "", "The effective value of `bucket.cache_size`, in bytes")
+METRIC(KEEPER_BUCKET_COLD_BLOBS, GAUGE, "packhouse_keeper_bucket_cold_blobs", "", "Layers that are only in the bucket")
+METRIC(KEEPER_BUCKET_COLD_BYTES, GAUGE, "packhouse_keeper_bucket_cold_bytes", "", "Size of the layers that are only in the bucket")
+METRIC(KEEPER_BUCKET_ADOPTED_BLOBS, GAUGE, "packhouse_keeper_bucket_adopted_blobs", "", "Layers whose objects belong to another registry until `packhouse bucket own`")
+METRIC(KEEPER_BUCKET_DEAD_OBJECTS, GAUGE, "packhouse_keeper_bucket_dead_objects", "", "Objects that are waiting to be deleted from the bucket")
 /* clang-format on */

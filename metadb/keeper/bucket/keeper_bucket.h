@@ -4,11 +4,15 @@
 #include "metadb/objects/queue.h"
 #include "metadb/transfer/transfer.h"
 
+#define BUCKET_TASKS_MAX 64 /* of bucket.tasks */
+
 struct keeper_bucket {
 	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */
 	struct transfer transfer;
 	/* The last read of the marker found ours. Until then, no job uses the bucket. */
 	bool usable;
+	struct bucket_error error;	   /* why it did not */
+	int64_t running[BUCKET_TASKS_MAX]; /* the object of each task, or 0 */
 	/* bucket.cache_size, or its default. 0 until the figures have been counted. */
 	int64_t cache_size;
 	int64_t hot_bytes; /* of the last figures */

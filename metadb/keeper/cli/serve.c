@@ -171,6 +171,9 @@ static int start(struct keeper *k)
 	k->planner = thread_pool_new(k->loop, "planner", 1);
 	compute_open(k->loop);
 	k->outgoing = outgoing_new(k->loop);
+	k->bucket.transfer = (struct transfer){k->loop, k->db, k->cluster.store,
+					       bucket_new(k->loop, BUCKET_IN_KEEPER),
+					       .rate = settings()->bucket_rate};
 	return jobs_start(k);
 }
 
@@ -201,6 +204,7 @@ int keeper_serve(void)
 	probe_close(k.probe);
 	cluster_close(&k.cluster);
 	jobs_free(k.jobs);
+	bucket_free(k.bucket.transfer.bucket);
 	outgoing_free(k.outgoing);
 	throttles_free(&k.paces);
 	strays_free(&k.strays);

@@ -37,7 +37,8 @@ CREATE TABLE bucket_state (
 	marked_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last started to update it
 	evicts boolean NOT NULL DEFAULT false,			-- keepers run in mode tier or primary
 	figures jsonb,						-- see bucket_count(); NULL: there is no bucket
-	counted_at timestamptz NOT NULL DEFAULT '-infinity'
+	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
+	recount_at timestamptz NOT NULL DEFAULT '-infinity'	-- until then, keepers reuse the counts
 ) WITH (fillfactor = 50);
 INSERT INTO bucket_state DEFAULT VALUES;
 

@@ -55,16 +55,23 @@ CREATE OR REPLACE FUNCTION bucket_count() RETURNS jsonb LANGUAGE sql STABLE AS $
 	FROM w, s
 $$;
 
--- Stores the figures for the status, unless another keeper has done so within p_age, and returns the stored ones.
--- p_keeper has the fields that the caller knows. Its `error` takes precedence.
-CREATE OR REPLACE FUNCTION bucket_figures_update(p_keeper jsonb, p_evicts boolean, p_age interval) RETURNS jsonb
+-- Stores and returns the figures for the status. p_keeper has the fields that are not counted; its `error` takes
+-- precedence. All keepers together spend at most 1% of the time on counting, and otherwise reuse the last counts.
+CREATE OR REPLACE FUNCTION bucket_figures_update(p_keeper jsonb, p_evicts boolean) RETURNS jsonb
 LANGUAGE plpgsql AS $$
+DECLARE
+	s bucket_state;
 BEGIN
-	IF EXISTS (SELECT FROM bucket_state WHERE counted_at <= now() - p_age OR evicts <> p_evicts) THEN
-		p_keeper := bucket_count() || jsonb_strip_nulls(p_keeper);	-- before the row is locked
-		UPDATE bucket_state SET figures = p_keeper, evicts = p_evicts, counted_at = now();
+	SELECT * INTO s FROM bucket_state;
+	IF s.figures IS NULL OR s.recount_at NOT BETWEEN now() AND now() + interval '1 hour' THEN
+		s.figures := bucket_count();
+		s.figures := s.figures || jsonb_build_object('object_error', s.figures -> 'error');
+		s.recount_at := now() + (clock_timestamp() - now()) * 100;
 	END IF;
-	RETURN (SELECT figures FROM bucket_state);
+	s.figures := s.figures || p_keeper
+		|| jsonb_build_object('error', coalesce(p_keeper ->> 'error', s.figures ->> 'object_error'));
+	UPDATE bucket_state SET figures = s.figures, recount_at = s.recount_at, evicts = p_evicts, counted_at = now();
+	RETURN s.figures;
 END $$;
 
 -- For a keeper that has no bucket. Returns true if there are objects nevertheless, and otherwise clears the figures.

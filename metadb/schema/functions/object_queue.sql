@@ -1,6 +1,6 @@
 -- The keepers' queues of objects: those to copy, warm, repair or evict (due_at), and those to delete (dead_at).
 
--- Creates due objects for blobs that have none, oldest first, until p_most objects are due. Pushes therefore write no
+-- Creates due objects for blobs that have none, oldest first, until p_most copies are due. Pushes therefore write no
 -- queue. An object that a gateway began for the upload keeps its parts. Returns the number of blobs.
 CREATE OR REPLACE FUNCTION objects_enqueue(p_most integer) RETURNS bigint LANGUAGE plpgsql
 SET enable_sort = off SET enable_bitmapscan = off AS $$
@@ -10,8 +10,8 @@ BEGIN
 	IF NOT adopted() THEN
 		RETURN 0;
 	END IF;
-	SELECT count(*) INTO n FROM (SELECT FROM object WHERE due_at <= now() AND dead_at IS NULL
-		ORDER BY due_at LIMIT p_most) q;
+	SELECT least(count(*), p_most) INTO n FROM (SELECT stored_at FROM object
+		WHERE due_at <= now() AND dead_at IS NULL ORDER BY due_at LIMIT 4 * p_most) q WHERE q.stored_at IS NULL;
 	WITH waiting AS (
 		SELECT b.algorithm, b.digest, b.gen, b.size FROM blob b
 		WHERE b.object IS NULL AND b.size > 0 AND b.lost_at IS NULL
@@ -56,6 +56,9 @@ END $$;
 CREATE OR REPLACE FUNCTION object_release(p_id bigint, p_keeper bigint, p_error text, p_again interval)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
+	-- The result does not matter if the object has died during the work.
+	UPDATE object SET claimed_by = NULL
+	WHERE id = p_id AND claimed_by = p_keeper AND dead_at IS NOT NULL AND due_at IS NULL;
 	UPDATE object SET claimed_by = NULL, error = p_error,
 		tries = CASE WHEN p_error IS NULL THEN 0 ELSE tries + 1 END,
 		due_at = CASE WHEN p_error IS NOT NULL THEN now() + least(2 ^ least(tries, 9), 300) * interval '1 second'
@@ -70,7 +73,7 @@ BEGIN
 	IF NOT adopted() OR (SELECT mode FROM registry_mode) <> 0 THEN
 		RETURN;
 	END IF;
-	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, stored_at = NULL
+	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, due_at = '-infinity'
 	WHERE o.id = ANY (ARRAY(SELECT d.id FROM object d
 		WHERE d.dead_at <= now() - p_delay AND NOT d.adopted AND (d.due_at IS NULL OR d.due_at <= now())
 		AND object_claimable(d.id, d.claimed_by, p_keeper, p_running)

@@ -1,0 +1,87 @@
+/*
+ * The job that reads and updates the marker. Every keeper reads it each minute, and in each
+ * round after a failure. One keeper per minute writes the position that daemons are told.
+ */
+#include "metadb/keeper/jobs/bucket_marker.h"
+
+#include <string.h>
+
+#include "metadb/cluster/collect.h"
+#include "metadb/objects/state.h"
+#include "proto/base/log.h"
+#include "proto/settings/settings.h"
+
+#define MARKER_INTERVAL_MS 60000
+
+/* With bucket.read_only, another registry may own the bucket and be ahead of this one. */
+static int await_position_check(struct keeper *k, const struct wire_pg_position *p)
+{
+	struct server_position seen = {p->adoption, p->wal_end, p->gen};
+	struct server_status status;
+	int rc;
+
+	if (!bucket_writable())
+		return 0;
+	keeper_note_position(k, p);
+	rc = await_server_status(k->db, &seen, &status);
+	return rc < 0 ? rc : status.adopted ? 0 : ERR_NOT_ADOPTED;
+}
+
+int await_bucket_confirm(struct keeper *k, struct marker *out)
+{
+	struct keeper_bucket *b = &k->bucket;
+	struct bucket_error error;
+	char quoted[1024];
+	int rc = await_marker_read(&b->transfer, true, out, &error);
+
+	if (rc == 0) {
+		rc = await_position_check(k, &out->position);
+		b->usable = rc == 0 || rc == ERR_NOT_ADOPTED;
+		if (b->error.reason[0] != '\0')
+			log_info("the bucket is usable again", "url=%s",
+				 settings()->bucket_url);
+		b->error = (struct bucket_error){0};
+	} else if (rc != -ECANCELED) {
+		if (b->usable || b->error.reason[0] == '\0')
+			log_error(
+				"cannot use the bucket; the keeper copies, evicts and deletes no "
+				"objects until it can",
+				"err=%s",
+				log_quote(quoted, sizeof(quoted), error.reason,
+					  strlen(error.reason)));
+		b->usable = false;
+		b->error = error;
+	}
+	return rc;
+}
+
+int await_bucket_marker_job(struct job *job)
+{
+	struct keeper *k = job->keeper;
+	struct keeper_bucket *b = &k->bucket;
+	int64_t *read_at_ms = job_state(job, sizeof(*read_at_ms));
+	struct bucket_error error;
+	char quoted[1024];
+	struct marker m;
+	int due = 0;
+
+	if (b->transfer.bucket == NULL) {
+		job->delay_ms = BUCKET_JOB_OFF_MS;
+		return 0;
+	}
+	if (b->usable && bucket_writable() && k->position.adoption > 0)
+		due = await_bucket_marker_due(k->db, MARKER_INTERVAL_MS);
+	if (due < 0)
+		return due;
+	if (!due && b->usable && b->transfer.marker_expires_ms != 0 &&
+	    bucket_health(b->transfer.bucket).reachable && clock_now_ms() < *read_at_ms)
+		return 0;
+	*read_at_ms = clock_now_ms() + MARKER_INTERVAL_MS;
+	if (await_bucket_confirm(k, &m) < 0 || !due ||
+	    !wire_pg_position_raise(&m.position, &k->position))
+		return 0;
+	if (await_marker_write(&b->transfer, &m, &error) < 0 && !k->stopping)
+		log_warn("cannot update the marker in the bucket", "err=%s",
+			 log_quote(quoted, sizeof(quoted), error.reason, strlen(error.reason)));
+	return 0;
+}
