@@ -492,6 +492,7 @@ const struct route route_table[] = {
 
 	{METHOD_GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get},
 	{METHOD_PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch},
+	{METHOD_GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get},
 	{METHOD_GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list},
 	{METHOD_GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get},
 	{METHOD_PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch},

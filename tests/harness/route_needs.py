@@ -269,6 +269,7 @@ ROUTES = {
     "/api/v3/admin/users/{username}/identities": {"GET": ("site", 200), "POST": ("site", 422)},
     "/api/v3/admin/users/{username}/identities/{id}": {"DELETE": ("site", 404)},
     MODES + "storage": {"GET": ("site", 200), "PATCH": ("site", 200)},
+    MODES + "storage/bucket": {"GET": ("site", 404)},
     MODES + "storage/nodes": {"GET": ("site", 200)},
     MODES + "storage/nodes/{node}": {"GET": ("site", 404), "PATCH": ("site", 404)},
     MODES + "maintenance": {"GET": ("site", 200), "POST": ("site", None)},  # done in test_admin_api.py

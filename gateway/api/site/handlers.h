@@ -35,9 +35,10 @@ int api_admin_token_create(
 	struct request *rq); /* POST /api/v3/admin/users/{username}/authorizations */
 
 /* gateway/api/site/storage.c */
-int api_storage_get(struct request *rq);       /* GET /api/v3/manage/v1/storage */
-int api_storage_node_list(struct request *rq); /* GET .../storage/nodes */
-int api_storage_node_get(struct request *rq);  /* GET .../storage/nodes/{node} */
+int api_storage_get(struct request *rq);	/* GET /api/v3/manage/v1/storage */
+int api_storage_bucket_get(struct request *rq); /* GET .../storage/bucket */
+int api_storage_node_list(struct request *rq);	/* GET .../storage/nodes */
+int api_storage_node_get(struct request *rq);	/* GET .../storage/nodes/{node} */
 
 /* gateway/api/site/storage_changes.c */
 int api_storage_patch(struct request *rq);	/* PATCH /api/v3/manage/v1/storage */

@@ -1,7 +1,7 @@
 /*
- * Handlers of GET /api/v3/manage/v1/storage and …/nodes, which report the state of storage
- * daemons, disks and replicas from the database. The keeper records the daemons' heartbeats, so
- * all daemons appear unreachable while no keeper runs.
+ * Handlers of GET /api/v3/manage/v1/storage, …/nodes and …/bucket, which report the state of
+ * storage daemons, disks, replicas and the bucket from the database. The keeper records the
+ * daemons' heartbeats, so all daemons appear unreachable while no keeper runs.
  */
 #include <jansson.h>
 
@@ -17,6 +17,7 @@
 #include "metadb/cluster/map_watch.h"
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/storage_state.h"
+#include "metadb/objects/status.h"
 #include "proto/async/thread_pool.h"
 
 /* What responses report of the cluster map, which itself is not valid after a wait. Zero until
@@ -154,15 +155,37 @@ static int await_package_usage_json(struct request *rq, json_t **out)
 	return 0;
 }
 
+/* Leaves *out unchanged if there is no bucket. Returns 0, or the status of an error response.
+ */
+static int await_bucket_json(struct request *rq, json_t **out)
+{
+	int rc = await_bucket_status(rq->worker->metadb, out);
+
+	return rc == 0 || rc == ERR_NOT_FOUND
+		       ? 0
+		       : reply_failure(rq, rc, "looking up the bucket status");
+}
+
+int api_storage_bucket_get(struct request *rq)
+{
+	json_t *json = NULL;
+	int status = await_bucket_json(rq, &json);
+
+	if (status != 0)
+		return status;
+	return json != NULL ? api_json_reply(rq, 200, json)
+			    : reply_api_error(rq, 404, "No bucket is configured");
+}
+
 int api_storage_get(struct request *rq)
 {
-	static const char *const parts[] = {"nodes", "days", "packages"};
-	json_t *json, *moves = NULL, *days = NULL, *packages = NULL;
+	static const char *const parts[] = {"nodes", "days", "packages", "bucket"};
+	json_t *json, *moves = NULL, *days = NULL, *packages = NULL, *bucket = NULL;
 	struct map_summary map = {0};
 	struct storage_state s;
 	unsigned wanted = 0;
 	int64_t lost = 0;
-	int status = api_query_words(rq, "Storage", "include", parts, 3, &wanted);
+	int status = api_query_words(rq, "Storage", "include", parts, 4, &wanted);
 
 	if (status == 0)
 		status = await_load_state(rq, &s, &map);
@@ -170,11 +193,14 @@ int api_storage_get(struct request *rq)
 		status = await_daily_usage_json(rq, map.replicas, &days);
 	if (status == 0 && (wanted & 4) != 0)
 		status = await_package_usage_json(rq, &packages);
+	if (status == 0 && (wanted & 8) != 0)
+		status = await_bucket_json(rq, &bucket);
 	if (status == 0)
 		status = await_moves_json(rq, &moves, &lost);
 	if (status != 0) {
 		json_decref(days);
 		json_decref(packages);
+		json_decref(bucket);
 		return status;
 	}
 	json = json_pack("{s:I, s:i, s:i, s:I, s:I, s:i, s:o, s:o, s:o, s:o}", "epoch",
@@ -191,6 +217,8 @@ int api_storage_get(struct request *rq)
 		json_object_set_new(json, "days", days);
 	if (packages != NULL)
 		json_object_set_new(json, "packages", packages);
+	if (bucket != NULL)
+		json_object_set_new(json, "bucket", bucket);
 	return api_json_reply(rq, 200, json);
 }
 
