@@ -1,16 +1,23 @@
 // /admin: storage health, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
+import {bucketProblems, bucketSection} from "./bucket.js";
 import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
 
-/** The API's storage overview. @typedef {Required<Api.Storage>} Storage */
+/** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
+
+/** Whether some layers are neither on a reachable disk nor readable from the bucket. @param {Storage} storage */
+function hasUnreadable({copies_short, bucket}) {
+	return copies_short["0"] > 0 && !(bucket?.reachable && bucket.waiting_blobs === 0);
+}
 
 /** @param {Storage} storage @param {Api.StorageNode[]} nodes */
 function replicaStatus(storage, nodes) {
 	const short = Object.entries(storage.copies_short).filter(([, parts]) => parts > 0);
+	if (short.length === 0 && storage.bucket?.cold_blobs) return h.copiesOnDisks(storage.replicas);
 	if (short.length === 0) return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
 	return [
 		short.map(([left, parts]) => el("div", null, h.copiesLeft(Number(left), storage.replicas, count(parts)))),
-		nodes.every(node => node.heard) ? h.beingCopied : storage.copies_short["0"] > 0 ? h.onlyReplica : h.copiedWhenBack,
+		nodes.every(node => node.heard) ? h.beingCopied : hasUnreadable(storage) ? h.onlyReplica : h.copiedWhenBack,
 	];
 }
 
@@ -25,7 +32,8 @@ function storageProblems(storage, nodes) {
 		storage.lost_blobs > 0 && h.lost(count(storage.lost_blobs)),
 		silent > 0 && silent === nodes.length && h.allSilent,
 		silent > 0 && silent < nodes.length && h.someSilent(silent, nodes.length),
-		storage.copies_short["0"] > 0 && silent < nodes.length && h.unreadable,
+		hasUnreadable(storage) && silent < nodes.length && h.unreadable,
+		...(storage.bucket ? bucketProblems(storage.bucket) : []),
 		storage.fullest >= 95 ? h.full : storage.fullest >= 85 && h.nearlyFull,
 	].filter(text => typeof text === "string");
 }
@@ -35,7 +43,11 @@ function storageProblems(storage, nodes) {
  * all disks appear unreachable although they may be serving, so the state is then unknown.
  * @param {Storage} storage @param {Api.StorageNode[]} nodes @param {import("./core.js").Session} modes
  */
-function availability({epoch, replicas, lost_blobs, copies_short}, nodes, {read_only, maintenance}) {
+function availability(storage, nodes, {read_only, maintenance}) {
+	const {epoch, replicas, lost_blobs, bucket} = storage,
+		outage = bucket && !bucket.stale && !bucket.reachable ? bucket : null,
+		pullsFail = lost_blobs > 0 || hasUnreadable(storage) || (outage !== null && outage.cold_blobs > 0),
+		pushesFail = outage?.mode === "primary" && !outage.read_only;
 	const online = nodes.filter(node => node.heard),
 		writable = online.filter(node => node.used_bytes < 0.95 * node.bytes).length;
 	const state = (/** @type {string | null} */ mode, /** @type {string | false} */ problem) => {
@@ -45,9 +57,9 @@ function availability({epoch, replicas, lost_blobs, copies_short}, nodes, {read_
 	};
 	return [
 		el("dt", null, t.pulls),
-		el("dd", null, state(maintenance, epoch === 0 ? h.failing : (lost_blobs > 0 || copies_short["0"] > 0) && h.partly)),
+		el("dd", null, state(maintenance, epoch === 0 ? h.failing : pullsFail && h.partly)),
 		el("dt", null, h.pushes),
-		el("dd", null, state(maintenance ?? read_only, (epoch === 0 || writable < Math.min(replicas, 2)) && h.failing)),
+		el("dd", null, state(maintenance ?? read_only, (epoch === 0 || pushesFail || writable < Math.min(replicas, 2)) && h.failing)),
 	];
 }
 
@@ -181,6 +193,7 @@ function drawHealth(storage, modes) {
 			el("dt", null, h.readAt),
 			el("dd", null, el("time", {datetime: new Date().toISOString()}, new Date().toLocaleTimeString(document.documentElement.lang))),
 		),
+		storage.bucket && bucketSection(storage.bucket),
 	];
 	const controls = [
 		el("section", null, el("h2", null, h.disks), nodeTable(nodes)),
@@ -195,7 +208,7 @@ function drawHealth(storage, modes) {
 	return [status, controls];
 }
 
-const STORAGE = "manage/v1/storage?include=nodes,days";
+const STORAGE = "manage/v1/storage?include=nodes,days,bucket";
 const REFRESH_MS = 10000;
 
 /**

@@ -15,6 +15,7 @@ const h = {
 	disksAnswer: (/** @type {number} */ n, /** @type {number} */ all) => `${n} of ${all} online`,
 	copies: "Replicas",
 	copiesFine: (/** @type {number} */ n) => `Every layer has ${plural(n, "replica", "replicas")}.`,
+	copiesOnDisks: (/** @type {number} */ n) => `Every layer on the disks has ${plural(n, "replica", "replicas")}.`,
 	copiesOfRest: (/** @type {number} */ n) => `All layers except the lost ones have ${plural(n, "replica", "replicas")}.`,
 	copiesLeft: (/** @type {number} */ left, /** @type {number} */ all, /** @type {string} */ parts) =>
 		`Some layers have only ${left} of ${all} replicas available (affected partitions: ${parts} of 16,384). `,

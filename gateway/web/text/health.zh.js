@@ -14,6 +14,7 @@ const h = {
 	disksAnswer: (/** @type {number} */ n, /** @type {number} */ all) => `${all} 个中有 ${n} 个正常响应`,
 	copies: "副本",
 	copiesFine: (/** @type {number} */ n) => `每个层都有 ${n} 份`,
+	copiesOnDisks: (/** @type {number} */ n) => `磁盘上的每个层都有 ${n} 份`,
 	copiesOfRest: (/** @type {number} */ n) => `未丢失的层都有 ${n} 份`,
 	copiesLeft: (/** @type {number} */ left, /** @type {number} */ all, /** @type {string} */ parts) =>
 		`数据的 16,384 个分区中有 ${parts} 个只有 ${left} 份（应有 ${all} 份）。`,

@@ -1,0 +1,34 @@
+// The English texts of site/bucket.js.
+
+const texts = {
+	stale: "The state of the bucket is unknown. Check that the keeper is running.",
+	failing: "The bucket has a problem. Run “packhouse bucket test” on the server.",
+	backlog: "Layers have been waiting for over an hour to be copied to the bucket.",
+	bucket: "Bucket",
+	location: "Location",
+	state: "State",
+	unknown: "Unknown",
+	lastReport: "Last report: ",
+	reachable: "Reachable",
+	unreachable: "Unreachable",
+	error: "Error",
+	mode: "Mode",
+	modes: {
+		none: "The setting bucket.url is missing.",
+		copy: "All layers are on the disks, and are copied to the bucket.",
+		tier: "Layers are copied to the bucket, and unused ones are evicted from the disks.",
+		primary: "Pushes are stored in the bucket, and the disks are a cache.",
+		drain: "All layers are returning to the disks, and new ones are not copied.",
+	},
+	readOnly: "The bucket is read-only, so pushes are stored only on the disks.",
+	layers: (/** @type {string} */ text, /** @type {number} */ n, /** @type {string} */ bytes) =>
+		n === 0 ? "None" : `${text} ${n === 1 ? "layer" : "layers"}, ${bytes}`,
+	stored: "In the bucket",
+	cold: "Only in the bucket",
+	waiting: "Waiting to be copied",
+	oldest: "Oldest: ",
+	hot: "On the disks",
+	limit: (/** @type {string} */ bytes) => `Cache size: ${bytes}`,
+	adopted: "Adopted layers",
+	dead: "Objects to be deleted",
+};
