@@ -55,9 +55,10 @@ packhouse_library(packhouse_transfer ${transfer_sources}
 
 # A new job needs no entry here: see keeper/jobs/README.md.
 file(GLOB keeper_jobs CONFIGURE_DEPENDS keeper/jobs/*.c keeper/bucket/*.c)
+file(GLOB bucket_commands CONFIGURE_DEPENDS keeper/cli/bucket*.c)
 
 packhouse_program(packhouse-metadb
-	${keeper_jobs}
+	${keeper_jobs} ${bucket_commands}
 	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
 	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
 	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/keeper/cli/bucket.h"
 #include "metadb/keeper/cli/check_settings.h"
 #include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/cli/keys.h"
@@ -68,6 +69,24 @@ static const char usage[] =
 	"      unreachable daemons.\n"
 	"  nodes resume\n"
 	"      Resume rebalancing and automatic marking out.\n"
+	"  bucket status [--json]\n"
+	"      Show the mode, the statistics and the last error of the S3 bucket.\n"
+	"  bucket test [--json]\n"
+	"      Send each kind of request to the bucket, and report those that fail.\n"
+	"  bucket wait [--timeout 1h] [--json]\n"
+	"      Wait until the layers pushed so far are in the bucket (except in the mode\n"
+	"      drain), and until all layers are on the disks (in copy and drain).\n"
+	"  bucket check [--read] [--json]\n"
+	"      Compare the objects with the database. --read also verifies their digests.\n"
+	"  bucket sweep [--yes] [--json]\n"
+	"      List the unknown objects below blobs/ that are older than\n"
+	"      keeper.deletion_delay. --yes deletes them.\n"
+	"  bucket detach --yes [--json]\n"
+	"      In the mode drain, forget all objects so that bucket.url can be unset.\n"
+	"  bucket put FILE NAME | get NAME FILE | list | delete NAME [--json]\n"
+	"      Manage the files below backups/ in the bucket. The FILE - is standard\n"
+	"      input or output. Exit status of all bucket commands: 0 on success, 1 if\n"
+	"      there are findings or the action was refused, 2 if it could not run.\n"
 	"  key\n"
 	"      Print the public key in cluster.key_file.\n"
 	"  key list | rotate\n"
@@ -108,6 +127,7 @@ struct options {
 	const char *wait; /* of migrate; NULL: do not wait */
 	struct sync_options sync;
 	struct nodes_options nodes;
+	struct bucket_options bucket;
 	const char *operand[2]; /* of key, secrets and verify-images */
 };
 
@@ -144,6 +164,10 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 		{"admin-token admin-password", "login", .value = &o->login},
 		{"admin-token", "file", .value = &o->file},
 		{"admin-token", "new", .is_set = &o->new_token},
+		{"bucket", "json", .is_set = &o->bucket.json},
+		{"bucket", "read", .is_set = &o->bucket.read},
+		{"bucket", "timeout", .value = &o->bucket.timeout},
+		{"bucket", "yes", .is_set = &o->bucket.yes},
 		{"check", "sample", .value = &o->sample},
 		{"check", "json", .is_set = &o->json},
 		{"migrate", "wait", .value = &o->wait},
@@ -173,11 +197,16 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 	if (strcmp(command, "nodes") == 0) {
 		syntax.operands = o->nodes.word;
 		syntax.operands_max = NODES_WORDS_MAX;
+	} else if (strcmp(command, "bucket") == 0) {
+		syntax.operands = o->bucket.word;
+		syntax.operands_max = sizeof(o->bucket.word) / sizeof(*o->bucket.word);
 	} else if (strcmp(command, "key") == 0 || strcmp(command, "secrets") == 0) {
 		syntax.operands_max = 2;
 	}
 	error = args_extract_options(a, &syntax, argc, argv);
-	o->nodes.words = syntax.operand_count;
+	o->nodes.words = o->bucket.words = syntax.operand_count;
+	if (error == NULL && !o->help && strcmp(command, "bucket") == 0)
+		return bucket_command_check(a, &o->bucket);
 	return error;
 }
 
@@ -227,6 +256,8 @@ static int run(const char *command, const struct options *o)
 		return keeper_sync(&o->sync);
 	if (strcmp(command, "nodes") == 0)
 		return keeper_nodes(&o->nodes);
+	if (strcmp(command, "bucket") == 0)
+		return keeper_bucket(&o->bucket);
 	if (strcmp(command, "key") == 0)
 		return keeper_key(o->operand[0], o->operand[1]);
 	if (strcmp(command, "secrets") == 0)
@@ -284,6 +315,12 @@ static int parse_command(const char *command, int *argc, char **argv, struct opt
 	return status;
 }
 
+static void check_database_and_bucket(void)
+{
+	keeper_check_database();
+	bucket_check_settings();
+}
+
 int main(int argc, char **argv)
 {
 	const char *command = argc > 1 ? argv[1] : "";
@@ -316,6 +353,10 @@ int main(int argc, char **argv)
 			options.wait);
 	if (strcmp(command, "serve") == 0)
 		check = keeper_check_settings;
+	else if (strcmp(command, "bucket") == 0)
+		check = bucket_command_needs_database(&options.bucket)
+				? check_database_and_bucket
+				: bucket_check_settings;
 	else if (options.new_token || strcmp(command, "verify-images") == 0 ||
 		 (strcmp(command, "key") == 0 && options.operand[0] == NULL) ||
 		 (strcmp(command, "secrets") == 0 && options.operand[0] != NULL &&

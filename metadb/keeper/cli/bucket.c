@@ -1,0 +1,259 @@
+/* The `bucket` subcommand: its table of actions, their common setup, and `bucket test`. */
+#include "metadb/keeper/cli/bucket.h"
+
+#include <string.h>
+
+#include "proto/async/task.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/spelling.h"
+#include "proto/base/utf8.h"
+#include "proto/settings/settings.h"
+#include "storage/bucket/probe.h"
+
+#define STATEMENT_MS 600000
+
+int bucket_command_fail(const struct bucket_command *c, int status, const char *fmt, ...)
+{
+	va_list args;
+
+	fflush(stdout);
+	va_start(args, fmt);
+	fprintf(stderr, "packhouse-metadb: bucket %s: %s\n", c->options->word[0],
+		arena_vprintf(c->arena, fmt, args));
+	va_end(args);
+	return status;
+}
+
+void bucket_command_print(const struct bucket_command *c, json_t *json, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	if (c->options->json) {
+		json_dumpf(json, stdout, JSON_COMPACT);
+		putchar('\n');
+	} else {
+		vprintf(fmt, args);
+	}
+	va_end(args);
+	json_decref(json);
+}
+
+const char *bucket_printable(struct arena *a, const char *text)
+{
+	size_t len = strlen(text), size = len * ESCAPE_MAX + 1;
+	char *out = arena_alloc(a, size);
+
+	escape_line(out, size, text, len);
+	return out;
+}
+
+int bucket_command_unconfigured(const struct bucket_command *c)
+{
+	return bucket_command_fail(c, BUCKET_EXIT_FAILED,
+				   "no bucket is configured; set bucket.url");
+}
+
+int bucket_command_require_writable(const struct bucket_command *c)
+{
+	if (bucket_writable())
+		return 0;
+	return bucket_command_fail(
+		c, BUCKET_EXIT_FINDINGS,
+		"the bucket cannot be changed while bucket.read_only is set");
+}
+
+int await_require_marker(struct bucket_command *c, bool create, struct marker *out)
+{
+	struct transfer t = {.loop = c->loop, .db = c->db, .bucket = c->bucket};
+	int rc = await_marker_read(&t, create, out, &c->error);
+
+	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT)
+		return bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", c->error.reason);
+	if (rc == 0)
+		c->error = (struct bucket_error){0};
+	return rc;
+}
+
+int await_next_page(struct bucket_command *c, struct bucket_listing *l)
+{
+	struct arena *a;
+	int rc;
+
+	if (l->arena != NULL && l->page.next == NULL)
+		return 0;
+	a = arena_new();
+	rc = await_bucket_list(c->bucket, a, l->prefix, l->page.next, &l->page, &c->error);
+	bucket_listing_end(l);
+	l->arena = a;
+	return rc < 0 ? rc : 1;
+}
+
+void bucket_listing_end(struct bucket_listing *l)
+{
+	if (l->arena != NULL)
+		arena_free(l->arena);
+}
+
+static int await_test(struct bucket_command *c)
+{
+	struct bucket_probe probe;
+	json_t *findings;
+	int rc = await_bucket_probe(c->bucket, c->arena, &probe);
+
+	if (rc < 0)
+		return rc;
+	findings = json_array();
+	for (size_t i = 0; i < probe.count; i++) {
+		const struct bucket_finding *f = &probe.findings[i];
+
+		json_array_append_new(findings,
+				      json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", f->name,
+						"request", f->request, "code", f->code,
+						"message", f->message, "hint", f->hint));
+		if (!c->options->json)
+			printf("FINDING  %s: %s\n         %s\n", f->name, f->message, f->hint);
+	}
+	bucket_command_print(c,
+			     json_pack("{s:s, s:b, s:I, s:o}", "url", settings()->bucket_url,
+				       "clean", probe.count == 0, "checks",
+				       (json_int_t)probe.checks, "findings", findings),
+			     "%s: checks passed: %zu, findings: %zu\n", settings()->bucket_url,
+			     probe.checks, probe.count);
+	return probe.unreachable ? BUCKET_EXIT_FAILED : probe.count > 0;
+}
+
+enum {
+	NEEDS_DATABASE = 1,
+	TAKES_READ = 2,
+	TAKES_TIMEOUT = 4,
+	BUCKET_OPTIONAL = 8,
+};
+
+static const struct action {
+	const char *name;
+	size_t operands;
+	const char *synopsis;
+	unsigned flags;
+	int (*await_run)(struct bucket_command *);
+} actions[] = {
+	{"status", 0, "", NEEDS_DATABASE | BUCKET_OPTIONAL, await_show_status},
+	{"test", 0, "", 0, await_test},
+	{"wait", 0, " [--timeout 1h]", NEEDS_DATABASE | TAKES_TIMEOUT, await_layers_moved},
+	{"check", 0, " [--read]", NEEDS_DATABASE | TAKES_READ, await_check_objects},
+	{"sweep", 0, " [--yes]", NEEDS_DATABASE, await_sweep},
+	{"detach", 0, " --yes", NEEDS_DATABASE, await_detach},
+	{"put", 2, " FILE NAME", NEEDS_DATABASE, await_backup_put},
+	{"get", 2, " NAME FILE", 0, await_backup_get},
+	{"list", 0, "", 0, await_backup_list},
+	{"delete", 1, " NAME", NEEDS_DATABASE, await_backup_delete},
+	{NULL, 0, NULL, 0, NULL},
+};
+
+static const struct action *find_action(const struct bucket_options *o)
+{
+	for (const struct action *action = actions; action->name != NULL; action++)
+		if (o->words > 0 && strcmp(action->name, o->word[0]) == 0)
+			return action;
+	return NULL;
+}
+
+static const char *describe_unknown_action(struct arena *a, const struct bucket_options *o)
+{
+	const char *names = "", *typed = o->words > 0 ? o->word[0] : "", *best = NULL;
+
+	for (const struct action *action = actions; action->name != NULL; action++) {
+		names = arena_printf(a, "%s%s %s", names, *names ? "," : "", action->name);
+		if (spelling_close(typed, action->name) &&
+		    (best == NULL ||
+		     spelling_distance(typed, action->name) < spelling_distance(typed, best)))
+			best = action->name;
+	}
+	if (o->words == 0)
+		return arena_printf(a, "bucket must be followed by one of:%s", names);
+	if (best != NULL)
+		return arena_printf(a, "unknown command bucket %s (did you mean `bucket %s`?)",
+				    typed, best);
+	return arena_printf(a, "unknown command bucket %s; the subcommands are:%s", typed,
+			    names);
+}
+
+const char *bucket_command_check(struct arena *a, const struct bucket_options *o)
+{
+	const struct action *action = find_action(o);
+	int64_t ms;
+
+	if (action == NULL)
+		return describe_unknown_action(a, o);
+	if (o->words != action->operands + 1 || (o->read && !(action->flags & TAKES_READ)) ||
+	    (o->timeout != NULL && !(action->flags & TAKES_TIMEOUT)))
+		return arena_printf(a, "usage: bucket %s%s [--json]", action->name,
+				    action->synopsis);
+	if (o->timeout != NULL && settings_time(o->timeout, &ms) < 0)
+		return arena_printf(
+			a, "--timeout must be a duration of at most 30d, such as 10m, not %s",
+			o->timeout);
+	return NULL;
+}
+
+bool bucket_command_needs_database(const struct bucket_options *o)
+{
+	return (find_action(o)->flags & NEEDS_DATABASE) != 0;
+}
+
+struct job {
+	struct bucket_command command;
+	bool ended;
+	int status;
+};
+
+static void TASK_ENTRY job_main(void *arg)
+{
+	struct job *job = arg;
+	struct bucket_command *c = &job->command;
+	const struct action *action = find_action(c->options);
+	int rc;
+
+	if (c->bucket == NULL && !(action->flags & BUCKET_OPTIONAL))
+		rc = bucket_command_unconfigured(c);
+	else
+		rc = action->await_run(c);
+	if (rc == ERR_NOT_ADOPTED)
+		rc = bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"the database was restored or replaced; if it is the right "
+			"one, confirm it with `packhouse adopt`");
+	else if (rc < 0)
+		rc = bucket_command_fail(c, BUCKET_EXIT_FAILED, "%s",
+					 *c->error.reason ? c->error.reason : err_text(rc));
+	job->status = rc;
+	job->ended = true;
+}
+
+int keeper_bucket(const struct bucket_options *o)
+{
+	struct job job = {.command = {.options = o, .arena = arena_new()}};
+	struct bucket_command *c = &job.command;
+	struct metadb_options options;
+
+	log_open("metadb", LOG_ERROR);
+	metrics_setup(1);
+	c->loop = loop_new();
+	c->bucket = bucket_new(c->loop, BUCKET_IN_KEEPER);
+	if (bucket_command_needs_database(o)) {
+		metadb_options_load_command(&options, "packhouse-metadb bucket");
+		options.timeout_ms = STATEMENT_MS;
+		c->db = metadb_open(c->loop, &options);
+	}
+	if (task_spawn(c->loop, "bucket", NULL, job_main, &job) == NULL)
+		fatal("cannot start a task");
+	while (!job.ended)
+		loop_turn(c->loop, 1000);
+	if (c->db != NULL)
+		metadb_close(c->db);
+	bucket_free(c->bucket);
+	loop_free(c->loop);
+	arena_free(c->arena);
+	return fflush(stdout) == 0 && !ferror(stdout) ? job.status : BUCKET_EXIT_FAILED;
+}

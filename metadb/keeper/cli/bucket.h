@@ -1,0 +1,75 @@
+/* The `bucket` subcommand. bucket.c selects an action and runs it in a task. */
+#pragma once
+
+#include <jansson.h>
+
+#include "metadb/transfer/marker.h"
+
+struct bucket_options {
+	const char *word[3]; /* the action and its operands */
+	size_t words;
+	const char *timeout;
+	bool json, yes, read;
+};
+
+/* Returns an error message in `a`, or NULL if the command line is valid. */
+const char *bucket_command_check(struct arena *a, const struct bucket_options *o);
+/* These require a valid command line. */
+bool bucket_command_needs_database(const struct bucket_options *o);
+int keeper_bucket(const struct bucket_options *o);
+
+/* The rest is for the actions. */
+
+#define BUCKET_BLOBS "blobs/"
+
+enum bucket_exit {
+	BUCKET_EXIT_OK,
+	BUCKET_EXIT_FINDINGS, /* also: the action was refused */
+	BUCKET_EXIT_FAILED,   /* the bucket or the database could not be queried */
+};
+
+struct bucket_command {
+	const struct bucket_options *options;
+	struct loop *loop;
+	struct arena *arena;
+	struct bucket *bucket;
+	struct metadb *db;	   /* NULL if the action needs no database */
+	struct bucket_error error; /* printed in place of an error code, if it has a reason */
+};
+
+/* Prints an error message and returns `status`. */
+int bucket_command_fail(const struct bucket_command *c, int status, const char *fmt, ...)
+	PRINTF_LIKE(3, 4);
+/* Prints `json` on one line if --json was given, and otherwise the text. Releases `json`. */
+void bucket_command_print(const struct bucket_command *c, json_t *json, const char *fmt, ...)
+	PRINTF_LIKE(3, 4);
+/* Escapes control characters, including tabs and newlines. The result is valid UTF-8. */
+const char *bucket_printable(struct arena *a, const char *text);
+
+/* These print the reason and return an exit status, unless they return 0 or an error code. */
+int bucket_command_unconfigured(const struct bucket_command *c);
+int bucket_command_require_writable(const struct bucket_command *c) MUST_CHECK;
+/* Requires this cluster's marker. `create` is as for await_marker_read(). */
+int await_require_marker(struct bucket_command *c, bool create, struct marker *out) MUST_CHECK;
+
+/* A listing that keeps one page in memory. Initialize only `prefix`. */
+struct bucket_listing {
+	const char *prefix;
+	struct arena *arena; /* freed with the page */
+	struct bucket_page page;
+};
+
+/* Replaces the page with the next one. Returns 1, 0 after the last page, or an error. */
+int await_next_page(struct bucket_command *c, struct bucket_listing *l) MUST_CHECK;
+void bucket_listing_end(struct bucket_listing *l);
+
+/* Each action returns an enum bucket_exit, or an error code for bucket.c to print. */
+int await_show_status(struct bucket_command *c);
+int await_layers_moved(struct bucket_command *c);
+int await_check_objects(struct bucket_command *c);
+int await_sweep(struct bucket_command *c);
+int await_detach(struct bucket_command *c);
+int await_backup_put(struct bucket_command *c);
+int await_backup_get(struct bucket_command *c);
+int await_backup_list(struct bucket_command *c);
+int await_backup_delete(struct bucket_command *c);

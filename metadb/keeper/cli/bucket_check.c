@@ -1,0 +1,233 @@
+/*
+ * `bucket check` merges the bucket's listing with the rows of `object`, a page of each at a
+ * time.
+ *
+ * Listings can lag, and the registry keeps working, so a difference only makes a key a suspect.
+ * It is a finding if a request for the object confirms it and the row has not changed. Adopted
+ * objects lie outside the listing, and are therefore always suspects.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/keeper/cli/bucket.h"
+#include "metadb/objects/checks.h"
+#include "proto/async/parallel.h"
+
+#define BATCH	     1000
+#define TASKS	     8
+#define READ_BYTES   ((size_t)256 << 10)
+#define EXAMPLES_MAX 100
+
+enum verdict { INTACT, MISSING, WRONG_SIZE, CORRUPT, UNKNOWN, VERDICTS };
+static const char *const verdict_names[] = {NULL, "missing", "wrong_size", "corrupt",
+					    "unknown"};
+
+struct check {
+	struct bucket_command *command;
+	int64_t objects, count[VERDICTS];
+	json_t *examples;
+
+	struct bucket_listing listing;
+	size_t next_listed;
+	struct arena *row_arena;
+	struct object_row *rows;
+	int row_count, next_row;
+
+	char *suspects[BATCH];
+	size_t suspect_count;
+};
+
+static int await_hash(struct bucket *b, const struct object_row *row,
+		      struct bucket_error *error)
+{
+	struct bucket_reader *reader =
+		bucket_reader_start(b, row->key, row->size, 0, row->size);
+	char *buffer = xmalloc(READ_BYTES);
+	struct hasher hasher;
+	struct digest digest;
+	int64_t n;
+
+	hasher_init(&hasher, row->digest.algorithm);
+	while ((n = await_bucket_read(reader, buffer, READ_BYTES)) > 0)
+		hasher_add(&hasher, buffer, (size_t)n);
+	if (n < 0)
+		*error = *bucket_reader_error(reader);
+	bucket_reader_end(reader);
+	free(buffer);
+	hasher_digest(&hasher, &digest);
+	return n < 0 ? (int)n : digest_equal(&digest, &row->digest) ? INTACT : CORRUPT;
+}
+
+/* Returns a verdict or an error. `row` is NULL if the key has none. */
+static int await_examine(struct check *k, const char *key, const struct object_row *row,
+			 struct bucket_error *error)
+{
+	struct bucket *b = k->command->bucket;
+	struct bucket_object object;
+	int rc = await_bucket_head(b, key, &object, error);
+
+	if (row == NULL) /* the client refuses to request some keys that others can create */
+		return rc == 0 || rc == ERR_SYNTAX ? UNKNOWN
+		       : rc == ERR_NOT_FOUND	   ? INTACT
+						   : rc;
+	if (rc == 0 && object.size != row->size)
+		return WRONG_SIZE;
+	if (rc == 0 && k->command->options->read)
+		rc = await_hash(b, row, error);
+	return rc == ERR_NOT_FOUND ? MISSING : rc == ERR_CORRUPT ? WRONG_SIZE : rc;
+}
+
+static void report(struct check *k, struct arena *a, enum verdict verdict, const char *key,
+		   const struct object_row *row)
+{
+	const char *digest = row != NULL ? digest_str(a, &row->digest) : NULL;
+
+	key = bucket_printable(a, key);
+	k->count[verdict]++;
+	if (!k->command->options->json)
+		printf("FINDING  %s: %s%s%s\n", verdict_names[verdict], key,
+		       digest != NULL ? " " : "", digest != NULL ? digest : "");
+	else if (json_array_size(k->examples) < EXAMPLES_MAX)
+		json_array_append_new(k->examples, json_pack("{s:s, s:s, s:s?}", "finding",
+							     verdict_names[verdict], "key", key,
+							     "digest", digest));
+}
+
+static int await_verify(struct check *k, struct arena *a, const char *key,
+			struct bucket_error *error)
+{
+	struct metadb *db = k->command->db;
+	struct object_row row, again;
+	int rc = await_object_row(db, a, key, &row), verdict;
+	bool has_row = rc == 0;
+
+	if (has_row ? !row.expected : rc != ERR_NOT_FOUND)
+		return rc;
+	verdict = await_examine(k, key, has_row ? &row : NULL, error);
+	if (verdict <= INTACT)
+		return verdict;
+	rc = await_object_row(db, a, key, &again);
+	if (has_row ? rc == 0 && again.expected : rc == ERR_NOT_FOUND)
+		report(k, a, (enum verdict)verdict, key, has_row ? &row : NULL);
+	return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int await_verify_suspect(void *arg, struct arena *a, size_t i)
+{
+	struct check *k = arg;
+	struct bucket_error error = {0};
+	int rc = await_verify(k, a, k->suspects[i], &error);
+
+	if (rc < 0 && rc != -ECANCELED)
+		k->command->error = error;
+	return rc;
+}
+
+static void clear_suspects(struct check *k)
+{
+	while (k->suspect_count > 0)
+		free(k->suspects[--k->suspect_count]);
+}
+
+static int await_verify_suspects(struct check *k)
+{
+	int rc = await_parallel(k->command->loop, "verify", TASKS, k->suspect_count,
+				await_verify_suspect, k);
+
+	clear_suspects(k);
+	return rc;
+}
+
+/* Sets *out to the current object of the listing, or to NULL at its end. */
+static int await_peek_listed(struct check *k, const struct bucket_object **out)
+{
+	int rc = 1;
+
+	while (k->next_listed == k->listing.page.count &&
+	       (rc = await_next_page(k->command, &k->listing)) > 0)
+		k->next_listed = 0;
+	*out = rc > 0 ? &k->listing.page.objects[k->next_listed] : NULL;
+	return rc < 0 ? rc : 0;
+}
+
+/* Sets *out to the current row, or to NULL after the last one. */
+static int await_peek_row(struct check *k, const struct object_row **out)
+{
+	if (k->rows == NULL || k->next_row == BATCH) {
+		struct arena *a = arena_new();
+		const char *after = k->rows != NULL ? k->rows[BATCH - 1].key : "";
+
+		k->row_count = await_object_rows(k->command->db, a, after, BATCH, &k->rows);
+		k->next_row = 0;
+		arena_free(k->row_arena);
+		k->row_arena = a;
+	}
+	*out = k->next_row < k->row_count ? &k->rows[k->next_row] : NULL;
+	return k->row_count < 0 ? k->row_count : 0;
+}
+
+static int await_merge(struct check *k)
+{
+	const struct bucket_object *listed;
+	const struct object_row *row;
+	int rc;
+
+	while ((rc = await_peek_listed(k, &listed)) == 0 &&
+	       (rc = await_peek_row(k, &row)) == 0 && (listed != NULL || row != NULL)) {
+		int order = row == NULL	     ? -1
+			    : listed == NULL ? 1
+					     : strcmp(listed->key, row->key);
+
+		k->next_listed += order <= 0;
+		k->next_row += order >= 0;
+		k->objects += order >= 0 && row->expected;
+		if (order < 0)
+			k->suspects[k->suspect_count++] = xstrdup(listed->key);
+		else if (row->expected &&
+			 (order > 0 || listed->size != row->size || k->command->options->read))
+			k->suspects[k->suspect_count++] = xstrdup(row->key);
+		if (k->suspect_count == BATCH && (rc = await_verify_suspects(k)) < 0)
+			break;
+	}
+	return rc < 0 ? rc : await_verify_suspects(k);
+}
+
+static int print_summary(const struct check *k)
+{
+	json_t *json = json_pack("{s:I}", "objects", (json_int_t)k->objects);
+	int64_t findings = 0;
+
+	for (int v = INTACT + 1; v < VERDICTS; v++) {
+		json_object_set_new(json, verdict_names[v], json_integer(k->count[v]));
+		findings += k->count[v];
+	}
+	json_object_update_new(json,
+			       json_pack("{s:b, s:I, s:O}", "clean", findings == 0, "findings",
+					 (json_int_t)findings, "examples", k->examples));
+	bucket_command_print(
+		k->command, json, "%" PRId64 " findings; %" PRId64 " objects %s%s\n", findings,
+		k->objects, k->command->options->read ? "read" : "compared",
+		k->count[UNKNOWN] > 0 ? "; `bucket sweep` deletes unknown objects" : "");
+	return findings > 0;
+}
+
+int await_check_objects(struct bucket_command *c)
+{
+	struct check k = {.command = c,
+			  .examples = json_array(),
+			  .listing = {.prefix = BUCKET_BLOBS},
+			  .row_arena = arena_new()};
+	struct marker marker;
+	int rc = await_require_marker(c, false, &marker);
+
+	if (rc == 0)
+		rc = await_merge(&k);
+	if (rc == 0)
+		rc = print_summary(&k);
+	clear_suspects(&k);
+	bucket_listing_end(&k.listing);
+	arena_free(k.row_arena);
+	json_decref(k.examples);
+	return rc;
+}

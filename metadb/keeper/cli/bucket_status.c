@@ -1,0 +1,248 @@
+/* `bucket status`, `wait` and `detach`, which use only the database. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "metadb/keeper/cli/bucket.h"
+#include "metadb/objects/checks.h"
+#include "metadb/objects/status.h"
+#include "proto/async/task.h"
+#include "proto/json/json_arena.h"
+#include "proto/settings/settings.h"
+
+#define BACKLOG_SECONDS	   3600 /* as in the alert PackhouseBucketBacklog */
+#define DEFAULT_TIMEOUT_MS 3600000
+#define POLL_MS		   200
+#define PROGRESS_MS	   5000
+#define DETACH_STALL_MS	   10000
+
+static const char *text_of(const json_t *status, const char *name)
+{
+	return json_string_value(json_object_get(status, name));
+}
+
+static int64_t number_of(const json_t *status, const char *name)
+{
+	return json_integer_value(json_object_get(status, name));
+}
+
+static bool is_set(const json_t *status, const char *name)
+{
+	return json_is_true(json_object_get(status, name));
+}
+
+static const char *format_size(struct arena *a, int64_t bytes)
+{
+	static const char units[] = "KMGTPE";
+	double value = (double)bytes / 1024;
+	size_t unit = 0;
+
+	if (bytes < 1024)
+		return arena_printf(a, "%" PRId64 " B", bytes);
+	for (; value >= 1024; value /= 1024)
+		unit++;
+	return arena_printf(a, "%.1f %ciB", value, units[unit]);
+}
+
+static void print_layers(struct arena *a, const json_t *status, const char *label,
+			 const char *kind)
+{
+	printf("%-28s%" PRId64 " (%s)\n", label,
+	       number_of(status, arena_printf(a, "%s_blobs", kind)),
+	       format_size(a, number_of(status, arena_printf(a, "%s_bytes", kind))));
+}
+
+static void print_status(struct arena *a, const json_t *status)
+{
+	const char *mode = text_of(status, "mode");
+
+	printf("%-28s%s\n", "Bucket:", text_of(status, "url"));
+	printf("%-28s%s%s\n", "Mode:", mode, is_set(status, "read_only") ? ", read-only" : "");
+	printf("%-28s%s\n", "Reachable:",
+	       is_set(status, "stale")	     ? "unknown"
+	       : is_set(status, "reachable") ? "yes"
+					     : "no");
+	if (text_of(status, "updated_at") == NULL)
+		return;
+	printf("%-28s%s\n", "Last report:", text_of(status, "updated_at"));
+	print_layers(a, status, "Layers in the bucket:", "stored");
+	print_layers(a, status, "Layers only in the bucket:", "cold");
+	print_layers(a, status, "Layers not in the bucket:", "waiting");
+	printf("%-28s%" PRId64 "\n", "Adopted layers:", number_of(status, "adopted_blobs"));
+	printf("%-28s%" PRId64 "\n",
+	       "Objects to be deleted:", number_of(status, "dead_objects"));
+	printf("%-28s%s\n", "On the disks:", format_size(a, number_of(status, "hot_bytes")));
+	if (strcmp(mode, "tier") == 0 || strcmp(mode, "primary") == 0)
+		printf("%-28s%s\n",
+		       "Cache size:", format_size(a, number_of(status, "cache_size")));
+}
+
+/* Returns the most serious problem, or NULL. */
+static const char *find_problem(struct arena *a, const json_t *status)
+{
+	const char *mode = text_of(status, "mode");
+	int64_t waited = number_of(status, "oldest_waiting_seconds");
+
+	if (text_of(status, "error") != NULL)
+		return bucket_printable(a, text_of(status, "error"));
+	if (strcmp(mode, settings()->bucket_mode) != 0)
+		return arena_printf(
+			a,
+			"bucket.mode is %s here, but %s for the keeper; use the same "
+			"bucket.* settings on all hosts",
+			settings()->bucket_mode, mode);
+	if (waited >= BACKLOG_SECONDS && strcmp(mode, "drain") != 0 &&
+	    !is_set(status, "read_only"))
+		return arena_printf(a,
+				    "layers that are not in the bucket yet: %" PRId64
+				    "; the oldest was pushed %" PRId64 " hours ago",
+				    number_of(status, "waiting_blobs"), waited / 3600);
+	return NULL;
+}
+
+int await_show_status(struct bucket_command *c)
+{
+	const char *problem;
+	json_t *status;
+	int rc = await_bucket_status(c->db, &status);
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? bucket_command_unconfigured(c) : rc;
+	problem = find_problem(c->arena, status);
+	json_object_set_new(status, "problem", json_pack("s?", problem));
+	if (!c->options->json)
+		print_status(c->arena, status);
+	bucket_command_print(c, status, problem != NULL ? "problem: %s\n" : "%s",
+			     problem != NULL ? problem : "");
+	return problem != NULL;
+}
+
+static void await_print_progress(struct bucket_command *c, const struct blob_progress *p)
+{
+	struct arena *a = arena_new();
+	const char *error = NULL;
+	json_t *status;
+
+	if (await_bucket_status(c->db, &status) == 0)
+		error = text_of(arena_own_json(a, status), "error");
+	fprintf(stderr,
+		"layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64 "%s%s\n",
+		p->waiting, p->cold, error != NULL ? "; " : "",
+		error != NULL ? bucket_printable(a, error) : "");
+	arena_free(a);
+}
+
+/* Polls until nothing is left or the time is up. `p` counts only what this mode moves. */
+static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t timeout_ms)
+{
+	int64_t begin = clock_now_ms(), printed = begin;
+	enum bucket_mode mode = bucket_mode();
+
+	for (;;) {
+		int64_t before = clock_now_ms(), now, pause;
+		int rc = await_blob_progress(c->db, p);
+
+		if (rc < 0)
+			return rc;
+		now = clock_now_ms();
+		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting;
+		p->cold = mode == BUCKET_DRAIN || mode == BUCKET_COPY ? p->cold : 0;
+		if (p->waiting + p->cold == 0 || now - begin >= timeout_ms ||
+		    (p->waiting > 0 && !bucket_writable()))
+			return 0;
+		if (!c->options->json && now - printed >= PROGRESS_MS) {
+			await_print_progress(c, p);
+			printed = now;
+		}
+		pause = POLL_MS + 10 * (now - before); /* the count reads all blobs */
+		if (pause > begin + timeout_ms - now)
+			pause = begin + timeout_ms - now;
+		if ((rc = await_sleep(pause)) < 0)
+			return rc;
+	}
+}
+
+int await_layers_moved(struct bucket_command *c)
+{
+	struct blob_progress p = {0};
+	int64_t timeout_ms = DEFAULT_TIMEOUT_MS;
+	const char *timeout = c->options->timeout, *problem = NULL;
+	int rc = timeout != NULL ? settings_time(timeout, &timeout_ms) : 0;
+
+	if (rc == 0)
+		rc = await_poll(c, &p, timeout_ms);
+	if (rc < 0)
+		return rc;
+	if (p.waiting > 0 && !bucket_writable())
+		problem = "layers cannot be copied to the bucket while bucket.read_only is set";
+	else if (p.waiting + p.cold > 0)
+		problem =
+			"timed out; `bucket status` shows errors, and --timeout sets the limit";
+	else if (p.lost > 0)
+		problem = "some layers are lost; push their images again, or delete them";
+	bucket_command_print(c,
+			     json_pack("{s:b, s:I, s:I, s:I}", "clean", problem == NULL,
+				       "waiting_blobs", (json_int_t)p.waiting, "cold_blobs",
+				       (json_int_t)p.cold, "lost_blobs", (json_int_t)p.lost),
+			     "layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64
+			     "; lost: %" PRId64 "\n",
+			     p.waiting, p.cold, p.lost);
+	return problem != NULL ? bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", problem)
+			       : 0;
+}
+
+static int await_check_drained(struct bucket_command *c)
+{
+	struct blob_progress p = {0};
+	json_t *status;
+	int rc = await_bucket_status(c->db, &status);
+
+	if (rc < 0)
+		return rc;
+	arena_own_json(c->arena, status);
+	if (bucket_mode() != BUCKET_DRAIN || strcmp(text_of(status, "mode"), "drain") != 0)
+		return bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"first set bucket.mode to drain for all gateways and "
+			"keepers, and run `bucket wait`");
+	if ((rc = await_blob_progress(c->db, &p)) < 0 || p.cold == 0)
+		return rc;
+	return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
+				   "layers that are only in the bucket: %" PRId64
+				   "; run `bucket wait` first",
+				   p.cold);
+}
+
+int await_detach(struct bucket_command *c)
+{
+	int64_t total = 0, progress_ms;
+	int rc = await_check_drained(c);
+
+	if (rc != 0)
+		return rc;
+	if (!c->options->yes)
+		return bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"the registry would forget all objects in %s, and could "
+			"no longer recover layers from them; confirm with --yes",
+			settings()->bucket_url);
+	progress_ms = clock_now_ms();
+	while ((rc = await_objects_detach(c->db)) >= 0) {
+		total += rc;
+		if (rc > 0)
+			progress_ms = clock_now_ms();
+		else if (clock_now_ms() - progress_ms > DETACH_STALL_MS)
+			return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
+						   "some objects are still in use; run `bucket "
+						   "wait`, and then this command again");
+		else if ((rc = await_sleep(POLL_MS)) < 0)
+			break;
+	}
+	if (rc != ERR_NOT_FOUND)
+		return rc;
+	bucket_command_print(c, json_pack("{s:I}", "detached", (json_int_t)total),
+			     "objects detached: %" PRId64
+			     ". They remain in the bucket, and you "
+			     "can now unset bucket.url\n",
+			     total);
+	return 0;
+}

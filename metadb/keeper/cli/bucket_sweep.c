@@ -1,0 +1,116 @@
+/*
+ * `bucket sweep` deletes objects that the database does not know.
+ *
+ * Each page is listed before its rows are read. A row is committed before its object is
+ * written, so a listed object without a row is not part of a push in progress.
+ */
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "metadb/cluster/collect.h"
+#include "metadb/core/modes.h"
+#include "metadb/keeper/cli/bucket.h"
+#include "metadb/objects/checks.h"
+#include "proto/settings/settings.h"
+
+struct sweep {
+	int64_t objects, bytes;
+	int64_t recent; /* unknown, but younger than the deletion delay */
+};
+
+/* Returns 0 if this database may decide what is deleted from this bucket. */
+static int await_check_authority(struct bucket_command *c, struct arena *a)
+{
+	struct server_position seen = {0};
+	struct server_status server;
+	struct registry_modes modes;
+	struct marker marker;
+	int rc = await_require_marker(c, false, &marker);
+
+	if (rc != 0)
+		return rc;
+	if (bucket_writable())
+		seen = (struct server_position){marker.position.adoption,
+						marker.position.wal_end, marker.position.gen};
+	if ((rc = await_server_status(c->db, &seen, &server)) < 0 ||
+	    (rc = await_modes(c->db, a, &modes)) < 0)
+		return rc;
+	if (!server.adopted)
+		return ERR_NOT_ADOPTED;
+	if (c->options->yes && modes_effective(&modes) != MODE_NORMAL)
+		return bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"nothing is deleted while the registry is in read-only "
+			"or maintenance mode");
+	return 0;
+}
+
+static int await_sweep_object(struct bucket_command *c, struct arena *a, struct sweep *s,
+			      const struct bucket_object *o)
+{
+	int rc = 0;
+
+	if (o->modified == 0 || (int64_t)time(NULL) - o->modified <
+					(settings()->keeper_trash_window + 999) / 1000) {
+		s->recent++;
+		return 0;
+	}
+	if (c->options->yes)
+		rc = await_bucket_delete(c->bucket, o->key, &c->error);
+	if (rc == ERR_SYNTAX)
+		return bucket_command_fail(c, 0, "skipped the invalid key %s",
+					   bucket_printable(a, o->key));
+	if (rc < 0)
+		return rc;
+	s->objects++;
+	s->bytes += (int64_t)o->size;
+	if (!c->options->json)
+		printf("%s %s\n", c->options->yes ? "deleted" : "would delete",
+		       bucket_printable(a, o->key));
+	return 0;
+}
+
+static int await_sweep_page(struct bucket_command *c, struct arena *a, struct sweep *s,
+			    const struct bucket_page *page)
+{
+	const char **keys = arena_alloc(a, (page->count + 1) * sizeof(*keys));
+	int count, next = 0, rc;
+
+	for (size_t i = 0; i < page->count; i++)
+		keys[i] = page->objects[i].key;
+	count = await_object_keys_unknown(c->db, a, keys, page->count, &keys);
+	rc = count > 0 && c->options->yes ? await_check_authority(c, a) : count < 0 ? count : 0;
+	for (size_t i = 0; rc == 0 && i < page->count && next < count; i++) {
+		if (strcmp(page->objects[i].key, keys[next]) != 0)
+			continue;
+		next++;
+		rc = await_sweep_object(c, a, s, &page->objects[i]);
+	}
+	return rc;
+}
+
+int await_sweep(struct bucket_command *c)
+{
+	struct bucket_listing listing = {.prefix = BUCKET_BLOBS};
+	bool yes = c->options->yes;
+	struct sweep s = {0};
+	int rc = yes ? bucket_command_require_writable(c) : 0;
+
+	if (rc == 0)
+		rc = await_check_authority(c, c->arena);
+	while (rc == 0 && (rc = await_next_page(c, &listing)) > 0)
+		rc = await_sweep_page(c, listing.arena, &s, &listing.page);
+	bucket_listing_end(&listing);
+	if (rc != 0)
+		return rc;
+	bucket_command_print(c,
+			     json_pack("{s:b, s:I, s:I, s:I}", "deleted", yes, "objects",
+				       (json_int_t)s.objects, "bytes", (json_int_t)s.bytes,
+				       "recent", (json_int_t)s.recent),
+			     "unknown objects %s: %" PRId64 " (%" PRId64 " bytes); "
+			     "younger than keeper.deletion_delay, and kept: %" PRId64 "\n",
+			     yes ? "deleted" : "that --yes would delete", s.objects, s.bytes,
+			     s.recent);
+	return 0;
+}

@@ -1,0 +1,88 @@
+/* Reads rows of `object`, and calls the functions of schema/functions/object_checks.sql. */
+#include "metadb/objects/checks.h"
+
+#include "metadb/core/query.h"
+
+#define DETACH_BATCH 1000
+#define SELECT_OBJECT                                             \
+	"SELECT key, dead_at IS NULL AND digest IS NOT NULL AND " \
+	"(stored_at IS NOT NULL OR cold), size, algorithm, digest FROM object "
+
+static void read_progress(void *out, struct pg_rows *r, int row)
+{
+	*(struct blob_progress *)out = (struct blob_progress){
+		pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2), pg_int(r, row, 3)};
+}
+
+int await_blob_progress(struct metadb *db, struct blob_progress *p)
+{
+	struct arena *a = arena_new();
+	int rc = await_db_row(
+		db, a,
+		DB_READ("SELECT coalesce($1, (extract(epoch FROM now()) * 1000000)::bigint), "
+			"count(*) FILTER (WHERE b.lost_at IS NULL AND o.stored_at IS NULL AND "
+			"($1 IS NULL OR b.created_at <= to_timestamp($1 / 1000000.0))), "
+			"count(*) FILTER (WHERE b.lost_at IS NULL AND b.cold), "
+			"count(b.lost_at) "
+			"FROM blob b LEFT JOIN object o ON o.id = b.object WHERE b.size > 0",
+			db_id(p->since_us)),
+		read_progress, p);
+
+	arena_free(a);
+	return rc;
+}
+
+static void read_object(void *out, struct pg_rows *r, int row)
+{
+	struct object_row *o = out;
+
+	*o = (struct object_row){.key = pg_text(r, row, 0),
+				 .expected = pg_bool(r, row, 1),
+				 .size = (uint64_t)pg_int(r, row, 2)};
+	if (o->expected)
+		pg_digest(r, row, 3, &o->digest);
+}
+
+int await_object_rows(struct metadb *db, struct arena *a, const char *after, int most,
+		      struct object_row **out)
+{
+	int rc;
+
+	*out = await_db_rows(
+		db, a,
+		DB_READ(SELECT_OBJECT "WHERE key > $1 ORDER BY key LIMIT $2", after, most),
+		read_object, sizeof(**out), &rc);
+	return rc;
+}
+
+int await_object_row(struct metadb *db, struct arena *a, const char *key,
+		     struct object_row *out)
+{
+	return await_db_row(db, a, DB_READ(SELECT_OBJECT "WHERE key = $1", key), read_object,
+			    out);
+}
+
+static void read_key(void *out, struct pg_rows *r, int row)
+{
+	*(const char **)out = pg_text(r, row, 0);
+}
+
+int await_object_keys_unknown(struct metadb *db, struct arena *a, const char *const *keys,
+			      size_t count, const char ***out)
+{
+	int rc;
+
+	*out = await_db_rows(db, a,
+			     DB_READ("SELECT object_keys_unknown($1)", db_texts(keys, count)),
+			     read_key, sizeof(**out), &rc);
+	return rc;
+}
+
+int await_objects_detach(struct metadb *db)
+{
+	int64_t count;
+	int rc =
+		await_db_int64(db, DB_WRITE("SELECT objects_detach($1)", DETACH_BATCH), &count);
+
+	return rc < 0 ? rc : count < 0 ? ERR_NOT_FOUND : (int)count;
+}

@@ -1,0 +1,39 @@
+/* The statements of `bucket wait`, `check`, `sweep` and `detach`. */
+#pragma once
+
+#include "metadb/core/metadb.h"
+#include "proto/model/digest.h"
+
+struct blob_progress {
+	int64_t since_us; /* 0 at first; the first call sets it to the database's time */
+	int64_t waiting;  /* blobs that were created before that time and have no stored object
+			   */
+	int64_t cold;
+	int64_t lost; /* these count as neither waiting nor cold */
+};
+
+/* Reads all rows of `blob`. */
+int await_blob_progress(struct metadb *db, struct blob_progress *p) MUST_CHECK;
+
+struct object_row {
+	const char *key;
+	bool expected; /* it belongs to a blob and must be complete; only then is `digest` set
+			*/
+	uint64_t size;
+	struct digest digest;
+};
+
+/* Returns the number of rows, which follow the key `after` in byte order. */
+int await_object_rows(struct metadb *db, struct arena *a, const char *after, int most,
+		      struct object_row **out) MUST_CHECK;
+/* Returns ERR_NOT_FOUND if the key has no row. */
+int await_object_row(struct metadb *db, struct arena *a, const char *key,
+		     struct object_row *out) MUST_CHECK;
+
+/* Selects the keys that `sweep` may delete, in their order, and returns their number. */
+int await_object_keys_unknown(struct metadb *db, struct arena *a, const char *const *keys,
+			      size_t count, const char ***out) MUST_CHECK;
+
+/* Deletes a batch of rows of `object`, but not those of cold blobs. Returns their number, or
+ * ERR_NOT_FOUND if the table is empty. */
+int await_objects_detach(struct metadb *db) MUST_CHECK;
