@@ -36,12 +36,13 @@ allocate_host_number() {
 	echo "$number"
 }
 
-# list_common_settings: prints the settings that all hosts share, which excludes addresses and file paths
+# list_common_settings: prints the settings that all hosts share, which excludes addresses and file paths, except
+# for those of the bucket
 list_common_settings() {
 	local key
 	for key in "${!setting[@]}"; do
 		[[ $key = @(database.url|*.bind|*.advertise|*.announce|*.zone) || ${setting[$key]} = */* &&
-			$key != @(gateway.public_url|*_networks|*_proxy|*_proxies|*_origins) ]] ||
+			$key != @(gateway.public_url|bucket.*|*_networks|*_proxy|*_proxies|*_origins) ]] ||
 			printf '%s=%s\n' "$key" "${setting[$key]}"
 	done
 }

@@ -182,6 +182,7 @@ apply_invitation() {
 		exit 1
 	fi
 	check_options 2>/dev/null # `packhouse up` prints the warnings later
+	check_settings
 }
 
 # accept_invitation URL: exchanges the one-time password for permanent credentials, and saves them

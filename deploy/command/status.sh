@@ -5,6 +5,7 @@ processes=() # lines of NAME STATE PID SINCE VERSION, separated by tabs
 problems=()  # lines of WHAT HELP
 hints=()     # recommendations, in the same form
 nodes='{}'   # the output of `packhouse-metadb nodes --json`
+bucket=null  # the output of `packhouse-metadb bucket status --json`
 
 checks=()    # the pipes from which their findings are read
 
@@ -24,6 +25,7 @@ finish_checks() {
 			problem) problems+=("${line#* }") ;;
 			hint) hints+=("${line#* }") ;;
 			nodes) nodes=${line#* } ;;
+			bucket) bucket=${line#* } ;;
 			esac
 		done
 	done
@@ -219,6 +221,15 @@ inspect_secrets() {
 	report_lines "see \"Missing or lost key\" in the manual (secrets.md)" "\`packhouse secrets\`" secrets
 }
 
+inspect_bucket() {
+	local output problem
+	output=$(run_metadb_briefly bucket status --json 2>/dev/null)
+	[[ $output = '{'* ]] || return 0 # there is no bucket, or inspect_disks reports the database
+	echo "bucket $output"
+	problem=$(jq -r '.problem // empty' <<<"$output")
+	[ -z "$problem" ] || report_problem "bucket: $problem" "\`packhouse bucket test\` checks the access to the bucket"
+}
+
 inspect_forges() {
 	report_lines "\`packhouse sync --forges --dry-run\` shows the details" \
 		"see \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)" sync --status
@@ -261,11 +272,12 @@ as_objects() {
 
 print_json() {
 	jq -nc --arg url "${environment[PACKHOUSE_URL]}" --arg dir "$dir" --argjson nodes "$nodes" \
+		--argjson bucket "$bucket" \
 		--argjson processes "$(as_objects 'name state pid since version' "${processes[@]}")" \
 		--argjson problems "$(as_objects 'what help' "${problems[@]}")" \
 		--argjson hints "$(as_objects 'what help' "${hints[@]}")" \
 		'{well: ($problems == []), $url, $dir, $processes, copies: $nodes.replicas, disks: ($nodes.nodes // []),
-		$problems, $hints}'
+		$bucket, $problems, $hints}'
 }
 
 print_findings() {
@@ -290,6 +302,10 @@ print_status() {
 	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
 		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
 		| "The free space of a shared file system is divided equally among its daemons.")' <<<"$nodes"
+	jq -r 'values | "\nBucket: \(.url), mode \(.mode)\(if .read_only then ", read-only" else "" end), " +
+		if .stale then "state unknown" elif .reachable then "reachable" else "unreachable" end,
+		(select(.stale | not) | "Layers in the bucket: \(.stored_blobs); only there: \(.cold_blobs); " +
+			"not there yet: \(.waiting_blobs)")' <<<"$bucket"
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
 	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'
@@ -323,6 +339,7 @@ inspect_registry() {
 		start_check inspect_keeper_key
 		start_check inspect_disks
 		start_check inspect_secrets
+		start_check inspect_bucket
 		! runs_keeper || start_check inspect_forges
 		is_joined || start_check inspect_remotes
 		is_joined || has_recent_backup || start_check inspect_backup

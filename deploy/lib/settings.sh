@@ -70,8 +70,9 @@ check_settings() {
 			from="$dir/packhouse.options (remove the setting with --unset $key):"
 		check_setting_name "$key" "$from"
 		[[ ${setting[$key]} != *[$'\n\r']* ]] || die "$from $key: the value must be a single line"
+		[[ $key != bucket.* ]] || uses_bucket || continue
 		case $key in
-		gateway.tls_certificate | gateway.tls_key | gateway.outgoing_ca | bucket.ca | bucket.credentials_file | bucket.token_file)
+		gateway.tls_certificate | gateway.tls_key | gateway.outgoing_ca | bucket.ca | bucket.*_file)
 			# shellcheck disable=SC2004 # no index but a key; the programs run in the cluster's folder
 			[ ! -f "$dir/${setting[$key]}" ] || setting[$key]=$dir/${setting[$key]}
 			[ -z "${setting[$key]}" ] || check_file "$from $key=${setting[$key]}" "${setting[$key]}"
