@@ -78,7 +78,7 @@ class Faults:
         self.empty_listings = False
         self.hide_for = 0  # seconds for which an object that is written from now on is not found or listed
         self.clock_ahead = 0  # seconds
-        self.ignores_ranges = False
+        self.ignores_ranges = self.ignores_payload_hash = False
         self.public = False  # anonymous clients may read objects
         self.page_size = 1000
 

@@ -272,7 +272,7 @@ class MockStore(Store, Faults):
             raise S3Error(403, "AccessDenied", "the request has expired or is not yet valid")
         if not presigned and abs(age) > 900:
             raise S3Error(403, "RequestTimeTooSkewed")
-        if payload != sign.UNSIGNED and payload != hashlib.sha256(body).hexdigest():
+        if payload != sign.UNSIGNED and not self.ignores_payload_hash and payload != hashlib.sha256(body).hexdigest():
             raise S3Error(400, "XAmzContentSHA256Mismatch")
 
     def serve_unsupported(self, *_):
@@ -310,11 +310,13 @@ class MockStore(Store, Faults):
                        and key.startswith(query.get("prefix", "")) and key > after and one.visible <= now)
         page = found[:min(int(query.get("max-keys", 1000)), self.page_size)]
         more = {"NextContinuationToken": f"/+{page[-1][0].encode().hex()}="} if 0 < len(page) < len(found) else {}
-        encode = quote if query.get("encoding-type") == "url" else str
+        encode = str
+        if query.get("encoding-type") == "url":
+            encode, more["EncodingType"] = quote, "url"
         entries = [xml("Contents", Key=encode(key), LastModified=iso_time(one.written), ETag=one.etag,
                        Size=len(one.data)) for key, one in page]
         return 200, {}, document("ListBucketResult", *entries, Name=self.bucket, Prefix=query.get("prefix", ""),
-                                 KeyCount=len(page), IsTruncated=str(bool(more)).lower(), **more)
+                                 KeyCount=len(page), IsTruncated=str("NextContinuationToken" in more).lower(), **more)
 
     def serve_create(self, _, key, __):
         upload_id = os.urandom(12).hex() + "+/="

@@ -34,3 +34,7 @@ add_executable(test_listen test_listen.c ../unit/http_fake.c ../../gateway/net/l
 target_link_libraries(test_listen PRIVATE packhouse_http PkgConfig::CMOCKA)
 add_test(NAME net_listen COMMAND test_listen)
 set_tests_properties(net_listen PROPERTIES TIMEOUT 900)
+
+# Run by tests/cluster/test_bucket_client.py and tests/bucket/test_client_stores.py.
+add_executable(bucket_driver bucket_driver.c)
+target_link_libraries(bucket_driver PRIVATE packhouse_bucket)

@@ -1,0 +1,14 @@
+"""The S3 client on the real stores."""
+
+import contextlib
+
+import pytest
+
+from harness.bucket import open_store
+from harness.bucket_contract import *  # noqa: F401, F403
+
+
+@pytest.fixture(scope="module", params=["minio", "garage"])
+def store(request):
+    with contextlib.closing(open_store(request.param)) as opened:
+        yield opened
