@@ -17,9 +17,9 @@
 #include <sys/queue.h>
 
 #include "gateway/request/worker.h"
-#include "gateway/transfer/chunk_fill.h"
-#include "gateway/transfer/upload_inflight.h"
 #include "metadb/registry/auth_cache.h"
+#include "metadb/transfer/chunk_fill.h"
+#include "metadb/transfer/upload_inflight.h"
 #include "proto/async/failpoint.h"
 #include "proto/base/log.h"
 
@@ -99,7 +99,8 @@ bool upload_streams_open(void)
 /* Send a closed chunk to its members; does not wait. */
 static void launch(struct upload_stream *s, struct chunk_closed *c)
 {
-	upload_inflight_send(&s->inflight, s->worker, (uint64_t)s->u->gen, c);
+	upload_inflight_send(&s->inflight, s->worker->store,
+			     s->worker->set->gateway_storage_timeout, (uint64_t)s->u->gen, c);
 	s->chunks++;
 }
 

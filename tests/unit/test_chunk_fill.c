@@ -1,4 +1,4 @@
-/* gateway/transfer/chunk_fill.h: hashes and bytes stay right however a blob is read and cut. */
+/* metadb/transfer/chunk_fill.h: hashes and bytes stay right however a blob is read and cut. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/transfer/chunk_fill.h"
+#include "metadb/transfer/chunk_fill.h"
 #include "proto/base/crc32c.h"
 
 static struct loop *loop;

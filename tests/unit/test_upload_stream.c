@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "gateway/request/worker.h"
-#include "gateway/transfer/chunk_fill.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/auth_cache.h"
+#include "metadb/transfer/chunk_fill.h"
 #include "storage/client/put.h"
 
 #define BLOB_SIZE (CHUNK_MAX + 300001)

@@ -1,11 +1,10 @@
 /* A list of store_put with the rows their chunks will get; see upload_inflight.h. */
-#include "gateway/transfer/upload_inflight.h"
+#include "metadb/transfer/upload_inflight.h"
 
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "gateway/request/worker.h"
 #include "storage/client/put.h"
 
 struct inflight_chunk {
@@ -56,8 +55,8 @@ void upload_inflight_fini(struct upload_inflight *all)
 	free(all->left);
 }
 
-void upload_inflight_send(struct upload_inflight *all, struct worker *w, uint64_t gen,
-			  struct chunk_closed *c)
+void upload_inflight_send(struct upload_inflight *all, struct store_client *store,
+			  int64_t timeout_ms, uint64_t gen, struct chunk_closed *c)
 {
 	struct inflight_chunk *f = xcalloc(1, sizeof(*f));
 	struct wire_pair pair = {.gen = gen, .len = c->len};
@@ -66,8 +65,7 @@ void upload_inflight_send(struct upload_inflight *all, struct worker *w, uint64_
 	memcpy(f->row.digest, c->sha256, SHA256_BYTES);
 	f->row.len = c->len;
 	f->after = c->blob;
-	f->put = store_put_start(w->store, &pair, &c->sums, c->block, c->count,
-				 w->set->gateway_storage_timeout);
+	f->put = store_put_start(store, &pair, &c->sums, c->block, c->count, timeout_ms);
 	for (unsigned i = 0; i < c->count; i++)
 		buf_unref(c->block[i]);
 	TAILQ_INSERT_TAIL(&all->list, f, link);

@@ -13,11 +13,11 @@
 
 #include <sys/queue.h>
 
-#include "gateway/transfer/chunk_fill.h"
 #include "metadb/registry/uploads.h"
+#include "metadb/transfer/chunk_fill.h"
 #include "proto/base/err.h"
 
-struct worker;
+struct store_client;
 struct inflight_chunk;
 
 struct upload_inflight {
@@ -36,8 +36,8 @@ void upload_inflight_abandon(struct upload_inflight *all);
 
 /* Send a closed chunk of generation `gen` to its members; takes over its blocks; does not wait.
  */
-void upload_inflight_send(struct upload_inflight *all, struct worker *w, uint64_t gen,
-			  struct chunk_closed *c);
+void upload_inflight_send(struct upload_inflight *all, struct store_client *store,
+			  int64_t timeout_ms, uint64_t gen, struct chunk_closed *c);
 /* Free the buffers of durable chunks. Returns the bytes of the others. */
 size_t upload_inflight_release(struct upload_inflight *all);
 

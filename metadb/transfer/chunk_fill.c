@@ -1,5 +1,5 @@
 /* Filling, hashing and cutting; chunk_fill.h has a picture. */
-#include "gateway/transfer/chunk_fill.h"
+#include "metadb/transfer/chunk_fill.h"
 
 #include <string.h>
 
