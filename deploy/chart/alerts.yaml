@@ -196,6 +196,22 @@ groups:
       summary: "The gateway {{ $labels.namespace }}/{{ $labels.pod }} cannot use its chunk cache, so pulls are slower"
       runbook: "The gateway's log names the directory and the reason. Free space there, or make it writable"
       manual: "alerts.md#packhousechunkcachefails"
+  - alert: PackhouseBucketUnreachable
+    expr: max by (namespace) (packhouse_keeper_bucket_enabled - packhouse_keeper_bucket_reachable) > 0
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: "The bucket cannot be used in {{ $labels.namespace }}"
+      runbook: "`packhouse bucket status` shows the error, and `packhouse bucket test` the failing request. Pulls of evicted layers fail, as do pushes in the mode primary"
+      manual: "alerts.md#packhousebucketunreachable"
+  - alert: PackhouseBucketBacklog
+    expr: max by (namespace) (packhouse_keeper_bucket_oldest_waiting_seconds) > 3600
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "A layer that is {{ $value | humanizeDuration }} old is not in the bucket yet in {{ $labels.namespace }}"
+      runbook: "`packhouse bucket status` shows the backlog and the last error. Without an error, raise bucket.tasks or bucket.rate"
+      manual: "alerts.md#packhousebucketbacklog"
   - alert: PackhouseModeOn
     expr: max by (namespace) (packhouse_keeper_mode) > 0
     for: 1d

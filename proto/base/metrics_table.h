@@ -222,7 +222,7 @@ METRIC(KEEPER_BUCKET_STORED_BLOBS, GAUGE, "packhouse_keeper_bucket_stored_blobs"
 METRIC(KEEPER_BUCKET_STORED_BYTES, GAUGE, "packhouse_keeper_bucket_stored_bytes", "", "Size of the layers that are complete in the bucket")
 METRIC(KEEPER_BUCKET_WAITING_BLOBS, GAUGE, "packhouse_keeper_bucket_waiting_blobs", "", "Layers that are not yet in the bucket")
 METRIC(KEEPER_BUCKET_WAITING_BYTES, GAUGE, "packhouse_keeper_bucket_waiting_bytes", "", "Size of the layers that are not yet in the bucket")
-METRIC(KEEPER_BUCKET_OLDEST_WAITING, GAUGE, "packhouse_keeper_bucket_oldest_waiting_seconds", "", "Age of the oldest layer that is not yet in the bucket")
+METRIC(KEEPER_BUCKET_OLDEST_WAITING, GAUGE, "packhouse_keeper_bucket_oldest_waiting_seconds", "", "Age of the oldest layer that is not yet in the bucket. 0 in the mode `drain` and with `bucket.read_only`")
 METRIC(KEEPER_BUCKET_HOT_BYTES, GAUGE, "packhouse_keeper_bucket_hot_bytes", "", "Size of the layers on the disks, counting each once")
 METRIC(KEEPER_BUCKET_CACHE_SIZE, GAUGE, "packhouse_keeper_bucket_cache_size", "", "The effective value of `bucket.cache_size`, in bytes")
 METRIC(KEEPER_BUCKET_COLD_BLOBS, GAUGE, "packhouse_keeper_bucket_cold_blobs", "", "Layers that are only in the bucket")

@@ -43,6 +43,9 @@ HEALTHY = {
     "packhouse_keeper_remote_packages_failing": "0x130",
     "packhouse_keeper_remote_tags_conflicting": "0x130",
     "packhouse_keeper_blobs_lost_total": "0x130",
+    "packhouse_keeper_bucket_enabled": "1x130",
+    "packhouse_keeper_bucket_reachable": "1x130",
+    "packhouse_keeper_bucket_oldest_waiting_seconds": "3500x130",
     "packhouse_storage_full": "0x130",
     "packhouse_storage_poisoned": "0x130",
     "packhouse_storage_bad_copies_found_total": "0x130",
@@ -61,6 +64,8 @@ FAULTS = {
     "PackhouseCopiesMissing": {"packhouse_keeper_partitions_lacking": "7x130"},
     "PackhouseTransactionStuck": {'packhouse_keeper_moves_stuck{why="process 7"}': "1x130"},
     "PackhouseChunkCacheFails": {"packhouse_gateway_cache_pauses_total": "0+1x130"},
+    "PackhouseBucketUnreachable": {"packhouse_keeper_bucket_reachable": "1x108 0x21"},
+    "PackhouseBucketBacklog": {"packhouse_keeper_bucket_oldest_waiting_seconds": "3700x130"},
     "PackhouseModeOn": {"packhouse_keeper_mode": "1x130"},
     "PackhouseRolloutBlocked": {"packhouse_keeper_rollout_blocked": "1x130"},
     "PackhouseForgeFails": {'packhouse_keeper_forge_failed{why="acme"}': "1x130"},
@@ -106,6 +111,9 @@ def test_each_fault_fires_only_its_alert(tmp_path):
     if not PROMTOOL.exists():
         pytest.skip("promtool is not installed")
     tests = [make_rule_test(name, {**HEALTHY, **changed}) for name, changed in FAULTS.items()]
+    no_bucket = {name: "0x130" for name in HEALTHY if "keeper_bucket" in name}
+    tests.append(make_rule_test("no bucket", {**HEALTHY, **no_bucket}))
+    tests.append(make_rule_test("short outage", {**HEALTHY, "packhouse_keeper_bucket_reachable": "1x112 0x17"}))
     run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)])
 
 
@@ -119,6 +127,7 @@ SHOWN = {
     "disk full": "PackhouseDiskFull",
     "disk write failed": "PackhouseDiskFails",
     "layers lost in the last day": "PackhouseLayersLost",
+    "bucket unreachable": "PackhouseBucketUnreachable",
 }
 
 

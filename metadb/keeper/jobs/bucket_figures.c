@@ -85,6 +85,8 @@ static int await_store_figures(struct keeper *k, struct arena *a)
 	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
 		metric_set(gauges[i].metric,
 			   json_integer_value(json_object_get(j, gauges[i].name)));
+	if (mode == BUCKET_DRAIN || !bucket_writable())
+		metric_set(M_KEEPER_BUCKET_OLDEST_WAITING, 0); /* no copy is overdue */
 	k->bucket.hot_bytes = json_integer_value(json_object_get(j, "hot_bytes"));
 	json_decref(j);
 	return 0;
