@@ -70,7 +70,7 @@ packhouse_program(packhouse-gateway
 	api/teams/team.c api/teams/team_change.c api/teams/team_member.c api/teams/team_package.c api/teams/team_repository.c
 	api/site/admin.c api/site/audit.c api/site/base.c api/site/graphql_post.c api/site/markdown_post.c
 	api/site/meta.c api/site/modes.c
-	api/site/openapi.c api/site/storage.c api/site/storage_changes.c api/site/user_admin.c
+	api/site/bucket_blobs.c api/site/openapi.c api/site/storage.c api/site/storage_changes.c api/site/user_admin.c
 	api/tokens/admin_token.c api/tokens/identity.c api/tokens/issuer.c api/tokens/issuer_sign_in.c
 	api/tokens/identity_request.c api/tokens/password_work.c
 	api/tokens/login_oidc.c api/tokens/oidc.c api/tokens/repository_token.c api/tokens/robot.c
@@ -99,7 +99,7 @@ packhouse_program(packhouse-gateway
 	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/rehash.c
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
-	transfer/layer_read.c transfer/upload_stream.c text/decompress.c
+	transfer/adopt.c transfer/layer_read.c transfer/upload_stream.c text/decompress.c
 	text/markdown.c web/asset.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
 		PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

@@ -496,6 +496,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list},
 	{METHOD_GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get},
 	{METHOD_PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch},
+	{METHOD_POST,   "/api/v3/manage/v1/storage/bucket/blobs", SITE_ADMIN,  api_bucket_blob_adopt},
 	{METHOD_GET,    "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_get},
 	{METHOD_POST,   "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_set},
 	{METHOD_GET,    "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_get},

@@ -272,6 +272,7 @@ ROUTES = {
     MODES + "storage/bucket": {"GET": ("site", 404)},
     MODES + "storage/nodes": {"GET": ("site", 200)},
     MODES + "storage/nodes/{node}": {"GET": ("site", 404), "PATCH": ("site", 404)},
+    MODES + "storage/bucket/blobs": {"POST": ("site", 404)},  # no bucket; done in test_bucket_adoption.py
     MODES + "maintenance": {"GET": ("site", 200), "POST": ("site", None)},  # done in test_admin_api.py
     MODES + "read-only": {"GET": ("site", 200), "POST": ("site", None)},
 }

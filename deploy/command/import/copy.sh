@@ -44,7 +44,8 @@ create_rule() {
 start_batch() {
 	create_rule && call_admin PUT "admin/remotes/$rule/import" "$(jq -c --arg source "$name" \
 		--arg package "${homes[$owner]+${package#*/}}" --arg publisher "${publishers[$owner]-}" \
-		--arg dry "${flag[dry-run]+true}" '{images: ., $source, $package, dry_run: ($dry != "")} +
+		--arg in_place "${flag[in-place]-}" --arg dry "${flag[dry-run]+true}" '
+			{images: ., $source, $package, $in_place, dry_run: ($dry != "")} +
 			{publisher_id: ($publisher | tonumber? // "")} | del(.[] | select(. == ""))' <<<"$1")"
 }
 
@@ -75,6 +76,7 @@ copy_images() {
 		run_batch "$images" ||
 			answer=$(jq -c --arg message "$refusal" '{images: map(. + {$message})}' <<<"$images")
 		jq -r '.blobs // {} | to_entries[] | "\(.key) \(.value)"' <<<"$answer" >>"$work/blobs"
+		[ -z "${flag[in-place]-}" ] || count_layers
 		read -r retry after progress < <(jq -r '[.images[] | select(.retry)] as $again |
 			"\([$again[].retry] | min) \([$again[].retry_after] | max) \(.downloads > 0)"' <<<"$answer")
 		[ "$progress" != true ] || tries=0 waited=0

@@ -7,6 +7,16 @@ record_result() {
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
+# count_layers: adds those of the batch in `answer`. A wrong --in-place would otherwise be noticed only at the end.
+count_layers() {
+	local adopted copied
+	read -r adopted copied < <(jq -r '"\(.adopted_blobs // 0) \(.copied_blobs // 0)"' <<<"$answer")
+	((adopted_layers + adopted + copied_layers > 0 || copied == 0)) ||
+		say "warning: no layer has been adopted so far. Check that ${flag[in-place]} is the rootdirectory of" \
+			"$host, and that both registries use the same bucket"
+	adopted_layers=$((adopted_layers + adopted)) copied_layers=$((copied_layers + copied))
+}
+
 # format_size BYTES
 format_size() {
 	if (($1 < 1024)); then echo "$1 B"; else numfmt --to=iec-i --suffix B --format %.1f "$1" | sed 's/[A-Z]/ &/'; fi
@@ -26,14 +36,17 @@ show_report() {
 	same=$(grep -c '^same|' "$work/report")
 	failed=$(grep -c '^failed|' "$work/report")
 	if [ -n "${flag[json]-}" ]; then
-		jq -Rnc --arg lost "${lost[$kind]}" 'reduce (inputs | split("|")) as [$what, $image, $reason]
+		jq -Rnc --arg lost "${lost[$kind]}" --arg root "${flag[in-place]-}" \
+			--argjson layers "{\"adopted\": $adopted_layers, \"copied\": $copied_layers}" '
+			reduce (inputs | split("|")) as [$what, $image, $reason]
 			({copied: [], same: [], failed: [], left: [], not_told: $lost};
 			.[$what] += [{image: $image, reason: $reason}]) |
-			(.copied, .same) |= map(.image)' "$work/report"
+			(.copied, .same) |= map(.image) | if $root == "" then . else . + {$layers} end' "$work/report"
 	else
 		((copied == 1)) && copied+=' tag' || copied+=' tags'
 		((same == 1)) && same+=' was' || same+=' were'
 		echo "Copied $copied. $same already imported, $failed failed."
+		[ -z "${flag[in-place]-}" ] || echo "Layers: $adopted_layers adopted in place, $copied_layers copied."
 		list_notes failed "Failed (run the command again to retry):"
 		list_notes left "Skipped:"
 		printf '\nNot imported: %s.\n' "${lost[$kind]}"

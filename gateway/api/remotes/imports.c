@@ -8,6 +8,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
+#include "gateway/transfer/adopt.h"
 #include "metadb/remotes/jobs.h"
 #include "proto/async/task.h"
 #include "proto/model/name.h"
@@ -32,6 +33,8 @@ static int check_batch(struct request *rq, const json_t *body)
 	const char *source = strict_json_text(body, "source"),
 		   *package = strict_json_text(body, "package");
 	const json_t *images = json_object_get(body, "images");
+	const char *root = strict_json_text(body, "in_place");
+	const char *requirement = root == NULL ? NULL : adopt_check_root(root);
 
 	if (source == NULL || !repository_valid(source, strlen(source)))
 		return api_json_wrong(rq, RESOURCE, "source",
@@ -41,6 +44,8 @@ static int check_batch(struct request *rq, const json_t *body)
 		return api_json_wrong(
 			rq, RESOURCE, "package",
 			"must be a package name such as app; only a dry run can omit it");
+	if (requirement != NULL)
+		return api_json_wrong(rq, RESOURCE, "in_place", "%s", requirement);
 	if (json_array_size(images) == 0 || json_array_size(images) > IMAGES_MAX)
 		return api_json_wrong(rq, RESOURCE, "images", "must have 1 to %d entries",
 				      IMAGES_MAX);

@@ -44,6 +44,9 @@ int api_storage_node_get(struct request *rq);	/* GET .../storage/nodes/{node} */
 int api_storage_patch(struct request *rq);	/* PATCH /api/v3/manage/v1/storage */
 int api_storage_node_patch(struct request *rq); /* PATCH .../storage/nodes/{node} */
 
+/* gateway/api/site/bucket_blobs.c */
+int api_bucket_blob_adopt(struct request *rq); /* POST .../storage/bucket/blobs */
+
 /* gateway/api/site/modes.c */
 int api_maintenance_get(struct request *rq); /* GET /api/v3/manage/v1/maintenance */
 int api_maintenance_set(struct request *rq); /* POST, the same path */

@@ -65,6 +65,7 @@ int await_rule_import_batch(struct rule *r)
 
 	r->peer_name = strict_json_text(request, "source");
 	r->publisher_id = json_integer_value(json_object_get(request, "publisher_id"));
+	r->in_place = strict_json_text(request, "in_place");
 	if (json_is_true(json_object_get(request, "dry_run")))
 		r->planned_blobs = blobs;
 	if (strict_json_text(request, "package") == NULL)
@@ -79,8 +80,10 @@ int await_rule_import_batch(struct rule *r)
 		return rc;
 	report = json_dumps(
 		arena_own_json(run->arena,
-			       json_pack("{s:s, s:O, s:O, s:i}", "state", "done", "images",
-					 results, "blobs", blobs, "downloads", r->downloads)),
+			       json_pack("{s:s, s:O, s:O, s:i, s:i, s:i}", "state", "done",
+					 "images", results, "blobs", blobs, "downloads",
+					 r->downloads, "adopted_blobs", r->adopted_blobs,
+					 "copied_blobs", r->copied_blobs)),
 		JSON_COMPACT);
 	if (report == NULL)
 		fatal("out of memory");

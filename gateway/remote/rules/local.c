@@ -3,6 +3,7 @@
 
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule_private.h"
+#include "gateway/transfer/adopt.h"
 #include "metadb/registry/deletes.h"
 #include "metadb/registry/lookups.h"
 #include "metadb/registry/referrers.h"
@@ -79,6 +80,36 @@ static struct manifest_source local_package(struct rule *r, struct arena *a)
 					.job = true};
 }
 
+/*
+ * Returns 1 if the blob needs no download, and 0 if it does. A failing bucket is an error, so
+ * that an outage or a missing permission does not turn an adoption into a copy of everything.
+ */
+static int await_adopt_blob(struct rule *r, struct arena *a, const struct manifest_ref *blob)
+{
+	const struct adopted_blob wanted = {.who.account_id = r->run->job.account_id,
+					    .package_id = r->package_id,
+					    .digest = blob->digest,
+					    .size = blob->size};
+	struct worker *w = r->run->worker;
+	const char *reason;
+	int rc;
+
+	if (r->in_place == NULL || w->bucket == NULL)
+		return 0;
+	rc = r->planned_blobs != NULL ? await_adopt_check(w, a, r->in_place, &wanted, &reason)
+				      : await_adopt(w, a, r->in_place, &wanted, &reason);
+	/* In a dry run, a successful check counts as ADOPTION_CREATED. */
+	r->adopted_blobs += rc == ADOPTION_CREATED;
+	if (rc >= 0 || rc == ERR_NOT_FOUND || rc == ERR_CONFLICT)
+		return rc == ADOPTION_CREATED || rc == ADOPTION_LINKED;
+	if (rc == -ECANCELED)
+		return rc;
+	if (rc == ERR_DENIED)
+		reason = "the quota for storage is exhausted (403)";
+	return rule_fail(r, rc, "%s could not be adopted: this registry: %s",
+			 digest_str(a, &blob->digest), reason != NULL ? reason : err_text(rc));
+}
+
 static int await_plan_blob(struct rule *r, struct arena *a, const struct manifest_ref *blob)
 {
 	struct blob_info info;
@@ -88,6 +119,9 @@ static int await_plan_blob(struct rule *r, struct arena *a, const struct manifes
 
 	if (rc != ERR_NOT_FOUND)
 		return rc;
+	rc = await_adopt_blob(r, a, blob);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
 	json_object_set_new(r->planned_blobs, digest_str(a, &blob->digest),
 			    json_integer(blob->size));
 	return 0;
@@ -111,7 +145,12 @@ static int await_copy_blob(struct rule *r, struct arena *a, const struct manifes
 		rc = await_remote_package(&package, false, &r->package_id);
 	spec.package_id = r->package_id;
 	if (rc == 0)
+		rc = await_adopt_blob(r, a, blob);
+	if (rc > 0)
+		return 0;
+	if (rc == 0)
 		rc = await_fill(r->run->worker, a, &spec, &fill);
+	r->copied_blobs += rc == 0 && fill.transferred > 0;
 	r->run->result.copied_size += (int64_t)fill.transferred;
 	if (rc == 0 || rc == -ECANCELED || r->failure.message != NULL)
 		return rc;

@@ -31,7 +31,9 @@ struct rule {
 	bool no_referrers_api; /* at the peer */
 	int downloads;	       /* of manifests from the peer */
 	json_t *planned_blobs; /* {digest: size}; if set, this is a dry run */
-	struct rule_tag tag;   /* the one that is being checked */
+	const char *in_place;  /* an import adopts the objects below this root; or NULL */
+	int adopted_blobs, copied_blobs;
+	struct rule_tag tag; /* the one that is being checked */
 	struct rule_failure failure;
 };
 

@@ -144,6 +144,7 @@ static const struct action {
 	{"check", 0, " [--read]", NEEDS_DATABASE | TAKES_READ, await_check_objects},
 	{"sweep", 0, " [--yes]", NEEDS_DATABASE, await_sweep},
 	{"detach", 0, " --yes", NEEDS_DATABASE, await_detach},
+	{"own", 0, " --yes", NEEDS_DATABASE, await_own},
 	{"put", 2, " FILE NAME", NEEDS_DATABASE, await_backup_put},
 	{"get", 2, " NAME FILE", 0, await_backup_get},
 	{"list", 0, "", 0, await_backup_list},

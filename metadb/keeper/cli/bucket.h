@@ -69,6 +69,7 @@ int await_layers_moved(struct bucket_command *c);
 int await_check_objects(struct bucket_command *c);
 int await_sweep(struct bucket_command *c);
 int await_detach(struct bucket_command *c);
+int await_own(struct bucket_command *c);
 int await_backup_put(struct bucket_command *c);
 int await_backup_get(struct bucket_command *c);
 int await_backup_list(struct bucket_command *c);

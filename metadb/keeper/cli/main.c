@@ -83,6 +83,8 @@ static const char usage[] =
 	"      keeper.deletion_delay. --yes deletes them.\n"
 	"  bucket detach --yes [--json]\n"
 	"      In the mode drain, forget all objects so that bucket.url can be unset.\n"
+	"  bucket own --yes [--json]\n"
+	"      Allow the deletion of the objects that `import --in-place` has adopted.\n"
 	"  bucket put FILE NAME | get NAME FILE | list | delete NAME [--json]\n"
 	"      Manage the files below backups/ in the bucket. The FILE - is standard\n"
 	"      input or output. Exit status of all bucket commands: 0 on success, 1 if\n"

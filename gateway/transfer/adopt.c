@@ -1,0 +1,133 @@
+/* Maps a blob to its key in the storage layout of distribution, and adopts that object. */
+#include "gateway/transfer/adopt.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "gateway/request/worker.h"
+#include "metadb/transfer/marker.h"
+#include "proto/settings/settings.h"
+#include "storage/bucket/bucket.h"
+
+#define ROOT_MAX	512
+#define ROOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+/* Drops the slashes around a path. */
+static struct slice trim_slashes(const char *path)
+{
+	size_t len;
+
+	path += strspn(path, "/");
+	for (len = strlen(path); len > 0 && path[len - 1] == '/';)
+		len--;
+	return (struct slice){.data = (const void *)path, .len = len};
+}
+
+/* Returns the directory as an absolute key without a final slash, so "" for the bucket's root.
+ */
+static const char *absolute_directory(struct arena *a, const char *path)
+{
+	struct slice s = trim_slashes(path);
+
+	return s.len == 0 ? "" : arena_printf(a, "/%.*s", (int)s.len, (const char *)s.data);
+}
+
+static bool root_is_valid(const char *root)
+{
+	const char *segment = root + (*root == '/');
+
+	if (*root == '\0' || strlen(root) > ROOT_MAX)
+		return false;
+	while (*segment != '\0') {
+		size_t len = strspn(segment, ROOT_CHARACTERS);
+
+		if (len <= 2 && strspn(segment, ".") == len)
+			return false;
+		segment += len;
+		segment += *segment == '/';
+	}
+	return true;
+}
+
+/* `bucket sweep` would delete the objects there. */
+static bool is_below_own_blobs(const char *root)
+{
+	struct arena *a = arena_new();
+	const char *prefix = strchr(settings()->bucket_url + strlen("s3://"), '/');
+	const char *own = arena_printf(a, "%s/blobs/", absolute_directory(a, prefix ?: ""));
+	bool below = strncmp(arena_printf(a, "%s/", absolute_directory(a, root)), own,
+			     strlen(own)) == 0;
+
+	arena_free(a);
+	return below;
+}
+
+const char *adopt_check_root(const char *root)
+{
+	if (bucket_mode() == BUCKET_NONE || !bucket_writable())
+		return "requires bucket.url, and cannot be used with bucket.read_only";
+	if (!root_is_valid(root))
+		return "must be the other registry's rootdirectory, such as /harbor or /: up to "
+		       "512 letters, digits and ._-/, with no segment that is empty, . or ..";
+	return is_below_own_blobs(root) ? "must be outside this registry's directory blobs"
+					: NULL;
+}
+
+static const char *distribution_key(struct arena *a, const char *root, const struct digest *d)
+{
+	const char *hex = strchr(digest_str(a, d), ':') + 1;
+
+	return arena_printf(a, "%s/docker/registry/v2/blobs/sha256/%.2s/%s/data",
+			    absolute_directory(a, root), hex, hex);
+}
+
+static int bucket_failure(struct arena *a, int rc, const struct bucket_error *error,
+			  const char **reason)
+{
+	*reason = arena_strdup(a, error->reason);
+	return rc == -ECANCELED ? rc : ERR_UNAVAILABLE;
+}
+
+int await_adopt_check(struct worker *w, struct arena *a, const char *root,
+		      const struct adopted_blob *blob, const char **reason)
+{
+	const char *key = distribution_key(a, root, &blob->digest);
+	struct bucket_object object;
+	struct bucket_error error;
+	int rc;
+
+	if (blob->digest.algorithm != DIGEST_SHA256 || blob->size <= 0 ||
+	    (uint64_t)blob->size > (uint64_t)w->set->gateway_blob_max) {
+		*reason = "only blobs with a sha256 digest and a size from 1 byte to "
+			  "gateway.blob_max can be adopted";
+		return ERR_CONFLICT;
+	}
+	rc = await_bucket_head(w->bucket, key, &object, &error);
+	if (rc == ERR_NOT_FOUND) {
+		*reason = arena_printf(a, "the bucket has no object %s", key + 1);
+	} else if (rc < 0) {
+		rc = bucket_failure(a, rc, &error, reason);
+	} else if (object.size != (uint64_t)blob->size) {
+		*reason = arena_printf(a, "the object has %llu bytes, not %lld",
+				       (unsigned long long)object.size, (long long)blob->size);
+		rc = ERR_CONFLICT;
+	}
+	return rc;
+}
+
+int await_adopt(struct worker *w, struct arena *a, const char *root,
+		const struct adopted_blob *blob, const char **reason)
+{
+	struct transfer transfer = {.loop = w->loop, .db = w->metadb, .bucket = w->bucket};
+	struct bucket_error error;
+	int rc = await_marker_check(&transfer, &error);
+
+	if (rc < 0)
+		return bucket_failure(a, rc, &error, reason);
+	rc = await_adopt_check(w, a, root, blob, reason);
+	if (rc < 0)
+		return rc;
+	*reason = NULL;
+	return await_object_adopt(w->metadb, blob, distribution_key(a, root, &blob->digest),
+				  bucket_mode() == BUCKET_PRIMARY);
+}

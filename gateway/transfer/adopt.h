@@ -1,0 +1,30 @@
+/*
+ * Uses the objects of CNCF distribution or Harbor as blobs, without copying them. `root` is
+ * that registry's rootdirectory in our bucket. Only site administrators may name one, because
+ * the package gets the object regardless of the other registry's permissions.
+ */
+#pragma once
+
+#include "metadb/objects/adoption.h"
+
+struct worker;
+
+/* Returns NULL if objects can be adopted from `root`, or else what `root` must be. */
+const char *adopt_check_root(const char *root);
+
+/*
+ * Checks that the blob's object exists. A failure sets *reason.
+ *
+ *   ERR_NOT_FOUND     There is no such object.
+ *   ERR_CONFLICT      It has another size, or distribution never stores such a blob there.
+ *   ERR_UNAVAILABLE   The bucket failed, or rejected the request.
+ */
+int await_adopt_check(struct worker *w, struct arena *a, const char *root,
+		      const struct adopted_blob *blob, const char **reason) MUST_CHECK;
+
+/*
+ * Also gives the package the blob. Returns an enum adoption, or an error as above. Errors of
+ * await_object_adopt() leave *reason NULL.
+ */
+int await_adopt(struct worker *w, struct arena *a, const char *root,
+		const struct adopted_blob *blob, const char **reason) MUST_CHECK;

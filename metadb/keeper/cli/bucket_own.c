@@ -1,0 +1,28 @@
+/* `bucket own` takes over the adopted objects of a registry that has been shut down. */
+#include <inttypes.h>
+
+#include "metadb/keeper/cli/bucket.h"
+#include "metadb/objects/adoption.h"
+
+int await_own(struct bucket_command *c)
+{
+	struct marker marker;
+	int64_t count;
+	int rc = bucket_command_require_writable(c);
+
+	if (rc == 0)
+		rc = await_require_marker(c, false, &marker);
+	if (rc != 0)
+		return rc;
+	if (!c->options->yes)
+		return bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"this registry would delete the adopted objects that its images no longer "
+			"use; shut down the registry that wrote them, then confirm with --yes");
+	rc = await_objects_own(c->db, &count);
+	if (rc == 0)
+		bucket_command_print(
+			c, json_pack("{s:I}", "owned", (json_int_t)count),
+			"adopted objects that this registry now owns: %" PRId64 "\n", count);
+	return rc;
+}
