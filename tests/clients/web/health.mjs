@@ -55,4 +55,38 @@ await tests({
 			{login: given.admin, refused: answer => answer.status() === 403},
 		);
 	},
+
+	async "the state of the bucket affects the health"() {
+		const healthy = {
+			...{url: "s3://layers/prod", mode: "primary", read_only: false, reachable: true, error: null, stale: false},
+			...{stored_blobs: 1200, stored_bytes: 9e10, cold_blobs: 700, cold_bytes: 5e10, hot_bytes: 4e10, cache_size: 5e11},
+			...{waiting_blobs: 0, waiting_bytes: 0, oldest_waiting_seconds: 0, adopted_blobs: 0, dead_objects: 3},
+			updated_at: new Date().toISOString(),
+		};
+		await open(
+			async page => {
+				let bucket;
+				await page.route(STORAGE, async route => {
+					const response = await route.fetch(),
+						storage = await response.json();
+					storage.nodes.forEach(node => Object.assign(node, {heard: true, bytes: 1e12, used_bytes: 7e9}));
+					await route.fulfill({response, json: {...storage, copies_short: {}, fullest: 0, bucket}});
+				});
+				const show = async changes => {
+					bucket = changes && {...healthy, ...changes};
+					await go(page, "/admin");
+					return words(page);
+				};
+				assert.doesNotMatch(await show(undefined), /bucket/i);
+				assert.match(await show({}), /Storage is healthy[^]*Reachable[^]*Only in the bucket\s+700 layers, 50\sGB/);
+				assert.match(
+					await show({reachable: false, error: "<b>403</b> AccessDenied"}),
+					/has a problem[^]*Failing for some images\s+Pushes\s+Failing[^]*Unreachable\s+<b>403<\/b>/,
+				);
+				assert.match(await show({stale: true, reachable: false, error: "stale"}), /bucket is unknown[^]*Last report/);
+				assert.match(await show({waiting_blobs: 1, oldest_waiting_seconds: 7200}), /over an hour[^]*Oldest: 2 hours ago/);
+			},
+			{login: given.admin},
+		);
+	},
 });
