@@ -83,7 +83,8 @@ run_metadb() {
 	fi
 	check_registry
 	as_owner=()
-	[ "${arguments[0]}" != secrets ] || settle_account # the account must own a new key file
+	# The account must own a new key file, and be able to read the bucket's credentials.
+	[[ ${arguments[0]} != secrets && "${arguments[*]:0:2}" != 'bucket test' ]] || settle_account
 	"${as_owner[@]}" "$dir/bin/packhouse-metadb" "${arguments[@]:0:1}" "${global_options[@]}" \
 		"--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@"
 }

@@ -84,7 +84,7 @@ int await_bucket_status(struct metadb *db, json_t **out)
 		db, a,
 		DB_READ("SELECT figures::text, to_char(counted_at AT TIME ZONE 'UTC', "
 			"'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"'), "
-			"counted_at > now() - interval '1 minute' FROM bucket_state"),
+			"counted_at > now() - interval '30 seconds' FROM bucket_state"),
 		read_report, &r);
 
 	if (rc == 0 && *r.figures == '\0' && *settings()->bucket_url == '\0')

@@ -13,6 +13,7 @@
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
 #include "proto/async/parallel.h"
+#include "proto/base/utf8.h"
 
 #define BATCH	     1000
 #define TASKS	     8
@@ -117,8 +118,12 @@ static int await_verify_suspect(void *arg, struct arena *a, size_t i)
 {
 	struct check *k = arg;
 	struct bucket_error error = {0};
-	int rc = await_verify(k, a, k->suspects[i], &error);
+	int rc = 0;
 
+	if (utf8_valid(k->suspects[i]))
+		rc = await_verify(k, a, k->suspects[i], &error);
+	else /* PostgreSQL would reject it as text */
+		report(k, a, UNKNOWN, k->suspects[i], NULL);
 	if (rc < 0 && rc != -ECANCELED)
 		k->command->error = error;
 	return rc;

@@ -12,9 +12,15 @@
 #include "metadb/core/modes.h"
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
+#include "proto/async/parallel.h"
+#include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
+#define TASKS 16
+
 struct sweep {
+	struct bucket_command *command;
+	const struct bucket_object **selected; /* from the current page */
 	int64_t objects, bytes;
 	int64_t recent; /* unknown, but younger than the deletion delay */
 };
@@ -46,21 +52,19 @@ static int await_check_authority(struct bucket_command *c, struct arena *a)
 	return 0;
 }
 
-static int await_sweep_object(struct bucket_command *c, struct arena *a, struct sweep *s,
-			      const struct bucket_object *o)
+static int await_sweep_object(void *arg, struct arena *a, size_t i)
 {
-	int rc = 0;
+	struct sweep *s = arg;
+	struct bucket_command *c = s->command;
+	const struct bucket_object *o = s->selected[i];
+	struct bucket_error error;
+	int rc = c->options->yes ? await_bucket_delete(c->bucket, o->key, &error) : 0;
 
-	if (o->modified == 0 || (int64_t)time(NULL) - o->modified <
-					(settings()->keeper_trash_window + 999) / 1000) {
-		s->recent++;
-		return 0;
-	}
-	if (c->options->yes)
-		rc = await_bucket_delete(c->bucket, o->key, &c->error);
 	if (rc == ERR_SYNTAX)
 		return bucket_command_fail(c, 0, "skipped the invalid key %s",
 					   bucket_printable(a, o->key));
+	if (rc < 0 && rc != -ECANCELED)
+		c->error = error;
 	if (rc < 0)
 		return rc;
 	s->objects++;
@@ -71,36 +75,51 @@ static int await_sweep_object(struct bucket_command *c, struct arena *a, struct 
 	return 0;
 }
 
-static int await_sweep_page(struct bucket_command *c, struct arena *a, struct sweep *s,
-			    const struct bucket_page *page)
+static bool is_old(const struct bucket_object *o)
 {
+	int64_t delay = (settings()->keeper_trash_window + 999) / 1000;
+
+	return o->modified != 0 && (int64_t)time(NULL) - o->modified >= delay;
+}
+
+static int await_sweep_page(struct sweep *s, struct arena *a, const struct bucket_page *page)
+{
+	struct bucket_command *c = s->command;
 	const char **keys = arena_alloc(a, (page->count + 1) * sizeof(*keys));
-	int count, next = 0, rc;
+	size_t count = 0;
+	int unknown, next = 0, rc;
 
 	for (size_t i = 0; i < page->count; i++)
-		keys[i] = page->objects[i].key;
-	count = await_object_keys_unknown(c->db, a, keys, page->count, &keys);
-	rc = count > 0 && c->options->yes ? await_check_authority(c, a) : count < 0 ? count : 0;
-	for (size_t i = 0; rc == 0 && i < page->count && next < count; i++) {
+		keys[i] = utf8_valid(page->objects[i].key) ? page->objects[i].key : "";
+	unknown = await_object_keys_unknown(c->db, a, keys, page->count, &keys);
+	if (unknown <= 0)
+		return unknown;
+	s->selected = arena_alloc(a, (size_t)unknown * sizeof(*s->selected));
+	for (size_t i = 0; i < page->count && next < unknown; i++) {
 		if (strcmp(page->objects[i].key, keys[next]) != 0)
 			continue;
 		next++;
-		rc = await_sweep_object(c, a, s, &page->objects[i]);
+		if (is_old(&page->objects[i]))
+			s->selected[count++] = &page->objects[i];
+		else
+			s->recent++;
 	}
-	return rc;
+	rc = count > 0 && c->options->yes ? await_check_authority(c, a) : 0;
+	return rc != 0 ? rc
+		       : await_parallel(c->loop, "sweep", TASKS, count, await_sweep_object, s);
 }
 
 int await_sweep(struct bucket_command *c)
 {
 	struct bucket_listing listing = {.prefix = BUCKET_BLOBS};
 	bool yes = c->options->yes;
-	struct sweep s = {0};
+	struct sweep s = {.command = c};
 	int rc = yes ? bucket_command_require_writable(c) : 0;
 
 	if (rc == 0)
 		rc = await_check_authority(c, c->arena);
 	while (rc == 0 && (rc = await_next_page(c, &listing)) > 0)
-		rc = await_sweep_page(c, listing.arena, &s, &listing.page);
+		rc = await_sweep_page(&s, listing.arena, &listing.page);
 	bucket_listing_end(&listing);
 	if (rc != 0)
 		return rc;

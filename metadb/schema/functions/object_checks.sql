@@ -5,9 +5,12 @@
 CREATE OR REPLACE FUNCTION object_keys_unknown(p_keys text[]) RETURNS SETOF text LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM deletion_check();
-	RETURN QUERY SELECT l.key FROM unnest(p_keys) WITH ORDINALITY l(key, place)
-	WHERE l.key ~ '^blobs/([^/]+/)?[^/]+$' AND NOT EXISTS (SELECT FROM object o WHERE o.key = l.key COLLATE "C")
-	AND l.key IS DISTINCT FROM object_key(
+	RETURN QUERY WITH rowless AS MATERIALIZED (	-- one index probe per key, before the costlier tests
+		SELECT u.* FROM unnest(p_keys) WITH ORDINALITY u(key, place)
+		WHERE (SELECT o.id FROM object o WHERE o.key = u.key COLLATE "C") IS NULL
+	)
+	SELECT l.key FROM rowless l
+	WHERE l.key ~ '^blobs/([^/]+/)?[^/]+$' AND l.key IS DISTINCT FROM object_key(
 		('x' || lpad(substring(l.key FROM '^blobs/../([0-9a-f]{1,16})-'), 16, '0'))::bit(64)::bigint)
 	ORDER BY l.place;
 END $$;
