@@ -9,6 +9,7 @@
 #define CONNECT_MS	  3000
 #define IDLE_MS		  30000
 #define RECEIVE_BYTES	  (64 * 1024L)
+#define SEND_BYTES	  (256 * 1024L) /* libcurl sends one buffer per turn of the loop */
 #define CONNECTION_IDLE_S 50L /* below the 60 s after which many load balancers drop one */
 #define PROXY_AUTH_STATUS 407
 
@@ -161,6 +162,8 @@ static void set_method_and_body(struct transfer *t, const struct outgoing_reques
 		curl_easy_setopt(c, CURLOPT_UPLOAD, 1L);
 		curl_easy_setopt(c, CURLOPT_INFILESIZE_LARGE,
 				 (curl_off_t)request->source.length);
+		if (request->source.length > SEND_BYTES)
+			curl_easy_setopt(c, CURLOPT_UPLOAD_BUFFERSIZE, SEND_BYTES);
 		curl_easy_setopt(c, CURLOPT_READFUNCTION, on_send);
 		curl_easy_setopt(c, CURLOPT_READDATA, t);
 	} else if (request->body.len > 0 || method[0] == 'P') { /* POST, PUT, PATCH */

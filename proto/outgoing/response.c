@@ -13,6 +13,7 @@
 
 #define OVERFLOW_MAX	 ((size_t)256 * 1024)
 #define BYTES_PER_TURN	 ((uint64_t)1024 * 1024) /* then a reader lets other tasks run */
+#define IDLE_STEPS	 8
 #define BODY_FIRST_BYTES ((size_t)16 * 1024)
 
 void transfer_wake(struct transfer *t)
@@ -84,9 +85,23 @@ static curl_off_t bytes_sent(const struct transfer *t)
 	return sent;
 }
 
+/* Sending does not wake the task, so it checks for progress several times per `idle_ms`. */
+static int await_unless_idle(struct transfer *t, struct waiter *w)
+{
+	int rc = -ETIMEDOUT;
+
+	for (int idle_steps = 0; rc == -ETIMEDOUT && idle_steps < IDLE_STEPS;) {
+		curl_off_t sent = bytes_sent(t);
+
+		rc = task_wait(w, "another server", (t->idle_ms + IDLE_STEPS - 1) / IDLE_STEPS);
+		if (rc == -ETIMEDOUT)
+			idle_steps = bytes_sent(t) == sent ? idle_steps + 1 : 0;
+	}
+	return rc;
+}
+
 int await_transfer(struct transfer *t)
 {
-	curl_off_t sent = bytes_sent(t);
 	struct waiter w;
 	int rc;
 
@@ -95,9 +110,9 @@ int await_transfer(struct transfer *t)
 	t->delivered_at_wait = t->delivered;
 	pool_resume(t);
 	rc = t->uninterruptible ? task_wait_done(&w, "another server")
-				: task_wait(&w, "another server", t->idle_ms);
+				: await_unless_idle(t, &w);
 	t->waiter = NULL;
-	if (rc == -ETIMEDOUT && bytes_sent(t) == sent)
+	if (rc == -ETIMEDOUT)
 		return transfer_fail(t, OUTGOING_TIMEOUT, "the server sent nothing for %lld ms",
 				     (long long)t->idle_ms);
 	return rc == -ECANCELED ? transfer_cancel(t) : 0;
