@@ -87,11 +87,12 @@ const char *form_bucket_url(struct arena *a, const char *value, const char **why
 	segments = arena_printf(a, "%s/", prefix);
 	if (!isalnum((unsigned char)*name) || (*prefix != '\0' && *prefix != '/') ||
 	    prefix - name > NAME_BYTES_MAX)
-		*why = "expected a bucket name of letters, digits, '.', '_' and '-' after s3://; "
-		       "the server's address belongs in bucket.endpoint";
+		*why = "expected a bucket name of letters, digits, '.', '_' and '-'; the "
+		       "server's address belongs in bucket.endpoint";
 	else if (prefix[strspn(prefix, ALPHANUMERIC "._-/")] != '\0' ||
 		 strlen(prefix) > PREFIX_MAX)
-		*why = "expected a prefix of at most 511 letters, digits, '.', '_', '-' and '/'";
+		*why = "expected a prefix of at most 511 letters, digits, '.', '_', '-' "
+		       "and '/'";
 	else if (strstr(segments, "//") != NULL || strstr(segments, "/./") != NULL ||
 		 strstr(segments, "/../") != NULL)
 		*why = "the prefix must not contain an empty segment, '.' or '..'";

@@ -227,10 +227,8 @@ static bool correct_clock(struct bucket *b, const struct s3_request *q, int64_t 
 	if (date == 0 || llabs(offset - offset_used) <= SKEW_TOLERANCE_S)
 		return false;
 	if (llabs(offset - b->clock_offset) > SKEW_TOLERANCE_S)
-		log_warn(
-			"the clocks of this machine and the object store differ; signing requests "
-			"with the store's time",
-			"store_ahead_seconds=%lld", (long long)offset);
+		log_warn("clock skew detected; signing bucket requests with the store's time",
+			 "store_ahead_seconds=%lld", (long long)offset);
 	b->clock_offset = offset;
 	return true;
 }

@@ -63,8 +63,8 @@ const char *s3_role_source(struct arena *a, struct s3_role_source *out)
 							 "AWS_CONTAINER_CREDENTIALS_FULL_URI");
 		return *out->url != '\0'
 			       ? NULL
-			       : "set bucket.credentials_url, because the environment has neither "
-				 "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI nor "
+			       : "set bucket.credentials_url, because the environment has "
+				 "neither AWS_CONTAINER_CREDENTIALS_RELATIVE_URI nor "
 				 "AWS_CONTAINER_CREDENTIALS_FULL_URI";
 	}
 	out->token_file =

@@ -27,6 +27,7 @@ packhouse_fuzz_target(version_order fuzz_version_order.c LINK packhouse_model)
 packhouse_fuzz_target(duration fuzz_duration.c LINK packhouse_base)
 packhouse_fuzz_target(plain_text fuzz_plain_text.c LINK packhouse_base)
 packhouse_fuzz_target(outgoing fuzz_outgoing.c LINK packhouse_outgoing)
+packhouse_fuzz_target(bucket fuzz_bucket.c LINK packhouse_bucket)
 packhouse_fuzz_target(verify_images fuzz_verify_images.c ../../metadb/keeper/cli/verify_images.c
 	LINK packhouse_model PkgConfig::JANSSON)
 packhouse_fuzz_target(client fuzz_client.c LINK packhouse_client_syntax)

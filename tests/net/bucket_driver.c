@@ -29,6 +29,7 @@ struct call {
 	unsigned char sha256[SHA256_BYTES];
 };
 
+static struct loop *loop;
 static struct bucket *bucket;
 static size_t running;
 
@@ -260,12 +261,12 @@ static TASK_ENTRY void run_call(void *json)
 			       json_pack("{ssso?ssss}", "result", name_of(rc), "value", c.value,
 					 "code", c.error.code, "reason", c.error.reason));
 	arena_free(c.arena);
-	running--;
+	if (--running == 0)
+		loop_stop(loop);
 }
 
 int main(int argc, char **argv)
 {
-	struct loop *loop;
 	char *line = NULL;
 	size_t size = 0;
 
@@ -280,8 +281,7 @@ int main(int argc, char **argv)
 			if (task_spawn(loop, "call", NULL, run_call,
 				       json_array_get(calls, running)) == NULL)
 				fatal("too many calls");
-		while (running > 0)
-			loop_turn(loop, 100);
+		loop_run(loop);
 		json_dumpf(calls, stdout, JSON_COMPACT);
 		json_decref(calls);
 		putchar('\n');
