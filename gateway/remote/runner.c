@@ -190,6 +190,6 @@ void remote_runner_free(struct remote_runner *r)
 int await_job_items(struct job_run *run, size_t count,
 		    int (*await_item)(void *arg, struct arena *a, size_t i), void *arg)
 {
-	return await_parallel(run->worker->loop, "remote job item", ITEM_TASKS, count, await_item,
-			      arg);
+	return await_parallel(run->worker->loop, "remote job item", ITEM_TASKS, count,
+			      await_item, arg);
 }

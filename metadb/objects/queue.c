@@ -36,13 +36,14 @@ int await_objects_claim(struct metadb *db, struct arena *a, const struct object_
 
 	*out = await_db_rows(
 		db, a,
-		DB_WRITE("SELECT o.id, o.key, b.size, o.stored_at IS NOT NULL, "
+		DB_WRITE("SELECT o.id, o.key, o.size, o.stored_at IS NOT NULL, "
 			 "o.verified_at IS NOT NULL, o.tries, "
 			 "coalesce(extract(epoch FROM o.used_at) * 1000000, 0)::bigint, "
-			 "b.algorithm, b.digest, b.gen, b.cold, b.lost_at IS NOT NULL "
-			 "FROM objects_claim($1, $2, $3, $4) o CROSS JOIN LATERAL ("
+			 "o.algorithm, o.digest, coalesce(b.gen, 0), b.cold IS TRUE, "
+			 "b.lost_at IS NOT NULL "
+			 "FROM objects_claim($1, $2, $3, $4) o LEFT JOIN LATERAL ("
 			 "SELECT * FROM blob l WHERE l.algorithm = o.algorithm "
-			 "AND l.digest = o.digest AND l.object = o.id LIMIT 1) b",
+			 "AND l.digest = o.digest AND l.object = o.id LIMIT 1) b ON true",
 			 by->incarnation, db_int8s(by->running, by->count), copy, most),
 		read_due, sizeof(**out), &rc);
 	return rc;

@@ -24,7 +24,8 @@ struct due_object {
 	int tries;	 /* consecutive failures */
 	int64_t used_us; /* used_at in microseconds since 1970; 0: none */
 	struct digest digest;
-	int64_t gen; /* of the blob, which differs from `id` after eviction or warming */
+	int64_t gen; /* of the blob, which may differ from `id`; 0: no blob refers to the object
+		      */
 	bool cold;
 	bool lost;
 };

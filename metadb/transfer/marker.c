@@ -1,7 +1,6 @@
 /* Reads, creates and validates the marker. */
 #include "metadb/transfer/marker.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,58 +8,13 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define MARKER_FORMAT	1
 #define MARKER_MAX	4096
 #define MARKER_TRUST_MS 70000 /* keepers read it each minute */
-#define MARKER_JSON                                                                              \
-	"{\"format\": 1, \"cluster\": \"%s\", \"id\": \"%s\", \"adoption\": %lld, \"wal_end\": " \
-	"%lld, \"gen\": %lld}"
-
-static bool copy_uuid(char out[static 37], const char *text)
-{
-	if (strlen(text) != 36)
-		return false;
-	for (int i = 0; i < 36; i++)
-		if (i == 8 || i == 13 || i == 18 || i == 23
-			    ? text[i] != '-'
-			    : strchr("0123456789abcdef", text[i]) == NULL)
-			return false;
-	memcpy(out, text, 37);
-	return true;
-}
-
-/* An adoption continues above these numbers, so they must leave space for that. */
-static bool in_range(json_int_t n)
-{
-	return n >= 0 && n < INT64_MAX - (INT64_C(1) << 48);
-}
-
-int marker_parse(struct slice text, struct marker *out)
-{
-	json_t *root = json_loadb(text.data, text.len, JSON_REJECT_DUPLICATES, NULL);
-	json_int_t format, adoption, wal_end, gen;
-	const char *cluster, *id;
-	bool valid = root != NULL &&
-		     json_unpack(root, "{s:I, s:s, s:s, s:I, s:I, s:I}", "format", &format,
-				 "cluster", &cluster, "id", &id, "adoption", &adoption,
-				 "wal_end", &wal_end, "gen", &gen) == 0 &&
-		     format == MARKER_FORMAT && copy_uuid(out->cluster, cluster) &&
-		     copy_uuid(out->id, id) && in_range(adoption) && in_range(wal_end) &&
-		     in_range(gen);
-
-	if (valid)
-		out->position = (struct wire_pg_position){adoption, wal_end, gen};
-	json_decref(root);
-	return valid ? 0 : ERR_SYNTAX;
-}
 
 int await_marker_write(struct transfer *t, const struct marker *m, struct bucket_error *error)
 {
-	char text[256];
-	int len = snprintf(text, sizeof(text), MARKER_JSON "\n", m->cluster, m->id,
-			   (long long)m->position.adoption, (long long)m->position.wal_end,
-			   (long long)m->position.gen);
-	struct bucket_body body = {.bytes = {text, (size_t)len}};
+	char text[MARKER_TEXT_MAX];
+	struct bucket_body body = {.bytes = marker_format(m, text)};
 
 	return await_bucket_put(t->bucket, BUCKET_MARKER_KEY, &body, error);
 }
@@ -70,27 +24,27 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 {
 	const char *url = settings()->bucket_url;
 	struct bucket_identity ours;
-	int rc = await_bucket_identity(t->db, a, url, NULL, NULL, create && bucket_writable(),
-				       &ours);
+	char text[MARKER_TEXT_MAX];
+	int rc = await_bucket_identity(t->db, a, url, NULL, NULL, create, &ours);
 
 	if (rc < 0)
 		return transfer_error(error, rc, "cannot create the marker in %s: %s", url,
 				      err_text(rc));
-	if (ours.has_objects)
-		return transfer_error(
-			error, ERR_NOT_FOUND,
-			"the registry has objects, but %s has no marker; correct bucket.url and "
-			"bucket.endpoint, or, if only the marker was deleted, upload " BUCKET_MARKER_KEY
-			" with " MARKER_JSON,
-			url, ours.cluster, ours.marker_id, 0LL, 0LL, 0LL);
-	if (!create || !bucket_writable())
-		return transfer_error(error, ERR_NOT_FOUND,
-				      "%s has no marker yet; a registry creates it unless "
-				      "bucket.read_only is set",
-				      url);
 	*out = (struct marker){0};
 	snprintf(out->cluster, sizeof(out->cluster), "%s", ours.cluster);
 	snprintf(out->id, sizeof(out->id), "%s", ours.marker_id);
+	if (ours.has_objects)
+		return transfer_error(
+			error, ERR_NOT_FOUND,
+			"the registry has objects, but %s has no marker; correct "
+			"bucket.url and bucket.endpoint, or, if only the marker was "
+			"deleted, upload %s with %s",
+			url, BUCKET_MARKER_KEY, marker_format(out, text).data);
+	if (!create)
+		return transfer_error(error, ERR_NOT_FOUND,
+				      "%s has no marker yet; the registry creates it unless "
+				      "bucket.read_only is set",
+				      url);
 	return await_marker_write(t, out, error);
 }
 
@@ -128,7 +82,7 @@ int await_marker_read(struct transfer *t, bool create, struct marker *out,
 	int rc = await_bucket_get(t->bucket, a, BUCKET_MARKER_KEY, MARKER_MAX, &text, error);
 
 	if (rc == ERR_NOT_FOUND)
-		rc = await_marker_missing(t, a, create, out, error);
+		rc = await_marker_missing(t, a, create && bucket_writable(), out, error);
 	else if (rc == ERR_LIMIT || (rc == 0 && marker_parse(text, out) < 0))
 		rc = transfer_error(error, ERR_CONFLICT,
 				    BUCKET_MARKER_KEY

@@ -7,6 +7,9 @@
 #include "metadb/transfer/transfer.h"
 #include "proto/wire/wire.h"
 
+#define MARKER_FORMAT	1
+#define MARKER_TEXT_MAX 256
+
 struct marker {
 	char cluster[37]; /* UUIDs */
 	char id[37];	  /* distinguishes the buckets that one cluster has used */
@@ -15,6 +18,8 @@ struct marker {
 
 /* Returns 0 or ERR_SYNTAX. */
 int marker_parse(struct slice text, struct marker *out) MUST_CHECK;
+/* Returns the text, which is followed by a NUL. */
+struct slice marker_format(const struct marker *m, char text[static MARKER_TEXT_MAX]);
 
 /*
  * Reads the marker now, and checks that it is ours. With `create`, it writes one if there is

@@ -327,18 +327,20 @@ def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cl
             "UPDATE object SET dead_at = dead_at - interval '1 hour'; UPDATE bucket_state SET figures = NULL")
     newer_key = blobs.stored(newer)
     gen = cluster.query("SELECT id FROM object WHERE key = %s", newer_key)[0][0]
-    wait_for("the marker is not updated", lambda: update_marker(cluster) or json.loads(store.read(MARKER))["gen"] >= gen)
+    wait_for("the marker is not updated",
+             lambda: update_marker(cluster) or json.loads(store.read(MARKER))["gen"] >= gen)
     adoption = json.loads(store.read(MARKER))["adoption"]
 
     with restored_keeper(cluster, url, "--bucket.read_only=true"):
-        wait_for("the copy reports nothing", lambda: on_copy("SELECT figures -> 'reachable' FROM bucket_state") == "true")
+        wait_for("the copy reports nothing",
+                 lambda: on_copy("SELECT figures -> 'reachable' FROM bucket_state") == "true")
         assert on_copy("SELECT behind FROM cluster") == "f"
     with restored_keeper(cluster, url):
         wait_for("the copy is not stopped", lambda: "metadb adopt" in on_copy("SELECT figures FROM bucket_state"))
         assert on_copy("SELECT behind FROM cluster") == "t" and store.read(dead) == deleted
         cluster.metadb("adopt", f"--database.url={url}")
-        wait_for("the copy does not take over", lambda: on_copy("UPDATE bucket_state SET marked_at = '-infinity'") or (
-            store.read(dead) is None and json.loads(store.read(MARKER))["adoption"] > adoption))
+        wait_for("the copy does not take over",
+                 lambda: store.read(dead) is None and json.loads(store.read(MARKER))["adoption"] > adoption)
     assert store.read(newer_key) == newer
 
     store.requests.clear()

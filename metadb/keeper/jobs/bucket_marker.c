@@ -13,6 +13,11 @@
 
 #define MARKER_INTERVAL_MS 60000
 
+struct marker_job {
+	int64_t read_at_ms;
+	int64_t adoption; /* that this keeper last read or tried to write */
+};
+
 /* With bucket.read_only, another registry may own the bucket and be ahead of this one. */
 static int await_position_check(struct keeper *k, const struct wire_pg_position *p)
 {
@@ -55,33 +60,44 @@ int await_bucket_confirm(struct keeper *k, struct marker *out)
 	return rc;
 }
 
+/* Returns 1 if this keeper must write its position. It announces a new adoption at once, so
+ * that another copy of the database stops at its next read. */
+static int await_update_due(struct keeper *k, const struct marker_job *j)
+{
+	if (!k->bucket.usable || !bucket_writable() || k->position.adoption == 0)
+		return 0;
+	return k->position.adoption > j->adoption
+		       ? 1
+		       : await_bucket_marker_due(k->db, MARKER_INTERVAL_MS);
+}
+
 int await_bucket_marker_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
-	struct keeper_bucket *b = &k->bucket;
-	int64_t *read_at_ms = job_state(job, sizeof(*read_at_ms));
+	struct transfer *t = &k->bucket.transfer;
+	struct marker_job *j = job_state(job, sizeof(*j));
 	struct bucket_error error;
 	char quoted[1024];
 	struct marker m;
-	int due = 0;
+	bool healthy;
+	int due;
 
-	if (b->transfer.bucket == NULL) {
+	if (t->bucket == NULL) {
 		job->delay_ms = BUCKET_JOB_OFF_MS;
 		return 0;
 	}
-	if (b->usable && bucket_writable() && k->position.adoption > 0)
-		due = await_bucket_marker_due(k->db, MARKER_INTERVAL_MS);
-	if (due < 0)
+	due = await_update_due(k, j);
+	healthy = k->bucket.usable && t->marker_expires_ms != 0 &&
+		  bucket_health(t->bucket).reachable;
+	if (due < 0 || (due == 0 && healthy && clock_now_ms() < j->read_at_ms))
 		return due;
-	if (!due && b->usable && b->transfer.marker_expires_ms != 0 &&
-	    bucket_health(b->transfer.bucket).reachable && clock_now_ms() < *read_at_ms)
+	j->read_at_ms = clock_now_ms() + MARKER_INTERVAL_MS;
+	if (await_bucket_confirm(k, &m) < 0)
 		return 0;
-	*read_at_ms = clock_now_ms() + MARKER_INTERVAL_MS;
-	if (await_bucket_confirm(k, &m) < 0 || !due ||
-	    !wire_pg_position_raise(&m.position, &k->position))
-		return 0;
-	if (await_marker_write(&b->transfer, &m, &error) < 0 && !k->stopping)
+	if (due && wire_pg_position_raise(&m.position, &k->position) &&
+	    await_marker_write(t, &m, &error) < 0 && !k->stopping)
 		log_warn("cannot update the marker in the bucket", "err=%s",
 			 log_quote(quoted, sizeof(quoted), error.reason, strlen(error.reason)));
+	j->adoption = m.position.adoption;
 	return 0;
 }

@@ -59,10 +59,15 @@ static void await_process(struct keeper *k, const struct due_object *o)
 {
 	struct object_outcome outcome = {.again_ms = -1};
 	const char *error = NULL;
-	int rc = o->stored || o->cold || o->lost
-			 ? await_object_tend(&k->bucket, o, &outcome)
-			 : await_copy(&k->bucket.transfer, o, &outcome.error);
+	int rc;
 
+	if (o->gen == 0)
+		rc = transfer_error(&outcome.error, ERR_NOT_FOUND, "no blob refers to %s",
+				    o->key);
+	else if (o->stored || o->cold || o->lost)
+		rc = await_object_tend(&k->bucket, o, &outcome);
+	else
+		rc = await_copy(&k->bucket.transfer, o, &outcome.error);
 	if (rc == -ECANCELED)
 		return;
 	if (rc < 0) {

@@ -1,0 +1,55 @@
+/* The JSON form of the marker. */
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "metadb/transfer/marker.h"
+
+static bool copy_uuid(char out[static 37], const char *text)
+{
+	if (strlen(text) != 36)
+		return false;
+	for (int i = 0; i < 36; i++)
+		if (i == 8 || i == 13 || i == 18 || i == 23
+			    ? text[i] != '-'
+			    : strchr("0123456789abcdef", text[i]) == NULL)
+			return false;
+	memcpy(out, text, 37);
+	return true;
+}
+
+/* An adoption continues above these numbers, so they must leave space for that. */
+static bool in_range(json_int_t n)
+{
+	return n >= 0 && n < INT64_MAX - (INT64_C(1) << 48);
+}
+
+int marker_parse(struct slice text, struct marker *out)
+{
+	json_t *root = json_loadb(text.data, text.len, JSON_REJECT_DUPLICATES, NULL);
+	json_int_t format, adoption, wal_end, gen;
+	const char *cluster, *id;
+	bool valid = root != NULL &&
+		     json_unpack(root, "{s:I, s:s, s:s, s:I, s:I, s:I}", "format", &format,
+				 "cluster", &cluster, "id", &id, "adoption", &adoption,
+				 "wal_end", &wal_end, "gen", &gen) == 0 &&
+		     format == MARKER_FORMAT && copy_uuid(out->cluster, cluster) &&
+		     copy_uuid(out->id, id) && in_range(adoption) && in_range(wal_end) &&
+		     in_range(gen);
+
+	if (valid)
+		out->position = (struct wire_pg_position){adoption, wal_end, gen};
+	json_decref(root);
+	return valid ? 0 : ERR_SYNTAX;
+}
+
+struct slice marker_format(const struct marker *m, char text[static MARKER_TEXT_MAX])
+{
+	int len = snprintf(text, MARKER_TEXT_MAX,
+			   "{\"format\": %d, \"cluster\": \"%s\", \"id\": \"%s\", "
+			   "\"adoption\": %lld, \"wal_end\": %lld, \"gen\": %lld}",
+			   MARKER_FORMAT, m->cluster, m->id, (long long)m->position.adoption,
+			   (long long)m->position.wal_end, (long long)m->position.gen);
+
+	return (struct slice){text, (size_t)len};
+}
