@@ -46,6 +46,7 @@
 #include "metadb/core/metadb.h"
 #include "metadb/credentials/key_watch.h"
 #include "metadb/secrets/secret_watch.h"
+#include "metadb/transfer/transfer.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 #include "proto/async/zkeys.h"
@@ -72,6 +73,7 @@
 /* What only this file needs of a worker. */
 struct worker_process {
 	struct worker worker;
+	struct transfer transfer;
 	struct cidr_list proxies;
 	struct conn_limit conn_limit;
 	struct gateway_key *key; /* NULL: it has none */
@@ -399,6 +401,9 @@ static void open_clients(struct worker_process *p)
 	}
 	w->store = store_client_new(w->loop, w->bufs, w->name, &hooks);
 	w->bucket = bucket_new(w->loop, BUCKET_IN_GATEWAY);
+	p->transfer = (struct transfer){
+		.loop = w->loop, .db = w->metadb, .store = w->store, .bucket = w->bucket};
+	w->transfer = &p->transfer;
 	w->object_usage = object_usage_new(w->loop, w->metadb);
 	p->jobs = remote_runner_new(w, await_rule_job, await_complete_image);
 	w->map = map_watch_new(w->metadb, on_map, w);

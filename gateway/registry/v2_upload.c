@@ -8,6 +8,9 @@
  * is the number of bytes that are durable and recorded; a request that does not resume there
  * gets 416 with the offset in Range.
  *
+ * With bucket.mode=primary, the closing request seals the session before it writes the object.
+ * A sealed session accepts no more bytes, but can be closed again.
+ *
  * A request with a body passes three stages:
  *
  *   await_check_request()   headers against the session            0 or an HTTP status
@@ -29,6 +32,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/rehash.h"
+#include "gateway/transfer/upload_object.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/blobs.h"
 #include "metadb/transfer/chunk_fill.h"
@@ -80,9 +84,14 @@ static int reply_blob(struct request *rq, const struct digest *d)
 	return reply(rq, 201);
 }
 
-/* Like reply_failure(), but reports full disks as such. */
+/* Like reply_failure(), but reports full disks and a failing bucket as such. */
 static int reply_storage_failure(struct request *rq, int rc, const char *doing)
 {
+	if (rc == -EREMOTEIO)
+		return reply_error(
+			rq, UNAVAILABLE,
+			"the registry cannot write the blob to its bucket; the upload "
+			"remains open, so try again later");
 	if (rc == ERR_UNAVAILABLE && store_client_full(rq->worker->store))
 		rc = ERR_FULL;
 	return reply_failure(rq, rc, doing);
@@ -127,6 +136,12 @@ static int await_reject_offset(struct request *rq, const struct upload *u, const
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the upload");
 	add_session_headers(rq, &now);
+	if (now.sealed)
+		return reply_error(
+			rq, RANGE_INVALID,
+			"the upload accepts no more data, because a closing request has "
+			"ended it at byte %llu; repeat that request or start a new upload",
+			(unsigned long long)now.size);
 	return reply_error(rq, RANGE_INVALID, "upload offset mismatch: resume at byte %llu%s",
 			   (unsigned long long)now.size, advice);
 }
@@ -287,9 +302,10 @@ static int await_transfer(struct request *rq, struct push *p,
 		p->receive_rc = rc;
 		p->step = rc == 0 && p->digest != NULL ? STEP_COMMIT : STEP_RECORD;
 	}
-	if (p->step == STEP_RECORD)
-		return await_upload_stream_record(p->stream);
-	return await_upload_stream_commit(p->stream, &who, p->digest, &p->actual);
+	if (p->step == STEP_COMMIT)
+		return await_upload_stream_commit(p->stream, &who, p->digest, &p->actual);
+	rc = await_upload_stream_record(p->stream);
+	return rc < 0 || p->receive_rc < 0 ? rc : await_upload_stream_flush(p->stream);
 }
 
 /* The response to a request whose transfer has ended with `rc`. Returns the HTTP status. */
@@ -316,11 +332,17 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 		/* A repeated PUT succeeds if the first one has committed the blob. */
 		rc = await_blob_protect(rq->worker->metadb, rq->package_id, p->digest, &blob);
 		if (rc == 0)
+			rc = await_upload_object_exists(rq->worker, p->digest);
+		if (rc == 0)
 			return reply_blob(rq, p->digest);
 		if (rc != ERR_NOT_FOUND)
 			return reply_failure(rq, rc, "looking up the blob");
 	}
-	if (u == NULL || (rc == ERR_NOT_FOUND && p->step != STEP_OPEN))
+	/* Rehashing has found that the disks lost a chunk, so the client must start again. */
+	if (u != NULL && rc == ERR_NOT_FOUND && p->step == STEP_OPEN &&
+	    await_discard(rq, u) < 0)
+		return reply_failure(rq, ERR_UNAVAILABLE, "canceling the upload");
+	if (u == NULL || rc == ERR_NOT_FOUND)
 		return reply_error(rq, BLOB_UPLOAD_UNKNOWN, NULL);
 	if (rc == ERR_CONFLICT)
 		return await_reject_offset(rq, u, "");
@@ -336,6 +358,51 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 	return reply_error(rq, DIGEST_INVALID,
 			   "digest mismatch: the digest of the uploaded content is %s",
 			   digest_str(rq->arena, &p->actual));
+}
+
+/* Do the session's recorded bytes have this digest? */
+static bool has_digest(const struct upload *u, const struct digest *d)
+{
+	struct hasher hash;
+	struct digest actual;
+
+	if (u->size == 0 || hasher_load(&hash, u->state, u->state_len) < 0)
+		return false;
+	hasher_digest(&hash, &actual);
+	return digest_equal(&actual, d);
+}
+
+/* Is this a closing request of a session that an earlier one may have sealed? */
+static bool may_be_sealed(const struct request *rq, const struct push *p)
+{
+	return rq->worker->bucket != NULL && p->digest != NULL;
+}
+
+/*
+ * Follows a closing request that has failed with `rc`, because its body does not continue the
+ * session. If the session is sealed with the request's digest, the client has repeated the
+ * request after a 503: the body is discarded, and the session is closed again. Another digest
+ * does not end a sealed session. Returns 0 or an error code.
+ */
+static int await_close_again(struct request *rq, struct push *p, int rc)
+{
+	struct upload *u = arena_alloc(rq->arena, sizeof(*u));
+	char discarded[16384];
+	int64_t n;
+	int loaded = await_upload_load(rq->worker->metadb, p->upload->id, rq->package_id,
+				       rq->caller->account_id, u);
+
+	if (loaded == ERR_NOT_FOUND && rc == ERR_CONFLICT)
+		p->upload = NULL;
+	if (loaded < 0 || !u->sealed)
+		return loaded < 0 && loaded != ERR_NOT_FOUND ? loaded : rc;
+	if (!has_digest(u, p->digest))
+		return ERR_CONFLICT;
+	while ((n = await_body_read(rq, discarded, sizeof(discarded))) > 0)
+		if ((uint64_t)rq->stream->bytes_in > u->size)
+			return ERR_CONFLICT;
+	*p = (struct push){.upload = u, .digest = p->digest};
+	return n < 0 ? (int)n : await_transfer(rq, p, NULL);
 }
 
 /*
@@ -371,6 +438,9 @@ static int await_patch_or_put(struct request *rq, void *arg)
 		    (check_fit(rq, p->upload) != FIT_OK ||
 		     (p->digest != NULL && p->digest->algorithm != p->upload->algorithm)))
 			return ERR_STALE_RIGHTS;
+		if (may_be_sealed(rq, p) && request_body_length(rq) > 0 &&
+		    has_digest(p->upload, p->digest))
+			return cached != NULL ? ERR_STALE_RIGHTS : ERR_CONFLICT;
 		p->status = await_check_request(rq, p->upload);
 		if (p->status != 0)
 			return ERR_PRECONDITION;
@@ -403,7 +473,12 @@ static int await_resume_upload(struct request *rq, const struct digest *d)
 
 	if (status == 0)
 		status = p.status;
-	return status != 0 ? status : await_respond(rq, &p, rc);
+	if (status != 0)
+		return status;
+	if ((rc == ERR_CONFLICT || rc == ERR_BAD_DIGEST) && p.receive_rc == 0 &&
+	    may_be_sealed(rq, &p))
+		rc = await_close_again(rq, &p, rc);
+	return await_respond(rq, &p, rc);
 }
 
 /* Parses a query parameter. 0, or an HTTP status. */
@@ -437,7 +512,9 @@ static int await_try_mount(struct request *rq, const char *digest, struct digest
 
 	if (status != 0)
 		return status;
-	rc = await_mount(rq, d);
+	rc = await_upload_object_exists(rq->worker, d);
+	if (rc == 0)
+		rc = await_mount(rq, d);
 	if (rc == 0)
 		return reply_blob(rq, d);
 	if (rc == ERR_DENIED)

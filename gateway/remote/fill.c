@@ -98,6 +98,7 @@ struct fill_outcome fill_cannot_store(struct fill *f, int rc)
 	const char *why = rc == ERR_DENIED	  ? "the quota is exceeded"
 			  : rc == ERR_NOT_ADOPTED ? "the registry is read-only"
 			  : rc == ERR_NOT_FOUND	  ? "the package or the remote was deleted"
+			  : rc == -EREMOTEIO	  ? "the registry cannot write to its bucket"
 			  : rc == -ESHUTDOWN	  ? "the gateway is stopping"
 						  : err_text(rc);
 

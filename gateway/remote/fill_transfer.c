@@ -9,6 +9,7 @@
 #include "gateway/remote/blob_download.h"
 #include "gateway/remote/fill_private.h"
 #include "gateway/request/worker.h"
+#include "gateway/transfer/upload_object.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/quotas.h"
 #include "storage/client/client.h"
@@ -22,7 +23,7 @@
 
 static size_t charged; /* to buffers.budget, for all downloads of this process */
 
-struct transfer {
+struct fill_transfer {
 	struct fill *fill;
 	struct remote remote;
 	struct fill_spec spec;
@@ -36,7 +37,7 @@ struct transfer {
 
 static int await_source_ready(void *arg, uint64_t *remaining)
 {
-	struct transfer *t = arg;
+	struct fill_transfer *t = arg;
 	int64_t now = clock_now_ms();
 
 	if (t->upload.size != t->recorded) {
@@ -50,7 +51,7 @@ static int await_source_ready(void *arg, uint64_t *remaining)
 
 static int64_t await_source_read(void *arg, void *data, size_t capacity)
 {
-	struct transfer *t = arg;
+	struct fill_transfer *t = arg;
 	int64_t n = await_blob_download_read(&t->download, data, capacity);
 
 	if (n <= 0)
@@ -62,18 +63,20 @@ static int64_t await_source_read(void *arg, void *data, size_t capacity)
 }
 
 /* Links the blob of the cache's other package: 1, or 0 if it has to be downloaded. */
-static int await_link_sibling(struct transfer *t)
+static int await_link_sibling(struct fill_transfer *t)
 {
 	struct fill *f = t->fill;
-	int rc = await_blob_download_head(&t->download);
+	int rc = await_upload_object_exists(f->worker, &t->spec.digest);
 
+	if (rc == 0)
+		rc = await_blob_download_head(&t->download);
 	if (rc == 0)
 		rc = await_fill_commit(f->worker->metadb, &f->claim, NULL, !f->spec.job);
 	return rc == 0 ? 1 : rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* Checks that the blob can be stored, and starts the download. */
-static int await_open(struct transfer *t)
+static int await_open(struct fill_transfer *t)
 {
 	struct fill *f = t->fill;
 	struct worker *w = f->worker;
@@ -121,8 +124,20 @@ static int await_charge_download(struct worker *w, struct arena *a)
 	return rc;
 }
 
-/* Downloads and records the rest of the blob, and verifies its digest. */
-static int await_store(struct transfer *t, struct arena *a)
+static int await_commit(struct fill_transfer *t, struct upload_stream *stream)
+{
+	struct fill *f = t->fill;
+	struct metadb *db = f->worker->metadb;
+	struct upload_seal seal;
+	int rc = await_upload_stream_seal(stream, &t->spec.digest, &seal);
+
+	if (rc == 1)
+		return await_fill_commit_stored(db, &f->claim, &t->upload, &seal, !f->spec.job);
+	return rc < 0 ? rc : await_fill_commit(db, &f->claim, &t->upload, !f->spec.job);
+}
+
+/* Downloads and records the rest of the blob, verifies its digest, and commits it. */
+static int await_store(struct fill_transfer *t, struct arena *a)
 {
 	const struct upload_source source = {await_source_ready, await_source_read, t};
 	struct upload_stream *stream;
@@ -141,14 +156,16 @@ static int await_store(struct transfer *t, struct arena *a)
 	hasher_init(&hash, t->upload.algorithm);
 	if (rc == 0 && t->upload.size > 0)
 		rc = hasher_load(&hash, t->upload.state, t->upload.state_len);
-	return rc < 0 ? rc : blob_download_verify(&t->download, &hash);
+	if (rc == 0)
+		rc = blob_download_verify(&t->download, &hash);
+	return rc < 0 ? rc : await_commit(t, stream);
 }
 
 /*
  * A client may join a cache's job at any time, so the job does not queue behind the transfers
  * of rules. No request has decided for it whether the package may use the remote's login.
  */
-static int await_adapt_cache_job(struct transfer *t, struct arena *a)
+static int await_adapt_cache_job(struct fill_transfer *t, struct arena *a)
 {
 	struct package package;
 	int rc = await_package_get(t->fill->worker->metadb, a, t->spec.package_id, &package);
@@ -159,7 +176,7 @@ static int await_adapt_cache_job(struct transfer *t, struct arena *a)
 	return rc;
 }
 
-static int await_run(struct transfer *t, struct arena *a)
+static int await_run(struct fill_transfer *t, struct arena *a)
 {
 	struct fill *f = t->fill;
 	struct metadb *db = f->worker->metadb;
@@ -176,15 +193,13 @@ static int await_run(struct transfer *t, struct arena *a)
 	rc = await_open(t);
 	if (rc == 0)
 		rc = await_charge_download(f->worker, a);
-	if (rc == 0)
-		rc = await_store(t, a);
-	return rc < 0 ? rc : await_fill_commit(db, &f->claim, &t->upload, !f->spec.job);
+	return rc < 0 ? rc : await_store(t, a);
 }
 
 void await_fill_transfer(struct fill *f)
 {
 	struct arena *a = arena_new();
-	struct transfer t = {
+	struct fill_transfer t = {
 		.fill = f, .spec = f->spec, .upload = f->upload, .recorded = f->upload.size};
 	int rc;
 

@@ -30,6 +30,7 @@ struct issuer_keys;
 struct issuer_places;
 struct bucket;
 struct object_usage;
+struct transfer;
 
 struct worker {
 	struct loop *loop;
@@ -48,6 +49,7 @@ struct worker {
 	struct store_client *store;
 	struct bucket *bucket;		   /* NULL: bucket.url is empty */
 	struct object_usage *object_usage; /* likewise */
+	struct transfer *transfer;	   /* for writes to the bucket */
 	struct bad_copy_reports
 		*bad_copies; /* bad and missing copies, to be reported to the keeper */
 	struct download_counter *downloads;

@@ -30,7 +30,7 @@ static int await_hash(struct request *rq, const struct chunk_list *list, struct 
 			break;
 	}
 	blob_reader_end(r);
-	return rc == 0 || rc == -ECANCELED ? rc : ERR_UNAVAILABLE;
+	return rc == 0 || rc == -ECANCELED || rc == ERR_NOT_FOUND ? rc : ERR_UNAVAILABLE;
 }
 
 int await_rehash(struct request *rq, struct upload *u, enum digest_algorithm a)

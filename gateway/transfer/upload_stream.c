@@ -17,6 +17,7 @@
 #include <sys/queue.h>
 
 #include "gateway/request/worker.h"
+#include "gateway/transfer/upload_object.h"
 #include "metadb/registry/auth_cache.h"
 #include "metadb/transfer/chunk_fill.h"
 #include "metadb/transfer/upload_inflight.h"
@@ -50,6 +51,7 @@ struct upload_stream {
 	int64_t recorded_ms;	/* the last time */
 	int64_t record_interval_ms;
 	struct upload_inflight inflight;
+	struct upload_object *object; /* NULL unless the blob must reach the bucket */
 	TAILQ_ENTRY(upload_stream) link;
 };
 
@@ -93,12 +95,15 @@ static void stream_end(struct upload_stream *s)
 
 bool upload_streams_open(void)
 {
-	return !TAILQ_EMPTY(&streams);
+	return !TAILQ_EMPTY(&streams) || upload_objects_open();
 }
 
 /* Send a closed chunk to its members; does not wait. */
 static void launch(struct upload_stream *s, struct chunk_closed *c)
 {
+	if (s->object != NULL)
+		upload_object_offer(s->object,
+				    s->chunks == 0 && c->count == 1 ? c->block[0] : NULL);
 	upload_inflight_send(&s->inflight, s->worker->store,
 			     s->worker->set->gateway_storage_timeout, (uint64_t)s->u->gen, c);
 	s->chunks++;
@@ -204,6 +209,22 @@ static void note_confirmed(struct upload_stream *s, int rc)
 		s->snapshot = NULL;
 }
 
+/* Passes on the result of a statement that records the first n chunks in flight. */
+static int note_append(struct upload_stream *s, unsigned n, const struct hasher *after, int rc)
+{
+	note_confirmed(s, rc);
+	if (rc == 0) {
+		note_recorded(s, n, after);
+	} else if (rc == -ECANCELED) {
+		s->unconfirmed = n;
+	} else if (rc != ERR_STALE_RIGHTS && (rc != ERR_CONFLICT || s->unconfirmed == 0)) {
+		/* These chunks have no rows: what comes after them must get none either. */
+		s->inflight.failed = rc;
+		upload_inflight_abandon(&s->inflight);
+	}
+	return rc;
+}
+
 static int await_append(struct upload_stream *s, unsigned n)
 {
 	unsigned char state[HASHER_SAVED_MAX];
@@ -216,18 +237,11 @@ static int await_append(struct upload_stream *s, unsigned n)
 	if (rc == 0)
 		rc = await_upload_append(s->worker->metadb, s->u, rows, n, state, len,
 					 s->snapshot);
-	note_confirmed(s, rc);
 	await_failpoint(FP_APPEND_DONE);
 	free(rows);
-	if (rc == 0) {
-		note_recorded(s, n, &after);
-	} else if (rc == -ECANCELED) {
-		s->unconfirmed = n;
-	} else if (rc != ERR_STALE_RIGHTS && (rc != ERR_CONFLICT || s->unconfirmed == 0)) {
-		/* These chunks have no rows: what comes after them must get none either. */
-		s->inflight.failed = rc;
-		upload_inflight_abandon(&s->inflight);
-	}
+	rc = note_append(s, n, &after, rc);
+	if (rc == 0 && s->object != NULL)
+		rc = await_upload_object_advance(s->object, s->u->size);
 	return rc;
 }
 
@@ -261,6 +275,8 @@ static void release(void *arg)
 {
 	struct upload_stream *s = arg;
 
+	upload_object_end(s->object);
+	s->object = NULL;
 	s->own_upload = *s->u;
 	s->u = &s->own_upload;
 	if (s->snapshot != NULL) {
@@ -302,6 +318,7 @@ int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 	s->record_interval_ms = RECORD_MS;
 	chunk_fill_init(&s->fill, &recorded);
 	upload_inflight_init(&s->inflight);
+	s->object = upload_object_new(w, u);
 	TAILQ_INSERT_TAIL(&streams, s, link);
 	arena_defer(a, release, s);
 	return 0;
@@ -346,6 +363,7 @@ static int await_send_chunk(struct upload_stream *s)
 {
 	uint64_t bytes;
 	unsigned n;
+	bool due;
 	int rc;
 
 	await_failpoint(FP_UPLOAD_PUT);
@@ -355,10 +373,10 @@ static int await_send_chunk(struct upload_stream *s)
 	if (rc < 0)
 		return rc;
 	n = upload_inflight_durable(&s->inflight, &bytes);
-	if (n == 0 || (bytes < RECORD_BYTES && n < RECORD_CHUNKS &&
-		       clock_now_ms() - s->recorded_ms < s->record_interval_ms))
-		return 0;
-	return await_append(s, n);
+	due = bytes >= RECORD_BYTES || n >= RECORD_CHUNKS ||
+	      clock_now_ms() - s->recorded_ms >= s->record_interval_ms ||
+	      (s->object != NULL && upload_object_part_due(s->object, s->u->size + bytes));
+	return n > 0 && due ? await_append(s, n) : 0;
 }
 
 int await_upload_stream_receive(struct upload_stream *s, const struct upload_source *source)
@@ -427,6 +445,66 @@ int await_upload_stream_record(struct upload_stream *s)
 	return note_result(s, rc < 0 ? rc : stored);
 }
 
+int await_upload_stream_flush(struct upload_stream *s)
+{
+	return s->object == NULL ? 0 : await_upload_object_flush(s->object);
+}
+
+static bool needs_object(const struct upload_stream *s)
+{
+	return s->object != NULL && s->size > 0;
+}
+
+/*
+ * Records the last n chunks, seals the upload and completes its object. The upload is sealed
+ * even if the bucket is unreachable, so that the client can repeat its closing request.
+ */
+static int await_seal(struct upload_stream *s, unsigned n, const struct digest *digest,
+		      struct upload_seal *out)
+{
+	unsigned char state[HASHER_SAVED_MAX];
+	struct upload_chunk *rows;
+	struct hasher after;
+	int rc = await_upload_object_prepare(s->object);
+
+	if (rc < 0)
+		return rc;
+	rows = rows_of(s, n, &after);
+	rc = await_upload_seal(s->worker->metadb, s->u, rows, n, state,
+			       hasher_save(&after, state), digest, rc == 1, s->snapshot, out);
+	free(rows);
+	if (note_append(s, n, &after, rc) < 0)
+		return rc;
+	await_failpoint(FP_BUCKET_UPLOAD_SEALED);
+	return out->in_bucket
+		       ? 0
+		       : await_upload_object_finish(s->object, out->key, s->size, digest);
+}
+
+int await_upload_stream_seal(struct upload_stream *s, const struct digest *digest,
+			     struct upload_seal *out)
+{
+	int rc;
+
+	if (!needs_object(s))
+		return 0;
+	rc = await_seal(s, 0, digest, out);
+	return rc < 0 ? note_result(s, rc) : 1;
+}
+
+static int await_commit_stored(struct upload_stream *s, unsigned n, const struct digest *digest)
+{
+	struct upload_seal seal;
+	struct upload_commit done;
+	int rc = await_seal(s, n, digest, &seal);
+
+	if (rc == 0)
+		rc = await_failpoint(FP_COMMIT_BEFORE);
+	if (rc == 0)
+		rc = await_upload_commit_stored(s->worker->metadb, s->u, &seal, digest, &done);
+	return rc < 0 ? rc : await_failpoint(FP_COMMIT_DONE);
+}
+
 int await_upload_stream_commit(struct upload_stream *s, const struct actor *who,
 			       const struct digest *digest, struct digest *actual)
 {
@@ -446,6 +524,8 @@ int await_upload_stream_commit(struct upload_stream *s, const struct actor *who,
 	rc = await_upload_inflight_replicas(&s->inflight, n, STRAGGLER_MS);
 	if (rc < 0)
 		return note_result(s, rc);
+	if (needs_object(s))
+		return note_result(s, await_commit_stored(s, n, digest));
 	rows = rows_of(s, n, &after);
 	rc = await_failpoint(FP_COMMIT_BEFORE);
 	if (rc == 0)

@@ -17,14 +17,17 @@
  *   rc = await_upload_stream_record(s);                     the session has these bytes
  *   rc = await_upload_stream_commit(s, &who, &digest, …);   the blob exists
  *
+ * With bucket.mode=primary, the stream also copies the recorded bytes to the bucket, and the
+ * commit waits for the object (upload_object.h).
+ *
  * Receiving and recording may alternate, with the same source or another one. A source that
  * wants its bytes recorded early ends, and continues in the next call.
  *
- * The functions return 0 or an error code: the source's, one of storage/client/put.h or
- * metadb/registry/uploads.h, or ERR_LIMIT when the blob would exceed gateway.blob_max or
- * gateway.blob_chunks. After an error of the source or of storage, await_upload_stream_record()
- * still records what is durable. After -ECANCELED the caller must only free the arena; a
- * background task then stores and records what was received.
+ * The functions return 0 or an error code: the source's, one of storage/client/put.h,
+ * metadb/registry/uploads.h or upload_object.h, or ERR_LIMIT when the blob would exceed
+ * gateway.blob_max or gateway.blob_chunks. After an error of the source or of storage,
+ * await_upload_stream_record() still records what is durable. After -ECANCELED the caller must
+ * only free the arena; a background task then stores and records what was received.
  */
 #pragma once
 
@@ -74,6 +77,17 @@ int await_upload_stream_receive(struct upload_stream *s,
 
 /* Records everything that was received, or after an error the durable part of it. */
 int await_upload_stream_record(struct upload_stream *s) MUST_CHECK;
+
+/* Waits for the parts that are being sent to the bucket. Freeing the arena cancels them. */
+int await_upload_stream_flush(struct upload_stream *s) MUST_CHECK;
+
+/*
+ * For a caller that has recorded all bytes, has verified their digest and commits the blob
+ * itself. Returns 0 if the blob needs no object, or 1 after it has sealed the upload and
+ * completed the object.
+ */
+int await_upload_stream_seal(struct upload_stream *s, const struct digest *digest,
+			     struct upload_seal *out) MUST_CHECK;
 
 /*
  * Records the rest and turns the session into the blob `digest`. ERR_BAD_DIGEST: the bytes have

@@ -220,9 +220,9 @@ int await_upload_load(struct metadb *db, const char *id, int64_t package_id, int
 	id = arena_strdup(a, id); /* it may be a part of *out */
 	memset(out, 0, sizeof(*out));
 	tx = pg_tx_new(db, a, PG_READ);
-	s = pg_tx_add(tx, "SELECT gen, version, size, chunks, algorithm, state FROM upload "
-			  "WHERE id = $1::uuid AND package_id = $2 AND account_id = $3 "
-			  "AND expires_at > now()");
+	s = pg_tx_add(tx, "SELECT gen, version, size, chunks, algorithm, state, sealed "
+			  "FROM upload WHERE id = $1::uuid AND package_id = $2 "
+			  "AND account_id = $3 AND expires_at > now()");
 	pg_bind_text(s, id);
 	pg_bind_int8(s, package_id);
 	pg_bind_int8(s, account_id);
@@ -236,6 +236,7 @@ int await_upload_load(struct metadb *db, const char *id, int64_t package_id, int
 	memcpy(out->id, id, UPLOAD_ID_LEN);
 	out->package_id = package_id;
 	out->account_id = account_id;
+	out->sealed = pg_bool(r, 0, 6);
 	rc = upload_from_row(r, 0, 0, out);
 out:
 	arena_free(a);
@@ -353,6 +354,60 @@ int await_upload_append(struct metadb *db, struct upload *u, const struct upload
 	return rc;
 }
 
+#define SEAL_CALL                                                                       \
+	"upload_seal($1::uuid, $2, $3, $4 * interval '1 millisecond', $5, $6, $7, $8, " \
+	"$9, $10, $11, $12, $13)"
+
+int await_upload_seal(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
+		      size_t count, const void *state, size_t state_len,
+		      const struct digest *digest, bool create_object,
+		      const struct auth_snapshot *snapshot, struct upload_seal *out)
+{
+	struct cached_upload cached = upload_cache_stamp(db);
+	struct arena *a;
+	struct pg_tx *tx;
+	struct pg_stmt *s;
+	int rc;
+
+	assert(state_len <= UPLOAD_STATE_MAX);
+	if (u->chunks + count > UPLOAD_CHUNKS_MAX)
+		return ERR_LIMIT;
+	a = arena_new();
+	tx = step_tx_new(db, a);
+	s = pg_tx_add(tx, snapshot == NULL
+				  ? "SELECT " SEAL_CALL
+				  : "SELECT CASE WHEN " AUTH_UNCHANGED("$14", "$15", "$16",
+								       "$17") " THEN " SEAL_CALL
+									      " END");
+	pg_bind_text(s, u->id);
+	pg_bind_int8(s, u->version);
+	pg_bind_bytes(s, state, state_len);
+	pg_bind_int8(s, db->upload_life_ms);
+	bind_chunks(s, chunk, count);
+	pg_bind_digest(s, digest);
+	pg_bind_bool(s, create_object);
+	if (snapshot != NULL)
+		auth_snapshot_bind(tx, s, snapshot);
+	rc = await_pg_tx(tx);
+	if (rc == 0)
+		rc = check_unchanged(tx, snapshot);
+	if (rc == 0) {
+		struct pg_record record;
+		struct pg_rows r = pg_record_open(pg_tx_rows(tx, 0), 0, 0, &record);
+		int64_t status = pg_int(&r, 0, 0);
+
+		out->in_bucket = status == 1;
+		snprintf(out->key, sizeof(out->key), "%s", pg_text(&r, 0, 1));
+		rc = r.error < 0 ? r.error : status == 2 ? ERR_CONFLICT : 0;
+	}
+	if (rc == 0 && count > 0) {
+		appended(u, chunk, count, state, state_len);
+		upload_cache_put(db, a, &cached, u);
+	}
+	arena_free(a);
+	return rc;
+}
+
 /* The session was committed before, maybe long ago: is the blob still there? Protect it again.
  */
 static int await_commit_repeated(struct metadb *db, const struct upload *u,
@@ -365,6 +420,32 @@ static int await_commit_repeated(struct metadb *db, const struct upload *u,
 	return rc;
 }
 
+/* Runs upload_commit() or upload_commit_stored(), and frees the arena. */
+static int await_commit_result(struct metadb *db, struct arena *a, struct pg_tx *tx,
+			       const struct upload *u, const struct digest *digest,
+			       const struct auth_snapshot *snapshot, struct upload_commit *out)
+{
+	static const int answer[] = {0, 0, ERR_CONFLICT, ERR_NOT_FOUND};
+	int rc = await_pg_tx(tx);
+
+	if (rc == 0)
+		rc = check_unchanged(tx, snapshot);
+	if (rc == 0) {
+		struct pg_record room;
+		struct pg_rows r = pg_record_open(pg_tx_rows(tx, 0), 0, 0, &room);
+		int64_t status = pg_int(&r, 0, 0);
+
+		out->gen = pg_int(&r, 0, 1);
+		out->existed = pg_bool(&r, 0, 2);
+		out->repeated = status == 1;
+		rc = r.error;
+		if (rc == 0)
+			rc = status < 0 || status > 3 ? ERR_PROTOCOL : answer[status];
+	}
+	arena_free(a);
+	return rc == 0 && out->repeated ? await_commit_repeated(db, u, digest, out) : rc;
+}
+
 #define COMMIT_CALL                                                                \
 	"upload_commit($1::uuid, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 * " \
 	"interval '1 millisecond')"
@@ -374,11 +455,9 @@ int await_upload_commit(struct metadb *db, const struct actor *who, const struct
 			const struct digest *digest, const struct auth_snapshot *snapshot,
 			struct upload_commit *out)
 {
-	static const int answer[] = {0, 0, ERR_CONFLICT, ERR_NOT_FOUND};
 	struct arena *a;
 	struct pg_tx *tx;
 	struct pg_stmt *s;
-	int rc;
 
 	(void)who; /* the push of the manifest is audited, not its blobs */
 	memset(out, 0, sizeof(*out));
@@ -398,23 +477,28 @@ int await_upload_commit(struct metadb *db, const struct actor *who, const struct
 	pg_bind_int8(s, db->protection_ms);
 	if (snapshot != NULL)
 		auth_snapshot_bind(tx, s, snapshot);
-	rc = await_pg_tx(tx);
-	if (rc == 0)
-		rc = check_unchanged(tx, snapshot);
-	if (rc == 0) {
-		struct pg_record room;
-		struct pg_rows r = pg_record_open(pg_tx_rows(tx, 0), 0, 0, &room);
-		int64_t status = pg_int(&r, 0, 0);
+	return await_commit_result(db, a, tx, u, digest, snapshot, out);
+}
 
-		out->gen = pg_int(&r, 0, 1);
-		out->existed = pg_bool(&r, 0, 2);
-		out->repeated = status == 1;
-		rc = r.error;
-		if (rc == 0)
-			rc = status < 0 || status > 3 ? ERR_PROTOCOL : answer[status];
-	}
-	arena_free(a);
-	return rc == 0 && out->repeated ? await_commit_repeated(db, u, digest, out) : rc;
+int await_upload_commit_stored(struct metadb *db, const struct upload *u,
+			       const struct upload_seal *seal, const struct digest *digest,
+			       struct upload_commit *out)
+{
+	struct arena *a = arena_new();
+	struct pg_tx *tx = step_tx_new(db, a);
+	struct pg_stmt *s =
+		pg_tx_add(tx, "SELECT upload_commit_stored($1::uuid, $2, $3, $4, "
+			      "nullif($5, ''), $6, $7, $8 * interval '1 millisecond')");
+
+	memset(out, 0, sizeof(*out));
+	pg_bind_text(s, u->id);
+	pg_bind_int8(s, u->version);
+	pg_bind_int8(s, u->package_id);
+	pg_bind_int8(s, u->gen);
+	pg_bind_text(s, seal->key);
+	pg_bind_digest(s, digest);
+	pg_bind_int8(s, db->protection_ms);
+	return await_commit_result(db, a, tx, u, digest, NULL, out);
 }
 
 int await_upload_leaves(struct metadb *db, const char *id, const uint16_t *part, size_t count)

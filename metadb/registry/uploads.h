@@ -19,6 +19,7 @@
 #define UPLOAD_ID_LEN	  36
 #define UPLOAD_STATE_MAX  512
 #define UPLOAD_CHUNKS_MAX 65536
+#define UPLOAD_KEY_MAX	  64
 
 struct upload {
 	char id[UPLOAD_ID_LEN + 1]; /* uuid, lower case */
@@ -32,6 +33,7 @@ struct upload {
 	/* hasher_save() of everything recorded (opaque here); empty at the start. */
 	unsigned char state[UPLOAD_STATE_MAX];
 	size_t state_len;
+	bool sealed; /* it accepts no more bytes; only await_upload_load() sets this */
 };
 
 /* A chunk that a write quorum has, and the nodes whose replica is not acknowledged. */
@@ -92,6 +94,28 @@ int await_upload_commit(struct metadb *db, const struct actor *who, const struct
 			const struct upload_chunk *chunk, size_t count,
 			const struct digest *digest, const struct auth_snapshot *snapshot,
 			struct upload_commit *out) MUST_CHECK;
+
+/* The result of sealing an upload, for bucket.mode=primary. */
+struct upload_seal {
+	bool in_bucket;		  /* the blob already has a stored object */
+	char key[UPLOAD_KEY_MAX]; /* of the object that the caller must complete, or "" */
+};
+/*
+ * Like await_upload_append(), but the upload accepts no bytes afterward. The caller has checked
+ * that they have this digest. With `create_object`, it also creates the object's row, unless
+ * the blob is already in the bucket. It may be repeated without chunks.
+ */
+int await_upload_seal(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
+		      size_t count, const void *state, size_t state_len,
+		      const struct digest *digest, bool create_object,
+		      const struct auth_snapshot *snapshot, struct upload_seal *out) MUST_CHECK;
+/*
+ * await_upload_commit() for a sealed upload whose object is complete. It succeeds only if the
+ * blob then has a stored object. After ERR_CONFLICT, seal the upload again.
+ */
+int await_upload_commit_stored(struct metadb *db, const struct upload *u,
+			       const struct upload_seal *seal, const struct digest *digest,
+			       struct upload_commit *out) MUST_CHECK;
 
 /* The chunks recorded so far; ERR_CONFLICT: somebody else has written to the session since. */
 struct chunk_list;

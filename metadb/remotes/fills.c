@@ -69,6 +69,16 @@ int await_fill_commit(struct metadb *db, const struct fill_claim *c, const struc
 					  db->protection_ms));
 }
 
+int await_fill_commit_stored(struct metadb *db, const struct fill_claim *c,
+			     const struct upload *u, const struct upload_seal *seal,
+			     bool complete)
+{
+	return await_db_exec(db, DB_WRITE("SELECT fill_commit_stored($1, $2, $3, $4, $5" MS
+					  ", $6, nullif($7, ''))",
+					  c->id, c->number, u->version, complete,
+					  db->protection_ms, u->gen, seal->key));
+}
+
 struct reading {
 	struct fill_row *fill;
 	struct arena *arena;

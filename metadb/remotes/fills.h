@@ -54,6 +54,10 @@ int await_fill_fail(struct metadb *db, const struct fill_claim *c,
  */
 int await_fill_commit(struct metadb *db, const struct fill_claim *c, const struct upload *u,
 		      bool complete) MUST_CHECK;
+/* The same for a sealed upload; see await_upload_commit_stored(). */
+int await_fill_commit_stored(struct metadb *db, const struct fill_claim *c,
+			     const struct upload *u, const struct upload_seal *seal,
+			     bool complete) MUST_CHECK;
 
 struct fill_row {
 	struct fill_outcome outcome;

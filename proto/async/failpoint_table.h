@@ -73,6 +73,7 @@ FAILPOINT(PULL_FETCHED,      "storage.pull.fetched",       "the peer's bytes are
 FAILPOINT(LIST_READ,         "storage.list.read",          "a partition is listed, the answer not sent")
 FAILPOINT(DEL_DONE,          "storage.del.done",           "a DEL is durable, the keeper not told (loop)")
 FAILPOINT(GET_BEFORE,        "storage.get.before",         "a copy is read next")
+FAILPOINT(BUCKET_UPLOAD_SEALED,    "bucket.upload.sealed",    "an upload accepts no more bytes; its object is completed next")
 FAILPOINT(BUCKET_MULTIPART_OPENED, "bucket.multipart.opened", "the object's row has a multipart upload; its parts are sent next")
 FAILPOINT(BUCKET_PART_SENT,        "bucket.part.sent",        "the bucket has a part, which has no row yet")
 FAILPOINT(BUCKET_COMPLETE_BEFORE,  "bucket.complete.before",  "all parts have rows; the upload is completed next")

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "gateway/request/worker.h"
+#include "gateway/transfer/upload_object.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/auth_cache.h"
 #include "metadb/transfer/chunk_fill.h"
@@ -137,6 +138,78 @@ int await_upload_leaves(struct metadb *db, const char *id, const uint16_t *part,
 	assert_string_equal(id, "session");
 	backend.left += (unsigned)count;
 	return 0;
+}
+
+/* There is no bucket, so the stream must call none of the functions after these three. */
+struct upload_object *upload_object_new(struct worker *w, const struct upload *u)
+{
+	(void)w, (void)u;
+	return NULL;
+}
+
+void upload_object_end(struct upload_object *o)
+{
+	assert_null(o);
+}
+
+bool upload_objects_open(void)
+{
+	return false;
+}
+
+void upload_object_offer(struct upload_object *o, struct buf *block)
+{
+	(void)o, (void)block;
+	abort();
+}
+
+bool upload_object_part_due(const struct upload_object *o, uint64_t size)
+{
+	(void)o, (void)size;
+	abort();
+}
+
+int await_upload_object_advance(struct upload_object *o, uint64_t size)
+{
+	(void)o, (void)size;
+	abort();
+}
+
+int await_upload_object_flush(struct upload_object *o)
+{
+	(void)o;
+	abort();
+}
+
+int await_upload_object_prepare(struct upload_object *o)
+{
+	(void)o;
+	abort();
+}
+
+int await_upload_object_finish(struct upload_object *o, const char *key, uint64_t size,
+			       const struct digest *digest)
+{
+	(void)o, (void)key, (void)size, (void)digest;
+	abort();
+}
+
+int await_upload_seal(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
+		      size_t count, const void *state, size_t state_len,
+		      const struct digest *digest, bool create_object,
+		      const struct auth_snapshot *snapshot, struct upload_seal *out)
+{
+	(void)db, (void)u, (void)chunk, (void)count, (void)state, (void)state_len;
+	(void)digest, (void)create_object, (void)snapshot, (void)out;
+	abort();
+}
+
+int await_upload_commit_stored(struct metadb *db, const struct upload *u,
+			       const struct upload_seal *seal, const struct digest *digest,
+			       struct upload_commit *out)
+{
+	(void)db, (void)u, (void)seal, (void)digest, (void)out;
+	abort();
 }
 
 /* A source that delivers the blob from `at` to `end` in odd pieces, and then returns `last`. */

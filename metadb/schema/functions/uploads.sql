@@ -89,7 +89,7 @@ BEGIN
 	WHERE l.deleted_at IS NOT NULL OR promise_due(l.protect_until, protection);
 END $$;
 
--- Commits an upload. The statement that deletes its row is the compare-and-set.
+-- Commits an upload. The statement that deletes its row is the compare-and-set. A sealed upload takes no chunks.
 -- status: 0 done, 1 already done (the response was lost), 2 a concurrent request changed the upload, 3 no such upload.
 CREATE OR REPLACE FUNCTION upload_commit(its_id uuid, its_version bigint, into_package bigint, parts smallint[],
 	digests bytea[], lens integer[], epochs bigint[], owing_parts smallint[], owing_nodes integer[], alg smallint,
@@ -105,7 +105,7 @@ DECLARE
 	fresh boolean := true;	-- the blob is new
 BEGIN
 	existed := false;
-	DELETE FROM upload l WHERE l.id = its_id AND l.version = its_version
+	DELETE FROM upload l WHERE l.id = its_id AND l.version = its_version AND (n = 0 OR NOT l.sealed)
 	RETURNING l.gen, l.package_id, l.chunks, l.size, l.quota_home, l.unrecorded INTO u;
 	IF NOT FOUND THEN
 		PERFORM 1 FROM upload WHERE id = its_id AND package_id = into_package;
@@ -340,7 +340,7 @@ BEGIN
 END $$;
 
 -- Appends chunks. A compare-and-set on the version, in the transaction that inserts them, decides between concurrent
--- requests. Returns false if the upload no longer exists or another request won.
+-- requests. Returns false if the upload no longer exists, is sealed, or another request won.
 CREATE OR REPLACE FUNCTION upload_record(its_id uuid, its_version bigint, new_state bytea, life interval,
 	parts smallint[], digests bytea[], lens integer[], epochs bigint[], owing_parts smallint[],
 	owing_nodes integer[])
@@ -357,7 +357,7 @@ BEGIN
 	UPDATE upload SET version = version + 1, state = new_state, chunks = chunks + n,
 		expires_at = CASE WHEN expires_at < lives THEN now() + life * 1.25 ELSE expires_at END,
 		size = size + bytes
-	WHERE id = its_id AND version = its_version
+	WHERE id = its_id AND version = its_version AND NOT sealed
 	RETURNING gen, chunks, quota_home, package_id INTO its_gen, count_now, home, in_package;
 	IF its_gen IS NULL THEN
 		RETURN false;
@@ -385,7 +385,7 @@ BEGIN
 	UPDATE upload SET version = version + 1, state = new_state, chunks = chunks + 1,
 		expires_at = CASE WHEN expires_at < lives THEN now() + life * 1.25 ELSE expires_at END,
 		size = size + its_len
-	WHERE id = its_id AND version = its_version
+	WHERE id = its_id AND version = its_version AND NOT sealed
 	RETURNING * INTO u;
 	IF NOT FOUND THEN
 		RETURN false;
