@@ -23,7 +23,21 @@ static const struct {
 	{"blob_and_chunks_disagree",
 	 "SELECT count(*) FROM blob b CROSS JOIN LATERAL (SELECT count(*) AS n, "
 	 "coalesce(max(idx) + 1, 0) AS last, coalesce(sum(len), 0) AS bytes "
-	 "FROM chunk c WHERE c.gen = b.gen) s WHERE s.n <> s.last OR s.bytes <> b.size"},
+	 "FROM chunk c WHERE c.gen = b.gen) s "
+	 "WHERE s.n <> s.last OR s.bytes <> CASE WHEN b.cold THEN 0 ELSE b.size END"},
+	{"blob_and_object_disagree",
+	 "SELECT count(*) FROM blob b WHERE b.object IS NOT NULL AND NOT EXISTS (SELECT "
+	 "FROM object o WHERE o.id = b.object AND o.dead_at IS NULL AND "
+	 "(o.algorithm, o.digest, o.size, o.cold) = (b.algorithm, b.digest, b.size, b.cold))"},
+	{"cold_blob_without_a_stored_object",
+	 "SELECT count(*) FROM blob b WHERE b.cold AND b.lost_at IS NULL AND NOT EXISTS ("
+	 "SELECT FROM object o WHERE o.id = b.object AND o.stored_at IS NOT NULL)"},
+	/* The object of an upload that was committed as a duplicate dies with its instance. */
+	{"live_object_without_an_owner",
+	 "SELECT count(*) FROM object o WHERE o.dead_at IS NULL AND CASE WHEN o.digest IS NULL "
+	 "THEN NOT EXISTS (SELECT FROM instance i WHERE i.gen = o.id) "
+	 "ELSE NOT EXISTS (SELECT FROM blob b WHERE b.algorithm = o.algorithm "
+	 "AND b.digest = o.digest AND b.object = o.id) END"},
 	{"upload_and_chunks_disagree",
 	 "SELECT count(*) FROM upload u CROSS JOIN LATERAL (SELECT count(*) AS n, "
 	 "coalesce(max(idx) + 1, 0) AS last, coalesce(sum(len), 0) AS bytes "
@@ -46,8 +60,8 @@ static const struct {
 	 "SELECT count(*) FROM tag WHERE aside = tag_counts(name)"},
 	{"row_of_a_package_that_is_gone",
 	 "SELECT count(*) FROM (SELECT package_id FROM package_blob "
-	 "UNION SELECT package_id FROM upload UNION SELECT package_id FROM manifest "
-	 "UNION SELECT package_id FROM tag) r "
+	 "UNION SELECT package_id FROM upload WHERE package_id <> 0 " /* 0: warming */
+	 "UNION SELECT package_id FROM manifest UNION SELECT package_id FROM tag) r "
 	 "WHERE NOT EXISTS (SELECT FROM package p WHERE p.id = r.package_id)"},
 	{"chunk_without_an_instance",
 	 "SELECT count(*) FROM chunk c "

@@ -11,7 +11,7 @@ struct row_check {
 	const char *name; /* the finding, e.g. "blob_of_a_dead_instance" */
 	int64_t count;	  /* 0: nothing is wrong */
 };
-#define ROW_CHECKS_MAX 36
+#define ROW_CHECKS_MAX 40
 
 /* How much database.serving_role lacks of what gateways and keepers need; "": of whom we are.
  */

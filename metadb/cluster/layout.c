@@ -140,7 +140,7 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"AND fenced_incarnation <> incarnation "
 		"AND seen_at > now() - interval '1 minute' "
 		"UNION ALL SELECT 'a keeper' FROM keeper WHERE NOT fenced LIMIT 1), "
-		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL), replicas, "
+		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold), replicas, "
 		"coalesce(extras_kept_until > now(), false), "
 		"coalesce(extras_kept_until <= now() OR EXISTS (SELECT FROM node n "
 		"WHERE retired_at IS NULL AND fills_up(n)), false), "

@@ -195,6 +195,10 @@ METRIC(KEEPER_COUNTED,   COUNTER,   "packhouse_keeper_downloads_folded_total", "
 METRIC(KEEPER_USED_LIVE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"live\"", "Bytes of the layers of all packages, counting each layer once. The state `deleted` counts layers that are used only by deleted versions")
 METRIC(KEEPER_USED_GONE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"deleted\"", "")
 
+METRIC(KEEPER_BUCKET_EVICTED, COUNTER, "packhouse_keeper_bucket_evicted_blobs_total", "", "Blobs evicted from the disks")
+METRIC(KEEPER_BUCKET_WARMED,  COUNTER, "packhouse_keeper_bucket_warmed_blobs_total", "", "Cold blobs that the keeper stored on the disks again")
+METRIC(KEEPER_BUCKET_RESCUED, COUNTER, "packhouse_keeper_bucket_rescued_blobs_total", "", "Blobs that became cold, instead of lost, because the disks no longer had them")
+METRIC(KEEPER_BUCKET_DAMAGED, COUNTER, "packhouse_keeper_bucket_damaged_objects_total", "", "Objects found to be missing or corrupt")
 /* storage/bucket/request.c computes these IDs, so the order matters. */
 #define BUCKET_OP(id, name, op, help) \
 	METRIC(id##_NONE, COUNTER, name, "op=\"" op "\",status=\"none\"", help) \

@@ -1,7 +1,7 @@
 /* The state that the keeper's bucket jobs share: `k->bucket`. */
 #pragma once
 
-#include "metadb/objects/queue.h"
+#include "metadb/objects/tiering.h"
 #include "metadb/transfer/transfer.h"
 
 #define BUCKET_TASKS_MAX 64 /* of bucket.tasks */
@@ -16,6 +16,14 @@ struct keeper_bucket {
 	/* bucket.cache_size, or its default. 0 until the figures have been counted. */
 	int64_t cache_size;
 	int64_t hot_bytes; /* of the last figures */
+
+	int64_t incarnation;   /* of the keeper, which its claims name */
+	struct buf_pool *pool; /* for the chunks of blobs that are warmed */
+	/* Of the last round of the tiering job; zeros before the first. */
+	struct tier_state tier;
+	int64_t horizon_us; /* objects that were not used after it are evicted; 0: none are */
+	/* After a corrupt object, no eviction is queued until evicts_after_ms. */
+	int64_t evict_pause_ms, evicts_after_ms;
 };
 
 /* How the work on a due object ended, in addition to its return value. */

@@ -1,9 +1,166 @@
-/* The work on a due object that does not wait to be copied. */
-#include "metadb/keeper/bucket/keeper_bucket.h"
+/*
+ * Processes a due object that needs no copying. The reason why it is due is not recorded: the
+ * object is checked against the bucket, and the state of its blob decides what follows.
+ *
+ *            intact                                    missing or corrupt
+ *   hot      evicted if unused since the horizon       written again
+ *   cold     warmed if the disks should hold it        lost, and checked again each hour
+ */
+#include <stdio.h>
+
+#include "metadb/keeper/bucket/doubt.h"
+#include "metadb/keeper/bucket/readback.h"
+#include "metadb/keeper/bucket/tiering.h"
+#include "metadb/objects/tiering.h"
+#include "metadb/transfer/marker.h"
+#include "proto/async/failpoint.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
+
+#define SMALL_BYTES   (1 << 20) /* gateways hash such blobs, and never redirect them */
+#define FULL_PERCENT  90	/* the remaining space is for pushes */
+#define RECENT_US     (INT64_C(2) * 3600 * 1000000) /* used_at may be an hour older than a pull */
+#define LOST_RETRY_MS 3600000
+#define STARTING_MS   500
+#define PAUSE_MAX_MS  300000
+
+/* Whether a cold blob belongs on the disks when they are a cache. */
+static bool is_worth_caching(const struct keeper_bucket *b, const struct due_object *o)
+{
+	if (o->size > SMALL_BYTES && bucket_redirect() == BUCKET_REDIRECT_ALL)
+		return false;
+	if (!bucket_writable() && b->hot_bytes > b->cache_size) /* nothing would be evicted */
+		return false;
+	return o->used_us > b->tier.now_us - RECENT_US &&
+	       o->size <= (uint64_t)b->cache_size / 4 && b->tier.fullest_percent < FULL_PERCENT;
+}
+
+/* Like the next two functions, it returns an enum object_state or an error. */
+static int await_warm(struct keeper_bucket *b, const struct due_object *o,
+		      struct bucket_error *error)
+{
+	struct metadb *db = b->transfer.db;
+	struct upload u = {.algorithm = o->digest.algorithm};
+	struct warming w;
+	int warmed = 0;
+	int rc;
+
+	if (b->tier.fullest_percent >= FULL_PERCENT)
+		return transfer_error(
+			error, -ENOSPC,
+			"cannot bring cold layers back, because a disk is %d%% full; "
+			"add disks or set bucket.mode=tier",
+			b->tier.fullest_percent);
+	rc = await_warming_start(db, b->incarnation, u.algorithm, &w);
+	if (rc < 0)
+		return rc;
+	snprintf(u.id, sizeof(u.id), "%s", w.upload_id);
+	u.gen = w.gen;
+	rc = await_object_fetch(&b->transfer, b->pool, o, &u, error);
+	await_failpoint(FP_BUCKET_WARM_BEFORE);
+	if (rc == OBJECT_INTACT)
+		warmed = await_blob_warm(db, b->incarnation, o, u.gen);
+	if (warmed > 0)
+		metric_inc(M_KEEPER_BUCKET_WARMED);
+	else if (await_warmings_cancel(db, u.gen) == -ECANCELED) /* otherwise it expires */
+		return -ECANCELED;
+	return warmed < 0 ? warmed : rc;
+}
+
+/* The first eviction of a blob reads its object back; later ones only check that it exists. */
+static int await_evict(struct keeper_bucket *b, const struct due_object *o,
+		       struct bucket_error *error)
+{
+	struct transfer *t = &b->transfer;
+	int rc = o->verified ? await_object_head(t, o->key, o->size, error)
+			     : await_object_hash(t, o, error);
+
+	/* A store that changes all bytes would otherwise be written and read without pause. */
+	if (rc == OBJECT_CORRUPT && clock_now_ms() >= b->evicts_after_ms) {
+		b->evict_pause_ms = b->evict_pause_ms < PAUSE_MAX_MS / 2
+					    ? 2 * b->evict_pause_ms + 500
+					    : PAUSE_MAX_MS;
+		b->evicts_after_ms = clock_now_ms() + b->evict_pause_ms;
+	}
+	if (rc != OBJECT_INTACT)
+		return rc;
+	b->evict_pause_ms = 0;
+	await_failpoint(FP_BUCKET_EVICT_BEFORE);
+	rc = await_blob_evict(t->db, b->incarnation, o, !o->verified, b->horizon_us);
+	if (rc > 0)
+		metric_inc(M_KEEPER_BUCKET_EVICTED);
+	return rc < 0 ? rc : OBJECT_INTACT;
+}
+
+/* A gateway that finds a wrong digest clears verified_at. Only the right digest recovers a
+ * blob. */
+static int await_check(struct keeper_bucket *b, const struct due_object *o,
+		       struct bucket_error *error)
+{
+	int rc;
+
+	if (!o->lost && (o->verified || o->size > SMALL_BYTES))
+		return await_object_head(&b->transfer, o->key, o->size, error);
+	rc = await_object_hash(&b->transfer, o, error);
+	if (rc != OBJECT_INTACT)
+		return rc;
+	rc = await_object_verified(b->transfer.db, b->incarnation, o);
+	return rc < 0 ? rc : OBJECT_INTACT;
+}
+
+static int await_damage(struct keeper_bucket *b, const struct due_object *o,
+			enum object_state state, struct object_outcome *out)
+{
+	const char *problem = state == OBJECT_MISSING ? "missing" : "corrupt";
+	char digest[DIGEST_TEXT_MAX];
+	struct marker marker;
+	int rc;
+
+	out->again_ms = o->lost ? LOST_RETRY_MS : DOUBT_MS;
+	/* Wrong bytes are no result of a delay, and writing them again risks nothing. */
+	if (o->lost || ((o->cold || state == OBJECT_MISSING) && !doubt_repeated(o->id)))
+		return 0;
+	rc = await_marker_read(&b->transfer, false, &marker, &out->error);
+	if (rc == 0)
+		rc = await_object_damaged(b->transfer.db, b->incarnation, o);
+	if (rc <= 0)
+		return rc;
+	doubt_clear(o->id);
+	metric_inc(M_KEEPER_BUCKET_DAMAGED);
+	digest_text(&o->digest, digest);
+	if (o->cold) {
+		out->again_ms = LOST_RETRY_MS;
+		metric_inc(M_KEEPER_LOST);
+		log_error(
+			"the object of a cold blob is damaged; the blob is lost until it is pushed "
+			"again or the object is restored",
+			"problem=%s digest=%s key=%s", problem, digest, o->key);
+	} else {
+		log_warn("the object of a hot blob is damaged and will be written again",
+			 "problem=%s digest=%s key=%s", problem, digest, o->key);
+	}
+	return 0;
+}
 
 int await_object_tend(struct keeper_bucket *b, const struct due_object *o,
 		      struct object_outcome *out)
 {
-	(void)b, (void)o, (void)out;
-	return 0;
+	int rc;
+
+	if (o->lost && !o->cold) /* see await_lost_blobs_retry() */
+		return 0;
+	if (b->tier.now_us == 0 || (o->cold && disks_are_cache() && b->cache_size == 0)) {
+		out->again_ms = STARTING_MS;
+		return 0;
+	}
+	if (o->cold && !o->lost && (!disks_are_cache() || is_worth_caching(b, o)))
+		rc = await_warm(b, o, &out->error);
+	else if (!o->cold && b->horizon_us > 0 && o->used_us <= b->horizon_us)
+		rc = await_evict(b, o, &out->error);
+	else
+		rc = await_check(b, o, &out->error);
+	if (rc == OBJECT_INTACT)
+		doubt_clear(o->id);
+	return rc > 0 ? await_damage(b, o, (enum object_state)rc, out) : rc;
 }

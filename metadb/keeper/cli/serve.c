@@ -174,6 +174,8 @@ static int start(struct keeper *k)
 	k->bucket.transfer = (struct transfer){k->loop, k->db, k->cluster.store,
 					       bucket_new(k->loop, BUCKET_IN_KEEPER),
 					       .rate = settings()->bucket_rate};
+	k->bucket.incarnation = k->lease.incarnation;
+	k->bucket.pool = k->pool;
 	return jobs_start(k);
 }
 

@@ -27,5 +27,7 @@ JOB("starts",             await_restart_check_job,      CLUSTER,  2000, 100)
 JOB("bucket marker",      await_bucket_marker_job,      DATABASE, 1000, 0)
 JOB("bucket figures",     await_bucket_figures_job,     DATABASE, 2000, 0)
 JOB("bucket work",        await_bucket_work_job,        CLUSTER,  500, 0)
+JOB("bucket tiering",     await_bucket_tiering_job,     CLUSTER,  1000, 200)
+JOB("bucket audit",       await_bucket_audit_job,       CLUSTER,  1000, 0)
 JOB("bucket deletion",    await_bucket_deletion_job,    CLUSTER,  1000, 0)
 /* clang-format on */

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "metadb/cluster/moves.h"
+#include "metadb/keeper/bucket/tiering.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/replication/blob_recovery.h"
 #include "metadb/keeper/replication/flap_damping.h"
@@ -95,9 +96,20 @@ static int await_copies(struct repair_job *f, const struct comparison *c)
 	return rc;
 }
 
+static int await_ask_bucket(struct repair_job *f, const struct partition_pair *lost,
+			    size_t count)
+{
+	int64_t *gen = arena_alloc(f->arena, count * sizeof(*gen));
+
+	for (size_t i = 0; i < count; i++)
+		gen[i] = (int64_t)lost[i].gen;
+	return await_missing_chunks(&f->keeper->bucket, gen, count);
+}
+
 /*
  * No node listed any bytes of these chunks. Their rows may be newer than the lists, so the
- * nodes are listed again. If all of them answer and none has the bytes, the blob is lost.
+ * nodes are listed again. If all of them answer and none has the bytes, the blob is lost,
+ * unless the bucket has it.
  */
 static int await_lost(struct repair_job *f, uint16_t part, const struct comparison *c)
 {
@@ -125,6 +137,8 @@ static int await_lost(struct repair_job *f, uint16_t part, const struct comparis
 	}
 	if (count == 0)
 		return 0;
+	if (bucket_mode() != BUCKET_NONE)
+		return await_ask_bucket(f, lost, count);
 	rc = await_blobs_mark_lost(f->keeper->db, lost, count);
 	if (rc > 0)
 		log_error("no intact replica remains; the affected blobs are lost until they "
@@ -258,6 +272,19 @@ static void note_verdict(struct repair_job *f, size_t part, int verdict)
 	}
 }
 
+/*
+ * True if repairs were claimed for partitions in which no node has any replica, as after all
+ * disks were replaced. Such comparisons copy nothing, and their blobs wait to become cold.
+ */
+static bool repairs_empty_disks(const struct repair_job *f)
+{
+	for (size_t i = 0; i < f->inventory.parts; i++)
+		if (!f->inventory.missed[i] || f->result[i] == NULL ||
+		    !f->result[i]->all_known || f->result[i]->copies > 0)
+			return false;
+	return true;
+}
+
 static void await_repair_job(struct repair_job *f)
 {
 	int rc;
@@ -276,6 +303,8 @@ static void await_repair_job(struct repair_job *f)
 		f->reconciler->batch = inventory_room(&f->inventory);
 		rc = await_compare(f);
 		f->end_ms = clock_now_ms() + COPY_MS;
+		if (rc == 0 && f->keeper->bucket.usable && repairs_empty_disks(f))
+			f->keeper->catching_up = true;
 	}
 	for (size_t i = 0; i < f->inventory.parts && rc >= 0; i++) {
 		rc = await_repair(f, i);
@@ -327,7 +356,7 @@ static bool is_idle(const struct reconciler *r)
 	return true;
 }
 
-/* Partitions per second. After a restore every partition is due, and may lack replicas. */
+/* Partitions per second. After a restore or the loss of all disks, every partition is due. */
 static int64_t claim_rate(const struct reconciler *r)
 {
 	return settings()->keeper_reconcile_rate * (r->keeper->catching_up ? CATCH_UP : 1);

@@ -135,7 +135,6 @@ DECLARE
 	locked_digs bytea[];
 	gens bigint[];
 	objects bigint[];
-	stored_gens bigint[];
 BEGIN
 	seen := 0;
 	gone := 0;
@@ -158,13 +157,10 @@ BEGIN
 	)
 	SELECT array_agg(gen), array_agg(object) INTO gens, objects FROM freed;
 	IF cardinality(array_remove(objects, NULL)) > 0 THEN
-		-- If the disks are a cache, the object alone keeps the bytes during the deletion delay.
-		stored_gens := ARRAY(SELECT f.gen FROM unnest(gens, objects) AS f(gen, object)
-			WHERE (SELECT o.stored_at FROM object o WHERE o.id = f.object) IS NOT NULL
-			AND (SELECT evicts FROM bucket_state));
 		PERFORM objects_end(objects);
 	END IF;
-	UPDATE instance SET dead_at = CASE WHEN gen = ANY (stored_gens) THEN to_timestamp(0) ELSE now() END
+	UPDATE instance SET dead_at = CASE WHEN objects[array_position(gens, gen)] IS NULL THEN now()
+		ELSE instance_dead_at(objects[array_position(gens, gen)]) END
 	WHERE gen = ANY (gens);
 	gone := coalesce(cardinality(gens), 0);
 	DELETE FROM blob_review q USING (

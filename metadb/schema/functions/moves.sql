@@ -261,7 +261,7 @@ $$;
 
 -- Removes a leaving node that has no partitions under epoch `based` and returned an empty listing under it in this
 -- incarnation. With incarnation 0, it removes a node that is out and unreachable, provided that no repair is pending
--- and at most `lose` blobs are lost: a removed node cannot bring back their last replicas. Returns false after a
+-- and at most `lose` hot blobs are lost: a removed node cannot bring back their last replicas. Returns false after a
 -- concurrent change.
 CREATE OR REPLACE FUNCTION node_leave(its_id integer, its_incarnation bigint, based bigint, lose bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
@@ -272,7 +272,7 @@ BEGIN
 	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map)
 	   OR EXISTS (SELECT FROM partition_move WHERE its_id IN (from_node, to_node))
 	   OR (its_incarnation = 0 AND (EXISTS (SELECT FROM partition_owes WHERE urgent)
-		OR (SELECT count(*) FROM blob WHERE lost_at IS NOT NULL) > lose)) THEN
+		OR (SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold) > lose)) THEN
 		RETURN false;
 	END IF;
 	UPDATE node SET retired_at = now() WHERE id = its_id AND leaves AND state >= 2 AND retired_at IS NULL

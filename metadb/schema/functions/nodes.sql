@@ -241,17 +241,13 @@ BEGIN
 	RETURN cardinality(old);
 END $$;
 
--- Marks the blobs of these gens as lost, because no node has one of their chunks. Ignores chunks that were deleted or
--- replaced meanwhile. Returns the number of newly lost blobs.
-CREATE OR REPLACE FUNCTION blobs_mark_lost(gens bigint[], digs bytea[]) RETURNS bigint LANGUAGE plpgsql AS $$
+-- Marks the blobs of these gens as lost, and returns the number of those that were not lost before.
+CREATE OR REPLACE FUNCTION blobs_lose(p_gens bigint[]) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	n bigint;
 BEGIN
-	WITH gone AS (
-		SELECT DISTINCT c.gen FROM unnest(gens, digs) AS l(gen, digest)
-		JOIN chunk c ON c.gen = l.gen AND c.digest = l.digest
-	), locked AS (
-		SELECT b.gen FROM blob b JOIN gone USING (gen)
+	WITH locked AS (
+		SELECT b.gen FROM blob b WHERE b.gen = ANY (p_gens)
 		ORDER BY b.algorithm, b.digest FOR NO KEY UPDATE OF b
 	), marked AS (
 		UPDATE blob b SET lost_at = now() FROM locked
@@ -265,19 +261,39 @@ BEGIN
 	RETURN n;
 END $$;
 
--- Clears the lost state of a blob whose chunks are all available again. Its partitions are compared, because it was not
--- repaired while it was lost. Returns false if it was not lost.
+-- Marks the blobs of these gens as lost, because no node has one of their chunks. Ignores chunks that were deleted or
+-- replaced meanwhile. The caller has no bucket, so it cannot judge blobs that have an object. Returns the number of
+-- newly lost blobs.
+CREATE OR REPLACE FUNCTION blobs_mark_lost(gens bigint[], digs bytea[]) RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN blobs_lose(ARRAY(SELECT DISTINCT c.gen FROM unnest(gens, digs) AS l(gen, digest)
+		JOIN chunk c ON c.gen = l.gen AND c.digest = l.digest
+		WHERE (SELECT b.object FROM blob b WHERE b.gen = c.gen) IS NULL));
+END $$;
+
+-- Clears the lost state of a locked blob.
+CREATE OR REPLACE FUNCTION blob_recovered(p_blob blob) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_blob.lost_at IS NOT NULL THEN
+		UPDATE blob SET lost_at = NULL WHERE gen = p_blob.gen;
+		PERFORM record(NULL, 'blob.found', NULL, NULL, jsonb_build_object('gen', p_blob.gen, 'digest',
+			digest_text(p_blob.algorithm, p_blob.digest)));
+	END IF;
+END $$;
+
+-- Clears the lost state of a blob whose chunks are all available again. Its partitions are compared and its object is
+-- checked, because neither was repaired while it was lost. Returns false if it was not lost.
 CREATE OR REPLACE FUNCTION blob_mark_found(its_gen bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	b blob;
 BEGIN
-	UPDATE blob SET lost_at = NULL WHERE gen = its_gen AND lost_at IS NOT NULL RETURNING * INTO b;
+	SELECT * INTO b FROM blob WHERE gen = its_gen AND lost_at IS NOT NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
+	PERFORM objects_make_due(ARRAY[b.object]);
 	PERFORM partitions_due(ARRAY(SELECT part FROM chunk WHERE gen = its_gen), 0, true);
-	PERFORM record(NULL, 'blob.found', NULL, NULL, jsonb_build_object('gen', b.gen, 'digest',
-		digest_text(b.algorithm, b.digest)));
+	PERFORM blob_recovered(b);
 	RETURN true;
 END $$;
 

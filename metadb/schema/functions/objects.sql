@@ -78,10 +78,10 @@ BEGIN
 END $$;
 
 -- Asks keepers to process live objects. A request that arrives during a run causes another run. It does not shorten the
--- delay after a failure.
+-- delay after a failure. A client is waiting, so the request precedes the background work of the last minute.
 CREATE OR REPLACE FUNCTION objects_make_due(p_ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE object o SET due_at = now()
+	UPDATE object o SET due_at = now() - interval '1 minute'
 	FROM (SELECT id FROM object WHERE id = ANY (p_ids) AND dead_at IS NULL
 		AND (due_at IS NULL OR due_at = '-infinity') ORDER BY id FOR NO KEY UPDATE) l
 	WHERE o.id = l.id;

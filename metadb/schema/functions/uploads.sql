@@ -47,8 +47,8 @@ BEGIN
 END $$;
 
 -- Creates the blob from gen `ours`, or finds the existing one, and returns the gen that serves it. If two commits race,
--- one inserts the row. The other locks it, so that it is not collected before the link exists. A lost blob is repaired
--- by giving it our gen.
+-- one inserts the row. The other locks it, so that it is not collected before the link exists. A lost or cold blob gets
+-- our gen. It is locked exclusively at once, because two commits that upgrade their locks would deadlock.
 CREATE OR REPLACE FUNCTION blob_adopt(alg smallint, dig bytea, ours bigint, its_size bigint)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -60,19 +60,20 @@ BEGIN
 		IF FOUND THEN
 			RETURN ours;
 		END IF;
-		SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig FOR KEY SHARE;
-		CONTINUE WHEN NOT FOUND;	-- collected concurrently
-		IF there.lost_at IS NOT NULL THEN
-			SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig
-			FOR UPDATE;
-			CONTINUE WHEN NOT FOUND;
+		SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig AND lost_at IS NULL AND NOT cold
+		FOR KEY SHARE;
+		IF NOT FOUND THEN
+			SELECT * INTO there FROM blob WHERE algorithm = alg AND digest = dig FOR UPDATE;
+			CONTINUE WHEN NOT FOUND;	-- collected concurrently
 		END IF;
-		IF there.lost_at IS NULL THEN
-			UPDATE instance SET dead_at = now() WHERE gen = ours;
+		IF there.lost_at IS NULL AND NOT there.cold THEN
+			UPDATE instance SET dead_at = CASE WHEN there.object IS NULL THEN now()
+				ELSE instance_dead_at(there.object) END WHERE gen = ours;
 			RETURN there.gen;
 		END IF;
-		UPDATE blob SET gen = ours, lost_at = NULL WHERE algorithm = alg AND digest = dig;
-		UPDATE instance SET dead_at = now() WHERE gen = there.gen;
+		-- The pushed bytes replace another registry's file whose digest was never checked.
+		PERFORM blob_give_chunks(there, ours, there.lost_at IS NULL AND EXISTS (SELECT FROM object o
+			WHERE o.id = there.object AND (o.verified_at IS NOT NULL OR NOT starts_with(o.key, '/'))));
 		RETURN ours;
 	END LOOP;
 END $$;

@@ -23,6 +23,7 @@ CREATE TABLE object (
 CREATE INDEX object_due ON object (due_at) WHERE due_at IS NOT NULL AND dead_at IS NULL;
 CREATE INDEX object_dead ON object (dead_at) WHERE dead_at IS NOT NULL AND NOT adopted;
 CREATE INDEX object_hot ON object (used_at) WHERE stored_at IS NOT NULL AND NOT cold AND dead_at IS NULL;
+CREATE INDEX object_cold ON object (used_at) WHERE cold AND due_at IS NULL AND dead_at IS NULL;
 
 -- The parts of object.multipart that the bucket has acknowledged.
 CREATE TABLE object_part (
@@ -38,6 +39,8 @@ CREATE TABLE bucket_state (
 	marker_id uuid NOT NULL DEFAULT gen_random_uuid(),	-- of the marker in the bucket that has the objects
 	marker_url text NOT NULL DEFAULT '',			-- where that marker was created or first read
 	marked_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last started to update it
+	listed_at timestamptz NOT NULL DEFAULT now(),		-- when a keeper last finished listing the objects
+	listed_by bigint,					-- the keeper that is listing them
 	evicts boolean NOT NULL DEFAULT false,			-- keepers run in mode tier or primary
 	figures jsonb,						-- see bucket_count(); NULL: there is no bucket
 	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
