@@ -6,7 +6,8 @@
 #include "proto/outgoing/outgoing.h"
 #include "storage/bucket/bucket.h"
 
-#define XML_BYTES_MAX ((size_t)4 * 1024 * 1024)
+#define SKEW_TOLERANCE_S 60 /* clocks that differ by less are not corrected */
+#define XML_BYTES_MAX	 ((size_t)4 * 1024 * 1024)
 
 /* Where requests go. */
 struct s3_address {

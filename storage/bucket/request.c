@@ -18,7 +18,6 @@
 #define BACKOFF_MAX_MS	 5000
 #define FAIL_FAST_MS	 400 /* the backoff after which a `fail_fast` request gives up */
 #define CONNECT_MS	 5000
-#define SKEW_TOLERANCE_S 60
 #define ERROR_BYTES_MAX	 ((size_t)64 * 1024)
 #define INLINE_BYTES_MAX ((size_t)64 * 1024) /* libcurl sends these with the headers */
 #define PIECE_BYTES	 ((size_t)4 * 1024 * 1024)
@@ -169,7 +168,9 @@ static int await_response(struct bucket *b, struct s3_request *q)
 	if (ok && q->range != NULL)
 		return 0;
 	rc = await_outgoing_body(r, max, &q->text);
-	if (rc == -ECANCELED || (rc < 0 && ok) || (rc == ERR_UNAVAILABLE && r->status == 404))
+	/* The meaning of a 400 or 404 depends on the error code in its body. */
+	if (rc == -ECANCELED || (rc < 0 && ok) ||
+	    (rc == ERR_UNAVAILABLE && (r->status == 400 || r->status == 404)))
 		return fail_transfer(q, rc);
 	if (ok && q->op == S3_GET)
 		return 0;

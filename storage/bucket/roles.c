@@ -27,7 +27,7 @@ struct role_fetch {
 	const char *what;  /* the source, for messages */
 	const char *token; /* that the request presents, or NULL */
 	struct slice body; /* of the last response */
-	int64_t now;	   /* by the source's clock */
+	int64_t now;	   /* the issuer's time of the last response */
 };
 
 static bool source_is(const char *name)
@@ -105,6 +105,16 @@ static int read_token(struct role_fetch *f)
 		       f->source.token_file, why);
 }
 
+/* An agent on this machine shares its clock, and so needs the same correction. */
+static int64_t time_of_response(const struct role_fetch *f, const struct outgoing_response *r)
+{
+	int64_t date = s3_parse_time(outgoing_header(r, "Date")), local = time(NULL);
+
+	if (date == 0)
+		date = local;
+	return llabs(date - local) <= SKEW_TOLERANCE_S ? date + f->bucket->clock_offset : date;
+}
+
 static int await_exchange(struct role_fetch *f, struct outgoing_request *request)
 {
 	const struct settings *s = settings();
@@ -125,7 +135,7 @@ static int await_exchange(struct role_fetch *f, struct outgoing_request *request
 	if (rc < 0)
 		return s3_fail(f->error, rc == -ECANCELED ? rc : ERR_UNAVAILABLE, "%s: %s",
 			       f->what, r->reason);
-	f->now = s3_parse_time(outgoing_header(r, "Date"));
+	f->now = time_of_response(f, r);
 	if (r->status == 200)
 		return 0;
 	document = xml_child(xml_parse(f->arena, f->body), "Error");
@@ -144,8 +154,7 @@ static int accept_keys(struct role_fetch *f, struct s3_keys keys, const char *ex
 		       struct s3_keys *out)
 {
 	int64_t expires = s3_parse_time(expiration);
-	int64_t now = f->now != 0 ? f->now : time(NULL) + f->bucket->clock_offset;
-	int64_t seconds = expires - now - 1; /* both times are rounded down */
+	int64_t seconds = expires - f->now - 1; /* both times are rounded down */
 
 	if (!s3_printable(keys.id, VALUE_MAX) || !s3_printable(keys.secret, VALUE_MAX) ||
 	    (*keys.token != '\0' && !s3_printable(keys.token, VALUE_MAX)) || expires == 0)

@@ -31,10 +31,18 @@ def store(mock):
         contents.clear()
 
 
-@pytest.fixture(params=[WebIdentity, ContainerAgent, InstanceMetadata])
-def source(request, store):
-    with contextlib.closing(request.param(store)) as opened:
-        yield opened
+@pytest.fixture(scope="module")
+def sources(mock):
+    with contextlib.ExitStack() as ends:
+        yield {kind.name: ends.enter_context(contextlib.closing(kind(mock)))
+               for kind in (WebIdentity, ContainerAgent, InstanceMetadata)}
+
+
+@pytest.fixture(params=["web_identity", "container", "instance"])
+def source(request, sources):
+    chosen = sources[request.param]
+    chosen.lifetime, chosen.failure, chosen.issued = 3600, None, []
+    return chosen
 
 
 def test_throttled_requests_are_retried_and_counted(store, connect):
@@ -73,6 +81,11 @@ def test_permanent_failure_is_not_retried(store, connect, status, code, result):
     done = connect().attempt("delete", "blobs/k")
     assert (done.result, done.code, len(store.seen())) == (result, code, 1)
     assert done.reason.startswith(f"DELETE blobs/k: {status}")
+
+
+def test_truncated_404_is_retried(store, connect):
+    store.break_body()
+    assert connect().attempt("get", "blobs/k", max=9).result == "not_found" and len(store.seen()) == 2
 
 
 def test_error_text_of_the_store_is_made_printable(store, connect):
@@ -192,12 +205,12 @@ def test_concurrent_requests_share_one_renewal(store, connect, source):
         source.rotate_token()
 
 
-def test_credentials_are_renewed_at_half_their_lifetime(store, connect, source):
+def test_credentials_are_renewed_without_a_rejection(store, connect, source):
     source.lifetime = 2
-    store.clock_ahead = -600
     s3 = connect(source)
-    wait_for("a renewal", lambda: s3.call("delete", "k") or len(source.issued) > 1)
-    assert store.requests[-1].access_key == source.issued[-1].access_key
+    s3.call("presign", "k")
+    wait_for("a renewal", lambda: s3.call("presign", "k") and len(source.issued) > 1)
+    assert source.issued[-1].access_key in s3.call("presign", "k") and store.requests == []
 
 
 def test_presigned_url_ends_with_its_credentials(store, connect, source):
@@ -211,10 +224,10 @@ def test_presigned_url_ends_with_its_credentials(store, connect, source):
 @pytest.mark.parametrize("status, result", [(500, "unavailable"), (403, "denied")])
 def test_failed_source_is_reported_and_no_other_is_tried(store, connect, source, status, result):
     source.failure = status
-    s3 = connect(source, timeout="300ms", credentials_file=store.credentials_file,
+    s3 = connect(source, timeout="300ms" if status == 500 else "1m", credentials_file=store.credentials_file,
                  env={"AWS_ACCESS_KEY_ID": store.access_key, "AWS_SECRET_ACCESS_KEY": store.secret})
     done = s3.attempt("delete", "k")
-    assert done.result in (result, "unavailable") and f"cannot obtain {source.name} credentials" in done.reason
+    assert done.result == result and f"cannot obtain {source.name} credentials" in done.reason
     assert s3.findings() == {("no_credentials", "list")} and store.requests == []
     source.failure = None
     wait_for("the source is asked again", lambda: s3.attempt("delete", "k").result == "ok")
@@ -230,11 +243,12 @@ def test_old_credentials_are_used_while_the_source_fails(store, connect, source)
     assert "cannot renew" in log and not any(secret in log for secret in (source.token, *source.issued[0][1:3]))
 
 
-def test_role_settings_default_to_the_environment(store, connect):
-    with contextlib.closing(WebIdentity(store)) as sts, contextlib.closing(ContainerAgent(store)) as agent:
-        connect(sts, token_file=None, role=None, env={
-            "AWS_WEB_IDENTITY_TOKEN_FILE": str(sts.token_file), "AWS_ROLE_ARN": sts.role}).call("delete", "k")
-        connect(agent, token_file=None, env={"AWS_CONTAINER_AUTHORIZATION_TOKEN": agent.token}).call("delete", "k")
+def test_role_settings_default_to_the_environment(store, connect, source):
+    s3 = connect(source, token_file=None, role=None, env={
+        "AWS_WEB_IDENTITY_TOKEN_FILE": str(source.token_file), "AWS_ROLE_ARN": WebIdentity.role,
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN": source.token})
+    s3.call("delete", "k")
+    assert store.requests[0].access_key == source.issued[0].access_key
 
 
 def test_only_sts_and_the_store_are_reached_through_a_proxy(store, connect, source):

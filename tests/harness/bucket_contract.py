@@ -99,7 +99,9 @@ def test_probe_names_wrong_credentials(store, connect, tmp_path, wrong):
     keys = {"id": store.access_key, "secret": store.secret}
     keys[wrong] = keys[wrong][:-8] + "0" * 8
     (tmp_path / "keys").write_text(f"AWS_ACCESS_KEY_ID={keys['id']}\nAWS_SECRET_ACCESS_KEY={keys['secret']}\n")
-    findings = connect(credentials_file=tmp_path / "keys").call("probe")
+    s3 = connect(credentials_file=tmp_path / "keys")
+    assert s3.attempt("put", "k", bytes(8 * MIB)).result == "denied"  # real stores respond before they have the body
+    findings = s3.call("probe")
     assert [finding["name"] for finding in findings] == ["wrong_credentials"]
     assert keys["secret"] not in str(findings)
 

@@ -103,13 +103,16 @@ static int await_read(struct call *c)
 				    number_of(c, "offset"), number_of(c, "length"));
 	char *buffer = arena_alloc(c->arena, PIECE_BYTES);
 	FILE *out = fopen(text_of(c, "file"), "we");
-	int64_t rc;
+	int64_t stall_ms = (int64_t)number_of(c, "stall_ms"), rc;
 
 	if (out == NULL)
 		fatal("cannot write %s", text_of(c, "file"));
 	while ((rc = await_bucket_ready(r)) > 0 &&
-	       (rc = await_bucket_read(r, buffer, PIECE_BYTES)) > 0)
+	       (rc = await_bucket_read(r, buffer, PIECE_BYTES)) > 0) {
 		fwrite(buffer, 1, (size_t)rc, out);
+		if (stall_ms > 0 && await_sleep(stall_ms) == 0)
+			stall_ms = 0;
+	}
 	fclose(out);
 	c->error = *bucket_reader_error(r);
 	bucket_reader_end(r);
@@ -252,6 +255,8 @@ static TASK_ENTRY void run_call(void *json)
 	struct call c = {.in = json, .arena = arena_new()};
 	int rc = -EINVAL;
 
+	if (await_sleep((int64_t)number_of(&c, "delay_ms")) < 0)
+		fatal("the call was canceled");
 	c.key = text_of(&c, "key");
 	for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
 		if (strcmp(ops[i].name, text_of(&c, "op")) == 0)
