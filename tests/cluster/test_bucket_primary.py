@@ -5,7 +5,7 @@ import hashlib
 
 import pytest
 
-from harness.bucket import configure, count_blobs, object_key, wait_until_stored, wipe_disks
+from harness.bucket import count_blobs, object_key, wait_until_stored, wipe_disks
 from harness.registry import digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
@@ -319,16 +319,15 @@ def test_upload_whose_chunks_are_gone_ends_with_404(cluster, store, user):
 
 
 def test_read_only_bucket_leaves_pushes_to_the_disks(cluster, store, user):
-    """It also finishes an upload that was sealed before the change."""
+    """It also finishes an upload that was sealed before the change. The keeper, which may write, copies both."""
     sealed, data, push = random_bytes(1000), random_bytes(1000), Push(user)
     with store.refuse(403, "AccessDenied", op="put", key="blobs/"):
         assert_unavailable(push.close(digest_of(sealed), sealed))
-    configure(cluster, {"bucket.read_only": "true"})
-    store.requests.clear()
-    ok(push.close(digest_of(sealed + data), data), 416)
-    ok(push.close(digest_of(sealed)), 201)
-    user.registry().push_blob(push.name, data)
-    assert not writes(store)
-    configure(cluster, {"bucket.read_only": None})
+    cluster.restart("gateway-2", flags=["--bucket.read_only=true"])
+    wait_for("the gateway is ready", lambda: cluster.is_ready("gateway-2"))
+    ok(push.close(digest_of(sealed + data), data, gateway=2), 416)
+    ok(push.close(digest_of(sealed), sealed, gateway=2), 201)
+    user.registry(2).push_blob(push.name, data)
+    assert not any(count for series, count in cluster.metrics("gateway-2").items() if "bucket_requests" in series)
     wait_until_stored(cluster, digest_of(sealed), digest_of(data))
     assert_stored(cluster, store, sealed)
