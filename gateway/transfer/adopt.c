@@ -1,7 +1,6 @@
 /* Maps a blob to its key in the storage layout of distribution, and adopts that object. */
 #include "gateway/transfer/adopt.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "gateway/request/worker.h"
@@ -81,13 +80,6 @@ static const char *distribution_key(struct arena *a, const char *root, const str
 			    absolute_directory(a, root), hex, hex);
 }
 
-static int bucket_failure(struct arena *a, int rc, const struct bucket_error *error,
-			  const char **reason)
-{
-	*reason = arena_strdup(a, error->reason);
-	return rc == -ECANCELED ? rc : ERR_UNAVAILABLE;
-}
-
 int await_adopt_check(struct worker *w, struct arena *a, const char *root,
 		      const struct adopted_blob *blob, const char **reason)
 {
@@ -106,7 +98,7 @@ int await_adopt_check(struct worker *w, struct arena *a, const char *root,
 	if (rc == ERR_NOT_FOUND) {
 		*reason = arena_printf(a, "the bucket has no object %s", key + 1);
 	} else if (rc < 0) {
-		rc = bucket_failure(a, rc, &error, reason);
+		*reason = arena_strdup(a, error.reason);
 	} else if (object.size != (uint64_t)blob->size) {
 		*reason = arena_printf(a, "the object has %llu bytes, not %lld",
 				       (unsigned long long)object.size, (long long)blob->size);
@@ -118,12 +110,13 @@ int await_adopt_check(struct worker *w, struct arena *a, const char *root,
 int await_adopt(struct worker *w, struct arena *a, const char *root,
 		const struct adopted_blob *blob, const char **reason)
 {
-	struct transfer transfer = {.loop = w->loop, .db = w->metadb, .bucket = w->bucket};
 	struct bucket_error error;
-	int rc = await_marker_check(&transfer, &error);
+	int rc = await_marker_check(w->transfer, &error);
 
-	if (rc < 0)
-		return bucket_failure(a, rc, &error, reason);
+	if (rc < 0) {
+		*reason = arena_strdup(a, error.reason);
+		return rc;
+	}
 	rc = await_adopt_check(w, a, root, blob, reason);
 	if (rc < 0)
 		return rc;

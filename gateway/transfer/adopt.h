@@ -17,7 +17,8 @@ const char *adopt_check_root(const char *root);
  *
  *   ERR_NOT_FOUND     There is no such object.
  *   ERR_CONFLICT      It has another size, or distribution never stores such a blob there.
- *   ERR_UNAVAILABLE   The bucket failed, or rejected the request.
+ *
+ * Other errors are those of the bucket.
  */
 int await_adopt_check(struct worker *w, struct arena *a, const char *root,
 		      const struct adopted_blob *blob, const char **reason) MUST_CHECK;

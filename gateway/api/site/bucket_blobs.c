@@ -58,7 +58,7 @@ int api_bucket_blob_adopt(struct request *rq)
 			rq, RESOURCE, "digest",
 			"names a blob that is lost, is being copied or deleted, or "
 			"has another size in this registry; push it instead");
-	if (rc == ERR_DENIED)
+	if (rc == ERR_DENIED && reason == NULL)
 		return reply_api_error(rq, 403, "The storage quota is exhausted.");
 	if (rc == ERR_CONFLICT && reason != NULL)
 		return api_json_wrong(rq, RESOURCE, "digest", "cannot be adopted: %s", reason);
