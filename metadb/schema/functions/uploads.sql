@@ -74,6 +74,7 @@ BEGIN
 		-- The pushed bytes replace another registry's file whose digest was never checked.
 		PERFORM blob_give_chunks(there, ours, there.lost_at IS NULL AND EXISTS (SELECT FROM object o
 			WHERE o.id = there.object AND (o.verified_at IS NOT NULL OR NOT starts_with(o.key, '/'))));
+		UPDATE blob SET size = its_size WHERE gen = ours AND size <> its_size;	-- that file's was wrong
 		RETURN ours;
 	END LOOP;
 END $$;
