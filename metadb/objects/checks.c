@@ -2,6 +2,7 @@
 #include "metadb/objects/checks.h"
 
 #include "metadb/core/query.h"
+#include "proto/settings/settings.h"
 
 #define DETACH_BATCH 1000
 #define SELECT_OBJECT                                             \
@@ -10,8 +11,9 @@
 
 static void read_progress(void *out, struct pg_rows *r, int row)
 {
-	*(struct blob_progress *)out = (struct blob_progress){
-		pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2), pg_int(r, row, 3)};
+	*(struct blob_progress *)out =
+		(struct blob_progress){pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2),
+				       pg_int(r, row, 3), pg_int(r, row, 4), pg_int(r, row, 5)};
 }
 
 int await_blob_progress(struct metadb *db, struct blob_progress *p)
@@ -23,9 +25,14 @@ int await_blob_progress(struct metadb *db, struct blob_progress *p)
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND o.stored_at IS NULL AND "
 			"($1 IS NULL OR b.created_at <= to_timestamp($1 / 1000000.0))), "
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND b.cold), "
-			"count(b.lost_at) "
+			"count(b.lost_at), "
+			"(SELECT count(*) FROM node WHERE retired_at IS NULL "
+			"AND state IN (1, 2) AND (incarnation <> compared_incarnation "
+			"OR seen_at < now() - $2 * interval '1 millisecond')), "
+			"(SELECT count(DISTINCT part) FROM partition_owes "
+			"WHERE $1 IS NULL OR since <= to_timestamp($1 / 1000000.0)) "
 			"FROM blob b LEFT JOIN object o ON o.id = b.object WHERE b.size > 0",
-			db_id(p->since_us)),
+			db_id(p->since_us), settings()->keeper_heartbeat_timeout),
 		read_progress, p);
 
 	arena_free(a);

@@ -6,10 +6,12 @@
 
 struct blob_progress {
 	int64_t since_us; /* 0 at first; the first call sets it to the database's time */
-	int64_t waiting;  /* blobs that were created before that time and have no stored object
-			   */
+	int64_t waiting;  /* blobs of before that time that have no stored object */
 	int64_t cold;
 	int64_t lost; /* these count as neither waiting nor cold */
+	/* A blob on a replaced disk counts as hot until its partitions have been compared. */
+	int64_t unverified_nodes;      /* unreachable, or not compared since their start */
+	int64_t unverified_partitions; /* queued for comparison before that time */
 };
 
 /* Reads all rows of `blob`. */

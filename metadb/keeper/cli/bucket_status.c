@@ -13,7 +13,10 @@
 #define DEFAULT_TIMEOUT_MS 3600000
 #define POLL_MS		   200
 #define PROGRESS_MS	   5000
+#define GRACE_MS	   5000
 #define DETACH_STALL_MS	   10000
+#define UNVERIFIED \
+	"storage daemons are unreachable, or the keeper is still verifying their data"
 
 static const char *text_of(const json_t *status, const char *name)
 {
@@ -99,11 +102,40 @@ static const char *find_problem(struct arena *a, const json_t *status)
 	return NULL;
 }
 
+static bool has_own_settings(const json_t *status)
+{
+	return text_of(status, "updated_at") != NULL &&
+	       strcmp(text_of(status, "url"), settings()->bucket_url) == 0 &&
+	       strcmp(text_of(status, "mode"), settings()->bucket_mode) == 0;
+}
+
+/* If the status has other settings than ours, this waits briefly for the next one: a keeper
+ * may just have been restarted. *out belongs to the command's arena. */
+static int await_current_status(struct bucket_command *c, json_t **out)
+{
+	int64_t deadline = clock_now_ms() + GRACE_MS;
+	const json_t *first = NULL;
+	int rc;
+
+	while ((rc = await_bucket_status(c->db, out)) == 0) {
+		const json_t *time =
+			json_object_get(arena_own_json(c->arena, *out), "updated_at");
+
+		first = first != NULL ? first : time;
+		if (has_own_settings(*out) || !json_equal(first, time) ||
+		    clock_now_ms() > deadline)
+			return 0;
+		if ((rc = await_sleep(POLL_MS)) < 0)
+			break;
+	}
+	return rc;
+}
+
 int await_show_status(struct bucket_command *c)
 {
 	const char *problem;
 	json_t *status;
-	int rc = await_bucket_status(c->db, &status);
+	int rc = await_current_status(c, &status);
 
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? bucket_command_unconfigured(c) : rc;
@@ -111,9 +143,15 @@ int await_show_status(struct bucket_command *c)
 	json_object_set_new(status, "problem", json_pack("s?", problem));
 	if (!c->options->json)
 		print_status(c->arena, status);
-	bucket_command_print(c, status, problem != NULL ? "problem: %s\n" : "%s",
+	bucket_command_print(c, json_incref(status), problem != NULL ? "problem: %s\n" : "%s",
 			     problem != NULL ? problem : "");
 	return problem != NULL;
+}
+
+static bool disks_unverified(const struct blob_progress *p)
+{
+	return bucket_mode() == BUCKET_DRAIN &&
+	       p->unverified_nodes + p->unverified_partitions > 0;
 }
 
 static void await_print_progress(struct bucket_command *c, const struct blob_progress *p)
@@ -124,6 +162,8 @@ static void await_print_progress(struct bucket_command *c, const struct blob_pro
 
 	if (await_bucket_status(c->db, &status) == 0)
 		error = text_of(arena_own_json(a, status), "error");
+	if (error == NULL && disks_unverified(p))
+		error = UNVERIFIED;
 	fprintf(stderr,
 		"layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64 "%s%s\n",
 		p->waiting, p->cold, error != NULL ? "; " : "",
@@ -146,8 +186,10 @@ static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t
 		now = clock_now_ms();
 		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting;
 		p->cold = mode == BUCKET_DRAIN || mode == BUCKET_COPY ? p->cold : 0;
-		if (p->waiting + p->cold == 0 || now - begin >= timeout_ms ||
-		    (p->waiting > 0 && !bucket_writable()))
+		if (mode == BUCKET_DRAIN && p->unverified_nodes > 0)
+			p->since_us = 0; /* their partitions have not been queued yet */
+		if ((p->waiting + p->cold == 0 && !disks_unverified(p)) ||
+		    now - begin >= timeout_ms || (p->waiting > 0 && !bucket_writable()))
 			return 0;
 		if (!c->options->json && now - printed >= PROGRESS_MS) {
 			await_print_progress(c, p);
@@ -177,6 +219,8 @@ int await_layers_moved(struct bucket_command *c)
 	else if (p.waiting + p.cold > 0)
 		problem =
 			"timed out; `bucket status` shows errors, and --timeout sets the limit";
+	else if (disks_unverified(&p))
+		problem = "timed out: " UNVERIFIED;
 	else if (p.lost > 0)
 		problem = "some layers are lost; push their images again, or delete them";
 	bucket_command_print(c,
@@ -194,18 +238,23 @@ static int await_check_drained(struct bucket_command *c)
 {
 	struct blob_progress p = {0};
 	json_t *status;
-	int rc = await_bucket_status(c->db, &status);
+	int rc = await_current_status(c, &status);
 
 	if (rc < 0)
 		return rc;
-	arena_own_json(c->arena, status);
 	if (bucket_mode() != BUCKET_DRAIN || strcmp(text_of(status, "mode"), "drain") != 0)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
 			"first set bucket.mode to drain for all gateways and "
 			"keepers, and run `bucket wait`");
-	if ((rc = await_blob_progress(c->db, &p)) < 0 || p.cold == 0)
+	rc = await_blob_progress(c->db, &p);
+	if (rc == 0 && p.cold == 0 && disks_unverified(&p)) /* routine comparisons end soon */
+		rc = await_poll(c, &p, GRACE_MS);
+	if (rc < 0 || (p.cold == 0 && !disks_unverified(&p)))
 		return rc;
+	if (p.cold == 0)
+		return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
+					   UNVERIFIED "; run `bucket wait` first");
 	return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
 				   "layers that are only in the bucket: %" PRId64
 				   "; run `bucket wait` first",
