@@ -139,6 +139,7 @@ def test_parts_have_a_fixed_size_and_head_decides_after_a_lost_response(cluster,
     assert store.uploads() == [] and cluster.query("SELECT FROM object_part") == []
 
 
+@pytest.mark.slow
 def test_complete_that_returns_200_with_an_error_is_repeated_without_the_parts(cluster, store, blobs):
     data = os.urandom(PART + 100)
     with store.refuse(200, "InternalError", op="complete"):
@@ -164,6 +165,7 @@ def test_multipart_upload_starts_over_if_dropped_and_is_aborted_if_its_blob_is_d
     assert store.uploads() == [] and cluster.query("SELECT FROM object_part") == []
 
 
+@pytest.mark.slow
 def test_lagging_listings_and_hidden_objects_lose_nothing(cluster, store, blobs):
     store.empty_listings, store.hide_for = True, 3
     data = os.urandom(2000)
@@ -175,6 +177,7 @@ def test_lagging_listings_and_hidden_objects_lose_nothing(cluster, store, blobs)
     assert_served(blobs.registry, blobs.name, data)
 
 
+@pytest.mark.slow
 def test_keeper_catches_up_after_an_outage(cluster, store, blobs):
     with store.stopped():
         digests = [blobs.push(os.urandom(100)) for _ in range(10)]
@@ -182,6 +185,23 @@ def test_keeper_catches_up_after_an_outage(cluster, store, blobs):
         assert cluster.metrics("metadb")["packhouse_keeper_bucket_reachable"] == 0
         assert figures(cluster)["waiting_blobs"] == 10
     wait_until_stored(cluster, *digests)
+
+
+def test_counting_in_steps_gives_the_same_figures(cluster, store, blobs):
+    def count(counted, rows):
+        return cluster.query("SELECT bucket_count(%s::jsonb, %s)", counted and json.dumps(counted), rows)[0][0]
+
+    for _ in range(3):
+        blobs.push(os.urandom(100))
+    wait_until_stored(cluster)
+    with store.refuse(403, "AccessDenied", op="put", key="blobs/"):
+        blobs.push(os.urandom(70))
+        whole = wait_for("no copy has failed", lambda: "object_error" in (found := count(None, 1000)) and found)
+        steps = [count(None, 2)]
+        while "after" in steps[-1]:
+            steps.append(count(steps[-1], 2))
+    assert len(steps) > 2 and whole["waiting_bytes"] == 70
+    assert {**steps[-1], "oldest_waiting_seconds": 0} == {**whole, "oldest_waiting_seconds": 0}
 
 
 def test_deletion_waits_for_the_delay_and_spares_a_new_push(cluster, store, blobs):
@@ -236,6 +256,7 @@ def test_object_dies_with_a_canceled_expired_or_duplicate_upload(cluster, blobs)
     blobs.wait_until_deleted(duplicate)
 
 
+@pytest.mark.slow
 def test_adopted_object_and_read_only_registry_prevent_deletion(cluster, store, blobs):
     adopted, own = os.urandom(100), os.urandom(100)
     keys = blobs.stored(adopted), blobs.stored(own)

@@ -41,7 +41,8 @@ CREATE TABLE bucket_state (
 	evicts boolean NOT NULL DEFAULT false,			-- keepers run in mode tier or primary
 	figures jsonb,						-- see bucket_count(); NULL: there is no bucket
 	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
-	recount_at timestamptz NOT NULL DEFAULT '-infinity'	-- until then, keepers reuse the counts
+	recount_at timestamptz NOT NULL DEFAULT '-infinity',	-- until then, keepers reuse the counts
+	counting jsonb						-- the unfinished result of bucket_count()
 ) WITH (fillfactor = 50);
 INSERT INTO bucket_state DEFAULT VALUES;
 
