@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from harness.bucket import (bucket_status, configure, count_blobs, object_key, wait_until_cold, wait_until_hot,
+from harness.bucket import (bucket_status, count_blobs, object_key, wait_until_cold, wait_until_hot,
                             wait_until_stored, wipe_disks)
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
@@ -59,9 +59,6 @@ class Site:
     def requests(self, data):
         return [request.op for request in self.store.seen(key=self.key(data))]
 
-    def metric(self, name):
-        return self.cluster.metrics("metadb")[f"packhouse_keeper_{name}_total"]
-
     def count(self, table):
         return self.cluster.query(f"SELECT count(*) FROM {table}")[0][0]
 
@@ -101,4 +98,203 @@ def test_first_eviction_reads_the_object_back_and_a_pull_warms_the_blob(site):
     assert site.requests(data) == ["put", "get", "get", "get"]
     site.evict(data)
     assert site.requests(data)[4:] == ["head"]
+    site.assert_consistent()
+
+
+def test_concurrent_pushes_warm_a_cold_blob_and_keep_its_object(site):
+    data = site.push_cold()
+    key = site.key(data)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda n: site.user.registry().push_blob(f"{site.name}-{n}", data), range(8)))
+    assert site.has(data, "NOT b.cold AND NOT o.cold") and site.key(data) == key
+    site.pull(data)
+    assert site.requests(data) == ["put", "get"]
+    wait_for("the duplicates are not purged", lambda: site.count("instance WHERE dead_at IS NOT NULL") == 0)
+    assert "deadlock" not in site.cluster.log("postgres")
+
+
+def test_chunks_wait_for_the_deletion_delay_if_a_backup_might_not_know_the_object(site):
+    """In `primary`, a push can give a blob that waits for its copy an object that is named after another upload."""
+    data, digest = site.push(), "decode(substr(%s, 8), 'hex')"
+    site.wait(data, "o.claimed_by IS NULL")
+    gen, = site.cluster.query(f"WITH renamed AS (UPDATE object SET id = -id WHERE digest = {digest} RETURNING id)"
+                              " UPDATE blob SET object = id FROM renamed WHERE gen = -id RETURNING gen",
+                              digest_of(data))[0]
+    site.evict(data)
+    assert site.count(f"instance WHERE gen = {gen} AND dead_at > now() - interval '1 day'") == 1
+    site.cluster.query("UPDATE instance SET dead_at = 'epoch' WHERE gen = %s", gen)
+
+
+def test_object_that_the_store_changed_is_written_again_before_eviction(site):
+    site.store.flip_bit()
+    data = site.push()
+    assert site.store.read(site.key(data)) != data
+    site.evict(data)
+    assert site.requests(data) == ["put", "get", "put", "get"]
+    assert site.store.read(site.key(data)) == data
+
+
+@contextlib.contextmanager
+def read_only(site):
+    site.cluster.query("UPDATE registry_mode SET read_only = true")
+    try:
+        yield
+    finally:
+        site.cluster.query("UPDATE registry_mode SET read_only = false")
+
+
+def test_pull_or_read_only_mode_during_the_read_back_prevents_the_eviction(site):
+    pulled, other = site.push(), site.push()
+    with site.store.hold_response(op="get", key=site.key(pulled)) as held:
+        site.age(pulled)
+        held.wait()
+        site.pull(pulled)
+        site.wait(pulled, "o.used_at > now() - interval '1 day'")
+    site.wait(pulled, "o.verified_at IS NOT NULL AND o.due_at IS NULL")
+    assert site.has(pulled, "NOT b.cold")
+
+    with site.store.hold_response(op="get", key=site.key(other)) as held:
+        site.age(other)
+        held.wait()
+        with read_only(site):
+            held.release()
+            site.wait(other, "o.verified_at IS NOT NULL")
+            assert site.has(other, "NOT b.cold")
+    wait_until_cold(site.cluster, digest_of(other))
+
+
+def test_eviction_waits_for_processes_of_an_older_release(site):
+    data = site.push()
+    site.cluster.query("INSERT INTO secret_process (instance, name, seen_at) VALUES (0, 'old', 'infinity')")
+    site.age(data)
+    wait_for("no warning", lambda: "eviction is suspended" in site.cluster.log("metadb"))
+    assert site.has(data, "NOT b.cold AND o.due_at IS NULL")
+    site.cluster.query("DELETE FROM secret_process WHERE instance = 0")
+    wait_until_cold(site.cluster, digest_of(data))
+
+
+def test_least_recently_used_blobs_are_evicted_above_the_cache_size(site):
+    large = site.push(11 * MIB)
+    blobs = [site.push(9 * MIB) for _ in range(5)]
+    wait_until_cold(site.cluster, digest_of(large), digest_of(blobs[0]))
+    wait_for("the cache is too large", lambda: bucket_status(site.cluster)["hot_bytes"] <= 40 * MIB)
+    assert [site.has(data, "b.cold") for data in blobs] == [True, False, False, False, False]
+
+    site.pull(blobs[0])
+    wait_until_hot(site.cluster, digest_of(blobs[0]))
+    wait_until_cold(site.cluster, digest_of(blobs[1]))
+    site.pull(large)  # more than a quarter of the cache
+    wait_for("the object is not checked", lambda: "head" in site.requests(large))
+    assert site.has(large, "b.cold")
+    for data in blobs:
+        site.age(data)
+    wait_until_cold(site.cluster, *map(digest_of, blobs))
+
+
+def test_keeper_that_dies_while_warming_leaves_nothing_behind(site):
+    data = site.push_cold(5 * MIB)
+    with site.store.hold_body(key=site.key(data)) as held:
+        site.update_object(data, "used_at = now(), due_at = now()")
+        held.wait()
+        assert site.count("upload WHERE package_id = 0") == 1
+        site.assert_consistent()
+        site.cluster.restart("metadb")
+    wait_until_hot(site.cluster, digest_of(data))
+    wait_for("the upload remains", lambda: site.count("upload") == 0)
+    site.pull(data)
+
+
+def test_missing_and_corrupt_objects(site):
+    """One test, because each decision takes ten seconds."""
+    hot, cold, restored, corrupt, intact = blobs = [site.push() for _ in range(5)]
+    for data in blobs[1:]:
+        site.age(data)
+    wait_until_cold(site.cluster, *map(digest_of, blobs[1:]))
+    keys = [site.key(data) for data in blobs]
+    for key in keys[:3]:
+        site.store.delete(key)
+    site.store.corrupt(site.key(corrupt))
+    assert site.registry.blob(site.name, digest_of(corrupt)).status_code == 503
+    site.wait(corrupt, "o.verified_at IS NULL")
+
+    site.store.hide_for = 3
+    hidden = site.push()
+    site.store.hide_for = 0
+    site.age(hidden)
+    site.store.page_size = 2
+    site.list_now()
+
+    for data in (cold, restored, corrupt):
+        site.wait(data, "b.lost_at IS NOT NULL")
+        assert site.registry.blob(site.name, digest_of(data)).status_code == 503
+        assert not site.registry.has_blob(site.name, digest_of(data))
+    wait_for("the object is not written again", lambda: keys[0] in site.store.list("blobs/"))
+    wait_until_cold(site.cluster, digest_of(hidden))
+    assert site.requests(hidden).count("put") == 1 and site.requests(intact) == ["put", "get"]
+    assert site.store.read(keys[0]) == hot
+    assert site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 3
+
+    assert site.has(restored, "o.due_at > now() + interval '50 minutes'")
+    site.store.write(keys[2], restored)
+    site.update_object(restored, "due_at = now()")
+    site.wait(restored, "b.lost_at IS NULL")
+    for data in (cold, corrupt):
+        site.registry.push_blob(site.name, data)
+        wait_until_stored(site.cluster, digest_of(data))
+        assert site.key(data) not in keys and site.store.read(site.key(data)) == data
+    for data in blobs:
+        site.pull(data)
+    site.assert_consistent()
+
+
+def test_blobs_become_cold_when_all_disks_are_lost(site):
+    cluster = site.cluster
+    blobs = [site.push(size) for size in (1000, 5 * MIB, 1000)]
+    upload = ok(site.registry.call("PATCH", site.registry.start_upload(site.name), data=b"x" * 100), 202)
+    site.store.refuse(403, "AccessDenied", op="put", key="blobs/")
+    site.registry.push_blob(site.name, waiting := random_bytes(1000))
+
+    # A database that was restored from a dump does not know the objects that were written after it.
+    cluster.kill("metadb")
+    key = site.key(blobs[2])
+    cluster.query("WITH gone AS (DELETE FROM object WHERE key = %s RETURNING id)"
+                  " UPDATE blob SET object = NULL FROM gone WHERE object = gone.id", key)
+    wipe_disks(cluster)
+    cluster.up()
+
+    wait_until_cold(cluster, *map(digest_of, blobs))
+    assert site.key(blobs[2]) == key
+    site.wait(waiting, "b.lost_at IS NOT NULL AND NOT b.cold")
+    assert site.count("blob WHERE lost_at IS NOT NULL") == 1
+    wait_for("the upload remains", lambda: site.count("upload") == 0)
+    ok(site.registry.finish_upload(upload.headers["Location"], b"", digest_of(b"x" * 100)), 404)
+
+    site.store.heal()
+    site.store.write(site.key(waiting), waiting)  # a keeper retries lost blobs at its start, and then hourly
+    cluster.restart("metadb")
+    site.wait(waiting, "b.lost_at IS NULL AND b.cold")
+    for data in (*blobs, waiting, site.push()):
+        site.pull(data)
+    site.assert_consistent()
+    cluster.query("UPDATE node SET seen_at = now() - interval '2 minutes' WHERE leaves")
+    wait_for("the old node remains", lambda: site.count("node WHERE retired_at IS NULL") == 1)
+
+
+def test_full_disks_cause_evictions_and_suspend_draining(site):
+    """The last test, because it changes the settings."""
+    cluster = site.cluster
+    original = cluster.query("SELECT pg_get_functiondef('disks_fullest'::regproc)")[0][0]
+    with contextlib.closing(cluster.database(superuser=True, name="packhouse")) as connection:
+        execute = connection.cursor().execute
+        execute(original.split("AS $function$")[0] + "AS 'SELECT 95'")
+        old, recent = site.push(MIB), site.push()
+        site.update_object(old, "used_at = now() - interval '1 day'")
+        cluster.restart("metadb", flags=["--bucket.cache_size=0"])
+        wait_until_cold(cluster, digest_of(old))
+        assert site.has(recent, "NOT b.cold")
+
+        cluster.restart("metadb", flags=["--bucket.mode=drain"])
+        wait_for("no error", lambda: "95% full" in (bucket_status(cluster)["error"] or ""))
+        execute(original)
+    wait_until_hot(cluster)
     site.assert_consistent()

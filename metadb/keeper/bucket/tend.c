@@ -18,9 +18,11 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define SMALL_BYTES   (1 << 20) /* gateways hash such blobs, and never redirect them */
-#define FULL_PERCENT  90	/* the remaining space is for pushes */
-#define RECENT_US     (INT64_C(2) * 3600 * 1000000) /* used_at may be an hour older than a pull */
+/* Gateways hash blobs up to this size, and never redirect them. */
+#define SMALL_BYTES (1 << 20)
+/* used_at may be an hour older than the last pull. */
+#define RECENT_US     (INT64_C(2) * 3600 * 1000000)
+#define FULL_PERCENT  90 /* the remaining space is for pushes */
 #define LOST_RETRY_MS 3600000
 #define STARTING_MS   500
 #define PAUSE_MAX_MS  300000
@@ -132,10 +134,9 @@ static int await_damage(struct keeper_bucket *b, const struct due_object *o,
 	if (o->cold) {
 		out->again_ms = LOST_RETRY_MS;
 		metric_inc(M_KEEPER_LOST);
-		log_error(
-			"the object of a cold blob is damaged; the blob is lost until it is pushed "
-			"again or the object is restored",
-			"problem=%s digest=%s key=%s", problem, digest, o->key);
+		log_error("the object of a cold blob is damaged; the blob is lost until it "
+			  "is pushed again or the object is restored",
+			  "problem=%s digest=%s key=%s", problem, digest, o->key);
 	} else {
 		log_warn("the object of a hot blob is damaged and will be written again",
 			 "problem=%s digest=%s key=%s", problem, digest, o->key);

@@ -160,7 +160,7 @@ BEGIN
 		PERFORM objects_end(objects);
 	END IF;
 	UPDATE instance SET dead_at = CASE WHEN objects[array_position(gens, gen)] IS NULL THEN now()
-		ELSE instance_dead_at(objects[array_position(gens, gen)]) END
+		ELSE instance_dead_at(gen, objects[array_position(gens, gen)]) END
 	WHERE gen = ANY (gens);
 	gone := coalesce(cardinality(gens), 0);
 	DELETE FROM blob_review q USING (

@@ -18,10 +18,14 @@ BEGIN
 END $$;
 
 -- The time of death for an instance whose bytes p_object also holds. If the disks are a cache, the object alone keeps
--- them during the deletion delay.
-CREATE OR REPLACE FUNCTION instance_dead_at(p_object bigint) RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
+-- them during the deletion delay. That requires that every backup in which the blob has p_gen can find the object: it
+-- is named after that gen, or is older. p_gen is NULL for the instance of a duplicate, which no blob ever had.
+CREATE OR REPLACE FUNCTION instance_dead_at(p_gen bigint, p_object bigint) RETURNS timestamptz
+LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE WHEN (SELECT stored_at FROM object WHERE id = p_object) IS NOT NULL
+	RETURN CASE WHEN (SELECT o.stored_at IS NOT NULL AND (p_gen IS NULL OR o.id = p_gen
+			OR o.stored_at <= (SELECT i.created_at FROM instance i WHERE i.gen = p_gen))
+		FROM object o WHERE o.id = p_object)
 		AND (SELECT evicts FROM bucket_state) THEN to_timestamp(0) ELSE now() END;
 END $$;
 
@@ -33,7 +37,7 @@ BEGIN
 	INSERT INTO instance DEFAULT VALUES RETURNING gen INTO empty_gen;
 	UPDATE blob SET gen = empty_gen, cold = true, object = p_blob.object WHERE gen = p_blob.gen;
 	UPDATE object SET cold = true WHERE id = p_blob.object;
-	UPDATE instance SET dead_at = instance_dead_at(p_blob.object) WHERE gen = p_blob.gen;
+	UPDATE instance SET dead_at = instance_dead_at(gen, p_blob.object) WHERE gen = p_blob.gen;
 END $$;
 
 -- Gives a locked blob that is cold or lost the chunks of p_gen. With p_keep_object false, its object dies and a keeper

@@ -68,7 +68,7 @@ BEGIN
 		END IF;
 		IF there.lost_at IS NULL AND NOT there.cold THEN
 			UPDATE instance SET dead_at = CASE WHEN there.object IS NULL THEN now()
-				ELSE instance_dead_at(there.object) END WHERE gen = ours;
+				ELSE instance_dead_at(NULL, there.object) END WHERE gen = ours;
 			RETURN there.gen;
 		END IF;
 		-- The pushed bytes replace another registry's file whose digest was never checked.
