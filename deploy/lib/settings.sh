@@ -96,6 +96,7 @@ judge_settings() {
 	for key in "${!setting[@]}"; do
 		case $key in # every user can read arguments, so passwords go to standard input
 		database.url) ;;
+		bucket.url) ! uses_bucket || flags+=("--$key=${setting[$key]}") ;; # which requires the credentials
 		gateway.outgoing_proxy) secrets+=$'\n'"$key = ${setting[$key]}" ;;
 		*) flags+=("--$key=${setting[$key]}") ;;
 		esac
