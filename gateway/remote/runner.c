@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/async/parallel.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 
 #define RUNS_MAX	 8

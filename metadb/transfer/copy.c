@@ -7,7 +7,7 @@
 #include "metadb/core/query.h"
 #include "metadb/objects/objects.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/parallel.h"
+#include "proto/async/task.h"
 #include "proto/settings/settings.h"
 #include "storage/client/reader.h"
 

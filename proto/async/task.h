@@ -90,6 +90,17 @@ int await_turn(void) MUST_CHECK;
  */
 void task_cancel(struct task *t);
 
+#define PARALLEL_MAX 16
+
+/*
+ * Calls await_item() for each i below `count`, in up to `width` tasks, with a new arena each
+ * time. No call starts after one has failed. Returns the first error once all calls have
+ * returned. Canceling the calling task cancels them. The tasks inherit task_caller().
+ */
+int await_parallel(struct loop *l, const char *name, size_t width, size_t count,
+		   int (*await_item)(void *arg, struct arena *a, size_t i),
+		   void *arg) MUST_CHECK;
+
 /* Number of live tasks, and their limit (default 16,000: each has two mappings, and
  * vm.max_map_count limits those). */
 size_t task_count(void);

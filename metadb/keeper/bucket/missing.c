@@ -5,7 +5,7 @@
 #include "metadb/keeper/bucket/tiering.h"
 #include "metadb/objects/tiering.h"
 #include "metadb/transfer/marker.h"
-#include "proto/async/parallel.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 

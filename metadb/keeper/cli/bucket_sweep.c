@@ -12,7 +12,7 @@
 #include "metadb/core/modes.h"
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
-#include "proto/async/parallel.h"
+#include "proto/async/task.h"
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 

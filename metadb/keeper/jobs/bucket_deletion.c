@@ -4,7 +4,7 @@
 #include "metadb/core/modes.h"
 #include "metadb/keeper/jobs/bucket_marker.h"
 #include "proto/async/failpoint.h"
-#include "proto/async/parallel.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
