@@ -1,8 +1,8 @@
 -- The identity of the bucket, and its figures.
 
--- Returns the identity that a marker must have. The marker's ID distinguishes a bucket that the cluster used earlier, in
--- which every object would appear to be lost. It changes only while there are no objects: to that of a marker of this
--- cluster that was found at p_url, or with p_create to a new one. Callers that race for one URL receive the same ID.
+-- Returns the identity that a marker must have. The marker's ID distinguishes a bucket that the cluster used earlier,
+-- in which every object would appear to be lost. It changes only while there are no objects: to that of a marker of
+-- this cluster found at p_url, or with p_create to a new one. Callers that race for one URL receive the same ID.
 CREATE OR REPLACE FUNCTION bucket_identity(p_url text, p_cluster uuid, p_marker_id uuid, p_create boolean,
 	OUT cluster text, OUT marker_id text, OUT url text, OUT has_objects boolean)
 LANGUAGE plpgsql AS $$
