@@ -1,4 +1,4 @@
-/* Reads a blob's object from the bucket into payload buffers. Only blob_read.c uses it. */
+/* Reads a blob's object from the bucket into payload buffers. */
 #pragma once
 
 #include "gateway/request/worker.h"

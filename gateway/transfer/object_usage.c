@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "gateway/transfer/object_read.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
@@ -41,8 +42,11 @@ static void TASK_ENTRY report_main(void *arg)
 {
 	struct object_usage *u = arg;
 	size_t count = u->count;
-	int rc = await_objects_report(u->db, u->pending, count, u->precision_ms,
-				      bucket_redirect() != BUCKET_REDIRECT_ALL);
+	/* A blob that is always redirected gains nothing from the disks. */
+	int64_t warm_max = bucket_redirect() == BUCKET_REDIRECT_ALL
+				   ? (int64_t)OBJECT_VERIFIED_MAX
+				   : INT64_MAX;
+	int rc = await_objects_report(u->db, u->pending, count, u->precision_ms, warm_max);
 
 	if (rc < 0 && rc != -ECANCELED && !u->failing)
 		log_warn("cannot record the use of objects in the database", "err=\"%s\"",

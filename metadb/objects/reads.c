@@ -21,7 +21,7 @@ int await_blob_object(struct metadb *db, struct arena *a, const struct digest *d
 }
 
 int await_objects_report(struct metadb *db, const struct object_report *reports, size_t count,
-			 int64_t precision_ms, bool warm)
+			 int64_t precision_ms, int64_t warm_max)
 {
 	struct pg_array algorithms, digests, events;
 	struct arena *a = arena_new();
@@ -37,9 +37,10 @@ int await_objects_report(struct metadb *db, const struct object_report *reports,
 		pg_array_bytes(&digests, d->bytes, digest_size(d->algorithm));
 		pg_array_int2(&events, reports[i].event);
 	}
-	rc = await_db_exec(db, DB_WRITE("SELECT objects_report($1, $2, $3, "
-					"$4 * interval '1 millisecond', $5)",
-					&algorithms, &digests, &events, precision_ms, warm));
+	rc = await_db_exec(db,
+			   DB_WRITE("SELECT objects_report($1, $2, $3, "
+				    "$4 * interval '1 millisecond', $5)",
+				    &algorithms, &digests, &events, precision_ms, warm_max));
 	arena_free(a);
 	return rc;
 }

@@ -25,8 +25,9 @@ struct object_report {
 };
 
 /*
- * A pull updates used_at if that is older than precision_ms and, with `warm`, makes a cold
- * object due. A failure always makes the object due. `reports` is read before the first wait.
+ * A pull updates used_at if that is older than precision_ms, and makes a cold object of up to
+ * warm_max bytes due. A failure always makes the object due. `reports` is read before the first
+ * wait.
  */
 int await_objects_report(struct metadb *db, const struct object_report *reports, size_t count,
-			 int64_t precision_ms, bool warm) MUST_CHECK;
+			 int64_t precision_ms, int64_t warm_max) MUST_CHECK;

@@ -16,12 +16,13 @@ END $$;
 -- Records events of blobs: 0 is a pull, 1 a failed read of the object, 2 an object with the wrong digest. It writes a
 -- row only if something changes, so most pulls write nothing.
 CREATE OR REPLACE FUNCTION objects_report(p_algorithms smallint[], p_digests bytea[], p_events smallint[],
-	p_precision interval, p_warm boolean) RETURNS void LANGUAGE plpgsql AS $$
+	p_precision interval, p_warm_max bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	e record;
 BEGIN
 	FOR e IN SELECT o.id, bool_or(q.event = 0 AND coalesce(o.used_at < now() - p_precision, true)) AS used,
-			bool_or((q.event > 0 OR (o.cold AND p_warm)) AND coalesce(o.due_at = '-infinity', true)) AS due,
+			bool_or((q.event > 0 OR (o.cold AND o.size <= p_warm_max))
+				AND coalesce(o.due_at = '-infinity', true)) AS due,
 			bool_or(q.event = 2 AND o.verified_at IS NOT NULL) AS corrupt
 		FROM unnest(p_algorithms, p_digests, p_events) AS q(algorithm, digest, event)
 		CROSS JOIN LATERAL (SELECT object FROM blob WHERE algorithm = q.algorithm AND digest = q.digest LIMIT 1) b
