@@ -25,7 +25,8 @@ BEGIN
 				AND coalesce(o.due_at = '-infinity', true)) AS due,
 			bool_or(q.event = 2 AND o.verified_at IS NOT NULL) AS corrupt
 		FROM unnest(p_algorithms, p_digests, p_events) AS q(algorithm, digest, event)
-		CROSS JOIN LATERAL (SELECT object FROM blob WHERE algorithm = q.algorithm AND digest = q.digest LIMIT 1) b
+		CROSS JOIN LATERAL (SELECT object FROM blob
+			WHERE algorithm = q.algorithm AND digest = q.digest LIMIT 1) b
 		CROSS JOIN LATERAL (SELECT * FROM object WHERE id = b.object LIMIT 1) o
 		WHERE o.stored_at IS NOT NULL GROUP BY o.id ORDER BY o.id
 	LOOP
