@@ -90,8 +90,7 @@ static int reply_storage_failure(struct request *rq, int rc, const char *doing)
 	if (rc == -EREMOTEIO)
 		return reply_error(
 			rq, UNAVAILABLE,
-			"the registry cannot write the blob to its bucket; the upload "
-			"remains open, so try again later");
+			"the registry cannot write the blob to its bucket; try again later");
 	if (rc == ERR_UNAVAILABLE && store_client_full(rq->worker->store))
 		rc = ERR_FULL;
 	return reply_failure(rq, rc, doing);
@@ -575,6 +574,11 @@ int v2_upload_start(struct request *rq)
 	if (digest == NULL)
 		return reply_session(rq, p.upload, 202);
 	rc = await_transfer(rq, &p, NULL);
+	if (rc == ERR_CONFLICT && may_be_sealed(rq, &p)) /* the blob has just lost its object */
+		rc = await_close_again(rq, &p, rc);
+	/* The client does not know this session, so it cannot close it again. */
+	if ((rc == -EREMOTEIO || p.receive_rc == -EREMOTEIO) && await_discard(rq, p.upload) < 0)
+		log_info("cannot cancel an upload; it will expire", "upload=%s", p.upload->id);
 	return await_respond(rq, &p, rc);
 }
 

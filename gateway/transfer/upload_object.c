@@ -14,9 +14,12 @@
 #include "metadb/transfer/copy.h"
 #include "metadb/transfer/marker.h"
 #include "proto/base/log.h"
+#include "storage/client/reader.h"
 
 /* The source is not read while this many parts are unsent. */
 #define UNSENT_PARTS_MAX 8
+/* The most that a task holds of buffers.budget while the bucket does not read its request. */
+#define SENDER_BYTES ((size_t)(STORE_READER_WINDOW + 1) * WIRE_PIECE_MAX)
 
 struct sender {
 	struct upload_object *object;
@@ -42,7 +45,7 @@ struct upload_object {
 	struct bucket_error error;
 };
 
-static size_t objects_open;
+static size_t objects_open, senders_running;
 static size_t offered_bytes;
 
 static bool object_required(void)
@@ -133,6 +136,12 @@ static int await_open(struct upload_object *o, struct bucket_error *error)
 	return rc;
 }
 
+static void wake_owner(struct upload_object *o)
+{
+	if (o->waiter != NULL && !o->waiter->done)
+		waiter_done(o->waiter, 0);
+}
+
 static void start_sender(struct upload_object *o);
 
 static void TASK_ENTRY send_parts(void *arg)
@@ -154,18 +163,25 @@ static void TASK_ENTRY send_parts(void *arg)
 		rc = await_multipart_send(o->worker->transfer, o->multipart, number,
 					  MIN(remaining, OBJECT_PART_SIZE), &error);
 		o->sent += rc == 0;
-		if (o->waiter != NULL && !o->waiter->done)
-			waiter_done(o->waiter, 0);
+		wake_owner(o);
 	}
 	if (rc < 0 && o->rc == 0) {
 		o->rc = rc;
 		o->error = error;
 	}
-	if (o->waiter != NULL && !o->waiter->done)
-		waiter_done(o->waiter, 0);
+	wake_owner(o);
 	self->task = NULL;
 	o->running--;
+	senders_running--;
 	free_if_unused(o);
+}
+
+/* Every upload gets one task. Further ones must leave most of the budget to pulls. */
+static bool may_add_sender(const struct upload_object *o)
+{
+	return o->running == 0 ||
+	       (o->multipart != NULL && o->running < OBJECT_PARTS_TASKS &&
+		senders_running * SENDER_BYTES < buf_budget(o->worker->bufs) / 4);
 }
 
 /* Adds a task if a part waits for one. Each task that takes a part calls it again. */
@@ -173,17 +189,18 @@ static void start_sender(struct upload_object *o)
 {
 	struct sender *s = o->sender;
 
-	if (o->rc < 0 || o->taken == o->parts ||
-	    o->running >= (o->multipart == NULL ? 1 : OBJECT_PARTS_TASKS))
+	if (o->rc < 0 || o->taken == o->parts || !may_add_sender(o))
 		return;
 	while (s->task != NULL)
 		s++;
 	s->object = o;
 	s->task = task_spawn(o->worker->loop, "upload-part", log_rq(), send_parts, s);
-	if (s->task != NULL)
+	if (s->task != NULL) {
 		o->running++;
-	else if (o->running == 0)
+		senders_running++;
+	} else if (o->running == 0) {
 		o->rc = transfer_error(&o->error, ERR_UNAVAILABLE, "too many tasks");
+	}
 }
 
 static void add_parts(struct upload_object *o, uint64_t size, unsigned parts)
@@ -264,10 +281,11 @@ int await_upload_object_prepare(struct upload_object *o)
 	return rc == -ECANCELED ? rc : rc == 0;
 }
 
-int await_upload_object_finish(struct upload_object *o, const char *key, uint64_t size,
+int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
 			       const struct digest *digest)
 {
-	struct copy_target target = {o->upload.gen, key, o->upload.gen};
+	struct copy_target target = {u->gen, key, u->gen};
+	uint64_t size = u->size;
 	int rc;
 
 	if (*key == '\0') /* see await_upload_object_prepare() */
@@ -279,6 +297,14 @@ int await_upload_object_finish(struct upload_object *o, const char *key, uint64_
 
 		rc = await_bucket_put(o->worker->bucket, key, &body, &o->error);
 		return await_report(o, rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc);
+	}
+	if (u->chunks == 1 && digest->algorithm == DIGEST_SHA256) {
+		/* The only chunk has the blob's digest, so its row need not be read. */
+		struct wire_pair chunk = {.gen = (uint64_t)u->gen, .len = (uint32_t)size};
+
+		memcpy(chunk.digest, digest->bytes, sizeof(chunk.digest));
+		rc = await_copy_chunks(o->worker->transfer, key, &chunk, 1, digest, &o->error);
+		return await_report(o, rc);
 	}
 	if (o->started) /* the last part joins those that are still being sent */
 		add_parts(o, size, (unsigned)howmany(size, OBJECT_PART_SIZE));

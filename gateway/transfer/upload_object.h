@@ -40,8 +40,8 @@ int await_upload_object_flush(struct upload_object *o) MUST_CHECK;
 /* May this process create an object? Call it before the upload is sealed. Returns 1, 0 if the
  * marker cannot be confirmed, or -ECANCELED. */
 int await_upload_object_prepare(struct upload_object *o) MUST_CHECK;
-/* Completes the object of the sealed upload, which has `size` bytes. */
-int await_upload_object_finish(struct upload_object *o, const char *key, uint64_t size,
+/* Completes the object of the sealed upload `u`. `key` is from struct upload_seal. */
+int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
 			       const struct digest *digest) MUST_CHECK;
 
 /*

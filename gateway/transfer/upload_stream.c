@@ -476,9 +476,8 @@ static int await_seal(struct upload_stream *s, unsigned n, const struct digest *
 	if (note_append(s, n, &after, rc) < 0)
 		return rc;
 	await_failpoint(FP_BUCKET_UPLOAD_SEALED);
-	return out->in_bucket
-		       ? 0
-		       : await_upload_object_finish(s->object, out->key, s->size, digest);
+	return out->in_bucket ? 0
+			      : await_upload_object_finish(s->object, s->u, out->key, digest);
 }
 
 int await_upload_stream_seal(struct upload_stream *s, const struct digest *digest,

@@ -56,8 +56,8 @@ def test_body_is_not_read_while_256_mib_are_unsent(start_cluster, start_store):
             patch = pool.submit(registry.call, "PATCH", location, data=iter(body))
             wait_for("256 MiB are recorded", lambda: recorded() >= 256 * MIB)
             held.wait(4)
-            registry_2 = user.registry()  # the gateway reads this much from another client meanwhile
-            ok(registry_2.call("PATCH", registry_2.start_upload(f"{user.login}/app"), data=iter(Body(32))), 202)
+            other = user.registry()  # an unthrottled upload would advance as far as this one
+            ok(other.call("PATCH", other.start_upload(f"{user.login}/app"), data=iter(Body(32))), 202)
             assert cluster.query("SELECT max(size) FROM upload")[0][0] < 288 * MIB and len(held.requests) == 4
         ok(registry.finish_upload(ok(patch.result(), 202).headers["Location"], b"", body.digest()), 201)
     assert len(store.seen()) == 12 + 2

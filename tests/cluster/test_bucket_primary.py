@@ -6,6 +6,7 @@ import hashlib
 import pytest
 
 from harness.bucket import count_blobs, object_key, wait_until_stored, wipe_disks
+from harness.cached_layer import CachedLayer
 from harness.registry import digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
@@ -32,7 +33,7 @@ def store_fixture(mock):
 @pytest.fixture(scope="module")
 def cluster(start_cluster, mock):
     made = start_cluster(storage=1, gateways=2, workers=1,
-                         settings={**SETTINGS, **mock.settings("primary", timeout="3s")})
+                         settings={**SETTINGS, **mock.settings("primary", timeout="5m")})
     yield made
     made.stop()
 
@@ -170,6 +171,14 @@ def test_upload_can_be_closed_again_after_a_failure(cluster, store, user, form, 
     assert_stored(cluster, store, data)
 
 
+def test_failed_monolithic_post_leaves_no_session(cluster, store, user):
+    data, before = random_bytes(100), cluster.query("SELECT max(gen) FROM instance")[0][0] or 0
+    with store.refuse(403, "AccessDenied", op="put", key="blobs/"):
+        assert_unavailable(
+            user.registry().call("POST", f"/v2/{user.login}/app/blobs/uploads/?digest={digest_of(data)}", data=data))
+    assert not cluster.query("SELECT FROM upload WHERE gen > %s", before)
+
+
 def test_failed_parts_do_not_interrupt_the_body(cluster, store, user):
     data, push = random_bytes(PART + 9 * MIB), Push(user)
     with store.refuse(403, "AccessDenied", op="part"):
@@ -192,16 +201,6 @@ def test_slow_down_is_retried(cluster, store, user):
     with store.refuse(op="put", key="blobs/", times=2):
         user.registry().push_blob(f"{user.login}/app", data := random_bytes(100))
     assert [request.status for request in store.seen()] == [503, 503, 200]
-    assert_stored(cluster, store, data)
-
-
-def test_unreachable_bucket_fails_pushes_but_not_hot_pulls(cluster, store, user):
-    registry, data, push = user.registry(), random_bytes(100), Push(user)
-    digest = registry.push_blob(push.name, hot := random_bytes(100))
-    with store.stopped():
-        assert_unavailable(push.close(digest_of(data), data))
-        assert ok(registry.blob(push.name, digest), 200).content == hot
-    ok(push.close(digest_of(data)), 201)
     assert_stored(cluster, store, data)
 
 
@@ -305,6 +304,21 @@ def test_cache_fills_and_pull_rules_store_objects(cluster, store, upstream):
     assert_stored(cluster, store, image.layers[0])
 
 
+def test_cache_relays_without_the_bucket_and_does_not_link_a_waiting_blob(cluster, store, upstream):
+    first = CachedLayer(cluster, upstream, 1000)
+    with store.refuse(403, "AccessDenied", op="put", key="blobs/") as refused:
+        first.pull()
+        refused.wait()
+        first.assert_nothing_stored()
+    wait_for("the cache stores the layer", lambda: first.pull() == "hit")
+    first.wait_until_complete()
+    make_waiting(cluster, first.digest)
+    second = CachedLayer(cluster, upstream, first.data, cache=first.cache, repository="library/other")
+    second.pull()
+    second.wait_until_complete()
+    assert_stored(cluster, store, first.data)
+
+
 def test_upload_whose_chunks_are_gone_ends_with_404(cluster, store, user):
     data, pushes = random_bytes(1000), [Push(user), Push(user)]
     for push in pushes:
@@ -318,13 +332,28 @@ def test_upload_whose_chunks_are_gone_ends_with_404(cluster, store, user):
     assert_stored(cluster, store, data)
 
 
+# The remaining tests leave gateway 2 with other settings.
+
+
+def test_unreachable_or_overloaded_bucket_fails_pushes_but_not_hot_pulls(cluster, store, user):
+    data, push = random_bytes(100), Push(user)
+    digest = user.registry().push_blob(push.name, hot := random_bytes(100))
+    cluster.restart("gateway-2", flags=["--bucket.timeout=1s"])
+    with store.stopped():
+        assert_unavailable(push.close(digest_of(data), data, gateway=2))
+        assert ok(user.registry(2).blob(push.name, digest), 200).content == hot
+    with store.refuse(op="put", key="blobs/"):
+        assert_unavailable(push.close(digest_of(data), data, gateway=2))
+    ok(push.close(digest_of(data)), 201)
+    assert_stored(cluster, store, data)
+
+
 def test_read_only_bucket_leaves_pushes_to_the_disks(cluster, store, user):
     """It also finishes an upload that was sealed before the change. The keeper, which may write, copies both."""
     sealed, data, push = random_bytes(1000), random_bytes(1000), Push(user)
     with store.refuse(403, "AccessDenied", op="put", key="blobs/"):
         assert_unavailable(push.close(digest_of(sealed), sealed))
     cluster.restart("gateway-2", flags=["--bucket.read_only=true"])
-    wait_for("the gateway is ready", lambda: cluster.is_ready("gateway-2"))
     ok(push.close(digest_of(sealed + data), data, gateway=2), 416)
     ok(push.close(digest_of(sealed), sealed, gateway=2), 201)
     user.registry(2).push_blob(push.name, data)

@@ -187,10 +187,10 @@ int await_upload_object_prepare(struct upload_object *o)
 	abort();
 }
 
-int await_upload_object_finish(struct upload_object *o, const char *key, uint64_t size,
+int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
 			       const struct digest *digest)
 {
-	(void)o, (void)key, (void)size, (void)digest;
+	(void)o, (void)u, (void)key, (void)digest;
 	abort();
 }
 
