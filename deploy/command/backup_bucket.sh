@@ -20,7 +20,7 @@ check_bucket_destination() {
 	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot be combined with --bucket: the bucket has the layers"
 	[ -n "$(read_setting bucket.url)" ] || die "this registry has no bucket: set bucket.url, or specify a directory"
 	case $(metadb --dump) in
-	*$'\nbucket.read_only = true'*) die "cannot store a backup in the bucket, because bucket.read_only is set" ;;
+	*$'\nbucket.read_only = on'*) die "cannot store a backup in the bucket, because bucket.read_only is set" ;;
 	*$'\nbucket.mode = drain'*) die "the bucket receives no new layers in mode drain: specify a directory" ;;
 	esac
 }

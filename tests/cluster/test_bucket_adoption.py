@@ -1,0 +1,191 @@
+"""Adopting the objects of another registry in place: the route, `import --in-place` and `bucket own`."""
+
+import json
+import os
+
+import pytest
+
+from harness.bucket import object_key, wait_until_hot, wait_until_stored
+from harness.cluster import ROOT
+from harness.people import Person, invalid, refused
+from harness.registry import digest_of, ok, random_bytes
+from harness.run import Failed, run, wait_for
+
+TAKES_LONG = True
+ROUTE = "manage/v1/storage/bucket/blobs"
+SMALL, LARGE = 5000, (1 << 20) + 5000  # gateways hash only a small blob before they serve it
+
+
+@pytest.fixture(name="store", scope="module")
+def mock_store(start_store):
+    return start_store("mock")
+
+
+@pytest.fixture(name="cluster", scope="module")
+def tiered_cluster(start_cluster, store):
+    cluster = start_cluster(storage=1, workers=1, settings={**store.settings("tier"), "keeper.trash_window": "1s"})
+    yield cluster
+    cluster.stop()
+
+
+@pytest.fixture(name="owner")
+def package_owner(cluster):
+    return Person(cluster, ("write:packages", "delete:packages"))
+
+
+def old_key(data):
+    hexadecimal = digest_of(data).removeprefix("sha256:")
+    return f"/old/docker/registry/v2/blobs/sha256/{hexadecimal[:2]}/{hexadecimal}/data"
+
+
+def old_blob(store, size=SMALL):
+    data = random_bytes(size)
+    store.write(old_key(data), data)
+    return data
+
+
+def adopt(cluster, name, data, **fields):
+    return cluster.admin("POST", ROUTE, {"package": name, "digest": digest_of(data), "size": len(data), "root": "/old",
+                                         **fields})
+
+
+def pull(owner, name, data):
+    return ok(owner.registry().blob(name, digest_of(data)), 200).content
+
+
+def import_in_place(cluster, upstream, owner, *more):
+    return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"{upstream.url}/acme", "--to", owner.login,
+               "--in-place", "/old", *more,
+               env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{upstream.username}:{upstream.password}"})
+
+
+def collect(cluster, owner, name, data):
+    """Deletes the blob, and waits until its object is dead."""
+    ok(owner.registry().call("DELETE", f"/v2/{name}/blobs/{digest_of(data)}"), 202)
+    wait_for("the object is still live",
+             lambda: not cluster.query("SELECT 1 FROM object WHERE key = %s AND dead_at IS NULL", old_key(data)))
+
+
+def test_adopted_blob_is_served_and_warmed_without_a_write(cluster, store, owner):
+    name, data = f"{owner.login}/app", old_blob(store, LARGE)
+    assert ok(adopt(cluster, name, data), 201).json() == {
+        "package": name, "digest": digest_of(data), "size": LARGE, "adopted": True}
+    assert not ok(adopt(cluster, name, data, root="old/"), 201).json()["adopted"]
+    assert [request.op for request in store.seen(key=old_key(data))] == ["head", "head"]
+    assert pull(owner, name, data) == data
+    wait_until_hot(cluster, digest_of(data))
+    assert object_key(cluster, digest_of(data)) == old_key(data)
+    assert {request.op for request in store.seen(key=old_key(data))} == {"head", "get"}
+    assert cluster.query("SELECT count(*) FROM audit a JOIN package p ON p.id = a.package_id JOIN account o"
+                         " ON o.id = p.namespace_id WHERE action = 'package.create' AND o.login = %s",
+                         owner.login) == [(1,)]
+
+
+def test_invalid_requests_create_nothing(cluster, store, owner):
+    name, data = f"{owner.login}/app", old_blob(store)
+    for root in ("/old/..", "/./old", "//old", "/old//x", "/old?x", "/old\n", "/" + "a" * 512, "/prod/blobs/x"):
+        invalid(adopt(cluster, name, data, root=root), "root", "invalid")
+    for size in (0, -1, "five", SMALL + 1, 1 << 62):
+        ok(adopt(cluster, name, data, size=size), 422)
+    for package in ("app", "nobody-has-this-name/app", f"{owner.login}/UPPER"):
+        invalid(adopt(cluster, package, data), "package", "invalid")
+    invalid(adopt(cluster, name, data, digest="sha256:12"), "digest", "invalid")
+    invalid(adopt(cluster, name, data, digest="sha512:" + "0" * 128), "digest", "invalid")
+    refused(adopt(cluster, name, data, root="/"), 404, "no object docker/registry/v2/blobs/sha256/")
+    with store.refuse(403, "AccessDenied", op="head", key="/old/"):
+        refused(adopt(cluster, name, data), 503, "403")
+    assert owner.ask("POST", ROUTE, {"package": name, "digest": digest_of(data), "size": SMALL,
+                                     "root": "/old"}).status_code in (403, 404)
+    assert object_key(cluster, digest_of(data)) is None
+    assert not cluster.query("SELECT 1 FROM package p JOIN account a ON a.id = p.namespace_id WHERE login = %s",
+                             owner.login)
+
+
+def test_wrong_object_does_not_replace_an_existing_blob(cluster, store, owner):
+    data = random_bytes(LARGE)
+    owner.registry().push_blob(f"{owner.login}/first", data)
+    wait_until_stored(cluster, digest_of(data))
+    key = object_key(cluster, digest_of(data))
+    store.write(old_key(data), b"short")
+    invalid(adopt(cluster, f"{owner.login}/second", data, size=5), "digest", "invalid")
+    store.write(old_key(data), random_bytes(LARGE))
+    assert not ok(adopt(cluster, f"{owner.login}/second", data), 201).json()["adopted"]
+    assert pull(owner, f"{owner.login}/second", data) == data
+    assert object_key(cluster, digest_of(data)) == key
+
+
+@pytest.mark.parametrize("wrong_size", [SMALL, 100])
+def test_push_replaces_a_wrong_object_that_was_adopted_first(cluster, store, owner, wrong_size):
+    data, wrong = random_bytes(SMALL), random_bytes(wrong_size)
+    store.write(old_key(data), wrong)
+    ok(adopt(cluster, f"{owner.login}/old", data, size=wrong_size), 201)
+    owner.registry().push_blob(f"{owner.login}/new", data)
+    assert pull(owner, f"{owner.login}/new", data) == data
+    wait_until_stored(cluster, digest_of(data))
+    assert store.read(object_key(cluster, digest_of(data))) == data
+    assert store.read(old_key(data)) == wrong
+
+
+def test_wrong_object_becomes_lost_and_is_not_adopted_again(cluster, store, owner):
+    name, data = f"{owner.login}/app", random_bytes(SMALL)
+    store.write(old_key(data), random_bytes(SMALL))
+    ok(adopt(cluster, name, data), 201)
+    assert owner.registry().blob(name, digest_of(data)).status_code != 200
+    wait_for("the blob is not lost", lambda: adopt(cluster, name, data).status_code == 422)
+    owner.registry().push_blob(name, data)
+    assert pull(owner, name, data) == data
+
+
+def test_quota_applies(cluster, store, owner):
+    ok(cluster.admin("PUT", f"users/{owner.login}/quota", {"size": 1000}), 200)
+    wait_for("the quota is not enforced",
+             lambda: adopt(cluster, f"{owner.login}/app", old_blob(store)).status_code == 403)
+    data = old_blob(store)
+    refused(adopt(cluster, f"{owner.login}/app", data), 403, "quota")
+    assert object_key(cluster, digest_of(data)) is None
+
+
+def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store, upstream, owner):
+    shared, missing, truncated = old_blob(store), random_bytes(SMALL), random_bytes(SMALL)
+    store.write(old_key(truncated), truncated[:-1])
+    images = {"app": upstream.put_image("acme/app", "v1", [shared, missing, truncated]),
+              "web": upstream.put_image("acme/web", "v1", [shared, old_blob(store)])}
+    for image in images.values():
+        store.write(old_key(image.config), image.config)
+    plan = json.loads(import_in_place(cluster, upstream, owner, "--dry-run", "--json"))
+    assert [package["size"] for package in plan] == [2 * SMALL, 0]
+    invalid(cluster.admin("PUT", "admin/remotes/1/import", {"source": "acme/app", "package": "app", "in_place": "/..",
+                                                            "images": [{"digest": images["app"].digest}]}),
+            "in_place", "invalid")
+
+    with store.refuse(403, "AccessDenied", op="head", key=old_key(images["web"].layers[1])):
+        with pytest.raises(Failed, match="web:v1 .* could not be adopted: .*403") as failed:
+            import_in_place(cluster, upstream, owner)
+    assert "adopted in place, 2 copied" in failed.value.output
+    report = json.loads(import_in_place(cluster, upstream, owner, "--json").splitlines()[-1])
+    assert report["copied"] == [f"{owner.login}/web:v1"]
+    assert report["layers"]["copied"] == 0 < report["layers"]["adopted"]
+    assert upstream.count("GET", "/blobs/") == 2
+    for name, image in images.items():
+        assert owner.registry().pull_image(f"{owner.login}/{name}", "v1") == (image.manifest, image.layers)
+
+
+def test_adopted_object_is_deleted_only_after_own(cluster, store, owner):
+    name, data = f"{owner.login}/app", old_blob(store)
+    ok(adopt(cluster, name, data), 201)
+    collect(cluster, owner, name, data)
+    own_blob = random_bytes(SMALL)
+    owner.registry().push_blob(name, own_blob)
+    wait_until_stored(cluster, digest_of(own_blob))
+    key = object_key(cluster, digest_of(own_blob))
+    ok(owner.registry().call("DELETE", f"/v2/{name}/blobs/{digest_of(own_blob)}"), 202)
+    wait_for("an object that died later is not deleted", lambda: store.read(key) is None)
+    assert not store.seen("delete", key="/old/")
+    assert ok(adopt(cluster, name, data), 201).json()["adopted"]
+    with pytest.raises(Failed, match="--yes"):
+        cluster.metadb("bucket", "own")
+    assert json.loads(cluster.metadb("bucket", "own", "--yes", "--json"))["owned"] >= 1
+    assert pull(owner, name, data) == data
+    collect(cluster, owner, name, data)
+    wait_for("the owned object is not deleted", lambda: store.read(old_key(data)) is None)
+    assert not store.seen("put", key="/old/")

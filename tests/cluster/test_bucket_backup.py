@@ -1,0 +1,137 @@
+"""Backups of a registry with a bucket, and their restoration onto empty disks."""
+
+import os
+import shutil
+
+import pytest
+
+from harness.bucket import wait_until_cold
+from harness.cluster import ROOT, Cluster
+from harness.registry import Registry, random_bytes
+from harness.run import Failed, run
+
+TAKES_LONG = True
+
+
+@pytest.fixture(name="store", scope="module")
+def mock_store(start_store):
+    return start_store("mock")
+
+
+@pytest.fixture(name="cluster", scope="module")
+def cluster_with_a_cold_image(start_cluster, store):
+    cluster = start_cluster(storage=1, workers=1, settings={
+        **store.settings("primary", evict_after="1s"), "keeper.trash_window": "31d"})
+    cluster.user, layers = cluster.new_user(), [random_bytes(2 << 20), random_bytes(1000)]
+    cluster.image = cluster.user.registry().push_image(f"{cluster.user.login}/app", "v1", layers), layers
+    wait_until_cold(cluster)
+    yield cluster
+    cluster.stop()
+
+
+@pytest.fixture(name="other")
+def empty_directory(cluster):
+    other = Cluster(cluster.build_dir)
+    other.dir.rmdir()
+    other.first = []
+    yield other
+    other.down(purge=True)
+
+
+def packhouse(cluster, *words):
+    return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words, timeout=1200,
+               env={**os.environ, "PACKHOUSE_UP": f"--no-build --no-install --build-dir {cluster.build_dir}"})
+
+
+def access(store):
+    return "--set", f"bucket.endpoint={store.endpoint}", "--set", f"bucket.credentials_file={store.credentials_file}"
+
+
+def days_ago(days):
+    return run("date", "-u", "-d", f"{days} days ago", "+%Y-%m-%dT%H%M%SZ").strip()
+
+
+def test_invalid_arguments_are_rejected(cluster, store, tmp_path):
+    for words, message in (
+            (("backup",), "DIR is missing"), (("backup", tmp_path, "--bucket"), "either DIR or --bucket"),
+            (("backup", store.url), "use --bucket"), (("backup", "--bucket", "--disks"), "cannot be combined"),
+            (("backup", tmp_path, "--disks"), "would miss the layers that are only in the bucket"),
+            (("restore", store.url, "--set", "gateway.port=1"), "expected a setting of the bucket"),
+            (("restore", store.url, *access(store)), "there is no backup in s3://layers/prod/backups")):
+        with pytest.raises(Failed, match=message):
+            packhouse(cluster, *words)
+    assert not list(tmp_path.iterdir()) and not store.list("backups/")
+
+
+def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
+    recent, old, foreign = (f"backups/{name}" for name in (f"{days_ago(20)}.tar", f"{days_ago(40)}.tar", "notes.tar"))
+    for key in (recent, old, foreign):
+        store.write(key, b"not a backup")
+    with pytest.raises(Failed, match="cannot read the retention period .* specify --keep"):
+        packhouse(cluster, "backup", "--bucket")
+    assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30)
+    packhouse(cluster, "backup", "--bucket")
+    assert {recent, foreign} < set(store.list("backups/")) and store.read(old) is None
+    assert "the files are intact" in packhouse(cluster, "backup", "verify", store.url)
+    with pytest.raises(Failed, match=f"{recent} is truncated, or is not a backup"):
+        packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")
+
+
+def test_chart_uploads_the_newest_dump_and_deletes_expired_ones(cluster, store, tmp_path):
+    new, recent, old = (f"packhouse-{days_ago(days)}.dump" for days in (0, 6, 7))
+    for name in (new, recent):
+        (tmp_path / name).write_text(name)
+    for name in (recent, old):
+        store.write(f"backups/{name}", b"earlier")
+    before = set(store.list("backups/"))
+    run("sh", ROOT / "deploy/chart/backup-upload.sh", tmp_path, env={
+        "PATH": f"{cluster.dir}/bin:/usr/bin:/bin", "DAYS": "7",
+        "PACKHOUSE_DATABASE_URL": cluster.env["PACKHOUSE_DATABASE_URL"],
+        **{"PACKHOUSE_" + key.upper().replace(".", "_"): str(value)
+           for key, value in store.settings("primary").items()}})
+    assert set(store.list("backups/")) == before - {f"backups/{old}"} | {f"backups/{new}"}
+    assert store.read(f"backups/{new}") == new.encode()
+
+
+def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alone(cluster, store, other, tmp_path):
+    packhouse(cluster, "backup", tmp_path, "--keep", 30)
+    assert "1 of 1 images are complete" in packhouse(cluster, "backup", "verify", tmp_path)
+    keys, own_key = store.dir / "copy.keys", store.issue_credentials(3600)
+    keys.write_text(f"AWS_ACCESS_KEY_ID={own_key.access_key}\nAWS_SECRET_ACCESS_KEY={own_key.secret}\n"
+                    f"AWS_SESSION_TOKEN={own_key.token}\n")
+    output = packhouse(other, "restore", tmp_path, "--port", other.port, "--set", f"bucket.credentials_file={keys}")
+    assert "The bucket is read-only in this copy" in output and "--unset bucket.read_only" in output
+    registry = Registry(f"http://127.0.0.1:{other.port}", cluster.user.login, cluster.user.token)
+    name = f"{cluster.user.login}/app"
+    assert registry.pull_image(name, "v1") == cluster.image
+    packhouse(other, "adopt")
+    registry.push_image(name, "copy", [random_bytes(1000)])
+    with pytest.raises(Failed, match="because bucket.read_only is set"):
+        packhouse(other, "backup", "--bucket")
+    operations = {request.op for request in store.requests if request.access_key == own_key.access_key}
+    assert "get" in operations and operations <= {"get", "head", "list"}
+    cluster.user.registry().push_image(name, "original", [random_bytes(1000)])
+
+
+def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
+    name, layers = f"{cluster.user.login}/app", [random_bytes(1000)]
+    latest = cluster.user.registry().push_image(name, "latest", layers), layers
+    packhouse(cluster, "backup", "--bucket")
+    later = random_bytes(1234)
+    cluster.user.registry().push_blob(name, later)
+    cluster.stop()
+    shutil.rmtree(cluster.dir)
+
+    output = packhouse(cluster, "restore", store.url, *access(store))
+    assert "Images can be pulled from the bucket" in output and "run `packhouse adopt`" in output
+    assert "read-only" not in output
+    cluster.up()
+    registry = cluster.user.registry()
+    assert (registry.pull_image(name, "v1"), registry.pull_image(name, "latest")) == (cluster.image, latest)
+    packhouse(cluster, "adopt")
+    registry.push_image(name, "new", [random_bytes(1000)])
+    assert len(later) in store.list("blobs/").values()
+    with pytest.raises(Failed) as findings:
+        cluster.metadb("bucket", "check", "--read", "--json")
+    assert "unknown" in findings.value.output
+    assert not cluster.query("SELECT 1 FROM blob WHERE lost_at IS NOT NULL")
