@@ -4,6 +4,7 @@ import base64
 import collections
 import contextlib
 import json
+import os
 import re
 import signal
 import subprocess
@@ -37,7 +38,8 @@ class DockerRegistry:
         config = self.folder / "config.yml"
         config.write_text(CONFIG.format(storage=json.dumps(self.storage), port=port), encoding="ascii")
         with open(self.folder / "log", "ab") as log:
-            self.process = subprocess.Popen(["docker-registry", "serve", config], stdout=log, stderr=log)
+            self.process = subprocess.Popen(["docker-registry", "serve", config], stdout=log, stderr=log,
+                                            env={"PATH": os.environ["PATH"]})  # no AWS_* variables for its S3 driver
         self.url = f"http://127.0.0.1:{port}"
         self.registry = Registry(self.url)
         wait_for("docker-registry answers", lambda: self.process.poll() is not None or self.answers())

@@ -1,0 +1,39 @@
+"""`import --in-place` from CNCF distribution, which has written its layers to the same MinIO bucket."""
+
+import contextlib
+import json
+import os
+
+import pytest
+
+from harness.bucket import wait_for_status
+from harness.cluster import ROOT
+from harness.run import run
+from harness.upstream import Upstream
+
+
+@pytest.mark.parametrize("root, mode", [("/harbor/data", "primary"), ("/", "tier")])
+def test_import_copies_no_layer(start_store, start_cluster, tmp_path, root, mode):
+    store = start_store("minio")
+    s3 = {"accesskey": store.access_key, "secretkey": store.secret, "region": store.region, "bucket": store.bucket,
+          "regionendpoint": store.endpoint, "secure": False, "rootdirectory": root}
+    cluster = start_cluster(storage=1, settings=store.settings(mode))
+    user = cluster.new_user()
+    with contextlib.closing(Upstream(tmp_path, storage={"s3": s3, "redirect": {"disable": True}})) as old:
+        large = old.put_image("acme/app", "large", [40 << 20, 1000])
+        index = old.put_index("acme/web", "v1")
+        signature = old.put_signature("acme/app", large)
+        before = store.list(root.rstrip("/") + "/docker/")
+        output = run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"{old.url}/acme", "--to", user.login,
+                     "--in-place", root, env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{old.username}:{old.password}"})
+        assert "Layers: 9 adopted in place, 0 copied." in output
+        assert old.count("GET", "/blobs/") == 0
+
+    wait_for_status(cluster, adopted_blobs=9, waiting_blobs=0)
+    for name, image in (("app", large), ("app", signature), *(("web", child) for child in index.children)):
+        assert user.registry().pull_image(f"{user.login}/{name}", image.digest) == (image.manifest, image.layers)
+    cluster.metadb("bucket", "check", "--read")
+    assert json.loads(cluster.metadb("check", "--json"))["clean"]
+    assert store.list("blobs/") == {}
+    assert store.list(root.rstrip("/") + "/docker/") == before
+    cluster.stop()
