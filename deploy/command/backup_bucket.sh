@@ -61,7 +61,8 @@ backup_to_bucket() {
 	write_checksums "$files"
 	tar -C "$files" -cf "$folder/$name" . || die "cannot write to $folder"
 	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"
-	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in $(read_setting bucket.url | sed 's|/*$||')/backups/$name"
+	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in" \
+		"$(read_setting bucket.url | sed 's|/*$||')/backups/$name"
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else
@@ -125,6 +126,6 @@ restore_bucket_settings() {
 
 report_read_only_bucket() {
 	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the registry in" \
-		"$(backup_field dir) may still use it. New layers are stored only on the disks. To take over, stop that" \
-		"registry permanently, then run \`$up --dir $dir --detach --unset bucket.read_only\`."
+		"$(backup_field dir) may still use it. New layers are stored only on the disks. To take over," \
+		"stop that registry permanently, then run \`$up --dir $dir --detach --unset bucket.read_only\`."
 }

@@ -32,8 +32,8 @@ choose_backup() {
 		fi
 		! has_surviving_disks && [ "$(backup_field layers)" != bucket ] || return 0
 		count_images
-		say "the backup$(jq -r 'if .in_bucket then " or the bucket" else "" end' <<<"$report") holds the layers of" \
-			"$(jq -r '"\(.complete) of \(.images)"' <<<"$report") images"
+		say "the backup$(jq -r 'if .in_bucket then " or the bucket" else "" end' <<<"$report") holds the" \
+			"layers of $(jq -r '"\(.complete) of \(.images)"' <<<"$report") images"
 		lacks_layers && ! has_other_hosts || return 0
 		[ -n "$fallback" ] || promises_layers || return 0
 		[ -n "$fallback" ] || fallback=$from fallback_report=$report

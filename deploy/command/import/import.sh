@@ -147,7 +147,8 @@ import() {
 	local name rest visibility project source about number=0 refusal='' as_token='' adopted_layers=0 copied_layers=0
 	local -A imported=()
 	if [ -n "${flag[in-place]+given}" ]; then
-		[ -n "${flag[in-place]}" ] || usage_error "--in-place needs the source's rootdirectory; use / if it has none"
+		[ -n "${flag[in-place]}" ] ||
+			usage_error "--in-place needs the source's rootdirectory; use / if it has none"
 		[ -n "$(read_setting bucket.url)" ] || die "--in-place requires bucket.url to name the source's bucket"
 	fi
 	umask 077

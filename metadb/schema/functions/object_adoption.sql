@@ -74,7 +74,8 @@ LANGUAGE plpgsql AS $$
 BEGIN
 	WITH changed AS (
 		UPDATE object SET adopted = false WHERE id = ANY (ARRAY(
-			SELECT id FROM object WHERE id > p_after AND adopted ORDER BY id LIMIT p_limit FOR NO KEY UPDATE))
+			SELECT id FROM object WHERE id > p_after AND adopted
+			ORDER BY id LIMIT p_limit FOR NO KEY UPDATE))
 		RETURNING id)
 	SELECT count(*), coalesce(max(id), p_after) INTO owned, last_id FROM changed;
 END $$;
