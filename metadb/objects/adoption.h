@@ -2,7 +2,6 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
-#include "metadb/registry/packages.h"
 #include "proto/model/digest.h"
 #include "proto/model/name.h"
 
