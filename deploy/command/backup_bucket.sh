@@ -110,12 +110,13 @@ download_backup() {
 	run_with_bucket bucket get "$name" "$2" >/dev/null || die "cannot download $archive"
 }
 
-# restore_bucket_settings: saves the settings before the rows are restored. A copy of a registry must never start with
-# write access to the bucket: it would delete objects that the original still uses.
+# restore_bucket_settings HAD_DATA: saves the settings before the rows are restored. A copy of a registry must never
+# start with write access to the bucket: it would delete objects that the original still uses. The path alone does not
+# identify the original, because a copy on another machine usually has the same one.
 restore_bucket_settings() {
 	local key
 	[ -n "${bucket_given[bucket.url]-${setting[bucket.url]-}}" ] || return 0
-	if [ "$(backup_field dir)" != "$dir" ] && [ -z "${bucket_given[bucket.read_only]+given}" ]; then
+	if [[ $1 = no || $(backup_field dir) != "$dir" ]] && [ -z "${bucket_given[bucket.read_only]+given}" ]; then
 		bucket_given[bucket.read_only]=true made_read_only=yes
 	fi
 	for key in "${!bucket_given[@]}"; do
@@ -125,7 +126,7 @@ restore_bucket_settings() {
 }
 
 report_read_only_bucket() {
-	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the registry in" \
-		"$(backup_field dir) may still use it. New layers are stored only on the disks. To take over," \
+	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the original registry" \
+		"may still use it. New layers are stored only on the disks. To take over," \
 		"stop that registry permanently, then run \`$up --dir $dir --detach --unset bucket.read_only\`."
 }

@@ -304,7 +304,7 @@ restore() {
 	fi
 	[ -z "$report" ] || "${as_owner[@]}" touch "$dir/run/restoring"
 	restore_missing_files
-	restore_bucket_settings
+	restore_bucket_settings $had
 	replace_database $had
 	"${as_owner[@]}" touch "$dir/run/backup" # for `packhouse status`
 	rm -f "$dir"/run/{restoring,needs-restore}

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from harness.bucket import wait_until_cold
+from harness.bucket import configure, wait_until_cold
 from harness.cluster import ROOT, Cluster
 from harness.registry import Registry, random_bytes
 from harness.run import Failed, run
@@ -124,10 +124,11 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
 
     output = packhouse(cluster, "restore", store.url, *access(store))
     assert "Images can be pulled from the bucket" in output and "run `packhouse adopt`" in output
-    assert "read-only" not in output
+    assert "The bucket is read-only in this copy" in output  # the original may run on another machine
     cluster.up()
     registry = cluster.user.registry()
     assert (registry.pull_image(name, "v1"), registry.pull_image(name, "latest")) == (cluster.image, latest)
+    configure(cluster, {"bucket.read_only": None})
     packhouse(cluster, "adopt")
     registry.push_image(name, "new", [random_bytes(1000)])
     assert len(later) in store.list("blobs/").values()
