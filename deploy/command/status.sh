@@ -227,7 +227,8 @@ inspect_bucket() {
 	[[ $output = '{'* ]] || return 0 # there is no bucket, or inspect_disks reports the database
 	echo "bucket $output"
 	problem=$(jq -r '.problem // empty' <<<"$output")
-	[ -z "$problem" ] || report_problem "bucket: $problem" "\`packhouse bucket test\` checks the access to the bucket"
+	[ -z "$problem" ] ||
+		report_problem "bucket: $problem" "\`packhouse bucket test\` checks the access to the bucket"
 }
 
 inspect_forges() {

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # The table of the subcommands that manage a host. The client merges it with its own table for the help, the man page
 # and shell completion. Each entry is a synopsis, followed by a tab-indented description. [ ] marks what is optional
-# and … what may be repeated.
+# and … what may be repeated. A synopsis continues on a line that starts with two spaces.
 
 # list_commands: prints SYNOPSIS|DESCRIPTION, one command per line
 list_commands() {
-	paste -d '|' - - <<'TABLE' | sed 's/|\t/|/'
+	sed -z 's/\n  / /g; s/\n\t/|/g' <<'TABLE'
 up [OPTION]…
 	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
 up --from DIR
@@ -16,7 +16,8 @@ status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
 logs [PROCESS]… [--follow] [--problems] [--lines N]
 	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
-import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-place ROOT] [--create-users] [--replace] [--dry-run]
+import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-place ROOT] [--create-users] [--replace]
+  [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies the backup FROM and counts its complete images; exits with 1 on failure, or 2 if it only lacks layers

@@ -31,7 +31,8 @@ check_bucket_detached() {
 			"responding; run \`$up\` first"
 	[ "$attached" = f ] ||
 		die "--unset bucket.url: the registry still has layers in the bucket. First run" \
-			"\`$up --set bucket.mode=drain\`, \`packhouse bucket wait\` and \`packhouse bucket detach --yes\`"
+			"\`$up --set bucket.mode=drain\`, \`packhouse bucket wait\` and" \
+			"\`packhouse bucket detach --yes\`"
 }
 
 # needs_working_bucket KEY…: fails if these changes may be made during an outage, such as leaving the mode primary

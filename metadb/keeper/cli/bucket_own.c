@@ -17,8 +17,9 @@ int await_own(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"this registry would delete the adopted objects that its images no longer "
-			"use; shut down the registry that wrote them, then confirm with --yes");
+			"this registry would delete the adopted objects that its images no "
+			"longer use; shut down the registry that wrote them, then confirm with "
+			"--yes");
 	rc = await_objects_own(c->db, &count);
 	if (rc == 0)
 		bucket_command_print(

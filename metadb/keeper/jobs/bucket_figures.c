@@ -10,9 +10,10 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define NOT_SET_ERROR                                                                            \
-	"the registry has objects in a bucket, but bucket.url is not set; set it again, or, to " \
-	"stop using the bucket, set it with bucket.mode=drain and run `packhouse bucket detach`"
+#define NOT_SET_ERROR                                                                     \
+	"the registry has objects in a bucket, but bucket.url is not set; set it again, " \
+	"or, to stop using the bucket, set it with bucket.mode=drain and run "            \
+	"`packhouse bucket detach`"
 
 static const struct {
 	const char *name;
@@ -58,8 +59,8 @@ static const char *keeper_error(const struct keeper *k)
 	if (k->bucket.error.reason[0] != '\0')
 		return k->bucket.error.reason;
 	if (k->waits)
-		return "the database was restored or replaced; copying, eviction and deletion are "
-		       "suspended until you run `packhouse-metadb adopt`";
+		return "the database was restored or replaced; copying, eviction and deletion "
+		       "are suspended until you run `packhouse-metadb adopt`";
 	return NULL;
 }
 

@@ -49,8 +49,8 @@ int await_bucket_confirm(struct keeper *k, struct marker *out)
 	} else if (rc != -ECANCELED) {
 		if (b->usable || b->error.reason[0] == '\0')
 			log_error(
-				"cannot use the bucket; the keeper copies, evicts and deletes no "
-				"objects until it can",
+				"cannot use the bucket; the keeper copies, evicts and deletes "
+				"no objects until it can",
 				"err=%s",
 				log_quote(quoted, sizeof(quoted), error.reason,
 					  strlen(error.reason)));

@@ -21,7 +21,8 @@ END $$;
 -- the upload. For status 0, p_open creates the object and returns its key.
 CREATE OR REPLACE FUNCTION upload_seal(p_id uuid, p_version bigint, p_state bytea, p_life interval,
 	p_parts smallint[], p_digests bytea[], p_lens integer[], p_epochs bigint[], p_missing_parts smallint[],
-	p_missing_nodes integer[], p_algorithm smallint, p_digest bytea, p_open boolean, OUT status smallint, OUT key text)
+	p_missing_nodes integer[], p_algorithm smallint, p_digest bytea, p_open boolean,
+	OUT status smallint, OUT key text)
 LANGUAGE plpgsql AS $$
 DECLARE
 	upload_gen bigint;
