@@ -6,13 +6,12 @@
 
 struct blob_object {
 	const char *key; /* in the arena */
-	/* False: the object has no row. It may exist nevertheless if the database was restored.
-	 */
+	/* False: it is not known to exist, but may if the database was restored. */
 	bool stored;
 	bool reachable; /* false if the keeper has reported that the bucket is unreachable */
 };
 
-/* ERR_NOT_FOUND: the blob does not exist, or its object is not complete. */
+/* ERR_NOT_FOUND: the blob does not exist, or its object was found damaged. */
 int await_blob_object(struct metadb *db, struct arena *a, const struct digest *d,
 		      struct blob_object *out) MUST_CHECK;
 

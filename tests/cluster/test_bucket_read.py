@@ -349,6 +349,10 @@ def test_gateway_without_daemons_is_ready_and_serves_objects(site):
         assert_unavailable(site.get("hot_small"))
     wait_for("the object is not due", lambda: site.holds("hot_small", "due_at IS NOT NULL"))
 
-    # as in a database that was restored from a backup older than the object
+    # as in a database that was restored from a backup older than the object, with and without a queued copy
+    site.update(site.digests["hot"], "stored_at = NULL, used_at = NULL")
+    site.assert_served("hot")
+    site.update(site.digests["hot"], "used_at = now()")  # an object that was found damaged
+    assert_unavailable(site.get("hot"))
     site.cluster.query("UPDATE blob SET object = NULL WHERE size = %s", len(HOT["hot"]))
     site.assert_served("hot")

@@ -1,16 +1,16 @@
 -- What gateways read and write about objects while they serve pulls.
 
--- The object from which a blob can be read. If the blob has none, this returns the key that its object would have,
--- because a restored database does not know the objects that were created after its backup.
+-- The object from which a blob can be read. If none was ever stored, this returns the key that it would have, because
+-- a restored database does not know the objects that were completed after its backup. A damaged object has a used_at.
 CREATE OR REPLACE FUNCTION find_object(p_algorithm smallint, p_digest bytea)
 RETURNS TABLE (key text, stored boolean, reachable boolean) LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
 	RETURN QUERY
-	SELECT coalesce(o.key, object_key(b.gen)), o.key IS NOT NULL,
+	SELECT coalesce(o.key, object_key(b.gen)), o.stored_at IS NOT NULL,
 		coalesce((SELECT (s.figures ->> 'reachable')::boolean FROM bucket_state s), true)
 	FROM (SELECT * FROM blob WHERE algorithm = p_algorithm AND digest = p_digest LIMIT 1) b
 	LEFT JOIN LATERAL (SELECT * FROM object WHERE id = b.object LIMIT 1) o ON true
-	WHERE b.object IS NULL OR o.stored_at IS NOT NULL;
+	WHERE o.stored_at IS NOT NULL OR o.used_at IS NULL;
 END $$;
 
 -- Records events of blobs: 0 is a pull, 1 a failed read of the object, 2 an object with the wrong digest. It writes a
