@@ -113,6 +113,14 @@ def test_concurrent_pushes_warm_a_cold_blob_and_keep_its_object(site):
     assert "deadlock" not in site.cluster.log("postgres")
 
 
+def test_object_is_read_back_again_before_pushed_bytes_are_evicted(site):
+    data = site.push_cold()
+    site.store.corrupt(site.key(data))
+    site.registry.push_blob(site.name, data)
+    site.evict(data)
+    assert site.store.read(site.key(data)) == data
+
+
 def test_chunks_wait_for_the_deletion_delay_if_a_backup_might_not_know_the_object(site):
     """In `primary`, a push can give a blob that waits for its copy an object that is named after another upload."""
     data, digest = site.push(), "decode(substr(%s, 8), 'hex')"
@@ -206,6 +214,9 @@ def test_keeper_that_dies_while_warming_leaves_nothing_behind(site):
 
 def test_missing_and_corrupt_objects(site):
     """One test, because each decision takes ten seconds."""
+    uncached = site.push_cold(11 * MIB)  # too large to be warmed, and unverified like an adopted object
+    site.store.corrupt(site.key(uncached))
+    site.update_object(uncached, "verified_at = NULL, due_at = now()")
     hot, cold, restored, corrupt, intact = blobs = [site.push() for _ in range(5)]
     for data in blobs[1:]:
         site.age(data)
@@ -224,7 +235,7 @@ def test_missing_and_corrupt_objects(site):
     site.store.page_size = 2
     site.list_now()
 
-    for data in (cold, restored, corrupt):
+    for data in (cold, restored, corrupt, uncached):
         site.wait(data, "b.lost_at IS NOT NULL")
         assert site.registry.blob(site.name, digest_of(data)).status_code == 503
         assert not site.registry.has_blob(site.name, digest_of(data))
@@ -232,13 +243,13 @@ def test_missing_and_corrupt_objects(site):
     wait_until_cold(site.cluster, digest_of(hidden))
     assert site.requests(hidden).count("put") == 1 and site.requests(intact) == ["put", "get"]
     assert site.store.read(keys[0]) == hot
-    assert site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 3
+    assert site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4
 
     assert site.has(restored, "o.due_at > now() + interval '50 minutes'")
     site.store.write(keys[2], restored)
     site.update_object(restored, "due_at = now()")
     site.wait(restored, "b.lost_at IS NULL")
-    for data in (cold, corrupt):
+    for data in (cold, corrupt, uncached):
         site.registry.push_blob(site.name, data)
         wait_until_stored(site.cluster, digest_of(data))
         assert site.key(data) not in keys and site.store.read(site.key(data)) == data

@@ -95,14 +95,16 @@ static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 	return rc < 0 ? rc : OBJECT_INTACT;
 }
 
-/* A gateway that finds a wrong digest clears verified_at. Only the right digest recovers a
- * blob. */
+/*
+ * A gateway that finds a wrong digest clears verified_at. A cold blob that is never warmed is
+ * hashed only here. Only the right digest recovers a lost blob.
+ */
 static int await_check(struct keeper_bucket *b, const struct due_object *o,
 		       struct bucket_error *error)
 {
 	int rc;
 
-	if (!o->lost && (o->verified || o->size > SMALL_BYTES))
+	if (!o->lost && (o->verified || (!o->cold && o->size > SMALL_BYTES)))
 		return await_object_head(&b->transfer, o->key, o->size, error);
 	rc = await_object_hash(&b->transfer, o, error);
 	if (rc != OBJECT_INTACT)

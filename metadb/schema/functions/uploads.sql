@@ -75,6 +75,8 @@ BEGIN
 		PERFORM blob_give_chunks(there, ours, there.lost_at IS NULL AND EXISTS (SELECT FROM object o
 			WHERE o.id = there.object AND (o.verified_at IS NOT NULL OR NOT starts_with(o.key, '/'))));
 		UPDATE blob SET size = its_size WHERE gen = ours AND size <> its_size;	-- that file's was wrong
+		-- The client may be repairing the blob, so the object is read back before these bytes are evicted.
+		UPDATE object SET verified_at = NULL WHERE id = there.object;
 		RETURN ours;
 	END LOOP;
 END $$;
