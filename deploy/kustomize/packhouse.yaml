@@ -217,6 +217,11 @@ spec:
           app.kubernetes.io/name: packhouse
           app.kubernetes.io/instance: packhouse
           app.kubernetes.io/component: gateway
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: packhouse
+          app.kubernetes.io/instance: packhouse
+          app.kubernetes.io/component: keeper
   - ports: [{port: 9090, protocol: TCP}]
     from:
     - namespaceSelector:

@@ -27,7 +27,8 @@ enum socket_kind { CONTROL = 1, BULK = 2 };
 
 /* Who may ask for it, where clients have keys. */
 enum { GATEWAYS = 1 << PEER_GATEWAY, DAEMONS = 1 << PEER_DAEMON, KEEPERS = 1 << PEER_KEEPER };
-#define ALL (GATEWAYS | DAEMONS | KEEPERS)
+#define WRITERS (GATEWAYS | KEEPERS) /* keepers write the blobs that they warm */
+#define ALL	(GATEWAYS | DAEMONS | KEEPERS)
 
 static const struct operation {
 	void (*handle)(struct job *);
@@ -40,11 +41,11 @@ static const struct operation {
 } operations[WIRE_OP_END] = {
 	[WIRE_PING] = {on_ping, CONTROL, false, false, ALL, M_STORAGE_PING,
 		       M_STORAGE_PING_FAILED},
-	[WIRE_RESERVE] = {on_reserve, CONTROL, true, false, GATEWAYS, M_STORAGE_RESERVE,
+	[WIRE_RESERVE] = {on_reserve, CONTROL, true, false, WRITERS, M_STORAGE_RESERVE,
 			  M_STORAGE_RESERVE_FAILED},
-	[WIRE_RELEASE] = {on_release, CONTROL, false, false, GATEWAYS, M_STORAGE_RELEASE,
+	[WIRE_RELEASE] = {on_release, CONTROL, false, false, WRITERS, M_STORAGE_RELEASE,
 			  M_STORAGE_RELEASE_FAILED},
-	[WIRE_PUT] = {on_put, BULK, true, false, GATEWAYS, M_STORAGE_PUT, M_STORAGE_PUT_FAILED},
+	[WIRE_PUT] = {on_put, BULK, true, false, WRITERS, M_STORAGE_PUT, M_STORAGE_PUT_FAILED},
 	[WIRE_GET] = {on_get, BULK, false, false, ALL, M_STORAGE_GET, M_STORAGE_GET_FAILED},
 	[WIRE_DEL] = {on_del, CONTROL, true, true, KEEPERS, M_STORAGE_DEL,
 		      M_STORAGE_DEL_FAILED},

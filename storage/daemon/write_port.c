@@ -38,9 +38,11 @@ struct write_port {
 	struct timer sweep_timer; /* runs while a job is waiting */
 };
 
-static bool is_gateway(const struct write_port *p, const struct peer_key *key)
+static bool may_write(const struct write_port *p, const struct peer_key *key)
 {
-	return keyring_kind(p->server->keyring, key) == PEER_GATEWAY;
+	enum peer_kind kind = keyring_kind(p->server->keyring, key);
+
+	return kind == PEER_GATEWAY || kind == PEER_KEEPER;
 }
 
 void write_port_offer(struct write_port *p, const struct peer_key *key,
@@ -48,7 +50,7 @@ void write_port_offer(struct write_port *p, const struct peer_key *key,
 {
 	struct token *t;
 
-	if (p == NULL || !is_gateway(p, key))
+	if (p == NULL || !may_write(p, key))
 		return;
 	t = &p->tokens[p->issued++ % TOKENS];
 	if (RAND_bytes(t->bytes, sizeof(t->bytes)) != 1)
@@ -67,7 +69,7 @@ static bool redeem_token(void *arg, const unsigned char *token, struct peer_key 
 			continue;
 		*owner = t->owner;
 		t->owner.set = false;
-		return is_gateway(p, owner);
+		return may_write(p, owner);
 	}
 	return false;
 }

@@ -1,7 +1,7 @@
 /*
- * The port on which gateways send chunks that they have already encrypted. It is a ZeroMQ
- * socket without CURVE, and carries only payloads; requests and responses use the control
- * socket. proto/wire/README.md describes the protocol.
+ * The port on which gateways and keepers send chunks that they have already encrypted. It is a
+ * ZeroMQ socket without CURVE, and carries only payloads; requests and responses use the
+ * control socket. proto/wire/README.md describes the protocol.
  *
  * All functions except write_port_await() do nothing if `p` is NULL.
  */
@@ -17,7 +17,7 @@ struct write_port *write_port_open(struct server *s);
 /* Call after write_port_drain(), once no job is left. */
 void write_port_close(struct write_port *p);
 
-/* Issues a token for one connection, if `key` belongs to a gateway. */
+/* Issues a token for one connection, if `key` belongs to a gateway or a keeper. */
 void write_port_offer(struct write_port *p, const struct peer_key *key,
 		      struct wire_write_offer *out);
 

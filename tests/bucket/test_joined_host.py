@@ -3,7 +3,7 @@
 import pytest
 
 from cluster.test_hosts import FIRST, invite, make_hosts, start_first  # noqa: F401
-from harness.bucket import configure, wait_until_cold
+from harness.bucket import configure, wait_for_status, wait_until_cold
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import Failed
 
@@ -24,5 +24,7 @@ def test_invitation_carries_the_bucket_settings(cluster, hosts, start_store):
     wait_until_cold(cluster, digest_of(blob))
     registry = Registry(f"http://{two.address}:5000", user.login, user.token)
     assert ok(registry.blob(f"{user.login}/app", digest_of(blob)), 200).content == blob
+    wait_for_status(cluster, reachable=True, error=None)
 
     three.join(invite(cluster), "--disk", three.disks[0], "--set", absent)  # a storage daemon needs no credentials
+    assert store.settings("tier")["bucket.url"] in three.packhouse("bucket", "status")

@@ -249,6 +249,15 @@ def test_only_gateways_are_open_to_other_pods():
     assert open_ports == {component: [5000] if component == "gateway" else [] for component in pods}
 
 
+def test_gateways_and_keepers_reach_all_data_ports_of_storage_daemons():
+    policy, = (thing["spec"] for thing in objects_of(render(VERSIONS[-1], None))
+               if thing["kind"] == "NetworkPolicy" and thing["metadata"]["name"].endswith("-storage"))
+    clients = {rule["ports"][0]["port"]: rule["from"] for rule in policy["ingress"]}
+    for port in range(7001, 7005):
+        components = {peer["podSelector"]["matchLabels"]["app.kubernetes.io/component"] for peer in clients[port]}
+        assert components >= {"gateway", "keeper"}, port
+
+
 def test_unknown_or_incomplete_values_are_rejected():
     assert "'gatway' not allowed" in render_error("gatway.replicas=2")
     assert "'replica' not allowed" in render_error("storage.replica=2")

@@ -242,7 +242,8 @@ void await_net_replay(struct net *net)
 	sender_close(&s);
 }
 
-/* The daemon checks the epoch and the sender's key again when the payload arrives. */
+/* The daemon checks the epoch and the sender's key again when the payload arrives.
+ * Only gateways and keepers may write. */
 void await_net_revoked_key(struct net *net)
 {
 	struct net_chunk c;
@@ -267,6 +268,12 @@ void await_net_revoked_key(struct net *net)
 	await_net_client_kind(net, PEER_DAEMON);
 	CHECK(await_offer(&s).port == 0);
 	CHECK(await_call(&s, &req) == ERR_DENIED);
+	CHECK(await_call(&s, &(struct wire_request){.op = WIRE_RELEASE}) == ERR_DENIED);
+	sender_close(&s);
+
+	net_use_key(net, "keeper");
+	await_sender(net, &s);
+	CHECK(await_put(&s, req, &c) == 0);
 	net_chunk_fini(&c);
 	sender_close(&s);
 }

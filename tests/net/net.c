@@ -356,7 +356,7 @@ static bool admit_all(void *arg, const struct peer_key *key)
 }
 
 /* Sockets that are opened from now on use a new key. */
-static void use_key(const struct net *net, const char *name)
+void net_use_key(const struct net *net, const char *name)
 {
 	char path[300];
 
@@ -382,14 +382,14 @@ static void net_open(struct net *net)
 	net->pool = buf_pool_new(net->loop, POOL_BUDGET);
 	zsock_setup(1);
 	if (net_keyed) {
-		use_key(net, "keeper");
+		net_use_key(net, "keeper");
 		net->keeper_key = zkeys_own()->public;
 		zkeys_admit(net->loop, admit_all, NULL);
 	}
 	CHECK(zsock_router(net->loop, net->pool, "127.0.0.1:0", &options, &handler, net,
 			   &net->keeper) == 0);
 	if (net_keyed) {
-		use_key(net, "gateway");
+		net_use_key(net, "gateway");
 		set_client_kind(net, PEER_GATEWAY);
 	}
 	net->client = store_client_new(net->loop, net->pool, "net-test", &hooks);

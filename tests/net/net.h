@@ -80,6 +80,8 @@ void await_net_all_up(struct net *net);
 void net_set_epoch(struct net *net, int64_t epoch);
 /* Until all daemons know that epoch from the keeper. */
 void await_net_epoch(struct net *net, int64_t epoch);
+/* New connections use the key "gateway" or "keeper". */
+void net_use_key(const struct net *net, const char *name);
 /* Gives the client's key a role, or revokes it, and waits until all daemons know. */
 void await_net_client_kind(struct net *net, enum peer_kind kind);
 /* Anonymous resident memory of a daemon. */

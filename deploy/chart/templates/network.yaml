@@ -3,7 +3,7 @@
 {{- /* For each component, its ports and their allowed clients: other components, the monitoring namespace, or "everybody". */}}
 {{- $rules := dict
   "keeper" (dict "7000" (list "storage") "9090" (list "monitoring"))
-  "storage" (dict "7001" (list "gateway" "keeper" "storage") "7002" (list "gateway" "keeper" "storage") "7003" (list "gateway" "keeper") "7004" (list "gateway") "9090" (list "monitoring"))
+  "storage" (dict "7001" (list "gateway" "keeper" "storage") "7002" (list "gateway" "keeper" "storage") "7003" (list "gateway" "keeper") "7004" (list "gateway" "keeper") "9090" (list "monitoring"))
   "gateway" (dict "5000" (list "everybody") "9090" (list "monitoring"))
   "setup" dict "preflight" dict "test" dict }}
 {{- if .Values.backup.enabled }}{{ $_ := set $rules "backup" dict }}{{ $_ := set $rules "backup-tools" dict }}{{ end }}
