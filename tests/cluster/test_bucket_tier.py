@@ -73,10 +73,11 @@ class Site:
 
 @pytest.fixture(scope="module")
 def shared_site(start_cluster, start_store):
+    """As on multiple hosts, the keeper reads and writes chunks over the network, with its cluster key."""
     store = start_store("mock")
     settings = {"keeper.replace_after": "1s", "keeper.reconcile_rate": 5000, "storage.segment_size": "64M",
-                **store.settings("tier", cache_size="40M")}
-    return Site(start_cluster(storage=1, settings=settings), store)
+                "storage.local_reads": "off", **store.settings("tier", cache_size="40M")}
+    return Site(start_cluster(storage=1, keys=True, settings=settings), store)
 
 
 @pytest.fixture
