@@ -93,3 +93,10 @@ int await_objects_detach(struct metadb *db)
 
 	return rc < 0 ? rc : count < 0 ? ERR_NOT_FOUND : (int)count;
 }
+
+int await_objects_record(struct metadb *db, const char *action, int64_t objects)
+{
+	return await_db_exec(db, DB_WRITE("SELECT record(NULL, $1, NULL, NULL, "
+					  "jsonb_build_object('url', $2, 'objects', $3))",
+					  action, settings()->bucket_url, objects));
+}

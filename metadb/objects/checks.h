@@ -39,3 +39,6 @@ int await_object_keys_unknown(struct metadb *db, struct arena *a, const char *co
 /* Deletes a batch of rows of `object`, but not those of cold blobs. Returns their number, or
  * ERR_NOT_FOUND if the table is empty. */
 int await_objects_detach(struct metadb *db) MUST_CHECK;
+
+/* Writes the audit row of a command that changed `objects` objects of the configured bucket. */
+int await_objects_record(struct metadb *db, const char *action, int64_t objects) MUST_CHECK;

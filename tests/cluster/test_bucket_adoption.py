@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from harness.bucket import object_key, wait_until_hot, wait_until_stored
+from harness.bucket import audited_objects, object_key, wait_until_hot, wait_until_stored
 from harness.cluster import ROOT
 from harness.people import Person, invalid, refused
 from harness.registry import digest_of, ok, random_bytes
@@ -186,7 +186,9 @@ def test_adopted_object_is_deleted_only_after_own(cluster, store, owner):
     assert ok(adopt(cluster, name, data), 201).json()["adopted"]
     with pytest.raises(Failed, match="--yes"):
         cluster.metadb("bucket", "own")
-    assert json.loads(cluster.metadb("bucket", "own", "--yes", "--json"))["owned"] >= 1
+    owned = json.loads(cluster.metadb("bucket", "own", "--yes", "--json"))["owned"]
+    assert json.loads(cluster.metadb("bucket", "own", "--yes", "--json"))["owned"] == 0
+    assert audited_objects(cluster, "bucket.own") == [owned]
     assert pull(owner, name, data) == data
     collect(cluster, owner, name, data)
     wait_for("the owned object is not deleted", lambda: store.read(old_key(data)) is None)

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from harness.bucket import bucket_status, configure, object_key, wait_for_status, wait_until_cold
+from harness.bucket import audited_objects, bucket_status, configure, object_key, wait_for_status, wait_until_cold
 from harness.bucket_store import MARKER
 from harness.cluster import ROOT, Stopped
 from harness.registry import digest_of, ok, random_bytes
@@ -254,6 +254,7 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
     output = bucket(cluster, "sweep", "--yes")
     assert "\x1b" not in output and output.count("\n") == 4
     assert before.keys() - store.list("/").keys() == unknown
+    assert audited_objects(cluster, "bucket.sweep") == [3]
     for key in (known_gen, "blobs/other/blobs/01/1-1", "backups/old", "blobs/03/young"):
         store.delete(key)
 
@@ -317,6 +318,7 @@ def test_bucket_is_unset_only_after_detach(cluster, store):
     cluster.query("DELETE FROM partition_owes")
     assert "confirm with --yes" in bucket(cluster, "detach", status=1)
     assert bucket(cluster, "detach", "--yes", "--json") == {"detached": len(objects)}
+    assert audited_objects(cluster, "bucket.detach") == [len(objects)]
     configure(cluster, dict.fromkeys(store.settings("drain", evict_after="1s")))
     assert store.list("blobs/") == objects
     assert digest_of(user.registry().blob(f"{user.login}/app", digest).content) == digest

@@ -32,6 +32,13 @@ def bucket_status(cluster):
     return ok(cluster.admin("GET", "manage/v1/storage/bucket"), 200).json()
 
 
+def audited_objects(cluster, action):
+    """The number of objects in each audit entry with this action."""
+    entries = ok(cluster.admin("GET", f"admin/audit-log?phrase=action:{action}"), 200).json()
+    assert all(entry["data"]["url"].startswith("s3://") for entry in entries)
+    return [entry["data"]["objects"] for entry in entries]
+
+
 def wait_for_status(cluster, **expected):
     """wait_for_status(cluster, reachable=False). The figures are some seconds old, so an earlier state may match."""
     def current():

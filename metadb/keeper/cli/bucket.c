@@ -1,8 +1,10 @@
 /* The `bucket` subcommand: its table of actions, their common setup, and `bucket test`. */
 #include "metadb/keeper/cli/bucket.h"
 
+#include <inttypes.h>
 #include <string.h>
 
+#include "metadb/objects/checks.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -74,6 +76,18 @@ int await_require_marker(struct bucket_command *c, bool create, struct marker *o
 	if (rc == 0)
 		c->error = (struct bucket_error){0};
 	return rc;
+}
+
+int await_audit_action(struct bucket_command *c, const char *action, int64_t objects, int rc)
+{
+	int recorded = objects > 0 ? await_objects_record(c->db, action, objects) : 0;
+
+	if (recorded == 0)
+		return rc;
+	return bucket_command_fail(c, rc != 0 ? rc : BUCKET_EXIT_FAILED,
+				   "changed %" PRId64
+				   " objects, but cannot write the audit log: %s",
+				   objects, err_text(recorded));
 }
 
 int await_next_page(struct bucket_command *c, struct bucket_listing *l)

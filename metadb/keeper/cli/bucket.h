@@ -52,6 +52,11 @@ int bucket_command_require_writable(const struct bucket_command *c) MUST_CHECK;
 /* Requires this cluster's marker. `create` is as for await_marker_read(). */
 int await_require_marker(struct bucket_command *c, bool create, struct marker *out) MUST_CHECK;
 
+/* Writes an audit row if the action changed any objects, even if it then failed with `rc`.
+ * Returns `rc`, or an exit status if only the row could not be written. */
+int await_audit_action(struct bucket_command *c, const char *action, int64_t objects,
+		       int rc) MUST_CHECK;
+
 /* A listing that keeps one page in memory. Initialize only `prefix`. */
 struct bucket_listing {
 	const char *prefix;

@@ -21,6 +21,7 @@ int await_own(struct bucket_command *c)
 			"longer use; shut down the registry that wrote them, then confirm with "
 			"--yes");
 	rc = await_objects_own(c->db, &count);
+	rc = await_audit_action(c, "bucket.own", count, rc);
 	if (rc == 0)
 		bucket_command_print(
 			c, json_pack("{s:I}", "owned", (json_int_t)count),

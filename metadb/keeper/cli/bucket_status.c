@@ -279,14 +279,17 @@ int await_detach(struct bucket_command *c)
 		total += rc;
 		if (rc > 0)
 			progress_ms = clock_now_ms();
-		else if (clock_now_ms() - progress_ms > DETACH_STALL_MS)
-			return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
-						   "some objects are still in use; run `bucket "
-						   "wait`, and then this command again");
-		else if ((rc = await_sleep(POLL_MS)) < 0)
+		else if (clock_now_ms() - progress_ms > DETACH_STALL_MS ||
+			 (rc = await_sleep(POLL_MS)) < 0)
 			break;
 	}
-	if (rc != ERR_NOT_FOUND)
+	if (rc == 0)
+		rc = bucket_command_fail(
+			c, BUCKET_EXIT_FINDINGS,
+			"some objects are still in use; run `bucket wait`, and "
+			"then this command again");
+	rc = await_audit_action(c, "bucket.detach", total, rc == ERR_NOT_FOUND ? 0 : rc);
+	if (rc != 0)
 		return rc;
 	bucket_command_print(c, json_pack("{s:I}", "detached", (json_int_t)total),
 			     "objects detached: %" PRId64

@@ -121,6 +121,8 @@ int await_sweep(struct bucket_command *c)
 	while (rc == 0 && (rc = await_next_page(c, &listing)) > 0)
 		rc = await_sweep_page(&s, listing.arena, &listing.page);
 	bucket_listing_end(&listing);
+	if (yes)
+		rc = await_audit_action(c, "bucket.sweep", s.objects, rc);
 	if (rc != 0)
 		return rc;
 	bucket_command_print(c,
