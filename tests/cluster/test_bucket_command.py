@@ -14,7 +14,7 @@ from harness.bucket import audited_objects, bucket_status, configure, object_key
 from harness.bucket_store import MARKER
 from harness.cluster import ROOT, Stopped
 from harness.registry import digest_of, ok, random_bytes
-from harness.run import Failed, wait_for
+from harness.run import Failed, strip_asan_notice, wait_for
 
 TAKES_LONG = True
 DAY = 86400
@@ -43,7 +43,7 @@ def execute(command, status, **options):
     """Returns the standard output as bytes, and the standard error as text."""
     done = subprocess.run([str(word) for word in command], capture_output=True, timeout=600, check=False, **options)
     assert done.returncode == status, done
-    return done.stdout, done.stderr.decode()
+    return done.stdout, strip_asan_notice(done.stderr.decode())
 
 
 def packhouse(cluster, *words, status=0, **options):

@@ -1,5 +1,6 @@
 """Running programs in tests, and waiting: always with a deadline, and with words in the failure's text."""
 
+import re
 import subprocess
 import sys
 import time
@@ -13,13 +14,18 @@ class Failed(AssertionError):
         self.output = output
 
 
+def strip_asan_notice(output):
+    """Removes the line that AddressSanitizer prints when a program starts its first task."""
+    return re.sub(r"==\d+==WARNING: ASan doesn't fully support makecontext.*\n", "", output)
+
+
 def run(*command, timeout=600, **options):
     """Its stdout and stderr together; raises Failed."""
     done = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=timeout, check=False, stdin=subprocess.DEVNULL, **options)
     if done.returncode != 0:
         raise Failed(command, done.returncode, done.stdout)
-    return done.stdout
+    return strip_asan_notice(done.stdout)
 
 
 def wait_for(what, happened, seconds=600):

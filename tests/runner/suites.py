@@ -21,7 +21,7 @@ RUNNER = ROOT / "tests/runner"
 PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all"]
 TARGETS = {  # of each preset; dev builds everything
     "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale"))],
-    "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all"],
+    "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all", "bucket_driver"],
     "dev": [],
     "fuzz": ["tests/fuzz/all"],
 }
