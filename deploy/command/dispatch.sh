@@ -85,8 +85,8 @@ run_metadb() {
 	as_owner=()
 	# The account must own a new key file, and be able to read the bucket's credentials.
 	[[ ${arguments[0]} != secrets && "${arguments[*]:0:2}" != 'bucket test' ]] || settle_account
-	"${as_owner[@]}" "$dir/bin/packhouse-metadb" "${arguments[@]:0:1}" "${global_options[@]}" \
-		"--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@"
+	_PACKHOUSE_COMMAND="packhouse ${arguments[0]}" "${as_owner[@]}" "$dir/bin/packhouse-metadb" \
+		"${arguments[@]:0:1}" "${global_options[@]}" "--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@"
 }
 
 run_command() {

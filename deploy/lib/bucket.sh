@@ -49,6 +49,15 @@ needs_working_bucket() {
 	return 1
 }
 
+# print_database_setting: prints database.url, with which the test checks the marker. A new registry may have none.
+print_database_setting() {
+	if [ -n "${setting[database.url]-}" ]; then
+		echo "database.url = ${setting[database.url]}"
+	else
+		grep -s '^database\.url = ' "$dir/packhouse.conf" || true
+	fi
+}
+
 # test_bucket: runs the new build's `bucket test` as the service account, which may be unable to enter the clone
 test_bucket() {
 	local changes output status=0 copy=$dir/bin/packhouse-metadb.test flags
@@ -59,8 +68,9 @@ test_bucket() {
 		say "settings are not propagated: give all hosts the same bucket.* settings, and use the mode copy" \
 			"until every gateway has bucket.url"
 	install_file "$copy" 0755 "$caller" <"$build_dir/${program_paths[2]}"
-	output=$(run_clean "$copy" bucket test "${flags[@]}" 2>&1) || status=$?
-	rm -f "$copy"
+	print_database_setting | install_settings "$copy.conf" # every user can read arguments
+	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?
+	rm -f "$copy" "$copy.conf"
 	((status != 0)) || return 0
 	say "$output"
 	! needs_working_bucket "${changes[@]}" ||

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "metadb/objects/state.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
@@ -48,6 +47,27 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 	return await_marker_write(t, out, error);
 }
 
+static int compare_identity(const struct marker *m, const struct bucket_identity *ours,
+			    struct bucket_error *error)
+{
+	const char *url = settings()->bucket_url;
+
+	if (strcmp(m->cluster, ours->cluster) != 0)
+		return transfer_error(
+			error, ERR_CONFLICT,
+			"the marker in %s belongs to another registry (cluster %s); "
+			"set bucket.url to this registry's own bucket or prefix",
+			url, m->cluster);
+	if (ours->has_objects && strcmp(m->id, ours->marker_id) != 0)
+		return transfer_error(
+			error, ERR_CONFLICT,
+			"the marker in %s is from an earlier use of that bucket; the "
+			"registry's objects were written to %s, so correct "
+			"bucket.url and bucket.endpoint",
+			url, ours->url);
+	return 0;
+}
+
 static int await_marker_validate(struct transfer *t, struct arena *a, const struct marker *m,
 				 struct bucket_error *error)
 {
@@ -58,37 +78,43 @@ static int await_marker_validate(struct transfer *t, struct arena *a, const stru
 	if (rc < 0)
 		return transfer_error(error, rc, "cannot check the marker in %s: %s", url,
 				      err_text(rc));
-	if (strcmp(m->cluster, ours.cluster) != 0)
-		return transfer_error(
-			error, ERR_CONFLICT,
-			"the marker in %s belongs to another registry (cluster %s); "
-			"set bucket.url to this registry's own bucket or prefix",
-			url, m->cluster);
-	if (strcmp(m->id, ours.marker_id) != 0)
-		return transfer_error(
-			error, ERR_CONFLICT,
-			"the marker in %s is from an earlier use of that bucket; the "
-			"registry's objects were written to %s, so correct "
-			"bucket.url and bucket.endpoint",
-			url, ours.url);
-	return 0;
+	return compare_identity(m, &ours, error);
+}
+
+static int await_marker_get(struct transfer *t, struct arena *a, struct marker *out,
+			    struct bucket_error *error)
+{
+	struct slice text;
+	int rc = await_bucket_get(t->bucket, a, BUCKET_MARKER_KEY, MARKER_MAX, &text, error);
+
+	if (rc == ERR_LIMIT || (rc == 0 && marker_parse(text, out) < 0))
+		return transfer_error(error, ERR_CONFLICT,
+				      BUCKET_MARKER_KEY
+				      " in %s is not a valid marker of format %d; "
+				      "check bucket.url",
+				      settings()->bucket_url, MARKER_FORMAT);
+	return rc;
+}
+
+int await_marker_inspect(struct transfer *t, struct arena *a,
+			 const struct bucket_identity *ours, struct bucket_error *error)
+{
+	struct marker m;
+	int rc = await_marker_get(t, a, &m, error);
+
+	if (rc == ERR_NOT_FOUND)
+		return ours->has_objects ? await_marker_missing(t, a, false, &m, error) : 0;
+	return rc < 0 ? rc : compare_identity(&m, ours, error);
 }
 
 int await_marker_read(struct transfer *t, bool create, struct marker *out,
 		      struct bucket_error *error)
 {
 	struct arena *a = arena_new();
-	struct slice text;
-	int rc = await_bucket_get(t->bucket, a, BUCKET_MARKER_KEY, MARKER_MAX, &text, error);
+	int rc = await_marker_get(t, a, out, error);
 
 	if (rc == ERR_NOT_FOUND)
 		rc = await_marker_missing(t, a, create && bucket_writable(), out, error);
-	else if (rc == ERR_LIMIT || (rc == 0 && marker_parse(text, out) < 0))
-		rc = transfer_error(error, ERR_CONFLICT,
-				    BUCKET_MARKER_KEY
-				    " in %s is not a valid marker of format %d; "
-				    "check bucket.url",
-				    settings()->bucket_url, MARKER_FORMAT);
 	else if (rc == 0)
 		rc = await_marker_validate(t, a, out, error);
 	arena_free(a);

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "metadb/objects/state.h"
 #include "metadb/transfer/transfer.h"
 #include "proto/wire/wire.h"
 
@@ -33,6 +34,12 @@ struct slice marker_format(const struct marker *m, char text[static MARKER_TEXT_
  */
 int await_marker_read(struct transfer *t, bool create, struct marker *out,
 		      struct bucket_error *error) MUST_CHECK;
+
+/* Like await_marker_read(), but changes neither the bucket nor the database. It returns 0 for a
+ * missing marker that the registry would create. */
+int await_marker_inspect(struct transfer *t, struct arena *a,
+			 const struct bucket_identity *ours,
+			 struct bucket_error *error) MUST_CHECK;
 
 /*
  * Every writer calls this before it creates a row of `object` or sends a byte. It returns 0

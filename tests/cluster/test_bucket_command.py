@@ -86,6 +86,8 @@ def test_usage_errors(cluster):
                            (["sweep", "--read"], "usage: bucket sweep [--yes]"),
                            (["wait", "--timeout", "soon"], "--timeout must be a duration")):
         assert message in bucket(cluster, *words, status=2)
+    for words in (["stauts"], ["check", "--raed"]):
+        assert "see `packhouse bucket --help`" in bucket(cluster, *words, status=2)
     usage, actions = bucket(cluster, "--help"), bucket(cluster, status=2).split("of: ")[1].split(";")[0].split(", ")
     assert set(packhouse(cluster, "complete", "bucket", "").split()) >= set(actions)
     assert all(f" {action} " in usage for action in actions)
@@ -115,7 +117,9 @@ def test_up_rejects_an_unusable_bucket_and_changes_nothing(cluster, store, tmp_p
 
 def test_probe_needs_no_database(cluster, store):
     result = json.loads(without_database(cluster, store.settings(), "test", "--json")[0])
-    assert result["clean"] and result["checks"] > 5
+    assert result["clean"] and result["checks"] > 5 and not result["marker_checked"]
+    absent = {**store.settings(), "database.url": f"host={store.dir}/absent"}
+    assert b"the marker was not checked" in without_database(cluster, absent, "test")[0]
     store.public = True
     result = json.loads(without_database(cluster, store.settings(), "test", "--json", status=1)[0])
     assert [finding["name"] for finding in result["findings"]] == ["public_read"]
@@ -131,6 +135,26 @@ def test_probe_runs_as_the_service_account(cluster, store):
     unreadable.write_bytes(store.credentials_file.read_bytes())
     unreadable.chmod(0)
     assert "Permission denied" in bucket(cluster, "test", f"--bucket.credentials_file={unreadable}", status=1)
+
+
+@pytest.mark.usefixtures("attached")
+def test_up_rejects_a_prefix_without_the_marker(cluster, store):
+    def test_other(status):
+        return bucket(cluster, "test", "--json", f"--bucket.url={store.url}/other", status=status)
+
+    assert test_other(0)["marker_checked"]  # there are no objects yet
+    push(cluster)
+    bucket(cluster, "wait")
+    before, marker = snapshot(cluster), json.loads(store.read(MARKER))
+    with pytest.raises(Failed, match="missing_marker.*has no marker"):
+        configure(cluster, {"bucket.url": f"{store.url}/other"})
+    assert snapshot(cluster) == before and store.list("other/") == {}
+    for field in ("cluster", "id"):
+        store.write(f"other/{MARKER}", json.dumps({**marker, field: "0" * 8 + marker[field][8:]}).encode())
+        assert [finding["name"] for finding in test_other(1)["findings"]] == ["wrong_marker"]
+    store.write(f"other/{MARKER}", store.read(MARKER))  # as in a copy of the prefix
+    assert test_other(0)["marker_checked"]
+    store.delete(f"other/{MARKER}")
 
 
 @pytest.mark.usefixtures("attached")
@@ -247,7 +271,8 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
         for words in (["sweep", "--yes"], ["check"], ["delete", "old"], ["put", "/dev/null", "new"]):
             assert "belongs to another registry" in bucket(cluster, *words, status=1)
         store.write(MARKER, json.dumps({**marker, "adoption": marker["adoption"] + 1}).encode())
-        assert "packhouse adopt" in bucket(cluster, "sweep", "--yes", status=1)  # the database is older than the marker
+        for words in (["delete", "old"], ["put", "/dev/null", "new"], ["own", "--yes"], ["sweep", "--yes"]):
+            assert "packhouse adopt" in bucket(cluster, *words, status=1)  # the database is older than the marker
     assert store.list("/").keys() == before.keys()
 
     packhouse(cluster, "adopt")

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "metadb/cluster/collect.h"
 #include "metadb/objects/checks.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
@@ -13,7 +14,8 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define STATEMENT_MS 600000
+#define STATEMENT_MS	     600000
+#define OPTIONAL_DATABASE_MS 5000
 
 int bucket_command_fail(const struct bucket_command *c, int status, const char *fmt, ...)
 {
@@ -78,6 +80,22 @@ int await_require_marker(struct bucket_command *c, bool create, struct marker *o
 	return rc;
 }
 
+int await_require_authority(struct bucket_command *c, bool create)
+{
+	struct server_position seen = {0};
+	struct server_status server;
+	struct marker marker;
+	int rc = await_require_marker(c, create, &marker);
+
+	if (rc != 0)
+		return rc;
+	if (bucket_writable())
+		seen = (struct server_position){marker.position.adoption,
+						marker.position.wal_end, marker.position.gen};
+	rc = await_server_status(c->db, &seen, &server);
+	return rc < 0 ? rc : server.adopted ? 0 : ERR_NOT_ADOPTED;
+}
+
 int await_audit_action(struct bucket_command *c, const char *action, int64_t objects, int rc)
 {
 	int recorded = objects > 0 ? await_objects_record(c->db, action, objects) : 0;
@@ -110,14 +128,42 @@ void bucket_listing_end(struct bucket_listing *l)
 		arena_free(l->arena);
 }
 
+/* Returns false if no database shows which marker the bucket must have. */
+static bool await_test_marker(struct bucket_command *c, struct bucket_probe *probe)
+{
+	struct transfer t = {.loop = c->loop, .db = c->db, .bucket = c->bucket};
+	struct bucket_identity ours;
+	int rc;
+
+	if (c->db == NULL || await_bucket_identity(c->db, c->arena, settings()->bucket_url,
+						   NULL, NULL, false, &ours) < 0)
+		return false;
+	rc = await_marker_inspect(&t, c->arena, &ours, &c->error);
+	if (rc == 0)
+		probe->checks++;
+	else
+		probe->findings[probe->count++] = (struct bucket_finding){
+			rc == ERR_NOT_FOUND  ? "missing_marker"
+			: rc == ERR_CONFLICT ? "wrong_marker"
+					     : "request_failed",
+			"get", c->error.code, c->error.reason,
+			"The registry cannot use this location without its marker. To move the "
+			"registry, first copy the whole prefix."};
+	return true;
+}
+
 static int await_test(struct bucket_command *c)
 {
 	struct bucket_probe probe;
 	json_t *findings;
+	bool marker_checked;
 	int rc = await_bucket_probe(c->bucket, c->arena, &probe);
 
 	if (rc < 0)
 		return rc;
+	marker_checked = probe.count == 0 && await_test_marker(c, &probe);
+	if (probe.count == 0 && !marker_checked && !c->options->json)
+		puts("the marker was not checked, because the database is not available");
 	findings = json_array();
 	for (size_t i = 0; i < probe.count; i++) {
 		const struct bucket_finding *f = &probe.findings[i];
@@ -130,8 +176,9 @@ static int await_test(struct bucket_command *c)
 			printf("FINDING  %s: %s\n         %s\n", f->name, f->message, f->hint);
 	}
 	bucket_command_print(c,
-			     json_pack("{s:s, s:b, s:I, s:o}", "url", settings()->bucket_url,
-				       "clean", probe.count == 0, "checks",
+			     json_pack("{s:s, s:b, s:b, s:I, s:o}", "url",
+				       settings()->bucket_url, "clean", probe.count == 0,
+				       "marker_checked", marker_checked, "checks",
 				       (json_int_t)probe.checks, "findings", findings),
 			     "%s: checks passed: %zu, findings: %zu\n", settings()->bucket_url,
 			     probe.checks, probe.count);
@@ -143,6 +190,7 @@ enum {
 	TAKES_READ = 2,
 	TAKES_TIMEOUT = 4,
 	BUCKET_OPTIONAL = 8,
+	DATABASE_OPTIONAL = 16,
 };
 
 static const struct action {
@@ -153,7 +201,7 @@ static const struct action {
 	int (*await_run)(struct bucket_command *);
 } actions[] = {
 	{"status", 0, "", NEEDS_DATABASE | BUCKET_OPTIONAL, await_show_status},
-	{"test", 0, "", 0, await_test},
+	{"test", 0, "", DATABASE_OPTIONAL, await_test},
 	{"wait", 0, " [--timeout 1h]", NEEDS_DATABASE | TAKES_TIMEOUT, await_layers_moved},
 	{"check", 0, " [--read]", NEEDS_DATABASE | TAKES_READ, await_check_objects},
 	{"sweep", 0, " [--yes]", NEEDS_DATABASE, await_sweep},
@@ -250,15 +298,19 @@ int keeper_bucket(const struct bucket_options *o)
 {
 	struct job job = {.command = {.options = o, .arena = arena_new()}};
 	struct bucket_command *c = &job.command;
+	bool optional =
+		(find_action(o)->flags & DATABASE_OPTIONAL) && *settings()->database_url;
 	struct metadb_options options;
 
 	log_open("metadb", LOG_ERROR);
 	metrics_setup(1);
 	c->loop = loop_new();
 	c->bucket = bucket_new(c->loop, BUCKET_IN_KEEPER);
-	if (bucket_command_needs_database(o)) {
+	if (bucket_command_needs_database(o) || optional) {
 		metadb_options_load_command(&options, "packhouse-metadb bucket");
-		options.timeout_ms = STATEMENT_MS;
+		options.timeout_ms = optional ? OPTIONAL_DATABASE_MS : STATEMENT_MS;
+		if (optional)
+			options.connect_timeout_ms = OPTIONAL_DATABASE_MS;
 		c->db = metadb_open(c->loop, &options);
 	}
 	if (task_spawn(c->loop, "bucket", NULL, job_main, &job) == NULL)

@@ -33,7 +33,7 @@ struct bucket_command {
 	struct loop *loop;
 	struct arena *arena;
 	struct bucket *bucket;
-	struct metadb *db;	   /* NULL if the action needs no database */
+	struct metadb *db;	   /* NULL if the action uses no database */
 	struct bucket_error error; /* printed in place of an error code, if it has a reason */
 };
 
@@ -51,6 +51,8 @@ int bucket_command_unconfigured(const struct bucket_command *c);
 int bucket_command_require_writable(const struct bucket_command *c) MUST_CHECK;
 /* Requires this cluster's marker. `create` is as for await_marker_read(). */
 int await_require_marker(struct bucket_command *c, bool create, struct marker *out) MUST_CHECK;
+/* Also requires that the database is adopted, and not older than the marker. */
+int await_require_authority(struct bucket_command *c, bool create) MUST_CHECK;
 
 /* Writes an audit row if the action changed any objects, even if it then failed with `rc`.
  * Returns `rc`, or an exit status if only the row could not be written. */

@@ -48,10 +48,9 @@ static int parse_name(const struct bucket_command *c, const char *name, const ch
 
 static int await_check_writable(struct bucket_command *c)
 {
-	struct marker marker;
 	int rc = bucket_command_require_writable(c);
 
-	return rc != 0 ? rc : await_require_marker(c, true, &marker);
+	return rc != 0 ? rc : await_require_authority(c, true);
 }
 
 static void print_result(const struct bucket_command *c, const char *verb, const char *name,

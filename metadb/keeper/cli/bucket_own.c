@@ -6,12 +6,11 @@
 
 int await_own(struct bucket_command *c)
 {
-	struct marker marker;
 	int64_t count;
 	int rc = bucket_command_require_writable(c);
 
 	if (rc == 0)
-		rc = await_require_marker(c, false, &marker);
+		rc = await_require_authority(c, false);
 	if (rc != 0)
 		return rc;
 	if (!c->options->yes)

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "metadb/cluster/collect.h"
 #include "metadb/core/modes.h"
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
@@ -28,22 +27,11 @@ struct sweep {
 /* Returns 0 if this database may decide what is deleted from this bucket. */
 static int await_check_authority(struct bucket_command *c, struct arena *a)
 {
-	struct server_position seen = {0};
-	struct server_status server;
 	struct registry_modes modes;
-	struct marker marker;
-	int rc = await_require_marker(c, false, &marker);
+	int rc = await_require_authority(c, false);
 
-	if (rc != 0)
+	if (rc != 0 || (rc = await_modes(c->db, a, &modes)) < 0)
 		return rc;
-	if (bucket_writable())
-		seen = (struct server_position){marker.position.adoption,
-						marker.position.wal_end, marker.position.gen};
-	if ((rc = await_server_status(c->db, &seen, &server)) < 0 ||
-	    (rc = await_modes(c->db, a, &modes)) < 0)
-		return rc;
-	if (!server.adopted)
-		return ERR_NOT_ADOPTED;
 	if (c->options->yes && modes_effective(&modes) != MODE_NORMAL)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,

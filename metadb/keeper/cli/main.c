@@ -73,6 +73,7 @@ static const char usage[] =
 	"      Show the mode, the statistics and the last error of the S3 bucket.\n"
 	"  bucket test [--json]\n"
 	"      Send each kind of request to the bucket, and report those that fail.\n"
+	"      If the database is available, also check the registry's marker.\n"
 	"  bucket wait [--timeout 1h] [--json]\n"
 	"      Wait until the layers pushed so far are in the bucket (except in the mode\n"
 	"      drain), and until all layers are on the disks (in copy and drain).\n"
@@ -86,9 +87,10 @@ static const char usage[] =
 	"  bucket own --yes [--json]\n"
 	"      Allow the deletion of the objects that `import --in-place` has adopted.\n"
 	"  bucket put FILE NAME | get NAME FILE | list | delete NAME [--json]\n"
-	"      Manage the files below backups/ in the bucket. The FILE - is standard\n"
-	"      input or output. Exit status of all bucket commands: 0 on success, 1 if\n"
-	"      there are findings or the action was refused, 2 if it could not run.\n"
+	"      Manage the files below backups/ in the bucket. put replaces an existing\n"
+	"      file. The FILE - is standard input or output.\n"
+	"      Exit status of all bucket commands: 0 on success, 1 if there are findings\n"
+	"      or the action was refused, 2 if it could not run.\n"
 	"  key\n"
 	"      Print the public key in cluster.key_file.\n"
 	"  key list | rotate\n"
@@ -112,9 +114,13 @@ static const char usage[] =
 	"  adopt\n"
 	"      Confirm a restored or failed-over database and re-enable writes.\n";
 
+/* `packhouse` passes the command that the user typed, such as "packhouse bucket". */
 static int usage_error(const char *what, const char *word)
 {
-	fprintf(stderr, "packhouse-metadb: %s%s; see `packhouse-metadb --help`\n", what, word);
+	const char *typed = getenv("_PACKHOUSE_COMMAND");
+
+	fprintf(stderr, "packhouse-metadb: %s%s; see `%s --help`\n", what, word,
+		typed != NULL ? typed : "packhouse-metadb");
 	return EXIT_USAGE;
 }
 
