@@ -77,7 +77,13 @@ explain_stopped() {
 explain_health_problems() {
 	local help="see \`packhouse logs $1 --problems\`"
 	case $2 in
-	*'packhouse-metadb adopt'*) help="if this is the right database, confirm it with \`packhouse adopt\`" ;;
+	*'packhouse-metadb adopt'*)
+		help="if this is the right database, confirm it with \`packhouse adopt\`"
+		if [[ $(read_private metadb /readyz) = *'taken over'* ]]; then
+			help="another registry may have taken over the bucket: do not run \`packhouse adopt\`"
+			help+=" until that registry is stopped permanently"
+		fi
+		;;
 	*'no space left'*) help="add a disk with \`packhouse up --disk DIR\`" ;;
 	esac
 	report_problem "$1: $2" "$help"

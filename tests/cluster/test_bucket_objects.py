@@ -9,9 +9,9 @@ import re
 import pytest
 
 from harness.bucket import assert_served, object_key, wait_until_stored
-from harness.cluster import free_ports
+from harness.cluster import ROOT, free_ports
 from harness.registry import digest_of, ok
-from harness.run import run, wait_for
+from harness.run import Failed, run, wait_for
 
 MARKER = "packhouse.json"
 PART = 32 << 20
@@ -359,6 +359,7 @@ def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cl
     with restored_keeper(cluster, url):
         wait_for("the copy is not stopped", lambda: "metadb adopt" in on_copy("SELECT figures FROM bucket_state"))
         assert on_copy("SELECT behind FROM cluster") == "t" and store.read(dead) == deleted
+        assert "taken over" not in on_copy("SELECT figures FROM bucket_state")
         cluster.metadb("adopt", f"--database.url={url}")
         wait_for("the copy does not take over",
                  lambda: store.read(dead) is None and json.loads(store.read(MARKER))["adoption"] > adoption)
@@ -366,7 +367,11 @@ def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cl
 
     store.requests.clear()
     blobs.end_delay(dead)
-    wait_for_error(cluster, "metadb adopt")
+    wait_for_error(cluster, "another registry may have taken over the bucket.*first stop.*metadb adopt")
+    wait_for("the takeover is not logged", lambda: "may have taken over the bucket" in cluster.log("metadb"))
+    with pytest.raises(Failed, match="do not run `packhouse adopt` until") as status:
+        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+    assert "if this is the right database" not in status.value.output
     assert writes(store) == []
     ok(blobs.registry.call("POST", f"/v2/{blobs.name}/blobs/uploads/"), 503)
     assert_served(blobs.registry, blobs.name, newer)

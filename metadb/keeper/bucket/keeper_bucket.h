@@ -6,12 +6,19 @@
 
 #define BUCKET_TASKS_MAX 64 /* of bucket.tasks */
 
+/* Replaces the usual advice to adopt the database. `packhouse status` matches "taken over". */
+#define BUCKET_TAKEN_OVER                                                                     \
+	"another registry may have taken over the bucket, because its marker shows a later "  \
+	"adoption; uploads, repairs and deletions are suspended here; to resume them, first " \
+	"stop that registry permanently, then run `packhouse-metadb adopt`"
+
 struct keeper_bucket {
 	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */
 	struct transfer transfer;
 	/* The last read of the marker found ours. Until then, no job uses the bucket. */
 	bool usable;
 	struct bucket_error error;	   /* why it did not */
+	int64_t marker_adoption;	   /* that it found; 0 with bucket.read_only */
 	int64_t running[BUCKET_TASKS_MAX]; /* the object of each task, or 0 */
 	/* bucket.cache_size, or its default. 0 until the figures have been counted. */
 	int64_t cache_size;

@@ -58,6 +58,8 @@ static const char *keeper_error(const struct keeper *k)
 		return NOT_SET_ERROR;
 	if (k->bucket.error.reason[0] != '\0')
 		return k->bucket.error.reason;
+	if (k->taken_over)
+		return BUCKET_TAKEN_OVER;
 	if (k->waits)
 		return "the database was restored or replaced; copying, eviction and deletion "
 		       "are suspended until you run `packhouse-metadb adopt`";

@@ -27,6 +27,7 @@ static int await_position_check(struct keeper *k, const struct wire_pg_position 
 
 	if (!bucket_writable())
 		return 0;
+	k->bucket.marker_adoption = p->adoption;
 	keeper_note_position(k, p);
 	rc = await_server_status(k->db, &seen, &status);
 	return rc < 0 ? rc : status.adopted ? 0 : ERR_NOT_ADOPTED;
