@@ -94,14 +94,17 @@ run_with_bucket() {
 
 # download_backup s3://NAME[/PREFIX][/backups/TIME.tar] FILE: sets `archive` to its URL. The default is the newest.
 download_backup() {
-	local url=${1%/} name
+	local url=${1%/} name hint="check the bucket's name and the values of --set"
+	if [ -z "${flag[set]+given}" ]; then
+		hint="specify the endpoint and the credentials with --set bucket.endpoint=URL"
+		hint+=" --set bucket.credentials_file=FILE"
+	fi
 	if [[ $url = */backups/*.tar ]]; then
 		name=${url##*/} url=${url%/backups/*}
 	fi
 	bucket_given[bucket.url]=$url
 	if [ -z "${name-}" ]; then
-		name=$(list_bucket_backups run_with_bucket) || die "cannot list the backups in $url: specify the" \
-			"endpoint and the credentials with --set bucket.endpoint=URL --set bucket.credentials_file=FILE"
+		name=$(list_bucket_backups run_with_bucket) || die "cannot list the backups in $url: $hint"
 		[ -n "$name" ] || die "there is no backup in $url/backups"
 		name=${name##*$'\n'}
 	fi

@@ -122,6 +122,8 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     cluster.stop()
     shutil.rmtree(cluster.dir)
 
+    with pytest.raises(Failed, match="check the bucket's name"):
+        packhouse(cluster, "restore", "s3://mistyped/prod", *access(store))
     output = packhouse(cluster, "restore", store.url, *access(store))
     assert "Images can be pulled from the bucket" in output and "run `packhouse adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
