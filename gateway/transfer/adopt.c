@@ -73,12 +73,36 @@ const char *adopt_check_root(const char *root)
 					: NULL;
 }
 
+static const char *blobs_directory(struct arena *a, const char *root)
+{
+	return arena_printf(a, "%s/docker/registry/v2/blobs/", absolute_directory(a, root));
+}
+
+int await_adopt_find_root(struct worker *w, struct arena *a, const char *root,
+			  const char **reason)
+{
+	const char *directory = blobs_directory(a, root);
+	struct bucket_error error;
+	struct bucket_page page;
+	int rc = await_bucket_list(w->bucket, a, directory, NULL, &page, &error);
+
+	if (rc < 0) {
+		*reason = arena_printf(a, "cannot be listed: %s", error.reason);
+	} else if (page.count == 0 && page.next == NULL) {
+		*reason = arena_printf(a,
+				       "must be the source's rootdirectory in this registry's "
+				       "bucket, which has no objects below %s",
+				       directory + 1);
+		rc = ERR_NOT_FOUND;
+	}
+	return rc;
+}
+
 static const char *distribution_key(struct arena *a, const char *root, const struct digest *d)
 {
 	const char *hex = strchr(digest_str(a, d), ':') + 1;
 
-	return arena_printf(a, "%s/docker/registry/v2/blobs/sha256/%.2s/%s/data",
-			    absolute_directory(a, root), hex, hex);
+	return arena_printf(a, "%ssha256/%.2s/%s/data", blobs_directory(a, root), hex, hex);
 }
 
 int await_adopt_check(struct worker *w, struct arena *a, const char *root,
@@ -91,8 +115,8 @@ int await_adopt_check(struct worker *w, struct arena *a, const char *root,
 
 	if (blob->digest.algorithm != DIGEST_SHA256 || blob->size <= 0 ||
 	    (uint64_t)blob->size > (uint64_t)w->set->gateway_blob_max) {
-		*reason = "only blobs with a sha256 digest and a size from 1 byte to "
-			  "gateway.blob_max can be adopted";
+		*reason = "a blob must have a sha256 digest and a size from 1 byte to "
+			  "gateway.blob_max";
 		return ERR_CONFLICT;
 	}
 	rc = await_bucket_head(w->bucket, key, &object, &error);

@@ -13,6 +13,13 @@ struct worker;
 const char *adopt_check_root(const char *root);
 
 /*
+ * Checks that a valid `root` has any blob, since all layers would otherwise be copied. Returns
+ * ERR_NOT_FOUND or an error of the bucket, and then sets *reason to a statement about `root`.
+ */
+int await_adopt_find_root(struct worker *w, struct arena *a, const char *root,
+			  const char **reason) MUST_CHECK;
+
+/*
  * Checks that the blob's object exists. A failure sets *reason.
  *
  *   ERR_NOT_FOUND     There is no such object.

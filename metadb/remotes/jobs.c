@@ -39,6 +39,11 @@ int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,
 	return rc;
 }
 
+int await_rule_import_permitted(struct metadb *db, int64_t user_id)
+{
+	return await_db_bool(db, DB_READ("SELECT creator_standing($1) = 2", user_id));
+}
+
 static void read_import_status(void *arg, struct pg_rows *r, int row)
 {
 	*(struct import_status *)arg =

@@ -32,6 +32,9 @@ int await_remote_jobs_page(struct metadb *db, struct arena *a, int64_t remote_id
 int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,
 		      const char *request) MUST_CHECK;
 
+/* Returns 1 if the user who queued a batch may still do so, and 0 if not. */
+int await_rule_import_permitted(struct metadb *db, int64_t user_id) MUST_CHECK;
+
 struct import_status {
 	const char *json; /* as the REST API returns it */
 	bool done;

@@ -53,9 +53,9 @@ def pull(owner, name, data):
     return ok(owner.registry().blob(name, digest_of(data)), 200).content
 
 
-def import_in_place(cluster, upstream, owner, *more):
+def import_in_place(cluster, upstream, owner, *more, root="/old"):
     return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"{upstream.url}/acme", "--to", owner.login,
-               "--in-place", "/old", *more,
+               "--in-place", root, *more,
                env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{upstream.username}:{upstream.password}"})
 
 
@@ -86,7 +86,7 @@ def test_invalid_requests_create_nothing(cluster, store, owner):
     for root in ("/old/..", "/./old", "//old", "/old//x", "/old?x", "/old\n", "/" + "a" * 512, "/prod/blobs/x"):
         invalid(adopt(cluster, name, data, root=root), "root", "invalid")
     for size in (0, -1, "five", SMALL + 1, 1 << 62):
-        ok(adopt(cluster, name, data, size=size), 422)
+        invalid(adopt(cluster, name, data, size=size), "size", "invalid")
     for package in ("app", "nobody-has-this-name/app", f"{owner.login}/UPPER"):
         invalid(adopt(cluster, package, data), "package", "invalid")
     invalid(adopt(cluster, name, data, digest="sha256:12"), "digest", "invalid")
@@ -152,6 +152,15 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
               "web": upstream.put_image("acme/web", "v1", [shared, old_blob(store)])}
     for image in images.values():
         store.write(old_key(image.config), image.config)
+    for root, reason, *flags in (("/odl", "no objects below odl/docker/"), ("/odl", "no objects below", "--dry-run"),
+                                 ("s3://layers/old", "such as /harbor")):
+        with pytest.raises(Failed, match=f"--in-place {root}: .*{reason}") as failed:
+            import_in_place(cluster, upstream, owner, *flags, root=root)
+        assert failed.value.output.count(reason) == 1
+    with store.refuse(403, "AccessDenied", op="list", key=""), pytest.raises(Failed, match="cannot be listed: .*403"):
+        import_in_place(cluster, upstream, owner)
+    assert upstream.count("GET", "/blobs/") == 0
+    assert "would be adopted in place: 4 (" in import_in_place(cluster, upstream, owner, "--dry-run")
     plan = json.loads(import_in_place(cluster, upstream, owner, "--dry-run", "--json"))
     assert [package["size"] for package in plan] == [2 * SMALL, 0]
     invalid(cluster.admin("PUT", "admin/remotes/1/import", {"source": "acme/app", "package": "app", "in_place": "/..",
@@ -170,6 +179,29 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
     assert upstream.count("GET", "/blobs/") == 2
     for name, image in images.items():
         assert owner.registry().pull_image(f"{owner.login}/{name}", "v1") == (image.manifest, image.layers)
+
+
+def test_import_batch_stops_when_its_site_administrator_is_demoted(cluster, store, upstream, owner):
+    admin = Person(cluster)
+    ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
+    admin.token = cluster.new_token(admin.login, ["site_admin"])
+    images = [upstream.put_image("demoted/app", tag, [old_blob(store), old_blob(store)]) for tag in ("v1", "v2")]
+    for image in images:
+        store.write(old_key(image.config), image.config)
+    rule = ok(cluster.admin("POST", f"users/{owner.login}/remotes", {
+        "mode": "pull", "url": upstream.url, "packages": ["none"], "interval": 0, "allow_private_network": True,
+        **upstream.login}), 201).json()
+    route = f"admin/remotes/{rule['id']}/import"
+    with store.hold(op="head", key="/old/") as held:
+        ok(admin.ask("PUT", route, {"source": "demoted/app", "package": "app", "in_place": "/old",
+                                    "images": [{"digest": image.digest} for image in images]}), 204)
+        held.wait()
+        ok(cluster.admin("DELETE", f"users/{admin.login}/site_admin"), 204)
+    report = wait_for("the batch does not end",
+                      lambda: (found := ok(cluster.admin("GET", route), 200).json())["state"] == "done" and found)
+    assert (report["adopted_blobs"], report["copied_blobs"], report["downloads"]) == (1, 0, 1)
+    for result in report["images"]:
+        assert not result["copied"] and "no longer an active site administrator" in result["message"]
 
 
 def test_adopted_object_is_deleted_only_after_own(cluster, store, owner):

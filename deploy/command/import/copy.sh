@@ -53,6 +53,7 @@ start_batch() {
 run_batch() {
 	local idle=0 state
 	if ! start_batch "$1"; then
+		[[ $refusal != *'in_place: '* ]] || die "--in-place ${flag[in-place]}: ${refusal#*in_place: }"
 		[[ $rule_home && $refusal = *'(404)' ]] || return 1
 		rule_home=
 		start_batch "$1" || return 1

@@ -7,9 +7,10 @@ record_result() {
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
-# count_layers: adds those of the batch in `answer`. A wrong --in-place would otherwise be noticed only at the end.
+# count_layers: adds those of the batch in `answer`. The warning is for a ROOT that holds the blobs of a third registry.
 count_layers() {
 	local adopted copied
+	jq -r '.adoptable // {} | to_entries[] | "\(.key) \(.value)"' <<<"$answer" >>"$work/adoptable"
 	read -r adopted copied < <(jq -r '"\(.adopted_blobs // 0) \(.copied_blobs // 0)"' <<<"$answer")
 	((adopted_layers + adopted + copied_layers > 0 || copied == 0)) ||
 		say "warning: no layer has been adopted so far. Check that ${flag[in-place]} is the rootdirectory of" \
@@ -56,7 +57,7 @@ show_report() {
 
 # show_plan: prints the result of --dry-run
 show_plan() {
-	local package from tags new moved size visibility same total
+	local package from tags new moved size visibility same total count
 	same=$(grep -c '^same|' "$work/report")
 	if [ -n "${flag[json]-}" ]; then
 		jq -Rnc '[inputs | split("\t") | {package: .[0], from: .[1], tags: (.[2] | tonumber),
@@ -73,6 +74,12 @@ show_plan() {
 			} | align_columns
 			total=$(sorted -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
 			printf '\n%s would be copied; shared layers are counted once.\n' "$(format_size "$total")"
+			if [ -n "${flag[in-place]-}" ]; then
+				read -r count total < <(sorted "$work/adoptable" |
+					awk '{ sum += $2 } END { printf "%d %.0f\n", NR, sum }')
+				echo "Layers that would be adopted in place: $count ($(format_size "$total"))." \
+					"SIZE does not include them."
+			fi
 		else
 			echo "Nothing would be copied."
 		fi

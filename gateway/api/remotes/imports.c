@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -58,6 +59,17 @@ static int check_batch(struct request *rq, const json_t *body)
 	return 0;
 }
 
+/* Returns 0, or the status of an error response. */
+static int await_check_in_place(struct request *rq, const json_t *body)
+{
+	const char *root = strict_json_text(body, "in_place"), *reason;
+	int rc = root == NULL ? 0 : await_adopt_find_root(rq->worker, rq->arena, root, &reason);
+
+	if (rc == ERR_UNAVAILABLE || rc == -ECANCELED)
+		return reply_api_error(rq, 503, "The source's directory %s", reason);
+	return rc < 0 ? api_json_wrong(rq, RESOURCE, "in_place", "%s", reason) : 0;
+}
+
 int api_import_put(struct request *rq)
 {
 	const char *package;
@@ -70,8 +82,11 @@ int api_import_put(struct request *rq)
 	rc = await_api_json(rq, &body);
 	if (rc == 0)
 		rc = check_batch(rq, body);
+	if (rc == 0)
+		rc = await_check_in_place(rq, body);
 	if (rc != 0)
 		return rc;
+	json_object_set_new(body, "admin_id", json_integer(auth_actor(rq).account_id));
 	package = strict_json_text(body, "package");
 	rc = await_rule_import(rq->worker->metadb, id,
 			       package != NULL ? package : strict_json_text(body, "source"),

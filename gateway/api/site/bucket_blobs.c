@@ -26,7 +26,8 @@ static int read_blob(struct request *rq, const json_t *body, struct adopted_blob
 	if (repository_parse(rq->arena, package, strlen(package), &blob->package) < 0)
 		return api_json_wrong(rq, RESOURCE, "package",
 				      "must be a name such as acme/app");
-	if (digest_parse(digest, strlen(digest), &blob->digest) < 0)
+	if (digest_parse(digest, strlen(digest), &blob->digest) < 0 ||
+	    blob->digest.algorithm != DIGEST_SHA256)
 		return api_json_wrong(rq, RESOURCE, "digest",
 				      "must be sha256: followed by 64 lower-case hex digits");
 	requirement = adopt_check_root(*root);
@@ -61,7 +62,7 @@ int api_bucket_blob_adopt(struct request *rq)
 	if (rc == ERR_DENIED && reason == NULL)
 		return reply_api_error(rq, 403, "The storage quota is exhausted.");
 	if (rc == ERR_CONFLICT && reason != NULL)
-		return api_json_wrong(rq, RESOURCE, "digest", "cannot be adopted: %s", reason);
+		return api_json_wrong(rq, RESOURCE, "size", "is wrong: %s", reason);
 	if (rc < 0 && reason != NULL)
 		return reply_api_error(rq, rc == ERR_NOT_FOUND ? 404 : 503,
 				       "The blob cannot be adopted: %s", reason);

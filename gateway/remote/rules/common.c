@@ -56,3 +56,14 @@ int await_rule_parse(struct rule *r, struct arena *a, const char *media_type,
 				 digest_str(a, &m->digest), m->parsed.complaint);
 	return rc;
 }
+
+int await_rule_check_admin(struct rule *r)
+{
+	int rc = r->admin_id == 0 ? 1 : await_rule_import_permitted(r->db, r->admin_id);
+
+	if (rc == 0)
+		return rule_fail(r, ERR_DENIED,
+				 "the user who started the import is no longer an active site "
+				 "administrator");
+	return rc < 0 ? rc : 0;
+}

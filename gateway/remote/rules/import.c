@@ -28,6 +28,8 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	if (rc == 0 && json_object_size(r->planned_blobs) > PLANNED_BLOBS_MAX)
 		rc = ERR_LIMIT;
 	if (rc == 0)
+		rc = await_rule_check_admin(r);
+	if (rc == 0)
 		rc = await_copy_manifest(&c, &d, false);
 	if (rc == 0)
 		referrers = await_copy_referrers(&c);
@@ -66,6 +68,8 @@ int await_rule_import_batch(struct rule *r)
 	r->peer_name = strict_json_text(request, "source");
 	r->publisher_id = json_integer_value(json_object_get(request, "publisher_id"));
 	r->in_place = strict_json_text(request, "in_place");
+	r->admin_id = json_integer_value(json_object_get(request, "admin_id"));
+	r->adoptable = arena_own_json(run->arena, json_object());
 	if (json_is_true(json_object_get(request, "dry_run")))
 		r->planned_blobs = blobs;
 	if (strict_json_text(request, "package") == NULL)
@@ -80,10 +84,11 @@ int await_rule_import_batch(struct rule *r)
 		return rc;
 	report = json_dumps(
 		arena_own_json(run->arena,
-			       json_pack("{s:s, s:O, s:O, s:i, s:i, s:i}", "state", "done",
-					 "images", results, "blobs", blobs, "downloads",
-					 r->downloads, "adopted_blobs", r->adopted_blobs,
-					 "copied_blobs", r->copied_blobs)),
+			       json_pack("{s:s, s:O, s:O, s:O, s:i, s:i, s:i}", "state", "done",
+					 "images", results, "blobs", blobs, "adoptable",
+					 r->adoptable, "downloads", r->downloads,
+					 "adopted_blobs", r->adopted_blobs, "copied_blobs",
+					 r->copied_blobs)),
 		JSON_COMPACT);
 	if (report == NULL)
 		fatal("out of memory");

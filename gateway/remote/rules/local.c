@@ -96,6 +96,9 @@ static int await_adopt_blob(struct rule *r, struct arena *a, const struct manife
 
 	if (r->in_place == NULL || w->bucket == NULL)
 		return 0;
+	rc = await_rule_check_admin(r);
+	if (rc < 0)
+		return rc;
 	rc = r->planned_blobs != NULL ? await_adopt_check(w, a, r->in_place, &wanted, &reason)
 				      : await_adopt(w, a, r->in_place, &wanted, &reason);
 	/* In a dry run, a successful check counts as ADOPTION_CREATED. */
@@ -120,10 +123,10 @@ static int await_plan_blob(struct rule *r, struct arena *a, const struct manifes
 	if (rc != ERR_NOT_FOUND)
 		return rc;
 	rc = await_adopt_blob(r, a, blob);
-	if (rc != 0)
-		return rc < 0 ? rc : 0;
-	json_object_set_new(r->planned_blobs, digest_str(a, &blob->digest),
-			    json_integer(blob->size));
+	if (rc < 0)
+		return rc;
+	json_object_set_new(rc > 0 ? r->adoptable : r->planned_blobs,
+			    digest_str(a, &blob->digest), json_integer(blob->size));
 	return 0;
 }
 

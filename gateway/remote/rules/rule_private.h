@@ -32,6 +32,8 @@ struct rule {
 	int downloads;	       /* of manifests from the peer */
 	json_t *planned_blobs; /* {digest: size}; if set, this is a dry run */
 	const char *in_place;  /* an import adopts the objects below this root; or NULL */
+	json_t *adoptable;     /* {digest: size} of those that a dry run has found */
+	int64_t admin_id; /* who queued the import; 0: an older release did not record it */
 	int adopted_blobs, copied_blobs;
 	struct rule_tag tag; /* the one that is being checked */
 	struct rule_failure failure;
@@ -67,6 +69,8 @@ extern const struct side local_side, peer_side;
 int rule_fail(struct rule *r, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* The same for an unusable response. Any rc other than -ECANCELED becomes ERR_UPSTREAM. */
 int rule_fail_response(struct rule *r, int rc, struct upstream_response *response);
+/* Fails unless the user who queued the import is still a site administrator. */
+int await_rule_check_admin(struct rule *r) MUST_CHECK;
 /* Parses m->bytes. */
 int await_rule_parse(struct rule *r, struct arena *a, const char *media_type,
 		     struct manifest_body *m) MUST_CHECK;
