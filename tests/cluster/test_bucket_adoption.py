@@ -185,21 +185,22 @@ def test_import_batch_stops_when_its_site_administrator_is_demoted(cluster, stor
     admin = Person(cluster)
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
     admin.token = cluster.new_token(admin.login, ["site_admin"])
-    images = [upstream.put_image("demoted/app", tag, [old_blob(store), old_blob(store)]) for tag in ("v1", "v2")]
+    images = [upstream.put_image("demoted/app", tag, [old_blob(store) for _ in range(6)]) for tag in ("v1", "v2")]
     for image in images:
         store.write(old_key(image.config), image.config)
     rule = ok(cluster.admin("POST", f"users/{owner.login}/remotes", {
         "mode": "pull", "url": upstream.url, "packages": ["none"], "interval": 0, "allow_private_network": True,
         **upstream.login}), 201).json()
     route = f"admin/remotes/{rule['id']}/import"
-    with store.hold(op="head", key="/old/") as held:
+    with store.hold(times=None, op="head", key="/old/") as held:
         ok(admin.ask("PUT", route, {"source": "demoted/app", "package": "app", "in_place": "/old",
                                     "images": [{"digest": image.digest} for image in images]}), 204)
         held.wait()
         ok(cluster.admin("DELETE", f"users/{admin.login}/site_admin"), 204)
     report = wait_for("the batch does not end",
                       lambda: (found := ok(cluster.admin("GET", route), 200).json())["state"] == "done" and found)
-    assert (report["adopted_blobs"], report["copied_blobs"], report["downloads"]) == (1, 0, 1)
+    assert 1 <= report["adopted_blobs"] <= 4, "only the adoptions that had begun may finish"
+    assert (report["copied_blobs"], report["downloads"]) == (0, 1)
     for result in report["images"]:
         assert not result["copied"] and "no longer an active site administrator" in result["message"]
 
