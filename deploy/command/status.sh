@@ -312,7 +312,7 @@ print_status() {
 	jq -r 'values | "\nBucket: \(.url), mode \(.mode)\(if .read_only then ", read-only" else "" end), " +
 		if .stale then "state unknown" elif .reachable then "reachable" else "unreachable" end,
 		(select(.stale | not) | "Layers in the bucket: \(.stored_blobs); only there: \(.cold_blobs); " +
-			"not there yet: \(.waiting_blobs)")' <<<"$bucket"
+			"waiting to be copied: \(.waiting_blobs)")' <<<"$bucket"
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
 	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'

@@ -10,6 +10,7 @@
 
 #include "gateway/request/worker.h"
 #include "metadb/objects/objects.h"
+#include "metadb/objects/state.h"
 #include "metadb/registry/blobs.h"
 #include "metadb/transfer/copy.h"
 #include "metadb/transfer/marker.h"
@@ -20,6 +21,8 @@
 #define UNSENT_PARTS_MAX 8
 /* The most that a task holds of buffers.budget while the bucket does not read its request. */
 #define SENDER_BYTES ((size_t)(STORE_READER_WINDOW + 1) * WIRE_PIECE_MAX)
+/* The least time between two requests of one worker for a test of the bucket. */
+#define TEST_INTERVAL_MS 2000
 
 struct sender {
 	struct upload_object *object;
@@ -218,6 +221,17 @@ static void add_parts(struct upload_object *o, uint64_t size, unsigned parts)
 	start_sender(o);
 }
 
+/* Has a keeper test the bucket, so that the status shows the failure until it has ended. */
+static int await_request_test(struct worker *w)
+{
+	static int64_t next_ms;
+
+	if (clock_now_ms() < next_ms)
+		return 0;
+	next_ms = clock_now_ms() + TEST_INTERVAL_MS;
+	return await_bucket_marker_request(w->metadb);
+}
+
 /* Maps a result of metadb/transfer, which o->error describes, to the codes of this module. */
 static int await_report(struct upload_object *o, int rc)
 {
@@ -229,7 +243,7 @@ static int await_report(struct upload_object *o, int rc)
 	log_warn("cannot copy an upload to the bucket", "upload=%s why=%s", u->id,
 		 log_quote(quoted, sizeof(quoted), o->error.reason, strlen(o->error.reason)));
 	if (rc != ERR_NOT_FOUND)
-		return -EREMOTEIO;
+		return await_request_test(o->worker) == -ECANCELED ? -ECANCELED : -EREMOTEIO;
 	rc = await_upload_cancel(o->worker->metadb, u->id, u->package_id, u->account_id);
 	return rc == -ECANCELED ? rc : ERR_NOT_FOUND;
 }

@@ -27,6 +27,13 @@ int await_bucket_marker_due(struct metadb *db, int64_t age_ms)
 		DB_WRITE("SELECT bucket_marker_due($1 * interval '1 millisecond')", age_ms));
 }
 
+int await_bucket_marker_request(struct metadb *db)
+{
+	return await_db_bool(
+		db, DB_WRITE("WITH u AS (UPDATE bucket_state SET marked_at = "
+			     "'-infinity' WHERE marked_at > '-infinity') SELECT false"));
+}
+
 int await_bucket_figures_update(struct metadb *db, struct arena *a, const char *known,
 				bool evicts, const char **figures)
 {

@@ -21,6 +21,8 @@ int await_bucket_identity(struct metadb *db, struct arena *a, const char *url,
 
 /* Returns 1 if no keeper has updated the marker for `age_ms`, and the caller must do so. */
 int await_bucket_marker_due(struct metadb *db, int64_t age_ms) MUST_CHECK;
+/* Makes that update due now. It tests whether the bucket can be read and written. */
+int await_bucket_marker_request(struct metadb *db) MUST_CHECK;
 
 /*
  * Stores and returns the figures. They are counted again if that takes at most 1% of the time.

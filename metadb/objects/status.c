@@ -6,6 +6,8 @@
 #include "metadb/core/query.h"
 #include "proto/settings/settings.h"
 
+#define RECOUNT_ROWS 50000
+
 static const char *const counters[] = {"stored_blobs",
 				       "stored_bytes",
 				       "waiting_blobs",
@@ -58,14 +60,16 @@ static json_t *status_json(struct arena *a, const struct report *r)
 	const struct settings *s = settings();
 	json_t *figures = json_loads(r->figures, 0, NULL), *json;
 	bool stale = figures == NULL || !r->fresh;
+	bool reachable = !stale && json_is_true(json_object_get(figures, "reachable"));
+	bool writable = reachable && !json_is_true(json_object_get(figures, "read_only")) &&
+			!json_is_true(json_object_get(figures, "write_failed"));
 
-	json = json_pack("{s:s, s:s, s:b, s:b, s:s?, s:b, s:s?}", "url",
+	json = json_pack("{s:s, s:s, s:b, s:b, s:b, s:s?, s:b, s:s?}", "url",
 			 text_or(figures, "url", s->bucket_url), "mode",
 			 text_or(figures, "mode", s->bucket_mode), "read_only",
 			 figures != NULL ? json_is_true(json_object_get(figures, "read_only"))
 					 : s->bucket_read_only,
-			 "reachable",
-			 !stale && json_is_true(json_object_get(figures, "reachable")), "error",
+			 "reachable", reachable, "writable", writable, "error",
 			 describe_error(a, figures, stale), "stale", stale, "updated_at",
 			 figures != NULL ? r->time : NULL);
 	for (size_t i = 0; i < sizeof(counters) / sizeof(*counters); i++)
@@ -91,6 +95,22 @@ int await_bucket_status(struct metadb *db, json_t **out)
 		rc = ERR_NOT_FOUND;
 	if (rc == 0)
 		*out = status_json(a, &r);
+	arena_free(a);
+	return rc;
+}
+
+int await_bucket_status_recount(struct metadb *db, json_t *status)
+{
+	struct arena *a = arena_new();
+	const char *text;
+	int rc = await_db_text(
+		db, a, DB_READ("SELECT bucket_count(NULL, $1)::text", RECOUNT_ROWS), &text);
+	json_t *counted = rc < 0 ? NULL : json_loads(text, 0, NULL);
+
+	if (rc >= 0)
+		rc = json_object_get(counted, "after") == NULL &&
+		     json_object_update_existing(status, counted) == 0;
+	json_decref(counted);
 	arena_free(a);
 	return rc;
 }

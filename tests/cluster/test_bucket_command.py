@@ -156,6 +156,16 @@ def test_up_rejects_a_prefix_without_the_marker(cluster, store):
     assert test_other(0)["marker_checked"]
     store.delete(f"other/{MARKER}")
 
+    cluster.query("INSERT INTO object (id, key, algorithm, digest, size, adopted, stored_at, used_at)"
+                  " VALUES (-1, '/old/data', 1, sha256('x'), 1, true, now(), now())")
+    try:
+        assert "adopted layers outside its prefix, such as old/data" in bucket(cluster, "test", status=1)
+        store.write("/old/data", b"x")
+        bucket(cluster, "test")
+    finally:
+        cluster.query("DELETE FROM object WHERE id < 0")
+        store.delete("/old/data")
+
 
 @pytest.mark.usefixtures("attached")
 def test_wait_and_status(cluster, store):
@@ -180,9 +190,12 @@ def test_wait_and_status(cluster, store):
 
 
 @pytest.mark.usefixtures("attached")
-def test_stale_status_is_a_problem(cluster):
+def test_stale_status_is_a_problem(cluster, store):
     wait_for_status(cluster, reachable=True)
     with Stopped(cluster, "metadb"):
+        cluster.query("UPDATE bucket_state SET figures = figures || '{\"stored_blobs\": 999}'")
+        assert bucket(cluster, "status", "--json")["stored_blobs"] == len(store.list("blobs/"))  # it counts again
+
         def is_stale():  # a statement of the keeper may still be running
             cluster.query("UPDATE bucket_state SET counted_at = now() - interval '2 minutes'")
             return bucket_status(cluster)["stale"]
@@ -318,6 +331,26 @@ def test_backup_files(cluster, store, tmp_path):
         bucket(cluster, "delete", name)
     store.delete(f"backups/{ESCAPE}")
     assert bucket(cluster, "list", "--json") == []
+
+
+@pytest.mark.usefixtures("attached")
+def test_failed_push_appears_in_the_status(cluster, store):
+    configure(cluster, {"bucket.mode": "primary"})
+    wait_for_status(cluster, mode="primary", writable=True, error=None)
+    user, blob = cluster.new_user(), random_bytes(100)
+    cluster.query("UPDATE bucket_state SET marked_at = now() + interval '59 seconds'")  # no periodic update
+    with store.refuse(403, "AccessDenied", op="put", times=None):
+        upload = user.registry().start_upload(f"{user.login}/app")
+        ok(user.registry().call("PUT", upload, params={"digest": digest_of(blob)}, data=blob), 503)
+        wait_for_status(cluster, reachable=True, writable=False)
+        output = packhouse(cluster, "status", status=1)
+        assert "bucket: pushes fail: " in output and "AccessDenied" in output
+    wait_for_status(cluster, writable=True, error=None)
+    ok(user.registry().call("PUT", upload, params={"digest": digest_of(blob)}), 201)
+    with store.hold(op="get", key=MARKER, times=None):
+        cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
+        wait_for_status(cluster, writable=False, error="the bucket is not responding")
+    wait_for_status(cluster, writable=True, error=None)
 
 
 @pytest.mark.usefixtures("attached")

@@ -47,7 +47,7 @@ function availability(storage, nodes, {read_only, maintenance}) {
 	const {epoch, replicas, lost_blobs, bucket} = storage,
 		outage = bucket && !bucket.stale && !bucket.reachable ? bucket : null,
 		pullsFail = lost_blobs > 0 || hasUnreadable(storage) || (outage !== null && outage.cold_blobs > 0),
-		pushesFail = outage?.mode === "primary" && !outage.read_only;
+		pushesFail = bucket?.mode === "primary" && !bucket.stale && !bucket.read_only && !bucket.writable;
 	const online = nodes.filter(node => node.heard),
 		writable = online.filter(node => node.used_bytes < 0.95 * node.bytes).length;
 	const state = (/** @type {string | null} */ mode, /** @type {string | false} */ problem) => {

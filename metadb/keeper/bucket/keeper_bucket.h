@@ -19,6 +19,8 @@ struct keeper_bucket {
 	bool usable;
 	struct bucket_error error;	   /* why it did not */
 	int64_t marker_adoption;	   /* that it found; 0 with bucket.read_only */
+	struct bucket_error write_error;   /* of the last update of the marker */
+	int64_t marker_started_ms;	   /* when its current read or update began, or 0 */
 	int64_t running[BUCKET_TASKS_MAX]; /* the object of each task, or 0 */
 	/* bucket.cache_size, or its default. 0 until the figures have been counted. */
 	int64_t cache_size;

@@ -15,6 +15,7 @@
 #include "storage/bucket/probe.h"
 
 #define STATEMENT_MS	     600000
+#define ADOPTED_SAMPLE	     8
 #define OPTIONAL_DATABASE_MS 5000
 
 int bucket_command_fail(const struct bucket_command *c, int status, const char *fmt, ...)
@@ -152,6 +153,31 @@ static bool await_test_marker(struct bucket_command *c, struct bucket_probe *pro
 	return true;
 }
 
+/*
+ * Adopted objects are outside the prefix, so a copy of it lacks them. Their keys sort first.
+ * One readable object suffices: a lost layer must not prevent changes of the settings.
+ */
+static void await_test_adopted(struct bucket_command *c, struct bucket_probe *probe)
+{
+	struct object_row *rows;
+	struct bucket_object object;
+	int count = await_object_rows(c->db, c->arena, "", ADOPTED_SAMPLE, &rows), rc = 0;
+
+	for (int i = 0; i < count && rows[i].key[0] == '/'; i++)
+		if (rows[i].expected && (rc = await_bucket_head(c->bucket, rows[i].key, &object,
+								&c->error)) != ERR_NOT_FOUND)
+			break;
+	if (rc < 0)
+		probe->findings[probe->count++] = (struct bucket_finding){
+			"adopted_unreadable", "head", c->error.code, c->error.reason,
+			arena_printf(
+				c->arena,
+				"The registry has adopted layers outside its prefix, such as %s. "
+				"Copy that registry's directory to the same keys, and allow "
+				"s3:GetObject on it.",
+				bucket_printable(c->arena, rows[0].key + 1))};
+}
+
 static int await_test(struct bucket_command *c)
 {
 	struct bucket_probe probe;
@@ -164,6 +190,8 @@ static int await_test(struct bucket_command *c)
 	marker_checked = probe.count == 0 && await_test_marker(c, &probe);
 	if (probe.count == 0 && !marker_checked && !c->options->json)
 		puts("the marker was not checked, because the database is not available");
+	if (marker_checked && probe.count == 0)
+		await_test_adopted(c, &probe);
 	findings = json_array();
 	for (size_t i = 0; i < probe.count; i++) {
 		const struct bucket_finding *f = &probe.findings[i];

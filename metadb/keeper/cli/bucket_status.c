@@ -54,7 +54,7 @@ static void print_layers(struct arena *a, const json_t *status, const char *labe
 	       format_size(a, number_of(status, arena_printf(a, "%s_bytes", kind))));
 }
 
-static void print_status(struct arena *a, const json_t *status)
+static void print_status(struct arena *a, const json_t *status, bool recounted)
 {
 	const char *mode = text_of(status, "mode");
 
@@ -67,9 +67,12 @@ static void print_status(struct arena *a, const json_t *status)
 	if (text_of(status, "updated_at") == NULL)
 		return;
 	printf("%-28s%s\n", "Last report:", text_of(status, "updated_at"));
+	if (!recounted)
+		printf("%-28s%s\n", "Counts:", "periodic; they may be several minutes old");
 	print_layers(a, status, "Layers in the bucket:", "stored");
 	print_layers(a, status, "Layers only in the bucket:", "cold");
-	print_layers(a, status, "Layers not in the bucket:", "waiting");
+	if (strcmp(mode, "drain") != 0)
+		print_layers(a, status, "Waiting to be copied:", "waiting");
 	printf("%-28s%" PRId64 "\n", "Adopted layers:", number_of(status, "adopted_blobs"));
 	printf("%-28s%" PRId64 "\n",
 	       "Objects to be deleted:", number_of(status, "dead_objects"));
@@ -79,6 +82,12 @@ static void print_status(struct arena *a, const json_t *status)
 		       "Cache size:", format_size(a, number_of(status, "cache_size")));
 }
 
+static bool pushes_fail(const json_t *status)
+{
+	return strcmp(text_of(status, "mode"), "primary") == 0 && !is_set(status, "stale") &&
+	       !is_set(status, "read_only") && !is_set(status, "writable");
+}
+
 /* Returns the most serious problem, or NULL. */
 static const char *find_problem(struct arena *a, const json_t *status)
 {
@@ -86,7 +95,8 @@ static const char *find_problem(struct arena *a, const json_t *status)
 	int64_t waited = number_of(status, "oldest_waiting_seconds");
 
 	if (text_of(status, "error") != NULL)
-		return bucket_printable(a, text_of(status, "error"));
+		return arena_printf(a, "%s%s", pushes_fail(status) ? "pushes fail: " : "",
+				    bucket_printable(a, text_of(status, "error")));
 	if (strcmp(mode, settings()->bucket_mode) != 0)
 		return arena_printf(
 			a,
@@ -137,12 +147,14 @@ int await_show_status(struct bucket_command *c)
 	json_t *status;
 	int rc = await_current_status(c, &status);
 
+	if (rc == 0)
+		rc = await_bucket_status_recount(c->db, status);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? bucket_command_unconfigured(c) : rc;
 	problem = find_problem(c->arena, status);
 	json_object_set_new(status, "problem", json_pack("s?", problem));
 	if (!c->options->json)
-		print_status(c->arena, status);
+		print_status(c->arena, status, rc > 0);
 	bucket_command_print(c, json_incref(status), problem != NULL ? "problem: %s\n" : "%s",
 			     problem != NULL ? problem : "");
 	return problem != NULL;

@@ -10,6 +10,8 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
+#define STALL_MS 5000
+
 #define NOT_SET_ERROR                                                                     \
 	"the registry has objects in a bucket, but bucket.url is not set; set it again, " \
 	"or, to stop using the bucket, set it with bucket.mode=drain and run "            \
@@ -51,6 +53,14 @@ static int await_cache_size(struct keeper *k, struct arena *a)
 	return rc;
 }
 
+/* A request fails only after bucket.timeout, which is too late for the status. */
+static const char *write_error(const struct keeper_bucket *b)
+{
+	if (b->marker_started_ms != 0 && clock_now_ms() - b->marker_started_ms > STALL_MS)
+		return "the bucket is not responding";
+	return b->write_error.reason[0] != '\0' ? b->write_error.reason : NULL;
+}
+
 /* The reason why this keeper does not use the bucket, or NULL. */
 static const char *keeper_error(const struct keeper *k)
 {
@@ -63,17 +73,19 @@ static const char *keeper_error(const struct keeper *k)
 	if (k->waits)
 		return "the database was restored or replaced; copying, eviction and deletion "
 		       "are suspended until you run `packhouse-metadb adopt`";
-	return NULL;
+	return write_error(&k->bucket);
 }
 
 static int await_store_figures(struct keeper *k, struct arena *a)
 {
 	const struct settings *s = settings();
 	enum bucket_mode mode = bucket_mode();
-	json_t *j = json_pack("{s:s, s:s, s:b, s:b, s:s?, s:I}", "url", s->bucket_url, "mode",
-			      mode == BUCKET_NONE ? "none" : s->bucket_mode, "read_only",
-			      s->bucket_read_only, "reachable", k->bucket.usable, "error",
-			      keeper_error(k), "cache_size", (json_int_t)k->bucket.cache_size);
+	bool write_failed = write_error(&k->bucket) != NULL;
+	json_t *j = json_pack("{s:s, s:s, s:b, s:b, s:b, s:s?, s:I}", "url", s->bucket_url,
+			      "mode", mode == BUCKET_NONE ? "none" : s->bucket_mode,
+			      "read_only", s->bucket_read_only, "reachable", k->bucket.usable,
+			      "write_failed", write_failed, "error", keeper_error(k),
+			      "cache_size", (json_int_t)k->bucket.cache_size);
 	char *known = json_dumps(j, JSON_COMPACT);
 	const char *stored;
 	int rc = await_bucket_figures_update(k->db, a, known != NULL ? known : "{}",

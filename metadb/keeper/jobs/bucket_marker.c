@@ -1,6 +1,7 @@
 /*
  * The job that reads and updates the marker. Every keeper reads it each minute, and in each
  * round after a failure. One keeper per minute writes the position that daemons are told.
+ * That update also tests write access: a gateway requests it after a failed push.
  */
 #include "metadb/keeper/jobs/bucket_marker.h"
 
@@ -67,9 +68,30 @@ static int await_update_due(struct keeper *k, const struct marker_job *j)
 {
 	if (!k->bucket.usable || !bucket_writable() || k->position.adoption == 0)
 		return 0;
-	return k->position.adoption > j->adoption
+	return k->position.adoption > j->adoption || k->bucket.write_error.reason[0] != '\0'
 		       ? 1
 		       : await_bucket_marker_due(k->db, MARKER_INTERVAL_MS);
+}
+
+/* After a failure, the other keepers must try too, or their status would hide it. */
+static int await_update(struct keeper *k, struct marker *m)
+{
+	struct keeper_bucket *b = &k->bucket;
+	struct bucket_error error;
+	char quoted[1024];
+	int rc;
+
+	(void)wire_pg_position_raise(&m->position, &k->position);
+	rc = await_marker_write(&b->transfer, m, &error);
+	if (rc == 0)
+		b->write_error = (struct bucket_error){0};
+	if (rc == 0 || rc == -ECANCELED)
+		return 0;
+	if (b->write_error.reason[0] == '\0')
+		log_warn("cannot update the marker in the bucket", "err=%s",
+			 log_quote(quoted, sizeof(quoted), error.reason, strlen(error.reason)));
+	b->write_error = error;
+	return await_bucket_marker_request(k->db);
 }
 
 int await_bucket_marker_job(struct job *job)
@@ -77,11 +99,9 @@ int await_bucket_marker_job(struct job *job)
 	struct keeper *k = job->keeper;
 	struct transfer *t = &k->bucket.transfer;
 	struct marker_job *j = job_state(job, sizeof(*j));
-	struct bucket_error error;
-	char quoted[1024];
 	struct marker m;
 	bool healthy;
-	int due;
+	int due, rc = 0;
 
 	if (t->bucket == NULL) {
 		job->delay_ms = BUCKET_JOB_OFF_MS;
@@ -93,12 +113,11 @@ int await_bucket_marker_job(struct job *job)
 	if (due < 0 || (due == 0 && healthy && clock_now_ms() < j->read_at_ms))
 		return due;
 	j->read_at_ms = clock_now_ms() + MARKER_INTERVAL_MS;
-	if (await_bucket_confirm(k, &m) < 0)
-		return 0;
-	if (due && wire_pg_position_raise(&m.position, &k->position) &&
-	    await_marker_write(t, &m, &error) < 0 && !k->stopping)
-		log_warn("cannot update the marker in the bucket", "err=%s",
-			 log_quote(quoted, sizeof(quoted), error.reason, strlen(error.reason)));
-	j->adoption = m.position.adoption;
-	return 0;
+	k->bucket.marker_started_ms = clock_now_ms();
+	if (await_bucket_confirm(k, &m) == 0) {
+		rc = due ? await_update(k, &m) : 0;
+		j->adoption = m.position.adoption;
+	}
+	k->bucket.marker_started_ms = 0;
+	return rc;
 }

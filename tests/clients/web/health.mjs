@@ -62,6 +62,7 @@ await tests({
 			...{stored_blobs: 1200, stored_bytes: 9e10, cold_blobs: 700, cold_bytes: 5e10, hot_bytes: 4e10, cache_size: 5e11},
 			...{waiting_blobs: 0, waiting_bytes: 0, oldest_waiting_seconds: 0, adopted_blobs: 0, dead_objects: 3},
 			updated_at: new Date().toISOString(),
+			writable: true,
 		};
 		await open(
 			async page => {
@@ -80,9 +81,10 @@ await tests({
 				assert.doesNotMatch(await show(undefined), /bucket/i);
 				assert.match(await show({}), /Storage is healthy[^]*Reachable[^]*Only in the bucket\s+700 layers, 50\sGB/);
 				assert.match(
-					await show({reachable: false, error: "<b>403</b> AccessDenied"}),
+					await show({reachable: false, writable: false, error: "<b>403</b> AccessDenied"}),
 					/has a problem[^]*Failing for some images\s+Pushes\s+Failing[^]*Unreachable\s+<b>403<\/b>/,
 				);
+				assert.match(await show({writable: false, error: "denied"}), /Pulls\s+Working\s+Pushes\s+Failing/);
 				assert.match(await show({stale: true, reachable: false, error: "stale"}), /bucket is unknown[^]*Last report/);
 				assert.match(await show({waiting_blobs: 1, oldest_waiting_seconds: 7200}), /over an hour[^]*Oldest: 2 hours ago/);
 			},
