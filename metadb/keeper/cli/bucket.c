@@ -170,12 +170,11 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 	if (rc < 0)
 		probe->findings[probe->count++] = (struct bucket_finding){
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
-			arena_printf(
-				c->arena,
-				"The registry has adopted layers outside its prefix, such as %s. "
-				"Copy that registry's directory to the same keys, and allow "
-				"s3:GetObject on it.",
-				bucket_printable(c->arena, rows[0].key + 1))};
+			arena_printf(c->arena,
+				     "The registry has adopted layers outside its prefix, "
+				     "such as %s. Copy that registry's directory to the same "
+				     "keys, and allow s3:GetObject on it.",
+				     bucket_printable(c->arena, rows[0].key + 1))};
 }
 
 static int await_test(struct bucket_command *c)
