@@ -13,6 +13,7 @@ marker=SHA256SUMS
 default_keep=7
 layers=none # which layers this run has copied: none, some, all, or all to the bucket
 degraded=   # why --disks could not copy any
+incomplete= # set if --bucket has reported missing layers
 
 # lock_registry [SECONDS]: keeps other commands from starting or stopping processes, until unlock_registry
 lock_registry() {
@@ -207,6 +208,7 @@ backup() {
 	*) backup_to_directory "$folder" ;;
 	esac
 	"${as_owner[@]}" touch "$dir/run/backup"
+	[ -z "$incomplete" ] || exit 2
 	[ -n "$degraded" ] || return 0
 	say "$program: the layers were not copied: $degraded." \
 		"The database, the configuration and the keys are saved, and the layers of earlier backups are" \

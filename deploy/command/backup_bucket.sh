@@ -66,7 +66,9 @@ backup_to_bucket() {
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else
-		degraded="the bucket does not have all of them (see \`packhouse bucket status\`)"
+		say "$program: the backup is stored, but some of its layers are lost or not in the bucket yet, so no" \
+			"older backup was deleted. Repeat the backup when \`packhouse bucket wait\` succeeds."
+		incomplete=yes
 	fi
 }
 

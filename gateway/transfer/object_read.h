@@ -2,11 +2,9 @@
 #pragma once
 
 #include "gateway/request/worker.h"
+#include "metadb/objects/objects.h"
 #include "metadb/registry/lookups.h"
 #include "storage/client/reader.h"
-
-/* The gateway verifies the digest of blobs up to this size. Clients verify larger ones. */
-#define OBJECT_VERIFIED_MAX ((uint64_t)1024 * 1024)
 
 struct object_reader;
 

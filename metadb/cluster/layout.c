@@ -85,6 +85,7 @@ static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 	l->paused = pg_bool(r, 0, 1);
 	l->older_release = pg_null(r, 0, 2) ? NULL : arena_strdup(a, pg_text(r, 0, 2));
 	l->lost = pg_int(r, 0, 3);
+	l->lost_hot = pg_int(r, 0, 13);
 	l->replicas = pg_int(r, 0, 4) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 4);
 	l->extras_kept = pg_bool(r, 0, 5);
 	l->extras_due = pg_bool(r, 0, 6);
@@ -140,13 +141,14 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"AND fenced_incarnation <> incarnation "
 		"AND seen_at > now() - interval '1 minute' "
 		"UNION ALL SELECT 'a keeper' FROM keeper WHERE NOT fenced LIMIT 1), "
-		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold), replicas, "
+		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL), replicas, "
 		"coalesce(extras_kept_until > now(), false), "
 		"coalesce(extras_kept_until <= now() OR EXISTS (SELECT FROM node n "
 		"WHERE retired_at IS NULL AND fills_up(n)), false), "
 		"grown_at IS NOT NULL, "
 		"coalesce(out_paused_until > now(), false), (SELECT mode FROM registry_mode), "
-		"extras, stuck_writer(), (SELECT coalesce(max(epoch), 0) FROM cluster_map) "
+		"extras, stuck_writer(), (SELECT coalesce(max(epoch), 0) FROM cluster_map), "
+		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold) "
 		"FROM cluster");
 	rc = await_pg_tx(tx);
 	if (rc < 0)

@@ -55,7 +55,9 @@ struct layout {
 	const char *stuck_writer;
 	bool recent;	/* the newest epoch is only a few seconds old */
 	bool balancing; /* the newest epoch or a current move is for balancing */
-	int64_t lost;	/* blobs that lack a chunk, except perhaps on a node that is out */
+	int64_t lost;	/* blobs that cannot be read */
+	/* Those of them that lack a chunk, except perhaps on a node that is out. */
+	int64_t lost_hot;
 };
 
 /* Loads the layout. Everything except the map is allocated in the arena. */

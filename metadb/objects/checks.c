@@ -5,15 +5,18 @@
 #include "proto/settings/settings.h"
 
 #define DETACH_BATCH 1000
-#define SELECT_OBJECT                                             \
-	"SELECT key, dead_at IS NULL AND digest IS NOT NULL AND " \
-	"(stored_at IS NOT NULL OR cold), size, algorithm, digest FROM object "
+#define SELECT_OBJECT                                                            \
+	"SELECT key, dead_at IS NULL AND digest IS NOT NULL AND "                \
+	"(stored_at IS NOT NULL OR damaged), size, algorithm, digest, damaged "  \
+	"FROM (SELECT *, stored_at IS NULL AND (cold OR used_at IS NOT NULL OR " \
+	"(SELECT b.lost_at FROM blob b WHERE b.algorithm = o.algorithm "         \
+	"AND b.digest = o.digest) IS NOT NULL) AS damaged FROM object o) o "
 
 static void read_progress(void *out, struct pg_rows *r, int row)
 {
-	*(struct blob_progress *)out =
-		(struct blob_progress){pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2),
-				       pg_int(r, row, 3), pg_int(r, row, 4), pg_int(r, row, 5)};
+	*(struct blob_progress *)out = (struct blob_progress){
+		pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2), pg_int(r, row, 3),
+		pg_int(r, row, 4), pg_int(r, row, 5), pg_int(r, row, 6), pg_int(r, row, 7)};
 }
 
 int await_blob_progress(struct metadb *db, struct blob_progress *p)
@@ -25,7 +28,10 @@ int await_blob_progress(struct metadb *db, struct blob_progress *p)
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND o.stored_at IS NULL AND "
 			"($1 IS NULL OR b.created_at <= to_timestamp($1 / 1000000.0))), "
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND b.cold), "
-			"count(b.lost_at), "
+			"count(b.lost_at), count(b.lost_at) FILTER (WHERE CASE WHEN b.lost_at "
+			"IS NOT NULL THEN blob_is_needed(b.algorithm, b.digest) END), "
+			"count(b.lost_at) FILTER (WHERE o.error IS NOT NULL "
+			"OR o.due_at <= now() + interval '1 second'), "
 			"(SELECT count(*) FROM node WHERE retired_at IS NULL "
 			"AND state IN (1, 2) AND (incarnation <> compared_incarnation "
 			"OR seen_at < now() - $2 * interval '1 millisecond')), "
@@ -39,12 +45,19 @@ int await_blob_progress(struct metadb *db, struct blob_progress *p)
 	return rc;
 }
 
+int await_lost_objects_retry(struct metadb *db)
+{
+	return await_db_exec(db, DB_WRITE("SELECT objects_retry(ARRAY(SELECT object FROM blob "
+					  "WHERE lost_at IS NOT NULL))"));
+}
+
 static void read_object(void *out, struct pg_rows *r, int row)
 {
 	struct object_row *o = out;
 
 	*o = (struct object_row){.key = pg_text(r, row, 0),
 				 .expected = pg_bool(r, row, 1),
+				 .damaged = pg_bool(r, row, 5),
 				 .size = (uint64_t)pg_int(r, row, 2)};
 	if (o->expected)
 		pg_digest(r, row, 3, &o->digest);
@@ -69,7 +82,12 @@ int await_object_row(struct metadb *db, struct arena *a, const char *key,
 			    out);
 }
 
-static void read_key(void *out, struct pg_rows *r, int row)
+int await_object_suspect(struct metadb *db, const char *key)
+{
+	return await_db_exec(db, DB_WRITE("SELECT object_suspect($1)", key));
+}
+
+static void read_text(void *out, struct pg_rows *r, int row)
 {
 	*(const char **)out = pg_text(r, row, 0);
 }
@@ -81,7 +99,17 @@ int await_object_keys_unknown(struct metadb *db, struct arena *a, const char *co
 
 	*out = await_db_rows(db, a,
 			     DB_READ("SELECT object_keys_unknown($1)", db_texts(keys, count)),
-			     read_key, sizeof(**out), &rc);
+			     read_text, sizeof(**out), &rc);
+	return rc;
+}
+
+int await_blob_images(struct metadb *db, struct arena *a, const struct digest *d, int most,
+		      const char ***out)
+{
+	int rc;
+
+	*out = await_db_rows(db, a, DB_READ("SELECT blob_images($1, $2) LIMIT $3", d, most),
+			     read_text, sizeof(**out), &rc);
 	return rc;
 }
 

@@ -6,6 +6,9 @@
 
 #include "metadb/core/metadb.h"
 
+/* Gateways verify the digest of blobs up to this size, and never redirect them. */
+#define OBJECT_VERIFIED_MAX ((uint64_t)1024 * 1024)
+
 /* Creates the object of an upload in progress, unless it exists. Its ID is the upload's gen.
  * Returns ERR_NOT_FOUND if the upload has ended. */
 int await_object_open(struct metadb *db, struct arena *a, int64_t gen,

@@ -24,12 +24,13 @@ struct report {
 	const char *figures; /* "" if no keeper has stored any */
 	const char *time;
 	bool fresh;
+	int64_t lost;
 };
 
 static void read_report(void *out, struct pg_rows *r, int row)
 {
-	*(struct report *)out =
-		(struct report){pg_text(r, row, 0), pg_text(r, row, 1), pg_bool(r, row, 2)};
+	*(struct report *)out = (struct report){pg_text(r, row, 0), pg_text(r, row, 1),
+						pg_bool(r, row, 2), pg_int(r, row, 3)};
 }
 
 static const char *text_or(const json_t *figures, const char *name, const char *otherwise)
@@ -76,6 +77,7 @@ static json_t *status_json(struct arena *a, const struct report *r)
 		json_object_set_new(json, counters[i],
 				    json_integer(json_integer_value(
 					    json_object_get(figures, counters[i]))));
+	json_object_set_new(json, "lost_blobs", json_integer(r->lost));
 	json_decref(figures);
 	return json;
 }
@@ -88,7 +90,9 @@ int await_bucket_status(struct metadb *db, json_t **out)
 		db, a,
 		DB_READ("SELECT figures::text, to_char(counted_at AT TIME ZONE 'UTC', "
 			"'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"'), "
-			"counted_at > now() - interval '30 seconds' FROM bucket_state"),
+			"counted_at > now() - interval '30 seconds', "
+			"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL) "
+			"FROM bucket_state"),
 		read_report, &r);
 
 	if (rc == 0 && *r.figures == '\0' && *settings()->bucket_url == '\0')

@@ -101,8 +101,9 @@ int await_warmings_cancel(struct metadb *db, int64_t gen)
 
 static void read_missing(void *out, struct pg_rows *r, int row)
 {
-	*(struct missing_blob *)out = (struct missing_blob){
-		pg_int(r, row, 0), (uint64_t)pg_int(r, row, 1), pg_text(r, row, 2)};
+	*(struct missing_blob *)out =
+		(struct missing_blob){pg_int(r, row, 0), (uint64_t)pg_int(r, row, 1),
+				      pg_text(r, row, 2), pg_bool(r, row, 3)};
 }
 
 int await_chunks_missing(struct metadb *db, struct arena *a, const int64_t *gen, size_t count,
@@ -123,9 +124,9 @@ int await_lost_hot_blobs(struct metadb *db, struct arena *a, int64_t after_gen,
 
 	*out = await_db_rows(
 		db, a,
-		DB_READ("SELECT b.gen, b.size, blob_object_key(b) FROM blob b "
+		DB_READ("SELECT b.gen, b.size, blob_object_key(b), false FROM blob b "
 			"WHERE b.lost_at IS NOT NULL AND NOT b.cold AND b.gen > $1 "
-			"ORDER BY b.gen LIMIT 100",
+			"AND NOT object_is_damaged(b.object) ORDER BY b.gen LIMIT 100",
 			after_gen),
 		read_missing, sizeof(**out), &rc);
 	return rc;

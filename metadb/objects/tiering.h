@@ -57,6 +57,7 @@ struct missing_blob {
 	int64_t gen;
 	uint64_t size;
 	const char *key;
+	bool damaged; /* its object is known to be missing or corrupt */
 };
 
 /* For gens of which a chunk is on no disk: cancels their uploads and lists their blobs. */

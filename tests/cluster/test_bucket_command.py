@@ -229,12 +229,15 @@ def test_check_reports_each_kind_of_finding(cluster, store):
     store.corrupt(keys[2])
     store.write(f"blobs/zz/{ESCAPE}", b"stray")
     store.requests.clear()
-    result = bucket(cluster, "check", "--read", "--json", status=1)
-    assert {one["finding"]: one["digest"] for one in result["examples"]} == {
-        "missing": digests[0], "wrong_size": digests[1], "corrupt": digests[2], "unknown": None}
-    output = bucket(cluster, "check", status=1)
-    assert "\x1b" not in output and [line[:8] for line in output.splitlines()] == ["FINDING "] * 3 + ["3 findin"]
-    assert not store.seen(("put", "delete"))
+    with Stopped(cluster, "metadb"):  # the keeper would repair the objects
+        result = bucket(cluster, "check", "--read", "--json", status=1)
+        assert {one["finding"]: one["digest"] for one in result["examples"]} == {
+            "missing": digests[0], "wrong_size": digests[1], "corrupt": digests[2], "unknown": None}
+        output = bucket(cluster, "check", status=1)
+        assert "\x1b" not in output
+        assert [line[:8] for line in output.splitlines()] == ["FINDING "] * 3 + ["3 findin"]
+        assert not store.seen(("put", "delete"))
+        assert bucket(cluster, "check", "--json", "--bucket.read_only=true", status=1)["unknown"] == 0
     store.delete(f"blobs/zz/{ESCAPE}")
     for key, data in intact.items():
         store.write(key, data)

@@ -9,7 +9,7 @@ import pytest
 from harness.bucket import (bucket_status, count_blobs, object_key, wait_until_cold, wait_until_hot,
                             wait_until_stored, wipe_disks)
 from harness.registry import digest_of, ok, random_bytes
-from harness.run import wait_for
+from harness.run import Failed, wait_for
 
 pytestmark = pytest.mark.asan
 TAKES_LONG = True
@@ -65,6 +65,14 @@ class Site:
     def list_now(self):
         self.cluster.query("UPDATE bucket_state SET listed_at = '-infinity'")
         self.cluster.restart("metadb")
+
+    def bucket(self, *words):
+        return self.cluster.metadb("bucket", *words)
+
+    def bucket_fails(self, *words):
+        with pytest.raises(Failed) as failure:
+            self.bucket(*words)
+        return failure.value.output
 
     def assert_consistent(self):
         wait_for("repairs remain", lambda: self.count("partition_owes") == 0)
@@ -132,6 +140,26 @@ def test_chunks_wait_for_the_deletion_delay_if_a_backup_might_not_know_the_objec
     site.evict(data)
     assert site.count(f"instance WHERE gen = {gen} AND dead_at > now() - interval '1 day'") == 1
     site.cluster.query("UPDATE instance SET dead_at = 'epoch' WHERE gen = %s", gen)
+
+
+def test_chunks_of_a_deleted_blob_wait_for_the_deletion_delay_if_its_object_was_never_read_back(site):
+    digest = digest_of(site.push())[7:]
+    gen, = site.cluster.query("WITH gone AS (DELETE FROM package_blob WHERE digest = decode(%s, 'hex') RETURNING *),"
+                              " queued AS (INSERT INTO blob_review SELECT algorithm, digest FROM gone)"
+                              " SELECT gen FROM blob JOIN gone USING (algorithm, digest)", digest)[0]
+    site.cluster.query("SELECT blobs_collect(100)")
+    wait_for("the chunks do not wait",
+             lambda: site.count(f"instance WHERE gen = {gen} AND dead_at > now() - interval '1 day'") == 1)
+    site.cluster.query("UPDATE instance SET dead_at = 'epoch' WHERE gen = %s", gen)
+
+
+def test_check_makes_the_keeper_replace_the_corrupt_object_of_a_hot_blob(site):
+    data = site.push(MIB + 1)
+    site.update_object(data, "verified_at = now()")
+    site.store.corrupt(site.key(data))
+    assert f"corrupt: {site.key(data)}" in site.bucket_fails("check", "--read")
+    wait_for("the object is not written again", lambda: site.store.read(site.key(data)) == data)
+    site.evict(data)
 
 
 def test_object_that_the_store_changed_is_written_again_before_eviction(site):
@@ -219,6 +247,7 @@ def test_missing_and_corrupt_objects(site):
     site.store.corrupt(site.key(uncached))
     site.update_object(uncached, "verified_at = NULL, due_at = now()")
     hot, cold, restored, corrupt, intact = blobs = [site.push() for _ in range(5)]
+    image = site.registry.push_image(site.name, "v1", [cold, corrupt])
     for data in blobs[1:]:
         site.age(data)
     wait_until_cold(site.cluster, *map(digest_of, blobs[1:]))
@@ -246,10 +275,20 @@ def test_missing_and_corrupt_objects(site):
     assert site.store.read(keys[0]) == hot
     assert site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4
 
+    assert ok(site.cluster.admin("GET", "manage/v1/storage"), 200).json()["lost_blobs"] == 4
+    assert bucket_status(site.cluster)["lost_blobs"] == 4
+
     assert site.has(restored, "o.due_at > now() + interval '50 minutes'")
     site.store.write(keys[2], restored)
-    site.update_object(restored, "due_at = now()")
-    site.wait(restored, "b.lost_at IS NULL")
+    assert "lost: 3" in site.bucket_fails("wait")
+    assert site.has(restored, "b.lost_at IS NULL")
+    findings = site.bucket_fails("check")
+    assert f"missing: {keys[1]} {digest_of(cold)}, used by {site.name}:v1\n" in findings
+    assert f"corrupt: {keys[3]} {digest_of(corrupt)}, used by {site.name}:v1\n" in findings
+
+    site.registry.push_blob(site.name, uncached)
+    ok(site.registry.call("DELETE", f"/v2/{site.name}/manifests/{digest_of(image)}"), 202)
+    assert "lost: 2, all of deleted images" in site.bucket("wait")
     for data in (cold, corrupt, uncached):
         site.registry.push_blob(site.name, data)
         wait_until_stored(site.cluster, digest_of(data))
@@ -262,6 +301,7 @@ def test_missing_and_corrupt_objects(site):
 def test_blobs_become_cold_when_all_disks_are_lost(site):
     cluster = site.cluster
     blobs = [site.push(size) for size in (1000, 5 * MIB, 1000)]
+    damaged = site.push()
     upload = ok(site.registry.call("PATCH", site.registry.start_upload(site.name), data=b"x" * 100), 202)
     site.store.refuse(403, "AccessDenied", op="put", key="blobs/")
     site.registry.push_blob(site.name, waiting := random_bytes(1000))
@@ -271,13 +311,17 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     key = site.key(blobs[2])
     cluster.query("WITH gone AS (DELETE FROM object WHERE key = %s RETURNING id)"
                   " UPDATE blob SET object = NULL FROM gone WHERE object = gone.id", key)
+    # The keeper has found this object corrupt, and has not written it again.
+    site.store.corrupt(site.key(damaged))
+    site.update_object(damaged, "stored_at = NULL")
     wipe_disks(cluster)
     cluster.up()
 
     wait_until_cold(cluster, *map(digest_of, blobs))
     assert site.key(blobs[2]) == key
-    site.wait(waiting, "b.lost_at IS NOT NULL AND NOT b.cold")
-    assert site.count("blob WHERE lost_at IS NOT NULL") == 1
+    for data in (waiting, damaged):
+        site.wait(data, "b.lost_at IS NOT NULL AND NOT b.cold AND o.due_at > now() + interval '50 minutes'")
+    assert site.count("blob WHERE lost_at IS NOT NULL") == 2
     wait_for("the upload remains", lambda: site.count("upload") == 0)
     ok(site.registry.finish_upload(upload.headers["Location"], b"", digest_of(b"x" * 100)), 404)
 
@@ -285,7 +329,10 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     site.store.write(site.key(waiting), waiting)  # a keeper retries lost blobs at its start, and then hourly
     cluster.restart("metadb")
     site.wait(waiting, "b.lost_at IS NULL AND b.cold")
-    for data in (*blobs, waiting, site.push()):
+    assert site.has(damaged, "b.lost_at IS NOT NULL")
+    site.store.write(site.key(damaged), damaged)
+    site.bucket("wait")
+    for data in (*blobs, waiting, damaged, site.push()):
         site.pull(data)
     site.assert_consistent()
     cluster.query("UPDATE node SET seen_at = now() - interval '2 minutes' WHERE leaves")
@@ -310,3 +357,10 @@ def test_full_disks_cause_evictions_and_suspend_draining(site):
         execute(original)
     wait_until_hot(cluster)
     site.assert_consistent()
+
+    # The object of a lost blob was restored, which the keeper would notice only in an hour.
+    site.wait(old, "o.claimed_by IS NULL AND o.due_at IS NULL")
+    cluster.query("WITH o AS (UPDATE object SET stored_at = NULL, due_at = now() + interval '1 hour' WHERE key = %s"
+                  " RETURNING id) UPDATE blob SET lost_at = now() FROM o WHERE object = o.id", site.key(old))
+    site.bucket("detach", "--yes", "--bucket.mode=drain")
+    site.pull(old)

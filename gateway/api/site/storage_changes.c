@@ -104,13 +104,13 @@ static int reply_plan(struct request *rq, const struct layout *l, const struct p
  */
 static int reject_data_loss(struct node_update *t)
 {
-	if (!layout_leaves_dead(&t->layout, t->node) || t->layout.lost <= t->lose)
+	if (!layout_leaves_dead(&t->layout, t->node) || t->layout.lost_hot <= t->lose)
 		return 0;
 	return reply_api_error(
 		t->rq, 409,
 		"Some layers are reported as lost, and this disk may hold their last "
 		"replicas. Bring the disk back online, or accept the loss with \"lose\": %lld",
-		(long long)t->layout.lost);
+		(long long)t->layout.lost_hot);
 }
 
 /* Returns 1 if the node was removed, otherwise 0 or an error. */

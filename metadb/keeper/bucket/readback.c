@@ -29,12 +29,12 @@ static int state_of(int rc)
 	return rc == ERR_NOT_FOUND ? OBJECT_MISSING : rc == ERR_CORRUPT ? OBJECT_CORRUPT : rc;
 }
 
-static int compare_digest(const struct hasher *h, const struct due_object *o)
+static int compare_digest(const struct hasher *h, const struct digest *expected)
 {
 	struct digest actual;
 
 	hasher_digest(h, &actual);
-	return digest_equal(&actual, &o->digest) ? OBJECT_INTACT : OBJECT_CORRUPT;
+	return digest_equal(&actual, expected) ? OBJECT_INTACT : OBJECT_CORRUPT;
 }
 
 /* Reads at the pace of bucket.rate. Returns the count, 0 at the end, or an error. */
@@ -56,22 +56,22 @@ int await_object_head(struct transfer *t, const char *key, uint64_t size,
 	return rc == 0 && found.size != size ? OBJECT_CORRUPT : state_of(rc);
 }
 
-int await_object_hash(struct transfer *t, const struct due_object *o,
-		      struct bucket_error *error)
+int await_object_hash(struct transfer *t, const char *key, uint64_t size,
+		      const struct digest *digest, struct bucket_error *error)
 {
-	size_t capacity = o->size < BUF_BLOCK ? (size_t)o->size : BUF_BLOCK;
-	struct bucket_reader *r = bucket_reader_start(t->bucket, o->key, o->size, 0, o->size);
+	size_t capacity = size < BUF_BLOCK ? (size_t)size : BUF_BLOCK;
+	struct bucket_reader *r = bucket_reader_start(t->bucket, key, size, 0, size);
 	void *data = xmalloc(capacity);
 	struct hasher h;
 	int rc;
 
-	hasher_init(&h, o->digest.algorithm);
+	hasher_init(&h, digest->algorithm);
 	while ((rc = await_read(t, r, data, capacity)) > 0)
 		hasher_add(&h, data, (size_t)rc);
 	*error = *bucket_reader_error(r);
 	bucket_reader_end(r);
 	free(data);
-	return rc < 0 ? state_of(rc) : compare_digest(&h, o);
+	return rc < 0 ? state_of(rc) : compare_digest(&h, digest);
 }
 
 /* Sends the filled chunk, and records the durable ones if they are a batch or the last. */
@@ -160,7 +160,7 @@ int await_object_fetch(struct transfer *t, struct buf_pool *pool, const struct d
 	upload_inflight_init(&f.inflight);
 	rc = await_fetch(&f, o, r);
 	if (rc == 0)
-		rc = compare_digest(&f.fill.blob, o);
+		rc = compare_digest(&f.fill.blob, &o->digest);
 	*error = *bucket_reader_error(r);
 	bucket_reader_end(r);
 	chunk_fill_fini(&f.fill);

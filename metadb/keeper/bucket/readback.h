@@ -12,8 +12,8 @@ enum object_state { OBJECT_INTACT, OBJECT_MISSING, OBJECT_CORRUPT };
 int await_object_head(struct transfer *t, const char *key, uint64_t size,
 		      struct bucket_error *error) MUST_CHECK;
 /* Reads the object and compares its digest. */
-int await_object_hash(struct transfer *t, const struct due_object *o,
-		      struct bucket_error *error) MUST_CHECK;
+int await_object_hash(struct transfer *t, const char *key, uint64_t size,
+		      const struct digest *digest, struct bucket_error *error) MUST_CHECK;
 /* The same, and appends the bytes to the empty upload. The caller must end the upload. */
 int await_object_fetch(struct transfer *t, struct buf_pool *pool, const struct due_object *o,
 		       struct upload *u, struct bucket_error *error) MUST_CHECK;

@@ -4,13 +4,15 @@
  *
  *            intact                                    missing or corrupt
  *   hot      evicted if unused since the horizon       written again
- *   cold     warmed if the disks should hold it        lost, and checked again each hour
+ *   cold     warmed if the disks should hold it        lost
+ *   lost     cold                                      checked again each hour
  */
 #include <stdio.h>
 
 #include "metadb/keeper/bucket/doubt.h"
 #include "metadb/keeper/bucket/readback.h"
 #include "metadb/keeper/bucket/tiering.h"
+#include "metadb/objects/objects.h"
 #include "metadb/objects/tiering.h"
 #include "metadb/transfer/marker.h"
 #include "proto/async/failpoint.h"
@@ -18,8 +20,6 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-/* Gateways hash blobs up to this size, and never redirect them. */
-#define SMALL_BYTES (1 << 20)
 /* used_at may be an hour older than the last pull. */
 #define RECENT_US     (INT64_C(2) * 3600 * 1000000)
 #define FULL_PERCENT  90 /* the remaining space is for pushes */
@@ -30,7 +30,7 @@
 /* Whether a cold blob belongs on the disks when they are a cache. */
 static bool is_worth_caching(const struct keeper_bucket *b, const struct due_object *o)
 {
-	if (o->size > SMALL_BYTES && bucket_redirect() == BUCKET_REDIRECT_ALL)
+	if (o->size > OBJECT_VERIFIED_MAX && bucket_redirect() == BUCKET_REDIRECT_ALL)
 		return false;
 	if (!bucket_writable() && b->hot_bytes > b->cache_size) /* nothing would be evicted */
 		return false;
@@ -76,7 +76,7 @@ static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 {
 	struct transfer *t = &b->transfer;
 	int rc = o->verified ? await_object_head(t, o->key, o->size, error)
-			     : await_object_hash(t, o, error);
+			     : await_object_hash(t, o->key, o->size, &o->digest, error);
 
 	/* A store that changes all bytes would otherwise be written and read without pause. */
 	if (rc == OBJECT_CORRUPT && clock_now_ms() >= b->evicts_after_ms) {
@@ -96,20 +96,27 @@ static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 }
 
 /*
- * A gateway that finds a wrong digest clears verified_at. A cold blob that is never warmed is
- * hashed only here. Only the right digest recovers a lost blob.
+ * A gateway or `bucket check` that finds a wrong digest clears verified_at. A cold blob that is
+ * never warmed is hashed only here. Only the right digest recovers a lost blob.
  */
 static int await_check(struct keeper_bucket *b, const struct due_object *o,
 		       struct bucket_error *error)
 {
 	int rc;
 
-	if (!o->lost && (o->verified || (!o->cold && o->size > SMALL_BYTES)))
+	if (!o->lost && o->verified)
 		return await_object_head(&b->transfer, o->key, o->size, error);
-	rc = await_object_hash(&b->transfer, o, error);
+	rc = await_object_hash(&b->transfer, o->key, o->size, &o->digest, error);
 	if (rc != OBJECT_INTACT)
 		return rc;
 	rc = await_object_verified(b->transfer.db, b->incarnation, o);
+	if (rc > 0 && o->lost && !o->cold) {
+		struct missing_blob blob = {.gen = o->gen, .size = o->size, .key = o->key};
+
+		rc = await_missing_blobs_mark(b->transfer.db, &blob, 1, true);
+		if (rc > 0)
+			metric_inc(M_KEEPER_BUCKET_RESCUED);
+	}
 	return rc < 0 ? rc : OBJECT_INTACT;
 }
 
@@ -151,15 +158,13 @@ int await_object_tend(struct keeper_bucket *b, const struct due_object *o,
 {
 	int rc;
 
-	if (o->lost && !o->cold) /* see await_lost_blobs_retry() */
-		return 0;
 	if (b->tier.now_us == 0 || (o->cold && disks_are_cache() && b->cache_size == 0)) {
 		out->again_ms = STARTING_MS;
 		return 0;
 	}
 	if (o->cold && !o->lost && (!disks_are_cache() || is_worth_caching(b, o)))
 		rc = await_warm(b, o, &out->error);
-	else if (!o->cold && b->horizon_us > 0 && o->used_us <= b->horizon_us)
+	else if (!o->cold && !o->lost && b->horizon_us > 0 && o->used_us <= b->horizon_us)
 		rc = await_evict(b, o, &out->error);
 	else
 		rc = await_check(b, o, &out->error);

@@ -18,6 +18,6 @@ int await_missing_chunks(struct keeper_bucket *b, const int64_t *gen, size_t cou
 
 /*
  * Looks for the objects of the next lost hot blobs after *gen, and advances it. Returns 0 once
- * there are no more, and otherwise 1.
+ * there are no more, and otherwise 1. Damaged objects are left to await_object_tend().
  */
 int await_lost_blobs_retry(struct keeper_bucket *b, int64_t *gen) MUST_CHECK;

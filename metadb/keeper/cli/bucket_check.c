@@ -4,12 +4,15 @@
  *
  * Listings can lag, and the registry keeps working, so a difference only makes a key a suspect.
  * It is a finding if a request for the object confirms it and the row has not changed. Adopted
- * objects lie outside the listing, and are therefore always suspects.
+ * objects lie outside the listing, and are therefore always suspects, as are objects that a
+ * keeper has found damaged. The command repairs nothing, but passes its findings to the
+ * keepers.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/keeper/bucket/readback.h"
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
 #include "proto/async/task.h"
@@ -17,10 +20,10 @@
 
 #define BATCH	     1000
 #define TASKS	     8
-#define READ_BYTES   ((size_t)256 << 10)
+#define IMAGES_MAX   10 /* per finding */
 #define EXAMPLES_MAX 100
 
-enum verdict { INTACT, MISSING, WRONG_SIZE, CORRUPT, UNKNOWN, VERDICTS };
+enum object_verdict { INTACT, MISSING, WRONG_SIZE, CORRUPT, UNKNOWN, VERDICTS };
 static const char *const verdict_names[] = {NULL, "missing", "wrong_size", "corrupt",
 					    "unknown"};
 
@@ -39,27 +42,6 @@ struct check {
 	size_t suspect_count;
 };
 
-static int await_hash(struct bucket *b, const struct object_row *row,
-		      struct bucket_error *error)
-{
-	struct bucket_reader *reader =
-		bucket_reader_start(b, row->key, row->size, 0, row->size);
-	char *buffer = xmalloc(READ_BYTES);
-	struct hasher hasher;
-	struct digest digest;
-	int64_t n;
-
-	hasher_init(&hasher, row->digest.algorithm);
-	while ((n = await_bucket_read(reader, buffer, READ_BYTES)) > 0)
-		hasher_add(&hasher, buffer, (size_t)n);
-	if (n < 0)
-		*error = *bucket_reader_error(reader);
-	bucket_reader_end(reader);
-	free(buffer);
-	hasher_digest(&hasher, &digest);
-	return n < 0 ? (int)n : digest_equal(&digest, &row->digest) ? INTACT : CORRUPT;
-}
-
 /* Returns a verdict or an error. `row` is NULL if the key has none. */
 static int await_examine(struct check *k, const char *key, const struct object_row *row,
 			 struct bucket_error *error)
@@ -74,25 +56,48 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 						   : rc;
 	if (rc == 0 && object.size != row->size)
 		return WRONG_SIZE;
-	if (rc == 0 && k->command->options->read)
-		rc = await_hash(b, row, error);
-	return rc == ERR_NOT_FOUND ? MISSING : rc == ERR_CORRUPT ? WRONG_SIZE : rc;
+	if (rc != 0 || !(k->command->options->read || row->damaged))
+		return rc == ERR_NOT_FOUND ? MISSING : rc;
+	rc = await_object_hash(&(struct transfer){.bucket = b}, key, row->size, &row->digest,
+			       error);
+	return rc == OBJECT_MISSING ? MISSING : rc == OBJECT_CORRUPT ? CORRUPT : rc;
 }
 
-static void report(struct check *k, struct arena *a, enum verdict verdict, const char *key,
-		   const struct object_row *row)
+static int await_report(struct check *k, struct arena *a, enum object_verdict verdict,
+			const char *key, const struct object_row *row)
 {
-	const char *digest = row != NULL ? digest_str(a, &row->digest) : NULL;
+	struct metadb *db = k->command->db;
+	const char *digest = NULL, *detail = "", **names = NULL;
+	json_t *images;
+	int count = 0;
 
+	if (row != NULL) {
+		count = await_object_suspect(db, key);
+		if (count == 0)
+			count = await_blob_images(db, a, &row->digest, IMAGES_MAX + 1, &names);
+		if (count < 0)
+			return count;
+		digest = digest_str(a, &row->digest);
+		detail = arena_printf(a, " %s, used by%s", digest,
+				      count == 0 ? " no image" : "");
+	}
+	images = json_array();
+	for (int i = 0; i < count && i < IMAGES_MAX; i++) {
+		json_array_append_new(images, json_string(names[i]));
+		detail = arena_printf(a, "%s %s", detail, bucket_printable(a, names[i]));
+	}
 	key = bucket_printable(a, key);
 	k->count[verdict]++;
 	if (!k->command->options->json)
-		printf("FINDING  %s: %s%s%s\n", verdict_names[verdict], key,
-		       digest != NULL ? " " : "", digest != NULL ? digest : "");
+		printf("FINDING  %s: %s%s%s\n", verdict_names[verdict], key, detail,
+		       count > IMAGES_MAX ? " and others" : "");
 	else if (json_array_size(k->examples) < EXAMPLES_MAX)
-		json_array_append_new(k->examples, json_pack("{s:s, s:s, s:s?}", "finding",
-							     verdict_names[verdict], "key", key,
-							     "digest", digest));
+		json_array_append_new(k->examples,
+				      json_pack("{s:s, s:s, s:s?, s:O}", "finding",
+						verdict_names[verdict], "key", key, "digest",
+						digest, "images", images));
+	json_decref(images);
+	return 0;
 }
 
 static int await_verify(struct check *k, struct arena *a, const char *key,
@@ -110,7 +115,8 @@ static int await_verify(struct check *k, struct arena *a, const char *key,
 		return verdict;
 	rc = await_object_row(db, a, key, &again);
 	if (has_row ? rc == 0 && again.expected : rc == ERR_NOT_FOUND)
-		report(k, a, (enum verdict)verdict, key, has_row ? &row : NULL);
+		return await_report(k, a, (enum object_verdict)verdict, key,
+				    has_row ? &row : NULL);
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -123,7 +129,7 @@ static int await_verify_suspect(void *arg, struct arena *a, size_t i)
 	if (utf8_valid(k->suspects[i]))
 		rc = await_verify(k, a, k->suspects[i], &error);
 	else /* PostgreSQL would reject it as text */
-		report(k, a, UNKNOWN, k->suspects[i], NULL);
+		rc = await_report(k, a, UNKNOWN, k->suspects[i], NULL);
 	if (rc < 0 && rc != -ECANCELED)
 		k->command->error = error;
 	return rc;
@@ -187,10 +193,14 @@ static int await_merge(struct check *k)
 		k->next_listed += order <= 0;
 		k->next_row += order >= 0;
 		k->objects += order >= 0 && row->expected;
+		/* The registry that writes to a read-only bucket keeps adding objects. */
+		if (order < 0 && !bucket_writable())
+			continue;
 		if (order < 0)
 			k->suspects[k->suspect_count++] = xstrdup(listed->key);
 		else if (row->expected &&
-			 (order > 0 || listed->size != row->size || k->command->options->read))
+			 (order > 0 || row->damaged || listed->size != row->size ||
+			  k->command->options->read))
 			k->suspects[k->suspect_count++] = xstrdup(row->key);
 		if (k->suspect_count == BATCH && (rc = await_verify_suspects(k)) < 0)
 			break;
@@ -213,7 +223,11 @@ static int print_summary(const struct check *k)
 	bucket_command_print(
 		k->command, json, "%" PRId64 " findings; %" PRId64 " objects %s%s\n", findings,
 		k->objects, k->command->options->read ? "read" : "compared",
-		k->count[UNKNOWN] > 0 ? "; `bucket sweep` deletes unknown objects" : "");
+		!bucket_writable()
+			? "; unknown objects are ignored while bucket.read_only is set"
+		: k->count[UNKNOWN] > 0 ? "; `bucket sweep` deletes unknown objects "
+					  "that are older than the deletion delay"
+					: "");
 	return findings > 0;
 }
 
@@ -226,6 +240,8 @@ int await_check_objects(struct bucket_command *c)
 	struct marker marker;
 	int rc = await_require_marker(c, false, &marker);
 
+	if (rc == 0)
+		rc = await_lost_objects_retry(c->db);
 	if (rc == 0)
 		rc = await_merge(&k);
 	if (rc == 0)

@@ -17,6 +17,9 @@
 #define DETACH_STALL_MS	   10000
 #define UNVERIFIED \
 	"storage daemons are unreachable, or the keeper is still verifying their data"
+#define RECHECKING "the keeper has not yet read the objects of the lost layers"
+#define LOST_ADVICE \
+	"`bucket check` names the images; push them again, delete them, or restore the objects"
 
 static const char *text_of(const json_t *status, const char *name)
 {
@@ -73,6 +76,7 @@ static void print_status(struct arena *a, const json_t *status, bool recounted)
 	print_layers(a, status, "Layers only in the bucket:", "cold");
 	if (strcmp(mode, "drain") != 0)
 		print_layers(a, status, "Waiting to be copied:", "waiting");
+	printf("%-28s%" PRId64 "\n", "Lost layers:", number_of(status, "lost_blobs"));
 	printf("%-28s%" PRId64 "\n", "Adopted layers:", number_of(status, "adopted_blobs"));
 	printf("%-28s%" PRId64 "\n",
 	       "Objects to be deleted:", number_of(status, "dead_objects"));
@@ -176,6 +180,8 @@ static void await_print_progress(struct bucket_command *c, const struct blob_pro
 		error = text_of(arena_own_json(a, status), "error");
 	if (error == NULL && disks_unverified(p))
 		error = UNVERIFIED;
+	if (error == NULL && p->rechecking > 0)
+		error = RECHECKING;
 	fprintf(stderr,
 		"layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64 "%s%s\n",
 		p->waiting, p->cold, error != NULL ? "; " : "",
@@ -200,7 +206,7 @@ static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t
 		p->cold = mode == BUCKET_DRAIN || mode == BUCKET_COPY ? p->cold : 0;
 		if (mode == BUCKET_DRAIN && p->unverified_nodes > 0)
 			p->since_us = 0; /* their partitions have not been queued yet */
-		if ((p->waiting + p->cold == 0 && !disks_unverified(p)) ||
+		if ((p->waiting + p->cold + p->rechecking == 0 && !disks_unverified(p)) ||
 		    now - begin >= timeout_ms || (p->waiting > 0 && !bucket_writable()))
 			return 0;
 		if (!c->options->json && now - printed >= PROGRESS_MS) {
@@ -223,6 +229,8 @@ int await_layers_moved(struct bucket_command *c)
 	int rc = timeout != NULL ? settings_time(timeout, &timeout_ms) : 0;
 
 	if (rc == 0)
+		rc = await_lost_objects_retry(c->db);
+	if (rc == 0)
 		rc = await_poll(c, &p, timeout_ms);
 	if (rc < 0)
 		return rc;
@@ -233,22 +241,26 @@ int await_layers_moved(struct bucket_command *c)
 			"timed out; `bucket status` shows errors, and --timeout sets the limit";
 	else if (disks_unverified(&p))
 		problem = "timed out: " UNVERIFIED;
-	else if (p.lost > 0)
-		problem = "some layers are lost; push their images again, or delete them";
+	else if (p.lost_needed > 0)
+		problem = p.rechecking > 0 ? "timed out: " RECHECKING
+					   : "some layers are lost. " LOST_ADVICE;
 	bucket_command_print(c,
 			     json_pack("{s:b, s:I, s:I, s:I}", "clean", problem == NULL,
 				       "waiting_blobs", (json_int_t)p.waiting, "cold_blobs",
 				       (json_int_t)p.cold, "lost_blobs", (json_int_t)p.lost),
 			     "layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64
-			     "; lost: %" PRId64 "\n",
-			     p.waiting, p.cold, p.lost);
+			     "; lost: %" PRId64 "%s\n",
+			     p.waiting, p.cold, p.lost,
+			     p.lost > 0 && p.lost_needed == 0
+				     ? ", all of deleted images (they count until "
+				       "garbage collection removes them)"
+				     : "");
 	return problem != NULL ? bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", problem)
 			       : 0;
 }
 
-static int await_check_drained(struct bucket_command *c)
+static int await_check_drained(struct bucket_command *c, struct blob_progress *p)
 {
-	struct blob_progress p = {0};
 	json_t *status;
 	int rc = await_current_status(c, &status);
 
@@ -259,25 +271,49 @@ static int await_check_drained(struct bucket_command *c)
 			c, BUCKET_EXIT_FINDINGS,
 			"first set bucket.mode to drain for all gateways and "
 			"keepers, and run `bucket wait`");
-	rc = await_blob_progress(c->db, &p);
-	if (rc == 0 && p.cold == 0 && disks_unverified(&p)) /* routine comparisons end soon */
-		rc = await_poll(c, &p, GRACE_MS);
-	if (rc < 0 || (p.cold == 0 && !disks_unverified(&p)))
+	rc = await_blob_progress(c->db, p);
+	if (rc == 0 && p->cold == 0 && disks_unverified(p)) /* routine comparisons end soon */
+		rc = await_poll(c, p, GRACE_MS);
+	if (rc < 0 || (p->cold == 0 && !disks_unverified(p)))
 		return rc;
-	if (p.cold == 0)
+	if (p->cold == 0)
 		return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
 					   UNVERIFIED "; run `bucket wait` first");
 	return bucket_command_fail(c, BUCKET_EXIT_FINDINGS,
 				   "layers that are only in the bucket: %" PRId64
 				   "; run `bucket wait` first",
-				   p.cold);
+				   p->cold);
+}
+
+/* Gives lost layers a last chance to recover, because their objects may have been restored. */
+static int await_recheck_lost(struct bucket_command *c, struct blob_progress *p)
+{
+	int rc = await_lost_objects_retry(c->db);
+
+	if (rc == 0)
+		rc = await_poll(c, p, DEFAULT_TIMEOUT_MS);
+	if (rc < 0 || p->cold + p->rechecking == 0)
+		return rc;
+	return bucket_command_fail(
+		c, BUCKET_EXIT_FINDINGS,
+		"lost layers may still recover from the bucket; correct the error in "
+		"`bucket status`, or push their images again, and run `bucket wait`");
 }
 
 int await_detach(struct bucket_command *c)
 {
 	int64_t total = 0, progress_ms;
-	int rc = await_check_drained(c);
+	struct blob_progress p = {0};
+	int rc = await_check_drained(c, &p);
 
+	if (rc == 0 && p.lost > 0)
+		rc = await_recheck_lost(c, &p);
+	if (rc == 0 && p.lost > 0)
+		rc = bucket_command_fail(
+			c, BUCKET_EXIT_OK,
+			"warning: lost layers without an intact object: %" PRId64
+			"; once the bucket is detached, only a push recovers them",
+			p.lost);
 	if (rc != 0)
 		return rc;
 	if (!c->options->yes)

@@ -127,7 +127,7 @@ static int print_loss_error(const struct command *c, const struct layout_node *n
 		 "Reconnect the disk and run `nodes keep`, or accept the loss with `nodes "
 		 "remove NAME lose=N`, where N is ",
 		 n->name);
-	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost);
+	snprintf(count, sizeof(count), "%lld", (long long)c->layout.lost_hot);
 	return print_error(REFUSED, text, count);
 }
 
@@ -141,7 +141,7 @@ static int await_remove_dead_node(struct command *c, const struct layout_node *n
 	int64_t lose = named ? c->lose : 0;
 	int rc;
 
-	if (c->layout.lost > lose)
+	if (c->layout.lost_hot > lose)
 		return named ? print_loss_error(c, n) : 0;
 	*leaving = true;
 	rc = await_node_leave(c->db, n->id, 0, c->layout.map.epoch, lose);

@@ -291,7 +291,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	PERFORM objects_make_due(ARRAY[b.object]);
+	PERFORM objects_retry(ARRAY[b.object]);
 	PERFORM partitions_due(ARRAY(SELECT part FROM chunk WHERE gen = its_gen), 0, true);
 	PERFORM blob_recovered(b);
 	RETURN true;

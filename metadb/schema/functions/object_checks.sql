@@ -15,6 +15,42 @@ BEGIN
 	ORDER BY l.place;
 END $$;
 
+-- Makes a keeper read an object back that `bucket check` found damaged. Until then, its blob is not evicted.
+CREATE OR REPLACE FUNCTION object_suspect(p_key text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE object o SET verified_at = NULL, due_at = now() WHERE o.key = p_key COLLATE "C" AND o.dead_at IS NULL
+	AND (SELECT b.object FROM blob b WHERE b.algorithm = o.algorithm AND b.digest = o.digest) = o.id;
+END $$;
+
+-- Is the blob part of an image that is not deleted, or of a push whose manifest may still arrive?
+CREATE OR REPLACE FUNCTION blob_is_needed(p_algorithm smallint, p_digest bytea) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM package_blob l JOIN package p ON p.id = l.package_id
+		WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND p.deleted_at IS NULL AND coalesce(
+			(SELECT bool_or(m.deleted_at IS NULL) FROM manifest_blob r
+			JOIN manifest m ON m.id = r.manifest_id
+			WHERE r.package_id = l.package_id AND r.algorithm = l.algorithm AND r.digest = l.digest),
+			l.deleted_at IS NULL AND l.protect_until > now()));
+END $$;
+
+-- The images that use a blob and are not deleted, newest first. Each has one name: by a tag, by a tag of its index, or
+-- else by its digest.
+CREATE OR REPLACE FUNCTION blob_images(p_algorithm smallint, p_digest bytea) RETURNS SETOF text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT lower(a.login) || '/' || p.name || coalesce(
+		':' || (SELECT min(t.name) FROM tag t WHERE t.manifest_id = m.id),
+		':' || (SELECT min(t.name) FROM manifest_child c JOIN tag t ON t.manifest_id = c.manifest_id
+			WHERE c.package_id = m.package_id AND c.algorithm = m.algorithm AND c.digest = m.digest),
+		'@' || digest_text(m.algorithm, m.digest))
+	FROM package_blob l JOIN manifest_blob r USING (package_id, algorithm, digest)
+	JOIN manifest m ON m.id = r.manifest_id JOIN package p ON p.id = l.package_id
+	JOIN account a ON a.id = p.namespace_id
+	WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND m.deleted_at IS NULL AND p.deleted_at IS NULL
+	ORDER BY m.id DESC;
+END $$;
+
 -- Deletes the rows of up to p_most objects, except those of cold or locked blobs. Returns their number, or -1 if there
 -- are no objects.
 CREATE OR REPLACE FUNCTION objects_detach(p_most integer) RETURNS bigint LANGUAGE plpgsql AS $$

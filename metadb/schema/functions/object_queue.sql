@@ -45,7 +45,8 @@ BEGIN
 	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, due_at = '-infinity'
 	WHERE o.id = ANY (ARRAY(SELECT d.id FROM object d
 		WHERE d.due_at <= now() AND d.dead_at IS NULL AND d.digest IS NOT NULL
-		AND (p_copy OR d.stored_at IS NOT NULL OR d.cold)
+		AND (p_copy OR d.stored_at IS NOT NULL OR d.cold OR (SELECT b.lost_at IS NOT NULL FROM blob b
+			WHERE b.algorithm = d.algorithm AND b.digest = d.digest))
 		AND object_claimable(d.id, d.claimed_by, p_keeper, p_running) AND adopted()
 		ORDER BY d.due_at LIMIT p_most FOR NO KEY UPDATE SKIP LOCKED))
 	RETURNING o.*;

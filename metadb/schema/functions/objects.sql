@@ -86,3 +86,11 @@ BEGIN
 		AND (due_at IS NULL OR due_at = '-infinity') ORDER BY id FOR NO KEY UPDATE) l
 	WHERE o.id = l.id;
 END $$;
+
+-- Makes live objects due at once, even if they wait for a retry.
+CREATE OR REPLACE FUNCTION objects_retry(p_ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE object o SET due_at = now()
+	FROM (SELECT id FROM object WHERE id = ANY (p_ids) AND dead_at IS NULL ORDER BY id FOR NO KEY UPDATE) l
+	WHERE o.id = l.id;
+END $$;

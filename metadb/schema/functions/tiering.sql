@@ -18,13 +18,14 @@ BEGIN
 END $$;
 
 -- The time of death for an instance whose bytes p_object also holds. If the disks are a cache, the object alone keeps
--- them during the deletion delay. That requires that every backup in which the blob has p_gen can find the object: it
--- is named after that gen, or is older. p_gen is NULL for the instance of a duplicate, which no blob ever had.
+-- them during the deletion delay. That requires that it has been read back, and that every backup in which the blob has
+-- p_gen can find it: it is named after that gen, or is older. p_gen is NULL for the instance of a duplicate, which no
+-- blob ever had.
 CREATE OR REPLACE FUNCTION instance_dead_at(p_gen bigint, p_object bigint) RETURNS timestamptz
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE WHEN (SELECT o.stored_at IS NOT NULL AND (p_gen IS NULL OR o.id = p_gen
-			OR o.stored_at <= (SELECT i.created_at FROM instance i WHERE i.gen = p_gen))
+	RETURN CASE WHEN (SELECT o.stored_at IS NOT NULL AND (p_gen IS NULL OR (o.verified_at IS NOT NULL AND
+			(o.id = p_gen OR o.stored_at <= (SELECT i.created_at FROM instance i WHERE i.gen = p_gen))))
 		FROM object o WHERE o.id = p_object)
 		AND (SELECT evicts FROM bucket_state) THEN to_timestamp(0) ELSE now() END;
 END $$;
@@ -236,14 +237,20 @@ BEGIN
 	RETURN coalesce((SELECT key FROM object WHERE id = p_blob.object), object_key(p_blob.gen));
 END $$;
 
+-- Was the object found missing or corrupt, and has it been neither written nor read back since?
+CREATE OR REPLACE FUNCTION object_is_damaged(p_object bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM object WHERE id = p_object AND stored_at IS NULL AND used_at IS NOT NULL);
+END $$;
+
 -- Called for gens of which a chunk is on no disk. Cancels their uploads, which can never be completed, and returns
 -- their blobs.
-CREATE OR REPLACE FUNCTION chunks_missing(p_gens bigint[]) RETURNS TABLE (gen bigint, size bigint, key text)
-LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION chunks_missing(p_gens bigint[])
+RETURNS TABLE (gen bigint, size bigint, key text, damaged boolean) LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM deletion_check();
 	PERFORM upload_cancel(u.id, u.package_id, u.account_id) FROM upload u WHERE u.gen = ANY (p_gens);
-	RETURN QUERY SELECT b.gen, b.size, blob_object_key(b) FROM blob b
+	RETURN QUERY SELECT b.gen, b.size, blob_object_key(b), object_is_damaged(b.object) FROM blob b
 	WHERE b.gen = ANY (p_gens) AND b.lost_at IS NULL;
 END $$;
 
@@ -260,7 +267,8 @@ BEGIN
 	RETURN blobs;
 END $$;
 
--- Makes blobs cold that miss chunks, because their objects exist with the right size. Returns their number.
+-- Makes blobs cold that miss chunks, because their objects exist with the right size. Returns their number. The
+-- size proves nothing about a damaged object, so its blob keeps the remaining chunks.
 CREATE OR REPLACE FUNCTION blobs_mark_cold(p_gens bigint[], p_keys text[]) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	b blob;
@@ -268,6 +276,7 @@ DECLARE
 BEGIN
 	PERFORM gens_begin();
 	FOREACH b IN ARRAY missing_blobs_lock(p_gens, p_keys) LOOP
+		CONTINUE WHEN object_is_damaged(b.object);
 		-- A multipart upload that the row still names is aborted when the object is deleted.
 		INSERT INTO object AS o (id, key, algorithm, digest, size, stored_at, used_at)
 		VALUES (coalesce(b.object, b.gen), p_keys[array_position(p_gens, b.gen)], b.algorithm, b.digest, b.size,
@@ -285,13 +294,13 @@ BEGIN
 	RETURN n;
 END $$;
 
--- Marks blobs as lost that miss chunks and have no object in the bucket. They stay hot, so that they recover if a disk
--- returns. Returns their number.
+-- Marks blobs as lost that miss chunks and have no intact object in the bucket. They stay hot, so that they recover if
+-- a disk returns. Returns their number.
 CREATE OR REPLACE FUNCTION blobs_mark_absent(p_gens bigint[], p_keys text[]) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	blobs blob[] := missing_blobs_lock(p_gens, p_keys);
 BEGIN
-	UPDATE object SET stored_at = NULL, verified_at = NULL
+	UPDATE object SET stored_at = NULL, verified_at = NULL, due_at = now()
 	WHERE id = ANY (ARRAY(SELECT b.object FROM unnest(blobs) b));
 	RETURN blobs_lose(ARRAY(SELECT b.gen FROM unnest(blobs) b));
 END $$;
