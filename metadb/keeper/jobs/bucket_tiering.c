@@ -43,7 +43,9 @@ static int await_size_horizon(struct keeper_bucket *b, struct tiering *t)
 			b->tier.fullest_percent > PRESSURE_PERCENT;
 	int rc;
 
-	if (limit == 0 || start < t->horizon_ms || (b->hot_bytes <= limit && !pressure))
+	/* Both sizes are 0 until the keeper has read its first figures. */
+	if (limit == 0 || b->hot_bytes == 0 || start < t->horizon_ms ||
+	    (b->hot_bytes <= limit && !pressure))
 		return 0;
 	if (b->hot_bytes < limit)
 		limit = b->hot_bytes;
