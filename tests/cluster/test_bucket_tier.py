@@ -330,6 +330,7 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     site.store.write(site.key(waiting), waiting)  # a keeper retries lost blobs at its start, and then hourly
     cluster.restart("metadb")
     site.wait(waiting, "b.lost_at IS NULL AND b.cold")
+    assert not site.has(waiting, "o.due_at > now() + interval '50 minutes'")  # or it would stay cold that long
     assert site.has(damaged, "b.lost_at IS NOT NULL")
     site.store.write(site.key(damaged), damaged)
     site.bucket("wait")

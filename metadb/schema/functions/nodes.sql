@@ -271,11 +271,12 @@ BEGIN
 		WHERE (SELECT b.object FROM blob b WHERE b.gen = c.gen) IS NULL));
 END $$;
 
--- Clears the lost state of a locked blob.
+-- Clears the lost state of a locked blob, and the hourly retry of its object, which would delay other work on it.
 CREATE OR REPLACE FUNCTION blob_recovered(p_blob blob) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF p_blob.lost_at IS NOT NULL THEN
 		UPDATE blob SET lost_at = NULL WHERE gen = p_blob.gen;
+		UPDATE object SET due_at = NULL WHERE id = p_blob.object AND due_at > clock_timestamp();
 		PERFORM record(NULL, 'blob.found', NULL, NULL, jsonb_build_object('gen', p_blob.gen, 'digest',
 			digest_text(p_blob.algorithm, p_blob.digest)));
 	END IF;
