@@ -1,6 +1,6 @@
 /*
  * The job that reads and updates the marker. Every keeper reads it each minute, and in each
- * round after a failure. One keeper per minute writes the position that daemons are told.
+ * round after a failure. Once a minute, one keeper writes the database's position into it.
  * That update also tests write access: a gateway requests it after a failed push.
  */
 #include "metadb/keeper/jobs/bucket_marker.h"
