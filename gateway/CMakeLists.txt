@@ -49,7 +49,10 @@ packhouse_library(packhouse_requests
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
+file(GLOB trust_sources CONFIGURE_DEPENDS api/trust/*.c api/scanner/*.c registry/policy*.c)
+
 packhouse_program(packhouse-gateway
+	${trust_sources}
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
 	api/kept.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c

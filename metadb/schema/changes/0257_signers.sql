@@ -1,0 +1,21 @@
+-- Adds signers and attachments.
+CREATE TABLE signer (
+	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	account_id bigint NOT NULL REFERENCES account,
+	name text COLLATE "C" NOT NULL,
+	document jsonb NOT NULL,
+	UNIQUE (account_id, name)
+);
+
+CREATE TABLE version_attachment (
+	manifest_id bigint PRIMARY KEY,	-- of the attachment
+	package_id bigint NOT NULL,
+	subject text COLLATE "C" NOT NULL,	-- the digest that it refers to, as ALGORITHM:HEX
+	format text COLLATE "C" NOT NULL,	-- bundle, tag, buildkit, notation, other
+	predicate_type text,
+	state text COLLATE "C" NOT NULL,	-- waiting, verified, untrusted, unsigned, unsupported, failed
+	signer_ids bigint[] NOT NULL DEFAULT '{}',
+	provenance jsonb,
+	vex jsonb
+);
+CREATE INDEX version_attachment_subject ON version_attachment (package_id, subject);

@@ -1,0 +1,1 @@
+-- Signatures and attestations: discovery, verification results and VEX statements.

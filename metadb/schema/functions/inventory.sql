@@ -1,0 +1,1 @@
+-- Searches components, vulnerabilities and violations across packages.

@@ -1,0 +1,1 @@
+-- Decides whether a pull of a version with violations is refused.

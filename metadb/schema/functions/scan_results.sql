@@ -1,0 +1,1 @@
+-- Stores the components and findings that scanners report.

@@ -1,0 +1,1 @@
+-- Scanner registration and statistics.

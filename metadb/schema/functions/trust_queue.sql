@@ -1,0 +1,1 @@
+-- The queue of versions to evaluate, and the origin of pushes.

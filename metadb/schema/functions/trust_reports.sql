@@ -1,0 +1,1 @@
+-- Reports about one version: its scan, vulnerabilities, components and signatures.

@@ -1,0 +1,1 @@
+-- Evaluates pull policies for a version.
