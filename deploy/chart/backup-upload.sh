@@ -1,4 +1,5 @@
 # Uploads the newest dump in /backup to the bucket, and deletes the dumps there that are older than $DAYS days.
+# It runs in the registry's image, which has only BusyBox.
 # shellcheck shell=sh
 set -eu
 cd "${1:-/backup}"
@@ -9,7 +10,7 @@ packhouse-metadb bucket wait || incomplete=$?
 packhouse-metadb bucket put "$dump" "$dump"
 [ -z "${incomplete-}" ] || exit "$incomplete"
 
-oldest=packhouse-$(date -u -d "$((DAYS * 24 - 1)) hours ago" +%Y-%m-%dT%H%M%SZ).dump
+oldest=packhouse-$(date -u -d "@$(($(date +%s) - DAYS * 86400 + 3600))" +%Y-%m-%dT%H%M%SZ).dump
 names=$(packhouse-metadb bucket list)
 echo "$names" | awk -v oldest="$oldest" -v newest="$dump" \
 	'$1 ~ /^packhouse-2[0-9-]*T[0-9]*Z\.dump$/ && $1 < oldest && $1 != newest { print $1 }' |

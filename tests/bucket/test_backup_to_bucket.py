@@ -84,8 +84,10 @@ def test_chart_uploads_the_newest_dump_and_deletes_expired_ones(cluster, store, 
     for name in (recent, old):
         store.write(f"backups/{name}", b"earlier")
     before = set(store.list("backups/"))
-    run("sh", ROOT / "deploy/chart/backup-upload.sh", tmp_path, env={
-        "PATH": f"{cluster.dir}/bin:/usr/bin:/bin", "DAYS": "7",
+    (tmp_path / "bin").mkdir()
+    run(shutil.which("busybox"), "--install", "-s", tmp_path / "bin")  # the commands of the container image
+    run(tmp_path / "bin/sh", ROOT / "deploy/chart/backup-upload.sh", tmp_path, env={
+        "PATH": f"{cluster.dir}/bin:{tmp_path}/bin", "DAYS": "7",
         "PACKHOUSE_DATABASE_URL": cluster.env["PACKHOUSE_DATABASE_URL"],
         **{"PACKHOUSE_" + key.upper().replace(".", "_"): str(value)
            for key, value in store.settings("primary").items()}})
