@@ -11,6 +11,7 @@ import tarfile
 import pytest
 import requests
 
+from harness.bucket_store import Minio
 from harness.run import Failed, run, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -237,3 +238,24 @@ def test_database_dump_and_restore(project):
     with pytest.raises(Failed, match="denied|not found|unknown"):
         run("docker", "pull", later)
     project.pull(*project.push("adopted"))
+
+
+def test_bucket_serves_the_layers_without_storage_daemons(project):
+    """The last test, because the registry keeps the bucket."""
+    before = project.push("copied")
+    store = Minio(host=project.inspect("gateway")["NetworkSettings"]["Networks"]["packhouse_default"]["Gateway"])
+    (project.deploy / ".env").write_text(
+        f"COMPOSE_FILE=compose.yaml:compose.bucket.yaml\nBUCKET_CREDENTIALS_DIR={store.dir}\n"
+        f"PACKHOUSE_BUCKET_URL={store.url}\nPACKHOUSE_BUCKET_ENDPOINT={store.endpoint}\n"
+        "PACKHOUSE_BUCKET_MODE=primary\n")
+    try:
+        project.up()
+        project.packhouse("bucket", "test")
+        project.packhouse("bucket", "wait")
+        after = project.push("primary")
+        project.compose("stop", "storage-1", "storage-2", "storage-3")
+        project.compose("up", "-d", "--wait", "--no-deps", "--force-recreate", "gateway")
+        project.pull(*before)
+        project.pull(*after)
+    finally:
+        store.close()
