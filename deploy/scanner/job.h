@@ -14,8 +14,9 @@
 enum job_state {
 	JOB_RUNNING,
 	JOB_FAILED,    /* the registry gets `error` as the result */
+	JOB_POSTPONED, /* the same, but the cause is temporary, so the registry tries again */
 	JOB_RELEASED,  /* the job is not at fault, and is returned without counting a try */
-	JOB_ABANDONED, /* the lease is lost, or is left to expire, which counts as a try */
+	JOB_ABANDONED, /* the lease has ended */
 };
 
 struct job {
@@ -25,7 +26,7 @@ struct job {
 	const char *dir; /* empty at first, and deleted after the job */
 	enum job_state state;
 	const char *error;
-	int64_t deadline_ms, renew_at_ms, renew_interval_ms;
+	int64_t deadline_ms, renew_at_ms, renew_interval_ms, measure_at_ms;
 	int parts; /* the number sent so far */
 };
 
@@ -41,7 +42,8 @@ int verify_job(struct job *job, json_t **result) MUST_CHECK;
 int job_fail(struct job *job, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* The same for any state. The first call decides. */
 int job_end(struct job *job, enum job_state state, const char *why);
-/* Checks the deadline and for SIGTERM, and renews the lease. Call it in long loops. */
+/* Checks the deadline, the disk and for SIGTERM, and renews the lease. Call it in long loops.
+ */
 int job_continue(struct job *job) MUST_CHECK;
 
 /* These verify the digest, whose text may be NULL or invalid. Results belong to the arena. */
@@ -53,7 +55,8 @@ int job_get_blob(struct job *job, const char *digest, size_t max, struct slice *
 int job_write_file(struct job *job, const char *name, const void *data, size_t len) MUST_CHECK;
 int job_write_json(struct job *job, const char *name, const json_t *json) MUST_CHECK;
 /* Streams a blob of at most `max` bytes to a file, and verifies its digest. */
-int job_save_blob(struct job *job, const char *digest, int64_t max, const char *name) MUST_CHECK;
+int job_save_blob(struct job *job, const char *digest, int64_t max,
+		  const char *name) MUST_CHECK;
 
 /*
  * Runs a tool in the job's directory, without a network: job_run_tool(job, TOOL_COSIGN,

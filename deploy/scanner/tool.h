@@ -13,7 +13,7 @@ enum tool { TOOL_SYFT, TOOL_GRYPE, TOOL_COSIGN, TOOL_COUNT };
 struct tool_call {
 	enum tool tool;
 	const char *const *args; /* without the program's name; ends with NULL */
-	const char *dir;	 /* the working directory; the tool can write only to DIR/tmp */
+	const char *dir;	 /* working directory, or NULL; only DIR/tmp is writable */
 	const char *database;	 /* grype's cache directory, or NULL */
 	bool writes_database;
 	bool downloads;	     /* has the network and the proxy settings */
@@ -24,8 +24,9 @@ struct tool_call {
 };
 
 struct tool_result {
-	int status;	     /* the exit status, or 128 plus the signal */
-	struct slice output; /* standard output, followed by a NUL; lives as long as the arena */
+	int status; /* the exit status, or 128 plus the signal */
+	struct slice
+		output; /* standard output, followed by a NUL; lives as long as the arena */
 	const char *message; /* the end of standard error, as one short line of valid UTF-8 */
 };
 
@@ -37,10 +38,10 @@ struct tool_result {
 int tool_run(struct arena *a, const struct tool_call *call, struct tool_result *out) MUST_CHECK;
 
 /*
- * Finds the tool and reads its version, using the directory `dir`. Returns NULL, or a message
- * if the tool is missing or too old. It must succeed once before tool_run().
+ * Finds the tool and reads its version. Returns NULL, or a message if the tool is missing or
+ * too old. It must succeed once before tool_run().
  */
-const char *tool_check(struct arena *a, enum tool tool, const char *dir);
+const char *tool_check(struct arena *a, enum tool tool);
 const char *tool_name(enum tool tool);
 const char *tool_path(enum tool tool);
 const char *tool_version(enum tool tool);
