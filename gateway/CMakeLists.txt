@@ -49,7 +49,7 @@ packhouse_library(packhouse_requests
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
-file(GLOB trust_sources CONFIGURE_DEPENDS api/trust/*.c api/scanner/*.c registry/policy*.c)
+file(GLOB trust_sources CONFIGURE_DEPENDS api/trust/*.c api/scanner/*.c)
 
 packhouse_program(packhouse-gateway
 	${trust_sources}
@@ -80,7 +80,7 @@ packhouse_program(packhouse-gateway
 	api/tokens/session.c api/tokens/session_state.c api/tokens/sso.c api/tokens/token.c api/tokens/user_token.c
 	auth/auth.c auth/auth_cached.c auth/auth_caller.c auth/auth_credential.c auth/auth_package.c
 	auth/auth_refusal.c auth/auth_repository.c auth/auth_denial_reason.c auth/modes.c auth/moved.c auth/rate_limit.c
-	auth/redirect.c
+	auth/pull_policy.c auth/redirect.c
 	auth/session.c
 	net/listen.c
 	oidc/fetch.c oidc/issuer_description.c oidc/issuer_keys.c oidc/oidc_client.c

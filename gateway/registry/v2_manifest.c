@@ -8,10 +8,10 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
+#include "gateway/auth/pull_policy.h"
 #include "gateway/registry/download_counter.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/manifest_record.h"
-#include "gateway/registry/policy.h"
 #include "gateway/registry/precondition.h"
 #include "gateway/registry/quota.h"
 #include "gateway/request/immutable_tag.h"

@@ -1,6 +1,6 @@
 /* Decides who is served regardless of pull policies, and words the refusal for everyone else.
  */
-#include "gateway/registry/policy.h"
+#include "gateway/auth/pull_policy.h"
 
 #include <string.h>
 
