@@ -1,5 +1,6 @@
 /* `packhouse scanner`: the workers that scan images and verify signatures. */
 #include "deploy/client/handlers.h"
+#include "deploy/client/http.h"
 #include "deploy/client/output.h"
 
 #define SCANNERS "admin/scanners"
