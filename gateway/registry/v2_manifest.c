@@ -100,7 +100,8 @@ int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body
 			 : 0;
 
 	return rc != 0 ? rc
-		       : reply_manifest(rq, &body->digest, body->parsed.media_type, body->bytes);
+		       : reply_manifest(rq, &body->digest, body->parsed.media_type,
+					body->bytes);
 }
 
 int v2_manifest_reference(struct request *rq, struct reference *out)

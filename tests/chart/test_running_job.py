@@ -24,7 +24,8 @@ def test_images_of_pending_pods_are_reported_as_not_started(tmp_path):
         return {"spec": {"containers": [{"image": image}]},
                 "status": {"containerStatuses": [{"image": image, "imageID": image if started else ""}]}}
 
-    (tmp_path / "pods").write_text(json.dumps({"items": [pod(running, True), pod(running, False), pod(pending, False)]}))
+    pods = [pod(running, True), pod(running, False), pod(pending, False)]
+    (tmp_path / "pods").write_text(json.dumps({"items": pods}))
     (tmp_path / "curl").write_text(CURL.replace("FOLDER", str(tmp_path)))
     (tmp_path / "curl").chmod(0o755)
     (tmp_path / "token").write_text("secret")

@@ -4,7 +4,7 @@ import json
 import secrets
 from urllib.parse import quote
 
-from .issuer import Issuer, Key
+from .issuer import Issuer, Key, openssl
 from .people import OWNER_SCOPES, Person
 from .registry import INDEX, MANIFEST, Registry, descriptor, digest_of, ok, random_bytes
 from .run import wait_for
@@ -69,6 +69,11 @@ class Project:
         path = path or self.policy_path
         ok(self.owner.ask("PUT", path, {"mode": "enforce", "workflows": self.workflows, **fields}), 200)
         wait_for("the policy is still pending", lambda: "pending" not in self.owner.get(path))
+
+    def add_signer(self, name):
+        private = openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256")
+        body = {"type": "key", "public_key": openssl("pkey", "-pubout", data=private).decode()}
+        ok(self.owner.ask("PUT", f"orgs/{self.org}/signers/{name}", body), 201)
 
     def version_id(self, digest):
         return self.cluster.query(

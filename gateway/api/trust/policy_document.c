@@ -295,8 +295,8 @@ static void read_match(const struct object *o, const json_t *match)
 
 	if (!oidc_match_valid(match)) {
 		reject(o, "match",
-		       "must map 1 to 16 claims to a string or a list of up to 16 strings; write "
-		       "numbers and booleans in quotes");
+		       "must map 1 to 16 claims to a string or a list of up to 16 strings; "
+		       "write numbers and booleans in quotes");
 		return;
 	}
 	json_object_foreach((json_t *)match, name, value)
@@ -389,13 +389,13 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	*fault = (struct policy_fault){0};
 	if (json_is_true(member(&o, "redacted")))
 		reject(&o, "redacted",
-		       "this copy of the policy lacks parts that its reader may not see; ask an "
-		       "owner to make the change, or send a complete policy");
+		       "this copy of the policy lacks parts that its reader may not see; ask "
+		       "an owner to make the change, or send a complete policy");
 	read_word(&o, "mode", WORDS("enforce", "audit", "off"), NULL);
 	if (off && has_rule(&o))
 		reject(&o, "mode",
-		       "off deletes the policy, so it cannot have rules; use audit to keep them "
-		       "without refusing pulls");
+		       "off deletes the policy, so it cannot have rules; use audit to keep "
+		       "them without refusing pulls");
 	read_packages(&o);
 	read_objects(&o, "workflows", open_list(&o, "workflows", LIST_MAX, false),
 		     read_workflow);

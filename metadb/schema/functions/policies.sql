@@ -104,7 +104,7 @@ BEGIN
 		SELECT r.name INTO field FROM unnest('{signers,vulnerabilities}'::text[]) AS r(name)
 		WHERE p_document ? r.name AND (stored ? r.name) IS NOT TRUE AND NOT EXISTS (SELECT FROM scanner);
 		IF field IS NOT NULL THEN
-			message := 'this rule needs a scanner, and none is registered; ask a site administrator to add one';
+			message := 'this rule needs a scanner, and none is registered; ask a site admin to add one';
 			RETURN;
 		END IF;
 		SELECT * INTO resolved, field, message FROM policy_resolve(p_who, p_account_id, owner_id, p_document);
@@ -149,7 +149,8 @@ CREATE OR REPLACE FUNCTION policy_redact(p_document jsonb, p_names text[]) RETUR
 	|| CASE WHEN p_document ? 'workflows' THEN jsonb_build_object('workflows', (
 		SELECT jsonb_agg(w.entry || CASE WHEN w.entry ? 'match' THEN jsonb_build_object('match', (
 			SELECT jsonb_object_agg(c.key, CASE WHEN c.value #>> '{}' LIKE '*/.github/%' OR c.key IN
-				('issuer', 'ref', 'ref_type', 'ref_protected', 'environment', 'event_name') THEN c.value END)
+				('issuer', 'ref', 'ref_type', 'ref_protected', 'environment', 'event_name')
+				THEN c.value END)
 			FROM jsonb_each(w.entry -> 'match') c)) ELSE '{}' END ORDER BY w.ord)
 		FROM jsonb_array_elements(p_document -> 'workflows') WITH ORDINALITY AS w(entry, ord)))
 		ELSE '{}' END

@@ -98,7 +98,8 @@ CREATE OR REPLACE FUNCTION relay_refusal(p_namespace_id bigint, p_name text, p_d
 RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
-	RETURN QUERY SELECT y.enforced_since IS NOT NULL, CASE WHEN y.package_id IS NULL THEN 'owner' ELSE 'package' END,
+	RETURN QUERY SELECT y.enforced_since IS NOT NULL,
+		CASE WHEN y.package_id IS NULL THEN 'owner' ELSE 'package' END,
 		'unscanned'::text, 'could not be checked, because the cache cannot store it'::text,
 		a.login::text, a.kind = 2, p_name
 	FROM policy y JOIN account a ON a.id = p_namespace_id
@@ -108,7 +109,8 @@ BEGIN
 	AND policy_patterns_matching(coalesce(y.document -> 'packages', '["*"]'), ARRAY[p_name]) <> '[]'
 	AND (y.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE
 	AND NOT EXISTS (SELECT FROM jsonb_array_elements(y.document -> 'exceptions') AS e(entry)
-		WHERE e.entry ->> 'digest' = p_digest AND coalesce((e.entry ->> 'until')::timestamptz, 'infinity') > now()
+		WHERE e.entry ->> 'digest' = p_digest
+		AND coalesce((e.entry ->> 'until')::timestamptz, 'infinity') > now()
 		AND policy_patterns_matching(coalesce(e.entry -> 'packages', '["*"]'), ARRAY[p_name]) <> '[]')
 	ORDER BY 1 DESC, 2 LIMIT 1;
 END $$;
@@ -118,10 +120,13 @@ END $$;
 CREATE OR REPLACE FUNCTION policy_state(p_manifest_id bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
-	needs_scan boolean := (SELECT bool_or(p.document ? 'vulnerabilities') FROM policies_of(in_package) p);
+	needs_scan boolean;
+	uses_vex boolean;
 	t version_trust;
 	effects text[];
 BEGIN
+	SELECT bool_or(p.document ? 'vulnerabilities'), bool_or(p.document #> '{vulnerabilities,vex,0}' IS NOT NULL)
+	INTO needs_scan, uses_vex FROM policies_of(in_package) p;
 	IF needs_scan IS NULL THEN
 		RETURN 'none';
 	END IF;
@@ -132,7 +137,10 @@ BEGIN
 	ELSIF t.attachment THEN
 		RETURN 'passed';
 	END IF;
-	effects := ARRAY(SELECT CASE e.rule WHEN 'waiting' THEN 'waiting' ELSE e.effect END
+	-- The keeper may not have seen a signature or a VEX statement that was just pushed.
+	effects := ARRAY(SELECT CASE WHEN e.rule = 'waiting' THEN 'waiting'
+		WHEN e.rule <> 'signers' AND NOT (e.rule = 'vulnerabilities' AND uses_vex) THEN e.effect
+		WHEN version_verifying(p_manifest_id) THEN 'waiting' ELSE e.effect END
 		FROM violation_effects(in_package, p_manifest_id, t.violations, NULL) e);
 	IF needs_scan AND t.scan_state = 'waiting' THEN
 		effects := effects || 'waiting'::text;
@@ -148,7 +156,8 @@ DECLARE
 	t version_trust;
 BEGIN
 	IF state NOT IN ('none', 'passed') THEN
-		t := verdict_if_current((SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id), p_manifest_id);
+		t := verdict_if_current((SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id),
+			p_manifest_id);
 		IF t.manifest_id IS NULL THEN
 			t.violations := version_violations(p_manifest_id);
 		END IF;
