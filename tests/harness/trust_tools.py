@@ -22,6 +22,7 @@ import pytest
 
 from .cluster import ROOT
 from .image import LAYER_GZIP, layer_of
+from .people import walk
 from .registry import CONFIG, MANIFEST, descriptor, digest_of, ok
 from .run import run, wait_for
 
@@ -105,7 +106,9 @@ def add_advisory(db, one):
         return
     major, _, minor = release.partition(".")
     system = row("operating_systems", name=distro, release_id=distro, major_version=major, minor_version=minor,
-                 label_version="" if release else "rolling", codename="", channel="") if distro else None
+                 codename="bookworm" if distro == "debian" else "") if distro else None
+    if distro and not release:
+        row("operating_system_specifier_overrides", alias=distro, rolling=True)
     row("affected_package_handles", vulnerability_id=vulnerability, operating_system_id=system, blob_id=affected,
         package_id=row("packages", ecosystem=ecosystem, name=one["package"]))
 
@@ -180,6 +183,34 @@ def push_layers(user, package, tag, layers):
 
 def push_files(user, package, tag, files):
     return push_layers(user, package, tag, [layer_of(files)])
+
+
+class Image:
+    """A pushed image of a harness.people.Person, in the package OWNER/NAME, and its reports."""
+
+    def __init__(self, person, files=None, layers=None, package=None):
+        self.person, self.package = person, package or f"{person.login}/app-{uuid.uuid4().hex[:8]}"
+        self.digest = push_layers(person.user, self.package, "latest", layers or [layer_of(files)])
+        owner, name = self.package.split("/")
+        self.package_path = f"{'users' if owner == person.login else 'orgs'}/{owner}/packages/container/{name}"
+        [version] = [one for one in person.get(f"{self.package_path}/versions") if one["name"] == self.digest]
+        self.path = f"{self.package_path}/versions/{version['id']}"
+
+    def scan(self):
+        return self.person.get(f"{self.path}/trust")["scan"]
+
+    def wait(self, state="done"):
+        """Waits for the end of the scan, which must have this state, and returns it."""
+        wait_for("the image is not scanned", lambda: self.scan()["state"] in ("done", "failed"))
+        scan = self.scan()
+        assert scan["state"] == state, scan
+        return scan
+
+    def findings(self):
+        return walk(self.person, f"{self.path}/vulnerabilities?per_page=100")
+
+    def finding_ids(self):
+        return sorted(one["id"] for one in self.findings())
 
 
 class Worker:
