@@ -19,6 +19,7 @@ CREATE TABLE version_origin (
 	claims jsonb NOT NULL
 );
 
+-- The keeper's verdict. A version without a row has not been evaluated.
 CREATE TABLE version_trust (
 	manifest_id bigint PRIMARY KEY,
 	package_id bigint NOT NULL,
@@ -37,9 +38,24 @@ CREATE TABLE trust_due (
 	manifest_id bigint NOT NULL DEFAULT 0,	-- 0: all versions with an ID above `after`
 	after bigint NOT NULL DEFAULT 0,
 	due_at timestamptz NOT NULL DEFAULT now(),
-	PRIMARY KEY (package_id, manifest_id)
+	account_id bigint NOT NULL,		-- accounts take turns
+	urgent boolean NOT NULL DEFAULT false,	-- a client may be waiting for the verdict
+	pushed boolean NOT NULL DEFAULT false,	-- its scan goes before those of old versions
+	relatives boolean NOT NULL DEFAULT false	-- also queue the versions that it lists, and their indexes
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
-CREATE INDEX trust_due_order ON trust_due (due_at);
+CREATE INDEX trust_due_version ON trust_due (package_id, manifest_id);
+CREATE INDEX trust_due_order ON trust_due (urgent, account_id, due_at);
+
+-- The keeper's position in the audit log, as in hook_place, and the accounts that had the last turns.
+CREATE TABLE trust_place (
+	one boolean PRIMARY KEY DEFAULT true CHECK (one),
+	done bigint NOT NULL DEFAULT 0,
+	upto bigint NOT NULL DEFAULT 0,
+	writers text[] NOT NULL DEFAULT '{}',
+	urgent_account bigint NOT NULL DEFAULT 0,
+	background_account bigint NOT NULL DEFAULT 0
+);
+INSERT INTO trust_place DEFAULT VALUES;
 
 ALTER TABLE manifest ADD COLUMN refused_from timestamptz;
 ALTER TABLE package ADD COLUMN guarded boolean NOT NULL DEFAULT false;
