@@ -1,5 +1,6 @@
 """An organization with a source repository, CI jobs that push for it, and a pull policy."""
 
+import contextlib
 import json
 import secrets
 from urllib.parse import quote
@@ -91,6 +92,19 @@ class Project:
 
     def hold(self, *digests, cluster="production", **fields):
         ok(self.owner.ask("PUT", f"{self.path}/holds/{cluster}", {"digests": digests, **fields}), 200)
+
+
+@contextlib.contextmanager
+def without_keeper(cluster):
+    """Kills the keeper rather than suspending it, because a suspended one could hold locks."""
+    prefix, command = cluster.command("metadb")
+    cluster.kill("metadb")
+    (cluster.dir / "run/metadb.pid").unlink()
+    try:
+        yield
+    finally:
+        cluster.launch("metadb", [*prefix, *command])
+        wait_for("the keeper is not ready", lambda: cluster.is_ready("metadb"))
 
 
 def denied(answer, rule, policy="owner"):
