@@ -27,17 +27,6 @@ static int await_reply_policy(struct request *rq, const struct retention_owner *
 		      : await_api_json_reply_text(rq, 200, (struct slice){text, strlen(text)});
 }
 
-/* Returns 0, or the status of an error response. A job must not change the rules for itself. */
-static int await_owner_to_change(struct request *rq, struct retention_owner *of)
-{
-	if (rq->caller->repository_id != 0)
-		return reply_api_error(
-			rq, 403,
-			"The token of a job cannot change a pull policy. Use the "
-			"token of a user or a robot.");
-	return await_api_retention_owner(rq, of);
-}
-
 /* Returns 0, or the status of an error response. */
 static int await_replace(struct request *rq, const struct retention_owner *of,
 			 const char *document)
@@ -67,11 +56,11 @@ int api_policy_get(struct request *rq)
 
 int api_policy_put(struct request *rq)
 {
-	struct retention_owner of = {0};
+	struct retention_owner of;
 	struct policy_fault fault;
 	const char *document;
 	json_t *body;
-	int status = await_owner_to_change(rq, &of);
+	int status = await_api_retention_owner(rq, &of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
@@ -85,8 +74,8 @@ int api_policy_put(struct request *rq)
 
 int api_policy_delete(struct request *rq)
 {
-	struct retention_owner of = {0};
-	int status = await_owner_to_change(rq, &of);
+	struct retention_owner of;
+	int status = await_api_retention_owner(rq, &of);
 
 	if (status == 0)
 		status = await_replace(rq, &of, NULL);
