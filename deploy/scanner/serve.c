@@ -33,8 +33,6 @@
 
 #define QUOTED(text)	   log_quote((char[1200]){0}, 1200, text, strlen(text))
 
-#pragma weak verify_job
-
 static const struct {
 	const char *type;
 	int (*run)(struct job *job, json_t **result);
@@ -125,7 +123,7 @@ static void handle_job(struct job *job, const char *type)
 		return;
 	}
 	for (size_t i = 0; i < sizeof(HANDLERS) / sizeof(HANDLERS[0]); i++) {
-		if (strcmp(HANDLERS[i].type, type) != 0 || HANDLERS[i].run == NULL)
+		if (strcmp(HANDLERS[i].type, type) != 0)
 			continue;
 		if (HANDLERS[i].run(job, &result) == 0)
 			finish_job(job, result);
