@@ -49,27 +49,24 @@ static int await_reply_page(struct request *rq, const struct report_page *found,
 			    const struct api_page *page)
 {
 	static const struct {
-		const char *state;
-		int status;
-		const char *message;
-	} refusals[] = {
-		{"waiting", 409, "This version has not been scanned yet; try again later."},
-		{"failed", 409,
-		 "The scan of this version failed; its trust report has the reason."},
-		{"unsupported", 409, "This version is not an image, so it cannot be scanned."},
-		{"off", 409,
-		 "This version has not been scanned, because no scanner is registered."},
-		{"index", 422, "An index has no SBOM; request the SBOM of one of its images."},
+		const char *state, *message;
+	} conflicts[] = {
+		{"waiting", "This version has not been scanned yet; try again later."},
+		{"failed", "The scan of this version failed; its trust report has the reason."},
+		{"unsupported", "This version is not an image, so it cannot be scanned."},
+		{"off", "This version has not been scanned, because no scanner is registered."},
 	};
 
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
-		if (strcmp(found->state, refusals[i].state) == 0)
-			return reply_api_error(rq, refusals[i].status, "%s",
-					       refusals[i].message);
+	for (size_t i = 0; i < sizeof(conflicts) / sizeof(conflicts[0]); i++)
+		if (strcmp(found->state, conflicts[i].state) == 0)
+			return reply_api_error(rq, 409, "%s", conflicts[i].message);
+	if (strcmp(found->state, "index") == 0)
+		return api_json_wrong(rq, "Sbom", "package_version_id",
+				      "is an index; request the SBOM of one of its images");
 	if (strcmp(found->state, "large") == 0)
-		return reply_api_error(
-			rq, 422,
-			"The SBOM exceeds %d MiB; list the version's components instead.",
+		return api_json_wrong(
+			rq, "Sbom", "package_version_id",
+			"has an SBOM of more than %d MiB; list its components instead",
 			REPORT_SBOM_MAX_MIB);
 	if (page != NULL)
 		api_page_link(rq, page, found->total);

@@ -151,7 +151,7 @@ BEGIN
 		'running', CASE WHEN p_has_role THEN version_clusters(p_manifest_id) END,
 		'attachments', ARRAY(SELECT jsonb_build_object('version_id', a.manifest_id, 'subject', a.subject,
 				'format', a.format, 'predicate_type', a.predicate_type, 'state', a.state,
-				'signers', signer_names(a.signer_ids), 'provenance',
+				'error', a.error, 'signers', signer_names(a.signer_ids), 'provenance',
 				CASE WHEN jsonb_typeof(a.provenance) = 'object'
 				THEN '{"builder": null, "source": null, "commit": null}' || a.provenance END)
 			FROM version_attachments(p_manifest_id) a),
