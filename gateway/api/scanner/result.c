@@ -299,15 +299,14 @@ static void read_tree(struct parser *p, json_t *value, const char *what)
 
 static void read_verification(struct parser *p, json_t *body)
 {
-	static const char *const known[] = {
-		"state", "predicate_type", "signers", "provenance", "vex", NULL};
+	static const char *const known[] = {"predicate_type", "signers", "provenance", "vex",
+					    NULL};
 	json_t *provenance = json_object_get(body, "provenance");
 	json_t *vex = json_object_get(body, "vex"), *signers, *signer;
 	size_t i;
 
 	if (!check_object(p, body, "the result of a verify job", known))
 		return;
-	read_member(p, body, "state", TYPE_MAX);
 	read_member(p, body, "predicate_type", LOCATION_MAX);
 	signers = read_array(p, body, "signers", SIGNERS_MAX, false);
 	json_array_foreach(signers, i, signer)
@@ -316,8 +315,8 @@ static void read_verification(struct parser *p, json_t *body)
 		json_object_set_new(body, "signers", json_array());
 	if (!is_absent(provenance))
 		check_record(p, provenance, "provenance");
-	if (!is_absent(vex) && !json_is_array(vex) && !json_is_object(vex))
-		reject(p, SCAN_BODY_INVALID, "vex must be an array or an object");
+	if (!is_absent(vex) && !json_is_array(vex))
+		reject(p, SCAN_BODY_INVALID, "vex must be an array");
 	read_tree(p, provenance, "a string in provenance");
 	read_tree(p, vex, "a string in vex");
 }
@@ -343,6 +342,24 @@ static void read_finish(struct parser *p, json_t *body)
 	}
 }
 
+/* loose_json_object() reads every number as a real, but grype rejects 1.0 in a record. */
+static json_t *with_integers(json_t *value)
+{
+	double real = json_real_value(value);
+	const char *key;
+	json_t *child;
+	size_t i;
+
+	if (json_is_real(value) && real > -0x1p53 && real < 0x1p53 &&
+	    real == (double)(json_int_t)real)
+		return json_integer((json_int_t)real);
+	json_array_foreach(value, i, child)
+		json_array_set_new(value, i, with_integers(child));
+	json_object_foreach(value, key, child)
+		json_object_set_new(value, key, with_integers(child));
+	return json_incref(value);
+}
+
 static struct scan_body parse(struct arena *a, enum scan_job_type type, struct slice text,
 			      void (*read_body)(struct parser *, json_t *))
 {
@@ -351,6 +368,8 @@ static struct scan_body parse(struct arena *a, enum scan_job_type type, struct s
 	json_t *body;
 	int rc = loose_json_object(p.scratch, text.data, text.len, VALUES_MAX, &body, &why);
 
+	if (rc == 0)
+		json_decref(with_integers(body));
 	if (rc < 0)
 		reject(&p, rc == ERR_LIMIT ? SCAN_BODY_TOO_LARGE : SCAN_BODY_SYNTAX, "%s", why);
 	else

@@ -98,8 +98,7 @@ CREATE TABLE scan_job (
 	database_built_at timestamptz,	-- of the scanner that holds it; match requires one at least as new
 	lease text COLLATE "C",		-- the job's ID in the protocol; NULL: it is waiting
 	scanner_id bigint,
-	lease_until timestamptz,
-	request_hash bytea		-- for verify: of the signers that the scanner received
+	lease_until timestamptz
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX scan_job_manifest ON scan_job (manifest_id);
 CREATE INDEX scan_job_order ON scan_job (priority, turn, id) WHERE lease IS NULL;

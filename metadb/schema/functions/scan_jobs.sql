@@ -1,7 +1,7 @@
 -- The queue of scanner jobs: enqueueing, order, leases and failures.
 --
--- Locks are taken in the order manifest, job, components (scan_components_lock()). The keeper holds rows of trust_due
--- while it enqueues, and a job holds its row while it calls trust_mark(), so enqueueing never waits for a job.
+-- Locks are taken in the order manifest, job, components (scan_components_lock()). Enqueueing never waits for a job,
+-- because the keeper may hold the row of an attachment that the job is about to change.
 
 -- The next turn of an owner: after its own jobs, and not before the first waiting job of any owner.
 CREATE OR REPLACE FUNCTION scan_next_turn(p_account_id bigint, p_priority integer)
@@ -82,8 +82,8 @@ END $$;
 
 -- Queues the verification of an attachment. Old ones are background work, because a new signer queues all of them.
 --
--- A running job suffices: scan_job_finish() repeats it if the signers have changed. The lock makes that check wait for
--- the caller's transaction.
+-- A running job suffices: attachment_finish() discards its result if the signers have changed. The lock makes
+-- that check wait for the caller's transaction.
 CREATE OR REPLACE FUNCTION verify_enqueue(p_manifest_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF NOT EXISTS (SELECT FROM scanner) THEN
@@ -96,8 +96,8 @@ BEGIN
 	END IF;
 END $$;
 
--- Queues the images of a version again and returns their number. Returns -1 without a scanner, and NULL if the package
--- has no such version.
+-- Queues the images of a version again, and its failed verifications. Returns the number of images, -1 without a
+-- scanner, or NULL if the package has no such version.
 CREATE OR REPLACE FUNCTION scan_request(p_package_id bigint, p_manifest_id bigint) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	m manifest;
@@ -113,6 +113,7 @@ BEGIN
 		PERFORM scan_job_add(m, 'read', true);
 		images := images + 1;
 	END LOOP;
+	PERFORM attachments_retry(p_manifest_id);
 	RETURN images;
 END $$;
 
@@ -219,8 +220,7 @@ BEGIN
 		RETURN 'null';
 	END IF;
 	UPDATE scan_job SET lease = replace(gen_random_uuid()::text, '-', ''), scanner_id = p_scanner_id,
-		lease_until = clock_timestamp() + p_lease, database_built_at = p_built_at,
-		request_hash = CASE WHEN type = 'verify' THEN sha256(convert_to(members::text, 'UTF8')) END
+		lease_until = clock_timestamp() + p_lease, database_built_at = p_built_at
 	WHERE id = j.id RETURNING * INTO j;
 	PERFORM nextval('scan_turn');
 	RETURN members || jsonb_build_object('id', j.lease, 'type', j.type,

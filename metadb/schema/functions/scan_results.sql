@@ -227,22 +227,16 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	j scan_job := scan_job_hold(p_scanner_id, p_job, p_lease);
 	part scan_part;
-	members jsonb;
 BEGIN
 	more := false;
 	IF j.type = 'verify' THEN
 		PERFORM FROM scan_job WHERE id = j.id FOR UPDATE;	-- see verify_enqueue()
-		members := scan_job_members(j);
-		IF sha256(convert_to(members::text, 'UTF8')) <> j.request_hash THEN
-			PERFORM scan_job_requeue(j.id);
-			RETURN;
-		END IF;
 	END IF;
 	IF p_result ? 'error' THEN
 		PERFORM scan_job_fail(j, p_result ->> 'error', coalesce((p_result ->> 'retry')::boolean, false));
 		RETURN;
 	ELSIF j.type = 'verify' THEN
-		PERFORM attachment_finish(j.manifest_id, p_result) WHERE members IS NOT NULL;
+		PERFORM attachment_finish(j.manifest_id, p_result);
 	ELSE
 		problem := scan_parts_check(j, (p_result ->> 'parts')::integer);
 		IF problem IS NOT NULL THEN
@@ -298,7 +292,7 @@ BEGIN
 			WHERE (e.id IN (SELECT unnest(p.changed))) IS TRUE);
 		UPDATE scan_progress SET changed_after = page[batch], changed = CASE WHEN page[batch] IS NOT NULL THEN changed END;
 	END IF;
-	PERFORM trust_mark(s.package_id, s.manifest_id) FROM (SELECT package_id, manifest_id FROM version_scan
+	PERFORM trust_mark_later(s.package_id, s.manifest_id) FROM (SELECT package_id, manifest_id FROM version_scan
 		WHERE manifest_id = ANY (affected) ORDER BY package_id, manifest_id) s;
 	RETURN 1 + cardinality(affected);
 END $$;
