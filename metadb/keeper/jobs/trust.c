@@ -6,7 +6,7 @@
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/trust/verdicts.h"
 
-/* With the pause after each round, a backlog uses at most 80% of one PostgreSQL backend. */
+/* With the pause after each round, a backlog uses at most 90% of one PostgreSQL backend. */
 #define ROUND_MS 400
 /* Every fourth step prefers background work, so that constant pushes cannot starve it. */
 #define BACKGROUND_PERIOD 4

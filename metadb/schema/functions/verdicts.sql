@@ -250,6 +250,7 @@ BEGIN
 END $$;
 
 -- The findings of some components of an image, from severity p_least up, and until when a policy excepts each of them.
+-- There may be thousands of both findings and exceptions, so they must be joined by hash.
 CREATE OR REPLACE FUNCTION image_findings(p_image_id bigint, p_components integer[], p_least integer, p_document jsonb,
 	p_name text)
 RETURNS TABLE (component_id integer, vulnerability_id integer, severity smallint, fixed_in text, since timestamptz,
