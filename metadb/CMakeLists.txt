@@ -63,7 +63,7 @@ packhouse_program(packhouse-metadb
 	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
 	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
 	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c
-	keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/streams.c keeper/cli/verify_images.c
+	keeper/cli/scanner_token.c keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/streams.c keeper/cli/verify_images.c
 	keeper/kubernetes/api.c keeper/kubernetes/rollout.c
 	keeper/replication/blob_recovery.c keeper/replication/cluster.c keeper/replication/compare.c
 	keeper/replication/eta.c keeper/replication/flap_damping.c keeper/replication/inventory.c
