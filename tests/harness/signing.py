@@ -19,6 +19,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from .manifests import BUNDLE, COSIGN
 from .registry import CONFIG, MANIFEST, descriptor, digest_of, ok
+from .run import wait_for
 from .trust_tools import tool, tool_environment
 
 SIGNATURE = "https://sigstore.dev/cosign/sign/v1"
@@ -241,3 +242,46 @@ class Cosign:
     def verify(self, key, package, digest):
         self.run("verify", "--key", f"{self.key_name(key)}.pub", "--insecure-ignore-tlog",
                  f"{self.host}/{package}@{digest}")
+
+
+class Subject:
+    """A version in the package OWNER/NAME of a harness.people.Person, with its attachments and its trust report."""
+
+    def __init__(self, person, package, digest):
+        self.person, self.package, self.digest, self.registry = person, package, digest, person.registry()
+        owner, name = package.split("/")
+        self.package_path = f"{'users' if owner == person.login else 'orgs'}/{owner}/packages/container/{name}"
+        self.path = self.version_path(digest)
+
+    def version_path(self, digest):
+        [version] = self.person.get(f"{self.package_path}/versions?digest={digest}")
+        return f"{self.package_path}/versions/{version['id']}"
+
+    def attach(self, *layers, suffix=None):
+        """Returns the digest of the attachment."""
+        return attach(self.registry, self.package, self.digest, layers, suffix)["digest"]
+
+    def delete(self, digest):
+        ok(self.person.ask("DELETE", self.version_path(digest)), 204)
+
+    def trust(self):
+        return self.person.get(f"{self.path}/trust")
+
+    def wait(self, *states):
+        """Waits until the attachments, oldest first, have these states. Returns the report, in that order."""
+        seen = {}
+
+        def reached():
+            seen.update(self.trust())
+            seen["attachments"].sort(key=lambda one: one["version_id"])
+            return tuple(one["state"] for one in seen["attachments"]) == states
+
+        try:
+            wait_for(f"the attachments are not {states}", reached)
+        finally:
+            print(seen)
+        return seen
+
+    def wait_for_pull(self, status):
+        wait_for(f"the pull does not get {status}",
+                 lambda: self.registry.manifest(self.package, self.digest).status_code == status)

@@ -240,17 +240,6 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 	return 0;
 }
 
-/* Returns 0, or the status of an error response. A job must not choose whom to trust. */
-static int await_owner_to_change(struct request *rq, struct retention_owner *of)
-{
-	if (rq->caller->repository_id != 0)
-		return reply_api_error(
-			rq, 403,
-			"The token of a job cannot change a signer. Use the token "
-			"of a user or a robot.");
-	return await_api_retention_owner(rq, of);
-}
-
 static int reply_lookup_failure(struct request *rq, int rc, const char *doing)
 {
 	return rc == ERR_NOT_FOUND ? reply_api_error(rq, 404, "Not Found")
@@ -301,7 +290,7 @@ int api_signer_put(struct request *rq)
 	struct retention_owner of = {0};
 	struct signer_stored stored;
 	json_t *body = NULL;
-	int rc, status = await_owner_to_change(rq, &of);
+	int rc, status = await_api_retention_owner(rq, &of);
 
 	if (status == 0 && !is_name(name))
 		status = api_json_wrong(
@@ -335,7 +324,7 @@ int api_signer_delete(struct request *rq)
 	const char *name = request_param(rq, "signer"), *used_by = "";
 	const struct actor who = auth_actor(rq);
 	struct retention_owner of = {0};
-	int rc = ERR_NOT_FOUND, status = await_owner_to_change(rq, &of);
+	int rc = ERR_NOT_FOUND, status = await_api_retention_owner(rq, &of);
 
 	if (status != 0)
 		return status;

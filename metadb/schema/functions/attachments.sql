@@ -313,8 +313,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- The vulnerabilities that these signers' OpenVEX statements except for a version, one row for each name and alias.
--- purls: the components, without qualifiers and possibly without a version; NULL: all components.
+-- The vulnerabilities that these signers' OpenVEX statements except for a version, one row for each name and alias, in
+-- lower case. purls: the components, without qualifiers and possibly without a version; NULL: all components.
 --
 -- A statement with another status cancels those of the same age or older, as far as their components overlap. If it
 -- names some components and the older one covers all, the older one is canceled entirely.
@@ -328,7 +328,7 @@ BEGIN
 			AS s(names text[], status text, time numeric, purls text[], signers bigint[])
 		CROSS JOIN LATERAL unnest(coalesce(s.purls, '{NULL}')) AS p(purl)
 		WHERE a.state = 'verified' AND s.signers && p_signer_ids),
-	named AS (SELECT s.*, unnest(s.names) AS name, coalesce(split_part(s.purl, '@', 1), '') AS component
+	named AS (SELECT s.*, lower(unnest(s.names)) AS name, coalesce(split_part(s.purl, '@', 1), '') AS component
 		FROM statement s),
 	objection AS (SELECT o.name, o.component, max(o.time) AS time FROM named o WHERE NOT o.excepts GROUP BY 1, 2),
 	canceled AS (
