@@ -218,12 +218,14 @@
 	{METHOD_GET,    P "package/{name}/settings",        PAGE,            web_long_settings_get},       \
 	{METHOD_GET,    P "package/{name}/storage",         PAGE,            web_long_package_storage_get}, \
 	{METHOD_GET,    P "package/{name}/hooks",           PAGE,            web_long_package_hooks_get},  \
+	{METHOD_GET,    P "package/{name}/policy",          PAGE,            web_long_package_policy_get}, \
 	{METHOD_GET,    P "package/{name}/{id}",            PAGE,            web_long_version_get},        \
 	{METHOD_GET,    P "package/{name}",                 PAGE,            web_package_get},             \
 	{METHOD_GET,    P "{name}/versions",                PAGE,            web_versions_get},            \
 	{METHOD_GET,    P "{name}/settings",                PAGE,            web_settings_get},            \
 	{METHOD_GET,    P "{name}/storage",                 PAGE,            web_package_storage_get},     \
 	{METHOD_GET,    P "{name}/hooks",                   PAGE,            web_package_hooks_get},       \
+	{METHOD_GET,    P "{name}/policy",                  PAGE,            web_package_policy_get},      \
 	{METHOD_GET,    P "{name}/{id}",                    PAGE,            web_version_get},
 
 /* A team, by its name or, as some clients remember it, by its number. */
@@ -281,6 +283,8 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/admin/organizations",               ADMIN_PAGE,      web_organizations_get},
 	{METHOD_GET,    "/admin/issuers",                     ADMIN_PAGE,      web_issuers_get},
 	{METHOD_GET,    "/admin/packages",                    ADMIN_PAGE,      web_admin_packages_get},
+	{METHOD_GET,    "/admin/inventory",                   ADMIN_PAGE,      web_admin_inventory_get},
+	{METHOD_GET,    "/admin/scanners",                    ADMIN_PAGE,      web_admin_scanners_get},
 	{METHOD_GET,    "/admin/hooks",                       ADMIN_PAGE,      web_admin_hooks_get},
 	{METHOD_GET,    "/admin/remotes",                     ADMIN_PAGE,      web_admin_remotes_get},
 	{METHOD_GET,    "/admin/delegations",                 ADMIN_PAGE,      web_admin_delegations_get},
@@ -291,6 +295,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/settings/repositories/{repo}",      PAGE,            web_own_repositories_get},
 	{METHOD_GET,    "/orgs/{org}/repositories",           PAGE,            web_repositories_get},
 	{METHOD_GET,    "/orgs/{org}/repositories/{repo}",    PAGE,            web_repositories_get},
+	{METHOD_GET,    "/orgs/{org}/inventory",              PAGE,            web_inventory_get},
 	{METHOD_GET,    "/orgs/{org}/people",                 PAGE,            web_people_get},
 	{METHOD_GET,    "/orgs/{org}/teams",                  PAGE,            web_teams_get},
 	{METHOD_GET,    "/orgs/{org}/teams/{team_slug}",      PAGE,            web_team_get},
@@ -298,6 +303,8 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/settings/security",                 PAGE,            web_security_get},
 	{METHOD_GET,    "/settings/deleted",                  PAGE,            web_own_deleted_get},
 	{METHOD_GET,    "/settings/storage",                  PAGE,            web_own_storage_get},
+	{METHOD_GET,    "/settings/inventory",                PAGE,            web_inventory_get},
+	{METHOD_GET,    "/settings/policy",                   PAGE,            web_own_policy_get},
 	{METHOD_GET,    "/settings/hooks",                    PAGE,            web_own_hooks_get},
 	{METHOD_GET,    "/settings/remotes",                  PAGE,            web_own_remotes_get},
 	{METHOD_GET,    "/settings/delegations",              PAGE,            web_own_delegations_get},
@@ -306,6 +313,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/organizations/{org}/settings/robots", PAGE,          web_robots_get},
 	{METHOD_GET,    "/organizations/{org}/settings/deleted", PAGE,         web_deleted_get},
 	{METHOD_GET,    "/organizations/{org}/settings/storage", PAGE,         web_storage_get},
+	{METHOD_GET,    "/organizations/{org}/settings/policy", PAGE,          web_policy_get},
 	{METHOD_GET,    "/organizations/{org}/settings/hooks", PAGE,           web_hooks_get},
 	{METHOD_GET,    "/organizations/{org}/settings/remotes", PAGE,         web_remotes_get},
 	{METHOD_GET,    "/organizations/{org}/settings/delegations", PAGE,     web_delegations_get},
