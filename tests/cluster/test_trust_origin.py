@@ -196,7 +196,8 @@ def test_pushes_and_other_accounts_do_not_wait_for_a_large_package(cluster, jobs
         new = project.push("new")
         wait_for("the push or the other account was not evaluated", lambda: cluster.query("SELECT trust_step(false)")
                  and other.state(other.built) == "passed")
-        assert cluster.query("SELECT count(*) FROM version_trust WHERE manifest_id = %s", project.version_id(new)) == [(1,)]
+        assert cluster.query("SELECT count(*) FROM version_trust WHERE manifest_id = %s",
+                             project.version_id(new)) == [(1,)]
         assert cluster.query("SELECT count(*) FROM version_trust WHERE manifest_id > %s",
                              other.version_id(other.built))[0][0] <= 101
     wait_until_idle(cluster)

@@ -135,7 +135,8 @@ def test_only_findings_of_a_later_database_have_a_grace_period(cluster, project,
     require(project, grace="7d")
     scanner.update_database({library: [finding("CVE-2031-5")]})
     project.wait_for_state(project.built, "grace")
-    [(since,)] = cluster.query("SELECT since FROM finding JOIN component c ON c.id = component_id WHERE name = %s", library)
+    [(since,)] = cluster.query(
+        "SELECT since FROM finding JOIN component c ON c.id = component_id WHERE name = %s", library)
     assert refused_from(project, project.built) == since + datetime.timedelta(days=7)
     known = project.push("known")
     scanner.read(known, [component(library, "2", [finding("CVE-2031-5")])])
@@ -184,8 +185,9 @@ def test_index_has_the_findings_and_the_worst_state_of_its_images(cluster, proje
 
     # The same data again writes no row.
     def row_versions():
-        return cluster.query("SELECT m.ctid::text, t.ctid::text FROM manifest m JOIN version_trust t ON t.manifest_id = m.id "
-                             "WHERE m.id >= %s ORDER BY m.id", project.version_id(first))
+        return cluster.query("SELECT m.ctid::text, t.ctid::text FROM manifest m "
+                             "JOIN version_trust t ON t.manifest_id = m.id WHERE m.id >= %s ORDER BY m.id",
+                             project.version_id(first))
 
     require(project)
     before = row_versions()
@@ -236,7 +238,8 @@ def test_vex_of_a_named_signer_excepts_the_named_components(cluster, project, sc
     for name in ("security", "other"):
         project.add_signer(name)
     scanner.read(project.built, [
-        component(f"{library}-{n}", "1", [finding("CVE-2031-9")], purl=f"pkg:deb/{library}-{n}@1?arch=amd64") for n in "ab"])
+        component(f"{library}-{n}", "1", [finding("CVE-2031-9")], purl=f"pkg:deb/{library}-{n}@1?arch=amd64")
+        for n in "ab"])
     index = project.push_index("index", [project.built])
     require(project, vex=["security"])
 

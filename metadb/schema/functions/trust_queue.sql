@@ -70,7 +70,8 @@ BEGIN
 	changed AS (
 		UPDATE package p SET guarded = NOT p.guarded
 		WHERE p.id = ANY (ARRAY(SELECT s.id FROM state s WHERE s.was <> s.guarded)))
-	INSERT INTO trust_due (package_id, account_id) SELECT s.id, s.namespace_id FROM state s WHERE s.was OR s.guarded;
+	INSERT INTO trust_due (package_id, account_id) SELECT s.id, s.namespace_id FROM state s
+		WHERE s.was OR s.guarded;
 END $$;
 
 -- Sets `guarded` when a package is created, renamed, transferred or restored.
@@ -112,7 +113,8 @@ END $$;
 CREATE OR REPLACE FUNCTION version_trust_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	IF NEW.deleted_at IS NULL THEN
-		NEW.refused_from := CASE WHEN (SELECT p.guarded FROM package p WHERE p.id = NEW.package_id) THEN now() END;
+		NEW.refused_from := CASE WHEN (SELECT p.guarded FROM package p WHERE p.id = NEW.package_id)
+			THEN now() END;
 	END IF;
 	IF trust_applies(NEW.package_id) OR EXISTS (SELECT FROM version_trust t WHERE t.manifest_id = NEW.id) THEN
 		PERFORM trust_mark(NEW.package_id, NEW.id);
@@ -178,7 +180,8 @@ BEGIN
 	IF place.writers <> '{}' AND place.writers && audit_writers() THEN
 		RETURN false;
 	END IF;
-	last := least(place.upto, (SELECT a.id FROM audit a WHERE a.id > place.done ORDER BY a.id OFFSET p_most - 1 LIMIT 1));
+	last := least(place.upto, (SELECT a.id FROM audit a WHERE a.id > place.done ORDER BY a.id OFFSET p_most - 1
+		LIMIT 1));
 	SELECT array_agg(DISTINCT a.token_id), array_agg(DISTINCT a.package_id) INTO job_tokens, packages FROM audit a
 	WHERE a.id > place.done AND a.id <= last AND a.package_id + 0 IS NOT NULL;
 	job_tokens := ARRAY(SELECT t FROM unnest(job_tokens) t WHERE token_claims(t) IS NOT NULL);
@@ -194,7 +197,8 @@ BEGIN
 	-- Old events appear when the log is read for the first time. They are background work.
 	IF packages <> '{}' THEN
 		PERFORM trust_enqueue(e.package_id, e.version, e.recent, e.recent, true) FROM (
-			SELECT a.package_id, event_version(a) AS version, a.at > now() - interval '1 day' AS recent FROM audit a
+			SELECT a.package_id, event_version(a) AS version, a.at > now() - interval '1 day' AS recent
+				FROM audit a
 			WHERE a.id > place.done AND a.id <= last AND a.package_id + 0 = ANY (packages)
 			AND a.action IN ('manifest.push', 'manifest.restore', 'tag.delete') ORDER BY a.id OFFSET 0) e
 		WHERE e.version IS NOT NULL;
@@ -230,7 +234,8 @@ BEGIN
 		END IF;
 		IF p_due.relatives THEN
 			PERFORM trust_enqueue(m.package_id, r.id, p_due.urgent, false, false)
-			FROM unnest(versions_above(CASE WHEN m.kind = 2 THEN coalesce(versions_below(ARRAY[m.id], 1000), '{0}')
+			FROM unnest(versions_above(CASE WHEN m.kind = 2
+				THEN coalesce(versions_below(ARRAY[m.id], 1000), '{0}')
 				ELSE ARRAY[m.id] END)) AS r(id) WHERE r.id <> m.id;
 		END IF;
 	EXCEPTION WHEN OTHERS THEN
@@ -249,7 +254,8 @@ SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
 	due trust_due;
 BEGIN
-	SELECT * INTO due FROM trust_due d WHERE d.urgent = p_urgent AND d.account_id = p_account_id AND d.due_at <= now()
+	SELECT * INTO due FROM trust_due d WHERE d.urgent = p_urgent AND d.account_id = p_account_id
+		AND d.due_at <= now()
 	ORDER BY d.due_at LIMIT 1 FOR UPDATE SKIP LOCKED;
 	IF FOUND THEN
 		WITH taken AS (DELETE FROM trust_due d WHERE d.ctid = ANY (ARRAY(SELECT l.ctid FROM trust_due l
@@ -278,7 +284,8 @@ BEGIN
 		IF (SELECT p.deleted_at IS NOT NULL FROM package p WHERE p.id = due.package_id) THEN
 			version.manifest_id := NULL;	-- a restore queues the package again
 		ELSIF due.manifest_id = 0 THEN
-			version.manifest_id := (SELECT m.id FROM manifest m WHERE m.package_id = ANY (ARRAY[due.package_id])
+			version.manifest_id := (SELECT m.id FROM manifest m
+				WHERE m.package_id = ANY (ARRAY[due.package_id])
 				AND m.id > due.after AND m.deleted_at IS NULL ORDER BY m.package_id, m.id LIMIT 1);
 			version.after := 0;
 			due.after := version.manifest_id;
@@ -291,7 +298,8 @@ BEGIN
 		EXIT WHEN clock_timestamp() > deadline;
 	END LOOP;
 	IF due.manifest_id = 0 THEN	-- the rest of the package waits behind the account's other rows
-		INSERT INTO trust_due (package_id, after, account_id) VALUES (due.package_id, due.after, due.account_id);
+		INSERT INTO trust_due (package_id, after, account_id) VALUES (due.package_id, due.after,
+			due.account_id);
 	END IF;
 END $$;
 
@@ -300,7 +308,8 @@ CREATE OR REPLACE FUNCTION trust_next_account(p_urgent boolean, p_last bigint) R
 SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
 	RETURN coalesce(
-		(SELECT d.account_id FROM trust_due d WHERE d.urgent = p_urgent AND d.account_id > p_last AND d.due_at <= now()
+		(SELECT d.account_id FROM trust_due d WHERE d.urgent = p_urgent AND d.account_id > p_last
+			AND d.due_at <= now()
 			ORDER BY d.account_id LIMIT 1),
 		(SELECT d.account_id FROM trust_due d WHERE d.urgent = p_urgent AND d.due_at <= now()
 			ORDER BY d.account_id LIMIT 1));

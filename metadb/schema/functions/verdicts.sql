@@ -4,7 +4,8 @@
 -- another version's verdict. Versions can therefore be evaluated in any order, by the keeper or during a pull.
 
 -- Classifies a manifest that is not an index. Its tags and index entries are ignored, because any writer can set them.
--- A manifest that PostgreSQL cannot parse, or that a client with case-insensitive keys may read differently, is an image.
+-- A manifest that PostgreSQL cannot parse, or that a client with case-insensitive keys may read differently, is an
+-- image.
 CREATE OR REPLACE FUNCTION manifest_content_class(p_bytes bytea, p_has_subject boolean)
 RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
@@ -16,20 +17,23 @@ BEGIN
 		SELECT FROM jsonb_path_query(jsonb_build_array(document, document -> 'config')
 			|| coalesce(document -> 'layers', '[]'), '$[*] ? (@.type() == "object")') AS o(value)
 		CROSS JOIN LATERAL jsonb_object_keys(o.value) AS k(name)
-		WHERE k.name ~* '^(config|layer.|manife.t.|mediatype)$' AND k.name NOT IN ('config', 'layers', 'mediaType'))
+		WHERE k.name ~* '^(config|layer.|manife.t.|mediatype)$'
+			AND k.name NOT IN ('config', 'layers', 'mediaType'))
 	THEN
 		RETURN 'image';
 	END IF;
 	layer_types := ARRAY(SELECT coalesce(l ->> 'mediaType', '') FROM jsonb_path_query(document, '$.layers[*]') l);
 	IF layer_types <> '{}' AND NOT EXISTS (SELECT FROM unnest(layer_types) t
 		WHERE t !~ '^application/vnd[.]dev[.]sigstore[.]bundle([.]v[0-9.]+)?[+]json(;version=[0-9.]+)?$'
-		AND t NOT IN ('application/vnd.dev.cosign.simplesigning.v1+json', 'application/vnd.dsse.envelope.v1+json',
+		AND t NOT IN ('application/vnd.dev.cosign.simplesigning.v1+json',
+			'application/vnd.dsse.envelope.v1+json',
 			'application/vnd.in-toto+json', 'application/jose+json', 'application/cose', 'text/spdx',
 			'text/spdx+json', 'text/spdx+xml', 'application/spdx+json', 'application/vnd.cyclonedx',
 			'application/vnd.cyclonedx+json', 'application/vnd.cyclonedx+xml', 'application/vnd.syft+json'))
 	THEN
 		RETURN 'attachment';
-	ELSIF config_type IN ('application/vnd.oci.image.config.v1+json', 'application/vnd.docker.container.image.v1+json')
+	ELSIF config_type IN ('application/vnd.oci.image.config.v1+json',
+		'application/vnd.docker.container.image.v1+json')
 		-- Docker also runs images with these config types, which old registries produced.
 		OR config_type IN ('', 'application/octet-stream', 'application/json', 'text/html')
 		AND EXISTS (SELECT FROM unnest(layer_types) t
@@ -61,8 +65,10 @@ BEGIN
 	END IF;
 	tree := version_tree(m.id);
 	IF tree IS NULL OR EXISTS (SELECT FROM unnest(tree) AS q(id)
-		CROSS JOIN LATERAL (SELECT l.kind, l.bytes, l.subject_digest FROM manifest l WHERE l.id = q.id LIMIT 1) c
-		WHERE CASE WHEN c.kind = 1 THEN manifest_content_class(c.bytes, c.subject_digest IS NOT NULL) <> 'attachment'
+		CROSS JOIN LATERAL (SELECT l.kind, l.bytes, l.subject_digest FROM manifest l WHERE l.id = q.id
+			LIMIT 1) c
+		WHERE CASE WHEN c.kind = 1 THEN manifest_content_class(c.bytes,
+			c.subject_digest IS NOT NULL) <> 'attachment'
 			ELSE EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = q.id OFFSET 0)
 				OR EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = q.id OFFSET 0) END)
 	THEN
@@ -72,7 +78,8 @@ BEGIN
 END $$;
 
 -- The version if it is an image, or the images below an index. Empty for an index that exceeds version_tree().
-CREATE OR REPLACE FUNCTION version_images(p_manifest_id bigint) RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 AS $$
+CREATE OR REPLACE FUNCTION version_images(p_manifest_id bigint)
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
 	RETURN QUERY SELECT q.id FROM unnest(CASE WHEN (SELECT m.kind FROM manifest m WHERE m.id = p_manifest_id) = 2
 		THEN version_tree(p_manifest_id) ELSE ARRAY[p_manifest_id] END) AS q(id)
@@ -90,7 +97,8 @@ DECLARE
 	level bigint[] := p_versions;
 BEGIN
 	LOOP
-		level := ARRAY(SELECT version_parents(level, 'infinity', 1000 + cardinality(p_versions) - cardinality(ids))
+		level := ARRAY(SELECT version_parents(level, 'infinity',
+			1000 + cardinality(p_versions) - cardinality(ids))
 			EXCEPT SELECT unnest(ids));
 		EXIT WHEN level = '{}';
 		ids := ids || level;
@@ -111,7 +119,8 @@ BEGIN
 		SELECT CASE WHEN bool_or(s.state = 'failed') THEN 'failed' WHEN bool_or(s.state IS NULL) THEN 'waiting'
 			ELSE 'done' END, coalesce(sum(cardinality(s.components)) > 200000, false)
 		INTO state, too_large FROM unnest(p_images) AS q(id)
-		LEFT JOIN LATERAL (SELECT l.state, l.components FROM version_scan l WHERE l.manifest_id = q.id LIMIT 1) s ON true;
+		LEFT JOIN LATERAL (SELECT l.state, l.components FROM version_scan l WHERE l.manifest_id = q.id
+			LIMIT 1) s ON true;
 	END IF;
 	IF too_large THEN
 		state := 'failed';
@@ -141,20 +150,24 @@ END $$;
 
 -- The policies that apply to a package, the owner's first.
 CREATE OR REPLACE FUNCTION policies_for(p_package package)
-RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz)
+LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
 	RETURN QUERY SELECT 'owner', y.document, y.stamp, y.enforced_since FROM policy y
 	WHERE y.account_id = p_package.namespace_id AND policy_covers(y.document, p_package.name)
-	UNION ALL SELECT 'package', y.document, y.stamp, y.enforced_since FROM policy y WHERE y.package_id = p_package.id;
+	UNION ALL SELECT 'package', y.document, y.stamp, y.enforced_since FROM policy y
+		WHERE y.package_id = p_package.id;
 END $$;
 
 CREATE OR REPLACE FUNCTION policies_of(p_package_id bigint)
-RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz)
+LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
 	RETURN QUERY SELECT y.* FROM package p CROSS JOIN LATERAL policies_for(p) y WHERE p.id = p_package_id;
 END $$;
 
--- A hash of a package's policies and of the attributes that they refer to: its owner, name and link. 0 without a policy.
+-- A hash of a package's policies and of the attributes that they refer to: its owner, name and link. 0 without a
+-- policy.
 CREATE OR REPLACE FUNCTION policy_stamp_of(p_package_id bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce((SELECT hashtextextended(string_agg(format('%s %s %s %s', y.stamp, p.namespace_id,
@@ -201,7 +214,8 @@ BEGIN
 				ELSE p_origin.claims ->> c.name END) AS claim(value)
 			WHERE NOT EXISTS (SELECT FROM jsonb_array_elements_text('[]' || c.patterns) AS p(pattern)
 				WHERE octet_length(claim.value) < 252
-				AND claim.value LIKE replace(regexp_replace(p.pattern, '[\\%_]', '\\\&', 'g'), '*', '%'))));
+				AND claim.value LIKE replace(regexp_replace(p.pattern, '[\\%_]', '\\\&', 'g'), '*',
+					'%'))));
 END $$;
 
 -- Whether an accepted workflow pushed one of these versions. This also reads the package's newest audit events that the
@@ -240,11 +254,13 @@ END $$;
 CREATE OR REPLACE FUNCTION image_exceptions(p_image_id bigint, p_document jsonb, p_name text)
 RETURNS TABLE (name text, purls text[], until timestamptz) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 BEGIN
-	RETURN QUERY SELECT lower(e ->> 'vulnerability'), NULL::text[], coalesce((e ->> 'until')::timestamptz, 'infinity')
+	RETURN QUERY SELECT lower(e ->> 'vulnerability'), NULL::text[],
+		coalesce((e ->> 'until')::timestamptz, 'infinity')
 	FROM jsonb_array_elements(p_document -> 'exceptions') e
 	WHERE CASE WHEN e ? 'vulnerability' THEN policy_covers(e, p_name) END;
 	IF p_document #> '{vulnerabilities,vex_ids,0}' IS NOT NULL THEN
-		RETURN QUERY SELECT lower(x.vulnerability), x.purls, 'infinity'::timestamptz FROM version_vex(p_image_id,
+		RETURN QUERY SELECT lower(x.vulnerability), x.purls, 'infinity'::timestamptz
+			FROM version_vex(p_image_id,
 			ARRAY(SELECT jsonb_array_elements_text(p_document #> '{vulnerabilities,vex_ids}')::bigint)) x;
 	END IF;
 END $$;
@@ -272,7 +288,8 @@ BEGIN
 	END IF;
 	RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in, f.since,
 		greatest(whole, max(e.until) FILTER (WHERE e.name IS NOT NULL AND (e.purls IS NULL
-			OR (SELECT e.purls && ARRAY[split_part(c.purl, '?', 1), split_part(c.purl, '@', 1)] COLLATE "default"
+			OR (SELECT e.purls && ARRAY[split_part(c.purl, '?', 1),
+				split_part(c.purl, '@', 1)] COLLATE "default"
 				FROM component c WHERE c.id = f.component_id))))
 	FROM (SELECT l.*, lower(unnest((SELECT v.name || v.aliases FROM vulnerability v
 		WHERE v.id = l.vulnerability_id))) AS name FROM unnest(findings) l) f
@@ -285,7 +302,8 @@ END $$;
 CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id));
+	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+		WHERE m.id = p_manifest_id));
 BEGIN
 	IF NOT p.guarded THEN
 		RETURN false;
@@ -293,7 +311,8 @@ BEGIN
 	RETURN (SELECT coalesce(bool_and(coalesce(f.excepted_until > now(), false)), false)
 		FROM (SELECT l.document FROM policies_for(p) l WHERE l.document ? 'vulnerabilities' OFFSET 0) y
 		CROSS JOIN (SELECT l.id FROM version_images(p_manifest_id) AS l(id)
-			WHERE (SELECT p_component_id = ANY (s.components) FROM version_scan s WHERE s.manifest_id = l.id)
+			WHERE (SELECT p_component_id = ANY (s.components) FROM version_scan s
+				WHERE s.manifest_id = l.id)
 			OFFSET 0) i
 		CROSS JOIN LATERAL image_findings(i.id, ARRAY[p_component_id], 0, y.document, p.name) f
 		WHERE f.vulnerability_id = p_vulnerability_id);
@@ -324,8 +343,10 @@ BEGIN
 		WHERE (f.fixed_in IS NOT NULL OR wanted -> 'fixable' IS DISTINCT FROM 'true')
 		AND f.excepted_until IS DISTINCT FROM 'infinity' GROUP BY 1, 2, 3, 4)
 	SELECT 'vulnerabilities', nullif(w.earliest, '-infinity'),
-		format('%s (%s) in %s', (SELECT message_part(v.name, 30) FROM vulnerability v WHERE v.id = w.vulnerability_id),
-			severities[w.severity + 1], (SELECT rtrim(message_part(c.name, 50) || ' ' || message_part(c.version, 36))
+		format('%s (%s) in %s', (SELECT message_part(v.name, 30) FROM vulnerability v
+			WHERE v.id = w.vulnerability_id),
+			severities[w.severity + 1],
+				(SELECT rtrim(message_part(c.name, 50) || ' ' || message_part(c.version, 36))
 				FROM component c WHERE c.id = w.component_id))
 		|| coalesce(', fixed in ' || message_part(w.fixed_in, 36), '')
 		|| coalesce(', and ' || nullif(w.total - 1, 0) || ' more', '')
@@ -341,7 +362,8 @@ BEGIN
 	END IF;
 END $$;
 
--- How a version violates one policy, apart from exceptions of its digest. A NULL message stands for the rule's usual one.
+-- How a version violates one policy, apart from exceptions of its digest. A NULL message stands for the rule's usual
+-- one.
 CREATE OR REPLACE FUNCTION rule_violations(p_package package, p_manifest_id bigint, p_document jsonb)
 RETURNS TABLE (rule text, begins timestamptz, message text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
 DECLARE
@@ -350,7 +372,8 @@ DECLARE
 BEGIN
 	IF p_document ? 'workflows' THEN
 		RETURN QUERY SELECT 'workflows', NULL::timestamptz, 'not pushed by an accepted workflow'
-		WHERE NOT versions_pushed_by(p_package, versions_above(ARRAY[p_manifest_id]), p_document -> 'workflows');
+		WHERE NOT versions_pushed_by(p_package, versions_above(ARRAY[p_manifest_id]),
+			p_document -> 'workflows');
 	END IF;
 	IF p_document ? 'signers' THEN
 		signers := ARRAY(SELECT jsonb_array_elements_text(p_document -> 'signer_ids')::bigint);
@@ -359,7 +382,8 @@ BEGIN
 		ELSIF version_verifying(p_manifest_id) THEN
 			RETURN QUERY SELECT 'waiting', NULL::timestamptz, NULL::text;
 		ELSE
-			RETURN QUERY SELECT 'signers', NULL::timestamptz, message_part('not signed by ' || string_agg(s, ' or '), 130)
+			RETURN QUERY SELECT 'signers', NULL::timestamptz,
+				message_part('not signed by ' || string_agg(s, ' or '), 130)
 			FROM jsonb_array_elements_text(p_document -> 'signers') s;
 		END IF;
 	END IF;
@@ -368,7 +392,8 @@ BEGIN
 		IF images = ARRAY[p_manifest_id] OR NOT (images_scan_state(p_manifest_id, images)).too_large THEN
 			RETURN QUERY SELECT * FROM vulnerability_violations(images, p_document, p_package.name);
 		ELSIF p_document #>> '{vulnerabilities,unscanned}' IS DISTINCT FROM 'allow' THEN
-			RETURN QUERY SELECT 'unscanned', NULL::timestamptz, 'could not be scanned: the index is too large';
+			RETURN QUERY SELECT 'unscanned', NULL::timestamptz,
+				'could not be scanned: the index is too large';
 		END IF;
 	END IF;
 END $$;
@@ -385,9 +410,11 @@ BEGIN
 	IF p_earliest > now() THEN
 		RETURN p_earliest;
 	END IF;
-	RETURN coalesce((SELECT v."from" FROM jsonb_to_recordset(p_previous) AS v(policy text, rule text, "from" timestamptz)
+	RETURN coalesce((SELECT v."from" FROM jsonb_to_recordset(p_previous) AS v(policy text, rule text,
+		"from" timestamptz)
 		WHERE v.policy = p_scope AND v."from" <= now()
-		AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}' AND 'workflows' NOT IN (v.rule, p_rule))
+		AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}'
+			AND 'workflows' NOT IN (v.rule, p_rule))
 		ORDER BY v.rule <> p_rule, v."from" LIMIT 1), greatest(p_earliest, p_new));
 END $$;
 
@@ -404,12 +431,16 @@ BEGIN
 	SELECT t.violations INTO previous FROM version_trust t WHERE t.manifest_id = p_manifest_id;
 	new_since := CASE WHEN FOUND THEN now() ELSE m.created_at END;
 	RETURN (SELECT jsonb_agg(jsonb_build_object('policy', v.scope, 'rule', v.rule,
-			'from', to_char(violation_start(v.scope, v.rule, v.begins, previous, new_since) AT TIME ZONE 'UTC',
+			'from', to_char(violation_start(v.scope, v.rule, v.begins, previous,
+				new_since) AT TIME ZONE 'UTC',
 				'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-			'message', coalesce(v.message, CASE v.rule WHEN 'waiting' THEN 'not checked yet, try again shortly'
+			'message', coalesce(v.message,
+				CASE v.rule WHEN 'waiting' THEN 'not checked yet, try again shortly'
 				ELSE 'could not be scanned' END))
-			ORDER BY v.scope, array_position('{workflows,signers,vulnerabilities,unscanned,waiting}', v.rule))
-		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, '-infinity')) AS begins, min(r.message) AS message
+			ORDER BY v.scope, array_position('{workflows,signers,vulnerabilities,unscanned,waiting}',
+				v.rule))
+		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, '-infinity')) AS begins,
+			min(r.message) AS message
 			FROM policies_for(p) y
 			CROSS JOIN LATERAL digest_excepted_until(p_manifest_id, y.document, p.name) AS e(until)
 			CROSS JOIN LATERAL rule_violations(p, p_manifest_id, y.document) r GROUP BY 1, 2) v
@@ -435,7 +466,8 @@ BEGIN
 		CASE WHEN EXISTS (SELECT FROM version_attachment a WHERE a.package_id = p_manifest.package_id)
 			THEN version_signers(p_manifest.id) ELSE '{}' END,
 		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp
-	INTO verdict FROM images_scan_state(p_manifest.id, images) s, policy_stamp_of(p_manifest.package_id) AS y(stamp);
+	INTO verdict FROM images_scan_state(p_manifest.id, images) s,
+		policy_stamp_of(p_manifest.package_id) AS y(stamp);
 	begins := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(verdict.violations) v);
 	IF verdict IS NOT DISTINCT FROM stored AND begins IS NOT DISTINCT FROM p_manifest.refused_from THEN
 		RETURN true;
@@ -444,7 +476,8 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	UPDATE manifest m SET refused_from = begins WHERE m.id = p_manifest.id AND m.refused_from IS DISTINCT FROM begins;
+	UPDATE manifest m SET refused_from = begins WHERE m.id = p_manifest.id
+		AND m.refused_from IS DISTINCT FROM begins;
 	IF verdict IS DISTINCT FROM stored THEN
 		INSERT INTO version_trust SELECT verdict.* ON CONFLICT (manifest_id) DO UPDATE
 		SET attachment = excluded.attachment, scan_state = excluded.scan_state, counts = excluded.counts,
