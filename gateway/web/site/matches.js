@@ -117,7 +117,7 @@ export function inventory(path, call = api) {
 			el("div", {class: "filters"}, input("q", texts.find), el("button", {type: "submit", class: "main"}, texts.search)),
 			el(
 				"div",
-				{class: "filters narrowing"},
+				{class: "filters"},
 				input("below", texts.below),
 				input("type", texts.type),
 				el("select", {name: "pulled_within", "aria-label": t.lastPull}, periods.map(([value, text]) => el("option", {value, selected: value === within}, text))),

@@ -46,5 +46,5 @@ export function trustCell({trust, signed}) {
 			: signed && badge(texts.unverified),
 		!["none", "passed"].includes(trust.policy) && policyBadge(trust.policy),
 	];
-	return el("td", {class: "trust"}, marks?.some(Boolean) && el("span", {class: "tags"}, marks));
+	return el("td", null, marks?.some(Boolean) && el("span", {class: "tags"}, marks));
 }
