@@ -21,8 +21,13 @@ static bool has_prefix(const char *text, const char *prefix)
 static bool is_publisher(struct request *rq)
 {
 	const char *agent = request_header(rq, "User-Agent");
+	struct permissions permissions = rq->permissions;
 
-	return rq->caller != NULL && auth_may(rq, ACTION_PUSH) &&
+	if (rq->caller == NULL || rq->remote_id != 0)
+		return false;
+	/* Clients read with a pull-only bearer token, so the credential behind it decides. */
+	permissions.scopes = rq->caller->scopes;
+	return access_decide(&permissions, ACTION_PUSH, true) == VERDICT_ALLOWED &&
 	       (rq->caller->kind == TOKEN_WORKFLOW || has_prefix(agent, "cosign/") ||
 		has_prefix(agent, "notation/"));
 }

@@ -143,16 +143,22 @@ def test_callers_that_are_always_served(cluster, project):
     enroll(cluster, project.org, reader.login)
     ok(project.owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}))
     project.set_policy()
-    ok(project.pull("manual", project.job), 200)
-    denied(project.pull("manual", project.job_with(access="read")), "workflows")
+
+    def pull(registry, agent="docker/27.0"):
+        """As real clients do, with a bearer token that can only pull."""
+        token = ok(registry.call("GET", f"/token?scope=repository:{project.name}:pull"), 200).json()["token"]
+        return get(project, "manual", cluster.anonymous(), **{"Authorization": f"Bearer {token}", "User-Agent": agent})
+
+    ok(pull(project.job), 200)
+    denied(pull(project.job_with(access="read")), "workflows")
+    read_only = Registry(cluster.url(), project.owner.login, cluster.new_token(project.owner.login, ["read:packages"]))
     for agent in ("cosign/v3.0.4 (linux; amd64)", "notation/1.3.0"):
-        ok(get(project, "manual", **{"User-Agent": agent}), 200)
-        denied(get(project, "manual", reader.registry(), **{"User-Agent": agent}), "workflows")
+        ok(pull(project.registry, agent), 200)
+        for registry in (reader.registry(), read_only, cluster.anonymous()):
+            denied(pull(registry, agent), "workflows")
     project.set_policy(exempt=[reader.login])
-    ok(project.pull("manual", reader.registry()), 200)
-    denied(project.pull("manual"), "workflows")
-    token = ok(cluster.anonymous().call("GET", f"/token?scope=repository:{project.name}:pull"), 200).json()["token"]
-    denied(get(project, "manual", cluster.anonymous(), Authorization=f"Bearer {token}"), "workflows")
+    ok(pull(reader.registry()), 200)
+    denied(pull(project.registry), "workflows")
 
 
 def test_job_of_an_exempt_user_is_not_exempt(cluster, jobs):
