@@ -56,6 +56,6 @@ int await_scan_job_content(struct metadb *db, struct arena *a, const struct scan
 /* In these two, *problem receives the reason why the result is rejected, or "". */
 int await_scan_part_put(struct metadb *db, struct arena *a, const struct scan_lease *lease,
 			int32_t number, const char *json, const char **problem) MUST_CHECK;
-/* Uses one transaction for each part. An interrupted call can be repeated. */
+/* Stores the findings in several transactions. An interrupted call can be repeated. */
 int await_scan_job_finish(struct metadb *db, struct arena *a, const struct scan_lease *lease,
 			  const char *json, const char **problem) MUST_CHECK;

@@ -141,8 +141,8 @@ class Scanner:
         return matched
 
     def verify(self, digest=None, signers=None, predicate_type=SIGNATURE, error=None, **more):
-        """Finishes the verify job of an attachment. signers: names or IDs; by default all. more: provenance, vex."""
+        """Finishes an attachment's verify job. signers: names or IDs; by default all. more: provenance, vex."""
         job = self.take("verify", digest)
-        ids = [one["id"] for one in job["signers"] if signers is None or one["id"] in signers or one.get("name") in signers]
+        ids = [one["id"] for one in job["signers"] if signers is None or {one["id"], one.get("name")} & set(signers)]
         ok(job.finish(error=error) if error else job.finish(signers=ids, predicate_type=predicate_type, **more), 204)
         return job

@@ -26,8 +26,8 @@ struct scan_body {
 
 /*
  * A part of a read or match job. In the JSON, severities are numbers and absent values are
- * omitted. Each component of a read job also has the `name`, `version`, `type` and `purl` of its
- * record.
+ * omitted. Each component of a read job also has the `name`, `version`, `type` and `purl` of
+ * its record.
  */
 struct scan_body scan_part_parse(struct arena *a, enum scan_job_type type, struct slice text);
 /* The body of the request that finishes a job. */

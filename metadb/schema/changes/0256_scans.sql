@@ -62,7 +62,8 @@ CREATE TABLE finding (
 	vulnerability_id integer NOT NULL,
 	severity smallint NOT NULL,	-- 0 unknown, 1 low, 2 medium, 3 high, 4 critical
 	fixed_in text,
-	since timestamptz,		-- when a later database added it, raised it or gave it a fix; NULL: the first match
+	-- when a later database added it, raised it or gave it a fix; NULL: the first match
+	since timestamptz,
 	PRIMARY KEY (component_id, vulnerability_id)
 );
 CREATE INDEX finding_vulnerability ON finding (vulnerability_id);
@@ -88,7 +89,8 @@ CREATE TABLE scan_job (
 	type text COLLATE "C" NOT NULL,	-- read, match, verify
 	manifest_id bigint,		-- NULL for match
 	account_id bigint,		-- the owner of its package
-	-- 0 new attachments, 1 pushes and requests, 2 match, 3 old versions with a policy or a hold, 4 other old versions
+	-- 0 new attachments, 1 pushes and requests, 2 match, 3 old versions with a policy or a hold, 4 other old
+	-- versions
 	priority smallint NOT NULL,
 	turn bigint NOT NULL DEFAULT 0,	-- interleaves the owners within priorities 0 and 1
 	due_at timestamptz NOT NULL DEFAULT now(),
@@ -117,7 +119,8 @@ CREATE TABLE scan_part (
 	distro_id integer,		-- for read
 	components integer[] NOT NULL,
 	paths text[],			-- for read
-	findings jsonb,			-- [{"id", "findings"}] of the components with older ones; NULL: none left to store
+	-- [{"id", "findings"}] of the components with older ones; NULL: none left to store
+	findings jsonb,
 	PRIMARY KEY (job_id, number)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0,
 	toast.autovacuum_vacuum_threshold = 1000, toast.autovacuum_vacuum_scale_factor = 0);

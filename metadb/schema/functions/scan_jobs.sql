@@ -11,7 +11,8 @@ BEGIN
 		RETURN 0;
 	END IF;
 	RETURN greatest(0,
-		(SELECT turn + 1 FROM scan_job WHERE account_id = p_account_id AND priority = p_priority AND priority <= 1
+		(SELECT turn + 1 FROM scan_job
+			WHERE account_id = p_account_id AND priority = p_priority AND priority <= 1
 			ORDER BY turn DESC LIMIT 1),
 		(SELECT turn FROM scan_job WHERE priority = p_priority AND lease IS NULL ORDER BY turn LIMIT 1));
 END $$;
@@ -27,7 +28,8 @@ BEGIN
 	rank := CASE
 		WHEN p_urgent THEN CASE p_type WHEN 'verify' THEN 0 ELSE 1 END
 		WHEN p.guarded OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p.id
-			AND h.algorithm = p_manifest.algorithm AND h.digest = p_manifest.digest AND h.until > now()) THEN 3
+			AND h.algorithm = p_manifest.algorithm AND h.digest = p_manifest.digest
+				AND h.until > now()) THEN 3
 		ELSE 4 END;
 	IF p_type = 'read' AND EXISTS (SELECT FROM scan_job WHERE manifest_id = p_manifest.id AND type = 'read') THEN
 		UPDATE scan_job SET priority = rank, account_id = p.namespace_id,
@@ -98,7 +100,8 @@ END $$;
 
 -- Queues the images of a version again, and its failed verifications. Returns the number of images, -1 without a
 -- scanner, or NULL if the package has no such version.
-CREATE OR REPLACE FUNCTION scan_request(p_package_id bigint, p_manifest_id bigint) RETURNS integer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION scan_request(p_package_id bigint, p_manifest_id bigint)
+RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	m manifest;
 	images integer := 0;
@@ -133,7 +136,8 @@ BEGIN
 	ids := ARRAY(SELECT s.id FROM (
 			SELECT c.id, sum(octet_length(c.record::text) + 40) OVER (ORDER BY c.id) AS bytes
 			FROM component c WHERE c.id = ANY (ARRAY(SELECT component_id FROM component_match
-				WHERE distro_id = due_distro AND tried_with < p_built_at ORDER BY tried_with LIMIT 2000))) s
+				WHERE distro_id = due_distro
+					AND tried_with < p_built_at ORDER BY tried_with LIMIT 2000))) s
 		WHERE s.bytes <= 4000000 ORDER BY s.id);
 	IF ids = '{}' THEN
 		RETURN NULL;
@@ -174,7 +178,8 @@ BEGIN
 		RETURN (SELECT jsonb_build_object('distro', (SELECT d.record FROM distro d WHERE d.id = s.distro_id),
 				'components', s.list)
 			FROM (SELECT min(c.distro_id) AS distro_id,
-					jsonb_agg(jsonb_build_object('id', c.id, 'record', c.record) ORDER BY c.id) AS list
+					jsonb_agg(jsonb_build_object('id', c.id, 'record', c.record)
+						ORDER BY c.id) AS list
 				FROM component c WHERE c.id = ANY (p_job.components)) s
 			WHERE s.list IS NOT NULL);
 	END IF;
@@ -195,7 +200,8 @@ END $$;
 
 -- Leases the next job and returns it as the protocol describes it. Returns NULL if none is waiting, and JSON null if it
 -- only deleted an unnecessary one: the caller then tries again, in a new transaction.
-CREATE OR REPLACE FUNCTION scan_job_take(p_scanner_id bigint, p_built_at timestamptz, p_programs jsonb, p_lease interval)
+CREATE OR REPLACE FUNCTION scan_job_take(p_scanner_id bigint, p_built_at timestamptz, p_programs jsonb,
+	p_lease interval)
 RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
 	rank integer;
@@ -263,8 +269,10 @@ BEGIN
 END $$;
 
 -- Ends a locked job that has failed. A match job is split in halves, and a single component keeps its findings. A
--- failed rescan keeps the previous result. A read job is retried after a delay if p_retry is set or a cache lacks blobs.
-CREATE OR REPLACE FUNCTION scan_job_fail(p_job scan_job, p_error text, p_retry boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- failed rescan keeps the previous result. A read job is retried after a delay if p_retry is set or a cache lacks
+-- blobs.
+CREATE OR REPLACE FUNCTION scan_job_fail(p_job scan_job, p_error text, p_retry boolean)
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	half integer := cardinality(p_job.components) / 2;
 	m manifest;
@@ -298,7 +306,8 @@ DECLARE
 	j scan_job;
 	expired integer := 0;
 BEGIN
-	FOR j IN SELECT * FROM scan_job WHERE lease IS NOT NULL AND lease_until <= now() LIMIT 100 FOR UPDATE SKIP LOCKED LOOP
+	FOR j IN SELECT * FROM scan_job WHERE lease IS NOT NULL AND lease_until <= now() LIMIT 100
+		FOR UPDATE SKIP LOCKED LOOP
 		PERFORM FROM manifest WHERE id = j.manifest_id FOR KEY SHARE SKIP LOCKED;
 		CONTINUE WHEN NOT FOUND AND EXISTS (SELECT FROM manifest WHERE id = j.manifest_id);
 		IF EXISTS (SELECT FROM registry_mode WHERE mode <> 0) THEN

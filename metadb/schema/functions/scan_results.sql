@@ -1,11 +1,11 @@
 -- Scan results: parts, components and findings, and the removal of unused components.
 --
 -- The gateway has validated and escaped a part (gateway/api/scanner/result.h). Storing a part creates its components,
--- which nothing refers to yet. Finishing the job stores the findings, one part per transaction, and then the image's list
--- of components.
+-- which nothing refers to yet. Finishing the job stores the findings, one batch per transaction, and then the image's
+-- list of components.
 
--- Serializes all changes to components, findings and vulnerabilities. Images share most of these rows, so row locks would
--- allow little more concurrency, and could deadlock.
+-- Serializes all changes to components, findings and vulnerabilities. Images share most of these rows, so row locks
+-- would allow little more concurrency, and could deadlock.
 CREATE OR REPLACE FUNCTION scan_components_lock() RETURNS void LANGUAGE sql AS $$
 	SELECT pg_advisory_xact_lock(1935892846, 1)
 $$;
@@ -77,9 +77,10 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Creates or updates the vulnerabilities that [{"id", "findings"}] names. Distributions describe one CVE differently, so
--- aliases accumulate, and the description changes at most once for each database.
-CREATE OR REPLACE FUNCTION vulnerabilities_store(p_list jsonb, p_built_at timestamptz) RETURNS void LANGUAGE plpgsql AS $$
+-- Creates or updates the vulnerabilities that [{"id", "findings"}] names. Distributions describe one CVE differently,
+-- so aliases accumulate, and the description changes at most once for each database.
+CREATE OR REPLACE FUNCTION vulnerabilities_store(p_list jsonb, p_built_at timestamptz)
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r record;
 	v vulnerability;
@@ -102,7 +103,8 @@ BEGIN
 			more := ARRAY(SELECT a FROM unnest(r.aliases) a WHERE a <> ALL (v.aliases));
 			UPDATE vulnerability SET aliases = (aliases || more)[:500] WHERE id = v.id;
 			-- An exception or a VEX statement may name the new alias.
-			INSERT INTO component_change (component_id) SELECT component_id FROM finding WHERE vulnerability_id = v.id;
+			INSERT INTO component_change (component_id) SELECT component_id FROM finding
+			WHERE vulnerability_id = v.id;
 		END IF;
 		IF p_built_at <= v.described_with THEN
 			r.url := coalesce(v.url, r.url);
@@ -133,7 +135,8 @@ BEGIN
 		FROM jsonb_to_recordset(p_findings) AS f(id text, severity smallint, fixed_in text, aliases text[])
 		ORDER BY f.id, f.severity DESC, f.fixed_in COLLATE "C"
 	), compared AS MATERIALIZED (
-		SELECT r.*, o.vulnerability_id AS old_id, o.severity AS old_severity, o.fixed_in AS old_fixed_in, o.since
+		SELECT r.*, o.vulnerability_id AS old_id, o.severity AS old_severity, o.fixed_in AS old_fixed_in,
+			o.since
 		FROM reported r FULL JOIN (SELECT * FROM finding WHERE component_id = p_component_id) o
 			ON o.vulnerability_id = r.vulnerability_id
 		WHERE (r.severity, r.fixed_in) IS DISTINCT FROM (o.severity, o.fixed_in)
@@ -151,7 +154,8 @@ BEGIN
 			UNION ALL
 			SELECT f.severity, f.fixed_in, f.since FROM unnest(c.aliases) a(name)
 			CROSS JOIN LATERAL (SELECT * FROM finding WHERE component_id = p_component_id
-				AND vulnerability_id = (SELECT v.id FROM vulnerability v WHERE v.name = a.name) LIMIT 1) f
+				AND vulnerability_id = (SELECT v.id FROM vulnerability v
+					WHERE v.name = a.name) LIMIT 1) f
 			WHERE NOT p_first LIMIT 1) o(severity, fixed_in, since) ON true
 		WHERE c.vulnerability_id IS NOT NULL
 		ON CONFLICT (component_id, vulnerability_id)
@@ -170,7 +174,8 @@ BEGIN
 	PERFORM scan_components_lock();
 	PERFORM vulnerabilities_store(p_list, p_built_at);
 	FOR c IN SELECT * FROM jsonb_to_recordset(p_list) AS e(id integer, findings jsonb) LOOP
-		SELECT matched_with INTO previous FROM component_match WHERE component_id = c.id AND matched_with < p_built_at;
+		SELECT matched_with INTO previous FROM component_match
+		WHERE component_id = c.id AND matched_with < p_built_at;
 		CONTINUE WHEN NOT FOUND;
 		UPDATE component_match SET matched_with = p_built_at, tried_with = greatest(tried_with, p_built_at)
 		WHERE component_id = c.id;
@@ -181,7 +186,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Stores the image's components from the parts of its job. A component with several paths keeps the first in sort order.
+-- Stores the image's components from the parts of its job. A component with several paths keeps the first in sort
+-- order.
 CREATE OR REPLACE FUNCTION scan_store(p_job scan_job) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	written_package bigint;
@@ -189,7 +195,8 @@ BEGIN
 	INSERT INTO version_scan AS s (manifest_id, package_id, digest, state, components, paths)
 	SELECT m.id, m.package_id, m.digest, 'done', coalesce(l.components, '{}'), coalesce(l.paths, '{}')
 	FROM manifest m, (SELECT array_agg(u.id ORDER BY u.id) AS components, array_agg(u.path ORDER BY u.id) AS paths
-		FROM (SELECT e.id, min(e.path COLLATE "C") AS path FROM scan_part p, unnest(p.components, p.paths) e(id, path)
+		FROM (SELECT e.id, min(e.path COLLATE "C") AS path
+			FROM scan_part p, unnest(p.components, p.paths) e(id, path)
 			WHERE p.job_id = p_job.id GROUP BY e.id) u) l
 	WHERE m.id = p_job.manifest_id
 	ON CONFLICT (manifest_id) DO UPDATE
@@ -210,7 +217,8 @@ BEGIN
 	FROM scan_part WHERE job_id = p_job.id;
 	IF stored.parts <> p_parts OR stored.last <> p_parts - 1 THEN
 		RETURN format('expected %s parts numbered from 0, but received %s', p_parts,
-			CASE WHEN stored.parts = 0 THEN 'none' ELSE format('%s, up to number %s', stored.parts, stored.last) END);
+			CASE WHEN stored.parts = 0 THEN 'none'
+				ELSE format('%s, up to number %s', stored.parts, stored.last) END);
 	ELSIF stored.distros > 1 THEN
 		RETURN 'the parts have different values for distro';
 	ELSIF EXISTS (SELECT id FROM component WHERE id = ANY (p_job.components)
@@ -218,6 +226,22 @@ BEGIN
 		RETURN 'the parts must list every component of the job, including those without findings';
 	END IF;
 	RETURN NULL;
+END $$;
+
+-- Stores the findings of a part's next components, about 2,000 rows, so that the statement stays short.
+CREATE OR REPLACE FUNCTION scan_part_advance(p_part scan_part, p_built_at timestamptz)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	batch jsonb;
+	rest jsonb;
+BEGIN
+	SELECT jsonb_agg(s.value) FILTER (WHERE s.before < 2000), jsonb_agg(s.value) FILTER (WHERE s.before >= 2000)
+	INTO batch, rest
+	FROM (SELECT e.value, coalesce(sum(1 + jsonb_array_length(e.value -> 'findings'))
+			OVER (ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), 0) AS before
+		FROM jsonb_array_elements(p_part.findings) e) s;
+	PERFORM findings_store(batch, p_built_at);
+	UPDATE scan_part SET findings = rest WHERE job_id = p_part.job_id AND number = p_part.number;
 END $$;
 
 -- One step of finishing a job. The caller repeats it while `more` is true. `problem`: why the result is rejected.
@@ -245,8 +269,7 @@ BEGIN
 		SELECT * INTO part FROM scan_part WHERE job_id = j.id AND findings IS NOT NULL ORDER BY number LIMIT 1;
 		more := FOUND;
 		IF more THEN
-			PERFORM findings_store(part.findings, j.database_built_at);
-			UPDATE scan_part SET findings = NULL WHERE job_id = j.id AND number = part.number;
+			PERFORM scan_part_advance(part, j.database_built_at);
 			RETURN;
 		END IF;
 		PERFORM scan_store(j) WHERE j.type = 'read';
@@ -268,7 +291,8 @@ BEGIN
 	IF p.changed_after IS NULL THEN
 		WITH taken AS (
 			DELETE FROM component_change
-			WHERE id = ANY (ARRAY(SELECT id FROM component_change ORDER BY id LIMIT 100)) RETURNING component_id
+			WHERE id = ANY (ARRAY(SELECT id FROM component_change ORDER BY id LIMIT 100))
+			RETURNING component_id
 		)
 		SELECT array_agg(DISTINCT component_id) INTO ids FROM taken;
 		IF ids IS NULL THEN
@@ -278,9 +302,11 @@ BEGIN
 		IF cardinality(affected) > batch THEN
 			WITH taken AS (
 				DELETE FROM component_change
-				WHERE id = ANY (ARRAY(SELECT id FROM component_change ORDER BY id LIMIT 50000)) RETURNING component_id
+				WHERE id = ANY (ARRAY(SELECT id FROM component_change ORDER BY id LIMIT 50000))
+				RETURNING component_id
 			)
-			UPDATE scan_progress SET changed = ids || ARRAY(SELECT DISTINCT component_id FROM taken), changed_after = 0;
+			UPDATE scan_progress SET changed = ids || ARRAY(SELECT DISTINCT component_id
+				FROM taken), changed_after = 0;
 			RETURN 1;
 		END IF;
 	ELSE
@@ -288,9 +314,11 @@ BEGIN
 			ORDER BY manifest_id LIMIT batch);
 		-- IS TRUE keeps the subquery a hash table that is built once.
 		affected := ARRAY(SELECT DISTINCT e.manifest_id
-			FROM (SELECT manifest_id, unnest(components) AS id FROM version_scan WHERE manifest_id = ANY (page)) e
+			FROM (SELECT manifest_id, unnest(components) AS id FROM version_scan
+				WHERE manifest_id = ANY (page)) e
 			WHERE (e.id IN (SELECT unnest(p.changed))) IS TRUE);
-		UPDATE scan_progress SET changed_after = page[batch], changed = CASE WHEN page[batch] IS NOT NULL THEN changed END;
+		UPDATE scan_progress SET changed_after = page[batch],
+			changed = CASE WHEN page[batch] IS NOT NULL THEN changed END;
 	END IF;
 	PERFORM trust_mark_later(s.package_id, s.manifest_id) FROM (SELECT package_id, manifest_id FROM version_scan
 		WHERE manifest_id = ANY (affected) ORDER BY package_id, manifest_id) s;
@@ -312,19 +340,22 @@ BEGIN
 		RETURN 0;
 	END IF;
 	PERFORM scan_components_lock();
-	page := ARRAY(SELECT component_id FROM component_match WHERE component_id > start ORDER BY component_id LIMIT batch);
+	page := ARRAY(SELECT component_id FROM component_match
+		WHERE component_id > start ORDER BY component_id LIMIT batch);
 	unused := ARRAY(SELECT id FROM unnest(page) id
 		WHERE (SELECT true FROM version_scan s WHERE s.components @> ARRAY[id] LIMIT 1) IS NULL);
 	UPDATE component_match SET unused_since = CASE WHEN component_id = ANY (unused) THEN now() END
 	WHERE component_id = ANY (page) AND (unused_since IS NULL) = (component_id = ANY (unused));
 	WITH deleted AS (
-		DELETE FROM component_match WHERE component_id = ANY (unused) AND unused_since < now() - interval '7 days'
+		DELETE FROM component_match
+		WHERE component_id = ANY (unused) AND unused_since < now() - interval '7 days'
 		RETURNING component_id, distro_id
 	)
 	SELECT array_agg(component_id), array_agg(DISTINCT distro_id) INTO expired, distros FROM deleted;
 	DELETE FROM finding WHERE component_id = ANY (expired);
 	DELETE FROM component WHERE id = ANY (expired);
-	DELETE FROM distro d WHERE d.id = ANY (distros) AND NOT EXISTS (SELECT FROM component_match m WHERE m.distro_id = d.id);
+	DELETE FROM distro d WHERE d.id = ANY (distros) AND NOT EXISTS (SELECT FROM component_match m
+		WHERE m.distro_id = d.id);
 	UPDATE scan_progress SET sweep_after = coalesce(page[batch], 0),
 		sweep_at = CASE WHEN page[batch] IS NULL THEN now() + interval '1 day' ELSE sweep_at END;
 	RETURN cardinality(page);

@@ -105,13 +105,16 @@ BEGIN
 				'silent', coalesce(s.seen_at < now() - p_lease, true),
 				'database_built_at', scanner_time(s.database_built_at),
 				'stale', coalesce(s.database_built_at < now() - p_stale, true), 'programs', s.programs,
-				'jobs', (SELECT count(*) FROM scan_job j WHERE j.lease IS NOT NULL AND j.scanner_id = s.id))
+				'jobs', (SELECT count(*) FROM scan_job j
+					WHERE j.lease IS NOT NULL AND j.scanner_id = s.id))
 			ORDER BY s.name), '[]') FROM scanner s),
 		'queue', (SELECT json_build_object(
-				'read', count(*) FILTER (WHERE type = 'read'), 'verify', count(*) FILTER (WHERE type = 'verify'),
+				'read', count(*) FILTER (WHERE type = 'read'), 'verify',
+					count(*) FILTER (WHERE type = 'verify'),
 				'match', coalesce(sum(cardinality(components)), 0)
 					+ (SELECT count(*) FROM component_match WHERE tried_with < newest),
-				'running', count(lease), 'failed', (SELECT count(*) FROM version_scan WHERE state = 'failed'),
+				'running', count(lease), 'failed', (SELECT count(*) FROM version_scan
+					WHERE state = 'failed'),
 				'oldest_seconds', (scan_gauges()).oldest)
 			FROM scan_job),
 		'database_built_at', scanner_time(newest),
