@@ -3,7 +3,8 @@ set(shared base/address.c base/cidr.c base/crc32c.c base/peer_key.c model/digest
 	model/sha256/lanes.c model/sha256/pair.c settings/args.c settings/check.c settings/forms.c settings/forms_bucket.c
 	settings/load.c settings/process.c settings/settings.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
-file(GLOB sources CONFIGURE_DEPENDS *.c)
-list(FILTER sources EXCLUDE REGEX "/main\\.c$")
-packhouse_library(packhouse_scanner ${sources} ${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
+packhouse_library(packhouse_scanner
+	attestation.c attestation_predicates.c cosign.c database.c findings.c job.c records.c registry.c sandbox.c
+	scan.c serve.c system.c tool.c tool_output.c verify.c
+	${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
 packhouse_program(packhouse-scanner main.c LINK packhouse_scanner)

@@ -164,10 +164,7 @@ static CURLcode perform(struct arena *a, struct transfer *t, char *error)
 
 static const char *error_message(struct arena *a, const struct registry_response *r)
 {
-	const json_t *detail = json_array_get(json_object_get(r->json, "errors"), 0);
-	const char *text =
-		arena_printf(a, "%s %s %s", text_member(r->json, "message"),
-			     text_member(detail, "field"), text_member(detail, "message"));
+	const char *text = text_member(r->json, "message");
 
 	return arena_printf(a, "%s (HTTP %ld)",
 			    error_line(a, (struct slice){text, strlen(text)}), r->status);

@@ -162,6 +162,14 @@ def test_advisories_of_one_cve_become_one_finding(worker, person):
         ("CVE-2030-1", ["GHSA-1", "GHSA-2", "GO-1"], "high", "1.10")]
 
 
+def test_nul_in_a_name_is_replaced(worker, person):
+    replace_tool(worker, "syft", r"""echo '{"artifacts": [{"id": "a", "name": "a\u0000b\\u0000", "version": "1"}]}'""")
+    worker.start()
+    image = Image(person, log4j())
+    image.wait()
+    assert [one["name"] for one in person.get(f"{image.path}/components")] == ["a\ufffdb\\u0000"]
+
+
 def test_check_reports_missing_and_old_tools(worker):
     assert worker.run("check").returncode == 0
     replace_tool(worker, "grype", "true", version="0.99.1")
