@@ -61,14 +61,15 @@ int await_report_sbom(struct metadb *db, struct arena *a, struct report_version 
 }
 
 int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id,
-			  const int64_t *ids, size_t count, const char **out)
+			  const int64_t *ids, size_t count, int64_t stale_ms, const char **out)
 {
 	return await_db_text(
 		db, a,
-		DB_READ("SELECT coalesce(jsonb_object_agg(q.id, trust_summary($1, q.id)), '{}')::text "
+		DB_READ("SELECT coalesce(jsonb_object_agg(q.id, "
+			"trust_summary($1, q.id, $3 * interval '1 millisecond')), '{}')::text "
 			"FROM (SELECT DISTINCT unnest($2)) q(id) "
 			"WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = q.id)",
-			package_id, db_int8s(ids, count)),
+			package_id, db_int8s(ids, count), stale_ms),
 		out);
 }
 
@@ -103,15 +104,16 @@ int await_inventory_page(struct metadb *db, struct arena *a, const struct invent
 			 struct inventory_position *at, const char **matches)
 {
 	struct inventory_row row;
-	int rc = await_db_row(
-		db, a,
-		DB_READ("SELECT matches::text, next_package, next_before, coalesce(unscanned, -1) "
-			"FROM inventory_page(ROW($1, $2, $3, $4, 7, NULL, NULL, NULL, NULL)::package_query, "
-			"$5, $6::jsonb, $7, $8, nullif($9, -1), $10)",
-			q->reader.person, db_id(q->reader.token), q->reader.whole,
-			db_id(q->namespace_id), db_id(q->package_id), q->search, at->package_id,
-			at->before, at->unscanned, q->limit),
-		read_inventory, &row);
+	int rc = await_db_row(db, a,
+			      DB_READ("SELECT matches::text, next_package, next_before, "
+				      "coalesce(unscanned, -1) "
+				      "FROM inventory_page(ROW($1, $2, $3, $4, 7, "
+				      "NULL, NULL, NULL, NULL)::package_query, "
+				      "$5, $6::jsonb, $7, $8, nullif($9, -1), $10)",
+				      q->reader.person, db_id(q->reader.token), q->reader.whole,
+				      db_id(q->namespace_id), db_id(q->package_id), q->search,
+				      at->package_id, at->before, at->unscanned, q->limit),
+			      read_inventory, &row);
 
 	if (rc == 0) {
 		*matches = row.matches;

@@ -40,7 +40,8 @@ int await_report_sbom(struct metadb *db, struct arena *a, struct report_version 
 
 /* A JSON object with the summary of each live version, keyed by its ID. */
 int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id,
-			  const int64_t *ids, size_t count, const char **out) MUST_CHECK;
+			  const int64_t *ids, size_t count, int64_t stale_ms,
+			  const char **out) MUST_CHECK;
 
 /* Distinct versions of the components with this name and type (NULL: any). Returns their
  * number. */

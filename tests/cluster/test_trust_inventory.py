@@ -99,7 +99,8 @@ def test_members_see_only_what_they_can_read(cluster, org):
     stranger.get(f"{org.package('granted')}/inventory?component=log4j-core", 404)
     stranger.get("admin/inventory?component=log4j-core", 403)
     public = f"{org.package('public')}/inventory?component=log4j-core"
-    assert [match["running"] for match in ok(cluster.anonymous().call("GET", f"/api/v3/{public}"), 200).json()["matches"]] == [None] * 2
+    anonymous = ok(cluster.anonymous().call("GET", f"/api/v3/{public}"), 200).json()
+    assert [match["running"] for match in anonymous["matches"]] == [None, None]
     refused(stranger.ask("GET", f"{public}&running=true"), 403, "must have a role")
 
 
@@ -109,7 +110,8 @@ def test_restricted_tokens_search_only_their_packages(cluster, org):
     query = "inventory?component=log4j-core"
     unlimited = org.owner.token
     org.owner.token = ok(cluster.admin("POST", f"admin/users/{org.owner.login}/authorizations", {
-        "scopes": ["read:packages"], "note": "limited", "limits": [{"namespace": org.login, "package": "app"}]}), 201).json()["token"]
+        "scopes": ["read:packages"], "note": "limited",
+        "limits": [{"namespace": org.login, "package": "app"}]}), 201).json()["token"]
     assert tags(org.owner, f"{org.package('app')}/{query}") == ["app:1"]
     for path in (org.path, "user", org.package("secret")):
         ok(org.owner.ask("GET", f"{path}/{query}"), 403, 404)
@@ -126,7 +128,8 @@ def test_a_new_database_reaches_the_inventory_without_a_rescan(cluster, org):
     other.push("tool", "1", [component("xz", "5.6.0")])
     search = "inventory?vulnerability="
     assert matches(org.owner, f"{org.path}/{search}CVE-2024-3094") == []
-    org.scanner.update_database({("xz", "5.6.0"): [finding("CVE-2024-3094", "critical", "5.6.2", aliases=["GHSA-rxwq-x6h5"])]})
+    org.scanner.update_database({
+        ("xz", "5.6.0"): [finding("CVE-2024-3094", "critical", "5.6.2", aliases=["GHSA-rxwq-x6h5"])]})
     for name in ("CVE-2024-3094", "cve-2024-3094", "ghsa-RXWQ-x6h5"):
         [match] = matches(org.owner, f"{org.path}/{search}{name}")
         assert (match["tags"], match["running"]) == (["1"], ["production"])
@@ -152,6 +155,18 @@ def test_a_common_component_is_found_without_the_index(cluster, org):
     cluster.query("DELETE FROM version_scan WHERE manifest_id < 0")
 
 
+def test_a_search_continues_across_many_packages_and_versions(cluster, org):
+    image = org.push("app", "1", [component("needle")])
+    cluster.query("""INSERT INTO package (namespace_id, name, publisher_id, published_at)
+        SELECT id, 'empty-' || n, id, now() FROM account, generate_series(1, 600) n WHERE login = %s""", org.login)
+    cluster.query("""INSERT INTO manifest (package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes,
+            variety)
+        SELECT package_id, 1, sha256(int4send(n)), kind, media_type, size, pushed_by, bytes, variety
+        FROM manifest, generate_series(1, 10100) n WHERE digest = decode(%s, 'hex')""", digest_of(image)[7:])
+    found = list(pages(org.owner, f"{org.path}/inventory?component=needle"))
+    assert [(len(page["matches"]), page["unscanned"]) for page in found] == [(0, 0), (0, 1000), (1, 1000)]
+
+
 def test_violations_preview_a_policy_in_audit_mode(cluster, org):
     vulnerable = component("struts", "2.3", [finding("CVE-2017-5638")])
     org.push("app", "good", [component("sed")])
@@ -175,6 +190,7 @@ def test_invalid_queries_name_the_parameter(org):
     for query, field in (("", "component"), ("component=a&vulnerability=b", "component"), ("component=", "component"),
                          ("vulnerability=b&below=1", "below"), ("vulnerability=b&type=deb", "type"),
                          ("component=a&below=latest", "below"), ("component=a&pulled_within=30", "pulled_within"),
-                         ("component=a&pulled_within=99999d", "pulled_within"), ("component=a&running=maybe", "running"),
+                         ("component=a&pulled_within=99999d", "pulled_within"),
+                         ("component=a&running=maybe", "running"),
                          ("component=a&cursor=nonsense", "cursor"), ("component=" + "a" * 513, "component")):
         invalid(org.owner.ask("GET", f"{org.path}/inventory?{query}"), field, "invalid")

@@ -82,7 +82,8 @@ def test_report_findings_and_components_of_an_image(org):
     assert ids("fixable=true") == ids("q=ghsa-JFH8") == ["CVE-2021-44228"]
     assert ids("q=ZLIB") == ["CVE-2023-45853"] and ids("q=%25") == []
     invalid(org.owner.ask("GET", f"{version}/vulnerabilities?severity=severe"), "severity", "invalid")
-    assert [one["name"] for one in walk(org.owner, f"{version}/components?per_page=2")] == ["bash", "log4j-core", "zlib1g"]
+    assert [one["name"] for one in walk(org.owner, f"{version}/components?per_page=2")] == [
+        "bash", "log4j-core", "zlib1g"]
     assert [one["name"] for one in org.owner.get(f"{version}/components?q=LOG4J")] == ["log4j-core"]
 
     ok(org.owner.ask("POST", f"{version}/scan"), 202)
@@ -98,10 +99,14 @@ def test_an_exception_marks_its_finding(org):
     assert [one["excepted"] for one in org.owner.get(f"{version}/vulnerabilities")] == [True, False, False]
 
 
-def test_an_old_database_is_stale(org):
+def test_an_old_database_is_stale(cluster, org):
     org.scanner.built_at = "2020-01-01T00:00:00Z"
     scan = org.owner.get(f"{org.version('app', org.push('app', '1', [component('ancient')]))}/trust")["scan"]
     assert (scan["stale"], scan["database_built_at"]) == (True, "2020-01-01T00:00:00Z")
+    cluster.query("UPDATE component_match SET tried_with = '2020-01-01'")
+    assert org.owner.get(f"{org.package('app')}/tags?include=trust")[0]["trust"]["stale"]
+    org.scanner.update_database()
+    assert not org.owner.get(f"{org.package('app')}/tags?include=trust")[0]["trust"]["stale"]
 
 
 def test_an_index_counts_each_finding_once_and_waits_for_all_images(org):
@@ -133,7 +138,7 @@ def test_lists_include_the_summary_on_request(org):
     org.push("app", "new")
     image = org.push("app", "old", [LOG4J, ZLIB])
     package = org.package("app")
-    done = {"scan": "done", "vulnerabilities": COUNTS, "signed_by": [], "policy": "none"}
+    done = {"scan": "done", "stale": False, "vulnerabilities": COUNTS, "signed_by": [], "policy": "none"}
     waiting = {**done, "scan": "waiting", "vulnerabilities": None}
     for query, expected in (("versions?", [done, waiting]), ("versions?after=&", [done, waiting]),
                             ("versions?tag=old&", [done]), ("tags?", [waiting, done]), ("tags?q=old&", [done])):
@@ -186,10 +191,11 @@ def test_new_vulnerabilities_cause_one_event_an_hour(cluster, org):
     assert not delivered(hooks["package_change"])
 
     org.scanner.update_database({"curl": [*known, finding("CVE-2030-0004")]})
-    wait_for("the finding was not noticed",
-             lambda: cluster.query("SELECT count(*) FROM vulnerability_notice WHERE pending IS NOT NULL") == [(3,)])
-    assert cluster.query("SELECT due_at - written_at = '1 hour' FROM vulnerability_event") == [(True,)]
+    ours = f"package_id = {payload['package']['id']}"
+    wait_for("the finding was not noticed", lambda: cluster.query(
+        f"SELECT count(pending) FROM vulnerability_notice WHERE {ours}") == [(3,)])
+    assert cluster.query(f"SELECT due_at - written_at = '1 hour' FROM vulnerability_event WHERE {ours}") == [(True,)]
     assert len(events()) == 1
-    cluster.query("UPDATE vulnerability_event SET due_at = now()")
+    cluster.query(f"UPDATE vulnerability_event SET due_at = now() WHERE {ours}")
     wait_for("the second event is missing", lambda: len(events()) == 2)
     assert events()[1] == {"vulnerabilities": ["CVE-2030-0004"], "versions": 3}

@@ -164,9 +164,9 @@ static int await_load_source(struct request *rq, json_t **out)
 }
 
 enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, DEFAULT_TAG, SOURCE, TRUST, PARTS };
-static const char *const part_names[] = {"viewer", "tags",    "readme",	     "downloads",
-					 "access", "aliases", "default_tag", "source",
-					 "trust"};
+static const char *const part_names[] = {"viewer",	"tags",	  "readme",
+					 "downloads",	"access", "aliases",
+					 "default_tag", "source", "trust"};
 
 static int await_load_included_part(struct request *rq, int part,
 				    const struct package_detail *d, json_t **out)

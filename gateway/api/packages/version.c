@@ -15,6 +15,7 @@
 #include "gateway/text/platform.h"
 #include "metadb/trust/reports.h"
 #include "proto/model/access.h"
+#include "proto/settings/settings.h"
 
 json_t *api_version_words(const char *text)
 {
@@ -145,7 +146,7 @@ int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
 	json_array_foreach(list, i, element)
 		ids[i] = json_integer_value(json_object_get(element, id_key));
 	rc = await_trust_summaries(rq->worker->metadb, rq->arena, rq->package_id, ids, count,
-				   &text);
+				   rq->worker->set->gateway_scan_stale, &text);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading trust summaries");
 	summaries = json_loads(text, 0, NULL);

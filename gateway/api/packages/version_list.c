@@ -297,8 +297,9 @@ static int await_about(struct request *rq, const struct digest *d,
 		       const struct api_after *after, int64_t *ids, size_t *count,
 		       struct cursor *next)
 {
-	int found = await_versions_attached_to(rq->worker->metadb, rq->arena, rq->package_id, d,
-					       after->cursor.id, (int)after->size, ids, &next->id);
+	int found =
+		await_versions_attached_to(rq->worker->metadb, rq->arena, rq->package_id, d,
+					   after->cursor.id, (int)after->size, ids, &next->id);
 
 	*count = found < 0 ? 0 : (size_t)found;
 	return found < 0 ? found : 0;

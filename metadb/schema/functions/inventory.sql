@@ -1,9 +1,9 @@
 -- Searches the versions of many packages for a component, a vulnerability or a policy violation.
 --
--- A search walks the packages that the caller can read, newest first, and their versions, newest first. A page ends when
--- it is full or has read a fixed number of versions and index entries. Its end therefore depends only on readable
--- packages. The GIN index covers the whole registry, so it only speeds up the test of an image, and never decides where a
--- page ends.
+-- A search walks the packages that the caller can read, newest first, and their versions, newest first. A page ends
+-- when it is full or has read a fixed number of versions and index entries. Its end therefore depends only on readable
+-- packages. The GIN index covers the whole registry, so it only speeds up the test of an image, and never decides where
+-- a page ends.
 
 -- The distinct versions of the components with this name, for the gateway to compare.
 CREATE OR REPLACE FUNCTION inventory_versions(p_name text, p_type text) RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
@@ -21,8 +21,8 @@ BEGIN
 		UNION SELECT v.id FROM vulnerability v WHERE v.aliases && names);
 END $$;
 
--- All images of the registry that contain one of the components, or NULL if there are many. The cost of a GIN scan is the
--- product of its keys and its rows, so the keys are probed in small groups.
+-- All images of the registry that contain one of the components, or NULL if there are many. The cost of a GIN scan is
+-- the product of its keys and its rows, so the keys are probed in small groups.
 CREATE OR REPLACE FUNCTION inventory_rare_images(p_components integer[]) RETURNS bigint[] LANGUAGE plpgsql STABLE
 SET enable_indexscan = off AS $$
 DECLARE
@@ -63,7 +63,8 @@ LANGUAGE plpgsql STABLE SET enable_bitmapscan = off SET enable_sort = off AS $$
 BEGIN
 	SELECT array_agg(w.package_id), array_agg(w.id) INTO packages, versions FROM (
 		SELECT p.id AS package_id, v.id FROM unnest(p_packages) p(id)
-		CROSS JOIN LATERAL (SELECT CASE p.id WHEN p_packages[1] THEN p_before ELSE 9223372036854775807 END) b(id)
+		CROSS JOIN LATERAL (SELECT CASE p.id WHEN p_packages[1] THEN p_before
+			ELSE 9223372036854775807 END) b(id)
 		CROSS JOIN LATERAL (
 			(SELECT m.id FROM manifest m WHERE NOT p_violating AND m.package_id >= p.id
 				AND (m.package_id, m.id) < (p.id, b.id) AND m.deleted_at IS NULL
@@ -93,7 +94,8 @@ BEGIN
 		FROM unnest(p_versions) WITH ORDINALITY q(id, place)
 		WHERE EXISTS (SELECT FROM manifest_child c WHERE c.manifest_id = q.id OFFSET 0)
 	LOOP
-		below := CASE WHEN 0 > ANY (v.entries) THEN (versions_below(ARRAY[v.id], 1000000))[2:] ELSE v.entries END;
+		below := CASE WHEN 0 > ANY (v.entries) THEN (versions_below(ARRAY[v.id], 1000000))[2:]
+			ELSE v.entries END;
 		roots := roots || array_fill(v.id, ARRAY[coalesce(cardinality(below), 0)]);
 		ids := ids || below;
 		IF cardinality(ids) + v.place >= p_most THEN
@@ -111,8 +113,10 @@ CREATE OR REPLACE FUNCTION inventory_filter(p_roots bigint[], p_ids bigint[], p_
 RETURNS bigint[] LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
 BEGIN
 	RETURN ARRAY(SELECT t.root FROM unnest(p_roots, p_ids) t(root, id) GROUP BY t.root
-		HAVING (NOT p_tagged OR EXISTS (SELECT FROM tag g WHERE g.manifest_id = t.root AND NOT g.aside OFFSET 0))
-		AND bool_or(NOT p_running OR EXISTS (SELECT FROM manifest m CROSS JOIN LATERAL (SELECT FROM retention_hold h
+		HAVING (NOT p_tagged
+			OR EXISTS (SELECT FROM tag g WHERE g.manifest_id = t.root AND NOT g.aside OFFSET 0))
+		AND bool_or(NOT p_running OR EXISTS (SELECT FROM manifest m CROSS JOIN LATERAL (
+			SELECT FROM retention_hold h
 			WHERE h.package_id = m.package_id AND h.algorithm = m.algorithm AND h.digest = m.digest
 			AND h.until > now() AND h.since IS NOT NULL AND h.cluster <> 'restored' LIMIT 1) h
 			WHERE m.id = t.id OFFSET 0))
@@ -133,11 +137,12 @@ BEGIN
 		AND (EXISTS (SELECT FROM tag g WHERE g.manifest_id = q.id AND NOT g.aside OFFSET 0)
 			OR NOT EXISTS (SELECT FROM manifest_child c WHERE c.package_id = m.package_id
 				AND c.algorithm = m.algorithm AND c.digest = m.digest
-				AND (SELECT i.deleted_at IS NULL FROM manifest i WHERE i.id = c.manifest_id) OFFSET 0)));
+				AND (SELECT i.deleted_at IS NULL FROM manifest i WHERE i.id = c.manifest_id)
+				OFFSET 0)));
 END $$;
 
--- The number of these versions that are listed and have an image without a complete scan. The keeper's state spares most
--- versions the closer look.
+-- The number of these versions that are listed and have an image without a complete scan. The keeper's state spares
+-- most versions the closer look.
 CREATE OR REPLACE FUNCTION inventory_unscanned(p_versions bigint[]) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT count(*) FROM unnest(inventory_listed(ARRAY(SELECT q.id FROM unnest(p_versions) q(id)
@@ -176,7 +181,8 @@ BEGIN
 			'version_id', m.id, 'digest', digest_text(m.algorithm, m.digest),
 			'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = m.id AND NOT t.aside
 				ORDER BY t.name LIMIT 100),
-			'platforms', report_platforms(p_images), 'last_pulled_at', hook_time((versions_used(p_tree)).pulled),
+			'platforms', report_platforms(p_images),
+			'last_pulled_at', hook_time((versions_used(p_tree)).pulled),
 			'running', CASE WHEN p_has_role THEN version_clusters(m.id) END)
 		FROM manifest m
 		CROSS JOIN LATERAL (SELECT l.name, l.namespace_id FROM package l WHERE l.id = m.package_id LIMIT 1) p
@@ -273,7 +279,8 @@ BEGIN
 					WHERE p.id = batch.packages[v.place])));
 			IF jsonb_array_length(matches) = p_limit THEN
 				trees.taken := v.place;
-				passing := ARRAY(SELECT unnest(passing) INTERSECT SELECT unnest(batch.versions[:v.place]));
+				passing := ARRAY(SELECT unnest(passing)
+					INTERSECT SELECT unnest(batch.versions[:v.place]));
 				EXIT;
 			END IF;
 		END LOOP;

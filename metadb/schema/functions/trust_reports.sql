@@ -90,8 +90,9 @@ CREATE OR REPLACE FUNCTION counts_json(p_counts integer[]) RETURNS jsonb LANGUAG
 		'low', p_counts[4], 'unknown', p_counts[5], 'fixable', p_counts[6])
 $$;
 
--- The `trust` member of lists. It uses the keeper's counts, unless the version is queued for evaluation.
-CREATE OR REPLACE FUNCTION trust_summary(p_package_id bigint, p_manifest_id bigint) RETURNS jsonb
+-- The `trust` member of lists. It uses the keeper's counts, unless the version is queued for evaluation. `stale`
+-- refers to the registry's newest database, which spares a lookup for each component.
+CREATE OR REPLACE FUNCTION trust_summary(p_package_id bigint, p_manifest_id bigint, p_stale interval) RETURNS jsonb
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	t version_trust;
@@ -105,6 +106,8 @@ BEGIN
 		t.counts := CASE t.scan_state WHEN 'done' THEN report_counts(report_component_ids(images)) END;
 	END IF;
 	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
+		'stale', t.scan_state = 'done'
+			AND coalesce((SELECT max(c.tried_with) FROM component_match c) < now() - p_stale, false),
 		'signed_by', signer_names(version_signers(p_manifest_id)), 'policy', policy_state(p_manifest_id));
 END $$;
 
@@ -162,7 +165,8 @@ END $$;
 
 -- A page of findings, the most severe first. p_part: a substring of the ID, an alias or the component's name.
 CREATE OR REPLACE FUNCTION report_findings_page(p_package_id bigint, p_manifest_id bigint, p_severity smallint,
-	p_fixable boolean, p_part text, p_offset bigint, p_limit bigint, OUT state text, OUT body text, OUT total bigint)
+	p_fixable boolean, p_part text, p_offset bigint, p_limit bigint, OUT state text, OUT body text,
+	OUT total bigint)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	images bigint[];
@@ -217,8 +221,8 @@ CREATE OR REPLACE FUNCTION sbom_properties(p_members jsonb) RETURNS jsonb LANGUA
 	FROM jsonb_each(p_members) m WHERE jsonb_typeof(m.value) = 'string' AND m.value <> '""'
 $$;
 
--- A CycloneDX 1.6 document. The distribution and the properties are written as syft writes them, so that grype can match
--- the components. The state is `index` for an index, and `large` if the components exceed p_max_bytes.
+-- A CycloneDX 1.6 document. The distribution and the properties are written as syft writes them, so that grype can
+-- match the components. The state is `index` for an index, and `large` if the components exceed p_max_bytes.
 CREATE OR REPLACE FUNCTION report_sbom(p_package_id bigint, p_manifest_id bigint, p_max_bytes integer, OUT state text,
 	OUT body text, OUT total bigint)
 LANGUAGE plpgsql STABLE AS $$
