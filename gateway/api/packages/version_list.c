@@ -15,10 +15,15 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/registry/referrers.h"
 #include "metadb/trust/signers.h"
 #include "proto/compute/compute.h"
 #include "proto/model/access.h"
 #include "proto/model/name.h"
+
+/* A page of what is about a version ends where the manifests reach this size together: their
+ * annotations are read as well. */
+#define ABOUT_BYTES ((size_t)2 * 1024 * 1024)
 
 static int invalid(struct request *rq, const char *field)
 {
@@ -297,12 +302,22 @@ static int await_about(struct request *rq, const struct digest *d,
 		       const struct api_after *after, int64_t *ids, size_t *count,
 		       struct cursor *next)
 {
-	int found =
-		await_versions_attached_to(rq->worker->metadb, rq->arena, rq->package_id, d,
-					   after->cursor.id, (int)after->size, ids, &next->id);
+	struct referrer_query q = {.package_id = rq->package_id,
+				   .subject = *d,
+				   .after = after->cursor.id,
+				   .count = (size_t)after->size,
+				   .bytes = ABOUT_BYTES};
+	struct referrer_list referrers;
+	int rc = await_referrers_list(rq->worker->metadb, rq->arena, &q, &referrers);
 
-	*count = found < 0 ? 0 : (size_t)found;
-	return found < 0 ? found : 0;
+	if (rc < 0)
+		return rc;
+	/* Large referrers shorten the page, which also has the versions that tags attach. */
+	rc = await_versions_attached_to(
+		rq->worker->metadb, rq->arena, rq->package_id, d, q.after,
+		(int)(referrers.more ? referrers.count : q.count), ids, &next->id);
+	*count = rc < 0 ? 0 : (size_t)rc;
+	return rc < 0 ? rc : 0;
 }
 
 /* Likewise of what the index `d` lists, the newest first. */
