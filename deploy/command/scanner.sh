@@ -2,8 +2,8 @@
 # `packhouse scanner database`, and the checks of scanners in `packhouse status`.
 
 import_scanner_database() {
-	cd "$dir" && exec "${as_owner[@]}" env -i "${clean_environment[@]}" "${dir%/*}/bin/packhouse-scanner" database - \
-		"--config=$dir/packhouse.conf"
+	cd "$dir" && exec "${as_owner[@]}" env -i "${clean_environment[@]}" \
+		"${dir%/*}/bin/packhouse-scanner" database - "--config=$dir/packhouse.conf"
 }
 
 # scanner_database FILE: the scanner's account may be unable to open the file, so it gets it as standard input
@@ -30,7 +30,8 @@ inspect_scanners() {
 			"check its log; if it no longer exists, run `packhouse scanner remove \(.name)`"]
 		elif .stale then
 			[if .database_built_at then "problem" else $unless_new end, "the scanner \(.name) has " +
-				if .database_built_at then "a stale vulnerability database, built at \(.database_built_at)"
+				if .database_built_at
+				then "a stale vulnerability database, built at \(.database_built_at)"
 				else "no vulnerability database yet, so it scans no images" end,
 			"its log shows failed downloads; in a closed network, run `packhouse scanner database FILE`"]
 		else empty end | @tsv' <<<"$answer")

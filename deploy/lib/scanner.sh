@@ -12,12 +12,12 @@ uses_scanner() {
 }
 
 # as_scanner COMMAND…: runs it in a subshell, with the scanner's directory and account
-as_scanner() (
+as_scanner() {
 	has_units # caches its result, which depends on the registry's directory
-	dir+=/scanner service_user=packhouse-scanner
-	settle_account
-	"$@"
-)
+	# shellcheck disable=SC2034 # lib/account.sh reads service_user
+	local dir=$dir/scanner service_user=packhouse-scanner
+	(settle_account && "$@")
+}
 
 # scanner_name: its name in the registry, where all hosts register
 scanner_name() {
