@@ -149,8 +149,8 @@ read_options() {
 			name=${name,,}
 			remember_setting "${key_of_alias[$name]-$name}" "${value#*=}"
 			;;
-		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | keeper | \
-			scanner)
+		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | \
+			keeper | scanner)
 			option[$name]=$value
 			;;
 		daemons) mapfile -t known < <(tr ',' '\n' <<<"$value") ;;
