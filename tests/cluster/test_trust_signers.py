@@ -8,7 +8,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from harness.manifests import Package
 from harness.people import OWNER_SCOPES, Person, enroll, refused, walk
-from harness.registry import INDEX, ok
+from harness.registry import INDEX, MANIFEST, ok
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 from harness.signing import IN_TOTO, Authority, Key, Subject, attach, simple_signing, statement
@@ -42,7 +42,7 @@ def package(cluster, scanner):
 
 @pytest.fixture
 def image(package):
-    return subject_of(package, package.put(INDEX, "v1", manifests=[]))
+    return subject_of(package, package.image("v1"))
 
 
 def subject_of(package, manifest):
@@ -151,7 +151,7 @@ def test_signer_cannot_be_deleted_while_a_policy_names_it(package):
 
 
 def test_attachments_are_found_by_content(package, image):
-    about = {"mediaType": INDEX, "digest": image.digest, "size": 1}
+    about = {"mediaType": MANIFEST, "digest": image.digest, "size": 1}
     empty, notary = "application/vnd.oci.empty.v1+json", "application/vnd.cncf.notary.signature"
     digests = [image.attach(KEY.bundle(statement(image.digest))),
                image.attach(KEY.sig_layer(simple_signing(image.digest)), suffix="sig"),
@@ -167,7 +167,7 @@ def test_attachments_are_found_by_content(package, image):
     assert [one["public_key"] for one in job["signers"]] == [KEY.public_pem]
     listed = walk(package.owner, f"{package.path}/versions?subject={image.digest}&per_page=2")
     assert [one["name"] for one in listed] == digests
-    assert [one["name"] for one in package.owner.get(f"{image.path}?include=attached")["attached"]] == digests
+    assert [one["name"] for one in package.owner.get(f"{image.path}/contents?include=attached")["attached"]] == digests
 
 
 def test_index_passes_on_signatures_and_shows_buildkit_provenance(package):
@@ -208,7 +208,7 @@ def test_signature_tag_that_moves_or_is_deleted(package, image):
     image.wait_for_pull(200)
 
     # The result does not follow the manifest to another subject, and neither does a job's.
-    victim = subject_of(package, package.put(INDEX, "v2", manifests=[]))
+    victim = subject_of(package, package.image("v2"))
     ok(package.owner.ask("PUT", f"{package.path}/tags/{victim.digest.replace(':', '-')}.sig", {"digest": first}))
     ok(package.owner.ask("PUT", "user/signers/second", Key().signer), 201)
     job = package.scanner.take("verify", first)
