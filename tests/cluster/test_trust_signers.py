@@ -255,7 +255,7 @@ def test_transferred_package_is_verified_with_the_new_owners_signers(cluster, pa
 
 def test_newest_vex_statement_of_a_named_signer_wins(package):
     owner, scanner = package.owner, package.scanner
-    image = subject_of(package, package.image("v1"))
+    image = subject_of(package, package.image("v1", annotations={"unique": uuid.uuid4().hex}))
     scanner.read(image.digest, [component(name, "1.0", [finding("CVE-2031-1", aliases=["GHSA-x"])]) for name in "ab"])
     ok(owner.ask("PUT", "user/signers/other", Key().signer), 201)
     ok(owner.ask("PUT", f"{package.path}/policy",

@@ -152,14 +152,23 @@ BEGIN
 	END IF;
 END $$;
 
--- The members of a verify job, or NULL if the manifest is no longer an attachment. The queue repeats a job whose
--- members have changed while it ran, so a result always belongs to the current subject and signers.
-CREATE OR REPLACE FUNCTION attachment_job(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+-- The members of a verify job, or NULL if the manifest is no longer an attachment. It records which signers the job
+-- was given, so it must be called exactly when the job is leased.
+CREATE OR REPLACE FUNCTION attachment_job(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	a version_attachment;
+	revisions bigint[];
+	signers jsonb;
 BEGIN
-	RETURN (SELECT jsonb_build_object('subject', a.subject, 'format', a.format, 'signers',
-		(SELECT coalesce(jsonb_agg(s.document || jsonb_build_object('id', s.id, 'name', s.name) ORDER BY s.id), '[]')
-			FROM package_signers(a.package_id) s WHERE a.format <> 'buildkit'))
-		FROM version_attachment a WHERE a.manifest_id = p_manifest_id);
+	SELECT * INTO a FROM version_attachment l WHERE l.manifest_id = p_manifest_id FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN NULL;
+	END IF;
+	SELECT coalesce(array_agg(s.revision ORDER BY s.revision), '{}'),
+		coalesce(jsonb_agg(s.document || jsonb_build_object('id', s.id, 'name', s.name) ORDER BY s.id), '[]')
+	INTO revisions, signers FROM package_signers(a.package_id) s WHERE a.format <> 'buildkit';
+	UPDATE version_attachment l SET claimed_with = revisions WHERE l.manifest_id = p_manifest_id;
+	RETURN jsonb_build_object('subject', a.subject, 'format', a.format, 'signers', signers);
 END $$;
 
 -- The signers of the package's owner that a JSON array of IDs lists.
@@ -187,7 +196,8 @@ BEGIN
 		AND coalesce(isfinite(s."timestamp"), true));
 END $$;
 
--- Stores the result of a verify job: {"predicate_type", "signers", "provenance", "vex"} or {"error"}.
+-- Stores the result of a verify job: {"predicate_type", "signers", "provenance", "vex"} or {"error"}. If the signers
+-- or the subject have changed since the job was leased, the result is dropped and the attachment is queued again.
 --
 -- After an error, a previous result stands if its signers are unchanged. Otherwise a broken scanner would revoke all
 -- signatures as soon as an owner adds a signer.
@@ -200,6 +210,9 @@ DECLARE
 BEGIN
 	SELECT * INTO a FROM version_attachment l WHERE l.manifest_id = p_manifest_id FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
+		RETURN;
+	ELSIF a.claimed_with IS DISTINCT FROM attachment_revisions(a.package_id, a.format) THEN
+		PERFORM trust_mark(a.package_id, a.manifest_id);
 		RETURN;
 	END IF;
 	IF problem IS NULL AND a.format <> 'buildkit' THEN
@@ -229,7 +242,7 @@ BEGIN
 	END IF;
 	UPDATE version_attachment l SET state = a.state, predicate_type = a.predicate_type, signer_ids = a.signer_ids,
 		provenance = a.provenance, vex = a.vex, error = left(problem, 500),
-		checked_with = attachment_revisions(a.package_id, a.format)
+		checked_with = a.claimed_with, claimed_with = NULL
 	WHERE l.manifest_id = p_manifest_id;
 	PERFORM attachment_mark_subject(a.package_id, a.subject);
 END $$;

@@ -21,6 +21,7 @@ CREATE TABLE version_attachment (
 	vex jsonb,			-- [{"names", "status", "time", "purls", "signers"}]
 	error text,			-- why it has failed
 	by_tag boolean NOT NULL DEFAULT false,	-- only a tag such as sha256-HEX.sig attaches it
-	checked_with bigint[]		-- the signer revisions behind the result; NULL: no result yet
+	checked_with bigint[],		-- the signer revisions behind the result; NULL: no result yet
+	claimed_with bigint[]		-- the signer revisions that the running job was given
 );
 CREATE INDEX version_attachment_subject ON version_attachment (package_id, subject, manifest_id);
