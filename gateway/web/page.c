@@ -327,13 +327,12 @@ int web_version_get(struct request *rq)
 		return reply_not_found(rq);
 	if (request_query(rq, "files") != NULL)
 		return reply_page(rq, "files", "");
-	return reply_page(
-		rq, "version",
-		package_path(rq, name,
-			     arena_printf(rq->arena,
-					  "/versions/%s/contents?"
-					  "include=version,attached,downloads,trust",
-					  id)));
+	return reply_page(rq, "version",
+			  package_path(rq, name,
+				       arena_printf(rq->arena,
+						    "/versions/%s/contents?"
+						    "include=version,attached,downloads,trust",
+						    id)));
 }
 
 int web_long_version_get(struct request *rq)
