@@ -36,7 +36,7 @@ function scanBadge({scan, vulnerabilities}) {
 	return badge(parts.slice(0, 2).join(texts.comma), toneOf(found[0]), undefined, parts.join(texts.comma));
 }
 
-/** @param {{trust?: Api.TrustSummary & {stale?: boolean}, signed?: boolean}} version */
+/** @param {{trust?: Api.TrustSummary, signed?: boolean}} version */
 export function trustCell({trust, signed}) {
 	const marks = trust && [
 		scanBadge(trust),
