@@ -11,7 +11,7 @@ from harness.people import OWNER_SCOPES, Person, enroll, refused, walk
 from harness.registry import INDEX, MANIFEST, ok
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
-from harness.signing import IN_TOTO, Authority, Key, Subject, attach, simple_signing, statement
+from harness.signing import IN_TOTO, SIGNATURE, Authority, Key, Subject, attach, simple_signing, statement
 
 pytestmark = pytest.mark.asan
 
@@ -81,7 +81,8 @@ def test_signer_lifecycle_permissions_and_audit_rows(cluster, tmp_path):
     ok(owner.ask("DELETE", f"{path}/ci"), 204)
     for method in ("GET", "DELETE"):
         ok(owner.ask(method, f"{path}/ci"), 404)
-    rows = cluster.query("SELECT action, detail ->> 'signer', detail ->> 'type' FROM audit WHERE action LIKE '%%.signer_%%'"
+    rows = cluster.query("SELECT action, detail ->> 'signer', detail ->> 'type' FROM audit"
+                         " WHERE action LIKE '%%.signer_%%'"
                          " AND namespace_id = (SELECT id FROM account WHERE login = %s) ORDER BY id", org)
     assert rows == [("org.signer_set", "release", "key"), ("org.signer_set", "ci", "key"),
                     ("org.signer_set", "ci", "keyless"), ("org.signer_remove", "ci", "keyless")]
@@ -143,7 +144,8 @@ def test_owner_has_at_most_20_signers(cluster):
 def test_signer_cannot_be_deleted_while_a_policy_names_it(package):
     owner = package.owner
     for path, rule, holder in (("user", {"signers": ["release"]}, owner.login),
-                               (package.path, {"vulnerabilities": {"severity": "high", "vex": ["release"]}}, package.name)):
+                               (package.path, {"vulnerabilities": {"severity": "high", "vex": ["release"]}},
+                                package.name)):
         ok(owner.ask("PUT", f"{path}/policy", {"mode": "audit", **rule}), 200)
         refused(owner.ask("DELETE", "user/signers/release"), 409, f"policy of {holder} names")
         ok(owner.ask("DELETE", f"{path}/policy"), 204)
@@ -175,9 +177,11 @@ def test_index_passes_on_signatures_and_shows_buildkit_provenance(package):
     said = attach(package.registry, package.name, None, [(statement(platform["digest"]), IN_TOTO, {})], "")
     entry = said | {"platform": {"os": "unknown", "architecture": "unknown"}, "annotations": {
         "vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": platform["digest"]}}
-    index, part = subject_of(package, package.put(INDEX, "v1", manifests=[platform, entry])), subject_of(package, platform)
+    index = subject_of(package, package.put(INDEX, "v1", manifests=[platform, entry]))
+    part = subject_of(package, platform)
     provenance = {"builder": "buildkit", "source": None, "commit": "1a2b"}
-    job = package.scanner.verify(said["digest"], predicate_type="https://slsa.dev/provenance/v0.2", provenance=provenance)
+    job = package.scanner.verify(said["digest"], predicate_type="https://slsa.dev/provenance/v0.2",
+                                 provenance=provenance)
     assert (job["subject"], job["format"], job["signers"]) == (platform["digest"], "buildkit", [])
     package.scanner.verify(index.attach(KEY.bundle(statement(index.digest))))
     for version in (index, part):
@@ -215,7 +219,7 @@ def test_signature_tag_that_moves_or_is_deleted(package, image):
     ok(package.owner.ask("DELETE", tag), 204)
     image.wait_for_pull(403)
     victim.wait("waiting")
-    ok(job.finish(signers=[one["id"] for one in job["signers"]], predicate_type="https://sigstore.dev/cosign/sign/v1"), 204)
+    ok(job.finish(signers=[one["id"] for one in job["signers"]], predicate_type=SIGNATURE), 204)
     assert victim.wait("waiting")["signed_by"] == []
     assert package.scanner.verify(first, signers=[])["subject"] == victim.digest
 
@@ -265,8 +269,8 @@ def test_newest_vex_statement_of_a_named_signer_wins(package):
         job = scanner.take("verify", image.attach(KEY.bundle(statement(image.digest, OPENVEX))))
         ids = {one["name"]: one["id"] for one in job["signers"]}
         ok(job.finish(predicate_type=OPENVEX, signers=list(ids.values()), vex=[{
-            "vulnerability": name, "status": status, "timestamp": f"2026-01-{day:02}T00:00:00Z", "signers": [ids[signer]],
-            **({"purls": purls} if purls else {})}]), 204)
+            "vulnerability": name, "status": status, "timestamp": f"2026-01-{day:02}T00:00:00Z",
+            "signers": [ids[signer]], **({"purls": purls} if purls else {})}]), 204)
         return "".join(sorted(one["component"]["name"] for one in owner.get(f"{image.path}/vulnerabilities")
                               if one["excepted"]))
 

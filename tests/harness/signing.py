@@ -202,7 +202,8 @@ def attach(registry, package, subject, layers, suffix=None):
         manifest |= {"artifactType": layers[0][1], "subject": {"mediaType": MANIFEST, "digest": subject, "size": 1},
                      "config": descriptor(b"{}", "application/vnd.oci.empty.v1+json")}
     data = compact(manifest)
-    ok(registry.put_manifest(package, f"{subject.replace(':', '-')}.{suffix}" if suffix else digest_of(data), data), 201)
+    reference = f"{subject.replace(':', '-')}.{suffix}" if suffix else digest_of(data)
+    ok(registry.put_manifest(package, reference, data), 201)
     return descriptor(data, MANIFEST)
 
 

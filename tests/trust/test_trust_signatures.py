@@ -106,7 +106,8 @@ def test_other_key_other_digest_and_signed_sbom_are_no_signature(owner, cosign):
     cosign.sign(STRANGER, image.package, image.digest)
     cosign.attest(KEY, image.package, image.digest, SPDX, {"spdxVersion": "SPDX-2.3"})
     image.attach(KEY.bundle(statement(OTHER_DIGEST)))
-    image.attach(KEY.sig_layer(simple_signing(OTHER_DIGEST)), STRANGER.sig_layer(simple_signing(image.digest)), suffix="sig")
+    image.attach(KEY.sig_layer(simple_signing(OTHER_DIGEST)), STRANGER.sig_layer(simple_signing(image.digest)),
+                 suffix="sig")
     # A stranger's signature next to a trusted SBOM that is annotated as a signature.
     data, media, _ = KEY.att_layer(statement(image.digest, SPDX))
     image.attach(STRANGER.att_layer(statement(image.digest)), (data, media, {"predicateType": SIGNATURE}), suffix="att")
@@ -180,12 +181,14 @@ def test_provenance(owner, cosign):
     said = attach(image.registry, image.package, None, [
         (statement(image.digest, kind, predicate), IN_TOTO, {"in-toto.io/predicate-type": kind})
         for kind, predicate in ((SPDX, {}), (SLSA_02, built))], "")
-    ok(image.registry.put_manifest(image.package, "all", json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [
+    index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": [
         descriptor(image.registry.manifest(image.package, image.digest).content, MANIFEST),
         said | {"annotations": {"vnd.docker.reference.type": "attestation-manifest",
-                                "vnd.docker.reference.digest": image.digest}}]}).encode(), INDEX), 201)
+                                "vnd.docker.reference.digest": image.digest}}]}
+    ok(image.registry.put_manifest(image.package, "all", json.dumps(index).encode(), INDEX), 201)
     image.wait("verified", "verified", "unsigned")
-    wait_for("BuildKit's provenance is not read", lambda: all(one["provenance"] for one in image.trust()["attachments"]))
+    wait_for("BuildKit's provenance is not read",
+             lambda: all(one["provenance"] for one in image.trust()["attachments"]))
     report = image.wait("verified", "verified", "unsigned")
     assert report["signed_by"] == []
     assert [(one["predicate_type"], one["provenance"]) for one in report["attachments"]] == [
@@ -201,14 +204,16 @@ def test_openvex_excepts_findings(owner, cosign):
     purl, states = "pkg:maven/org.apache.logging.log4j/log4j-core", []
 
     def document(day, status, digest=image.digest, subcomponents=()):
-        product = {"@id": f"pkg:oci/app@{digest.replace(':', '%3A')}", "subcomponents": [{"@id": one} for one in subcomponents]}
+        product = {"@id": f"pkg:oci/app@{digest.replace(':', '%3A')}",
+                   "subcomponents": [{"@id": one} for one in subcomponents]}
         return {"@context": OPENVEX, "timestamp": f"2026-01-{day:02}T10:00:00.123456789+02:00",
                 "statements": [{"vulnerability": {"name": "CVE-2021-44228"}, "products": [product], "status": status}]}
 
     def excepted():
         states.append("verified")
         image.wait(*states)
-        return sorted(one["component"]["version"] for one in owner.get(f"{image.path}/vulnerabilities") if one["excepted"])
+        return sorted(one["component"]["version"] for one in owner.get(f"{image.path}/vulnerabilities")
+                      if one["excepted"])
 
     # A trusted SBOM in the same manifest does not vouch for a stranger's statement.
     image.attach(STRANGER.att_layer(statement(image.digest, OPENVEX, document(9, "not_affected"))),

@@ -55,7 +55,8 @@ static const char *check_key_type(const EVP_PKEY *key)
 	    (strcmp(curve, "prime256v1") == 0 || strcmp(curve, "secp384r1") == 0 ||
 	     strcmp(curve, "secp521r1") == 0))
 		return NULL;
-	return "must be an ECDSA key (P-256, P-384 or P-521) or an RSA key of 2048 to 4096 bits. "
+	return "must be an ECDSA key (P-256, P-384 or P-521) or an RSA key of 2048 to 4096 "
+	       "bits. "
 	       "Other types, including Ed25519, are not supported";
 }
 
@@ -171,7 +172,8 @@ static const char *check_root(struct arena *a, json_t *root)
 	if (strlen(text) > ROOT_BYTES_MAX)
 		return "must have at most 64 KiB";
 	if (type == NULL || strncmp(type, ROOT_TYPE, strlen(ROOT_TYPE)) != 0)
-		return "must be a Sigstore trusted root, as `cosign trusted-root create` writes it";
+		return "must be a Sigstore trusted root, as "
+		       "`cosign trusted-root create` writes it";
 	json_object_foreach(root, name, member)
 		if ((problem = check_root_member(a, name, member, &budget)) != NULL)
 			return problem;
@@ -179,7 +181,8 @@ static const char *check_root(struct arena *a, json_t *root)
 		return "must have a certificate authority";
 	if (json_array_size(json_object_get(root, "tlogs")) == 0 &&
 	    json_array_size(json_object_get(root, "timestampAuthorities")) == 0)
-		return "must have a transparency log or a timestamp authority, which proves that a "
+		return "must have a transparency log or a timestamp authority, which "
+		       "proves that a "
 		       "short-lived certificate was valid at the time of signing";
 	return NULL;
 }

@@ -175,7 +175,8 @@ END $$;
 CREATE OR REPLACE FUNCTION attachment_signers(p_package_id bigint, p_ids jsonb)
 RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN ARRAY(SELECT s.id FROM package_signers(p_package_id) s WHERE p_ids @> jsonb_build_array(s.id) ORDER BY 1);
+	RETURN ARRAY(SELECT s.id FROM package_signers(p_package_id) s
+		WHERE p_ids @> jsonb_build_array(s.id) ORDER BY 1);
 END $$;
 
 -- Converts a scanner's VEX statements to their stored form, and drops those that no signer has signed. Raises a
@@ -335,7 +336,8 @@ CREATE OR REPLACE FUNCTION version_vex(p_manifest_id bigint, p_signer_ids bigint
 RETURNS TABLE (vulnerability text, purls text[]) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 BEGIN
 	RETURN QUERY WITH statement AS (
-		SELECT row_number() OVER () AS n, s.names, s.status IN ('not_affected', 'fixed') AS excepts, s.time, p.purl
+		SELECT row_number() OVER () AS n, s.names, s.status IN ('not_affected', 'fixed') AS excepts,
+			s.time, p.purl
 		FROM version_attachments(p_manifest_id) a
 		CROSS JOIN LATERAL jsonb_to_recordset(a.vex)
 			AS s(names text[], status text, time numeric, purls text[], signers bigint[])
