@@ -27,13 +27,11 @@ spec:
   - name: cluster
     {{- include "packhouse.setupContainer" (dict "root" $ "script" "cluster") | nindent 4 }}
   containers:
-  {{- range ternary (list "admin" "scanner") (list "admin") (include "packhouse.createsScannerToken" $ | ne "") }}
-  - name: {{ . }}
-    {{- include "packhouse.setupContainer" (dict "root" $ "script" .) | nindent 4 }}
+  - name: admin
+    {{- include "packhouse.setupContainer" (dict "root" $ "script" "admin") | nindent 4 }}
     {{- with $.Values.keeper.extraVolumeMounts }}{{ toYaml . | nindent 4 }}{{ end }}
     env: {{- include "packhouse.databaseUrl" $ | nindent 4 }}
     {{- with $.Values.keeper.extraEnv }}{{ toYaml . | nindent 4 }}{{ end }}
-  {{- end }}
   volumes:
   - {name: tmp, emptyDir: {medium: Memory}}
   {{- with include "packhouse.databaseVolume" $ }}{{ . | nindent 2 }}{{ end }}
@@ -47,7 +45,6 @@ command:
 - -c
 - |
   {{- .root.Files.Get "setup.sh" | trim | nindent 2 }}
-  {{- if eq .script "scanner" }}{{ .root.Files.Get "setup-scanner.sh" | trim | nindent 2 }}{{ end }}
 - setup
 - {{ .script }}
 - {{ include "packhouse.name" .root }}

@@ -17,7 +17,6 @@ const texts = {
 	published: "New images",
 	changed: "Deletions and other changes",
 	quota: "Quota warnings",
-	vulnerability: "New high or critical vulnerabilities",
 	active: "Active",
 	off: "Inactive",
 	insecure: "Disable TLS certificate verification",

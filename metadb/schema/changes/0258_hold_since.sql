@@ -1,2 +1,0 @@
--- Records when a held image began to run.
-ALTER TABLE retention_hold ADD COLUMN since timestamptz;
