@@ -59,7 +59,8 @@ def all_works(seconds, big, huge):
              ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", *each]),
         Work("pull-image", "pull those images, 8 connections",
              ["pull-image", "--connections", "8", *each],
-             ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", "--count", "40"],
+             ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", "--count", "40",
+              "--seed", "1"],  # the same layer sizes on every side
              wanted=(3, 3), wanted_deployed=(3.5, 5), wanted_bucket=(3,)),
         *(Work(f"get-5m-{clients}", f"GET 5 MiB blobs, {clients} connections that come at once",
                ["pull-blob", "--check", "bytes", "--connections", str(clients), "--seconds", str(4 * seconds)],
