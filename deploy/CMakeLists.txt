@@ -4,6 +4,8 @@ set(home lib/packhouse/deploy)
 install(PROGRAMS up down packhouse DESTINATION ${home})
 install(DIRECTORY lib DESTINATION ${home})
 install(DIRECTORY command DESTINATION ${home} FILES_MATCHING PATTERN *.sh)
+install(PROGRAMS scanner/get-tools DESTINATION ${home}/scanner)
+install(FILES packages/scanner DESTINATION ${home}/packages)
 install(PROGRAMS system/run-process DESTINATION ${home}/system)
 
 install(FILES command/complete.bash DESTINATION share/bash-completion/completions RENAME packhouse)
@@ -31,6 +33,10 @@ install(CODE [[
 		file(WRITE "${units}/${name}" "${text}")
 	endforeach()
 	file(COPY "${source}/system/sandbox.conf" DESTINATION "${units}/packhouse-.service.d")
+	file(READ "${source}/system/scanner.conf" text)
+	file(WRITE "${units}/packhouse-scanner@.service.d/scanner.conf" "${text}")
+	file(WRITE "${units}/packhouse-scanner.service.d/scanner.conf"
+		"${text}ReadWritePaths=/var/lib/packhouse/scanner\n")
 ]])
 
 # `cmake --build build --target manual` regenerates the committed files that reference/README.md lists.

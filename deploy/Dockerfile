@@ -44,6 +44,7 @@ COPY --from=source /src/CMakeLists.txt ./
 COPY --from=source /src/deploy/CMakeLists.txt deploy/
 COPY --from=source /src/deploy/cmake deploy/cmake/
 COPY --from=source /src/deploy/client deploy/client/
+COPY --from=source /src/deploy/scanner deploy/scanner/
 COPY --from=source /src/deploy/reference deploy/reference/
 COPY --from=source /src/proto proto/
 COPY --from=source /src/storage storage/
@@ -62,7 +63,8 @@ COPY --from=build /libraries /tmp/libraries
 RUN cat /tmp/packages /tmp/libraries | xargs /usr/lib/packhouse/deploy/lib/install-quietly \
 	&& apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/packages /tmp/libraries \
 	&& for volume in database keeper gateway storage-1 storage-2 storage-3; do \
-		install -d -o packhouse -g packhouse /volumes/$volume; done
+		install -d -o packhouse -g packhouse /volumes/$volume; done \
+	&& install -d -o packhouse -g packhouse /token
 COPY --from=build /out/usr/bin /usr/bin/
 COPY --from=build /out/usr/lib/packhouse /usr/lib/packhouse/
 COPY --from=source /src/LICENSE /usr/share/doc/packhouse/

@@ -49,7 +49,10 @@ packhouse_library(packhouse_requests
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
+file(GLOB trust_sources CONFIGURE_DEPENDS api/trust/*.c api/scanner/*.c)
+
 packhouse_program(packhouse-gateway
+	${trust_sources}
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
 	api/kept.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
@@ -77,7 +80,7 @@ packhouse_program(packhouse-gateway
 	api/tokens/session.c api/tokens/session_state.c api/tokens/sso.c api/tokens/token.c api/tokens/user_token.c
 	auth/auth.c auth/auth_cached.c auth/auth_caller.c auth/auth_credential.c auth/auth_package.c
 	auth/auth_refusal.c auth/auth_repository.c auth/auth_denial_reason.c auth/modes.c auth/moved.c auth/rate_limit.c
-	auth/redirect.c
+	auth/pull_policy.c auth/redirect.c
 	auth/session.c
 	net/listen.c
 	oidc/fetch.c oidc/issuer_description.c oidc/issuer_keys.c oidc/oidc_client.c

@@ -221,14 +221,14 @@ static void count(const struct request *rq, int64_t us)
 	metric_add(M_HTTP_BYTES_OUT, rq->stream->bytes_out);
 }
 
-/* For the access line of a failed request: the error's code and reason. */
+/* For the access line: an error's code and reason, or the mark of a policy in audit mode. */
 static const char *refusal(const struct request *rq)
 {
 	const char *why = rq->answer.why != NULL ? rq->answer.why : "";
 	char quoted[LOGGED_WHY];
 
 	if (!rq->answer.none && rq->answer.status < 400)
-		return "";
+		return rq->policy_audited ? " policy=audit" : "";
 	log_quote(quoted, sizeof(quoted), why, strlen(why));
 	return arena_printf(rq->arena, " code=%s why=%s", reply_error_code(rq), quoted);
 }

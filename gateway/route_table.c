@@ -12,9 +12,11 @@
 #include "gateway/api/remotes/mirrors.h"
 #include "gateway/api/repositories/handlers.h"
 #include "gateway/api/retention/handlers.h"
+#include "gateway/api/scanner/handlers.h"
 #include "gateway/api/site/handlers.h"
 #include "gateway/api/teams/handlers.h"
 #include "gateway/api/tokens/handlers.h"
+#include "gateway/api/trust/handlers.h"
 #include "gateway/dispatch.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/request/route.h"
@@ -56,6 +58,7 @@
 #define ORG_CHANGE      {.need = NEED_ORG_MEMBER, .scopes = SCOPE_ADMIN_ORG}
 #define OWN_PROFILE     {.need = NEED_CALLER, .scopes = SCOPE_USER}
 #define ORG_PACKAGES    {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_READ_PACKAGES}
+#define ORG_SEARCH      {.need = NEED_ORG_MEMBER, .scopes = SCOPE_READ_PACKAGES}
 #define ORG_REMOTES     {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_WRITE_PACKAGES}
 #define ORG_AUDIT       {.need = NEED_ORG_ADMIN, .scopes = SCOPE_READ_AUDIT_LOG}
 #define OWN_AUDIT       {.need = NEED_CALLER, .scopes = SCOPE_READ_AUDIT_LOG}
@@ -93,6 +96,7 @@
 #define OWN_TRIAL       {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES, .changes_nothing = true}
 #define OWN_PACKAGES    {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES}
 #define OWN_SETTINGS    {.need = NEED_CALLER, .scopes = SCOPE_WRITE_PACKAGES}
+#define SCANNER         {.need = NEED_SCANNER}
 #define EXPLAIN         {.need = NEED_PACKAGE, .action = ACTION_PULL, .allow_site_admins = true}
 
 #define UPLOADS "/v2/{name}/blobs/uploads/"
@@ -128,6 +132,16 @@
 	{METHOD_GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files},             \
 	{METHOD_GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file},              \
 	{METHOD_POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge},              \
+	{METHOD_GET,    P "/policy",                        SETTINGS,        api_policy_get},              \
+	{METHOD_PUT,    P "/policy",                        SETTINGS,        api_policy_put},              \
+	{METHOD_DELETE, P "/policy",                        SETTINGS,        api_policy_delete},           \
+	{METHOD_GET,    P "/policy/violations",             SETTINGS,        api_policy_violations},       \
+	{METHOD_GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get},           \
+	{METHOD_GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get}, \
+	{METHOD_GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities}, \
+	{METHOD_GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components}, \
+	{METHOD_GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom}, \
+	{METHOD_POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request}, \
 	{METHOD_GET,    P "/tags",                          PACKAGE_READ,    api_tag_list},                \
 	{METHOD_GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history},             \
 	{METHOD_GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get},                 \
@@ -182,6 +196,17 @@
 	{METHOD_POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run},              \
 	{METHOD_GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages},
 
+#define TRUST(P, READ, WRITE, SEARCH, REVIEW)                                                              \
+	{METHOD_GET,    P "/policy",                        READ,            api_policy_get},              \
+	{METHOD_PUT,    P "/policy",                        WRITE,           api_policy_put},              \
+	{METHOD_DELETE, P "/policy",                        WRITE,           api_policy_delete},           \
+	{METHOD_GET,    P "/policy/violations",             REVIEW,          api_policy_violations},       \
+	{METHOD_GET,    P "/inventory",                     SEARCH,          api_inventory_get},           \
+	{METHOD_GET,    P "/signers",                       READ,            api_signer_list},             \
+	{METHOD_GET,    P "/signers/{signer}",              READ,            api_signer_get},              \
+	{METHOD_PUT,    P "/signers/{signer}",              WRITE,           api_signer_put},              \
+	{METHOD_DELETE, P "/signers/{signer}",              WRITE,           api_signer_delete},
+
 #define DELEGATIONS(P, RIGHT)                                                                              \
 	{METHOD_GET,    P "/delegations",                   RIGHT,           api_delegation_list},         \
 	{METHOD_POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke},       \
@@ -193,12 +218,14 @@
 	{METHOD_GET,    P "package/{name}/settings",        PAGE,            web_long_settings_get},       \
 	{METHOD_GET,    P "package/{name}/storage",         PAGE,            web_long_package_storage_get}, \
 	{METHOD_GET,    P "package/{name}/hooks",           PAGE,            web_long_package_hooks_get},  \
+	{METHOD_GET,    P "package/{name}/policy",          PAGE,            web_long_package_policy_get}, \
 	{METHOD_GET,    P "package/{name}/{id}",            PAGE,            web_long_version_get},        \
 	{METHOD_GET,    P "package/{name}",                 PAGE,            web_package_get},             \
 	{METHOD_GET,    P "{name}/versions",                PAGE,            web_versions_get},            \
 	{METHOD_GET,    P "{name}/settings",                PAGE,            web_settings_get},            \
 	{METHOD_GET,    P "{name}/storage",                 PAGE,            web_package_storage_get},     \
 	{METHOD_GET,    P "{name}/hooks",                   PAGE,            web_package_hooks_get},       \
+	{METHOD_GET,    P "{name}/policy",                  PAGE,            web_package_policy_get},      \
 	{METHOD_GET,    P "{name}/{id}",                    PAGE,            web_version_get},
 
 /* A team, by its name or, as some clients remember it, by its number. */
@@ -256,6 +283,8 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/admin/organizations",               ADMIN_PAGE,      web_organizations_get},
 	{METHOD_GET,    "/admin/issuers",                     ADMIN_PAGE,      web_issuers_get},
 	{METHOD_GET,    "/admin/packages",                    ADMIN_PAGE,      web_admin_packages_get},
+	{METHOD_GET,    "/admin/inventory",                   ADMIN_PAGE,      web_admin_inventory_get},
+	{METHOD_GET,    "/admin/scanners",                    ADMIN_PAGE,      web_admin_scanners_get},
 	{METHOD_GET,    "/admin/hooks",                       ADMIN_PAGE,      web_admin_hooks_get},
 	{METHOD_GET,    "/admin/remotes",                     ADMIN_PAGE,      web_admin_remotes_get},
 	{METHOD_GET,    "/admin/delegations",                 ADMIN_PAGE,      web_admin_delegations_get},
@@ -266,6 +295,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/settings/repositories/{repo}",      PAGE,            web_own_repositories_get},
 	{METHOD_GET,    "/orgs/{org}/repositories",           PAGE,            web_repositories_get},
 	{METHOD_GET,    "/orgs/{org}/repositories/{repo}",    PAGE,            web_repositories_get},
+	{METHOD_GET,    "/orgs/{org}/inventory",              PAGE,            web_inventory_get},
 	{METHOD_GET,    "/orgs/{org}/people",                 PAGE,            web_people_get},
 	{METHOD_GET,    "/orgs/{org}/teams",                  PAGE,            web_teams_get},
 	{METHOD_GET,    "/orgs/{org}/teams/{team_slug}",      PAGE,            web_team_get},
@@ -273,6 +303,8 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/settings/security",                 PAGE,            web_security_get},
 	{METHOD_GET,    "/settings/deleted",                  PAGE,            web_own_deleted_get},
 	{METHOD_GET,    "/settings/storage",                  PAGE,            web_own_storage_get},
+	{METHOD_GET,    "/settings/inventory",                PAGE,            web_inventory_get},
+	{METHOD_GET,    "/settings/policy",                   PAGE,            web_own_policy_get},
 	{METHOD_GET,    "/settings/hooks",                    PAGE,            web_own_hooks_get},
 	{METHOD_GET,    "/settings/remotes",                  PAGE,            web_own_remotes_get},
 	{METHOD_GET,    "/settings/delegations",              PAGE,            web_own_delegations_get},
@@ -281,6 +313,7 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/organizations/{org}/settings/robots", PAGE,          web_robots_get},
 	{METHOD_GET,    "/organizations/{org}/settings/deleted", PAGE,         web_deleted_get},
 	{METHOD_GET,    "/organizations/{org}/settings/storage", PAGE,         web_storage_get},
+	{METHOD_GET,    "/organizations/{org}/settings/policy", PAGE,          web_policy_get},
 	{METHOD_GET,    "/organizations/{org}/settings/hooks", PAGE,           web_hooks_get},
 	{METHOD_GET,    "/organizations/{org}/settings/remotes", PAGE,         web_remotes_get},
 	{METHOD_GET,    "/organizations/{org}/settings/delegations", PAGE,     web_delegations_get},
@@ -425,6 +458,20 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list},
 	{METHOD_GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get},
 	{METHOD_PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put},
+	TRUST("/api/v3/orgs/{org}", ORG_MEMBER, ORG_ADMIN, ORG_SEARCH, ORG_PACKAGES)
+	TRUST("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN, SITE_ADMIN, SITE_ADMIN)
+	TRUST("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS, OWN_PACKAGES, OWN_PACKAGES)
+	{METHOD_GET,    "/api/v3/admin/inventory",            SITE_ADMIN,      api_inventory_get},
+	{METHOD_GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list},
+	{METHOD_POST,   "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_create},
+	{METHOD_DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete},
+	{METHOD_POST,   "/api/v3/scanner/jobs",               SCANNER,         api_scan_job_take},
+	{METHOD_POST,   "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_renew},
+	{METHOD_DELETE, "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_release},
+	{METHOD_GET,    "/api/v3/scanner/jobs/{job_id}/manifests/{digest}", SCANNER,         api_scan_job_manifest},
+	{METHOD_GET,    "/api/v3/scanner/jobs/{job_id}/blobs/{digest}", SCANNER,         api_scan_job_blob},
+	{METHOD_PUT,    "/api/v3/scanner/jobs/{job_id}/parts/{part}", SCANNER,         api_scan_job_part},
+	{METHOD_POST,   "/api/v3/scanner/jobs/{job_id}/finish", SCANNER,         api_scan_job_finish},
 	DELEGATIONS("/api/v3/orgs/{org}", ORG_PACKAGES)
 	DELEGATIONS("/api/v3/users/{username}", SITE_ADMIN)
 	DELEGATIONS("/api/v3/user", OWN_SETTINGS)

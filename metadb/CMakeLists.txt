@@ -13,6 +13,7 @@ packhouse_library(packhouse_planner
 	LINK packhouse_model)
 
 file(GLOB object_rows CONFIGURE_DEPENDS objects/*.c)
+file(GLOB trust_rows CONFIGURE_DEPENDS trust/*.c)
 
 packhouse_library(packhouse_metadb
 	open.c
@@ -45,7 +46,7 @@ packhouse_library(packhouse_metadb
 	retention/evaluate.c retention/int64_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
 	retention/bulk.c retention/remove.c retention/series.c retention/stored.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
-	${object_rows} ${schema_c}
+	${object_rows} ${trust_rows} ${schema_c}
 	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
 
 # Moves bytes between the disks and the bucket, for gateways and keepers.
@@ -62,7 +63,7 @@ packhouse_program(packhouse-metadb
 	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
 	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
 	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c
-	keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/streams.c keeper/cli/verify_images.c
+	keeper/cli/scanner_token.c keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/streams.c keeper/cli/verify_images.c
 	keeper/kubernetes/api.c keeper/kubernetes/rollout.c
 	keeper/replication/blob_recovery.c keeper/replication/cluster.c keeper/replication/compare.c
 	keeper/replication/eta.c keeper/replication/flap_damping.c keeper/replication/inventory.c

@@ -54,6 +54,7 @@ endfunction()
 add_pytest_suite(cluster)
 add_pytest_suite(bucket)
 add_pytest_suite(clients)
+add_pytest_suite(trust)
 if(TEST clients_web)
 	set_tests_properties(clients_web PROPERTIES COST 400) # the longest elapsed time
 endif()
@@ -67,7 +68,7 @@ endif()
 add_suite_test(chart render 100
 	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -q -rsfE ${CMAKE_CURRENT_SOURCE_DIR}/chart)
 
-foreach(suite bucket cluster clients chart)
+foreach(suite bucket cluster clients chart trust)
 	add_test(NAME ${suite}_tools COMMAND ${runner}/get_tools ${suite})
 	set_tests_properties(${suite}_tools PROPERTIES FIXTURES_SETUP ${suite})
 endforeach()

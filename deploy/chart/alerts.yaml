@@ -212,6 +212,30 @@ groups:
       summary: "A layer that is {{ $value | humanizeDuration }} old is not in the bucket yet in {{ $labels.namespace }}"
       runbook: "`packhouse bucket status` shows the backlog and the last error. Without an error, raise bucket.tasks or bucket.rate"
       manual: "alerts.md#packhousebucketbacklog"
+  - alert: PackhouseScannerSilent
+    expr: min by (namespace) (packhouse_keeper_scanner_silent_seconds) > 900
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "No scanner has sent a request for {{ $value | humanizeDuration }} in {{ $labels.namespace }}"
+      runbook: "`packhouse scanner list` shows the scanners. Start them and check their logs. Pull policies may refuse new images meanwhile"
+      manual: "alerts.md#packhousescannersilent"
+  - alert: PackhouseScanBacklog
+    expr: max by (namespace) (packhouse_keeper_scan_oldest_seconds) > 1800
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "An image has waited {{ $value | humanizeDuration }} for its scan in {{ $labels.namespace }}"
+      runbook: "`packhouse scanner list` shows the queue, and whether the scanners have a vulnerability database. If they are busy, add scanners"
+      manual: "alerts.md#packhousescanbacklog"
+  - alert: PackhouseScanDatabaseStale
+    expr: max by (namespace) (packhouse_keeper_scan_database_age_seconds) > 5 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The vulnerability database is {{ $value | humanizeDuration }} old in {{ $labels.namespace }}"
+      runbook: "The scanner's log shows failed downloads. In a closed network, run `packhouse scanner database FILE` with a newer file"
+      manual: "alerts.md#packhousescandatabasestale"
   - alert: PackhouseModeOn
     expr: max by (namespace) (packhouse_keeper_mode) > 0
     for: 1d

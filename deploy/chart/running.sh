@@ -17,23 +17,29 @@ request() {
 
 # Lists the images of all pods, page by page, both as specified and as resolved by the nodes. The `continue` token is
 # read only from before the items, because an item could contain the same key.
-: >/tmp/images
+: >/tmp/fields
 while :; do
 	request $account/token -f --cacert $account/ca.crt \
 		"https://kubernetes.default.svc/api/v1/pods?limit=200&continue=$more" >/tmp/page
-	grep -oE '"image(ID)?": *"[^"]*"' /tmp/page | cut -d '"' -f 4 >>/tmp/images || true
+	grep -oE '"image(ID)?": *"[^"]*"' /tmp/page >>/tmp/fields || true
 	more=$(head -c 4000 /tmp/page | tr -d '\n' | sed 's/"items": *\[.*//' |
 		sed -n 's/.*"continue": *"\([^"]*\)".*/\1/p')
 	[ -n "$more" ] || break
 done
+cut -d '"' -f 4 /tmp/fields >/tmp/images
 
 # A node reports only one name of an image that has several, so each package is sent all digests.
 sed -nE "s|^(.*//)?${1#*://}/([^/:@]+)/([^:@]+).*|\2 \3|p" /tmp/images | sort -u >/tmp/ours
 rm -f /tmp/digests.*
-grep -oE 'sha(256|512):[0-9a-f]+' /tmp/images | sort -u | split -l 1000 - /tmp/digests.
+# Only a container that has started has an imageID. The other images are held too, but pull policies do not spare them.
+digest='sha(256|512):[0-9a-f]+'
+grep '^"imageID"' /tmp/fields | grep -oE "$digest" | sort -u >/tmp/started
+split -l 1000 /tmp/started /tmp/digests.started.
+grep -oE "$digest" /tmp/images | sort -u | comm -23 - /tmp/started | split -l 1000 - /tmp/digests.pending.
 for part in /tmp/digests.*; do
 	[ -e "$part" ] || exit 0
-	printf '{"digests": [%s]}' "$(sed 's/.*/"&"/' "$part" | paste -sd , -)" >"$part.json"
+	case $part in /tmp/digests.pending.*) option=', "started": false' ;; *) option= ;; esac
+	printf '{"digests": [%s]%s}' "$(sed 's/.*/"&"/' "$part" | paste -sd , -)" "$option" >"$part.json"
 done
 
 reported=0 failed=0

@@ -93,6 +93,26 @@ keeper:
   extraVolumes: []
   extraVolumeMounts: []
 
+scanner: # scans images for vulnerabilities and verifies signatures; see scanner.md in the manual
+  enabled: false
+  replicas: 1 # each runs one job at a time, and has its own copy of the vulnerability database
+  image: "" # built by `deploy/image --scanner`; default: image.repository with the suffix -scanner, and image.tag
+  databaseUrl: https://grype.anchore.io/databases # the source of the vulnerability database, or "off"
+  scratchSize: 60Gi # the limit of the emptyDir for that database and for the image that is being scanned
+  tokenSecret: "" # a Secret whose `token` is from `packhouse scanner add`; by default the setup job creates one
+  url: "" # of the registry; default: the gateways' Service, or the public URL if tls.secretName is set
+  caSecret: "" # if a private CA signed the certificate at that URL, a Secret with that CA's ca.crt
+  egress: [] # NetworkPolicy rules in addition to the gateways and DNS; default: the ports of the URLs and the proxy
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+    limits: {memory: 4Gi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+
 database:
   existingSecret: "" # a Secret with the URL of an external PostgreSQL; without it, the chart runs one PostgreSQL pod
   key: url # the key of the URL in that Secret

@@ -8,7 +8,8 @@ add_executable(packhouse-client
 	credentials.c help.c http.c invocation.c main.c output.c resources.c table.c
 	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
 	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
-	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c)
+	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c
+	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_syntax)
 
 # On a server, `packhouse` is the script that also manages the host, and runs this program. The component "client" installs

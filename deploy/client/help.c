@@ -50,6 +50,8 @@ static const struct {
 	{"ROLE", "read\nwrite\nadmin"},
 	{"STATE", "on\noff"},
 	{"--active", "on\noff"},
+	{"--mode", "audit\nenforce"},
+	{"--severity", "low\nmedium\nhigh\ncritical"},
 	{"--auth", "basic\naws"},
 };
 

@@ -160,6 +160,16 @@ void report_deletion(const char *description)
 	flush_output();
 }
 
+void print_document(const json_t *document)
+{
+	char *text = json_dumps(document, JSON_INDENT(2));
+
+	if (text == NULL)
+		fail("the registry's response is not a JSON document");
+	print_text((struct slice){text, strlen(text)});
+	free(text);
+}
+
 static bool printed_as_json(const json_t *value)
 {
 	if (option("--json") != NULL)

@@ -35,6 +35,8 @@ const char *counted(size_t count, const char *noun);
 void print_text(struct slice text);
 void print_line(const char *fmt, ...) PRINTF_LIKE(1, 2);
 void print_table(const json_t *rows, const struct column *columns);
+/* Prints indented JSON, with or without --json. */
+void print_document(const json_t *document);
 /* Fails if standard output cannot be written. */
 void flush_output(void);
 /* Prints one of several deletions at once; with --json, to standard error. */

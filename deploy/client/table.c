@@ -167,6 +167,51 @@ const struct command command_table[] = {
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},
 
+	{"image report OWNER/NAME [VERSION] [--wait] [--timeout DURATION]",
+	 "shows an image's scan, signatures and policy verdict; --wait waits for them, and fails "
+	 "if the scan fails or pulls are refused",
+	 image_report},
+	{"image vulnerabilities OWNER/NAME [VERSION] [--severity WORD] [--fixable] "
+	 "[--limit COUNT]",
+	 "lists an image's vulnerabilities, most severe first; --severity is the lowest to list",
+	 image_vulnerabilities},
+	{"image components OWNER/NAME [VERSION] [--search TEXT] [--limit COUNT]",
+	 "lists the software packages that are installed in an image", image_components},
+	{"image sbom OWNER/NAME [VERSION]", "prints an image's SBOM in CycloneDX format",
+	 image_sbom},
+	{"image scan OWNER/NAME [VERSION]", "queues a new scan of an image", image_scan},
+
+	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
+	 "[--running] [--tagged] [--pulled-within DURATION]",
+	 "lists the images that contain a component, a CVE or a GHSA; --vulnerability treats any "
+	 "other NAME as an advisory's ID",
+	 command_find},
+
+	{"policy show TARGET", "prints the pull policy as JSON", policy_show},
+	{"policy set TARGET [--file FILE] [--mode MODE]",
+	 "replaces the pull policy with the JSON in FILE (or `-`); MODE is audit or enforce",
+	 policy_set},
+	{"policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
+	 "lists the images that violate a pull policy, also in audit mode", policy_violations},
+	{"policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete},
+
+	{"signer list OWNER", "lists the keys and identities whose signatures OWNER trusts",
+	 signer_list},
+	{"signer show OWNER NAME", "shows the details of a signer", signer_show},
+	{"signer set OWNER NAME [--key FILE] [--issuer URL] [--identity PATTERN] "
+	 "[--trusted-root FILE]",
+	 "creates or replaces a signer, with a cosign public key or a keyless identity",
+	 signer_set},
+	{"signer remove OWNER NAME [--dry-run]", "deletes a signer", signer_remove},
+
+	{"scanner list", "lists the scanners and the length of their queue", scanner_list},
+	{"scanner add NAME [--replace]",
+	 "registers a scanner and prints its token; --replace gives an existing scanner a new "
+	 "token",
+	 scanner_add},
+	{"scanner remove NAME [--dry-run]", "deletes a scanner and keeps its results",
+	 scanner_remove},
+
 	{"robot list ORG", "lists the robots (service accounts) of an organization",
 	 robot_list},
 	{"robot add ORG/NAME [--description TEXT] [--create-packages]",

@@ -46,7 +46,7 @@ is_host_command() {
 	running | complete) ;;
 	'' | help) [[ " $* " = *' --version '* ]] || ! find_client ;;
 	version) [[ "${operands[*]} $word" = 'version version' && " $* " != *' --json '* ]] ;;
-	*) find_command "${operands[0]}" ;;
+	*) find_command "${operands[@]:0:2}" ;;
 	esac
 }
 

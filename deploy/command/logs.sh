@@ -5,7 +5,7 @@ list_logs() {
 	local file
 	for file in "$dir"/log/*.log; do
 		file=${file##*/}
-		[[ ! $file =~ ^((gateway|storage)-[0-9]+|metadb|postgres)\.log$ ]] || echo "${file%.log}"
+		[[ ! $file =~ ^((gateway|storage|scanner)-[0-9]+|metadb|postgres)\.log$ ]] || echo "${file%.log}"
 	done
 }
 

@@ -98,7 +98,7 @@ inspect_process() {
 	fi
 	if [ "$name" = postgres ]; then
 		pg_ready || why="not responding"
-	else
+	elif [ "$name" != scanner-1 ]; then # which has no listener; see inspect_scanners
 		why=$(read_health_problems "$name")
 	fi
 	if [ -n "${why-}" ]; then
@@ -147,6 +147,7 @@ inspect_processes() {
 	for name in "${known[@]}"; do
 		start_check inspect_writes "$name"
 	done
+	! uses_scanner || start_check as_scanner inspect_process scanner-1
 }
 
 inspect_keeper() {
@@ -349,6 +350,7 @@ inspect_registry() {
 		start_check inspect_bucket
 		! runs_keeper || start_check inspect_forges
 		is_joined || start_check inspect_remotes
+		is_joined || start_check inspect_scanners
 		is_joined || has_recent_backup || start_check inspect_backup
 	else
 		start_check report_problem "the registry is not running" "start it with \`packhouse up\`"

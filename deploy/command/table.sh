@@ -45,6 +45,8 @@ key [ARGUMENT]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [ACTION]
 	shows if stored secrets are encrypted; ACTION is rotate (adds a key), decrypt (for a downgrade) or encrypt
+scanner database FILE
+	imports a vulnerability database into this host's scanner, for closed networks; `-` is standard input
 TABLE
 }
 

@@ -4,6 +4,8 @@
 #
 # Sets: owner (user name), owner_file ("user:group" for the cluster's files), as_owner (command prefix).
 
+service_user=packhouse # lib/scanner.sh uses another
+
 settle_account() {
 	if [ $EUID != 0 ]; then
 		owner=$(id -un)
@@ -11,10 +13,10 @@ settle_account() {
 		as_owner=()
 		return
 	fi
-	owner=packhouse
-	owner_file=packhouse:packhouse
-	if getent passwd packhouse >/dev/null; then
-		as_owner=(setpriv --reuid=packhouse --regid=packhouse --init-groups)
+	owner=$service_user
+	owner_file=$owner:$owner
+	if getent passwd "$owner" >/dev/null; then
+		as_owner=(setpriv "--reuid=$owner" "--regid=$owner" --init-groups)
 	else # until make_account: somebody who may do no more than a new user may
 		as_owner=(setpriv --reuid=65534 --regid=65534 --clear-groups)
 	fi
@@ -22,11 +24,11 @@ settle_account() {
 
 make_account() {
 	[ $EUID = 0 ] || return 0
-	if ! getent passwd packhouse >/dev/null; then
-		say "creating the user packhouse"
+	if ! getent passwd "$service_user" >/dev/null; then
+		say "creating the user $service_user"
 		useradd --system --user-group --no-create-home --home-dir /nonexistent \
-			--shell /usr/sbin/nologin packhouse ||
-			die "could not create the user packhouse"
+			--shell /usr/sbin/nologin "$service_user" ||
+			die "could not create the user $service_user"
 	fi
 	settle_account
 }
@@ -37,7 +39,7 @@ make_account() {
 # install_settings FILE: stdin, which the account may read
 install_settings() {
 	if [ $EUID = 0 ]; then
-		install_file "$1" 0640 root:packhouse
+		install_file "$1" 0640 "root:$service_user"
 	else
 		install_file "$1" 0600 "$owner_file"
 	fi

@@ -5,6 +5,7 @@
 # so that a build does not pull the program away from under a running cluster.
 
 client_path=deploy/client/packhouse-client
+scanner_path=deploy/scanner/packhouse-scanner # optional, so it is not in program_paths
 program_paths=(gateway/packhouse-gateway storage/packhouse-storage metadb/packhouse-metadb "$client_path")
 configure_options=() # for cmake, beside the usual ones
 
@@ -12,10 +13,13 @@ configure_options=() # for cmake, beside the usual ones
 # shellcheck disable=SC2154 # deploy/up sets want_build
 settle_programs() {
 	[ ! -x "$build_dir/packhouse-gateway" ] || program_paths=("${program_paths[@]##*/}")
+	[ ! -x "$build_dir/packhouse-gateway" ] || scanner_path=${scanner_path##*/}
 	# The programs of an older release do not include the client.
 	[[ $want_build = yes || -x $build_dir/${program_paths[-1]} ]] || unset 'program_paths[-1]'
 }
 
+# build_programs [TARGET…]: builds program_paths and these targets
+# shellcheck disable=SC2120
 build_programs() {
 	# A folder that an earlier version has configured, or tried to, would want the tests' packages, too.
 	if [ ! -f "$build_dir/build.ninja" ] || ! grep -q '^PACKHOUSE_TESTS:' "$build_dir/CMakeCache.txt"; then
@@ -24,7 +28,7 @@ build_programs() {
 			"${configure_options[@]}" >&2 ||
 			die "cmake failed"
 	fi
-	ninja -C "$build_dir" "${program_paths[@]}" >&2 || die "the build failed"
+	ninja -C "$build_dir" "${program_paths[@]}" "$@" >&2 || die "the build failed"
 }
 
 # Refuses a build folder without programs, when none are to be built.

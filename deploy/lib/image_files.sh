@@ -80,13 +80,23 @@ make_programs_layer() {
 		strip -o "$1/usr/bin/${path##*/}" "$build_dir/$path" || die "could not strip $path"
 		chmod 755 "$1/usr/bin/${path##*/}"
 	done
-	ln -s packhouse-client "$1/usr/bin/packhouse"
+	[ ! -e "$1/usr/bin/packhouse-client" ] || ln -s packhouse-client "$1/usr/bin/packhouse"
 }
 
-# check_libraries DIRECTORY: fails if the image lacks a library that one of its programs needs
+# make_tools_layer DIRECTORY [TOOLS]: syft, grype and cosign, from the directory TOOLS or downloaded
+make_tools_layer() {
+	local tools=${2:-$root/build/scanner-tools}
+	[ -n "$2" ] || "$root/deploy/scanner/get-tools" "$tools" || exit 1
+	tools=$(absolute_path "$tools") || exit
+	"$build_dir/${program_paths[0]}" check "--scanner.tools=$tools" >/dev/null ||
+		die "$tools does not contain usable builds of syft, grype and cosign"
+	install -D -m 0755 -t "$1/usr/bin" "$tools"/{syft,grype,cosign} || die "could not copy the tools"
+}
+
+# check_libraries DIRECTORY [OTHER]: fails if the layer lacks a library that a program in it, or in OTHER, needs
 check_libraries() {
 	local library
-	for library in $(find "$1/usr" -type f \( -name '*.so*' -o -path '*/bin/*' \) -exec readelf -d {} + \
+	for library in $(find "${2-$1}/usr" -type f \( -name '*.so*' -o -path '*/bin/*' \) -exec readelf -d {} + \
 		2>/dev/null | sed -nE 's/.*\(NEEDED\).*\[(.*)\]/\1/p' | sort -u); do
 		[ -n "$(find "$1/usr/lib" "$1/usr/lib64" -name "$library" -print -quit)" ] ||
 			die "none of the image's packages contains $library: add its package to deploy/packages/image"

@@ -7,9 +7,9 @@
 # What is wanted: the options by name, and --set by key.
 declare -A option=(
 	[port]=5000 [bind]='' [storage]=3 [replicas]=0 [gateways]=1 [workers]=2 [tls]=no [keys]=no
-	[monitor]='' [hosts]='' [joined]=0 [keeper]=yes
+	[monitor]='' [hosts]='' [joined]=0 [keeper]=yes [scanner]=no
 )
-option_order=(port bind storage replicas gateways workers tls keys monitor hosts joined keeper)
+option_order=(port bind storage replicas gateways workers tls keys monitor hosts joined keeper scanner)
 declare -A setting=()
 
 declare -A given=() # the options that the command line named
@@ -48,6 +48,9 @@ a rolling restart, without failing a push or pull.
   --keys           authenticate processes with cluster keys (enabled automatically when other machines can connect)
   --no-keys        disable cluster keys, so that storage daemons accept requests from any program
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
+  --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign, and enables --keys
+  --scanner-tools DIR  the directory of these three programs (default: search PATH); implies --scanner
+  --no-scanner     stop and unregister the scanner, and delete its vulnerability database
   --monitor A:PORT also serve health checks and metrics at address A, on ports from PORT upward; '' turns this off
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off after they have left
   --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
@@ -66,7 +69,7 @@ TEXT
 up_options='[--dir DIR] [--port N] [--bind ADDR] [--storage N] [--disk DIR] [--no-disk DIR] [--replicas N]
 	[--gateways N] [--workers N] [--tls] [--no-tls] [--keys] [--no-keys] [--new-keeper-key] [--monitor ADDR]
 	[--hosts ADDR] [--set KEY=VALUE] [--unset KEY] [--build-dir DIR] [--no-build] [--no-install] [--no-wait]
-	[--detach]'
+	[--scanner] [--scanner-tools DIR] [--no-scanner] [--detach]'
 
 # Reads the command line into dir, build_dir, given, settings_given and the switches.
 # shellcheck disable=SC2034 # deploy/up reads them
@@ -100,6 +103,13 @@ parse_up_options() {
 		--no-tls) given[tls]=no ;;
 		--keys) given[keys]=yes ;;
 		--no-keys) given[keys]=no ;;
+		--scanner) given[scanner]=yes ;;
+		--no-scanner) given[scanner]=no ;;
+		--scanner-tools)
+			value=$(absolute_path "$value") || exit
+			take_setting "scanner.tools=$value"
+			given[scanner]=yes
+			;;
 		--new-keeper-key) new_keeper_key=yes ;;
 		esac
 	done
@@ -139,7 +149,8 @@ read_options() {
 			name=${name,,}
 			remember_setting "${key_of_alias[$name]-$name}" "${value#*=}"
 			;;
-		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | keeper)
+		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | \
+			keeper | scanner)
 			option[$name]=$value
 			;;
 		daemons) mapfile -t known < <(tr ',' '\n' <<<"$value") ;;
@@ -170,7 +181,7 @@ write_options() {
 		echo "# Saved options of this registry. $up reuses them at every start."
 		for name in "${option_order[@]}"; do
 			# which versions before know only by their absence
-			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes) ]] ||
+			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes|scanner=no) ]] ||
 				echo "$name=${option[$name]}"
 		done
 		[ "${known[*]}" = "$(list_default_names "${option[storage]}" | paste -sd ' ')" ] ||
@@ -192,6 +203,8 @@ settle_options() {
 	replicas_before=${option[replicas]}
 	hosts_before=${option[hosts]}
 	! is_reachable || reachable=yes
+	# Without keys, a compromised scanner could read and delete layers through the ports of the storage daemons.
+	[[ ${option[scanner]} = yes || ${given[scanner]-} != yes ]] || option[keys]=yes
 	for name in "${settings_given[@]}"; do
 		if [[ $name = *=* ]]; then
 			setting[${name%%=*}]=${name#*=}
@@ -237,6 +250,7 @@ check_options() {
 		complain_of port "the last of ${option[gateways]} gateways would have a port above 65535"
 	[[ ${option[tls]} = yes || ${option[tls]} = no ]] || complain_of tls "expected yes or no"
 	[[ ${option[keys]} = yes || ${option[keys]} = no ]] || complain_of keys "expected yes or no"
+	[[ ${option[scanner]} = @(yes|no) ]] || complain_of scanner "expected yes or no"
 	check_bind
 	check_monitor
 }

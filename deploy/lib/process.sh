@@ -219,9 +219,17 @@ stop_processes() {
 	done
 }
 
+# stop_scanner: its files are in DIR/scanner (lib/scanner.sh)
+stop_scanner() {
+	[ -d "$dir/scanner" ] || return 0
+	has_units # caches its result, which depends on the registry's directory
+	dir=$dir/scanner stop_processes TERM 30 scanner-1
+}
+
 # Stops the whole cluster: users first, the database last.
 stop_cluster() {
 	local names
+	stop_scanner
 	mapfile -t names < <(list_process_names | grep '^gateway-')
 	stop_processes TERM 40 "${names[@]}"
 	stop_processes TERM 20 metadb

@@ -24,6 +24,8 @@ declare -A instead_of_setting=(
 	[storage.read_port]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.private]="ports are chosen automatically and listed in DIR/packhouse.ports"
 	[storage.name]="storage daemons are named storage-1 and so on"
+	[scanner.dir]="the scanner's files are in DIR/scanner/data; to use another disk, mount it there"
+	[scanner.token_file]="the token is in DIR/scanner/token"
 	[storage.dir]="choose the registry's directory with --dir"
 )
 

@@ -20,6 +20,7 @@ has_units() {
 unit_of() {
 	case $1 in
 	metadb) echo packhouse-keeper.service ;;
+	scanner-1) echo packhouse-scanner.service ;;
 	postgres) echo packhouse-postgres.service ;;
 	*) echo "packhouse-${1/-/@}.service" ;;
 	esac

@@ -10,6 +10,7 @@ command_of() {
 	local name=$1
 	case $name in
 	metadb) command=("$dir/bin/packhouse-metadb" serve) ;;
+	scanner-*) command=("${dir%/scanner}/bin/packhouse-scanner" serve) ;;
 	storage-*)
 		command=("$dir/bin/packhouse-storage" "--storage.name=$name" "--storage.dir=$dir/data/$name"
 			"--storage.port=${ports[$name]}" "--storage.bulk_port=${ports[$name.bulk]}"

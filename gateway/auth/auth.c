@@ -8,10 +8,12 @@
 
 #include <string.h>
 
+#include "gateway/auth/auth_header.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/accounts.h"
+#include "metadb/trust/scanners.h"
 
 /* Routes about the caller's own account: 0, or the status of an error answer. */
 static int await_own_account(struct request *rq, unsigned scopes)
@@ -139,6 +141,39 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 	return await_own_account(rq, access->scopes);
 }
 
+static int refuse_scanner(struct request *rq)
+{
+	int status = rate_limit(rq, 0);
+
+	if (status != 0)
+		return status;
+	reply_challenge_basic(rq);
+	return reply_api_error(rq, 401,
+			       "This operation requires the token of a registered scanner. A "
+			       "site administrator creates one with `packhouse scanner add`");
+}
+
+/* Scanners have no account, so no rate limit applies to a valid token. */
+static int await_scanner_access(struct request *rq)
+{
+	const char *text = request_header(rq, "Authorization");
+	struct scanner_caller scanner;
+	struct auth_header header;
+	int rc;
+
+	if (text == NULL || auth_header_parse(rq->arena, text, strlen(text), &header) < 0 ||
+	    header.kind != AUTH_KIND_CREDENTIAL)
+		return refuse_scanner(rq);
+	rc = await_scanner_authenticate(rq->worker->metadb, rq->arena, header.secret, &scanner);
+	if (rc == ERR_NOT_FOUND)
+		return refuse_scanner(rq);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the scanner");
+	rq->scanner_id = scanner.id;
+	rq->caller_name = arena_printf(rq->arena, "scanner:%s", scanner.name);
+	return await_request_mode(rq, scanner.mode);
+}
+
 /*
  * Anonymous requests are counted for their address before anything is looked up. A POST to
  * a route without authentication may have a credential in its body: the handler counts it.
@@ -172,6 +207,8 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 		return auth_refuse_ambiguous(rq, access);
 	if (access->need == NEED_NOTHING)
 		return 0;
+	if (access->need == NEED_SCANNER)
+		return await_scanner_access(rq);
 	rc = await_auth_credential(rq, &p);
 	if (access->allow_invalid && (rc == ERR_DENIED || (rc == 0 && p.scoped))) {
 		memset(&p, 0, sizeof(p));

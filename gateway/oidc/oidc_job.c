@@ -28,11 +28,24 @@ static const struct {
 	{"pipeline_id", "pipeline_id"},
 	{"job_id", "job_id"},
 	{"user_login", "user_login"},
+	{"ci_config_ref_uri", "ci_config_ref_uri"},
+	{"ref_type", "ref_type"}, /* GitHub has these two as well */
+	{"ref_protected", "ref_protected"},
 	/* Kubernetes */
 	{"namespace", "/kubernetes.io/namespace"},
 	{"pod", "/kubernetes.io/pod/name"},
 	{"service_account", "/kubernetes.io/serviceaccount/name"},
 };
+
+const char *const *oidc_job_names(struct arena *a)
+{
+	const size_t count = sizeof(KNOWN) / sizeof(KNOWN[0]);
+	const char **names = arena_alloc(a, (count + 1) * sizeof(*names));
+
+	for (size_t i = 0; i < count; i++)
+		names[i] = KNOWN[i].name;
+	return names;
+}
 
 const char *oidc_cut(struct arena *a, const char *text, size_t max)
 {

@@ -15,5 +15,7 @@
 
 /* A JSON object of texts, without claims that the token does not have. */
 const char *oidc_job(struct arena *a, const json_t *claims);
+/* The names that such an object can have, followed by NULL. */
+const char *const *oidc_job_names(struct arena *a);
 /* The first `max` bytes at most, cut between characters (UTF-8). */
 const char *oidc_cut(struct arena *a, const char *text, size_t max);

@@ -33,12 +33,15 @@ int v2_blob_get(struct request *rq);	   /* GET HEAD /v2/{name}/blobs/{digest} */
 int v2_manifest_get(struct request *rq);   /* GET HEAD /v2/{name}/manifests/{reference} */
 int v2_manifest_put(struct request *rq);   /* PUT /v2/{name}/manifests/{reference} */
 
+struct manifest_body;
+
 /* Parts of these handlers that the cache uses too. Each returns the status of its response. */
 int v2_manifest_reference(struct request *rq, struct reference *out); /* 0: it is valid */
-int v2_manifest_reply(struct request *rq, const struct digest *d, const char *media_type,
-		      struct slice bytes);
-/* Sends a stored manifest and counts the download. An error code means that nothing was sent.
- */
+/* Sends a manifest that is not stored. has_policy: a pull policy may apply to the package. */
+int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
+			    bool has_policy);
+/* Sends a stored manifest and counts the download, unless a pull policy refuses it. An error
+ * code means that nothing was sent. */
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 			   const struct manifest_info *m);
 int v2_tag_reply(struct request *rq, const struct page *page, const struct name_list *tags);

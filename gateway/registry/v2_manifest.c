@@ -8,6 +8,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
+#include "gateway/auth/pull_policy.h"
 #include "gateway/registry/download_counter.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/manifest_record.h"
@@ -64,8 +65,8 @@ static bool client_has(struct request *rq, const struct digest *d)
 	return etags != NULL && etag_listed(etags, digest_str(rq->arena, d));
 }
 
-int v2_manifest_reply(struct request *rq, const struct digest *d, const char *media_type,
-		      struct slice bytes)
+static int reply_manifest(struct request *rq, const struct digest *d, const char *media_type,
+			  struct slice bytes)
 {
 	const char *digest = digest_str(rq->arena, d);
 
@@ -81,12 +82,26 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 {
 	bool send = request_is(rq, METHOD_GET) && !client_has(rq, &m->digest);
 	struct slice bytes = {"", m->size};
-	int rc = send ? await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes) : 0;
+	int rc = send ? await_policy_check(rq, ref, m) : 0;
 
-	if (rc < 0)
+	if (rc == 0 && send)
+		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
+	if (rc != 0)
 		return rc;
 	count(rq, m, ref, send);
-	return v2_manifest_reply(rq, &m->digest, m->media_type, bytes);
+	return reply_manifest(rq, &m->digest, m->media_type, bytes);
+}
+
+int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
+			    bool has_policy)
+{
+	int rc = has_policy && request_is(rq, METHOD_GET) && !client_has(rq, &body->digest)
+			 ? await_policy_check_relayed(rq, &body->digest)
+			 : 0;
+
+	return rc != 0 ? rc
+		       : reply_manifest(rq, &body->digest, body->parsed.media_type,
+					body->bytes);
 }
 
 int v2_manifest_reference(struct request *rq, struct reference *out)

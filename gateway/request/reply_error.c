@@ -110,6 +110,9 @@ static int send_json(struct request *rq, int status, const char *json)
 	return reply_bytes(rq, status, "application/json", json, strlen(json));
 }
 
+static int api_error(struct request *rq, int status, const char *message,
+		     const char *errors_json);
+
 static int registry_error(struct request *rq, int status, enum error_code code,
 			  const char *message, const char *detail_json)
 {
@@ -117,6 +120,8 @@ static int registry_error(struct request *rq, int status, enum error_code code,
 
 	if (message == NULL)
 		message = error_codes[code].text;
+	if (rq->scanner_id != 0) /* a REST client that pulls through a cache's handler */
+		return api_error(rq, status, message, NULL);
 	text = reply_json_string(rq->arena, message);
 	rq->answer.code = error_codes[code].code;
 	rq->answer.why = message;

@@ -74,6 +74,8 @@ struct request {
 	int64_t package_id;	/* with NEED_PACKAGE, when it exists; otherwise 0 */
 	int64_t remote_id;	/* with NEED_PACKAGE: the namespace's cache; otherwise 0 */
 	bool rate_counted;	/* by gateway/auth/rate_limit.c */
+	bool policy_audited;	/* a pull policy in audit mode would have refused it */
+	int64_t scanner_id;	/* with NEED_SCANNER */
 	/* With NEED_REPOSITORY, in the arena (metadb/accounts/repositories.h). Its `role` is
 	 * limited by the caller's credential. */
 	struct repository *repository;

@@ -205,6 +205,7 @@ unsigned route_scopes(const struct route_access *access)
 	case NEED_NOTHING:
 	case NEED_VALID:
 	case NEED_REPOSITORY:
+	case NEED_SCANNER:
 		break;
 	}
 	return 0;

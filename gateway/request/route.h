@@ -38,6 +38,7 @@ enum need {
 	 */
 	NEED_PACKAGE,
 	NEED_REPOSITORY, /* `repository_role` on the source repository {owner}/{repo} */
+	NEED_SCANNER,	 /* the token of a scanner, which no other route accepts */
 };
 
 struct route_access {

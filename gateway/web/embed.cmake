@@ -1,7 +1,8 @@
 # Embeds the web UI in a C array, uncompressed and gzipped: cmake -DOUT=FILE -DDIR=DIR -P embed.cmake
 #
 # An extra request slows a page more than extra bytes do. Each page therefore loads only the shared core.js and one script,
-# which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments are removed.
+# which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments and indenting tabs are
+# removed, the latter also within template literals.
 cmake_minimum_required(VERSION 3.25)
 
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
@@ -74,6 +75,7 @@ foreach(language ${languages})
 	foreach(name ${scripts})
 		sources(files ${name} ${language})
 		script(text ${name} ${language})
+		string(REGEX REPLACE "\n\t+" "\n" text "${text}")
 		if(NOT name STREQUAL "core")
 			string(PREPEND text "import * as core from \"./core.js\";")
 		endif()

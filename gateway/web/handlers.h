@@ -67,3 +67,13 @@ int web_audit_log_get(struct request *rq); /* audit-log */
 int web_delegations_get(struct request *rq);
 int web_own_delegations_get(struct request *rq);
 int web_admin_delegations_get(struct request *rq);
+
+/* GET …/policy of an organization, of the user's own account, and of a package */
+int web_policy_get(struct request *rq);
+int web_own_policy_get(struct request *rq);
+int web_package_policy_get(struct request *rq);
+int web_long_package_policy_get(struct request *rq);
+
+int web_inventory_get(struct request *rq); /* GET /orgs/{org}/inventory, /settings/inventory */
+int web_admin_inventory_get(struct request *rq); /* GET /admin/inventory */
+int web_admin_scanners_get(struct request *rq);	 /* GET /admin/scanners */

@@ -247,6 +247,26 @@ int web_admin_remotes_get(struct request *rq)
 	return reply_page(rq, "admin_remotes", "");
 }
 
+int web_admin_inventory_get(struct request *rq)
+{
+	return reply_page(rq, "admin_inventory", "");
+}
+
+int web_admin_scanners_get(struct request *rq)
+{
+	return reply_page(rq, "admin_scanners", "");
+}
+
+int web_inventory_get(struct request *rq)
+{
+	return reply_page(rq, "inventory", "");
+}
+
+int web_own_policy_get(struct request *rq)
+{
+	return reply_page(rq, "policy", "user/policy");
+}
+
 int web_own_remotes_get(struct request *rq)
 {
 	return reply_page(rq, "remotes", "user/remotes?per_page=100");
@@ -286,7 +306,7 @@ static int reply_package(struct request *rq, const char *name)
 	return reply_page(
 		rq, "package",
 		package_path(rq, name,
-			     "?include=viewer,tags,readme,downloads,default_tag,source"));
+			     "?include=viewer,tags,readme,downloads,default_tag,source,trust"));
 }
 
 int web_package_get(struct request *rq)
@@ -307,13 +327,12 @@ int web_version_get(struct request *rq)
 		return reply_not_found(rq);
 	if (request_query(rq, "files") != NULL)
 		return reply_page(rq, "files", "");
-	return reply_page(
-		rq, "version",
-		package_path(
-			rq, name,
-			arena_printf(rq->arena,
-				     "/versions/%s/contents?include=version,attached,downloads",
-				     id)));
+	return reply_page(rq, "version",
+			  package_path(rq, name,
+				       arena_printf(rq->arena,
+						    "/versions/%s/contents?"
+						    "include=version,attached,downloads,trust",
+						    id)));
 }
 
 int web_long_version_get(struct request *rq)
@@ -374,6 +393,20 @@ int web_package_hooks_get(struct request *rq)
 			  package_path(rq, request_param(rq, "name"), "/hooks?per_page=100"));
 }
 
+int web_long_package_policy_get(struct request *rq)
+{
+	const char *name = request_param(rq, "name");
+
+	return package_address_is_long(name)
+		       ? web_package_policy_get(rq)
+		       : reply_package(rq, arena_printf(rq->arena, "%s/policy", name));
+}
+
+int web_package_policy_get(struct request *rq)
+{
+	return reply_page(rq, "policy", package_path(rq, request_param(rq, "name"), "/policy"));
+}
+
 int web_versions_get(struct request *rq)
 {
 	const char *name = request_param(rq, "name");
@@ -381,7 +414,7 @@ int web_versions_get(struct request *rq)
 	return reply_page(
 		rq, "versions",
 		package_path(rq, name,
-			     "/versions?include=counts&amp;tagged=true&amp;after=&amp;"
+			     "/versions?include=counts,trust&amp;tagged=true&amp;after=&amp;"
 			     "per_page=30"));
 }
 
@@ -516,6 +549,11 @@ int web_delegations_get(struct request *rq)
 int web_hooks_get(struct request *rq)
 {
 	return reply_organization_page(rq, "hooks", "/hooks?per_page=100");
+}
+
+int web_policy_get(struct request *rq)
+{
+	return reply_organization_page(rq, "policy", "/policy");
 }
 
 int web_remotes_get(struct request *rq)

@@ -265,7 +265,7 @@ int await_cluster_figures(struct metadb *db, struct cluster_figures *out)
 		      "(SELECT last_value FROM partition_owes_stamp), "
 		      "(SELECT count(*) FROM upload), "
 		      "(SELECT coalesce(bit_xor(incarnation), 0) FROM keeper), "
-		      "EXISTS (SELECT FROM remote) "
+		      "EXISTS (SELECT FROM remote), EXISTS (SELECT FROM scanner) "
 		      "FROM (SELECT count(*) AS wanted, count(*) FILTER "
 		      "(WHERE seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ") AS alive "
 		      "FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves)) n");
@@ -283,6 +283,7 @@ int await_cluster_figures(struct metadb *db, struct cluster_figures *out)
 		out->uploads_open = pg_int(r, 0, 6);
 		out->keepers = pg_int(r, 0, 7);
 		out->any_remote = pg_bool(r, 0, 8);
+		out->any_scanner = pg_bool(r, 0, 9);
 		rc = pg_tx_error(tx);
 	}
 	arena_free(a);

@@ -84,6 +84,7 @@ struct cluster_figures {
 	int64_t uploads_open;
 	int64_t keepers; /* another number when one has come or gone */
 	bool any_remote;
+	bool any_scanner;
 };
 /* *out must hold the result of the previous call, zeros before the first. */
 int await_cluster_figures(struct metadb *db, struct cluster_figures *out) MUST_CHECK;

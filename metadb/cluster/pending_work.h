@@ -16,6 +16,8 @@ enum work_kind {
 	WORK_WEBHOOK_DELIVERIES = 5,
 	WORK_RESTARTS = 6,
 	WORK_CACHES = 7,
+	WORK_VERDICTS = 8,
+	WORK_SCANS = 9,
 };
 
 /* The keeper's settings that decide when work is due. */

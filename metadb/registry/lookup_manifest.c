@@ -48,7 +48,7 @@ static void bind_find(struct pg_stmt *s, struct batch_item *const *item, size_t 
 	pg_bind_array(s, &bytes);
 }
 
-/* id, digest, kind, media type and size, from that column on. */
+/* id, digest, kind, media type, size and policy flag, from that column on. */
 static int read_find(struct manifest_lookup *l, struct pg_rows *r, int row, int column)
 {
 	struct manifest_info *out = l->out;
@@ -59,6 +59,7 @@ static int read_find(struct manifest_lookup *l, struct pg_rows *r, int row, int 
 	out->kind = (enum manifest_kind)pg_int(r, row, column + 3);
 	out->media_type = arena_strdup(l->arena, pg_text(r, row, column + 4));
 	out->size = (size_t)pg_int(r, row, column + 5);
+	out->violates_policy = pg_bool(r, row, column + 6);
 	return 0;
 }
 
@@ -89,10 +90,11 @@ static int take_find_one(struct batch_item *item, struct pg_rows *r)
 	return read_find((struct manifest_lookup *)item, r, 0, 0);
 }
 
-/* find_manifest() for one. Its inner LIMIT makes it look for the id alone: otherwise a plan
+/* find_manifests() for one. Its inner LIMIT makes it look for the id alone: otherwise a plan
  * from the time when there was no manifest reads the list of all versions. */
 static const struct batch_single find_one = {
-	.sql = "SELECT m.id, m.algorithm, m.digest, m.kind, m.media_type, m.size "
+	.sql = "SELECT m.id, m.algorithm, m.digest, m.kind, m.media_type, m.size, "
+	       "m.refused_from <= now() "
 	       "FROM (SELECT * FROM manifest l WHERE l.id = CASE "
 	       "WHEN $2::text IS NOT NULL THEN (SELECT t.manifest_id FROM tag t "
 	       "WHERE t.package_id = $1 AND t.name = $2) "
@@ -105,8 +107,8 @@ static const struct batch_single find_one = {
 
 const struct batch_kind lookup_manifest_kind = {
 	.what = "the manifest lookup",
-	.sql = "SELECT ord, id, algorithm, digest, kind, media_type, size "
-	       "FROM find_manifest($1, $2, $3, $4)",
+	.sql = "SELECT ord, id, algorithm, digest, kind, media_type, size, violates_policy "
+	       "FROM find_manifests($1, $2, $3, $4)",
 	.max = 256,
 	.bind = bind_find,
 	.take = take_find,

@@ -110,6 +110,7 @@ struct manifest_info {
 	enum manifest_kind kind;
 	const char *media_type; /* in the arena */
 	size_t size;
+	bool violates_policy; /* or may: await_pull_refusal() decides */
 };
 int await_manifest_find(struct metadb *db, struct arena *a, int64_t package_id,
 			const struct reference *ref, struct manifest_info *out) MUST_CHECK;

@@ -67,6 +67,7 @@ static void read_remote(void *out, struct pg_rows *r, int row)
 		.status.succeeded_at = pg_int(r, row, 29),
 		.ca_certificate = text_or_null(r, row, 30),
 		.importing = pg_bool(r, row, 31),
+		.has_policy = pg_bool(r, row, 32),
 	};
 }
 
@@ -84,7 +85,9 @@ int await_remote_load(struct metadb *db, struct arena *a, int64_t id, struct rem
 			"r.message, extract(epoch FROM r.rests_until)::bigint, "
 			"coalesce(r.rate_limit_remaining, -1), "
 			"extract(epoch FROM r.succeeded_at)::bigint, r.ca_certificate, "
-			"remote_importing(r) "
+			"remote_importing(r), EXISTS (SELECT FROM policy y "
+			"WHERE r.account_id = coalesce(y.account_id, "
+			"(SELECT p.namespace_id FROM package p WHERE p.id = y.package_id))) "
 			"FROM remote r JOIN account a ON a.id = r.account_id WHERE r.id = $1",
 			id),
 		read_remote, &(struct remote_row){a, out, clock_now_us()});

@@ -72,6 +72,7 @@ struct remote {
 	const char *default_path; /* or NULL */
 	int64_t team_id;	  /* 0: none */
 	bool share_private;
+	bool has_policy; /* the account or one of its packages has a pull policy */
 
 	/* Rules only. */
 	struct remote_globs tags;

@@ -10,7 +10,7 @@ int await_retention_hold(struct metadb *db, struct arena *a, const struct actor 
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT hold_put(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10)");
+		pg_tx_add(tx, "SELECT hold_place(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10, $11)");
 	int rc;
 
 	pg_bind_actor(s, who);
@@ -19,6 +19,7 @@ int await_retention_hold(struct metadb *db, struct arena *a, const struct actor 
 	pg_bind_digests(s, hold->digest, hold->count);
 	pg_bind_int8(s, hold->seconds);
 	pg_bind_bool(s, hold->by_admin);
+	pg_bind_bool(s, hold->started);
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
@@ -35,6 +36,7 @@ static void read_hold(void *element, struct pg_rows *r, int row)
 	pg_digest(r, row, 0, &h->digest);
 	h->cluster = pg_text(r, row, 2);
 	h->until = pg_int(r, row, 3);
+	h->since = pg_int(r, row, 4);
 }
 
 int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id, int64_t skip,
@@ -42,7 +44,8 @@ int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT algorithm, digest, cluster, extract(epoch FROM until)::bigint "
+		tx, "SELECT algorithm, digest, cluster, extract(epoch FROM until)::bigint, "
+		    "extract(epoch FROM since)::bigint "
 		    "FROM retention_hold WHERE package_id = $1 AND until > now() "
 		    "ORDER BY algorithm, digest, cluster OFFSET $2 LIMIT $3");
 	int rc, rows;

@@ -12,6 +12,7 @@ struct retention_hold {
 	struct digest digest;
 	const char *cluster;
 	int64_t until; /* Unix seconds */
+	int64_t since; /* the first report of a started container; 0: none */
 };
 
 struct hold_request {
@@ -21,6 +22,7 @@ struct hold_request {
 	size_t count;
 	int64_t seconds;
 	bool by_admin; /* of the package: no limit on cluster names */
+	bool started;  /* false: the pods are pending, so pull policies do not spare them */
 };
 
 /* Creates or extends holds; the cluster's other holds keep their expiry. `unknown` receives the

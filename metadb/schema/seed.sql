@@ -8,5 +8,6 @@ INSERT INTO version_count_place (id, reclassify_upto) VALUES (0, 0);
 INSERT INTO usage_place (last) VALUES (0);
 INSERT INTO retention_place DEFAULT VALUES;
 INSERT INTO hook_place DEFAULT VALUES;
+INSERT INTO trust_place DEFAULT VALUES;
 INSERT INTO secret_state DEFAULT VALUES;
 INSERT INTO bucket_state DEFAULT VALUES;

@@ -76,6 +76,22 @@ FOR EACH STATEMENT EXECUTE FUNCTION still_needed();
 CREATE OR REPLACE TRIGGER remote_cache_changed AFTER INSERT OR DELETE ON remote
 FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION remote_cache_changed();
 
+-- Pull policies and verdicts.
+CREATE OR REPLACE TRIGGER package_guard BEFORE INSERT OR UPDATE OF namespace_id, name, deleted_at ON package
+FOR EACH ROW WHEN (NEW.deleted_at IS NULL AND current_setting('search_path') <> '') EXECUTE FUNCTION package_guard();
+CREATE OR REPLACE TRIGGER package_trust_changed AFTER UPDATE OF namespace_id, name, repository_id, deleted_at ON package
+FOR EACH ROW WHEN (NEW.deleted_at IS NULL AND (OLD.namespace_id, OLD.name, OLD.repository_id, OLD.deleted_at)
+	IS DISTINCT FROM (NEW.namespace_id, NEW.name, NEW.repository_id, NEW.deleted_at))
+EXECUTE FUNCTION package_trust_changed();
+CREATE OR REPLACE TRIGGER version_trust_changed BEFORE UPDATE OF deleted_at ON manifest
+FOR EACH ROW WHEN ((OLD.deleted_at IS NULL) <> (NEW.deleted_at IS NULL)) EXECUTE FUNCTION version_trust_changed();
+CREATE OR REPLACE TRIGGER trust_forget AFTER DELETE ON manifest REFERENCING OLD TABLE AS gone
+FOR EACH STATEMENT EXECUTE FUNCTION trust_forget();
+CREATE OR REPLACE TRIGGER trust_forget AFTER UPDATE OF emptied ON package
+FOR EACH ROW WHEN (NEW.emptied AND NOT OLD.emptied) EXECUTE FUNCTION package_trust_forget();
+CREATE OR REPLACE TRIGGER trust_forget AFTER UPDATE OF deleted_at ON account
+FOR EACH ROW WHEN (NEW.deleted_at IS NOT NULL AND OLD.deleted_at IS NULL) EXECUTE FUNCTION account_trust_forget();
+
 -- Immutable tags.
 CREATE OR REPLACE TRIGGER tag_stays BEFORE UPDATE OF manifest_id ON tag
 FOR EACH ROW WHEN (NEW.manifest_id <> OLD.manifest_id) EXECUTE FUNCTION tag_stays();

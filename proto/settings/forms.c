@@ -359,6 +359,23 @@ const char *form_url(struct arena *a, const char *value, const char **why)
 	return arena_printf(a, tls ? "https://%s" : "http://%s", value + (tls ? 8 : 7));
 }
 
+/* A URL that may have a path, or "off". */
+const char *form_url_or_off(struct arena *a, const char *value, const char **why)
+{
+	const char *url = setting_value_bare(a, value), *host = strstr(url, "://"), *origin;
+	const char *path = host != NULL ? host + 3 + strcspn(host + 3, "/") : NULL;
+	bool on;
+
+	if (setting_bool_parse(url, &on) == 0 && !on)
+		return "off";
+	origin = path != NULL ? form_url(a, arena_memdup(a, url, (size_t)(path - url)), why)
+			      : NULL;
+	if (origin == NULL || strpbrk(path, " \t?") != NULL)
+		return refuse(why, "expected off, or an http or https URL such as "
+				   "https://mirror.example.org/grype");
+	return arena_printf(a, "%s%s", origin, path);
+}
+
 /* Normal form as browsers send it: lower case, without a slash at the end. */
 static const char *take_origin(struct arena *a, const char *word, const char **why)
 {

@@ -282,7 +282,7 @@ static void print_limits(FILE *out, const struct setting_row *row)
 
 void setting_readers_print(FILE *out, const struct setting_row *row, const char *separator)
 {
-	static const char *const names[] = {"gateway", "keeper", "storage"};
+	static const char *const names[] = {"gateway", "keeper", "storage", "scanner"};
 	const char *before = "";
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

@@ -87,15 +87,15 @@ class Packhouse(Side):
         return self.admin(f"admin/users/{login}/authorizations",
                            {"scopes": ["write:packages", *more_scopes], "note": "bench"})["token"]
 
-    def admin(self, path, body=None):
-        with self.open(f"api/v3/{path}", body and json.dumps(body).encode(), self._admin_token,
+    def admin(self, path, body=None, method=None):
+        with self.open(f"api/v3/{path}", body and json.dumps(body).encode(), self._admin_token, method,
                        **{"Content-Type": "application/json"}) as answer:
             return json.load(answer)
 
-    def open(self, path, body=None, token=None, **headers):
+    def open(self, path, body=None, token=None, method=None, **headers):
         """A request with the token of the user `bench`, or with another one."""
         request = urllib.request.Request(f"{self.url}/{path}", body,
-                                         {"Authorization": f"Bearer {token or self._token}", **headers})
+                                         {"Authorization": f"Bearer {token or self._token}", **headers}, method=method)
         trusting = ssl.create_default_context(cafile=self.certificate.file) if self.certificate else None
         return urllib.request.urlopen(request, timeout=30, context=trusting)
 
@@ -106,6 +106,26 @@ class Packhouse(Side):
     def stop(self, keep):
         subprocess.run([str(ROOT / "deploy/down"), "--dir", str(self.folder), *([] if keep else ["--purge"])],
                        check=False, stdout=subprocess.DEVNULL)
+
+
+class WithPolicy(Packhouse):
+    """Enforces a pull policy on the benchmark's packages. No scanner runs, so the policy allows unscanned images."""
+
+    POLICY = {"mode": "enforce", "vulnerabilities": {"severity": "critical", "unscanned": "allow"}}
+
+    def start(self):
+        super().start()
+        self.admin("admin/scanners", {"name": "bench"})
+        self.admin("users/bench/policy", self.POLICY, "PUT")
+
+    def after_prepare(self, pushed):
+        """Waits until the keeper, which looks for pushes every second, has had nothing to evaluate for 3 seconds."""
+        deadline, idle = time.monotonic() + 600, 0
+        while idle < 3:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"{self.name} has not evaluated its versions after 10 minutes")
+            time.sleep(1)
+            idle = 0 if self.admin("users/bench/policy").get("pending") else idle + 1
 
 
 class Other(Side):

@@ -109,7 +109,7 @@ def decide_rest(need, caller, own=False):
     """None: it is done; otherwise the status. A bearer token is for packages, and is nothing here."""
     if need == "nothing":
         return None
-    if not caller.valid or caller.bearer is not None:
+    if not caller.valid or caller.bearer is not None or need == "scanner":
         return 401
     if need == "valid":
         return None
@@ -147,6 +147,8 @@ def decide_rest(need, caller, own=False):
         return 404
     if need == "member's repo":
         return None if caller.holds({"repo"}) else 403
+    if need == "member's packages":
+        return None if caller.holds({"read:packages"}) else 403
     owns = need == "member" or caller.membership == "owner"
     return None if owns and caller.holds({"read:org" if need == "member" else "admin:org"}) else 403
 
@@ -309,6 +311,7 @@ def fill(world, pattern, name="", session=None):
                           login=world.owner.login, hash="none", language="en", file="none",
                           member=world.people["spare"].login, team_slug="none", alias="none", cluster="none",
                           hook_id=0, remote_id=0, host="none.example", delivery_id=0, index=0,
+                          signer="none", job_id="none", part=1,
                           owner="nobody-here" if settings else world.namespaces["organization"],
                           repo="none" if settings else "record")
     return path + (f"?digest={digest_of(world.loose)}" if pattern == UPLOAD else "")

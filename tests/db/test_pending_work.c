@@ -57,6 +57,13 @@ static const struct {
 	 "INSERT INTO remote (account_id, mode, creator_id, url) "
 	 "SELECT namespace_id, 1, namespace_id, '' FROM package",
 	 "DELETE FROM remote"},
+	{WORK_VERDICTS, "UPDATE trust_place SET done = 0, upto = 0",
+	 "UPDATE trust_place SET done = 1e9, upto = 1e9"},
+	{WORK_VERDICTS, "SELECT trust_mark(id) FROM package", "DELETE FROM trust_due"},
+	{WORK_SCANS,
+	 "INSERT INTO vulnerability_event (package_id, due_at) "
+	 "SELECT id, now() FROM package",
+	 "UPDATE vulnerability_event SET due_at = now() + interval '1 hour'"},
 };
 
 static void await_create_idle_registry(void)
@@ -79,6 +86,7 @@ static void await_create_idle_registry(void)
 		    "VALUES (gen_random_uuid(), 'storage-1', '', '', '', 1, 1)");
 	await_h_sql("SELECT record(NULL, 'cluster.epoch', NULL, NULL, '{}')");
 	await_h_sql("UPDATE hook_place SET done = 1e9, upto = 1e9");
+	await_h_sql("UPDATE trust_place SET done = 1e9, upto = 1e9");
 	await_h_sql("UPDATE retention_place SET began_at = 'infinity'");
 }
 
@@ -87,7 +95,7 @@ static unsigned await_pending_kinds(struct batch *checks)
 {
 	unsigned kinds = 0;
 
-	for (enum work_kind kind = WORK_REPAIRS; kind <= WORK_CACHES; kind++) {
+	for (enum work_kind kind = WORK_REPAIRS; kind <= WORK_SCANS; kind++) {
 		int rc = await_pending_work(checks, kind,
 					    (struct work_delays){DAY_MS, DAY_MS, DAY_MS});
 

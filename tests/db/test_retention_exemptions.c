@@ -278,7 +278,7 @@ H_TEST(clusters_per_package_are_limited)
 {
 	struct digest d = h_digest("{last}");
 	struct arena *a = arena_new();
-	struct hold_request hold = {package, "one more", &d, 1, 3600, false};
+	struct hold_request hold = {package, "one more", &d, 1, 3600, false, true};
 	struct actor nobody = {0};
 	int64_t *unknown;
 	size_t n;

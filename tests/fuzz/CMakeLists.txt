@@ -36,3 +36,5 @@ packhouse_fuzz_target(layer fuzz_layer.c ../../gateway/transfer/layer_read.c ../
 packhouse_fuzz_target(markdown fuzz_markdown.c ../../gateway/text/markdown.c
 	LINK packhouse_base PkgConfig::CMARK)
 packhouse_fuzz_target(marker fuzz_marker.c ../../metadb/transfer/marker_text.c LINK packhouse_base PkgConfig::JANSSON)
+packhouse_fuzz_target(tool_output fuzz_tool_output.c LINK packhouse_scanner)
+packhouse_fuzz_target(attestation fuzz_attestation.c LINK packhouse_scanner)

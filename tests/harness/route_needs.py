@@ -38,6 +38,12 @@ PACKAGE = {
     "/holds": {"GET": ("settings", 200)},
     "/holds/{cluster}": {"PUT": ("read", 422), "DELETE": ("settings", 204)},
     "/quota": {"GET": ("settings", 200), "PUT": ("settings", None)},  # by owners: test_quotas.py
+    "/policy": {"GET": ("settings", 200), "PUT": ("settings", 422), "DELETE": ("settings", 204)},
+    "/policy/violations": {"GET": ("settings", 200)},
+    "/inventory": {"GET": ("read", 422)},
+    **{f"/versions/{{package_version_id}}/{report}": {"GET": ("read", 404)}
+       for report in ("trust", "vulnerabilities", "components", "sbom")},
+    "/versions/{package_version_id}/scan": {"POST": ("write", 404)},
     "/tags": {"GET": ("read", 200)},
     "/tags/{tag}": {"GET": ("read", 404), "PUT": ("write", 422), "DELETE": ("delete", 404)},
     "/tags/{tag}/downloads": {"GET": ("read", 404)},
@@ -62,6 +68,11 @@ REMOTES = {
     "/remotes/{remote_id}/test": {"POST": 404},
     "/remotes/{remote_id}/runs": {"POST": 404},
     "/remotes/{remote_id}/packages": {"GET": 404},
+}
+TRUST = {
+    "/policy": {"GET": 200, "PUT": 422, "DELETE": 204},
+    "/signers": {"GET": 200},
+    "/signers/{signer}": {"GET": 404, "PUT": 422, "DELETE": 404},
 }
 HOOKS = {
     "/hooks": {"GET": 200, "POST": 422},
@@ -112,7 +123,7 @@ ROUTES = {
     "/search": {"GET": ("page", 200)},
     **{f"/admin{section}": {"GET": ("page", 200)} for section in (
         "", "/users", "/organizations", "/issuers", "/packages", "/hooks", "/remotes", "/delegations",
-        "/audit-log")},
+        "/audit-log", "/inventory", "/scanners")},
     "/settings/tokens": {"GET": ("page", 200)},
     "/settings/tokens/new": {"GET": ("page", 200)},
     "/settings/profile": {"GET": ("page", 200)},
@@ -124,16 +135,19 @@ ROUTES = {
     "/settings/hooks": {"GET": ("page", 200)},
     "/settings/remotes": {"GET": ("page", 200)},
     "/settings/delegations": {"GET": ("page", 200)},
+    "/settings/inventory": {"GET": ("page", 200)},
+    "/settings/policy": {"GET": ("page", 200)},
     "/{login}": {"GET": ("page", 200)},
     **{f"/orgs/{{org}}/{path}": {"GET": ("page", 200)} for path in (
-        "people", "teams", "teams/{team_slug}", "repositories", "repositories/{repo}")},
+        "people", "teams", "teams/{team_slug}", "repositories", "repositories/{repo}", "inventory")},
     **{f"/organizations/{{org}}/settings/{path}": {"GET": ("page", 200)}
        for path in ("profile", "packages", "robots", "deleted", "storage", "hooks", "remotes", "delegations", "sso",
-                    "audit-log")},
+                    "audit-log", "policy")},
     **{f"/{owner}/packages/container/{path}": {"GET": ("page", 200)} for owner in ("orgs/{org}", "users/{username}")
        for path in ("package/{name}/versions", "package/{name}/settings", "package/{name}/storage",
-                    "package/{name}/hooks", "package/{name}/{id}", "package/{name}",
-                    "{name}/versions", "{name}/settings", "{name}/storage", "{name}/hooks", "{name}/{id}")},
+                    "package/{name}/hooks", "package/{name}/policy", "package/{name}/{id}", "package/{name}",
+                    "{name}/versions", "{name}/settings", "{name}/storage", "{name}/hooks", "{name}/policy",
+                    "{name}/{id}")},
     "/{owner}/{repo}/pkgs/container/{name}": {"GET": ("page", 303)},
     "/{owner}/{repo}/pkgs/container/{name}/{id}": {"GET": ("page", 303)},
 
@@ -224,6 +238,22 @@ ROUTES = {
        for path, methods in REMOTES.items() for owner, read, write in (
            ("orgs/{org}", "owner", "owner"), ("users/{username}", "site", "site"),
            ("user", "read:packages", "write:packages"))},
+    **{f"/api/v3/{owner}{path}": {method: (read if method == "GET" else write, status)
+                                  for method, status in methods.items()}
+       for path, methods in TRUST.items() for owner, read, write in (
+           ("orgs/{org}", "member", "owner"), ("users/{username}", "site", "site"),
+           ("user", "read:packages", "write:packages"))},
+    **{f"/api/v3/{owner}/policy/violations": {"GET": (need, 200)}
+       for owner, need in (("orgs/{org}", "owner"), ("users/{username}", "site"), ("user", "read:packages"))},
+    **{f"/api/v3/{owner}/inventory": {"GET": (need, 422)} for owner, need in (
+        ("orgs/{org}", "member's packages"), ("users/{username}", "site"), ("user", "read:packages"),
+        ("admin", "site"))},
+    "/api/v3/admin/scanners": {"GET": ("site", 200), "POST": ("site", 422)},
+    "/api/v3/admin/scanners/{id}": {"DELETE": ("site", 404)},
+    **{f"/api/v3/scanner/jobs{path}": {method: ("scanner", None) for method in methods.split()}  # test_trust_jobs.py
+       for path, methods in (("", "POST"), ("/{job_id}/lease", "POST DELETE"), ("/{job_id}/manifests/{digest}", "GET"),
+                             ("/{job_id}/blobs/{digest}", "GET"), ("/{job_id}/parts/{part}", "PUT"),
+                             ("/{job_id}/finish", "POST"))},
     "/api/v3/admin/remotes": {"GET": ("site", 200)},
     "/api/v3/admin/remotes/{remote_id}/import": {"GET": ("site", 404), "PUT": ("site", 404)},
     **{f"/api/v3/{owner}/delegations{path}": {method: (need, status)}

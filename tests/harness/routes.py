@@ -23,7 +23,7 @@ def routes():
     """[(method, pattern, the name of the right it needs)], in the table's order. HEAD stands beside GET, unless that
     changes something."""
     text = TABLE.read_text(encoding="utf-8")
-    for macro in ("PACKAGE", "PACKAGE_PAGES", "TEAM", "HOOKS", "REMOTES", "DELEGATIONS"):
+    for macro in ("PACKAGE", "PACKAGE_PAGES", "TEAM", "HOOKS", "REMOTES", "TRUST", "DELEGATIONS"):
         text = expanded(text, macro)
     paths = dict(re.findall(r'^#define (UPLOADS?) +"([^"]+)"', text, flags=re.M))
     rows = re.findall(r'^\t\{([A-Z_ |]+), +("[^"]+"|UPLOADS?), +([A-Z_]+),', text, flags=re.M)

@@ -11,7 +11,9 @@ from csource import code_of
 from tree import Finding, Tree
 
 TABLE = "proto/settings/settings_table.h"
-PROGRAMS = {"BY_GATEWAY": "gateway", "BY_KEEPER": "metadb/keeper/cli", "BY_STORAGE": "storage/daemon"}
+PROGRAMS = {"BY_GATEWAY": "gateway", "BY_KEEPER": "metadb/keeper/cli", "BY_STORAGE": "storage/daemon",
+            "BY_SCANNER": "deploy/scanner"}
+NOT_USED_BY = {("cluster.peer_timeout", "BY_SCANNER")}  # read by peer_timeout_ms(), which this program does not call
 ROW = re.compile(r'SETTING_\w+\((\w+), "([\w.]+)", \([^)]*\), ([^,]+),')
 
 
@@ -25,7 +27,7 @@ def check(tree: Tree) -> Iterator[Finding]:
         listed = PROGRAMS if column == "BY_ALL" else column.split(" | ")
         for reader, directory in PROGRAMS.items():
             users = [path for path, used in members.items() if member in used and room_of(path) in BELOW[directory]]
-            if users and reader not in listed:
+            if users and reader not in listed and (key, reader) not in NOT_USED_BY:
                 yield TABLE, number, f"{users[0]} reads {key}: add {reader} to its readers"
             elif reader in listed and not users:
                 yield TABLE, number, f"no code of that program reads {key}: remove {reader} from its readers"

@@ -18,7 +18,7 @@ import time
 from jobs import REPORTS, ROOT, Job, run_jobs
 
 RUNNER = ROOT / "tests/runner"
-PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all"]
+PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all", "deploy/scanner/all"]
 TARGETS = {  # of each preset; dev builds everything
     "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale"))],
     "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all", "bucket_driver"],
@@ -30,10 +30,10 @@ ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0", "UBS
         "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 
 ALL = ["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]
-BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "bench", "kubernetes"]
+BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "trust", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond build, run and test
-    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", "bucket", *SOAKS], ["clients"]),
+    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", "bucket", "trust", *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"],
@@ -148,7 +148,7 @@ def plan(suite, suites):
             return preset, lambda: [job for job in jobs() if not re.fullmatch(r"db_\w+_scale", job.name)]
         case "lint":
             return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"], 300)]
-        case "unit" | "db" | "faults":
+        case "unit" | "db" | "faults" | "trust":
             return labels("dev", suite)
         case "cluster" if "asan" in suites:
             # What the asan suite runs does not run twice, unless it asserts more of a release build.

@@ -34,10 +34,14 @@ gateway.outgoing_no_proxy: use the chart value outgoing.noProxy instead
 {{- if .Values.outgoing.remoteNetworks }}
 gateway.remote_networks: use the chart value outgoing.remoteNetworks instead
 {{- end }}
+scanner.url: use the chart value scanner.url instead
+scanner.ca_file: use the chart value scanner.caSecret instead
+scanner.token_file: use the chart value scanner.tokenSecret instead
+scanner.database_url: use the chart value scanner.databaseUrl instead
 gateway.tls_certificate: use the chart value tls.secretName instead
 gateway.tls_key: use the chart value tls.secretName instead
 gateway.workers: use the chart value gateway.workers instead
-{{- range list "pidfile" "keeper.announce" "keeper.bind" "keeper.open_bind" "keeper.private" "storage.advertise" "storage.bind" "storage.bulk_port" "storage.dir" "storage.name" "storage.port" "storage.private" "storage.read_port" "storage.write_port" "storage.zone" "gateway.bind" "gateway.handover" "gateway.name" "gateway.port" "gateway.private" }}
+{{- range list "pidfile" "keeper.announce" "keeper.bind" "keeper.open_bind" "keeper.private" "storage.advertise" "storage.bind" "storage.bulk_port" "storage.dir" "storage.name" "storage.port" "storage.private" "storage.read_port" "storage.write_port" "storage.zone" "gateway.bind" "gateway.handover" "gateway.name" "gateway.port" "gateway.private" "scanner.dir" }}
 {{ . }}: the chart sets it for each pod
 {{- end }}
 {{- end }}

@@ -27,11 +27,13 @@ spec:
   - name: cluster
     {{- include "packhouse.setupContainer" (dict "root" $ "script" "cluster") | nindent 4 }}
   containers:
-  - name: admin
-    {{- include "packhouse.setupContainer" (dict "root" $ "script" "admin") | nindent 4 }}
+  {{- range ternary (list "admin" "scanner") (list "admin") (include "packhouse.createsScannerToken" $ | ne "") }}
+  - name: {{ . }}
+    {{- include "packhouse.setupContainer" (dict "root" $ "script" .) | nindent 4 }}
     {{- with $.Values.keeper.extraVolumeMounts }}{{ toYaml . | nindent 4 }}{{ end }}
     env: {{- include "packhouse.databaseUrl" $ | nindent 4 }}
     {{- with $.Values.keeper.extraEnv }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- end }}
   volumes:
   - {name: tmp, emptyDir: {medium: Memory}}
   {{- with include "packhouse.databaseVolume" $ }}{{ . | nindent 2 }}{{ end }}
@@ -45,6 +47,7 @@ command:
 - -c
 - |
   {{- .root.Files.Get "setup.sh" | trim | nindent 2 }}
+  {{- if eq .script "scanner" }}{{ .root.Files.Get "setup-scanner.sh" | trim | nindent 2 }}{{ end }}
 - setup
 - {{ .script }}
 - {{ include "packhouse.name" .root }}

@@ -6,6 +6,9 @@
 {{- $rules := list
   (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "create"))
   (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "get") "resourceNames" (list (print $name "-admin"))) }}
+{{- if include "packhouse.createsScannerToken" . }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "get") "resourceNames" (list (print $name "-scanner"))) }}
+{{- end }}
 {{- if not .Values.database.existingSecret }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "verbs" (list "get") "resourceNames" (list (print $name "-database"))) }}
 {{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "get" "delete") "resourceNames" (list (print $name "-database-0"))) }}

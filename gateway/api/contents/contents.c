@@ -221,7 +221,7 @@ static int await_load_config(struct request *rq, const json_t *manifest, json_t 
 	return rc < 0 ? reply_failure(rq, rc, "reading the config of an image") : 0;
 }
 
-enum { VERSION = 1, ATTACHED = 2, DOWNLOADS = 4 };
+enum { VERSION = 1, ATTACHED = 2, DOWNLOADS = 4, TRUST = 8 };
 
 /* Adds the parts requested with `include`, each as its own endpoint would return it. */
 static int await_add_included(struct request *rq, unsigned wanted, const struct version *v,
@@ -238,6 +238,12 @@ static int await_add_included(struct request *rq, unsigned wanted, const struct 
 		part = api_version_json(rq, v, &package);
 		json_object_set_new(part, "viewer", viewer);
 		json_object_set_new(answer, "version", part);
+		if ((wanted & TRUST) != 0) {
+			json_t *list = json_pack("[O]", part);
+
+			status = await_api_trust_add(rq, list, "id");
+			json_decref(list);
+		}
 	}
 	if (status == 0 && (wanted & ATTACHED) != 0) {
 		status = await_api_attached(rq, v, &package, &part);
@@ -254,13 +260,13 @@ static int await_add_included(struct request *rq, unsigned wanted, const struct 
 
 int api_version_contents(struct request *rq)
 {
-	static const char *const parts[] = {"version", "attached", "downloads"};
+	static const char *const parts[] = {"version", "attached", "downloads", "trust"};
 	json_t *manifest, *config, *answer, *layers, *annotations, *config_digest;
 	struct version v;
 	struct slice bytes;
 	const char *why;
 	unsigned wanted = 0;
-	int rc, status = api_query_words(rq, "PackageVersion", "include", parts, 3, &wanted);
+	int rc, status = api_query_words(rq, "PackageVersion", "include", parts, 4, &wanted);
 
 	if (status == 0)
 		status = await_load_manifest(rq, &v, &bytes);

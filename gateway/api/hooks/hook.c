@@ -175,8 +175,8 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 	return 0;
 }
 
-static const char *const known_events[] = {"*", "package", "registry_package", "package_change",
-					   "quota"};
+static const char *const known_events[] = {
+	"*", "package", "registry_package", "package_change", "quota", "vulnerability"};
 #define EVENTS (sizeof(known_events) / sizeof(known_events[0]))
 
 /* The index of `word`, or `count` if it is absent or NULL. */
@@ -193,7 +193,7 @@ static int reject_events(struct request *rq, const char *field)
 {
 	return api_json_wrong(rq, "Hook", field,
 			      "must contain only package, registry_package, package_change, "
-			      "quota or *");
+			      "quota, vulnerability or *");
 }
 
 /* Adds or removes the events that are listed in a field of the body. */

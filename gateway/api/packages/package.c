@@ -151,13 +151,13 @@ static const char *counted(struct request *rq, int64_t n)
 
 int await_api_package_counts(struct request *rq, const struct package_detail *d)
 {
-	static const char *const parts[] = {"counts"};
+	static const char *const parts[] = {"counts", "trust"};
 	struct package_counts found;
 	const char *deleted = "";
 	unsigned wanted = 0;
-	int rc, status = api_query_words(rq, "Package", "include", parts, 1, &wanted);
+	int rc, status = api_query_words(rq, "Package", "include", parts, 2, &wanted);
 
-	if (status != 0 || wanted == 0)
+	if (status != 0 || (wanted & 1) == 0)
 		return status;
 	rc = await_package_counts(rq->worker->metadb, d->package.id, COUNTED_MAX + 1, &found);
 	if (rc < 0)

@@ -12,6 +12,7 @@
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/api/packages/tag_list.h"
+#include "gateway/api/packages/version.h"
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/query.h"
 #include "gateway/api/repositories/repository.h"
@@ -162,9 +163,10 @@ static int await_load_source(struct request *rq, json_t **out)
 	return 0;
 }
 
-enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, DEFAULT_TAG, SOURCE, PARTS };
-static const char *const part_names[] = {"viewer", "tags",    "readme",	     "downloads",
-					 "access", "aliases", "default_tag", "source"};
+enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, DEFAULT_TAG, SOURCE, TRUST, PARTS };
+static const char *const part_names[] = {"viewer",	"tags",	  "readme",
+					 "downloads",	"access", "aliases",
+					 "default_tag", "source", "trust"};
 
 static int await_load_included_part(struct request *rq, int part,
 				    const struct package_detail *d, json_t **out)
@@ -220,13 +222,15 @@ int api_package_get(struct request *rq)
 	json = api_package_json(rq, &d);
 	if (rq->remote_id != 0)
 		status = await_add_origin(rq, &d, json);
-	for (int i = 0; i < PARTS && status == 0; i++) {
+	for (int i = 0; i < TRUST && status == 0; i++) {
 		if ((wanted & (1u << i)) == 0)
 			continue;
 		status = await_load_included_part(rq, i, &d, &part);
 		if (status == 0)
 			json_object_set_new(json, part_names[i], part);
 	}
+	if (status == 0 && (wanted & (1u << TRUST)) != 0)
+		status = await_api_trust_add(rq, json_object_get(json, "tags"), "version_id");
 	if (status == 0)
 		return api_json_reply(rq, 200, json);
 	json_decref(json);

@@ -89,6 +89,11 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 				       "A pull-through cache uses the names of its upstream "
 				       "registry, so packages cannot be renamed in it or "
 				       "transferred into or out of it.");
+	case SETTINGS_GUARDED:
+		return reply_api_error(rq, 403,
+				       "This change would remove the package from the "
+				       "organization's pull policy, or add exceptions to it. "
+				       "Ask an owner of the organization to make the change.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");
 	default:

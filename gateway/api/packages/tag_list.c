@@ -136,6 +136,8 @@ static int await_reply_numbered(struct request *rq, const struct api_page *page,
 	json_t *list;
 	int status = await_api_tags_json(rq, found, package, &list);
 
+	if (status == 0)
+		status = await_api_list_trust(rq, list, "version_id");
 	return status != 0 ? status : api_page_reply(rq, page, list, found->total);
 }
 
@@ -176,6 +178,8 @@ static int await_list_by_cursor(struct request *rq, const struct tag_sort_reques
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing tags");
 	status = await_api_tags_json(rq, &found, package, &list);
+	if (status == 0)
+		status = await_api_list_trust(rq, list, "version_id");
 	if (status != 0)
 		return status;
 	return api_after_reply(rq, list,

@@ -13,7 +13,9 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "gateway/text/platform.h"
+#include "metadb/trust/reports.h"
 #include "proto/model/access.h"
+#include "proto/settings/settings.h"
 
 json_t *api_version_words(const char *text)
 {
@@ -129,6 +131,51 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 	json_object_set_new(json, "immutable_tags", api_version_words(v->immutable_tags));
 	json_object_set_new(json, "parents", api_version_words(v->parents));
 	return json;
+}
+
+int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
+{
+	size_t i, count = json_array_size(list);
+	int64_t *ids = arena_alloc(rq->arena, (count + 1) * sizeof(*ids));
+	json_t *element, *summaries;
+	const char *text;
+	int rc;
+
+	if (count == 0)
+		return 0;
+	json_array_foreach(list, i, element)
+		ids[i] = json_integer_value(json_object_get(element, id_key));
+	rc = await_trust_summaries(rq->worker->metadb, rq->arena, rq->package_id, ids, count,
+				   rq->worker->set->gateway_scan_stale, &text);
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading trust summaries");
+	summaries = json_loads(text, 0, NULL);
+	json_array_foreach(list, i, element) {
+		const char *key = arena_printf(rq->arena, "%lld", (long long)ids[i]);
+		json_t *summary = json_object_get(summaries, key);
+
+		if (summary != NULL && json_object_get(element, "deleted_at") == NULL)
+			json_object_set(element, "trust", summary);
+	}
+	json_decref(summaries);
+	return 0;
+}
+
+/* await_api_package_counts() has validated the words. */
+bool api_list_includes_trust(struct request *rq)
+{
+	const char *words = request_query(rq, "include");
+
+	return words != NULL && strstr(words, "trust") != NULL;
+}
+
+int await_api_list_trust(struct request *rq, json_t *list, const char *id_key)
+{
+	int status = api_list_includes_trust(rq) ? await_api_trust_add(rq, list, id_key) : 0;
+
+	if (status != 0)
+		json_decref(list);
+	return status;
 }
 
 int64_t api_version_id(struct request *rq)

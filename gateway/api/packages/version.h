@@ -21,6 +21,15 @@ int await_api_attached(struct request *rq, const struct version *v,
 		       const struct package_detail *package, json_t **out) MUST_CHECK;
 /* Adds what a version is: kind, platforms and bytes, and how often it was pulled. */
 void api_version_facts_add(struct request *rq, json_t *json, const struct version *v);
+/*
+ * Adds `trust` to each object of the array, with one statement. `id_key` names the member that
+ * has the version's ID. Returns 0, or the status of an error response.
+ */
+int await_api_trust_add(struct request *rq, json_t *list, const char *id_key) MUST_CHECK;
+/* The same if a list of versions or tags has include=trust. An error releases the array. */
+int await_api_list_trust(struct request *rq, json_t *list, const char *id_key) MUST_CHECK;
+/* Does such a list have include=trust? */
+bool api_list_includes_trust(struct request *rq);
 /* Parses a JSON array that PostgreSQL has made. */
 json_t *api_version_words(const char *text);
 /* {package_version_id}; 0, which no version has, if it is no number. */

@@ -16,6 +16,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/referrers.h"
+#include "metadb/trust/signers.h"
 #include "proto/compute/compute.h"
 #include "proto/model/access.h"
 #include "proto/model/name.h"
@@ -103,6 +104,7 @@ struct page_job {
 	struct request *rq;
 	const struct version_list *found;
 	const struct package_detail *package;
+	json_t *converted;	       /* the JSON, if it exists already */
 	json_t **list;		       /* receives the JSON; NULL: it is the response */
 	const struct api_page *number; /* of a numbered page; NULL: the page has a cursor */
 	int64_t total;
@@ -113,7 +115,8 @@ struct page_job {
 static void run_page_job(void *arg)
 {
 	struct page_job *job = arg;
-	json_t *list = list_json(job->rq, job->found, job->package);
+	json_t *list = job->converted != NULL ? job->converted
+					      : list_json(job->rq, job->found, job->package);
 	bool more = job->next.id != 0 || (job->next.word != NULL && *job->next.word != '\0');
 
 	if (job->list != NULL)
@@ -124,11 +127,18 @@ static void run_page_job(void *arg)
 		job->status = api_after_reply(job->rq, list, more ? &job->next : NULL);
 }
 
+static void convert_page(void *arg)
+{
+	struct page_job *job = arg;
+
+	job->converted = list_json(job->rq, job->found, job->package);
+}
+
 /* Returns the status of the response, or 0 if the JSON is in *job.list. */
 static int await_page_job(struct page_job job)
 {
 	size_t bytes = 0;
-	int rc;
+	int rc = 0;
 
 	for (size_t i = 0; i < job.found->count; i++) {
 		const struct version *v = &job.found->version[i];
@@ -136,7 +146,17 @@ static int await_page_job(struct page_job job)
 		bytes += strlen(v->tags) + strlen(v->parents) + strlen(v->description) +
 			 (v->platforms != NULL ? strlen(v->platforms) : 0);
 	}
-	rc = await_compute(bytes, run_page_job, &job);
+	if (job.list == NULL && api_list_includes_trust(job.rq)) {
+		rc = await_compute(bytes, convert_page, &job);
+		if (rc == 0)
+			job.status = await_api_list_trust(job.rq, job.converted, "id");
+		if (job.status != 0)
+			return job.status;
+	}
+	if (rc == 0)
+		rc = await_compute(bytes, run_page_job, &job);
+	if (rc < 0)
+		json_decref(job.converted);
 	return rc < 0 ? reply_failure(job.rq, rc, "listing versions") : job.status;
 }
 
@@ -159,7 +179,7 @@ static int await_named(struct request *rq, const struct package_detail *package)
 				   tag == NULL ? &digest : NULL, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a version");
-	return api_json_reply(rq, 200, list_json(rq, &found, package));
+	return await_page_job((struct page_job){.rq = rq, .found = &found, .package = package});
 }
 
 static int await_numbered(struct request *rq, const struct version_filter *f,
@@ -287,15 +307,17 @@ static int await_about(struct request *rq, const struct digest *d,
 				   .after = after->cursor.id,
 				   .count = (size_t)after->size,
 				   .bytes = ABOUT_BYTES};
-	struct referrer_list found;
-	int rc = await_referrers_list(rq->worker->metadb, rq->arena, &q, &found);
+	struct referrer_list referrers;
+	int rc = await_referrers_list(rq->worker->metadb, rq->arena, &q, &referrers);
 
 	if (rc < 0)
 		return rc;
-	for (*count = 0; *count < found.count; ++*count)
-		ids[*count] = found.item[*count].id;
-	next->id = found.more ? ids[*count - 1] : 0;
-	return 0;
+	/* Large referrers shorten the page, which also has the versions that tags attach. */
+	rc = await_versions_attached_to(
+		rq->worker->metadb, rq->arena, rq->package_id, d, q.after,
+		(int)(referrers.more ? referrers.count : q.count), ids, &next->id);
+	*count = rc < 0 ? 0 : (size_t)rc;
+	return rc < 0 ? rc : 0;
 }
 
 /* Likewise of what the index `d` lists, the newest first. */

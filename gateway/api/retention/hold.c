@@ -33,11 +33,14 @@ int api_hold_list(struct request *rq)
 		return reply_failure(rq, count, "listing holds");
 	list = json_array();
 	for (int i = 0; i < count; i++)
-		json_array_append_new(list,
-				      json_pack("{s:s, s:s, s:s}", "digest",
-						digest_str(rq->arena, &found[i].digest),
-						"cluster", found[i].cluster, "until",
-						api_json_time(rq->arena, found[i].until)));
+		json_array_append_new(
+			list,
+			json_pack("{s:s, s:s, s:s, s:s?}", "digest",
+				  digest_str(rq->arena, &found[i].digest), "cluster",
+				  found[i].cluster, "until",
+				  api_json_time(rq->arena, found[i].until), "since",
+				  found[i].since != 0 ? api_json_time(rq->arena, found[i].since)
+						      : NULL));
 	return api_page_reply(rq, &page, list, total);
 }
 
@@ -98,6 +101,7 @@ int api_hold_put(struct request *rq)
 		return status;
 	given = json_object_get(body, "days");
 	hold.digest = digest;
+	hold.started = !json_is_false(json_object_get(body, "started"));
 	hold.count = json_array_size(json_object_get(body, "digests"));
 	hold.seconds = (given != NULL ? json_integer_value(given) : DAYS) * DAY;
 	rc = await_retention_hold(rq->worker->metadb, rq->arena, &who, &hold, &missed, &misses);

@@ -31,6 +31,7 @@ struct lookup_result {
 	bool anonymous;	  /* the remote has a login that the lookup was not allowed to use */
 	int64_t package_id;
 	struct manifest_body manifest; /* with CACHE_UNSTORED, unless the lookup is a probe */
+	bool has_policy;	       /* with CACHE_UNSTORED: as in struct remote */
 };
 
 struct lookup {

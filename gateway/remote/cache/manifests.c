@@ -118,6 +118,7 @@ static int await_fetch(struct lookup *l)
 		return rc;
 	out->digest = digest_str(l->source.arena, &m->digest);
 	out->outcome = CACHE_UNSTORED;
+	l->result.has_policy = l->remote.has_policy;
 	if (l->query.stored != NULL && strcmp(l->query.stored, out->digest) == 0)
 		out->outcome = CACHE_UNCHANGED;
 	if (l->probe || out->outcome == CACHE_UNCHANGED)
@@ -171,9 +172,10 @@ static int await_send_found(struct request *rq, const struct reference *ref,
 	if (rq->cache.hidden)
 		return auth_refuse_private(rq);
 	if (result->ref.outcome == CACHE_UNSTORED) {
-		cache_report(rq, CACHE_RELAYED);
-		return v2_manifest_reply(rq, &body->digest, body->parsed.media_type,
-					 body->bytes);
+		rc = await_v2_manifest_relay(rq, body, result->has_policy);
+		if (rc > 0)
+			cache_report(rq, CACHE_RELAYED);
+		return rc;
 	}
 	rc = digest_parse(result->ref.digest, strlen(result->ref.digest), &found.digest);
 	if (rc == 0)

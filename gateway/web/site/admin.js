@@ -13,6 +13,8 @@ const SECTIONS = {
 	"/admin/organizations": a.organizations,
 	"/admin/issuers": a.issuers,
 	"/admin/packages": t.packages,
+	"/admin/inventory": t.accountPages.inventory,
+	"/admin/scanners": a.scanners,
 	"/admin/hooks": t.accountPages.hooks,
 	"/admin/remotes": t.accountPages.remotes,
 	"/admin/delegations": t.accountPages.delegations,

@@ -34,17 +34,17 @@ function variantOf({action, data, actor_id}) {
 	if (data.retagged) return "retag";
 	if (data.known) return "known";
 	if (action === "org.member_set" && data.role === "none" && data.account === actor_id) return "left";
-	return data.role === "none" || data.inherits === false || data.enabled === false ? "off" : "";
+	return data.role === "none" || data.inherits === false || data.enabled === false || data.mode === "off" ? "off" : "";
 }
 
 /**
- * The key of a sentence is the action with its variant, the action, or the part after the dot if several categories
- * share it.
+ * The key of a sentence is the action, or the part after the dot if several categories share it. A key with the
+ * entry's variant takes precedence.
  * @param {Api.AuditEntry} entry
  */
 function sentence(entry) {
 	const {action} = entry,
-		keys = [`${action}:${variantOf(entry)}`, action, action.split(".")[1]],
+		keys = [action, action.split(".")[1]].flatMap(key => [`${key}:${variantOf(entry)}`, key]),
 		template = keys.map(key => log.sentences[key]).find(Boolean) ?? log.other,
 		values = valuesOf(entry);
 	const bold = (/** @type {any} */ value) => el("strong", null, el("bdi", null, [value].flat().join(", ")));

@@ -31,6 +31,7 @@ function describeEvents(events) {
 		(all || events.some(one => one.endsWith("package"))) && texts.published,
 		(all || events.includes("package_change")) && texts.changed,
 		(all || events.includes("quota")) && texts.quota,
+		(all || events.includes("vulnerability")) && texts.vulnerability,
 	]
 		.filter(Boolean)
 		.join(", ");
@@ -78,6 +79,7 @@ function edit(place, old, call) {
 		published = box(texts.published, all || (old?.events.some(one => one.endsWith("package")) ?? true)),
 		changed = box(texts.changed, all || (old?.events.includes("package_change") ?? false)),
 		quota = box(texts.quota, all || (old?.events.includes("quota") ?? false)),
+		vulnerability = box(texts.vulnerability, all || (old?.events.includes("vulnerability") ?? false)),
 		active = box(texts.active, old?.active ?? true),
 		insecure = box(texts.insecure, old?.config.insecure_ssl === "1");
 	const older = old?.events.includes("registry_package") && !all ? ["registry_package"] : [];
@@ -93,7 +95,7 @@ function edit(place, old, call) {
 				secret,
 				el("span", {class: "quiet"}, texts.secretWhy),
 			),
-			el("fieldset", null, el("legend", null, texts.events), published.label, changed.label, quota.label),
+			el("fieldset", null, el("legend", null, texts.events), published.label, changed.label, quota.label, vulnerability.label),
 			insecure.label,
 			active.label,
 		],
@@ -107,6 +109,7 @@ function edit(place, old, call) {
 						...(published.input.checked ? (older.length > 0 ? older : ["package"]) : []),
 						...(changed.input.checked ? ["package_change"] : []),
 						...(quota.input.checked ? ["quota"] : []),
+						...(vulnerability.input.checked ? ["vulnerability"] : []),
 					],
 					config: {
 						url: url.value.trim(),

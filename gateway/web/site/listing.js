@@ -38,7 +38,7 @@ export function visibilityMark(visibility) {
 /**
  * The name, visibility and tabs that begin every page of a package. It never fails, and is null for an unreadable package.
  * @param {ReturnType<typeof packageHere>} here
- * @param {"overview" | "versions" | "storage" | "hooks" | "settings"} tab
+ * @param {"overview" | "versions" | "storage" | "policy" | "hooks" | "settings"} tab
  * @param {any} [loaded] the package with include=viewer, if the page has it; otherwise it is requested
  */
 export async function packageHeader({owner, name, path, home, below}, tab, loaded) {
@@ -57,6 +57,7 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 			link("overview", "book"),
 			link("versions", "tag"),
 			(admin || tab === "storage") && link("storage", "clock"),
+			(admin || tab === "policy") && link("policy", "shield"),
 			(admin || tab === "hooks") && link("hooks", "hook"),
 			(admin || tab === "settings") && link("settings", "settings"),
 		]),
@@ -128,7 +129,7 @@ export function versionsOf(tags) {
  * @param {string} path the package @param {string} prefix with or without the algorithm @returns {Promise<Version[]>}
  */
 export async function versionsByPrefix(path, prefix) {
-	const {data} = await api(`${path}/versions?per_page=100`);
+	const {data} = await api(`${path}/versions?include=trust&per_page=100`);
 	return data.filter((/** @type {Version} */ one) => one.name.includes(prefix.includes(":") ? prefix : `:${prefix}`));
 }
 

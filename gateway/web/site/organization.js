@@ -20,11 +20,13 @@ const ADDRESSES = {
 	repositories: `/orgs/${org}/repositories`,
 	people: `/orgs/${org}/people`,
 	teams: `/orgs/${org}/teams`,
+	inventory: `/orgs/${org}/inventory`,
 	general: `/organizations/${org}/settings/profile`,
 	rules: `/organizations/${org}/settings/packages`,
 	robots: `/organizations/${org}/settings/robots`,
 	sso: `/organizations/${org}/settings/sso`,
 	storage: `/organizations/${org}/settings/storage`,
+	policy: `/organizations/${org}/settings/policy`,
 	hooks: `/organizations/${org}/settings/hooks`,
 	remotes: `/organizations/${org}/settings/remotes`,
 	delegations: `/organizations/${org}/settings/delegations`,
@@ -63,7 +65,7 @@ export async function membershipOf({user, organizations, owned_organizations, si
 }
 
 /** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
-const TABS = {packages: "box", repositories: "book", people: "people", teams: "layers"};
+const TABS = {packages: "box", repositories: "book", people: "people", teams: "layers", inventory: "list"};
 
 /** The pages under Settings that the viewer can open. @param {boolean} owner */
 const settingsOf = owner =>
@@ -76,7 +78,7 @@ export function organizationHeader(owner, here) {
 		[avatar(org, true), el("h1", null, org)],
 		tabs(texts.placesOf, here in TABS ? here : "settings", [
 			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], texts.places[place], TABS[place]])),
-			["settings", ADDRESSES[settingsOf(owner)[0]], t.settings, "settings"],
+			["settings", ADDRESSES[owner ? "general" : "deleted"], t.settings, "settings"],
 		]),
 	);
 }

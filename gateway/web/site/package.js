@@ -17,7 +17,7 @@ import {
 } from "./core.js";
 import {artifactView} from "./artifact.js";
 import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing.js";
-import {versionMarks} from "./marks.js";
+import {hasTrust, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 import {readmeCard} from "./readme.js";
 import {reasonText} from "./reason.js";
@@ -30,6 +30,9 @@ const SHORT_DIGEST = /^sha(256:[\da-f]{7,63}|512:[\da-f]{7,127})$/;
 const here = packageHere(false);
 const {full, path, below} = here;
 
+/** The Trust column, loaded only if a tag needs it. @type {typeof import("./trust_marks.js") | undefined} */
+let trustColumn;
+
 /** @param {Version} version @param {boolean} withActor */
 function tagRow(version, withActor) {
 	const tags = tagsOf(version),
@@ -38,6 +41,7 @@ function tagRow(version, withActor) {
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, tagChips(tags, below(version.id)), versionMarks(version)),
+		trustColumn?.trustCell(version),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
 		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
 		el("td", null, platformsOf(version)),
@@ -53,6 +57,7 @@ function tagTable(versions) {
 	return table(
 		[
 			t.tag,
+			trustColumn?.trustHeading ?? false,
 			[t.pushed, "time"],
 			withActor && [t.by, "time"],
 			t.platforms,
@@ -144,7 +149,7 @@ async function versionAddress(reference) {
 }
 
 page(full, async ({user}) => {
-	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source`).catch(nullIfNotFound);
+	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source,trust`).catch(nullIfNotFound);
 	if (found === null) {
 		// the package's other pages have their own URLs
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
@@ -158,6 +163,7 @@ page(full, async ({user}) => {
 	const reference = new URLSearchParams(location.search).get("version");
 	const target = reference && (await versionAddress(reference));
 	if (target) return redirectTo(target);
+	if (about.tags.some(hasTrust)) trustColumn = await import("./trust_marks.js");
 	const source = about.source ?? repositoryUrl(about);
 	return [
 		await packageHeader(here, "overview", about),

@@ -8,6 +8,7 @@ import {
 	command,
 	el,
 	icon,
+	loadInto,
 	notFoundPage,
 	notice,
 	nullIfNotFound,
@@ -20,7 +21,7 @@ import {
 } from "./core.js";
 import {artifactView, filesLink, foreignSize} from "./artifact.js";
 import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
-import {digestInTag, versionMarks} from "./marks.js";
+import {digestInTag, hasTrust, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 
 const here = packageHere(true),
@@ -236,6 +237,13 @@ async function relatives(version) {
 	];
 }
 
+/** @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state */
+function trustSection(version, state) {
+	const place = el("section", {id: "trust", class: "tidy"});
+	loadInto(place, async () => (await import("./trust.js")).trustReport(here, version, state));
+	return place;
+}
+
 /** @param {Api.PackageVersion} version */
 function deleteButton(version) {
 	const ask = async () =>
@@ -264,7 +272,7 @@ function facts(contents) {
 }
 
 page(full, async state => {
-	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads`).catch(nullIfNotFound);
+	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads,trust`).catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
 	const contents = found.data,
 		version = contents.version,
@@ -302,6 +310,7 @@ page(full, async state => {
 				section(t.platforms, platforms(contents)),
 				section(texts.signatures, signatures(version.name, attached.filter(one => one.kind === "signature"))),
 				section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"))),
+				hasTrust(version) && trustSection(version, state),
 				artifact === null && section(t.layers, layers(contents)),
 				section(texts.configuration, definitions(configEntries(contents))),
 				section(texts.labels, definitions(Object.entries(contents.labels))),

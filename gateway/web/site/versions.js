@@ -21,7 +21,8 @@ import {
 } from "./core.js";
 import {tagHistory} from "./history.js";
 import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing.js";
-import {digestInTag, versionMarks} from "./marks.js";
+import {digestInTag, hasTrust, versionMarks} from "./marks.js";
+import {trustCell, trustHeading} from "./trust_marks.js";
 
 /** @typedef {import("./listing.js").Version} Version */
 
@@ -50,15 +51,15 @@ function address(parameters) {
  */
 async function versions() {
 	const after = `after=${encodeURIComponent(asked.get("after") ?? "")}&per_page=${ROWS}`;
-	if (tag !== "") return list(`${path}/versions?include=counts&tag=${encodeURIComponent(tag)}`, 0);
+	if (tag !== "") return list(`${path}/versions?include=counts,trust&tag=${encodeURIComponent(tag)}`, 0);
 	if (/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(sought))
-		return list(`${path}/versions?include=counts&digest=${sought}`, 0);
+		return list(`${path}/versions?include=counts,trust&digest=${sought}`, 0);
 	if (sought !== "") {
-		const found = await list(`${path}/versions?include=counts&q=${encodeURIComponent(sought)}&${after}`, ROWS);
+		const found = await list(`${path}/versions?include=counts,trust&q=${encodeURIComponent(sought)}&${after}`, ROWS);
 		if (found.data.some(isListed) || found.next !== null || !/^(sha\d+:)?[\da-f]{7,}$/.test(sought)) return found;
 		return {...found, data: await versionsByPrefix(path, sought)};
 	}
-	const filter = `${path}/versions?include=counts&${{tags: "tagged=true&", all: "", deleted: "state=deleted&"}[view]}`;
+	const filter = `${path}/versions?include=counts,trust&${{tags: "tagged=true&", all: "", deleted: "state=deleted&"}[view]}`;
 	if (order === "created") return list(`${filter}${after}`, ROWS);
 	const number = Number(asked.get("page") ?? 1);
 	const {last, ...found} = await api(`${filter}sort=${order}&page=${number}&per_page=${ROWS}`);
@@ -135,6 +136,9 @@ function lastCell(version) {
 /** The API names the account only to people with a role on the package. @param {Version} version */
 const actorOf = version => (version.deleted_by ?? version.pushed_by)?.login;
 
+/** @param {Version[]} versions */
+const showsTrust = versions => view !== "deleted" && versions.some(hasTrust);
+
 /** @param {Version} version @param {Version[]} versions @param {boolean} deletes */
 function row(version, versions, deletes) {
 	return el(
@@ -151,6 +155,7 @@ function row(version, versions, deletes) {
 				}),
 			),
 		el("td", {class: "wide"}, nameOf(version, versions)),
+		showsTrust(versions) && trustCell(version),
 		el(
 			"td",
 			{class: "minor"},
@@ -218,6 +223,7 @@ function versionTable(versions, deletes) {
 		[
 			deletes && el("th", {class: "check"}, all),
 			t.tag,
+			showsTrust(versions) && trustHeading,
 			t.digest,
 			t.platforms,
 			[t.size, "number"],

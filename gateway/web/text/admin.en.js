@@ -5,6 +5,7 @@ const a = {
 	health: "Health",
 	users: "Users",
 	issuers: "Identity providers",
+	scanners: "Scanners",
 	auditLog: "Audit log",
 	confirm: "Confirm access",
 	confirmWhy: "After you confirm, you can administer the registry for 15 minutes.",

@@ -25,7 +25,7 @@ const t = {
 	cancel: "Cancel",
 	save: "Save",
 	settings: "Settings",
-	accountPages: words({profile: "Profile", security: "Password and sessions", tokens: "Tokens", repositories: "Repositories", storage: "Storage", hooks: "Webhooks", remotes: "Remotes", delegations: "Delegations", deleted: "Deleted packages"}),
+	accountPages: words({profile: "Profile", security: "Password and sessions", tokens: "Tokens", repositories: "Repositories", inventory: "Inventory", storage: "Storage", policy: "Pull policy", hooks: "Webhooks", remotes: "Remotes", delegations: "Delegations", deleted: "Deleted packages"}),
 	close: "Close",
 	now: "just now",
 	pages: "Pages",
@@ -83,7 +83,7 @@ const t = {
 	overQuota: "Over quota",
 	nearQuota: "Near quota",
 	previous: "Previous page",
-	packageTabs: words({label: "Package", overview: "Overview", versions: "Versions", storage: "Retention", hooks: "Webhooks", settings: "Settings"}),
+	packageTabs: words({label: "Package", overview: "Overview", versions: "Versions", storage: "Retention", policy: "Pull policy", hooks: "Webhooks", settings: "Settings"}),
 
 	// signing in
 	login: "Username",

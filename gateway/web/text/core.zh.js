@@ -22,7 +22,7 @@ const t = {
 	cancel: "取消",
 	save: "保存",
 	settings: "设置",
-	accountPages: words({profile: "个人资料", security: "密码和登录会话", tokens: "令牌", repositories: "代码仓库", storage: "存储", hooks: "Webhook", remotes: "远程镜像仓库", delegations: "委托", deleted: "已删除的软件包"}),
+	accountPages: words({profile: "个人资料", security: "密码和登录会话", tokens: "令牌", repositories: "代码仓库", inventory: "组件清单", storage: "存储", policy: "拉取策略", hooks: "Webhook", remotes: "远程镜像仓库", delegations: "委托", deleted: "已删除的软件包"}),
 	close: "关闭",
 	now: "刚刚",
 	pages: "分页",
@@ -77,7 +77,7 @@ const t = {
 	overQuota: "超出配额",
 	nearQuota: "接近配额",
 	previous: "上一页",
-	packageTabs: words({label: "软件包", overview: "概览", versions: "版本", storage: "保留策略", hooks: "Webhook", settings: "设置"}),
+	packageTabs: words({label: "软件包", overview: "概览", versions: "版本", storage: "保留策略", policy: "拉取策略", hooks: "Webhook", settings: "设置"}),
 
 	// signing in
 	login: "用户名",

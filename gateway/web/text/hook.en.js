@@ -17,6 +17,7 @@ const texts = {
 	published: "New images",
 	changed: "Deletions and other changes",
 	quota: "Quota warnings",
+	vulnerability: "New high or critical vulnerabilities",
 	active: "Active",
 	off: "Inactive",
 	insecure: "Disable TLS certificate verification",

@@ -17,6 +17,7 @@ const texts = {
 	published: "新镜像",
 	changed: "删除和其他更改",
 	quota: "存储配额即将用尽",
+	vulnerability: "新的高危或严重漏洞",
 	active: "启用",
 	off: "已停用",
 	insecure: "接受任何证书",

@@ -1,7 +1,7 @@
 // The English texts of site/marks.js.
 const texts = {
 	signed: "Signed",
-	signedWhy: "A signature is attached. The registry does not verify it.",
+	signedWhy: "A signature is attached. The registry has not verified it.",
 	sbomWhy: "A software bill of materials is attached.",
 	immutable: "Immutable",
 	immutableWhy: (/** @type {string} */ tags) => `Cannot be moved or deleted: ${tags}`,

@@ -3,7 +3,7 @@ const texts = {
 	compare: "Compare",
 	immutable: "Immutable tag",
 	signatures: "Signatures",
-	verify: "The registry does not verify signatures. Verify them with the signer's public key or identity:",
+	verify: "An attached signature proves nothing until it is verified. To verify it yourself, use the signer's public key or identity:",
 	tagFormat: "attached with a cosign tag",
 	attachedTo: (/** @type {string} */ kind) => `This ${kind} is attached to`,
 	partOf: "This version is part of",

@@ -3,7 +3,7 @@ const texts = {
 	compare: "比较",
 	immutable: "不可变标签",
 	signatures: "签名",
-	verify: "镜像仓库不会验证签名。请使用签名者的公钥或身份进行验证：",
+	verify: "附加的签名须经验证才可信。如需自行验证，请使用签名者的公钥或身份进行验证：",
 	tagFormat: "通过 cosign 标签附加",
 	attachedTo: (/** @type {string} */ kind) => `此${kind}附加到`,
 	partOf: "此版本属于",

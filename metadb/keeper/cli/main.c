@@ -35,6 +35,10 @@ static const char usage[] =
 	"  admin-password --login NAME\n"
 	"      Print a code for setting the password of the site administrator NAME.\n"
 	"      To use it, open /setup#CODE on the registry in a browser.\n"
+	"  scanner-token --name NAME [--file FILE | --remove]\n"
+	"      Register the scanner NAME and print a new token, which replaces its old\n"
+	"      one. If FILE (- is standard input) has its valid token, print that token\n"
+	"      and change nothing. --remove deletes the scanner instead.\n"
 	"  check [--sample N] [--json]\n"
 	"      Check the database and the stored replicas for consistency (read-only).\n"
 	"      --sample compares the replicas of only N partitions. Exit status: 0 if\n"
@@ -127,8 +131,10 @@ static int usage_error(const char *what, const char *word)
 /* Options of single subcommands; everything else on the command line is a setting. */
 struct options {
 	const char *login;
-	const char *file;   /* of admin-token */
-	bool new_token;	    /* likewise */
+	const char *file;   /* of admin-token and scanner-token */
+	bool new_token;	    /* of admin-token */
+	const char *name;   /* of scanner-token */
+	bool remove;	    /* likewise */
 	const char *sample; /* partitions to compare; NULL: all */
 	bool json, help;
 	bool dry_run;	  /* of migrate */
@@ -170,7 +176,7 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 {
 	const struct command_option options[] = {
 		{"admin-token admin-password", "login", .value = &o->login},
-		{"admin-token", "file", .value = &o->file},
+		{"admin-token scanner-token", "file", .value = &o->file},
 		{"admin-token", "new", .is_set = &o->new_token},
 		{"bucket", "json", .is_set = &o->bucket.json},
 		{"bucket", "read", .is_set = &o->bucket.read},
@@ -184,6 +190,8 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 		{"nodes", "dry-run", .is_set = &o->nodes.dry_run},
 		{"nodes", "wait", .is_set = &o->nodes.wait},
 		{"nodes", "out", .is_set = &o->nodes.out},
+		{"scanner-token", "name", .value = &o->name},
+		{"scanner-token", "remove", .is_set = &o->remove},
 		{"sync", "file", .value = &o->sync.file},
 		{"sync", "url", .value = &o->sync.url},
 		{"sync", "token-file", .value = &o->sync.token_file},
@@ -272,6 +280,8 @@ static int run(const char *command, const struct options *o)
 		return keeper_secrets(o->operand[0], o->operand[1]);
 	if (strcmp(command, "verify-images") == 0)
 		return keeper_verify_images(o->operand[0]);
+	if (strcmp(command, "scanner-token") == 0)
+		return keeper_scanner_token(o->name, o->file, o->remove);
 	if (strcmp(command, "admin-password") == 0)
 		return keeper_admin_password(o->login);
 	return o->new_token ? keeper_new_token() : keeper_admin_token(o->login, o->file);

@@ -10,6 +10,7 @@
 #include "metadb/cluster/partitions.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/remotes/gauges.h"
+#include "metadb/trust/scanners.h"
 #include "proto/async/failpoint.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
@@ -264,6 +265,8 @@ static int await_figures(struct keeper *k)
 
 	if (rc == 0 && k->figures.keepers != keepers)
 		strays_free(&k->strays);
+	if (rc == 0)
+		rc = await_scan_gauges_update(k->db, k->figures.any_scanner);
 	return rc == 0 ? await_remote_gauges_update(k->db, k->figures.any_remote) : rc;
 }
 

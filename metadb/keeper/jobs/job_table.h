@@ -20,6 +20,8 @@ JOB("cache eviction",     await_cache_eviction_job,     CLUSTER,  settings()->ke
 JOB("quota totals",       await_quota_totals_job,       CLUSTER,  2000, 100)
 JOB("webhooks",           await_webhook_events_job,     NOTHING,  2000, 0)
 JOB("webhooks due",       await_webhook_delivery_job,   NOTHING,  0, 0) /* waits in its function */
+JOB("verdicts",           await_verdicts_job,           CLUSTER,  1000, 50)
+JOB("scans",              await_scans_job,              CLUSTER,  1000, 100)
 JOB("forges",             await_forge_job,              NOTHING,  2000, 0)
 JOB("moves",              await_moves_job,              CLUSTER,  2000, 100)
 JOB("rollout",            await_rollout_job,            DATABASE, 5000, 1000)

@@ -47,8 +47,11 @@ END $$;
 -- already uses 100 other cluster names in this package.
 --
 -- Clusters renew their holds every few minutes, so a renewal is audited only if it moves an expiry to another day.
-CREATE OR REPLACE FUNCTION hold_put(p_who actor, p_package_id bigint, p_cluster text, p_algorithms smallint[],
-	p_digests bytea[], p_seconds bigint, p_admin boolean)
+--
+-- p_started: a container has started from these images. The first such report sets `since`, which stays for as long as
+-- the hold does, so that a pull policy still spares a pod that is pending on another node.
+CREATE OR REPLACE FUNCTION hold_place(p_who actor, p_package_id bigint, p_cluster text, p_algorithms smallint[],
+	p_digests bytea[], p_seconds bigint, p_admin boolean, p_started boolean)
 RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
 	expiry timestamptz := now() + make_interval(secs => p_seconds);
@@ -61,14 +64,15 @@ BEGIN
 		RAISE EXCEPTION 'too many holds on package %', p_package_id USING ERRCODE = 'PH409';
 	END IF;
 	WITH held AS (
-		INSERT INTO retention_hold AS h (package_id, algorithm, digest, cluster, until, creator_id)
-		SELECT DISTINCT p_package_id, d.alg, d.dig, p_cluster, expiry, p_who.account_id
+		INSERT INTO retention_hold AS h (package_id, algorithm, digest, cluster, until, creator_id, since)
+		SELECT DISTINCT p_package_id, d.alg, d.dig, p_cluster, expiry, p_who.account_id,
+			CASE WHEN p_started THEN now() END
 		FROM unnest(p_algorithms, p_digests) AS d(alg, dig)
 		CROSS JOIN LATERAL (SELECT FROM manifest m WHERE m.package_id = p_package_id AND m.algorithm = d.alg
 			AND m.digest = d.dig AND m.deleted_at IS NULL LIMIT 1) m
 		ORDER BY d.alg, d.dig
 		ON CONFLICT (package_id, algorithm, digest, cluster)
-		DO UPDATE SET until = greatest(h.until, excluded.until)
+		DO UPDATE SET until = greatest(h.until, excluded.until), since = coalesce(h.since, excluded.since)
 		RETURNING h.algorithm, h.digest)
 	-- This query still sees the rows as they were before the INSERT.
 	SELECT count(*) INTO changed FROM held n WHERE NOT EXISTS (SELECT FROM retention_hold h

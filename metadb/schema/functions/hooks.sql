@@ -421,7 +421,8 @@ BEGIN
 	IF h.format = 2 THEN
 		RETURN;
 	END IF;
-	word := CASE WHEN r.action LIKE '%.quota_warned' THEN 'quota' ELSE 'package_change' END;
+	word := CASE WHEN r.action LIKE '%.quota_warned' THEN 'quota'
+		WHEN r.action = 'package.vulnerable' THEN 'vulnerability' ELSE 'package_change' END;
 	IF r.action <> 'manifest.push' AND h.events && ARRAY['*', word] THEN
 		PERFORM hook_tell(h, r, word, r.action, jsonb_build_object('created_at', hook_time(r.at),
 			'package', (SELECT jsonb_build_object('id', p.id, 'name', p.name, 'namespace', a.login)

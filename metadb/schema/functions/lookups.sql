@@ -6,15 +6,17 @@
 -- cannot flatten into a join. This forces one index probe per table, even if the plan was cached while the table was
 -- empty.
 
--- Finds manifests by tag, or by digest if the tag is NULL.
-CREATE OR REPLACE FUNCTION find_manifest(packages bigint[], tags text[], algs smallint[], digs bytea[])
-RETURNS TABLE (ord bigint, id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, size integer)
+-- Finds manifests by tag, or by digest if the tag is NULL. violates_policy: pull_refusal() must be consulted.
+CREATE OR REPLACE FUNCTION find_manifests(p_packages bigint[], p_tags text[], p_algorithms smallint[],
+	p_digests bytea[])
+RETURNS TABLE (ord bigint, id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, size integer,
+	violates_policy boolean)
 LANGUAGE plpgsql STABLE ROWS 10 AS $$
 #variable_conflict use_column
 BEGIN
 	RETURN QUERY
-	SELECT q.ord, m.id, m.algorithm, m.digest, m.kind, m.media_type, m.size
-	FROM unnest(packages, tags, algs, digs)
+	SELECT q.ord, m.id, m.algorithm, m.digest, m.kind, m.media_type, m.size, m.refused_from <= now()
+	FROM unnest(p_packages, p_tags, p_algorithms, p_digests)
 		WITH ORDINALITY AS q(package_id, tag, algorithm, digest, ord)
 	CROSS JOIN LATERAL (
 		SELECT manifest.* FROM (SELECT tag.manifest_id FROM tag

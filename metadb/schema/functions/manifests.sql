@@ -402,9 +402,9 @@ BEGIN
 			blob_digs);
 	END IF;
 	-- A package that already has tags usually needs no further work.
-	SELECT l.namespace_id, l.name, l.published_at, l.description,
+	SELECT l.namespace_id, l.name, l.published_at, l.description, l.guarded,
 		l.deleted_at IS NULL AND (was_published OR l.publisher_id = who.account_id)
-		AND l.published_at IS NOT NULL AND l.tagged_at IS NOT NULL
+		AND l.published_at IS NOT NULL AND l.tagged_at IS NOT NULL AND NOT l.guarded
 		AND (its_source IS NULL OR l.repository_id IS NOT NULL OR l.unlinked_at IS NOT NULL)
 		AND its_labels ->> 'org.opencontainers.image.description' IS NOT DISTINCT FROM l.description
 		AND coalesce(child_digs, told_digs) IS NULL
@@ -415,6 +415,9 @@ BEGIN
 		PERFORM package_target(who, in_namespace, its_name, its_package, was_published);
 		PERFORM manifest_family(its_id, is_new, created, its_package, alg, dig, child_algs, child_digs,
 			told_algs, told_digs, told_platforms, told_details);
+		IF p.guarded AND is_new THEN	-- pulls evaluate it until the keeper has stored a verdict
+			UPDATE manifest SET refused_from = now() WHERE id = its_id;
+		END IF;
 	END IF;
 	IF guard IS NULL THEN
 		moved := tags_move(who, its_package, tags, its_id);

@@ -17,6 +17,7 @@
 --   12 the name is an alias of another package
 --   13 the actor may not create packages in that namespace
 --   14 the package or the new namespace belongs to a cache
+--   15 only owners can move a package out of the owner's pull policy
 
 CREATE OR REPLACE FUNCTION package_grant_name() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN

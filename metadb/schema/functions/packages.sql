@@ -204,6 +204,9 @@ DECLARE
 BEGIN
 	IF p.name = new_name THEN
 		RETURN 0;
+	ELSIF package_escapes_policy(p, p.namespace_id, new_name)
+	      AND NOT namespace_owned(p.namespace_id, who.account_id) THEN
+		RETURN 15;
 	END IF;
 	refused := package_move(p, p.namespace_id, new_name);
 	IF refused = 0 THEN
@@ -234,6 +237,9 @@ BEGIN
 	ELSIF NOT may_create_in(who.account_id, namespace) THEN
 		RETURN 13;
 	ELSIF NOT namespace_owned(origin, who.account_id) THEN
+		IF package_escapes_policy(p, namespace, p.name) THEN
+			RETURN 15;
+		END IF;
 		PERFORM tags_stay(which, true);	-- no alias would remain for its immutable tags
 	END IF;
 	refused := visibility_refusal(namespace, p.visibility);

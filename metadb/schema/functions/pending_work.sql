@@ -39,5 +39,10 @@ BEGIN
 		RETURN EXISTS (SELECT FROM node WHERE retired_at IS NULL AND incarnation <> compared_incarnation);
 	WHEN 7 THEN	-- cache_eviction_claim()
 		RETURN EXISTS (SELECT FROM remote WHERE mode = 1);
+	WHEN 8 THEN	-- trust_step()
+		RETURN trust_pending();
+	WHEN 9 THEN	-- scans_maintain() and vulnerability_events_send()
+		RETURN scans_pending()
+		OR (SELECT true FROM vulnerability_event WHERE due_at <= now() ORDER BY due_at LIMIT 1);
 	END CASE;
 END $$;

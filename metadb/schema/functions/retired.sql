@@ -261,6 +261,35 @@ BEGIN
 	RETURN nodes_mark_out(interval '15 seconds', ids, ms);
 END $$;
 
+-- find_manifests() without `violates_policy`. Its callers enforce no pull policies.
+CREATE OR REPLACE FUNCTION find_manifest(packages bigint[], tags text[], algs smallint[], digs bytea[])
+RETURNS TABLE (ord bigint, id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, size integer)
+LANGUAGE plpgsql STABLE ROWS 10 AS $$
+#variable_conflict use_column
+BEGIN
+	RETURN QUERY
+	SELECT q.ord, m.id, m.algorithm, m.digest, m.kind, m.media_type, m.size
+	FROM unnest(packages, tags, algs, digs)
+		WITH ORDINALITY AS q(package_id, tag, algorithm, digest, ord)
+	CROSS JOIN LATERAL (
+		SELECT manifest.* FROM (SELECT tag.manifest_id FROM tag
+			WHERE tag.package_id = q.package_id AND tag.name = q.tag LIMIT 1) t
+		CROSS JOIN LATERAL (SELECT * FROM manifest
+			WHERE manifest.id = t.manifest_id LIMIT 1) manifest
+		UNION ALL
+		SELECT manifest.* FROM manifest WHERE manifest.package_id = q.package_id
+		AND manifest.algorithm = q.algorithm AND manifest.digest = q.digest
+		LIMIT 1) m
+	WHERE m.deleted_at IS NULL;
+END $$;
+
+-- hold_place() for images that have started.
+CREATE OR REPLACE FUNCTION hold_put(p_who actor, p_package_id bigint, p_cluster text, p_algorithms smallint[],
+	p_digests bytea[], p_seconds bigint, p_admin boolean)
+RETURNS bigint[] LANGUAGE sql AS $$
+	SELECT hold_place(p_who, p_package_id, p_cluster, p_algorithms, p_digests, p_seconds, p_admin, true)
+$$;
+
 -- hold_put() without an actor.
 CREATE OR REPLACE FUNCTION retention_hold_add(in_package bigint, its_cluster text, algs smallint[], digs bytea[],
 	seconds bigint, OUT unknown bigint[])

@@ -34,6 +34,7 @@ CREATE TABLE manifest (
 	-- {"os.version": text, "os.features": [texts]}, either or both, by an image's config or its index
 	os_details jsonb,
 	pushed_again_at timestamptz,		-- the last push that found it already stored
+	refused_from timestamptz,		-- the earliest start of a policy violation; NULL: none
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;

@@ -27,6 +27,7 @@ CREATE TABLE package (
 	-- the default tag's description as of the last push, for searches
 	description text,
 	restored_at timestamptz,
+	guarded boolean NOT NULL DEFAULT false,		-- a pull policy applies to it
 	CONSTRAINT package_link_check CHECK ((repository_id IS NULL) = (linked_by IS NULL))
 );
 CREATE UNIQUE INDEX package_name ON package (namespace_id, name) WHERE deleted_at IS NULL;

@@ -26,6 +26,7 @@ CREATE TABLE retention_hold (
 	cluster text COLLATE "C" NOT NULL,
 	until timestamptz NOT NULL,
 	creator_id bigint,	-- NULL: the namespace's owners
+	since timestamptz,	-- when a container first ran the image; NULL: none has started
 	PRIMARY KEY (package_id, algorithm, digest, cluster)
 );
 CREATE INDEX retention_hold_until ON retention_hold (until);

@@ -17,7 +17,7 @@ await tests({
 	async "every page of a package has the same tabs"() {
 		await open(
 			async page => {
-				const tabs = ["Overview", "Versions", "Retention", "Webhooks", "Settings"];
+				const tabs = ["Overview", "Versions", "Retention", "Pull policy", "Webhooks", "Settings"];
 				await go(page, `${PACKAGE}/web/settings`);
 				const headings = await page.locator("main h2").allInnerTexts();
 				assert.deepEqual([headings[0], headings.at(-1)], ["Visibility", "Danger zone"]);

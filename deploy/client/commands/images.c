@@ -1,0 +1,161 @@
+/* `packhouse image`: the scan results, signatures and policy verdict of one version. */
+#include <unistd.h>
+
+#include "deploy/client/commands/trust.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+#include "proto/settings/value.h"
+
+#define WAIT_MAX_MS DAY_MS
+
+/* The path of a resource below the version that the operands name. */
+static const char *image_path(const char *resource)
+{
+	const char *package = operand(0);
+	const char *version = operand(1) != NULL ? operand(1) : split_version(&package);
+
+	if (version == NULL)
+		usage_error("give OWNER/NAME:TAG, OWNER/NAME@DIGEST, or VERSION");
+	return format("%s/versions/%s/%s", package_path(package),
+		      text_at(find_version(package, version, false), "id"), resource);
+}
+
+static const char *as_scan(const json_t *scan)
+{
+	const char *state = text_at(scan, "state");
+
+	if (equal(state, "failed"))
+		return format("failed: %s", text_at(scan, "error"));
+	if (equal(state, "off"))
+		return "not scanned, because no scanner is registered";
+	if (equal(state, "unsupported"))
+		return "not scanned, because this version is not an image";
+	if (!equal(state, "done"))
+		return state;
+	return format("done at %s, %s components%s%s", text_at(scan, "scanned_at"),
+		      text_at(scan, "components"),
+		      json_is_true(member(scan, "stale")) ? "; the vulnerability data is stale"
+							  : "",
+		      json_is_true(member(scan, "pending")) ? "; a new scan is queued" : "");
+}
+
+static const char *as_counts(const json_t *counts)
+{
+	if (!json_is_object(counts))
+		return "unknown";
+	return format("%s critical, %s high, %s medium, %s low, %s unknown; %s fixable",
+		      text_at(counts, "critical"), text_at(counts, "high"),
+		      text_at(counts, "medium"), text_at(counts, "low"),
+		      text_at(counts, "unknown"), text_at(counts, "fixable"));
+}
+
+static const char *as_origin(const json_t *origin)
+{
+	if (!json_is_object(origin))
+		return "";
+	return format("%s, commit %s",
+		      or_else(string_at(origin, "claims.workflow_ref"),
+			      or_else(string_at(origin, "claims.ci_config_ref_uri"),
+				      text_at(origin, "repository"))),
+		      or_else(string_at(origin, "claims.sha"), "unknown"));
+}
+
+static bool is_waiting(const json_t *report)
+{
+	return equal(string_at(report, "scan.state"), "waiting") ||
+	       json_is_true(member(report, "scan.pending")) ||
+	       equal(string_at(report, "policy.state"), "waiting");
+}
+
+static json_t *poll_report(const char *path)
+{
+	const char *timeout = or_else(option("--timeout"), "20m");
+	json_t *report;
+	time_t deadline;
+	int64_t ms;
+
+	if (duration_parse(timeout, 0, &ms) < 0 || ms > WAIT_MAX_MS)
+		usage_error("--timeout must be a duration of at most 1d, such as 20m");
+	deadline = time(NULL) + ms / 1000;
+	while (is_waiting(report = get(path))) {
+		if (time(NULL) >= deadline)
+			fail("%s is still waiting after %s; check that a scanner is running",
+			     operand(0), timeout);
+		sleep(1);
+	}
+	return report;
+}
+
+void image_report(void)
+{
+	bool waits = option("--wait") != NULL;
+	const char *path;
+	json_t *report;
+
+	if (!waits && option("--timeout") != NULL)
+		usage_error("--timeout requires --wait");
+	path = image_path("trust");
+	report = waits ? poll_report(path) : get(path);
+	show_fields(report,
+		    COLUMNS({"Scan", "scan", as_scan},
+			    {"Vulnerabilities", "vulnerabilities", as_counts},
+			    COLUMN("Database built", "scan.database_built_at"),
+			    COLUMN("Signed by", "signed_by"),
+			    {"Pushed by", "origin", as_origin}, COLUMN("Running in", "running"),
+			    COLUMN("Policy", "policy.state"),
+			    {"Violations", "policy.violations", as_violations}));
+	if (option("--json") == NULL && json_array_size(member(report, "attachments")) > 0)
+		print_table(member(report, "attachments"),
+			    COLUMNS(COLUMN("ATTACHMENT", "version_id"),
+				    COLUMN("FORMAT", "format"), COLUMN("STATE", "state"),
+				    COLUMN("SIGNERS", "signers"),
+				    COLUMN("TYPE", "predicate_type"),
+				    COLUMN("SOURCE", "provenance.source")));
+	if (waits && equal(string_at(report, "policy.state"), "refused"))
+		fail("a pull policy refuses %s", operand(0));
+	if (waits && equal(string_at(report, "scan.state"), "failed"))
+		fail("the scan of %s failed", operand(0));
+}
+
+static const char *as_notes(const json_t *finding)
+{
+	bool exploited = json_is_true(member(finding, "exploited"));
+
+	if (json_is_true(member(finding, "excepted")))
+		return exploited ? "exploited,excepted" : "excepted";
+	return exploited ? "exploited" : "";
+}
+
+void image_vulnerabilities(void)
+{
+	const char *path = image_path("vulnerabilities");
+
+	label_field("severity", "--severity");
+	path = with_query(path, "severity", option("--severity"));
+	show_list(get_all(with_flag(path, "fixable", "--fixable")),
+		  COLUMNS(COLUMN("ID", "id"), COLUMN("SEVERITY", "severity"),
+			  COLUMN("COMPONENT", "component.name"),
+			  COLUMN("VERSION", "component.version"),
+			  COLUMN("FIXED-IN", "fixed_in"), COLUMN("PLATFORMS", "platforms"),
+			  {"NOTES", "", as_notes}));
+}
+
+void image_components(void)
+{
+	label_field("q", "--search");
+	show_list(get_all(with_query(image_path("components"), "q", option("--search"))),
+		  COLUMNS(COLUMN("NAME", "name"), COLUMN("VERSION", "version"),
+			  COLUMN("TYPE", "type"), COLUMN("PATH", "path")));
+}
+
+void image_sbom(void)
+{
+	print_document(get(image_path("sbom")));
+}
+
+void image_scan(void)
+{
+	show_result(request("POST", image_path("scan"), NULL), "queued a scan of %s",
+		    operand(0));
+}

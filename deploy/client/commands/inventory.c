@@ -1,0 +1,128 @@
+/* `packhouse find` and `packhouse policy violations`: searches across versions. */
+#include <string.h>
+#include <strings.h>
+
+#include "deploy/client/commands/trust.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+#define UNSCANNED_MAX 1000 /* the registry stops counting here */
+
+const char *with_flag(const char *path, const char *name, const char *option_name)
+{
+	return with_query(path, name, option(option_name) != NULL ? "true" : NULL);
+}
+
+static const char *join(const json_t *list, const char *(*describe)(const json_t *element))
+{
+	const char *text = "";
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		text = format("%s%s%s", text, i > 0 ? "; " : "",
+			      describe(json_array_get(list, i)));
+	return text;
+}
+
+static const char *as_violation(const json_t *violation)
+{
+	return format("%s (%s policy, from %s)", text_at(violation, "message"),
+		      text_at(violation, "policy"), text_at(violation, "from"));
+}
+
+const char *as_violations(const json_t *violations)
+{
+	return join(violations, as_violation);
+}
+
+static const char *as_component(const json_t *component)
+{
+	return format("%s %s", text_at(component, "name"), text_at(component, "version"));
+}
+
+static const char *as_components(const json_t *components)
+{
+	return join(components, as_component);
+}
+
+/* Combines all pages of a search into the shape of one. */
+static json_t *search(const char *path)
+{
+	json_t *matches = pack("[]"), *page = NULL;
+	size_t pages = 0;
+
+	label_field("pulled_within", "--pulled-within");
+	path = with_flag(with_flag(path, "running", "--running"), "tagged", "--tagged");
+	path = with_query(with_query(path, "pulled_within", option("--pulled-within")),
+			  "per_page", "100");
+	do {
+		page = get(with_query(path, "cursor", string_at(page, "cursor")));
+		json_array_extend(matches, member(page, "matches"));
+		count_page(&pages);
+	} while (string_at(page, "cursor") != NULL);
+	return pack("{sO sO?}", "matches", matches, "unscanned", member(page, "unscanned"));
+}
+
+static bool is_vulnerability_id(const char *text)
+{
+	return strncasecmp(text, "CVE-", 4) == 0 || strncasecmp(text, "GHSA-", 5) == 0;
+}
+
+static const char *inventory_path(void)
+{
+	if (option("--owner") != NULL)
+		return format("%s/inventory", target_path(option("--owner")));
+	if (is_site_admin())
+		return "admin/inventory";
+	notice("Searching only your own packages. For an organization, add --owner.");
+	return "user/inventory";
+}
+
+void command_find(void)
+{
+	bool by_id = option("--vulnerability") != NULL || is_vulnerability_id(operand(0));
+	const char *field = by_id ? "vulnerability" : "component", *path;
+	const json_t *result;
+	json_int_t unscanned;
+
+	if (by_id && (option("--below") != NULL || option("--type") != NULL))
+		usage_error("--below and --type apply only to a component");
+	label_field(field, "NAME");
+	label_field("below", "--below");
+	label_field("type", "--type");
+	path = with_query(inventory_path(), field, operand(0));
+	path = with_query(with_query(path, "below", option("--below")), "type",
+			  option("--type"));
+	result = search(path);
+	if (option("--json") != NULL) {
+		show_list(result, NULL);
+		return;
+	}
+	show_list(member(result, "matches"),
+		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
+			  COLUMN("TAGS", "tags"), {"COMPONENTS", "components", as_components},
+			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
+			  COLUMN("RUNNING", "running")));
+	unscanned = json_integer_value(member(result, "unscanned"));
+	if (unscanned > 0)
+		notice("packhouse: warning: the search omits %s%s without a completed scan",
+		       unscanned >= UNSCANNED_MAX ? "at least " : "",
+		       counted((size_t)unscanned, "image"));
+	else if (!json_is_integer(member(result, "unscanned")))
+		notice("The search omits images without a completed scan. Only owners can see "
+		       "how many there are.");
+}
+
+void policy_violations(void)
+{
+	const char *path = format("%s/policy", target_path(operand(0)));
+
+	if (json_is_true(member(get(path), "pending")))
+		notice("packhouse: warning: the list is incomplete, because the policy is still "
+		       "being evaluated");
+	show_list(member(search(format("%s/violations", path)), "matches"),
+		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
+			  COLUMN("TAGS", "tags"), COLUMN("RUNNING", "running"),
+			  COLUMN("STATE", "policy.state"),
+			  {"REASON", "policy.violations", as_violations}));
+}

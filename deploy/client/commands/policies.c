@@ -1,0 +1,143 @@
+/* `packhouse policy` and `packhouse signer`: pull policies and the signers that they name. */
+#include <string.h>
+
+#include "deploy/client/handlers.h"
+#include "deploy/client/output.h"
+#include "deploy/client/resources.h"
+
+static const char *policy_path(void)
+{
+	return format("%s/policy", target_path(operand(0)));
+}
+
+static void mention_owner_policy(void)
+{
+	const char *owner = split_package(operand(0)).owner;
+	const json_t *policy = try_get(format("%s/policy", target_path(owner)));
+
+	if (policy != NULL && !equal(string_at(policy, "mode"), "off"))
+		notice("The policy of %s may also apply; see `packhouse policy show %s`.",
+		       owner, owner);
+}
+
+/* Prints JSON, so that the output can be edited and passed to `policy set`. */
+void policy_show(void)
+{
+	print_document(get(policy_path()));
+	if (strchr(operand(0), '/') != NULL && option("--json") == NULL)
+		mention_owner_policy();
+}
+
+void policy_set(void)
+{
+	const char *file = option("--file"), *path;
+	json_t *policy;
+
+	if (file == NULL && option("--mode") == NULL)
+		usage_error("give --file or --mode");
+	path = policy_path();
+	policy = file != NULL ? parse_json(read_input(file), file) : get(path);
+	if (!json_is_object(policy))
+		fail("%s must contain a JSON object, such as {\"mode\": \"audit\", …}", file);
+	if (file == NULL && equal(string_at(policy, "mode"), "off"))
+		fail("%s has no pull policy; create one with --file", operand(0));
+	if (option("--mode") != NULL) {
+		if (!equal(option("--mode"), "audit") && !equal(option("--mode"), "enforce"))
+			usage_error("--mode must be audit or enforce");
+		json_object_set(policy, "mode", pack("s", option("--mode")));
+	}
+	policy = request("PUT", path, policy);
+	show_result(policy, "saved the pull policy of %s in mode %s", operand(0),
+		    text_at(policy, "mode"));
+}
+
+void policy_delete(void)
+{
+	const char *path = policy_path();
+	const json_t *policy = get(path);
+
+	if (equal(string_at(policy, "mode"), "off"))
+		fail("%s has no pull policy", operand(0));
+	confirm(policy, "The pull policy of %s will be deleted with its %s.", operand(0),
+		counted(json_array_size(member(policy, "exceptions")), "exception"));
+	show_result(request("DELETE", path, NULL), "deleted the pull policy of %s", operand(0));
+}
+
+static const char *signers_path(void)
+{
+	if (strchr(operand(0), '/') != NULL)
+		usage_error("signers belong to a user or an organization, not to a package");
+	return format("%s/signers", target_path(operand(0)));
+}
+
+static const char *signer_path(void)
+{
+	return format("%s/%s", signers_path(), encoded(operand(1)));
+}
+
+static const char *existing_signer_path(void)
+{
+	return depends_on(signer_path(), format("the signer %s of %s", operand(1), operand(0)));
+}
+
+void signer_list(void)
+{
+	show_list(get_all(signers_path()),
+		  COLUMNS(COLUMN("NAME", "name"), COLUMN("TYPE", "type"),
+			  COLUMN("ISSUER", "issuer"), COLUMN("IDENTITY", "identity")));
+}
+
+void signer_show(void)
+{
+	const json_t *signer = get(existing_signer_path());
+	const char *key = string_at(signer, "public_key");
+
+	show_fields(signer,
+		    COLUMNS(COLUMN("Name", "name"), COLUMN("Type", "type"),
+			    COLUMN("Issuer", "issuer"), COLUMN("Identity", "identity")));
+	if (option("--json") == NULL && key != NULL)
+		print_text((struct slice){key, strlen(key)});
+}
+
+static json_t *signer_from_options(void)
+{
+	const char *root = option("--trusted-root"), *key;
+	int keyless =
+		(option("--issuer") != NULL) + (option("--identity") != NULL) + (root != NULL);
+
+	if (keyless != (option("--key") != NULL ? 0 : 3))
+		usage_error("give either --key, or --issuer, --identity and --trusted-root");
+	label_field("name", "NAME");
+	label_field("public_key", "--key");
+	label_field("issuer", "--issuer");
+	label_field("identity", "--identity");
+	label_field("trusted_root", "--trusted-root");
+	if (root != NULL)
+		return pack("{ss ss ss sO}", "type", "keyless", "issuer", option("--issuer"),
+			    "identity", option("--identity"), "trusted_root",
+			    parse_json(read_input(root), root));
+	key = read_input(option("--key"));
+	if (strstr(key, "PRIVATE KEY") != NULL)
+		fail("%s contains a private key and was not sent; give the public key, such as "
+		     "cosign.pub",
+		     option("--key"));
+	return pack("{ss ss}", "type", "key", "public_key", key);
+}
+
+void signer_set(void)
+{
+	const json_t *signer = signer_from_options();
+
+	show_result(request("PUT", signer_path(), signer), "saved the signer %s of %s",
+		    operand(1), operand(0));
+}
+
+void signer_remove(void)
+{
+	const char *path = existing_signer_path();
+
+	confirm(get(path), "Signatures of the signer %s will no longer be trusted.",
+		operand(1));
+	show_result(request("DELETE", path, NULL), "deleted the signer %s of %s", operand(1),
+		    operand(0));
+}

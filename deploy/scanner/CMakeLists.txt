@@ -1,0 +1,10 @@
+# The scanner. Like the client, it compiles the files of proto/ that it uses, because packhouse_base needs libevent and ZeroMQ.
+set(shared base/address.c base/cidr.c base/crc32c.c base/peer_key.c model/digest.c model/hasher.c model/media.c
+	model/sha256/lanes.c model/sha256/pair.c settings/args.c settings/check.c settings/forms.c settings/forms_bucket.c
+	settings/load.c settings/process.c settings/settings.c)
+list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
+packhouse_library(packhouse_scanner
+	attestation.c attestation_predicates.c cosign.c database.c findings.c job.c records.c registry.c sandbox.c
+	scan.c serve.c system.c tool.c tool_output.c verify.c
+	${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
+packhouse_program(packhouse-scanner main.c LINK packhouse_scanner)

@@ -1,0 +1,20 @@
+/* Confines a tool with Landlock and seccomp, as far as the kernel has them. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "proto/base/err.h"
+
+/* What a tool may use, besides the system's programs and libraries. Paths may be NULL. */
+struct sandbox {
+	const char *readable[4];
+	const char *writable[2];
+	bool network;
+};
+
+/* Restricts the calling process and its descendants permanently. */
+int sandbox_enter(const struct sandbox *s) MUST_CHECK;
+
+/* Whether this kernel can enforce each half of the sandbox. */
+bool sandbox_restricts_files(void);
+bool sandbox_restricts_network(void);

@@ -1,0 +1,321 @@
+/*
+ * GET …/inventory and …/policy/violations, for a package, an owner or the whole registry. Both
+ * are searches of schema/functions/inventory.sql. Version numbers are compared here.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "gateway/api/packages/package.h"
+#include "gateway/api/page.h"
+#include "gateway/api/query.h"
+#include "gateway/api/retention/owner.h"
+#include "gateway/api/slots.h"
+#include "gateway/api/trust/handlers.h"
+#include "gateway/auth/auth.h"
+#include "gateway/request/json.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "gateway/text/json_print.h"
+#include "metadb/retention/stored.h"
+#include "metadb/trust/reports.h"
+#include "proto/base/utf8.h"
+#include "proto/compute/compute.h"
+#include "proto/model/version_order.h"
+#include "proto/settings/value.h"
+
+#define RESOURCE	     "Inventory"
+#define DIGITS		     "0123456789"
+#define UNSCANNED_MAX	     1000
+#define VERSION_MAX	     128
+#define PULLED_WITHIN_MAX_MS ((int64_t)3650 * 86400 * 1000)
+
+static struct api_slots searches = {
+	.what = "inventory searches", .total = 2, .per_caller = 1, .wait_ms = 10000};
+
+/* Copies a text parameter to the search, if it was sent. */
+static int read_text(struct request *rq, json_t *search, const char *name, size_t max)
+{
+	const char *text = request_query(rq, name);
+
+	if (text == NULL)
+		return 0;
+	if (*text == '\0' || !utf8_valid(text) || utf8_count(text) > max)
+		return api_json_invalid(rq, RESOURCE, name, "invalid");
+	json_object_set_new(search, name, json_string(text));
+	return 0;
+}
+
+static int read_flag(struct request *rq, json_t *search, const char *name)
+{
+	bool set = false;
+	int status = api_query_flag(rq, RESOURCE, name, &set);
+
+	if (set)
+		json_object_set_new(search, name, json_true());
+	return status;
+}
+
+static int read_filters(struct request *rq, json_t *search)
+{
+	const char *within = request_query(rq, "pulled_within");
+	int status = read_flag(rq, search, "running");
+	int64_t ms;
+
+	if (status == 0)
+		status = read_flag(rq, search, "tagged");
+	if (status != 0 || within == NULL)
+		return status;
+	if (duration_parse(within, 0, &ms) < 0 || ms == 0 || ms > PULLED_WITHIN_MAX_MS)
+		return api_json_wrong(
+			rq, RESOURCE, "pulled_within",
+			"must be a duration of up to 3650 days, such as 30d or 12h");
+	json_object_set_new(search, "pulled_within", json_integer(ms));
+	return 0;
+}
+
+/*
+ * The version without an epoch and a leading "go" or "v", or NULL if it is not a number. A
+ * tilde marks a pre-release in Debian and RPM versions, as a hyphen does for version_order().
+ */
+static const char *comparable_version(struct arena *a, const char *text)
+{
+	size_t digits = strspn(text, DIGITS);
+	char *copy;
+
+	if (digits > 0 && text[digits] == ':')
+		text += digits + 1;
+	text += strncmp(text, "go", 2) == 0 ? 2 : *text == 'v' || *text == 'V';
+	if (!isdigit((unsigned char)*text))
+		return NULL;
+	copy = arena_strdup(a, text);
+	for (char *c = strchr(copy, '~'); c != NULL; c = strchr(c, '~'))
+		*c = '-';
+	return copy;
+}
+
+static int read_subject(struct request *rq, json_t *search)
+{
+	bool component = request_query(rq, "component") != NULL;
+	const char *below = request_query(rq, "below");
+	int status;
+
+	if (component == (request_query(rq, "vulnerability") != NULL))
+		return api_json_wrong(rq, RESOURCE, "component", "%s",
+				      component ? "cannot be combined with vulnerability"
+						: "is required, unless vulnerability is given");
+	if (!component && (below != NULL || request_query(rq, "type") != NULL))
+		return api_json_wrong(rq, RESOURCE, below != NULL ? "below" : "type",
+				      "can be used only with component");
+	if (below != NULL &&
+	    (strlen(below) > VERSION_MAX || comparable_version(rq->arena, below) == NULL))
+		return api_json_wrong(rq, RESOURCE, "below",
+				      "must be a version number, such as 2.17.0");
+	status = read_text(rq, search, "component", 512);
+	if (status == 0)
+		status = read_text(rq, search, "type", 64);
+	return status != 0 ? status : read_text(rq, search, "vulnerability", 128);
+}
+
+struct search_job {
+	struct arena *arena;
+	json_t *search;
+	const char *below;
+	const char **versions;
+	int count;
+	const char *text; /* the result */
+};
+
+/* Lists the versions to exclude rather than those to find, so that none is missed. */
+static void print_search(void *arg)
+{
+	struct search_job *job = arg;
+	json_t *others = json_array();
+
+	for (int i = 0; i < job->count; i++) {
+		const char *version = comparable_version(job->arena, job->versions[i]);
+
+		if (version != NULL && version_order(version, job->below) >= 0)
+			json_array_append_new(others, json_string(job->versions[i]));
+	}
+	json_object_set_new(job->search, "other_versions", others);
+	job->text = json_print(job->arena, job->search);
+}
+
+static int await_search_text(struct request *rq, json_t *search, const char **out)
+{
+	const char *component = json_string_value(json_object_get(search, "component"));
+	const char *below = request_query(rq, "below");
+	struct search_job job = {.arena = rq->arena, .search = search};
+	int rc = 0;
+
+	if (component != NULL && below != NULL) {
+		job.below = comparable_version(rq->arena, below);
+		rc = job.count =
+			await_inventory_versions(rq->worker->metadb, rq->arena, component,
+						 request_query(rq, "type"), &job.versions);
+	}
+	if (rc >= 0)
+		rc = await_compute((size_t)job.count * VERSION_MAX, print_search, &job);
+	*out = job.text;
+	return rc;
+}
+
+/* The ID of a cursor is the package, and its word is "BEFORE.UNSCANNED". */
+static int read_cursor(struct request *rq, bool counts, struct inventory_position *out)
+{
+	const char *text = request_query(rq, "cursor");
+	struct cursor cursor;
+	int64_t unscanned;
+	char *end;
+
+	*out = (struct inventory_position){.unscanned = counts ? 0 : -1};
+	if (text == NULL || *text == '\0')
+		return 0;
+	if (cursor_read(rq->arena, text, &cursor) == 0) {
+		out->package_id = cursor.id;
+		out->before = strtoll(cursor.word, &end, 10);
+		unscanned = *end == '.' ? strtoll(end + 1, &end, 10) : -1;
+		if (*end == '\0' && out->before >= 0 && unscanned >= 0 &&
+		    unscanned <= UNSCANNED_MAX) {
+			out->unscanned = counts ? (int32_t)unscanned : -1;
+			return 0;
+		}
+	}
+	return api_json_wrong(rq, RESOURCE, "cursor",
+			      "must be the cursor of the previous page");
+}
+
+static const char *print_cursor(struct arena *a, const struct inventory_position *at)
+{
+	const char *word = arena_printf(a, "%lld.%d", (long long)at->before,
+					at->unscanned < 0 ? 0 : at->unscanned);
+
+	return at->package_id == 0 ? NULL
+				   : cursor_print(a, &(struct cursor){at->package_id, word});
+}
+
+static void add_html_url(struct request *rq, json_t *match)
+{
+	char *login =
+		arena_strdup(rq->arena, json_string_value(json_object_get(match, "package")));
+	char *slash = strchr(login, '/');
+	struct package_detail d = {0};
+
+	*slash = '\0';
+	d.owner.login = login;
+	d.owner.kind = json_is_true(json_object_get(match, "organization"))
+			       ? ACCOUNT_ORGANIZATION
+			       : ACCOUNT_USER;
+	d.package.name = slash + 1;
+	json_object_del(match, "organization");
+	json_object_set_new(
+		match, "html_url",
+		json_string(api_version_html_url(
+			rq, &d, json_integer_value(json_object_get(match, "version_id")))));
+}
+
+struct page_job {
+	struct request *rq;
+	const char *matches;
+	struct inventory_position next;
+	int status;
+};
+
+static void reply_page(void *arg)
+{
+	struct page_job *job = arg;
+	json_t *matches = json_loads(job->matches, 0, NULL), *match;
+	size_t i;
+
+	if (matches == NULL) {
+		job->status = reply_failure(job->rq, ERR_PROTOCOL, "reading an inventory page");
+		return;
+	}
+	json_array_foreach(matches, i, match)
+		add_html_url(job->rq, match);
+	job->status = api_json_reply(
+		job->rq, 200,
+		json_pack("{s:o, s:o, s:s?}", "matches", matches, "unscanned",
+			  job->next.unscanned < 0 ? json_null()
+						  : json_integer(job->next.unscanned),
+			  "cursor", print_cursor(job->rq->arena, &job->next)));
+}
+
+/* Selects the packages. Site administrators search all of an owner's, but need a role on a
+ * single package like any other caller. */
+static int await_scope(struct request *rq, const json_t *search, struct inventory_query *q)
+{
+	struct retention_owner owner;
+	int status = await_api_retention_owner(rq, &owner);
+
+	q->namespace_id = owner.account_id;
+	q->package_id = owner.package_id;
+	q->reader =
+		(struct package_reader){rq->caller->account_id, rq->caller->token_id, false};
+	if (status != 0)
+		return status;
+	if (q->package_id != 0) {
+		if (rq->permissions.role == ROLE_NONE &&
+		    json_object_get(search, "running") != NULL)
+			return reply_api_error(
+				rq, 403,
+				"You must have a role on the package %s to search for "
+				"its running images",
+				rq->repo.full);
+		return 0;
+	}
+	q->reader.whole = auth_site_admin(rq);
+	return q->reader.whole
+		       ? 0
+		       : await_auth_check_restriction(rq, q->namespace_id,
+						      rq->org != NULL ? rq->org->account.login
+								      : rq->caller->login);
+}
+
+static void release_json(void *json)
+{
+	json_decref(json);
+}
+
+static int await_search(struct request *rq, bool violations)
+{
+	bool counts = !violations && (rq->org == NULL || rq->org->role == MEMBERSHIP_OWNER);
+	struct page_job job = {.rq = rq};
+	struct inventory_query q;
+	json_t *search = json_object();
+	int64_t size = API_PAGE_SIZE;
+	int rc, status = violations ? 0 : read_subject(rq, search);
+
+	arena_defer(rq->arena, release_json, search);
+	if (status == 0)
+		status = read_filters(rq, search);
+	if (status == 0)
+		status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
+	if (status == 0)
+		status = read_cursor(rq, counts, &job.next);
+	if (status == 0)
+		status = await_scope(rq, search, &q);
+	if (status == 0)
+		status = await_api_slot(rq, &searches);
+	if (status != 0)
+		return status;
+	q.limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;
+	rc = await_search_text(rq, search, &q.search);
+	if (rc == 0)
+		rc = await_inventory_page(rq->worker->metadb, rq->arena, &q, &job.next,
+					  &job.matches);
+	if (rc == 0)
+		rc = await_compute(strlen(job.matches), reply_page, &job);
+	return rc < 0 ? reply_failure(rq, rc, "searching the inventory") : job.status;
+}
+
+int api_inventory_get(struct request *rq)
+{
+	return await_search(rq, false);
+}
+
+int api_policy_violations(struct request *rq)
+{
+	return await_search(rq, true);
+}

@@ -1,0 +1,83 @@
+/* Handlers of …/policy, which read, replace and delete the pull policy of an owner or package.
+ */
+#include <string.h>
+
+#include "gateway/api/packages/settings.h"
+#include "gateway/api/retention/owner.h"
+#include "gateway/api/trust/handlers.h"
+#include "gateway/api/trust/policy_document.h"
+#include "gateway/auth/auth.h"
+#include "gateway/request/json.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "metadb/trust/policies.h"
+
+static int await_reply_policy(struct request *rq, const struct retention_owner *of)
+{
+	const struct actor who = auth_actor(rq);
+	const struct policy_reader reader = {
+		.who = &who,
+		.member = rq->org != NULL && rq->org->role != MEMBERSHIP_OWNER,
+		.reads_packages = auth_has_scopes(rq, SCOPE_READ_PACKAGES),
+	};
+	const char *text;
+	int rc = await_policy_document(rq->worker->metadb, rq->arena, of, &reader, &text);
+
+	return rc < 0 ? reply_failure(rq, rc, "reading the pull policy")
+		      : await_api_json_reply_text(rq, 200, (struct slice){text, strlen(text)});
+}
+
+/* Returns 0, or the status of an error response. */
+static int await_replace(struct request *rq, const struct retention_owner *of,
+			 const char *document)
+{
+	static const struct settings_change change = {.doing = "storing the pull policy"};
+	const struct actor who = auth_actor(rq);
+	struct policy_fault fault;
+	int rc =
+		await_policy_replace(rq->worker->metadb, rq->arena, &who, of, document, &fault);
+
+	if (rc == 0 && *fault.field != '\0')
+		return api_json_wrong(rq, "Policy", fault.field, "%s", fault.message);
+	if (of->package_id != 0)
+		return await_settings_end(rq, rc, &change);
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(rq, 404, "Not Found");
+	return rc < 0 ? reply_failure(rq, rc, change.doing) : 0;
+}
+
+int api_policy_get(struct request *rq)
+{
+	struct retention_owner of;
+	int status = await_api_retention_owner(rq, &of);
+
+	return status != 0 ? status : await_reply_policy(rq, &of);
+}
+
+int api_policy_put(struct request *rq)
+{
+	struct retention_owner of;
+	struct policy_fault fault;
+	const char *document;
+	json_t *body;
+	int status = await_api_retention_owner(rq, &of);
+
+	if (status == 0)
+		status = await_api_json(rq, &body);
+	if (status != 0)
+		return status;
+	if (policy_document_read(rq->arena, body, of.package_id != 0, &document, &fault) < 0)
+		return api_json_wrong(rq, "Policy", fault.field, "%s", fault.message);
+	status = await_replace(rq, &of, document);
+	return status != 0 ? status : await_reply_policy(rq, &of);
+}
+
+int api_policy_delete(struct request *rq)
+{
+	struct retention_owner of;
+	int status = await_api_retention_owner(rq, &of);
+
+	if (status == 0)
+		status = await_replace(rq, &of, NULL);
+	return status != 0 ? status : reply(rq, 204);
+}

@@ -1,0 +1,125 @@
+/* Decides who is served regardless of pull policies, and words the refusal for everyone else.
+ */
+#include "gateway/auth/pull_policy.h"
+
+#include <string.h>
+
+#include "gateway/auth/auth.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "metadb/trust/policies.h"
+#include "proto/base/metrics.h"
+
+#define REASON_MAX 200 /* characters before the URL */
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Jobs test and assemble what they have pushed, and signing tools read what they sign. */
+static bool is_publisher(struct request *rq)
+{
+	const char *agent = request_header(rq, "User-Agent");
+	struct permissions permissions = rq->permissions;
+
+	if (rq->caller == NULL || rq->remote_id != 0)
+		return false;
+	/* Clients read with a pull-only bearer token, so the credential behind it decides. */
+	permissions.scopes = rq->caller->scopes;
+	return access_decide(&permissions, ACTION_PUSH, true) == VERDICT_ALLOWED &&
+	       (rq->caller->kind == TOKEN_WORKFLOW || has_prefix(agent, "cosign/") ||
+		has_prefix(agent, "notation/"));
+}
+
+/* A repository's token carries the ID of the repository's owner, but is not exempt with it. */
+static int64_t exemptible_account(const struct request *rq)
+{
+	return rq->caller != NULL && rq->caller->repository_id == 0 ? rq->caller->account_id
+								    : 0;
+}
+
+/* The message can quote an image's contents, and clients print it to a terminal. */
+static const char *printable(struct arena *a, const char *text)
+{
+	char *out = arena_alloc(a, REASON_MAX + 1);
+	size_t len = 0;
+
+	for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++) {
+		if ((*c & 0xc0) == 0x80)
+			continue; /* one question mark for each UTF-8 sequence */
+		if (len == REASON_MAX) {
+			memset(out + REASON_MAX - 3, '.', 3);
+			break;
+		}
+		out[len++] = (char)(*c >= ' ' && *c <= '~' ? *c : '?');
+	}
+	return out;
+}
+
+/* Returns "; see URL", or "" if the version has no page or its address is not known. */
+static const char *version_link(struct request *rq, const struct pull_refusal *r, int64_t id)
+{
+	/* A mirror's server name has no web pages. */
+	const char *base = rq->mirror.anonymous ? rq->worker->set->gateway_public_url
+						: request_base_url(rq);
+	size_t len = strlen(base);
+
+	while (len > 0 && base[len - 1] == '/')
+		len--;
+	if (id == 0 || len == 0)
+		return "";
+	return arena_printf(rq->arena, "; see %.*s/%s/%s/packages/container/%s%s/%lld",
+			    (int)len, base, r->organization ? "orgs" : "users", r->owner,
+			    package_address_is_long(r->name) ? "package/" : "",
+			    uri_escape(rq->arena, r->name, ""), (long long)id);
+}
+
+/* `rc` is the result of looking up `r`. */
+static int respond(struct request *rq, int rc, const struct pull_refusal *r, int64_t version_id)
+{
+	const char *whose, *reason, *link;
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? 0 : rc;
+	whose = strcmp(r->scope, "owner") == 0
+			? r->owner
+			: arena_printf(rq->arena, "%s/%s", r->owner, r->name);
+	reason = printable(rq->arena,
+			   arena_printf(rq->arena, "%srefused by the policy of %s: %s",
+					r->enforced ? "" : "would be ", whose, r->message));
+	link = version_link(rq, r, version_id);
+	metric_inc(r->enforced ? M_POLICY_REFUSED : M_POLICY_AUDITED);
+	if (r->enforced)
+		return reply_error_with(rq, 403, DENIED,
+					arena_printf(rq->arena,
+						     "{\"policy\":\"%s\",\"rule\":\"%s\"}",
+						     r->scope, r->rule),
+					"%s%s", reason, link);
+	rq->policy_audited = true;
+	reply_warning(rq, "%s%s", reason, link);
+	return 0;
+}
+
+int await_policy_check(struct request *rq, const struct reference *ref,
+		       const struct manifest_info *m)
+{
+	struct pull_refusal refusal;
+	int rc;
+
+	if (!m->violates_policy || is_publisher(rq))
+		return 0;
+	rc = await_pull_refusal(rq->worker->metadb, rq->arena, m->id, exemptible_account(rq),
+				ref->is_digest || has_prefix(ref->tag, "sha256-"), &refusal);
+	return respond(rq, rc, &refusal, m->id);
+}
+
+int await_policy_check_relayed(struct request *rq, const struct digest *d)
+{
+	struct pull_refusal refusal;
+	int rc = await_relay_refusal(rq->worker->metadb, rq->arena, rq->namespace_id,
+				     rq->cache.name, digest_str(rq->arena, d),
+				     exemptible_account(rq), &refusal);
+
+	return respond(rq, rc, &refusal, 0);
+}

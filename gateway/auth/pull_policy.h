@@ -1,0 +1,16 @@
+/*
+ * Applies pull policies to a GET of a manifest. Both functions return 0 if the manifest may be
+ * sent, possibly after adding a warning, or else 403 or an error code. They must not be called
+ * for a HEAD or a 304, which are never refused.
+ */
+#pragma once
+
+#include "gateway/request/request.h"
+#include "metadb/registry/lookups.h"
+
+/* Sends no statement unless m->violates_policy is set. */
+int await_policy_check(struct request *rq, const struct reference *ref,
+		       const struct manifest_info *m) MUST_CHECK;
+
+/* For a manifest that a pull-through cache relays without storing it. */
+int await_policy_check_relayed(struct request *rq, const struct digest *d) MUST_CHECK;

@@ -1,0 +1,47 @@
+// The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers
+// and violations are loaded on demand.
+import {accountHeader, api, el, icon, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {packageHeader, packageHere} from "./listing.js";
+import {org, organizationPage} from "./organization.js";
+import {policyForm} from "./policy_form.js";
+
+const OWN = location.pathname === "/settings/policy";
+const here = location.pathname.includes("/packages/container/") ? packageHere(true) : null;
+const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
+const VIEWS = here ? ["rules", "violations"] : ["rules", "signers", "violations"];
+const view = VIEWS.find(one => one === new URLSearchParams(location.search).get("view")) ?? "rules";
+
+/** Loads the view's data, and returns a function that draws it. @returns {Promise<(mayChange: boolean, signersPath: string) => any>} */
+async function load() {
+	if (view === "signers") {
+		const [{signerList}, {data}] = await Promise.all([import("./signers.js"), api(`${path}/signers`)]);
+		return mayChange => signerList(`${path}/signers`, data, mayChange);
+	}
+	const {data} = await api(`${path}/policy`);
+	if (view === "rules") return (mayChange, signersPath) => policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here});
+	const {violationList} = await import("./matches.js");
+	return () => violationList(`${path}/policy/violations`, data);
+}
+
+/** @param {any} content @param {import("./core.js").Child} [more] */
+function frame(content, more) {
+	/** @type {[string, string, string][]} */
+	const links = VIEWS.map(one => [one, one === "rules" ? location.pathname : `?view=${one}`, texts.views[one]]);
+	return [el("p", {class: "quiet"}, texts.purpose, " ", texts.guardRail, more), tabs(texts.viewsLabel, view, links), content];
+}
+
+if (!OWN && here === null) organizationPage("policy", load, (draw, {manages}) => [null, frame(draw(manages, `${path}/signers`))]);
+else
+	page(here ? `${here.full} · ${t.packageTabs.policy}` : t.accountPages.policy, async ({user, read_only, organizations}) => {
+		if (user === null) return redirectTo(signInAddress());
+		const header = here ? packageHeader(here, "policy") : accountHeader("policy");
+		const draw = await load().catch(error => (error.status === 403 && !error.signOn ? error.message : nullIfNotFound(error)));
+		if (draw === null) return notFoundPage();
+		if (typeof draw === "string") return [await header, el("div", {class: "empty"}, icon("lock"), el("p", null, draw))];
+		const owner = here?.owner ?? user.login,
+			own = owner === user.login;
+		const href = own ? "/settings/policy" : `/organizations/${owner}/settings/policy`;
+		// The text is the same whether or not the owner has a policy, because a package's admins may be unable to read it.
+		const inherited = here && [" ", texts.inherited(owner), " ", (own || organizations.includes(owner)) && el("a", {href}, texts.ownerPolicy)];
+		return [await header, frame(draw(read_only === null, `${own ? "user" : `orgs/${owner}`}/signers`), inherited)];
+	});

@@ -1,0 +1,76 @@
+// The keys and identities whose signatures an account trusts. policy.js loads it on demand.
+import {api, ApiError, confirmDialog, el, field, fieldError, icon, showDialog, showToast, t, table} from "./core.js";
+
+/** @param {string} path of the list @param {string[]} taken the existing names @param {Api.Signer} [old] */
+async function editSigner(path, taken, old) {
+	/** @type {Record<string, any>} */
+	const stored = old ?? {};
+	const input = (/** @type {string} */ id) => el("input", {id, required: true, spellcheck: "false", autocapitalize: "none", value: stored[id]});
+	const area = (/** @type {string} */ id, /** @type {string | undefined} */ text) => el("textarea", {id, required: true, rows: "6", spellcheck: "false"}, text);
+	const name = Object.assign(input("name"), {readOnly: old !== undefined}),
+		key = area("public_key", stored.public_key),
+		issuer = input("issuer"),
+		identity = input("identity"),
+		root = area("trusted_root", stored.trusted_root && JSON.stringify(stored.trusted_root, null, 2));
+	/** @type {Record<string, HTMLFieldSetElement>} */
+	const groups = {
+		key: el("fieldset", {class: "tidy"}, field(texts.publicKey, key, texts.publicKeyWhy)),
+		keyless: el("fieldset", {class: "tidy"}, field(texts.issuer, issuer, texts.issuerWhy), field(texts.identity, identity, texts.identityWhy), field(texts.root, root, texts.rootWhy)),
+	};
+	const showGroup = () => {
+		for (const [value, group] of Object.entries(groups)) group.hidden = group.disabled = value !== type.value;
+	};
+	const type = el(
+		"select",
+		{id: "type", change: showGroup},
+		Object.entries(texts.types).map(([value, text]) => el("option", {value, selected: value === stored.type}, text)),
+	);
+	showGroup();
+	const parseRoot = () => {
+		try {
+			return JSON.parse(root.value);
+		} catch {
+			throw fieldError(root.id, texts.invalidRoot);
+		}
+	};
+	const save = async () => {
+		const chosen = name.value.trim();
+		if (!old && taken.includes(chosen)) throw fieldError(name.id, t.nameTaken(chosen));
+		if (type.value === "key" && key.value.includes("PRIVATE KEY")) throw fieldError(key.id, texts.privateKey); // never send it
+		const body = type.value === "key" ? {public_key: key.value} : {issuer: issuer.value.trim(), identity: identity.value.trim(), trusted_root: parseRoot()};
+		await api(`${path}/${encodeURIComponent(chosen)}`, {method: "PUT", body: {type: type.value, ...body}});
+	};
+	const content = [field(t.name, name), field(t.type, type), Object.values(groups), old && el("p", {class: "quiet"}, texts.editWhy)];
+	await showDialog(old ? texts.editTitle : texts.add, content, t.save, save);
+	location.reload();
+}
+
+/** @param {string} path of the list @param {string} name */
+async function deleteSigner(path, name) {
+	await confirmDialog(texts.deleteTitle(name), texts.deleteWhy, texts.delete, () =>
+		api(`${path}/${encodeURIComponent(name)}`, {method: "DELETE"}).catch(error => {
+			throw error.status === 409 ? new ApiError(texts.inUse, 409) : error;
+		}),
+	);
+	location.reload();
+}
+
+/** @param {string} path of the list @param {Api.Signer[]} signers @param {boolean} mayChange */
+export function signerList(path, signers, mayChange) {
+	const names = signers.map(one => one.name);
+	/** @param {string} label @param {() => Promise<void>} work @param {string} [style] */
+	const button = (label, work, style) =>
+		mayChange && el("button", {type: "button", class: style, click: () => work().catch(error => showToast(error.message))}, label);
+	const row = (/** @type {Api.Signer} */ one) =>
+		el(
+			"tr",
+			null,
+			el("td", {class: "wraps name"}, one.name),
+			el("td", {class: "wide"}, texts.types[one.type], [one.identity, one.issuer].map(text => text && el("span", {class: "detail"}, el("bdi", null, text)))),
+			el("td", {class: "number"}, button(texts.edit, () => editSigner(path, names, one)), " ", button(texts.delete, () => deleteSigner(path, one.name), "danger")),
+		);
+	return [
+		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), button(texts.add, () => editSigner(path, names), "main")),
+		signers.length > 0 ? table([t.name, t.type, ""], signers.map(row)) : el("div", {class: "empty"}, icon("key"), el("h2", null, texts.none)),
+	];
+}

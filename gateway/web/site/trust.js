@@ -1,0 +1,176 @@
+// The Trust section of a version's page: policy verdict, origin, signers, attestations and scan results. version.js
+// loads it only if a scanner or a policy concerns the version.
+import {ago, api, badge, count, el, fill, icon, notice, showToast, whileBusy} from "./core.js";
+import {findings} from "./findings.js";
+import {severityNames, toneOf, trustHeading} from "./trust_marks.js";
+
+/** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
+
+const POLL_MS = 2000;
+const POLLS = 60; // the interval grows, so that these last for about ten minutes
+
+/** @param {Api.TrustReport["policy"]} policy @param {Here} here @param {import("./core.js").Child} action */
+function verdict({state, violations}, here, action) {
+	if (state === "none") return null;
+	const items = violations.map(one =>
+		el(
+			"li",
+			null,
+			texts.policyOf(one.policy === "owner" ? here.owner : here.full),
+			el("bdi", null, one.message),
+			new Date(one.from).getTime() > Date.now() && [" (", texts.takesEffect, ago(one.from), ")"],
+		),
+	);
+	return notice(
+		toneOf(state),
+		el("strong", null, texts.verdicts[state]),
+		items.length > 0 && [el("ul", {class: "violations"}, items), action],
+	);
+}
+
+/** For example "Pushed by release.yml of acme/app, commit 1a2b3c4". @param {NonNullable<Api.TrustReport["origin"]>} origin */
+function originText({repository, issuer, claims}) {
+	const claim = (/** @type {string} */ name) => String(claims[name] ?? "");
+	const file = (claim("workflow_ref") || claim("ci_config_ref_uri")).replace(/@.*/s, "").replace(/.*\//s, "");
+	return el(
+		"details",
+		null,
+		el("summary", null, el("bdi", null, texts.pushedBy(file, repository ?? texts.deletedRepository, claim("sha").slice(0, 7)))),
+		definitions([["iss", issuer], ...Object.entries(claims).map(([name, value]) => [name, el("code", null, value)])]),
+	);
+}
+
+/** @param {any[][]} rows a term and its description; rows without a description are left out */
+function definitions(rows) {
+	return el("dl", {class: "config"}, rows.map(([term, text]) => (text ? [el("dt", null, term), el("dd", null, text)] : null)));
+}
+
+/** @param {Api.TrustReport["attachments"][number] & {error?: string | null}} one @param {Here} here */
+function attachment({version_id, predicate_type, format, state, signers, provenance, error}, here) {
+	const kind = provenance ? texts.provenance : (predicate_type ?? texts.formats[format]);
+	const name = predicate_type === "https://sigstore.dev/cosign/sign/v1" ? texts.signature : kind;
+	const facts = Object.entries(provenance ?? {}).filter(([, value]) => value !== null);
+	return el(
+		"div",
+		null,
+		el("a", {href: here.below(version_id)}, el("bdi", null, name)),
+		" ",
+		badge(texts.attachmentStates[state], state === "verified" ? "good" : ["untrusted", "failed"].includes(state) ? "warning" : ""),
+		" ",
+		signers.join(", "),
+		error && el("div", {class: "quiet"}, el("bdi", null, error)),
+		facts.map(([key, value]) => el("div", {class: "quiet"}, texts.provenanceFields[key], el("bdi", null, value))),
+	);
+}
+
+/** @param {Api.TrustReport} trust */
+function scanSummary({scan, vulnerabilities}) {
+	if (scan.state === "unsupported") return null;
+	if (scan.state === "failed") return notice("warning", texts.failed, " ", el("bdi", null, scan.error));
+	if (scan.state !== "done" || !vulnerabilities) return notice("", scan.state === "off" ? texts.noScanner : texts.waiting);
+	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
+	const marks = Object.entries(severityNames)
+		.filter(([severity]) => counts[severity] > 0)
+		.map(([severity, name]) => badge(`${name} ${count(counts[severity])}`, toneOf(severity)));
+	const none = scan.components === 0 ? texts.noComponents : scan.stale ? texts.noneInOldData : texts.noneFound;
+	return [
+		scan.stale && notice("warning", texts.stale),
+		el("p", {class: "tags"}, marks, marks.length > 0 ? texts.fixable(counts.fixable) : none),
+		el(
+			"p",
+			{class: "quiet"},
+			scan.scanned_at && [texts.scanned, ago(scan.scanned_at)],
+			scan.database_built_at && [" · ", texts.databaseBuilt, ago(scan.database_built_at)],
+		),
+	];
+}
+
+/** @param {Api.TrustReport} trust */
+function inProgress({scan, policy, attachments}) {
+	return scan.pending || [scan, policy, ...attachments].some(one => one.state === "waiting");
+}
+
+/**
+ * Returns the section's content, which updates itself while a scan or a verdict is pending.
+ * @param {Here} here @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state
+ */
+export async function trustReport(here, version, state) {
+	const path = `${here.path}/versions/${version.id}`,
+		role = state.read_only === null ? version.viewer.role : "none";
+	const summary = el("div", {class: "tidy"}),
+		tables = el("div", {class: "tidy"});
+	let shown = "",
+		listed = "",
+		timer = 0;
+
+	/** @param {string} label @param {() => Promise<any>} work @param {Record<string, any>} [attributes] */
+	const action = (label, work, attributes) => {
+		const click = () => whileBusy(button, work).catch(error => showToast(error.message));
+		const button = el("button", {type: "button", click, ...attributes}, label);
+		return button;
+	};
+	/** @param {{vulnerability: string} | {digest: string}} subject */
+	const exceptionButton = subject =>
+		action(
+			texts.addException,
+			async () => {
+				const saved = () => {
+					listed = "";
+					refresh(5).catch(error => showToast(error.message));
+				};
+				await (await import("./exception.js")).addException(here, state, subject, saved);
+			},
+			{class: "link"},
+		);
+	const scanAgain = async () => {
+		await api(`${path}/scan`, {method: "POST"});
+		showToast(texts.queued);
+		await refresh();
+	};
+
+	/** @param {Api.TrustReport} trust */
+	const draw = trust => {
+		const {scan, policy} = trust;
+		const excepts = role === "admin" && policy.state !== "none";
+		const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
+		fill(
+			summary,
+			verdict(policy, here, excepts && exceptionButton({digest: version.name})),
+			definitions([
+				[texts.origin, trust.origin && originText(trust.origin)],
+				[texts.running, trust.running?.join(", ")],
+				[texts.signedBy, trust.signed_by.join(", ") || texts.noSigner],
+				[texts.attachments, trust.attachments.length > 0 && trust.attachments.map(one => attachment(one, here))],
+			]),
+			scan.state !== "unsupported" &&
+				el(
+					"div",
+					{class: "tools"},
+					el("h3", null, texts.scan),
+					scan.state === "done" &&
+						version.kind !== "index" &&
+						el("a", {class: "button", href: `/api/v3/${path}/sbom`, download: `${version.name.slice(7, 19)}.cdx.json`}, icon("download"), texts.sbom),
+					rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
+				),
+			scanSummary(trust),
+		);
+		// The tables keep their filters and page unless their rows can have changed.
+		const rows = JSON.stringify([scan.state, scan.scanned_at, trust.vulnerabilities, excepts]);
+		if (rows !== listed)
+			fill(tables, scan.state === "done" && findings(path, excepts ? vulnerability => exceptionButton({vulnerability}) : null));
+		listed = rows;
+	};
+
+	/** @param {number} [least] how often to poll even if nothing is pending: the keeper applies a new policy with a delay */
+	const refresh = async (least = 0, polls = 0) => {
+		/** @type {Api.TrustReport} */
+		const trust = (await api(`${path}/trust`)).data;
+		if (JSON.stringify(trust) !== shown || listed === "") draw(trust);
+		shown = JSON.stringify(trust);
+		clearTimeout(timer);
+		if (polls < (inProgress(trust) ? POLLS : least))
+			timer = setTimeout(() => refresh(least, polls + 1).catch(error => showToast(error.message)), POLL_MS + polls * 250);
+	};
+	await refresh();
+	return [el("h2", null, trustHeading), summary, tables];
+}

@@ -1,0 +1,21 @@
+// The English texts of site/admin_scanners.js.
+const texts = {
+	why: "Scanners find the components and vulnerabilities of images, and verify signatures.",
+	none: "No scanners",
+	noneWhy: "Images are not scanned. Run “deploy/up --scanner” on the server, or add a scanner that runs on another host.",
+	add: "Add scanner",
+	registered: (/** @type {string} */ name) => `Scanner ${name} added`,
+	tokenWhy: "Save the token in a file on the scanner's host. Set scanner.token_file to that file, and scanner.url to this registry.",
+	seen: "Last seen",
+	neverSeen: "Never connected",
+	database: "Database built",
+	noDatabase: "No database",
+	stale: "Outdated",
+	silent: "Not responding",
+	allStale: "No scanner has a current vulnerability database, so new vulnerabilities are not detected.",
+	queue: "Queue",
+	queueFigures: {read: "Images to scan", verify: "Attachments to verify", match: "Components to check again", running: "Running jobs", failed: "Failed scans"},
+	oldest: "Oldest request",
+	removeTitle: (/** @type {string} */ name) => `Remove the scanner ${name}?`,
+	removeWhy: "Its token stops working immediately. Scan results and policies stay in effect, so without a scanner, a policy that requires a scan or a signature refuses new images.",
+};

@@ -1,0 +1,21 @@
+// The Chinese texts of site/admin_scanners.js.
+const texts = {
+	why: "扫描器负责查找镜像的组件和漏洞，并验证签名。",
+	none: "没有扫描器",
+	noneWhy: "镜像不会被扫描。请在服务器上运行“deploy/up --scanner”，或添加在其他主机上运行的扫描器。",
+	add: "添加扫描器",
+	registered: (/** @type {string} */ name) => `已添加扫描器 ${name}`,
+	tokenWhy: "请将令牌保存到扫描器主机上的文件中。将 scanner.token_file 设为该文件，将 scanner.url 设为此镜像仓库。",
+	seen: "最近连接",
+	neverSeen: "从未连接",
+	database: "漏洞库生成时间",
+	noDatabase: "没有漏洞库",
+	stale: "已过期",
+	silent: "无响应",
+	allStale: "没有扫描器拥有最新的漏洞库，因此无法发现新漏洞。",
+	queue: "队列",
+	queueFigures: {read: "待扫描的镜像", verify: "待验证的附件", match: "待重新检查的组件", running: "运行中的作业", failed: "失败的扫描"},
+	oldest: "最早的请求",
+	removeTitle: (/** @type {string} */ name) => `移除扫描器 ${name}？`,
+	removeWhy: "其令牌将立即失效。扫描结果和策略仍然有效，因此没有扫描器时，要求扫描或签名的策略会拒绝新镜像。",
+};

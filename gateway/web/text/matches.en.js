@@ -1,0 +1,29 @@
+// The English texts of site/matches.js.
+import {count} from "./core.js";
+
+const texts = {
+	image: "Image",
+	components: "Components",
+	violation: "Violation",
+	fixedIn: "Fixed in ",
+	running: "Running in",
+	searching: "Searching…",
+	more: "Search for more",
+	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
+	noViolations: "No violations",
+	noViolationsYet: "No violations so far",
+	noPolicy: "No policy here, and no violations of other policies",
+	find: "Component or CVE",
+	search: "Search",
+	below: "Below version",
+	type: "Type, e.g. deb",
+	periods: {"": "Pulled or not", "1d": "Pulled within a day", "7d": "Pulled within 7 days", "30d": "Pulled within 30 days", "90d": "Pulled within 90 days"},
+	onlyRunning: "Running",
+	onlyTagged: "Tagged",
+	why: "Find the images that contain a component, such as log4j-core, or a vulnerability, such as CVE-2021-44228. Only images that a scanner has read are searched.",
+	noComponent: (/** @type {string} */ name) => `No scanned image matches the component “${name}”`,
+	noVulnerability: (/** @type {string} */ id) => `No scanned image matches the vulnerability ${id}`,
+	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
+		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no scan result and could not be searched.`,
+	unscannedUnknown: "Images without a scan result are not searched. Only owners can see how many there are.",
+};

@@ -1,0 +1,28 @@
+// The Chinese texts of site/matches.js.
+import {count} from "./core.js";
+
+const texts = {
+	image: "镜像",
+	components: "组件",
+	violation: "违规原因",
+	fixedIn: "修复版本：",
+	running: "运行于",
+	searching: "正在搜索…",
+	more: "继续搜索",
+	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
+	noViolations: "没有违规版本",
+	noViolationsYet: "目前没有违规版本",
+	noPolicy: "这里没有策略，也没有违反其他策略的版本",
+	find: "组件或 CVE",
+	search: "搜索",
+	below: "低于版本",
+	type: "类型，如 deb",
+	periods: {"": "不限拉取时间", "1d": "1 天内拉取过", "7d": "7 天内拉取过", "30d": "30 天内拉取过", "90d": "90 天内拉取过"},
+	onlyRunning: "运行中",
+	onlyTagged: "有标签",
+	why: "查找包含某个组件（例如 log4j-core）或漏洞（例如 CVE-2021-44228）的镜像。只搜索扫描器已读取的镜像。",
+	noComponent: (/** @type {string} */ name) => `已扫描的镜像中没有与组件“${name}”匹配的`,
+	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
+	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有扫描结果，无法搜索。`,
+	unscannedUnknown: "没有扫描结果的镜像不在搜索范围内。只有所有者能看到其数量。",
+};

@@ -1,0 +1,26 @@
+// The English texts of site/signers.js.
+import {words} from "./core.js";
+
+const texts = {
+	why: "A scanner verifies cosign signatures with these keys and identities.",
+	none: "No signers",
+	add: "Add signer",
+	edit: "Edit",
+	editTitle: "Edit signer",
+	editWhy: "All signatures are verified again, and the old results apply until then. To revoke a signer immediately, remove it from the policy.",
+	types: words({key: "Public key", keyless: "Keyless identity"}),
+	publicKey: "Public key",
+	publicKeyWhy: "The contents of cosign.pub.",
+	privateKey: "This is a private key. Paste the public key instead.",
+	issuer: "OIDC issuer",
+	issuerWhy: "For example https://token.actions.githubusercontent.com",
+	identity: "Certificate identity",
+	identityWhy: "* matches any text, as in https://github.com/acme/*@refs/heads/main",
+	root: "Trusted root",
+	rootWhy: "The JSON document that “cosign trusted-root create” writes. The registry never fetches one.",
+	invalidRoot: "This is not valid JSON.",
+	delete: "Delete",
+	deleteTitle: (/** @type {string} */ name) => `Delete the signer ${name}?`,
+	deleteWhy: "Its signatures will no longer count as verified.",
+	inUse: "A policy uses this signer. Remove it from the policies of the account and its packages first.",
+};

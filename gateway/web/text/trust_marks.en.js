@@ -1,0 +1,17 @@
+// The English texts of site/trust_marks.js.
+import {count, words} from "./core.js";
+
+const texts = {
+	trust: "Trust",
+	severities: words({critical: "Critical", high: "High", medium: "Medium", low: "Low", unknown: "Unknown"}),
+	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} ${severity.toLowerCase()}`,
+	comma: ", ",
+	noneFound: "No findings",
+	notScanned: "Not scanned",
+	failed: "Scan failed",
+	stale: "Outdated data",
+	signed: "Signed",
+	signedBy: (/** @type {string} */ names) => `Signature verified: ${names}`,
+	unverified: "Unverified signature",
+	policyStates: words({passed: "Passed", waiting: "Check pending", grace: "Grace period", audit: "Would be refused", spared: "Spared while running", refused: "Refused"}),
+};

@@ -1,0 +1,43 @@
+/*
+ * The jobs behind pull policies. "verdicts" evaluates new and changed versions, and "scans"
+ * maintains the scanners' queue and results. Both pause unless the registry is writable.
+ */
+#include "metadb/core/modes.h"
+#include "metadb/keeper/jobs/job.h"
+#include "metadb/trust/verdicts.h"
+
+/* With the pause after each round, a backlog uses at most 90% of one PostgreSQL backend. */
+#define ROUND_MS 400
+/* Every fourth step prefers background work, so that constant pushes cannot starve it. */
+#define BACKGROUND_PERIOD 4
+
+int await_verdicts_job(struct job *job)
+{
+	struct keeper *k = job->keeper;
+	unsigned *steps = job_state(job, sizeof(*steps));
+	int64_t deadline_ms = clock_now_ms() + ROUND_MS;
+	int rc;
+
+	if (mode_seen(k->db) != MODE_NORMAL || !await_job_has_work(job, WORK_VERDICTS))
+		return 0;
+	do {
+		rc = await_verdicts_step(k->db, ++*steps % BACKGROUND_PERIOD == 0);
+	} while (rc > 0 && clock_now_ms() < deadline_ms && !k->stopping);
+	return rc;
+}
+
+int await_scans_job(struct job *job)
+{
+	struct metadb *db = job->keeper->db;
+	int maintained, sent;
+
+	if (mode_seen(db) != MODE_NORMAL || !await_job_has_work(job, WORK_SCANS))
+		return 0;
+	maintained = await_scans_maintain(db);
+	if (maintained == -ECANCELED)
+		return maintained;
+	sent = await_vulnerability_events_send(db);
+	if (maintained < 0 || sent < 0)
+		return maintained < 0 ? maintained : sent;
+	return maintained > 0 || sent > 0;
+}

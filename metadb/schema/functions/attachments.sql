@@ -1,0 +1,372 @@
+-- Signatures and attestations: discovery, verification results and VEX statements.
+--
+-- version_attachment has a row for each live attachment that has a subject. The subject comes from the manifest, from
+-- a tag such as sha256-HEX.sig, or from the entry in BuildKit's index. A row's subject never changes: the row is
+-- deleted and inserted again, without its result.
+--
+-- A result is current if checked_with equals attachment_revisions(). Otherwise it stands until a scanner has verified
+-- the attachment again. Readers ignore signers that the package's owner does not have (any more).
+
+-- The format of an attachment, by its content; NULL if the manifest is no attachment, or is an index.
+CREATE OR REPLACE FUNCTION attachment_format(p_manifest manifest) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_manifest.kind <> 1 OR manifest_class(p_manifest) <> 'attachment' THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT CASE
+		WHEN p_manifest.artifact_type = 'application/vnd.cncf.notary.signature' THEN 'notation'
+		WHEN bool_and(l.type LIKE 'application/vnd.dev.sigstore.bundle%') THEN 'bundle'
+		WHEN bool_and(l.type IN ('application/vnd.dev.cosign.simplesigning.v1+json',
+			'application/vnd.dsse.envelope.v1+json')) THEN 'tag'
+		WHEN bool_and(l.type = 'application/vnd.in-toto+json') AND (p_manifest.subject_digest IS NULL
+			OR p_manifest.artifact_type = 'application/vnd.docker.attestation.manifest.v1+json')
+			THEN 'buildkit'
+		ELSE 'other' END
+	FROM (SELECT t #>> '{}' FROM jsonb_path_query(manifest_json(p_manifest.bytes), '$.layers[*].mediaType') t)
+		AS l(type));
+END $$;
+
+-- The revisions of the signers that an attachment must be checked with; NULL if scanners do not read its format.
+CREATE OR REPLACE FUNCTION attachment_revisions(p_package_id bigint, p_format text)
+RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_format IN ('bundle', 'tag') THEN
+		RETURN ARRAY(SELECT s.revision FROM package_signers(p_package_id) s ORDER BY 1);
+	END IF;
+	RETURN CASE WHEN p_format = 'buildkit' THEN '{}'::bigint[] END;
+END $$;
+
+-- The versions that have the tags sha256-HEX.sig, .att and .sbom of a digest.
+CREATE OR REPLACE FUNCTION attachment_tags(p_package_id bigint, p_subject text)
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT t.manifest_id FROM unnest(ARRAY['.sig', '.att', '.sbom']) AS s(suffix)
+	CROSS JOIN LATERAL (SELECT l.manifest_id FROM tag l WHERE l.package_id = p_package_id
+		AND l.name = replace(p_subject, ':', '-') || s.suffix LIMIT 1) t;
+END $$;
+
+-- Queues the subject of an attachment, and the versions that inherit from it.
+CREATE OR REPLACE FUNCTION attachment_mark_subject(p_package_id bigint, p_subject text)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM trust_mark(p_package_id, v.id) FROM manifest m
+	CROSS JOIN LATERAL unnest(coalesce(versions_below(ARRAY[m.id], 1000), '{0}')) AS v(id)
+	WHERE m.package_id = p_package_id AND m.algorithm = CASE WHEN p_subject LIKE 'sha256:%' THEN 1 ELSE 2 END
+	AND m.digest = decode(substr(p_subject, 8), 'hex') AND m.deleted_at IS NULL;
+END $$;
+
+-- Records a manifest as an attachment of p_subject and queues its verification. Returns false if the manifest is no
+-- attachment or already has a subject.
+CREATE OR REPLACE FUNCTION attachment_add(p_manifest manifest, p_subject text, p_by_tag boolean)
+RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	found_format text;
+BEGIN
+	IF EXISTS (SELECT FROM version_attachment a WHERE a.manifest_id = p_manifest.id) THEN
+		RETURN false;
+	END IF;
+	found_format := attachment_format(p_manifest);
+	IF found_format IS NULL THEN
+		RETURN false;
+	END IF;
+	INSERT INTO version_attachment (manifest_id, package_id, subject, format, state, by_tag)
+	VALUES (p_manifest.id, p_manifest.package_id, p_subject, found_format, CASE
+		WHEN found_format IN ('bundle', 'tag') THEN 'waiting'
+		WHEN found_format = 'notation' THEN 'unsupported' ELSE 'unsigned' END, p_by_tag)
+	ON CONFLICT (manifest_id) DO NOTHING;
+	IF found_format IN ('bundle', 'tag', 'buildkit') THEN
+		PERFORM verify_enqueue(p_manifest.id);
+	END IF;
+	PERFORM attachment_mark_subject(p_manifest.package_id, p_subject);
+	RETURN true;
+END $$;
+
+-- Makes the rows of a subject agree with its tags. To add a signature, cosign pushes a manifest with one more layer
+-- and moves the tag. That manifest takes over the previous result, so that the subject stays signed in between.
+CREATE OR REPLACE FUNCTION attachment_sync_tags(p_package_id bigint, p_subject text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	tagged bigint[] := ARRAY(SELECT attachment_tags(p_package_id, p_subject));
+	m manifest;
+BEGIN
+	FOR m IN SELECT l.* FROM unnest(tagged) AS q(id)
+		CROSS JOIN LATERAL (SELECT * FROM manifest WHERE manifest.id = q.id LIMIT 1) l
+		WHERE l.subject_digest IS NULL
+	LOOP
+		CONTINUE WHEN NOT attachment_add(m, p_subject, true);
+		UPDATE version_attachment a SET state = o.state, predicate_type = o.predicate_type,
+			signer_ids = o.signer_ids, provenance = o.provenance, vex = o.vex
+		FROM version_attachment o
+		WHERE a.manifest_id = m.id AND a.format = o.format AND o.package_id = p_package_id
+		AND o.subject = p_subject AND o.by_tag AND o.state = 'verified' AND o.manifest_id <> ALL (tagged)
+		AND manifest_json(m.bytes) -> 'layers'
+			@> (SELECT manifest_json(l.bytes) -> 'layers' FROM manifest l WHERE l.id = o.manifest_id);
+	END LOOP;
+	DELETE FROM version_attachment a WHERE a.package_id = p_package_id AND a.subject = p_subject AND a.by_tag
+	AND a.manifest_id <> ALL (tagged);
+	IF FOUND THEN
+		PERFORM attachment_mark_subject(p_package_id, p_subject);
+	END IF;
+END $$;
+
+-- Updates the attachments that concern a version: its own row, the rows of its tags, those that are attached to it by
+-- tags, and those that it lists. The keeper calls this for every version that was pushed, deleted or restored, or
+-- that gained or lost a tag. Nothing is written or queued unless something has changed.
+CREATE OR REPLACE FUNCTION attachment_notice(p_manifest_id bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	m manifest;
+	a version_attachment;
+BEGIN
+	SELECT * INTO m FROM manifest l WHERE l.id = p_manifest_id;
+	SELECT * INTO a FROM version_attachment l WHERE l.manifest_id = p_manifest_id;
+	IF a.by_tag THEN
+		PERFORM attachment_sync_tags(a.package_id, a.subject);
+	END IF;
+	IF m.id IS NULL OR m.deleted_at IS NOT NULL THEN
+		DELETE FROM version_attachment l WHERE l.manifest_id = p_manifest_id;
+		IF FOUND THEN
+			PERFORM attachment_mark_subject(a.package_id, a.subject);
+		END IF;
+		RETURN;
+	END IF;
+	IF m.subject_digest IS NOT NULL THEN
+		PERFORM attachment_add(m, digest_text(m.subject_algorithm, m.subject_digest), false);
+	END IF;
+	PERFORM attachment_sync_tags(m.package_id, s.subject) FROM (
+		(SELECT replace(split_part(t.name, '.', 1), '-', ':') FROM tag t
+			WHERE t.manifest_id = m.id AND t.aside AND tag_variety(t.name) IS NOT NULL LIMIT 100)
+		UNION ALL SELECT digest_text(m.algorithm, m.digest)) AS s(subject);
+	IF m.kind = 2 AND position('vnd.docker.reference.digest' IN m.bytes) > 0 THEN
+		PERFORM attachment_add(c.child, e.subject, false) FROM (
+			SELECT d ->> 'digest', d #>> '{annotations,vnd.docker.reference.digest}'
+			FROM jsonb_path_query(manifest_json(m.bytes), '$.manifests[*]
+				? (@.annotations."vnd.docker.reference.digest" like_regex "^sha256:[0-9a-f]{64}$")
+				? (@.digest like_regex "^sha256:[0-9a-f]{64}$")') d LIMIT 100) AS e(digest, subject)
+		CROSS JOIN LATERAL (SELECT l AS child FROM manifest l WHERE l.package_id = m.package_id
+			AND l.algorithm = 1 AND l.digest = decode(substr(e.digest, 8), 'hex') AND l.deleted_at IS NULL
+			AND l.subject_digest IS NULL AND attachment_format(l) = 'buildkit' LIMIT 1) c;
+	END IF;
+	IF a.manifest_id IS NOT NULL THEN
+		PERFORM verify_enqueue(m.id) FROM version_attachment l WHERE l.manifest_id = m.id
+		AND l.checked_with IS DISTINCT FROM attachment_revisions(l.package_id, l.format);
+	END IF;
+END $$;
+
+-- The members of a verify job, or NULL if the manifest is no longer an attachment. It records which signers the job
+-- was given, so it must be called exactly when the job is leased.
+CREATE OR REPLACE FUNCTION attachment_job(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	a version_attachment;
+	revisions bigint[];
+	signers jsonb;
+BEGIN
+	SELECT * INTO a FROM version_attachment l WHERE l.manifest_id = p_manifest_id FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN NULL;
+	END IF;
+	SELECT coalesce(array_agg(s.revision ORDER BY s.revision), '{}'),
+		coalesce(jsonb_agg(s.document || jsonb_build_object('id', s.id, 'name', s.name) ORDER BY s.id), '[]')
+	INTO revisions, signers FROM package_signers(a.package_id) s WHERE a.format <> 'buildkit';
+	UPDATE version_attachment l SET claimed_with = revisions WHERE l.manifest_id = p_manifest_id;
+	RETURN jsonb_build_object('subject', a.subject, 'format', a.format, 'signers', signers);
+END $$;
+
+-- The signers of the package's owner that a JSON array of IDs lists.
+CREATE OR REPLACE FUNCTION attachment_signers(p_package_id bigint, p_ids jsonb)
+RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT s.id FROM package_signers(p_package_id) s
+		WHERE p_ids @> jsonb_build_array(s.id) ORDER BY 1);
+END $$;
+
+-- Converts a scanner's VEX statements to their stored form, and drops those that no signer has signed. Raises a
+-- data_exception if they are malformed.
+CREATE OR REPLACE FUNCTION attachment_vex(p_package_id bigint, p_statements jsonb)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF jsonb_array_length(p_statements) > 2000 THEN
+		RAISE EXCEPTION 'more than 2000 VEX statements' USING ERRCODE = 'data_exception';
+	END IF;
+	RETURN (SELECT jsonb_agg(jsonb_strip_nulls(jsonb_build_object('names', s.vulnerability || s.aliases,
+			'status', s.status, 'time', coalesce(extract(epoch FROM s."timestamp"), 0), 'purls', s.purls,
+			'signers', v.ids)))
+		FROM jsonb_to_recordset(p_statements) AS s(vulnerability text, aliases text[], status text,
+			"timestamp" timestamptz, purls text[], signers jsonb)
+		CROSS JOIN LATERAL attachment_signers(p_package_id, s.signers) AS v(ids)
+		WHERE v.ids <> '{}' AND s.vulnerability IS NOT NULL AND s.status IS NOT NULL
+		AND coalesce(isfinite(s."timestamp"), true));
+END $$;
+
+-- Stores the result of a verify job: {"predicate_type", "signers", "provenance", "vex"} or {"error"}. If the signers
+-- or the subject have changed since the job was leased, the result is dropped and the attachment is queued again.
+--
+-- After an error, a previous result stands if its signers are unchanged. Otherwise a broken scanner would revoke all
+-- signatures as soon as an owner adds a signer.
+CREATE OR REPLACE FUNCTION attachment_finish(p_manifest_id bigint, p_result jsonb) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	a version_attachment;
+	problem text := p_result ->> 'error';
+	signers bigint[];
+	statements jsonb;
+BEGIN
+	SELECT * INTO a FROM version_attachment l WHERE l.manifest_id = p_manifest_id FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN;
+	ELSIF a.claimed_with IS DISTINCT FROM attachment_revisions(a.package_id, a.format) THEN
+		PERFORM trust_mark(a.package_id, a.manifest_id);
+		RETURN;
+	END IF;
+	IF problem IS NULL AND a.format <> 'buildkit' THEN
+		BEGIN
+			signers := attachment_signers(a.package_id, p_result -> 'signers');
+			statements := attachment_vex(a.package_id, nullif(p_result -> 'vex', 'null'));
+		EXCEPTION WHEN data_exception THEN
+			problem := 'invalid VEX statements: ' || SQLERRM;
+		END;
+	END IF;
+	IF problem IS NULL THEN
+		a.state := CASE WHEN a.format = 'buildkit' THEN 'unsigned'
+			WHEN signers = '{}' THEN 'untrusted' ELSE 'verified' END;
+		a.predicate_type := left(p_result ->> 'predicate_type', 500);
+		a.provenance := (SELECT jsonb_object_agg(k, left(p_result -> 'provenance' ->> k, 500))
+			FROM unnest(ARRAY['builder', 'source', 'commit']) k
+			WHERE jsonb_typeof(p_result -> 'provenance') = 'object');
+		a.signer_ids := coalesce(signers, '{}');
+		a.vex := statements;
+	ELSIF a.state <> 'verified' OR a.checked_with IS NULL OR EXISTS (SELECT FROM package_signers(a.package_id) s
+		WHERE s.revision <> ALL (a.checked_with) AND (s.id = ANY (a.signer_ids)
+			OR a.vex @> jsonb_build_array(jsonb_build_object('signers', ARRAY[s.id])))) THEN
+		a.state := 'failed';
+		a.signer_ids := '{}';
+		a.provenance := NULL;
+		a.vex := NULL;
+	END IF;
+	UPDATE version_attachment l SET state = a.state, predicate_type = a.predicate_type, signer_ids = a.signer_ids,
+		provenance = a.provenance, vex = a.vex, error = left(problem, 500),
+		checked_with = a.claimed_with, claimed_with = NULL
+	WHERE l.manifest_id = p_manifest_id;
+	PERFORM attachment_mark_subject(a.package_id, a.subject);
+END $$;
+
+-- A version and the live indexes that list it, at any depth; at most 1,000 of them.
+CREATE OR REPLACE FUNCTION version_lineage(p_manifest_id bigint)
+RETURNS TABLE (package_id bigint, algorithm smallint, digest bytea) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	ids bigint[] := '{}';
+	level bigint[] := ARRAY[p_manifest_id];
+BEGIN
+	WHILE level <> '{}' LOOP
+		ids := ids || level;
+		level := ARRAY(SELECT version_parents(level, 'infinity', 1001 - cardinality(ids))
+			EXCEPT SELECT unnest(ids));
+	END LOOP;
+	RETURN QUERY SELECT m.package_id, m.algorithm, m.digest FROM unnest(ids) AS q(id)
+	CROSS JOIN LATERAL (SELECT l.package_id, l.algorithm, l.digest FROM manifest l WHERE l.id = q.id LIMIT 1) m;
+END $$;
+
+-- The newest 100 live attachments of a version, newest first: its own, those of the indexes that list it, and the
+-- BuildKit attestations that it lists. signer_ids has only signers of the package's current owner.
+CREATE OR REPLACE FUNCTION version_attachments(p_manifest_id bigint)
+RETURNS SETOF version_attachment LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off AS $$
+DECLARE
+	a version_attachment;
+BEGIN
+	FOR a IN SELECT l.* FROM (
+			SELECT o.manifest_id FROM version_lineage(p_manifest_id) v
+			CROSS JOIN LATERAL (SELECT l.manifest_id FROM version_attachment l
+				WHERE l.package_id = v.package_id AND l.subject = digest_text(v.algorithm, v.digest)
+				ORDER BY l.manifest_id DESC LIMIT 100) o
+			UNION SELECT c.id FROM index_entries(ARRAY[p_manifest_id], 200) AS c(id)
+			WHERE (SELECT l.format FROM version_attachment l WHERE l.manifest_id = c.id) = 'buildkit'
+			ORDER BY 1 DESC LIMIT 100) AS q(id)
+		CROSS JOIN LATERAL (SELECT * FROM version_attachment WHERE manifest_id = q.id LIMIT 1) l
+		WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = q.id) ORDER BY q.id DESC
+	LOOP
+		IF a.state = 'verified' THEN
+			a.signer_ids := attachment_signers(a.package_id, to_jsonb(a.signer_ids));
+			a.state := CASE WHEN a.signer_ids = '{}' THEN 'untrusted' ELSE a.state END;
+		END IF;
+		RETURN NEXT a;
+	END LOOP;
+END $$;
+
+-- The signers that have signed a version or an index that lists it. Signed attestations do not count.
+CREATE OR REPLACE FUNCTION version_signers(p_manifest_id bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT DISTINCT unnest(a.signer_ids) FROM version_attachments(p_manifest_id) a
+		WHERE a.predicate_type = 'https://sigstore.dev/cosign/sign/v1' ORDER BY 1);
+END $$;
+
+-- Whether a verification is outstanding that can change the version's signers or VEX statements. This includes
+-- attachments that the keeper has not seen yet, so a client that signs and then polls never reads the old verdict.
+CREATE OR REPLACE FUNCTION version_verifying(p_manifest_id bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM version_attachments(p_manifest_id) a WHERE a.format IN ('bundle', 'tag')
+		AND a.checked_with IS DISTINCT FROM attachment_revisions(a.package_id, a.format))
+	OR EXISTS (SELECT FROM (SELECT r.id FROM version_lineage(p_manifest_id) v
+		CROSS JOIN LATERAL ((SELECT l.id FROM manifest l WHERE l.package_id = v.package_id
+				AND l.subject_algorithm = v.algorithm AND l.subject_digest = v.digest
+				AND l.deleted_at IS NULL
+				ORDER BY l.package_id DESC, l.subject_algorithm DESC, l.subject_digest DESC, l.id DESC
+				LIMIT 10)
+			UNION ALL SELECT attachment_tags(v.package_id, digest_text(v.algorithm, v.digest))) r
+		WHERE NOT EXISTS (SELECT FROM version_attachment a WHERE a.manifest_id = r.id OFFSET 0) LIMIT 100) n
+		WHERE (SELECT attachment_format(m) FROM manifest m WHERE m.id = n.id) IN ('bundle', 'tag'));
+END $$;
+
+-- Queues the attachments of a version whose last verification ended with an error.
+CREATE OR REPLACE FUNCTION attachments_retry(p_manifest_id bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	id bigint;
+BEGIN
+	FOR id IN SELECT a.manifest_id FROM version_attachments(p_manifest_id) a WHERE a.error IS NOT NULL LOOP
+		UPDATE version_attachment l SET state = 'waiting', error = NULL, checked_with = NULL
+		WHERE l.manifest_id = id AND l.state = 'failed';
+		PERFORM verify_enqueue(id);
+	END LOOP;
+END $$;
+
+-- The vulnerabilities that these signers' OpenVEX statements except for a version, one row for each name and alias, in
+-- lower case. purls: the components, without qualifiers and possibly without a version; NULL: all components.
+--
+-- A statement with another status cancels those of the same age or older, as far as their components overlap. If it
+-- names some components and the older one covers all, the older one is canceled entirely.
+CREATE OR REPLACE FUNCTION version_vex(p_manifest_id bigint, p_signer_ids bigint[])
+RETURNS TABLE (vulnerability text, purls text[]) LANGUAGE plpgsql STABLE ROWS 5 AS $$
+BEGIN
+	RETURN QUERY WITH statement AS (
+		SELECT row_number() OVER () AS n, s.names, s.status IN ('not_affected', 'fixed') AS excepts,
+			s.time, p.purl
+		FROM version_attachments(p_manifest_id) a
+		CROSS JOIN LATERAL jsonb_to_recordset(a.vex)
+			AS s(names text[], status text, time numeric, purls text[], signers bigint[])
+		CROSS JOIN LATERAL unnest(coalesce(s.purls, '{NULL}')) AS p(purl)
+		WHERE a.state = 'verified' AND s.signers && p_signer_ids),
+	named AS (SELECT s.*, lower(unnest(s.names)) AS name, coalesce(split_part(s.purl, '@', 1), '') AS component
+		FROM statement s),
+	objection AS (SELECT o.name, o.component, max(o.time) AS time FROM named o WHERE NOT o.excepts GROUP BY 1, 2),
+	canceled AS (
+		SELECT s.n FROM named s JOIN objection o ON o.name = s.name AND o.component = s.component
+		WHERE o.time >= s.time
+		UNION SELECT s.n FROM named s JOIN objection o ON o.name = s.name AND o.component = ''
+		WHERE o.time >= s.time
+		UNION SELECT s.n FROM named s JOIN (SELECT l.name, max(l.time) AS time FROM objection l GROUP BY 1) o
+			ON o.name = s.name WHERE s.purl IS NULL AND o.time >= s.time)
+	SELECT s.name, CASE WHEN bool_and(s.purl IS NOT NULL) THEN array_agg(DISTINCT s.purl) END FROM named s
+	WHERE s.excepts AND s.n NOT IN (SELECT c.n FROM canceled c) GROUP BY s.name;
+END $$;
+
+-- A page of the versions that are attached to a digest, oldest first: its referrers, and the versions with its tags
+-- sha256-HEX.sig, .att and .sbom. The digest need not exist in the package.
+CREATE OR REPLACE FUNCTION versions_attached_to(p_package_id bigint, p_algorithm smallint, p_digest bytea,
+	p_after bigint, p_most integer)
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 5 SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN QUERY (SELECT r.id FROM manifest r WHERE r.package_id = p_package_id
+		AND r.subject_algorithm = p_algorithm AND r.subject_digest = p_digest AND r.deleted_at IS NULL
+		AND r.id > p_after ORDER BY r.package_id, r.subject_algorithm, r.subject_digest, r.id LIMIT p_most)
+	UNION SELECT t.id FROM attachment_tags(p_package_id, digest_text(p_algorithm, p_digest)) AS t(id)
+		WHERE t.id > p_after AND NOT version_standalone(t.id)
+	ORDER BY 1 LIMIT p_most;
+END $$;

@@ -1,0 +1,212 @@
+-- Stores and reads pull policies. The gateway has already checked the form of a document.
+--
+-- A stored document has IDs beside the names of signers, accounts and repositories. Only the IDs take effect, so a
+-- rename changes nothing and a reused name grants nothing.
+
+-- May the caller see the repository's name? p_owned is an account that the caller owns, or NULL.
+CREATE OR REPLACE FUNCTION policy_repository_visible(p_who actor, p_owned bigint, p_repository_id bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM repository r WHERE r.id = p_repository_id AND r.deleted_at IS NULL
+		AND (r.owner_id = p_owned OR repository_visible(p_who.account_id, p_who.token_id, r.id)));
+END $$;
+
+-- Resolves a list of signer names. `unknown` is the first name that the account does not have. The row locks prevent
+-- the deletion of a signer until the policy is stored.
+CREATE OR REPLACE FUNCTION policy_signer_ids(p_account_id bigint, p_names jsonb, OUT ids jsonb, OUT unknown text)
+LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT coalesce(jsonb_agg(s.id ORDER BY n.ord), '[]'), min(n.name) FILTER (WHERE s.id IS NULL) INTO ids, unknown
+	FROM jsonb_array_elements_text(p_names) WITH ORDINALITY AS n(name, ord)
+	LEFT JOIN LATERAL (SELECT l.id FROM signer l WHERE l.account_id = p_account_id AND l.name = n.name
+		FOR KEY SHARE) s ON true;
+END $$;
+
+-- Adds the IDs to a document. If a name is unknown, returns the field and a message for the user instead.
+CREATE OR REPLACE FUNCTION policy_resolve(p_who actor, p_account_id bigint, p_owned bigint, p_document jsonb,
+	OUT resolved jsonb, OUT field text, OUT message text)
+LANGUAGE plpgsql AS $$
+DECLARE
+	found_ids jsonb;
+	unknown text;
+	item record;
+	repository_id bigint;
+BEGIN
+	SELECT coalesce(jsonb_agg(a.id ORDER BY n.ord), '[]'), min(n.login) FILTER (WHERE a.id IS NULL)
+	INTO found_ids, unknown
+	FROM jsonb_array_elements_text(p_document -> 'exempt') WITH ORDINALITY AS n(login, ord)
+	LEFT JOIN LATERAL (SELECT l.id FROM account l WHERE l.login = n.login AND l.deleted_at IS NULL
+		AND (l.kind = 1 OR l.organization_id = p_account_id) LIMIT 1) a ON true;
+	IF unknown IS NOT NULL THEN
+		field := 'exempt';
+		message := unknown || ' is neither a user nor a robot of this owner; check the login, or remove it';
+		RETURN;
+	END IF;
+	resolved := p_document || jsonb_build_object('exempt_ids', found_ids);
+	FOR item IN SELECT * FROM (VALUES ('{signers}'::text[], '{signer_ids}'::text[]),
+		('{vulnerabilities,vex}', '{vulnerabilities,vex_ids}')) AS v(names, ids)
+		WHERE p_document #> v.names IS NOT NULL
+	LOOP
+		SELECT * INTO found_ids, unknown FROM policy_signer_ids(p_account_id, p_document #> item.names);
+		IF unknown IS NOT NULL THEN
+			field := array_to_string(item.names, '.');
+			message := format('the owner has no signer %s; create the signer first, or remove it', unknown);
+			RETURN;
+		END IF;
+		resolved := jsonb_set(resolved, item.ids, found_ids);
+	END LOOP;
+	FOR item IN SELECT w.ord - 1 AS place, w.entry ->> 'repository' AS name
+		FROM jsonb_array_elements(p_document -> 'workflows') WITH ORDINALITY AS w(entry, ord)
+		WHERE w.entry ->> 'repository' <> 'linked'
+	LOOP
+		repository_id := repository_named(NULL, lower(split_part(item.name, '/', 1)),
+			split_part(item.name, '/', 2), true);
+		IF NOT policy_repository_visible(p_who, p_owned, repository_id) THEN
+			field := format('workflows[%s].repository', item.place);
+			message := format('the repository %s does not exist, or your token cannot read it', item.name);
+			RETURN;
+		END IF;
+		resolved := jsonb_set(resolved, ARRAY['workflows', item.place::text, 'repository_id'],
+			to_jsonb(repository_id));
+	END LOOP;
+END $$;
+
+-- Replaces the policy of a package, or of the account if p_package_id is NULL. A NULL document deletes the policy. If
+-- the document is rejected, returns the field and a message for the user. Storing the same document again does nothing.
+-- Raises PH404 if the owner no longer exists, and PH409 if the actor is no longer an admin of the package.
+CREATE OR REPLACE FUNCTION policy_replace(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
+	OUT field text, OUT message text)
+LANGUAGE plpgsql AS $$
+DECLARE
+	owner_id bigint := CASE WHEN p_package_id IS NULL THEN p_account_id END;
+	enforced boolean := p_document ->> 'mode' = 'enforce';
+	detail jsonb := coalesce(p_document, '{"mode": "off"}');
+	action text := 'package.policy_set';
+	p package;
+	stored jsonb;
+	resolved jsonb;
+BEGIN
+	IF p_package_id IS NOT NULL THEN
+		p := package_lock(p_who, p_package_id);
+		p_account_id := p.namespace_id;
+		detail := detail || jsonb_build_object('name', p.name);
+	ELSE
+		-- The lock makes concurrent writers take turns, also when there is no policy yet.
+		SELECT CASE a.kind WHEN 1 THEN 'user.policy_set' ELSE 'org.policy_set' END INTO action
+		FROM account a WHERE a.id = p_account_id AND a.deleted_at IS NULL FOR NO KEY UPDATE;
+		IF NOT FOUND THEN
+			RAISE EXCEPTION 'account % no longer exists', p_account_id USING ERRCODE = 'PH404';
+		END IF;
+	END IF;
+	SELECT l.document INTO stored FROM policy l WHERE l.account_id = owner_id OR l.package_id = p_package_id;
+	IF p_document IS NOT NULL THEN
+		-- A rule that is already in force may stay, so that exceptions can be added without a scanner.
+		SELECT r.name INTO field FROM unnest('{signers,vulnerabilities}'::text[]) AS r(name)
+		WHERE p_document ? r.name AND (stored ? r.name) IS NOT TRUE AND NOT EXISTS (SELECT FROM scanner);
+		IF field IS NOT NULL THEN
+			message := 'this rule needs a scanner, and none is registered; ask a site admin to add one';
+			RETURN;
+		END IF;
+		SELECT * INTO resolved, field, message FROM policy_resolve(p_who, p_account_id, owner_id, p_document);
+	END IF;
+	IF field IS NOT NULL OR resolved IS NOT DISTINCT FROM stored THEN
+		RETURN;
+	ELSIF resolved IS NULL THEN
+		DELETE FROM policy l WHERE l.account_id = owner_id OR l.package_id = p_package_id;
+	ELSIF stored IS NULL THEN
+		INSERT INTO policy (account_id, package_id, document, enforced_since)
+		VALUES (owner_id, p_package_id, resolved, CASE WHEN enforced THEN now() END);
+	ELSE
+		UPDATE policy l SET document = resolved, stamp = DEFAULT,
+			enforced_since = CASE WHEN enforced THEN coalesce(l.enforced_since, now()) END
+		WHERE l.account_id = owner_id OR l.package_id = p_package_id;
+	END IF;
+	PERFORM policy_changed(p_account_id, p_package_id);
+	PERFORM record(p_who, action, p_account_id, p_package_id, detail);
+END $$;
+
+-- The package patterns that match one of the names. Such a pattern reveals nothing but parts of that name.
+CREATE OR REPLACE FUNCTION policy_patterns_matching(p_patterns jsonb, p_names text[])
+RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(jsonb_agg(g.glob ORDER BY g.ord), '[]')
+	FROM (SELECT e.glob, e.ord, translate(replace(e.glob, '_', '\_'), '*?', '%_') AS pattern
+		FROM jsonb_array_elements_text(p_patterns) WITH ORDINALITY AS e(glob, ord) OFFSET 0) g
+	WHERE EXISTS (SELECT FROM unnest(p_names) AS n(name) WHERE n.name LIKE g.pattern)
+$$;
+
+-- Removes from an owner's policy whatever could name a repository, or a package other than p_names.
+CREATE OR REPLACE FUNCTION policy_redact(p_document jsonb, p_names text[]) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_document || jsonb_build_object('redacted', true, 'exceptions', (
+		SELECT coalesce(jsonb_agg(e.entry || '{"reason": null}' || CASE WHEN e.entry ? 'packages'
+			THEN jsonb_build_object('packages', e.patterns) ELSE '{}' END ORDER BY e.ord), '[]')
+		FROM (SELECT l.entry, l.ord, policy_patterns_matching(l.entry -> 'packages', p_names) AS patterns
+			FROM jsonb_array_elements(p_document -> 'exceptions') WITH ORDINALITY AS l(entry, ord)
+			WHERE l.entry ? 'vulnerability' OFFSET 0) e
+		WHERE e.patterns <> '[]' OR NOT e.entry ? 'packages'))
+	|| CASE WHEN p_document ? 'packages'
+		THEN jsonb_build_object('packages', policy_patterns_matching(p_document -> 'packages', p_names))
+		ELSE '{}' END
+	|| CASE WHEN p_document ? 'workflows' THEN jsonb_build_object('workflows', (
+		SELECT jsonb_agg(w.entry || CASE WHEN w.entry ? 'match' THEN jsonb_build_object('match', (
+			SELECT jsonb_object_agg(c.key, CASE WHEN c.value #>> '{}' LIKE '*/.github/%' OR c.key IN
+				('issuer', 'ref', 'ref_type', 'ref_protected', 'environment', 'event_name')
+				THEN c.value END)
+			FROM jsonb_each(w.entry -> 'match') c)) ELSE '{}' END ORDER BY w.ord)
+		FROM jsonb_array_elements(p_document -> 'workflows') WITH ORDINALITY AS w(entry, ord)))
+		ELSE '{}' END
+$$;
+
+-- A stored `workflows` list with the current names of the repositories. For a repository that the caller cannot see, an
+-- owner gets the name as it was submitted, and other callers get null.
+CREATE OR REPLACE FUNCTION policy_workflows_shown(p_who actor, p_owned bigint, p_workflows jsonb)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT jsonb_agg(CASE
+		WHEN policy_repository_visible(p_who, p_owned, (w.entry ->> 'repository_id')::bigint)
+		THEN w.entry || (SELECT jsonb_build_object('repository', o.login || '/' || r.name)
+			FROM repository r JOIN account o ON o.id = r.owner_id
+			WHERE r.id = (w.entry ->> 'repository_id')::bigint)
+		WHEN p_owned IS NOT NULL OR NOT w.entry ? 'repository_id' THEN w.entry
+		ELSE '{"repository": null}' END - 'repository_id' ORDER BY w.ord)
+		FROM jsonb_array_elements(p_workflows) WITH ORDINALITY AS w(entry, ord));
+END $$;
+
+-- The REST form of the policy of a package, or of the account if p_package_id is NULL. p_member: the caller is a member
+-- of the organization but not an owner. p_reads_packages: the caller's token has the scope read:packages.
+CREATE OR REPLACE FUNCTION policy_document(p_who actor, p_account_id bigint, p_package_id bigint, p_member boolean,
+	p_reads_packages boolean)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	owner_id bigint := CASE WHEN p_package_id IS NULL THEN p_account_id END;
+	d jsonb := (SELECT l.document FROM policy l WHERE l.account_id = owner_id OR l.package_id = p_package_id);
+	names text[];
+	pending boolean;
+BEGIN
+	IF d IS NULL THEN
+		RETURN '{"mode": "off"}';
+	END IF;
+	d := ((d - 'exempt_ids' - 'signer_ids') #- '{vulnerabilities,vex_ids}' #- '{vulnerabilities,grace_seconds}')
+		|| jsonb_build_object('exempt', ARRAY(SELECT a.login
+			FROM jsonb_array_elements_text(d -> 'exempt_ids') WITH ORDINALITY AS e(id, ord)
+			JOIN account a ON a.id = e.id::bigint WHERE a.deleted_at IS NULL ORDER BY e.ord));
+	IF d ? 'workflows' THEN
+		d := jsonb_set(d, '{workflows}',
+			policy_workflows_shown(p_who, CASE WHEN NOT p_member THEN owner_id END, d -> 'workflows'));
+	END IF;
+	IF p_member THEN
+		names := ARRAY(SELECT readable_names(CASE WHEN p_reads_packages THEN p_who.account_id ELSE 0 END,
+			p_who.token_id, p_account_id, '', 1000));
+		d := policy_redact(d, names);
+	ELSIF d -> 'workflows' @> '[{"repository": null}]' THEN
+		d := d || '{"redacted": true}';
+	END IF;
+	IF p_package_id IS NOT NULL THEN
+		pending := EXISTS (SELECT FROM trust_due t WHERE t.package_id = p_package_id);
+	ELSE
+		pending := EXISTS (SELECT FROM package p
+			CROSS JOIN LATERAL (SELECT FROM trust_due t WHERE t.package_id = p.id LIMIT 1) t
+			WHERE p.namespace_id = p_account_id AND p.deleted_at IS NULL
+			AND (names IS NULL OR p.name = ANY (names)));
+	END IF;
+	RETURN CASE WHEN pending THEN d || '{"pending": true}' ELSE d END;
+END $$;

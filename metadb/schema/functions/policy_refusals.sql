@@ -1,0 +1,169 @@
+-- Decides what the violations of a version mean for a pull. verdicts.sql finds the violations; this file applies the
+-- mode, `exempt` and `spare_running` of the policies.
+
+-- When a cluster first ran the version, or an index that contains it, among the holds in force. NULL: none runs it.
+-- Some runtimes report the platform's digest instead of the index's, so an index also counts as running through an
+-- image that it lists, unless that image was running before the index was pushed.
+CREATE OR REPLACE FUNCTION version_running_since(p_package_id bigint, p_manifest_id bigint)
+RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	most CONSTANT integer := 5000;
+	tree bigint[] := ARRAY[p_manifest_id];
+	level bigint[] := tree;
+	through_part timestamptz;
+BEGIN
+	IF NOT EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package_id) THEN
+		RETURN NULL;
+	END IF;
+	WHILE level <> '{}' AND cardinality(tree) < most LOOP
+		level := ARRAY(SELECT DISTINCT version_parents(level, 'infinity', most - cardinality(tree)));
+		tree := tree || level;
+	END LOOP;
+	SELECT min(h.since) INTO through_part
+	FROM (SELECT l.algorithm, l.digest FROM manifest_child l WHERE l.manifest_id = p_manifest_id LIMIT most) c
+	CROSS JOIN LATERAL (SELECT l.since FROM retention_hold l WHERE l.package_id = p_package_id
+		AND l.algorithm = c.algorithm AND l.digest = c.digest AND l.until > now()
+		AND l.cluster <> 'restored' OFFSET 0) h
+	WHERE h.since > (SELECT m.created_at FROM manifest m WHERE m.id = p_manifest_id);
+	RETURN (SELECT least(min(h.since), through_part) FROM unnest(tree) AS v(id)
+		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = v.id LIMIT 1) m
+		CROSS JOIN LATERAL (SELECT l.since FROM retention_hold l WHERE l.package_id = p_package_id
+			AND l.algorithm = m.algorithm AND l.digest = m.digest AND l.until > now()
+			AND l.cluster <> 'restored' OFFSET 0) h);
+END $$;
+
+-- The keeper's verdict. All fields are NULL if there is none, if it is for other policies, or if the version is queued.
+CREATE OR REPLACE FUNCTION verdict_if_current(p_package_id bigint, p_manifest_id bigint)
+RETURNS version_trust LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	t version_trust;
+BEGIN
+	SELECT * INTO t FROM version_trust l WHERE l.manifest_id = p_manifest_id;
+	IF t.stamp = policy_stamp_of(p_package_id) AND NOT EXISTS (SELECT FROM trust_due d
+		WHERE d.package_id = p_package_id AND d.manifest_id = p_manifest_id) THEN
+		RETURN t;
+	END IF;
+	RETURN NULL;
+END $$;
+
+-- The effect of each violation on a pull by an account (NULL: by any caller who is not exempt): grace, spared, audit or
+-- refused. A policy in audit mode spares what it would spare if it were enforced from now on.
+CREATE OR REPLACE FUNCTION violation_effects(p_package_id bigint, p_manifest_id bigint, p_violations jsonb,
+	p_account_id bigint)
+RETURNS TABLE (effect text, scope text, rule text, message text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	running_since timestamptz;
+BEGIN
+	IF p_violations IS NULL THEN
+		RETURN;
+	END IF;
+	running_since := version_running_since(p_package_id, p_manifest_id);
+	RETURN QUERY SELECT CASE WHEN v.begins > now() THEN 'grace'
+		WHEN p.document -> 'spare_running' = 'true'
+			AND running_since < greatest(v.begins, coalesce(p.enforced_since, now())) THEN 'spared'
+		WHEN p.enforced_since IS NULL THEN 'audit' ELSE 'refused' END, p.scope, v.rule, v.message
+	FROM ROWS FROM (jsonb_to_recordset(p_violations) AS (policy text, rule text, "from" timestamptz, message text))
+		AS v(scope, rule, begins, message)
+	JOIN policies_of(p_package_id) p ON p.scope = v.scope
+	WHERE (p.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE;
+END $$;
+
+-- The reason to refuse a GET of a manifest whose refused_from has passed, or no row if it is served without a warning.
+-- If the keeper's verdict is not current, this evaluates the version, so a looser policy applies at the next request.
+-- p_as_attachment: the request names a digest or a tag such as sha256-HEX.sig.
+CREATE OR REPLACE FUNCTION pull_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean)
+RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
+DECLARE
+	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
+	t version_trust := verdict_if_current(in_package, p_manifest_id);
+BEGIN
+	IF p_as_attachment AND coalesce(t.attachment,
+		(SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id)) THEN
+		RETURN;
+	ELSIF t.manifest_id IS NULL THEN
+		t.violations := version_violations(p_manifest_id);
+	END IF;
+	RETURN QUERY SELECT e.effect = 'refused', e.scope, e.rule, e.message, a.login::text, a.kind = 2, p.name::text
+	FROM (SELECT * FROM violation_effects(in_package, p_manifest_id, t.violations, p_account_id) l
+		WHERE l.effect IN ('refused', 'audit')
+		ORDER BY l.effect <> 'refused', l.rule = 'waiting', l.scope, l.rule LIMIT 1) e
+	CROSS JOIN LATERAL (SELECT l.namespace_id, l.name FROM package l WHERE l.id = in_package LIMIT 1) p
+	CROSS JOIN LATERAL (SELECT l.login, l.kind FROM account l WHERE l.id = p.namespace_id LIMIT 1) a;
+END $$;
+
+-- The same for a manifest that a pull-through cache relays without storing it; the package need not exist. Such a
+-- manifest has no origin, verified signature or scan, so it violates every rule that requires one.
+CREATE OR REPLACE FUNCTION relay_refusal(p_namespace_id bigint, p_name text, p_digest text, p_account_id bigint)
+RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT y.enforced_since IS NOT NULL,
+		CASE WHEN y.package_id IS NULL THEN 'owner' ELSE 'package' END,
+		'unscanned'::text, 'could not be checked, because the cache cannot store it'::text,
+		a.login::text, a.kind = 2, p_name
+	FROM policy y JOIN account a ON a.id = p_namespace_id
+	WHERE (y.account_id = p_namespace_id OR y.package_id = (SELECT p.id FROM package p
+		WHERE p.namespace_id = p_namespace_id AND p.name = p_name AND p.deleted_at IS NULL))
+	AND (y.document ?| '{workflows,signers}' OR y.document #>> '{vulnerabilities,unscanned}' = 'refuse')
+	AND policy_patterns_matching(coalesce(y.document -> 'packages', '["*"]'), ARRAY[p_name]) <> '[]'
+	AND (y.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE
+	AND NOT EXISTS (SELECT FROM jsonb_array_elements(y.document -> 'exceptions') AS e(entry)
+		WHERE e.entry ->> 'digest' = p_digest
+		AND coalesce((e.entry ->> 'until')::timestamptz, 'infinity') > now()
+		AND policy_patterns_matching(coalesce(e.entry -> 'packages', '["*"]'), ARRAY[p_name]) <> '[]')
+	ORDER BY 1 DESC, 2 LIMIT 1;
+END $$;
+
+-- Returns none, passed, waiting, grace, audit, spared or refused. A refusal that no scan or verification can lift takes
+-- precedence over `waiting`. Attachments pass, because clients request them in a way that is always served.
+CREATE OR REPLACE FUNCTION policy_state(p_manifest_id bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
+	needs_scan boolean;
+	uses_vex boolean;
+	t version_trust;
+	effects text[];
+BEGIN
+	SELECT bool_or(p.document ? 'vulnerabilities'), bool_or(p.document #> '{vulnerabilities,vex,0}' IS NOT NULL)
+	INTO needs_scan, uses_vex FROM policies_of(in_package) p;
+	IF needs_scan IS NULL THEN
+		RETURN 'none';
+	END IF;
+	t := verdict_if_current(in_package, p_manifest_id);
+	IF t.manifest_id IS NULL OR EXISTS (SELECT FROM trust_due d WHERE d.package_id = in_package
+		AND d.manifest_id = 0 AND d.after < p_manifest_id) THEN
+		RETURN 'waiting';
+	ELSIF t.attachment THEN
+		RETURN 'passed';
+	END IF;
+	-- The keeper may not have seen a signature or a VEX statement that was just pushed.
+	effects := ARRAY(SELECT CASE WHEN e.rule = 'waiting' THEN 'waiting'
+		WHEN e.rule <> 'signers' AND NOT (e.rule = 'vulnerabilities' AND uses_vex) THEN e.effect
+		WHEN version_verifying(p_manifest_id) THEN 'waiting' ELSE e.effect END
+		FROM violation_effects(in_package, p_manifest_id, t.violations, NULL) e);
+	IF needs_scan AND t.scan_state = 'waiting' THEN
+		effects := effects || 'waiting'::text;
+	END IF;
+	RETURN coalesce((SELECT s.state FROM unnest('{refused,waiting,audit,spared,grace}'::text[])
+		WITH ORDINALITY AS s(state, ord) WHERE s.state = ANY (effects) ORDER BY s.ord LIMIT 1), 'passed');
+END $$;
+
+-- The `policy` member of a version's trust report.
+CREATE OR REPLACE FUNCTION policy_report(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	state text := policy_state(p_manifest_id);
+	t version_trust;
+BEGIN
+	IF state NOT IN ('none', 'passed') THEN
+		t := verdict_if_current((SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id),
+			p_manifest_id);
+		IF t.manifest_id IS NULL THEN
+			t.violations := version_violations(p_manifest_id);
+		END IF;
+	END IF;
+	RETURN jsonb_build_object('state', state, 'violations', ARRAY(
+		SELECT jsonb_build_object('policy', v.policy, 'rule', v.rule, 'message', v.message,
+			'from', to_char(v."from" AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
+		FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, message text)));
+END $$;

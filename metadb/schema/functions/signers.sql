@@ -1,0 +1,78 @@
+-- Signers: the public keys and keyless identities whose signatures an account accepts.
+--
+-- A change only queues the account's packages. The keeper then finds that the attachments were checked with other
+-- revisions of the signers, and queues them for verification (attachment_notice()).
+
+-- The signers of a package's current owner.
+CREATE OR REPLACE FUNCTION package_signers(p_package_id bigint) RETURNS SETOF signer LANGUAGE plpgsql STABLE ROWS 3
+AS $$
+BEGIN
+	RETURN QUERY SELECT s.* FROM signer s
+	WHERE s.account_id = (SELECT p.namespace_id FROM package p WHERE p.id = p_package_id);
+END $$;
+
+CREATE OR REPLACE FUNCTION signer_json(p_signer signer) RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT p_signer.document || jsonb_build_object('name', p_signer.name,
+		'updated_at', to_char(p_signer.updated_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
+$$;
+
+-- Audits a change and queues the account's packages. The hash identifies the key or the trusted root.
+CREATE OR REPLACE FUNCTION signer_changed(p_who actor, p_signer signer, p_action text)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM record(p_who, CASE a.kind WHEN 1 THEN 'user.' ELSE 'org.' END || p_action, a.id, NULL,
+		p_signer.document - 'public_key' - 'trusted_root' || jsonb_build_object('signer', p_signer.name,
+			'sha256', encode(sha256(convert_to(coalesce(p_signer.document ->> 'public_key',
+				p_signer.document ->> 'trusted_root'), 'UTF8')), 'hex')))
+	FROM account a WHERE a.id = p_signer.account_id;
+	PERFORM trust_mark_account(p_signer.account_id);
+END $$;
+
+-- Creates or replaces a signer. Storing the same document again changes nothing. Raises PH409 if the account already
+-- has 20 other signers.
+CREATE OR REPLACE FUNCTION signer_put(p_who actor, p_account_id bigint, p_name text, p_document jsonb,
+	OUT created boolean, OUT stored jsonb)
+LANGUAGE plpgsql AS $$
+DECLARE
+	s signer;
+BEGIN
+	PERFORM FROM account a WHERE a.id = p_account_id FOR NO KEY UPDATE;
+	SELECT * INTO s FROM signer l WHERE l.account_id = p_account_id AND l.name = p_name FOR NO KEY UPDATE;
+	created := NOT FOUND;
+	IF created AND (SELECT count(*) FROM signer l WHERE l.account_id = p_account_id) >= 20 THEN
+		RAISE EXCEPTION 'account % has too many signers', p_account_id USING ERRCODE = 'PH409';
+	END IF;
+	IF s.document IS DISTINCT FROM p_document THEN
+		INSERT INTO signer (account_id, name, document) VALUES (p_account_id, p_name, p_document)
+		ON CONFLICT (account_id, name) DO UPDATE
+		SET document = excluded.document, revision = excluded.revision, updated_at = excluded.updated_at
+		RETURNING * INTO s;
+		PERFORM signer_changed(p_who, s, 'signer_set');
+	END IF;
+	stored := signer_json(s);
+END $$;
+
+-- Removes a signer and returns NULL. If a policy names the signer, nothing is removed, and the result is the login or
+-- the package that has the policy. Raises PH404 if there is no such signer.
+CREATE OR REPLACE FUNCTION signer_remove(p_who actor, p_account_id bigint, p_name text)
+RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+	s signer;
+	holder text;
+BEGIN
+	SELECT * INTO s FROM signer l WHERE l.account_id = p_account_id AND l.name = p_name FOR UPDATE;
+	IF NOT FOUND THEN
+		RAISE EXCEPTION 'no signer %', p_name USING ERRCODE = 'PH404';
+	END IF;
+	SELECT a.login || coalesce('/' || p.name, '') INTO holder FROM policy y
+	LEFT JOIN package p ON p.id = y.package_id AND p.deleted_at IS NULL
+	JOIN account a ON a.id = coalesce(y.account_id, p.namespace_id)
+	WHERE a.id = p_account_id AND (y.document -> 'signer_ids' @> to_jsonb(s.id)
+		OR y.document #> '{vulnerabilities,vex_ids}' @> to_jsonb(s.id))
+	ORDER BY 1 LIMIT 1;
+	IF holder IS NULL THEN
+		DELETE FROM signer l WHERE l.id = s.id;
+		PERFORM signer_changed(p_who, s, 'signer_remove');
+	END IF;
+	RETURN holder;
+END $$;

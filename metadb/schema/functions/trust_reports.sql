@@ -1,0 +1,278 @@
+-- Reports about one version, as the JSON of the REST API.
+
+-- The clusters that run a version or a part of it. A hold for a pod that has not started does not count.
+CREATE OR REPLACE FUNCTION version_clusters(p_manifest_id bigint) RETURNS text[] LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	m record;
+BEGIN
+	SELECT l.package_id, l.kind INTO m FROM manifest l WHERE l.id = p_manifest_id;
+	IF NOT EXISTS (SELECT FROM retention_hold h WHERE h.package_id = m.package_id) THEN
+		RETURN '{}';
+	END IF;
+	RETURN ARRAY(SELECT DISTINCT h.cluster FROM unnest(coalesce(CASE m.kind
+			WHEN 2 THEN versions_below(ARRAY[p_manifest_id], 5000) END, ARRAY[p_manifest_id])) t(id)
+		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = t.id LIMIT 1) v
+		CROSS JOIN LATERAL (SELECT * FROM retention_hold l WHERE l.package_id = m.package_id
+			AND l.algorithm = v.algorithm AND l.digest = v.digest OFFSET 0) h
+		WHERE h.until > now() AND h.since IS NOT NULL AND h.cluster <> 'restored' ORDER BY 1 LIMIT 100);
+END $$;
+
+-- Is the version tagged, or running and not merely a part of an index?
+CREATE OR REPLACE FUNCTION version_in_use(p_manifest_id bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF EXISTS (SELECT FROM tag t WHERE t.manifest_id = p_manifest_id AND NOT t.aside) THEN
+		RETURN true;
+	END IF;
+	RETURN version_clusters(p_manifest_id) <> '{}'
+		AND NOT EXISTS (SELECT FROM version_parents(ARRAY[p_manifest_id], 'infinity', 1));
+END $$;
+
+CREATE OR REPLACE FUNCTION severity_name(p_severity smallint) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT (ARRAY['unknown', 'low', 'medium', 'high', 'critical'])[p_severity + 1]
+$$;
+
+CREATE OR REPLACE FUNCTION signer_names(p_ids bigint[]) RETURNS text[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT s.name FROM signer s WHERE s.id = ANY (p_ids) ORDER BY s.name);
+END $$;
+
+-- The state of the scans of a version's images: the worst one, or unsupported if it has no image. It reads the scans
+-- themselves, so it does not depend on the keeper.
+CREATE OR REPLACE FUNCTION report_scan_state(p_images bigint[]) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT CASE WHEN count(*) = 0 THEN 'unsupported' WHEN bool_or(s.state = 'failed') THEN 'failed'
+			WHEN count(s.state) < count(*) THEN 'waiting' ELSE 'done' END
+		FROM unnest(p_images) i(id)
+		LEFT JOIN LATERAL (SELECT l.state FROM version_scan l WHERE l.manifest_id = i.id LIMIT 1) s ON true);
+END $$;
+
+-- The state that users see: without a scanner, nothing is waiting.
+CREATE OR REPLACE FUNCTION report_shown_state(p_state text) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN CASE WHEN p_state IN ('done', 'failed') OR EXISTS (SELECT FROM scanner) THEN p_state ELSE 'off' END;
+END $$;
+
+-- The distinct components of these images, each with its first path and the images that contain it.
+CREATE OR REPLACE FUNCTION report_components(p_images bigint[]) RETURNS TABLE (id integer, path text, images bigint[])
+LANGUAGE sql STABLE ROWS 400 AS $$
+	SELECT e.id, min(e.path COLLATE "C"), array_agg(i.id) FROM unnest(p_images) i(id)
+	CROSS JOIN LATERAL (SELECT l.components, l.paths FROM version_scan l WHERE l.manifest_id = i.id LIMIT 1) s
+	CROSS JOIN LATERAL unnest(s.components, s.paths) e(id, path) GROUP BY e.id
+$$;
+
+CREATE OR REPLACE FUNCTION report_component_ids(p_images bigint[]) RETURNS integer[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT DISTINCT unnest(s.components) FROM version_scan s WHERE s.manifest_id = ANY (p_images));
+END $$;
+
+CREATE OR REPLACE FUNCTION report_platforms(p_images bigint[]) RETURNS text[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT DISTINCT m.platform FROM manifest m WHERE m.id = ANY (p_images) AND m.platform <> ''
+		ORDER BY 1 LIMIT 100);
+END $$;
+
+CREATE OR REPLACE FUNCTION component_json(c component, p_path text) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT jsonb_build_object('name', c.name, 'version', c.version, 'type', c.type, 'purl', nullif(c.purl, ''),
+		'path', nullif(p_path, ''))
+$$;
+
+-- Counts the findings of these components, in the order of version_trust.counts.
+CREATE OR REPLACE FUNCTION report_counts(p_components integer[]) RETURNS integer[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT ARRAY[count(*) FILTER (WHERE f.severity = 4), count(*) FILTER (WHERE f.severity = 3),
+			count(*) FILTER (WHERE f.severity = 2), count(*) FILTER (WHERE f.severity = 1),
+			count(*) FILTER (WHERE f.severity = 0), count(f.fixed_in)]
+		FROM finding f WHERE f.component_id = ANY (p_components));
+END $$;
+
+CREATE OR REPLACE FUNCTION counts_json(p_counts integer[]) RETURNS jsonb LANGUAGE sql IMMUTABLE STRICT AS $$
+	SELECT jsonb_build_object('critical', p_counts[1], 'high', p_counts[2], 'medium', p_counts[3],
+		'low', p_counts[4], 'unknown', p_counts[5], 'fixable', p_counts[6])
+$$;
+
+-- The `trust` member of lists. It uses the keeper's counts, unless the version is queued for evaluation. `stale`
+-- refers to the registry's newest database, which spares a lookup for each component.
+CREATE OR REPLACE FUNCTION trust_summary(p_package_id bigint, p_manifest_id bigint, p_stale interval) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	t version_trust;
+	images bigint[];
+BEGIN
+	SELECT * INTO t FROM version_trust l WHERE l.manifest_id = p_manifest_id AND l.scan_state = 'done'
+	AND NOT EXISTS (SELECT FROM trust_due d WHERE d.package_id = p_package_id AND d.manifest_id = p_manifest_id);
+	IF NOT FOUND THEN
+		images := ARRAY(SELECT version_images(p_manifest_id));
+		t.scan_state := report_scan_state(images);
+		t.counts := CASE t.scan_state WHEN 'done' THEN report_counts(report_component_ids(images)) END;
+	END IF;
+	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
+		'stale', t.scan_state = 'done'
+			AND coalesce((SELECT max(c.tried_with) FROM component_match c) < now() - p_stale, false),
+		'signed_by', signer_names(version_signers(p_manifest_id)), 'policy', policy_state(p_manifest_id));
+END $$;
+
+-- The images of a version, and the state of its scan. Both are NULL unless the package has such a live version.
+CREATE OR REPLACE FUNCTION report_subject(p_package_id bigint, p_manifest_id bigint, OUT state text,
+	OUT images bigint[])
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF (SELECT m.package_id = p_package_id AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_manifest_id) THEN
+		images := ARRAY(SELECT version_images(p_manifest_id));
+		state := report_shown_state(report_scan_state(images));
+	END IF;
+END $$;
+
+-- GET …/trust, or NULL if there is no such version. p_has_role: the caller may see the origin and the clusters.
+CREATE OR REPLACE FUNCTION trust_report(p_package_id bigint, p_manifest_id bigint, p_has_role boolean,
+	p_stale interval)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v record := report_subject(p_package_id, p_manifest_id);
+	ids integer[];
+	built_at timestamptz;
+	scan jsonb;
+BEGIN
+	IF v.state IS NULL THEN
+		RETURN NULL;
+	ELSIF v.state = 'done' THEN
+		ids := report_component_ids(v.images);
+		built_at := (SELECT min(c.matched_with) FROM component_match c WHERE c.component_id = ANY (ids));
+	END IF;
+	SELECT jsonb_build_object('state', v.state, 'error', min(s.error) FILTER (WHERE s.state = 'failed'),
+		'scanned_at', hook_time(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
+		'database_built_at', hook_time(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
+		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
+		'components', cardinality(ids))
+	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
+	RETURN jsonb_build_object('scan', scan,
+		'vulnerabilities', CASE WHEN v.state = 'done' THEN counts_json(report_counts(ids)) END,
+		'signed_by', signer_names(version_signers(p_manifest_id)),
+		'origin', (SELECT jsonb_build_object('issuer', o.issuer, 'claims', o.claims, 'repository', (
+				SELECT a.login || '/' || r.name FROM repository r JOIN account a ON a.id = r.owner_id
+				WHERE r.id = o.repository_id AND r.deleted_at IS NULL))
+			FROM version_origin o WHERE o.manifest_id = p_manifest_id AND p_has_role),
+		'running', CASE WHEN p_has_role THEN version_clusters(p_manifest_id) END,
+		'attachments', ARRAY(SELECT jsonb_build_object('version_id', a.manifest_id, 'subject', a.subject,
+				'format', a.format, 'predicate_type', a.predicate_type, 'state', a.state,
+				'error', a.error, 'signers', signer_names(a.signer_ids), 'provenance',
+				CASE WHEN jsonb_typeof(a.provenance) = 'object'
+				THEN '{"builder": null, "source": null, "commit": null}' || a.provenance END)
+			FROM version_attachments(p_manifest_id) a),
+		'policy', policy_report(p_manifest_id));
+END $$;
+
+-- The next three functions return the scan's state (NULL: no such version) and, if it is done, the response.
+
+-- A page of findings, the most severe first. p_part: a substring of the ID, an alias or the component's name.
+CREATE OR REPLACE FUNCTION report_findings_page(p_package_id bigint, p_manifest_id bigint, p_severity smallint,
+	p_fixable boolean, p_part text, p_offset bigint, p_limit bigint, OUT state text, OUT body text,
+	OUT total bigint)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	images bigint[];
+BEGIN
+	SELECT * INTO state, images FROM report_subject(p_package_id, p_manifest_id);
+	IF state IS DISTINCT FROM 'done' THEN
+		RETURN;
+	END IF;
+	WITH found AS MATERIALIZED (
+		SELECT e.*, f.vulnerability_id, f.severity, f.fixed_in, v.name, v.exploited
+		FROM report_components(images) e
+		CROSS JOIN LATERAL (SELECT * FROM finding l WHERE l.component_id = e.id OFFSET 0) f
+		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v
+		WHERE f.severity >= p_severity AND (f.fixed_in IS NOT NULL OR NOT p_fixable)
+		AND (p_part IS NULL OR strpos(lower(concat_ws(E'\n', v.name, array_to_string(v.aliases, E'\n'),
+			(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0))
+	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
+		SELECT jsonb_build_object('id', f.name, 'aliases', v.aliases, 'severity', severity_name(f.severity),
+			'fixed_in', f.fixed_in, 'exploited', f.exploited, 'url', v.url, 'summary', v.summary,
+			'component', (SELECT component_json(c, f.path) FROM component c WHERE c.id = f.id),
+			'platforms', report_platforms(f.images),
+			'excepted', finding_excepted(p_manifest_id, f.id, f.vulnerability_id))
+		FROM (SELECT * FROM found l ORDER BY l.severity DESC, l.exploited DESC, l.name DESC, l.id
+			OFFSET p_offset LIMIT p_limit) f
+		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v))
+	INTO total, body;
+END $$;
+
+CREATE OR REPLACE FUNCTION report_components_page(p_package_id bigint, p_manifest_id bigint, p_part text,
+	p_offset bigint, p_limit bigint, OUT state text, OUT body text, OUT total bigint)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	images bigint[];
+BEGIN
+	SELECT * INTO state, images FROM report_subject(p_package_id, p_manifest_id);
+	IF state IS DISTINCT FROM 'done' THEN
+		RETURN;
+	END IF;
+	WITH found AS MATERIALIZED (
+		SELECT e.id, e.path, lower(c.name) AS name, c.version FROM report_components(images) e
+		CROSS JOIN LATERAL (SELECT l.name, l.version FROM component l WHERE l.id = e.id LIMIT 1) c
+		WHERE p_part IS NULL OR strpos(lower(c.name), lower(p_part COLLATE "C")) > 0)
+	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
+		SELECT (SELECT component_json(c, f.path) FROM component c WHERE c.id = f.id)
+		FROM (SELECT * FROM found l ORDER BY l.name, l.version, l.id OFFSET p_offset LIMIT p_limit) f))
+	INTO total, body;
+END $$;
+
+-- CycloneDX properties from an object's nonempty text members.
+CREATE OR REPLACE FUNCTION sbom_properties(p_members jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(jsonb_agg(jsonb_build_object('name', m.key, 'value', m.value)), '[]')
+	FROM jsonb_each(p_members) m WHERE jsonb_typeof(m.value) = 'string' AND m.value <> '""'
+$$;
+
+-- A CycloneDX 1.6 document. The distribution and the properties are written as syft writes them, so that grype can
+-- match the components. The state is `index` for an index, and `large` if the components exceed p_max_bytes.
+CREATE OR REPLACE FUNCTION report_sbom(p_package_id bigint, p_manifest_id bigint, p_max_bytes integer, OUT state text,
+	OUT body text, OUT total bigint)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	m record;
+	s version_scan;
+	list json[];
+	os jsonb;
+BEGIN
+	state := (report_subject(p_package_id, p_manifest_id)).state;
+	SELECT l.kind, digest_text(l.algorithm, l.digest) AS digest, a.login || '/' || p.name AS name INTO m
+	FROM manifest l, package p JOIN account a ON a.id = p.namespace_id
+	WHERE l.id = p_manifest_id AND p.id = p_package_id;
+	IF state IS NOT NULL AND m.kind = 2 THEN
+		state := 'index';
+	END IF;
+	IF state IS DISTINCT FROM 'done' THEN
+		RETURN;
+	END IF;
+	SELECT * INTO s FROM version_scan l WHERE l.manifest_id = p_manifest_id;
+	-- The references are positions, because component IDs would show what else the registry has stored.
+	SELECT coalesce(array_agg(x.one) FILTER (WHERE x.bytes <= p_max_bytes), '{}'), max(x.bytes) INTO list, total
+	FROM (SELECT y.one::json, sum(octet_length(y.one)) OVER (ROWS UNBOUNDED PRECEDING) AS bytes FROM (
+		SELECT jsonb_strip_nulls(jsonb_build_object('type', 'library',
+			'bom-ref', 'component-' || row_number() OVER (ORDER BY c.name, c.version, e.path, e.id),
+			'name', c.name, 'version', nullif(c.version, ''), 'purl', nullif(c.purl, ''),
+			'cpe', c.cpes[1], 'properties', sbom_properties(jsonb_build_object(
+				'syft:package:type', c.type, 'syft:package:language', c.record -> 'language',
+				'syft:location:0:path', e.path))
+			|| to_jsonb(ARRAY(SELECT jsonb_build_object('name', 'syft:cpe23', 'value', k)
+				FROM unnest(c.cpes[2:]) k))))::text AS one
+		FROM unnest(s.components, s.paths) e(id, path)
+		CROSS JOIN LATERAL (SELECT l.*, ARRAY(SELECT coalesce(k ->> 'cpe', k #>> '{}')
+				FROM jsonb_path_query(l.record, '$.cpes[*] ? (@ != null || exists(@.cpe))') k) AS cpes
+			FROM component l WHERE l.id = e.id LIMIT 1) c) y) x;
+	IF total > p_max_bytes THEN
+		state := 'large';
+		RETURN;
+	END IF;
+	os := (SELECT d.record FROM component c JOIN distro d ON d.id = c.distro_id WHERE c.id = s.components[1]);
+	IF os ->> 'id' <> '' THEN
+		list := list || jsonb_strip_nulls(jsonb_build_object('type', 'operating-system', 'bom-ref', 'os',
+			'name', os ->> 'id', 'version', os ->> 'versionID', 'properties', sbom_properties(
+				jsonb_build_object('syft:distro:id', os -> 'id', 'syft:distro:versionID',
+					os -> 'versionID', 'syft:distro:idLike:0', os #> '{idLike,0}'))))::json;
+	END IF;
+	body := json_build_object('bomFormat', 'CycloneDX', 'specVersion', '1.6', 'version', 1,
+		'metadata', json_build_object('timestamp', hook_time(s.scanned_at),
+			'tools', '{"components": [{"type": "application", "name": "Packhouse"}]}'::json,
+			'component', json_build_object('type', 'container', 'bom-ref', 'image', 'name', m.name,
+				'version', m.digest)),
+		'components', list);
+END $$;

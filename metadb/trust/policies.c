@@ -1,0 +1,65 @@
+/* Calls schema/functions/policies.sql and policy_refusals.sql. */
+#include "metadb/trust/policies.h"
+
+#include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
+
+int await_policy_document(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			  const struct policy_reader *reader, const char **out)
+{
+	return await_db_text(db, a,
+			     DB_READ("SELECT policy_document(" ACTOR_SQL
+				     ", $5, $6, $7, $8)::text",
+				     reader->who, of->account_id, db_id(of->package_id),
+				     reader->member, reader->reads_packages),
+			     out);
+}
+
+static void read_fault(void *out, struct pg_rows *r, int row)
+{
+	*(struct policy_fault *)out =
+		(struct policy_fault){pg_text(r, row, 0), pg_text(r, row, 1)};
+}
+
+int await_policy_replace(struct metadb *db, struct arena *a, const struct actor *who,
+			 const struct retention_owner *of, const char *document,
+			 struct policy_fault *out)
+{
+	return await_db_row(db, a,
+			    DB_WRITE("SELECT * FROM policy_replace(" ACTOR_SQL
+				     ", $5, $6, $7::jsonb)",
+				     who, of->account_id, db_id(of->package_id), document),
+			    read_fault, out);
+}
+
+static void read_refusal(void *out, struct pg_rows *r, int row)
+{
+	*(struct pull_refusal *)out = (struct pull_refusal){
+		.enforced = pg_bool(r, row, 0),
+		.scope = pg_text(r, row, 1),
+		.rule = pg_text(r, row, 2),
+		.message = pg_text(r, row, 3),
+		.owner = pg_text(r, row, 4),
+		.organization = pg_bool(r, row, 5),
+		.name = pg_text(r, row, 6),
+	};
+}
+
+int await_pull_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
+		       int64_t account_id, bool as_attachment, struct pull_refusal *out)
+{
+	return await_db_row(db, a,
+			    DB_READ("SELECT * FROM pull_refusal($1, $2, $3)", manifest_id,
+				    db_id(account_id), as_attachment),
+			    read_refusal, out);
+}
+
+int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id,
+			const char *name, const char *digest, int64_t account_id,
+			struct pull_refusal *out)
+{
+	return await_db_row(db, a,
+			    DB_READ("SELECT * FROM relay_refusal($1, $2, $3, $4)", namespace_id,
+				    name, digest, db_id(account_id)),
+			    read_refusal, out);
+}

@@ -1,0 +1,52 @@
+/*
+ * Stores and reads pull policies, and asks whether one refuses a pull. Result codes:
+ * metadb/core/metadb.h.
+ */
+#pragma once
+
+#include "metadb/core/metadb.h"
+#include "metadb/retention/stored.h"
+
+struct policy_reader {
+	const struct actor *who;
+	bool member;	     /* of the organization, but not an owner */
+	bool reads_packages; /* the token has the scope read:packages */
+};
+
+/* The policy as the REST API returns it, without names that the reader may not see. */
+int await_policy_document(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			  const struct policy_reader *reader, const char **out) MUST_CHECK;
+
+/* Why a document was not stored. `field` is "" if it was. */
+struct policy_fault {
+	const char *field, *message;
+};
+
+/*
+ * Replaces a policy, or deletes it if `document` is NULL. ERR_NOT_FOUND: the owner no longer
+ * exists. ERR_CONFLICT: the actor is no longer an admin of the package.
+ */
+int await_policy_replace(struct metadb *db, struct arena *a, const struct actor *who,
+			 const struct retention_owner *of, const char *document,
+			 struct policy_fault *out) MUST_CHECK;
+
+struct pull_refusal {
+	bool enforced;	     /* false: audit mode, so the pull is served with a warning */
+	const char *scope;   /* owner or package */
+	const char *rule;    /* workflows, signers, vulnerabilities, waiting or unscanned */
+	const char *message; /* may quote the contents of the image */
+	const char *owner, *name; /* of the package */
+	bool organization;	  /* the owner is one */
+};
+
+/*
+ * Finds the reason to refuse a manifest, or returns ERR_NOT_FOUND if there is none. account_id
+ * is compared with `exempt`, and may be 0. as_attachment: serve it if it is an attachment.
+ */
+int await_pull_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
+		       int64_t account_id, bool as_attachment,
+		       struct pull_refusal *out) MUST_CHECK;
+/* The same for a manifest that a pull-through cache relays without storing it. */
+int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id,
+			const char *name, const char *digest, int64_t account_id,
+			struct pull_refusal *out) MUST_CHECK;

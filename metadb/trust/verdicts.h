@@ -1,0 +1,16 @@
+/* The keeper's work on verdicts and scans. See schema/functions/trust_queue.sql. */
+#pragma once
+
+#include "metadb/core/metadb.h"
+
+/*
+ * Each call is one short transaction, and returns a positive number if more work may be
+ * waiting, 0 if not, or an error.
+ */
+
+/* Evaluates some versions. With `background`, old versions go before new pushes. */
+int await_verdicts_step(struct metadb *db, bool background) MUST_CHECK;
+/* Expires leases, queues versions whose findings have changed, or deletes unused components. */
+int await_scans_maintain(struct metadb *db) MUST_CHECK;
+/* Writes the package.vulnerable events that are due. */
+int await_vulnerability_events_send(struct metadb *db) MUST_CHECK;

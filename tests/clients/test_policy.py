@@ -1,0 +1,80 @@
+"""docker, podman and containerd print why a pull policy refuses an image, and pull an index that passes."""
+
+import contextlib
+import os
+
+import pytest
+
+from harness.containerd import Containerd
+from harness.policy import Jobs, Project
+from harness.registry import ok
+from harness.run import Failed
+
+SHARES_CLUSTER = True
+pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root")
+PLATFORMS = ("linux/amd64", "linux/arm64")
+
+
+@pytest.fixture(scope="module")
+def project(cluster):
+    with contextlib.closing(Jobs(cluster)) as jobs:
+        made = Project(cluster, jobs)
+        made.image = f"localhost:{cluster.port}/{made.name}"
+        made.set_policy()
+        yield made
+
+
+@pytest.fixture(scope="module")
+def containerd(work):
+    daemon = Containerd(work / "policy-containerd")
+    yield daemon
+    daemon.stop()
+
+
+@pytest.fixture
+def pullers(project, docker, containerd):
+    """{client: function that pulls a name for a platform, and returns output that has the digest}"""
+    owner, host = project.owner, project.image.split("/")[0]
+
+    def with_docker(name, platform):
+        output = docker("pull", "--platform", platform, name)
+        docker("rmi", name)
+        return output
+
+    docker("login", "-u", owner.login, "-p", owner.token, host)
+    yield {"docker": with_docker, "ctr": lambda name, platform: containerd.pull(
+        name, "--plain-http", "--user", owner.user.credentials, "--platform", platform)}
+    docker("logout", host)
+
+
+@pytest.mark.parametrize("tool", ["podman"], indirect=True)
+def test_clients_print_the_reason(project, pullers, tool, tmp_path):
+    (tmp_path / "auth.json").write_text("{}", encoding="ascii")
+    digest = project.push("by-hand")
+    project.wait_for_state(digest, "refused")
+    message = ok(project.pull(digest), 403).json()["errors"][0]["message"]
+    reason, _, url = message.partition("; see ")
+    assert reason.startswith(f"refused by the policy of {project.org}: not pushed by an accepted workflow")
+    clients = {**pullers, "podman": lambda name, _: tool(
+        "pull", "--tls-verify=false", "--creds", project.owner.user.credentials, name)}
+    for client, pull in clients.items():
+        for name in (f"{project.image}:by-hand", f"{project.image}@{digest}"):
+            with pytest.raises(Failed) as failure:
+                pull(name, PLATFORMS[0])
+            assert reason in str(failure.value) and url[url.index("/orgs/"):] in str(failure.value), client
+
+
+def test_parts_that_a_person_pushed_are_served_with_the_index_of_a_job(project, pullers, skopeo, index):
+    skopeo("copy", "--all", "--dest-tls-verify=false", "--dest-creds", project.owner.user.credentials, index,
+           f"docker://{project.image}:draft")
+    draft = ok(project.pull("draft", project.job), 200)
+    parts = [entry["digest"] for entry in draft.json()["manifests"][:2]]
+    project.wait_for_state(parts[0], "refused")
+    release = {**draft.json(), "manifests": draft.json()["manifests"][:2]}
+    digest = ok(project.job.call("PUT", f"/v2/{project.name}/manifests/release", json=release, headers={
+        "Content-Type": draft.headers["Content-Type"]}), 201).headers["Docker-Content-Digest"]
+    for one in (digest, *parts):
+        project.wait_for_state(one, "passed")
+    for client, pull in pullers.items():
+        for platform in PLATFORMS:
+            assert digest in pull(f"{project.image}:release", platform), client

@@ -1,0 +1,61 @@
+"""Trust reports, the inventory, pull policies, signers and scanners in a real browser. The test plays the scanner."""
+
+import contextlib
+
+import pytest
+
+from harness.people import Person, enroll
+from harness.policy import Jobs, Project
+from harness.registry import ok
+from harness.run import wait_for
+from harness.scanner import Scanner, component, finding
+from harness.signing import Key, attach
+
+TAKES_LONG = True
+
+BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
+HOSTILE = "<img src=x onerror=harmed=1>\u202e" + "w" * 90
+COMPONENTS = [
+    component("log4j-core", "2.14.1", type="java-archive", path="/app/lib/log4j-core-2.14.1.jar", findings=[
+        finding("CVE-2021-44228", "critical", "2.15.0", exploited=True, url="https://example.org/CVE-2021-44228",
+                summary="Remote code execution through JNDI lookups")]),
+    component(HOSTILE, HOSTILE, path=HOSTILE,
+              findings=[finding("CVE-2024-1000", "high", url="javascript:harmed=1", summary=HOSTILE)]),
+    *(component(f"lib{number}", findings=[finding(f"CVE-2020-10{number}", "low")]) for number in range(10, 32))]
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    """Not shared, because a scanner changes the pages of all packages."""
+    return start_cluster(storage=1, workers=1)
+
+
+def test_trust_pages(cluster, web_program):
+    with contextlib.closing(Jobs(cluster)) as jobs:
+        project = Project(cluster, jobs)
+        job = project.job_with(workflow_ref=f"{project.repository}/.github/workflows/release.yml@refs/heads/main",
+                               sha="1a2b3c4d" * 5)
+        digests = {"vulnerable": project.push("1.0", job), "failed": project.built, "waiting": project.push("new")}
+    owner, member, key = project.owner, Person(cluster), Key()
+    digests["stale"] = project.push("old")
+    ok(cluster.admin("PUT", f"users/{owner.login}/site_admin"), 204)
+    enroll(cluster, project.org, member.login)
+    ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}), 200)
+    given = {"org": project.org, "token": owner.token, "publicKey": key.public_pem, "privateKey": key.private_pem,
+             "ids": {name: project.version_id(digest) for name, digest in digests.items()}}
+    web_program("trust", owner, stage="without a scanner", **given)
+
+    Scanner(cluster, "offline", "2020-01-01T00:00:00Z").read(digests["stale"], [component("busybox")])
+    scanner = Scanner(cluster, "current")
+    scanner.read(digests["vulnerable"], COMPONENTS)
+    scanner.read(digests["failed"], error=HOSTILE)
+    signature = attach(project.registry, project.name, digests["vulnerable"], [(b'{"a": 1}', BUNDLE, {})])
+    scanner.verify(signature["digest"])
+    provenance = attach(project.registry, project.name, digests["vulnerable"], [(b'{"a": 2}', BUNDLE, {})])
+    scanner.verify(provenance["digest"], predicate_type="https://slsa.dev/provenance/v1",
+                   provenance={"builder": HOSTILE, "source": "https://example.org/source", "commit": None})
+    project.hold(digests["stale"])
+    report = f"{project.path}/versions/{given['ids']['vulnerable']}/trust"
+    wait_for("the signature does not count", lambda: owner.get(report)["signed_by"] == ["release"])
+    web_program("trust", owner, stage="as an owner", **given)
+    web_program("trust", member, stage="as a member", **given)

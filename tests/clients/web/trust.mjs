@@ -1,0 +1,277 @@
+// Trust reports, the inventory, pull policies, signers and scanners. test_web_trust.py runs one stage at a time.
+import assert from "node:assert/strict";
+import {readFile} from "node:fs/promises";
+import {clippedPlaceholders, given, go, layoutFaults, open, reloadUntil, settled, submitDialog, tests, words} from "./client.mjs";
+
+const {login, org, ids} = given;
+const PACKAGE = `/orgs/${org}/packages/container`;
+const OVERVIEW = `${PACKAGE}/package/app`;
+const POLICY = `/organizations/${org}/settings/policy`;
+const INVENTORY = `/orgs/${org}/inventory`;
+const versionPage = name => `${PACKAGE}/app/${ids[name]}`;
+let storageState;
+
+/** Signs in once, and shares the session between the tests. */
+function signedIn(run, options = {}) {
+	const remember = async (page, requests, context) => {
+		storageState ??= await context.storageState();
+		await run(page, requests);
+	};
+	return open(remember, {...(storageState ? {storageState} : {login}), ...options});
+}
+
+/** Calls the API as the owner. */
+async function rest(path, method = "GET", body = undefined) {
+	const headers = {Authorization: `Bearer ${given.token}`, "Content-Type": "application/json"};
+	const response = await fetch(`${given.url}/api/v3/${path}`, {method, headers, body: JSON.stringify(body)});
+	assert.ok(response.ok, `${response.status} ${path}`);
+	return response.json();
+}
+
+const storedPolicy = () => rest(`orgs/${org}/policy`);
+const press = (page, text) => page.click(`button:text-is('${text}'):visible >> nth=0`);
+const refusing = (...statuses) => ({refused: response => statuses.includes(response.status())});
+const tagRow = (page, tag) => words(page, `tbody tr:has(.tag:text-is('${tag}'))`);
+
+async function closeDialog(page) {
+	await page.click("dialog [type=submit]");
+	await page.waitForSelector("dialog", {state: "detached"});
+}
+
+async function savePolicy(page) {
+	await page.click("main [type=submit]");
+	await page.waitForSelector("main [aria-busy]", {state: "detached"});
+}
+
+const withoutScanner = {
+	"pages show nothing about trust, and load no code for it": () =>
+		signedIn(async (page, requests) => {
+			for (const address of [OVERVIEW, `${PACKAGE}/app/versions`, versionPage("vulnerable")]) {
+				await go(page, address);
+				assert.doesNotMatch(await words(page), /Trust|scan/i);
+			}
+			assert.deepEqual(requests.map(one => one.url()).filter(url => /\/trust/.test(url)), []);
+			await go(page, `${INVENTORY}?q=log4j-core`);
+			assert.match(await words(page), /4 images have no scan result[^]*No scanned image matches/);
+		}),
+
+	"a site admin adds and removes a scanner": () =>
+		signedIn(async page => {
+			await go(page, "/admin/scanners");
+			await press(page, "Add scanner");
+			await page.fill("#name", "trial");
+			await page.click("dialog [type=submit]");
+			assert.match(await words(page, "dialog .command"), /^\S{20,}$/m);
+			await submitDialog(page);
+			assert.match(await words(page, "tbody"), /trial\s+Never connected\s+No database/);
+			await press(page, "Remove");
+			await submitDialog(page);
+			assert.match(await words(page), /No scanners/);
+		}),
+
+	"an owner adds a signer, and a private key is not sent": () =>
+		signedIn(async (page, requests) => {
+			await go(page, `${POLICY}?view=signers`);
+			await press(page, "Add signer");
+			await page.fill("#name", "release");
+			await page.fill("#public_key", given.privateKey);
+			await page.click("dialog [type=submit]");
+			assert.match(await words(page, "#public_key-error"), /private key/);
+			assert.equal(requests.filter(one => one.method() === "PUT").length, 0);
+			await page.fill("#public_key", "no key");
+			await page.click("dialog [type=submit]");
+			assert.match(await words(page, "#public_key-error"), /not valid/);
+			await page.fill("#public_key", given.publicKey);
+			await submitDialog(page);
+			assert.match(await words(page, "tbody"), /release\s+Public key/);
+		}, refusing(422)),
+};
+
+const asOwner = {
+	"the form creates a policy with every rule": () =>
+		signedIn(async page => {
+			await go(page, POLICY);
+			assert.match(await words(page), /guard rail, not access control/);
+			await page.selectOption("#mode", "enforce");
+			await page.fill("#packages", "app, prod/*");
+			await page.fill("#signers", "nobody");
+			await page.selectOption("[id='vulnerabilities.severity']", "critical");
+			await page.check("text=Only findings with a fix");
+			await page.fill("[id='vulnerabilities.grace']", "7d");
+			await page.fill("[id='vulnerabilities.vex']", "release");
+			await press(page, "Add workflow");
+			await page.fill("#workflow-repository", `${org}/source`);
+			await page.fill("#workflow-claims", "sha=1a2b*\nsha=ffff*");
+			await closeDialog(page);
+			await savePolicy(page);
+			assert.match(await words(page, "#signers-error"), /signer/);
+			await page.fill("#signers", "release");
+			await savePolicy(page);
+			const {mode, packages, signers, workflows, vulnerabilities} = await storedPolicy();
+			assert.deepEqual([mode, packages, signers], ["enforce", ["app", "prod/*"], ["release"]]);
+			assert.deepEqual(workflows, [{repository: `${org}/source`, match: {sha: ["1a2b*", "ffff*"]}}]);
+			assert.deepEqual(vulnerabilities, {severity: "critical", fixable: true, grace: "7d", unscanned: "refuse", vex: ["release"]});
+
+			await go(page, `${POLICY}?view=signers`);
+			await press(page, "Delete");
+			await page.click("dialog [type=submit]");
+			await page.waitForSelector("text=A policy uses this signer");
+		}, refusing(409, 422)),
+
+	"lists and reports never show an unscanned, failed or outdated result as clean": () =>
+		signedIn(async page => {
+			await reloadUntil(page, OVERVIEW, /Signed\s+Refused/);
+			for (const address of [OVERVIEW, `${PACKAGE}/app/versions`]) {
+				await go(page, address);
+				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high\s+Signed\s+Refused/);
+				assert.match(await tagRow(page, "built"), /Scan failed/);
+				assert.match(await tagRow(page, "new"), /Not scanned/);
+			}
+			for (const [name, pattern] of Object.entries({failed: /The scan failed.*<img/, waiting: /not been scanned yet/, stale: /data is outdated/})) {
+				await go(page, versionPage(name));
+				assert.match(await words(page, "#trust"), pattern);
+				assert.doesNotMatch(await words(page, "#trust"), /no known vulnerabilities/);
+			}
+			await go(page, `${POLICY}?view=violations`);
+			assert.match(await words(page, "tbody"), /Refused\s+CVE-2021-44228 \(critical\)/);
+		}),
+
+	"a report lists the origin, signers, findings and components": () =>
+		signedIn(async page => {
+			await go(page, versionPage("vulnerable"));
+			const report = await words(page, "#trust");
+			assert.match(report, new RegExp(`refuses pulls[^]*Pushed by release.yml of ${org}/source, commit 1a2b3c4\\s+Signed by\\s+release`));
+			assert.match(report, /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
+			assert.deepEqual(await page.locator("#trust tbody a").evaluateAll(links => links.map(one => one.href)), ["https://example.org/CVE-2021-44228"]);
+			const rowsAfter = async action => {
+				await action;
+				await settled(page);
+				return page.locator("#trust tbody tr:visible").count();
+			};
+			assert.equal(await rowsAfter(press(page, "Next page")), 4);
+			assert.equal(await rowsAfter(press(page, "Previous page")), 20);
+			assert.equal(await rowsAfter(page.selectOption("[aria-label=Severity]", "high")), 2);
+			assert.equal(await rowsAfter(page.check("text=Only with a fix")), 1);
+			assert.equal(await rowsAfter(press(page, "Components")), 20);
+			await page.fill("[aria-label='Filter by name']", "log4j");
+			assert.equal(await rowsAfter(page.keyboard.press("Enter")), 1);
+			const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Download SBOM")]);
+			assert.ok(JSON.parse(await readFile(await download.path(), "utf8")).components.some(one => one.name === "log4j-core"));
+			await press(page, "Scan again");
+			await page.waitForSelector("button:disabled:text-is('Scan queued')");
+		}),
+
+	"the inventory finds components and vulnerabilities, and follows cursors": () =>
+		signedIn(async page => {
+			await go(page, INVENTORY);
+			await page.fill("main [name=q]", "log4j-core");
+			await page.fill("[name=below]", "2.17.0");
+			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
+			await settled(page);
+			assert.match(await words(page), /2 images have no scan result[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
+			await go(page, `${INVENTORY}?q=log4j-core&running=true`);
+			assert.match(await words(page), /No scanned image matches/);
+			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
+			assert.match(await words(page, "tbody"), /Critical\s+Fixed in 2\.15\.0/);
+			await page.click("tbody a");
+			await page.waitForSelector("#trust tbody");
+
+			let empty = 0; // a large registry returns pages without matches
+			await page.route(/api\/v3\/.*inventory/, route =>
+				++empty <= 25
+					? route.fulfill({json: {matches: [], unscanned: 0, cursor: "more"}})
+					: route.continue({url: route.request().url().replace("&cursor=more", "")}),
+			);
+			await go(page, `${INVENTORY}?q=busybox`);
+			assert.doesNotMatch(await words(page), /No scanned image matches/);
+			await press(page, "Search for more");
+			assert.match(await words(page, "tbody:has(tr)"), /busybox[^]*production/);
+		}),
+
+	async "the pages are accessible and keep image contents as text"() {
+		const addresses = [OVERVIEW, versionPage("vulnerable"), `${INVENTORY}?q=CVE-2024-1000`, POLICY, `${POLICY}?view=violations`, "/admin/scanners"];
+		for (const options of [{}, {viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"}])
+			await signedIn(async page => {
+				for (const address of addresses) {
+					await go(page, address);
+					assert.equal(await page.locator("main img, main [href^='javascript']").count(), 0);
+					assert.deepEqual([...(await layoutFaults(page)), ...(await clippedPlaceholders(page))], []);
+				}
+			}, options);
+	},
+
+	"an exception from a report survives a policy form that was already open": () =>
+		signedIn(async page => {
+			await go(page, POLICY);
+			const report = await page.context().newPage();
+			await go(report, versionPage("vulnerable"));
+			await report.click("tbody >> text=Add an exception >> nth=0");
+			await report.fill("#exception-reason", "JNDI is removed");
+			await report.fill("#exception-until", "2099-01-01T00:00");
+			await closeDialog(report);
+			await report.waitForSelector("#trust tbody >> text=Excepted");
+			await report.waitForSelector("#trust .note:not(.danger)"); // the page polls
+			await report.close();
+
+			await page.uncheck("text=Allow versions that a cluster");
+			await savePolicy(page);
+			const {exceptions, spare_running} = await storedPolicy();
+			assert.deepEqual([spare_running, exceptions.length], [false, 1]);
+			assert.deepEqual([exceptions[0].vulnerability, exceptions[0].packages], ["CVE-2021-44228", ["app"]]);
+
+			await page.click("tr:has-text('CVE-2021-44228') >> text=Edit");
+			await page.fill("#exception-reason", "Reviewed");
+			await closeDialog(page);
+			await savePolicy(page);
+			assert.deepEqual((await storedPolicy()).exceptions, [{...exceptions[0], reason: "Reviewed"}]);
+
+			await rest(`orgs/${org}/policy`, "PUT", {...(await storedPolicy()), packages: ["app"]});
+			await page.fill("#packages", "other");
+			await savePolicy(page);
+			assert.match(await words(page), /another user has changed/);
+			assert.deepEqual((await storedPolicy()).packages, ["app"]);
+		}),
+
+	"the policies of a package and a user are created and deleted": () =>
+		signedIn(async page => {
+			for (const [address, path] of [[`${PACKAGE}/app/policy`, `${PACKAGE.slice(1)}/app/policy`], ["/settings/policy", "user/policy"]]) {
+				await go(page, address);
+				await page.selectOption("[id='vulnerabilities.severity']", "high");
+				await savePolicy(page);
+				assert.equal((await rest(path)).mode, "audit");
+				await press(page, "Delete policy");
+				await closeDialog(page);
+				assert.equal((await rest(path)).mode, "off");
+			}
+			await go(page, `/organizations/${org}/settings/audit-log`);
+			assert.match(await words(page), new RegExp(`deleted the pull policy of ${org}/app[^]*changed the pull policy of ${org}\\s[^]*saved the signer release`));
+		}),
+
+	"a webhook subscribes to vulnerabilities": () =>
+		signedIn(async page => {
+			await go(page, `/organizations/${org}/settings/hooks`);
+			await press(page, "Add webhook");
+			await page.fill("#url", `${given.url}/hook`);
+			await page.check("text=New high or critical vulnerabilities");
+			await page.uncheck("dialog >> text=Active");
+			const [request] = await Promise.all([page.waitForRequest(one => one.method() === "POST"), page.click("dialog [type=submit]")]);
+			assert.deepEqual(request.postDataJSON().events, ["package", "vulnerability"]);
+		}, refusing(422)),
+};
+
+const asMember = {
+	"a member reads reports and the policy, but cannot change them": () =>
+		signedIn(async page => {
+			await go(page, versionPage("stale"));
+			assert.match(await words(page, "#trust"), /Download SBOM/);
+			assert.doesNotMatch(await words(page, "#trust"), /Scan again|Add an exception/);
+			await go(page, POLICY);
+			assert.match(await words(page), /CVE-2021-44228/);
+			assert.doesNotMatch(await words(page), /null|undefined/);
+			assert.equal(await page.locator("main :is(button, input, select):enabled").count(), 0);
+			await go(page, `${INVENTORY}?q=openssl`);
+			assert.match(await words(page), /Images without a scan result are not searched/);
+		}),
+};
+
+await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember}[given.stage]);

@@ -1,0 +1,375 @@
+"""What a pull policy does to requests for manifests."""
+
+import collections
+import contextlib
+import json
+import re
+
+import pytest
+
+from harness.people import Person, enroll
+from harness.policy import Jobs, Project, denied, without_keeper
+from harness.registry import INDEX, MANIFEST, Registry, descriptor, digest_of, manifest_of, ok, random_bytes
+from harness.run import wait_for
+from harness.scanner import Scanner, component, finding
+from harness.upstream import Cache
+
+pytestmark = pytest.mark.asan
+
+REFUSALS = 'packhouse_gateway_policy_refusals_total{mode="%s"}'
+BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    """Not shared, because these tests stop the keeper and act as the scanner."""
+    made = start_cluster(storage=1, workers=1, settings={"gateway.remote_networks": "127.0.0.1",
+                                                         "keeper.downloads_interval": "500ms"})
+    yield made
+    made.stop()
+
+
+@pytest.fixture(scope="module")
+def jobs(cluster):
+    with contextlib.closing(Jobs(cluster)) as issuer:
+        yield issuer
+
+
+@pytest.fixture
+def project(cluster, jobs):
+    """`.manual` is an image that the owner has pushed."""
+    made = Project(cluster, jobs)
+    made.manual = made.push("manual")
+    return made
+
+
+@pytest.fixture
+def scanner(cluster):
+    made = Scanner(cluster)
+    yield made
+    made.remove()
+
+
+def get(project, reference, registry=None, method="GET", **headers):
+    return (registry or project.registry).call(method, f"/v2/{project.name}/manifests/{reference}", headers=headers)
+
+
+def replace_policy(project, **fields):
+    """Unlike set_policy(), does not wait for the keeper."""
+    body = {"mode": "enforce", "workflows": project.workflows, **fields}
+    ok(project.owner.ask("PUT", project.policy_path, body), 200)
+
+
+def bundle_for(project, digest):
+    """Pushes the blobs of a signature in cosign's bundle format, and returns its manifest."""
+    subject, signature = ok(project.pull(digest, project.job), 200), random_bytes(50)
+    for blob in (b"{}", signature):
+        project.registry.push_blob(project.name, blob)
+    return json.dumps({"schemaVersion": 2, "mediaType": MANIFEST, "artifactType": BUNDLE,
+                       "subject": descriptor(subject.content, subject.headers["Content-Type"]),
+                       "config": descriptor(b"{}", "application/vnd.oci.empty.v1+json"),
+                       "layers": [descriptor(signature, BUNDLE)]}).encode()
+
+
+def test_only_the_image_of_an_accepted_job_is_served(cluster, project):
+    project.set_policy()
+    project.wait_for_state(project.built, "passed")
+    assert "Warning" not in ok(project.pull("built"), 200).headers
+    before = cluster.metrics()[REFUSALS % "enforce"]
+    page = project.owner.get(f"{project.path}/versions/{project.version_id(project.manual)}")["html_url"]
+    for reference in ("manual", project.manual):
+        message = denied(project.pull(reference), "workflows")
+        assert message.startswith(f"refused by the policy of {project.org}: not pushed by an accepted workflow")
+        assert message.endswith(f"; see {page}") and "source" not in message
+    assert cluster.metrics()[REFUSALS % "enforce"] == before + 2
+    # Pushing the same image again does not change its origin.
+    ok(project.job.put_manifest(project.name, "promoted", ok(project.pull("manual", project.job), 200).content), 201)
+    project.wait_for_state(project.push("next", project.job), "passed")
+    ok(project.pull("next"), 200)
+    denied(project.pull("promoted"), "workflows")
+
+
+def test_claims_of_gitlab_can_be_required(project):
+    claims = {"ci_config_ref_uri": "gitlab.example.org/acme/app//.gitlab-ci.yml@refs/tags/v1", "ref_type": "tag",
+              "ref_protected": "true"}
+    project.set_policy(workflows=[{"repository": project.repository, "match": claims}])
+    project.wait_for_state(project.push("good", project.job_with(**claims)), "passed")
+    project.wait_for_state(project.push("bad", project.job_with(**{**claims, "ref_protected": "false"})), "refused")
+
+
+def test_head_and_not_modified_are_served_and_a_refusal_is_no_download(cluster, project):
+    project.set_policy()
+    project.wait_for_state(project.built, "passed")
+    denied(project.pull("manual"), "workflows")
+    assert ok(get(project, "manual", method="HEAD"), 200).headers["Docker-Content-Digest"] == project.manual
+    ok(get(project, "manual", **{"If-None-Match": f'"{project.manual}"'}), 304)
+    ok(project.pull("built"), 200)
+
+    def downloads(digest):
+        return project.owner.get(f"{project.path}/versions/{project.version_id(digest)}")["download_count"]
+
+    wait_for("the download is not counted", lambda: downloads(project.built) == 1)
+    assert downloads(project.manual) == 0
+
+
+def test_audit_mode_serves_with_a_warning(cluster, project):
+    project.set_policy(mode="audit")
+    project.wait_for_state(project.manual, "audit")
+    before = cluster.metrics()[REFUSALS % "audit"]
+    answer = ok(project.pull("manual"), 200)
+    assert answer.headers["Warning"].startswith(f'299 - "would be refused by the policy of {project.org}: not pushed')
+    assert cluster.metrics()[REFUSALS % "audit"] == before + 1
+    wait_for("the access log has no mark", lambda: re.search(
+        f"{project.name}/manifests/manual.* status=200 .* policy=audit$", cluster.log("gateway-1"), re.M))
+
+
+def test_policies_of_owner_and_package_apply_independently(cluster, project):
+    project.set_policy(mode="audit")
+    project.set_policy(f"{project.path}/policy")
+    assert f"policy of {project.name}: " in denied(project.pull("manual"), "workflows", "package")
+    project.set_policy(f"{project.path}/policy", exempt=[project.owner.login])
+    assert "Warning" in ok(project.pull("manual"), 200).headers
+    project.set_policy()
+    denied(project.pull("manual"), "workflows")
+    project.set_policy(packages=["prod/*"])
+    ok(project.pull("manual"), 200)
+    other = f"{project.org}/prod/new"
+    project.push("1", name=other)
+    assert "/container/prod%2Fnew/" in ok(project.registry.manifest(other, "1"), 403).text
+
+
+def test_callers_that_are_always_served(cluster, project):
+    reader = Person(cluster)
+    enroll(cluster, project.org, reader.login)
+    ok(project.owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}))
+    project.set_policy()
+
+    def pull(registry, agent="docker/27.0"):
+        """As real clients do, with a bearer token that can only pull."""
+        token = ok(registry.call("GET", f"/token?scope=repository:{project.name}:pull"), 200).json()["token"]
+        return get(project, "manual", cluster.anonymous(), **{"Authorization": f"Bearer {token}", "User-Agent": agent})
+
+    ok(pull(project.job), 200)
+    denied(pull(project.job_with(access="read")), "workflows")
+    read_only = Registry(cluster.url(), project.owner.login, cluster.new_token(project.owner.login, ["read:packages"]))
+    for agent in ("cosign/v3.0.4 (linux; amd64)", "notation/1.3.0"):
+        ok(pull(project.registry, agent), 200)
+        for registry in (reader.registry(), read_only, cluster.anonymous()):
+            denied(pull(registry, agent), "workflows")
+    project.set_policy(exempt=[reader.login])
+    ok(pull(reader.registry()), 200)
+    denied(pull(project.registry), "workflows")
+
+
+def test_job_of_an_exempt_user_is_not_exempt(cluster, jobs):
+    user = Person(cluster, ("write:packages", "repo"))
+    ok(user.ask("POST", "user/repos", {"name": "source", "private": True}), 201)
+    name, repository = f"{user.login}/app", f"{user.login}/source"
+    Registry(cluster.url(), "job", jobs.registry_token(repository)).push_image(name, "1", [random_bytes(100)])
+    ok(user.ask("PUT", "user/policy", {"mode": "enforce", "exempt": [user.login], "workflows": [
+        {"repository": repository, "match": {"ref": "refs/heads/main"}}]}), 200)
+    job = Registry(cluster.url(), "job", jobs.registry_token(repository, "read"))
+    wait_for("the job is served", lambda: job.manifest(name, "1").status_code == 403)
+    assert f"/users/{user.login}/packages/" in job.manifest(name, "1").text
+    ok(user.registry().manifest(name, "1"), 200)
+
+
+def test_attachments_are_known_by_their_content(cluster, project):
+    project.set_policy()
+    subject = descriptor(ok(project.pull("manual", project.job), 200).content, MANIFEST)
+    signature_tag, attestation_tag = (project.manual.replace(":", "-") + suffix for suffix in (".sig", ".att"))
+    bundle = bundle_for(project, project.manual)
+    for blob in (b"config", b"layer"):
+        project.registry.push_blob(project.name, blob)
+    image = manifest_of(b"config", [b"layer"], subject=subject)
+    hidden = manifest_of(b"config", [b"layer"])
+    index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [
+        {**descriptor(hidden, MANIFEST), "platform": {"os": "unknown", "architecture": "unknown"},
+         "annotations": {"vnd.docker.reference.type": "attestation-manifest",
+                         "vnd.docker.reference.digest": project.manual}}]}).encode()
+
+    def check():
+        for reference in (signature_tag, digest_of(bundle)):
+            ok(project.pull(reference), 200)
+        for reference in ("latest", attestation_tag, digest_of(image), digest_of(hidden)):
+            ok(project.pull(reference), 403)
+
+    with without_keeper(cluster):
+        for reference, manifest in ((signature_tag, bundle), ("latest", bundle), (attestation_tag, image),
+                                    (digest_of(hidden), hidden)):
+            ok(project.registry.put_manifest(project.name, reference, manifest), 201)
+        ok(project.registry.put_manifest(project.name, "index", index, INDEX), 201)
+        check()
+    project.wait_for_state(digest_of(index), "refused")
+    project.wait_for_state(digest_of(bundle), "passed")
+    check()
+
+
+def test_looser_policy_applies_at_the_next_request(cluster, project):
+    index = project.push_index("index", [project.manual])
+    project.set_policy()
+    with without_keeper(cluster):
+        ok(project.pull(project.push("unseen")), 403)
+        replace_policy(project, exceptions=[{"digest": index, "reason": "rollback"}])
+        ok(project.pull("index"), 200)
+        ok(project.pull("manual"), 200)
+        ok(project.pull("unseen"), 403)
+        replace_policy(project, exceptions=[{"digest": index, "reason": "over", "until": "2020-01-01T00:00:00Z"}])
+        denied(project.pull("index"), "workflows")
+        replace_policy(project, mode="audit")
+        assert "Warning" in ok(project.pull("index"), 200).headers
+        ok(project.owner.ask("DELETE", project.policy_path), 204)
+        assert "Warning" not in ok(project.pull("unseen"), 200).headers
+        assert project.state(index) == "none"
+
+
+def test_only_a_container_that_started_before_the_refusal_is_spared(cluster, project):
+    pending, late, restored, part, platform, sibling = (project.push(f"v{n}") for n in range(6))
+    index, by_platform = project.push_index("index", [part]), project.push_index("other", [platform, sibling])
+    project.hold(project.manual, index, platform)
+    project.hold(pending, started=False)
+    version = f"{project.path}/versions/{project.version_id(restored)}"
+    ok(project.owner.ask("DELETE", version), 204)
+    ok(project.owner.ask("POST", f"{version}/restore"), 204)
+    project.hold(restored, cluster="restored")
+    project.set_policy()
+    project.hold(late)
+    project.hold(project.manual, started=False)  # the pod has moved to another node
+    since = {hold["digest"]: hold["since"] for hold in project.owner.get(f"{project.path}/holds")}
+    assert since[pending] is None and since[project.manual] and since[late]
+    wrapper = project.push_index("wrapper", [project.manual])
+    for digest in (project.manual, index, part, by_platform, platform):
+        project.wait_for_state(digest, "spared")
+        ok(project.pull(digest), 200)
+    project.hold(pending)
+    project.set_policy(exceptions=[{"vulnerability": "CVE-2021-44228", "reason": "an unrelated change"}])
+    for digest in (pending, late, restored, sibling, wrapper):
+        project.wait_for_state(digest, "refused")
+        denied(project.pull(digest), "workflows")
+    project.set_policy(spare_running=False)
+    denied(project.pull("manual"), "workflows")
+    project.set_policy()
+    ok(project.pull("manual"), 200)
+    ok(project.owner.ask("DELETE", f"{project.path}/holds/production"), 204)
+    denied(project.pull("manual"), "workflows")
+
+
+def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, project):
+    def statements(tag):
+        """{statement: executions per GET}. Rounding removes the gateway's periodic statements."""
+        start, pulls = len(cluster.log("postgres")), 100
+        for _ in range(pulls):
+            project.pull(tag)
+        log = cluster.log("postgres")[start:]
+        sent = re.findall(r"^gateway-1/\d+ LOG: +(?:execute \S+|statement:) (.*)", log, re.M)
+        return {text: round(n / pulls) for text, n in collections.Counter(sent).items() if round(n / pulls)}
+
+    with cluster.database(superuser=True).cursor() as cursor:
+        cursor.execute("ALTER SYSTEM SET log_line_prefix = '%a '")
+        cursor.execute("ALTER SYSTEM SET log_statement = 'all'")
+        cursor.execute("SELECT pg_reload_conf()")
+        wait_for("statements are not logged", lambda: statements("built"))
+        plain = statements("built")
+        project.set_policy()
+        project.wait_for_state(project.built, "passed")
+        passing, failing = statements("built"), statements("manual")
+        cursor.execute("ALTER SYSTEM RESET log_statement")
+        cursor.execute("SELECT pg_reload_conf()")
+    assert plain and passing == plain
+    assert failing == {**plain, "SELECT * FROM pull_refusal($1, $2, $3)": 1}
+
+
+def test_cache_and_mirror_obey_the_policy_on_a_miss(cluster, upstream):
+    cache = Cache(cluster, upstream, visibility="public")
+    owner, registry = cache.owner, cache.owner.registry()
+    images = {name: upstream.put_image(name, "1") for name in ("stored", "mirrored", "relayed", "excepted", "free")}
+    ok(owner.ask("PUT", f"orgs/{cache.org}/policy", {
+        "mode": "enforce", "packages": ["*ed"], "workflows": [{"repository": "linked"}],
+        "exceptions": [{"digest": images["excepted"].digest, "reason": "reviewed"}]}), 200)
+    for _ in ("miss", "hit"):
+        assert "refused by the policy" in ok(registry.manifest(f"{cache.org}/stored", "1"), 403).text
+    ok(cluster.admin("PUT", "admin/mirrors/registry.example.org", {"organization": cache.org}), 200)
+    mirrored = "/v2/mirrored/manifests/1?ns=registry.example.org"
+
+    def first_response():
+        answer = registry.call("GET", mirrored)
+        return [answer] if upstream.count(None, "/mirrored/manifests/") else None
+
+    assert "refused by the policy" in ok(wait_for("the mirror is not in effect", first_response)[0], 403).text
+    ok(cluster.admin("DELETE", "admin/mirrors/registry.example.org"), 204)
+
+    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": 1}), 200)
+    wait_for("usage is not counted", lambda: owner.get(f"orgs/{cache.org}/quota")["used_size"] > 0)
+    assert "cannot store it" in denied(registry.manifest(f"{cache.org}/relayed", "1"), "unscanned")
+    ok(registry.call("HEAD", f"/v2/{cache.org}/relayed/manifests/1"), 200)
+    for name in ("excepted", "free"):
+        assert ok(registry.manifest(f"{cache.org}/{name}", "1"), 200).content == images[name].manifest
+
+
+def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner):
+    rule = {"workflows": None, "vulnerabilities": {"severity": "high"}}
+    project.set_policy(**rule)
+    with without_keeper(cluster):
+        new = project.push("new")
+        assert "not checked yet, try again shortly" in denied(project.pull("new"), "waiting")
+        assert project.state(new) == "waiting"
+    scanner.read(new, [component("harmless", findings=[finding("CVE-2030-1", "medium")])])
+    scanner.read(project.built, error="the layer is not an archive")
+    scanner.read(project.manual, [component('l\u00f6g"\x1b[2J' + "g" * 200, findings=[finding("CVE-2030-2")])])
+    for digest, state in ((new, "passed"), (project.built, "refused"), (project.manual, "refused")):
+        project.wait_for_state(digest, state)
+    ok(project.pull("new"), 200)
+    assert "could not be scanned" in denied(project.pull("built"), "unscanned")
+    reason = denied(project.pull("manual"), "vulnerabilities").partition("; see ")[0]
+    assert "CVE-2030-2 (critical) in l" in reason and re.fullmatch("[ -~]{1,200}", reason)
+    with without_keeper(cluster):
+        replace_policy(project, **rule, exceptions=[{"vulnerability": "CVE-2030-2", "reason": "not reachable"}])
+        ok(project.pull("manual"), 200)
+
+    # The previous result applies throughout a rescan.
+    ok(project.owner.ask("POST", f"{project.path}/versions/{project.version_id(new)}/scan"), 202)
+    job = scanner.take("read", new)
+    ok(project.pull("new"), 200)
+    ok(job.put(0, [component("harmless", "2", [finding("CVE-2030-3")])]), 204)
+    ok(project.pull("new"), 200)
+    ok(job.finish(parts=1), 204)
+    project.wait_for_state(new, "refused")
+    denied(project.pull("new"), "vulnerabilities")
+
+
+def test_new_vulnerability_gets_a_grace_period_and_then_spares_what_runs(project, scanner):
+    for digest in (project.built, project.manual):
+        scanner.read(digest, [component("aging")])
+    project.set_policy(workflows=None, vulnerabilities={"severity": "high", "grace": "7d"})
+    project.wait_for_state(project.built, "passed")
+    project.hold(project.built)
+    scanner.update_database({"aging": [finding("CVE-2030-4")]})
+    project.wait_for_state(project.manual, "grace")
+    ok(project.pull("manual"), 200)
+    project.set_policy(workflows=None, vulnerabilities={"severity": "high"})
+    project.wait_for_state(project.built, "spared")
+    ok(project.pull("built"), 200)
+    denied(project.pull("manual"), "vulnerabilities")
+    project.hold(project.manual)
+    denied(project.pull("manual"), "vulnerabilities")
+    report = project.owner.get(f"{project.path}/versions/{project.version_id(project.manual)}/trust")["policy"]
+    assert report["state"] == "refused"
+    assert [(one["policy"], one["rule"]) for one in report["violations"]] == [("owner", "vulnerabilities")]
+
+
+def test_signing_works_under_an_enforced_policy_and_covers_the_parts(project, scanner):
+    project.add_signer("release")
+    project.set_policy(workflows=None, signers=["release"])
+    index = project.push_index("index", [project.manual])
+    project.wait_for_state(index, "refused")
+    assert "not signed by release" in denied(project.pull("index"), "signers")
+    ok(get(project, index, **{"User-Agent": "cosign/v3.0.4"}), 200)
+    bundle = bundle_for(project, index)
+    ok(project.registry.put_manifest(project.name, digest_of(bundle), bundle), 201)
+    assert project.state(index) == "waiting"  # a pipeline that polls must not see the earlier refusal
+    ok(project.pull(digest_of(bundle)), 200)
+    scanner.verify(digest_of(bundle))
+    for digest in (index, project.manual):
+        project.wait_for_state(digest, "passed")
+        ok(project.pull(digest), 200)
+    denied(project.pull("built"), "signers")
