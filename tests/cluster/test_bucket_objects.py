@@ -109,13 +109,14 @@ def test_small_blob_costs_one_verified_request_and_an_empty_blob_none(cluster, s
     assert object_key(cluster, empty) is None
     assert [(one.op, one.headers["x-amz-content-sha256"]) for one in store.seen()] == [("put", digest_of(data)[7:])]
 
-    after, metrics = figures(cluster), cluster.metrics("metadb")
+    after = figures(cluster)
     assert {name: after[name] - before[name] for name in ("stored_blobs", "stored_bytes", "hot_bytes")} == {
         "stored_blobs": 1, "stored_bytes": 5000, "hot_bytes": 5000}
     assert (after["mode"], after["reachable"], after["error"], after["waiting_blobs"]) == ("copy", True, None, 0)
-    assert after["cache_size"] > 0 and metrics["packhouse_keeper_bucket_reachable"] == 1
     wait_for("the metric is old",
              lambda: cluster.metrics("metadb")["packhouse_keeper_bucket_stored_bytes"] == after["stored_bytes"])
+    metrics = cluster.metrics("metadb")
+    assert after["cache_size"] > 0 and metrics["packhouse_keeper_bucket_reachable"] == 1
     assert metrics['packhouse_keeper_bucket_requests_total{op="put",status="2xx"}'] >= 2
 
 
@@ -182,7 +183,7 @@ def test_keeper_catches_up_after_an_outage(cluster, store, blobs):
     with store.stopped():
         digests = [blobs.push(os.urandom(100)) for _ in range(10)]
         wait_for("the bucket counts as reachable", lambda: not figures(cluster)["reachable"])
-        assert cluster.metrics("metadb")["packhouse_keeper_bucket_reachable"] == 0
+        wait_for("the metric is old", lambda: cluster.metrics("metadb")["packhouse_keeper_bucket_reachable"] == 0)
         assert figures(cluster)["waiting_blobs"] == 10
     wait_until_stored(cluster, *digests)
 

@@ -274,7 +274,7 @@ def test_missing_and_corrupt_objects(site):
     wait_until_cold(site.cluster, digest_of(hidden))
     assert site.requests(hidden).count("put") == 1 and site.requests(intact) == ["put", "get"]
     assert site.store.read(keys[0]) == hot
-    assert site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4
+    wait_for("the metric is old", lambda: site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4)
 
     assert ok(site.cluster.admin("GET", "manage/v1/storage"), 200).json()["lost_blobs"] == 4
     assert bucket_status(site.cluster)["lost_blobs"] == 4

@@ -94,6 +94,13 @@ def copy_database(cluster):
 
 
 def put_database_back(cluster):
+    """Without a push since the copy, only the WAL position reveals the restore. The restored server writes WAL as it
+    starts, so the keeper must have seen a position that is well ahead."""
+    cluster.query("SELECT pg_logical_emit_message(true, 'padding', repeat('x', 16 << 20))")
+    for _ in range(3):  # a position counts from the heartbeat after the round that read it
+        since = number(cluster, "SELECT now()")
+        wait_for("the keeper sends no heartbeat",
+                 lambda since=since: number(cluster, "SELECT max(beat_at) FROM keeper") > since)
     home = cluster.dir / "data/postgres"
     first_server(cluster).signal(signal.SIGKILL)
     shutil.rmtree(home)
