@@ -95,9 +95,10 @@ struct inventory_row {
 
 static void read_inventory(void *out, struct pg_rows *r, int row)
 {
-	*(struct inventory_row *)out = (struct inventory_row){
-		pg_text(r, row, 0),
-		{pg_int(r, row, 1), pg_int(r, row, 2), (int32_t)pg_int(r, row, 3)}};
+	*(struct inventory_row *)out =
+		(struct inventory_row){pg_text(r, row, 0),
+				       {pg_int(r, row, 1), pg_int(r, row, 2),
+					(int32_t)pg_int(r, row, 3), pg_bool(r, row, 4)}};
 }
 
 int await_inventory_page(struct metadb *db, struct arena *a, const struct inventory_query *q,
@@ -106,13 +107,15 @@ int await_inventory_page(struct metadb *db, struct arena *a, const struct invent
 	struct inventory_row row;
 	int rc = await_db_row(db, a,
 			      DB_READ("SELECT matches::text, next_package, next_before, "
-				      "coalesce(unscanned, -1) "
+				      "coalesce(unscanned, -1), stale "
 				      "FROM inventory_page(ROW($1, $2, $3, $4, 7, "
 				      "NULL, NULL, NULL, NULL)::package_query, "
-				      "$5, $6::jsonb, $7, $8, nullif($9, -1), $10)",
+				      "$5, $6::jsonb, $7, $8, nullif($9, -1), $10, "
+				      "$11 * interval '1 millisecond')",
 				      q->reader.person, db_id(q->reader.token), q->reader.whole,
 				      db_id(q->namespace_id), db_id(q->package_id), q->search,
-				      at->package_id, at->before, at->unscanned, q->limit),
+				      at->package_id, at->before, at->unscanned, q->limit,
+				      q->stale_ms),
 			      read_inventory, &row);
 
 	if (rc == 0) {

@@ -54,12 +54,14 @@ struct inventory_query {
 	int64_t package_id;   /* 0: all that the reader can read */
 	const char *search;   /* p_search of inventory_page() */
 	int32_t limit;
+	int64_t stale_ms;
 };
 
 struct inventory_position {
 	int64_t package_id; /* 0: the start; in a result, the end */
 	int64_t before;	    /* continue below this version */
 	int32_t unscanned;  /* counted so far; -1: do not count */
+	bool stale;	    /* in a result: the page has searched outdated findings */
 };
 
 /* Returns the matches after *at as a JSON array, and advances *at. */

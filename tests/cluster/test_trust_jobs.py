@@ -223,7 +223,7 @@ def test_old_result_stands_until_the_new_one_is_complete(registry, scanner, owne
     image.rescan()
     image.rescan()
     scanner.read(image.digest, error="the disk is full")
-    assert image.state() == ("done", None) and not image.jobs()
+    assert image.state() == ("done", "the disk is full") and not image.jobs()
     image.rescan()
     scanner.built_at = newer_database()
     job = scanner.take("read", image.digest)
@@ -435,10 +435,11 @@ def test_unused_components_are_deleted_after_a_week(registry, scanner, owner):
     image = Image(owner)
     scanner.read(image.digest, [component("swept-gone", findings=[finding("CVE-9-1")])], distro={"id": "swept"})
     image.rescan()
-    scanner.read(image.digest, [component("swept-kept")])
+    scanner.read(image.digest, [component("swept-kept", findings=[finding("CVE-9-2")])])
     assert sweep(0) == sweep(6) == ["swept-gone", "swept-kept"] and sweep(2) == ["swept-kept"]
     assert not registry.query("SELECT FROM distro WHERE record ->> 'id' = 'swept'")
     assert not registry.query("SELECT FROM finding WHERE component_id NOT IN (SELECT id FROM component)")
+    assert registry.query("SELECT name FROM vulnerability WHERE name LIKE %s", "CVE-9-_") == [("CVE-9-2",)]
 
 
 def test_no_jobs_in_read_only_mode_or_before_adoption(registry, scanner, owner):

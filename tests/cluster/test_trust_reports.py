@@ -42,7 +42,8 @@ def test_without_a_scanner_nothing_looks_clean(cluster):
         "policy": {"state": "none", "violations": []}}
     for report in ("vulnerabilities", "components", "sbom"):
         refused(org.owner.ask("GET", f"{version}/{report}"), 409, "no scanner is registered")
-    assert org.owner.get(f"{org.path}/inventory?component=bash") == {"matches": [], "unscanned": 1, "cursor": None}
+    assert org.owner.get(f"{org.path}/inventory?component=bash") == {
+        "matches": [], "unscanned": 1, "stale": False, "cursor": None}
 
 
 def test_waiting_failed_and_unsupported_versions_have_no_counts(org):
@@ -91,6 +92,16 @@ def test_report_findings_and_components_of_an_image(org):
     assert rescanning["scan"]["pending"] and rescanning["vulnerabilities"] == COUNTS
 
 
+def test_failed_rescan_reports_its_error_beside_the_previous_result(org):
+    image = org.push("app", "1", [LOG4J, ZLIB])
+    version = org.version("app", image)
+    before = org.owner.get(f"{version}/trust")
+    for error in ("the disk is full", "the scan timed out", None):
+        ok(org.owner.ask("POST", f"{version}/scan"), 202)
+        org.scanner.read(digest_of(image), [LOG4J, ZLIB], error=error)
+        assert org.owner.get(f"{version}/trust") == {**before, "scan": {**before["scan"], "error": error}}
+
+
 def test_an_exception_marks_its_finding(org):
     version = org.version("app", org.push("app", "1", [ZLIB, LOG4J]))
     ok(org.owner.ask("PUT", f"{org.package('app')}/policy", {
@@ -99,14 +110,22 @@ def test_an_exception_marks_its_finding(org):
     assert [one["excepted"] for one in org.owner.get(f"{version}/vulnerabilities")] == [True, False, False]
 
 
-def test_an_old_database_is_stale(cluster, org):
+def test_findings_of_an_old_database_are_stale_until_they_are_matched_again(cluster, org):
+    def stale(manifest, name):
+        return {org.owner.get(f"{org.version(name, manifest)}/trust")["scan"]["stale"],
+                *(org.owner.get(f"{org.package(name)}/{path}?include=trust")[0]["trust"]["stale"]
+                  for path in ("tags", "versions")),
+                org.owner.get(f"{org.package(name)}/inventory?vulnerability=CVE-2030-9999")["stale"]}
+
+    current = org.push("current", "1", [component("modern")])
     org.scanner.built_at = "2020-01-01T00:00:00Z"
-    scan = org.owner.get(f"{org.version('app', org.push('app', '1', [component('ancient')]))}/trust")["scan"]
-    assert (scan["stale"], scan["database_built_at"]) == (True, "2020-01-01T00:00:00Z")
-    cluster.query("UPDATE component_match SET tried_with = '2020-01-01'")
-    assert org.owner.get(f"{org.package('app')}/tags?include=trust")[0]["trust"]["stale"]
+    old = org.push("old", "1", [component("ancient")])
+    assert org.owner.get(f"{org.version('old', old)}/trust")["scan"]["database_built_at"] == "2020-01-01T00:00:00Z"
+    assert (stale(old, "old"), stale(current, "current")) == ({True}, {False})
+    assert org.owner.get(f"{org.path}/inventory?vulnerability=CVE-2030-9999")["stale"]
+    assert not org.owner.get(f"{org.path}/inventory?component=ancient")["stale"]
     org.scanner.update_database()
-    assert not org.owner.get(f"{org.package('app')}/tags?include=trust")[0]["trust"]["stale"]
+    assert stale(old, "old") == {False}
 
 
 def test_an_index_counts_each_finding_once_and_waits_for_all_images(org):

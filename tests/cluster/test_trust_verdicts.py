@@ -206,6 +206,11 @@ def test_oversized_index_is_not_called_clean(cluster, project, scanner):
                   project.version_id(project.built))
     project.wait_for_state(index, "refused")
     assert "the index is too large" in denied(project.pull(index), "unscanned")
+    scan = project.owner.get(f"{project.path}/versions/{project.version_id(index)}/trust")["scan"]
+    assert (scan["state"], scan["error"]) == ("failed", "the index is too large; see the reports of its images")
+    [tag] = project.owner.get(f"{project.path}/tags?q=index&include=trust")
+    assert tag["trust"]["scan"] == "failed"
+    assert project.owner.get(f"{project.path}/inventory?component=bash")["unscanned"] == 1
 
 
 def test_either_signature_suffices_and_deleting_the_last_refuses(cluster, project, scanner):

@@ -22,6 +22,7 @@
 #include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
 #include "proto/model/version_order.h"
+#include "proto/settings/settings.h"
 #include "proto/settings/value.h"
 
 #define RESOURCE	     "Inventory"
@@ -219,6 +220,7 @@ struct page_job {
 	struct request *rq;
 	const char *matches;
 	struct inventory_position next;
+	bool violations;
 	int status;
 };
 
@@ -236,9 +238,10 @@ static void reply_page(void *arg)
 		add_html_url(job->rq, match);
 	job->status = api_json_reply(
 		job->rq, 200,
-		json_pack("{s:o, s:o, s:s?}", "matches", matches, "unscanned",
+		json_pack("{s:o, s:o, s:o*, s:s?}", "matches", matches, "unscanned",
 			  job->next.unscanned < 0 ? json_null()
 						  : json_integer(job->next.unscanned),
+			  "stale", job->violations ? NULL : json_boolean(job->next.stale),
 			  "cursor", print_cursor(job->rq->arena, &job->next)));
 }
 
@@ -281,7 +284,7 @@ static void release_json(void *json)
 static int await_search(struct request *rq, bool violations)
 {
 	bool counts = !violations && (rq->org == NULL || rq->org->role == MEMBERSHIP_OWNER);
-	struct page_job job = {.rq = rq};
+	struct page_job job = {.rq = rq, .violations = violations};
 	struct inventory_query q;
 	json_t *search = json_object();
 	int64_t size = API_PAGE_SIZE;
@@ -301,6 +304,7 @@ static int await_search(struct request *rq, bool violations)
 	if (status != 0)
 		return status;
 	q.limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;
+	q.stale_ms = rq->worker->set->gateway_scan_stale;
 	rc = await_search_text(rq, search, &q.search);
 	if (rc == 0)
 		rc = await_inventory_page(rq->worker->metadb, rq->arena, &q, &job.next,

@@ -38,12 +38,14 @@ function matchTable(request, {heading, details, empty, above}) {
 	const body = rows.tBodies[0];
 	/** @type {string | null} */
 	let cursor = null;
+	let stale = false;
 	const more = async () => {
 		const wanted = body.rows.length + ROWS;
 		fill(end, el("p", {class: "quiet"}, texts.searching));
 		for (let sent = 0; sent < REQUESTS && body.rows.length < wanted; sent++) {
 			const {data} = await request(cursor === null ? {} : {cursor});
-			fill(top, above?.(data));
+			stale ||= data.stale;
+			fill(top, above?.(data), stale && notice("warning", texts.stale));
 			body.append(...data.matches.map((/** @type {any} */ match) => matchRow(match, details(match))));
 			rows.hidden = body.rows.length === 0;
 			cursor = data.cursor;

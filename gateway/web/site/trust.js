@@ -74,6 +74,7 @@ function scanSummary({scan, vulnerabilities}) {
 		.map(([severity, name]) => badge(`${name} ${count(counts[severity])}`, toneOf(severity)));
 	const none = scan.components === 0 ? texts.noComponents : scan.stale ? texts.noneInOldData : texts.noneFound;
 	return [
+		scan.error !== null && notice("warning", texts.rescanFailed, " ", el("bdi", null, scan.error)),
 		scan.stale && notice("warning", texts.stale),
 		el("p", {class: "tags"}, marks, marks.length > 0 ? texts.fixable(counts.fixable) : none),
 		el(

@@ -25,5 +25,6 @@ const texts = {
 	noVulnerability: (/** @type {string} */ id) => `No scanned image matches the vulnerability ${id}`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
 		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no scan result and could not be searched.`,
+	stale: "Some images were checked against outdated vulnerability data, so this result may be incomplete.",
 	unscannedUnknown: "Images without a scan result are not searched. Only owners can see how many there are.",
 };

@@ -24,5 +24,6 @@ const texts = {
 	noComponent: (/** @type {string} */ name) => `已扫描的镜像中没有与组件“${name}”匹配的`,
 	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有扫描结果，无法搜索。`,
+	stale: "部分镜像使用的漏洞数据已过期，此结果可能不完整。",
 	unscannedUnknown: "没有扫描结果的镜像不在搜索范围内。只有所有者能看到其数量。",
 };

@@ -40,6 +40,7 @@ const texts = {
 	waiting: "This version has not been scanned yet. Its vulnerabilities are unknown.",
 	noScanner: "No scanner is registered. The vulnerabilities of this version are unknown.",
 	failed: "The scan failed, so the vulnerabilities of this version are unknown.",
+	rescanFailed: "The last scan failed, so these are the results of the previous scan.",
 	stale: "The vulnerability data is outdated. These results omit vulnerabilities that were published since.",
 	noneFound: "The scan found no known vulnerabilities.",
 	noneInOldData: "The outdated data has no findings for this version.",

@@ -40,6 +40,7 @@ const texts = {
 	waiting: "此版本尚未扫描，漏洞情况未知。",
 	noScanner: "没有注册扫描器，此版本的漏洞情况未知。",
 	failed: "扫描失败，此版本的漏洞情况未知。",
+	rescanFailed: "最近一次扫描失败，以下是上一次扫描的结果。",
 	stale: "漏洞数据已过期。结果不包含此后公布的漏洞。",
 	noneFound: "扫描未发现已知漏洞。",
 	noneInOldData: "过期的数据中没有此版本的漏洞。",

@@ -37,6 +37,7 @@ CREATE TABLE component_match (
 	unused_since timestamptz
 ) WITH (fillfactor = 70, autovacuum_vacuum_scale_factor = 0.02);
 CREATE INDEX component_match_due ON component_match (tried_with);
+CREATE INDEX component_match_age ON component_match (matched_with);
 CREATE INDEX component_match_distro ON component_match (distro_id, tried_with);
 
 -- Components whose findings have changed, until the keeper has queued the versions that contain them. It has no unique
@@ -74,7 +75,7 @@ CREATE TABLE version_scan (
 	package_id bigint NOT NULL,
 	digest bytea NOT NULL,
 	state text COLLATE "C" NOT NULL,	-- done, failed
-	error text,
+	error text,			-- with the state done: why the last rescan failed
 	scanned_at timestamptz NOT NULL DEFAULT now(),
 	components integer[] NOT NULL DEFAULT '{}',
 	paths text[] NOT NULL DEFAULT '{}'	-- of each component in this image

@@ -149,7 +149,7 @@ BEGIN
 			WHERE coalesce((SELECT t.scan_state FROM version_trust t WHERE t.manifest_id = q.id),
 				(SELECT s.state FROM version_scan s WHERE s.manifest_id = q.id), 'waiting')
 			IN ('waiting', 'failed')))) q(id)
-		WHERE report_scan_state(ARRAY(SELECT version_images(q.id))) IN ('waiting', 'failed'));
+		WHERE (images_scan_state(q.id, ARRAY(SELECT version_images(q.id)))).state IN ('waiting', 'failed'));
 END $$;
 
 -- `components` and `component_count` of a match. p_vulnerabilities is NULL in a search for a component.
@@ -208,10 +208,11 @@ END $$;
 
 -- A page of a search, which continues below version p_before of package p_at (0: from the start). p_reader selects the
 -- packages, unless p_package_id names one. p_search has the members of the query; without `component` and
--- `vulnerability` it finds violations. `unscanned` continues the count p_unscanned, or is NULL if that is.
+-- `vulnerability` it finds violations. `unscanned` continues the count p_unscanned, or is NULL if that is. `stale`: a
+-- search for a vulnerability has read an image with findings older than p_stale, or such images are too many to list.
 CREATE OR REPLACE FUNCTION inventory_page(p_reader package_query, p_package_id bigint, p_search jsonb, p_at bigint,
-	p_before bigint, p_unscanned integer, p_limit integer, OUT matches jsonb, OUT unscanned integer,
-	OUT next_package bigint, OUT next_before bigint)
+	p_before bigint, p_unscanned integer, p_limit integer, p_stale interval, OUT matches jsonb,
+	OUT unscanned integer, OUT stale boolean, OUT next_package bigint, OUT next_before bigint)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	budget integer := 10000;
@@ -220,6 +221,8 @@ DECLARE
 		THEN vulnerabilities_named(p_search ->> 'vulnerability') END;
 	components integer[] := inventory_wanted(p_search, vulnerabilities);
 	rare bigint[] := CASE WHEN components IS NOT NULL THEN inventory_rare_images(components) END;
+	stale_images bigint[] := CASE WHEN vulnerabilities IS NULL THEN '{}'
+		ELSE inventory_rare_images(stale_components(p_stale, 5001)) END;
 	packages bigint[] := ARRAY[p_package_id];
 	last_package bigint := 0;	-- if more follow
 	batch record;
@@ -231,6 +234,7 @@ DECLARE
 BEGIN
 	matches := '[]';
 	unscanned := p_unscanned;
+	stale := false;
 	IF p_package_id IS NULL THEN
 		SELECT l.ids, l.next_id INTO packages, last_package
 		FROM page_packages(p_reader, '', CASE p_at WHEN 0 THEN 0 ELSE p_at + 1 END, 500, 500) l;
@@ -255,6 +259,7 @@ BEGIN
 			ELSE batch.versions[:trees.taken] END;
 		hits := ARRAY(SELECT t.id FROM unnest(trees.roots, trees.ids) t(root, id)
 			WHERE (t.root IN (SELECT unnest(passing))) IS TRUE);
+		stale := stale OR coalesce(hits && stale_images, hits <> '{}');
 		hits := CASE WHEN components IS NULL THEN hits
 			WHEN rare IS NULL THEN inventory_containing(hits, components)
 			ELSE ARRAY(SELECT unnest(hits) INTERSECT SELECT unnest(rare)) END;

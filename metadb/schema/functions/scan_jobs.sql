@@ -269,8 +269,8 @@ BEGIN
 END $$;
 
 -- Ends a locked job that has failed. A match job is split in halves, and a single component keeps its findings. A
--- failed rescan keeps the previous result. A read job is retried after a delay if p_retry is set or a cache lacks
--- blobs.
+-- failed rescan keeps the previous result and records its error. A read job is retried after a delay if p_retry is set
+-- or a cache lacks blobs.
 CREATE OR REPLACE FUNCTION scan_job_fail(p_job scan_job, p_error text, p_retry boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -287,8 +287,9 @@ BEGIN
 	ELSIF m.id IS NOT NULL THEN
 		INSERT INTO version_scan AS s (manifest_id, package_id, digest, state, error)
 		VALUES (m.id, m.package_id, m.digest, 'failed', p_error)
-		ON CONFLICT (manifest_id) DO UPDATE SET error = excluded.error, scanned_at = now()
-		WHERE s.state = 'failed' AND s.error <> excluded.error;
+		ON CONFLICT (manifest_id) DO UPDATE SET error = excluded.error,
+			scanned_at = CASE s.state WHEN 'failed' THEN now() ELSE s.scanned_at END
+		WHERE s.error IS DISTINCT FROM excluded.error;
 		IF FOUND THEN
 			PERFORM trust_mark(m.package_id, m.id);
 		END IF;

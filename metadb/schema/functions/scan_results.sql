@@ -205,6 +205,8 @@ BEGIN
 	RETURNING s.package_id INTO written_package;
 	IF FOUND THEN
 		PERFORM trust_mark(written_package, p_job.manifest_id);
+	ELSE
+		UPDATE version_scan SET error = NULL WHERE manifest_id = p_job.manifest_id AND error IS NOT NULL;
 	END IF;
 END $$;
 
@@ -326,7 +328,8 @@ BEGIN
 END $$;
 
 -- Checks a batch of components for use, in a daily pass over all of them, and deletes those that have been unused for a
--- week. components_store() restarts the week, so the components of a running job are safe.
+-- week. components_store() restarts the week, so the components of a running job are safe. The end of the pass also
+-- deletes vulnerabilities without findings.
 CREATE OR REPLACE FUNCTION components_sweep() RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	batch CONSTANT integer := 200;
@@ -356,6 +359,10 @@ BEGIN
 	DELETE FROM component WHERE id = ANY (expired);
 	DELETE FROM distro d WHERE d.id = ANY (distros) AND NOT EXISTS (SELECT FROM component_match m
 		WHERE m.distro_id = d.id);
+	IF page[batch] IS NULL THEN
+		DELETE FROM vulnerability WHERE id = ANY (ARRAY(SELECT v.id FROM vulnerability v
+			WHERE NOT EXISTS (SELECT FROM finding f WHERE f.vulnerability_id = v.id OFFSET 0) LIMIT 10000));
+	END IF;
 	UPDATE scan_progress SET sweep_after = coalesce(page[batch], 0),
 		sweep_at = CASE WHEN page[batch] IS NULL THEN now() + interval '1 day' ELSE sweep_at END;
 	RETURN cardinality(page);

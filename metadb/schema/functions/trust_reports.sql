@@ -36,16 +36,6 @@ BEGIN
 	RETURN ARRAY(SELECT s.name FROM signer s WHERE s.id = ANY (p_ids) ORDER BY s.name);
 END $$;
 
--- The state of the scans of a version's images: the worst one, or unsupported if it has no image. It reads the scans
--- themselves, so it does not depend on the keeper.
-CREATE OR REPLACE FUNCTION report_scan_state(p_images bigint[]) RETURNS text LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN (SELECT CASE WHEN count(*) = 0 THEN 'unsupported' WHEN bool_or(s.state = 'failed') THEN 'failed'
-			WHEN count(s.state) < count(*) THEN 'waiting' ELSE 'done' END
-		FROM unnest(p_images) i(id)
-		LEFT JOIN LATERAL (SELECT l.state FROM version_scan l WHERE l.manifest_id = i.id LIMIT 1) s ON true);
-END $$;
-
 -- The state that users see: without a scanner, nothing is waiting.
 CREATE OR REPLACE FUNCTION report_shown_state(p_state text) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -76,22 +66,32 @@ CREATE OR REPLACE FUNCTION component_json(c component, p_path text) RETURNS json
 		'path', nullif(p_path, ''))
 $$;
 
--- Counts the findings of these components, in the order of version_trust.counts.
-CREATE OR REPLACE FUNCTION report_counts(p_components integer[]) RETURNS integer[] LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN (SELECT ARRAY[count(*) FILTER (WHERE f.severity = 4), count(*) FILTER (WHERE f.severity = 3),
-			count(*) FILTER (WHERE f.severity = 2), count(*) FILTER (WHERE f.severity = 1),
-			count(*) FILTER (WHERE f.severity = 0), count(f.fixed_in)]
-		FROM finding f WHERE f.component_id = ANY (p_components));
-END $$;
-
 CREATE OR REPLACE FUNCTION counts_json(p_counts integer[]) RETURNS jsonb LANGUAGE sql IMMUTABLE STRICT AS $$
 	SELECT jsonb_build_object('critical', p_counts[1], 'high', p_counts[2], 'medium', p_counts[3],
 		'low', p_counts[4], 'unknown', p_counts[5], 'fixable', p_counts[6])
 $$;
 
--- The `trust` member of lists. It uses the keeper's counts, unless the version is queued for evaluation. `stale`
--- refers to the registry's newest database, which spares a lookup for each component.
+-- Up to p_limit components whose findings come from a database older than p_stale. Normally there are none.
+CREATE OR REPLACE FUNCTION stale_components(p_stale interval, p_limit integer) RETURNS integer[]
+LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
+BEGIN
+	RETURN ARRAY(SELECT c.component_id FROM component_match c
+		WHERE c.matched_with > '-infinity' AND c.matched_with < now() - p_stale
+		ORDER BY c.matched_with LIMIT p_limit);
+END $$;
+
+-- Whether a scanned version contains such a component.
+CREATE OR REPLACE FUNCTION version_stale(p_manifest_id bigint, p_stale interval) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF stale_components(p_stale, 1) = '{}' THEN
+		RETURN false;
+	END IF;
+	RETURN EXISTS (SELECT FROM unnest(report_component_ids(ARRAY(SELECT version_images(p_manifest_id)))) e(id)
+		WHERE (SELECT c.matched_with FROM component_match c WHERE c.component_id = e.id) < now() - p_stale);
+END $$;
+
+-- The `trust` member of lists. It uses the keeper's counts, unless the version is queued for evaluation.
 CREATE OR REPLACE FUNCTION trust_summary(p_package_id bigint, p_manifest_id bigint, p_stale interval) RETURNS jsonb
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -102,12 +102,11 @@ BEGIN
 	AND NOT EXISTS (SELECT FROM trust_due d WHERE d.package_id = p_package_id AND d.manifest_id = p_manifest_id);
 	IF NOT FOUND THEN
 		images := ARRAY(SELECT version_images(p_manifest_id));
-		t.scan_state := report_scan_state(images);
-		t.counts := CASE t.scan_state WHEN 'done' THEN report_counts(report_component_ids(images)) END;
+		t.scan_state := (images_scan_state(p_manifest_id, images)).state;
+		t.counts := CASE t.scan_state WHEN 'done' THEN images_finding_counts(images) END;
 	END IF;
 	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
-		'stale', t.scan_state = 'done'
-			AND coalesce((SELECT max(c.tried_with) FROM component_match c) < now() - p_stale, false),
+		'stale', CASE t.scan_state WHEN 'done' THEN version_stale(p_manifest_id, p_stale) ELSE false END,
 		'signed_by', signer_names(version_signers(p_manifest_id)), 'policy', policy_state(p_manifest_id));
 END $$;
 
@@ -118,7 +117,7 @@ LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF (SELECT m.package_id = p_package_id AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_manifest_id) THEN
 		images := ARRAY(SELECT version_images(p_manifest_id));
-		state := report_shown_state(report_scan_state(images));
+		state := report_shown_state((images_scan_state(p_manifest_id, images)).state);
 	END IF;
 END $$;
 
@@ -138,14 +137,15 @@ BEGIN
 		ids := report_component_ids(v.images);
 		built_at := (SELECT min(c.matched_with) FROM component_match c WHERE c.component_id = ANY (ids));
 	END IF;
-	SELECT jsonb_build_object('state', v.state, 'error', min(s.error) FILTER (WHERE s.state = 'failed'),
+	SELECT jsonb_build_object('state', v.state, 'error', coalesce(min(s.error) FILTER (WHERE s.state = v.state),
+			CASE v.state WHEN 'failed' THEN 'the index is too large; see the reports of its images' END),
 		'scanned_at', hook_time(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
 		'database_built_at', hook_time(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
 		'components', cardinality(ids))
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
 	RETURN jsonb_build_object('scan', scan,
-		'vulnerabilities', CASE WHEN v.state = 'done' THEN counts_json(report_counts(ids)) END,
+		'vulnerabilities', CASE WHEN v.state = 'done' THEN counts_json(images_finding_counts(v.images)) END,
 		'signed_by', signer_names(version_signers(p_manifest_id)),
 		'origin', (SELECT jsonb_build_object('issuer', o.issuer, 'claims', o.claims, 'repository', (
 				SELECT a.login || '/' || r.name FROM repository r JOIN account a ON a.id = r.owner_id
