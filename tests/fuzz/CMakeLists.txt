@@ -38,3 +38,6 @@ packhouse_fuzz_target(markdown fuzz_markdown.c ../../gateway/text/markdown.c
 packhouse_fuzz_target(marker fuzz_marker.c ../../metadb/transfer/marker_text.c LINK packhouse_base PkgConfig::JANSSON)
 packhouse_fuzz_target(tool_output fuzz_tool_output.c LINK packhouse_scanner)
 packhouse_fuzz_target(attestation fuzz_attestation.c LINK packhouse_scanner)
+packhouse_fuzz_target(scan_result fuzz_scan_result.c ../../gateway/api/scanner/result.c LINK packhouse_gateway_text)
+packhouse_fuzz_target(policy_document fuzz_policy_document.c ../../gateway/api/trust/policy_document.c
+	LINK packhouse_gateway_text)
