@@ -49,6 +49,8 @@ def test_trust_pages(cluster, web_program):
     scanner = Scanner(cluster, "current")
     scanner.read(digests["vulnerable"], COMPONENTS)
     scanner.read(digests["failed"], error=HOSTILE)
+    ok(owner.ask("POST", f"{project.path}/versions/{given['ids']['stale']}/scan"), 202)
+    scanner.read(digests["stale"], error="the disk is full")
     signature = attach(project.registry, project.name, digests["vulnerable"], [(b'{"a": 1}', BUNDLE, {})])
     scanner.verify(signature["digest"])
     provenance = attach(project.registry, project.name, digests["vulnerable"], [(b'{"a": 2}', BUNDLE, {})])

@@ -126,12 +126,17 @@ const asOwner = {
 				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high\s+Signed\s+Refused/);
 				assert.match(await tagRow(page, "built"), /Scan failed/);
 				assert.match(await tagRow(page, "new"), /Not scanned/);
+				assert.match(await tagRow(page, "old"), /Outdated data/);
+				assert.doesNotMatch(await tagRow(page, "old"), /No findings/);
 			}
 			for (const [name, pattern] of Object.entries({failed: /The scan failed.*<img/, waiting: /not been scanned yet/, stale: /data is outdated/})) {
 				await go(page, versionPage(name));
 				assert.match(await words(page, "#trust"), pattern);
 				assert.doesNotMatch(await words(page, "#trust"), /no known vulnerabilities/);
 			}
+			assert.match(await words(page, "#trust"), /last scan failed.*disk is full/);
+			await go(page, `${INVENTORY}?q=CVE-2030-1`);
+			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
 			assert.match(await words(page, "tbody"), /Refused\s+CVE-2021-44228 \(critical\)/);
 		}),
