@@ -256,6 +256,8 @@ def test_known_digest_is_copied_and_deleted_version_is_skipped(registry, scanner
     assert scanner.poll() is None and twin.components() == image.components() and not deleted.jobs()
     later = Image(Person(registry), "later", image.layer, queued=False)
     wait_for("the scan is not copied", lambda: later.counts() == [1, 0], 60)
+    assert registry.query("SELECT s.scanned_at >= m.created_at FROM version_scan s "
+                          "JOIN manifest m ON m.id = s.manifest_id WHERE m.id = %s", later.id) == [(True,)]
 
 
 def test_owners_take_turns_and_old_versions_get_every_fourth_job(registry, scanner, owner):

@@ -175,6 +175,7 @@ def test_index_has_the_findings_and_the_worst_state_of_its_images(cluster, proje
 
     scanner.read(second, [shared, component(library, "0", [finding("CVE-2031-8")])])
     project.wait_for_state(index, "refused")
+    assert [report(project, one)["scan"]["state"] for one in (index, attestation)] == ["done", "unsupported"]
     assert report(project, index)["vulnerabilities"] == {
         "critical": 1, "high": 0, "medium": 1, "low": 0, "unknown": 0, "fixable": 1}
     for digest, status in ((first, 200), (attestation, 200), (second, 403), (index, 403)):
@@ -206,7 +207,7 @@ def test_oversized_index_is_not_called_clean(cluster, project, scanner):
                   project.version_id(project.built))
     project.wait_for_state(index, "refused")
     assert "the index is too large" in denied(project.pull(index), "unscanned")
-    scan = project.owner.get(f"{project.path}/versions/{project.version_id(index)}/trust")["scan"]
+    scan = report(project, index)["scan"]
     assert (scan["state"], scan["error"]) == ("failed", "the index is too large; see the reports of its images")
     [tag] = project.owner.get(f"{project.path}/tags?q=index&include=trust")
     assert tag["trust"]["scan"] == "failed"

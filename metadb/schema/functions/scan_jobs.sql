@@ -43,11 +43,12 @@ BEGIN
 END $$;
 
 -- Copies the scan of the same digest from another package. Returns false if there is none. A cache stores a manifest
--- before its blobs, and gets no copy until it has them: a manifest alone does not prove access to the layers.
+-- before its blobs, and gets no copy until it has them: a manifest alone does not prove access to the layers. The copy
+-- has its own time, because that of the original would reveal when another package had the image.
 CREATE OR REPLACE FUNCTION scan_copy(p_manifest manifest) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO version_scan (manifest_id, package_id, digest, state, scanned_at, components, paths)
-	SELECT p_manifest.id, p_manifest.package_id, s.digest, s.state, s.scanned_at, s.components, s.paths
+	INSERT INTO version_scan (manifest_id, package_id, digest, state, components, paths)
+	SELECT p_manifest.id, p_manifest.package_id, s.digest, s.state, s.components, s.paths
 	FROM version_scan s WHERE s.digest = p_manifest.digest AND s.state = 'done'
 	AND NOT EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = p_manifest.id)
 	LIMIT 1 ON CONFLICT DO NOTHING;
