@@ -45,6 +45,7 @@ target_link_libraries(generate-manual PRIVATE packhouse_openapi)
 target_compile_definitions(generate-manual PRIVATE CLIENT_PROGRAM="$<TARGET_FILE:packhouse-client>")
 add_dependencies(generate-manual packhouse-client)
 add_custom_target(manual VERBATIM COMMAND generate-manual ${PROJECT_SOURCE_DIR}
-	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>)
+	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>
+	$<TARGET_FILE:packhouse-scanner>)
 add_custom_target(settings)
 add_dependencies(settings manual)

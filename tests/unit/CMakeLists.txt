@@ -8,7 +8,8 @@ endif()
 packhouse_unit_test(settings test_settings.c LINK packhouse_base)
 add_dependencies(test_settings generate-manual)
 add_test(NAME unit_generated_files COMMAND generate-manual --check ${PROJECT_SOURCE_DIR}
-	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>)
+	$<TARGET_FILE:packhouse-gateway> $<TARGET_FILE:packhouse-metadb> $<TARGET_FILE:packhouse-storage>
+	$<TARGET_FILE:packhouse-scanner>)
 packhouse_unit_test(plain_text test_plain_text.c LINK packhouse_base)
 packhouse_unit_test(outgoing test_outgoing.c LINK packhouse_outgoing PkgConfig::ZLIB)
 packhouse_unit_test(bucket test_bucket.c LINK packhouse_bucket)
