@@ -168,12 +168,13 @@ const struct command command_table[] = {
 	 mirror_remove},
 
 	{"image report OWNER/NAME [VERSION] [--wait] [--timeout DURATION]",
-	 "shows an image's scan, signatures and policy verdict; --wait waits for them, and fails "
-	 "if the scan fails or pulls are refused",
+	 "shows an image's scan, signatures and policy verdict; --wait waits for them, and "
+	 "fails if the scan fails or pulls are refused",
 	 image_report},
 	{"image vulnerabilities OWNER/NAME [VERSION] [--severity WORD] [--fixable] "
 	 "[--limit COUNT]",
-	 "lists an image's vulnerabilities, most severe first; --severity is the lowest to list",
+	 "lists an image's vulnerabilities, most severe first; --severity sets the lowest "
+	 "severity to list",
 	 image_vulnerabilities},
 	{"image components OWNER/NAME [VERSION] [--search TEXT] [--limit COUNT]",
 	 "lists the software packages that are installed in an image", image_components},
@@ -183,8 +184,8 @@ const struct command command_table[] = {
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",
-	 "lists the images that contain a component, a CVE or a GHSA; --vulnerability treats any "
-	 "other NAME as an advisory's ID",
+	 "lists the images that contain a component, a CVE or a GHSA; --vulnerability treats "
+	 "any other NAME as an advisory's ID",
 	 command_find},
 
 	{"policy show TARGET", "prints the pull policy as JSON", policy_show},

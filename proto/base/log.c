@@ -75,7 +75,7 @@ static const struct shape {
 } shapes[] = {
 	{"ph_", "", TOKEN_BODY / 2},
 	{"phs_", "", TOKEN_BODY / 2}, /* of a scanner */
-	{"eyJ", "-_.", 40}, /* {" in base64 */
+	{"eyJ", "-_.", 40},	      /* {" in base64 */
 	/* "ph_" after a colon, at the three alignments of base64 */
 	{"OnBoX", "+/-_", 26},
 	{"cGhf", "+/-_", 26},

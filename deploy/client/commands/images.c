@@ -1,4 +1,5 @@
 /* `packhouse image`: the scan results, signatures and policy verdict of one version. */
+#include <string.h>
 #include <unistd.h>
 
 #include "deploy/client/commands/trust.h"
@@ -19,6 +20,16 @@ static const char *image_path(const char *resource)
 		usage_error("give OWNER/NAME:TAG, OWNER/NAME@DIGEST, or VERSION");
 	return format("%s/versions/%s/%s", package_path(package),
 		      text_at(find_version(package, version, false), "id"), resource);
+}
+
+/* The operands as one reference, for messages. */
+static const char *image_name(void)
+{
+	const char *version = operand(1);
+
+	if (version == NULL)
+		return operand(0);
+	return format("%s%s%s", operand(0), strchr(version, ':') != NULL ? "@" : ":", version);
 }
 
 static const char *as_scan(const json_t *scan)
@@ -81,7 +92,7 @@ static json_t *poll_report(const char *path)
 	while (is_waiting(report = get(path))) {
 		if (time(NULL) >= deadline)
 			fail("%s is still waiting after %s; check that a scanner is running",
-			     operand(0), timeout);
+			     image_name(), timeout);
 		sleep(1);
 	}
 	return report;
@@ -113,9 +124,9 @@ void image_report(void)
 				    COLUMN("TYPE", "predicate_type"),
 				    COLUMN("SOURCE", "provenance.source")));
 	if (waits && equal(string_at(report, "policy.state"), "refused"))
-		fail("a pull policy refuses %s", operand(0));
+		fail("a pull policy refuses %s", image_name());
 	if (waits && equal(string_at(report, "scan.state"), "failed"))
-		fail("the scan of %s failed", operand(0));
+		fail("the scan of %s failed", image_name());
 }
 
 static const char *as_notes(const json_t *finding)
@@ -157,5 +168,5 @@ void image_sbom(void)
 void image_scan(void)
 {
 	show_result(request("POST", image_path("scan"), NULL), "queued a scan of %s",
-		    operand(0));
+		    image_name());
 }

@@ -118,8 +118,8 @@ void policy_violations(void)
 	const char *path = format("%s/policy", target_path(operand(0)));
 
 	if (json_is_true(member(get(path), "pending")))
-		notice("packhouse: warning: the list is incomplete, because the policy is still "
-		       "being evaluated");
+		notice("packhouse: warning: the list is incomplete, because the policy is "
+		       "still being evaluated");
 	show_list(member(search(format("%s/violations", path)), "matches"),
 		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
 			  COLUMN("TAGS", "tags"), COLUMN("RUNNING", "running"),

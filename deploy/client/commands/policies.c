@@ -51,6 +51,17 @@ void policy_set(void)
 		    text_at(policy, "mode"));
 }
 
+/* Members can read an organization's policy and signers, but only owners can change them. */
+static void predict_change(void)
+{
+	const char *path = target_path(operand(0));
+
+	if (strchr(operand(0), '/') != NULL)
+		predict_permission(path, "settings");
+	else if (strncmp(path, "orgs/", 5) == 0)
+		predict_permission(path, "manage");
+}
+
 void policy_delete(void)
 {
 	const char *path = policy_path();
@@ -58,6 +69,7 @@ void policy_delete(void)
 
 	if (equal(string_at(policy, "mode"), "off"))
 		fail("%s has no pull policy", operand(0));
+	predict_change();
 	confirm(policy, "The pull policy of %s will be deleted with its %s.", operand(0),
 		counted(json_array_size(member(policy, "exceptions")), "exception"));
 	show_result(request("DELETE", path, NULL), "deleted the pull policy of %s", operand(0));
@@ -136,6 +148,7 @@ void signer_remove(void)
 {
 	const char *path = existing_signer_path();
 
+	predict_change();
 	confirm(get(path), "Signatures of the signer %s will no longer be trusted.",
 		operand(1));
 	show_result(request("DELETE", path, NULL), "deleted the signer %s of %s", operand(1),

@@ -55,8 +55,8 @@ void scanner_remove(void)
 		confirm(scanner, "The token of the scanner %s will stop working.%s", operand(0),
 			json_array_size(scanners) > 1
 				? ""
-				: " It is the last scanner, so policies that require a scan or a "
-				  "signature will refuse new images.");
+				: " It is the last scanner, so policies that require a scan "
+				  "or a signature will refuse new images.");
 		show_result(
 			request("DELETE", format(SCANNERS "/%s", text_at(scanner, "id")), NULL),
 			"deleted the scanner %s", operand(0));

@@ -1,0 +1,127 @@
+"""The client's commands for reports, the inventory, pull policies, signers and scanners. The tests play the scanner."""
+
+import json
+import re
+
+import pytest
+
+from harness.client import push
+from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
+from harness.people import enroll
+from harness.scanner import Scanner, component, finding
+from harness.signing import Authority, Key, attach, simple_signing
+
+pytestmark = [pytest.mark.asan, pytest.mark.slow]
+
+LOG4J = component("log4j-core", "2.14.1", [finding("CVE-2021-44228", "critical", "2.15.0", exploited=True),
+                                           finding("ELSA-2021-1", "medium")], type="java-archive")
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    return start_cluster(storage=1, replicas=1, gateways=1, workers=1)
+
+
+@pytest.fixture
+def scanner(cluster):
+    played = Scanner(cluster)
+    yield played
+    played.remove()
+
+
+def test_scanner_commands(cluster, packhouse):
+    packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    token = packhouse("scanner", "add", "one")
+    assert re.fullmatch(r"phs_\w{40}\n", token)
+    assert "already" in packhouse.error("scanner", "add", "one")
+    assert packhouse("scanner", "add", "one", "--replace") != token
+    assert re.search(r"^one +unreachable +never .*\nImages to scan: \d", packhouse("scanner", "list"), flags=re.M)
+    assert packhouse.json("find", "absent")["matches"] == []
+    assert "last scanner" in packhouse("scanner", "remove", "one", "--dry-run")
+    packhouse("scanner", "remove", "one", "--yes")
+    assert packhouse.json("scanner", "list")["scanners"] == []
+    assert "no scanner one" in packhouse.error("scanner", "remove", "one", "--yes")
+
+
+def test_image_reports_and_find(packhouse, owner, scanner):
+    package, image = f"{owner.org}/app", f"{owner.org}/app:1"
+    digest = push(owner, package, "1")
+    assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")
+    assert "scan" in packhouse.error("image", "vulnerabilities", image)
+    assert "omits 1 image" in packhouse.attempt("find", "log4j-core", "--owner", owner.org).stderr
+    scanner.read(digest, [LOG4J, component("bash", "5.2")])
+
+    report = packhouse("image", "report", f"{package}@{digest}", "--wait")
+    assert "2 components" in report and "1 critical, 0 high, 1 medium" in report
+    assert packhouse.json("image", "report", package, "1")["scan"]["state"] == "done"
+    assert re.search(r"CVE-2021-44228 +critical +log4j-core +2.14.1 +2.15.0 .*exploited\nELSA",
+                     packhouse("image", "vulnerabilities", image))
+    for narrow in ("--severity=high", "--fixable", "--limit=1"):
+        assert [one["id"] for one in packhouse.json("image", "vulnerabilities", image, narrow)] == ["CVE-2021-44228"]
+    assert "--severity" in packhouse.error("image", "vulnerabilities", image, "--severity", "bad")
+    assert [one["name"] for one in packhouse.json("image", "components", image, "--search", "bas")] == ["bash"]
+    assert json.loads(packhouse("image", "sbom", image))["bomFormat"] == "CycloneDX"
+    assert "VERSION" in packhouse.error("image", "sbom", package)
+
+    for words, count in (("cve-2021-44228 --tagged", 1), ("ELSA-2021-1 --vulnerability", 1), ("bash --running", 0),
+                         ("log4j-core --below 2.17.0 --type java-archive", 1), ("log4j-core --below 2.9", 0)):
+        assert len(packhouse.json("find", *words.split(), "--owner", package)["matches"]) == count, words
+    assert re.search(rf"{package} .* log4j-core 2.14.1", packhouse("find", "log4j-core", "--owner", owner.org))
+    assert "add --owner" in packhouse.attempt("find", "bash").stderr
+    assert "only to a component" in packhouse.error("find", "CVE-2021-44228", "--below", "2")
+    assert "--pulled-within" in packhouse.error("find", "bash", "--pulled-within", "soon")
+
+    assert image in packhouse("image", "scan", image)
+    assert "a new scan is queued" in packhouse("image", "report", image)
+    scanner.read(digest, [])
+    scanner.read(push(owner, package, "broken"), error="not a tar file")
+    assert f"{package}:broken failed" in packhouse.error("image", "report", package, "broken", "--wait")
+
+
+def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
+    package, image, key = f"{owner.org}/app", f"{owner.org}/app:1", Key()
+    digest = push(owner, package, "1")
+    scanner.read(digest, [])
+    assert "was not sent" in packhouse.error("signer", "set", owner.org, "release", "--key", "-", stdin=key.private_pem)
+    assert "--key" in packhouse.error("signer", "set", owner.org, "release", "--key", "-", stdin="no key")
+    packhouse("signer", "set", owner.org, "release", "--key", "-", stdin=key.public_pem)
+    assert key.public_pem in packhouse("signer", "show", owner.org, "release")
+    keyless = Authority(tmp_path).signer("ci@example.org")
+    packhouse("signer", "set", owner.org, "ci", "--issuer", keyless["issuer"], "--identity", keyless["identity"],
+              "--trusted-root", "-", stdin=json.dumps(keyless["trusted_root"]))
+    assert re.search(r"ci +keyless .*ci@example.org\nrelease +key", packhouse("signer", "list", owner.org))
+
+    assert "no pull policy" in packhouse.error("policy", "set", owner.org, "--mode", "enforce")
+    assert "signer" in packhouse.error("policy", "set", owner.org, "--file", "-", stdin='{"mode":"audit","signer":1}')
+    packhouse("policy", "set", owner.org, "--file", "-", "--mode", "audit", stdin='{"signers": ["release"]}')
+    packhouse("policy", "set", owner.org, "--file", "-", stdin=packhouse("policy", "show", owner.org))
+    assert "may also apply" in packhouse.attempt("policy", "show", package).stderr
+    assert packhouse.json("image", "report", image, "--wait")["policy"]["state"] == "audit"
+    assert re.search(r"audit +not signed by release", packhouse("policy", "violations", owner.org))
+    packhouse("policy", "set", owner.org, "--mode", "enforce")
+    assert "policy refuses" in packhouse.error("image", "report", image, "--wait")
+
+    signature = attach(owner.registry(), package, digest, [key.sig_layer(simple_signing(digest))], "sig")
+    scanner.verify(signature["digest"], signers=["release"])
+    report = packhouse("image", "report", image, "--wait")
+    assert re.search(r"Signed by: +release\n.*Policy: +passed\n.* tag +verified +release", report, flags=re.S)
+
+    member = cluster.new_user(["admin:org"])
+    enroll(cluster, owner.org, member.login)
+    for words in (("policy", "delete", owner.org), ("signer", "remove", owner.org, "ci")):
+        assert "owner" in packhouse.error(*words, "--dry-run", PACKHOUSE_TOKEN=member.token)
+    assert "policy" in packhouse.error("signer", "remove", owner.org, "release", "--yes")
+    assert "--yes" in packhouse.error("policy", "delete", owner.org)
+    packhouse("policy", "delete", owner.org, "--dry-run")
+    packhouse("policy", "delete", owner.org, "--yes")
+    assert json.loads(packhouse("policy", "show", owner.org)) == {"mode": "off"}
+    packhouse("signer", "remove", owner.org, "release", "--yes")
+    assert "signer release" in packhouse.error("signer", "show", owner.org, "release")
+
+
+def test_find_follows_the_cursor_past_empty_pages(packhouse, server):
+    path = "/api/v3/users/ada/packages/container/app/inventory?component=bash&per_page=100"
+    server.responses[path] = 200, {"matches": [], "unscanned": 1, "cursor": "next"}, {}
+    server.responses[f"{path}&cursor=next"] = 200, {"matches": [{"version_id": 1}], "unscanned": 2, "cursor": None}, {}
+    found = packhouse.json("find", "bash", "--owner", "ada/app", PACKHOUSE_URL=server.url, PACKHOUSE_TOKEN="token")
+    assert found == {"matches": [{"version_id": 1}], "unscanned": 2}
