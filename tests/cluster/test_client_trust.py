@@ -73,7 +73,8 @@ def test_image_reports_and_find(packhouse, owner, scanner):
 
     assert image in packhouse("image", "scan", image)
     assert "a new scan is queued" in packhouse("image", "report", image)
-    scanner.read(digest, [])
+    scanner.read(digest, error="disk full")
+    assert "a later scan failed: disk full" in packhouse("image", "report", image)
     scanner.read(push(owner, package, "broken"), error="not a tar file")
     assert f"{package}:broken failed" in packhouse.error("image", "report", package, "broken", "--wait")
 
@@ -121,7 +122,8 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
 
 def test_find_follows_the_cursor_past_empty_pages(packhouse, server):
     path = "/api/v3/users/ada/packages/container/app/inventory?component=bash&per_page=100"
-    server.responses[path] = 200, {"matches": [], "unscanned": 1, "cursor": "next"}, {}
+    server.responses[path] = 200, {"matches": [], "unscanned": 1, "stale": True, "cursor": "next"}, {}
     server.responses[f"{path}&cursor=next"] = 200, {"matches": [{"version_id": 1}], "unscanned": 2, "cursor": None}, {}
-    found = packhouse.json("find", "bash", "--owner", "ada/app", PACKHOUSE_URL=server.url, PACKHOUSE_TOKEN="token")
-    assert found == {"matches": [{"version_id": 1}], "unscanned": 2}
+    words, login = ("find", "bash", "--owner", "ada/app"), {"PACKHOUSE_URL": server.url, "PACKHOUSE_TOKEN": "token"}
+    assert packhouse.json(*words, **login) == {"matches": [{"version_id": 1}], "unscanned": 2, "stale": True}
+    assert "database is outdated" in packhouse.attempt(*words, **login).stderr

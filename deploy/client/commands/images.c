@@ -34,7 +34,7 @@ static const char *image_name(void)
 
 static const char *as_scan(const json_t *scan)
 {
-	const char *state = text_at(scan, "state");
+	const char *state = text_at(scan, "state"), *error = string_at(scan, "error");
 
 	if (equal(state, "failed"))
 		return format("failed: %s", text_at(scan, "error"));
@@ -44,11 +44,12 @@ static const char *as_scan(const json_t *scan)
 		return "not scanned, because this version is not an image";
 	if (!equal(state, "done"))
 		return state;
-	return format("done at %s, %s components%s%s", text_at(scan, "scanned_at"),
+	return format("done at %s, %s components%s%s%s", text_at(scan, "scanned_at"),
 		      text_at(scan, "components"),
 		      json_is_true(member(scan, "stale")) ? "; the vulnerability data is stale"
 							  : "",
-		      json_is_true(member(scan, "pending")) ? "; a new scan is queued" : "");
+		      json_is_true(member(scan, "pending")) ? "; a new scan is queued" : "",
+		      error != NULL ? format("; a later scan failed: %s", error) : "");
 }
 
 static const char *as_counts(const json_t *counts)

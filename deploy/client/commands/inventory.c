@@ -50,6 +50,7 @@ static json_t *search(const char *path)
 {
 	json_t *matches = pack("[]"), *page = NULL;
 	size_t pages = 0;
+	bool stale = false;
 
 	label_field("pulled_within", "--pulled-within");
 	path = with_flag(with_flag(path, "running", "--running"), "tagged", "--tagged");
@@ -58,9 +59,11 @@ static json_t *search(const char *path)
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
 		json_array_extend(matches, member(page, "matches"));
+		stale |= json_is_true(member(page, "stale"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
-	return pack("{sO sO?}", "matches", matches, "unscanned", member(page, "unscanned"));
+	return pack("{sO sO? sb}", "matches", matches, "unscanned", member(page, "unscanned"),
+		    "stale", stale);
 }
 
 static bool is_vulnerability_id(const char *text)
@@ -103,6 +106,9 @@ void command_find(void)
 			  COLUMN("TAGS", "tags"), {"COMPONENTS", "components", as_components},
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
+	if (json_is_true(member(result, "stale")))
+		notice("packhouse: warning: the vulnerability database is outdated, so recent "
+		       "vulnerabilities may be missing");
 	unscanned = json_integer_value(member(result, "unscanned"));
 	if (unscanned > 0)
 		notice("packhouse: warning: the search omits %s%s without a completed scan",
