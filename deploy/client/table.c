@@ -184,8 +184,8 @@ const struct command command_table[] = {
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",
-	 "lists the images that contain a component, a CVE or a GHSA; --vulnerability treats "
-	 "any other NAME as an advisory's ID",
+	 "lists the images that contain a component with exactly this NAME, a CVE or a GHSA; "
+	 "--vulnerability treats any other NAME as an advisory's ID",
 	 command_find},
 
 	{"policy show TARGET", "prints the pull policy as JSON", policy_show},

@@ -8,6 +8,7 @@ import pytest
 from harness.client import push
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.people import enroll
+from harness.policy import without_keeper
 from harness.scanner import Scanner, component, finding
 from harness.signing import Authority, Key, attach, simple_signing
 
@@ -67,6 +68,9 @@ def test_image_reports_and_find(packhouse, owner, scanner):
                          ("log4j-core --below 2.17.0 --type java-archive", 1), ("log4j-core --below 2.9", 0)):
         assert len(packhouse.json("find", *words.split(), "--owner", package)["matches"]) == count, words
     assert re.search(rf"{package} .* log4j-core 2.14.1", packhouse("find", "log4j-core", "--owner", owner.org))
+    assert "complete name" in packhouse.attempt("find", "cve-bin-tool", "--owner", owner.org).stderr
+    for words in ("CVE-2021", "CVE_2021_44228", "log4j-core --below 2,17"):
+        assert "such as" in packhouse.error("find", *words.split(), "--owner", owner.org)
     assert "add --owner" in packhouse.attempt("find", "bash").stderr
     assert "only to a component" in packhouse.error("find", "CVE-2021-44228", "--below", "2")
     assert "--pulled-within" in packhouse.error("find", "bash", "--pulled-within", "soon")
@@ -91,6 +95,19 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     packhouse("signer", "set", owner.org, "ci", "--issuer", keyless["issuer"], "--identity", keyless["identity"],
               "--trusted-root", "-", stdin=json.dumps(keyless["trusted_root"]))
     assert re.search(r"ci +keyless .*ci@example.org\nrelease +key", packhouse("signer", "list", owner.org))
+
+    assert "recognized no component" in packhouse.attempt("image", "report", image).stderr
+    with without_keeper(cluster):
+        other = attach(owner.registry(), package, digest, [Key().sig_layer(simple_signing(digest))], "att")
+        assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")
+    scanner.verify(other["digest"], signers=[])
+
+    exception = {"vulnerability": "CVE-2021-1", "until": "2020-01-01T00:00:00Z", "reason": "old"}
+    useless = json.dumps({"mode": "enforce", "packages": ["a?p", package], "exceptions": [exception]})
+    warnings = packhouse.attempt("policy", "set", owner.org, "--file", "-", stdin=useless).stderr
+    assert re.fullmatch(r".*no rule.*\n.*exceptions\[0\] has expired\n.*packages\[1\] matches no.*\n", warnings)
+    assert "one ID" in packhouse.error("policy", "set", owner.org, "--file", "-", stdin=useless.replace("2021-1", "21"))
+    packhouse("policy", "delete", owner.org, "--yes")
 
     assert "no pull policy" in packhouse.error("policy", "set", owner.org, "--mode", "enforce")
     assert "signer" in packhouse.error("policy", "set", owner.org, "--file", "-", stdin='{"mode":"audit","signer":1}')

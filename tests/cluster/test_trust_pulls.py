@@ -1,9 +1,11 @@
 """What a pull policy does to requests for manifests."""
 
 import collections
+import concurrent.futures
 import contextlib
 import json
 import re
+import threading
 
 import pytest
 
@@ -355,6 +357,29 @@ def test_new_vulnerability_gets_a_grace_period_and_then_spares_what_runs(project
     report = project.owner.get(f"{project.path}/versions/{project.version_id(project.manual)}/trust")["policy"]
     assert report["state"] == "refused"
     assert [(one["policy"], one["rule"]) for one in report["violations"]] == [("owner", "vulnerabilities")]
+
+
+def test_pulls_succeed_throughout_a_new_database_and_a_rescan(project, scanner):
+    scanner.read(project.built, [component("steady")])
+    project.set_policy(workflows=None, vulnerabilities={"severity": "high"})
+    project.wait_for_state(project.built, "passed")
+    version, done, statuses = f"{project.path}/versions/{project.version_id(project.built)}", threading.Event(), set()
+
+    def pull():
+        while not done.wait(0.01):
+            statuses.add(project.pull("built").status_code)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        puller = pool.submit(pull)
+        try:
+            scanner.update_database({"steady": [finding("CVE-2030-5", "low")]})
+            ok(project.owner.ask("POST", f"{version}/scan"), 202)
+            scanner.read(project.built, [component("steady", "2")])
+            project.wait_for_state(project.built, "passed")
+        finally:
+            done.set()
+        puller.result()
+    assert statuses == {200}
 
 
 def test_signing_works_under_an_enforced_policy_and_covers_the_parts(project, scanner):

@@ -38,7 +38,7 @@ def test_without_a_scanner_nothing_looks_clean(cluster):
     assert org.owner.get(f"{version}/trust") == {
         "scan": {"state": "off", "error": None, "scanned_at": None, "database_built_at": None, "stale": False,
                  "pending": False, "components": None},
-        "vulnerabilities": None, "signed_by": [], "origin": None, "running": [], "attachments": [],
+        "vulnerabilities": None, "signed_by": [], "verifying": False, "origin": None, "running": [], "attachments": [],
         "policy": {"state": "none", "violations": []}}
     for report in ("vulnerabilities", "components", "sbom"):
         refused(org.owner.ask("GET", f"{version}/{report}"), 409, "no scanner is registered")

@@ -6,6 +6,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from harness.people import Person
+from harness.policy import without_keeper
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
 from harness.scanner_faults import replace_tool
@@ -57,11 +58,15 @@ def enforce(owner, **rules):
 
 
 @pytest.mark.parametrize("bundle", [True, False], ids=["bundle", "tag"])
-def test_push_sign_verify_and_repair_under_enforce(owner, cosign, bundle):
+def test_push_sign_verify_and_repair_under_enforce(cluster, owner, cosign, bundle):
     enforce(owner, signers=["release"])
     image = new_image(owner)
     ok(image.registry.manifest(image.package, "latest"), 403)
-    cosign.sign(KEY, image.package, image.digest, bundle=bundle)
+    wait_for("the image is not refused", lambda: image.trust()["policy"]["state"] == "refused")
+    with without_keeper(cluster):
+        cosign.sign(KEY, image.package, image.digest, bundle=bundle)
+        report = image.trust()
+        assert report["verifying"] and report["policy"]["state"] == "waiting"
     report = image.wait("verified")
     assert report["signed_by"] == ["release"] and report["attachments"][0]["predicate_type"] == SIGNATURE
     assert report["attachments"][0]["format"] == ("bundle" if bundle else "tag")

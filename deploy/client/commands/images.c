@@ -77,6 +77,7 @@ static bool is_waiting(const json_t *report)
 {
 	return equal(string_at(report, "scan.state"), "waiting") ||
 	       json_is_true(member(report, "scan.pending")) ||
+	       json_is_true(member(report, "verifying")) ||
 	       equal(string_at(report, "policy.state"), "waiting");
 }
 
@@ -124,6 +125,9 @@ void image_report(void)
 				    COLUMN("SIGNERS", "signers"),
 				    COLUMN("TYPE", "predicate_type"),
 				    COLUMN("SOURCE", "provenance.source")));
+	if (equal(text_at(report, "scan.components"), "0"))
+		notice("packhouse: warning: the scanner recognized no component in this image, "
+		       "so it could not find any vulnerability");
 	if (waits && equal(string_at(report, "policy.state"), "refused"))
 		fail("a pull policy refuses %s", image_name());
 	if (waits && equal(string_at(report, "scan.state"), "failed"))
@@ -163,6 +167,7 @@ void image_components(void)
 
 void image_sbom(void)
 {
+	label_field("package_version_id", "VERSION");
 	print_document(get(image_path("sbom")));
 }
 

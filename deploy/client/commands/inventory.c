@@ -1,4 +1,5 @@
 /* `packhouse find` and `packhouse policy violations`: searches across versions. */
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -68,7 +69,9 @@ static json_t *search(const char *path)
 
 static bool is_vulnerability_id(const char *text)
 {
-	return strncasecmp(text, "CVE-", 4) == 0 || strncasecmp(text, "GHSA-", 5) == 0;
+	if (strncasecmp(text, "CVE", 3) == 0) /* but cve-bin-tool is a component */
+		return isdigit((unsigned char)text[3 + strspn(text + 3, "-_ ")]);
+	return strncasecmp(text, "GHSA-", 5) == 0;
 }
 
 static const char *inventory_path(void)
@@ -106,6 +109,11 @@ void command_find(void)
 			  COLUMN("TAGS", "tags"), {"COMPONENTS", "components", as_components},
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
+	if (!by_id && json_array_size(member(result, "matches")) == 0)
+		notice("No image matches. NAME must be a component's complete name, without a "
+		       "version or wildcard%s. To look one up, run `packhouse image components "
+		       "IMAGE --search TEXT`.",
+		       option("--type") != NULL ? ", and --type must be its exact type" : "");
 	if (json_is_true(member(result, "stale")))
 		notice("packhouse: warning: the vulnerability database is outdated, so recent "
 		       "vulnerabilities may be missing");

@@ -1,5 +1,7 @@
 /* `packhouse policy` and `packhouse signer`: pull policies and the signers that they name. */
+#include <fnmatch.h>
 #include <string.h>
+#include <time.h>
 
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
@@ -28,6 +30,43 @@ void policy_show(void)
 		mention_owner_policy();
 }
 
+static bool matches_any(const char *pattern, const json_t *packages)
+{
+	for (size_t i = 0; i < json_array_size(packages); i++)
+		if (fnmatch(pattern, text_at(json_array_get(packages, i), "name"), 0) == 0)
+			return true;
+	return false;
+}
+
+/* The registry accepts such a policy, but it may not do what its author intended. */
+static void warn_if_ineffective(const json_t *policy)
+{
+	const char *list =
+		format("%s/packages?package_type=container", target_path(operand(0)));
+	const json_t *patterns = member(policy, "packages"), *packages;
+	char now[32];
+	json_t *one;
+	size_t i;
+
+	if (equal(string_at(policy, "mode"), "off"))
+		return;
+	if (member(policy, "workflows") == NULL && member(policy, "signers") == NULL &&
+	    member(policy, "vulnerabilities") == NULL)
+		notice("packhouse: warning: the policy has no rule, so it refuses nothing");
+	strftime(now, sizeof(now), "%Y-%m-%dT%H:%M:%SZ", gmtime(&(time_t){time(NULL)}));
+	json_array_foreach(member(policy, "exceptions"), i, one)
+		if (strcmp(or_else(string_at(one, "until"), now), now) < 0)
+			notice("packhouse: warning: exceptions[%zu] has expired", i);
+	if (json_array_size(patterns) == 0 || try_get(list) == NULL)
+		return;
+	packages = get_all(list);
+	json_array_foreach(patterns, i, one)
+		if (!matches_any(or_else(json_string_value(one), ""), packages))
+			notice("packhouse: warning: packages[%zu] matches no package of %s; "
+			       "patterns do not include the owner",
+			       i, operand(0));
+}
+
 void policy_set(void)
 {
 	const char *file = option("--file"), *path;
@@ -49,6 +88,7 @@ void policy_set(void)
 	policy = request("PUT", path, policy);
 	show_result(policy, "saved the pull policy of %s in mode %s", operand(0),
 		    text_at(policy, "mode"));
+	warn_if_ineffective(policy);
 }
 
 /* Members can read an organization's policy and signers, but only owners can change them. */

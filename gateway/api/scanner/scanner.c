@@ -40,7 +40,7 @@ static int await_register(struct request *rq, const char *name, const char *toke
 	case SCANNER_NAME_TAKEN:
 		return api_json_refuse(rq, RESOURCE, "name", "already_exists",
 				       "is already the name of a scanner. Choose another name, "
-				       "or set replace to give that scanner a new token");
+				       "or use the option replace to issue a new token");
 	case SCANNER_TOKEN_TAKEN:
 		return api_json_refuse(rq, RESOURCE, "token", "already_exists",
 				       "is already the token of another scanner");

@@ -12,6 +12,7 @@
 #include "gateway/api/retention/owner.h"
 #include "gateway/api/slots.h"
 #include "gateway/api/trust/handlers.h"
+#include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -108,8 +109,11 @@ static int read_subject(struct request *rq, json_t *search)
 	if (!component && (below != NULL || request_query(rq, "type") != NULL))
 		return api_json_wrong(rq, RESOURCE, below != NULL ? "below" : "type",
 				      "can be used only with component");
-	if (below != NULL &&
-	    (strlen(below) > VERSION_MAX || comparable_version(rq->arena, below) == NULL))
+	if (!component && !vulnerability_id_valid(request_query(rq, "vulnerability")))
+		return api_json_wrong(rq, RESOURCE, "vulnerability",
+				      "must be one complete ID, such as CVE-2021-44228");
+	if (below != NULL && (strlen(below) > VERSION_MAX || strpbrk(below, ", *<=>") != NULL ||
+			      comparable_version(rq->arena, below) == NULL))
 		return api_json_wrong(rq, RESOURCE, "below",
 				      "must be a version number, such as 2.17.0");
 	status = read_text(rq, search, "component", 512);

@@ -26,7 +26,8 @@
 #define GRACE_MAX_MS   ((int64_t)3650 * 86400 * 1000)
 #define UNTIL_MAX      ((int64_t)253402300799) /* the end of the year 9999 */
 
-#define LOWER_DIGITS   "abcdefghijklmnopqrstuvwxyz0123456789"
+#define DIGITS	       "0123456789"
+#define LOWER_DIGITS   "abcdefghijklmnopqrstuvwxyz" DIGITS
 #define ALNUM	       LOWER_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define WORDS(...)     ((const char *const[]){__VA_ARGS__, NULL})
 
@@ -227,12 +228,20 @@ static const char *as_repository(struct arena *a, const char *text)
 		       : NULL;
 }
 
+bool vulnerability_id_valid(const char *text)
+{
+	if (strncasecmp(text, "CVE", 3) != 0)
+		return consists_of(text, ALNUM "._:-", NAME_BYTES);
+	return text[3] == '-' && strspn(text + 4, DIGITS) == 4 && text[8] == '-' &&
+	       consists_of(text + 9, DIGITS, 20);
+}
+
 /* The prefix of an ID is in upper case; the rest of a GHSA ID is not. */
 static const char *as_vulnerability(struct arena *a, const char *text)
 {
 	char *id;
 
-	if (!consists_of(text, ALNUM "._:-", NAME_BYTES))
+	if (!vulnerability_id_valid(text))
 		return NULL;
 	id = arena_strdup(a, text);
 	if (strncasecmp(id, "CVE-", 4) == 0 || strncasecmp(id, "GHSA-", 5) == 0)

@@ -2,8 +2,12 @@
 #pragma once
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "metadb/trust/policies.h"
+
+/* Whether the text can be a vulnerability's ID. One that begins with CVE must be complete. */
+bool vulnerability_id_valid(const char *text);
 
 /*
  * Sets *out to the document to store, or to NULL for {"mode": "off"}. Returns ERR_SYNTAX and

@@ -52,7 +52,8 @@ static int await_reply_page(struct request *rq, const struct report_page *found,
 		const char *state, *message;
 	} conflicts[] = {
 		{"waiting", "This version has not been scanned yet; try again later."},
-		{"failed", "The scan of this version failed; its trust report has the reason."},
+		{"failed", "The scan of this version failed; `packhouse image report` and the "
+			   "version's page show the reason."},
 		{"unsupported", "This version is not an image, so it cannot be scanned."},
 		{"off", "This version has not been scanned, because no scanner is registered."},
 	};
@@ -61,8 +62,9 @@ static int await_reply_page(struct request *rq, const struct report_page *found,
 		if (strcmp(found->state, conflicts[i].state) == 0)
 			return reply_api_error(rq, 409, "%s", conflicts[i].message);
 	if (strcmp(found->state, "index") == 0)
-		return api_json_wrong(rq, "Sbom", "package_version_id",
-				      "is an index; request the SBOM of one of its images");
+		return api_json_wrong(
+			rq, "Sbom", "package_version_id",
+			"is an index; request the SBOM of one of its images, by digest");
 	if (strcmp(found->state, "large") == 0)
 		return api_json_wrong(
 			rq, "Sbom", "package_version_id",

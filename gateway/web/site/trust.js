@@ -87,8 +87,8 @@ function scanSummary({scan, vulnerabilities}) {
 }
 
 /** @param {Api.TrustReport} trust */
-function inProgress({scan, policy, attachments}) {
-	return scan.pending || [scan, policy, ...attachments].some(one => one.state === "waiting");
+function inProgress({scan, policy, attachments, verifying}) {
+	return scan.pending || verifying || [scan, policy, ...attachments].some(one => one.state === "waiting");
 }
 
 /**

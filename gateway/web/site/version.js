@@ -237,6 +237,9 @@ async function relatives(version) {
 	];
 }
 
+/** @param {Api.PackageVersion} version */
+const isRefused = version => version.trust?.policy === "refused";
+
 /** @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state */
 function trustSection(version, state) {
 	const place = el("section", {id: "trust", class: "tidy"});
@@ -301,6 +304,8 @@ page(full, async state => {
 			el(
 				"div",
 				null,
+				// The message of a refused pull links to this page.
+				isRefused(version) && trustSection(version, state),
 				await relatives(version),
 				tags(version, changes),
 				artifact ?? [
@@ -310,7 +315,7 @@ page(full, async state => {
 				section(t.platforms, platforms(contents)),
 				section(texts.signatures, signatures(version.name, attached.filter(one => one.kind === "signature"))),
 				section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"))),
-				hasTrust(version) && trustSection(version, state),
+				!isRefused(version) && hasTrust(version) && trustSection(version, state),
 				artifact === null && section(t.layers, layers(contents)),
 				section(texts.configuration, definitions(configEntries(contents))),
 				section(texts.labels, definitions(Object.entries(contents.labels))),

@@ -147,6 +147,7 @@ BEGIN
 	RETURN jsonb_build_object('scan', scan,
 		'vulnerabilities', CASE WHEN v.state = 'done' THEN counts_json(images_finding_counts(v.images)) END,
 		'signed_by', signer_names(version_signers(p_manifest_id)),
+		'verifying', EXISTS (SELECT FROM scanner) AND version_verifying(p_manifest_id),
 		'origin', (SELECT jsonb_build_object('issuer', o.issuer, 'claims', o.claims, 'repository', (
 				SELECT a.login || '/' || r.name FROM repository r JOIN account a ON a.id = r.owner_id
 				WHERE r.id = o.repository_id AND r.deleted_at IS NULL))

@@ -146,6 +146,7 @@ const asOwner = {
 			await go(page, versionPage("vulnerable"));
 			const report = await words(page, "#trust");
 			assert.match(report, new RegExp(`refuses pulls[^]*Pushed by release.yml of ${org}/source, commit 1a2b3c4\\s+Signed by\\s+release`));
+			assert.equal(await page.locator(".columns > div > *").first().getAttribute("id"), "trust");
 			assert.match(report, /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
 			assert.deepEqual(await page.locator("#trust tbody a").evaluateAll(links => links.map(one => one.href)), ["https://example.org/CVE-2021-44228"]);
 			const rowsAfter = async action => {
