@@ -9,10 +9,17 @@ from harness.containerd import Containerd
 from harness.policy import Jobs, Project
 from harness.registry import ok
 from harness.run import Failed
+from harness.scanner import Scanner
+from harness.signing import Key, attach, simple_signing
 
-SHARES_CLUSTER = True
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root")
 PLATFORMS = ("linux/amd64", "linux/arm64")
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    """Not shared, because a scanner affects the whole registry."""
+    return start_cluster(storage=1, replicas=1, gateways=1, workers=1)
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +71,10 @@ def test_clients_print_the_reason(project, pullers, tool, tmp_path):
             assert reason in str(failure.value) and url[url.index("/orgs/"):] in str(failure.value), client
 
 
-def test_parts_that_a_person_pushed_are_served_with_the_index_of_a_job(project, pullers, skopeo, index):
+def test_parts_are_served_with_an_index_that_a_job_pushed_and_signed(cluster, project, pullers, skopeo, index):
+    scanner = Scanner(cluster)
+    project.add_signer("release")
+    project.set_policy(signers=["release"])
     skopeo("copy", "--all", "--dest-tls-verify=false", "--dest-creds", project.owner.user.credentials, index,
            f"docker://{project.image}:draft")
     draft = ok(project.pull("draft", project.job), 200)
@@ -73,6 +83,8 @@ def test_parts_that_a_person_pushed_are_served_with_the_index_of_a_job(project, 
     release = {**draft.json(), "manifests": draft.json()["manifests"][:2]}
     digest = ok(project.job.call("PUT", f"/v2/{project.name}/manifests/release", json=release, headers={
         "Content-Type": draft.headers["Content-Type"]}), 201).headers["Docker-Content-Digest"]
+    signature = attach(project.job, project.name, digest, [Key().sig_layer(simple_signing(digest))], "sig")
+    scanner.verify(signature["digest"])
     for one in (digest, *parts):
         project.wait_for_state(one, "passed")
     for client, pull in pullers.items():

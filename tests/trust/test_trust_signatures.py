@@ -76,6 +76,18 @@ def test_push_sign_verify_and_repair_under_enforce(cluster, owner, cosign, bundl
     ok(image.registry.manifest(image.package, "latest"), 403)
 
 
+def test_second_signature_is_awaited(cluster, owner, cosign):
+    enforce(owner, signers=["release"])
+    image = new_image(owner)
+    cosign.sign(STRANGER, image.package, image.digest)
+    image.wait("untrusted")
+    wait_for("the image is not refused", lambda: image.trust()["policy"]["state"] == "refused")
+    with without_keeper(cluster):
+        cosign.sign(KEY, image.package, image.digest)
+    assert wait_for("the policy waits", lambda: (state := image.trust()["policy"]["state"]) != "waiting" and state
+                    ) == "passed"
+
+
 def test_either_format_suffices(owner, cosign):
     enforce(owner, signers=["release"])
     image = new_image(owner)

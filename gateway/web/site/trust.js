@@ -113,7 +113,7 @@ export async function trustReport(here, version, state) {
 	/** @param {{vulnerability: string} | {digest: string}} subject */
 	const exceptionButton = subject =>
 		action(
-			texts.addException,
+			"digest" in subject ? texts.exemptVersion : texts.addException,
 			async () => {
 				const saved = () => {
 					listed = "";

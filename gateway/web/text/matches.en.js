@@ -21,7 +21,7 @@ const texts = {
 	onlyRunning: "Running",
 	onlyTagged: "Tagged",
 	why: "Find the images that contain a component, such as log4j-core, or a vulnerability, such as CVE-2021-44228. Only images that a scanner has read are searched.",
-	noComponent: (/** @type {string} */ name) => `No scanned image matches the component “${name}”`,
+	noComponent: (/** @type {string} */ name) => `No scanned image matches the exact component name “${name}” and the filters`,
 	noVulnerability: (/** @type {string} */ id) => `No scanned image matches the vulnerability ${id}`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
 		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no scan result and could not be searched.`,

@@ -21,7 +21,7 @@ const texts = {
 	onlyRunning: "运行中",
 	onlyTagged: "有标签",
 	why: "查找包含某个组件（例如 log4j-core）或漏洞（例如 CVE-2021-44228）的镜像。只搜索扫描器已读取的镜像。",
-	noComponent: (/** @type {string} */ name) => `已扫描的镜像中没有与组件“${name}”匹配的`,
+	noComponent: (/** @type {string} */ name) => `没有已扫描的镜像同时符合完整组件名称“${name}”和筛选条件`,
 	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有扫描结果，无法搜索。`,
 	stale: "部分镜像使用的漏洞数据已过期，此结果可能不完整。",

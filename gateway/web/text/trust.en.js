@@ -13,6 +13,7 @@ const texts = {
 	policyOf: (/** @type {string} */ name) => `Policy of ${name}: `,
 	takesEffect: "takes effect ",
 	addException: "Add an exception",
+	exemptVersion: "Exempt this version from all rules",
 	origin: "Origin",
 	pushedBy: (/** @type {string} */ file, /** @type {string} */ repository, /** @type {string} */ commit) =>
 		`Pushed by ${file || "a CI job"} of ${repository}${commit && `, commit ${commit}`}`,

@@ -147,6 +147,7 @@ const asOwner = {
 			const report = await words(page, "#trust");
 			assert.match(report, new RegExp(`refuses pulls[^]*Pushed by release.yml of ${org}/source, commit 1a2b3c4\\s+Signed by\\s+release`));
 			assert.equal(await page.locator(".columns > div > *").first().getAttribute("id"), "trust");
+			assert.match(report, /Exempt this version from all rules/);
 			assert.match(report, /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
 			assert.deepEqual(await page.locator("#trust tbody a").evaluateAll(links => links.map(one => one.href)), ["https://example.org/CVE-2021-44228"]);
 			const rowsAfter = async action => {
@@ -270,7 +271,7 @@ const asMember = {
 		signedIn(async page => {
 			await go(page, versionPage("stale"));
 			assert.match(await words(page, "#trust"), /Download SBOM/);
-			assert.doesNotMatch(await words(page, "#trust"), /Scan again|Add an exception/);
+			assert.doesNotMatch(await words(page, "#trust"), /Scan again|Add an exception|Exempt/);
 			await go(page, POLICY);
 			assert.match(await words(page), /CVE-2021-44228/);
 			assert.doesNotMatch(await words(page), /null|undefined/);
