@@ -7,12 +7,15 @@ import re
 import shutil
 import subprocess
 import tarfile
+import types
 
 import pytest
 import requests
 
 from harness.bucket_store import Minio
+from harness.registry import Registry
 from harness.run import Failed, run, wait_for
+from harness.trust_tools import LOG4SHELL, log4j, make_database, push_files, tool
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SERVICES = ["database", "gateway", "keeper", "storage-1", "storage-2", "storage-3"]
@@ -238,6 +241,28 @@ def test_database_dump_and_restore(project):
     with pytest.raises(Failed, match="denied|not found|unknown"):
         run("docker", "pull", later)
     project.pull(*project.push("adopted"))
+
+
+def test_scanner_reports_the_vulnerability_of_a_pushed_image(project):
+    database = make_database([LOG4SHELL])
+    settings = project.deploy / ".env"
+    settings.write_text(f"COMPOSE_FILE=compose.yaml:compose.scanner.yaml\nSCANNER_TOOLS_DIR={tool('syft').parent}\n"
+                        "PACKHOUSE_SCANNER_DATABASE_URL=off\n")
+    try:
+        project.up()
+        project.up()  # registers the scanner again
+        project.pipe("exec", "-T", "scanner", "packhouse-scanner", "database", "-", data=database)
+        token = project.packhouse("token", "add", "ada").strip()
+        registry = Registry(f"http://{REGISTRY}", "ada", token)
+        as_ada = ("exec", "-T", "-e", f"PACKHOUSE_TOKEN={token}", "keeper", "packhouse")
+        push_files(types.SimpleNamespace(registry=lambda: registry), "ada/scanned", "1", log4j())
+        report = project.compose(*as_ada, "image", "report", "ada/scanned:1", "--wait", "--timeout", "5m")
+        assert "done at" in report, project.compose("logs", "scanner")
+        assert "CVE-2021-44228" in project.compose(*as_ada, "image", "vulnerabilities", "ada/scanned:1")
+    finally:
+        settings.unlink()
+        project.up("--remove-orphans")
+    project.packhouse("scanner", "remove", "scanner-1", "--yes")
 
 
 def test_bucket_serves_the_layers_without_storage_daemons(project):
