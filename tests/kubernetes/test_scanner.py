@@ -47,7 +47,7 @@ def test_scanner_reports_the_vulnerability_of_a_pushed_image(database, release):
                     "packhouse-scanner", "database", "-"], input=database, timeout=PATIENCE, check=True)
     admin = release.kubectl("get", "secret", "packhouse-admin", "-o", "go-template={{.data.token | base64decode}}")
     packhouse(release, admin, "user", "add", "ada")
-    token = packhouse(release, admin, "token", "add", "ada").split()[-1]
+    token = re.search(r"ph_\w+", packhouse(release, admin, "token", "add", "ada"))[0]
     with forward_gateway(release) as url:
         push_files(types.SimpleNamespace(registry=lambda: Registry(url, "ada", token)), "ada/app", "1", log4j())
     report = packhouse(release, token, "image", "report", "ada/app:1", "--wait", "--timeout", "10m")
