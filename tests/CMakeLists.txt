@@ -58,6 +58,10 @@ add_pytest_suite(trust)
 if(TEST clients_web)
 	set_tests_properties(clients_web PROPERTIES COST 400) # the longest elapsed time
 endif()
+if(NOT PACKHOUSE_SANITIZE) # the most expensive files, which would take the full run past 45 minutes
+	set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_membership
+		PROPERTIES LABELS extended)
+endif()
 if(PACKHOUSE_FAILPOINTS)
 	add_pytest_suite(faults)
 endif()

@@ -30,10 +30,12 @@ ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0", "UBS
         "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 
 ALL = ["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]
-BY_NAME = ["db", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "trust", "bench", "kubernetes"]
+BY_NAME = ["db", "extended", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "trust", "bench",
+           "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond build, run and test
-    **dict.fromkeys(["quick", "cluster", "faults", "clients", "asan", "bucket", "trust", *SOAKS], ["clients"]),
+    **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "bucket", "trust", *SOAKS],
+                    ["clients"]),
     **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"],
@@ -156,7 +158,7 @@ def plan(suite, suites):
                           environment={"PYTEST_ADDOPTS": "-m 'not asan or release'"})
         case "cluster":
             return labels("release", "cluster", "net")
-        case "clients" | "chart":
+        case "clients" | "chart" | "extended":
             return labels("release", suite)
         case "fuzz":
             return labels("fuzz", suite)
