@@ -29,7 +29,7 @@ def bodies():
     """(method, path, whether a body is required, its fields) of each operation that has a JSON body."""
     for path, method, operation, _item in openapi_document.operations(DOCUMENT):
         body = openapi_document.resolved(DOCUMENT, operation.get("requestBody", {}))
-        if "application/json" in body.get("content", {}):
+        if "application/json" in body.get("content", {}) and not path.startswith("/scanner/"):  # not for users' tokens
             yield method.upper(), path, body.get("required"), fields_of(body["content"]["application/json"]["schema"])
 
 
