@@ -60,6 +60,8 @@ ISSUERS = {
 }
 # These accept a password or a statement of an identity provider, and none of the registry's tokens.
 WITHOUT_PARENT = {("POST", "/api/v3/session"), ("POST", "/api/v3/oidc/token")}
+# A scanner's token belongs to the registry, not to the caller. test_trust_jobs.py checks who can create one.
+OF_THE_REGISTRY = {("POST", "/api/v3/admin/scanners")}
 # These have a field for a credential, but return it empty or masked.
 MASKED = re.compile(r"GET /api/v3/admin/(tokens|users/\{username\}/authorizations)|POST /api/v3/credentials/revoke"
                     r"|DELETE .*/sessions?$|.*/hooks")
@@ -155,9 +157,10 @@ def world(cluster):
 
 
 def api_routes():
-    """All but web pages, the static OpenAPI document, and HEAD, which runs the handler of GET."""
+    """All but web pages, the static OpenAPI document, HEAD (which runs the handler of GET) and the scanner's own."""
     return [(method, pattern, right) for method, pattern, right in routes()
-            if method != "HEAD" and "PAGE" not in right and not pattern.endswith("/openapi.json")]
+            if method != "HEAD" and "PAGE" not in right and not pattern.endswith("/openapi.json")
+            and not pattern.startswith("/api/v3/scanner/")]
 
 
 # Coverage
@@ -170,7 +173,8 @@ def credential_fields(document, node, seen):
             yield from credential_fields(document, openapi_document.follow(document, node["$ref"]),
                                          seen | {node["$ref"]})
         for name, schema in {**node.get("properties", {}), **node.get("headers", {})}.items():
-            if name == "Set-Cookie" or (re.search(r"(^|_)(token|secret|password|key|credential|jwt)$", name) and
+            if name == "Set-Cookie" or (re.search(r"(^|_)(token|secret|password|(?<!public_)key|credential|jwt)$",
+                                                  name) and
                                         "string" in openapi_document.resolved(document, schema).get("type", "")):
                 yield name
     for child in node.values() if isinstance(node, dict) else node if isinstance(node, list) else ():
@@ -184,7 +188,7 @@ def test_every_documented_credential_is_covered():
         successes = [response for status, response in operation["responses"].items() if status < "400"]
         if any(credential_fields(document, successes, frozenset())) and not MASKED.match(" ".join(route)):
             found.add(route)
-    assert found == {route for route in ISSUERS if route[1].startswith("/api/v3")} | WITHOUT_PARENT
+    assert found == {route for route in ISSUERS if route[1].startswith("/api/v3")} | WITHOUT_PARENT | OF_THE_REGISTRY
 
 
 def test_every_route_that_creates_a_credential_is_covered(world):
