@@ -24,6 +24,8 @@ OWN = r"user(/packages/\S+)?"
 serial = itertools.count()
 
 NO_DELEGATION = {
+    "policies and signers belong to their owner or package": r"\S+/(policy|signers/\{signer\})",
+    "scanners and their jobs belong to the registry": r"admin/scanners|scanner/\S+|\S+/scan",
     "stores nothing": r"/token|/api/graphql|markdown/html|.*/preview|.*_?invitations/\S+|credentials/revoke",
     "stores content, or acts at once": r"/v2/.*|.*/(restore|purge|readme|topics|versions/delete|tags/\{tag\})"
                                        r"|.*/delegations/revoke|manage/v1/.*",
