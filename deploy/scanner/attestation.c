@@ -40,11 +40,6 @@ const char *text_at(const json_t *json, const char *path)
 	return json_string_value(member_at(json, path));
 }
 
-bool has_prefix(const char *text, const char *prefix)
-{
-	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool equals(const char *text, const char *expected)
 {
 	return text != NULL && strcmp(text, expected) == 0;

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "proto/base/arena.h"
+#include "proto/base/prefix.h"
 
 #define PREDICATE_SIGNATURE "https://sigstore.dev/cosign/sign/v1"
 #define PREDICATE_SLSA	    "https://slsa.dev/provenance/"
@@ -45,4 +46,3 @@ json_t *attestation_vex(const struct attestation *at, const char *subject);
 /* The value at a path of member names such as "a.b.c", or NULL. */
 json_t *member_at(const json_t *json, const char *path);
 const char *text_at(const json_t *json, const char *path);
-bool has_prefix(const char *text, const char *prefix);

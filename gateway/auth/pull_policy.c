@@ -9,13 +9,9 @@
 #include "gateway/request/worker.h"
 #include "metadb/trust/policies.h"
 #include "proto/base/metrics.h"
+#include "proto/base/prefix.h"
 
 #define REASON_MAX 200 /* characters before the URL */
-
-static bool has_prefix(const char *text, const char *prefix)
-{
-	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* Jobs test and assemble what they have pushed, and signing tools read what they sign. */
 static bool is_publisher(struct request *rq)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "proto/base/hex.h"
+#include "proto/base/prefix.h"
 
 #define PREFIX	    "packhouse:v"
 #define ESCAPED	    PREFIX "0:"
@@ -20,11 +21,6 @@
 #define TAG_BYTES   16
 #define WHITE_SPACE " \t\r\n"
 #define BOM	    "\xef\xbb\xbf"
-
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static void wipe_key(void *key)
 {
@@ -127,7 +123,7 @@ const char *secret_encode(struct arena *a, const struct secret_key *key, const c
 	char *digits;
 
 	if (key == NULL || len == 0)
-		return arena_printf(a, "%s%s", starts_with(secret, PREFIX) ? ESCAPED : "",
+		return arena_printf(a, "%s%s", has_prefix(secret, PREFIX) ? ESCAPED : "",
 				    secret);
 	data = arena_alloc(a, size);
 	digits = arena_alloc(a, 2 * size + 1);
@@ -147,12 +143,12 @@ int secret_decode(struct arena *a, const struct keyring *ring, const char *purpo
 	unsigned char *data;
 	size_t size, len;
 
-	if (!starts_with(stored, PREFIX) || starts_with(stored, ESCAPED)) {
-		*secret = starts_with(stored, ESCAPED) ? stored + strlen(ESCAPED) : stored;
+	if (!has_prefix(stored, PREFIX) || has_prefix(stored, ESCAPED)) {
+		*secret = has_prefix(stored, ESCAPED) ? stored + strlen(ESCAPED) : stored;
 		return 0;
 	}
 	size = total < HEADER_LEN ? 0 : (total - HEADER_LEN) / 2;
-	if (!starts_with(stored, ENCRYPTED) || size <= NONCE_BYTES + TAG_BYTES ||
+	if (!has_prefix(stored, ENCRYPTED) || size <= NONCE_BYTES + TAG_BYTES ||
 	    total != HEADER_LEN + 2 * size || stored[HEADER_LEN - 1] != ':')
 		return ERR_CORRUPT;
 	key = keyring_find(ring, arena_memdup(a, stored + strlen(ENCRYPTED), SECRET_ID_DIGITS));

@@ -50,23 +50,17 @@ static void start_download(struct request *rq, const char *path, int64_t size)
 	reply_start(rq, 200, "application/octet-stream", size);
 }
 
-int api_blob_download(struct request *rq)
+int await_api_send_blob(struct request *rq, const struct blob_info *blob)
 {
-	const char *name = request_query(rq, "filename");
 	struct blob_source source;
 	struct blob_reader *r;
 	struct store_bytes piece;
-	struct blob_info blob;
-	int rc, status = await_load_blob(rq, &blob);
+	int rc;
 
-	if (status != 0)
-		return status;
-	start_download(rq, name != NULL ? name : request_param(rq, "digest"),
-		       (int64_t)blob.size);
 	if (request_is(rq, METHOD_HEAD))
 		return 200;
-	source = blob_source_of(rq->worker, rq->arena, &blob);
-	r = blob_read_start(&source, 0, blob.size);
+	source = blob_source_of(rq->worker, rq->arena, blob);
+	r = blob_read_start(&source, 0, blob->size);
 	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
 		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
 		buf_unref(piece.buf);
@@ -75,6 +69,19 @@ int api_blob_download(struct request *rq)
 	}
 	blob_reader_end(r);
 	return rc < 0 ? reply_failure(rq, rc, "sending the blob") : 200;
+}
+
+int api_blob_download(struct request *rq)
+{
+	const char *name = request_query(rq, "filename");
+	struct blob_info blob;
+	int status = await_load_blob(rq, &blob);
+
+	if (status != 0)
+		return status;
+	start_download(rq, name != NULL ? name : request_param(rq, "digest"),
+		       (int64_t)blob.size);
+	return await_api_send_blob(rq, &blob);
 }
 
 /* Lines of a listing that have not been sent yet. */

@@ -2,13 +2,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "gateway/api/contents/handlers.h"
 #include "gateway/api/scanner/handlers.h"
 #include "gateway/api/scanner/result.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/request/json.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
-#include "gateway/transfer/blob_read.h"
+#include "metadb/registry/lookups.h"
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
@@ -148,27 +149,6 @@ static int await_send_upstream_blob(struct request *rq, const struct scan_conten
 	return cache_blob_get(rq);
 }
 
-static int await_send_blob(struct request *rq, const struct blob_info *blob)
-{
-	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob);
-	struct store_bytes piece;
-	struct blob_reader *r;
-	int rc;
-
-	reply_start(rq, 200, OCTETS, (int64_t)blob->size);
-	if (request_is(rq, METHOD_HEAD))
-		return 200;
-	r = blob_read_start(&source, 0, blob->size);
-	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
-		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
-		buf_unref(piece.buf);
-		if (rc < 0)
-			break;
-	}
-	blob_reader_end(r);
-	return rc < 0 ? reply_failure(rq, rc, "sending the blob") : 200;
-}
-
 int api_scan_job_blob(struct request *rq)
 {
 	struct scan_content content;
@@ -188,7 +168,8 @@ int api_scan_job_blob(struct request *rq)
 		return reply_failure(rq, rc, "looking up the blob");
 	if (blob.lost)
 		return reply_api_error(rq, 503, "The registry lost all replicas of this blob");
-	return await_send_blob(rq, &blob);
+	reply_start(rq, 200, OCTETS, (int64_t)blob.size);
+	return await_api_send_blob(rq, &blob);
 }
 
 struct parse_job {

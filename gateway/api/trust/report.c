@@ -44,7 +44,8 @@ int api_trust_get(struct request *rq)
 	return rc < 0 ? reply_lookup_failure(rq, rc) : await_reply_text(rq, json);
 }
 
-/* Responds with the page, or with the reason why there is none. `page` is NULL for an SBOM. */
+/* Responds with the page, or with an error that explains why it is unavailable.
+ * `page` is NULL for an SBOM. */
 static int await_reply_page(struct request *rq, const struct report_page *found,
 			    const struct api_page *page)
 {

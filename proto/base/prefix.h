@@ -1,0 +1,11 @@
+/* Tests how a string begins. Pure; any thread. */
+#pragma once
+
+#include <stdbool.h>
+#include <string.h>
+
+/* False if `text` is NULL. */
+static inline bool has_prefix(const char *text, const char *prefix)
+{
+	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
+}
