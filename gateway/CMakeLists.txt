@@ -49,10 +49,7 @@ packhouse_library(packhouse_requests
 	request/request_origin.c
 	LINK packhouse_gateway_text)
 
-file(GLOB trust_sources CONFIGURE_DEPENDS api/trust/*.c api/scanner/*.c)
-
 packhouse_program(packhouse-gateway
-	${trust_sources}
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
 	api/kept.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
@@ -70,6 +67,8 @@ packhouse_program(packhouse-gateway
 	api/repositories/repository_list.c
 	api/retention/hold.c api/retention/owner.c api/retention/preview.c api/retention/quota.c api/retention/retention.c
 	api/retention/scope.c
+	api/scanner/job.c api/scanner/result.c api/scanner/scanner.c
+	api/trust/inventory.c api/trust/policy.c api/trust/policy_document.c api/trust/report.c api/trust/signer.c
 	api/teams/team.c api/teams/team_change.c api/teams/team_member.c api/teams/team_package.c api/teams/team_repository.c
 	api/site/admin.c api/site/audit.c api/site/base.c api/site/graphql_post.c api/site/markdown_post.c
 	api/site/meta.c api/site/modes.c

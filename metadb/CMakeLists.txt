@@ -13,7 +13,6 @@ packhouse_library(packhouse_planner
 	LINK packhouse_model)
 
 file(GLOB object_rows CONFIGURE_DEPENDS objects/*.c)
-file(GLOB trust_rows CONFIGURE_DEPENDS trust/*.c)
 
 packhouse_library(packhouse_metadb
 	open.c
@@ -46,7 +45,8 @@ packhouse_library(packhouse_metadb
 	retention/evaluate.c retention/int64_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
 	retention/bulk.c retention/remove.c retention/series.c retention/stored.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
-	${object_rows} ${trust_rows} ${schema_c}
+	trust/policies.c trust/reports.c trust/scan_jobs.c trust/scanners.c trust/signers.c trust/verdicts.c
+	${object_rows} ${schema_c}
 	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
 
 # Moves bytes between the disks and the bucket, for gateways and keepers.
