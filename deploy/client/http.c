@@ -188,6 +188,7 @@ struct response http_send(const char *method, const char *path, const char *body
 	curl_easy_getinfo(connection, CURLINFO_RESPONSE_CODE, &r.status);
 	r.next_page = url_next_page(invocation.arena, response_header("Link"));
 	r.scopes = response_header("X-OAuth-Scopes");
+	r.accepted_scopes = response_header("X-Accepted-OAuth-Scopes");
 	r.location = response_header("Location");
 	return r;
 }
@@ -284,7 +285,9 @@ void http_check(const struct response *r)
 		     r->location, r->status);
 	if (r->status == 401 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL)
 		set_hint(format("Run `packhouse login %s` with a valid token.", c->origin));
-	if (r->status == 403 && c->dir != NULL && !c->is_local_admin)
+	/* The site administrator's token cannot help where a package scope is required. */
+	if (r->status == 403 && c->dir != NULL && !c->is_local_admin &&
+	    strstr(r->accepted_scopes, ":packages") == NULL)
 		set_hint("To act as the site administrator, put PACKHOUSE_TOKEN= before the "
 			 "command.");
 	fail("%s (%ld)", error_message(r), r->status);

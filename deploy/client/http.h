@@ -11,6 +11,7 @@ struct response {
 	struct slice head, body;
 	const char *next_page; /* a path, or NULL */
 	const char *scopes;    /* X-OAuth-Scopes */
+	const char *accepted_scopes;
 	const char *location;
 };
 
