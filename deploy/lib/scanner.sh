@@ -141,7 +141,8 @@ remove_scanner() {
 	stop_scanner
 	run_scanner_token --remove || die "could not unregister the scanner"
 	rm -rf "$dir/log/scanner-1.log" "$dir/scanner" || die "could not remove $dir/scanner"
-	say "removed scanner-1; scan results and pull policies remain in effect"
+	say "removed scanner-1; scan results and pull policies remain in effect" \
+		"(\`packhouse status\` names the policies that need a scanner)"
 }
 
 # shellcheck disable=SC2034 # has_touched reads `touched`

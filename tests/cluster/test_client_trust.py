@@ -1,14 +1,18 @@
 """The client's commands for reports, the inventory, pull policies, signers and scanners. The tests play the scanner."""
 
+import hashlib
 import json
+import os
 import re
 
 import pytest
 
 from harness.client import push
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
+from harness.cluster import ROOT
 from harness.people import enroll
 from harness.policy import without_keeper
+from harness.run import Failed, run
 from harness.scanner import Scanner, component, finding
 from harness.signing import Authority, Key, attach, simple_signing
 
@@ -42,6 +46,31 @@ def test_scanner_commands(cluster, packhouse):
     packhouse("scanner", "remove", "one", "--yes")
     assert packhouse.json("scanner", "list")["scanners"] == []
     assert "no scanner one" in packhouse.error("scanner", "remove", "one", "--yes")
+
+
+def on_server(cluster, *words, **variables):
+    """The output of a command that must fail."""
+    with pytest.raises(Failed) as failure:
+        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words, env={**os.environ, **variables})
+    return failure.value.output
+
+
+def test_status_names_policies_that_lack_a_scanner(cluster, packhouse, owner):
+    scanner, package = Scanner(cluster), f"{owner.org}/app"
+    push(owner, package, "1")
+    packhouse("policy", "set", package, "--file", "-", stdin='{"mode":"enforce","vulnerabilities":{"severity":"low"}}')
+    scanner.remove()
+    assert f"pull policies need one: {package}" in on_server(cluster, "status")
+    assert f"need a scanner: {package}" in run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "scanner", "list")
+    packhouse("policy", "delete", package, "--yes")
+    assert cluster.admin("GET", "admin/scanners").json()["required_by"] == []
+
+
+def test_missing_package_scope_does_not_suggest_the_site_administrator(cluster, owner):
+    push(owner, f"{owner.org}/app", "1")
+    reader = {"PACKHOUSE_TOKEN": cluster.new_token(owner.login, ["read:packages"])}
+    assert "site administrator, put" not in on_server(cluster, "image", "scan", f"{owner.org}/app:1", **reader)
+    assert "site administrator, put" in on_server(cluster, "scanner", "list", **reader)
 
 
 def test_image_reports_and_find(packhouse, owner, scanner):
@@ -89,7 +118,9 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     scanner.read(digest, [])
     assert "was not sent" in packhouse.error("signer", "set", owner.org, "release", "--key", "-", stdin=key.private_pem)
     assert "--key" in packhouse.error("signer", "set", owner.org, "release", "--key", "-", stdin="no key")
-    packhouse("signer", "set", owner.org, "release", "--key", "-", stdin=key.public_pem)
+    assert "created" in packhouse("signer", "set", owner.org, "release", "--key", "-", stdin=Key().public_pem)
+    assert "replaced" in packhouse("signer", "set", owner.org, "release", "--key", "-", stdin=key.public_pem)
+    assert hashlib.sha256(key.public_pem.encode()).hexdigest()[:12] in packhouse("signer", "list", owner.org)
     assert key.public_pem in packhouse("signer", "show", owner.org, "release")
     keyless = Authority(tmp_path).signer("ci@example.org")
     packhouse("signer", "set", owner.org, "ci", "--issuer", keyless["issuer"], "--identity", keyless["identity"],

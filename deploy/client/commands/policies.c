@@ -57,7 +57,9 @@ static void warn_if_ineffective(const json_t *policy)
 	json_array_foreach(member(policy, "exceptions"), i, one)
 		if (strcmp(or_else(string_at(one, "until"), now), now) < 0)
 			notice("packhouse: warning: exceptions[%zu] has expired", i);
-	if (json_array_size(patterns) == 0 || try_get(list) == NULL)
+	/* The token may lack the scope for listing packages. */
+	if (json_array_size(patterns) == 0 ||
+	    try_get(with_query(list, "per_page", "1")) == NULL)
 		return;
 	packages = get_all(list);
 	json_array_foreach(patterns, i, one)
@@ -132,10 +134,16 @@ static const char *existing_signer_path(void)
 	return depends_on(signer_path(), format("the signer %s of %s", operand(1), operand(0)));
 }
 
+static const char *as_short_hash(const json_t *hash)
+{
+	return format("%.12s", as_text(hash));
+}
+
 void signer_list(void)
 {
 	show_list(get_all(signers_path()),
 		  COLUMNS(COLUMN("NAME", "name"), COLUMN("TYPE", "type"),
+			  {"SHA256", "sha256", as_short_hash}, COLUMN("UPDATED", "updated_at"),
 			  COLUMN("ISSUER", "issuer"), COLUMN("IDENTITY", "identity")));
 }
 
@@ -146,6 +154,7 @@ void signer_show(void)
 
 	show_fields(signer,
 		    COLUMNS(COLUMN("Name", "name"), COLUMN("Type", "type"),
+			    COLUMN("SHA-256", "sha256"), COLUMN("Updated", "updated_at"),
 			    COLUMN("Issuer", "issuer"), COLUMN("Identity", "identity")));
 	if (option("--json") == NULL && key != NULL)
 		print_text((struct slice){key, strlen(key)});
@@ -178,10 +187,11 @@ static json_t *signer_from_options(void)
 
 void signer_set(void)
 {
-	const json_t *signer = signer_from_options();
+	const char *signer = as_json(signer_from_options());
+	struct response r = http_send("PUT", signer_path(), signer, NULL);
 
-	show_result(request("PUT", signer_path(), signer), "saved the signer %s of %s",
-		    operand(1), operand(0));
+	show_result(http_result(&r), "%s the signer %s of %s",
+		    r.status == 201 ? "created" : "replaced", operand(1), operand(0));
 }
 
 void signer_remove(void)

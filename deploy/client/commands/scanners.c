@@ -31,6 +31,9 @@ void scanner_list(void)
 		   "Failed scans: %s.",
 		   text_at(queue, "read"), text_at(queue, "verify"), text_at(queue, "match"),
 		   text_at(queue, "failed"));
+	if (json_array_size(member(all, "required_by")) > 0)
+		print_line("Pull policies that need a scanner: %s",
+			   text_at(all, "required_by"));
 }
 
 void scanner_add(void)

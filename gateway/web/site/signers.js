@@ -66,7 +66,7 @@ export function signerList(path, signers, mayChange) {
 			"tr",
 			null,
 			el("td", {class: "wraps name"}, one.name),
-			el("td", {class: "wide"}, texts.types[one.type], [one.identity, one.issuer].map(text => text && el("span", {class: "detail"}, el("bdi", null, text)))),
+			el("td", {class: "wide"}, texts.types[one.type], [one.identity, one.issuer, `SHA-256 ${one.sha256.slice(0, 12)}`].map(text => text && el("span", {class: "detail"}, el("bdi", null, text)))),
 			el("td", {class: "number"}, button(texts.edit, () => editSigner(path, names, one)), " ", button(texts.delete, () => deleteSigner(path, one.name), "danger")),
 		);
 	return [

@@ -12,6 +12,7 @@ const texts = {
 	noDatabase: "No database",
 	stale: "Outdated",
 	silent: "Not responding",
+	required: (/** @type {string} */ names) => `These pull policies need a scanner: ${names}. Without one, they cannot check new images, and may refuse them.`,
 	allStale: "No scanner has a current vulnerability database, so new vulnerabilities are not detected.",
 	queue: "Queue",
 	queueFigures: {read: "Images to scan", verify: "Attachments to verify", match: "Components to check again", running: "Running jobs", failed: "Failed scans"},

@@ -117,6 +117,11 @@ BEGIN
 					WHERE state = 'failed'),
 				'oldest_seconds', (scan_gauges()).oldest)
 			FROM scan_job),
+		'required_by', (SELECT coalesce(json_agg(h.name ORDER BY h.name), '[]') FROM (
+			SELECT a.login || coalesce('/' || p.name, '') AS name FROM policy y
+			LEFT JOIN package p ON p.id = y.package_id AND p.deleted_at IS NULL
+			JOIN account a ON a.id = coalesce(y.account_id, p.namespace_id) AND a.deleted_at IS NULL
+			WHERE y.document ?| '{signers,vulnerabilities}' LIMIT 20) h),
 		'database_built_at', scanner_time(newest),
 		'stale', EXISTS (SELECT FROM scanner) AND coalesce(newest < now() - p_stale, true));
 END $$;

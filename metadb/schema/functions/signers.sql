@@ -11,19 +11,21 @@ BEGIN
 	WHERE s.account_id = (SELECT p.namespace_id FROM package p WHERE p.id = p_package_id);
 END $$;
 
+-- `sha256` identifies the key or the trusted root.
 CREATE OR REPLACE FUNCTION signer_json(p_signer signer) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT p_signer.document || jsonb_build_object('name', p_signer.name,
+		'sha256', encode(sha256(convert_to(coalesce(p_signer.document ->> 'public_key',
+			p_signer.document ->> 'trusted_root'), 'UTF8')), 'hex'),
 		'updated_at', to_char(p_signer.updated_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
 $$;
 
--- Audits a change and queues the account's packages. The hash identifies the key or the trusted root.
+-- Audits a change and queues the account's packages.
 CREATE OR REPLACE FUNCTION signer_changed(p_who actor, p_signer signer, p_action text)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM record(p_who, CASE a.kind WHEN 1 THEN 'user.' ELSE 'org.' END || p_action, a.id, NULL,
-		p_signer.document - 'public_key' - 'trusted_root' || jsonb_build_object('signer', p_signer.name,
-			'sha256', encode(sha256(convert_to(coalesce(p_signer.document ->> 'public_key',
-				p_signer.document ->> 'trusted_root'), 'UTF8')), 'hex')))
+		signer_json(p_signer) - '{name,updated_at,public_key,trusted_root}'::text[]
+			|| jsonb_build_object('signer', p_signer.name))
 	FROM account a WHERE a.id = p_signer.account_id;
 	PERFORM trust_mark_account(p_signer.account_id);
 END $$;

@@ -25,7 +25,7 @@ async function rest(path, method = "GET", body = undefined) {
 	const headers = {Authorization: `Bearer ${given.token}`, "Content-Type": "application/json"};
 	const response = await fetch(`${given.url}/api/v3/${path}`, {method, headers, body: JSON.stringify(body)});
 	assert.ok(response.ok, `${response.status} ${path}`);
-	return response.json();
+	return response.status === 204 ? null : response.json();
 }
 
 const storedPolicy = () => rest(`orgs/${org}/policy`);
@@ -64,9 +64,11 @@ const withoutScanner = {
 			assert.match(await words(page, "dialog .command"), /^\S{20,}$/m);
 			await submitDialog(page);
 			assert.match(await words(page, "tbody"), /trial\s+Never connected\s+No database/);
+			await rest(`orgs/${org}/policy`, "PUT", {mode: "audit", vulnerabilities: {severity: "high"}});
 			await press(page, "Remove");
 			await submitDialog(page);
-			assert.match(await words(page), /No scanners/);
+			assert.match(await words(page), new RegExp(`policies need a scanner: ${org}\\.[^]*No scanners`));
+			await rest(`orgs/${org}/policy`, "DELETE");
 		}),
 
 	"an owner adds a signer, and a private key is not sent": () =>
