@@ -147,6 +147,24 @@ def test_only_findings_of_a_later_database_have_a_grace_period(cluster, project,
         assert refused_from(project, digest) is None
 
 
+@pytest.mark.parametrize("first, later, rule, state", [
+    (("high", None), ("critical", None), {}, "refused"),
+    (("high", None), ("high", "2"), {}, "refused"),
+    (("high", "2"), ("critical", "2"), {"fixable": True}, "refused"),
+    (("medium", None), ("critical", None), {}, "grace"),
+    (("critical", None), ("critical", "2"), {"fixable": True}, "grace")])
+def test_grace_begins_when_a_finding_violates_the_rule(cluster, project, scanner, library, first, later, rule, state):
+    scanner.read(project.built, [component(library)])
+    require(project, severity="high", grace="7d", **rule)
+    scanner.update_database({library: [finding("CVE-2031-9", *first)]})
+    cluster.query("UPDATE finding SET since = since - interval '8 days', reached_at = ARRAY("
+                  "SELECT t - interval '8 days' FROM unnest(reached_at) t)"
+                  " WHERE component_id = (SELECT id FROM component WHERE name = %s)", library)
+    scanner.update_database({library: [finding("CVE-2031-9", *later)]})
+    wait_until_idle(cluster)
+    assert project.state(project.built) == state
+
+
 def test_hold_placed_while_an_image_waits_for_its_scan_does_not_spare_it(cluster, project, scanner, library):
     require(project)
     new = project.push("new")

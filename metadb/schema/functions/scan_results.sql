@@ -123,7 +123,7 @@ END $$;
 
 -- Replaces the findings of a component, and writes only the differences. Returns whether there were any.
 --
--- An advisory that has received a CVE is the same finding under a new name, and keeps its `since`.
+-- An advisory that has received a CVE is the same finding under a new name, and keeps its times.
 CREATE OR REPLACE FUNCTION findings_replace(p_component_id integer, p_findings jsonb, p_first boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -136,7 +136,7 @@ BEGIN
 		ORDER BY f.id, f.severity DESC, f.fixed_in COLLATE "C"
 	), compared AS MATERIALIZED (
 		SELECT r.*, o.vulnerability_id AS old_id, o.severity AS old_severity, o.fixed_in AS old_fixed_in,
-			o.since
+			o.since, o.reached_at
 		FROM reported r FULL JOIN (SELECT * FROM finding WHERE component_id = p_component_id) o
 			ON o.vulnerability_id = r.vulnerability_id
 		WHERE (r.severity, r.fixed_in) IS DISTINCT FROM (o.severity, o.fixed_in)
@@ -144,22 +144,27 @@ BEGIN
 		DELETE FROM finding WHERE component_id = p_component_id
 		AND vulnerability_id = ANY (ARRAY(SELECT old_id FROM compared WHERE vulnerability_id IS NULL))
 	), written AS (
-		INSERT INTO finding (component_id, vulnerability_id, severity, fixed_in, since)
+		INSERT INTO finding (component_id, vulnerability_id, severity, fixed_in, since, reached_at)
 		SELECT p_component_id, c.vulnerability_id, c.severity, c.fixed_in, CASE
 			WHEN p_first THEN NULL
 			WHEN c.severity <= o.severity AND (c.fixed_in IS NULL OR o.fixed_in IS NOT NULL) THEN o.since
-			ELSE now() END
+			ELSE now() END,
+			CASE WHEN NOT p_first THEN ARRAY(SELECT CASE WHEN o.severity >= level THEN o.reached_at[level]
+					WHEN c.severity >= level THEN now() END FROM generate_series(1, 4) level)
+				|| CASE WHEN o.fixed_in IS NOT NULL THEN o.reached_at[5]
+					WHEN c.fixed_in IS NOT NULL THEN now() END END
 		FROM compared c LEFT JOIN LATERAL (
-			SELECT c.old_severity, c.old_fixed_in, c.since WHERE c.old_id IS NOT NULL
+			SELECT c.old_severity, c.old_fixed_in, c.since, c.reached_at WHERE c.old_id IS NOT NULL
 			UNION ALL
-			SELECT f.severity, f.fixed_in, f.since FROM unnest(c.aliases) a(name)
+			SELECT f.severity, f.fixed_in, f.since, f.reached_at FROM unnest(c.aliases) a(name)
 			CROSS JOIN LATERAL (SELECT * FROM finding WHERE component_id = p_component_id
 				AND vulnerability_id = (SELECT v.id FROM vulnerability v
 					WHERE v.name = a.name) LIMIT 1) f
-			WHERE NOT p_first LIMIT 1) o(severity, fixed_in, since) ON true
+			WHERE NOT p_first LIMIT 1) o(severity, fixed_in, since, reached_at) ON true
 		WHERE c.vulnerability_id IS NOT NULL
 		ON CONFLICT (component_id, vulnerability_id)
-		DO UPDATE SET severity = excluded.severity, fixed_in = excluded.fixed_in, since = excluded.since
+		DO UPDATE SET severity = excluded.severity, fixed_in = excluded.fixed_in, since = excluded.since,
+			reached_at = excluded.reached_at
 	)
 	SELECT EXISTS (SELECT FROM compared) INTO changed;
 	RETURN changed;

@@ -266,6 +266,7 @@ BEGIN
 END $$;
 
 -- The findings of some components of an image, from severity p_least up, and until when a policy excepts each of them.
+-- `since` is when a later database made the finding count under the policy; further changes do not move it.
 -- There may be thousands of both findings and exceptions, so they must be joined by hash.
 CREATE OR REPLACE FUNCTION image_findings(p_image_id bigint, p_components integer[], p_least integer, p_document jsonb,
 	p_name text)
@@ -273,8 +274,10 @@ RETURNS TABLE (component_id integer, vulnerability_id integer, severity smallint
 	excepted_until timestamptz)
 LANGUAGE plpgsql STABLE ROWS 10 SET enable_nestloop = off AS $$
 DECLARE
-	findings finding[] := ARRAY(SELECT f FROM finding f WHERE f.component_id = ANY (p_components)
-		AND f.severity >= p_least);
+	fixable boolean := p_document #> '{vulnerabilities,fixable}' = 'true';
+	findings finding[] := ARRAY(SELECT (f.component_id, f.vulnerability_id, f.severity, f.fixed_in,
+			greatest(f.reached_at[p_least], CASE WHEN fixable THEN f.reached_at[5] END), NULL)::finding
+		FROM finding f WHERE f.component_id = ANY (p_components) AND f.severity >= p_least);
 	whole timestamptz;
 BEGIN
 	IF cardinality(findings) = 0 THEN

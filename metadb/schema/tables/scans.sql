@@ -65,6 +65,8 @@ CREATE TABLE finding (
 	fixed_in text,
 	-- when a later database added it, raised it or gave it a fix; NULL: the first match
 	since timestamptz,
+	-- [1] to [4]: when it reached that severity; [5]: when it got a fix. NULL: at the first match, or never
+	reached_at timestamptz[],
 	PRIMARY KEY (component_id, vulnerability_id)
 );
 CREATE INDEX finding_vulnerability ON finding (vulnerability_id);
