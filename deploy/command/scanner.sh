@@ -23,10 +23,11 @@ inspect_scanners() {
 	while IFS=$'\t' read -r kind what help; do
 		"report_$kind" "$what" "$help"
 	done < <(api_seconds=5 && api_request GET admin/scanners 2>/dev/null && jq -r '
-		if .scanners == [] and .required_by[0] then
-			["problem", "no scanner is registered, but these pull policies need one: \(.required_by | join(", "))",
-			"run `packhouse up --scanner`, or remove the rules `signers` and `vulnerabilities` from the policies"]
-		else .scanners[] | (if (.created_at | fromdate) > now - 3600 then "hint" else "problem" end) as $unless_new |
+		(select(.scanners == [] and .required_by[0]) | ["problem",
+			"no scanner is registered, but these pull policies need one: \(.required_by | join(", "))",
+			"run `packhouse up --scanner`, or remove their rules `signers` and `vulnerabilities`"]),
+		(.scanners[] |
+		(if (.created_at | fromdate) > now - 3600 then "hint" else "problem" end) as $unless_new |
 		if .silent then
 			[if .seen_at then "problem" else $unless_new end, "the scanner \(.name) has " +
 				if .seen_at then "been silent since \(.seen_at)" else "not connected yet" end,
@@ -37,5 +38,5 @@ inspect_scanners() {
 				then "a stale vulnerability database, built at \(.database_built_at)"
 				else "no vulnerability database yet, so it scans no images" end,
 			"its log shows failed downloads; in a closed network, run `packhouse scanner database FILE`"]
-		else empty end end | @tsv' <<<"$answer")
+		else empty end) | @tsv' <<<"$answer")
 }

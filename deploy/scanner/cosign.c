@@ -13,8 +13,25 @@ static const char *const SETUP_ERRORS[] = {"unknown flag",     "unknown command"
 					   "loading verifier", "trusted material",
 					   "trusted root:",    "permission denied"};
 
+/*
+ * cosign's messages quote the signer, which only the owner's members may read, so a report has
+ * one of these texts instead.
+ */
+static const struct {
+	const char *message, *reason;
+} REJECTIONS[] = {
+	{"expected SAN", "the identity in the certificate does not match the signer's"},
+	{"expected issuer", "the issuer in the certificate does not match the signer's"},
+	{"verify leaf certificate",
+	 "the signer's trusted root does not accept the certificate"},
+	{"verify timestamps", "the signature has no valid signed timestamp"},
+	{"verify log inclusion", "the signature has no valid transparency log entry"},
+	{"verify signed certificate timestamp",
+	 "the certificate has no valid timestamp of a certificate transparency log"}};
+
 /* Returns 1 if cosign accepts the signature, and 0 if it rejects it. */
-static int run_cosign(struct job *job, const json_t *signer, const char *const *args)
+static int run_cosign(struct job *job, const json_t *signer, const char *const *args,
+		      const char **reason)
 {
 	struct tool_result r;
 	bool rejected;
@@ -30,6 +47,10 @@ static int run_cosign(struct job *job, const json_t *signer, const char *const *
 				  has_prefix(r.message, "..."));
 	for (size_t i = 0; i < sizeof(SETUP_ERRORS) / sizeof(SETUP_ERRORS[0]); i++)
 		rejected = rejected && strstr(r.message, SETUP_ERRORS[i]) == NULL;
+	for (size_t i = 0; reason != NULL && i < sizeof(REJECTIONS) / sizeof(REJECTIONS[0]);
+	     i++)
+		if (strstr(r.message, REJECTIONS[i].message) != NULL)
+			*reason = REJECTIONS[i].reason;
 	return rejected ? 0
 			: job_fail(job, "cosign could not check the signer %s: %s",
 				   text_at(signer, "name"), r.message);
@@ -52,7 +73,8 @@ static int run_with_key(struct job *job, const json_t *signer, const char *hash)
 	return run_cosign(job, signer,
 			  TOOL_ARGS("verify-blob", "--insecure-ignore-tlog", "--key=key.pub",
 				    "--signature=signature", "--signature-digest-algorithm",
-				    hash, "message"));
+				    hash, "message"),
+			  NULL);
 }
 
 static int verify_key(struct job *job, const json_t *signer, const char *pem)
@@ -99,7 +121,8 @@ static const char *flag(struct arena *a, const char *name, bool value)
  * required without a log, and is otherwise used if there is one: clients request it only on
  * demand, although the root lists an authority.
  */
-static int verify_keyless(struct job *job, const json_t *signer, const json_t *bundle)
+static int verify_keyless(struct job *job, const json_t *signer, const json_t *bundle,
+			  const char **reason)
 {
 	const json_t *root = member_at(signer, "trusted_root");
 	const char *issuer = text_at(signer, "issuer"), *identity = text_at(signer, "identity");
@@ -117,8 +140,10 @@ static int verify_keyless(struct job *job, const json_t *signer, const json_t *b
 	if (root == NULL || issuer == NULL || identity == NULL)
 		return job_fail(job, "this scanner does not support the type of the signer %s",
 				text_at(signer, "name"));
-	if (!log && !timestamps)
+	if (!log && !timestamps) {
+		*reason = "the signature has no signed timestamp";
 		return 0;
+	}
 	rc = job_write_json(job, "root.json", root);
 	if (rc < 0)
 		return rc;
@@ -130,10 +155,12 @@ static int verify_keyless(struct job *job, const json_t *signer, const json_t *b
 				       identity_pattern(a, identity)),
 			  flag(a, "insecure-ignore-tlog", !log),
 			  flag(a, "insecure-ignore-sct", !has_entries(root, "ctlogs")),
-			  flag(a, "use-signed-timestamps", timestamps), blob));
+			  flag(a, "use-signed-timestamps", timestamps), blob),
+		reason);
 }
 
-int cosign_verify(struct job *job, const struct attestation *at, json_t *ids)
+int cosign_verify(struct job *job, const struct attestation *at, json_t *ids,
+		  const char **reason)
 {
 	const json_t *signers = member_at(job->document, "signers");
 	int rc = job_write_file(job, "message", at->message.data, at->message.len);
@@ -147,7 +174,7 @@ int cosign_verify(struct job *job, const struct attestation *at, json_t *ids)
 		const char *pem = text_at(signer, "public_key");
 
 		rc = pem != NULL	  ? verify_key(job, signer, pem)
-		     : at->bundle != NULL ? verify_keyless(job, signer, at->bundle)
+		     : at->bundle != NULL ? verify_keyless(job, signer, at->bundle, reason)
 					  : 0;
 		if (rc == 1)
 			json_array_append(ids, member_at(signer, "id"));

@@ -20,6 +20,7 @@ struct outcome {
 	int rank, provenance_rank;
 	json_t *signers, *provenance, *vex;
 	const char *problem; /* of the last unreadable layer */
+	const char *reason;  /* for the last rejection, if it is known */
 	size_t bytes;
 };
 
@@ -93,7 +94,9 @@ static int check_layer(struct job *job, struct outcome *o, const json_t *descrip
 	problem =
 		attestation_parse(a, descriptor, blob, text_at(job->document, "subject"), &at);
 	if (problem == NULL && at.names_subject && at.signature != NULL)
-		rc = cosign_verify(job, &at, ids);
+		rc = cosign_verify(job, &at, ids, &o->reason);
+	if (problem == NULL && !at.names_subject)
+		o->reason = "the signed payload names another digest";
 	if (problem != NULL) {
 		o->problem = problem;
 	} else if (rc == 0) {
@@ -145,10 +148,10 @@ int verify_job(struct job *job, json_t **result)
 	/* Untrusted provenance must not appear in a verified attachment. */
 	if (json_array_size(o.signers) > 0 && o.provenance_rank < rank_of("", true))
 		o.provenance = NULL;
-	*result =
-		arena_own_json(job->arena, json_pack("{s:s, s:O, s:O*, s:O}", "predicate_type",
-						     o.predicate_type, "signers", o.signers,
-						     "provenance", o.provenance, "vex", o.vex));
+	*result = arena_own_json(job->arena,
+				 json_pack("{s:s, s:O, s:s*, s:O*, s:O}", "predicate_type",
+					   o.predicate_type, "signers", o.signers, "reason",
+					   o.reason, "provenance", o.provenance, "vex", o.vex));
 	if (json_dumpb(*result, NULL, 0, JSON_COMPACT) > RESULT_BYTES_MAX)
 		return job_fail(job, "the VEX statements have more than %zu MiB",
 				RESULT_BYTES_MAX >> 20);

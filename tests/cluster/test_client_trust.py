@@ -131,7 +131,8 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     with without_keeper(cluster):
         other = attach(owner.registry(), package, digest, [Key().sig_layer(simple_signing(digest))], "att")
         assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")
-    scanner.verify(other["digest"], signers=[])
+    scanner.verify(other["digest"], signers=[], reason="no timestamp")
+    assert re.search(r"untrusted .* no timestamp", packhouse("image", "report", image))
 
     exception = {"vulnerability": "CVE-2021-1", "until": "2020-01-01T00:00:00Z", "reason": "old"}
     useless = json.dumps({"mode": "enforce", "packages": ["a?p", package], "exceptions": [exception]})
@@ -154,6 +155,10 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     scanner.verify(signature["digest"], signers=["release"])
     report = packhouse("image", "report", image, "--wait")
     assert re.search(r"Signed by: +release\n.*Policy: +passed\n.* tag +verified +release", report, flags=re.S)
+
+    narrow = cluster.new_token(owner.login, ["write:packages"])
+    for words in (("set", owner.org, "--mode", "audit"), ("violations", owner.org)):
+        assert "admin:org" in packhouse.error("policy", *words, PACKHOUSE_TOKEN=narrow)
 
     member = cluster.new_user(["admin:org"])
     enroll(cluster, owner.org, member.login)

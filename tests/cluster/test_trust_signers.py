@@ -112,6 +112,7 @@ def test_invalid_signers_are_rejected(cluster, tmp_path):
         (Key(rsa.generate_private_key(65537, 1024)).signer, "public_key", "2048"),
         (keyless | {"issuer": "https://*.example.org"}, "issuer", "wildcards"),
         (keyless | {"identity": "a\nb"}, "identity", "printable"),
+        (keyless | {"identity": "^https://git.example.org/.*$"}, "identity", "regular expression"),
         (keyless | {"identity": "a" * 501}, "identity", "500"),
         (keyless | {"trusted_root": {}}, "trusted_root", "trusted-root create"),
         (with_root(extra=[]), "trusted_root", "only mediaType"),
@@ -265,11 +266,11 @@ def test_newest_vex_statement_of_a_named_signer_wins(package):
     ok(owner.ask("PUT", f"{package.path}/policy",
                  {"mode": "enforce", "vulnerabilities": {"severity": "high", "vex": ["release"]}}), 200)
 
-    def excepted_after(status, day, purls=None, signer="release", name="CVE-2031-1"):
+    def excepted_after(status, day, purls=None, signer="release", name="CVE-2031-1", year=2026):
         job = scanner.take("verify", image.attach(KEY.bundle(statement(image.digest, OPENVEX))))
         ids = {one["name"]: one["id"] for one in job["signers"]}
         ok(job.finish(predicate_type=OPENVEX, signers=list(ids.values()), vex=[{
-            "vulnerability": name, "status": status, "timestamp": f"2026-01-{day:02}T00:00:00Z",
+            "vulnerability": name, "status": status, "timestamp": f"{year}-01-{day:02}T00:00:00Z",
             "signers": [ids[signer]], **({"purls": purls} if purls else {})}]), 204)
         return "".join(sorted(one["component"]["name"] for one in owner.get(f"{image.path}/vulnerabilities")
                               if one["excepted"]))
@@ -284,4 +285,5 @@ def test_newest_vex_statement_of_a_named_signer_wins(package):
     image.wait_for_pull(403)
     assert excepted_after("not_affected", 5) == "ab"
     assert excepted_after("affected", 5) == "b"
+    assert excepted_after("not_affected", 6, year=2999) == "b"
     assert image.trust()["signed_by"] == []

@@ -169,6 +169,23 @@ def test_keyless_identity_issuer_and_root_must_match(owner, tmp_path):
     assert [one["signers"] for one in report["attachments"]] == [["exact", "glob"], ["exact", "glob"], []]
 
 
+def test_untrusted_keyless_signature_has_a_reason(owner, tmp_path):
+    authority, image = Authority(tmp_path), new_image(owner)
+    ok(owner.ask("PUT", "user/signers/ci", authority.signer(WORKFLOW)), 201)
+    for job in (Identity(authority, WORKFLOW + "2"), Identity(authority, WORKFLOW, timestamps=False)):
+        image.attach(job.bundle(statement(image.digest)))
+    image.attach(Identity(authority, WORKFLOW).bundle(statement(OTHER_DIGEST)))
+    image.attach(Identity(authority, WORKFLOW).bundle(statement(image.digest)))
+    reasons = [one["error"] for one in image.wait(*["untrusted"] * 3, "verified")["attachments"]]
+    assert "identity" in reasons[0] and "timestamp" in reasons[1] and "another digest" in reasons[2] and not reasons[3]
+    for signer, reason in ((authority.signer(WORKFLOW, "https://other.example.org"), "issuer"),
+                           (authority.signer(WORKFLOW, log=True), "log entry"),
+                           (Authority(tmp_path).signer(WORKFLOW), "valid signed timestamp")):
+        ok(owner.ask("PUT", "user/signers/ci", signer), 200)
+        wait_for("the signatures are not verified again", lambda: not image.trust()["verifying"])
+        assert reason in image.wait(*["untrusted"] * 4)["attachments"][3]["error"]
+
+
 def test_keyless_tags_with_a_log_entry(owner, tmp_path):
     authority, image = Authority(tmp_path), new_image(owner)
     ok(owner.ask("PUT", "user/signers/ci", authority.signer(WORKFLOW, log=True)), 201)

@@ -73,6 +73,18 @@ static const char *as_origin(const json_t *origin)
 		      or_else(string_at(origin, "claims.sha"), "unknown"));
 }
 
+static const char *as_attachment_details(const json_t *attachment)
+{
+	const json_t *built = member(attachment, "provenance");
+
+	if (string_at(attachment, "error") != NULL || !json_is_object(built))
+		return or_else(string_at(attachment, "error"), "");
+	return format("source %s, commit %s, builder %s",
+		      or_else(string_at(built, "source"), "unknown"),
+		      or_else(string_at(built, "commit"), "unknown"),
+		      or_else(string_at(built, "builder"), "unknown"));
+}
+
 static bool is_waiting(const json_t *report)
 {
 	return equal(string_at(report, "scan.state"), "waiting") ||
@@ -124,7 +136,7 @@ void image_report(void)
 				    COLUMN("FORMAT", "format"), COLUMN("STATE", "state"),
 				    COLUMN("SIGNERS", "signers"),
 				    COLUMN("TYPE", "predicate_type"),
-				    COLUMN("SOURCE", "provenance.source")));
+				    {"DETAILS", "", as_attachment_details}));
 	if (equal(text_at(report, "scan.components"), "0"))
 		notice("packhouse: warning: the scanner recognized no component in this image, "
 		       "so it could not find any vulnerability");

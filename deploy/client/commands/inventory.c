@@ -131,7 +131,8 @@ void policy_violations(void)
 {
 	const char *path = format("%s/policy", target_path(operand(0)));
 
-	if (json_is_true(member(get(path), "pending")))
+	/* Only the list's error names the scopes that the command needs. */
+	if (json_is_true(member(try_get(path), "pending")))
 		notice("packhouse: warning: the list is incomplete, because the policy is "
 		       "still being evaluated");
 	show_list(member(search(format("%s/violations", path)), "matches"),

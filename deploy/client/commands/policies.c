@@ -6,6 +6,7 @@
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
+#include "proto/base/prefix.h"
 
 static const char *policy_path(void)
 {
@@ -77,7 +78,12 @@ void policy_set(void)
 	if (file == NULL && option("--mode") == NULL)
 		usage_error("give --file or --mode");
 	path = policy_path();
+	/* If this GET fails, its error names only the scope for reading. */
+	if (has_prefix(path, "orgs/") && strchr(operand(0), '/') == NULL && file == NULL)
+		set_hint("Changing an organization's policy requires the scope admin:org.");
 	policy = file != NULL ? parse_json(read_input(file), file) : get(path);
+	if (file == NULL)
+		set_hint(NULL);
 	if (!json_is_object(policy))
 		fail("%s must contain a JSON object, such as {\"mode\": \"audit\", …}", file);
 	if (file == NULL && equal(string_at(policy, "mode"), "off"))
@@ -100,7 +106,7 @@ static void predict_change(void)
 
 	if (strchr(operand(0), '/') != NULL)
 		predict_permission(path, "settings");
-	else if (strncmp(path, "orgs/", 5) == 0)
+	else if (has_prefix(path, "orgs/"))
 		predict_permission(path, "manage");
 }
 

@@ -299,8 +299,8 @@ static void read_tree(struct parser *p, json_t *value, const char *what)
 
 static void read_verification(struct parser *p, json_t *body)
 {
-	static const char *const known[] = {"predicate_type", "signers", "provenance", "vex",
-					    NULL};
+	static const char *const known[] = {"predicate_type", "signers", "reason",
+					    "provenance",     "vex",	 NULL};
 	json_t *provenance = json_object_get(body, "provenance");
 	json_t *vex = json_object_get(body, "vex"), *signers, *signer;
 	size_t i;
@@ -308,6 +308,7 @@ static void read_verification(struct parser *p, json_t *body)
 	if (!check_object(p, body, "the result of a verify job", known))
 		return;
 	read_member(p, body, "predicate_type", LOCATION_MAX);
+	read_member(p, body, "reason", LOCATION_MAX);
 	signers = read_array(p, body, "signers", SIGNERS_MAX, false);
 	json_array_foreach(signers, i, signer)
 		check_integer(p, signer, "a signer", 1, INT64_MAX);

@@ -201,6 +201,8 @@ static const char *check_field(struct arena *a, const char *field, json_t *value
 		len++;
 	if (len == 0 || len > IDENTITY_MAX || text[len] != '\0')
 		return "must have 1 to 500 printable ASCII characters and no spaces";
+	if (text[0] == '^')
+		return "must not be a regular expression; only * is special";
 	if (strcmp(field, "issuer") == 0 &&
 	    (strchr(text, '*') != NULL ||
 	     (strncmp(text, "https://", 8) != 0 && strncmp(text, "http://", 7) != 0)))

@@ -197,8 +197,9 @@ BEGIN
 		AND coalesce(isfinite(s."timestamp"), true));
 END $$;
 
--- Stores the result of a verify job: {"predicate_type", "signers", "provenance", "vex"} or {"error"}. If the signers
--- or the subject have changed since the job was leased, the result is dropped and the attachment is queued again.
+-- Stores the result of a verify job: {"predicate_type", "signers", "reason", "provenance", "vex"} or {"error"}. If the
+-- signers or the subject have changed since the job was leased, the result is dropped and the attachment is queued
+-- again.
 --
 -- After an error, a previous result stands if its signers are unchanged. Otherwise a broken scanner would revoke all
 -- signatures as soon as an owner adds a signer.
@@ -233,6 +234,7 @@ BEGIN
 			WHERE jsonb_typeof(p_result -> 'provenance') = 'object');
 		a.signer_ids := coalesce(signers, '{}');
 		a.vex := statements;
+		problem := CASE WHEN a.state = 'untrusted' THEN p_result ->> 'reason' END;
 	ELSIF a.state <> 'verified' OR a.checked_with IS NULL OR EXISTS (SELECT FROM package_signers(a.package_id) s
 		WHERE s.revision <> ALL (a.checked_with) AND (s.id = ANY (a.signer_ids)
 			OR a.vex @> jsonb_build_array(jsonb_build_object('signers', ARRAY[s.id])))) THEN
@@ -315,7 +317,7 @@ BEGIN
 		WHERE (SELECT attachment_format(m) FROM manifest m WHERE m.id = n.id) IN ('bundle', 'tag'));
 END $$;
 
--- Queues the attachments of a version whose last verification ended with an error.
+-- Queues the attachments of a version whose last verification ended with an error or a reason for distrust.
 CREATE OR REPLACE FUNCTION attachments_retry(p_manifest_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	id bigint;
@@ -331,16 +333,20 @@ END $$;
 -- lower case. purls: the components, without qualifiers and possibly without a version; NULL: all components.
 --
 -- A statement with another status cancels those of the same age or older, as far as their components overlap. If it
--- names some components and the older one covers all, the older one is canceled entirely.
+-- names some components and the older one covers all, the older one is canceled entirely. An excepting statement that
+-- is dated over an hour after its push counts as the oldest, so that a wrong clock cannot prevent its retraction.
 CREATE OR REPLACE FUNCTION version_vex(p_manifest_id bigint, p_signer_ids bigint[])
 RETURNS TABLE (vulnerability text, purls text[]) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 BEGIN
 	RETURN QUERY WITH statement AS (
-		SELECT row_number() OVER () AS n, s.names, s.status IN ('not_affected', 'fixed') AS excepts,
-			s.time, p.purl
+		SELECT row_number() OVER () AS n, s.names, e.excepts,
+			CASE WHEN e.excepts AND s.time > m.pushed + 3600 THEN 0 ELSE s.time END AS time, p.purl
 		FROM version_attachments(p_manifest_id) a
+		CROSS JOIN LATERAL (SELECT extract(epoch FROM l.created_at) FROM manifest l WHERE l.id = a.manifest_id
+			LIMIT 1) AS m(pushed)
 		CROSS JOIN LATERAL jsonb_to_recordset(a.vex)
 			AS s(names text[], status text, time numeric, purls text[], signers bigint[])
+		CROSS JOIN LATERAL (SELECT s.status IN ('not_affected', 'fixed')) AS e(excepts)
 		CROSS JOIN LATERAL unnest(coalesce(s.purls, '{NULL}')) AS p(purl)
 		WHERE a.state = 'verified' AND s.signers && p_signer_ids),
 	named AS (SELECT s.*, lower(unnest(s.names)) AS name, coalesce(split_part(s.purl, '@', 1), '') AS component

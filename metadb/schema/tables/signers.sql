@@ -19,7 +19,7 @@ CREATE TABLE version_attachment (
 	signer_ids bigint[] NOT NULL DEFAULT '{}',
 	provenance jsonb,		-- {"builder", "source", "commit"}
 	vex jsonb,			-- [{"names", "status", "time", "purls", "signers"}]
-	error text,			-- why it has failed
+	error text,			-- why it has failed or is untrusted
 	by_tag boolean NOT NULL DEFAULT false,	-- only a tag such as sha256-HEX.sig attaches it
 	checked_with bigint[],		-- the signer revisions behind the result; NULL: no result yet
 	claimed_with bigint[]		-- the signer revisions that the running job was given
