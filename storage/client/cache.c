@@ -58,7 +58,7 @@ struct chunk_cache {
 	unsigned jobs;
 	size_t fill_bytes; /* memory of the chunks that are being fetched or written */
 	struct timer poll;
-	int64_t paused_until_ms, failing_until_ms;
+	int64_t no_fills_until_ms, no_hits_until_ms, failing_until_ms;
 	struct work sweep;
 	bool sweeping;
 };
@@ -77,18 +77,24 @@ void chunk_cache_destroy(struct cache_dir *d)
 	cache_index_free(d->index);
 }
 
-static void pause_cache(struct chunk_cache *k, const char *why)
+/* A failure to write stops only fills, or the daemons would also get the load of all hits. */
+static void pause_cache(struct chunk_cache *k, bool hits_too, const char *why)
 {
 	int64_t now = clock_now_ms();
 
-	if (now >= k->paused_until_ms) {
+	if (now >= (hits_too ? k->no_hits_until_ms : k->no_fills_until_ms)) {
 		metric_inc(M_CACHE_PAUSES);
-		log_warn("cannot use gateway.cache_dir; bypassing the chunk cache for 30 s",
-			 "path=\"%s\" why=\"%s\"", k->dir->path, why);
+		log_warn(
+			hits_too
+				? "cannot use gateway.cache_dir; bypassing the chunk cache for 30 s"
+				: "cannot use gateway.cache_dir; caching no new chunks for 30 s",
+			"path=\"%s\" why=\"%s\"", k->dir->path, why);
 	}
 	metric_set(M_CACHE_FAILING, 1);
 	k->failing_until_ms = now + FAILING_MS;
-	k->paused_until_ms = now + PAUSE_MS;
+	k->no_fills_until_ms = now + PAUSE_MS;
+	if (hits_too)
+		k->no_hits_until_ms = now + PAUSE_MS;
 }
 
 static uint32_t piece_length(const struct job *j, unsigned i)
@@ -155,8 +161,9 @@ static void on_file_done(struct work *work)
 	if (j->fd < 0 && j->pieces == 0)
 		metric_inc(M_CACHE_DAMAGED);
 	else if (j->fd < 0)
-		pause_cache(j->cache, j->fd == -ENOSPC ? "its file system is nearly full"
-						       : err_text(j->fd));
+		pause_cache(j->cache, false,
+			    j->fd == -ENOSPC ? "its file system is nearly full"
+					     : err_text(j->fd));
 	finish(j, &j->cache->on_threads);
 }
 
@@ -243,10 +250,11 @@ static bool locate(struct local *files, struct local_request *q)
 	struct job *j;
 	bool fill;
 
-	if (now < k->paused_until_ms || k->jobs >= LOCAL_REPLICAS_MAX ||
+	if (now < k->no_hits_until_ms || k->jobs >= LOCAL_REPLICAS_MAX ||
 	    MAX(q->pair.len, CACHE_ENTRY_MIN) > k->dir->size)
 		return false;
-	fill = q->length > 0 && q->length >= q->pair.len / 2 && reserve_fill(k, q->pair.len);
+	fill = now >= k->no_fills_until_ms && q->length > 0 && q->length >= q->pair.len / 2 &&
+	       reserve_fill(k, q->pair.len);
 	state = cache_index_find(k->dir->index, &entry, fill, now);
 	if (fill && state != CACHE_CLAIMED)
 		buf_unreserve(files->client->pool, q->pair.len);
@@ -313,14 +321,21 @@ static void on_swept(struct work *work)
 
 void chunk_cache_tick(struct chunk_cache *k, int64_t now_ms)
 {
-	const struct job *oldest = TAILQ_FIRST(&k->on_threads);
+	bool slow = false, slow_open = false;
+	const struct job *j;
 
 	(void)local_expire(&k->files, now_ms); /* every job responds, or is overdue below */
 	metric_set(M_CACHE_FAILING, now_ms < k->failing_until_ms);
-	if (oldest != NULL && now_ms - oldest->submitted_ms > SLOW_MS) {
-		pause_cache(k, "its disk is too slow");
-		local_close(&k->files);
+	TAILQ_FOREACH(j, &k->on_threads, link) {
+		if (now_ms - j->submitted_ms <= SLOW_MS)
+			break;
+		slow = true;
+		slow_open |= j->pieces == 0;
 	}
+	if (slow)
+		pause_cache(k, slow_open, "its disk is too slow");
+	if (slow_open)
+		local_close(&k->files);
 	if (k->sweeping ||
 	    !cache_index_sweep_due(k->dir->index, now_ms, MIN(k->dir->ttl_ms, SWEEP_MAX_MS)))
 		return;

@@ -35,3 +35,15 @@ def test_a_hanging_open_pauses_the_cache(cluster, points):
         assert blobs.fetched_by_pull(digest) == MIB
     finally:
         points.release("gateway.cache.open")
+
+
+def test_a_hanging_write_does_not_stop_hits(cluster, points):
+    cluster.restart("gateway-1", flags=["--cluster.peer_timeout=10s"])
+    blobs = CachedBlobs(cluster)
+    cached = blobs.push(MIB)
+    blobs.pull(cached)
+    wait_for("the chunk is not written", lambda: blobs.metric("bytes") > 0)
+    with points.pause("gateway.cache.write"):
+        blobs.pull(blobs.push(MIB))
+        wait_for("the slow write is not noticed", lambda: blobs.metric("pauses_total") > 0)
+        assert blobs.fetched_by_pull(cached) == 0
