@@ -5,11 +5,11 @@
  */
 #include <string.h>
 
+#include "gateway/api/blob_body.h"
 #include "gateway/api/contents/handlers.h"
 #include "gateway/api/slots.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/layer_read.h"
 
 #define SEND_BYTES     ((size_t)64 * 1024)
@@ -48,27 +48,6 @@ static void start_download(struct request *rq, const char *path, int64_t size)
 		     uri_escape(rq->arena, *name != '\0' ? name : "download", ""));
 	reply_header(rq, "Content-Security-Policy", "default-src 'none'; sandbox");
 	reply_start(rq, 200, "application/octet-stream", size);
-}
-
-int await_api_send_blob(struct request *rq, const struct blob_info *blob)
-{
-	struct blob_source source;
-	struct blob_reader *r;
-	struct store_bytes piece;
-	int rc;
-
-	if (request_is(rq, METHOD_HEAD))
-		return 200;
-	source = blob_source_of(rq->worker, rq->arena, blob);
-	r = blob_read_start(&source, 0, blob->size);
-	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
-		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
-		buf_unref(piece.buf);
-		if (rc < 0)
-			break;
-	}
-	blob_reader_end(r);
-	return rc < 0 ? reply_failure(rq, rc, "sending the blob") : 200;
 }
 
 int api_blob_download(struct request *rq)

@@ -3,7 +3,6 @@
  */
 #pragma once
 
-struct blob_info;
 struct request;
 
 /* Below …/versions/{package_version_id}: */
@@ -16,6 +15,3 @@ int api_layer_files(struct request *rq);   /* GET /files */
 int api_layer_file(struct request *rq);	   /* GET /files/{index} */
 
 int api_tag_history(struct request *rq); /* GET …/tags/{tag}/history */
-
-/* Sends the blob as the body of a response that has been started. Returns the HTTP status. */
-int await_api_send_blob(struct request *rq, const struct blob_info *blob);

@@ -2,14 +2,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/contents/handlers.h"
+#include "gateway/api/blob_body.h"
 #include "gateway/api/scanner/handlers.h"
 #include "gateway/api/scanner/result.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/request/json.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
-#include "metadb/registry/lookups.h"
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
