@@ -84,11 +84,9 @@ static void pause_cache(struct chunk_cache *k, bool hits_too, const char *why)
 
 	if (now >= (hits_too ? k->no_hits_until_ms : k->no_fills_until_ms)) {
 		metric_inc(M_CACHE_PAUSES);
-		log_warn(
-			hits_too
-				? "cannot use gateway.cache_dir; bypassing the chunk cache for 30 s"
-				: "cannot use gateway.cache_dir; caching no new chunks for 30 s",
-			"path=\"%s\" why=\"%s\"", k->dir->path, why);
+		log_warn("cannot use gateway.cache_dir for 30 s",
+			 "paused=%s path=\"%s\" why=\"%s\"",
+			 hits_too ? "reads,writes" : "writes", k->dir->path, why);
 	}
 	metric_set(M_CACHE_FAILING, 1);
 	k->failing_until_ms = now + FAILING_MS;

@@ -104,6 +104,11 @@ class Packhouse(Side):
         return {int(file.read_text().split()[0]): file.stem for file in (self.folder / "run").glob("*.pid")}
 
     def stop(self, keep):
+        log = self.folder / "log/gateway-1.log"
+        if log.exists():
+            with open(log, encoding="utf-8", errors="replace") as lines:
+                if pause := next((line for line in lines if "cannot use gateway.cache_dir" in line), None):
+                    print(f"warning: the figures of {self.name} include uncached pulls: {pause}", end="")
         subprocess.run([str(ROOT / "deploy/down"), "--dir", str(self.folder), *([] if keep else ["--purge"])],
                        check=False, stdout=subprocess.DEVNULL)
 
