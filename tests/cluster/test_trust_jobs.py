@@ -272,6 +272,17 @@ def test_owners_take_turns_and_old_versions_get_every_fourth_job(registry, scann
     assert [digest for digest in order if digest != old.digest].index(other.digest) == 1
 
 
+def test_bulk_push_does_not_delay_the_owners_other_packages(registry, scanner, owner):
+    bulk = [Image(owner, "bulk", queued=False) for _ in range(22)]
+    wait_for("an image has no job", lambda: all(image.jobs() for image in bulk), 60)
+    other = Image(owner, "other")
+    urgent = "SELECT manifest_id FROM scan_job WHERE priority = 1 ORDER BY turn"
+    assert registry.query(urgent)[20:] == [(other.id,)]
+    late = next(image for image in bulk if (image.id,) not in registry.query(urgent))
+    late.rescan()
+    assert registry.query(urgent)[20:] == [(other.id,), (late.id,)]
+
+
 def test_verify_comes_first_and_needs_no_database(registry, scanner, owner):
     image, attachment = Image(owner), Image(owner, "attachment")
     registry.query("SELECT verify_enqueue(%s), verify_enqueue(%s)", attachment.id, attachment.id)

@@ -180,6 +180,21 @@ def test_policy_follows_a_renamed_repository(project):
     assert project.owner.get(project.policy_path)["workflows"] == [{"repository": f"{project.org}/renamed"}]
 
 
+def test_policy_that_names_a_deleted_repository_can_be_changed(project):
+    paths = (project.policy_path, f"{project.path}/policy")
+    for path in paths:
+        project.set_policy(path)
+    ok(project.owner.ask("DELETE", f"repos/{project.repository}"), 204)
+    ok(project.owner.ask("POST", f"orgs/{project.org}/repos", {"name": project.repository.split("/")[1]}), 201)
+    for path in paths:
+        stored = project.owner.get(path)
+        assert stored["workflows"][0]["repository"].startswith("deleted:")
+        project.set_policy(path, **stored | {"spare_running": False})
+        assert project.owner.get(path)["workflows"] == stored["workflows"]
+    project.wait_for_state(project.built, "passed")
+    rejected(put(project, {"mode": "audit", "workflows": [{"repository": "deleted:x"}]}), "workflows[0].repository", "")
+
+
 def test_only_owners_and_package_admins_change_a_policy(cluster, project):
     member, stranger = Person(cluster), Person(cluster)
     enroll(cluster, project.org, member.login)

@@ -7,7 +7,7 @@ import secrets
 
 import pytest
 
-from harness.policy import Jobs, Project, denied
+from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
@@ -163,6 +163,16 @@ def test_grace_begins_when_a_finding_violates_the_rule(cluster, project, scanner
     scanner.update_database({library: [finding("CVE-2031-9", *later)]})
     wait_until_idle(cluster)
     assert project.state(project.built) == state
+
+
+def test_report_waits_for_the_keeper_after_the_findings_change(cluster, project, scanner, library):
+    scanner.read(project.built, [component(library)])
+    require(project)
+    wait_until_idle(cluster)
+    with without_keeper(cluster):
+        scanner.update_database({library: [finding("CVE-2031-10")]})
+        assert report(project, project.built)["policy"]["state"] == "waiting"
+    project.wait_for_state(project.built, "refused")
 
 
 def test_hold_placed_while_an_image_waits_for_its_scan_does_not_spare_it(cluster, project, scanner, library):

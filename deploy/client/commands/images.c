@@ -105,7 +105,8 @@ static json_t *poll_report(const char *path)
 	deadline = time(NULL) + ms / 1000;
 	while (is_waiting(report = get(path))) {
 		if (time(NULL) >= deadline)
-			fail("%s is still waiting after %s; check that a scanner is running",
+			fail("%s is still waiting after %s; run `packhouse status` on the "
+			     "server to check the keeper and the scanners",
 			     image_name(), timeout);
 		sleep(1);
 	}

@@ -13,6 +13,7 @@
 #include "gateway/request/time.h"
 #include "gateway/text/json_print.h"
 #include "metadb/registry/lookups.h"
+#include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/value.h"
 
@@ -220,6 +221,8 @@ static const char *as_repository(struct arena *a, const char *text)
 {
 	const char *slash = strchr(text, '/');
 
+	if (has_prefix(text, "deleted:"))
+		return consists_of(text + strlen("deleted:"), DIGITS, 18) ? text : NULL;
 	if (slash == NULL)
 		return strcmp(text, "linked") == 0 ? text : NULL;
 	return as_login(a, arena_memdup(a, text, (size_t)(slash - text))) != NULL &&

@@ -47,7 +47,7 @@ function definitions(rows) {
 
 /** @param {Api.TrustReport["attachments"][number] & {error?: string | null}} one @param {Here} here */
 function attachment({version_id, predicate_type, format, state, signers, provenance, error}, here) {
-	const kind = provenance ? texts.provenance : (predicate_type ?? texts.formats[format]);
+	const kind = provenance ? texts.provenance : predicate_type?.startsWith("https://openvex.dev/ns") ? "OpenVEX" : (predicate_type ?? texts.formats[format]);
 	const name = predicate_type === "https://sigstore.dev/cosign/sign/v1" ? texts.signature : kind;
 	const facts = Object.entries(provenance ?? {}).filter(([, value]) => value !== null);
 	return el(

@@ -29,7 +29,7 @@ const texts = {
 	attachmentStates: words({
 		waiting: "Not verified yet",
 		verified: "Verified",
-		untrusted: "Untrusted signer",
+		untrusted: "Untrusted",
 		unsigned: "Unsigned",
 		unsupported: "Cannot be verified",
 		failed: "Verification failed",

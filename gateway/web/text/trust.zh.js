@@ -29,7 +29,7 @@ const texts = {
 	attachmentStates: words({
 		waiting: "尚未验证",
 		verified: "已验证",
-		untrusted: "签名者不受信任",
+		untrusted: "不受信任",
 		unsigned: "未签名",
 		unsupported: "无法验证",
 		failed: "验证失败",

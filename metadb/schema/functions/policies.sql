@@ -59,9 +59,10 @@ BEGIN
 		FROM jsonb_array_elements(p_document -> 'workflows') WITH ORDINALITY AS w(entry, ord)
 		WHERE w.entry ->> 'repository' <> 'linked'
 	LOOP
-		repository_id := repository_named(NULL, lower(split_part(item.name, '/', 1)),
-			split_part(item.name, '/', 2), true);
-		IF NOT policy_repository_visible(p_who, p_owned, repository_id) THEN
+		repository_id := coalesce(substring(item.name FROM '^deleted:(.*)')::bigint,
+			repository_named(NULL, lower(split_part(item.name, '/', 1)),
+				split_part(item.name, '/', 2), true));
+		IF item.name LIKE '%/%' AND NOT policy_repository_visible(p_who, p_owned, repository_id) THEN
 			field := format('workflows[%s].repository', item.place);
 			message := format('the repository %s does not exist, or your token cannot read it', item.name);
 			RETURN;
@@ -157,7 +158,8 @@ CREATE OR REPLACE FUNCTION policy_redact(p_document jsonb, p_names text[]) RETUR
 $$;
 
 -- A stored `workflows` list with the current names of the repositories. For a repository that the caller cannot see, an
--- owner gets the name as it was submitted, and other callers get null.
+-- owner gets the name as it was submitted, and other callers get null. A deleted repository is shown as deleted:ID, so
+-- that the policy can be stored again without accepting a new repository of the same name.
 CREATE OR REPLACE FUNCTION policy_workflows_shown(p_who actor, p_owned bigint, p_workflows jsonb)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -166,7 +168,11 @@ BEGIN
 		THEN w.entry || (SELECT jsonb_build_object('repository', o.login || '/' || r.name)
 			FROM repository r JOIN account o ON o.id = r.owner_id
 			WHERE r.id = (w.entry ->> 'repository_id')::bigint)
-		WHEN p_owned IS NOT NULL OR NOT w.entry ? 'repository_id' THEN w.entry
+		WHEN NOT w.entry ? 'repository_id' THEN w.entry
+		WHEN NOT EXISTS (SELECT FROM repository r WHERE r.id = (w.entry ->> 'repository_id')::bigint
+			AND r.deleted_at IS NULL)
+		THEN w.entry || jsonb_build_object('repository', 'deleted:' || (w.entry ->> 'repository_id'))
+		WHEN p_owned IS NOT NULL THEN w.entry
 		ELSE '{"repository": null}' END - 'repository_id' ORDER BY w.ord)
 		FROM jsonb_array_elements(p_workflows) WITH ORDINALITY AS w(entry, ord));
 END $$;

@@ -59,7 +59,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Queues the first scan of an image.
+-- Queues the first scan of an image. If its package already has 20 of its owner's newest urgent jobs, the scan is
+-- background work, so that a bulk push does not delay the owner's other packages.
 CREATE OR REPLACE FUNCTION scan_enqueue(p_manifest_id bigint, p_pushed boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	m manifest;
@@ -76,7 +77,13 @@ BEGIN
 	SELECT * INTO m FROM manifest WHERE id = p_manifest_id AND deleted_at IS NULL;
 	IF NOT FOUND THEN
 		RETURN;
-	ELSIF queued THEN
+	ELSIF p_pushed THEN
+		p_pushed := (SELECT count(*) < 20 FROM (SELECT j.manifest_id FROM scan_job j WHERE j.priority = 1
+				AND j.account_id = (SELECT p.namespace_id FROM package p WHERE p.id = m.package_id)
+				ORDER BY j.turn DESC LIMIT 200) j
+			WHERE (SELECT l.package_id FROM manifest l WHERE l.id = j.manifest_id) = m.package_id);
+	END IF;
+	IF queued THEN
 		PERFORM scan_job_add(m, 'read', p_pushed);
 	ELSIF NOT scan_copy(m) THEN
 		PERFORM scan_job_add(m, 'read', p_pushed);

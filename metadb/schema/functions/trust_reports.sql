@@ -129,13 +129,22 @@ DECLARE
 	v record := report_subject(p_package_id, p_manifest_id);
 	ids integer[];
 	built_at timestamptz;
+	counts integer[];
 	scan jsonb;
+	verdict jsonb;
 BEGIN
 	IF v.state IS NULL THEN
 		RETURN NULL;
 	ELSIF v.state = 'done' THEN
 		ids := report_component_ids(v.images);
 		built_at := (SELECT min(c.matched_with) FROM component_match c WHERE c.component_id = ANY (ids));
+		counts := images_finding_counts(v.images);
+	END IF;
+	verdict := policy_report(p_manifest_id);
+	-- The findings have changed, and the keeper has not queued the version yet.
+	IF counts <> (SELECT t.counts FROM version_trust t WHERE t.manifest_id = p_manifest_id)
+		AND EXISTS (SELECT FROM policies_of(p_package_id) y WHERE y.document ? 'vulnerabilities') THEN
+		verdict := verdict || '{"state": "waiting"}';
 	END IF;
 	SELECT jsonb_build_object('state', v.state, 'error', coalesce(min(s.error) FILTER (WHERE s.state = v.state),
 			CASE v.state WHEN 'failed' THEN 'the index is too large; see the reports of its images' END),
@@ -144,8 +153,7 @@ BEGIN
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
 		'components', cardinality(ids))
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
-	RETURN jsonb_build_object('scan', scan,
-		'vulnerabilities', CASE WHEN v.state = 'done' THEN counts_json(images_finding_counts(v.images)) END,
+	RETURN jsonb_build_object('scan', scan, 'vulnerabilities', counts_json(counts),
 		'signed_by', signer_names(version_signers(p_manifest_id)),
 		'verifying', EXISTS (SELECT FROM scanner) AND version_verifying(p_manifest_id),
 		'origin', (SELECT jsonb_build_object('issuer', o.issuer, 'claims', o.claims, 'repository', (
@@ -159,7 +167,7 @@ BEGIN
 				CASE WHEN jsonb_typeof(a.provenance) = 'object'
 				THEN '{"builder": null, "source": null, "commit": null}' || a.provenance END)
 			FROM version_attachments(p_manifest_id) a),
-		'policy', policy_report(p_manifest_id));
+		'policy', verdict);
 END $$;
 
 -- The next three functions return the scan's state (NULL: no such version) and, if it is done, the response.
