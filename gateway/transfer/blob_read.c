@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/object_read.h"
 #include "metadb/objects/reads.h"
@@ -210,4 +211,25 @@ void blob_reader_used(struct blob_reader *r, uint64_t bytes)
 {
 	store_reader_used(r->disks, bytes);
 	advance(r, bytes);
+}
+
+int await_reply_blob(struct request *rq, const struct blob_info *blob)
+{
+	struct blob_source source;
+	struct blob_reader *r;
+	struct store_bytes piece;
+	int rc;
+
+	if (request_is(rq, METHOD_HEAD))
+		return 200;
+	source = blob_source_of(rq->worker, rq->arena, blob);
+	r = blob_read_start(&source, 0, blob->size);
+	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
+		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
+		buf_unref(piece.buf);
+		if (rc < 0)
+			break;
+	}
+	blob_reader_end(r);
+	return rc < 0 ? reply_failure(rq, rc, "sending the blob") : 200;
 }

@@ -52,3 +52,6 @@ void blob_reader_end(struct blob_reader *r);
 void blob_reader_use_files(struct blob_reader *r);
 bool blob_reader_file(void *reader, uint64_t at, struct file_range *out);
 void blob_reader_used(struct blob_reader *r, uint64_t bytes);
+
+/* Sends the blob after reply_start(), unless the method is HEAD. Returns the HTTP status. */
+int await_reply_blob(struct request *rq, const struct blob_info *blob);

@@ -5,11 +5,11 @@
  */
 #include <string.h>
 
-#include "gateway/api/blob_body.h"
 #include "gateway/api/contents/handlers.h"
 #include "gateway/api/slots.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/layer_read.h"
 
 #define SEND_BYTES     ((size_t)64 * 1024)
@@ -60,7 +60,7 @@ int api_blob_download(struct request *rq)
 		return status;
 	start_download(rq, name != NULL ? name : request_param(rq, "digest"),
 		       (int64_t)blob.size);
-	return await_api_send_blob(rq, &blob);
+	return await_reply_blob(rq, &blob);
 }
 
 /* Lines of a listing that have not been sent yet. */

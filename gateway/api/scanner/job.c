@@ -2,13 +2,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/blob_body.h"
 #include "gateway/api/scanner/handlers.h"
 #include "gateway/api/scanner/result.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/request/json.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
+#include "gateway/transfer/blob_read.h"
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
@@ -168,7 +168,7 @@ int api_scan_job_blob(struct request *rq)
 	if (blob.lost)
 		return reply_api_error(rq, 503, "The registry lost all replicas of this blob");
 	reply_start(rq, 200, OCTETS, (int64_t)blob.size);
-	return await_api_send_blob(rq, &blob);
+	return await_reply_blob(rq, &blob);
 }
 
 struct parse_job {
