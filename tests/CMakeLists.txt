@@ -58,9 +58,10 @@ add_pytest_suite(trust)
 if(TEST clients_web)
 	set_tests_properties(clients_web PROPERTIES COST 400) # the longest elapsed time
 endif()
-if(NOT PACKHOUSE_SANITIZE) # the most expensive files, which would take the full run past 45 minutes
-	set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_membership
-		PROPERTIES LABELS extended)
+if(NOT PACKHOUSE_SANITIZE) # expensive files, which would take the full run past 45 minutes
+	set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_import_limits cluster_import_rule
+		cluster_membership cluster_rules_peers clients_large_layer
+		PROPERTIES LABELS extended FIXTURES_REQUIRED cluster)
 endif()
 if(PACKHOUSE_FAILPOINTS)
 	add_pytest_suite(faults)
