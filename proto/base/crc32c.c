@@ -10,6 +10,9 @@
  *   | stream a: LANE bytes | stream b: LANE bytes | stream c: LANE bytes |
  *   crc = shift(shift(a) ^ b) ^ c        shift: as if LANE zero bytes followed
  *
+ * A lane is longer than a page, because the processor prefetches only one stream per page. With
+ * shorter lanes, uncached data takes almost twice as long. Twelve lanes just fit into 64 KiB.
+ *
  * On a CPU with AVX-512 and VPCLMULQDQ, carry-less multiplication first folds a long input into
  * FOLD bytes that have the same CRC. That is two to three times as fast.
  */
@@ -24,12 +27,14 @@
 #endif
 
 #define POLYNOMIAL 0x82f63b78u /* reflected */
-#define LANE	   ((size_t)1024)
+#define LANE	   ((size_t)5440)
 #define LINE	   ((size_t)64) /* of the processor's cache */
 #define VECTOR	   ((size_t)64)
 #define VECTORS	   4 /* independent ones hide the latency of a multiplication */
 #define FOLD	   (VECTORS * VECTOR)
 #define FOLD_MIN   (2 * FOLD)
+
+_Static_assert(LANE % LINE == 0, "a lane consists of whole cache lines");
 
 static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
 static uint32_t slice[8][256];
@@ -125,12 +130,14 @@ __attribute__((target("sse4.2"))) static uint32_t add_sse42(uint32_t crc,
 	for (; len >= 3 * LANE; p += 3 * LANE, len -= 3 * LANE) {
 		uint64_t b = 0, c = 0;
 
-		for (size_t i = 0; i < LANE; i += 8) {
-			if (i % LINE == 0)
-				fetch_next(p + i);
-			a = __builtin_ia32_crc32di(a, load64(p + i));
-			b = __builtin_ia32_crc32di(b, load64(p + LANE + i));
-			c = __builtin_ia32_crc32di(c, load64(p + 2 * LANE + i));
+		for (const unsigned char *line = p; line < p + LANE; line += LINE) {
+			fetch_next(line);
+#	pragma GCC unroll 8
+			for (size_t i = 0; i < LINE; i += 8) {
+				a = __builtin_ia32_crc32di(a, load64(line + i));
+				b = __builtin_ia32_crc32di(b, load64(line + LANE + i));
+				c = __builtin_ia32_crc32di(c, load64(line + 2 * LANE + i));
+			}
 		}
 		a = shift_lane(shift_lane((uint32_t)a) ^ (uint32_t)b) ^ (uint32_t)c;
 	}

@@ -33,7 +33,7 @@ static void both_ways_give_the_published_vectors(void **state)
 
 static void parts_give_the_same_as_the_whole(void **state)
 {
-	enum { SIZE = 20000 };
+	enum { SIZE = 100000 };
 	unsigned char *bytes = malloc(SIZE);
 	uint64_t seed = 88172645463325252u;
 	(void)state;
@@ -58,7 +58,7 @@ static void parts_give_the_same_as_the_whole(void **state)
 /* Covers each length around the sizes at which an implementation changes its step. */
 static void implementations_agree_at_every_length_and_alignment(void **state)
 {
-	enum { SIZE = 6500 };
+	enum { SIZE = 17000 };
 	unsigned char *bytes = malloc(SIZE);
 	uint32_t seed = 1;
 	(void)state;
