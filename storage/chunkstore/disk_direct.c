@@ -1,6 +1,5 @@
 /*
- * The parts are gathered in one buffer that is reused, so its pages are in the CPU's cache and
- * the copy is fast. The first large write allocates the buffer.
+ * The parts are gathered in one aligned buffer, which the first large write allocates.
  */
 #include "storage/chunkstore/disk_direct.h"
 
@@ -11,10 +10,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#ifdef __SSE2__
+#	include <emmintrin.h>
+#endif
+
 #include "storage/chunkstore/disk.h"
 
 #define DIRECT_BUFFER ((size_t)4 * 1024 * 1024)
 #define HUGE_PAGE     ((size_t)2 * 1024 * 1024)
+#define CACHE_LINE    ((size_t)64)
+#define PREFETCH      ((size_t)2048) /* bytes ahead of the copy */
 
 struct direct {
 	pthread_mutex_t lock;
@@ -55,6 +60,35 @@ static int write_all(int fd, const unsigned char *from, size_t len, uint64_t off
 	return 0;
 }
 
+/*
+ * Like memcpy(), but with non-temporal stores. Only the disk reads the destination, so ordinary
+ * stores would load each of its cache lines in vain and evict data that is still needed.
+ */
+static void copy_uncached(unsigned char *to, const unsigned char *from, size_t len)
+{
+	size_t at = 0;
+
+#ifdef __SSE2__
+	size_t head = -(uintptr_t)to % CACHE_LINE;
+
+	if (len > head) {
+		memcpy(to, from, head);
+		for (at = head; len - at >= CACHE_LINE; at += CACHE_LINE) {
+			const __m128i *line = (const void *)(from + at);
+
+			if (len - at > PREFETCH)
+				__builtin_prefetch(from + at + PREFETCH);
+#	pragma GCC unroll 4
+			for (size_t i = 0; i < CACHE_LINE / sizeof(*line); i++)
+				_mm_stream_si128((__m128i *)(void *)(to + at) + i,
+						 _mm_loadu_si128(line + i));
+		}
+		_mm_sfence();
+	}
+#endif
+	memcpy(to + at, from + at, len - at);
+}
+
 /* Fill the buffer from offset `at` of the parts and advance. Returns how much it holds. */
 static size_t gather(unsigned char *buffer, const struct iovec **part, size_t *count,
 		     size_t *at)
@@ -66,7 +100,7 @@ static size_t gather(unsigned char *buffer, const struct iovec **part, size_t *c
 
 		if (n > DIRECT_BUFFER - len)
 			n = DIRECT_BUFFER - len;
-		memcpy(buffer + len, (const char *)(*part)->iov_base + *at, n);
+		copy_uncached(buffer + len, (const unsigned char *)(*part)->iov_base + *at, n);
 		len += n;
 		*at += n;
 		if (*at == (*part)->iov_len) {
