@@ -23,7 +23,7 @@
 #define IN_CHUNKED     ((size_t)4 * 1024)
 #define IN_LARGE_CHUNK ((size_t)128) /* framing between two large chunks fits */
 #define LARGE_CHUNK    ((int64_t)16 * 1024)
-#define FILE_TURN      ((int64_t)1024 * 1024) /* sent by one task before others have a turn */
+#define FILE_TURN      ((int64_t)4 << 20) /* sent by one task before others have a turn */
 
 static struct http_conn *conn_of(struct http_stream *s)
 {
@@ -366,8 +366,9 @@ static int64_t await_send_ranges(struct http_conn *c, file_range_fn *next, void 
 	int64_t total = 0, in_turn = 0;
 
 	while (c->transport != NULL) {
+		size_t space = c->transport->ops->send_space(c->transport);
 		struct file_range from;
-		int64_t n = next(arg, (uint64_t)total, &from) ? send_range(c, &from) : 0;
+		int64_t n = next(arg, (uint64_t)total, space, &from) ? send_range(c, &from) : 0;
 		int rc = 0;
 
 		if (n == 0)

@@ -26,6 +26,8 @@ struct transport_ops {
 	/* Bytes of a file, not copied on their way: > 0, 0 where the file has none, -EAGAIN,
 	 * another -errno. NULL: this transport changes the bytes. */
 	ssize_t (*send_file)(struct transport *t, const struct file_range *from);
+	/* Estimates how many bytes send_file() would accept now. Set along with send_file. */
+	size_t (*send_space)(struct transport *t);
 	void (*want)(struct transport *t, int what);
 	/* No more will be written (FIN); reading goes on. */
 	void (*shutdown)(struct transport *t);

@@ -2,6 +2,7 @@
  * Bytes over a plain TCP socket: the system calls and a watch, nothing in between.
  */
 #include <errno.h>
+#include <linux/sock_diag.h>
 #include <stdlib.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -10,6 +11,8 @@
 
 #include "gateway/net/transport.h"
 #include "proto/base/err.h"
+
+#define SEND_SPACE_GUESS ((size_t)256 * 1024) /* if a sandbox does not support SO_MEMINFO */
 
 struct plain {
 	struct transport base; /* first */
@@ -51,6 +54,18 @@ static ssize_t plain_send_file(struct transport *t, const struct file_range *fro
 	return n < 0 ? -errno : n;
 }
 
+static size_t plain_send_space(struct transport *t)
+{
+	uint32_t info[SK_MEMINFO_VARS] = {0};
+	socklen_t len = sizeof(info);
+
+	if (getsockopt(((struct plain *)t)->fd, SOL_SOCKET, SO_MEMINFO, info, &len) < 0)
+		return SEND_SPACE_GUESS;
+	if (info[SK_MEMINFO_WMEM_QUEUED] > info[SK_MEMINFO_SNDBUF])
+		return 0;
+	return info[SK_MEMINFO_SNDBUF] - info[SK_MEMINFO_WMEM_QUEUED];
+}
+
 static void plain_want(struct transport *t, int what)
 {
 	watch_want(&((struct plain *)t)->watch, what);
@@ -84,6 +99,7 @@ struct transport *transport_plain_new(struct loop *l, int fd)
 		.readv = plain_readv,
 		.writev = plain_writev,
 		.send_file = plain_send_file,
+		.send_space = plain_send_space,
 		.want = plain_want,
 		.shutdown = plain_shutdown,
 		.close = plain_close,

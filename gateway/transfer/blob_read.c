@@ -200,11 +200,11 @@ void blob_reader_use_files(struct blob_reader *r)
 	r->use_files = true;
 }
 
-bool blob_reader_file(void *reader, uint64_t at, struct file_range *out)
+bool blob_reader_file(void *reader, uint64_t at, size_t wanted, struct file_range *out)
 {
 	const struct blob_reader *r = reader;
 
-	return store_reader_file(r->disks, at, out);
+	return store_reader_file(r->disks, at, wanted, out);
 }
 
 void blob_reader_used(struct blob_reader *r, uint64_t bytes)

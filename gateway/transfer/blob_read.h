@@ -50,7 +50,7 @@ void blob_reader_end(struct blob_reader *r);
 
 /* For callers that can send from files; see store_reader_use_files(). */
 void blob_reader_use_files(struct blob_reader *r);
-bool blob_reader_file(void *reader, uint64_t at, struct file_range *out);
+bool blob_reader_file(void *reader, uint64_t at, size_t wanted, struct file_range *out);
 void blob_reader_used(struct blob_reader *r, uint64_t bytes);
 
 /* Sends the blob after reply_start(), unless the method is HEAD. Returns the HTTP status. */

@@ -17,8 +17,9 @@ struct file_range {
 /*
  * Locates valid data in the page cache, starting at byte `at` of a longer sequence. The result
  * is valid only until the next wait, so use it immediately. Returns false if there is none.
+ * `wanted` estimates how much the caller can use. The range may be shorter or longer.
  */
-typedef bool file_range_fn(void *arg, uint64_t at, struct file_range *out);
+typedef bool file_range_fn(void *arg, uint64_t at, size_t wanted, struct file_range *out);
 
 /*
  * Blocks until the range is cached. Returns false if it cannot be read. Do not call it on the

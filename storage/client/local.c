@@ -18,8 +18,8 @@
 #include "storage/client/mapping.h"
 
 #define RESPONSE_MS peer_timeout_ms(3000)
-/* Bytes verified per send. Whatever the socket does not accept is verified again. */
-#define CHECKED_BYTES (4 * WIRE_BLOCK)
+/* Most blocks verified per send. Whatever the socket does not accept is verified again. */
+#define CHECKED_BLOCKS 16
 
 struct local_replica {
 	struct wire_pair pair;
@@ -332,9 +332,10 @@ struct local_replica *local_replica_hold(struct local *l, const struct wire_pair
 }
 
 bool local_replica_verify_range(const struct local_replica *c, uint32_t offset, uint32_t end,
-				struct file_range *out)
+				size_t wanted, struct file_range *out)
 {
-	uint32_t first = offset - offset % WIRE_BLOCK, last = first + CHECKED_BYTES;
+	uint32_t blocks = (uint32_t)MIN(wanted / WIRE_BLOCK + 1, CHECKED_BLOCKS);
+	uint32_t first = offset - offset % WIRE_BLOCK, last = first + blocks * WIRE_BLOCK;
 
 	if (last > c->response.total)
 		last = c->response.total;

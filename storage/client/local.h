@@ -100,10 +100,10 @@ bool local_replica_prefetch(struct local *l, const struct wire_pair *chunk, uint
  */
 struct local_replica *local_replica_hold(struct local *l, const struct wire_pair *chunk);
 /*
- * Verifies some bytes from `offset`, up to `end`, and returns their file range. Returns false
- * if that is no longer possible, for example after LOCAL_REPLICA_MS.
+ * Verifies about `wanted` bytes from `offset`, up to `end`, and returns their file range.
+ * Returns false if that is no longer possible, for example after LOCAL_REPLICA_MS.
  */
 bool local_replica_verify_range(const struct local_replica *c, uint32_t offset, uint32_t end,
-				struct file_range *out);
+				size_t wanted, struct file_range *out);
 /* Releases the replica and records how many bytes were sent from it. */
 void local_replica_release(struct local_replica *c, uint64_t bytes);

@@ -279,12 +279,13 @@ void store_reader_use_files(struct store_reader *r)
 	r->use_files = true;
 }
 
-bool store_reader_file(void *reader, uint64_t at, struct file_range *out)
+bool store_reader_file(void *reader, uint64_t at, size_t wanted, struct file_range *out)
 {
 	const struct store_reader *r = reader;
 
 	assert(r->file != NULL);
-	return local_replica_verify_range(r->file, r->offset + (uint32_t)at, r->file_end, out);
+	return local_replica_verify_range(r->file, r->offset + (uint32_t)at, r->file_end,
+					  wanted, out);
 }
 
 void store_reader_used(struct store_reader *r, uint64_t bytes)

@@ -52,7 +52,7 @@ struct store_reader *store_reader_start(struct store_client *c, const struct wir
  */
 void store_reader_use_files(struct store_reader *r);
 /* A file_range_fn for the piece that was read last; `reader` is the struct store_reader. */
-bool store_reader_file(void *reader, uint64_t at, struct file_range *out);
+bool store_reader_file(void *reader, uint64_t at, size_t wanted, struct file_range *out);
 /* Of the piece that was read last. */
 void store_reader_used(struct store_reader *r, uint64_t bytes);
 

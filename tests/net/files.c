@@ -50,7 +50,8 @@ static uint64_t read_file(const struct blob *b, struct store_reader *r, uint64_t
 	uint64_t done = 0;
 	struct file_range from;
 
-	while (store_reader_file(r, done, &from)) {
+	for (size_t wanted = 0; store_reader_file(r, done, wanted, &from); wanted += 300000) {
+		CHECK(from.len > 0 && from.len <= wanted + WIRE_BLOCK);
 		CHECK(from.len <= sizeof(bytes) && done + from.len <= len);
 		CHECK(pread(from.fd, bytes, from.len, (off_t)from.offset) == (ssize_t)from.len);
 		compare(b, at + done, bytes, from.len);
@@ -159,9 +160,9 @@ static void await_no_bytes(struct store_reader *r)
 {
 	struct file_range from;
 
-	for (int i = 0; i < NET_WAIT_MS / 10 && store_reader_file(r, 0, &from); i++)
+	for (int i = 0; i < NET_WAIT_MS / 10 && store_reader_file(r, 0, LEN, &from); i++)
 		CHECK(await_sleep(10) == 0);
-	CHECK(!store_reader_file(r, 0, &from));
+	CHECK(!store_reader_file(r, 0, LEN, &from));
 }
 
 /* Compaction moves the blob elsewhere and removes the files out of which it is read. */

@@ -76,6 +76,11 @@ static ssize_t fake_send_file(struct transport *t, const struct file_range *from
 	return n;
 }
 
+static size_t fake_send_space(struct transport *t)
+{
+	return ((struct fake *)t)->room;
+}
+
 static void fake_want(struct transport *t, int what)
 {
 	((struct fake *)t)->wanted = what;
@@ -108,6 +113,7 @@ static const struct transport_ops fake_file_ops = {
 	.readv = fake_readv,
 	.writev = fake_writev,
 	.send_file = fake_send_file,
+	.send_space = fake_send_space,
 	.want = fake_want,
 	.shutdown = fake_shutdown,
 	.close = fake_close,

@@ -19,15 +19,17 @@ struct digits {
 	FILE *file;
 	uint64_t from, len, end; /* at `end` there are no more */
 	int asked;
+	size_t wanted; /* in the latest call */
 };
 static struct digits digits;
 
-static bool next_digits(void *arg, uint64_t at, struct file_range *out)
+static bool next_digits(void *arg, uint64_t at, size_t wanted, struct file_range *out)
 {
 	struct digits *d = arg;
 	uint64_t left = at < d->end ? d->end - at : 0;
 
 	d->asked++;
+	d->wanted = wanted;
 	*out = (struct file_range){fileno(d->file), d->from + at, left < 7 ? left : 7};
 	return left > 0;
 }
@@ -50,7 +52,7 @@ static void use_digits(uint64_t from, uint64_t len, uint64_t end)
 	fake_use_files();
 	handler = send_digits;
 	result = 1;
-	digits = (struct digits){tmpfile(), from, len, end, 0};
+	digits = (struct digits){tmpfile(), from, len, end, 0, 0};
 	assert_non_null(digits.file);
 	for (int i = 0; i < 100; i++)
 		assert_int_equal(fputc('0' + i % 10, digits.file), '0' + i % 10);
@@ -87,6 +89,7 @@ static void slow_client_receives_the_file(void **state)
 		strstr(fake.got, ">01234567890123456789012345678901234567890123456789"));
 	/* The source was called again after each pause, but not while the socket was full. */
 	assert_true(digits.asked > 10 && digits.asked <= 50 / 5 + 2);
+	assert_in_range(digits.wanted, 1, 5);
 	fclose(digits.file);
 }
 
