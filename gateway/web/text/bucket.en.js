@@ -18,7 +18,7 @@ const texts = {
 		copy: "All layers are on the disks, and are copied to the bucket.",
 		tier: "Layers are copied to the bucket, and unused ones are evicted from the disks.",
 		primary: "Pushes are stored in the bucket, and the disks are a cache.",
-		drain: "All layers are returning to the disks, and new ones are not copied.",
+		drain: "All layers are copied back to the disks. New layers are not copied to the bucket.",
 	},
 	readOnly: "The bucket is read-only, so pushes are stored only on the disks.",
 	layers: (/** @type {string} */ text, /** @type {number} */ n, /** @type {string} */ bytes) =>

@@ -6,7 +6,7 @@ const texts = {
 	clients: words({name: "Any client", podman: "Podman, CRI-O", containerd: "containerd", dockerd: "Docker Engine"}),
 	byName: (/** @type {string} */ source) => `Replace ${source} in the image name with the address of this cache. The first pull stores the image.`,
 	unchangedNames: (/** @type {string} */ source) => `With this file, image names of ${source} work unchanged.`,
-	containerd: " It applies to all mirrored registries. The registry setting config_path of containerd must be /etc/containerd/certs.d.",
+	containerd: " It applies to all mirrored registries. In containerd's config.toml, set config_path to /etc/containerd/certs.d.",
 	dockerd: " Restart the Docker daemon after you change it.",
 	replaceToken: "Replace TOKEN with a token that can pull from this cache. ",
 	needsMirror: (/** @type {string} */ source) => `A site admin must first make this cache the mirror of ${source}.`,

@@ -1,6 +1,6 @@
 // The English texts of site/delegation.js.
 const texts = {
-	about: "These items act on behalf of the account that created them. If that account loses access, each item is either disabled or inherited by the owners.",
+	about: "These items act on behalf of the account that created them. If that account loses access, some kinds of items are disabled. Others keep working, and the owners of the namespace inherit them.",
 	creator: "Creator",
 	creatorLogin: "Filter by creator",
 	state: "Status",
@@ -30,6 +30,6 @@ const texts = {
 	},
 	effect: {
 		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control a webhook's receiving server or an alias's target package. A remote may lose its access to private networks, which a site admin can restore.",
-		revoke: "Tokens, webhooks, replication rules, links and aliases stop working permanently. A cache becomes inactive and loses its login. Retention rules may delete images that were held.",
+		revoke: "Tokens, webhooks, replication rules, links and aliases stop working permanently. A cache becomes inactive, and its stored credentials are deleted. Retention rules may delete images that were held.",
 	},
 };

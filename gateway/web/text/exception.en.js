@@ -4,7 +4,7 @@ const texts = {
 	edit: "Edit exception",
 	apply: "Apply",
 	subject: "Vulnerability or digest",
-	subjectWhy: "The policy ignores a vulnerability, such as CVE-2021-44228, in every version. A digest exempts one version from all rules.",
+	subjectWhy: "Enter a vulnerability ID, such as CVE-2021-44228, to ignore it in every version. Enter a digest to exempt one version from all rules.",
 	shortDigest: "Enter the complete digest.",
 	packagesWhy: "Patterns such as prod/*, separated by commas. Leave empty for all packages.",
 	reason: "Reason",
@@ -14,5 +14,5 @@ const texts = {
 	addTo: "Add it for this package to",
 	policyOf: (/** @type {string} */ name) => `The policy of ${name}`,
 	choosePolicy: "Select a policy.",
-	noPolicy: (/** @type {string} */ owner) => `No policy that you can change has a rule for this. Only an owner of ${owner} can add an exception to its policy.`,
+	noPolicy: (/** @type {string} */ owner) => `This exception would have no effect in the policies that you can change. Only an owner of ${owner} can add an exception to its policy.`,
 };

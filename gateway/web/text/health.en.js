@@ -9,7 +9,7 @@ const h = {
 		`${n} of ${all} disks ${n === 1 ? "is" : "are"} unreachable. Check that each storage daemon and its host are running.`,
 	unreadable: "Some layers cannot be read because all their replicas are on unreachable disks.",
 	lost: (/** @type {string} */ n) => `Lost layers: ${n}. To recover them, push the affected images again.`,
-	full: "A disk is full. Add a disk or free space.",
+	full: "A disk is full. Free up space or add a disk.",
 	nearlyFull: "A disk is nearly full.",
 	disks: "Disks",
 	disksAnswer: (/** @type {number} */ n, /** @type {number} */ all) => `${n} of ${all} online`,

@@ -12,7 +12,7 @@ const texts = {
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
 	noViolations: "No violations",
 	noViolationsYet: "No violations so far",
-	noPolicy: "No policy here, and no violations of other policies",
+	noPolicy: "No violations (this account or package has no policy of its own)",
 	find: "Component or CVE",
 	search: "Search",
 	below: "Below version",

@@ -1,8 +1,8 @@
 // The English texts of site/policy_form.js.
 const texts = {
 	noPolicy: "There is no policy here yet.",
-	readOnly: "Changing the policy requires an owner, and a registry that is not in read-only mode.",
-	redacted: "Values that could name packages or repositories that you cannot read are left out.",
+	readOnly: "You cannot change this policy, either because you are not an owner or because the registry is in read-only mode.",
+	redacted: "Some values are hidden because they could name packages or repositories that you cannot read.",
 	hidden: "(hidden)",
 	enforcement: "Enforcement",
 	mode: "Mode",
@@ -10,11 +10,11 @@ const texts = {
 	modeWhy: "Start in audit mode, and review the violations before you enforce the policy.",
 	packagesWhy: "Patterns such as prod/*, separated by commas. Leave empty for all packages.",
 	exempt: "Exempt accounts",
-	exemptWhy: "Users and robots that can always pull, such as mirrors, separated by commas.",
+	exemptWhy: "Users and robots, separated by commas, such as the account that another registry uses to copy images. This policy never refuses their pulls.",
 	spare: "Allow versions that a cluster was already running",
 	workflows: {
 		title: "Workflows",
-		why: "If you list workflows, one of them must have pushed the version first.",
+		why: "If you list workflows, the first push of each version must come from one of them.",
 		add: "Add workflow",
 		headings: ["Repository", "Claims"],
 	},

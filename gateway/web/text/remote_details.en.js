@@ -62,7 +62,7 @@ const texts = {
 	activate: "Activate",
 	takeOver: "Take over",
 	takeOverTitle: "Take over this remote?",
-	takeOverWhy: (/** @type {string} */ url) => `You become the creator, and the remote contacts ${url} again with its stored login. The previous creator may still control that registry or login.`,
+	takeOverWhy: (/** @type {string} */ url) => `You become the creator, and the remote contacts ${url} again with its stored credentials. The previous creator may still control that registry or those credentials.`,
 
 	deleteTitle: "Delete this remote?",
 	deleteCache: "Delete cache",
@@ -77,8 +77,8 @@ const texts = {
 		private: "The organization's owners can pull through this cache.",
 	}),
 	team: (/** @type {string} */ slug) => ` So can the members of the team ${slug}.`,
-	privateShared: "This includes images that require the cache's login.",
-	privateKept: "Images that require the cache's login are available only to the owners and the cache's team.",
+	privateShared: "This includes private images, which the cache fetches with its stored credentials.",
+	privateKept: "Only the owners and the cache's team can pull private images, which the cache fetches with its stored credentials.",
 	changeVisibility: "Change the default visibility",
 	visibilityWhy: " to control access to new packages. Packages that are already cached keep their own settings.",
 };

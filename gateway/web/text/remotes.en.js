@@ -4,7 +4,7 @@ const texts = {
 	none: "No remotes",
 	noneWhy: "A cache fetches images from another registry when clients request them. A pull rule copies selected images from another registry, and a push rule copies them to it.",
 	needsOrganization: "A cache needs its own organization",
-	needsOrganizationWhy: "All package names of a cache belong to the other registry, so it needs an organization without packages or rules. If you own one, add the cache in its settings.",
+	needsOrganizationWhy: "The organization must have no packages or replication rules, because the cache maps every package name in it to the other registry. If you own one, add the cache in its settings.",
 	createOrganization: "Create an organization for the cache",
 	askAdmin: "Otherwise, ask a site admin to create one. For example, this command creates a cache of Docker Hub that you own:",
 };

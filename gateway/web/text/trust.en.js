@@ -44,7 +44,7 @@ const texts = {
 	rescanFailed: "The last scan failed, so these are the results of the previous scan.",
 	stale: "The vulnerability data is outdated. These results omit vulnerabilities that were published since.",
 	noneFound: "The scan found no known vulnerabilities.",
-	noneInOldData: "The outdated data has no findings for this version.",
+	noneInOldData: "The scan reported no findings, but it used outdated data.",
 	noComponents: "The scanner recognized no components in this version, so it could not check for vulnerabilities.",
 	fixable: (/** @type {number} */ n) => `${n.toLocaleString("en")} with a fix`,
 	scanned: "Scanned ",

@@ -13,5 +13,5 @@ const texts = {
 	signed: "Signed",
 	signedBy: (/** @type {string} */ names) => `Signature verified: ${names}`,
 	unverified: "Unverified signature",
-	policyStates: words({passed: "Passed", waiting: "Check pending", grace: "Grace period", audit: "Would be refused", spared: "Spared while running", refused: "Refused"}),
+	policyStates: words({passed: "Passed", waiting: "Check pending", grace: "Grace period", audit: "Would be refused", spared: "Allowed (running)", refused: "Refused"}),
 };
