@@ -148,8 +148,8 @@ const struct command command_table[] = {
 	 "the other registry",
 	 remote_test},
 	{"remote run OWNER ID [NAME]… [--again] [--wait] [--timeout DURATION]",
-	 "runs a rule or expires a cache's tags; --again pulls what was deleted here; --wait "
-	 "fails if a package does",
+	 "runs a rule or expires a cache's tags; --again also pulls images that were "
+	 "deleted in this registry; --wait fails if any package fails",
 	 remote_run},
 	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",
 	 "lists the progress of a remote's packages; STATE is waiting, running, done or "
@@ -184,8 +184,8 @@ const struct command command_table[] = {
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",
-	 "lists the images that contain a component with exactly this NAME, a CVE or a GHSA; "
-	 "--vulnerability treats any other NAME as an advisory's ID",
+	 "lists the images that contain the component or vulnerability NAME (exact match); "
+	 "for an ID that is not a CVE or GHSA, add --vulnerability",
 	 command_find},
 
 	{"policy show TARGET", "prints the pull policy as JSON", policy_show},
@@ -193,7 +193,8 @@ const struct command command_table[] = {
 	 "replaces the pull policy with the JSON in FILE (or `-`); MODE is audit or enforce",
 	 policy_set},
 	{"policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
-	 "lists the images that violate a pull policy, also in audit mode", policy_violations},
+	 "lists the images that violate a pull policy, even if it is in audit mode",
+	 policy_violations},
 	{"policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete},
 
 	{"signer list OWNER", "lists the keys and identities whose signatures OWNER trusts",

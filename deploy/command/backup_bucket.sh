@@ -67,7 +67,7 @@ backup_to_bucket() {
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else
 		say "$program: the backup is stored, but some of its layers are lost or not in the bucket yet, so no" \
-			"older backup was deleted. Repeat the backup when \`packhouse bucket wait\` succeeds."
+			"older backup was deleted. Run \`packhouse bucket wait\`; when it succeeds, repeat the backup."
 		incomplete=yes
 	fi
 }

@@ -27,7 +27,7 @@ static const struct {
 	{"verify timestamps", "the signature has no valid signed timestamp"},
 	{"verify log inclusion", "the signature has no valid transparency log entry"},
 	{"verify signed certificate timestamp",
-	 "the certificate has no valid timestamp of a certificate transparency log"}};
+	 "the certificate has no valid timestamp from a certificate transparency log"}};
 
 /* Returns 1 if cosign accepts the signature, and 0 if it rejects it. */
 static int run_cosign(struct job *job, const json_t *signer, const char *const *args,

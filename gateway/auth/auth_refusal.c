@@ -133,10 +133,11 @@ int auth_refuse_ambiguous(struct request *rq, const struct route_access *access)
 	if (rq->api_kind != API_REGISTRY)
 		return reply_api_error(rq, 400,
 				       "The request has more than one Authorization header");
-	return refuse_401(rq, access, "invalid_token",
-			  "the request has more than one Authorization header, as containerd "
-			  "sends after the token in its hosts.toml was rejected: replace that "
-			  "token if it is mistyped, expired or revoked");
+	return refuse_401(
+		rq, access, "invalid_token",
+		"the request has more than one Authorization header; containerd adds a "
+		"second one when the token in its hosts.toml is rejected, so replace that "
+		"token if it is mistyped, expired or revoked");
 }
 
 int auth_refuse_basic(struct request *rq, enum caller_state state)

@@ -138,8 +138,9 @@ static int await_reject_offset(struct request *rq, const struct upload *u, const
 	if (now.sealed)
 		return reply_error(
 			rq, RANGE_INVALID,
-			"the upload accepts no more data, because a closing request has "
-			"ended it at byte %llu; repeat that request or start a new upload",
+			"the upload accepts no more data, because a PUT request has "
+			"already closed it at byte %llu; repeat that request or start a "
+			"new upload",
 			(unsigned long long)now.size);
 	return reply_error(rq, RANGE_INVALID, "upload offset mismatch: resume at byte %llu%s",
 			   (unsigned long long)now.size, advice);

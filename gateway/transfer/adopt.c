@@ -69,7 +69,7 @@ const char *adopt_check_root(const char *root)
 		return "must be the other registry's rootdirectory, such as /harbor or /: up "
 		       "to 512 letters, digits and ._-/, with no segment that is empty, "
 		       ". or ..";
-	return is_below_own_blobs(root) ? "must be outside this registry's directory blobs"
+	return is_below_own_blobs(root) ? "must be outside this registry's blobs/ directory"
 					: NULL;
 }
 
@@ -91,7 +91,7 @@ int await_adopt_find_root(struct worker *w, struct arena *a, const char *root,
 	} else if (page.count == 0 && page.next == NULL) {
 		*reason = arena_printf(a,
 				       "must be the source's rootdirectory in this registry's "
-				       "bucket, which has no objects below %s",
+				       "bucket; the bucket has no objects below %s",
 				       directory + 1);
 		rc = ERR_NOT_FOUND;
 	}

@@ -37,7 +37,7 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 			error, ERR_NOT_FOUND,
 			"the registry has objects, but %s has no marker; correct "
 			"bucket.url and bucket.endpoint, or, if only the marker was "
-			"deleted, upload %s with %s",
+			"deleted, upload %s containing %s",
 			url, BUCKET_MARKER_KEY, marker_format(out, text).data);
 	if (!create)
 		return transfer_error(error, ERR_NOT_FOUND,
@@ -61,9 +61,9 @@ static int compare_identity(const struct marker *m, const struct bucket_identity
 	if (ours->has_objects && strcmp(m->id, ours->marker_id) != 0)
 		return transfer_error(
 			error, ERR_CONFLICT,
-			"the marker in %s is from an earlier use of that bucket; the "
-			"registry's objects were written to %s, so correct "
-			"bucket.url and bucket.endpoint",
+			"the marker in %s is from an earlier use of that bucket; this "
+			"registry wrote its objects to %s; check bucket.url and "
+			"bucket.endpoint",
 			url, ours->url);
 	return 0;
 }

@@ -21,9 +21,10 @@ static int fail_refused(struct transfer *t)
 
 	t->response.refused = t->refused;
 	if (t->pool->guard.networks_only)
-		return transfer_fail(t, OUTGOING_REFUSED,
-				     "%s is not in %s, to which plain HTTP is restricted",
-				     t->refused, t->networks_setting);
+		return transfer_fail(
+			t, OUTGOING_REFUSED,
+			"%s is not in %s; plain HTTP is allowed only to those networks",
+			t->refused, t->networks_setting);
 	if (t->networks_setting == NULL)
 		return transfer_fail(t, OUTGOING_REFUSED, "%s is %s", t->refused, what);
 	return transfer_fail(t, OUTGOING_REFUSED,

@@ -289,7 +289,7 @@ def test_missing_and_corrupt_objects(site):
 
     site.registry.push_blob(site.name, uncached)
     ok(site.registry.call("DELETE", f"/v2/{site.name}/manifests/{digest_of(image)}"), 202)
-    assert "lost: 2, all of deleted images" in site.bucket("wait")
+    assert "lost: 2, all from deleted images" in site.bucket("wait")
     for data in (cold, corrupt, uncached):
         site.registry.push_blob(site.name, data)
         wait_until_stored(site.cluster, digest_of(data))

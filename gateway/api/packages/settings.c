@@ -90,10 +90,12 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 				       "registry, so packages cannot be renamed in it or "
 				       "transferred into or out of it.");
 	case SETTINGS_GUARDED:
-		return reply_api_error(rq, 403,
-				       "This change would remove the package from the "
-				       "organization's pull policy, or add exceptions to it. "
-				       "Ask an owner of the organization to make the change.");
+		return reply_api_error(
+			rq, 403,
+			"This change would remove the package from the "
+			"organization's pull policy, or make one of the policy's "
+			"exceptions apply to the package. "
+			"Ask an owner of the organization to make the change.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");
 	default:

@@ -80,7 +80,8 @@ static int read_mode(struct form *f)
 						      : REMOTE_PUSH;
 	if (cache && request_param_maybe(f->rq, "org") == NULL)
 		return REJECT(f, "mode",
-			      "must be pull or push: only an organization can be a cache");
+			      "must be pull or push for a user account, because only an "
+			      "organization can be a cache");
 	for (const char *const *field = cache ? rule_fields : cache_fields; *field != NULL;
 	     field++)
 		if (given(f, *field))

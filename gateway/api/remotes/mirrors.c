@@ -84,9 +84,10 @@ static int read_mirror(struct request *rq, const json_t *body, struct mirror *m)
 		return api_json_wrong(rq, RESOURCE, "server_name", NOT_A_HOST,
 				      "hub.example.org");
 	if (request_is_own_host(rq, m->server_name))
-		return api_json_wrong(rq, RESOURCE, "server_name",
-				      "is this registry's own host name, which would then only "
-				      "serve anonymous pulls: give the mirror a separate name");
+		return api_json_wrong(
+			rq, RESOURCE, "server_name",
+			"is this registry's own host name. A mirror's server name serves "
+			"only anonymous pulls, so give the mirror a separate name");
 	return 0;
 }
 

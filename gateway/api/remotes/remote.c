@@ -214,9 +214,10 @@ static int read_package_name(struct request *rq, const struct remote *remote, co
 	if (remote->default_path != NULL && strchr(*name, '/') == NULL)
 		*name = arena_printf(rq->arena, "%s/%s", remote->default_path, *name);
 	if (!remote_globs_match(&remote->packages, *name))
-		return api_json_wrong(rq, REMOTE_RESOURCE, field,
-				      "%s matches none of the remote's patterns in packages",
-				      *name);
+		return api_json_wrong(
+			rq, REMOTE_RESOURCE, field,
+			"%s matches none of the remote's patterns (the setting `packages`)",
+			*name);
 	return 0;
 }
 

@@ -65,8 +65,8 @@ int api_scanner_create(struct request *rq)
 	if (rq->caller->kind != TOKEN_SESSION && rq->caller->expires_at != 0)
 		return reply_api_error(
 			rq, 403,
-			"A token that expires cannot register a scanner, whose "
-			"token does not. Use a token without an expiration date");
+			"A token that expires cannot register a scanner, because scanner "
+			"tokens never expire. Use a token without an expiration date");
 	name = api_json_text(rq, body, RESOURCE, "name", true, &status);
 	token = api_json_text(rq, body, RESOURCE, "token", false, &status);
 	replace = api_json_flag(rq, body, RESOURCE, "replace", &status);

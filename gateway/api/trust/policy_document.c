@@ -163,7 +163,8 @@ static const json_t *open_list(const struct object *o, const char *name, size_t 
 				    max));
 	else if (json_array_size(list) == 0 && !optional)
 		reject(o, name,
-		       "must not be empty; omit the field to have no such restriction");
+		       "must not be empty; add an entry, or omit the field if it should "
+		       "not restrict anything");
 	return o->reader->fault->field == NULL ? list : NULL;
 }
 
@@ -401,13 +402,14 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	*fault = (struct policy_fault){0};
 	if (json_is_true(member(&o, "redacted")))
 		reject(&o, "redacted",
-		       "this copy of the policy lacks parts that its reader may not see; ask "
+		       "this copy of the policy is incomplete, because the user or token "
+		       "that fetched it is not allowed to see all of it; ask "
 		       "an owner to make the change, or send a complete policy");
 	read_word(&o, "mode", WORDS("enforce", "audit", "off"), NULL);
 	if (off && has_rule(&o))
 		reject(&o, "mode",
-		       "off deletes the policy, so it cannot have rules; use audit to keep "
-		       "them without refusing pulls");
+		       "cannot be off in a policy with rules, because off deletes the "
+		       "policy; use audit to keep the rules without refusing pulls");
 	read_packages(&o);
 	read_objects(&o, "workflows", open_list(&o, "workflows", LIST_MAX, false),
 		     read_workflow);

@@ -172,8 +172,9 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
 			arena_printf(c->arena,
 				     "The registry has adopted layers outside its prefix, "
-				     "such as %s. Copy that registry's directory to the same "
-				     "keys, and allow s3:GetObject on it.",
+				     "such as %s. Copy the directory of those layers to this "
+				     "bucket without changing their keys, and allow "
+				     "s3:GetObject on it.",
 				     bucket_printable(c->arena, rows[0].key + 1))};
 }
 

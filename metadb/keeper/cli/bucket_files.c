@@ -90,10 +90,12 @@ static int await_send_parts(struct upload *u, const char *id)
 		char *etag = arena_alloc(c->arena, BUCKET_ETAG_MAX);
 
 		if (count == BUCKET_PARTS_MAX)
-			return bucket_command_fail(c, BUCKET_EXIT_FAILED,
-						   "the input exceeds %d parts; save it in a "
-						   "file, whose size is known in advance",
-						   BUCKET_PARTS_MAX);
+			return bucket_command_fail(
+				c, BUCKET_EXIT_FAILED,
+				"the input exceeds %d parts; save it in a file and upload "
+				"that, so that the part size can be chosen from the file's "
+				"size",
+				BUCKET_PARTS_MAX);
 		etags[count++] = etag;
 		rc = await_bucket_multipart_put(c->bucket, u->key, id, count, &u->body, etag,
 						&c->error);

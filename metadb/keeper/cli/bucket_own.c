@@ -16,8 +16,9 @@ int await_own(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"this registry would delete the adopted objects that its images no "
-			"longer use; shut down the registry that wrote them, then confirm with "
+			"this command lets this registry delete adopted objects when it no "
+			"longer uses them; first shut down the registry that they were "
+			"imported from, then confirm with "
 			"--yes");
 	rc = await_objects_own(c->db, &count);
 	rc = await_audit_action(c, "bucket.own", count, rc);

@@ -252,7 +252,7 @@ int await_layers_moved(struct bucket_command *c)
 			     "; lost: %" PRId64 "%s\n",
 			     p.waiting, p.cold, p.lost,
 			     p.lost > 0 && p.lost_needed == 0
-				     ? ", all of deleted images (they count until "
+				     ? ", all from deleted images (these layers count until "
 				       "garbage collection removes them)"
 				     : "");
 	return problem != NULL ? bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", problem)
@@ -296,8 +296,9 @@ static int await_recheck_lost(struct bucket_command *c, struct blob_progress *p)
 		return rc;
 	return bucket_command_fail(
 		c, BUCKET_EXIT_FINDINGS,
-		"lost layers may still recover from the bucket; correct the error in "
-		"`bucket status`, or push their images again, and run `bucket wait`");
+		"some lost layers may still be recoverable from the bucket; fix the error "
+		"that `bucket status` shows, or push the affected images again; then run "
+		"`bucket wait`");
 }
 
 int await_detach(struct bucket_command *c)

@@ -113,13 +113,13 @@ int await_sweep(struct bucket_command *c)
 		rc = await_audit_action(c, "bucket.sweep", s.objects, rc);
 	if (rc != 0)
 		return rc;
-	bucket_command_print(c,
-			     json_pack("{s:b, s:I, s:I, s:I}", "deleted", yes, "objects",
-				       (json_int_t)s.objects, "bytes", (json_int_t)s.bytes,
-				       "recent", (json_int_t)s.recent),
-			     "unknown objects %s: %" PRId64 " (%" PRId64 " bytes); "
-			     "younger than keeper.deletion_delay, and kept: %" PRId64 "\n",
-			     yes ? "deleted" : "that --yes would delete", s.objects, s.bytes,
-			     s.recent);
+	bucket_command_print(
+		c,
+		json_pack("{s:b, s:I, s:I, s:I}", "deleted", yes, "objects",
+			  (json_int_t)s.objects, "bytes", (json_int_t)s.bytes, "recent",
+			  (json_int_t)s.recent),
+		"unknown objects %s: %" PRId64 " (%" PRId64 " bytes); "
+		"kept because they are younger than keeper.deletion_delay: %" PRId64 "\n",
+		yes ? "deleted" : "that --yes would delete", s.objects, s.bytes, s.recent);
 	return 0;
 }
