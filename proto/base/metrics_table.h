@@ -68,7 +68,7 @@ METRIC(UPSTREAM_LIMITED, COUNTER, "packhouse_gateway_remote_requests_total", "ou
 METRIC(UPSTREAM_REFUSED, COUNTER, "packhouse_gateway_remote_requests_total", "outcome=\"refused\"", "")
 METRIC(UPSTREAM_SKIPPED, COUNTER, "packhouse_gateway_remote_requests_total", "outcome=\"skipped\"", "")
 METRIC(UPSTREAM_BUSY, COUNTER, "packhouse_gateway_remote_requests_total", "outcome=\"busy\"", "")
-METRIC(UPSTREAM_TRANSFERS, GAUGE, "packhouse_gateway_remote_transfers", "", "Requests to other registries in progress")
+METRIC(UPSTREAM_TRANSFERS, GAUGE, "packhouse_gateway_remote_transfers", "", "Number of active requests to other registries")
 
 METRIC(STORE_NODES,      GAUGE,     "packhouse_process_store_nodes_up", "", "Reachable storage daemons, summed over all workers")
 METRIC(STORE_BAD,        COUNTER,   "packhouse_process_store_bad_copies_total", "", "Replicas that failed verification when they were read")
@@ -178,9 +178,9 @@ METRIC(KEEPER_REMOTES_UNREACHABLE, GAUGE, "packhouse_keeper_remotes", "state=\"u
 METRIC(KEEPER_REMOTES_UNAUTHORIZED, GAUGE, "packhouse_keeper_remotes", "state=\"unauthorized\"", "")
 METRIC(KEEPER_REMOTES_LIMITED, GAUGE, "packhouse_keeper_remotes", "state=\"limited\"", "")
 METRIC(KEEPER_REMOTES_REFUSED, GAUGE, "packhouse_keeper_remotes", "state=\"refused\"", "")
-METRIC(KEEPER_REMOTE_FAILING, GAUGE, "packhouse_keeper_remote_packages_failing", "", "Packages that an active replication rule failed to copy, which are retried")
+METRIC(KEEPER_REMOTE_FAILING, GAUGE, "packhouse_keeper_remote_packages_failing", "", "Packages that an active replication rule failed to copy and will retry")
 METRIC(KEEPER_REMOTE_CONFLICTS, GAUGE, "packhouse_keeper_remote_tags_conflicting", "", "Tags that an active replication rule did not overwrite or delete, because someone else set them or they are immutable")
-METRIC(KEEPER_SCAN_OLDEST,       GAUGE, "packhouse_keeper_scan_oldest_seconds", "", "Age of the oldest scan or verification that a push or a request has queued; 0 without a scanner")
+METRIC(KEEPER_SCAN_OLDEST,       GAUGE, "packhouse_keeper_scan_oldest_seconds", "", "Age of the oldest queued scan or verification that was triggered by a push or requested by a user; 0 without a scanner")
 METRIC(KEEPER_SCAN_DATABASE_AGE, GAUGE, "packhouse_keeper_scan_database_age_seconds", "", "Age of the newest vulnerability database of any scanner; 0 without a scanner")
 METRIC(KEEPER_SCANNER_SILENT,    GAUGE, "packhouse_keeper_scanner_silent_seconds", "", "Time since the last request of any scanner; 0 without a scanner")
 METRIC(KEEPER_SCAN_JOBS,         GAUGE, "packhouse_keeper_scan_jobs", "", "Waiting and running scanner jobs; 0 without a scanner")
@@ -203,7 +203,7 @@ METRIC(KEEPER_USED_GONE, GAUGE,     "packhouse_keeper_layers_bytes", "state=\"de
 
 METRIC(KEEPER_BUCKET_EVICTED, COUNTER, "packhouse_keeper_bucket_evicted_blobs_total", "", "Blobs evicted from the disks")
 METRIC(KEEPER_BUCKET_WARMED,  COUNTER, "packhouse_keeper_bucket_warmed_blobs_total", "", "Cold blobs that the keeper stored on the disks again")
-METRIC(KEEPER_BUCKET_RESCUED, COUNTER, "packhouse_keeper_bucket_rescued_blobs_total", "", "Blobs that became cold, instead of lost, because the disks no longer had them")
+METRIC(KEEPER_BUCKET_RESCUED, COUNTER, "packhouse_keeper_bucket_rescued_blobs_total", "", "Blobs that were missing from the disks but found in the bucket, and were therefore marked as cold instead of lost")
 METRIC(KEEPER_BUCKET_DAMAGED, COUNTER, "packhouse_keeper_bucket_damaged_objects_total", "", "Objects found to be missing or corrupt")
 /* storage/bucket/request.c computes these IDs, so the order matters. */
 #define BUCKET_OP(id, name, op, help) \
@@ -237,6 +237,6 @@ METRIC(KEEPER_BUCKET_HOT_BYTES, GAUGE, "packhouse_keeper_bucket_hot_bytes", "", 
 METRIC(KEEPER_BUCKET_CACHE_SIZE, GAUGE, "packhouse_keeper_bucket_cache_size", "", "The effective value of `bucket.cache_size`, in bytes")
 METRIC(KEEPER_BUCKET_COLD_BLOBS, GAUGE, "packhouse_keeper_bucket_cold_blobs", "", "Layers that are only in the bucket")
 METRIC(KEEPER_BUCKET_COLD_BYTES, GAUGE, "packhouse_keeper_bucket_cold_bytes", "", "Size of the layers that are only in the bucket")
-METRIC(KEEPER_BUCKET_ADOPTED_BLOBS, GAUGE, "packhouse_keeper_bucket_adopted_blobs", "", "Layers whose objects belong to another registry until `packhouse bucket own`")
+METRIC(KEEPER_BUCKET_ADOPTED_BLOBS, GAUGE, "packhouse_keeper_bucket_adopted_blobs", "", "Adopted layers whose objects still belong to another registry. `packhouse bucket own` takes them over")
 METRIC(KEEPER_BUCKET_DEAD_OBJECTS, GAUGE, "packhouse_keeper_bucket_dead_objects", "", "Objects that are waiting to be deleted from the bucket")
 /* clang-format on */
