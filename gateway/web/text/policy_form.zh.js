@@ -1,7 +1,7 @@
 // The Chinese texts of site/policy_form.js.
 const texts = {
 	noPolicy: "这里还没有策略。",
-	readOnly: "只有所有者才能更改策略，且镜像仓库不能处于只读模式。",
+	readOnly: "您无法更改此策略：您不是所有者，或镜像仓库处于只读模式。",
 	redacted: "可能涉及您无权查看的软件包或代码仓库的内容已省略。",
 	hidden: "（已隐藏）",
 	enforcement: "执行方式",
@@ -10,7 +10,7 @@ const texts = {
 	modeWhy: "请先使用审计模式，检查违规版本后再强制执行。",
 	packagesWhy: "模式，例如 prod/*，用逗号分隔。留空表示所有软件包。",
 	exempt: "豁免的账户",
-	exemptWhy: "始终可以拉取的用户和机器人（例如镜像源），用逗号分隔。",
+	exemptWhy: "用户和机器人，用逗号分隔，例如其他镜像仓库用于复制镜像的账户。此策略不会拒绝他们的拉取。",
 	spare: "放行集群已在运行的版本",
 	workflows: {
 		title: "工作流",
