@@ -24,7 +24,7 @@ const texts = {
 	serveOwn: "Serve this registry's own packages instead, such as after a migration",
 	ownPackages: "This registry's packages",
 	serverName: "Server name",
-	serverNameWhy: "Needed only for Docker Engine. This registry serves the mirror's public images under this second host name. The name needs a DNS record and an entry in the TLS certificate.",
+	serverNameWhy: "Needed only for Docker Engine. A server name is an additional host name of this registry that serves only the mirror's public images. It needs a DNS record and an entry in the TLS certificate.",
 	remotes: "Caches and rules",
 	noRemotes: "No account has a cache or a replication rule.",
 	newCache: "New cache",

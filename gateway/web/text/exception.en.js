@@ -11,8 +11,8 @@ const texts = {
 	until: "Expires",
 	untilWhy: "In your time zone. Leave empty for a permanent exception.",
 	past: "Enter a time in the future.",
-	addTo: "Add it for this package to",
+	addTo: "Policies to update (for this package only)",
 	policyOf: (/** @type {string} */ name) => `The policy of ${name}`,
 	choosePolicy: "Select a policy.",
-	noPolicy: (/** @type {string} */ owner) => `This exception would have no effect in the policies that you can change. Only an owner of ${owner} can add an exception to its policy.`,
+	noPolicy: (/** @type {string} */ owner) => `None of the policies that you can change has a rule that this exception applies to. Only an owner of ${owner} can add an exception to that account's policy.`,
 };

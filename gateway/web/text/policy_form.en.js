@@ -22,7 +22,7 @@ const texts = {
 	repository: "Repository",
 	repositoryWhy: "OWNER/NAME, or “linked” for the repository that the package is linked to.",
 	claims: "Claims",
-	claimsWhy: "One CLAIM=PATTERN per line, such as ref=refs/heads/main. Every claim must match. Repeat a claim to allow several patterns.",
+	claimsWhy: "One CLAIM=PATTERN per line, such as ref=refs/heads/main. To allow several patterns for a claim, repeat it on another line. Each claim must match at least one of its patterns.",
 	invalidClaim: (/** @type {string} */ line) => `“${line}” must have the form CLAIM=PATTERN.`,
 	linked: "The linked repository",
 	anyJob: "Any job",

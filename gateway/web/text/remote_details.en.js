@@ -50,7 +50,7 @@ const texts = {
 
 	run: "Run now",
 	runWhy: "The rule compares both registries and copies what is missing.",
-	runCacheWhy: "The cache checks each tag against the other registry on its next pull.",
+	runCacheWhy: "The next time a client pulls a tag, the cache checks that tag against the other registry.",
 	runPackagesWhy: "Names separated by commas. Leave empty for all packages.",
 	runAgain: "Also copy images that were deleted here",
 	queued: "The run is queued",

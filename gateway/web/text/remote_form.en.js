@@ -5,7 +5,7 @@ const texts = {
 	add: {cache: "Add cache", pull: "Add pull rule", push: "Add push rule"},
 	edit: {cache: "Edit cache", pull: "Edit pull rule", push: "Edit push rule"},
 	about: {
-		cache: "The cache fetches an image on its first pull, and serves it even when the other registry is down. The organization does not accept pushes.",
+		cache: "The cache fetches an image on its first pull, and serves it even when the other registry is down. You cannot push to an organization that has a cache.",
 		pull: "The rule copies matching images from the other registry to this account.",
 		push: "The rule copies matching images of this account, including private ones, to the other registry.",
 	},
