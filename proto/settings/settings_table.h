@@ -161,7 +161,7 @@ SETTING_INT(gateway_connections_per_address, "gateway.connections_per_address", 
 SETTING_INT(gateway_tls_handshakes, "gateway.tls_handshakes", (), BY_GATEWAY, 1000, 1, 100000, "2000", "Maximum number of concurrent TLS handshakes per worker. A further handshake aborts the oldest one.")
 SETTING_INT(gateway_requests, "gateway.requests", (), BY_GATEWAY, 4000, 1, 15000, "8000", "Maximum number of concurrent requests per worker. Further requests get 503 with `Retry-After: 5`.")
 SETTING_INT(gateway_http2_streams, "gateway.http2_streams", (), BY_GATEWAY, 100, 1, 1000, "200", "Maximum number of concurrent requests on one HTTP/2 connection. Further requests are rejected, and the client may send them again.")
-SETTING_INT(gateway_remote_transfers, "gateway.remote_transfers", (), BY_GATEWAY, 32, 1, 1000, "64", "Maximum number of concurrent layer transfers from and to [other registries](remotes.md) per worker. The limit is 25% higher for pulls through the cache of an account that uses less than 1/16 of it.")
+SETTING_INT(gateway_remote_transfers, "gateway.remote_transfers", (), BY_GATEWAY, 32, 1, 1000, "64", "Maximum number of concurrent layer transfers from and to [other registries](remotes.md) per worker. Another 25% is reserved for pulls through the caches of accounts with few transfers. By default, this reserve is 8 transfers, for accounts that are running fewer than 2 (1/16 of the setting).")
 SETTING_INT(gateway_rate_per_caller, "gateway.rate_per_caller", (), BY_GATEWAY, 0, 0, 1000000, "600", "Rate limit: maximum number of requests per minute for one account at one gateway. Further requests get 429 with `Retry-After`. `0`: no limit.")
 SETTING_INT(gateway_rate_per_address, "gateway.rate_per_address", (), BY_GATEWAY, 0, 0, 1000000, "60", "Rate limit: maximum number of requests per minute without a valid credential from one address. Further requests get 429 with `Retry-After`. `0`: no limit.")
 
@@ -190,7 +190,7 @@ SETTING_TIME(gateway_issuer_keys_life, "gateway.issuer_keys_life", ("gateway.iss
 SETTING_TIME(gateway_issuer_keys_pause, "gateway.issuer_keys_pause", (), BY_GATEWAY, 30000, 1000, 3600000, "10s", "Minimum interval between two fetches of a provider's keys, even for a token with an unknown key. If it exceeds `gateway.issuer_keys_life`, it also delays the periodic fetch.")
 
 SETTING_SECTION("scanner")
-SETTING_TIME(gateway_scan_lease, "gateway.scan_lease", (), BY_GATEWAY, 300000, 1000, 3600000, "1m", "A job is offered to another scanner when its scanner has sent no request about it for this long. A running scanner renews the lease automatically.")
+SETTING_TIME(gateway_scan_lease, "gateway.scan_lease", (), BY_GATEWAY, 300000, 1000, 3600000, "1m", "Duration of a scanner's lease on a job. If the scanner sends no request about the job for this long, the job is offered to another scanner. A running scanner renews the lease automatically.")
 SETTING_TIME(gateway_scan_stale, "gateway.scan_stale", (), BY_GATEWAY, 432000000, 1000, 31536000000, "30d", "A scan result is reported as stale when its vulnerability database is older than this. Pull policies still use the result.")
 SETTING_FORM(scanner_url, "scanner.url", (), BY_SCANNER, "", form_url, "https://registry.example.org", "URL of the registry from which the scanner takes its jobs.")
 SETTING_FORM(scanner_token_file, "scanner.token_file", (), BY_SCANNER, "", form_path, "/etc/packhouse/scanner.token", "File with the token that `packhouse scanner add` printed. The scanner reads it again whenever the registry rejects the token.")
