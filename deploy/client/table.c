@@ -132,8 +132,8 @@ const struct command command_table[] = {
 	 "USERNAME] [--visibility WORD] [--team TEAM] [--mirror HOST] [--max-age DURATION] "
 	 "[--keep-days N] [--max-size SIZE] [--default-path PATH] [--share-private] "
 	 "[--prefetch PLATFORM]…",
-	 "creates a rule, or a cache and its organization; the --login FILE (or `-`) contains "
-	 "USERNAME:PASSWORD",
+	 "creates a cache (with its organization) or a replication rule; the --login FILE "
+	 "(or `-`) contains USERNAME:PASSWORD",
 	 remote_add},
 	{"remote update OWNER ID [--active STATE] [--url URL] [--login FILE] [--auth METHOD] "
 	 "[--token-url URL] [--ca FILE] [--allow-private-network STATE] [--packages "
@@ -148,8 +148,9 @@ const struct command command_table[] = {
 	 "the other registry",
 	 remote_test},
 	{"remote run OWNER ID [NAME]… [--again] [--wait] [--timeout DURATION]",
-	 "runs a rule or expires a cache's tags; --again also pulls images that were "
-	 "deleted in this registry; --wait fails if any package fails",
+	 "runs a rule, or makes a cache recheck each tag at its next pull; --again also "
+	 "pulls images that were deleted in this registry; "
+	 "--wait fails if any package fails",
 	 remote_run},
 	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",
 	 "lists the progress of a remote's packages; STATE is waiting, running, done or "
@@ -162,7 +163,7 @@ const struct command command_table[] = {
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
 	{"mirror set HOST [ORG] [--local] [--server-name HOST]",
 	 "serves HOST's images from ORG, or with --local from this registry's packages; "
-	 "dockerd needs --server-name",
+	 "add --server-name if the clients use dockerd",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},

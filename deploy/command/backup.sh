@@ -184,7 +184,7 @@ backup() {
 	fi
 	[ $# -gt 0 ] || [ -n "${flag[bucket]-}" ] || usage_error "DIR is missing"
 	[ $# = 0 ] || [ -z "${flag[bucket]-}" ] || usage_error "specify either DIR or --bucket"
-	[[ ${1-} != s3://* ]] || usage_error "$1 is not a directory: to back up to the registry's bucket, use --bucket"
+	[[ ${1-} != s3://* ]] || usage_error "DIR cannot be an S3 URL ($1): to back up to the registry's bucket, use --bucket"
 	settle_account
 	settle_postgres
 	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"

@@ -267,7 +267,7 @@ await_keeper() {
 report_available_images() {
 	local others
 	if [ "$(backup_field layers)" = bucket ]; then
-		say "Images can be pulled from the bucket."
+		say "Images can be pulled: the registry reads their layers from the bucket."
 	elif [ -z "$report" ]; then
 		say "Images can be pulled from the registry's existing disks."
 	elif [ "$(jq '.incomplete == []' <<<"$report")" = true ]; then

@@ -199,10 +199,11 @@ static int download(struct job *job, const char *kind, const char *digest, int64
 		return rc;
 	hasher_digest(&d.hasher, &actual);
 	if (!digest_equal(&expected, &actual))
-		return job_end(job, JOB_POSTPONED,
-			       arena_printf(job->arena,
-					    "the download of %s has a different digest",
-					    digest));
+		return job_end(
+			job, JOB_POSTPONED,
+			arena_printf(job->arena,
+				     "the downloaded content does not match the digest %s",
+				     digest));
 	return 0;
 }
 

@@ -136,8 +136,8 @@ int auth_refuse_ambiguous(struct request *rq, const struct route_access *access)
 	return refuse_401(
 		rq, access, "invalid_token",
 		"the request has more than one Authorization header; containerd adds a "
-		"second one when the token in its hosts.toml is rejected, so replace that "
-		"token if it is mistyped, expired or revoked");
+		"second one when the token in its hosts.toml is rejected. Check whether that "
+		"token is mistyped, expired or revoked");
 }
 
 int auth_refuse_basic(struct request *rq, enum caller_state state)

@@ -145,7 +145,7 @@ static int await_load_login(struct call *c)
 	c->password = c->remote->password;
 	if (secret_decrypt(c->arena, SECRET_REMOTE_PASSWORD, &c->password) < 0) {
 		c->response.message = call_message(
-			c, "was not sent the password, because this gateway cannot decrypt it; "
+			c, "needs the remote's password, but this gateway cannot decrypt it; "
 			   "check cluster.secrets_key_file");
 		return ERR_LOGIN_REJECTED;
 	}

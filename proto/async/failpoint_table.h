@@ -78,7 +78,7 @@ FAILPOINT(BUCKET_MULTIPART_OPENED, "bucket.multipart.opened", "the object's row 
 FAILPOINT(BUCKET_PART_SENT,        "bucket.part.sent",        "the bucket has a part, which has no row yet")
 FAILPOINT(BUCKET_COMPLETE_BEFORE,  "bucket.complete.before",  "all parts have rows; the upload is completed next")
 FAILPOINT(BUCKET_EVICT_BEFORE,     "bucket.evict.before",     "the object is intact; its blob is evicted next")
-FAILPOINT(BUCKET_WARM_BEFORE,      "bucket.warm.before",      "the chunks of a cold blob have rows; the blob gets them next")
-FAILPOINT(BUCKET_OBJECT_SENT,      "bucket.object.sent",      "the object is complete in the bucket, but not in its row")
+FAILPOINT(BUCKET_WARM_BEFORE,      "bucket.warm.before",      "a cold blob is copied to the disks; it is marked as hot next")
+FAILPOINT(BUCKET_OBJECT_SENT,      "bucket.object.sent",      "the object is complete in the bucket; its row is updated next")
 FAILPOINT(BUCKET_DELETED,          "bucket.deleted",          "dead objects are deleted from the bucket; their rows are removed next")
 /* clang-format on */

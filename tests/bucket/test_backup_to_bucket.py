@@ -127,7 +127,7 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     with pytest.raises(Failed, match="check the bucket's name"):
         packhouse(cluster, "restore", "s3://mistyped/prod", *access(store))
     output = packhouse(cluster, "restore", store.url, *access(store))
-    assert "Images can be pulled from the bucket" in output and "run `packhouse adopt`" in output
+    assert "reads their layers from the bucket" in output and "run `packhouse adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
     cluster.up()
     registry = cluster.user.registry()

@@ -130,7 +130,7 @@ def test_requests_are_repeated_while_the_registry_is_unavailable(worker, person,
     assert 'why="read-only mode (HTTP 503)" retry_ms=2000' in worker.log()
 
 
-@pytest.mark.parametrize("body, error", [(b"{}", "has a different digest"), (bytes(1 << 20), "has more than")],
+@pytest.mark.parametrize("body, error", [(b"{}", "does not match the digest"), (bytes(1 << 20), "has more than")],
                          ids=["wrong", "long"])
 def test_download_is_verified(worker, person, relay, body, error):
     relay.intercept("/blobs/", lambda: (200, body))

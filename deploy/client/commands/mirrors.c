@@ -32,8 +32,8 @@ void confirm_mirror_change(const char *host, const char *org)
 	     strcasecmp(or_else(string_at(mirror, "organization"), ""), or_else(org, "")) == 0))
 		return;
 	confirm(mirror,
-		"Images of %s are served from %s. All clients of the mirror "
-		"will get them from %s instead.",
+		"Images of %s are currently served from %s. After this change, all clients "
+		"of the mirror will get them from %s.",
 		text_at(mirror, "host"), mirror_source(mirror), or_else(org, OWN_PACKAGES));
 }
 

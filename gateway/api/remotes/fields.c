@@ -153,7 +153,7 @@ static int read_ca_certificate(struct form *f)
 		return 0;
 	if (strlen(pem) > CA_MAX || strstr(pem, "PRIVATE KEY") != NULL)
 		return REJECT(f, "ca_certificate",
-			      "must have at most %d KiB, and no private key", CA_MAX / 1024);
+			      "must not exceed %d KiB or contain a private key", CA_MAX / 1024);
 	text = BIO_new_mem_buf(pem, -1);
 	/* The empty passphrase keeps OpenSSL from prompting for one. */
 	first = text != NULL ? PEM_read_bio_X509(text, NULL, NULL, (char[]){""}) : NULL;
@@ -374,7 +374,7 @@ static int check_permissions(struct form *f)
 			f->rq, 403,
 			"Only a site administrator with the site_admin scope can set "
 			"allow_private_network, or change the URLs, login or packages of a "
-			"remote that has it");
+			"remote with that setting");
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&

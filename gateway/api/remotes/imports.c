@@ -94,10 +94,8 @@ int api_import_put(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
-		return api_json_wrong(
-			rq, RESOURCE, "publisher_id",
-			"must be the ID of a user who owns the account that the rule "
-			"belongs to");
+		return api_json_wrong(rq, RESOURCE, "publisher_id",
+				      "must be the user ID of an owner of the rule's account");
 	return rc < 0 ? reply_failure(rq, rc, "queuing an import") : reply(rq, 204);
 }
 

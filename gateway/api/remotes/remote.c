@@ -275,9 +275,9 @@ int api_remote_run(struct request *rq)
 	if (!remote.enabled)
 		return reply_api_error(
 			rq, 409,
-			"The remote is disabled because its creator lost access or its account "
-			"is suspended. Check its URL, then set active to true (--active on) "
-			"to take it over");
+			"The remote is disabled because its creator lost access or the "
+			"account that owns the remote is suspended. To take the remote over, "
+			"check that you trust its URL, then set active to true (--active on)");
 	if (remote.mode == REMOTE_CACHE)
 		rc = await_remote_cache_expire(rq->worker->metadb, remote.id, names, count);
 	if (rc == 0)

@@ -32,8 +32,8 @@ static int reply_job_failure(struct request *rq, int rc, const char *doing)
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(
 			rq, 409,
-			"This scanner does not hold the job: it has ended, or its "
-			"lease has expired. Discard it and take the next job");
+			"This scanner does not hold the job: the job has ended, or the lease "
+			"has expired. Discard the job and take the next one");
 	return reply_failure(rq, rc, doing);
 }
 

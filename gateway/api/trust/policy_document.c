@@ -408,8 +408,8 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	read_word(&o, "mode", WORDS("enforce", "audit", "off"), NULL);
 	if (off && has_rule(&o))
 		reject(&o, "mode",
-		       "cannot be off in a policy with rules, because off deletes the "
-		       "policy; use audit to keep the rules without refusing pulls");
+		       "cannot be \"off\" in a policy with rules, because that mode deletes "
+		       "the policy; use \"audit\" to keep the rules without refusing pulls");
 	read_packages(&o);
 	read_objects(&o, "workflows", open_list(&o, "workflows", LIST_MAX, false),
 		     read_workflow);

@@ -348,9 +348,9 @@ static const char *explain(struct request *rq, const struct lookup_result *resul
 		return result->ref.message;
 	return arena_printf(
 		rq->arena,
-		"%s. The cache did not use its login, because this package is not "
-		"private. If the image is private upstream, make the package private, "
-		"or set share_private on the cache",
+		"%s. The cache contacted the upstream registry anonymously, because the "
+		"package is not private in this registry. To use the cache's login, make the "
+		"package private or set share_private on the cache",
 		result->ref.message);
 }
 

@@ -214,7 +214,7 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 			r, rc,
 			"%s could not be copied: 404 Not Found: the source does not have "
 			"this child of the index %s. To copy incomplete indexes, set "
-			" gateway.sparse_indexes",
+			"gateway.sparse_indexes=on",
 			digest_str(a, put.missing_children), digest);
 	return conflict_or(rc);
 }

@@ -174,7 +174,7 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 				     "The registry has adopted layers outside its prefix, "
 				     "such as %s. Copy the directory of those layers to this "
 				     "bucket without changing their keys, and allow "
-				     "s3:GetObject on it.",
+				     "s3:GetObject on that directory.",
 				     bucket_printable(c->arena, rows[0].key + 1))};
 }
 

@@ -16,10 +16,9 @@ int await_own(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"this command lets this registry delete adopted objects when it no "
-			"longer uses them; first shut down the registry that they were "
-			"imported from, then confirm with "
-			"--yes");
+			"adopted objects will be deleted once this registry no longer uses "
+			"them; first shut down the source registry of the import, then "
+			"confirm with --yes");
 	rc = await_objects_own(c->db, &count);
 	rc = await_audit_action(c, "bucket.own", count, rc);
 	if (rc == 0)

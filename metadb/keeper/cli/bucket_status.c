@@ -71,7 +71,8 @@ static void print_status(struct arena *a, const json_t *status, bool recounted)
 		return;
 	printf("%-28s%s\n", "Last report:", text_of(status, "updated_at"));
 	if (!recounted)
-		printf("%-28s%s\n", "Counts:", "periodic; they may be several minutes old");
+		printf("%-28s%s\n",
+		       "Counts:", "updated periodically; may be several minutes old");
 	print_layers(a, status, "Layers in the bucket:", "stored");
 	print_layers(a, status, "Layers only in the bucket:", "cold");
 	if (strcmp(mode, "drain") != 0)
@@ -313,7 +314,8 @@ int await_detach(struct bucket_command *c)
 		rc = bucket_command_fail(
 			c, BUCKET_EXIT_OK,
 			"warning: lost layers without an intact object: %" PRId64
-			"; once the bucket is detached, only a push recovers them",
+			"; after the bucket is detached, restoring their objects will not "
+			"recover them, and they must be pushed again",
 			p.lost);
 	if (rc != 0)
 		return rc;

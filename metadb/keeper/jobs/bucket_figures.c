@@ -12,9 +12,9 @@
 
 #define STALL_MS 5000
 
-#define NOT_SET_ERROR                                                                        \
-	"the registry has objects in a bucket, but bucket.url is not set; set it again; to " \
-	"stop using the bucket, also set bucket.mode=drain, then run "                       \
+#define NOT_SET_ERROR                                                                    \
+	"the registry has objects in a bucket, but bucket.url is not set. Restore that " \
+	"setting. To stop using the bucket afterward, set bucket.mode=drain, then run "  \
 	"`packhouse bucket detach`"
 
 static const struct {

@@ -50,12 +50,11 @@ int await_bucket_confirm(struct keeper *k, struct marker *out)
 		b->error = (struct bucket_error){0};
 	} else if (rc != -ECANCELED) {
 		if (b->usable || b->error.reason[0] == '\0')
-			log_error(
-				"cannot use the bucket; the keeper copies, evicts and deletes "
-				"no objects until it can",
-				"err=%s",
-				log_quote(quoted, sizeof(quoted), error.reason,
-					  strlen(error.reason)));
+			log_error("cannot use the bucket; copying, eviction and deletion are "
+				  "suspended until it is usable again",
+				  "err=%s",
+				  log_quote(quoted, sizeof(quoted), error.reason,
+					    strlen(error.reason)));
 		b->usable = false;
 		b->error = error;
 	}
