@@ -18,5 +18,5 @@ const texts = {
 	queueFigures: {read: "Images to scan", verify: "Attachments to verify", match: "Components to check again", running: "Running jobs", failed: "Failed scans"},
 	oldest: "Oldest request",
 	removeTitle: (/** @type {string} */ name) => `Remove the scanner ${name}?`,
-	removeWhy: "Its token stops working immediately. Scan results and policies stay in effect. If no scanner remains, policies that require a scan or a signature will refuse new images.",
+	removeWhy: "Its token stops working immediately. Scan results and policies stay in effect. If no scanner remains, policies that require a scan or a signature may refuse new images.",
 };
