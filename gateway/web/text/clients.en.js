@@ -15,7 +15,7 @@ const texts = {
 	otherMirror: (/** @type {string} */ host, /** @type {string | null} */ org) => `The mirror of ${host} ${org ? `uses ${org} instead of` : "does not use"} this cache.`,
 	askServerName: "Replace SERVER_NAME with the server name of the mirror, which a site admin can look up or set.",
 	privateCa: "If this registry's certificate comes from a private CA, install the CA certificate as ",
-	containerdCa: "If this registry's certificate comes from a private CA, install the CA certificate at the path in the last line, and remove the #.",
+	containerdCa: "If this registry's certificate comes from a private CA, uncomment the ca line in hosts.toml and install the CA certificate at that path.",
 	needsPublic: "A server name serves only public images, so the default visibility of this cache must be public.",
 	manageMirrors: "Manage mirrors",
 };

@@ -1,6 +1,6 @@
 // The English texts of site/delegation.js.
 const texts = {
-	about: "These items act on behalf of the account that created them. If that account loses access, robot tokens, holds and aliases of renamed packages keep working, and the owners of the namespace inherit them. All other items stop working.",
+	about: "These items act on behalf of the account that created them. Most stop working if that account loses access. The exceptions are robot tokens, holds, and aliases of renamed packages, which keep working and pass to the owners of the namespace.",
 	creator: "Creator",
 	creatorLogin: "Filter by creator",
 	state: "Status",
@@ -29,7 +29,7 @@ const texts = {
 		revoke: (/** @type {number} */ n) => `Revoke ${n} ${n === 1 ? "delegation" : "delegations"}?`,
 	},
 	effect: {
-		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens, or control a webhook's receiving server or an alias's target package. A remote may lose its access to private networks, which a site admin can restore.",
+		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control the server that receives a webhook, or the package that an alias points to. A remote may lose its access to private networks, which a site admin can restore.",
 		revoke: "Tokens, webhooks, replication rules, links and aliases stop working permanently. A cache becomes inactive, and its stored credentials are deleted. Retention rules may delete images that were held.",
 	},
 };

@@ -14,5 +14,5 @@ const texts = {
 	addTo: "Policies to update (for this package only)",
 	policyOf: (/** @type {string} */ name) => `The policy of ${name}`,
 	choosePolicy: "Select a policy.",
-	noPolicy: (/** @type {string} */ owner) => `None of the policies that you can change has a rule that this exception applies to. Only an owner of ${owner} can add an exception to that account's policy.`,
+	noPolicy: (/** @type {string} */ owner) => `This exception would have no effect on any policy that you can change. Only an owner of ${owner} can add an exception to that account's policy.`,
 };

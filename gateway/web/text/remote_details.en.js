@@ -66,7 +66,7 @@ const texts = {
 
 	deleteTitle: "Delete this remote?",
 	deleteCache: "Delete cache",
-	deleteCacheWhy: (/** @type {string} */ org) => `All packages of ${org} are permanently deleted, and pulls through the cache will fail. To keep them, make the cache inactive instead.`,
+	deleteCacheWhy: (/** @type {string} */ org) => `All packages of ${org} are permanently deleted, and pulls through the cache will fail. To keep the packages, make the cache inactive instead.`,
 	deleteRule: "Delete rule",
 	deleteRuleWhy: "Replication stops. The images that the rule has copied are kept.",
 
