@@ -162,8 +162,8 @@ const struct command command_table[] = {
 
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
 	{"mirror set HOST [ORG] [--local] [--server-name HOST]",
-	 "serves HOST's images from ORG, or with --local from this registry's packages; "
-	 "add --server-name if the clients use dockerd",
+	 "serves HOST's images from ORG; --local serves them from this registry's "
+	 "packages instead; add --server-name if the clients use dockerd",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},

@@ -96,7 +96,8 @@ static void check_host_addressing(const char *key, const char *endpoint)
 
 	if (*host == '[' || strspn(host, "0123456789.") == strcspn(host, ":"))
 		settings_wrong("bucket.addressing",
-			       "`host` needs a host name in %s, not an IP address; use `path`",
+			       "cannot be `host` when %s has an IP address instead of a host "
+			       "name; set it to `path`",
 			       key);
 }
 

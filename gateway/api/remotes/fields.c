@@ -210,12 +210,12 @@ static int read_login(struct form *f)
 		if (username == NULL)
 			return REJECT(
 				f, "auth",
-				"aws requires an access key ID as username and its secret as "
-				"password");
+				"is aws, so username must be an access key ID and password "
+				"must be its secret");
 		if (f->url.aws_region == NULL && text_of(f, "token_url") == NULL)
 			return REJECT(
 				f, "auth",
-				"aws requires a url such as "
+				"is aws, which requires a url such as "
 				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, or ECR's API as "
 				"token_url");
 	}
@@ -373,8 +373,8 @@ static int check_permissions(struct form *f)
 		return reply_api_error(
 			f->rq, 403,
 			"Only a site administrator with the site_admin scope can set "
-			"allow_private_network, or change the URLs, login or packages of a "
-			"remote with that setting");
+			"allow_private_network. While it is set, the same restriction applies "
+			"to changes of the remote's URLs, login and packages");
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&

@@ -308,8 +308,8 @@ static void read_match(const struct object *o, const json_t *match)
 
 	if (!oidc_match_valid(match)) {
 		reject(o, "match",
-		       "must map 1 to 16 claims to a string or a list of up to 16 strings; "
-		       "write numbers and booleans in quotes");
+		       "must be an object with 1 to 16 claims. Each value must be a string "
+		       "or a list of up to 16 strings; write numbers and booleans in quotes");
 		return;
 	}
 	json_object_foreach((json_t *)match, name, value)

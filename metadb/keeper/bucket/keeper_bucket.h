@@ -11,7 +11,7 @@
 	"another registry may have taken over the bucket: the bucket's marker shows that "   \
 	"`adopt` was run on a copy of this database. This registry has suspended uploads, "  \
 	"repairs and deletions. To resume them, first stop the other registry permanently, " \
-	"then run `packhouse-metadb adopt`"
+	"then run `packhouse-metadb adopt` on this registry"
 
 struct keeper_bucket {
 	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */

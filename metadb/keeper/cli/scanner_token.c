@@ -100,8 +100,8 @@ int keeper_scanner_token(const char *name, const char *file, bool remove)
 	if (name == NULL || !scanner_name_valid(name)) {
 		fprintf(stderr,
 			"packhouse-metadb: scanner-token requires --name with 1 to %d "
-			"lowercase letters, digits, dots, hyphens and underscores, the "
-			"first of which is a letter or digit\n",
+			"lowercase letters, digits, dots, hyphens and underscores. The name "
+			"must begin with a letter or digit\n",
 			SCANNER_NAME_MAX);
 		return 2;
 	}
