@@ -20,7 +20,7 @@ const texts = {
 	done: (/** @type {string} */ platform) => `${platform} is set up`,
 	disabled: "This identity provider is disabled. Jobs cannot log in until you enable it.",
 	register: (/** @type {string} */ repository) =>
-		`Jobs get the permissions of ${repository}. A job can log in only if its repository is registered on the owner's Repositories tab. The job can create packages. It can use an existing package if that package lists the job's repository under “Manage Actions access”.`,
+		`In this registry, a job acts on behalf of the repository ${repository}. The job can log in only if that repository is registered on the owner's Repositories tab. The job can create packages, and can use existing packages that list the repository under “Manage Actions access”.`,
 	copyFiles: "Copy the directory deploy/ci from Packhouse's source code into your repository, and add this file:",
 	copy: "Copy workflow",
 };

@@ -29,7 +29,7 @@ const texts = {
 		revoke: (/** @type {number} */ n) => `Revoke ${n} ${n === 1 ? "delegation" : "delegations"}?`,
 	},
 	effect: {
-		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens. They may also still control the server that receives a webhook, or the package that an alias points to. A remote may lose its access to private networks, which a site admin can restore.",
+		"take-over": "You become the creator, and disabled items work again. The previous creator may still know the tokens, and may still control a webhook's server or an alias's target package. A remote may lose its access to private networks, which a site admin can restore.",
 		revoke: "Tokens, webhooks, replication rules, links and aliases stop working permanently. A cache becomes inactive, and its stored credentials are deleted. Retention rules may delete images that were held.",
 	},
 };

@@ -16,7 +16,7 @@ const texts = {
 	usedSize: "Used size",
 	prefetch: "Prefetched platforms",
 	quota: "Quota",
-	quotaFullWhy: "Images that do not fit are relayed without being stored, and are unavailable during an outage. Raise the quota or delete images.",
+	quotaFullWhy: "Images that do not fit are relayed without being stored, so they cannot be pulled while the other registry is down. Raise the quota or delete images.",
 	mirrorOf: "Mirror of",
 	creator: "Creator",
 	interval: "Full comparison",

@@ -54,7 +54,7 @@ const texts = {
 	protect: "Protected tags",
 	fixed_tags: "Immutable tags",
 	hints: words({
-		minimum_age: "Rules never delete an image that was pushed or tagged within this time. Keep it longer than your slowest push.",
+		minimum_age: "Rules never delete an image that was pushed or tagged within this time. Choose a duration longer than your slowest push.",
 		protect: "Rules and bulk deletion never delete images with these tags. Separate patterns with spaces.",
 		fixed_tags: "These tags cannot be moved or deleted. Separate patterns with spaces.",
 	}),
