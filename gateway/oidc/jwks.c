@@ -187,8 +187,8 @@ const char *jwks_secret(struct arena *a, const json_t *set)
 					    "%s",
 					    i,
 					    json_object_get(one, "k") != NULL
-						    ? "k (kty must be RSA, EC or OKP)"
-						    : "d, p, q, dp, dq and qi");
+						    ? "the field k (kty must be RSA, EC or OKP)"
+						    : "the fields d, p, q, dp, dq and qi");
 	return NULL;
 }
 

@@ -16,9 +16,9 @@ const char *await_immutable_tag_message(struct request *rq, const char *const *n
 
 	if (rq->package_id == 0)
 		return arena_printf(rq->arena,
-				    "the name %s is reserved for the immutable tags of a "
-				    "transferred package. Use another name, or ask an owner of "
-				    "%s to change fixed_tags",
+				    "the package name %s is reserved, because it is the former "
+				    "name of a transferred package with immutable tags. Use "
+				    "another name, or ask an owner of %s to change fixed_tags",
 				    rq->repo.full, rq->repo.namespace);
 	if (rc < 0 || why.name == NULL)
 		return "the tag is immutable under a rule of the package or its owner";

@@ -100,7 +100,8 @@ static int await_fetch_ecr_password(struct call *c, const char **value, int64_t 
 	}
 	if (api == NULL) {
 		c->response.message = call_message(
-			c, "is not a host of ECR, so token_url must name ECR's API");
+			c, "is not a known Amazon ECR host, but the remote has auth set to "
+			   "aws; set token_url to the ECR API endpoint");
 		return ERR_LOGIN_REJECTED;
 	}
 	rc = await_exchange(c,

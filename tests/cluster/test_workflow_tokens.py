@@ -354,7 +354,8 @@ def test_issuers(cluster, issuer, keys):
 
 def test_a_private_key_is_not_kept(cluster, keys):
     public = keys["EdDSA"].jwk()
-    for more, words in (({"d": "AAAA"}, "only a public key, without d"), ({"kty": "oct", "k": "AAAA"}, "without k")):
+    for more, words in (({"d": "AAAA"}, "only a public key, without the fields d"),
+                        ({"kty": "oct", "k": "AAAA"}, "without the field k")):
         body = {"issuer": "https://issuer.example", "audience": "x", "jwks": {"keys": [public, {**public, **more}]}}
         refused(cluster.admin("POST", "admin/issuers", body), 422, "keys[1] is a secret key")
         refused(cluster.admin("POST", "admin/issuers", body), 422, words)
