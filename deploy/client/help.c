@@ -21,7 +21,7 @@ struct topic {
 
 static const struct topic OPTIONS[] = {
 	{"--dir DIR",
-	 "registry directory (default: $PACKHOUSE_DIR, else the clone's var, else "
+	 "registry directory (default: $PACKHOUSE_DIR, else var/ in the clone, else "
 	 "/var/lib/packhouse)",
 	 true},
 	{"--json", "print the result as JSON", false},

@@ -162,8 +162,8 @@ const struct command command_table[] = {
 
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
 	{"mirror set HOST [ORG] [--local] [--server-name HOST]",
-	 "serves HOST's images from ORG; --local serves them from this registry's "
-	 "packages instead; add --server-name if the clients use dockerd",
+	 "serves HOST/PATH from the package ORG/PATH, or with --local from the "
+	 "package PATH; add --server-name if the clients use dockerd",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},
@@ -274,8 +274,8 @@ const struct command command_table[] = {
 	 team_add},
 	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members},
 	{"team join ORG/TEAM USERNAME [--maintainer]",
-	 "adds a user to a team and, if necessary, its organization; without --maintainer, "
-	 "a maintainer is demoted",
+	 "adds a user to a team and to its organization; without --maintainer, "
+	 "demotes an existing maintainer to member",
 	 team_join},
 	{"team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave},
 	{"team remove ORG/TEAM [--dry-run]", "deletes a team", team_remove},
@@ -308,8 +308,8 @@ const struct command command_table[] = {
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; pushing an image with the source label "
-	 "URL links its package",
+	 "creates or updates a source repository; pushing an image whose source label "
+	 "equals URL links its package to the repository",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},

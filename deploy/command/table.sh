@@ -20,7 +20,7 @@ import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-pla
   [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
-	verifies the backup FROM and counts its complete images; exits with 1 on failure, or 2 if it only lacks layers
+	verifies a backup and counts its complete images; exits with 1 on failure, 2 for an intact backup without layers
 backup [DIR] [--bucket] [--disks] [--keep DAYS]
 	backs up the database, configuration and keys to DIR (`-` is standard output) or the bucket; --disks adds layers
 restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
@@ -64,7 +64,7 @@ print_usage() {
 	cat <<-'TEXT'
 
 		Global options:
-		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else the clone's var, else /var/lib/packhouse)
+		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var/ in the clone, else /var/lib/packhouse)
 		  --json     print the result as JSON
 		  --yes      do not ask for confirmation
 	TEXT

@@ -109,8 +109,8 @@ remove_unwanted_daemons() {
 	local name names marks list said begin=$SECONDS
 	((${#leaving[@]} > 0)) || return 0
 	if [[ $(read_private metadb /readyz) = *"packhouse-metadb adopt"* ]]; then
-		say "${leaving[*]} cannot be removed until the database is confirmed: run \`packhouse adopt\`, then" \
-			"$up again"
+		say "${leaving[*]} cannot be removed while writes are suspended, as after a restore or failover:" \
+			"run \`packhouse adopt\`, then $up again"
 		return
 	fi
 	until have_joined || ((SECONDS - begin >= 60)); do

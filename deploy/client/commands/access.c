@@ -198,8 +198,8 @@ static void confirm_inheriting(const char *path, const json_t *package)
 	if (option("--json") == NULL && json_array_size(roles) > 0)
 		print_roles(roles);
 	confirm(roles,
-		"%s will inherit access from the repository %s, and the %s granted on the "
-		"package will be permanently deleted. Unless you are an admin of "
+		"%s will inherit access from the repository %s. The package's own %s "
+		"will be permanently deleted. Unless you are an admin of "
 		"that repository or an owner of the namespace, you will lose the "
 		"admin role and cannot undo this.",
 		operand(0), repository, counted(json_array_size(roles), "role"));
