@@ -47,7 +47,7 @@ SETTING_INT(database_pool, "database.pool", (), BY_GATEWAY | BY_KEEPER, 6, 1, 50
 SETTING_BOOL(database_pooled, "database.pooled", (), BY_GATEWAY | BY_KEEPER, false, "on", "Turn this on if Packhouse connects through PgBouncer with transaction pooling.")
 SETTING_TIME(database_timeout, "database.timeout", (), BY_GATEWAY | BY_KEEPER, 5000, 100, 600000, "10s", "Maximum time to wait for a response from PostgreSQL.")
 SETTING_TIME(database_connect_timeout, "database.connect_timeout", (), BY_GATEWAY | BY_KEEPER, 3000, 100, 60000, "5s", "Maximum time to wait for a new connection, for each server in `database.url`.")
-SETTING_TIME(database_command_connect_timeout, "database.command_connect_timeout", (), BY_GATEWAY | BY_KEEPER, 0, 0, 600000, "3s", "Connection timeout of commands such as `packhouse nodes`. With `0`, the timeout is `database.connect_timeout`, but at least 30 seconds. `packhouse status` uses 3 seconds.")
+SETTING_TIME(database_command_connect_timeout, "database.command_connect_timeout", (), BY_GATEWAY | BY_KEEPER, 0, 0, 600000, "3s", "Connection timeout of commands such as `packhouse nodes`. With `0`, the timeout is `database.connect_timeout`, but at least 30 seconds. `packhouse status` always uses 3 seconds.")
 
 SETTING_SECTION("failure-detection")
 SETTING_TIME(cluster_peer_timeout, "cluster.peer_timeout", (), BY_GATEWAY | BY_KEEPER | BY_STORAGE, 3000, 1000, 300000, "10s", "Gateways and keepers stop using a storage daemon that does not respond for this long. A closed connection is detected immediately. The other timeouts between Packhouse processes scale with this value. For example, a write that needs a stalled daemon for its quorum waits for five times this value. Raise the value on overloaded machines.")
@@ -161,7 +161,7 @@ SETTING_INT(gateway_connections_per_address, "gateway.connections_per_address", 
 SETTING_INT(gateway_tls_handshakes, "gateway.tls_handshakes", (), BY_GATEWAY, 1000, 1, 100000, "2000", "Maximum number of concurrent TLS handshakes per worker. A further handshake aborts the oldest one.")
 SETTING_INT(gateway_requests, "gateway.requests", (), BY_GATEWAY, 4000, 1, 15000, "8000", "Maximum number of concurrent requests per worker. Further requests get 503 with `Retry-After: 5`.")
 SETTING_INT(gateway_http2_streams, "gateway.http2_streams", (), BY_GATEWAY, 100, 1, 1000, "200", "Maximum number of concurrent requests on one HTTP/2 connection. Further requests are rejected, and the client may send them again.")
-SETTING_INT(gateway_remote_transfers, "gateway.remote_transfers", (), BY_GATEWAY, 32, 1, 1000, "64", "Maximum number of concurrent layer transfers from and to [other registries](remotes.md) per worker. Pulls through a cache may exceed the limit by 25% if the cache's account is using less than 1/16 of the limit. With the default of 32, an account with fewer than 2 transfers can start another until the worker has 40.")
+SETTING_INT(gateway_remote_transfers, "gateway.remote_transfers", (), BY_GATEWAY, 32, 1, 1000, "64", "Maximum number of concurrent layer transfers from and to [other registries](remotes.md) per worker. At the limit, a worker allows 25% more transfers (8 by default) for pulls through a cache. These extra transfers are only for accounts that are using less than 1/16 of the limit (fewer than 2 transfers by default).")
 SETTING_INT(gateway_rate_per_caller, "gateway.rate_per_caller", (), BY_GATEWAY, 0, 0, 1000000, "600", "Rate limit: maximum number of requests per minute for one account at one gateway. Further requests get 429 with `Retry-After`. `0`: no limit.")
 SETTING_INT(gateway_rate_per_address, "gateway.rate_per_address", (), BY_GATEWAY, 0, 0, 1000000, "60", "Rate limit: maximum number of requests per minute without a valid credential from one address. Further requests get 429 with `Retry-After`. `0`: no limit.")
 
@@ -175,7 +175,7 @@ SETTING_TIME(gateway_storage_timeout, "gateway.storage_timeout", (), BY_GATEWAY,
 SETTING_TIME(gateway_upload_timeout, "gateway.upload_timeout", (), BY_GATEWAY, 0, 0, 86400000, "10m", "Maximum duration of one upload request. The client can resume the upload with another request. `0`: no limit while data arrives.")
 
 SETTING_SECTION("pushes")
-SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default is the most that fits in the default number of chunks (`gateway.blob_chunks`), at 4 MiB each.")
+SETTING_SIZE(gateway_blob_max, "gateway.blob_max", (), BY_GATEWAY, 256 * GIB, 1 * MIB, 1024 * GIB, "10G", "Size of the largest blob (layer) that can be pushed. The default equals 65536 chunks of 4 MiB; see `gateway.blob_chunks`.")
 SETTING_INT(gateway_blob_chunks, "gateway.blob_chunks", (), BY_GATEWAY, 65536, 4, 65536, "4096", "Maximum number of chunks per blob. A blob has one chunk per 4 MiB, and one more for each request in which it is pushed.")
 SETTING_SIZE(gateway_manifest_max, "gateway.manifest_max", (), BY_GATEWAY, 4 * MIB, 64 * KIB, 16 * MIB, "1M", "Size of the largest manifest that can be pushed.")
 SETTING_BOOL(gateway_sparse_indexes, "gateway.sparse_indexes", (), BY_GATEWAY, false, "on", "Accepts an image index even if some of its images are missing. Mirrors that copy only one platform need this.")
