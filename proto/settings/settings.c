@@ -317,7 +317,8 @@ void settings_dump(FILE *out)
 	      "1024.\n"
 	      "# Durations: 500ms, 30s, 10m, 24h or 30d; also 5 min or 1h30m.\n"
 	      "# Booleans: on or off; also yes, no, true or false.\n"
-	      "# A # starts a comment. Put a value that contains # in quotes.\n\n",
+	      "# Comments start with #, except within a path or free text.\n"
+	      "# Quote a value that contains # or is followed by a comment.\n\n",
 	      out);
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];

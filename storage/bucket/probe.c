@@ -211,10 +211,11 @@ static void await_check_urls(struct probe *p)
 		check_content(p, "presign", got, 0, CONTENT_BYTES);
 	rc = await_unsigned_get(p, arena_memdup(p->arena, url, strcspn(url, "?")), &got);
 	if (rc == 0 && got.len == CONTENT_BYTES)
-		add_violation(p, "public_read", "anonymous_get",
-			      "the test object can be read without credentials",
-			      "Remove public access from the bucket. It would expose private "
-			      "layers and backups.");
+		add_violation(
+			p, "public_read", "anonymous_get",
+			"the test object can be read without credentials",
+			"Remove public access from the bucket. Public access exposes private "
+			"layers and backups.");
 	else
 		check(p, "anonymous_get", "",
 		      rc == -ECANCELED || rc == ERR_UNAVAILABLE ? rc : 0);
