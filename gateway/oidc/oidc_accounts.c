@@ -98,8 +98,8 @@ int oidc_accounts_apply(struct arena *a, const json_t *creates, const json_t *cl
 	*why = arena_printf(
 		a,
 		"the resulting username %.*s is invalid: a username must have 1 to %d "
-		"characters (letters, digits and single hyphens between them); dots and "
-		"underscores count as hyphens",
+		"characters (letters, digits and single hyphens between them) after dots and "
+		"underscores are converted to hyphens",
 		SHOWN_MAX, text, LOGIN_MAX);
 	if (!login_valid(out->login, strlen(out->login)))
 		return ERR_SYNTAX;

@@ -66,9 +66,9 @@ const char *adopt_check_root(const char *root)
 	if (bucket_mode() == BUCKET_NONE || !bucket_writable())
 		return "requires bucket.url, and cannot be used with bucket.read_only";
 	if (!root_is_valid(root))
-		return "must be the other registry's rootdirectory, such as /harbor or /: up "
-		       "to 512 letters, digits and ._-/, with no segment that is empty, "
-		       ". or ..";
+		return "must be the other registry's rootdirectory, such as '/harbor' or '/'. "
+		       "Use up to 512 letters, digits, dots, underscores, hyphens and "
+		       "slashes. A path segment must not be empty, '.' or '..'";
 	return is_below_own_blobs(root) ? "must be outside this registry's blobs/ directory"
 					: NULL;
 }

@@ -212,9 +212,9 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 	else if (rc == ERR_NOT_FOUND && put.missing_children_count > 0)
 		return rule_fail(
 			r, rc,
-			"%s could not be copied: 404 Not Found: the source does not have "
-			"this child of the index %s. To copy incomplete indexes, set "
-			"gateway.sparse_indexes=on",
+			"%s could not be copied: 404 Not Found: the index %s lists this "
+			"manifest, but the source does not have it. To copy incomplete "
+			"indexes, set gateway.sparse_indexes=on",
 			digest_str(a, put.missing_children), digest);
 	return conflict_or(rc);
 }
