@@ -21,10 +21,10 @@ bucket: # stores layers in an S3-compatible bucket; see bucket.md in the manual
   endpoint: "" # such as https://s3.example.org; default: Amazon S3
   region: "" # default: us-east-1
   mode: copy # copy, tier, primary or drain
-  credentials: file # file uses existingSecret; web_identity, container and instance use a role
+  credentials: file # `file` reads existingSecret; to use a role, set `web_identity`, `container` or `instance`
   existingSecret: "" # a Secret whose `credentials` has the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…
   caSecret: "" # a Secret whose ca.crt signed the endpoint's certificate
-  redirect: never # cold or all: clients download those layers from the bucket
+  redirect: never # which layers clients download directly from the bucket: `never`, `cold` (those not on the disks) or `all`
 
 serviceAccount:
   annotations: {} # for the accounts of gateways, keepers and backups, such as eks.amazonaws.com/role-arn
@@ -197,7 +197,7 @@ backup: # scheduled database dumps, on a separate volume
 
 outgoing: # connections to other registries, identity providers, webhook receivers and forges
   proxy: "" # such as http://proxy.example.org:3128
-  proxySecret: "" # instead of proxy: a Secret whose key url has the proxy's URL with a password
+  proxySecret: "" # a Secret whose `url` is the proxy's URL; use it instead of `proxy` if the URL contains a password
   noProxy: [] # domains, addresses and networks that are reached directly
   remoteNetworks: [] # private addresses and networks that caches and replication rules may connect to
   caSecret: "" # a Secret whose ca.crt replaces the system's CAs
