@@ -215,9 +215,9 @@ static int read_login(struct form *f)
 		if (f->url.aws_region == NULL && text_of(f, "token_url") == NULL)
 			return REJECT(
 				f, "auth",
-				"is aws, which requires a url such as "
-				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, or ECR's API as "
-				"token_url");
+				"is aws, so either url must be an ECR URL such as "
+				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, or token_url must "
+				"be set to an ECR API endpoint");
 	}
 	f->change->password = username == NULL && stored ? "" : password;
 	return 0;

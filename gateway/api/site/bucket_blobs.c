@@ -57,8 +57,9 @@ int api_bucket_blob_adopt(struct request *rq)
 	if (rc == ADOPTION_REFUSED)
 		return api_json_wrong(
 			rq, RESOURCE, "digest",
-			"names a blob that is lost, is being copied or deleted, or "
-			"has another size in this registry; push it instead");
+			"names a blob that this registry already knows. That blob is lost, is "
+			"still being copied, is being deleted, or does not have the given size. "
+			"Push the blob instead");
 	if (rc == ERR_DENIED && reason == NULL)
 		return reply_api_error(rq, 403, "The storage quota is exhausted.");
 	if (rc == ERR_CONFLICT && reason != NULL)
