@@ -202,7 +202,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The bucket cannot be used in {{ $labels.namespace }}"
-      runbook: "`packhouse bucket status` shows the error, and `packhouse bucket test` the failing request. Pulls of evicted layers fail, as do pushes in the mode primary"
+      runbook: "`packhouse bucket status` shows the error, and `packhouse bucket test` shows the failing request. Pulls of evicted layers fail, as do pushes in the mode primary"
       manual: "alerts.md#packhousebucketunreachable"
   - alert: PackhouseBucketBacklog
     expr: max by (namespace) (packhouse_keeper_bucket_oldest_waiting_seconds) > 3600
