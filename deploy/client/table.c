@@ -161,9 +161,9 @@ const struct command command_table[] = {
 	 remote_remove},
 
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
-	{"mirror set HOST [ORG] [--local] [--server-name HOST]",
-	 "serves HOST/PATH from the package ORG/PATH, or with --local from the "
-	 "package PATH; add --server-name if the clients use dockerd",
+	{"mirror set HOST [ORG] [--local] [--server-name SERVER-NAME]",
+	 "mirrors the registry HOST: serves HOST/acme/web from ORG/acme/web (with --local, "
+	 "from acme/web); dockerd clients need --server-name",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},
@@ -258,8 +258,8 @@ const struct command command_table[] = {
 	{"org members ORG", "lists the members of an organization and their roles",
 	 org_members},
 	{"org join ORG USERNAME [--owner]",
-	 "adds a user to an organization, as an owner with --owner; without --owner, "
-	 "demotes an existing owner to member",
+	 "adds a user to an organization; the user becomes an owner with --owner, and "
+	 "otherwise a member, even if currently an owner",
 	 org_join},
 	{"org leave ORG USERNAME",
 	 "removes a user from an organization, with all access that the membership granted",

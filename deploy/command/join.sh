@@ -369,7 +369,8 @@ leave() {
 		remove_lost_host "$1"
 		return
 	fi
-	is_joined || die "this host has not joined another host's registry; to stop the registry, run \`$down\`"
+	is_joined || die "only a host that was added with \`packhouse join\` can leave;" \
+		"to stop the registry, run \`$down\`"
 	if [ ! -e "$dir/left" ]; then # with this file, the database role is revoked and only deletion remains
 		for name in "${!disk[@]}"; do
 			words+=(--no-disk "${disk[$name]}")

@@ -65,8 +65,8 @@ test_bucket() {
 	uses_bucket && ((${#changes[@]} > 0)) || return 0
 	mapfile -t flags < <(list_bucket_settings | sed 's/^/--/; s/ = /=/')
 	[ -z "${option[hosts]}" ] || [ ! -e "$dir/packhouse.conf" ] ||
-		say "settings are not propagated to other hosts: give all hosts the same bucket.* settings," \
-			"and use bucket.mode=copy until every gateway has bucket.url"
+		say "settings are not propagated to other hosts: repeat this bucket.* change on each host." \
+			"When you add a bucket, use bucket.mode=copy until every gateway has bucket.url"
 	install_file "$copy" 0755 "$caller" <"$build_dir/${program_paths[2]}"
 	print_database_setting | install_settings "$copy.conf" # every user can read arguments
 	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?

@@ -51,7 +51,7 @@ a rolling restart, without failing a push or pull.
   --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign, and enables --keys
   --scanner-tools DIR  the directory of these three programs (default: search PATH); implies --scanner
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
-  --monitor A:PORT also serve health checks and metrics at address A, on ports from PORT upward; '' turns this off
+  --monitor ADDR:PORT  also serve health checks and metrics at ADDR, on ports from PORT upward; '' turns this off
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off after they have left
   --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
   --unset KEY      reset a setting to its default
@@ -61,7 +61,7 @@ a rolling restart, without failing a push or pull.
   --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
   --detach         exit when the registry is ready (default: follow the logs, and stop the registry on Ctrl-C)
 
-With --monitor, http://A:PORT/targets lists the metrics endpoints of all processes for Prometheus.
+With --monitor, http://ADDR:PORT/targets lists the metrics endpoints of all processes for Prometheus.
 $down [--dir DIR] [--purge] stops the registry; --purge also deletes its directory and all data.
 TEXT
 }
