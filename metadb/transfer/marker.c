@@ -61,8 +61,8 @@ static int compare_identity(const struct marker *m, const struct bucket_identity
 	if (ours->has_objects && strcmp(m->id, ours->marker_id) != 0)
 		return transfer_error(
 			error, ERR_CONFLICT,
-			"the marker in %s is from an earlier use of that bucket; this "
-			"registry wrote its objects to %s; check bucket.url and "
+			"%s has an outdated marker from an earlier use of that bucket. This "
+			"registry's current objects were written to %s. Check bucket.url and "
 			"bucket.endpoint",
 			url, ours->url);
 	return 0;

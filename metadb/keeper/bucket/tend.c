@@ -51,8 +51,8 @@ static int await_warm(struct keeper_bucket *b, const struct due_object *o,
 	if (b->tier.fullest_percent >= FULL_PERCENT)
 		return transfer_error(
 			error, -ENOSPC,
-			"cannot bring cold layers back, because a disk is %d%% full; "
-			"add disks or set bucket.mode=tier",
+			"cannot copy cold layers from the bucket to the disks, because a disk "
+			"is %d%% full; add disks or set bucket.mode=tier",
 			b->tier.fullest_percent);
 	rc = await_warming_start(db, b->incarnation, u.algorithm, &w);
 	if (rc < 0)

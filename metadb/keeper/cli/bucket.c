@@ -171,9 +171,9 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 		probe->findings[probe->count++] = (struct bucket_finding){
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
 			arena_printf(c->arena,
-				     "The registry has adopted layers outside its prefix, "
-				     "such as %s. Copy the directory of those layers to this "
-				     "bucket without changing their keys, and allow "
+				     "`import --in-place` adopted layers outside the "
+				     "registry's prefix, such as %s. Copy their directory to "
+				     "this bucket without changing their keys, and allow "
 				     "s3:GetObject on that directory.",
 				     bucket_printable(c->arena, rows[0].key + 1))};
 }

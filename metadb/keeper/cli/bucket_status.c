@@ -314,8 +314,8 @@ int await_detach(struct bucket_command *c)
 		rc = bucket_command_fail(
 			c, BUCKET_EXIT_OK,
 			"warning: lost layers without an intact object: %" PRId64
-			"; after the bucket is detached, restoring objects will not recover "
-			"these layers, so the layers must be pushed again",
+			"; after the bucket is detached, these layers can be recovered only "
+			"by pushing them again, even if you restore their objects",
 			p.lost);
 	if (rc != 0)
 		return rc;
