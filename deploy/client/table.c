@@ -162,8 +162,8 @@ const struct command command_table[] = {
 
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
 	{"mirror set HOST [ORG] [--local] [--server-name SERVER-NAME]",
-	 "mirrors the registry HOST: serves HOST/acme/web from ORG/acme/web (with --local, "
-	 "from acme/web); dockerd clients need --server-name",
+	 "mirrors the registry HOST: a pull of HOST/acme/web gets the package "
+	 "ORG/acme/web (acme/web with --local); set --server-name if clients use dockerd",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},
@@ -258,8 +258,8 @@ const struct command command_table[] = {
 	{"org members ORG", "lists the members of an organization and their roles",
 	 org_members},
 	{"org join ORG USERNAME [--owner]",
-	 "adds a user to an organization; the user becomes an owner with --owner, and "
-	 "otherwise a member, even if currently an owner",
+	 "adds a user to an organization as a member, or as an owner with --owner; "
+	 "without --owner, demotes an existing owner to member",
 	 org_join},
 	{"org leave ORG USERNAME",
 	 "removes a user from an organization, with all access that the membership granted",
@@ -308,8 +308,8 @@ const struct command command_table[] = {
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; pushing an image whose source label "
-	 "equals URL links its package to the repository",
+	 "creates or updates a source repository; if a pushed image has URL as its "
+	 "source label, its package is linked to the repository",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},

@@ -60,7 +60,8 @@ check_version() {
 check_join_state() {
 	if [ ! -e "$dir/packhouse.options" ]; then
 		[ "$(invitation_field number)" != 0 ] ||
-			die "this host has not joined yet: it needs an invitation that was created without --again"
+			die "this invitation is for a host that has already joined (--again): to add this host, create a" \
+				"new invitation with \`packhouse invite\`"
 		return
 	fi
 	read_options
@@ -355,8 +356,8 @@ remove_lost_host() {
 	say "revoked the credentials of $1"
 	((${#disks[@]} > 0)) || return 0
 	said=$(run_nodes out "${disks[@]}") && said=$(run_nodes remove "${disks[@]}") ||
-		die "cannot remove the storage daemons of $1, because no others can take over their replicas:" \
-			"${said##*: }. Add another host, then run this command again"
+		die "cannot remove the storage daemons of $1, because no other storage daemon can take their" \
+			"replicas: ${said##*: }. Add another host, then run this command again"
 	say "the keeper is rebuilding the replicas of ${disks[*]} on other disks"
 }
 

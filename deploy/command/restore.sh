@@ -43,7 +43,7 @@ choose_backup() {
 	done
 	[ -n "$fallback" ] || die "there is no complete backup to restore; nothing was changed"
 	from=$fallback report=$fallback_report
-	say "no backup has all its layers; the newest one is $from"
+	say "every usable backup is missing layers; using the newest such backup, $from"
 	[ "$(backup_field layers)" != all ] || confirm "The backup is damaged: only $(print_count)."
 }
 

@@ -9,7 +9,7 @@ list_commands() {
 up [OPTION]…
 	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
 up --from DIR
-	turns the registry that deploy/up started in DIR into a service of the Debian package; the data is not moved
+	converts a registry created by deploy/up to the Debian package's service; the data stays in DIR
 down [--purge]
 	stops the registry until the next `packhouse up`; --purge also deletes all of its data
 status
@@ -24,7 +24,7 @@ backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir
 backup [DIR] [--bucket] [--disks] [--keep DAYS]
 	backs up the database, configuration and keys to DIR (`-` is standard output) or the bucket; --disks adds layers
 restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
-	restores the database, and any missing configuration and layers, from a directory, an archive, `-` or s3://NAME
+	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
 invite [--keeper] [--again] [--hours N] [--out FILE]
 	prints an invitation for `packhouse join`; --keeper lets the host run a keeper; --again re-invites a known host
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…

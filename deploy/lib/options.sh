@@ -49,7 +49,7 @@ a rolling restart, without failing a push or pull.
   --no-keys        disable cluster keys, so that storage daemons accept requests from any program
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
   --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign, and enables --keys
-  --scanner-tools DIR  the directory of these three programs (default: search PATH); implies --scanner
+  --scanner-tools DIR  the directory of syft, grype and cosign (default: search PATH); implies --scanner
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
   --monitor ADDR:PORT  also serve health checks and metrics at ADDR, on ports from PORT upward; '' turns this off
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off after they have left

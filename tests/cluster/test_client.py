@@ -59,7 +59,7 @@ def test_journey_from_another_account(cluster, packhouse):
 
     rule = ("retention", "add", package, "pull requests", "--tag", "pr-*", "--pushed-within", "12h")
     preview = packhouse(*rule, "--dry-run")
-    summary = "0 images now, and 1 in total once all images reach the minimum age"
+    summary = "0 images now. The total will be 1 once all images reach the minimum age"
     assert old[:19] in preview and summary in preview
     assert packhouse.json("retention", "show", package)["rules"] == []
     saved = packhouse(*rule, "--yes")
@@ -293,7 +293,7 @@ def test_errors_name_what_was_not_found(cluster, packhouse, owner):
         assert f"packhouse: {missing} was not found" in packhouse.error(*words)
     revoke = ("delegation", "revoke", "token-0")
     error = packhouse.error(*revoke)
-    assert f"not found among those of {owner.login};" in error and "add --org" in error
+    assert f"not found in the delegation list of {owner.login};" in error and "add --org" in error
     outsider = cluster.new_user().token
     assert "only its owners can read" in packhouse.error(*revoke, "--org", org, PACKHOUSE_TOKEN=outsider)
 
@@ -308,7 +308,7 @@ def test_errors_name_what_was_not_found(cluster, packhouse, owner):
     (["version", "prune", "a/b"], "give at least one condition"),
     (["version", "prune", "a/b", "--untagged", "--keep", ""], "--keep needs a value"),
     (["version", "prune", "a/b", "--older-than", "3"], "expected a duration"),
-    (["version", "prune", "a/b", "--keep", "0"], "other than --keep 0"),
+    (["version", "prune", "a/b", "--keep", "0"], "--keep 0 does not count"),
     (["retention", "add", "a", "r", "--tag", "x"], "give --keep, --pushed-within or --pulled-within"),
     (["retention", "add", "a", "r", "--keep", "1"], "give --tag or --untagged"),
     (["retention", "set", "a", "--immutable", "x", "--no-immutable"], "cannot be combined"),

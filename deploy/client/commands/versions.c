@@ -321,7 +321,8 @@ void version_prune(void)
 	if (equal(text_at(conditions, "keep"), "0"))
 		json_object_del(conditions, "keep");
 	if (json_object_size(conditions) == 0)
-		usage_error("give at least one condition other than --keep 0");
+		usage_error("give at least one condition; --keep 0 does not count, "
+			    "because it matches every image");
 	path = format("%s/versions/delete", package_path(operand(0)));
 	delete_matching(path, conditions, pack("{sb}", "dry_run", true), plan);
 	print_outcome(plan);
