@@ -92,8 +92,8 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_GUARDED:
 		return reply_api_error(
 			rq, 403,
-			"This change would remove the package from the organization's pull "
-			"policy, or make an exception in that policy apply to the package. "
+			"The organization's pull policy would no longer apply to the package, "
+			"or the new name would match one of the policy's exceptions. "
 			"Ask an owner of the organization to make the change.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");

@@ -57,7 +57,7 @@ int api_bucket_blob_adopt(struct request *rq)
 	if (rc == ADOPTION_REFUSED)
 		return api_json_wrong(
 			rq, RESOURCE, "digest",
-			"names a blob that this registry already knows. That blob is lost, is "
+			"names an existing blob that cannot be reused because it is lost, is "
 			"still being copied, is being deleted, or does not have the given size. "
 			"Push the blob instead");
 	if (rc == ERR_DENIED && reason == NULL)
