@@ -160,8 +160,8 @@ const char *auth_missing_role(struct request *rq, enum action action, bool for_r
 	const char *who = "a package admin can grant it";
 
 	if (for_repository)
-		who = "a package admin can grant it to this token's repository under the "
-		      "package's Actions access";
+		who = "a package admin can grant it to this token's repository in the "
+		      "package's settings (Manage Actions access)";
 	return arena_printf(rq->arena, "you need the %s role on the package %s: %s", role,
 			    rq->repo.full, who);
 }

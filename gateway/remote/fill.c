@@ -206,8 +206,8 @@ static void await_hold(struct fill *f)
 		rc = await_fill_fail(db, &f->claim, &f->result);
 	}
 	if (rc < 0 && rc != ERR_CONFLICT)
-		log_info("cannot release a fill; its lease will expire", "err=\"%s\"",
-			 err_text(rc));
+		log_info("cannot release the lease on a blob download; it will expire",
+			 "err=\"%s\"", err_text(rc));
 	f->claim.number = 0;
 }
 

@@ -49,7 +49,7 @@ static void TASK_ENTRY report_main(void *arg)
 	int rc = await_objects_report(u->db, u->pending, count, u->precision_ms, warm_max);
 
 	if (rc < 0 && rc != -ECANCELED && !u->failing)
-		log_warn("cannot record the use of objects in the database", "err=\"%s\"",
+		log_warn("cannot write the access times of blobs to the database", "err=\"%s\"",
 			 err_text(rc));
 	if (rc < 0)
 		memset(u->recent, 0, sizeof(u->recent));
