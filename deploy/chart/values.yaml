@@ -102,7 +102,9 @@ scanner: # scans images for vulnerabilities and verifies signatures; see scanner
   tokenSecret: "" # a Secret whose `token` is from `packhouse scanner add`; by default the setup job creates one
   url: "" # of the registry; default: the gateways' Service, or the public URL if tls.secretName is set
   caSecret: "" # if a private CA signed the certificate at that URL, a Secret with that CA's ca.crt
-  egress: [] # NetworkPolicy rules in addition to the gateways and DNS; default: the ports of the URLs and the proxy
+  # NetworkPolicy egress rules. The scanner can always reach the gateways and DNS.
+  # Default: a rule that opens the ports of `url`, `databaseUrl` and outgoing.proxy.
+  egress: []
   resources:
     requests: {cpu: 250m, memory: 1Gi}
     limits: {memory: 4Gi}
