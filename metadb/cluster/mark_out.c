@@ -143,7 +143,7 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 	if (out->blocked_by == NULL && !counted)
 		out->blocked_by =
 			"its downtime has not reached keeper.out_after; downtime counts only "
-			"while a keeper is in contact with a majority of the other daemons";
+			"while a keeper can reach a majority of the other storage daemons";
 	if (out->blocked_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

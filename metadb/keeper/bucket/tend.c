@@ -143,12 +143,13 @@ static int await_damage(struct keeper_bucket *b, const struct due_object *o,
 	if (o->cold) {
 		out->again_ms = LOST_RETRY_MS;
 		metric_inc(M_KEEPER_LOST);
-		log_error("the object of a cold blob is damaged; the blob is lost until it "
-			  "is pushed again or the object is restored",
+		log_error("a cold blob's only copy, in the bucket, is damaged; the blob is "
+			  "lost until it is pushed again or its object is restored",
 			  "problem=%s digest=%s key=%s", problem, digest, o->key);
 	} else {
-		log_warn("the object of a hot blob is damaged and will be written again",
-			 "problem=%s digest=%s key=%s", problem, digest, o->key);
+		log_warn(
+			"a hot blob's copy in the bucket is damaged and will be uploaded again",
+			"problem=%s digest=%s key=%s", problem, digest, o->key);
 	}
 	return 0;
 }

@@ -18,8 +18,9 @@
 #define UNVERIFIED \
 	"storage daemons are unreachable, or the keeper is still verifying their data"
 #define RECHECKING "the keeper has not yet read the objects of the lost layers"
-#define LOST_ADVICE \
-	"`bucket check` names the images; push them again, delete them, or restore the objects"
+#define LOST_ADVICE                                                                     \
+	"Run `bucket check` to list the affected images. Then push them again, delete " \
+	"them, or restore their objects in the bucket"
 
 static const char *text_of(const json_t *status, const char *name)
 {
@@ -313,9 +314,9 @@ int await_detach(struct bucket_command *c)
 	if (rc == 0 && p.lost > 0)
 		rc = bucket_command_fail(
 			c, BUCKET_EXIT_OK,
-			"warning: lost layers without an intact object: %" PRId64
-			"; after the bucket is detached, these layers can be recovered only "
-			"by pushing them again, even if you restore their objects",
+			"warning: lost layers with no intact copy in the bucket: %" PRId64
+			". After the bucket is detached, restoring their objects will not "
+			"recover them; you will have to push them again",
 			p.lost);
 	if (rc != 0)
 		return rc;
