@@ -373,8 +373,8 @@ static int check_permissions(struct form *f)
 		return reply_api_error(
 			f->rq, 403,
 			"Only a site administrator with the site_admin scope can set "
-			"allow_private_network, or change the URLs, login or packages of a "
-			"remote that has it set");
+			"allow_private_network, or change the URLs, credentials, packages or "
+			"default_path of a remote that has it set");
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&
