@@ -147,8 +147,8 @@ expire_backups() {
 # disk
 backup_to_pipe() {
 	local folder
-	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot write to a pipe, because a storage daemon is stopped" \
-		"while its disk is copied: specify a directory"
+	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot write to a pipe: specify a directory. Each disk is" \
+		"copied in two passes, so that its storage daemon has to stop only briefly"
 	make_scratch
 	dump_into "$folder"
 	write_checksums "$folder"

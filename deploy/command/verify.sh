@@ -110,7 +110,7 @@ run_verifier() {
 		fi
 	done
 	has_source && ! up_option --no-build ||
-		die "verification needs this version of $1, which is neither installed nor built in $build_dir"
+		die "verification needs $1 with the \`$2\` command, which is neither installed nor built in $build_dir"
 	say "verification needs $1: building it in $build_dir, which can take minutes (use --build-dir to" \
 		"select an existing build, or --no-build to prevent the build)"
 	{ install_missing build run && build_programs; } </dev/null >&2

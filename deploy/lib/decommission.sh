@@ -93,7 +93,7 @@ await_removal() {
 		die "cannot check the removal of ${leaving[*]}: run $up again to continue"; do
 		[ -n "$list" ] || break
 		! grep -qE '^[^ ]+ [a-z]+ false' <<<"$list" ||
-			die "the removal of ${leaving[*]} was canceled by another command; run $up to start it again"
+			die "the removal of ${leaving[*]} was canceled by another command; run $up to retry the removal"
 		if [ "$list" != "$last" ] && ((SECONDS - told >= 10)); then
 			say "partitions left to move:" \
 				"$(awk '{ printf "%s%s %d", (NR > 1 ? ", " : ""), $1, $5 }' <<<"$list")"

@@ -27,7 +27,7 @@ make_secrets_key() {
 			"enter the secrets again."
 		;;
 	*'Secrets are '*) write_secrets_keys "${key%% *}" ;;
-	*) say "warning: $file was not generated: the database did not respond. Run \`$up\` again: $report" ;;
+	*) say "warning: $file was not generated: the database did not respond ($report). Run \`$up\` again" ;;
 	esac
 }
 
