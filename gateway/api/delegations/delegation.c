@@ -117,8 +117,8 @@ static int await_change_delegations(struct request *rq, bool revoke)
 		return reply_api_error(
 			rq, 403,
 			"An alias cannot be revoked while immutable tags can be pulled through "
-			"it; remove the matching pattern from fixed_tags first. Nothing was "
-			"changed");
+			"it. First remove the fixed_tags pattern that makes them immutable. "
+			"Nothing was changed");
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403,
 				       "Only an owner of the account can take over a push "

@@ -26,7 +26,8 @@ static int await_alias_end(struct request *rq, int64_t namespace_id, int64_t pac
 		return reply_api_error(
 			rq, 403,
 			"This alias cannot be removed because immutable tags can be pulled "
-			"through it. Remove the matching pattern from fixed_tags first.");
+			"through it. First remove the fixed_tags pattern that makes them "
+			"immutable.");
 	return rc < 0 ? reply_failure(rq, rc, "removing a package alias") : reply(rq, 204);
 }
 

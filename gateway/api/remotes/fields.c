@@ -213,11 +213,10 @@ static int read_login(struct form *f)
 				"is aws, so username must be an access key ID and password "
 				"must be its secret");
 		if (f->url.aws_region == NULL && text_of(f, "token_url") == NULL)
-			return REJECT(
-				f, "auth",
-				"is aws, so either url must be an ECR URL such as "
-				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, or token_url must "
-				"be set to an ECR API endpoint");
+			return REJECT(f, "auth",
+				      "is aws, so url must be an ECR URL such as "
+				      "https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, "
+				      "unless token_url is set to an ECR API endpoint");
 	}
 	f->change->password = username == NULL && stored ? "" : password;
 	return 0;
@@ -373,8 +372,8 @@ static int check_permissions(struct form *f)
 		return reply_api_error(
 			f->rq, 403,
 			"Only a site administrator with the site_admin scope can set "
-			"allow_private_network, or change the URLs, credentials, packages or "
-			"default_path of a remote that has it set");
+			"allow_private_network. While it is set, only such an administrator "
+			"can change the remote's URLs, credentials, packages or default_path");
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&

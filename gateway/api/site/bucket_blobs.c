@@ -57,9 +57,9 @@ int api_bucket_blob_adopt(struct request *rq)
 	if (rc == ADOPTION_REFUSED)
 		return api_json_wrong(
 			rq, RESOURCE, "digest",
-			"names an existing blob that cannot be reused because it is lost, is "
-			"still being copied, is being deleted, or does not have the given size. "
-			"Push the blob instead");
+			"refers to an existing blob that cannot be reused because it is lost, "
+			"is still being copied, is being deleted, or does not have the given "
+			"size. Push the blob instead");
 	if (rc == ERR_DENIED && reason == NULL)
 		return reply_api_error(rq, 403, "The storage quota is exhausted.");
 	if (rc == ERR_CONFLICT && reason != NULL)
