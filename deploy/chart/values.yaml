@@ -10,7 +10,7 @@ image:
   pullPolicy: IfNotPresent # also applies to PostgreSQL, so a change restarts it
   pullSecrets: [] # names of Secrets; these also apply to PostgreSQL
 
-# The URL at which clients reach the registry. Default: https:// and the host of the ingress or route.
+# The URL at which clients reach the registry. Default: https://HOST, where HOST is ingress.host or route.host.
 publicUrl: ""
 
 # Packhouse settings, such as gateway.blob_max: 20Gi. Use any name or alias listed in settings.md in the manual.
@@ -208,7 +208,7 @@ running: # periodically places holds on the images that run in this cluster, so 
   enabled: false # requires a public URL; the job gets permission to list the pods of all namespaces
   schedule: "17 */6 * * *"
   cluster: kubernetes # the name that identifies this cluster's holds in the registry
-  tokenSecret: "" # a Secret whose `token` has read:packages and a role on the packages
+  tokenSecret: "" # a Secret whose `token` has the scope read:packages; the token's owner needs a role on the packages of the running images
   caSecret: "" # if a private CA signed the certificate at publicUrl, a Secret with that CA's ca.crt
 
 monitoring: # serviceMonitor and rules require the Prometheus operator
