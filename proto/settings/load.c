@@ -104,9 +104,10 @@ static void warn_of_comment(struct arena *a, const struct setting_row *row, cons
 	for (const char *at = stored; *at != '\0'; at++)
 		comment = comment || (setting_blank(at) > 0 && at[setting_blank(at)] == '#');
 	if (comment)
-		settings_warn(row->key,
-			      "the # and the text after it are part of the value; put a "
-			      "comment on its own line, or after a quoted value");
+		settings_warn(
+			row->key,
+			"the # and the text after it are part of this value, not a "
+			"comment; to add a comment, quote the value or use a separate line");
 }
 
 static void apply(struct reading *r, const char *place, const char *key, const char *value)

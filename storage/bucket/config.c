@@ -97,7 +97,7 @@ static void check_host_addressing(const char *key, const char *endpoint)
 	if (*host == '[' || strspn(host, "0123456789.") == strcspn(host, ":"))
 		settings_wrong("bucket.addressing",
 			       "cannot be `host` when %s has an IP address instead of a host "
-			       "name; set it to `path`",
+			       "name; use `path` addressing",
 			       key);
 }
 

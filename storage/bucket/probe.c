@@ -65,8 +65,8 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 
 	if (e->status == 0 && strcmp(e->reason, c->error.reason) == 0) {
 		add_finding(p, "no_credentials", request,
-			    "Check bucket.credentials and the settings of that source: "
-			    "bucket.credentials_file, or bucket.credentials_url, "
+			    "Check bucket.credentials. If it is `file`, check "
+			    "bucket.credentials_file. Otherwise, check bucket.credentials_url, "
 			    "bucket.token_file and bucket.role.");
 	} else if (e->status == 0 && rc == ERR_UNAVAILABLE) {
 		p->out->unreachable = p->out->checks == 0 && p->out->count == 0;
