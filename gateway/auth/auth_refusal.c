@@ -114,8 +114,9 @@ const char *auth_wrong_state(enum caller_state state)
 		       "administrator to resume it";
 	case CALLER_DISABLED:
 		return "the token is disabled because its creator no longer has "
-		       "permission to issue it: create a new token, or ask a namespace owner or "
-		       "site administrator to take over this token";
+		       "permission to issue it. Use another token, or ask a namespace owner or "
+		       "site administrator to re-enable this one with "
+		       "`packhouse delegation takeover`";
 	default:
 		return "authentication required";
 	}

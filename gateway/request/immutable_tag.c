@@ -18,7 +18,8 @@ const char *await_immutable_tag_message(struct request *rq, const char *const *n
 		return arena_printf(rq->arena,
 				    "the package name %s is reserved, because it is the former "
 				    "name of a transferred package with immutable tags. Use "
-				    "another name, or ask an owner of %s to change fixed_tags",
+				    "another name, or ask an owner of %s to remove the "
+				    "patterns that make those tags immutable (fixed_tags)",
 				    rq->repo.full, rq->repo.namespace);
 	if (rc < 0 || why.name == NULL)
 		return "the tag is immutable under a rule of the package or its owner";

@@ -270,11 +270,12 @@ static void check_realm(struct call *c)
 	    (token_url != NULL && outgoing_same_origin(realm, token_url)))
 		return;
 	c->url = NULL;
-	continue_anonymously(
-		c, call_message(c,
-				"names the token service %.200s on another origin, so "
-				"the password was not sent; set token_url to allow it",
-				realm));
+	continue_anonymously(c,
+			     call_message(c,
+					  "uses the token service %.200s on another origin, so "
+					  "the password was not sent. If you trust that "
+					  "service, set token_url to its origin",
+					  realm));
 }
 
 static int await_credential(struct call *c)

@@ -168,7 +168,7 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
             "in_place", "invalid")
 
     with store.refuse(403, "AccessDenied", op="head", key=old_key(images["web"].layers[1])):
-        with pytest.raises(Failed, match="web:v1 .* could not be adopted: .*403") as failed:
+        with pytest.raises(Failed, match="web:v1 .* could not be adopted by this registry: .*403") as failed:
             import_in_place(cluster, upstream, owner)
     assert len([request for request in store.seen("head", key=old_key(images["web"].layers[1]))
                 if request.status == 403]) <= 2, "the import retried a denied request"

@@ -348,7 +348,7 @@ def test_rejected_layer_is_reported_with_the_reason(cluster, docker_registry, fr
         "POST", f"/v2/moved-full/app/blobs/uploads/?digest={digest_of(large)}", data=large).status_code != 201)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/full", "--to", house.login)
-    assert re.search(r"could not be copied: this registry: .*quota.* \(\d+\)", failed.value.output)
+    assert re.search(r"could not be copied to this registry: .*quota.* \(\d+\)", failed.value.output)
 
 
 def test_suspended_owner_does_not_block_the_import(cluster, docker_registry, front, move):

@@ -109,7 +109,7 @@ static int await_adopt_blob(struct rule *r, struct arena *a, const struct manife
 		return rc;
 	if (rc == ERR_DENIED && reason == NULL)
 		reason = "the quota for storage is exhausted (403)";
-	return rule_fail(r, rc, "%s could not be adopted: this registry: %s",
+	return rule_fail(r, rc, "%s could not be adopted by this registry: %s",
 			 digest_str(a, &blob->digest), reason != NULL ? reason : err_text(rc));
 }
 
@@ -164,7 +164,7 @@ static int await_copy_blob(struct rule *r, struct arena *a, const struct manifes
 	r->failure.limited = fill.state == REMOTE_LIMITED;
 	r->failure.retry_after = r->failure.limited ? fill.retry_after : 0;
 	if (rc == ERR_FULL)
-		return rule_fail(r, rc, "%s could not be copied: this registry: %s (507)",
+		return rule_fail(r, rc, "%s could not be copied to this registry: %s (507)",
 				 digest, fill.message);
 	/* A fill also returns ERR_NOT_FOUND for 401 and 403, whose message is more useful. */
 	if (rc == ERR_NOT_FOUND && strstr(fill.message, " 404") != NULL)
@@ -205,10 +205,11 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 	if (rc == 0)
 		r->package_id = put.package_id;
 	else if (rc == ERR_DENIED)
-		return rule_fail(r, rc,
-				 "%s could not be copied: this registry: the quota for storage "
-				 "or versions is exhausted (403)",
-				 digest);
+		return rule_fail(
+			r, rc,
+			"%s could not be copied to this registry: the quota for storage "
+			"or versions is exhausted (403)",
+			digest);
 	else if (rc == ERR_NOT_FOUND && put.missing_children_count > 0)
 		return rule_fail(
 			r, rc,
