@@ -35,7 +35,7 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 	if (ours.has_objects)
 		return transfer_error(
 			error, ERR_NOT_FOUND,
-			"the database shows that the registry's bucket has objects, but %s "
+			"the registry already has objects, but the configured bucket %s "
 			"has no marker file. Check bucket.url and bucket.endpoint. If only "
 			"the marker was deleted, upload a file named %s containing %s",
 			url, BUCKET_MARKER_KEY, marker_format(out, text).data);

@@ -171,7 +171,7 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 		probe->findings[probe->count++] = (struct bucket_finding){
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
 			arena_printf(c->arena,
-				     "`import --in-place` adopted layers outside the "
+				     "Layers that `import --in-place` adopted are outside the "
 				     "registry's prefix, such as %s. Copy their directory to "
 				     "this bucket without changing their keys, and allow "
 				     "s3:GetObject on that directory.",

@@ -119,7 +119,7 @@ int await_sweep(struct bucket_command *c)
 			  (json_int_t)s.objects, "bytes", (json_int_t)s.bytes, "recent",
 			  (json_int_t)s.recent),
 		"unknown objects %s: %" PRId64 " (%" PRId64 " bytes); "
-		"kept because they are younger than keeper.deletion_delay: %" PRId64 "\n",
+		"unknown objects kept (younger than keeper.deletion_delay): %" PRId64 "\n",
 		yes ? "deleted" : "that --yes would delete", s.objects, s.bytes, s.recent);
 	return 0;
 }

@@ -202,9 +202,9 @@ static int report(const struct sync_options *o, const struct forge *forge,
 	if (!f->held)
 		return 0;
 	fprintf(stderr,
-		"packhouse-metadb: sync: %s: removing %zu of %zu members and %zu of %zu other "
-		"permissions at once needs confirmation, so nothing %s removed. To confirm, "
-		"run: sync --forges --org %s --removals %zu\n",
+		"packhouse-metadb: sync: %s: confirmation is required to remove %zu of %zu "
+		"members and %zu of %zu other permissions at once. Nothing %s removed. "
+		"To confirm, run: sync --forges --org %s --removals %zu\n",
 		forge->organization, f->members.gone, f->members.had, f->grants.gone,
 		f->grants.had, o->dry_run ? "would be" : "was", forge->organization,
 		f->members.gone + f->grants.gone);
