@@ -81,7 +81,8 @@ static int verify_range(struct bucket_reader *r)
 			       "GET %.200s: the object has %llu bytes instead of %llu", r->key,
 			       (unsigned long long)total, (unsigned long long)r->size);
 	return s3_fail(error, ERR_PROTOCOL,
-		       "GET %.200s: the store responded to Range: %s with %s", r->key, r->range,
+		       "GET %.200s: the store responded to a range request (%s) with %s",
+		       r->key, r->range,
 		       response->status == 206 ? "a different range"
 					       : "a status other than 206");
 }
