@@ -138,7 +138,9 @@ database:
 
 secrets:
   create: true # false: create the Secrets yourself; there is then no setup job and no `helm test`
-  cluster: "" # with create: false, a Secret with the cluster keys; without it, storage daemons accept every client
+  # A Secret with the cluster keys, used only if `create` is false.
+  # If `create` is false and you name no Secret, storage daemons accept every client.
+  cluster: ""
   encryption: "" # an existing Secret whose `keys` encrypt the secrets in the database; by default one is created
 
 tls:
