@@ -293,8 +293,8 @@ const struct command command_table[] = {
 
 	{"delegation list [--org ORG] [--user USERNAME] [--creator USERNAME] [--state STATE] "
 	 "[--kind KIND]",
-	 "lists objects that use their creator's permissions: tokens, webhooks, remotes, "
-	 "aliases, image holds, password links",
+	 "lists objects (tokens, webhooks, remotes, aliases, image holds, password links) "
+	 "that use their creator's permissions",
 	 delegation_list},
 	{"delegation takeover ID… [--org ORG] [--user USERNAME]",
 	 "transfers delegations to you, which re-enables those that are disabled",

@@ -137,7 +137,7 @@ expire_backups() {
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
 		say "keeping $unknown old backups that an earlier release created: their retention period is" \
-			"unknown. To delete those older than DAYS days, run \`packhouse backup\` once with --keep DAYS"
+			"unknown. Run \`packhouse backup\` once with --keep N to delete those older than N days"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"
 	fi

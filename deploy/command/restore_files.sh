@@ -128,8 +128,8 @@ find_data_directory() {
 	[ -z "$folder" ] || [ ! -d "$folder" ] || return 0
 	[ -d "${found[0]}" ] || return 1
 	folder=${found[0]}
-	[ ${#found[@]} = 1 ] || die "found several data directories for $1; make $dir/data/$1 a symbolic link to" \
-		"the correct one: ${found[*]}"
+	[ ${#found[@]} = 1 ] || die "found several data directories for $1 (${found[*]}): make $dir/data/$1" \
+		"a symbolic link to the correct one"
 }
 
 # restore_disk NAME: uses the daemon's existing directory, the one on its disk, or the backup's copy, in this order.

@@ -22,7 +22,7 @@ import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-pla
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies a backup and counts its complete images; exits with 1 on failure, 2 for an intact backup without layers
 backup [DIR] [--bucket] [--disks] [--keep DAYS]
-	backs up the database, configuration and keys to DIR (`-` is standard output) or the bucket; --disks adds layers
+	backs up the database, configuration and keys to DIR, `-` (stdout) or the bucket; --disks also copies the layers
 restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
 invite [--keeper] [--again] [--hours N] [--out FILE]

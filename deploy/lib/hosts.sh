@@ -89,8 +89,7 @@ apply_hosts_option() {
 		complain_of hosts "expected an address of this machine that other hosts can reach:" \
 			"$(list_reachable_addresses)"
 	is_joined || [ -n "${setting[database.url]-}" ] || [ -n "$(pg_socket_folder)" ] ||
-		complain_of hosts "the path $dir is too long for PostgreSQL's Unix socket, which is required to add" \
-			"hosts"
+		complain_of hosts "cannot add hosts: the path $dir is too long for PostgreSQL's Unix socket"
 	port=${setting[keeper.bind]-}
 	port=${port##*:}
 	port=${port:-$(find_free_keeper_port)}

@@ -54,7 +54,7 @@ make_database_certificate() {
 # as_superuser DATABASE: runs the statements on stdin, which keeps them out of logs and command lines
 as_superuser() {
 	[ -n "$(pg_socket_folder)" ] ||
-		die "the path $dir is too long for PostgreSQL's Unix socket, which is required to add hosts"
+		die "cannot manage other hosts: the path $dir is too long for PostgreSQL's Unix socket"
 	(cd "$dir" && exec "${as_owner[@]}" env -i "${clean_environment[@]}" "$pg_bin/psql" -XqAt \
 		-v ON_ERROR_STOP=1 -h "$(pg_socket_folder)" -p "${ports[postgres]}" -U postgres -d "$1" 9>&-)
 }

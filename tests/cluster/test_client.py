@@ -59,7 +59,7 @@ def test_journey_from_another_account(cluster, packhouse):
 
     rule = ("retention", "add", package, "pull requests", "--tag", "pr-*", "--pushed-within", "12h")
     preview = packhouse(*rule, "--dry-run")
-    summary = "0 images now. The total will be 1 once all images reach the minimum age"
+    summary = "0 images now, and a total of 1 once all images reach the minimum age"
     assert old[:19] in preview and summary in preview
     assert packhouse.json("retention", "show", package)["rules"] == []
     saved = packhouse(*rule, "--yes")

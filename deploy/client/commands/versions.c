@@ -322,7 +322,7 @@ void version_prune(void)
 		json_object_del(conditions, "keep");
 	if (json_object_size(conditions) == 0)
 		usage_error("give at least one condition; --keep 0 does not count, "
-			    "because it matches every image");
+			    "because it would delete every image");
 	path = format("%s/versions/delete", package_path(operand(0)));
 	delete_matching(path, conditions, pack("{sb}", "dry_run", true), plan);
 	print_outcome(plan);

@@ -74,7 +74,8 @@ detect_source_kind() {
 	api=${flag[api]-}
 	case $kind$host in
 	githubghcr.io) api=${api:-https://api.github.com} ;;
-	github*) [ -n "$api" ] || usage_error "--api is required, such as https://git.example.org/api/v3" ;;
+	github*) [ -n "$api" ] || usage_error "--api is required: specify the URL of the GitHub API, such as" \
+		"https://git.example.org/api/v3" ;;
 	hub*) api=${api:-https://hub.docker.com} ;;
 	harbor*) api=${api:-$origin/api/v2.0} ;;
 	esac
