@@ -142,8 +142,8 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 		rc = check_capacity(l, missing, a, &out->blocked_by);
 	if (out->blocked_by == NULL && !counted)
 		out->blocked_by =
-			"only part of its downtime counts toward keeper.out_after: the time "
-			"when a keeper could reach a majority of the other storage daemons";
+			"its downtime counts toward keeper.out_after only while a keeper "
+			"can reach a majority of the other storage daemons";
 	if (out->blocked_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

@@ -190,7 +190,7 @@ static void read_newest(struct reader *r, const json_t *keep, struct retention_r
 			     "must be an integer from 0 to 1000000, without quotes "
 			     "or a decimal point");
 	if (newest == NULL && (order != NULL || per != NULL))
-		record_error(r, "newest", "is required if the field order or per is set");
+		record_error(r, "newest", "is required if \"order\" or \"per\" is set");
 	if (by < 0)
 		reject_value(r, "order", order, "must be \"pushed\" or \"version\"");
 	if (apart < 0)

@@ -159,7 +159,7 @@ def test_up_rejects_a_prefix_without_the_marker(cluster, store):
     cluster.query("INSERT INTO object (id, key, algorithm, digest, size, adopted, stored_at, used_at)"
                   " VALUES (-1, '/old/data', 1, sha256('x'), 1, true, now(), now())")
     try:
-        assert "outside the registry's prefix, such as old/data" in bucket(cluster, "test", status=1)
+        assert "outside the registry's prefix. One of them is old/data" in bucket(cluster, "test", status=1)
         store.write("/old/data", b"x")
         bucket(cluster, "test")
     finally:

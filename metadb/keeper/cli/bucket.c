@@ -170,12 +170,13 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 	if (rc < 0)
 		probe->findings[probe->count++] = (struct bucket_finding){
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
-			arena_printf(c->arena,
-				     "Layers that `import --in-place` adopted are outside the "
-				     "registry's prefix, such as %s. Copy their directory to "
-				     "this bucket without changing their keys, and allow "
-				     "s3:GetObject on that directory.",
-				     bucket_printable(c->arena, rows[0].key + 1))};
+			arena_printf(
+				c->arena,
+				"Layers adopted by `import --in-place` are outside the "
+				"registry's prefix. One of them is %s. Copy their directory to "
+				"this bucket without changing their keys, and allow "
+				"s3:GetObject on that directory.",
+				bucket_printable(c->arena, rows[0].key + 1))};
 }
 
 static int await_test(struct bucket_command *c)

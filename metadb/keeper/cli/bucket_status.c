@@ -323,8 +323,8 @@ int await_detach(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"the registry would forget all objects in %s, and could "
-			"no longer recover layers from them; confirm with --yes",
+			"after this command, the registry will not track any object in %s "
+			"and cannot recover layers from there; confirm with --yes",
 			settings()->bucket_url);
 	progress_ms = clock_now_ms();
 	while ((rc = await_objects_detach(c->db)) >= 0) {
