@@ -92,9 +92,9 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_GUARDED:
 		return reply_api_error(
 			rq, 403,
-			"The organization's pull policy would no longer apply to the package, "
-			"or the new name would match one of the policy's exceptions. "
-			"Ask an owner of the organization to make the change.");
+			"Only an owner of the organization can make this change. It would "
+			"remove the package from the organization's pull policy, or give it "
+			"a name that matches one of the policy's exceptions.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");
 	default:

@@ -275,7 +275,7 @@ int api_remote_run(struct request *rq)
 	if (!remote.enabled)
 		return reply_api_error(
 			rq, 409,
-			"The remote is disabled because its creator lost access or the "
+			"The remote is disabled. Either its creator lost access, or the "
 			"account that owns the remote is suspended. To take the remote over, "
 			"check that you trust its URL, then set active to true (--active on)");
 	if (remote.mode == REMOTE_CACHE)

@@ -402,8 +402,8 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	*fault = (struct policy_fault){0};
 	if (json_is_true(member(&o, "redacted")))
 		reject(&o, "redacted",
-		       "this copy of the policy is incomplete, because the user or token "
-		       "that fetched it is not allowed to see all of it; ask "
+		       "the policy that you sent is incomplete, because it was fetched "
+		       "without permission to see all of it; ask "
 		       "an owner to make the change, or send a complete policy");
 	read_word(&o, "mode", WORDS("enforce", "audit", "off"), NULL);
 	if (off && has_rule(&o))
