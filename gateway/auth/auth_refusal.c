@@ -82,7 +82,8 @@ static int refuse_401(struct request *rq, const struct route_access *access, con
 	if (rq->mirror.anonymous)
 		return reply_error(
 			rq, NAME_UNKNOWN,
-			"no such public image: this mirror does not accept credentials");
+			"no such public image: this mirror serves only public images and "
+			"does not accept credentials");
 	if (rq->api_kind == API_REGISTRY) {
 		challenge(rq, access, error);
 		return reply_error_with(rq, 401, UNAUTHORIZED, access_detail(rq, access), "%s",

@@ -97,9 +97,9 @@ int oidc_accounts_apply(struct arena *a, const json_t *creates, const json_t *cl
 	out->login = login_from_outside(a, text, strlen(text));
 	*why = arena_printf(
 		a,
-		"the resulting username %.*s is invalid: a username must have 1 to %d "
-		"characters (letters, digits and single hyphens between them) after dots and "
-		"underscores are converted to hyphens",
+		"the username %.*s, built from your ID token, is invalid. Dots, underscores "
+		"and spaces are converted to hyphens, and the result must have 1 to %d "
+		"characters (letters, digits and single hyphens between them)",
 		SHOWN_MAX, text, LOGIN_MAX);
 	if (!login_valid(out->login, strlen(out->login)))
 		return ERR_SYNTAX;

@@ -19,7 +19,7 @@ const char *await_immutable_tag_message(struct request *rq, const char *const *n
 				    "the package name %s is reserved, because it is the former "
 				    "name of a transferred package with immutable tags. Use "
 				    "another name, or ask an owner of %s to remove the "
-				    "patterns that make those tags immutable (fixed_tags)",
+				    "patterns in fixed_tags that match those tags",
 				    rq->repo.full, rq->repo.namespace);
 	if (rc < 0 || why.name == NULL)
 		return "the tag is immutable under a rule of the package or its owner";

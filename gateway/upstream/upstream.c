@@ -127,8 +127,8 @@ static int await_admission(struct call *c)
 		return rc;
 	metric_inc(M_UPSTREAM_BUSY);
 	return call_fail(c, REMOTE_UNREACHABLE, FAILURE_NONE,
-			 call_message(c, "was not contacted, because all transfers that "
-					 "gateway.remote_transfers allows are in use"));
+			 call_message(c, "was not contacted, because the limit on concurrent "
+					 "transfers was reached (gateway.remote_transfers)"));
 }
 
 static void await_record_outcome(struct call *c, int rc)
