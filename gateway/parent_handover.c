@@ -100,7 +100,8 @@ static void on_successor(void *arg, int ready)
 	if (fd < 0)
 		return;
 	if (s->channel >= 0)
-		handover_refuse(s->channel, "a more recently started gateway is taking over");
+		handover_refuse(s->channel,
+				"another new gateway is taking over instead of this one");
 	forget_successor(s);
 	log_info("a new gateway is preparing to take over", NULL);
 	s->channel = fd;

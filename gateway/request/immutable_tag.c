@@ -15,12 +15,13 @@ const char *await_immutable_tag_message(struct request *rq, const char *const *n
 					  count, d, &why);
 
 	if (rq->package_id == 0)
-		return arena_printf(rq->arena,
-				    "the package name %s is reserved, because it is the former "
-				    "name of a transferred package with immutable tags. Use "
-				    "another name, or ask an owner of %s to remove the "
-				    "patterns in fixed_tags that match those tags",
-				    rq->repo.full, rq->repo.namespace);
+		return arena_printf(
+			rq->arena,
+			"the package name %s is reserved: it belonged to a package "
+			"that has immutable tags and was transferred. Use "
+			"another name, or ask an owner of %s to remove the "
+			"fixed_tags patterns that make the package's tags immutable",
+			rq->repo.full, rq->repo.namespace);
 	if (rc < 0 || why.name == NULL)
 		return "the tag is immutable under a rule of the package or its owner";
 	if (why.of_package)

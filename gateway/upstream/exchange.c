@@ -134,8 +134,9 @@ static int await_check_status(struct call *c)
 	if (status >= 200 && status < 300)
 		return 0;
 	message = call_message(c, "%s %d%s",
-			       status == 429 ? "is rate-limiting requests with status"
-					     : "responded with status",
+			       status == 429
+				       ? "is rate-limiting requests and responded with status"
+				       : "responded with status",
 			       status, await_error_text(c));
 	c->response.message = message;
 	if (status == 429) {

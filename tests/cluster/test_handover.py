@@ -89,7 +89,7 @@ def test_the_later_of_two_successors_takes_over(cluster):
     await_words(cluster, "getting ready to take over", since)
     before = replace(cluster)
     assert first.wait(timeout=120) == 1
-    assert "a more recently started gateway is taking over" in cluster.log(NAME)[since:]
+    assert "another new gateway is taking over instead of this one" in cluster.log(NAME)[since:]
     wait_for("the predecessor does not end", lambda: not is_alive(before))
     assert is_served(cluster)
 
