@@ -132,8 +132,8 @@ const struct command command_table[] = {
 	 "USERNAME] [--visibility WORD] [--team TEAM] [--mirror HOST] [--max-age DURATION] "
 	 "[--keep-days N] [--max-size SIZE] [--default-path PATH] [--share-private] "
 	 "[--prefetch PLATFORM]…",
-	 "creates a cache (with its organization) or a replication rule; the --login FILE "
-	 "(or `-`) contains USERNAME:PASSWORD",
+	 "creates a cache or a replication rule; --cache also creates the organization OWNER "
+	 "if needed; the --login FILE (or `-`) contains USERNAME:PASSWORD",
 	 remote_add},
 	{"remote update OWNER ID [--active STATE] [--url URL] [--login FILE] [--auth METHOD] "
 	 "[--token-url URL] [--ca FILE] [--allow-private-network STATE] [--packages "
@@ -148,8 +148,8 @@ const struct command command_table[] = {
 	 "the other registry",
 	 remote_test},
 	{"remote run OWNER ID [NAME]… [--again] [--wait] [--timeout DURATION]",
-	 "runs a rule, or makes a cache recheck each tag at its next pull; --again also "
-	 "pulls images that were deleted in this registry; "
+	 "runs a replication rule, or forces a cache to check each tag at its next pull; "
+	 "--again also pulls images that were deleted in this registry; "
 	 "--wait fails if any package fails",
 	 remote_run},
 	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",

@@ -22,9 +22,9 @@ make_secrets_key() {
 	case $report in
 	*'the active encryption key is missing here'*)
 		say "warning: $file is missing, but the database contains encrypted secrets. No new key was" \
-			"generated. Webhooks and single sign-on that need a secret fail until you restore the file" \
-			"from a backup or another host. If the key is lost, run \`packhouse secrets rotate\` and" \
-			"enter the secrets again."
+			"generated. Restore the file from a backup or another host. Until then, webhooks and single" \
+			"sign-on will fail if they need a secret. If the key is lost, run" \
+			"\`packhouse secrets rotate\` and enter the secrets again."
 		;;
 	*'Secrets are '*) write_secrets_keys "${key%% *}" ;;
 	*) say "warning: $file was not generated: the database did not respond ($report). Run \`$up\` again" ;;
