@@ -181,7 +181,8 @@ int api_remote_delete(struct request *rq)
 	if (status == 0 && purge && remote.mode != REMOTE_CACHE)
 		return api_json_wrong(
 			rq, REMOTE_RESOURCE, "purge",
-			"applies only to a cache; deleting a rule deletes no packages");
+			"applies only to a cache; packages are always kept when you delete a "
+			"replication rule");
 	if (status == 0 && purge)
 		status = auth_require_scopes(rq, SCOPE_DELETE_PACKAGES);
 	if (status != 0)

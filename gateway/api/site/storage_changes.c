@@ -109,7 +109,8 @@ static int reject_data_loss(struct node_update *t)
 	return reply_api_error(
 		t->rq, 409,
 		"Some layers are reported as lost, and this disk may hold their last "
-		"replicas. Bring the disk back online, or accept the loss with \"lose\": %lld",
+		"replicas. Bring the disk back online. To accept the loss instead, repeat the "
+		"request with the number of lost layers in its body: {\"lose\": %lld}",
 		(long long)t->layout.lost_hot);
 }
 

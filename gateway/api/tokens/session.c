@@ -124,13 +124,14 @@ static int await_refuse_elevation(struct request *rq)
 	if (!e.auth_time_missing)
 		return reply_api_error(
 			rq, 403,
-			"Enter your password or sign in again. If you sign in through an "
-			"identity provider, add prompt=login to its login URL.");
+			"Enter your password or sign in again. To sign in again through an "
+			"identity provider, open /login/oidc/ID?prompt=login on this registry.");
 	return reply_api_error(
 		rq, 403,
 		"Your identity provider did not report when you authenticated (auth_time). "
-		"Sign in again with prompt=login in its login URL, or enter your password. "
-		"If you have no password, the operator can run `packhouse user password %s`",
+		"Sign in again at /login/oidc/ID?prompt=login on this registry, or enter your "
+		"password. If you have no password, the operator can run "
+		"`packhouse user password %s`",
 		rq->caller->login);
 }
 
