@@ -4,7 +4,9 @@
 fullnameOverride: "" # the prefix of all object names; it cannot change after installation
 
 image:
-  repository: localhost/packhouse # built by deploy/image; host it in another registry, because Packhouse cannot serve its own image before it starts
+  # Build the image with deploy/image. Then import it on each node, or push it to a registry and set `repository`.
+  # Do not use the registry that you are installing: it cannot serve its own image before it starts.
+  repository: localhost/packhouse
   tag: "" # default: the chart's appVersion
   digest: "" # sha256:…; takes precedence over the tag
   pullPolicy: IfNotPresent # also applies to PostgreSQL, so a change restarts it
