@@ -92,7 +92,7 @@ const char *outgoing_url_resolve(struct arena *a, const char *base, const char *
 	else if (to.has_credentials)
 		*why = "the new location contains a user name or password";
 	else if (from.https && !to.https)
-		*why = "the new location leads from https to http";
+		*why = "the new location uses http, but the original URL uses https";
 	else
 		return url;
 	return NULL;

@@ -223,7 +223,7 @@ const char *form_hosts(struct arena *a, const char *value, const char **why)
 
 	if (list != NULL && *list == '\0')
 		return refuse(why, "expected an address of this machine, such as 127.0.0.1, "
-				   "or 0.0.0.0,:: for all addresses");
+				   "or \"0.0.0.0,::\" for all IPv4 and IPv6 addresses");
 	return list;
 }
 

@@ -116,7 +116,7 @@ static bool check_content(struct probe *p, const char *request, struct slice got
 	if (got.len == len && memcmp(got.data, p->content + offset, len) == 0)
 		return true;
 	add_violation(p, "wrong_content", request,
-		      "the store returned other bytes than those that were written",
+		      "the data read from the store differs from the data written",
 		      UNSUITABLE "Check for a proxy that compresses or rewrites the data.");
 	return false;
 }

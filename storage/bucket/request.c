@@ -79,8 +79,8 @@ static int prepare_signing(const struct bucket *b, struct arena *a,
 		    strstr(segments, "/./") != NULL || strstr(segments, "/../") != NULL)
 			return s3_fail(
 				error, ERR_SYNTAX,
-				"invalid key \"%.200s\": expected 1 to %d bytes without the "
-				"segments \".\" and \"..\"",
+				"invalid key \"%.200s\": expected 1 to %d bytes, with no "
+				"\".\" or \"..\" path segment",
 				key, BUCKET_KEY_MAX);
 		out->path = arena_printf(a, "%s/%s", address->path, s3_encode_path(a, full));
 	}
