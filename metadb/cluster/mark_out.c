@@ -142,8 +142,9 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 		rc = check_capacity(l, missing, a, &out->blocked_by);
 	if (out->blocked_by == NULL && !counted)
 		out->blocked_by =
-			"its downtime counts toward keeper.out_after only while a keeper "
-			"can reach a majority of the other storage daemons";
+			"the recorded downtime is below keeper.out_after; downtime "
+			"counts only while a keeper can reach a majority of the other "
+			"daemons";
 	if (out->blocked_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

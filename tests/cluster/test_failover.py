@@ -190,7 +190,7 @@ def test_a_cold_copy_is_put_back(cluster):
         wait_for("the keeper takes it for the newest",
                  lambda: cluster.metrics("metadb")["packhouse_keeper_behind"] == 1)
         wait_for("its log does not say so", lambda: (  # it waits for all daemons first
-            "the database is older than the state that the storage daemons last saw" in cluster.log("metadb")))
+            "the database is older than the data on the disks" in cluster.log("metadb")))
         ok(registry.manifest(name, "missed"), 404)
         assert_waits_for_an_operator(cluster, registry, name)
         assert check(cluster)[1]["checks"]["postgresql_is_older_than_storage_has_seen_it"] == 1

@@ -180,7 +180,7 @@ def test_token_that_sees_some_repositories_removes_none(world, github, responses
     del github.repositories["web"]
     github.members.remove(world.c)
     assert world.follow(github, "--prune") == [f"remove member {world.org} {world.c}"]
-    assert "repositories missing from the forge's list are not removed" in world.status(github)
+    assert "the sync removes no repositories from this registry" in world.status(github)
     github.odd = respond({"/memberships/orgs/" + world.org: (403, {}),
                           f"/orgs/{world.org}": (200, {"public_repos": 0, "total_private_repos": 1})})
     assert world.follow(github) == [f"remove repository {world.org}/web"]

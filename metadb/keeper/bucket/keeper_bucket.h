@@ -7,11 +7,12 @@
 #define BUCKET_TASKS_MAX 64 /* of bucket.tasks */
 
 /* Replaces the usual advice to adopt the database. `packhouse status` matches "taken over". */
-#define BUCKET_TAKEN_OVER                                                                   \
-	"another registry may have taken over the bucket: the marker shows that the other " \
-	"registry ran `adopt` on a copy of this database. This registry has suspended "     \
-	"uploads, repairs and deletions. To resume them, first stop the other registry "    \
-	"permanently, then run `packhouse-metadb adopt` on this registry"
+#define BUCKET_TAKEN_OVER                                                         \
+	"another registry may have taken over the bucket: the bucket's marker "   \
+	"file shows that `adopt` was run on a copy of this database. This "       \
+	"registry has suspended uploads, repairs and deletions. To resume them, " \
+	"first stop the other registry permanently, then run `packhouse-metadb "  \
+	"adopt` on this registry"
 
 struct keeper_bucket {
 	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */

@@ -16,9 +16,9 @@ int await_own(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"this command allows the registry to delete the objects adopted by "
-			"`import --in-place` when it no longer uses them. First shut down "
-			"the source registry of the import, then confirm with --yes");
+			"after this command, Packhouse will delete unused objects that "
+			"were adopted by `import --in-place`. First shut down the "
+			"registry that you imported from, then confirm with --yes");
 	rc = await_objects_own(c->db, &count);
 	rc = await_audit_action(c, "bucket.own", count, rc);
 	if (rc == 0)

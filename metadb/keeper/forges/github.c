@@ -217,8 +217,8 @@ static void note_partial(struct reader *r, const char *why)
 	r->partial = true;
 	reader_warn(r, "organization", r->name,
 		    arena_printf(r->a,
-				 "%s, so repositories missing from the forge's list are not "
-				 "removed; use an owner's classic token with the repo scope",
+				 "%s, so the sync removes no repositories from this registry; "
+				 "use an owner's classic token with the repo scope",
 				 why));
 }
 

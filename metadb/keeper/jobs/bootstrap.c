@@ -117,17 +117,17 @@ static void log_status(const struct keeper *k, const struct server_status *now)
 			  (long long)now->position.adoption,
 			  (long long)k->bucket.marker_adoption);
 	else if (now->behind)
-		log_error("the database is older than the state that the storage daemons last "
-			  "saw, so it may have been restored from a backup or snapshot; "
-			  "uploads, repairs and deletions are suspended until you run "
-			  "`packhouse-metadb adopt`",
-			  "adoption=%lld seen_adoption=%lld place=%lld seen_place=%lld "
-			  "gen=%lld seen_gen=%lld",
-			  (long long)now->position.adoption,
-			  (long long)k->highest_position.adoption,
-			  (long long)now->position.wal_end,
-			  (long long)k->highest_position.wal_end, (long long)now->position.gen,
-			  (long long)k->highest_position.gen);
+		log_error(
+			"the database is older than the data on the disks, so it may have been "
+			"restored from a backup or snapshot; uploads, repairs and deletions are "
+			"suspended until you run `packhouse-metadb adopt`",
+			"adoption=%lld seen_adoption=%lld place=%lld seen_place=%lld "
+			"gen=%lld seen_gen=%lld",
+			(long long)now->position.adoption,
+			(long long)k->highest_position.adoption,
+			(long long)now->position.wal_end,
+			(long long)k->highest_position.wal_end, (long long)now->position.gen,
+			(long long)k->highest_position.gen);
 	else
 		log_error("this PostgreSQL server has not been adopted; uploads, repairs and "
 			  "deletions are suspended until you run `packhouse-metadb adopt`",
