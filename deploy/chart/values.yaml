@@ -102,7 +102,9 @@ scanner: # scans images for vulnerabilities and verifies signatures; see scanner
   databaseUrl: https://grype.anchore.io/databases # the source of the vulnerability database, or "off"
   scratchSize: 60Gi # the limit of the emptyDir for that database and for the image that is being scanned
   tokenSecret: "" # a Secret whose `token` is from `packhouse scanner add`; by default the setup job creates one
-  url: "" # of the registry; default: the gateways' Service, or the public URL if tls.secretName is set
+  # The URL at which the scanner reaches the registry.
+  # Default: the gateways' Service, or the public URL if tls.secretName is set.
+  url: ""
   caSecret: "" # if a private CA signed the certificate at that URL, a Secret with that CA's ca.crt
   # NetworkPolicy egress rules. The scanner can always reach the gateways and DNS.
   # Default: a rule that opens the ports of `url`, `databaseUrl` and outgoing.proxy.
