@@ -6,7 +6,7 @@
 /* clang-format off */
 FAILPOINT(UPLOAD_STARTED,    "gateway.upload.started",     "the upload's row is committed; the client has no response yet")
 FAILPOINT(UPLOAD_PUT,        "gateway.upload.put",         "before a complete chunk is sent to the storage daemons")
-FAILPOINT(UPLOAD_DURABLE,    "gateway.upload.durable",     "all chunks of a request have their quorum; the last chunks have no rows yet")
+FAILPOINT(UPLOAD_DURABLE,    "gateway.upload.durable",     "each chunk of the request is stored on a quorum of storage daemons; the last chunks have no rows yet")
 FAILPOINT(APPEND_BEFORE,     "gateway.append.before",      "before the rows of the durable chunks are written (error)")
 FAILPOINT(APPEND_DONE,       "gateway.append.done",        "the rows of the durable chunks are written; the client has no response yet")
 FAILPOINT(COMMIT_BEFORE,     "gateway.commit.before",      "the blob's data is durable and matches the digest; the blob is not committed yet (error)")
@@ -75,7 +75,7 @@ FAILPOINT(DEL_DONE,          "storage.del.done",           "the deletions of a D
 FAILPOINT(GET_BEFORE,        "storage.get.before",         "before a replica is read")
 FAILPOINT(BUCKET_UPLOAD_SEALED,    "bucket.upload.sealed",    "the upload accepts no more bytes; the gateway has not completed its bucket object yet")
 FAILPOINT(BUCKET_MULTIPART_OPENED, "bucket.multipart.opened", "the multipart upload's ID is saved in the object's row; the remaining parts are not sent yet")
-FAILPOINT(BUCKET_PART_SENT,        "bucket.part.sent",        "the bucket has a part, which has no row yet")
+FAILPOINT(BUCKET_PART_SENT,        "bucket.part.sent",        "a part of a multipart upload is stored in the bucket; its row is not written yet")
 FAILPOINT(BUCKET_COMPLETE_BEFORE,  "bucket.complete.before",  "all parts have rows; the upload is completed next")
 FAILPOINT(BUCKET_EVICT_BEFORE,     "bucket.evict.before",     "the object is intact; its blob is evicted next")
 FAILPOINT(BUCKET_WARM_BEFORE,      "bucket.warm.before",      "a cold blob is copied to the disks; it is marked as hot next")

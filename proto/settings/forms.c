@@ -315,8 +315,8 @@ const char *form_endpoints(struct arena *a, const char *value, const char **why)
 	const char *list = take_list(a, value, take_peer, why);
 
 	return elements(list) > ENDPOINTS_MAX
-		       ? refuse(why, "expected at most 16 entries; one host name may "
-				     "resolve to several addresses")
+		       ? refuse(why, "expected at most 16 entries; to reach more peers, use a "
+				     "host name that resolves to several addresses")
 		       : list;
 }
 
