@@ -242,7 +242,7 @@ static int await_check_request(struct request *rq, const struct upload *u)
 	}
 	status = await_quota_check_size(rq, (uint64_t)(length > 0 ? length : 0), u->size, true);
 	if (status == 403 && u->size > 0 && (rc = await_discard(rq, u)) < 0)
-		log_info("cannot cancel an upload that exceeds a quota", "err=\"%s\"",
+		log_info("upload exceeded a quota, and discarding it failed", "err=\"%s\"",
 			 err_text(rc));
 	return status;
 }
