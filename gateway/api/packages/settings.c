@@ -92,8 +92,8 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 	case SETTINGS_GUARDED:
 		return reply_api_error(
 			rq, 403,
-			"Only an owner of the organization can make this change. It would "
-			"remove the package from the organization's pull policy, or give it "
+			"Only an owner of the organization can remove a package from the "
+			"organization's pull policy, or give a package "
 			"a name that matches one of the policy's exceptions.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");

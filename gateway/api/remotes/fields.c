@@ -213,10 +213,11 @@ static int read_login(struct form *f)
 				"is aws, so username must be an access key ID and password "
 				"must be its secret");
 		if (f->url.aws_region == NULL && text_of(f, "token_url") == NULL)
-			return REJECT(f, "auth",
-				      "is aws, so url must be an ECR URL such as "
-				      "https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, "
-				      "unless token_url is set to an ECR API endpoint");
+			return REJECT(
+				f, "auth",
+				"is aws, which requires an ECR endpoint. Either set url to "
+				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, "
+				"or set token_url to an ECR API endpoint");
 	}
 	f->change->password = username == NULL && stored ? "" : password;
 	return 0;

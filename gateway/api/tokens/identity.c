@@ -77,8 +77,9 @@ int api_identity_create(struct request *rq)
 	if (rc == IDENTITY_NO_ISSUER)
 		return api_json_wrong(
 			rq, RESOURCE, "issuer",
-			"must be the URL of an issuer listed in admin/issuers, or null if "
-			"the subject is a forge username for forge sync");
+			"must be the URL of an issuer listed in admin/issuers. Use null if "
+			"the subject is a GitHub, GitLab, Gitea or Forgejo username "
+			"(forge sync)");
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
 	if (rc == IDENTITY_ADDED)

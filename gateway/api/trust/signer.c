@@ -144,8 +144,8 @@ static const char *check_root_member(struct arena *a, const char *name, const js
 		if (!logs && !is_authority(a, json_array_get(list, i), budget))
 			return arena_printf(
 				a,
-				"needs valid certificates in %s[%zu].certChain, and "
-				"can have at most %d in total",
+				"needs valid certificates in %s[%zu].certChain. A trusted root "
+				"can have at most %d certificates",
 				name, i, ROOT_CERTIFICATES);
 	}
 	return NULL;
