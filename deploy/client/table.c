@@ -90,8 +90,8 @@ const struct command command_table[] = {
 	 "shows the retention rules, protected tags and immutable tags", retention_show},
 	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
-	 "adds or replaces a rule that deletes matching images, except the newest COUNT and "
-	 "recently pushed or pulled ones",
+	 "adds or replaces a rule that deletes matching images; the rule keeps the COUNT "
+	 "newest images and any that were pushed or pulled within DURATION",
 	 retention_add},
 	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
 	 retention_remove},
@@ -162,8 +162,8 @@ const struct command command_table[] = {
 
 	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
 	{"mirror set HOST [ORG] [--local] [--server-name SERVER-NAME]",
-	 "mirrors the registry HOST: a pull of HOST/acme/web gets the package "
-	 "ORG/acme/web (acme/web with --local); set --server-name if clients use dockerd",
+	 "mirrors the registry HOST, serving HOST/NAME from the package ORG/NAME; --local "
+	 "omits the ORG/ prefix; dockerd clients need --server-name",
 	 mirror_set},
 	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	 mirror_remove},
@@ -186,7 +186,7 @@ const struct command command_table[] = {
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",
 	 "lists the images that contain the component or vulnerability NAME (exact match); "
-	 "for an ID that is not a CVE or GHSA, add --vulnerability",
+	 "vulnerability IDs other than CVE and GHSA need --vulnerability",
 	 command_find},
 
 	{"policy show TARGET", "prints the pull policy as JSON", policy_show},
@@ -303,13 +303,13 @@ const struct command command_table[] = {
 	 "permanently revokes delegations", delegation_revoke},
 
 	{"repo list OWNER",
-	 "lists an account's source repositories with the roles of teams and users; a user's "
-	 "role may come from a team",
+	 "lists an account's source repositories and who has which role on each, including "
+	 "the roles that users get from teams",
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
-	 "creates or updates a source repository; if a pushed image has URL as its "
-	 "source label, its package is linked to the repository",
+	 "creates or updates a source repository; pushing an image whose source label matches "
+	 "--source links the package to this repository",
 	 repo_add},
 	{"repo remove OWNER/NAME [--dry-run]",
 	 "deletes a source repository; its packages are unlinked and remain", repo_remove},

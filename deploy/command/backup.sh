@@ -136,8 +136,9 @@ expire_backups() {
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
 	if ((unknown > 0)); then
-		say "keeping $unknown old backups that an earlier release created: their retention period is" \
-			"unknown. Run \`packhouse backup\` once with --keep N to delete those older than N days"
+		say "keeping $unknown old backups that an earlier release created, because their retention" \
+			"period is unknown. The next \`packhouse backup\` with --keep N deletes them if they are" \
+			"older than N days"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"
 	fi

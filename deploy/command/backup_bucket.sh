@@ -66,8 +66,9 @@ backup_to_bucket() {
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else
-		say "$program: the backup is stored, but some of its layers are lost or not in the bucket yet, so no" \
-			"older backup was deleted. Run \`packhouse bucket wait\`; when it succeeds, repeat the backup."
+		say "$program: the backup is incomplete: the database is saved, but some layers are lost or not in" \
+			"the bucket yet. No older backup was deleted. Run \`packhouse bucket wait\`; when it" \
+			"succeeds, repeat the backup."
 		incomplete=yes
 	fi
 }

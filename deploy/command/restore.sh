@@ -43,7 +43,7 @@ choose_backup() {
 	done
 	[ -n "$fallback" ] || die "there is no complete backup to restore; nothing was changed"
 	from=$fallback report=$fallback_report
-	say "every usable backup is missing layers; using the newest such backup, $from"
+	say "no backup is complete; using $from, the newest one that is intact except for missing layers"
 	[ "$(backup_field layers)" != all ] || confirm "The backup is damaged: only $(print_count)."
 }
 
@@ -274,9 +274,9 @@ report_available_images() {
 		say "Images can be pulled: $(print_count)."
 	elif others=$(list_nodes_where '.heard and .places > 0 and (.name | is_local | not)') &&
 		[ -n "$others" ]; then
-		say "Images can be pulled from the storage daemons on other hosts ($others). After \`adopt\`," \
-			"the keeper copies their layers to this host. Layers that had no replica on another host" \
-			"are missing; \`packhouse check\` reports them."
+		say "Images can be pulled from the storage daemons on other hosts ($others). After you run" \
+			"\`packhouse adopt\`, the keeper copies the layers to this host. Layers that had no" \
+			"replica on another host are missing; \`packhouse check\` reports them."
 	else
 		say "Warning: only $(print_count). The other images cannot be pulled until they are pushed again;" \
 			"\`packhouse backup verify\` lists them."

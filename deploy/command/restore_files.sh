@@ -51,8 +51,8 @@ drop_original_disks() {
 	local name
 	if [ "$(backup_field dir)" != "$dir" ]; then
 		[ ${#disk[@]} -eq 0 ] || say "the disks ${disk[*]} will not be used, because they belong to the" \
-			"registry in $(backup_field dir). This restore creates a copy; to restore the original" \
-			"registry, specify --dir $(backup_field dir)"
+			"registry in $(backup_field dir). This restore creates a copy of that registry. To restore" \
+			"the original instead, specify --dir $(backup_field dir)"
 		disk=()
 		option[monitor]=
 		unset 'setting[gateway.public_url]'

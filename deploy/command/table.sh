@@ -20,7 +20,7 @@ import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-pla
   [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
-	verifies a backup and counts its complete images; exits with 1 on failure, 2 for an intact backup without layers
+	verifies a backup, including its layers; exits with 1 on failure, 2 for an intact backup without layers
 backup [DIR] [--bucket] [--disks] [--keep DAYS]
 	backs up the database, configuration and keys to DIR, `-` (stdout) or the bucket; --disks also copies the layers
 restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
@@ -30,7 +30,7 @@ invite [--keeper] [--again] [--hours N] [--out FILE]
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
 	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
 leave [HOST]
-	drains this host's disks and removes the host from the registry; to remove a dead or compromised one, pass HOST
+	drains this host's disks and removes the host from the registry; to remove a dead or compromised host, pass HOST
 nodes [ARGUMENT]…
 	lists, admits, drains and removes storage daemons; `packhouse nodes --help` lists the subcommands
 bucket [ARGUMENT]…
@@ -44,7 +44,7 @@ adopt
 key [ARGUMENT]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [ACTION]
-	shows if stored secrets are encrypted; ACTION is rotate (adds a key), decrypt (for a downgrade) or encrypt
+	shows whether stored secrets are encrypted; ACTION is rotate (adds a key), decrypt (for a downgrade) or encrypt
 scanner database FILE
 	imports a vulnerability database into this host's scanner, for closed networks; `-` is standard input
 TABLE

@@ -79,7 +79,7 @@ check_disk() {
 	device=$(stat -c %d "$1")
 	for other in / "${disk[@]}"; do
 		[ "$other" != "$1" ] && [ "$(stat -c %d "$other" 2>/dev/null)" = "$device" ] || continue
-		say "warning: --disk $1 is on the same disk as $other, so one disk failure would affect both"
+		say "warning: --disk $1 is on the same file system as $other, so one disk failure would affect both"
 		break
 	done
 }

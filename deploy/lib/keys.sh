@@ -117,7 +117,7 @@ roll_out_keys() {
 		unset "ports[metadb]"
 	fi
 	settle_ports metadb
-	say "enabling cluster keys on one storage daemon at a time"
+	say "enabling cluster keys on the storage daemons, one at a time"
 	write_config
 	start_cluster
 	until_keys=()

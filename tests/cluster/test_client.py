@@ -59,7 +59,7 @@ def test_journey_from_another_account(cluster, packhouse):
 
     rule = ("retention", "add", package, "pull requests", "--tag", "pr-*", "--pushed-within", "12h")
     preview = packhouse(*rule, "--dry-run")
-    summary = "0 images now, and a total of 1 once all images reach the minimum age"
+    summary = "0 images now. The total will be 1 once all images reach the minimum age"
     assert old[:19] in preview and summary in preview
     assert packhouse.json("retention", "show", package)["rules"] == []
     saved = packhouse(*rule, "--yes")
@@ -232,7 +232,7 @@ def test_join_reports_a_demotion(cluster, packhouse, owner):
     for kind, group, role in (("org", owner.org, "owner"), ("team", f"{owner.org}/core", "maintainer")):
         results = [packhouse.attempt(kind, "join", group, user, *options) for options in ([f"--{role}"], [], [])]
         assert [(done.returncode, done.stderr) for done in results] == [
-            (0, ""), (0, f"packhouse: warning: {user} was demoted from {role} to member of {group}\n"), (0, "")]
+            (0, ""), (0, f"packhouse: warning: {user} was demoted from {role} to member in {group}\n"), (0, "")]
 
 
 def test_completion_offers_values(packhouse):

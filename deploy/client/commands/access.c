@@ -153,7 +153,7 @@ static void change_roles(const char *role)
 		if (!find_holder(&invocation.args.options[i], h))
 			continue;
 		if (!check_holder(path, package, h, role != NULL)) {
-			notice("packhouse: skipping %s: no role on %s is granted directly",
+			notice("packhouse: skipping %s, which has no direct role on %s",
 			       h->description, operand(0));
 			continue;
 		}
@@ -206,8 +206,8 @@ static void confirm_inheriting(const char *path, const json_t *package)
 	if (option("--yes") == NULL &&
 	    !equal(repository, string_at(get(path), "repository.full_name"))) {
 		set_hint("Check the current state, and run the command again.");
-		fail("another client has just changed the repository of %s; nothing "
-		     "was changed",
+		fail("another client has just changed the repository link of %s; "
+		     "nothing was changed",
 		     operand(0));
 	}
 }

@@ -14,7 +14,8 @@ static const char *delegations_path(void)
 	if (org != NULL)
 		return depends_on(
 			format("%s/delegations", org_path(org)),
-			format("the list of delegations of %s, which only its owners can read,",
+			format("the delegation list of the organization %s (only its owners "
+			       "can read the list)",
 			       org));
 	if (!is_site_admin() && (user == NULL || is_caller(user)))
 		return "user/delegations";

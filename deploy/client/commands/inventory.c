@@ -111,8 +111,8 @@ void command_find(void)
 			  COLUMN("RUNNING", "running")));
 	if (!by_id && json_array_size(member(result, "matches")) == 0)
 		notice("No image matches. NAME must be a component's complete name, without a "
-		       "version or wildcard%s. To look one up, run `packhouse image components "
-		       "IMAGE --search TEXT`.",
+		       "version or wildcard%s. To list an image's components, run "
+		       "`packhouse image components IMAGE --search TEXT`.",
 		       option("--type") != NULL ? ", and --type must be its exact type" : "");
 	if (json_is_true(member(result, "stale")))
 		notice("packhouse: warning: the vulnerability database is outdated, so recent "

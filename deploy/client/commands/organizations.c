@@ -47,7 +47,7 @@ static json_t *set_membership(const char *group, const char *role)
 
 	if (before != NULL && !equal(as_text(before), "member") &&
 	    equal(string_at(membership, "role"), "member"))
-		notice("packhouse: warning: %s was demoted from %s to member of %s", operand(1),
+		notice("packhouse: warning: %s was demoted from %s to member in %s", operand(1),
 		       role_name(before), operand(0));
 	return membership;
 }
