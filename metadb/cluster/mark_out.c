@@ -142,9 +142,9 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 		rc = check_capacity(l, missing, a, &out->blocked_by);
 	if (out->blocked_by == NULL && !counted)
 		out->blocked_by =
-			"the recorded downtime is below keeper.out_after; downtime "
-			"counts only while a keeper can reach a majority of the other "
-			"daemons";
+			"the recorded downtime is still below keeper.out_after; a daemon's "
+			"downtime is recorded only while a keeper can reach a majority of "
+			"the other daemons";
 	if (out->blocked_by != NULL || rc < 0)
 		out->count = 0;
 	return rc;

@@ -116,7 +116,7 @@ int await_node_replace(struct metadb *db, const struct node_announcement *n, int
 	if (rc >= 0 && id > 0)
 		rc = await_pg_commit(tx);
 	if (rc >= 0 && id > 0) {
-		log_warn("a new disk replaces a lost disk", "name=%s node=%d was=%d uuid=%s",
+		log_warn("a new disk replaced a lost disk", "name=%s node=%d was=%d uuid=%s",
 			 n->name, id, old, n->uuid);
 		rc = 1;
 	}

@@ -186,9 +186,9 @@ static void only_downtime_observed_by_a_keeper_counts(void **state)
 	begin(&s);
 	set_unreachable(&s, 0, 10 * HALF_HOUR);
 	s.node[0].downtime_ms = HALF_HOUR - 1;
-	expect(&s, "the recorded downtime is below keeper.out_after; downtime "
-		   "counts only while a keeper can reach a majority of the other "
-		   "daemons");
+	expect(&s, "the recorded downtime is still below keeper.out_after; a daemon's "
+		   "downtime is recorded only while a keeper can reach a majority of "
+		   "the other daemons");
 	end(&s);
 }
 

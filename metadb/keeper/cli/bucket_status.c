@@ -15,9 +15,8 @@
 #define PROGRESS_MS	   5000
 #define GRACE_MS	   5000
 #define DETACH_STALL_MS	   10000
-#define UNVERIFIED \
-	"storage daemons are unreachable, or the keeper is still verifying their data"
-#define RECHECKING "the keeper is still checking the bucket for copies of the lost layers"
+#define UNVERIFIED	   "a storage daemon is unreachable, or the keeper is still verifying replicas"
+#define RECHECKING	   "the keeper is still checking the bucket for copies of the lost layers"
 #define LOST_ADVICE                                                                     \
 	"Run `bucket check` to list the affected images. Then push them again, delete " \
 	"them, or restore their objects in the bucket"

@@ -98,8 +98,8 @@ static void print_processes(struct secrets_command *c, const struct secrets_stat
 
 	if (waiting)
 		printf("note: key %s is not active yet: every gateway and keeper must have "
-		       "the key, and all processes of older releases must have been stopped "
-		       "for a minute\n",
+		       "the key, and no process of an older release may have run in the "
+		       "last minute\n",
 		       newest);
 	for (int i = 0; i < s->process_count; i++) {
 		const struct secrets_process *p = &s->processes[i];

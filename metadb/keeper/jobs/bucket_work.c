@@ -49,7 +49,7 @@ static void log_failure(const struct due_object *o, const char *error)
 	char quoted[1024];
 
 	if (log_ratelimit_allow(&limit, &suppressed))
-		log_warn("work on an object in the bucket failed and will be retried",
+		log_warn("an operation on a bucket object failed and will be retried",
 			 "digest=%s tries=%d suppressed=%u err=%s",
 			 digest_text(&o->digest, (char[DIGEST_TEXT_MAX]){0}), o->tries + 1,
 			 suppressed, log_quote(quoted, sizeof(quoted), error, strlen(error)));

@@ -190,8 +190,8 @@ static int await_check_strays(struct keeper *k, struct arena *a, uint16_t node)
 	if (rc < 0)
 		strays_forget(&k->strays, node);
 	else
-		log_debug("found replicas on a daemon that is not assigned to their "
-			  "partitions; partition checks scheduled",
+		log_debug("a storage daemon has replicas of partitions that are not "
+			  "assigned to it; partition checks scheduled",
 			  "node=%u partitions=%zu", node, parts);
 	return rc;
 }
