@@ -209,7 +209,7 @@ groups:
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "A layer in {{ $labels.namespace }} has waited {{ $value | humanizeDuration }} to be copied to the bucket"
+      summary: "A layer in {{ $labels.namespace }} was pushed {{ $value | humanizeDuration }} ago and is not in the bucket yet"
       runbook: "`packhouse bucket status` shows the backlog and the last error. Without an error, raise bucket.tasks or bucket.rate"
       manual: "alerts.md#packhousebucketbacklog"
   - alert: PackhouseScannerSilent
