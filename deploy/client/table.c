@@ -303,8 +303,8 @@ const struct command command_table[] = {
 	 "permanently revokes delegations", delegation_revoke},
 
 	{"repo list OWNER",
-	 "lists an account's source repositories and who has which role on each, including "
-	 "the roles that users get from teams",
+	 "lists an account's source repositories and the teams and direct collaborators of "
+	 "each; a collaborator's role may come from a team",
 	 repo_list},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",

@@ -138,7 +138,7 @@ expire_backups() {
 	if ((unknown > 0)); then
 		say "keeping $unknown old backups that an earlier release created, because their retention" \
 			"period is unknown. The next \`packhouse backup\` with --keep N deletes them if they are" \
-			"older than N days"
+			"older than N days, except for the last backup with layers"
 	elif [ $layers != none ]; then
 		expire_disk_copies "$1/disks" "$days"
 	fi
@@ -185,7 +185,8 @@ backup() {
 	fi
 	[ $# -gt 0 ] || [ -n "${flag[bucket]-}" ] || usage_error "DIR is missing"
 	[ $# = 0 ] || [ -z "${flag[bucket]-}" ] || usage_error "specify either DIR or --bucket"
-	[[ ${1-} != s3://* ]] || usage_error "DIR cannot be an S3 URL ($1): to back up to the registry's bucket, use --bucket"
+	[[ ${1-} != s3://* ]] ||
+		usage_error "DIR cannot be an S3 URL ($1): to back up to the registry's bucket, use --bucket"
 	settle_account
 	settle_postgres
 	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"

@@ -21,7 +21,8 @@ check_bucket_destination() {
 	[ -n "$(read_setting bucket.url)" ] || die "this registry has no bucket: set bucket.url, or specify a directory"
 	case $(metadb --dump) in
 	*$'\nbucket.read_only = on'*) die "cannot store a backup in the bucket, because bucket.read_only is set" ;;
-	*$'\nbucket.mode = drain'*) die "cannot store a backup in the bucket while bucket.mode is drain, because new layers are not copied to the bucket. Specify a directory" ;;
+	*$'\nbucket.mode = drain'*) die "cannot store a backup in the bucket while bucket.mode is drain," \
+		"because new layers are not copied to the bucket. Specify a directory" ;;
 	esac
 }
 

@@ -60,8 +60,8 @@ check_version() {
 check_join_state() {
 	if [ ! -e "$dir/packhouse.options" ]; then
 		[ "$(invitation_field number)" != 0 ] ||
-			die "this invitation is for a host that has already joined (--again): to add this host, create a" \
-				"new invitation with \`packhouse invite\`"
+			die "this invitation is for a host that has already joined (--again): to add this host," \
+				"create a new invitation with \`packhouse invite\`"
 		return
 	fi
 	read_options

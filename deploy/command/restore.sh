@@ -275,8 +275,8 @@ report_available_images() {
 	elif others=$(list_nodes_where '.heard and .places > 0 and (.name | is_local | not)') &&
 		[ -n "$others" ]; then
 		say "Images can be pulled from the storage daemons on other hosts ($others). After you run" \
-			"\`packhouse adopt\`, the keeper copies the layers to this host. Layers that had no" \
-			"replica on another host are missing; \`packhouse check\` reports them."
+			"\`packhouse adopt\`, the keeper copies the layers to this host. Layers that are neither" \
+			"in the backup nor on another host are missing; \`packhouse check\` reports them."
 	else
 		say "Warning: only $(print_count). The other images cannot be pulled until they are pushed again;" \
 			"\`packhouse backup verify\` lists them."

@@ -20,7 +20,7 @@ import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-pla
   [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
-	verifies a backup, including its layers; exits with 1 on failure, 2 for an intact backup without layers
+	verifies a backup, including its layers; exits with 1 on failure, 2 if it is intact but omits layers
 backup [DIR] [--bucket] [--disks] [--keep DAYS]
 	backs up the database, configuration and keys to DIR, `-` (stdout) or the bucket; --disks also copies the layers
 restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
@@ -64,7 +64,8 @@ print_usage() {
 	cat <<-'TEXT'
 
 		Global options:
-		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var/ in the clone, else /var/lib/packhouse)
+		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var/ in the clone,
+		             else /var/lib/packhouse)
 		  --json     print the result as JSON
 		  --yes      do not ask for confirmation
 	TEXT

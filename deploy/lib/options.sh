@@ -52,7 +52,7 @@ a rolling restart, without failing a push or pull.
   --scanner-tools DIR  the directory of syft, grype and cosign (default: search PATH); implies --scanner
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
   --monitor ADDR:PORT  also serve health checks and metrics at ADDR, on ports from PORT upward; '' turns this off
-  --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off (hosts must leave first)
+  --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off (they must leave first)
   --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
   --unset KEY      reset a setting to its default
   --build-dir DIR  build directory (default: build/release)

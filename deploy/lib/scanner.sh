@@ -67,7 +67,8 @@ check_scanner() {
 	elif [[ -n ${given[scanner]-} || " ${settings_given[*]}" = *' scanner.'* ]]; then
 		exit 1
 	else
-		say "warning: continuing without starting or upgrading scanner-1; to turn the scanner off, run $up --no-scanner"
+		say "warning: continuing without starting or upgrading scanner-1; to turn the scanner off, run" \
+			"$up --no-scanner"
 	fi
 }
 

@@ -69,8 +69,8 @@ def test_status_names_policies_that_lack_a_scanner(cluster, packhouse, owner):
 def test_missing_package_scope_does_not_suggest_the_site_administrator(cluster, owner):
     push(owner, f"{owner.org}/app", "1")
     reader = {"PACKHOUSE_TOKEN": cluster.new_token(owner.login, ["read:packages"])}
-    assert "site administrator, put" not in on_server(cluster, "image", "scan", f"{owner.org}/app:1", **reader)
-    assert "site administrator, put" in on_server(cluster, "scanner", "list", **reader)
+    assert "site administrator, run" not in on_server(cluster, "image", "scan", f"{owner.org}/app:1", **reader)
+    assert "site administrator, run" in on_server(cluster, "scanner", "list", **reader)
 
 
 def test_image_reports_and_find(packhouse, owner, scanner):

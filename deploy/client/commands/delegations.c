@@ -63,7 +63,8 @@ NORETURN static void fail_not_found(const char *id)
 		set_hint("For a delegation of an organization, add --org ORG.");
 		owner = is_site_admin() ? "the registry" : text_at(caller(), "login");
 	}
-	fail("the delegation %s was not found in the delegation list of %s; nothing was revoked",
+	fail("the delegation %s was not found in the delegation list of %s; "
+	     "nothing was revoked",
 	     id, owner);
 }
 

@@ -340,8 +340,8 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 		print_schedule(now.images, later);
 	warn_about_shadowed_rules(changes);
 	summary = format(
-		"The retention settings of %s will delete %s now. The total will be %zu once all "
-		"images reach the minimum age of %s.%s%s%s%s",
+		"The retention settings of %s will delete %s now. The total will be %zu once "
+		"all images reach the minimum age of %s.%s%s%s%s",
 		operand(0), counted(json_array_size(now.images), "image"),
 		json_array_size(later), age,
 		changed_patterns(stored, changes, "fixed_tags", "immutable"),
