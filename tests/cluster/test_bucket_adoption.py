@@ -153,7 +153,7 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
     for image in images.values():
         store.write(old_key(image.config), image.config)
     for root, reason, *flags in (("/odl", "no objects below odl/docker/"), ("/odl", "no objects below", "--dry-run"),
-                                 ("s3://layers/old", "such as /harbor")):
+                                 ("s3://layers/old", "such as '/harbor'")):
         with pytest.raises(Failed, match=f"--in-place {root}: .*{reason}") as failed:
             import_in_place(cluster, upstream, owner, *flags, root=root)
         assert failed.value.output.count(reason) == 1

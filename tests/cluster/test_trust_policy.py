@@ -111,7 +111,7 @@ def test_each_kind_of_owner_has_its_own_policy_and_audit_action(cluster, project
 @pytest.mark.parametrize("fields, field, words", [
     ({"mode": None}, "mode", "enforce"),
     ({"mode": "warn"}, "mode", "enforce"),
-    ({"mode": "off", "workflows": [{"repository": "linked"}]}, "mode", "use audit"),
+    ({"mode": "off", "workflows": [{"repository": "linked"}]}, "mode", "to keep the rules"),
     ({"workflow": []}, "workflow", "Did you mean workflows?"),
     ({"severity": "high"}, "severity", "vulnerabilities.severity"),
     ({"signer_ids": [1]}, "signer_ids", "unknown"),

@@ -349,8 +349,9 @@ static const char *explain(struct request *rq, const struct lookup_result *resul
 	return arena_printf(
 		rq->arena,
 		"%s. The cache contacted the upstream registry anonymously, because the "
-		"package is not private in this registry. To use the cache's login, make the "
-		"package private or set share_private on the cache",
+		"package is not private in this registry. If the image is private upstream, "
+		"make the package private or set share_private on the cache, so that the "
+		"cache uses its login",
 		result->ref.message);
 }
 
