@@ -1,6 +1,6 @@
 // The English texts of site/delegation.js.
 const texts = {
-	about: "These items act on behalf of the account that created them. Most stop working if that account loses access. The exceptions are robot tokens, holds, and aliases of renamed packages, which keep working and pass to the owners of the namespace.",
+	about: "These items act on behalf of the account that created them. Most stop working if that account loses access (status “Disabled”). The exceptions are robot tokens, holds, and aliases of renamed packages, which keep working and pass to the owners of the namespace (status “Inherited”).",
 	creator: "Creator",
 	creatorLogin: "Filter by creator",
 	state: "Status",

@@ -17,7 +17,7 @@ const texts = {
 	search: "Search",
 	below: "Below version",
 	type: "Type, e.g. deb",
-	periods: {"": "Any pull activity", "1d": "Pulled within a day", "7d": "Pulled within 7 days", "30d": "Pulled within 30 days", "90d": "Pulled within 90 days"},
+	periods: {"": "Pulled at any time or never", "1d": "Pulled within a day", "7d": "Pulled within 7 days", "30d": "Pulled within 30 days", "90d": "Pulled within 90 days"},
 	onlyRunning: "Running",
 	onlyTagged: "Tagged",
 	why: "Find the images that contain a component, such as log4j-core, or a vulnerability, such as CVE-2021-44228. Only images that a scanner has read are searched.",
