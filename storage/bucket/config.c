@@ -111,7 +111,8 @@ void bucket_check_settings(void)
 	if (s->bucket_evict_after > 0 && s->bucket_evict_after < 1000)
 		settings_wrong(
 			"bucket.evict_after",
-			"must be at least 1s, or 0 to evict layers only when their total size exceeds bucket.cache_size");
+			"must be at least 1s, or 0 to evict layers only to free disk space "
+			"(see bucket.cache_size)");
 	if (bucket_mode() == BUCKET_NONE)
 		return;
 	a = arena_new();
