@@ -97,7 +97,7 @@ verify() {
 	[ "$(psql -XAtc "SELECT to_regclass('package') IS NOT NULL" "$url")" = t ] || return 0
 	cluster=$(psql -XAtc 'SELECT uuid FROM cluster WHERE EXISTS (SELECT FROM package)' "$url")
 	[ -z "$cluster" ] || rows "$file" cluster | grep -q "$cluster" ||
-		fail "cannot restore $file: it is a dump of another registry, and the current database contains packages"
+		fail "cannot restore $file: it is a dump of another registry, and this database contains packages"
 }
 
 # statements FILE: one transaction, which changes nothing without its final COMMIT. A waiting lock request blocks all

@@ -135,11 +135,11 @@ int call_check_pause(struct call *c)
 	if (!c->remote->enabled)
 		return call_fail(
 			c, REMOTE_UNREACHABLE, FAILURE_NONE,
-			call_message(
-				c, "was not contacted, because %s",
-				c->remote->active
-					? "the remote's creator is no longer allowed to manage it"
-					: "the remote is inactive"));
+			call_message(c, "was not contacted, because %s",
+				     c->remote->active
+					     ? "the remote's creator is no longer allowed to "
+					       "manage it"
+					     : "the remote is inactive"));
 	if (c->request.ignore_pause)
 		return 0;
 	/* Rate limits count manifests, and a client that has the manifest needs the layers. */

@@ -23,7 +23,8 @@ static int fail_refused(struct transfer *t)
 	if (t->pool->guard.networks_only)
 		return transfer_fail(
 			t, OUTGOING_REFUSED,
-			"%s is not in the setting %s, which lists the networks to which plain HTTP is allowed",
+			"%s is not in the setting %s, which lists the networks to which "
+			"plain HTTP is allowed",
 			t->refused, t->networks_setting);
 	if (t->networks_setting == NULL)
 		return transfer_fail(t, OUTGOING_REFUSED, "%s is %s", t->refused, what);

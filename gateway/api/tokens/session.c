@@ -125,7 +125,8 @@ static int await_refuse_elevation(struct request *rq)
 		return reply_api_error(
 			rq, 403,
 			"Enter your password or sign in again. To sign in again through an "
-			"identity provider, open /login/oidc/ID?prompt=login on this registry.");
+			"identity provider, open /login/oidc/ID?prompt=login on this "
+			"registry.");
 	return reply_api_error(
 		rq, 403,
 		"Your identity provider did not report when you authenticated (auth_time). "

@@ -15,8 +15,12 @@
 #define PROGRESS_MS	   5000
 #define GRACE_MS	   5000
 #define DETACH_STALL_MS	   10000
-#define UNVERIFIED	   "a storage daemon is unreachable, or the keeper is still verifying replicas"
-#define RECHECKING	   "the keeper is still checking the bucket for copies of the lost layers"
+#define UNVERIFIED                          \
+	"a storage daemon is unreachable, " \
+	"or the keeper is still verifying replicas"
+#define RECHECKING                                 \
+	"the keeper is still checking the bucket " \
+	"for copies of the lost layers"
 #define LOST_ADVICE                                                                     \
 	"Run `bucket check` to list the affected images. Then push them again, delete " \
 	"them, or restore their objects in the bucket"

@@ -119,8 +119,8 @@ static void log_status(const struct keeper *k, const struct server_status *now)
 	else if (now->behind)
 		log_error(
 			"the database is older than the data on the disks, so it may have been "
-			"restored from a backup or snapshot; uploads, repairs and deletions are "
-			"suspended until you run `packhouse-metadb adopt`",
+			"restored from a backup or snapshot; uploads, repairs and deletions "
+			"are suspended until you run `packhouse-metadb adopt`",
 			"adoption=%lld seen_adoption=%lld place=%lld seen_place=%lld "
 			"gen=%lld seen_gen=%lld",
 			(long long)now->position.adoption,
