@@ -214,7 +214,7 @@ def test_seal_admits_one_of_two_writers(cluster, store, user, pool):
             ok(push.close(digest_of(second), second, gateway), 416)
             ok(push.close(digest_of(first + second), second, gateway, headers={"Content-Range": "1000-1999"}), 416)
             response = ok(push.patch(second, gateway, headers={"Content-Range": "1000-1999"}), 416)
-            assert "closing" in response.json()["errors"][0]["message"]
+            assert "already closed it" in response.json()["errors"][0]["message"]
     ok(closing.result(), 201)
     assert_stored(cluster, store, first)
     assert writes(store) == ["put"]
