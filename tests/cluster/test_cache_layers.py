@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import hashlib
-import time
 
 import pytest
 
@@ -17,11 +16,6 @@ NO_LENGTH = {"Content-Length": None}
 
 def assert_names_upstream(response, upstream, status=503):
     assert upstream.address in ok(response, status).json()["errors"][0]["message"]
-
-
-def limit_quota(layer, size):
-    ok(layer.cluster.admin("PUT", f"orgs/{layer.cache.org}/quota", {"size": size}), 200)
-    time.sleep(1.05)  # workers remember for QUOTA_CACHE_MS that there was none
 
 
 def total(cluster, result):
@@ -78,7 +72,7 @@ def test_slow_layer_reaches_other_gateways_before_its_first_chunk_is_full(cluste
 def test_ranges_of_a_missing_layer(cluster, upstream, quota):
     layer = CachedLayer(cluster, upstream, MIB)
     if quota:
-        limit_quota(layer, quota)
+        layer.cache.set_quota(quota)
     with upstream.fault(layer.digest, "GET", ignore_range=True), layer.fault(hang=True, times=0 if quota else 1):
         assert ok(layer.get(1, f"{MIB}-"), 416).headers["Content-Range"] == f"bytes */{MIB}"
         wait_for("the range starts no fill", lambda: quota or layer.ranges())
@@ -150,7 +144,7 @@ def test_fill_fails_after_five_tries_without_progress(cluster, upstream):
 def test_invalid_response_stores_nothing_and_names_upstream(cluster, upstream, quota):
     layer = CachedLayer(cluster, upstream, 5000)
     if quota:
-        limit_quota(layer, quota)
+        layer.cache.set_quota(quota)
     for fault in ({"corrupt": True}, {"extra": 1}, {"extra": 1, "headers": NO_LENGTH},
                   {"headers": {"Content-Length": 4999}}, {"status": 200, "body": b"<html>Sign in</html>"},
                   {"status": 206, "body": b"x", "headers": {"Content-Range": "bytes 7-7/5000"}}):
@@ -165,7 +159,7 @@ def test_invalid_response_stores_nothing_and_names_upstream(cluster, upstream, q
 def test_corrupt_layer_is_cut_off_for_every_client(cluster, upstream, quota):
     layer = CachedLayer(cluster, upstream, 3 * MIB)
     if quota:
-        limit_quota(layer, quota)
+        layer.cache.set_quota(quota)
     with layer.fault(corrupt=True):
         with layer.fault(corrupt=True, rate=MIB, stall_after=3 * MIB - 10):
             downloads = [layer.open(gateway).read(1000) for gateway in (1, 2)]
@@ -181,7 +175,7 @@ def test_corrupt_layer_is_cut_off_for_every_client(cluster, upstream, quota):
 def test_blob_that_no_manifest_lists(cluster, upstream, headers, quota):
     layer = CachedLayer(cluster, upstream, 1000)
     if quota:
-        limit_quota(layer, quota)
+        layer.cache.set_quota(quota)
     layer.data = random_bytes(5 * MIB)
     layer.digest = upstream.registry.push_blob("library/app", layer.data)
     with layer.fault(headers=headers):
@@ -249,7 +243,7 @@ def test_layer_of_unknown_size_that_outgrows_the_quota_is_relayed_to_its_end(clu
     layer = CachedLayer(cluster, upstream, 1000)
     layer.data = random_bytes(12 * MIB)
     layer.digest = upstream.registry.push_blob("library/app", layer.data)
-    limit_quota(layer, 10 * MIB)
+    layer.cache.set_quota(10 * MIB)
     with layer.fault(headers=NO_LENGTH):
         assert layer.pull() in ("miss", "relayed")
     assert len(layer.ranges()) == 2

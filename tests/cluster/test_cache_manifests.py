@@ -133,7 +133,7 @@ def test_missing_child_does_not_stop_the_prefetch_of_others(cluster, upstream):
 def test_status_reports_a_layer_that_exceeds_the_quota(cluster, upstream):
     image = upstream.put_image("app", "v1", [200_000])
     cache = Cache(cluster, upstream)
-    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": 100_000}), 200)
+    cache.set_quota(100_000)
     assert not cache.owner.get(cache.path)["status"]["quota_full"]
     assert cache.owner.registry().pull_image(f"{cache.org}/app", "v1")[1] == image.layers
     remote = cache.owner.get(cache.path)
@@ -287,7 +287,7 @@ def test_inactive_cache_serves_only_what_it_has(cluster, upstream):
 def test_full_quota_relays(cluster, upstream):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)
-    ok(cluster.admin("PUT", f"orgs/{cache.org}/quota", {"size": 1}), 200)
+    cache.set_quota(1)
     assert result(get(cache, "app/manifests/v1")) == "relayed"
     assert cache.owner.registry(2).pull_image(f"{cache.org}/app", "v1") == (image.manifest, image.layers)
     cache.owner.get(rest(cache), 404)

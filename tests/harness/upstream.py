@@ -402,6 +402,11 @@ class Cache(Remote):
     def __init__(self, cluster, upstream, **options):
         super().__init__(cluster, upstream, "cache", **options)
 
+    def set_quota(self, size):
+        """Returns once the quota applies: workers remember for QUOTA_CACHE_MS that there was none."""
+        ok(self.cluster.admin("PUT", f"orgs/{self.org}/quota", {"size": size}), 200)
+        time.sleep(1.05)
+
     def check_attachments(self, upstream, name, subject):
         """Attaches a referrer and a signature upstream, and pulls both through the cache."""
         referrer, signature = upstream.put_referrer(name, subject), upstream.put_signature(name, subject)
