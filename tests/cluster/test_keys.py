@@ -130,11 +130,11 @@ def test_peer_without_a_key_is_rejected(cluster):
 
 
 def test_layer_reads_are_encrypted(cluster, user):
-    """Through the ports for reads, which hang up on who speaks openly."""
-    data, registry = random_bytes(300_000), user.registry()
-    digest = registry.push_blob(f"{user.login}/layer", data)
-
+    """Reads use the read ports, which disconnect a client that sends plaintext."""
     def came_that_way():
+        """Uses a new layer, because a read that precedes the connection still fills the chunk cache."""
+        data, registry = random_bytes(300_000), user.registry()
+        digest = registry.push_blob(f"{user.login}/layer", data)
         before = cluster.metrics()["packhouse_process_store_streamed_reads_total"]
         assert registry.blob(f"{user.login}/layer", digest).content == data
         return cluster.metrics()["packhouse_process_store_streamed_reads_total"] > before
