@@ -85,7 +85,7 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 	return pg_tx_error(tx);
 }
 
-/* The permissions are those that find_rights() answers for any request with the token. */
+/* The permissions are those that permissions_all() answers for any request with the token. */
 static const char token_sql[] =
 	"SELECT t.id, n.login, t.kind, coalesce((SELECT w.login || '/' || r.name "
 	"FROM repository r JOIN account w ON w.id = r.owner_id "
@@ -95,7 +95,7 @@ static const char token_sql[] =
 	"t.hint, CASE WHEN t.repository_id IS NOT NULL THEN token_claims(t.id)::text END "
 	"FROM token t JOIN account n ON n.id = t.account_id, package p "
 	"JOIN account o ON o.id = p.namespace_id "
-	"CROSS JOIN LATERAL find_rights(ARRAY[NULL]::bytea[], ARRAY[t.id], "
+	"CROSS JOIN LATERAL permissions_all(ARRAY[NULL]::bytea[], ARRAY[t.id], "
 	"ARRAY[t.account_id], ARRAY[o.login], ARRAY[p.name], ARRAY[NULL]::text[]) f "
 	"WHERE t.id = $2 AND p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL "
 	"AND (t.account_id = $3 OR $4 OR (namespace_owned(o.id, $3) AND ("

@@ -1,9 +1,10 @@
 /*
  * Authorization: what may this caller do with this package?
  *
- * find_rights() of schema/functions/rights.sql has the rules and answers credential, namespace,
- * package, membership, grant and the upload session in one row for each lookup of the batch. A
- * lookup that goes alone asks find_one_rights(), which answers the same as one record.
+ * permissions_all() of schema/functions/rights.sql has the rules and answers credential,
+ * namespace, package, membership, grant and the upload session in one row for each lookup of
+ * the batch. A lookup that goes alone asks permissions_of(), which answers the same as one
+ * record.
  */
 #include <string.h>
 
@@ -151,7 +152,7 @@ static int take_single(struct batch_item *item, struct pg_rows *r)
 }
 
 static const struct batch_single single = {
-	.sql = "SELECT find_one_rights($1, $2, $3, $4, $5, $6::uuid), mode, " SNAPSHOT_COLUMNS
+	.sql = "SELECT permissions_of($1, $2, $3, $4, $5, $6::uuid), mode, " SNAPSHOT_COLUMNS
 	       " FROM registry_mode WHERE one",
 	.bind = bind_single,
 	.take = take_single,
@@ -165,7 +166,7 @@ const struct batch_kind lookup_authorize_kind = {
 	       ", upload_gen, upload_version, upload_size, upload_chunks, "
 	       "upload_algorithm, upload_state, namespace_kind, outside, moved_to, remote_id, "
 	       "remote_version, cache_role, cache_visibility"
-	       ", " SNAPSHOT_COLUMNS " FROM find_rights($1, $2, $3, $4, $5, $6)",
+	       ", " SNAPSHOT_COLUMNS " FROM permissions_all($1, $2, $3, $4, $5, $6)",
 	.max = 256,
 	.bind = bind,
 	.take = take,

@@ -1,5 +1,6 @@
 -- Composite types for function arguments and results. Named types are faster than OUT parameters, whose row type is
--- rebuilt on each call. Add fields only at the end, because rows are read by position.
+-- rebuilt on each call. Never alter a released type: the previous release's functions construct its values,
+-- and they stay installed while the scripts in changes/ run.
 
 -- The author of a change, as passed to the functions.
 CREATE TYPE actor AS (account_id bigint, token_id bigint, request_id text, remote text);
@@ -15,7 +16,7 @@ CREATE TYPE caller AS (ord bigint, state smallint, token_id bigint, account_id b
 -- package. outside: token_outside(). moved_to: the package's current full name, if it was requested by a former one.
 -- The last four are NULL outside a cache: its remote, the caller's role, and the visibility of new packages. In a
 -- cache, `role` is at most read, so that a gateway that does not know about caches refuses all changes.
-CREATE TYPE rights AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
+CREATE TYPE permissions AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
 	kind smallint, scopes integer, site_admin boolean, expires_at bigint, unused boolean, account_kind smallint,
 	repository_id bigint, limited boolean, namespace_id bigint, package_id bigint, published boolean,
 	visibility smallint, role smallint, may_create boolean, upload_gen bigint, upload_version bigint,
@@ -69,7 +70,13 @@ CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigi
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
 
--- The former audit_wish and manifest_pushed, for functions/retired.sql.
+-- The former permissions, audit_wish and manifest_pushed, for functions/retired.sql.
+CREATE TYPE rights AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
+	kind smallint, scopes integer, site_admin boolean, expires_at bigint, unused boolean, account_kind smallint,
+	repository_id bigint, limited boolean, namespace_id bigint, package_id bigint, published boolean,
+	visibility smallint, role smallint, may_create boolean, upload_gen bigint, upload_version bigint,
+	upload_size bigint, upload_chunks integer, upload_algorithm smallint, upload_state bytea,
+	namespace_kind smallint, outside smallint, moved_to text);
 CREATE TYPE audit_query AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean);
 

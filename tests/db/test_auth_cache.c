@@ -271,7 +271,7 @@ H_TEST(no_table_of_the_rights_is_forgotten)
 {
 	static const char reads[] =
 		"WITH RECURSIVE used AS ("
-		"SELECT oid, prosrc FROM pg_proc WHERE proname = 'find_one_rights' UNION "
+		"SELECT oid, prosrc FROM pg_proc WHERE proname = 'permissions_of' UNION "
 		"SELECT p.oid, p.prosrc FROM used u JOIN pg_proc p "
 		"ON p.pronamespace = 'public'::regnamespace "
 		"AND u.prosrc ~ ('\\m' || p.proname || '\\M\\s*\\(')), "

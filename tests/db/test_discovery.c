@@ -173,14 +173,14 @@ static void await_catalog_rows(struct arena *a)
 		"AND u.login IN ('cat', 'dog')");
 }
 
-/* What find_rights() and the visibilities allow, as access_decide() puts them together. */
+/* What permissions_all() and the visibilities allow, as access_decide() puts them together. */
 static void await_catalog_agrees(struct arena *a, const char *word)
 {
 	const char *rule = arena_printf(
 		a,
 		"SELECT string_agg(path, ' ' ORDER BY path COLLATE \"C\") || ' ' FROM ("
 		"SELECT n.login || '/' || p.name AS path FROM package p "
-		"JOIN account n ON n.id = p.namespace_id CROSS JOIN LATERAL find_rights("
+		"JOIN account n ON n.id = p.namespace_id CROSS JOIN LATERAL permissions_all("
 		"ARRAY[sha256('%s')], ARRAY[NULL::bigint], ARRAY[NULL::bigint], "
 		"ARRAY[n.login], ARRAY[p.name], ARRAY[NULL::text]) z "
 		"WHERE p.deleted_at IS NULL AND z.published AND (z.role > 0 "

@@ -1,6 +1,6 @@
 /*
- * Package lists and find_rights() compute read access in different ways. On random data they
- * must agree, for every credential and every list.
+ * Package lists and permissions_all() compute read access in different ways. On random data
+ * they must agree, for every credential and every list.
  */
 #include <stdio.h>
 
@@ -80,8 +80,8 @@ static const char *const world[] = {
 	"SELECT 0, 0, false, 4",
 };
 
-/* What find_rights() and access_decide() allow. seen: also in the lists of REST, where a token
- * that acts for a repository sees what is public. */
+/* What permissions_all() and access_decide() allow. seen: also in the lists of REST, where a
+ * token that acts for a repository sees what is public. */
 static const char answers[] =
 	"CREATE TEMP TABLE answer AS SELECT w.*, w.readable AND (NOT w.acting OR "
 	"w.visibility = 2) AS seen FROM (SELECT k.token, k.whose, k.acting, p.id, "
@@ -89,7 +89,7 @@ static const char answers[] =
 	"\"C\" AS path, f.role, f.visibility = 2 OR (f.state = 1 AND f.outside = 0 AND "
 	"(f.visibility = 1 OR f.role > 0)) AS readable FROM asker k CROSS JOIN package p "
 	"JOIN account n ON n.id = p.namespace_id CROSS JOIN LATERAL "
-	"find_rights(ARRAY[NULL]::bytea[], ARRAY[k.token], ARRAY[k.whose], ARRAY[n.login], "
+	"permissions_all(ARRAY[NULL]::bytea[], ARRAY[k.token], ARRAY[k.whose], ARRAY[n.login], "
 	"ARRAY[p.name], ARRAY[NULL]::text[]) f WHERE p.deleted_at IS NULL AND "
 	"p.published_at IS NOT NULL) w";
 

@@ -149,6 +149,25 @@ class Released(unittest.TestCase):
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
 
+    def test_released_types_are_unchanged(self):
+        """The old functions construct values of these types until the migration replaces the functions."""
+        types = ("SELECT relname, array_agg((attname, atttypid::regtype) ORDER BY attnum) FROM pg_class c"
+                 " JOIN pg_attribute ON attrelid = c.oid WHERE relkind = 'c' GROUP BY 1")
+        released("types", RELEASED[-1])
+        old, new = (dict(line.split("|") for line in sql(name, types)) for name in ("types", "new"))
+        self.assertIn("rights", old.keys() & new.keys())
+        self.assertEqual([name for name in old if new.get(name, old[name]) != old[name]], [])
+
+    def test_released_authorization_returns_the_same_rows(self):
+        query = ("SELECT r FROM token t, package p JOIN account n ON n.id = p.namespace_id, find_rights(ARRAY[t.hash],"
+                 " '{}', '{}', ARRAY[n.login], ARRAY[p.name], '{}') r ORDER BY t.id, p.id LIMIT 2000")
+        released("rights", RELEASED[-1])
+        before = sql("rights", query)
+        self.assertTrue(before)
+        migrate("rights")
+        for old, new in zip(before, sql("rights", query), strict=True):
+            self.assertEqual(new, old)
+
     def test_password_links_get_their_creator_from_the_audit_log(self):
         """266 has a link from account 1. 265 has set a password since, 143 was promoted, and 1 has no audit row."""
         released("links", RELEASED[0])

@@ -42,7 +42,7 @@ static const char *const first[] = {
 	"sha256(('first-' || a || t)::bytea), 'x', 3, CASE WHEN t > 2 THEN 1 END, a = 3 "
 	"FROM unnest(ARRAY[1, 3, 4]) a, unnest(ARRAY[1, 3, 4]) t WHERE t = 1 OR a = 1",
 	"SELECT f.* FROM unnest(ARRAY[11, 13, 14, 31, 41]) t, "
-	"unnest(ARRAY['plain', 'linked', 'none']) p, LATERAL find_rights("
+	"unnest(ARRAY['plain', 'linked', 'none']) p, LATERAL permissions_all("
 	"ARRAY[sha256(('first-' || t)::bytea), NULL], ARRAY[NULL, 11::bigint], "
 	"ARRAY[NULL, 1::bigint], "
 	"ARRAY['firsts', 'second'], ARRAY[p, p], ARRAY[NULL, NULL]) f",
@@ -231,7 +231,7 @@ static void await_way(struct pg_tx *tx, struct arena *a, const struct way *w, bo
 				      together ? "%s%s(SELECT array_agg(%s) FROM " RANDOM ")"
 					       : "%s%sARRAY[%s]",
 				      arrays, i == 0 ? "" : ", ", columns[i]);
-	from = arena_printf(a, "%s find_rights(%s) f", together ? "" : RANDOM ",", arrays);
+	from = arena_printf(a, "%s permissions_all(%s) f", together ? "" : RANDOM ",", arrays);
 	await_cheap(
 		tx, w->what,
 		arena_printf(a,

@@ -1,7 +1,5 @@
 -- Lookups of caches, manifests without all their blobs, and the permissions of caches.
 ALTER TABLE account ADD COLUMN cache_id bigint;
-ALTER TYPE rights ADD ATTRIBUTE remote_id bigint, ADD ATTRIBUTE remote_version bigint,
-	ADD ATTRIBUTE cache_role smallint, ADD ATTRIBUTE cache_visibility smallint;
 CREATE TABLE remote_ref (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,

@@ -636,3 +636,31 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT * FROM blob
 		WHERE blob.algorithm = q.algorithm AND blob.digest = q.digest LIMIT 1) b;
 END $$;
+
+-- permissions_of() without the fields of a cache.
+CREATE OR REPLACE FUNCTION find_one_rights(its_hash bytea, its_token bigint, its_account bigint, namespace text,
+	its_name text, its_upload uuid)
+RETURNS rights LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	p permissions := permissions_of(its_hash, its_token, its_account, namespace, its_name, its_upload);
+BEGIN
+	RETURN (p.ord, p.state, p.token_id, p.account_id, p.login, p.kind, p.scopes, p.site_admin, p.expires_at,
+		p.unused, p.account_kind, p.repository_id, p.limited, p.namespace_id, p.package_id, p.published,
+		p.visibility, p.role, p.may_create, p.upload_gen, p.upload_version, p.upload_size, p.upload_chunks,
+		p.upload_algorithm, p.upload_state, p.namespace_kind, p.outside, p.moved_to)::rights;
+END $$;
+
+-- permissions_all() without the fields of a cache.
+CREATE OR REPLACE FUNCTION find_rights(hashes bytea[], token_ids bigint[], account_ids bigint[],
+	namespaces text[], names text[], uploads text[])
+RETURNS SETOF rights LANGUAGE plpgsql STABLE ROWS 10 AS $$
+DECLARE
+	one rights;
+BEGIN
+	FOR i IN 1 .. cardinality(names) LOOP
+		one := find_one_rights(hashes[i], token_ids[i], account_ids[i], namespaces[i], names[i],
+			uploads[i]::uuid);
+		one.ord := i;
+		RETURN NEXT one;
+	END LOOP;
+END $$;

@@ -213,9 +213,9 @@ BEGIN
 		ELSE 0 END;
 END $$;
 
-CREATE OR REPLACE FUNCTION find_one_rights(its_hash bytea, its_token bigint, its_account bigint, namespace text,
+CREATE OR REPLACE FUNCTION permissions_of(its_hash bytea, its_token bigint, its_account bigint, namespace text,
 	its_name text, its_upload uuid)
-RETURNS rights LANGUAGE plpgsql STABLE AS $$
+RETURNS permissions LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	t record;
 	a record;
@@ -311,7 +311,7 @@ BEGIN
 			a.kind, t.repository_id, t.limited, n.id, p.id, p.published_at IS NOT NULL,
 			coalesce(p.visibility, cache.visibility), least(role, 1), false,
 			NULL, NULL, NULL, NULL, NULL, NULL,
-			n.kind, outside, moved_to, n.cache_id, cache.version, role, cache.visibility)::rights;
+			n.kind, outside, moved_to, n.cache_id, cache.version, role, cache.visibility)::permissions;
 	END IF;
 	IF its_upload IS NOT NULL THEN
 		SELECT l.package_id, l.account_id, l.expires_at, l.gen, l.version, l.size,
@@ -327,17 +327,17 @@ BEGIN
 		coalesce(t.last_used_at < now() - interval '1 hour', true),
 		a.kind, t.repository_id, t.limited, n.id, p.id, p.published_at IS NOT NULL, p.visibility,
 		role, may_create, u.gen, u.version, u.size, u.chunks, u.algorithm, u.state,
-		n.kind, outside, moved_to, NULL, NULL, NULL, NULL)::rights;
+		n.kind, outside, moved_to, NULL, NULL, NULL, NULL)::permissions;
 END $$;
 
-CREATE OR REPLACE FUNCTION find_rights(hashes bytea[], token_ids bigint[], account_ids bigint[],
+CREATE OR REPLACE FUNCTION permissions_all(hashes bytea[], token_ids bigint[], account_ids bigint[],
 	namespaces text[], names text[], uploads text[])
-RETURNS SETOF rights LANGUAGE plpgsql STABLE ROWS 10 AS $$
+RETURNS SETOF permissions LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
-	one rights;
+	one permissions;
 BEGIN
 	FOR i IN 1 .. cardinality(names) LOOP
-		one := find_one_rights(hashes[i], token_ids[i], account_ids[i], namespaces[i], names[i],
+		one := permissions_of(hashes[i], token_ids[i], account_ids[i], namespaces[i], names[i],
 			uploads[i]::uuid);
 		one.ord := i;
 		RETURN NEXT one;

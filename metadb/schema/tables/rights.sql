@@ -1,4 +1,4 @@
--- The transactions that changed permissions, for the authorization cache. find_one_rights() returns its result together
+-- The transactions that changed permissions, for the authorization cache. permissions_of() returns its result together
 -- with the snapshot in which it was read. A gateway that caches the result checks, within its next statement, whether a
 -- change has become visible since (AUTH_UNCHANGED, metadb/registry/auth_cache.h). A revoked token, a removed grant or a
 -- deleted package thus takes effect on every gateway at the next request.
