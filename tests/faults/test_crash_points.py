@@ -184,6 +184,9 @@ def crash_everywhere(cluster, user, points):
             cluster.query("SELECT partitions_due(ARRAY(SELECT part FROM chunk ORDER BY gen DESC LIMIT 16), 0, true)")
             if not points.is_reached("keeper.start.before"):  # it comes there before deploy/up has ended
                 cluster.query("UPDATE node SET compared_incarnation = 0 WHERE name = 'storage-1' RETURNING 1")
+            if {name.rpartition(".")[0] for name in unreached(points)} == {"keeper.register"}:
+                # Every daemon registered before these points were armed. A wrong incarnation repeats that.
+                cluster.query("UPDATE node SET incarnation = 0 WHERE name = 'storage-1' RETURNING 1")
             time.sleep(0.2)
     print(f"{time.monotonic() - began:.0f} s", load.counts())
     for name in names():
