@@ -16,7 +16,7 @@
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 
-#define TEXTS_MAX 200
+#define TEXTS_MAX 400 /* creating the schema takes one for each file and each change script */
 /*
  * Functions may refer to others in a later file. Trigger functions capture this search_path,
  * because a session that modifies a table, such as pg_restore, may have a different one.
