@@ -192,5 +192,5 @@ def test_cache_accepts_no_pushes_or_moves(cluster, upstream):
     # The columns that a gateway of the previous release reads.
     for name in ("app", "new"):
         assert cluster.query("SELECT DISTINCT r.role, r.may_create FROM token t JOIN account a ON a.id = t.account_id, "
-                             "permissions_of(t.hash, NULL, NULL, %s, %s, NULL) r WHERE a.login = %s",
+                             "find_one_rights(t.hash, NULL, NULL, %s, %s, NULL) r WHERE a.login = %s",
                              cache.org, name, owner.login) == [(1, False)]
