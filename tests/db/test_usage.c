@@ -233,6 +233,18 @@ H_TEST(version_is_not_counted_twice)
 			 1);
 }
 
+/* Eight versions with the same two layers fit into a batch of ten. */
+H_TEST(shared_layers_count_once_toward_a_batch)
+{
+	static const char *const layer[] = {"base layer", "shared layer"};
+
+	for (char text[] = "{0}"; text[1] < '8'; text[1]++)
+		await_image(&user[2], "sharing", text, layer, 2, NULL);
+	assert_int_equal(await_h_int("SELECT usage_fold(10)::int"), 0);
+	assert_int_equal(await_h_int("SELECT count(*) FROM usage_due"), 0);
+	await_compare();
+}
+
 /* A version is deleted and purged before a keeper has looked even once. Another one that has
  * the same blob can still be restored. */
 H_TEST(purge_before_counting_leaves_no_usage)
@@ -448,6 +460,7 @@ int main(void)
 		cmocka_unit_test(each_blob_counts_once),
 		cmocka_unit_test(unfinished_push_does_not_count),
 		cmocka_unit_test(version_is_not_counted_twice),
+		cmocka_unit_test(shared_layers_count_once_toward_a_batch),
 		cmocka_unit_test(purge_before_counting_leaves_no_usage),
 		cmocka_unit_test(usage_matches_a_recount_after_random_changes),
 		cmocka_unit_test(existing_versions_are_counted_in_batches),

@@ -114,7 +114,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Recounts these blobs, each for its package. manifest_id: a live version that references it, 0 for a deleted one, or
+-- Recounts these distinct blob links. manifest_id: a live version that references the blob, 0 for a deleted one, or
 -- NULL if unknown. Links that are locked by a push or by garbage collection are queued again.
 CREATE OR REPLACE FUNCTION usage_look(links manifest_blob[]) RETURNS void LANGUAGE plpgsql
 SET enable_hashjoin = off SET enable_mergejoin = off AS $$
@@ -127,8 +127,7 @@ BEGIN
 			CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version)::usage_change
 		FROM (SELECT l.*, b.size, p.namespace_id, CASE WHEN p.deleted_at IS NULL THEN v.version
 				ELSE v.version * 0 END AS version
-			FROM (SELECT k.package_id, k.algorithm, k.digest, max(k.manifest_id) AS manifest_id
-				FROM unnest(links) k GROUP BY k.package_id, k.algorithm, k.digest) w
+			FROM unnest(links) w
 			CROSS JOIN LATERAL (SELECT k.package_id, k.algorithm, k.digest, k.counted_in, k.counted_for
 				FROM package_blob k WHERE k.package_id = w.package_id AND k.algorithm = w.algorithm
 				AND k.digest = w.digest LIMIT 1) l
@@ -146,6 +145,9 @@ BEGIN
 		WHERE (f.counted_in, f.counted_for) IS DISTINCT FROM
 			(CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version)
 		ORDER BY f.package_id, f.algorithm, f.digest);
+	IF cardinality(changes) = 0 THEN
+		RETURN;
+	END IF;
 	-- A link that was collected and pushed again meanwhile is a new row, which is not counted yet.
 	held := ARRAY(SELECT c FROM unnest(changes) c CROSS JOIN LATERAL (SELECT FROM package_blob l
 		WHERE l.package_id = c.package_id AND l.algorithm = c.algorithm AND l.digest = c.digest
@@ -181,20 +183,23 @@ BEGIN
 	RETURN coalesce(cardinality(changes), 0);
 END $$;
 
--- Processes pushed, deleted and restored versions, with about `most` blobs in total.
+-- Processes at most `most` pushed, deleted and restored versions, with about `most` distinct blob links in total.
 CREATE OR REPLACE FUNCTION usage_fold_versions(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	d record;
 	taken tid[] := '{}';
 	links manifest_blob[] := '{}';
 BEGIN
-	FOR d IN SELECT l.ctid, l.manifest_id FROM usage_due l WHERE l.manifest_id IS NOT NULL LIMIT most LOOP
+	FOR d IN SELECT l.ctid, l.manifest_id, coalesce((SELECT m.id FROM manifest m
+			WHERE m.id = l.manifest_id AND m.deleted_at IS NULL), 0) AS version
+		FROM usage_due l WHERE l.manifest_id IS NOT NULL LIMIT most
+	LOOP
 		taken := taken || d.ctid;
-		links := links || ARRAY(SELECT ROW(CASE WHEN m.deleted_at IS NULL THEN m.id ELSE 0 END, r.package_id,
-				r.algorithm, r.digest)::manifest_blob
-			FROM manifest_blob r CROSS JOIN LATERAL (SELECT l.id, l.deleted_at FROM manifest l
-				WHERE l.id = r.manifest_id LIMIT 1) m
-			WHERE r.manifest_id = d.manifest_id);
+		links := ARRAY(SELECT ROW(max(k.manifest_id), k.package_id, k.algorithm, k.digest)::manifest_blob
+			FROM (SELECT * FROM unnest(links) UNION ALL
+				SELECT d.version, r.package_id, r.algorithm, r.digest FROM manifest_blob r
+				WHERE r.manifest_id = d.manifest_id) k
+			GROUP BY k.package_id, k.algorithm, k.digest);
 		EXIT WHEN cardinality(links) >= most;
 	END LOOP;
 	IF cardinality(taken) > 0 THEN
