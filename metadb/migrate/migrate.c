@@ -16,7 +16,6 @@
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 
-#define TEXTS_MAX 400 /* creating the schema takes one for each file and each change script */
 /*
  * Functions may refer to others in a later file. Trigger functions capture this search_path,
  * because a session that modifies a table, such as pg_restore, may have a different one.
@@ -34,23 +33,19 @@
 
 /* The statements of one transaction. */
 struct texts {
-	const char *sql[TEXTS_MAX];
+	char **sql;
 	size_t count;
-	char *own[TEXTS_MAX]; /* those that must be freed */
-	size_t owned;
 };
-
-static void add(struct texts *t, const char *sql)
-{
-	if (t->count == TEXTS_MAX)
-		fatal("the schema has more than %d parts", TEXTS_MAX);
-	t->sql[t->count++] = sql;
-}
 
 static void add_own(struct texts *t, char *sql)
 {
-	add(t, sql);
-	t->own[t->owned++] = sql;
+	t->sql = xrealloc(t->sql, (t->count + 1) * sizeof(*t->sql));
+	t->sql[t->count++] = sql;
+}
+
+static void add(struct texts *t, const char *sql)
+{
+	add_own(t, xstrdup(sql));
 }
 
 static void add_files(struct texts *t, const char *prefix)
@@ -85,10 +80,11 @@ static void add_grants(struct texts *t, struct session *s)
 
 static int run_texts(struct session *s, const char *what, struct texts *t)
 {
-	int rc = session_transaction(s, what, t->sql, t->count);
+	int rc = session_transaction(s, what, (const char *const *)t->sql, t->count);
 
-	while (t->owned > 0)
-		free(t->own[--t->owned]);
+	while (t->count > 0)
+		free(t->sql[--t->count]);
+	free(t->sql);
 	if (rc == 0)
 		log_info("migrated", "to=\"%s\"", what);
 	return rc;
