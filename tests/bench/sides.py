@@ -171,9 +171,9 @@ health: {{storagedriver: {{enabled: true, interval: 10s, threshold: 3}}}}
         places = {"port": port, "data": self.folder / "data", "config": config}
         command = [word.format(**places) for word in shlex.split(self.command)]
         with open(self.folder / "log", "ab") as log:
-            # Without this variable, distribution 3 sends traces to a collector.
+            # By default, distribution 3 sends traces to a collector. The S3 driver of 2.8 fails with a CA bundle.
             self._process = subprocess.Popen(command, stdout=log, stderr=log,
-                                             env={**os.environ, "OTEL_TRACES_EXPORTER": "none"})
+                                             env={**os.environ, "OTEL_TRACES_EXPORTER": "none", "AWS_CA_BUNDLE": ""})
         wait_for(port, self._process, host)
         self.access = ["--url", f"http{'s' if own else ''}://{host}:{port}", "--repository", "bench/load",
                        *(own.access if own else [])]
