@@ -1,13 +1,14 @@
-"""The current programs open the database and the disk of a released version without loss."""
+"""The current programs open the database, the disk and the backup of a released version without loss."""
 
 import gzip
 import shutil
 import subprocess
+import tempfile
 
 import pytest
 import requests
 
-from harness.cluster import ROOT
+from harness.cluster import ROOT, Cluster
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import run
 from harness.whole import check, wait_for, wait_until_whole
@@ -84,3 +85,22 @@ def test_released_images_tokens_and_packages_are_preserved(cluster, released):
     wait_until_whole(cluster)
     status, report = check(cluster)
     assert status == 0 and report["clean"], report
+
+
+def test_released_backup_is_restored(cluster):
+    other = Cluster(cluster.build_dir, storage=1, gateways=1)
+    other.first = []
+    try:
+        with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
+            run("tar", "-C", folder, "-xzf", RELEASED / "0187.backup.tar.gz")
+            run(ROOT / "deploy/packhouse", "--dir", other.dir, "restore", f"{folder}/backup", "--port", other.port,
+                "--no-build", "--no-install", "--build-dir", cluster.build_dir, timeout=1200)
+        other.up()
+        registry = Registry(other.url(), LOGIN, TOKEN)
+        assert registry.pull_image(f"{LOGIN}/kept", "latest")[1] == [random_bytes(1000, "released")]
+        other.env["PACKHOUSE_ADMIN_TOKEN"] = other.metadb("admin-token", "--login", "site-admin").strip()
+        ok(other.admin("PUT", f"orgs/second-release/memberships/{LOGIN}", {"role": "admin"}), 200)
+        assert registry.pull_image("second-release/app", "v2")[1] == [random_bytes(1000, "base"),
+                                                                      random_bytes(500, "v2")]
+    finally:
+        other.down(purge=True)

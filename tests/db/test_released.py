@@ -142,10 +142,11 @@ class Released(unittest.TestCase):
                 columns = dict(line.split("|") for line in sql(
                     "old", "SELECT relname, string_agg(quote_ident(attname), ', ' ORDER BY attnum)"
                     f" FROM ({TABLES}) t JOIN pg_attribute ON attrelid = relname::text::regclass"
-                    " WHERE relname <> 'schema_version' AND attnum > 0 AND NOT attisdropped GROUP BY 1"))
+                    " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped GROUP BY 1"))
                 before = rows("old", columns)
                 self.assertEqual([table for table, said in before.items() if said.startswith("0|")], [])
                 migrate("old")
+                sql("old", "DELETE FROM quota_change WHERE bytes IS NULL")  # the migration requests a recount
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
 
@@ -153,10 +154,11 @@ class Released(unittest.TestCase):
         """The old functions construct values of these types until the migration replaces the functions."""
         types = ("SELECT relname, array_agg((attname, atttypid::regtype) ORDER BY attnum) FROM pg_class c"
                  " JOIN pg_attribute ON attrelid = c.oid WHERE relkind = 'c' GROUP BY 1")
-        released("types", RELEASED[-1])
-        old, new = (dict(line.split("|") for line in sql(name, types)) for name in ("types", "new"))
-        self.assertIn("rights", old.keys() & new.keys())
-        self.assertEqual([name for name in old if new.get(name, old[name]) != old[name]], [])
+        for dump in RELEASED:
+            released("types", dump)
+            old, new = (dict(line.split("|") for line in sql(name, types)) for name in ("types", "new"))
+            self.assertIn("rights", old.keys() & new.keys())
+            self.assertEqual([name for name in old if new.get(name, old[name]) != old[name]], [])
 
     def test_released_authorization_returns_the_same_rows(self):
         query = ("SELECT r FROM token t, package p JOIN account n ON n.id = p.namespace_id, find_rights(ARRAY[t.hash],"
