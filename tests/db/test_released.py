@@ -163,12 +163,13 @@ class Released(unittest.TestCase):
     def test_released_authorization_returns_the_same_rows(self):
         query = ("SELECT r FROM token t, package p JOIN account n ON n.id = p.namespace_id, find_rights(ARRAY[t.hash],"
                  " '{}', '{}', ARRAY[n.login], ARRAY[p.name], '{}') r ORDER BY t.id, p.id LIMIT 2000")
-        released("rights", RELEASED[-1])
-        before = sql("rights", query)
-        self.assertTrue(before)
-        migrate("rights")
-        for old, new in zip(before, sql("rights", query), strict=True):
-            self.assertEqual(new, old)
+        for dump in RELEASED:
+            released("rights", dump)
+            before = sql("rights", query)
+            self.assertTrue(before)
+            migrate("rights")
+            for old, new in zip(before, sql("rights", query), strict=True):
+                self.assertEqual(new, old)
 
     def test_password_links_get_their_creator_from_the_audit_log(self):
         """266 has a link from account 1. 265 has set a password since, 143 was promoted, and 1 has no audit row."""
