@@ -312,6 +312,9 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     key = site.key(blobs[2])
     cluster.query("WITH gone AS (DELETE FROM object WHERE key = %s RETURNING id)"
                   " UPDATE blob SET object = NULL FROM gone WHERE object = gone.id", key)
+    # The keeper will try to copy this blob, and its retry would warm a blob that was pushed recently.
+    cluster.query("UPDATE blob SET created_at = now() - interval '1 day' WHERE digest = decode(%s, 'hex')",
+                  digest_of(blobs[2])[7:])
     # The keeper has found this object corrupt, and has not written it again.
     site.store.corrupt(site.key(damaged))
     site.update_object(damaged, "stored_at = NULL")
@@ -319,7 +322,8 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     cluster.up()
 
     wait_until_cold(cluster, *map(digest_of, blobs))
-    assert site.key(blobs[2]) == key
+    site.wait(blobs[2], "o.due_at IS NULL")
+    assert site.has(blobs[2], "b.cold") and site.key(blobs[2]) == key
     for data in (waiting, damaged):
         site.wait(data, "b.lost_at IS NOT NULL AND NOT b.cold AND o.due_at > now() + interval '50 minutes'")
     assert site.count("blob WHERE lost_at IS NOT NULL") == 2
