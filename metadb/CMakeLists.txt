@@ -4,7 +4,7 @@ file(GLOB_RECURSE schema_sql CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schem
 add_custom_command(OUTPUT ${schema_c}
 	COMMAND ${CMAKE_COMMAND} -DOUT=${schema_c} -DSCHEMA_DIR=${CMAKE_CURRENT_SOURCE_DIR}/schema
 		-P ${CMAKE_CURRENT_SOURCE_DIR}/schema/embed.cmake
-	DEPENDS ${schema_sql} schema/order schema/embed.cmake
+	DEPENDS ${schema_sql} schema/order schema/embed.cmake ${PROJECT_SOURCE_DIR}/deploy/cmake/embed.cmake
 	VERBATIM)
 
 packhouse_library(packhouse_planner

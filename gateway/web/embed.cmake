@@ -4,6 +4,7 @@
 # which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments and indenting tabs are
 # removed, the latter also within template literals.
 cmake_minimum_required(VERSION 3.25)
+include(${CMAKE_CURRENT_LIST_DIR}/../../deploy/cmake/embed.cmake)
 
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
 set(behind_core frame forms components)
@@ -83,27 +84,20 @@ foreach(language ${languages})
 	endforeach()
 endforeach()
 
-# bytes VARIABLE FILE: the file's contents as a C initializer list
-function(bytes variable file)
-	file(READ "${file}" hex HEX)
-	string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," list "${hex}")
-	set(${variable} "${list}" PARENT_SCOPE)
-endfunction()
-
 set(rows "")
 set(bodies "")
 set(hashes "")
 set(number 0)
 foreach(name ${names})
 	execute_process(COMMAND gzip -9 -n -k "${work}/${name}" COMMAND_ERROR_IS_FATAL ANY)
-	bytes(plain "${work}/${name}")
-	bytes(packed "${work}/${name}.gz")
+	embed_file(bodies web_plain_${number} "${work}/${name}")
+	embed_file(bodies web_packed_${number} "${work}/${name}.gz")
+	file(SIZE "${work}/${name}" plain_size)
+	file(SIZE "${work}/${name}.gz" packed_size)
 	file(SHA256 "${work}/${name}" hash)
 	string(APPEND hashes "${name} ${hash}\n")
-	string(APPEND bodies "static const unsigned char plain_${number}[] = {${plain}0};\n"
-		"static const unsigned char packed_${number}[] = {${packed}0};\n")
-	string(APPEND rows "\t{\"${name}\", \"${sources_${name}}\", plain_${number}, packed_${number}, "
-		"sizeof(plain_${number}) - 1, sizeof(packed_${number}) - 1},\n")
+	string(APPEND rows "\t{\"${name}\", \"${sources_${name}}\", web_plain_${number}, web_packed_${number}, "
+		"${plain_size}, ${packed_size}},\n")
 	math(EXPR number "${number} + 1")
 endforeach()
 string(SHA256 hash "${hashes}")

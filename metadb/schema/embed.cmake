@@ -1,14 +1,13 @@
 # Turns this folder into C arrays: cmake -DOUT=FILE -DSCHEMA_DIR=DIR -P embed.cmake
+include(${CMAKE_CURRENT_LIST_DIR}/../../deploy/cmake/embed.cmake)
 set(bodies "")
 set(count 0)
 
 # embed(FILE): ROW_SQL names its bytes
 macro(embed file)
-	file(READ "${file}" hex HEX)
-	string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," bytes "${hex}")
 	math(EXPR count "${count} + 1")
-	set(row_sql "sql_${count}")
-	string(APPEND bodies "static const char ${row_sql}[] = {${bytes}0};\n")
+	embed_file(bodies schema_sql_${count} "${file}")
+	set(row_sql "(const char *)schema_sql_${count}")
 endmacro()
 
 set(files "")
