@@ -44,7 +44,7 @@ def render_error(*values):
 
 
 def objects_of(text):
-    found = [thing for thing in yaml.safe_load_all(text) if thing is not None]
+    found = [thing for thing in yaml.load_all(text, yaml.CSafeLoader) if thing is not None]
     return sorted(found, key=lambda thing: (thing["kind"], thing["metadata"]["name"]))
 
 

@@ -4,6 +4,7 @@ watch() looks at all that `requests` gets; what else speaks HTTP calls check(). 
 pass, as clients must; here an object with described properties has no others.
 """
 
+import collections
 import functools
 import json
 import re
@@ -65,7 +66,6 @@ def closed(document):
     return document
 
 
-@functools.cache
 def path_pattern(path):
     return re.compile(re.sub(r"\\\{\w+\\\}", "[^/]+", re.escape(path)))
 
@@ -101,19 +101,24 @@ class Description:
         self.resolver = jsonschema.RefResolver("", self.document)
         self.lock = threading.Lock()  # of the resolver, which is for one at a time
         # The words of a path before its parameters: /users/blocks is not /users/{username}.
-        self.paths = sorted(document["paths"], key=lambda path: [word.startswith("{") for word in path.split("/")])
+        self.paths = collections.defaultdict(list)  # by their number of slashes
+        for name in sorted(document["paths"], key=lambda path: [word.startswith("{") for word in path.split("/")]):
+            self.paths[name.count("/")].append((name, path_pattern(name)))
+        self.valid = set()  # most error responses repeat, and validation is slow
 
     def resolve(self, node):
         return openapi_document.resolved(self.document, node)
 
     def find(self, method, path):
         """(the path as it is described, the operation), None for what is not."""
-        for name in self.paths:
-            if name.count("/") == path.count("/") and path_pattern(name).fullmatch(path):
+        for name, pattern in self.paths[path.count("/")]:
+            if pattern.fullmatch(path):
                 return name, self.document["paths"][name].get(method.lower())
         return None, None
 
     def validate(self, schema, value, what):
+        if (key := hash(repr((schema, value)))) in self.valid:
+            return
         validator = Validator(schema, resolver=self.resolver)
         with self.lock:
             errors = list(validator.iter_errors(value))
@@ -123,6 +128,7 @@ class Description:
             worst = jsonschema.exceptions.best_match(wrong)
             place = "/".join(map(str, worst.absolute_path))
             raise Undescribed(f"{what}: not as described, at /{place}: {worst.message[:600]}")
+        self.valid.add(key)
 
     def check(self, method, path, status, headers, body):
         """headers: a mapping that ignores case. Raises Undescribed."""
