@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -60,7 +60,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -85,7 +85,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -116,7 +116,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: preflight
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -135,7 +135,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -236,7 +236,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -256,7 +256,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -275,7 +275,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -296,7 +296,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -311,7 +311,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -324,7 +324,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 data:
   start: |
@@ -443,7 +443,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["list"]}
@@ -459,7 +459,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}
@@ -476,7 +476,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-keeper}
 subjects:
@@ -492,7 +492,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-setup}
 subjects:
@@ -507,7 +507,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -526,7 +526,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   type: ClusterIP
@@ -551,7 +551,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -573,7 +573,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -593,7 +593,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -643,7 +643,7 @@ spec:
             app.kubernetes.io/component: gateway
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -659,7 +659,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: gateway
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -738,7 +738,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -772,7 +772,7 @@ spec:
       automountServiceAccountToken: true
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -788,7 +788,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: keeper
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -859,7 +859,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -964,7 +964,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -1006,7 +1006,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
       - name: storage
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1080,12 +1080,12 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-43424b42 # a Job is immutable
+  name: packhouse-setup-6074f3cb # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   backoffLimit: 20
@@ -1111,7 +1111,7 @@ spec:
       restartPolicy: OnFailure
       initContainers:
       - name: encryption
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1224,7 +1224,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1337,7 +1337,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database-pod
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1450,7 +1450,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: cluster
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1564,7 +1564,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
       containers:
       - name: admin
-        image: localhost/packhouse:0.1.0
+        image: localhost/packhouse:0.4.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false

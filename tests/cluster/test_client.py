@@ -105,7 +105,7 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
 
 
 def test_empty_lists_and_text_with_a_leading_dash_are_accepted(packhouse, owner):
-    """Scripts for release f17b25ec can pass such values."""
+    """Scripts for release 0.2.0 can pass such values."""
     token = packhouse.json("token", "add", owner.login, "--scope", "", "--note", "--nightly--")
     assert (token["scopes"], token["note"]) == ([], "--nightly--")
     assert packhouse.json("repo", "add", f"{owner.org}/app", "--team", "", "--user", "")["name"] == "app"

@@ -41,12 +41,12 @@ def released(cluster):
     connection.close()
     connection = cluster.database()
     with connection.cursor() as cursor:
-        cursor.execute(gzip.decompress((RELEASED / "0111.sql.gz").read_bytes()).decode())
+        cursor.execute(gzip.decompress((RELEASED / "0.1.0.sql.gz").read_bytes()).decode())
     connection.close()
     disk = cluster.dir / "data/storage-1"
     owner = disk.stat()
     shutil.rmtree(disk)
-    subprocess.run(["tar", "-C", disk.parent, "-xzf", RELEASED / "0111.disk.tar.gz"], check=True)
+    subprocess.run(["tar", "-C", disk.parent, "-xzf", RELEASED / "0.1.0.disk.tar.gz"], check=True)
     subprocess.run(["chown", "-R", f"{owner.st_uid}:{owner.st_gid}", disk], check=True)
     return gateway
 
@@ -92,7 +92,7 @@ def test_released_backup_is_restored(cluster):
     other.first = []
     try:
         with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-            run("tar", "-C", folder, "-xzf", RELEASED / "0187.backup.tar.gz")
+            run("tar", "-C", folder, "-xzf", RELEASED / "0.2.0.backup.tar.gz")
             run(ROOT / "deploy/packhouse", "--dir", other.dir, "restore", f"{folder}/backup", "--port", other.port,
                 "--no-build", "--no-install", "--build-dir", cluster.build_dir, timeout=1200)
         other.up()

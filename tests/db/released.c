@@ -32,9 +32,9 @@ static char *unpack(const char *path)
 	return text;
 }
 
-void released_load(const char *url, int number)
+void released_load(const char *url, const char *release)
 {
-	char *path = xasprintf("%s/%04d.sql.gz", RELEASED_FOLDER, number);
+	char *path = xasprintf("%s/%s.sql.gz", RELEASED_FOLDER, release);
 	char *text = unpack(path);
 	PGconn *pg = PQconnectdb(url);
 	PGresult *res = PQexec(pg, text);

@@ -1,7 +1,7 @@
 """Databases of released versions migrate to the schema of a new database without losing data: test_released.py
 PACKHOUSE-METADB
 
-Runs in with_postgres. released/NUMBER.sql.gz has rows in every table.
+Runs in with_postgres. released/RELEASE.sql.gz has rows in every table.
 """
 
 import contextlib

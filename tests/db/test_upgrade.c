@@ -11,7 +11,6 @@
 #include "tests/db/harness.h"
 #include "tests/db/released.h"
 
-#define RELEASED_VERSION 111
 /* A backup that ends after others have read for some time; a script that waits for it while
  * they wait for the script would hold them up until they fail. */
 #define BACKUP_MS 3500
@@ -102,7 +101,7 @@ static void waiting_migration_does_not_block_other_sessions(void **state)
 	pid_t child;
 
 	(void)state;
-	released_load(h_url, RELEASED_VERSION);
+	released_load(h_url, "0.1.0");
 	snprintf(url, sizeof(url), "%s%s", h_url, OTHERS_WAIT);
 	h_db = metadb_open(h_loop, &o);
 	h_run(await_old_rows, NULL);

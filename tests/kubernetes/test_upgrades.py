@@ -4,10 +4,10 @@ import os
 
 import pytest
 
+from harness import releases
 from harness.run import wait_for
-from release import CHART, ROOT, Load, Release, attempt, call
+from release import CHART, Load, Release, attempt, call
 
-RELEASED = "f17b25ec"
 DATABASE = "packhouse-database-0"
 HOST = "registry.example.org"
 
@@ -20,8 +20,7 @@ def image_values(variable):
 
 
 def released_chart(directory):
-    call("git", "-C", ROOT, "archive", "-o", directory / "released.tar", RELEASED)
-    call("tar", "-C", directory, "-xf", directory / "released.tar")
+    releases.extract("0.2.0", directory)
     return directory / "deploy/chart"
 
 

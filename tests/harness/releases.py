@@ -1,0 +1,37 @@
+"""The releases of Packhouse: their commits, sources and programs."""
+
+import fcntl
+import shutil
+import subprocess
+
+import pytest
+
+from .cluster import ROOT
+from .run import run
+
+COMMITS = {"0.1.0": "3805427", "0.2.0": "f17b25ec", "0.3.0": "7149c5ba"}
+PREVIOUS = list(COMMITS)[-1]
+SERVERS = ("gateway/packhouse-gateway", "storage/packhouse-storage", "metadb/packhouse-metadb")
+
+
+def extract(release, directory):
+    """Writes the sources of a release into an existing directory. Skips the test if the history lacks them."""
+    git = ["git", f"--git-dir={ROOT}/.git"]
+    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", COMMITS[release]], check=False).returncode:
+        pytest.skip(f"the Git history lacks release {release}: this is a shallow clone or a source archive")
+    archive = subprocess.run([*git, "archive", COMMITS[release]], stdout=subprocess.PIPE, check=True).stdout
+    subprocess.run(["tar", "-xC", directory], input=archive, check=True)
+
+
+def build(release):
+    """Returns the sources of a release, with its servers in programs/. They are built once, without optimization."""
+    root = ROOT / "build/released" / release
+    root.mkdir(parents=True, exist_ok=True)
+    with open(root / "lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not all((root / "programs" / server).exists() for server in SERVERS):
+            extract(release, root)
+            run("cmake", "-S", root, "-B", root / "programs", "-G", "Ninja", "-DPACKHOUSE_BUILD=check",
+                "-DPACKHOUSE_TESTS=OFF", timeout=600)
+            run("ninja", "-C", root / "programs", *SERVERS, timeout=1400)
+    return root
