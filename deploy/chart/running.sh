@@ -15,6 +15,9 @@ request() {
 	HEADER
 }
 
+# write_parts PREFIX: divides stdin into files of 1,000 lines, the limit of one request. The image has no split command.
+write_parts() { awk -v prefix="$1" '{ print >(prefix int((NR - 1) / 1000)) }'; }
+
 # Lists the images of all pods, page by page, both as specified and as resolved by the nodes. The `continue` token is
 # read only from before the items, because an item could contain the same key.
 : >/tmp/fields
@@ -34,8 +37,8 @@ rm -f /tmp/digests.*
 # Only a container that has started has an imageID. The other images are held too, but pull policies do not spare them.
 digest='sha(256|512):[0-9a-f]+'
 grep '^"imageID"' /tmp/fields | grep -oE "$digest" | sort -u >/tmp/started
-split -l 1000 /tmp/started /tmp/digests.started.
-grep -oE "$digest" /tmp/images | sort -u | comm -23 - /tmp/started | split -l 1000 - /tmp/digests.pending.
+write_parts /tmp/digests.started. </tmp/started
+grep -oE "$digest" /tmp/images | sort -u | sort - /tmp/started | uniq -u | write_parts /tmp/digests.pending.
 for part in /tmp/digests.*; do
 	[ -e "$part" ] || exit 0
 	case $part in /tmp/digests.pending.*) option=', "started": false' ;; *) option= ;; esac

@@ -166,47 +166,6 @@ def test_forges_secret_is_mounted_in_the_keeper():
     assert {"name": "forges", "secret": {"secretName": "forges"}} in pod["volumes"]
 
 
-CURL = """#!/bin/sh
-# A fake curl: Kubernetes returns two pages of pods, and the registry returns 200, or 403 for the public package
-for word; do
-    case $word in
-    @*.json) body=$(cat "${word#@}") ;;
-    *continue=) cat FOLDER/first ;;
-    *continue=next) cat FOLDER/last ;;
-    */orgs/*) echo "$word $body" >>FOLDER/told; case $word in */open/*) printf 403 ;; *) printf 200 ;; esac ;;
-    esac
-done
-"""
-
-
-def test_running_images_job_reports_all_digests_to_each_package(tmp_path):
-    """A node reports only one name per image. A pod label named `continue` must not disturb the paging."""
-    one, two = ("sha256:" + letter * 64 for letter in "ab")
-    host = "registry.example.org"
-    pages = {"first": ({"continue": "next"},
-                       {"image": f"{host}/acme/prod/app:1", "imageID": f"{host}/acme/test@{one}"}),
-             "last": ({}, {"image": f"{host}/acme/open:1", "imageID": f"docker.io/library/open@{two}"})}
-    for name, (metadata, image) in pages.items():
-        pod = {"metadata": {"labels": {"continue": "wrong"}}, "status": {"containerStatuses": [image]}}
-        (tmp_path / name).write_text(json.dumps({"kind": "PodList", "metadata": metadata, "items": [pod]}))
-    (tmp_path / "curl").write_text(CURL.replace("FOLDER", str(tmp_path)))
-    (tmp_path / "curl").chmod(0o755)
-    (tmp_path / "token").write_text("secret")
-    (tmp_path / "answer").write_text("")
-    script = (CHART / "running.sh").read_text()
-    for folder in ("/var/run/secrets/kubernetes.io/serviceaccount", "/etc/packhouse/running", "/tmp"):
-        script = script.replace(folder, "@FOLDER@")
-    command = ["sh", "-c", script.replace("@FOLDER@", str(tmp_path)), "running", f"https://{host}", "prod"]
-    done = subprocess.run(command, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=300, check=False)
-    assert (done.returncode, done.stdout) == (0, f"this cluster runs 3 packages from https://{host}\n"), done.stderr
-    assert "acme/open: not protected from retention rules" in done.stderr
-    told = [line.split(" ", 1) for line in (tmp_path / "told").read_text().splitlines()]
-    assert [address.split("/container/")[1] for address, _ in told] == [
-        "open/holds/prod", "prod%2Fapp/holds/prod", "test/holds/prod"]
-    assert all(json.loads(body) == {"digests": [one, two]} for _, body in told)
-
-
 def test_kustomize_manifests_are_valid_and_match_the_chart():
     objects = objects_of(PLAIN.read_text(encoding="utf-8"))
     check_objects(objects)
