@@ -40,13 +40,14 @@ check_programs() {
 	done
 }
 
-# Copies the programs that changed to DIR/bin.
+# install_programs PATH…: copies the programs that changed from the build directory to DIR/bin
 # shellcheck disable=SC2154 # deploy/up sets the folder
 install_programs() {
 	local path file
-	for path in "${program_paths[@]}"; do
+	for path; do
 		file=$dir/bin/${path##*/}
 		cmp -s "$build_dir/$path" "$file" && continue
+		[ ! -e "$file" ] || say "updating the program ${path##*/}"
 		install_file "$file" 0755 "$caller" <"$build_dir/$path"
 	done
 }

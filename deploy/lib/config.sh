@@ -4,7 +4,6 @@
 admin_login=site-admin
 database_password=
 admin_token=
-password_text=
 
 # Takes the secrets over from DIR/packhouse.env, or makes a new database password.
 read_secrets() {
@@ -151,75 +150,64 @@ for_admin() {
 		die "could not create the site administrator's account"
 }
 
-# Makes the site administrator, with a token and a text to choose the password with, on the first start.
+# make_admin: creates the site administrator and its token, on the first start. DIR/.new marks the registry as new until
+# a run has printed the tutorial, which may be a later run if this one fails or is interrupted.
 make_admin() {
 	[ -z "$admin_token" ] && { ! is_joined || has_external_database; } || return 0
+	is_joined || : >"$dir/.new"
 	admin_token=$(for_admin admin-token) || exit
-	is_joined || password_text=$(for_admin admin-password) || exit
 	write_environment
 }
 
-# say_how_to_begin: on the first start only, a link with which the administrator chooses a password
-say_how_to_begin() {
-	[ -n "$password_text" ] || return 0
+# print_password_link: creates a link at which the administrator sets a password
+print_password_link() {
+	local code
+	code=$(for_admin admin-password) || return
 	cat <<-TEXT
 
 		Open this link in a browser to set the password of $admin_login, the first administrator.
 		The link works once and expires in three days:
 
-		  $(url_for_users)/setup#$password_text
+		  $(url_for_users)/setup#$code
 
 		After you sign in, create users under "Administration". "Help" shows the docker commands.
 	TEXT
 }
 
-# say_commands REGISTRY: those of an installed Packhouse
-say_commands() {
+# print_tutorial: the commands of the top-level README.md, adapted to this installation and directory
+print_tutorial() {
+	local packhouse=packhouse default=/var/lib/packhouse file='-C /etc os-release' select=" --dir $dir"
+	! has_source || packhouse=deploy/packhouse default=$root/var file=README.md
+	[[ -n ${PACKHOUSE_DIR-} || ! $dir -ef $default ]] || select=
+	packhouse+=$select
 	cat <<-TEXT
 
-		Without a browser, create a user and log in with a token:
+		Without a browser, create a user, then log in, push and pull:
 
-		  packhouse user add alice
-		  packhouse token add alice | docker login -u alice --password-stdin $1
+		  . $dir/packhouse.env
+		  $packhouse user add ada
+		  $packhouse token add ada | docker login "\$PACKHOUSE_REGISTRY" -u ada --password-stdin
+		  tar -c $file | docker import - "\$PACKHOUSE_REGISTRY/ada/hello:1"
+		  docker push "\$PACKHOUSE_REGISTRY/ada/hello:1"
+		  docker pull "\$PACKHOUSE_REGISTRY/ada/hello:1"
 
-		\`packhouse status\` checks the registry's health, and \`packhouse help\` lists all commands.
+		\`$packhouse status\` checks the registry's health, and \`$packhouse help\` lists all commands.
+		The logs are in $dir/log. To stop the registry: $down$select
 	TEXT
 }
 
 say_how_to_use() {
-	local registry trust=
 	if is_joined; then
 		print_join_summary
 		return
 	fi
-	registry=$(host_for_users):${option[port]}
-	[ "${option[tls]}" = no ] || trust="--cacert \"\$PACKHOUSE_CA\" "
 	printf '\nPackhouse is running at %s\n' "$(url_for_users)"
-	say_how_to_begin
-	if ! has_source; then
-		say_commands "$registry"
-		say_how_to_trust "$registry"
-		return
+	if [ -e "$dir/.new" ]; then
+		print_password_link
+		say_how_to_trust
+		print_tutorial
+		rm -f "$dir/.new"
+	elif [ "$new_ca" = yes ] || option_changed tls || option_changed port || option_changed bind; then
+		say_how_to_trust
 	fi
-	cat <<-TEXT
-
-		Without a browser, create a user and a token, then log in, push and pull:
-
-		  . $dir/packhouse.env
-		  admin() {
-		    curl -sS ${trust}-H "Authorization: token \$PACKHOUSE_ADMIN_TOKEN" \\
-		      "\$PACKHOUSE_URL/api/v3/admin/\$1" -d "\$2"
-		  }
-		  admin users '{"login":"alice","email":"alice@example.org"}'
-		  admin users/alice/authorizations '{"scopes":["write:packages"],"note":"laptop"}'   # shows the token
-
-		  docker login -u alice $registry      # the password is the token
-		  docker tag debian:12 $registry/alice/debian:12
-		  docker push $registry/alice/debian:12
-		  docker pull $registry/alice/debian:12
-
-		The logs are in $dir/log. Addresses and credentials are in $dir/packhouse.env.
-		To stop the registry: $down --dir $dir
-	TEXT
-	say_how_to_trust "$registry"
 }

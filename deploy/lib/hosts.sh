@@ -122,7 +122,7 @@ list_joined_hosts() {
 # check_no_hosts_remain: rejects --hosts '' while other hosts belong to the registry
 check_no_hosts_remain() {
 	local list
-	[ -n "$hosts_before" ] && [ -z "${option[hosts]}" ] && ! is_joined || return 0
+	[ -n "${saved_option[hosts]}" ] && [ -z "${option[hosts]}" ] && ! is_joined || return 0
 	process_runs postgres || has_external_database || list_saved_host_roles | grep -qv ' out ' || return 0
 	list=$(settle_postgres && use_registry_database && list_joined_hosts) ||
 		die "--hosts '': cannot check for other hosts because the database is not responding; run \`$up\` first"
@@ -134,8 +134,8 @@ check_no_hosts_remain() {
 # stop_for_address_change: stops the cluster when --hosts changes. A rolling restart would wait forever for hosts that
 # do not know the new address yet. A restored registry may have joined hosts but no previous address.
 stop_for_address_change() {
-	[ -n "${option[hosts]}" ] && [ "$hosts_before" != "${option[hosts]}" ] && ! is_joined &&
-		{ [ -n "$hosts_before" ] || list_saved_host_roles | grep -q ' joined '; } &&
+	[ -n "${option[hosts]}" ] && [ "${saved_option[hosts]}" != "${option[hosts]}" ] && ! is_joined &&
+		{ [ -n "${saved_option[hosts]}" ] || list_saved_host_roles | grep -q ' joined '; } &&
 		any_process_runs || return 0
 	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still" \
 		"connect to an earlier address need an invitation from \`packhouse invite --again\`"

@@ -11,10 +11,9 @@ declare -A option=(
 )
 option_order=(port bind storage replicas gateways workers tls keys monitor hosts joined keeper scanner)
 declare -A setting=()
+declare -A saved_option=() saved_setting=() # the same, before this run's command line was applied
 
 declare -A given=() # the options that the command line named
-replicas_before=    # as remembered
-hosts_before=       # likewise
 settings_given=()   # of --set KEY=VALUE, of --unset KEY, in their order
 
 dir=
@@ -196,12 +195,15 @@ write_options() {
 }
 
 # Sets option and setting from what is remembered and what is given.
-# shellcheck disable=SC2034 # others read what was before
 settle_options() {
 	local name reachable=no
 	read_options
-	replicas_before=${option[replicas]}
-	hosts_before=${option[hosts]}
+	for name in "${!option[@]}"; do
+		saved_option[$name]=${option[$name]}
+	done
+	for name in "${!setting[@]}"; do
+		saved_setting[$name]=${setting[$name]}
+	done
 	! is_reachable || reachable=yes
 	# Without keys, a compromised scanner could read and delete layers through the ports of the storage daemons.
 	[[ ${option[scanner]} = yes || ${given[scanner]-} != yes ]] || option[keys]=yes
@@ -220,6 +222,27 @@ settle_options() {
 	done
 	apply_hosts_option
 	enable_keys_if_exposed "$reachable"
+}
+
+option_changed() {
+	[ "${option[$1]}" != "${saved_option[$1]}" ]
+}
+
+# say_changed_options: omits the values of settings, which may contain passwords
+say_changed_options() {
+	local name options= keys=()
+	for name in "${option_order[@]}"; do
+		! option_changed "$name" || options+=", $name=${option[$name]}"
+	done
+	[ -z "$options" ] || say "changed options: ${options#, }"
+	for name in "${!setting[@]}" "${!saved_setting[@]}"; do
+		[ "${setting[$name]+=}${setting[$name]-}" = "${saved_setting[$name]+=}${saved_setting[$name]-}" ] ||
+			keys+=("$name")
+	done
+	((${#keys[@]} > 0)) || return 0
+	mapfile -t keys < <(printf '%s\n' "${keys[@]}" | LC_ALL=C sort -u)
+	printf -v name ', %s' "${keys[@]}"
+	say "changed settings: ${name#, }"
 }
 
 # complain_of OPTION WORD…: what is wrong with its value, and where that comes from

@@ -10,7 +10,7 @@ apply_replica_count() {
 		sleep 1
 	done
 	if ! said=$(run_nodes replicas "$copies"); then
-		option[replicas]=$replicas_before
+		option[replicas]=${saved_option[replicas]}
 		write_options
 		die "--replicas $copies: ${said#packhouse-metadb: nodes: }"
 	fi

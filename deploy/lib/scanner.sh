@@ -148,10 +148,10 @@ remove_scanner() {
 
 # shellcheck disable=SC2034 # has_touched reads `touched`
 bring_scanner() {
-	local why file=$dir/bin/packhouse-scanner
+	local why
 	uses_scanner || [ ! -d "$dir/scanner" ] || { touched=yes && remove_scanner; }
 	[ $scanner_usable = yes ] || return 0
-	cmp -s "$build_dir/$scanner_path" "$file" || install_file "$file" 0755 "$caller" <"$build_dir/$scanner_path"
+	install_programs "$scanner_path"
 	as_scanner make_scanner_directory || exit
 	"${as_owner[@]}" ln -sfT ../scanner/log/scanner-1.log "$dir/log/scanner-1.log"
 	print_scanner_config | as_scanner install_settings "$dir/scanner/packhouse.conf" || exit

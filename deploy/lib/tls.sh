@@ -7,6 +7,7 @@
 tls_days=800 # clients refuse certificates that are good for longer than 825 days
 tls_ca_days=7300
 tls_renew_seconds=$((30 * 24 * 3600))
+new_ca=no # did this run create the CA?
 
 # speaks_tls: do the gateways, with a certificate of ours or of the operator?
 speaks_tls() {
@@ -80,18 +81,20 @@ settle_certificate() {
 	if [ ! -s ca.crt ] || [ ! -s ca.key ]; then
 		rm -f server.crt
 		make_ca || tls_failed
+		# shellcheck disable=SC2034 # say_how_to_use reads it
+		new_ca=yes
 	fi
 	certificate_is_good || renew_certificate
 	cd "$root" || exit 1
 }
 
-# say_how_to_trust REGISTRY: what clients need so that they believe the certificate
+# say_how_to_trust: what clients need so that they believe the certificate
 say_how_to_trust() {
 	[ "${option[tls]}" = yes ] || return 0
 	cat <<-TEXT
 
 		Clients must trust the CA that signed the certificate, $dir/tls/ca.crt. For docker:
 
-		  sudo install -D -m 0644 $dir/tls/ca.crt /etc/docker/certs.d/$1/ca.crt
+		  sudo install -D -m 0644 $dir/tls/ca.crt /etc/docker/certs.d/$(host_for_users):${option[port]}/ca.crt
 	TEXT
 }

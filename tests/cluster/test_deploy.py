@@ -13,9 +13,10 @@ import subprocess
 import tempfile
 
 import pytest
+import requests
 
 from harness.cluster import ROOT, free_ports, is_alive
-from harness.registry import random_bytes
+from harness.registry import ok, random_bytes
 from harness.run import Failed, run
 from harness.whole import wait_for
 
@@ -26,7 +27,8 @@ TAKES_LONG = True
 def test_second_start_changes_nothing(cluster):
     before = cluster.pids()
     said = cluster.up()
-    assert "starting" not in said and "nothing to restart" in said
+    assert said.splitlines() == ["nothing to restart: all processes already run this build with these settings", "",
+                                 f"Packhouse is running at {cluster.env['PACKHOUSE_URL']}"]
     assert cluster.pids() == before
 
 
@@ -154,19 +156,49 @@ def config_of(cluster):
 def test_settings_are_added_replaced_and_taken_back(cluster):
     before = config_of(cluster)
     shutil.copy("/etc/ssl/certs/ca-certificates.crt", cluster.dir / "ca.pem")
-    for options, changes in (
+    for options, changes, report in (
             (["--set", "gateway.blob_max=1G", "--set", "gateway.public_url=", "--set", "log.level=debug",
               "--bind", "localhost"],
-             {"gateway.blob_max": "1G", "gateway.public_url": "", "log.level": "debug"}),
+             {"gateway.blob_max": "1G", "gateway.public_url": "", "log.level": "debug"},
+             ["options: bind=localhost", "settings: gateway.blob_max, gateway.public_url, log.level"]),
             (["--set", "gateway.blob_max=2G", "--unset", "log.level", "--set", "database.pool= 8",
               "--set", "gateway.outgoing_ca=ca.pem"],
              {"gateway.blob_max": "2G", "gateway.public_url": "", "database.pool": " 8",
-              "gateway.outgoing_ca": f"{cluster.dir}/ca.pem"}),
+              "gateway.outgoing_ca": f"{cluster.dir}/ca.pem"},
+             ["settings: database.pool, gateway.blob_max, gateway.outgoing_ca, log.level"]),
             (["--unset", "gateway.blob_max", "--unset", "gateway.public_url", "--unset", "database.pool",
-              "--unset", "gateway.outgoing_ca"], {})):
+              "--unset", "gateway.outgoing_ca"], {},
+             ["settings: database.pool, gateway.blob_max, gateway.outgoing_ca, gateway.public_url"])):
         cluster.stop()
-        run(ROOT / "deploy/up", *cluster.common, *options, timeout=300)
+        output = run(ROOT / "deploy/up", *cluster.common, *options, timeout=300)
         assert config_of(cluster) == {**before, **changes}
+        assert re.findall(r"^changed (.*)", output, flags=re.M) == report
+        assert set(re.findall(r"^starting (.*)", output, flags=re.M)) == set(cluster.pids())
+        assert "nothing to restart" not in output and "docker" not in output
+
+
+def test_later_run_names_programs_and_settings_but_no_values(cluster):
+    """No running process uses this program or this setting."""
+    with (cluster.dir / "bin/packhouse-client").open("ab") as client:
+        client.write(b"\n")
+    output = run(ROOT / "deploy/up", *cluster.common, "--set", "scanner.database_url=https://127.0.0.1/hush")
+    assert output.splitlines()[:2] == ["changed settings: scanner.database_url",
+                                       "updating the program packhouse-client"]
+    output += run(ROOT / "deploy/up", *cluster.common, "--unset", "scanner.database_url")
+    assert output.count("changed settings") == 2 and output.count("updating") == 1 and "hush" not in output
+
+
+def tutorial_of(output):
+    return re.search(r"push and pull:\n\n(.*?)\n\n", output, flags=re.S)[1].replace("\n  ", "\n").strip()
+
+
+def test_tutorial_of_an_installed_package(cluster, tmp_path):
+    """The scripts are outside a clone, and the first run has ended just before the tutorial."""
+    shutil.copytree(ROOT / "deploy", tmp_path / "deploy", symlinks=True)
+    (cluster.dir / ".new").touch()
+    output = run(tmp_path / "deploy/up", *cluster.common)
+    assert f"\npackhouse --dir {cluster.dir} user add ada\n" in tutorial_of(output)
+    assert "deploy/" not in output and "README" not in output and f"packhouse down --dir {cluster.dir}" in output
 
 
 def test_what_was_remembered_wrongly_is_corrected_by_the_same_command(cluster):
@@ -244,7 +276,8 @@ def test_a_process_that_dies_while_up_waits_for_it(cluster):
 
 def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster, folder):
     """Its keeper is not ready before there are storage daemons, which are started after it."""
-    new = [*cluster.common, "--dir", folder, "--port", free_ports(1)]
+    port = free_ports(2)
+    new = [*cluster.common, "--dir", folder, "--port", port, "--tls", "--storage", 1]
     first = start_up(*new)
     read_until("starting storage-1", first)
     first.kill()
@@ -252,6 +285,22 @@ def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster,
     wait_for("its keeper does not run", (folder / "run/metadb.pid").exists)
     said = run(ROOT / "deploy/up", *new, "--set", "log.level=debug", timeout=900)
     assert "restarting metadb: changed log.level" in said
+
+    # This is the first run that completes, so it prints the password link and the commands of README.md.
+    code = re.search(rf"https://localhost:{port}/setup#(\w+)", said)[1]
+    ok(requests.put(f"https://localhost:{port}/api/v3/password", verify=folder / "tls/ca.crt", timeout=120,
+                    json={"setup_token": code, "password": "correct horse battery"}), 204)
+    assert said.index(f"certs.d/localhost:{port}/ca.crt") < said.index("docker login")
+    readme = re.search(r"```sh\n(.*?)\n```", (ROOT / "README.md").read_text(encoding="utf-8"), flags=re.S)[1]
+    assert tutorial_of(said) == re.sub(r" +#.*", "", readme).replace("var/", f"{folder}/").replace(
+        "deploy/packhouse", f"deploy/packhouse --dir {folder}")
+    # test_manual.py runs those commands with docker. Here, the first three must work with --dir and --tls.
+    script = "\n".join(tutorial_of(said).splitlines()[:3]).split(" | docker")[0]
+    assert re.search(r"^ph_\w{40}$", run("bash", "-ec", script, cwd=ROOT), flags=re.M)
+
+    assert "ca.crt" not in run(ROOT / "deploy/up", *new)
+    moved = run(ROOT / "deploy/up", *new, "--port", port + 1)
+    assert f"certs.d/localhost:{port + 1}/ca.crt" in moved and "/setup#" not in moved and "docker login" not in moved
 
 
 def test_in_the_foreground_what_dies_is_named(cluster):
