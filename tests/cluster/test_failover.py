@@ -8,7 +8,8 @@ import pytest
 
 from harness.cluster import free_ports
 from harness.registry import digest_of, ok, random_bytes
-from harness.whole import assert_clean, check, number, wait_for, wait_for_copies, wait_until_whole
+from harness.whole import (assert_clean, check, number, wait_for, wait_for_copies, wait_for_keeper_rounds,
+                           wait_until_whole)
 
 pytestmark = pytest.mark.slow
 
@@ -106,7 +107,7 @@ def assert_waits_for_an_operator(cluster, registry, name):
     assert_refused(registry.call("DELETE", f"/v2/{name}/manifests/{digest}"))
     status, report = check(cluster)
     assert status == 1 and report["checks"]["postgresql_is_not_the_adopted_one"] == 1
-    time.sleep(3)  # some rounds of a keeper that has nothing else to do
+    wait_for_keeper_rounds(cluster, 6)
     assert left() == before
     registry.pull_image(name, "kept")
 

@@ -173,16 +173,21 @@ def test_cloned_disk_is_rejected(cluster, user):
     subprocess.run(["cp", "-a", cluster.dir / "data/storage-2", cluster.dir / "data/copy"], check=True, timeout=600)
     cluster.up()
     wait_until_whole(cluster)
-    refused = cluster.metrics("metadb")["packhouse_keeper_announcements_refused_total"]
+
+    def refusals():
+        return cluster.metrics("metadb")["packhouse_keeper_announcements_refused_total"]
+
+    def refusals_while_in_place():
+        assert number(cluster, where) == right
+        return refusals()
+
     with Beside(cluster, "storage-2", "copy"):
         wait_for("nobody is told", lambda: "clones of the same disk" in cluster.log("metadb"))
         wait_for("the older one is not back in its place", lambda: number(cluster, where) == right)
-        time.sleep(3)  # gateways notice it
-        for _ in range(20):
-            assert number(cluster, where) == right
-            time.sleep(0.2)
+        refused = refusals()
+        wait_for("the clone's heartbeats are not rejected", lambda: refusals() >= refused + 3)  # gateways poll the map
+        wait_for("the clone's later heartbeats are not rejected", lambda: refusals_while_in_place() >= refused + 6)
         user.registry().push_image(f"{user.login}/copied", "v1", [random_bytes(100_000)])
-        assert cluster.metrics("metadb")["packhouse_keeper_announcements_refused_total"] > refused
     shutil.rmtree(cluster.dir / "data/copy")
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)

@@ -36,6 +36,18 @@ def wait_for_gateways(cluster, *names):
         reaches_all, names or [f"gateway-{n + 1}" for n in range(cluster.gateways)])))
 
 
+def wait_for_keeper_rounds(cluster, count):
+    """Waits until the keeper has begun and recorded `count` more heartbeats. The timer that starts them also starts
+    garbage collection, once per second. Heartbeats are two seconds apart, or half a second before an adoption."""
+    begun, seen = number(cluster, "SELECT now()"), set()
+
+    def enough():
+        seen.update(cluster.query("SELECT beat_at FROM keeper WHERE beat_at > %s", begun))
+        return len(seen) >= count
+
+    wait_for("the keeper records no heartbeats", enough)
+
+
 def check(cluster, *options, able=True, seconds=600):
     """Exit status of packhouse-metadb check, and what it found. It can only check when all storage daemons answer it
     within ten seconds, so it is asked again when they are busy, unless they are not to answer (able)."""
