@@ -1,6 +1,6 @@
 """Mistakes that other registries made, one test for each kind, named by it; the numbers are theirs.
 
-Kinds that another test has already:
+Kinds that other files test. test_listed_tests_exist checks the names in these lists.
 
     CVE-2026-27771   private for the pages only      test_routes.py, test_errors.py
     CVE-2025-68944   a bearer lost its token's scope test_errors.py test_bearer_never_exceeds_its_credential
@@ -19,26 +19,66 @@ Kinds that another test has already:
     (of any server)  headers that a manifest writes  test_protocol.py test_type_of_a_manifest_is_no_header
     (of C)           a client that goes away         test_uploads.py; nested JSON: test_limits.py test_nesting
 
-There is nothing here yet that would mirror, redirect, call out, unpack, verify signatures, match patterns of users or
-keep tags for ever: kinds that need one of these have no test.
+Caches and mirrors:
+
+    wrong bytes from upstream    test_cache_layers.py test_corrupt_layer_is_cut_off_for_every_client
+                                 test_cache_manifests.py test_invalid_manifests_store_nothing
+    another account's blobs      test_cache_layers.py test_manifest_cannot_name_a_layer_of_another_account
+    private upstream content     test_cache_permissions.py test_private_upstream_content_stays_private
+    pushes into a cache          test_cache_permissions.py test_cache_accepts_no_pushes_or_moves
+    a mirror's names and tokens  test_mirrors.py test_unknown_ns_never_reaches_a_local_package
+                                 test_bearer_token_gains_no_access
+
+Redirects and outgoing requests:
+
+    credentials after a redirect test_upstream.py test_redirects_keep_authorization_only_within_the_origin
+    a foreign token service      test_upstream.py test_password_goes_to_a_foreign_realm_only_with_token_url
+                                 test_challenge_of_a_redirect_target_is_ignored
+    private addresses            test_upstream.py test_address_outside_remote_networks_is_refused
+                                 test_hooks.py test_private_addresses_are_refused
+    from HTTPS to HTTP           test_upstream.py test_https_through_a_connect_proxy
+    a webhook's redirect         test_hooks.py test_redirect_is_not_followed
+    presigned URLs of the bucket test_bucket_read.py test_redirect_leads_to_the_object
+    return_to after a sign-in    test_oidc_sign_in.py test_nobody_is_sent_elsewhere
+
+Unpacking, by the gateway's file browser and by the scanner:
+
+    bombs and damaged archives   test_layer_files.py test_unreadable_layer_ends_with_its_reason
+                                 trust/test_failures.py test_bad_images_fail_only_their_own_jobs
+    dots and links in an archive test_layer_files.py test_paths_and_links_are_not_resolved
+    HTML in a layer              test_layer_files.py test_downloads_are_attachments_and_are_not_pulls
+    too many readers             test_layer_files.py test_concurrent_reads_are_limited_per_account
+    a compromised tool           trust/test_failures.py test_tools_get_no_token_environment_or_network
+
+Signature verification. These tests do not show that a pull policy cannot be bypassed.
+
+    another key or image         trust/test_trust_signatures.py
+                                 test_other_key_other_digest_and_signed_sbom_are_no_signature
+    another identity or CA       trust/test_trust_signatures.py test_keyless_identity_issuer_and_root_must_match
+    a verifier that fails        trust/test_trust_signatures.py test_broken_cosign_is_failed_and_can_be_retried
+    a deleted signature          test_trust_verdicts.py test_either_signature_suffices_and_deleting_the_last_refuses
+    a former owner's signers     test_trust_signers.py test_transferred_package_is_verified_with_the_new_owners_signers
 """
 
 import base64
+import contextlib
 import hashlib
 import http.client
 import json
 import re
 import socket
-import time
 from urllib.parse import urlencode, urlsplit
 
 import pytest
 import requests
 
 from harness.bearer import Mint, opened, part
+from harness.cluster import ROOT
+from harness.mock import Mock
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok, random_bytes
 from harness.signing_seed import signing_seed
-from harness.whole import wait_for
+from harness.upstream import Cache
+from harness.whole import wait_for, wait_for_keeper_rounds
 
 SHARES_CLUSTER = True
 
@@ -92,6 +132,17 @@ def private(owner):
 @pytest.fixture(scope="module")
 def stranger(cluster):
     return cluster.new_user()
+
+
+def test_listed_tests_exist():
+    """In this file's docstring, a test belongs to the file that was named last."""
+    file = ROOT / "tests/cluster/test_cves.py"
+    for name in re.findall(r"(?:\w+/)?test_\w+(?:\.py)?", __doc__):
+        if name.endswith(".py"):
+            file = ROOT / "tests" / (name if "/" in name else f"cluster/{name}")
+            assert file.exists()
+        else:
+            assert f"\ndef {name}(" in file.read_text(encoding="utf-8"), f"{file.name} has no {name}"
 
 
 # numbers
@@ -358,13 +409,22 @@ def test_no_tag_is_special(cluster, user, tag):
     assert user.registry().tags(name) == [tag]
 
 
-def test_urls_of_layers_are_not_fetched(user):
+class Recorder(Mock):
+    def __init__(self):
+        self.paths = []
+        super().__init__()
+
+    def answer(self, request):
+        self.paths.append(request.path)
+        request.send_error(404)
+
+
+def test_urls_of_layers_are_not_fetched(cluster, user):
     """CVE-2026-2376 (Quay), CVE-2020-15157 (containerd): what a manifest points to is nobody's errand here."""
     name, _manifest, layer = push_private(user)
     registry = user.registry()
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        server.setblocking(False)
-        url = f"http://127.0.0.1:{server.getsockname()[1]}/layer"
+    with contextlib.closing(Recorder()) as server:
+        url = f"{server.url}/layer"
         foreign = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "size": 7,
                    "digest": digest_of(random_bytes(7)), "urls": [url]}
         image = json.loads(manifest_of(b"{}", [layer]))
@@ -380,9 +440,12 @@ def test_urls_of_layers_are_not_fetched(user):
         for parameter in ("from", "mount", "url", "ns"):
             query = urlencode({"mount": foreign["digest"], "from": name, parameter: url})
             registry.call("POST", f"/v2/{name}/blobs/uploads/?{query}")
-        time.sleep(1)
-        with pytest.raises(BlockingIOError):
-            server.accept()
+        # Background jobs have had a turn, and a later request that the gateway is meant to send has arrived.
+        wait_for_keeper_rounds(cluster, 2)
+        cache = Cache(cluster, server)
+        cache.test()
+        ok(cache.owner.ask("DELETE", cache.path), 204)
+        assert set(server.paths) == {"/v2/"}
 
 
 # bearer tokens

@@ -31,7 +31,7 @@ class Receiver(Mock):
     """Receives messages at 127.0.0.1, or at ::1, which is not an allowed address."""
 
     def __init__(self, host="127.0.0.1"):
-        self.got, self.status, self.talks = [], 204, False
+        self.got, self.status, self.talks, self.location = [], 204, False, None
         self.holds, self.held, self.most_held, self.lock = False, 0, 0, threading.Lock()
         super().__init__(host)
         self.url += "/hook"
@@ -47,6 +47,8 @@ class Receiver(Mock):
         with self.lock:
             self.held -= 1
         request.send_response(self.status)
+        if self.location:
+            request.send_header("Location", self.location)
         request.end_headers()
         with contextlib.suppress(OSError):
             while self.talks:
@@ -156,6 +158,18 @@ def test_endless_response_body_counts_as_delivered(owner, org):
     receiver.talks = False
     ok(owner.ask("DELETE", f"orgs/{org}/hooks/{hook['id']}"), 204)
     receiver.close()
+
+
+@pytest.mark.parametrize("status", [302, 307])
+def test_redirect_is_not_followed(owner, org, status):
+    """The target has an allowed address, so the address guard does not decide this."""
+    with contextlib.closing(Receiver()) as receiver, contextlib.closing(Receiver()) as target:
+        receiver.status, receiver.location = status, target.url
+        hook = ok(owner.ask("POST", f"orgs/{org}/hooks", {"config": {"url": receiver.url}}), 201).json()
+        path = f"orgs/{org}/hooks/{hook['id']}"
+        assert wait_for("no attempt is recorded", lambda: owner.get(f"{path}/deliveries")[0]["status_code"]) == status
+        assert not target.got
+        ok(owner.ask("DELETE", path), 204)
 
 
 def test_one_owner_cannot_occupy_all_senders(cluster, owner, org):

@@ -78,6 +78,22 @@ def test_downloads_are_attachments_and_are_not_pulls(package):
     assert ok(package.get(package.path)).json()["download_count"] == 0
 
 
+def test_paths_and_links_are_not_resolved(package, tmp_path):
+    """Names are listed as they are, and a download has only bytes of the layer."""
+    existing = tmp_path / "existing"
+    existing.write_bytes(b"outside")
+    names = [str(existing), "../" * 12 + str(tmp_path / "new")[1:], "directory/through-link"]
+    blob = package.push(tar_of(
+        ("directory", {"type": tarfile.SYMTYPE, "linkname": str(tmp_path)}),
+        ("soft", {"type": tarfile.SYMTYPE, "linkname": str(existing)}),
+        ("hard", {"type": tarfile.LNKTYPE, "linkname": str(existing)}), *((name, b"inside") for name in names)))
+    assert [line["path"] for line in package.lines(blob) if "index" in line] == ["directory", "soft", "hard", *names]
+    for index in range(3):
+        ok(package.get(f"{blob}/files/{index}"), 404)
+        assert ok(package.get(f"{blob}/files/{index + 3}")).content == b"inside"
+    assert list(tmp_path.iterdir()) == [existing] and existing.read_bytes() == b"outside"
+
+
 def zeros_layer(size):
     """A small zstd layer with one file of `size` zeros."""
     info = tarfile.TarInfo("zeros")
