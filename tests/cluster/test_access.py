@@ -7,6 +7,8 @@ from urllib.parse import quote
 import pytest
 import requests
 
+from harness.org_world import OrgWorld
+from harness.people import refused
 from harness.registry import manifest_of, ok
 
 SHARES_CLUSTER = True
@@ -16,23 +18,13 @@ pytestmark = pytest.mark.asan
 OWNER_SCOPES = ("write:packages", "delete:packages", "admin:org")
 
 
-class World:
-    """An organization of ann's, with a member bob, who has published acme/app, and cid, who is nobody there."""
-
-    count = 0
+class World(OrgWorld):
+    """bob has published the package, and ann owns a second organization."""
 
     def __init__(self, cluster):
-        World.count += 1
-        self.cluster = cluster
-        self.org, self.other = f"access-{World.count}", f"elsewhere-{World.count}"
-        self.ann, self.bob, self.cid = (cluster.new_user(OWNER_SCOPES) for _ in range(3))
-        cluster.new_organization(self.org, self.ann.login)
+        super().__init__(cluster, OWNER_SCOPES, publisher="bob")
+        self.other = f"other-{self.org}"
         cluster.new_organization(self.other, self.ann.login)
-        self.enroll(self.bob.login)
-        self.bob.registry().push_image(f"{self.org}/app", "v1", [b"a layer"])
-
-    def enroll(self, login, role="member"):
-        ok(self.cluster.admin("PUT", f"orgs/{self.org}/memberships/{login}", {"role": role}), 200)
 
     def account(self, login):
         return self.cluster.query("SELECT id FROM account WHERE login = %s", login)[0][0]
@@ -74,13 +66,6 @@ class World:
 @pytest.fixture
 def world(cluster):
     return World(cluster)
-
-
-def refused(answer, status, words):
-    assert answer.status_code == status, f"{answer.status_code} {answer.text[:300]}"
-    body = answer.json()
-    assert words in body["message"], body
-    return body
 
 
 # a package

@@ -2,8 +2,9 @@
 
 import pytest
 
+from harness.people import refused
 from harness.registry import ok
-from test_access import World, refused
+from test_access import World
 
 SHARES_CLUSTER = True
 

@@ -125,8 +125,7 @@ class Changes(World):
     """What is done at gateway 2. A case is (first, taken, given back): the last may be None."""
 
     def do(self, method, path, body=None, who=None):
-        answer = ok((who or self.ann).ask(method, path, body, gateway=2), 200, 201, 202, 204)
-        return answer.json() if answer.content else None
+        return (who or self.ann).do(method, path, body, gateway=2)
 
     def admin(self, method, path, body=None):
         ok(self.cluster.admin(method, path, body), 200, 201, 204)

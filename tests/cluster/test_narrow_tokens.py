@@ -5,9 +5,10 @@ import requests
 
 from harness.cluster import User
 from harness.mock import Mock
-from harness.people import Person, enroll, refused
+from harness.org_world import SCOPES
+from harness.people import Person, refused
 from harness.registry import ok
-from test_no_rise import SCOPES, World, later, narrow
+from test_no_rise import World, later, narrow
 
 SHARES_CLUSTER = True
 
@@ -32,14 +33,14 @@ def limited_to_app(world):
 
 
 def robot_of(world):
-    world.do(world.ann, "POST", f"orgs/{world.org}/robots", {"name": "ci"})
-    return holder(world, world.do(world.ann, "POST", f"orgs/{world.org}/robots/ci/tokens",
-                                  {"scopes": ["write:packages"]})["token"])
+    world.ann.do("POST", f"orgs/{world.org}/robots", {"name": "ci"})
+    return holder(world, world.ann.do("POST", f"orgs/{world.org}/robots/ci/tokens",
+                                      {"scopes": ["write:packages"]})["token"])
 
 
 def workflow_of(world, creator, repository):
-    return holder(world, world.do(creator, "POST", f"repos/{repository}/workflow-tokens",
-                                  {"permissions": {"packages": "write"}})["token"])
+    return holder(world, creator.do("POST", f"repos/{repository}/workflow-tokens",
+                                    {"permissions": {"packages": "write"}})["token"])
 
 
 def catalog(who):
@@ -62,7 +63,7 @@ def test_tokens_outlive_the_session_that_creates_them(world):
 
 def test_limited_token_manages_only_itself(world):
     limits = [{"namespace": world.ann.login}]
-    own, other = (world.do(world.ann, "POST", "user/tokens", {"scopes": SCOPES, "limits": limits}) for _ in range(2))
+    own, other = (world.ann.do("POST", "user/tokens", {"scopes": SCOPES, "limits": limits}) for _ in range(2))
     limited = holder(world, own["token"])
     for method, path in (("GET", "user/tokens"), ("GET", "user/sessions"), ("GET", "user/sso"),
                          ("GET", f"user/tokens/{other['id']}"), ("DELETE", f"user/tokens/{other['id']}")):
@@ -80,20 +81,20 @@ def test_misspelled_limit_does_not_widen_the_token(world):
 def test_limited_token_renames_only_within_its_limits(world):
     refused(limited_to_app(world).ask("POST", f"{world.app}/rename", {"name": "base"}), 403, "limited")
     both = narrow(world, limits=[{"namespace": world.org, "package": name} for name in ("app", "base")])
-    world.do(both, "POST", f"{world.app}/rename", {"name": "base"})
-    world.do(both, "POST", f"orgs/{world.org}/packages/container/base/rename", {"name": "app"})
+    both.do("POST", f"{world.app}/rename", {"name": "base"})
+    both.do("POST", f"orgs/{world.org}/packages/container/base/rename", {"name": "app"})
 
 
 def test_limits_of_a_workflow_token_apply_to_lists_and_deleted_packages(world):
     ann, org = world.ann, world.org
-    world.do(ann, "POST", "user/repos", {"name": "own"})
+    ann.do("POST", "user/repos", {"name": "own"})
     for name in ("internal", "listed", "shared"):
         world.push(ann, name, "v1")
-        world.do(ann, "PUT", f"orgs/{org}/packages/container/{name}/visibility",
-                 {"visibility": "public" if name == "shared" else "internal"})
+        ann.do("PUT", f"orgs/{org}/packages/container/{name}/visibility",
+               {"visibility": "public" if name == "shared" else "internal"})
     shared = f"orgs/{org}/packages/container/shared"
-    world.do(ann, "PUT", f"{shared}/access/actions/{ann.login}/own", {"role": "admin"})
-    world.do(ann, "DELETE", shared)
+    ann.do("PUT", f"{shared}/access/actions/{ann.login}/own", {"role": "admin"})
+    ann.do("DELETE", shared)
     parent = narrow(world, limits=[{"namespace": ann.login}, *({"namespace": org, "package": name}
                                                                for name in ("app", "listed"))])
     job = workflow_of(world, parent, f"{ann.login}/own")
@@ -104,10 +105,10 @@ def test_limits_of_a_workflow_token_apply_to_lists_and_deleted_packages(world):
 
 def test_single_sign_on_exempts_only_own_robots_and_repositories(world):
     other, name = World(world.cluster), f"{world.org}/app"
-    world.do(world.ann, "PUT", f"{world.app}/visibility", {"visibility": "internal"})
+    world.ann.do("PUT", f"{world.app}/visibility", {"visibility": "internal"})
     own = [robot_of(world), workflow_of(world, world.ann, f"{world.org}/bobs")]
     foreign = [robot_of(other), workflow_of(other, other.ann, f"{other.org}/bobs"),
-               holder(other, other.do(other.ann, "POST", f"repos/{other.org}/bobs/codespace-tokens")["token"])]
+               holder(other, other.ann.do("POST", f"repos/{other.org}/bobs/codespace-tokens")["token"])]
     for who in foreign:
         ok(who.registry().manifest(name, "v1"), 200)
     world.cluster.query("UPDATE account SET sso_required = true WHERE login = %s RETURNING 1", world.org)
@@ -127,57 +128,57 @@ def test_removing_protection_from_rules_needs_delete_scope(world, protected_in):
     strict = {"protect": ["v1"], "fixed_tags": ["v2"], "minimum_age": "7d"}
     weaker = [{"protect": []}, {"protect": ["v2"]}, {"fixed_tags": []}, {"minimum_age": "24h"}]
     for body in (strict, *weaker, strict):  # without rules, nothing can be deleted
-        world.do(writer, "PUT", protection, body)
-    world.do(world.ann, "PUT", rules, RULES)
+        writer.do("PUT", protection, body)
+    world.ann.do("PUT", rules, RULES)
     for body in weaker:
         refused(writer.ask("PUT", protection, body), 403, "delete:packages")
-    world.do(writer, "PUT", protection, {"protect": ["v0", "v1"], "minimum_age": "8d"})
-    world.do(world.ann, "PUT", protection, RULES)
+    writer.do("PUT", protection, {"protect": ["v0", "v1"], "minimum_age": "8d"})
+    world.ann.do("PUT", protection, RULES)
     refused(writer.ask("PUT", paths[0], {"rules": []}), 403, "delete:packages")
-    world.do(world.ann, "PUT", protection, weaker[0])
+    world.ann.do("PUT", protection, weaker[0])
 
 
 def test_organization_scope_alone_reaches_no_packages_or_repositories(world):
     org, admin, receiver = f"orgs/{world.org}", narrow(world, scopes=["admin:org"]), Mock()
     hook = {"active": False, "config": {"url": receiver.url, "format": "harbor"}}
-    path = f"{org}/hooks/{world.do(world.ann, 'POST', f'{org}/hooks', hook)['id']}"
+    path = f"{org}/hooks/{world.ann.do('POST', f'{org}/hooks', hook)['id']}"
     for request in (("POST", f"{org}/retention/preview", RULES), ("GET", f"{org}/storage?include=packages"),
                     ("POST", f"{org}/hooks", hook), ("PATCH", path, hook), ("PATCH", f"{path}/config", hook["config"]),
                     ("GET", f"{path}/deliveries/1")):
         refused(admin.ask(*request), 403, "read:packages")
     refused(admin.ask("POST", f"{org}/teams", {"name": "crew", "repo_names": [f"{world.org}/bobs"]}), 403, "scope repo")
     assert len(admin.get(f"{org}/hooks")) == 1
-    world.do(admin, "DELETE", path)
+    admin.do("DELETE", path)
     receiver.close()
 
 
 def test_purge_by_id_needs_the_same_scopes_as_by_name(world):
     path = f"orgs/{world.org}/deleted-packages/{world.ann.get(world.app)['id']}/purge"
-    world.do(world.ann, "DELETE", world.app)
+    world.ann.do("DELETE", world.app)
     refused(narrow(world, scopes=["delete:packages"]).ask("POST", path), 403, "read:packages")
 
 
 def test_site_admin_needs_the_scope_to_remove_a_member(world):
     cluster, third = world.cluster, world.cluster.new_user()
-    enroll(cluster, world.org, third.login)
+    world.enroll(third.login)
     ok(cluster.admin("PUT", f"users/{world.bob.login}/site_admin"), 204)
     response = world.bob.ask("DELETE", f"orgs/{world.org}/members/{third.login}")
     ok(cluster.admin("DELETE", f"users/{world.bob.login}/site_admin"), 204)
     refused(response, 403, "must be an owner")
-    world.do(world.bob, "DELETE", f"orgs/{world.org}/members/{world.bob.login}")
+    world.bob.do("DELETE", f"orgs/{world.org}/members/{world.bob.login}")
 
 
 def test_private_repository_is_hidden_from_callers_without_access(world):
     ann, full_name = world.ann, f"{world.org}/hidden-source"
-    world.do(ann, "PATCH", f"orgs/{world.org}", {"default_repository_permission": "none"})
-    world.do(ann, "POST", f"orgs/{world.org}/repos", {"name": "hidden-source", "private": True})
-    world.do(ann, "PUT", f"{world.app}/access/users/{world.bob.login}", {"role": "admin"})
+    ann.do("PATCH", f"orgs/{world.org}", {"default_repository_permission": "none"})
+    ann.do("POST", f"orgs/{world.org}/repos", {"name": "hidden-source", "private": True})
+    ann.do("PUT", f"{world.app}/access/users/{world.bob.login}", {"role": "admin"})
     limited = limited_to_app(world)
     for path, body, status in (("repository", {"repository": full_name}, 422),
                                (f"access/actions/{full_name}", {"role": "read"}, 404),
                                (f"access/codespaces/{full_name}", None, 404)):
         refused(limited.ask("PUT", f"{world.app}/{path}", body), status)
-        world.do(ann, "PUT", f"{world.app}/{path}", body)
+        ann.do("PUT", f"{world.app}/{path}", body)
     search = f"packages?repository={full_name}"
     for who in (world.bob, limited):
         access = who.get(f"{world.app}/access")
@@ -185,12 +186,12 @@ def test_private_repository_is_hidden_from_callers_without_access(world):
         assert who.get(world.app)["repository"] is None and who.get(search) == []
     reader = narrow(world, scopes=["read:packages"])
     assert [package["repository"]["full_name"] for package in reader.get(search)] == [full_name]
-    world.do(ann, "PUT", f"{world.app}/access/inherit", {"inherit": True})
+    ann.do("PUT", f"{world.app}/access/inherit", {"inherit": True})
     explain = f"{world.app}/access/explain?user={world.bob.login}"
     assert full_name in ann.get(explain)["explanation"] and full_name not in str(limited.get(explain))
 
 
 def test_member_is_admin_of_a_new_repository(world):
-    world.do(world.ann, "PATCH", f"orgs/{world.org}", {"default_repository_permission": "none"})
-    made = world.do(world.bob, "POST", f"orgs/{world.org}/repos", {"name": "new", "private": True})
+    world.ann.do("PATCH", f"orgs/{world.org}", {"default_repository_permission": "none"})
+    made = world.bob.do("POST", f"orgs/{world.org}/repos", {"name": "new", "private": True})
     assert made["role_name"] == world.bob.get(f"repos/{world.org}/new")["role_name"] == "admin"

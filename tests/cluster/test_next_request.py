@@ -9,14 +9,14 @@ import pytest
 import requests
 
 from harness.issuer import Issuer, Key
-from harness.people import Person, enroll
+from harness.org_world import OrgWorld
+from harness.people import Person
 from harness.registry import Registry, ok
 
 SHARES_CLUSTER = True
 
 pytestmark = pytest.mark.asan
 
-SCOPES = ("user", "repo", "admin:org", "write:packages", "delete:packages")
 numbers = itertools.count(1)
 
 
@@ -42,22 +42,10 @@ class Witness:
                 assert answer.status_code in ((200, 202) if wanted else statuses), said
 
 
-class World:
-    """ann's organization, with bob as a member, and its private package `app`."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.ann, self.bob, self.cid = (Person(cluster, SCOPES) for _ in range(3))
-        self.org = f"next-{next(numbers)}"
-        cluster.new_organization(self.org, self.ann.login)
-        enroll(cluster, self.org, self.bob.login)
-        self.ann.registry().push_image(f"{self.org}/app", "v1", [b"a layer"])
-        self.app = f"orgs/{self.org}/packages/container/app"
-
+class World(OrgWorld):
     def do(self, method, path, body=None, who=None):
         """As ann, through a gateway that the witness's next request may not be at."""
-        answer = ok((who or self.ann).ask(method, path, body, gateway=1 + next(numbers) % 2), 200, 201, 202, 204)
-        return answer.json() if answer.content else None
+        return (who or self.ann).do(method, path, body, gateway=1 + next(numbers) % 2)
 
     def grant(self, role, who=None):
         self.do("PUT", f"{self.app}/access/users/{(who or self.bob).login}", {"role": role})
@@ -227,7 +215,7 @@ def test_a_deleted_account_made_anew(world):
     seen.may(False, False, statuses=[401])
     ok(world.cluster.admin("POST", "admin/users", {"login": world.bob.login}), 201)
     seen.may(False, False, statuses=[401])
-    enroll(world.cluster, world.org, world.bob.login)
+    world.enroll(world.bob.login)
     seen.may(False, False, statuses=[401])
     anew = Witness(world, world.cluster.new_token(world.bob.login, ["write:packages"]))
     anew.may(False, False)

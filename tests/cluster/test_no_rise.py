@@ -22,7 +22,8 @@ import re
 import pytest
 
 from harness.cluster import User
-from harness.people import Person, enroll, invalid, refused
+from harness.org_world import SCOPES, OrgWorld
+from harness.people import Person, invalid, refused
 from harness.registry import digest_of, manifest_of, ok
 from harness.routes import routes
 
@@ -30,29 +31,18 @@ SHARES_CLUSTER = True
 
 pytestmark = pytest.mark.asan
 
-SCOPES = ("user", "repo", "admin:org", "write:packages", "delete:packages")
 SOURCE = "org.opencontainers.image.source"
 numbers = itertools.count(1)
 
 
-class World:
-    """ann's organization, and bob, a member who writes to its package `app`, and is admin of its repository `bobs`."""
+class World(OrgWorld):
+    """bob writes to the package `app`, and is admin of the organization's repository `bobs`."""
 
     def __init__(self, cluster):
-        self.cluster = cluster
-        self.ann, self.bob = Person(cluster, SCOPES), Person(cluster, SCOPES)
-        self.org = f"rise-{next(numbers)}"
-        self.app = f"orgs/{self.org}/packages/container/app"
-        cluster.new_organization(self.org, self.ann.login)
-        enroll(cluster, self.org, self.bob.login)
-        self.push(self.ann, "app", "v1")
-        self.do(self.ann, "PUT", f"{self.app}/access/users/{self.bob.login}", {"role": "write"})
-        self.do(self.bob, "POST", f"orgs/{self.org}/repos", {"name": "bobs"})
-        self.do(self.ann, "PUT", f"repos/{self.org}/bobs/collaborators/{self.bob.login}", {"permission": "admin"})
-
-    def do(self, who, method, path, body=None):
-        answer = ok(who.ask(method, path, body), 200, 201, 202, 204)
-        return answer.json() if answer.content else None
+        super().__init__(cluster)
+        self.ann.do("PUT", f"{self.app}/access/users/{self.bob.login}", {"role": "write"})
+        self.bob.do("POST", f"orgs/{self.org}/repos", {"name": "bobs"})
+        self.ann.do("PUT", f"repos/{self.org}/bobs/collaborators/{self.bob.login}", {"permission": "admin"})
 
     def source(self, repository):
         return {SOURCE: f"{self.cluster.url()}/{self.org}/{repository}"}
@@ -76,13 +66,13 @@ class World:
         assert who.registry().call("DELETE", f"/v2/{self.org}/{package}/manifests/{digest}").status_code == 403
 
     def actions(self):
-        listed = self.do(self.ann, "GET", f"{self.app}/access/actions")
+        listed = self.ann.do("GET", f"{self.app}/access/actions")
         return {row["repository"]["name"]: row["role"] for row in listed}
 
     def workflow_token(self):
         """That writes, for bob's repository."""
         body = {"permissions": {"packages": "write"}}
-        return self.do(self.bob, "POST", f"repos/{self.org}/bobs/workflow-tokens", body)["token"]
+        return self.bob.do("POST", f"repos/{self.org}/bobs/workflow-tokens", body)["token"]
 
 
 @pytest.fixture
@@ -96,7 +86,7 @@ def world(cluster):
 def test_a_label_gives_a_workflow_what_its_pusher_has(world):
     """To a repository of which he is admin: the link is made, and its workflows only write."""
     world.push(world.bob, "app", "v2", world.source("bobs"))
-    said = world.do(world.ann, "GET", f"{world.app}/access")
+    said = world.ann.do("GET", f"{world.app}/access")
     assert said["repository"]["name"] == "bobs" and said["inherits"] is False and world.actions() == {"bobs": "write"}
     world.is_writer()
     workflow = Person.__new__(Person)
@@ -109,11 +99,11 @@ def test_a_tag_gives_no_more_than_a_push(world):
     """Who tags by REST what a writer has pushed does not give the writer's repository what he may himself."""
     digest = world.push(world.bob, "app", None, world.source("bobs"))
     tags = f"{world.app}/tags"
-    world.do(world.ann, "PUT", f"{tags}/v2", {"digest": digest})
-    assert world.do(world.ann, "GET", f"{world.app}/access")["repository"] is None and world.actions() == {}
+    world.ann.do("PUT", f"{tags}/v2", {"digest": digest})
+    assert world.ann.do("GET", f"{world.app}/access")["repository"] is None and world.actions() == {}
     refused(world.bob.ask("DELETE", f"{tags}/v2"), 403, "need the admin role")
-    world.do(world.bob, "PUT", f"{tags}/v2", {"digest": digest})
-    assert world.do(world.ann, "GET", f"{world.app}/access")["inherits"] is False
+    world.bob.do("PUT", f"{tags}/v2", {"digest": digest})
+    assert world.ann.do("GET", f"{world.app}/access")["inherits"] is False
     assert world.actions() == {"bobs": "write"}
     world.is_writer()
 
@@ -122,10 +112,10 @@ def test_the_first_tag_by_name_gives_a_writer_no_more(world):
     """As the first one that is pushed."""
     world.push(world.ann, "young")
     path = f"orgs/{world.org}/packages/container/young"
-    world.do(world.ann, "PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
+    world.ann.do("PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
     digest = world.push(world.bob, "young", None, world.source("bobs"))
-    world.do(world.bob, "PUT", f"{path}/tags/v1", {"digest": digest})
-    assert world.do(world.ann, "GET", f"{path}/access")["inherits"] is False
+    world.bob.do("PUT", f"{path}/tags/v1", {"digest": digest})
+    assert world.ann.do("GET", f"{path}/access")["inherits"] is False
     world.is_writer(package="young")
 
 
@@ -135,20 +125,20 @@ def test_a_member_claims_no_source(world):
     refused(world.bob.ask("PATCH", f"repos/{world.org}/bobs", claim), 403, "Only owners of the organization")
     refused(world.bob.ask("POST", f"orgs/{world.org}/repos", {"name": "claimed", **claim}), 403, "Only owners")
     refused(world.bob.ask("GET", f"repos/{world.org}/claimed"), 404)
-    world.do(world.bob, "POST", "user/repos", {"name": "brought", **claim})
-    world.do(world.bob, "POST", f"repos/{world.bob.login}/brought/transfer", {"new_owner": world.org})
+    world.bob.do("POST", "user/repos", {"name": "brought", **claim})
+    world.bob.do("POST", f"repos/{world.bob.login}/brought/transfer", {"new_owner": world.org})
     world.push(world.ann, "claimed", "v1", {SOURCE: claim["source_url"]})
-    assert world.do(world.ann, "GET", f"orgs/{world.org}/packages/container/claimed/access")["repository"] is None
-    assert world.do(world.ann, "PATCH", f"repos/{world.org}/bobs", claim)["source_url"] == claim["source_url"]
+    assert world.ann.do("GET", f"orgs/{world.org}/packages/container/claimed/access")["repository"] is None
+    assert world.ann.do("PATCH", f"repos/{world.org}/bobs", claim)["source_url"] == claim["source_url"]
 
 
 def test_the_first_tag_gives_a_writer_no_more(world):
     """The publisher has not tagged it yet: his rights do not go to the writer's repository."""
     world.push(world.ann, "young")
     path = f"orgs/{world.org}/packages/container/young"
-    world.do(world.ann, "PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
+    world.ann.do("PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
     world.push(world.bob, "young", "v1", world.source("bobs"))
-    assert world.do(world.ann, "GET", f"{path}/access")["inherits"] is False
+    assert world.ann.do("GET", f"{path}/access")["inherits"] is False
     world.is_writer(package="young")
 
 
@@ -156,20 +146,20 @@ def test_the_first_tag_gives_a_workflow_no_more(world):
     """Nor do they go to the repository whose workflow may write."""
     world.push(world.ann, "young")
     path = f"orgs/{world.org}/packages/container/young"
-    world.do(world.ann, "PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
-    world.do(world.ann, "PUT", f"{path}/access/actions/{world.org}/bobs", {"role": "write"})
+    world.ann.do("PUT", f"{path}/access/users/{world.bob.login}", {"role": "write"})
+    world.ann.do("PUT", f"{path}/access/actions/{world.org}/bobs", {"role": "write"})
     workflow = User(world.cluster, "ci", world.workflow_token())
     world.push(workflow, "young", "v1", world.source("bobs"))
-    assert world.do(world.ann, "GET", f"{path}/access")["inherits"] is False
+    assert world.ann.do("GET", f"{path}/access")["inherits"] is False
     world.is_writer(package="young")
 
 
 def test_a_label_changes_no_link(world):
     """Neither of a package that inherits from another repository, nor of one whose link was ended."""
-    world.do(world.ann, "POST", f"orgs/{world.org}/repos", {"name": "site"})
-    world.do(world.ann, "PUT", f"repos/{world.org}/site/collaborators/{world.bob.login}", {"permission": "maintain"})
-    world.do(world.ann, "PUT", f"{world.app}/repository", {"owner": world.org, "repo": "site"})
-    world.do(world.ann, "PUT", f"{world.app}/access/inherit", {"inherit": True})
+    world.ann.do("POST", f"orgs/{world.org}/repos", {"name": "site"})
+    world.ann.do("PUT", f"repos/{world.org}/site/collaborators/{world.bob.login}", {"permission": "maintain"})
+    world.ann.do("PUT", f"{world.app}/repository", {"owner": world.org, "repo": "site"})
+    world.ann.do("PUT", f"{world.app}/access/inherit", {"inherit": True})
     world.push(world.bob, "app", "v2", world.source("bobs"))
     world.is_writer()
     refused(world.bob.ask("PUT", f"{world.app}/repository", {"owner": world.org, "repo": "bobs"}), 403, "admin role")
@@ -177,22 +167,22 @@ def test_a_label_changes_no_link(world):
     refused(world.bob.ask("PUT", himself, {"permission": "admin"}), 403)
     refused(world.bob.ask("POST", f"repos/{world.org}/site/workflow-tokens", {}), 403, "admin")
     refused(world.bob.ask("POST", f"repos/{world.org}/site/transfer", {"new_owner": world.bob.login}), 403)
-    assert world.do(world.ann, "GET", f"{world.app}/access")["repository"]["name"] == "site"
-    world.do(world.ann, "DELETE", f"{world.app}/repository")
-    world.do(world.ann, "PUT", f"{world.app}/access/users/{world.bob.login}", {"role": "write"})
+    assert world.ann.do("GET", f"{world.app}/access")["repository"]["name"] == "site"
+    world.ann.do("DELETE", f"{world.app}/repository")
+    world.ann.do("PUT", f"{world.app}/access/users/{world.bob.login}", {"role": "write"})
     world.push(world.bob, "app", "v3", world.source("bobs"))
-    assert world.do(world.ann, "GET", f"{world.app}/access")["repository"] is None
+    assert world.ann.do("GET", f"{world.app}/access")["repository"] is None
     world.is_writer()
 
 
 def test_a_repository_of_the_same_name(world):
     """Whoever makes the one that is gone anew has what the new one gives: nothing."""
-    world.do(world.ann, "POST", f"orgs/{world.org}/repos", {"name": "site"})
-    world.do(world.ann, "PUT", f"{world.app}/repository", {"owner": world.org, "repo": "site"})
+    world.ann.do("POST", f"orgs/{world.org}/repos", {"name": "site"})
+    world.ann.do("PUT", f"{world.app}/repository", {"owner": world.org, "repo": "site"})
     assert world.actions() == {"site": "admin"}
-    world.do(world.ann, "DELETE", f"repos/{world.org}/site")
-    world.do(world.bob, "POST", f"orgs/{world.org}/repos", {"name": "site"})
-    assert world.do(world.ann, "GET", f"{world.app}/access")["repository"] is None and world.actions() == {}
+    world.ann.do("DELETE", f"repos/{world.org}/site")
+    world.bob.do("POST", f"orgs/{world.org}/repos", {"name": "site"})
+    assert world.ann.do("GET", f"{world.app}/access")["repository"] is None and world.actions() == {}
     world.is_writer()
 
 
@@ -201,7 +191,7 @@ def test_a_repository_of_the_same_name(world):
 
 def test_names_that_lead_to_it(world):
     """No package of his takes its name or a former one."""
-    world.do(world.ann, "POST", f"{world.app}/rename", {"name": "tool"})
+    world.ann.do("POST", f"{world.app}/rename", {"name": "tool"})
     for name in ("tool", "app"):
         world.bob.registry().push_image(f"{world.bob.login}/{name}", "v1", [b"his"])
         answer = world.bob.ask("POST", f"user/packages/container/{name}/transfer", {"new_owner": world.org})
@@ -222,10 +212,10 @@ def test_a_name_takes_no_rights_along(world):
     """What was given to the package that had a name before is not his who gets the name."""
     world.bob.registry().push_image(f"{world.org}/his", "v1", [b"his"])
     his = f"orgs/{world.org}/packages/container/his"
-    world.do(world.bob, "POST", f"{his}/rename", {"name": "other"})
+    world.bob.do("POST", f"{his}/rename", {"name": "other"})
     other = f"orgs/{world.org}/packages/container/other"
-    world.do(world.bob, "DELETE", f"{other}/aliases/{world.org}/his")
-    world.do(world.ann, "POST", f"{world.app}/rename", {"name": "his"})
+    world.bob.do("DELETE", f"{other}/aliases/{world.org}/his")
+    world.ann.do("POST", f"{world.app}/rename", {"name": "his"})
     world.is_writer(package="his")
 
 
@@ -234,16 +224,16 @@ def test_a_name_takes_no_rights_along(world):
 
 def test_a_team_of_the_same_slug(world):
     """A team's role is not that of another one that is called so."""
-    world.do(world.ann, "POST", f"orgs/{world.org}/teams", {"name": "web", "privacy": "closed"})
-    world.do(world.ann, "PUT", f"{world.app}/access/teams/web", {"role": "admin"})
-    world.do(world.bob, "POST", f"orgs/{world.org}/teams", {"name": "crew", "privacy": "closed"})
+    world.ann.do("POST", f"orgs/{world.org}/teams", {"name": "web", "privacy": "closed"})
+    world.ann.do("PUT", f"{world.app}/access/teams/web", {"role": "admin"})
+    world.bob.do("POST", f"orgs/{world.org}/teams", {"name": "crew", "privacy": "closed"})
     for name in ("web", "WEB", "Web."):
         invalid(world.bob.ask("PATCH", f"orgs/{world.org}/teams/crew", {"name": name}), "name", "already_exists")
     world.is_writer()
-    world.do(world.ann, "DELETE", f"orgs/{world.org}/teams/web")
-    world.do(world.bob, "PATCH", f"orgs/{world.org}/teams/crew", {"name": "web"})
+    world.ann.do("DELETE", f"orgs/{world.org}/teams/web")
+    world.bob.do("PATCH", f"orgs/{world.org}/teams/crew", {"name": "web"})
     world.is_writer()
-    assert world.do(world.ann, "GET", f"{world.app}/access")["teams"] == []
+    assert world.ann.do("GET", f"{world.app}/access")["teams"] == []
 
 
 # tokens
@@ -257,7 +247,7 @@ def narrow(world, **body):
     """ann with a token of all scopes that is limited, or ends soon."""
     person = Person.__new__(Person)
     person.cluster, person.login = world.cluster, world.ann.login
-    person.token = world.do(world.ann, "POST", "user/tokens", {"scopes": SCOPES, **body})["token"]
+    person.token = world.ann.do("POST", "user/tokens", {"scopes": SCOPES, **body})["token"]
     return person
 
 
@@ -271,8 +261,8 @@ def test_a_token_that_ends_gives_none_that_lasts(world):
 
 def test_a_limited_token_gives_none_without_limits(world):
     """Of a robot that has more rights than the limits leave."""
-    world.do(world.ann, "POST", f"orgs/{world.org}/robots", {"name": "ci"})
-    world.do(world.ann, "PUT", f"{world.app}/access/users/{world.org}%2Bci", {"role": "write"})
+    world.ann.do("POST", f"orgs/{world.org}/robots", {"name": "ci"})
+    world.ann.do("PUT", f"{world.app}/access/users/{world.org}%2Bci", {"role": "write"})
     limited = narrow(world, limits=[{"namespace": world.ann.login}])
     answer = limited.ask("POST", f"orgs/{world.org}/robots/ci/tokens", {"scopes": ["write:packages"]})
     if answer.status_code == 201:
@@ -289,12 +279,12 @@ class Foreign:
     """Things of another organization, by the names that the table of routes has for their ids."""
 
     def __init__(self, world):
-        other, do = World(world.cluster), world.do
-        do(other.ann, "POST", f"orgs/{other.org}/teams", {"name": "foreign", "privacy": "closed"})
-        do(other.ann, "POST", f"orgs/{other.org}/robots", {"name": "foreign"})
-        self.robots_token = do(other.ann, "POST", f"orgs/{other.org}/robots/foreign/tokens", {
+        other = World(world.cluster)
+        other.ann.do("POST", f"orgs/{other.org}/teams", {"name": "foreign", "privacy": "closed"})
+        other.ann.do("POST", f"orgs/{other.org}/robots", {"name": "foreign"})
+        self.robots_token = other.ann.do("POST", f"orgs/{other.org}/robots/foreign/tokens", {
             "scopes": ["read:packages"]})["id"]
-        self.token = do(other.ann, "POST", "user/tokens", {})["id"]
+        self.token = other.ann.do("POST", "user/tokens", {})["id"]
         cluster = world.cluster
         cluster.query("INSERT INTO token_sso SELECT %s, id FROM account WHERE login = %s RETURNING 1", self.token,
                       other.org)
@@ -306,7 +296,7 @@ class Foreign:
             " SELECT p.namespace_id, 'gone', p.publisher_id, now(), now() FROM package p"
             " JOIN account a ON a.id = p.namespace_id WHERE a.login = %s"
             " RETURNING id", other.org)
-        do(other.ann, "POST", f"{other.app}/rename", {"name": "foreign"})
+        other.ann.do("POST", f"{other.app}/rename", {"name": "foreign"})
         self.world = other
 
 
@@ -320,7 +310,7 @@ def own(world, pattern):
 def test_ids_of_another_organization(world):
     """404 on every route that takes one, where one's own would be found."""
     foreign = Foreign(world)
-    world.do(world.ann, "POST", f"orgs/{world.org}/robots", {"name": "own"})
+    world.ann.do("POST", f"orgs/{world.org}/robots", {"name": "own"})
     tried = set()
     for method, pattern, _right in routes():
         kinds = set(re.findall(r"\{(\w+)\}", pattern)) & {
@@ -345,21 +335,21 @@ def test_ids_of_another_organization(world):
     assert tried >= {"id", "team_slug", "robot", "alias", "credential_id", "package_id"}
     other = foreign.world  # all of it is still there
     for path in ("teams/foreign", "robots/foreign", "credential-authorizations"):
-        assert world.do(other.ann, "GET", f"orgs/{other.org}/{path}")
-    assert len(world.do(other.ann, "GET", f"orgs/{other.org}/robots/foreign/tokens")) == 1
+        assert other.ann.do("GET", f"orgs/{other.org}/{path}")
+    assert len(other.ann.do("GET", f"orgs/{other.org}/robots/foreign/tokens")) == 1
     ok(other.ann.registry().manifest(f"{other.org}/app", "v1"), 200)
-    world.do(other.ann, "POST", f"orgs/{other.org}/deleted-packages/{foreign.package}/restore")
+    other.ann.do("POST", f"orgs/{other.org}/deleted-packages/{foreign.package}/restore")
 
 
 def test_ids_in_bodies_and_names(world):
     """A parent from elsewhere, a robot from elsewhere."""
     foreign = Foreign(world)
     other = foreign.world
-    parent = world.do(other.ann, "GET", f"orgs/{other.org}/teams/foreign")["id"]
+    parent = other.ann.do("GET", f"orgs/{other.org}/teams/foreign")["id"]
     teams = f"orgs/{world.org}/teams"
     child = {"name": "x", "privacy": "closed", "parent_team_id": parent}
     invalid(world.ann.ask("POST", teams, child), "parent_team_id", "missing")
-    world.do(world.ann, "POST", teams, {"name": "crew", "privacy": "closed"})
+    world.ann.do("POST", teams, {"name": "crew", "privacy": "closed"})
     invalid(world.ann.ask("PATCH", f"{teams}/crew", {"parent_team_id": parent}), "parent_team_id", "missing")
     for target in ({"version_id": foreign.version}, {"digest": f"sha256:{'0' * 64}"}):
         refused(world.ann.ask("PUT", f"{world.app}/tags/v1", target), 404, "Package version not found.")

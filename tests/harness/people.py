@@ -21,6 +21,11 @@ class Person:
         return requests.request(method, f"{self.cluster.url(gateway)}/api/v3/{path}", json=body, timeout=120,
                                 headers={"Authorization": f"token {self.token}"})
 
+    def do(self, method, path, body=None, gateway=1):
+        """A request that must succeed. Returns the response's JSON, if it has a body."""
+        response = ok(self.ask(method, path, body, gateway), 200, 201, 202, 204)
+        return response.json() if response.content else None
+
     def get(self, path, status=200):
         return ok(self.ask("GET", path), status).json()
 
