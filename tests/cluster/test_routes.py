@@ -5,7 +5,7 @@ do what (decide): the gateway's own table is only read to see that no route was 
 401 with a challenge where it does not suffice, an invalid one is 401 everywhere, a bearer token that names too little
 is 401 insufficient_scope; what the caller may read or create and is not there is 404; all else is 403 (to HEAD of a
 blob: 404), and then what is private and what is missing look the same. A method that a path does not know is 405 to
-anybody: nothing is looked up for it.
+anybody: nothing is looked up for it. One caller therefore tries those methods on every path, the others on a sample.
 """
 
 import base64
@@ -28,6 +28,7 @@ SHARES_CLUSTER = True
 pytestmark = pytest.mark.asan
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")
+SAMPLE = (MANIFESTS, "/token", REPO, "/{login}")  # one path for each format of error
 PACKAGES = ("public", "internal", "private", "missing")
 READ, WRITE, ADMIN = 1, 2, 3
 ROLE = {"pull": READ, "push": WRITE, "delete": ADMIN}
@@ -300,6 +301,11 @@ def test_the_table_here_is_the_gateways():
 # what is asked
 
 
+def methods_for(name, pattern):
+    """The methods that this caller sends to this path."""
+    return [method for method in METHODS if method in ROUTES[pattern] or name == "anonymous" or pattern in SAMPLE]
+
+
 def fill(world, pattern, name="", session=None):
     settings = "{package_name}" in pattern
     path = pattern.format(name=name, session=session or world.session, digest=digest_of(world.loose), reference="v1",
@@ -441,13 +447,13 @@ def test_packages(world, name, where):
     for pattern in ROUTES:
         if "{name}" not in pattern or not pattern.startswith("/v2"):
             continue
-        for method in METHODS:
+        for method in methods_for(name, pattern):
             seen = {kind: tried.one(method, pattern, kind) for kind in world.kinds(where)
                     if outsider or kind != "started"}
             if outsider:
                 assert seen["private"] == seen["missing"] == seen["started"], (method, pattern)
                 assert seen["private"] is not None
-    assert tried.count > 6 * 7 * len(PACKAGES) - 50
+    assert tried.count >= 17 * (len(PACKAGES) - 1)  # 17 routes; a user has no internal package
 
 
 @pytest.mark.parametrize("name", CALLERS)
@@ -455,7 +461,7 @@ def test_registry_without_a_package(world, name):
     caller, url = world.callers[name], world.cluster.url()
     wire = Wire(url)
     for pattern in ("/v2/", "/v2/_catalog", "/token"):
-        for method in METHODS:
+        for method in methods_for(name, pattern):
             headers, body = request_of(world, caller, method, pattern)
             answer = wire.ask(method, pattern, headers, body)
             if method not in ROUTES[pattern]:
@@ -475,7 +481,7 @@ def test_pages(world, name):
     """Who is signed in elsewhere is nobody here: they are answered alike."""
     wire = Wire(world.cluster.url())
     for pattern in [pattern for pattern in ROUTES if not pattern.startswith(("/api", "/v2", "/token"))]:
-        for method in METHODS:
+        for method in methods_for(name, pattern):
             need, done = ROUTES[pattern].get(method, ("nothing", 405))
             headers, body = request_of(world, world.callers[name], method, pattern)
             answer = wire.ask(method, fill(world, pattern, "private"), headers, body)
@@ -489,7 +495,7 @@ def test_rest(world, name):
     caller = world.callers[name]
     wire = Wire(world.cluster.url())
     for pattern in [pattern for pattern in ROUTES if pattern.startswith("/api")]:
-        for method in METHODS:
+        for method in methods_for(name, pattern):
             need, done = ROUTES[pattern].get(method, ("", 405))
             refused = decide_rest(need, caller, own=pattern.startswith("/api/v3/user/")) if need else None
             if done is None and refused is None:
