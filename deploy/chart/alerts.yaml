@@ -236,6 +236,17 @@ groups:
       summary: "The vulnerability database is {{ $value | humanizeDuration }} old in {{ $labels.namespace }}"
       runbook: "The scanner's log shows failed downloads. In a closed network, run `packhouse scanner database FILE` with a newer file"
       manual: "alerts.md#packhousescandatabasestale"
+  - alert: PackhouseHoldsNotRenewed
+    # These series come from kube-state-metrics. A job that has never succeeded has only the second one.
+    expr: >-
+      time() - max by (namespace, cronjob) (kube_cronjob_status_last_successful_time{cronjob=~".+-running"}
+      or kube_cronjob_created{cronjob=~".+-running"}) > 86400 and on (namespace) packhouse_gateway_requests_running
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The job {{ $labels.namespace }}/{{ $labels.cronjob }} has not placed holds for {{ $value | humanizeDuration }}"
+      runbook: "The logs of the job's pods show the error. Holds expire after 7 days, and retention rules can then delete running images"
+      manual: "alerts.md#packhouseholdsnotrenewed"
   - alert: PackhouseModeOn
     expr: max by (namespace) (packhouse_keeper_mode) > 0
     for: 1d

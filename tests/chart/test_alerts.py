@@ -16,6 +16,8 @@ CHART = ROOT / "deploy/chart"
 PROMTOOL = ROOT / "build/promtool/usr/bin/promtool"
 ALERTS = {rule["alert"]: rule for rule in yaml.safe_load((CHART / "alerts.yaml").read_text())["groups"][0]["rules"]}
 METRIC = r"packhouse_[a-z0-9_]+"
+CREATED = 'kube_cronjob_created{cronjob="packhouse-running"}'
+SUCCEEDED = 'kube_cronjob_status_last_successful_time{cronjob="packhouse-running"}'
 
 # The metrics of a healthy registry without TLS, with one sample per minute.
 HEALTHY = {
@@ -53,6 +55,8 @@ HEALTHY = {
     "packhouse_storage_poisoned": "0x130",
     "packhouse_storage_bad_copies_found_total": "0x130",
     "packhouse_storage_room_bytes": "1000000000000x130",
+    CREATED: "-900000x130",  # the simulation starts at time 0
+    SUCCEEDED: "0x130",
 }
 FAULTS = {
     "PackhouseGone": {name: None for name in HEALTHY},
@@ -72,6 +76,7 @@ FAULTS = {
     "PackhouseScannerSilent": {"packhouse_keeper_scanner_silent_seconds": "0+60x130"},
     "PackhouseScanBacklog": {"packhouse_keeper_scan_oldest_seconds": "0+60x130"},
     "PackhouseScanDatabaseStale": {"packhouse_keeper_scan_database_age_seconds": "500000x130"},
+    "PackhouseHoldsNotRenewed": {SUCCEEDED: "-90000x130"},
     "PackhouseModeOn": {"packhouse_keeper_mode": "1x130"},
     "PackhouseRolloutBlocked": {"packhouse_keeper_rollout_blocked": "1x130"},
     "PackhouseForgeFails": {'packhouse_keeper_forge_failed{why="acme"}': "1x130"},
@@ -120,6 +125,8 @@ def test_each_fault_fires_only_its_alert(tmp_path):
     no_bucket = {name: "0x130" for name in HEALTHY if "keeper_bucket" in name}
     tests.append(make_rule_test("no bucket", {**HEALTHY, **no_bucket}))
     tests.append(make_rule_test("short outage", {**HEALTHY, "packhouse_keeper_bucket_reachable": "1x112 0x17"}))
+    tests.append(make_rule_test("PackhouseHoldsNotRenewed", {**HEALTHY, SUCCEEDED: None}))
+    tests.append(make_rule_test("new job", {**HEALTHY, SUCCEEDED: None, CREATED: "0x130"}))
     run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)])
 
 
