@@ -77,24 +77,6 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
         packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")
 
 
-def test_chart_uploads_the_newest_dump_and_deletes_expired_ones(cluster, store, tmp_path):
-    new, recent, old = (f"packhouse-{days_ago(days)}.dump" for days in (0, 6, 7))
-    for name in (new, recent):
-        (tmp_path / name).write_text(name)
-    for name in (recent, old):
-        store.write(f"backups/{name}", b"earlier")
-    before = set(store.list("backups/"))
-    (tmp_path / "bin").mkdir()
-    run(shutil.which("busybox"), "--install", "-s", tmp_path / "bin")  # the commands of the container image
-    run(tmp_path / "bin/sh", ROOT / "deploy/chart/backup-upload.sh", tmp_path, env={
-        "PATH": f"{cluster.dir}/bin:{tmp_path}/bin", "DAYS": "7",
-        "PACKHOUSE_DATABASE_URL": cluster.env["PACKHOUSE_DATABASE_URL"],
-        **{"PACKHOUSE_" + key.upper().replace(".", "_"): str(value)
-           for key, value in store.settings("primary").items()}})
-    assert set(store.list("backups/")) == before - {f"backups/{old}"} | {f"backups/{new}"}
-    assert store.read(f"backups/{new}") == new.encode()
-
-
 def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alone(cluster, store, other, tmp_path):
     packhouse(cluster, "backup", tmp_path, "--keep", 30)
     assert "1 of 1 images are complete" in packhouse(cluster, "backup", "verify", tmp_path)

@@ -31,9 +31,8 @@ def job(request, tmp_path):
     (commands / "curl").chmod(0o755)
     for name in ("token", "answer", "requests"):
         (tmp_path / name).touch()
-    script = (images.ROOT / "deploy/chart/running.sh").read_text()
-    for directory in ("/var/run/secrets/kubernetes.io/serviceaccount", "/etc/packhouse/running", "/tmp"):
-        script = script.replace(directory, ".")
+    script = images.relocate((images.ROOT / "deploy/chart/running.sh").read_text(), dict.fromkeys(
+        ["/var/run/secrets/kubernetes.io/serviceaccount", "/etc/packhouse/running", "/tmp"], "."))
 
     def run_job(first, last=()):
         (tmp_path / "first").write_text(json.dumps({"metadata": {"continue": "next"}, "items": first}))

@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from chart import images
 from harness.cluster import ROOT, Cluster
 from harness.registry import INDEX, digest_of, ok, random_bytes
 from harness.run import Failed, run
@@ -386,12 +387,13 @@ def test_a_compose_backup_is_verified_by_its_checksums(tmp_path):
     """The script runs without Docker here, in one directory for each set of volumes."""
     script = (ROOT / "deploy/compose/volumes").read_text(encoding="utf-8")
     script = script.replace("/tmp", str(tmp_path)).replace("/usr/lib/packhouse", str(ROOT)).replace("cd /volumes", ":")
+    environment = {"PATH": str(images.compose_commands(tmp_path / "bin"))}
 
     def volumes(command, name, archive=b""):
         for volume in "keeper", "storage-1":
             (tmp_path / name / volume).mkdir(parents=True, exist_ok=True)
         return subprocess.run(["bash", "-c", script, "volumes", command], cwd=tmp_path / name, input=archive,
-                              capture_output=True, timeout=600)
+                              env=environment, capture_output=True, timeout=600)
 
     layer = random_bytes(20_000)
     (tmp_path / "old/storage-1").mkdir(parents=True)

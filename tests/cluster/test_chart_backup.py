@@ -1,17 +1,26 @@
-"""deploy/chart/backup.sh, which the Helm chart and Docker Compose run, against a real PostgreSQL."""
+"""The scripts of the PostgreSQL image, with only its commands, against a real PostgreSQL.
+
+The Helm chart and Docker Compose run deploy/chart/backup.sh, and the chart also checks the version before an upgrade.
+"""
 
 import os
-import pathlib
+import re
 import subprocess
 import urllib.parse
 
 import pytest
 
+from chart import images
 from harness.cluster import ROOT
+from harness.run import Failed, run
 
 SHARES_CLUSTER = True
 SCRATCH = "chart_backup"
 OLD = "packhouse-2001-01-01T000000Z.dump"
+
+
+def major_version(cluster):
+    return int(cluster.query("SHOW server_version_num")[0][0]) // 10000
 
 
 class Backups:
@@ -21,12 +30,11 @@ class Backups:
         self.cluster, self.directory = cluster, directory
         self.source = cluster.env["PACKHOUSE_DATABASE_URL"]
         self.scratch = urllib.parse.urlsplit(self.source)._replace(path=f"/{SCRATCH}").geturl()
-        version = int(cluster.query("SHOW server_version_num")[0][0]) // 10000
-        self.programs = pathlib.Path(f"/usr/lib/postgresql/{version}/bin")
+        self.programs = images.postgres_commands(directory / "bin", major_version(cluster))
 
     def __call__(self, url, *arguments, status=0):
         script = (ROOT / "deploy/chart/backup.sh").read_text().replace("cd /backup", f"cd {self.directory}")
-        environment = {"PATH": f"{self.programs}:/usr/bin:/bin", "DAYS": "7", "PACKHOUSE_DATABASE_URL": url}
+        environment = {"PATH": str(self.programs), "DAYS": "7", "PACKHOUSE_DATABASE_URL": url}
         done = subprocess.run(["sh", "-c", script, "backup", *arguments], stdout=subprocess.PIPE, text=True,
                               stderr=subprocess.STDOUT, timeout=600, check=False, env=environment)
         assert done.returncode == status, done.stdout
@@ -84,3 +92,14 @@ def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
     backup.sql("UPDATE cluster SET uuid = gen_random_uuid()")
     assert "another registry" in backup(backup.scratch, "restore", good, status=1)
     assert backup.sql("SELECT (SELECT count(*) FROM account), count(*) FROM package") == counts
+
+
+def test_preflight_rejects_an_image_of_another_major_version(cluster, tmp_path):
+    template = (ROOT / "deploy/chart/templates/preflight.yaml").read_text()
+    script = re.search(r"^- -ec\n- \|\n((?:  .*\n)+)", template, flags=re.M)[1]
+    url = urllib.parse.urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"])
+    environment = {"PATH": str(images.postgres_commands(tmp_path, major_version(cluster))), "PGHOST": url.hostname,
+                   "PGPORT": str(url.port), "PGUSER": url.username, "PGPASSWORD": url.password}
+    assert run("sh", "-ec", script, env=environment) == ""
+    with pytest.raises(Failed, match="is PostgreSQL 99, which cannot read the data of PostgreSQL"):
+        run("sh", "-ec", f"postgres() {{ echo 'postgres (PostgreSQL) 99.1'; }}\n{script}", env=environment)
