@@ -5,9 +5,11 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import tarfile
 import types
+import warnings
 
 import pytest
 import requests
@@ -25,6 +27,15 @@ PASSWORD = "correct horse battery staple"
 
 def setup_link(text):
     return re.search(r"(?P<url>\S+)/setup#(?P<token>\S+)", text)
+
+
+def restart_engine():
+    """The script `engine` starts dockerd again."""
+    pid = int(pathlib.Path("/run/docker.pid").read_text(encoding="ascii"))
+    os.kill(pid, signal.SIGTERM)
+    wait_for("dockerd did not stop", lambda: not os.path.exists(f"/proc/{pid}"))
+    wait_for("dockerd did not start",
+             lambda: subprocess.run(["docker", "version"], capture_output=True, timeout=600).returncode == 0)
 
 
 class Project:
@@ -54,6 +65,24 @@ class Project:
 
     def up(self, *options):
         self.compose("up", "-d", "--wait", *options)
+
+    def down(self, *options):
+        """Works around a dockerd that has miscounted a network's endpoints; see README.md."""
+        try:
+            self.compose("down", *options)
+        except Failed as failure:
+            if "has active endpoints" not in failure.output or run("docker", "ps", "--all", "--quiet"):
+                raise
+            warnings.warn("restarting dockerd, which counts endpoints although it has no containers")
+            restart_engine()
+            self.compose("down", *options)
+
+    def create(self, *options):
+        """Starts a new registry, and signs in as ada."""
+        self.up(*options)
+        self.link = wait_for("no setup link", lambda: setup_link(self.compose("logs", "gateway")))
+        self.packhouse("user", "add", "ada")
+        run("docker", "login", REGISTRY, "-u", "ada", "-p", self.packhouse("token", "add", "ada").strip())
 
     def packhouse(self, *arguments):
         return self.pipe("exec", "-T", "keeper", "packhouse", *arguments).decode()
@@ -86,18 +115,26 @@ class Project:
 def project(request, tmp_path_factory):
     assert "PACKHOUSE_TEST_ENGINE" in os.environ, "these tests delete volumes: start them with tests/compose/run"
     project = Project(tmp_path_factory.mktemp("checkout"))
+    project.failures = request.session.testsfailed
     with pytest.MonkeyPatch.context() as patch:
         if request.param != "13":
             patch.setenv("PACKHOUSE_BASE_IMAGE", f"debian:{request.param}")
         try:
-            project.up("--build")
-            project.link = wait_for("no setup link", lambda: setup_link(project.compose("logs", "gateway")))
-            project.packhouse("user", "add", "ada")
-            run("docker", "login", REGISTRY, "-u", "ada", "-p", project.packhouse("token", "add", "ada").strip())
+            project.create("--build")
             yield project
         finally:
             print(project.compose("logs", "--tail", "40"))
-            project.compose("down", "--volumes")
+            project.down("--volumes")
+
+
+@pytest.fixture(autouse=True)
+def replace_registry_after_failure(request, project):
+    """A failed test may leave the registry stopped or without its data, which would fail the following tests."""
+    if project.failures < request.session.testsfailed:
+        (project.deploy / ".env").unlink(missing_ok=True)
+        project.down("--volumes", "--remove-orphans")
+        project.create()
+        project.failures = request.session.testsfailed
 
 
 @pytest.fixture
@@ -140,7 +177,7 @@ def test_data_survives_down_and_up_with_other_addresses(project):
     before = project.push("before")
     project.pull(*before)
     addresses = {project.address(service) for service in SERVICES}
-    project.compose("down")
+    project.down()
     run("docker", "network", "create", "--subnet", re.sub(r"\d+\.\d+$", "0.0/16", min(addresses)), "occupied")
     try:
         project.up()
@@ -215,7 +252,7 @@ def test_full_backup_and_restore(project):
     project.compose("stop")
     backup = project.pipe("run", "--rm", "-T", "volumes", "backup")
     project.pipe("run", "--rm", "-T", "volumes", "verify", data=backup)
-    project.compose("down", "--volumes")
+    project.down("--volumes")
     with pytest.raises(Failed, match="the backup is truncated"):
         project.pipe("run", "--rm", "-T", "volumes", "restore", data=backup[:len(backup) // 2])
     with pytest.raises(Failed, match="setup"):
