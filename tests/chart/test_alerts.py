@@ -56,7 +56,7 @@ HEALTHY = {
     "packhouse_storage_bad_copies_found_total": "0x130",
     "packhouse_storage_room_bytes": "1000000000000x130",
     CREATED: "-900000x130",  # the simulation starts at time 0
-    SUCCEEDED: "0x130",
+    SUCCEEDED: "0+60x130",
 }
 FAULTS = {
     "PackhouseGone": {name: None for name in HEALTHY},
