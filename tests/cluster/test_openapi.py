@@ -111,6 +111,14 @@ def test_answers_that_are_not(described, status, headers, body, word):
     assert word in (verdict(described, status, headers, body) or "")
 
 
+@pytest.mark.parametrize("change", [{"a": 12.5}, {"a": "12"}, {"b": None}, {"inner": {"c": 12}}, {"b12": ""}])
+def test_valid_response_does_not_hide_a_similar_invalid_one(described, change):
+    headers, valid = {**JSON, "ETag": "x"}, {"a": 12, "b": "", "inner": {"c": None}}
+    assert verdict(described, 200, headers, valid) is None
+    for _ in range(2):
+        assert "not as described" in verdict(described, 200, headers, {**valid, **change})
+
+
 def test_operations_that_are_not(described):
     assert "no operation" in verdict(described, 200, JSON, {}, path="/things")
     assert "no operation" in verdict(described, 200, JSON, {}, method="DELETE")

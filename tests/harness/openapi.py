@@ -17,6 +17,7 @@ import requests
 from . import openapi_document
 
 PREFIX = "/api/v3"
+NUMBER = re.compile(r"[0-9a-f]{12,}|\d{2,}")
 
 
 class Undescribed(AssertionError):
@@ -66,8 +67,14 @@ def closed(document):
     return document
 
 
+@functools.cache
 def path_pattern(path):
     return re.compile(re.sub(r"\\\{\w+\\\}", "[^/]+", re.escape(path)))
+
+
+def shape(value):
+    """Identifies a value regardless of its IDs, times and digests. Keys, types, words, signs and single digits remain."""
+    return hash(NUMBER.sub("10", repr(value)))
 
 
 def property_names(document, schema):
@@ -91,33 +98,42 @@ def unevaluated_properties(validator, allowed, value, schema):
         yield from original(validator, allowed, value, schema)
 
 
+def reference(validator, pointer, value, schema):
+    """Validates each shape once per named schema, so that a long list costs little more than its first item."""
+    if (key := (pointer, shape(value))) not in validator.resolver.valid:
+        errors = list(jsonschema.Draft202012Validator.VALIDATORS["$ref"](validator, pointer, value, schema))
+        if not errors:
+            validator.resolver.valid.add(key)
+        yield from errors
+
+
 Validator = jsonschema.validators.extend(jsonschema.Draft202012Validator,
-                                         {"unevaluatedProperties": unevaluated_properties})
+                                         {"unevaluatedProperties": unevaluated_properties, "$ref": reference})
 
 
 class Description:
     def __init__(self, document):
         self.document = closed(document)
         self.resolver = jsonschema.RefResolver("", self.document)
+        self.resolver.valid = set()  # (schema, shape) pairs that have passed
         self.lock = threading.Lock()  # of the resolver, which is for one at a time
         # The words of a path before its parameters: /users/blocks is not /users/{username}.
         self.paths = collections.defaultdict(list)  # by their number of slashes
         for name in sorted(document["paths"], key=lambda path: [word.startswith("{") for word in path.split("/")]):
-            self.paths[name.count("/")].append((name, path_pattern(name)))
-        self.valid = set()  # most error responses repeat, and validation is slow
+            self.paths[name.count("/")].append((name, name.partition("{")[0]))
 
     def resolve(self, node):
         return openapi_document.resolved(self.document, node)
 
     def find(self, method, path):
         """(the path as it is described, the operation), None for what is not."""
-        for name, pattern in self.paths[path.count("/")]:
-            if pattern.fullmatch(path):
+        for name, prefix in self.paths[path.count("/")]:
+            if path.startswith(prefix) and path_pattern(name).fullmatch(path):
                 return name, self.document["paths"][name].get(method.lower())
         return None, None
 
     def validate(self, schema, value, what):
-        if (key := hash(repr((schema, value)))) in self.valid:
+        if (key := (repr(schema), shape(value))) in self.resolver.valid:
             return
         validator = Validator(schema, resolver=self.resolver)
         with self.lock:
@@ -128,7 +144,7 @@ class Description:
             worst = jsonschema.exceptions.best_match(wrong)
             place = "/".join(map(str, worst.absolute_path))
             raise Undescribed(f"{what}: not as described, at /{place}: {worst.message[:600]}")
-        self.valid.add(key)
+        self.resolver.valid.add(key)
 
     def check(self, method, path, status, headers, body):
         """headers: a mapping that ignores case. Raises Undescribed."""
