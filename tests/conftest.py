@@ -7,10 +7,11 @@ import signal
 import sys
 
 import pytest
+import requests
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
-sys.dont_write_bytecode = True
+sys.dont_write_bytecode = not sys.pycache_prefix
 
 from harness import nginx, openapi  # noqa: E402
 from harness.bucket import VARIANT, VARIANT_SETTINGS, open_store  # noqa: E402
@@ -19,6 +20,9 @@ from harness.cluster import DEPLOYED, Cluster  # noqa: E402
 from harness.upstream import Upstream  # noqa: E402
 
 openapi.watch()
+# Tests reach only local servers, with explicit credentials. These two lookups take a fifth of each request's time.
+requests.sessions.get_environ_proxies = lambda *_, **__: {}
+requests.sessions.get_netrc_auth = lambda *_: None
 
 
 def pytest_addoption(parser):
