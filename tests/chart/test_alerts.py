@@ -109,9 +109,11 @@ def make_rule_test(name, series):
                          for metric, values in series.items() if values]}
 
 
-def run_rule_tests(folder, tests):
+def run_rule_tests(folder, tests, interval):
+    """The cost is proportional to the number of times that promtool evaluates the rules, once per interval."""
     file = folder / "tests.yaml"
-    file.write_text(json.dumps({"rule_files": [str(CHART / "alerts.yaml")], "tests": tests}))
+    file.write_text(json.dumps({"rule_files": [str(CHART / "alerts.yaml")], "evaluation_interval": interval,
+                                "tests": tests}))
     done = subprocess.run([PROMTOOL, "test", "rules", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout
@@ -124,10 +126,11 @@ def test_each_fault_fires_only_its_alert(tmp_path):
     tests = [make_rule_test(name, {**HEALTHY, **changed}) for name, changed in FAULTS.items()]
     no_bucket = {name: "0x130" for name in HEALTHY if "keeper_bucket" in name}
     tests.append(make_rule_test("no bucket", {**HEALTHY, **no_bucket}))
-    tests.append(make_rule_test("short outage", {**HEALTHY, "packhouse_keeper_bucket_reachable": "1x112 0x17"}))
     tests.append(make_rule_test("PackhouseHoldsNotRenewed", {**HEALTHY, SUCCEEDED: None}))
     tests.append(make_rule_test("new job", {**HEALTHY, SUCCEEDED: None, CREATED: "0x130"}))
-    run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)])
+    run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)], "10m")
+    outage = {**HEALTHY, "packhouse_keeper_bucket_reachable": "1x112 0x17"}
+    run_rule_tests(tmp_path, [make_rule_test("short outage", outage)], "1m")
 
 
 # Each text of the dashboard's first panel, and the alert whose fault must produce it.
@@ -158,7 +161,7 @@ def test_dashboard_status_panel_names_the_fault(tmp_path):
     tests = [{**make_rule_test(name, {**well, **changed}), "promql_expr_test": [
         {"expr": expr, "eval_time": "2h", "exp_samples": [{"labels": "{}", "value": code}] if code else []}]}
         for name, code, changed in tries]
-    run_rule_tests(tmp_path, tests)
+    run_rule_tests(tmp_path, tests, "2h")
 
 
 def test_alerts_and_dashboard_query_only_existing_metrics():
