@@ -12,6 +12,7 @@ from harness.cluster import Cluster, is_alive
 from harness.failpoints import names
 from harness.load import Client, Load
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import Launcher
 from harness.whole import assert_mended, number, wait_for, wait_until_whole
 
 TAKES_LONG = True
@@ -62,15 +63,15 @@ def arm(points, *which):
         points.set(name, "crash once")
 
 
-def up(cluster, points):
+def up(launcher, points):
     """Whoever was killed is started again.
 
-    Only points of a start are there meanwhile: deploy/up waits long for one who waits for another one who died.
+    Only points of a start are there meanwhile: a start waits long for one who waits for another one who died.
     """
     for name in unreached(points):
         if name not in STARTS:
             points.release(name)
-    points.revive(cluster)
+    points.revive(launcher)
 
 
 def is_whole(cluster):
@@ -113,7 +114,7 @@ class Rotten:
             pass
 
 
-def rot(cluster, user, points):
+def rot(cluster, launcher, user, points):
     """A blob without a good copy, which is read; and one with a bad one that the scrub has to find.
 
     Recovery would find it, too, but for the checkpoint that the one before has ended with. A daemon that does not know
@@ -122,7 +123,7 @@ def rot(cluster, user, points):
     lost, unread = Rotten(user, "lost", DAEMONS), Rotten(user, "unread", ["storage-2"])
     wait_until_whole(cluster)
     cluster.kill("storage-2")
-    cluster.up()
+    launcher.up()
     lost.damage()
     unread.damage()
     arm(points, "gateway.read.failed", "keeper.reconcile.suspect")
@@ -131,13 +132,13 @@ def rot(cluster, user, points):
     cluster.kill("storage-2")
     (cluster.dir / "data/storage-2/scrub").unlink(missing_ok=True)
     arm(points, "storage.scrub.bad")
-    up(cluster, points)
+    up(launcher, points)
     points.wait("storage.scrub.bad", LIMIT)
-    up(cluster, points)
+    up(launcher, points)
     return lost, unread
 
 
-def leave_garbage(cluster, user, points):
+def leave_garbage(cluster, launcher, user, points):
     """Durable chunks without rows, of a session that ends then."""
     data, name = random_bytes(100_000), f"{user.login}/garbage"
     place = user.registry().start_upload(name)
@@ -148,10 +149,10 @@ def leave_garbage(cluster, user, points):
     cluster.query("SELECT partitions_due(ARRAY[%s]::smallint[], 0, true)",
                   int.from_bytes(hashlib.sha256(data).digest()[:2], "big") >> 2)
     points.wait("keeper.reconcile.drop", LIMIT)
-    up(cluster, points)
+    up(launcher, points)
 
 
-def miss_a_copy(cluster, user, points, name):
+def miss_a_copy(cluster, launcher, user, points, name):
     """Writes fail on one disk, one each, and the daemon goes on: what it lacks is pulled at once."""
     def push():
         points.set("storage.batch.before", "error -5 once by storage-3")
@@ -167,10 +168,10 @@ def miss_a_copy(cluster, user, points, name):
     arm(points, name)
     wait_for(f"nobody comes to {name}", push, LIMIT)
     points.release("storage.batch.before")
-    up(cluster, points)
+    up(launcher, points)
 
 
-def crash_everywhere(cluster, user, points):
+def crash_everywhere(cluster, launcher, user, points):
     """Clients work until the other points are reached, too; what they know."""
     load, began = Load(user, clients=1, breaks=True), time.monotonic()
     load.clients.append(Patcher(user, len(load.clients), load.stop, 1, 2 << 20, True))
@@ -179,10 +180,11 @@ def crash_everywhere(cluster, user, points):
         while unreached(points) and time.monotonic() - began < LIMIT:
             load.assert_right()
             if not is_whole(cluster):
-                up(cluster, points)
+                with load.paced():  # no point that the load reaches is armed meanwhile
+                    up(launcher, points)
                 arm(points, *unreached(points))
             cluster.query("SELECT partitions_due(ARRAY(SELECT part FROM chunk ORDER BY gen DESC LIMIT 16), 0, true)")
-            if not points.is_reached("keeper.start.before"):  # it comes there before deploy/up has ended
+            if not points.is_reached("keeper.start.before"):  # it comes there before the start has ended
                 cluster.query("UPDATE node SET compared_incarnation = 0 WHERE name = 'storage-1' RETURNING 1")
             if {name.rpartition(".")[0] for name in unreached(points)} == {"keeper.register"}:
                 # Every daemon registered before these points were armed. A wrong incarnation repeats that.
@@ -191,19 +193,19 @@ def crash_everywhere(cluster, user, points):
     print(f"{time.monotonic() - began:.0f} s", load.counts())
     for name in names():
         points.release(name)
-    up(cluster, points)
+    up(launcher, points)
     return load
 
 
 def test_a_crash_at_each_point(cluster, points):
     arm(points, "storage.adopt.before")
-    up(cluster, points)
-    user = cluster.new_user()
-    lost, unread = rot(cluster, user, points)
-    leave_garbage(cluster, user, points)
+    points.revive(cluster)
+    launcher, user = Launcher(cluster), cluster.new_user()
+    lost, unread = rot(cluster, launcher, user, points)
+    leave_garbage(cluster, launcher, user, points)
     for name in PULLS:
-        miss_a_copy(cluster, user, points, name)
-    load = crash_everywhere(cluster, user, points)
+        miss_a_copy(cluster, launcher, user, points, name)
+    load = crash_everywhere(cluster, launcher, user, points)
     wait_for("the blob without a good copy is not known to be lost", lambda: number(
         cluster, "SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND digest = %s",
         hashlib.sha256(lost.data).digest()) == 1, LIMIT)

@@ -59,7 +59,8 @@ class Failpoints:
         wait_for(f"{process} has survived {name}", lambda: not is_alive(int(pid)))
 
     def revive(self, cluster):
-        """Starts whoever was killed. A start fails if somebody is killed at another point meanwhile: it is repeated."""
+        """Starts whoever was killed. A start fails if somebody is killed at another point meanwhile: it is repeated.
+        `cluster` may also be a Launcher."""
         while True:
             before = [*filter(self.is_reached, names())]
             for name in self.deadly.intersection(before):

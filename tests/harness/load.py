@@ -9,6 +9,7 @@ A client accepts what it asked for, whole and right, or 503 with Retry-After; wh
 also a connection that breaks. Anything else is wrong, and told by the next call of Load.
 """
 
+import contextlib
 import os
 import random
 import threading
@@ -18,6 +19,8 @@ import requests
 
 from .registry import Punctual, digest_of, manifest_of, random_bytes
 from .whole import wait_for
+
+PACE = float(os.environ.get("PACKHOUSE_TEST_PACE", "0.3"))  # seconds between the steps of a paced client; soaks set 0
 
 
 class Interrupted(Exception):
@@ -43,10 +46,13 @@ class Client(threading.Thread):
         self.wrong = []
         self.steps = {self.push: 5, self.pull: 4, self.delete: 1}  # how often
         self.turn = threading.Lock()  # held during a step
+        self.unpaced = threading.Event()
+        self.unpaced.set()
 
     def run(self):
         os.setpriority(os.PRIO_PROCESS, self.native_id, 10)  # what the test waits for runs first
         while not self.stop.is_set() and not self.wrong:
+            self.unpaced.wait(PACE)
             step = self.random.choices([*self.steps], [*self.steps.values()])[0]
             try:
                 self.work(step)
@@ -145,6 +151,20 @@ class Load:
         self.stop.set()
         for client in self.clients:
             client.join()
+
+    @contextlib.contextmanager
+    def paced(self):
+        """Clients pause between their steps, so that waiting for a timeout or a restart costs little CPU time.
+
+        Inject the fault before this block, while every client has a request in flight.
+        """
+        for client in self.clients:
+            client.unpaced.clear()
+        try:
+            yield
+        finally:
+            for client in self.clients:
+                client.unpaced.set()
 
     def assert_right(self):
         wrong = [wrong for client in self.clients for wrong in client.wrong]
