@@ -10,6 +10,7 @@ import pytest
 
 from harness.cluster import ROOT
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import killed
 from harness.run import Failed, run
 from harness.whole import (assert_clean, check, number, wait_for, wait_for_copies, wait_for_gateways,
                            wait_until_whole)
@@ -61,12 +62,11 @@ def bad_copies(cluster, name):
 @pytest.mark.quick
 def test_a_daemon_that_missed_pushes(cluster, user):
     layers = [random_bytes(3 << 20), random_bytes(70_000)]
-    cluster.kill("storage-2")
-    for count in range(10):
-        user.registry().push_image(f"{user.login}/missed-{count}", "v1", [*layers, random_bytes(5000)])
-    assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
-    assert check(cluster, able=False)[0] == 2, "what a daemon that is down holds is not known"
-    cluster.up()
+    with killed(cluster, "storage-2"):
+        for count in range(10):
+            user.registry().push_image(f"{user.login}/missed-{count}", "v1", [*layers, random_bytes(5000)])
+        assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
+        assert check(cluster, able=False)[0] == 2, "what a daemon that is down holds is not known"
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     assert_clean(cluster)
@@ -121,8 +121,7 @@ def forget_entries(cluster, name):
 def test_an_index_that_lost_entries(cluster, user):
     """The daemon still counts these copies. Whoever misses one tells the keeper, and it is made anew."""
     user.registry().push_blob(f"{user.login}/forgotten", random_bytes(100_000))
-    cluster.kill("storage-1")  # a start leaves all entries in the stored index
-    cluster.up()
+    cluster.restart("storage-1")  # a start leaves all entries in the stored index
     wait_until_whole(cluster)
     made = cluster.metrics("metadb")["packhouse_keeper_copies_made_total"]
     forget_entries(cluster, "storage-1")
@@ -130,8 +129,7 @@ def test_an_index_that_lost_entries(cluster, user):
                   " WHERE name = 'storage-1'")  # as gateways say it
     wait_for("the copies are not made anew", lambda: cluster.metrics("metadb")[
         "packhouse_keeper_copies_made_total"] > made)
-    cluster.kill("storage-1")  # what nobody read is found by what it says of itself after a start
-    cluster.up()
+    cluster.restart("storage-1")  # what nobody read is found by what it says of itself after a start
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
 
@@ -183,10 +181,9 @@ def test_a_wiped_disk_is_a_new_one(cluster, user):
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     wait_for_gateways(cluster)
-    cluster.kill("storage-1")  # the new disk counts: with another one gone, reading and writing go on
-    assert user.registry().pull_image(name, "v1") == (manifest, layers)
-    user.registry().push_image(f"{user.login}/after", "v1", layers)
-    cluster.up()
+    with killed(cluster, "storage-1"):  # the new disk counts: with another one gone, reading and writing go on
+        assert user.registry().pull_image(name, "v1") == (manifest, layers)
+        user.registry().push_image(f"{user.login}/after", "v1", layers)
     wait_until_whole(cluster)
     assert_clean(cluster)
 
@@ -194,30 +191,26 @@ def test_a_wiped_disk_is_a_new_one(cluster, user):
 def test_a_disk_that_went_back_in_time(cluster, user):
     folder = cluster.dir / "data" / "storage-2"
     user.registry().push_image(f"{user.login}/old", "v1", [random_bytes(100_000)])
-    cluster.kill("storage-2")
-    backup = cluster.dir / "data" / "backup"
-    subprocess.run(["cp", "-a", folder, backup], check=True, timeout=600)
-    cluster.up()
+    with killed(cluster, "storage-2"):
+        backup = cluster.dir / "data" / "backup"
+        subprocess.run(["cp", "-a", folder, backup], check=True, timeout=600)
     user.registry().push_image(f"{user.login}/new", "v1", [random_bytes(3 << 20)])
     wait_until_whole(cluster)
-    cluster.kill("storage-2")
-    shutil.rmtree(folder)
-    backup.rename(folder)
-    cluster.up()
+    with killed(cluster, "storage-2"):
+        shutil.rmtree(folder)
+        backup.rename(folder)
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     assert_clean(cluster)
 
 
 def test_a_keeper_killed_while_it_mends(cluster, user):
-    cluster.kill("storage-1")
-    for count in range(20):
-        user.registry().push_image(f"{user.login}/killed-{count}", "v1", [random_bytes(200_000)])
-    cluster.up()
+    with killed(cluster, "storage-1"):
+        for count in range(20):
+            user.registry().push_image(f"{user.login}/killed-{count}", "v1", [random_bytes(200_000)])
     for _ in range(3):
         time.sleep(1)
-        cluster.kill("metadb")
-        cluster.up()
+        cluster.restart("metadb")
     wait_until_whole(cluster)
     wait_for_copies(cluster, *DAEMONS)
     assert_clean(cluster)
@@ -239,16 +232,14 @@ def test_claims_of_a_killed_keeper(cluster, user):
         return claimed
 
     wait_for("nothing is claimed", stopped_with_claims)
-    cluster.kill("metadb")
-    cluster.up()
+    cluster.restart("metadb")
     wait_until_whole(cluster)
 
 
 def test_old_events_leave_the_audit_log(cluster):
-    cluster.kill("metadb")  # it looks when it starts, and every ten minutes
-    cluster.query("INSERT INTO audit (action) SELECT 'old' FROM generate_series(1, 1000)")
-    old = len(cluster.query("UPDATE audit SET at = at - interval '2 days' RETURNING 1"))
-    cluster.up()
+    with killed(cluster, "metadb"):  # it looks when it starts, and every ten minutes
+        cluster.query("INSERT INTO audit (action) SELECT 'old' FROM generate_series(1, 1000)")
+        old = len(cluster.query("UPDATE audit SET at = at - interval '2 days' RETURNING 1"))
     wait_for("old events are there", lambda: number(
         cluster, "SELECT count(*) FROM audit WHERE at < now() - interval '1 day'") == 0)
     wait_for("they were not counted", lambda: cluster.metrics("metadb")[
@@ -259,20 +250,19 @@ def test_check_finds_what_is_wrong(cluster, user):
     user.registry().push_image(f"{user.login}/wrong", "v1", [random_bytes(1 << 20)])
     wait_until_whole(cluster)
     assert check(cluster, "--sample", "100")[0] == 0
-    cluster.kill("metadb")  # it would mend things at once
-    cluster.query("INSERT INTO instance DEFAULT VALUES")
-    cluster.query("UPDATE chunk SET len = len + 1, digest = set_byte(digest, 31, get_byte(digest, 31) # 1)"
-                  " WHERE gen = (SELECT max(gen) FROM blob)")
-    status, report = check(cluster)
-    cluster.query("UPDATE chunk SET len = len - 1, digest = set_byte(digest, 31, get_byte(digest, 31) # 1)"
-                  " WHERE gen = (SELECT max(gen) FROM blob)")
-    cluster.query("DELETE FROM instance WHERE gen NOT IN (SELECT gen FROM chunk) AND gen NOT IN"
-                  " (SELECT gen FROM blob) AND gen NOT IN (SELECT gen FROM upload)")
-    found = {name: count for name, count in report["checks"].items() if count > 0}
-    assert status == 1
-    assert found == {"live_instance_of_nobody": 1, "blob_and_chunks_disagree": 1, "copy_missing": 3,
-                     "chunk_without_any_copy": 1, "copy_without_a_row": 3}
-    cluster.up()
+    with killed(cluster, "metadb"):  # it would mend things at once
+        cluster.query("INSERT INTO instance DEFAULT VALUES")
+        cluster.query("UPDATE chunk SET len = len + 1, digest = set_byte(digest, 31, get_byte(digest, 31) # 1)"
+                      " WHERE gen = (SELECT max(gen) FROM blob)")
+        status, report = check(cluster)
+        cluster.query("UPDATE chunk SET len = len - 1, digest = set_byte(digest, 31, get_byte(digest, 31) # 1)"
+                      " WHERE gen = (SELECT max(gen) FROM blob)")
+        cluster.query("DELETE FROM instance WHERE gen NOT IN (SELECT gen FROM chunk) AND gen NOT IN"
+                      " (SELECT gen FROM blob) AND gen NOT IN (SELECT gen FROM upload)")
+        found = {name: count for name, count in report["checks"].items() if count > 0}
+        assert status == 1
+        assert found == {"live_instance_of_nobody": 1, "blob_and_chunks_disagree": 1, "copy_missing": 3,
+                         "chunk_without_any_copy": 1, "copy_without_a_row": 3}
     wait_until_whole(cluster)
     assert_clean(cluster)
 
