@@ -226,8 +226,8 @@ stop_scanner() {
 	dir=$dir/scanner stop_processes TERM 30 scanner-1
 }
 
-# Stops the whole cluster: users first, the database last.
-stop_cluster() {
+# stop_servers: stops everything except PostgreSQL
+stop_servers() {
 	local names
 	stop_scanner
 	mapfile -t names < <(list_process_names | grep '^gateway-')
@@ -235,5 +235,10 @@ stop_cluster() {
 	stop_processes TERM 20 metadb
 	mapfile -t names < <(list_process_names | grep '^storage-')
 	stop_processes TERM 60 "${names[@]}"
+}
+
+# Stops the whole cluster: users first, the database last.
+stop_cluster() {
+	stop_servers
 	stop_processes INT 60 postgres # PostgreSQL's "fast" shutdown: ends sessions, writes a checkpoint
 }

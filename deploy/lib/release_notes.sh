@@ -75,7 +75,8 @@ print_upgrade() {
 
 		## Upgrade
 
-		These commands perform a rolling upgrade, so pushes and pulls continue to work.
+		From the previous release, these commands perform a rolling upgrade, so pushes and pulls continue to
+		work. For an older release, see \`deploy/docs/upgrading.md\`.
 
 		- **Debian package:** \`apt install ./packhouse_${version}_*.deb\`
 		- **Command-line client only:** \`apt install ./packhouse-client_${version}_*.deb\`

@@ -41,6 +41,34 @@ process_ready() {
 	process_runs "$1" && probe "${ports[$1.private]}" /readyz
 }
 
+# is_old_program FILE: succeeds if it predates release 0.3.0. Those releases print the same version, but only the
+# programs of 0.3.0 and later contain this setting. Like why_restart, it also tries as the registry's account.
+is_old_program() {
+	local search=(grep -qsaF cluster.secrets_key_file "$1")
+	"${search[@]}"
+	case $? in
+	0) return 1 ;;
+	1) return 0 ;;
+	esac
+	"${as_owner[@]}" "${search[@]}"
+	(($? == 1))
+}
+
+# stop_old_release: processes older than 0.3.0 cannot serve during the migration. A backup or restore may restart the
+# installed programs of such a release, which needs no stop.
+stop_old_release() {
+	local name pid
+	! is_old_program "$build_dir/${program_paths[0]}" || return 0
+	for name in $(list_process_names | grep -vx postgres); do
+		if pid=$(pid_of "$name") && is_old_program "/proc/$pid/exe"; then
+			say "$name runs a release older than 0.3.0, which does not support a rolling upgrade to this" \
+				"one: stopping the registry's processes. Requests fail until the upgrade is complete"
+			stop_servers
+			return
+		fi
+	done
+}
+
 bring_postgres() {
 	local has where
 	runs_postgres || return 0
@@ -77,7 +105,7 @@ bring_schema() {
 	run_logged migrate "${migrate[@]}" --wait=1h
 }
 
-# The new program brings the schema along while everything else runs on; older programs can do with it.
+# The new program brings the schema along while everything else runs on; the previous release can do with it.
 bring_keeper() {
 	local why served=
 	runs_keeper || return 0
@@ -116,7 +144,7 @@ copies_are_whole() {
 	for ((i = 1; i <= option[gateways]; i++)); do
 		pid=$(pid_of "gateway-$i") || continue
 		reached=$(metric_of "gateway-$i" packhouse_process_store_nodes_up)
-		# the version before does not say it; daemons on other machines are more
+		# daemons on other machines are more
 		[ -z "$reached" ] || ((reached >= ${#known[@]} * $(wc -w <"/proc/$pid/task/$pid/children"))) ||
 			return 1
 	done
@@ -236,14 +264,6 @@ await_end() {
 replace_gateway() {
 	local name=$1 why=$2 old
 	old=$(pid_of "$name")
-	if ! tr '\0' '\n' <"/proc/$old/cmdline" | grep -q '^--gateway\.handover='; then
-		say "restarting $name: $why. The running version cannot hand over its port, so connections may be" \
-			"refused briefly"
-		stop_processes TERM 40 "$name"
-		start_one "$name"
-		wait_until "$name" 120 process_ready "$name"
-		return
-	fi
 	say "replacing $name: $why"
 	note_start "$name" .new
 	command_of "$name"

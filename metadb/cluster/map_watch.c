@@ -40,7 +40,7 @@ static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
 	struct map_watch *w = arg;
 
 	/* A standby is read from until a primary is found; it cannot tell. */
-	/* adopted() recognizes the previous release by its wording of this statement. */
+	/* adopted() recognizes release 0.2.0 by its wording of this statement. */
 	pg_stmt_init(&stmt[0], a,
 		     "SELECT c.uuid::text, CASE WHEN pg_is_in_recovery() THEN true "
 		     "ELSE adopted() END FROM cluster c");

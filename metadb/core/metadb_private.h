@@ -50,7 +50,8 @@ struct metadb {
 
 struct pg_pool *metadb_pool(struct metadb *db);
 
-#define SCHEMA_VERSION_SQL "SELECT max(version) FROM schema_version"
+/* migrate/old_processes.c recognizes release 0.2.0 by its wording of this statement. */
+#define SCHEMA_VERSION_SQL "SELECT max(v.version) FROM schema_version v"
 
 /* The registry's mode as a column of a lookup: one index probe for each statement. */
 #define MODE_COLUMN "(SELECT mode FROM registry_mode WHERE one)"

@@ -66,8 +66,8 @@ int check_age(const struct database_state *d)
 {
 	if (d->is_new || d->version >= SCHEMA_OLDEST)
 		return 0;
-	log_error("cannot migrate a database that predates the first release",
-		  "has=%d oldest=%d", d->version, SCHEMA_OLDEST);
+	log_error("cannot migrate a database that predates release 0.1.0", "has=%d oldest=%d",
+		  d->version, SCHEMA_OLDEST);
 	return ERR_PROTOCOL;
 }
 

@@ -16,7 +16,7 @@ struct database_state {
 };
 /* Returns 0 or an error listed in migrate.h. `missing` is valid until the next call. */
 int read_state(struct session *s, struct database_state *out);
-/* Logs an error and returns ERR_PROTOCOL if the database predates the first release. */
+/* Logs an error and returns ERR_PROTOCOL if the database predates release 0.1.0. */
 int check_age(const struct database_state *d);
 
 /* A part of the schema that is always installed as a whole, from schema_files. */

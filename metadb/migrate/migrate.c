@@ -219,7 +219,7 @@ static int check_requirements(struct session *s, const struct database_state *d)
 	int rc = 0;
 
 	if (d->is_new || memchr(d->missing, 1, schema_changes_count) != NULL)
-		rc = each_unmet_requirement(s, log_requirement, NULL);
+		rc = each_unmet_requirement(s, d, log_requirement, NULL);
 	return rc > 0 ? ERR_PROTOCOL : rc;
 }
 

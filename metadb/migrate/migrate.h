@@ -1,6 +1,6 @@
 /*
- * Migrates a database to this program's schema while older releases keep using it. The
- * functions block, and log their errors. Several processes may migrate concurrently, and an
+ * Migrates a database to this program's schema while the previous release keeps using it.
+ * The functions block, and log their errors. Several processes may migrate concurrently, and an
  * interrupted migration can be run again.
  *
  * They return 0, ERR_UNAVAILABLE (PostgreSQL is unreachable, or a table stayed locked for too

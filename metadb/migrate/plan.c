@@ -116,9 +116,10 @@ static void print_requirement(void *out, const char *text)
 }
 
 /* The requirements apply only if there are steps to run. */
-static int print_requirements(struct session *s, int count, FILE *out)
+static int print_requirements(struct session *s, const struct database_state *d, int count,
+			      FILE *out)
 {
-	int rc = count == 0 ? 0 : each_unmet_requirement(s, print_requirement, out);
+	int rc = count == 0 ? 0 : each_unmet_requirement(s, d, print_requirement, out);
 
 	if (rc < 0)
 		return rc;
@@ -172,7 +173,7 @@ int schema_migrate_plan(const char *url, const char *serving_role, FILE *out)
 	if (rc == 0)
 		rc = print_plan(&s, &d, out);
 	if (rc >= 0)
-		rc = print_requirements(&s, rc, out);
+		rc = print_requirements(&s, &d, rc, out);
 	session_close(&s);
 	return rc;
 }

@@ -1,6 +1,7 @@
 /* Checks the requirements of a migration: server version, encoding, schema and ownership. */
 #include "metadb/migrate/requirements.h"
 
+#include "metadb/migrate/old_processes.h"
 #include "proto/base/err.h"
 
 /* current_schema() skips schemas that the role may not use. */
@@ -28,8 +29,8 @@ static const char requirements_sql[] =
 	"c.owner::regrole))"
 	") n(place, missing, text) WHERE n.missing ORDER BY n.place";
 
-int each_unmet_requirement(struct session *s, void (*report)(void *arg, const char *text),
-			   void *arg)
+int each_unmet_requirement(struct session *s, const struct database_state *d,
+			   void (*report)(void *arg, const char *text), void *arg)
 {
 	PGresult *rows = session_rows(s, "checking the requirements", requirements_sql, NULL);
 	int count;
@@ -40,7 +41,9 @@ int each_unmet_requirement(struct session *s, void (*report)(void *arg, const ch
 	for (int i = 0; i < count; i++)
 		report(arg, PQgetvalue(rows, i, 0));
 	PQclear(rows);
-	return count;
+	if (count > 0 || d->is_new || d->version >= SCHEMA_WITHOUT_OLD_RELEASES)
+		return count;
+	return report_old_processes(s, report, arg);
 }
 
 bool server_reports_wal_position(struct session *s)

@@ -82,9 +82,10 @@ static void ignore_notice(void *arg, const char *text)
 static PGconn *try_to_connect(const char *url)
 {
 	/* Selects the primary among several servers. Options in the URL override these. */
-	static const char *const key[] = {"target_session_attrs", "connect_timeout", "dbname",
-					  NULL};
-	const char *value[] = {"read-write", "60", url, NULL};
+	static const char *const key[] = {"target_session_attrs", "connect_timeout",
+					  "fallback_application_name", "dbname", NULL};
+	const char *value[] = {"read-write", "60",
+			       ("packhouse-metadb migrate " PACKHOUSE_VERSION), url, NULL};
 
 	return PQconnectdbParams(key, value, 1);
 }

@@ -38,7 +38,7 @@ int await_evictions_enqueue(struct metadb *db, int64_t horizon, int most)
 		DB_WRITE("SELECT evictions_enqueue(" TIMESTAMP("$1") ", $2)", horizon, most),
 		&count);
 
-	return rc < 0 ? rc : count < 0 ? ERR_DENIED : (int)count;
+	return rc < 0 ? rc : (int)count;
 }
 
 int await_warmings_enqueue(struct metadb *db, int most)

@@ -18,10 +18,7 @@ int await_tier_state(struct metadb *db, struct tier_state *out) MUST_CHECK;
 /* The horizon that leaves keep_bytes on the disks, or 0 if they hold no more than that. */
 int await_eviction_horizon(struct metadb *db, int64_t keep_bytes, int64_t *out) MUST_CHECK;
 
-/*
- * These make objects due until `most` are queued, and return their number. The first returns
- * ERR_DENIED while a process of a release that cannot read cold blobs is running.
- */
+/* These make objects due until `most` are queued, and return their number. */
 int await_evictions_enqueue(struct metadb *db, int64_t horizon, int most) MUST_CHECK;
 int await_warmings_enqueue(struct metadb *db, int most) MUST_CHECK;
 

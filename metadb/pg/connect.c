@@ -139,7 +139,7 @@ static PGconn *start(struct pg_connect *c, const struct pg_address *a)
 	const char *key[PARAMS_MAX + 1] = {NULL};
 	const char *value[PARAMS_MAX + 1] = {NULL};
 	const char *theirs = pg_servers_option(c->servers, "options");
-	char settings[1024];
+	char settings[1024], name[128];
 	unsigned n = 0;
 
 	/* Keeps firewalls from dropping idle connections, and finds those that are dead. */
@@ -149,7 +149,8 @@ static PGconn *start(struct pg_connect *c, const struct pg_address *a)
 	if (c->count > 1 || pg_servers_several(c->servers))
 		add(key, value, &n, "target_session_attrs", "read-write");
 	n += pg_servers_options(c->servers, key + n, value + n, PG_PARAMS_OF_URL);
-	add(key, value, &n, "fallback_application_name", c->options.name);
+	snprintf(name, sizeof(name), "%s " PACKHOUSE_VERSION, c->options.name);
+	add(key, value, &n, "fallback_application_name", name);
 	add(key, value, &n, "client_encoding", "UTF8");
 	if (a->host != NULL)
 		add(key, value, &n, "host", a->host);

@@ -10,7 +10,7 @@
 #include "metadb/pg/servers.h"
 
 struct pg_connect_options {
-	const char *name;     /* application_name */
+	const char *name;     /* application_name, to which the version is appended */
 	const char *settings; /* "-c name=value …", or NULL */
 	int64_t timeout_ms;   /* per address; connect_timeout in the URL overrides it */
 	bool known_addresses; /* skip DNS if addresses are already known */

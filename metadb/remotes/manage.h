@@ -15,7 +15,6 @@ enum remote_refusal {
 	REMOTE_TOO_MANY,
 	REMOTE_ACCOUNT_HAS_RULES,
 	REMOTE_ACCOUNT_HAS_PACKAGES,
-	REMOTE_OLDER_RELEASE_RUNS,
 };
 
 struct remote_change {

@@ -586,13 +586,6 @@ static int await_page(const struct bulk *b, int64_t *before, struct int64_list *
 	return rc;
 }
 
-/* 1 or 0. Processes of older releases are those that report no encryption keys. */
-static int await_older_release_runs(struct metadb *db)
-{
-	return await_db_bool(db, DB_READ("SELECT EXISTS (SELECT FROM secret_processes() "
-					 "WHERE key_ids IS NULL)"));
-}
-
 int await_bulk_delete(struct metadb *db, struct arena *a, const struct bulk_request *request,
 		      struct bulk_cursor *cursor, struct bulk_page *out)
 {
@@ -616,7 +609,5 @@ int await_bulk_delete(struct metadb *db, struct arena *a, const struct bulk_requ
 		return rc;
 	out->looked_at = rc;
 	cursor->before = (size_t)rc < ids.count ? ids.id[rc - 1] : next;
-	rc = request->keep > 0 && cursor->before != 0 ? await_older_release_runs(db) : 0;
-	cursor->portable = rc == 1;
-	return rc < 0 ? rc : await_describe(&b);
+	return await_describe(&b);
 }

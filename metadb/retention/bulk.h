@@ -41,8 +41,6 @@ struct bulk_cursor {
 	int64_t started; /* Unix microseconds; 0: the following are not computed yet */
 	int64_t last;	 /* the version that stays because no other tagged one would, or 0 */
 	struct bulk_rank oldest_kept[RETENTION_GROUPS];
-	/* A gateway of an older release may get the next request, and reads only `before`. */
-	bool portable;
 };
 
 enum bulk_outcome {

@@ -42,14 +42,6 @@ CREATE TYPE manifest_pushed AS (status smallint, manifest_id bigint, package_id 
 	published boolean, absent_blobs bigint[], absent_children bigint[], odd_blobs bigint[],
 	odd_children bigint[]);
 
--- Only retired.sql uses it.
--- A bulk deletion and its progress. before: versions from this ID upwards were examined. kept_from: the last selected
--- version that was kept, or NULL. stayed: the last tagged version, if it caused a rejection. spares: popular versions
--- are kept. The other fields are as in versions_meant() and version_plan().
-CREATE TYPE deletion_course AS (package_id bigint, before bigint, older timestamptz, untagged boolean,
-	patterns text[], kinds integer, unpulled timestamptz, mode smallint, kept_from bigint, stayed bigint,
-	spares boolean);
-
 -- The caller and the filters of a package list; a NULL filter matches all. whole: the caller may see everything. words:
 -- word prefixes, the most selective first.
 CREATE TYPE package_query AS (whose bigint, token bigint, whole boolean, namespace_id bigint,
@@ -69,16 +61,3 @@ CREATE TYPE read_scope AS (account_id bigint, role integer, internal boolean, se
 CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
-
--- The former permissions, audit_wish and manifest_pushed, for functions/retired.sql.
-CREATE TYPE rights AS (ord bigint, state smallint, token_id bigint, account_id bigint, login text,
-	kind smallint, scopes integer, site_admin boolean, expires_at bigint, unused boolean, account_kind smallint,
-	repository_id bigint, limited boolean, namespace_id bigint, package_id bigint, published boolean,
-	visibility smallint, role smallint, may_create boolean, upload_gen bigint, upload_version bigint,
-	upload_size bigint, upload_chunks integer, upload_algorithm smallint, upload_state bytea,
-	namespace_kind smallint, outside smallint, moved_to text);
-CREATE TYPE audit_query AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
-	action text, since timestamptz, until timestamptz, past bigint, ascending boolean);
-
-CREATE TYPE manifest_stored AS (status smallint, manifest_id bigint, package_id bigint, created boolean,
-	published boolean, absent_blobs bigint[], absent_children bigint[]);

@@ -1,5 +1,5 @@
 /*
- * Reports this process's encryption keys with a poller that calls secret_report(). The call is
+ * Reports this process's encryption keys with a poller that calls process_report(). The call is
  * idempotent, as pollers require.
  */
 #include "metadb/secrets/secret_watch.h"
@@ -37,8 +37,9 @@ static void bind_report(void *arg, struct arena *a, struct pg_stmt *stmt)
 		end = mempcpy(end, w->ring.key[i].id, SECRET_ID_DIGITS);
 		*end++ = i > 0 ? ' ' : '\0';
 	}
-	pg_stmt_init(stmt, a, "SELECT secret_report($1, string_to_array($2, ' '), $3)");
+	pg_stmt_init(stmt, a, "SELECT process_report($1, $2, string_to_array($3, ' '), $4)");
 	pg_bind_int8(stmt, w->instance);
+	pg_bind_text(stmt, PACKHOUSE_VERSION);
 	pg_bind_text(stmt, ids);
 	pg_bind_bool(stmt, w->keeper);
 }

@@ -73,9 +73,8 @@ static void read_process(void *out, struct pg_rows *r, int row)
 {
 	*(struct secrets_process *)out = (struct secrets_process){
 		.name = pg_text(r, row, 0),
-		.older_release = pg_bool(r, row, 1),
-		.has_active_key = pg_bool(r, row, 2),
-		.newest_key_id = pg_text(r, row, 3),
+		.has_active_key = pg_bool(r, row, 1),
+		.newest_key_id = pg_text(r, row, 2),
 	};
 }
 
@@ -88,7 +87,7 @@ int await_secrets_state(struct metadb *db, struct arena *a, struct secrets_state
 		return rc;
 	out->processes = await_db_rows(
 		db, a,
-		DB_READ("SELECT concat_ws(' at ', name, host(address)), key_ids IS NULL, "
+		DB_READ("SELECT concat_ws(' at ', name, host(address)), "
 			"$1 = ANY (key_ids), key_ids[1] FROM secret_processes() ORDER BY 1",
 			out->key_id),
 		read_process, sizeof(*out->processes), &out->process_count);

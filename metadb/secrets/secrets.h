@@ -31,7 +31,6 @@ int secret_decrypt(struct arena *a, const char *purpose, const char **value) MUS
 /* A gateway worker or a keeper that ran within the last minute. */
 struct secrets_process {
 	const char *name; /* with its address; printable ASCII */
-	bool older_release;
 	bool has_active_key;
 	const char *newest_key_id; /* "": it has no key */
 };
@@ -45,6 +44,6 @@ struct secrets_state {
 
 int await_secrets_state(struct metadb *db, struct arena *a,
 			struct secrets_state *out) MUST_CHECK;
-/* Deactivates the key, and keeps keepers from activating one until an older release has run. */
+/* Deactivates the key, and keeps keepers from activating one until it is resumed. */
 int await_secrets_pause(struct metadb *db) MUST_CHECK;
 int await_secrets_resume(struct metadb *db) MUST_CHECK;

@@ -200,16 +200,6 @@ def test_pull_or_read_only_mode_during_the_read_back_prevents_the_eviction(site)
     wait_until_cold(site.cluster, digest_of(other))
 
 
-def test_eviction_waits_for_processes_of_an_older_release(site):
-    data = site.push()
-    site.cluster.query("INSERT INTO secret_process (instance, name, seen_at) VALUES (0, 'old', 'infinity')")
-    site.age(data)
-    wait_for("no warning", lambda: "eviction is suspended" in site.cluster.log("metadb"))
-    assert site.has(data, "NOT b.cold AND o.due_at IS NULL")
-    site.cluster.query("DELETE FROM secret_process WHERE instance = 0")
-    wait_until_cold(site.cluster, digest_of(data))
-
-
 def test_least_recently_used_blobs_are_evicted_above_the_cache_size(site):
     large = site.push(11 * MIB)
     blobs = [site.push(9 * MIB) for _ in range(5)]

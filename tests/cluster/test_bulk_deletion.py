@@ -404,23 +404,11 @@ def test_a_time_in_1970_is_a_condition(package):
     assert package.bulk(tags=["v*"], older_than="1970-01-01T00:00:00Z") == set()
 
 
-def test_a_cursor_of_the_previous_release_continues(package):
+def test_a_cursor_of_an_earlier_release_continues(package):
     images = [package.image(f"v{number}") for number in range(4)]
     before = package.owner.get(f"{package.path}/tags/v3")["version_id"]
     for cursor in (f"{before}.1", f"{before}.1.{before}.0"):
         assert package.bulk(tags=["v*"], keep=2, cursor=cursor) == digests(*images[:2])
-
-
-def test_cursor_is_portable_while_an_older_gateway_runs(package):
-    images = [package.image(f"v{number}") for number in range(5)]
-    body = {"tags": ["v*"], "keep": 2, "limit": 1}
-    package.cluster.query("INSERT INTO secret_process (instance, name) VALUES (-1, 'older') RETURNING 1")
-    try:
-        cursors = [page["cursor"] for page in package.pages({**body, "dry_run": True})][:-1]
-        assert cursors and all(cursor.partition(".")[2] == "0" for cursor in cursors)
-        assert package.bulk(**body) == package.bulk(False, **body) == digests(*images[:3])
-    finally:
-        package.cluster.query("DELETE FROM secret_process WHERE instance = -1 RETURNING 1")
 
 
 @pytest.mark.parametrize("dependents", ["defer", "cascade"])

@@ -189,8 +189,7 @@ def test_cache_accepts_no_pushes_or_moves(cluster, upstream):
                                ("POST", package(cache) + "/transfer", {"new_owner": owner.login}),
                                ("POST", "user/packages/container/own/transfer", {"new_owner": cache.org})):
         refused(owner.ask(method, path, body), 403, "pull-through cache")
-    # The columns that a gateway of the previous release reads.
     for name in ("app", "new"):
         assert cluster.query("SELECT DISTINCT r.role, r.may_create FROM token t JOIN account a ON a.id = t.account_id, "
-                             "find_one_rights(t.hash, NULL, NULL, %s, %s, NULL) r WHERE a.login = %s",
+                             "permissions_of(t.hash, NULL, NULL, %s, %s, NULL) r WHERE a.login = %s",
                              cache.org, name, owner.login) == [(1, False)]

@@ -1,7 +1,8 @@
-"""The current programs open the database, the disk and the backup of a released version without loss."""
+"""The current programs open the database, the disk and the backups of released versions without loss."""
 
 import gzip
 import shutil
+import signal
 import subprocess
 import tempfile
 
@@ -9,6 +10,8 @@ import pytest
 import requests
 
 from harness.cluster import ROOT, Cluster
+from harness.old_process import old_process
+from harness.policy import denied
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import run
 from harness.whole import check, wait_for, wait_until_whole
@@ -17,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 RELEASED = ROOT / "tests/db/released"
 LOGIN, TOKEN = "user-1", "ph_VZliB9K3srDS2dAH4rBG9aFQGifCdziRNC3Y8tR9"  # of that registry only
+THIRD_OWNER = "user-5001", "ph_xglO8ey9QEXjKZQeHtuCjbBHC8MxpAur7N3Dyono"  # added by release 0.3.0
 PROGRAMS = ("gateway-1", "metadb", "storage-1")
 
 
@@ -51,6 +55,17 @@ def released(cluster):
     return gateway
 
 
+def assert_accepts_pushes_and_is_clean(cluster):
+    """The check compares every chunk that the database lists with the disk."""
+    registry = Registry(cluster.url(), LOGIN, TOKEN)
+    wait_for("uploads stay disabled", lambda: registry.call("POST", f"/v2/{LOGIN}/kept/blobs/uploads/").ok)
+    pushed = registry.push_image(f"{LOGIN}/kept", "new", [random_bytes(2000)])
+    assert digest_of(registry.pull_image(f"{LOGIN}/kept", "new")[0]) == digest_of(pushed)
+    wait_until_whole(cluster)
+    status, report = check(cluster)
+    assert status == 0 and report["clean"], report
+
+
 def test_a_gateway_waits_for_the_migration(cluster, released):
     """It would answer each request with 503, and a load balancer would send it some."""
     process = cluster.launch("gateway-1", [*released[0], *released[1]])
@@ -68,11 +83,15 @@ def test_a_gateway_waits_for_the_migration(cluster, released):
         process.wait(120)
 
 
-def test_released_images_tokens_and_packages_are_preserved(cluster, released):
+def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster, released):
     assert "0112_kept_fields" in cluster.metadb("migrate", "--dry-run")
-    cluster.metadb("migrate")
+    pidfile = cluster.dir / "run/gateway-1.pid"
+    with old_process("0.1.0", cluster.env["PACKHOUSE_DATABASE_URL"], f"--pidfile={pidfile}") as gateway:
+        pidfile.write_text(f"{gateway.pid}\n")
+        output = cluster.up()
+        assert gateway.poll() == -signal.SIGTERM
+    assert output.index("gateway-1 runs a release older than 0.3.0") < output.index("stopping gateway-1")
     cluster.metadb("adopt")  # another server has the database now
-    run(ROOT / "deploy/up", *cluster.common, timeout=600)
     registry = Registry(cluster.url(), LOGIN, TOKEN)
     assert sorted(registry.tags(f"{LOGIN}/kept")) == ["latest", "old"]
     assert registry.pull_image(f"{LOGIN}/kept", "latest")[1] == [random_bytes(1000, "released")]
@@ -80,21 +99,38 @@ def test_released_images_tokens_and_packages_are_preserved(cluster, released):
     versions = ok(requests.get(f"{cluster.url()}/api/v3/user/packages/container/kept/versions", timeout=60,
                                headers={"Authorization": f"token {TOKEN}"}), 200).json()
     assert [one["metadata"]["container"]["tags"] for one in versions] == [["old"], ["latest"]]
-    pushed = registry.push_image(f"{LOGIN}/kept", "new", [random_bytes(2000)])
-    assert digest_of(registry.pull_image(f"{LOGIN}/kept", "new")[0]) == digest_of(pushed)
-    wait_until_whole(cluster)
-    status, report = check(cluster)
-    assert status == 0 and report["clean"], report
+    assert_accepts_pushes_and_is_clean(cluster)
 
 
-def test_released_backup_is_restored(cluster):
-    other = Cluster(cluster.build_dir, storage=1, gateways=1)
+def assert_third_release(cluster):
+    """The policy, scans, cache and encrypted secrets that release 0.3.0 added still work."""
+    owner = Registry(cluster.url(), *THIRD_OWNER)
+    assert owner.pull_image("third-release/app", "signed")[1] == [random_bytes(1000, "signed")]
+    denied(owner.manifest("third-release/app", "unsigned"), "signers")
+    url = f"{cluster.url()}/api/v3/orgs/third-release/packages/container/app/versions"
+
+    def get(path):
+        return ok(requests.get(url + path, headers={"Authorization": f"token {THIRD_OWNER[1]}"}, timeout=60), 200)
+
+    found = {tag: get(f"/{version['id']}/vulnerabilities").text
+             for version in get("").json() for tag in version["metadata"]["container"]["tags"]}
+    assert "CVE-2022-37434" in found["signed"] and "CVE-2023-0286" in found["unsigned"]
+    ok(cluster.admin("PUT", f"orgs/user-5002-cache/memberships/{LOGIN}", {"role": "admin"}), 200)
+    digest = "sha256:208a273df24251a0405da0c0d1f9f232d280854c8d5e8efe598a680e1e2c327f"
+    assert digest_of(Registry(cluster.url(), LOGIN, TOKEN).pull_image("user-5002-cache/app", digest)[0]) == digest
+    assert "encrypted with key 27ab79a80398d500" in cluster.metadb("secrets")  # fails if one cannot be decrypted
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_released_backup_is_restored(request, release):
+    other = Cluster(request.config.getoption("--build-dir"), storage=1, gateways=1)
     other.first = []
     try:
         with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-            run("tar", "-C", folder, "-xzf", RELEASED / "0.2.0.backup.tar.gz")
+            run("tar", "-C", folder, "-xzf", RELEASED / f"{release}.backup.tar.gz")
             run(ROOT / "deploy/packhouse", "--dir", other.dir, "restore", f"{folder}/backup", "--port", other.port,
-                "--no-build", "--no-install", "--build-dir", cluster.build_dir, timeout=1200)
+                "--no-build", "--no-install", "--build-dir", other.build_dir, timeout=1200)
+        other.metadb("adopt")
         other.up()
         registry = Registry(other.url(), LOGIN, TOKEN)
         assert registry.pull_image(f"{LOGIN}/kept", "latest")[1] == [random_bytes(1000, "released")]
@@ -102,5 +138,8 @@ def test_released_backup_is_restored(cluster):
         ok(other.admin("PUT", f"orgs/second-release/memberships/{LOGIN}", {"role": "admin"}), 200)
         assert registry.pull_image("second-release/app", "v2")[1] == [random_bytes(1000, "base"),
                                                                       random_bytes(500, "v2")]
+        if release == "0.3.0":
+            assert_third_release(other)
+        assert_accepts_pushes_and_is_clean(other)
     finally:
         other.down(purge=True)

@@ -162,17 +162,6 @@ def test_cache_needs_an_empty_organization_and_rules_are_limited(cluster, org):
         refused(other.post(mode), 409, "is a cache")
 
 
-def test_cache_cannot_be_created_while_an_older_release_runs(cluster, org):
-    """The rollback keeps the shared cluster from noticing the older release."""
-    obstacle = "SELECT remote_obstacle(id, 1::smallint), remote_obstacle(id, 2::smallint) FROM account WHERE login = %s"
-    with cluster.database() as database, database.cursor() as cursor:
-        cursor.execute(f"BEGIN; {obstacle}", [org.name])
-        assert cursor.fetchall() == [(None, None)]
-        cursor.execute(f"SELECT secret_note_older_release(); {obstacle}", [org.name])
-        assert cursor.fetchall() == [(8, None)]
-        cursor.execute("ROLLBACK")
-
-
 def test_password_is_encrypted_and_bound_to_its_destination(cluster, org):
     path = org.add("push", **LOGIN)
     stored = "SELECT password FROM remote WHERE id = %s", int(path.rpartition("/")[2])

@@ -1,4 +1,4 @@
-"""Secrets at rest: encryption, key rotation, older releases, and missing keys."""
+"""Secrets at rest: encryption, key rotation, and missing keys."""
 
 import hashlib
 import hmac
@@ -14,10 +14,6 @@ from harness.upstream import Cache
 from test_hooks import Receiver
 
 HOOK_SECRET = "the webhook's secret"
-# What the gateways and keepers of the previous release send.
-OLD_POLL = "SELECT uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster"
-OLD_SIGNER = """SELECT encode(seed, 'hex'), encrypted_seed FROM signing_key WHERE expires_at > now()
-    AND signs_from <= now() ORDER BY signs_from DESC, id DESC LIMIT 1"""
 
 
 @pytest.fixture(scope="module")
@@ -94,7 +90,7 @@ def wait_for_keeper(cluster):
     """Until it has reported once more, and so has considered activating a key."""
     [(now,)] = cluster.query("SELECT now()")
     wait_for("the keeper does not report", lambda: cluster.query(
-        "SELECT 1 FROM secret_process WHERE name = 'packhouse-metadb' AND seen_at > %s", now))
+        "SELECT 1 FROM secret_process WHERE name LIKE 'packhouse-metadb %%' AND seen_at > %s", now))
 
 
 def packhouse(cluster, *words):
@@ -158,42 +154,19 @@ def test_rotation_waits_until_every_process_has_the_key(cluster, secrets, upstre
     ok(cache.owner.ask("DELETE", cache.path), 204)
 
 
-def test_an_older_release_suspends_encryption(cluster, secrets):
-    assert not cluster.query(OLD_SIGNER), "it would sign with the filler"
-    cluster.query(OLD_POLL)
-    [(seed, encrypted)] = wait_for("it has no key to sign with", lambda: cluster.query(OLD_SIGNER))
-    assert encrypted is None
-    assert "runs an older release" in packhouse(cluster, "secrets")
-    ok(secrets.put_client_secret(), 200)
-    assert secrets.stored()[0].startswith("packhouse:v1:") and secrets.stored()[1] == secrets.provider.client_secret
-
-    with cluster.database() as database, database.cursor() as cursor:  # its keeper gets no encrypted secret
-        cursor.execute("BEGIN; SELECT hook_ping(%s, '', 1); SELECT id, secret FROM hook_claim(false)", [secrets.hook])
-        assert cursor.fetchall() == [(None, None)]
-        cursor.execute("SELECT answer FROM hook_delivery ORDER BY id DESC LIMIT 1")
-        assert "cannot decrypt" in cursor.fetchone()[0]
-        cursor.execute("ROLLBACK")
-
-    packhouse(cluster, "secrets", "decrypt")
-    assert secrets.stored() == [HOOK_SECRET, secrets.provider.client_secret]
-    cluster.query(OLD_POLL)
-    skip_wait(cluster)
-    wait_for_keeper(cluster)
-    assert active_key(cluster) == ""
-
-    cluster.query("DELETE FROM secret_process WHERE instance = 0")  # it was upgraded
-    secrets.wait_until_encrypted()
-    text = dump(cluster)
-    assert not [secret for secret in (seed, HOOK_SECRET, secrets.provider.client_secret) if secret in text]
-    secrets.assert_usable()
-
-
 def test_decrypt_lasts_until_encrypt(cluster, secrets):
     assert "paused" in packhouse(cluster, "secrets", "decrypt")
     wait_for_keeper(cluster)
     assert secrets.stored() == [HOOK_SECRET, secrets.provider.client_secret] and active_key(cluster) == ""
+    wait_for("no signing key is in plain text", lambda: not seeds(cluster)[0].startswith("packhouse:v1:"))
+    plain = [seeds(cluster)[0], *secrets.stored()]
+    ok(secrets.put_client_secret(), 200)
+    assert secrets.stored() == plain[1:]
     packhouse(cluster, "secrets", "encrypt")
     secrets.wait_until_encrypted()
+    text = dump(cluster)
+    assert not [secret for secret in plain if secret in text]
+    secrets.assert_usable()
 
 
 def test_a_missing_key_stops_no_pull_and_loses_no_secret(cluster, secrets):

@@ -148,7 +148,8 @@ H_TEST(each_host_has_its_own_timeout)
 	assert_true(taken_by(fd) > 0);
 	assert_int_equal(await_text(db, "SELECT 1", PG_READ, NULL), 0);
 	assert_true(await_h_int("SELECT count(pg_terminate_backend(pid)) FROM "
-				"pg_stat_activity WHERE application_name = 'connections'") > 0);
+				"pg_stat_activity WHERE application_name ~ '^connections '") >
+		    0);
 	while (metadb_up(db, NULL))
 		assert_int_equal(await_sleep(1), 0);
 	await_up(db);

@@ -94,10 +94,6 @@ H_TEST(entries_of_nested_indexes_are_limited)
 #define VERSIONS "ARRAY(SELECT list_versions(last_package(), false, 1000, 0))"
 #define IMAGES(parts) \
 	"SELECT image_versions(last_package(), " VERSIONS ", now(), 'infinity', " parts ")"
-/* The previous release's dry run, after it has looked at all but the oldest ten versions. */
-#define OLD_DRY_RUN                                                                        \
-	"SELECT versions_meant_then(ROW(last_package(), (" VERSIONS ")[110], NULL, true, " \
-	"NULL, 0, NULL, 0, NULL, NULL, false)::deletion_course, 10) LIMIT 10"
 
 /* Each of 120 indexes lists all earlier ones: 7,140 entries, and 2^118 paths. */
 H_TEST(queries_over_dense_indexes_are_bounded)
@@ -117,7 +113,6 @@ H_TEST(queries_over_dense_indexes_are_bounded)
 	await_h_cheap(tx, "SELECT version_kinds(v) FROM unnest(" VERSIONS ") v", 120, 120 * 10);
 	await_h_cheap(tx, IMAGES("false"), 120, 3 * entries);
 	await_h_cheap(tx, IMAGES("true"), 4, 12 * entries); /* the statement ends early */
-	await_h_cheap(tx, OLD_DRY_RUN, 10, 6 * entries);
 	pg_tx_add(tx, "UPDATE manifest SET deferred_at = now() WHERE id = ANY ((" VERSIONS
 		      ")[2:])");
 	assert_int_equal(await_pg_tx(tx), 0);

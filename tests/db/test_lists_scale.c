@@ -66,13 +66,9 @@ static const char *const world[] = {
 	"SELECT p.id, '{}', '{}' FROM package p",
 };
 
-#define PAGE(sql) "SELECT unnest(x.ids) FROM " sql " x"
-#define MANY	  "1, false, "
-#define LAST	  "9223372036854775807, "
-/* Everything of package 1 is deleted but the first 100, from version 20000 on. */
-#define COURSE(kinds, mode)                                                               \
-	"ROW(1, 20000, now(), false, NULL, " kinds ", NULL, " mode ", 39000, NULL, true)" \
-	"::deletion_course"
+#define PAGE(sql)  "SELECT unnest(x.ids) FROM " sql " x"
+#define MANY	   "1, false, "
+#define LAST	   "9223372036854775807, "
 
 #define TAGS(from) "SELECT * FROM tags_from(1, " from ", 100)", 100, 500
 #define MOMENT	   "(extract(epoch FROM now() - interval '20001 minutes') * 1000000)::bigint"
@@ -127,16 +123,11 @@ static const struct page {
 	{TAGS("true, false, '', 0")},
 	{TAGS("true, false, 't20001', " MOMENT)},
 	{TAGS("true, true, 't20001', " MOMENT)},
-	{"SELECT * FROM versions_meant(1, " LAST "100, now(), false, '{x%}', 0, now())", 100,
-	 700},
-	/* a dry run: a page behind another one, one of its versions, whether tags are left */
-	{"SELECT * FROM versions_meant_then(" COURSE("0", "0") ", 100)", 100, 2500},
+	/* a dry run for one version */
 	{"SELECT version_remove(NULL, 1, 19993, 0::smallint, true, true, ARRAY(SELECT "
 	 "generate_series(19994, 20992)))",
 	 2, 30},
-	{"SELECT versions_left(" COURSE("0", "0") ", '{}', '{19993}')", 1, 2000},
 	/* rules: a page of images, what goes with one, the next package */
-	{"SELECT * FROM retention_versions(1, " LAST "100)", 100, 1000},
 	{"SELECT * FROM image_versions(1, ARRAY(SELECT walk_versions(" MANY "0, " LAST
 	 "100)), now(), 'infinity', true)",
 	 100, 1000},

@@ -495,13 +495,13 @@ H_TEST(changes_probe_indexes)
 				   id, (long long)package, chunks));
 	r = await_one(
 		tx, arena_printf(a,
-				 "SELECT status FROM manifest_store("
+				 "SELECT status FROM manifest_push("
 				 "ROW(%lld, 1, NULL, NULL)::actor, 0, 'plans', %lld, "
-				 "false, 1::smallint, sha256('m'), 1::smallint, 'x', NULL, "
-				 "NULL, NULL, NULL, NULL, NULL, 'm', "
-				 "ARRAY[1]::smallint[], ARRAY[sha256('xx')], '{}', '{}', "
-				 "ARRAY['latest'], NULL, NULL, NULL, 0::smallint, NULL, NULL, "
-				 "NULL, NULL, NULL, NULL, NULL)",
+				 "false, 1::smallint, sha256('m'), 1::smallint, 'x', false, "
+				 "NULL, NULL, NULL, NULL, NULL, NULL, 'm', "
+				 "ARRAY[1]::smallint[], ARRAY[sha256('xx')], NULL, '{}', '{}', "
+				 "NULL, ARRAY['latest'], NULL, NULL, NULL, 0::smallint, NULL, "
+				 "NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)",
 				 (long long)person[OWNER], (long long)package));
 	assert_int_equal(pg_int(r, 0, 0), 0);
 	await_one(tx, "SELECT name FROM tag WHERE package_id = 1 AND name > '' "

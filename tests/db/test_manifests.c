@@ -185,34 +185,6 @@ H_TEST(nothing_is_stored_in_a_package_that_is_gone)
 	arena_free(a);
 }
 
-#define PUSHED(package, blobs)                                                         \
-	"SELECT count(*) FROM account a JOIN package p ON p.namespace_id = a.id "      \
-	"AND p.name = '" package "', LATERAL manifest_store(ROW(a.id, NULL, 'rq', "    \
-	"'r')::actor, a.id, p.name, p.id, true, 1::smallint, sha256('{before}'), "     \
-	"1::smallint, 'x', NULL, 1::smallint, sha256('layer'), NULL, NULL, NULL, "     \
-	"'{before}', '{1}', ARRAY[sha256('layer')], '{}', '{}', '{old}', NULL, NULL, " \
-	"NULL, 3::smallint, '{}', '{}', '', NULL, '{}', '{}', '{}') r "                \
-	"WHERE a.login = 'alice' AND NOT r.published AND r.absent_children = '{}' "    \
-	"AND r.absent_blobs = '" blobs "' AND "
-
-/* What a program of the version before calls, with empty arrays. */
-H_TEST(a_push_as_the_version_before_does_it)
-{
-	static const char *const push[] = {
-		PUSHED("app", "{}") "r.status = 0 AND r.created AND r.package_id = p.id",
-		PUSHED("app", "{}") "r.status = 0 AND NOT r.created",
-		PUSHED("missing", "{1}") "r.status = 1 AND r.manifest_id IS NULL",
-	};
-
-	for (size_t i = 0; i < sizeof(push) / sizeof(push[0]); i++)
-		assert_int_equal(await_h_int(push[i]), 1);
-	assert_int_equal(await_h_int("SELECT count(*) FROM audit WHERE request_id = 'rq' "
-				     "AND action = 'manifest.push' "
-				     "AND detail -> 'tags' = '[\"old\"]' "
-				     "AND (detail -> 'created')::boolean"),
-			 1);
-}
-
 H_TEST(an_index_needs_its_children)
 {
 	struct manifest_new child = image("{child}", alice.account_id, "multi", 0, NULL);
@@ -553,7 +525,6 @@ int main(void)
 		cmocka_unit_test(what_is_missing_is_named),
 		cmocka_unit_test(what_is_no_tag_and_no_kind_is_refused),
 		cmocka_unit_test(nothing_is_stored_in_a_package_that_is_gone),
-		cmocka_unit_test(a_push_as_the_version_before_does_it),
 		cmocka_unit_test(an_index_needs_its_children),
 		cmocka_unit_test(a_push_whose_condition_fails_leaves_nothing),
 		cmocka_unit_test(tags_move_and_list_in_byte_order),

@@ -16,6 +16,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from harness.old_process import POLLS, old_process  # noqa: E402
 from harness.run import wait_for  # noqa: E402
 
 BIN = pathlib.Path(os.environ["PACKHOUSE_TEST_POSTGRES_PROGRAMS"])
@@ -96,7 +97,8 @@ def dump(name, part):
 
 def schema(name):
     """All objects as text. PostgreSQL writes chains of AND otherwise once it has read them back."""
-    return re.sub(r"(?<=CHECK )\(.*\)(?=,?$)", lambda m: re.sub(r"[()]", "", m[0]), dump(name, "-s"), flags=re.M)
+    return re.sub(r"(?<=CHECK )\(.*\)(?=,?$)|(?<=ROW WHEN )\(.*\)(?= EXECUTE)", lambda m: re.sub(r"[()]", "", m[0]),
+                  dump(name, "-s"), flags=re.M)
 
 
 def settings(name):
@@ -157,19 +159,42 @@ class Released(unittest.TestCase):
         for dump in RELEASED:
             released("types", dump)
             old, new = (dict(line.split("|") for line in sql(name, types)) for name in ("types", "new"))
-            self.assertIn("rights", old.keys() & new.keys())
+            self.assertIn("caller", old.keys() & new.keys())
             self.assertEqual([name for name in old if new.get(name, old[name]) != old[name]], [])
 
     def test_released_authorization_returns_the_same_rows(self):
-        query = ("SELECT r FROM token t, package p JOIN account n ON n.id = p.namespace_id, find_rights(ARRAY[t.hash],"
-                 " '{}', '{}', ARRAY[n.login], ARRAY[p.name], '{}') r ORDER BY t.id, p.id LIMIT 2000")
+        """Releases before 0.3.0 call find_rights(), whose columns are the first of permissions_all()."""
+        query = ("SELECT r.* FROM token t, package p JOIN account n ON n.id = p.namespace_id, {}(ARRAY[t.hash],"
+                 " '{{}}', '{{}}', ARRAY[n.login], ARRAY[p.name], '{{}}') r ORDER BY t.id, p.id LIMIT 2000")
         for dump in RELEASED:
             released("rights", dump)
-            before = sql("rights", query)
+            before = sql("rights", query.format("find_rights" if dump in RELEASED[:2] else "permissions_all"))
             self.assertTrue(before)
             migrate("rights")
-            for old, new in zip(before, sql("rights", query), strict=True):
-                self.assertEqual(new, old)
+            for old, new in zip(before, sql("rights", query.format("permissions_all")), strict=True):
+                self.assertEqual(new.split("|")[:old.count("|") + 1], old.split("|"))
+
+    def test_processes_older_than_0_3_0_prevent_the_migration(self):
+        """Also with a newer schema, as after a downgrade, and whatever their sessions are called."""
+        for first, release in enumerate(POLLS):
+            for dump in RELEASED[first:]:
+                with self.subTest(release=release, database=dump.name):
+                    released("used", dump)
+                    version = sql("used", "SELECT max(abs(version)) FROM schema_version")
+                    with old_process(release, url("used") + "&application_name=renamed"):
+                        self.assertRegex(migrate("used", status=1), "Stop all gateways and keepers.*Found: renamed")
+                        migrate("used", "--dry-run", status=1)
+                    self.assertEqual(sql("used", "SELECT max(abs(version)) FROM schema_version"), version)
+
+    def test_older_process_of_a_serving_role_prevents_the_migration(self):
+        """PostgreSQL shows only the name of another role's session."""
+        released("hidden", RELEASED[1])
+        with old_process("0.2.0", url("hidden") + "&user=postgres"):
+            self.assertIn("Found: gateway-1/0", migrate("hidden", status=1))
+
+    def test_release_0_2_0_cannot_poll_a_migrated_database(self):
+        with self.assertRaisesRegex(AssertionError, "release 0.2.0 cannot use this database"):
+            sql("new", POLLS["0.2.0"][0])
 
     def test_password_links_get_their_creator_from_the_audit_log(self):
         """266 has a link from account 1. 265 has set a password since, 143 was promoted, and 1 has no audit row."""
@@ -274,7 +299,7 @@ class Released(unittest.TestCase):
         migrate("other")
         self.assertEqual(sql("other", "SELECT count(*) FROM pg_proc WHERE proname = 'role_word'"), ["0"])
         sql("other", "DELETE FROM schema_version; INSERT INTO schema_version (version, name) VALUES (110, 'earlier')")
-        self.assertIn("predates the first release", migrate("other", status=1))
+        self.assertIn("predates release 0.1.0", migrate("other", status=1))
 
     def test_migration_blocks_other_sessions_only_briefly(self):
         """Others have every table open, for reading and writing, as a backup and slow requests have."""

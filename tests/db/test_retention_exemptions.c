@@ -264,10 +264,9 @@ H_TEST(concurrently_reported_hold_is_respected)
 	await_days_go_by();
 	r[1].report = pg_tx_new(h_db, a, PG_WRITE);
 	assert_int_equal(await_pg_begin(r[1].report), 0);
-	s = pg_tx_add(
-		r[1].report,
-		"SELECT retention_hold_add($1, 'prod', '{1}', ARRAY[sha256('{running}')], "
-		"86400)");
+	s = pg_tx_add(r[1].report,
+		      "SELECT hold_place(NULL, $1, 'prod', '{1}', ARRAY[sha256('{running}')], "
+		      "86400, false, true)");
 	pg_bind_int8(s, package);
 	assert_int_equal(await_pg_tx(r[1].report), 0);
 	await_h_all(race, r, sizeof(r[0]), 2);
@@ -312,30 +311,6 @@ H_TEST(an_image_with_too_many_levels_of_referrers_stays)
 	assert_false(await_survives(id));
 }
 
-/* Its keeper reads retention_versions() and passes the row to retention_delete(). */
-H_TEST(the_previous_release_deletes_only_what_was_not_used_meanwhile)
-{
-	static const char *const delete =
-		"SELECT cardinality(d.gone || "
-		"retention_follow(m.package_id, m.id, d.gone, 'r', 20)) "
-		"FROM evaluated v JOIN manifest m USING (id), "
-		"retention_delete(m.package_id, m.id, "
-		"retention_stamp(m.package_id), v.tags, v.pushed, v.pulled, 'r', 20) d";
-	static const char *const evaluate =
-		"CREATE TABLE evaluated AS SELECT v.* FROM manifest m, "
-		"retention_versions(m.package_id, m.id + 1, 1) v WHERE m.bytes = '[released]'";
-
-	await_push("{released}", NULL, NULL);
-	await_push_index("[released]", "released", "{released}");
-	await_days_go_by();
-	await_h_sql(evaluate);
-	await_push_index("[released]", NULL, "{released}");
-	assert_int_equal(await_h_int(delete), 0);
-	await_h_sql("DROP TABLE evaluated");
-	await_h_sql(evaluate);
-	assert_int_equal(await_h_int(delete), 2);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -351,7 +326,6 @@ int main(void)
 		cmocka_unit_test(concurrently_reported_hold_is_respected),
 		cmocka_unit_test(clusters_per_package_are_limited),
 		cmocka_unit_test(an_image_with_too_many_levels_of_referrers_stays),
-		cmocka_unit_test(the_previous_release_deletes_only_what_was_not_used_meanwhile),
 		cmocka_unit_test(restored_package_gets_a_grace_period),
 	};
 

@@ -1,7 +1,5 @@
 """Updates of storage daemons in three zones. The zones have no node affinity, so one node is enough."""
 
-import re
-
 import pytest
 
 from harness.run import wait_for
@@ -62,26 +60,19 @@ def test_broken_template_stops_one_daemon_and_rollback_replaces_it(release):
 def test_zones_of_the_released_chart_upgrade_one_at_a_time_and_roll_back(tmp_path):
     old, new = image_values("PACKHOUSE_RELEASED_IMAGE"), image_values("PACKHOUSE_SECOND_IMAGE")
     chart = released_chart(tmp_path)
-    template = chart / "templates/storage.yaml"
-    template.write_text(re.sub(r" +nodeAffinity:\n(.*\n){4}", "", template.read_text()))
     release = Release()
-
-    def strategies():
-        return {workload["spec"]["updateStrategy"]["type"] for workload in release.get("sts", "-l", STORAGE)["items"]}
-
     try:
-        release.values.update(old, **{"storage.zones": ZONES, "storage.replicas": 1, "backup.enabled": "false"})
+        release.values.update(old, **{"storage.zones": ZONES, "storage.zoneLabel": "", "storage.replicas": 1,
+                                      "backup.enabled": "false"})
         call(*release.helm(chart=chart))
         release.await_ready()
         release.kubectl("wait", "--for=condition=Complete", "job", "--all", "--timeout=15m")
         release.push_images("kept")
-        release.values.update(new, **{"storage.zoneLabel": ""})
+        release.values.update(new)
         update_one_at_a_time(release)
-        assert strategies() == {"OnDelete"}
         release.pull_images("kept")
 
         rollback(release)
-        assert strategies() == {"RollingUpdate"}
         wait_for("the registry did not recover", lambda: "failed" not in release.ask("pull_image", "kept"))
     finally:
         release.remove()

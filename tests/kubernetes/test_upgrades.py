@@ -20,7 +20,7 @@ def image_values(variable):
 
 
 def released_chart(directory):
-    releases.extract("0.2.0", directory)
+    releases.extract(releases.PREVIOUS, directory)
     return directory / "deploy/chart"
 
 
@@ -114,7 +114,7 @@ def test_rollback_replaces_a_broken_postgresql_pod(release):
     wait_for("the registry did not recover", lambda: "failed" not in release.ask("pull_image", "kept"))
 
 
-def test_upgrade_from_the_released_chart_keeps_images_volumes_and_scheme(tmp_path):
+def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(tmp_path):
     old = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_RELEASED_IMAGE").items())
     new = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_SECOND_IMAGE").items())
     tags = [f"image-{number}" for number in range(30)]
@@ -129,20 +129,21 @@ def test_upgrade_from_the_released_chart_keeps_images_volumes_and_scheme(tmp_pat
         return notes
 
     try:
-        call(*release.helm(f"--set={old},ingress.enabled=true,ingress.host={HOST}", chart=released_chart(tmp_path)))
+        call(*release.helm(f"--set={old},ingress.enabled=true,ingress.host={HOST},publicUrl=http://{HOST}",
+                           chart=released_chart(tmp_path)))
         release.await_ready()
         release.kubectl("wait", "--for=condition=Complete", "job", "--all", "--timeout=15m")
         release.push_images(*tags)
-        before = volumes()
+        before, database = volumes(), release.pods()[DATABASE]
 
-        assert f"WARNING: This upgrade keeps the URL http://{HOST}" in upgrade(new)
+        with Load(release):
+            assert f"WARNING: This upgrade keeps the URL http://{HOST}" in upgrade(f"{new},publicUrl=")
         assert announced_url(release) == f"http://{HOST}"
         assert release.images() == {os.environ["PACKHOUSE_SECOND_IMAGE"]}
         assert volumes() == before
         release.pull_images(*tags)
 
-        # PostgreSQL restarts only once, and https stays once it is chosen.
-        database = release.pods()[DATABASE]
+        # https stays once it is chosen.
         with Load(release):
             for values in (f"publicUrl=https://{HOST}", "publicUrl="):
                 assert "keeps the URL" not in upgrade(values)

@@ -127,10 +127,9 @@ static long long ranking_checksum(const struct bulk_request *q)
 }
 
 /*
- * BEFORE.CHECKSUM.STARTED.LAST, followed by one rank per group if the request has `keep`. The
- * previous release writes two or four numbers, with a count as the second and 0 as the third
- * unless there is `keep`. Only their BEFORE is used, and the package is surveyed again. While
- * such a gateway runs, a request with `keep` gets BEFORE.0, with which it keeps more, not less.
+ * BEFORE.CHECKSUM.STARTED.LAST, followed by one rank per group if the request has `keep`.
+ * Release 0.2.0 writes two or four numbers, with a count as the second and 0 as the third
+ * unless there is `keep`. Only their BEFORE is used, and the package is surveyed again.
  */
 static int read_cursor(struct request *rq, const json_t *body, const struct bulk_request *q,
 		       struct bulk_cursor *out)
@@ -171,8 +170,6 @@ static json_t *cursor_json(struct request *rq, const struct bulk_request *q,
 		arena_printf(rq->arena, "%lld.%lld.%lld.%lld", (long long)c->before,
 			     ranking_checksum(q), (long long)c->started, (long long)c->last);
 
-	if (c->portable)
-		return json_sprintf("%lld.0", (long long)c->before);
 	for (int i = 0; q->keep > 0 && i < RETENTION_GROUPS; i++)
 		text = arena_printf(rq->arena, "%s.%lld.%lld", text,
 				    (long long)c->oldest_kept[i].sequence,

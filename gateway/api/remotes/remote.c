@@ -94,12 +94,6 @@ static int reply_refusal(struct request *rq, enum remote_refusal refusal)
 			rq, 409,
 			"This organization is a cache and cannot have a second remote; "
 			"use another organization");
-	case REMOTE_OLDER_RELEASE_RUNS:
-		return reply_api_error(
-			rq, 409,
-			"A gateway or keeper of an older release is running. That release "
-			"would accept pushes to a cache. Finish the upgrade, and try "
-			"again a minute later");
 	default:
 		return reply_api_error(
 			rq, 409,

@@ -115,7 +115,7 @@ static const char usage[] =
 	"  secrets rotate\n"
 	"      Add a new encryption key to cluster.secrets_key_file.\n"
 	"  secrets decrypt | encrypt\n"
-	"      Store secrets in plain text before a downgrade, or resume encryption.\n"
+	"      Store secrets in plain text, or resume encryption.\n"
 	"  verify-images CHUNKS\n"
 	"      Read a database dump as SQL from standard input and report which of its\n"
 	"      images are complete. CHUNKS is a file with the output of\n"

@@ -98,15 +98,12 @@ static void print_processes(struct secrets_command *c, const struct secrets_stat
 
 	if (waiting)
 		printf("note: key %s is not active yet: every gateway and keeper must have "
-		       "the key, and no process of an older release may have run in the "
-		       "last minute\n",
+		       "had the key for a minute\n",
 		       newest);
 	for (int i = 0; i < s->process_count; i++) {
 		const struct secrets_process *p = &s->processes[i];
 
-		if (p->older_release) {
-			printf("note: %s runs an older release\n", p->name);
-		} else if (*s->key_id != '\0' && !p->has_active_key) {
+		if (*s->key_id != '\0' && !p->has_active_key) {
 			printf("problem: %s lacks the active encryption key\n", p->name);
 			c->problems++;
 		} else if (waiting && strcmp(p->newest_key_id, newest) != 0) {
@@ -160,7 +157,7 @@ static int await_print_status(struct secrets_command *c)
 		printf("Key %zu in %s: %s\n", i + 1, settings()->cluster_secrets_key_file,
 		       c->ring.key[i].id);
 	if (s.paused)
-		puts("note: encryption of secrets is paused for a downgrade; to resume it "
+		puts("note: encryption of secrets is paused; to resume it "
 		     "without downgrading, run `secrets encrypt`");
 	else if (*s.key_id == '\0' && c->file_error != NULL)
 		printf("note: there is no key to encrypt secrets with: %s\n", c->file_error);

@@ -22,7 +22,6 @@ struct tiering {
 	int64_t size_horizon_us; /* the horizon that the size of the cache last required */
 	/* When the next of these steps is due: */
 	int64_t horizon_ms, pressure_ms, cancel_ms;
-	bool held; /* eviction waits for an upgrade */
 };
 
 struct audit {
@@ -69,12 +68,8 @@ static int await_queue_evictions(struct keeper_bucket *b, struct tiering *t)
 		horizon = t->size_horizon_us;
 	if (rc == 0 && horizon > 0)
 		rc = await_evictions_enqueue(b->transfer.db, horizon, QUEUE_MAX);
-	if (rc == ERR_DENIED && !t->held)
-		log_warn("eviction is suspended while a process of an older release runs",
-			 NULL);
-	t->held = rc == ERR_DENIED;
 	b->horizon_us = rc < 0 ? 0 : horizon;
-	return t->held ? 0 : rc;
+	return rc;
 }
 
 int await_bucket_tiering_job(struct job *job)

@@ -169,8 +169,7 @@ BEGIN
 	RETURN CASE WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account AND r.mode = 1) THEN 4
 		WHEN p_mode <> 1 THEN (SELECT 5 FROM remote r WHERE r.account_id = p_account HAVING count(*) >= 20)
 		WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account) THEN 6
-		WHEN account_has_packages(p_account) THEN 7
-		WHEN EXISTS (SELECT FROM secret_processes() p WHERE p.key_ids IS NULL) THEN 8 END;
+		WHEN account_has_packages(p_account) THEN 7 END;
 END $$;
 
 -- Sets the state to "refused" if a takeover has cleared allow_private_network, which the same URL probably still needs.

@@ -15,38 +15,18 @@ BEGIN
 	END IF;
 END $$;
 
--- Called on behalf of a process of an older release, which cannot decrypt: encryption stops until it is gone. This
--- also ends a pause, so that the next upgrade encrypts again. Its request must not fail if nothing can be written.
-CREATE OR REPLACE FUNCTION secret_note_older_release() RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-	PERFORM secret_state_set('', false);
-	IF NOT EXISTS (SELECT FROM secret_process WHERE instance = 0 AND seen_at > now() - interval '5 seconds') THEN
-		INSERT INTO secret_process (instance, name, address)
-		VALUES (0, current_setting('application_name'), inet_client_addr())
-		ON CONFLICT (instance) DO UPDATE SET name = excluded.name, address = excluded.address, seen_at = now();
-	END IF;
-EXCEPTION WHEN read_only_sql_transaction OR insufficient_privilege OR disk_full THEN
-	NULL;
-END $$;
-
--- The processes that ran within the last minute. Idle gateways of the first release call no function, so they are
--- recognized by their sessions, which are named GATEWAY/WORKER.
+-- The processes that ran within the last minute.
 CREATE OR REPLACE FUNCTION secret_processes() RETURNS TABLE (name text, address inet, key_ids text[])
 LANGUAGE sql STABLE AS $$
 	SELECT p.name, p.address, p.key_ids FROM secret_process p WHERE p.seen_at > now() - interval '1 minute'
-	UNION
-	SELECT s.application_name, s.client_addr, NULL FROM pg_stat_activity s
-	WHERE s.datname = current_database() AND s.usename = current_user AND s.application_name ~ '/[0-9]+$'
-	AND s.state_change > now() - interval '1 minute'
-	AND NOT EXISTS (SELECT FROM secret_process p WHERE p.name = s.application_name)
 $$;
 
--- A process reports its keys, newest first, and gets the ID of the active key.
+-- A process reports its version and its keys, newest first, and gets the ID of the active key.
 --
 -- A keeper also activates its newest key if that is the newest key of all processes. It first waits a minute, in which
 -- the others can report after an upgrade or a database outage; a new registry has nothing to wait for.
-CREATE OR REPLACE FUNCTION secret_report(p_instance bigint, p_key_ids text[], p_keeper boolean) RETURNS text
-LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION process_report(p_instance bigint, p_version text, p_key_ids text[], p_keeper boolean)
+RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	reporting_since timestamptz;
 	state secret_state;
@@ -55,8 +35,8 @@ BEGIN
 	IF current_setting('transaction_read_only')::boolean THEN	-- an error would cost the caller its connection
 		RETURN state.key_id;
 	END IF;
-	INSERT INTO secret_process AS p (instance, name, address, key_ids)
-	VALUES (p_instance, current_setting('application_name'), inet_client_addr(), p_key_ids)
+	INSERT INTO secret_process AS p (instance, name, address, key_ids, version)
+	VALUES (p_instance, current_setting('application_name'), inet_client_addr(), p_key_ids, p_version)
 	ON CONFLICT (instance) DO UPDATE SET key_ids = p_key_ids, seen_at = now(),
 		since = CASE WHEN p.seen_at > now() - interval '30 seconds' THEN p.since ELSE now() END
 	RETURNING p.since INTO reporting_since;

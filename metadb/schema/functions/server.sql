@@ -59,8 +59,8 @@ END $$;
 -- PostgreSQL reads the system identifier from a file on every call. It cannot change while the server runs, so each
 -- backend caches it. The timeline can change.
 --
--- Every gateway and keeper of the previous release polls with the statement below, which this release does not use.
--- That identifies them also behind pgbouncer.
+-- Gateways and keepers of release 0.2.0 load the cluster map with the statement below, which no other release uses.
+-- The error keeps them from becoming ready.
 CREATE OR REPLACE FUNCTION adopted() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	system text := current_setting('packhouse.system', true);
@@ -72,7 +72,8 @@ BEGIN
 	IF current_query()
 		= 'SELECT uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster'
 	THEN
-		PERFORM secret_note_older_release();
+		RAISE EXCEPTION 'release 0.2.0 cannot use this database; start release 0.3.0 or later'
+			USING ERRCODE = '57000';
 	END IF;
 	SELECT * INTO c FROM cluster;
 	RETURN NOT c.behind AND c.adopted_system = system::bigint
@@ -228,8 +229,7 @@ BEGIN
 		AND (their_adoption < c.adoption OR their_place <= took_over), false);
 END $$;
 
--- server_seen(), after adopting a new primary that has lost nothing. Keepers of the previous release call server_seen()
--- directly.
+-- server_seen(), after adopting a new primary that has lost nothing.
 CREATE OR REPLACE FUNCTION server_look(their_adoption bigint, their_place bigint, their_gen bigint,
 	was_shut_down boolean, OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint,
 	OUT gen bigint, OUT failed_over boolean)

@@ -79,8 +79,7 @@ BEGIN
 		WHERE h.bytes > allowed LIMIT 1);
 END $$;
 
--- Makes hot objects due that were not used after p_horizon, until p_most stored objects are due. Returns their number,
--- or -1 if nothing may be evicted because a process of an older release runs, which cannot read cold blobs.
+-- Makes hot objects due that were not used after p_horizon, until p_most stored objects are due. Returns their number.
 CREATE OR REPLACE FUNCTION evictions_enqueue(p_horizon timestamptz, p_most integer) RETURNS bigint LANGUAGE plpgsql
 SET enable_sort = off SET enable_bitmapscan = off AS $$
 DECLARE
@@ -90,9 +89,6 @@ BEGIN
 	IF (SELECT used_at <= p_horizon FROM object WHERE stored_at IS NOT NULL AND NOT cold AND dead_at IS NULL
 	    ORDER BY used_at LIMIT 1) IS NOT TRUE THEN
 		RETURN 0;
-	END IF;
-	IF EXISTS (SELECT FROM secret_processes() WHERE key_ids IS NULL) THEN
-		RETURN -1;
 	END IF;
 	SELECT count(*) INTO due FROM (SELECT FROM object WHERE due_at <= now() AND dead_at IS NULL
 		AND stored_at IS NOT NULL ORDER BY due_at LIMIT p_most) q;

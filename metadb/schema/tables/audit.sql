@@ -19,7 +19,7 @@ CREATE INDEX audit_actor ON audit (actor_id, id);
 CREATE INDEX audit_quiet ON audit (id) WHERE action <> 'manifest.push';
 CREATE INDEX audit_namespace_quiet ON audit (namespace_id, id) WHERE action <> 'manifest.push';
 
--- Written only by the first release's functions, until `migrate` replaces them. Never read.
+-- Holds the rows that release 0.1.0 wrote. Never read.
 CREATE TABLE event (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	at timestamptz NOT NULL DEFAULT now(),

@@ -5,12 +5,13 @@ CREATE TABLE secret_state (
 	paused boolean NOT NULL DEFAULT false	-- by `packhouse-metadb secrets decrypt`
 );
 
--- The keys that running gateway workers and keepers have. Unlogged, so a report never waits for a standby.
+-- Running gateway workers and keepers, and their keys. Unlogged, so a report never waits for a standby.
 CREATE UNLOGGED TABLE secret_process (
-	instance bigint PRIMARY KEY,	-- random; 0 stands for all processes of older releases
+	instance bigint PRIMARY KEY,	-- random
 	name text NOT NULL,		-- application_name
 	address inet,
-	key_ids text[],			-- newest first; NULL: an older release
+	key_ids text[],			-- newest first
 	since timestamptz NOT NULL DEFAULT now(),	-- it has reported without a gap since then
-	seen_at timestamptz NOT NULL DEFAULT now()
+	seen_at timestamptz NOT NULL DEFAULT now(),
+	version text			-- NULL: release 0.3.0
 );

@@ -1,0 +1,2 @@
+-- Gateways and keepers report their version.
+ALTER TABLE secret_process ADD COLUMN version text;

@@ -1,0 +1,48 @@
+"""old_process.py RELEASE URL [WORD...]: stands in for a gateway or keeper of release 0.1.0 or 0.2.0.
+
+It sends the first and the last statement with which that release polls the cluster map, until it is killed or gets an
+error. Further words only appear in its command line. soak/upgrade runs the real programs.
+"""
+
+import contextlib
+import subprocess
+import sys
+import time
+
+import psycopg2
+
+POLLS = {
+    "0.1.0": ["SELECT uuid::text FROM cluster", "SELECT (SELECT mode FROM registry_mode WHERE one)"],
+    "0.2.0": ["SELECT uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster",
+              "SELECT max(version) FROM schema_version"],
+}
+
+
+@contextlib.contextmanager
+def old_process(release, url, *words):
+    """Yields the process after its first poll."""
+    with subprocess.Popen([sys.executable, __file__, release, url, *words], stdout=subprocess.PIPE) as process:
+        try:
+            assert process.stdout.readline()
+            yield process
+        finally:
+            process.kill()
+
+
+def poll(cursor, release):
+    for statement in POLLS[release]:
+        cursor.execute(statement)
+
+
+def main(release, url, *_):
+    connection = psycopg2.connect(url, fallback_application_name="gateway-1/0")
+    connection.autocommit = True
+    poll(connection.cursor(), release)
+    print("connected", flush=True)
+    while True:
+        time.sleep(0.2)
+        poll(connection.cursor(), release)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
