@@ -56,7 +56,7 @@ def locked(cluster, table):
 
 def test_pulls_succeed_beside_the_most_expensive_requests(account, pull):
     requests = list(account.prepare(tagged_versions=1, indexes=3, children=40).values())
-    with account.flood(requests) as statuses:
+    with account.flood(requests, until_served=True) as statuses:
         def every_kind_was_served():
             pull()
             return len({position for position, status in list(statuses) if status in (200, 201)}) == len(requests)

@@ -89,8 +89,11 @@ class ExpensiveAccount:
         }
 
     @contextlib.contextmanager
-    def flood(self, requests, connections=32):
-        """Each connection repeats one of the requests. Yields a counter of (request's position, status)."""
+    def flood(self, requests, connections=32, until_served=False):
+        """Each connection repeats one of the requests; with `until_served`, only until it has succeeded once.
+
+        Yields a counter of (request's position, status).
+        """
         statuses, lock, stop = collections.Counter(), threading.Lock(), threading.Event()
 
         def repeat(connection, position):
@@ -103,6 +106,8 @@ class ExpensiveAccount:
                 with lock:
                     if not stop.is_set():
                         statuses[position, status] += 1
+                if until_served and status in (200, 201):
+                    return
 
         opened = [self.connect() for _ in range(connections)]
         threads = [threading.Thread(target=repeat, args=(connection, n % len(requests)))
