@@ -488,13 +488,14 @@ H_TEST(what_is_referred_to_cannot_go)
 	"sha256('2999')])) = %d"
 
 /* Stores a manifest that needs them: what it writes, and its indexes, are few pages as well. */
-#define PUT_OF_THREE                                                              \
-	"SELECT (manifest_store(ROW(p.namespace_id, NULL, NULL, NULL)::actor, "   \
-	"p.namespace_id, p.name, p.id, true, 1::smallint, sha256('three'), "      \
-	"1::smallint, 'x', NULL, NULL, NULL, NULL, NULL, NULL, 'three', "         \
-	"'{1,1,1}', ARRAY[sha256('5'), sha256('7'), sha256('2999')], NULL, "      \
-	"NULL, '{}', NULL, NULL, NULL, 3::smallint, NULL, NULL, '', NULL, NULL, " \
-	"NULL, NULL)).status FROM package p, generate_series(1, %d) WHERE p.name = 'app'"
+#define PUT_OF_THREE                                                               \
+	"SELECT (manifest_push(ROW(p.namespace_id, NULL, NULL, NULL)::actor, "     \
+	"p.namespace_id, p.name, p.id, true, 1::smallint, sha256('three'), "       \
+	"1::smallint, 'x', false, NULL, NULL, NULL, NULL, NULL, NULL, 'three', "   \
+	"'{1,1,1}', ARRAY[sha256('5'), sha256('7'), sha256('2999')], NULL, NULL, " \
+	"NULL, NULL, '{}', NULL, NULL, NULL, 3::smallint, NULL, NULL, '', NULL, "  \
+	"NULL, NULL, NULL, NULL, NULL, NULL)).status "                             \
+	"FROM package p, generate_series(1, %d) WHERE p.name = 'app'"
 
 /* Also by a plan that was made when packages had few. */
 H_TEST(a_push_reads_the_links_that_it_needs)
