@@ -1,6 +1,6 @@
 """Images and clients, each client with folders of its own so that nothing of this machine is used or left behind."""
 
-import json
+import contextlib
 import os
 import pathlib
 import secrets
@@ -8,12 +8,12 @@ import shutil
 
 import pytest
 
+from chromium import Chromium
 from harness.cable import may_lay
-from harness.cluster import ROOT
 from harness.dockerd import Dockerd
 from harness.image import make_image, make_index
 from harness.registry import ok
-from harness.run import assert_installed, run
+from harness.run import run
 
 
 @pytest.fixture(scope="session")
@@ -46,23 +46,24 @@ def docker_archive(work, image):
     return file
 
 
+@pytest.fixture(scope="session")
+def chromium(work):
+    with contextlib.closing(Chromium(work / "web")) as browser:
+        yield browser
+
+
 @pytest.fixture
-def web_program(cluster, tmp_path):
+def web_program(cluster, chromium):
     """web_program("versions", user, name=value) gives the user, unless None, a password and runs web/versions.mjs."""
-    installed, password = ROOT / "build/web", "correct horse battery"
-    assert_installed(installed)
-    shutil.copytree(ROOT / "tests/clients/web", tmp_path, dirs_exist_ok=True)
-    (tmp_path / "node_modules").symlink_to(installed / "node_modules")
+    password = "correct horse battery"
 
     def call(program, user, **given):
         if user is not None:
             token = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()["setup_token"]
             body = {"setup_token": token, "password": password}
             ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
-        given.update(url=cluster.env["PACKHOUSE_URL"], login=user and user.login, password=password,
-                     chromium=shutil.which("chromium-headless-shell"))
-        run("/usr/bin/node", f"{program}.mjs", json.dumps(given), cwd=tmp_path, timeout=1800,
-            env={"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)})
+        chromium.run(program, {**given, "url": cluster.env["PACKHOUSE_URL"], "login": user and user.login,
+                               "password": password})
     return call
 
 

@@ -6,7 +6,6 @@ The scenarios are in web/*.mjs. They drive Debian's Chromium with playwright-cor
 import base64
 import json
 import re
-import shutil
 
 import pytest
 import requests
@@ -17,13 +16,10 @@ from harness.issuer import Key
 from harness.nginx import Nginx
 from harness.provider import Provider
 from harness.registry import MANIFEST, digest_of, manifest_of, ok
-from harness.run import assert_installed, run
 
 SHARES_CLUSTER = True
 TAKES_LONG = True
 
-PROGRAMS = ROOT / "tests/clients/web"
-INSTALLED = ROOT / "build/web"  # by tests/runner/get_npm
 PASSWORD = "correct horse battery"
 HOSTILE = "<img src=x onerror=harmed=1><script>harmed=1</script>\u202e " + "w" * 900
 README = f"""# {HOSTILE}
@@ -87,8 +83,7 @@ class World:
                       "stranger": self.stranger.login, "newcomer": newcomer.login,
                       "house": self.house, "team": self.team, "guarded": self.guarded, "full": self.exceed_quota(),
                       "issuer": self.provider.url, "guest": self.provider.person["preferred_username"],
-                      "version": self.version("hostile"), "setup": setup_secret(cluster, newcomer.login),
-                      "chromium": shutil.which("chromium-headless-shell")}
+                      "version": self.version("hostile"), "setup": setup_secret(cluster, newcomer.login)}
 
     def fill_house(self):
         """An organization whose members and teams change. Its names are untrusted text."""
@@ -192,21 +187,15 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def browser(cluster, work):
-    """browser("user_flows") runs user_flows.mjs and returns its output."""
-    assert_installed(INSTALLED)
-    world, folder = World(cluster), work / "web"
-    folder.mkdir()
-    for program in PROGRAMS.glob("*.mjs"):
-        shutil.copy(program, folder)
-    (folder / "node_modules").symlink_to(INSTALLED / "node_modules")
-    home = work / "home"
-    home.mkdir()
+def browser(cluster, chromium):
+    """browser("user_flows") runs user_flows.mjs."""
+    world = World(cluster)
 
     def call(program, **more):
-        environment = {"PATH": "/usr/bin:/bin", "HOME": str(home), "TMPDIR": str(home)}
-        return run("/usr/bin/node", f"{program}.mjs", json.dumps({**world.given, **more}), cwd=folder, env=environment,
-                   timeout=1800)
+        try:
+            chromium.run(program, {**world.given, **more})
+        finally:  # a program may fail while it has read-only mode turned on
+            ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": False}), 200)
     call.world = world
     yield call
     world.end()
@@ -216,7 +205,7 @@ def browser(cluster, work):
     "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
     "cross_origin", "components"])
 def test_browser_scenario(browser, program):
-    print(browser(program))
+    browser(program)
 
 
 def test_identity_linking_and_elevation(browser, cluster):
@@ -227,7 +216,7 @@ def test_identity_linking_and_elevation(browser, cluster):
     browser.world.add_issuer(provider.url, {"client_id": provider.client_id, "client_secret": provider.client_secret,
                                             "links": "email"})
     try:
-        print(browser("identities", member=member.login, provider=provider.url, subject="subject-77"))
+        browser("identities", member=member.login, provider=provider.url, subject="subject-77")
     finally:
         provider.close()
 
@@ -240,15 +229,15 @@ def proxied(cluster):
 
 
 def test_urls_work_behind_a_proxy(browser, proxied):
-    print(browser("urls", url=proxied))
+    browser("urls", url=proxied)
 
 
 def test_ui_works_over_plain_http_with_a_host_name(browser, cluster):
-    print(browser("transports", url=f"http://registry.test:{cluster.port}"))
+    browser("transports", url=f"http://registry.test:{cluster.port}")
 
 
 def test_ui_works_behind_an_https_proxy(browser, proxied):
-    print(browser("transports", url=proxied))
+    browser("transports", url=proxied)
 
 
 def test_ui_works_over_https(browser, https_site):
@@ -256,7 +245,7 @@ def test_ui_works_over_https(browser, https_site):
     user = cluster.new_user()
     set_password(cluster, user.login)
     user.registry().push_image(f"{user.login}/team/app", "v1", [b"own"])
-    print(browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login))
+    browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login)
 
 
 def test_picture_for_the_readme(browser):

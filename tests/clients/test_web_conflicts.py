@@ -8,7 +8,6 @@ from harness.people import OWNER_SCOPES, Person, enroll
 from harness.registry import digest_of, ok
 
 SHARES_CLUSTER = True
-TAKES_LONG = True
 
 README = "> [!WARNING]\n> Back up **first**.\n\n> [!tip]\n>\n> - One\n\n> [!NOTE] Not alone\n\n- > [!NOTE]\n  > Nested"
 

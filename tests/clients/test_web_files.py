@@ -8,7 +8,6 @@ from harness.layers import gzip_of, push_version, tar_of, zstd_of
 from harness.registry import INDEX, MANIFEST, descriptor, ok
 
 SHARES_CLUSTER = True
-TAKES_LONG = True
 
 MARKUP = b"<img src=x onerror=harmed=1>"
 LOWER = tar_of(

@@ -5,7 +5,6 @@ import json
 from harness.registry import digest_of, manifest_of, ok
 
 SHARES_CLUSTER = True
-TAKES_LONG = True
 
 
 def push(user, tags, **labels):

@@ -8,7 +8,6 @@ from harness.people import OWNER_SCOPES, Person
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok
 
 SHARES_CLUSTER = True
-TAKES_LONG = True
 
 COSIGN = "application/vnd.dev.cosign.simplesigning.v1+json"
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"

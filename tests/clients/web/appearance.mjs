@@ -179,7 +179,7 @@ await tests({
 						faults.push(...(await pageFaults(page, "en")));
 					}
 				},
-				{login: who},
+				{login: who, fresh: true},
 			);
 		assert.deepEqual(faults, []);
 	},

@@ -6,7 +6,7 @@ const {login, upstream, secret} = given;
 const {host, origin} = new URL(given.url);
 const SETTINGS = "/organizations/hub/settings";
 const PACKAGE = "/orgs/hub/packages/container";
-let details, storageState;
+let details;
 
 async function pull(path) {
 	const response = await fetch(`${given.url}/v2/hub/${path}`, {
@@ -142,9 +142,8 @@ async function mirror(page) {
 await tests({
 	async "a cache is created, tested, used and mirrored"() {
 		await open(
-			async (page, _, context) => {
+			async page => {
 				for (const step of [directLink, create, testAndEdit, usePackage, mirror]) await step(page);
-				storageState = await context.storageState();
 			},
 			{login, refused: response => response.status() === 422 || (response.status() === 404 && response.url().includes(given.failing))},
 		);
@@ -158,7 +157,7 @@ await tests({
 					assert.deepEqual(await layoutFaults(page), []);
 				}
 			},
-			{storageState, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
+			{login, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
 		);
 	},
 
@@ -177,7 +176,7 @@ await tests({
 				assert.match(await words(page), /No remotes/);
 				assert.equal(await pull("app/manifests/v1"), 404);
 			},
-			{storageState},
+			{login},
 		);
 	},
 });

@@ -1,14 +1,22 @@
-// Helpers for the browser scenarios. They launch Debian's Chromium and fail a test on any unexpected page error. The
-// fixtures are passed as JSON in the first argument.
+// Helpers for the browser scenarios. They drive Debian's Chromium and fail a test on any unexpected page error.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {chromium} from "playwright-core";
+import {createRequire} from "node:module";
 
-export const given = JSON.parse(process.argv[2]);
-export const PASSWORD = given.password;
+// An import statement would parse Playwright's bundles twice.
+const {chromium} = createRequire(import.meta.url)("playwright-core");
+const axe = await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
 
-const browser = await chromium.launch({
-	executablePath: given.chromium,
+/** The fixtures of the running program. */
+export let given, PASSWORD;
+
+export function setFixtures(fixtures) {
+	given = fixtures;
+	PASSWORD = given.password;
+}
+
+export const browser = await chromium.launch({
+	executablePath: process.argv[2],
 	args: [
 		"--disable-gpu",
 		"--disable-quic",
@@ -17,17 +25,23 @@ const browser = await chromium.launch({
 		"--disable-component-update",
 		"--disable-sync",
 		"--host-resolver-rules=MAP *.test 127.0.0.1", // names of this machine
+		// These save CPU time: fewer messages between processes, and no optimization of scripts that run only once.
+		"--in-process-gpu",
+		"--enable-features=NetworkServiceInProcess2",
+		"--js-flags=--max-opt=1",
 	],
 });
 
 // Refusals are looked at by their status; a preload is used late on a busy machine, and appearance.mjs sees that it is used.
 const HARMLESS = /Failed to load resource|preloaded using link preload but not used within/;
 
-/**
- * A window of its own. At its end nothing may have been wrong: errors, reports of the policy, requests to another host.
- * `refused`: what may be answered with an error meanwhile. `others`: origins of the test itself, which pages lead to.
- */
-export async function open(run, {login = null, refused = () => false, others = [], ...options} = {}) {
+// A document of the registry's origin that has no scripts.
+const BLANK = "/api/v3/session";
+
+// Windows that tests have finished with, by the registry's URL. A new window starts a renderer with empty caches.
+const idleWindows = new Map();
+
+async function newWindow(options) {
 	const context = await browser.newContext({
 		baseURL: given.url,
 		ignoreHTTPSErrors: true, // the certificate is the test's own
@@ -41,28 +55,67 @@ export async function open(run, {login = null, refused = () => false, others = [
 		const {setTimeout} = window;
 		window.setTimeout = (work, wait, ...more) => (wait > 5000 ? 0 : setTimeout(work, wait, ...more));
 	});
-	const page = await context.newPage(),
+	return context.newPage();
+}
+
+/** Removes a test's tabs, cookies and storage. Returns false if the page interrupted that with its own navigation. */
+async function resetWindow(page) {
+	const context = page.context();
+	for (const other of context.pages()) if (other !== page) await other.close();
+	if (!(await page.goto(BLANK).catch(() => null))) return false;
+	await page.evaluate(() => [localStorage, sessionStorage].forEach(storage => storage.clear()));
+	await context.clearCookies();
+	return true;
+}
+
+/** Starts a new session without loading the sign-in page and the home page. */
+async function startSession(page, login) {
+	if (!page.url().endsWith(BLANK)) await page.goto(BLANK);
+	const status = await page.evaluate(
+		async body => (await fetch("/api/v3/session", {method: "POST", body})).status,
+		JSON.stringify({login, password: PASSWORD}),
+	);
+	assert.equal(status, 201);
+}
+
+/**
+ * Calls `run` with a blank window, signed in as `login`. Fails on page errors and requests to other hosts.
+ * `refused`: accepts the error responses that the test expects. `others`: further origins that the test serves.
+ * `fresh`: the window is not shared with other tests, so the test may add init scripts or change the emulation.
+ * All other options go to Playwright's newContext(), and imply `fresh`.
+ */
+export async function open(run, {login = null, refused = () => false, others = [], fresh = false, ...options} = {}) {
+	const shared = !fresh && Object.keys(options).length === 0,
+		idle = idleWindows.get(given.url) ?? [],
+		page = (shared && idle.pop()) || (await newWindow(options)),
+		origins = [new URL(given.url).origin, ...others],
 		wrong = [],
 		requests = [];
-	page.on("pageerror", error => wrong.push(error.stack));
-	page.on("console", message => {
-		if (["error", "warning"].includes(message.type()) && !HARMLESS.test(message.text()))
-			wrong.push(message.text());
+	idleWindows.set(given.url, idle);
+	if (login !== null) await startSession(page, login);
+	const listeners = Object.entries({
+		pageerror: error => wrong.push(error.stack),
+		console(message) {
+			if (["error", "warning"].includes(message.type()) && !HARMLESS.test(message.text()))
+				wrong.push(message.text());
+		},
+		response(answer) {
+			if (answer.status() >= 400 && !refused(answer)) wrong.push(`${answer.status()} ${answer.url()}`);
+		},
+		request(request) {
+			requests.push(request);
+			const {origin, protocol} = new URL(request.url());
+			if (!["data:", "blob:"].includes(protocol) && !origins.includes(origin))
+				wrong.push(`it asked ${request.url()}`);
+		},
 	});
-	page.on("response", answer => {
-		if (answer.status() >= 400 && !refused(answer)) wrong.push(`${answer.status()} ${answer.url()}`);
-	});
-	page.on("request", request => {
-		requests.push(request);
-		const {origin, protocol} = new URL(request.url());
-		if (!["data:", "blob:"].includes(protocol) && ![new URL(given.url).origin, ...others].includes(origin))
-			wrong.push(`it asked ${request.url()}`);
-	});
-	if (login !== null) await signIn(page, login);
-	await run(page, requests, context);
+	for (const [event, listener] of listeners) page.on(event, listener);
+	await run(page, requests, page.context());
 	assert.deepEqual(wrong, []);
+	for (const [event, listener] of listeners) page.off(event, listener);
 	await page.unrouteAll({behavior: "ignoreErrors"}); // the page may still be asking
-	await context.close();
+	if (shared && (await resetWindow(page))) idle.push(page);
+	else await page.context().close();
 }
 
 export async function signIn(page, login) {
@@ -77,9 +130,8 @@ export async function signIn(page, login) {
 /** Waits until all requests are done and drawn. The network can also be idle before the page has started. */
 export async function settled(page) {
 	await page.waitForLoadState("networkidle");
-	await page.waitForFunction(
-		() => document.querySelector("main") && !document.querySelector("main[aria-busy], main [aria-busy]"),
-	);
+	// Unlike waitForFunction(), a locator does not make Playwright inject its script into the page a second time.
+	await page.locator("main:not([aria-busy], :has([aria-busy]))").waitFor({state: "attached"});
 }
 
 export async function go(page, address) {
@@ -123,7 +175,7 @@ export function clippedPlaceholders(page) {
 /** Returns the accessibility violations of a page, and its excess width. */
 export async function layoutFaults(page) {
 	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-	await page.evaluate(await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
+	await page.evaluate(axe);
 	const violations = await page.evaluate(() =>
 		window.axe.run({
 			runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"],
@@ -139,12 +191,8 @@ export async function layoutFaults(page) {
 
 /** Runs each test of a program, in its order. */
 export async function tests(all) {
-	try {
-		for (const [name, test] of Object.entries(all)) {
-			console.log(name);
-			await test();
-		}
-	} finally {
-		await browser.close();
+	for (const [name, test] of Object.entries(all)) {
+		console.log(name);
+		await test();
 	}
 }

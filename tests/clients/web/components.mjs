@@ -142,6 +142,7 @@ await tests({
 	async "a site admin gets a checklist until it is dismissed"() {
 		await open(
 			async page => {
+				await go(page, "/");
 				assert.match(await words(page, "#checklist"), /Create a user[^]*Done[^]*Create an organization[^]*Done/);
 				assert.equal(await page.getAttribute("#checklist a", "href"), "/admin/issuers#ci");
 				await page.click("#checklist >> text=Dismiss");

@@ -54,6 +54,7 @@ await tests({
 						async addresses => Promise.all(addresses.map(async one => (await fetch(one)).json())),
 						[`${API}/user/tokens`, `${WEB}/tags`, `${API}/orgs/${org}`],
 					);
+				await go(page, "/");
 				const before = await state();
 				for (const origin of OTHERS) {
 					const other = await context.newPage();

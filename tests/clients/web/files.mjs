@@ -31,7 +31,7 @@ async function download(page, selector) {
 async function assertAccessible(page) {
 	assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), page.url());
 	await page.evaluate(axe);
-	const {violations} = await page.evaluate(runOnly => window.axe.run({runOnly}), RULES);
+	const {violations} = await page.evaluate(runOnly => window.axe.run({runOnly, resultTypes: ["violations"]}), RULES);
 	assert.deepEqual(violations.map(one => [page.url(), one.id, one.nodes.map(node => node.html)]), []);
 }
 
@@ -147,7 +147,7 @@ await tests({
 					await assertAccessible(page);
 				}
 			},
-			{login, refused},
+			{login, refused, fresh: true},
 		);
 	},
 });

@@ -8,6 +8,7 @@ await tests({
 	async "health is refreshed while the tab is visible and the session is elevated"() {
 		await open(
 			async (page, requests) => {
+				await go(page, "/");
 				assert.match(await words(page, ".note.warning"), /At least one disk is unreachable/);
 				// The test fires the page's long timer itself.
 				await page.addInitScript(() => {
@@ -52,7 +53,7 @@ await tests({
 				assert.match(await words(page), /exist only on unreachable disks/);
 				assert.doesNotMatch(await words(page), /Repair starts/);
 			},
-			{login: given.admin, refused: answer => answer.status() === 403},
+			{login: given.admin, refused: answer => answer.status() === 403, fresh: true},
 		);
 	},
 

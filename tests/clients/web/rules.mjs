@@ -4,13 +4,11 @@ import {given, go, layoutFaults, open, settled, submitDialog, tests, words} from
 
 const {login, org, upstream} = given;
 const BROKEN = Array.from({length: 30}, (_, at) => `broken${10 + at}`); // with app, more than a page
-let storageState;
 
 await tests({
 	async "a user's pull rule reports copies, conflicts and failures"() {
 		await open(
-			async (page, _, context) => {
-				storageState = await context.storageState();
+			async page => {
 				await go(page, "/settings/remotes");
 				await page.click("text=Add pull rule");
 				await page.fill("#remote-url", upstream);
@@ -59,7 +57,7 @@ await tests({
 				assert.match(await words(page, ".config"), new RegExp(`Creator\\s+${login}`));
 				assert.doesNotMatch(await words(page), /Disabled/);
 			},
-			{storageState},
+			{login},
 		);
 	},
 });

@@ -9,16 +9,7 @@ const OVERVIEW = `${PACKAGE}/package/app`;
 const POLICY = `/organizations/${org}/settings/policy`;
 const INVENTORY = `/orgs/${org}/inventory`;
 const versionPage = name => `${PACKAGE}/app/${ids[name]}`;
-let storageState;
-
-/** Signs in once, and shares the session between the tests. */
-function signedIn(run, options = {}) {
-	const remember = async (page, requests, context) => {
-		storageState ??= await context.storageState();
-		await run(page, requests);
-	};
-	return open(remember, {...(storageState ? {storageState} : {login}), ...options});
-}
+const signedIn = (run, options = {}) => open(run, {login, ...options});
 
 /** Calls the API as the owner. */
 async function rest(path, method = "GET", body = undefined) {

@@ -26,6 +26,7 @@ await tests({
 	async "a search leads to a pull command that can be copied"() {
 		await open(
 			async page => {
+				await go(page, "/");
 				await page.keyboard.press("/");
 				await page.keyboard.type("web");
 				await page.keyboard.press("Enter");

@@ -23,7 +23,9 @@ async function follow(page, selector) {
 
 async function assertAccessible(page) {
 	await page.evaluate(axe);
-	const {violations} = await page.evaluate(() => window.axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"]}));
+	const {violations} = await page.evaluate(() =>
+		window.axe.run({runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"], resultTypes: ["violations"]}),
+	);
 	assert.deepEqual(
 		violations.map(one => [one.id, one.nodes.map(node => node.html)]),
 		[],
