@@ -361,7 +361,7 @@ def test_drips_do_not_stop_a_push(cluster, user):
     with Drips(cluster.port) as drips:
         drips.await_all(seconds=600)
         wait_for("too few connections", lambda: cluster.metrics()["packhouse_gateway_connections"] > 0.8 * drips.count)
-        with Load(user, clients=2, largest=1 << 20) as load:
+        with Load(user, clients=2, largest=1 << 20) as load, load.paced():
             until = time.monotonic() + SECONDS
             while time.monotonic() < until:
                 load.await_more(pushed=2, pulled=2)
