@@ -13,9 +13,11 @@ import pytest
 
 from conftest import SETTINGS
 from harness import places
+from harness.cluster import is_alive
 from harness.extra_daemon import Beside
 from harness.failpoints import names
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import Launcher
 from harness.standbys import first_server
 from harness.whole import check, number, wait_for, wait_for_gateways, wait_until_whole
 
@@ -29,12 +31,17 @@ def cluster(start_cluster, points):
     made.stop()
 
 
+@pytest.fixture(scope="module")
+def launcher(cluster):
+    return Launcher(cluster)
+
+
 @pytest.fixture(autouse=True)
-def all_running(cluster, points):
+def all_running(cluster, launcher, points):
     """After a test that failed, the next ones would wait ten minutes each for a process that it has left dead."""
     for name in names():
         points.release(name)
-    cluster.up()
+    (launcher if is_alive(cluster.pid("postgres")) else cluster).up()
     wait_until_known(cluster)
 
 
@@ -135,7 +142,7 @@ def test_late_deletion_from_an_older_map_loses_no_data(cluster, user, points):
     assert status == 0 and report["clean"], report
 
 
-def die_around_a_new_map(cluster, user, points, word, copying, point):
+def die_around_a_new_map(cluster, launcher, user, points, word, copying, point):
     """The disk that places move from, or to, and the keeper: nothing that they knew is missed."""
     layers = [random_bytes(1000 + size) for size in range(20)]
     if word == "drain":
@@ -150,7 +157,7 @@ def die_around_a_new_map(cluster, user, points, word, copying, point):
         for name in [*filter(points.is_reached, left)]:
             points.release(name)
             left.remove(name)
-        points.revive(cluster)
+        points.revive(launcher)
     wait_until_known(cluster)
     said = cluster.metadb("nodes", word, "storage-3", "--wait", timeout=600)
     assert "No rebalancing is in progress" in said
@@ -181,11 +188,11 @@ def test_blocked_drain_is_not_reported_as_complete(cluster):
             cluster.metadb("nodes", "keep", "storage-3")
 
 
-def test_crashes_around_a_map_change_during_a_drain(cluster, user, points):
-    die_around_a_new_map(cluster, user, points, "drain", "storage.get.before", "keeper.moves.switch")
+def test_crashes_around_a_map_change_during_a_drain(cluster, launcher, user, points):
+    die_around_a_new_map(cluster, launcher, user, points, "drain", "storage.get.before", "keeper.moves.switch")
 
 
-def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points):
+def test_disk_is_rolled_back_before_it_receives_partitions(cluster, launcher, user, points):
     """It was proved to have everything that moves there; then an older copy of it was put in its place."""
     layers, home = [random_bytes(1000 + size) for size in range(20)], cluster.dir / "data/storage-3"
     user.registry().push_image(f"{user.login}/past", "v1", layers)
@@ -194,7 +201,7 @@ def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points
     wait_for("it still has copies", lambda: "storage-3" not in holders(cluster))
     cluster.kill("storage-3")
     subprocess.run(["cp", "-a", home, home.with_suffix(".past")], check=True, timeout=600)
-    cluster.up()
+    launcher.up()
     with points.pause("keeper.moves.switch"):
         cluster.metadb("nodes", "keep", "storage-3")
         points.wait("keeper.moves.switch")
@@ -202,7 +209,7 @@ def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points
         cluster.kill("storage-3")
         shutil.rmtree(home)
         home.with_suffix(".past").rename(home)
-        cluster.up()
+        launcher.up()
     wait_until_known(cluster)
     cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
     wait_until_whole(cluster)
@@ -212,7 +219,7 @@ def test_disk_is_rolled_back_before_it_receives_partitions(cluster, user, points
     assert status == 0 and report["clean"], report
 
 
-def test_returning_disk_drops_deleted_blobs(cluster, user):
+def test_returning_disk_drops_deleted_blobs(cluster, launcher, user):
     """Other disks have taken over its partitions. Its chunks have no rows, and are deleted."""
     cluster.metadb("nodes", "keep", "storage-3", "--wait", timeout=600)
     registry, name, data = user.registry(), f"{user.login}/month", bytes_at(cluster, "storage-3")
@@ -223,19 +230,19 @@ def test_returning_disk_drops_deleted_blobs(cluster, user):
     delete_blob(cluster, registry, name, data)
     wait_for("it is not purged", lambda: number(
         cluster, "SELECT count(*) FROM chunk WHERE digest = %s", hashlib.sha256(data).digest()) == 0)
-    cluster.up()
+    launcher.up()
     wait_for("it keeps its copies", lambda: "storage-3" not in holders(cluster))
     wait_until_whole(cluster)
     status, report = check(cluster)
     assert status == 0 and report["clean"], report
 
 
-def test_crashes_around_a_map_change_during_a_join(cluster, user, points):
+def test_crashes_around_a_map_change_during_a_join(cluster, launcher, user, points):
     cluster.metadb("nodes", "drain", "storage-3", "--wait", timeout=600)
-    die_around_a_new_map(cluster, user, points, "keep", "storage.pull.fetched", "keeper.moves.switched")
+    die_around_a_new_map(cluster, launcher, user, points, "keep", "storage.pull.fetched", "keeper.moves.switched")
 
 
-def test_database_is_restored_to_before_a_deletion(cluster, user):
+def test_database_is_restored_to_before_a_deletion(cluster, launcher, user):
     """The disk that had the blob was emptied meanwhile: what is deleted and not purged has moved with all else."""
     registry, name, data = user.registry(), f"{user.login}/trash", random_bytes(200_000)
     cluster.restart("metadb", flags=["--keeper.trash_window=1h"])
@@ -252,7 +259,7 @@ def test_database_is_restored_to_before_a_deletion(cluster, user):
     assert ok(registry.blob(name, digest_of(data)), 200).content == data
     assert number(cluster, "SELECT count(*) FROM blob WHERE lost_at IS NOT NULL") == 0
     cluster.kill("metadb")
-    cluster.up()
+    launcher.up()
     cluster.metadb("nodes", "keep", home, "--wait", timeout=600)
     status, report = check(cluster)
     assert status == 0 and report["clean"], report
