@@ -14,19 +14,13 @@ function(add_suite_test suite name cost)
 endfunction()
 
 # add_pytest_suite(SUITE): one test for each file of the directory. Files with SHARES_CLUSTER run in groups, each on one
-# cluster, unless they also have TAKES_LONG. A sanitized build runs only the tests that are marked asan.
+# cluster, unless they also have TAKES_LONG.
 function(add_pytest_suite suite)
 	set(pytest ${runner}/pytest --build-dir=${PROJECT_BINARY_DIR})
-	if(PACKHOUSE_SANITIZE)
-		list(APPEND pytest -m asan)
-	endif()
 	file(GLOB files CONFIGURE_DEPENDS ${suite}/test_*.py)
 	set(shared "")
 	foreach(file ${files})
-		file(STRINGS ${file} marks REGEX "^(SHARES_CLUSTER|TAKES_LONG) = True|mark\\.asan")
-		if(PACKHOUSE_SANITIZE AND NOT marks MATCHES asan)
-			continue()
-		endif()
+		file(STRINGS ${file} marks REGEX "^(SHARES_CLUSTER|TAKES_LONG) = True")
 		string(REGEX REPLACE ".*/test_(.*)\\.py" "\\1" name ${file})
 		if(marks MATCHES TAKES_LONG)
 			add_suite_test(${suite} ${name} 200 ${pytest} ${file})
@@ -58,17 +52,15 @@ add_pytest_suite(trust)
 if(TEST clients_web)
 	set_tests_properties(clients_web PROPERTIES COST 400) # the longest elapsed time
 endif()
-if(NOT PACKHOUSE_SANITIZE) # expensive files, which would take the full run past 45 minutes
-	set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_import_limits cluster_import_rule
-		cluster_membership cluster_rules_peers clients_large_layer
-		PROPERTIES LABELS extended FIXTURES_REQUIRED cluster)
-endif()
+set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_import_limits cluster_import_rule
+	cluster_membership cluster_mixed_versions cluster_rules_peers clients_large_layer
+	PROPERTIES LABELS extended FIXTURES_REQUIRED cluster COST 250)
 if(PACKHOUSE_FAILPOINTS)
 	add_pytest_suite(faults)
 endif()
 add_suite_test(lint all 100 /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/run.py)
-if(PACKHOUSE_BUILD STREQUAL dev AND CMAKE_C_COMPILER_ID STREQUAL Clang)
-	add_suite_test(unit clang_tidy 100 ${runner}/tidy dev)
+if(PACKHOUSE_BUILD MATCHES "^(dev|asan)$" AND CMAKE_C_COMPILER_ID STREQUAL Clang)
+	add_suite_test(unit clang_tidy 100 ${runner}/tidy ${PACKHOUSE_BUILD})
 endif()
 add_suite_test(chart render 100
 	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -q -rsfE ${CMAKE_CURRENT_SOURCE_DIR}/chart)

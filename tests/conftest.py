@@ -34,8 +34,8 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     config.addinivalue_line("markers", "quick: part of the quick run, although its file is not")
     config.addinivalue_line("markers", "slow: not part of the quick run, although its file is")
-    config.addinivalue_line("markers", "asan: part of the kind asan, which runs it with sanitized programs")
-    config.addinivalue_line("markers", "release: of these, one that runs with those of a release as well")
+    config.addinivalue_line("markers", "asan: set automatically, except in the files of runner/unsanitized.txt")
+    config.addinivalue_line("markers", "release: also runs on the release build, where it asserts more")
 
 
 def is_quick(item):
@@ -46,7 +46,12 @@ def is_quick(item):
         item.get_closest_marker("slow") or getattr(item.module, "TAKES_LONG", False))
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects tests
 def pytest_collection_modifyitems(config, items):
+    unsanitized = (HERE / "runner/unsanitized.txt").read_text(encoding="utf-8").splitlines()
+    for item in items:
+        if item.path.name not in unsanitized:
+            item.add_marker("asan")
     if config.getoption("--quick"):
         config.hook.pytest_deselected(items=[item for item in items if not is_quick(item)])
         items[:] = filter(is_quick, items)

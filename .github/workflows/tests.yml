@@ -24,7 +24,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]') }}
+        suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "install"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:

@@ -13,8 +13,6 @@ from harness.registry import manifest_of, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 OWNER_SCOPES = ("write:packages", "delete:packages", "admin:org")
 
 

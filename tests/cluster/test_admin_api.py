@@ -14,8 +14,6 @@ from harness.whole import wait_for, wait_for_keeper_rounds
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 def rest(cluster, method, path, token=None, **options):
     headers = {"Authorization": f"token {token}"} if token else {}

@@ -12,8 +12,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 class Log:
     """An organization in which things happened, and its log as its owner reads it."""

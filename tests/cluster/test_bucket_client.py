@@ -13,7 +13,7 @@ from harness.bucket_roles import ContainerAgent, InstanceMetadata, WebIdentity
 from harness.registry import ok, random_bytes
 from harness.run import wait_for
 
-pytestmark = [pytest.mark.asan, pytest.mark.release]
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture(scope="module")

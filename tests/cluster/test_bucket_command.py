@@ -211,7 +211,6 @@ def test_stale_status_is_a_problem(cluster, store):
     cluster.up()
 
 
-@pytest.mark.asan
 @pytest.mark.usefixtures("attached")
 def test_check_reports_each_kind_of_finding(cluster, store):
     _, digests = push(cluster, 5)
@@ -260,7 +259,6 @@ def test_check_merges_several_pages_of_rows(cluster, store):
             store.delete(key)
 
 
-@pytest.mark.asan
 @pytest.mark.usefixtures("attached")
 def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
     user, [digest] = push(cluster)
@@ -300,7 +298,6 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
         store.delete(key)
 
 
-@pytest.mark.asan
 @pytest.mark.usefixtures("attached")
 def test_backup_files(cluster, store, tmp_path):
     large, file = random_bytes(1 << 20) * 32 + b"\x1b", tmp_path / "file"

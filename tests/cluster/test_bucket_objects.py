@@ -128,7 +128,6 @@ def test_sha512_blob_is_copied(cluster, store, blobs):
     assert store.read(object_key(cluster, digest)) == data
 
 
-@pytest.mark.asan
 def test_parts_have_a_fixed_size_and_head_decides_after_a_lost_response(cluster, store, blobs):
     data = os.urandom(PART + 1)
     store.lose_response(op="complete")
@@ -152,7 +151,6 @@ def test_complete_that_returns_200_with_an_error_is_repeated_without_the_parts(c
     assert len(store.seen("part")) == 2 and figures(cluster)["error"] is None
 
 
-@pytest.mark.asan
 def test_multipart_upload_starts_over_if_dropped_and_is_aborted_if_its_blob_is_deleted(cluster, store, blobs):
     data = os.urandom(PART + 1)
     store.refuse(400, "InvalidPart", op="complete", times=1)

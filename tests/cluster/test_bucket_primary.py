@@ -91,7 +91,6 @@ def make_waiting(cluster, digest):
                   object_key(cluster, digest))
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("size", [1, 300_000, 5 * MIB])
 @pytest.mark.parametrize("method", ["POST", "PUT", "PATCH"])
 def test_small_blob_costs_one_request(cluster, store, user, method, size):
@@ -124,7 +123,6 @@ def test_blob_of_exactly_one_part_is_not_multipart(cluster, store, user):
     assert writes(store) == ["put"]
 
 
-@pytest.mark.asan
 def test_parts_are_equal_and_sent_before_the_closing_request(cluster, store, user):
     sizes = [1, 40 * MIB, 63, 23 * MIB, MIB + 5]
     data, push, offset = random_bytes(sum(sizes)), Push(user), 0
@@ -154,7 +152,6 @@ def test_wrong_digest_sends_nothing(store, user):
     assert not store.seen()
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("gateway", [1, 2])
 @pytest.mark.parametrize("form", ["empty", "body", "range", "chunked"])
 def test_upload_can_be_closed_again_after_a_failure(cluster, store, user, form, gateway):
@@ -204,7 +201,6 @@ def test_slow_down_is_retried(cluster, store, user):
     assert_stored(cluster, store, data)
 
 
-@pytest.mark.asan
 def test_seal_admits_one_of_two_writers(cluster, store, user, pool):
     first, second, push = random_bytes(1000), random_bytes(1000), Push(user)
     with store.hold(op="put", key="blobs/") as held:
@@ -284,7 +280,6 @@ def test_canceled_upload_leaves_no_multipart_upload(store, user):
     wait_for("the multipart upload is aborted", lambda: not store.uploads())
 
 
-@pytest.mark.asan
 def test_cache_fills_and_pull_rules_store_objects(cluster, store, upstream):
     cache, layer = Cache(cluster, upstream), random_bytes(PART + 1)
     registry, name = cache.owner.registry(), f"{cache.org}/app"

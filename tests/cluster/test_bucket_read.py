@@ -18,8 +18,6 @@ from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
 
-pytestmark = pytest.mark.asan
-
 MIB = 1 << 20
 CONFIG = json.dumps({"architecture": "arm64", "os": "linux", "config": {"Labels": {"from": "bucket"}}}).encode()
 COLD = {"byte": b"x", "small": random_bytes(300_000), "limit": random_bytes(MIB), "large": random_bytes(3 * MIB + 1),

@@ -11,7 +11,6 @@ from harness.bucket import (bucket_status, count_blobs, object_key, wait_for_sta
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, wait_for
 
-pytestmark = pytest.mark.asan
 TAKES_LONG = True
 MIB = 1 << 20
 

@@ -12,8 +12,6 @@ from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 EVER = "2999-01-01T00:00:00Z"
 EMPTY = "application/vnd.oci.empty.v1+json"
 SIGNATURE = "application/vnd.dev.cosign.simplesigning.v1+json"

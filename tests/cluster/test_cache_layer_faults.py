@@ -51,6 +51,7 @@ def revive(cluster):
     wait_for_gateways(cluster)
 
 
+@pytest.mark.release
 def test_32_concurrent_fills_stay_within_the_buffer_budget(cluster, upstream):
     layer = CachedLayer(cluster, upstream, *[4 * MIB] * 32)
     [worker] = children_of(cluster.pid("gateway-1"))
@@ -64,10 +65,9 @@ def test_32_concurrent_fills_stay_within_the_buffer_budget(cluster, upstream):
     assert {pull.result().headers["X-Packhouse-Cache"] for pull in pulls} == {"miss"}
     assert [upstream.count("GET", digest) for digest in layer.image.layer_digests] == [1] * 32
     print(f"the worker grew by {(memory.peak[f'gateway-1/{worker}'] - before) / MIB:.1f} MiB")
-    assert memory.peak[f"gateway-1/{worker}"] - before <= BUDGET + 16 * MIB
+    memory.check(before + BUDGET + 16 * MIB, [f"gateway-1/{worker}"])
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGTERM])
 def test_other_gateway_continues_the_fill_from_the_recorded_byte(cluster, upstream, how):
     layer, gateway = CachedLayer(cluster, upstream, 14 * MIB), cluster.pid("gateway-1")
@@ -84,7 +84,6 @@ def test_other_gateway_continues_the_fill_from_the_recorded_byte(cluster, upstre
     assert layer.pull(1) == "hit"
 
 
-@pytest.mark.asan
 def test_fill_that_died_before_its_commit_needs_no_further_request(cluster, upstream, points):
     layer = CachedLayer(cluster, upstream, MIB)
     points.set("gateway.append.done", "crash once")
@@ -98,7 +97,6 @@ def test_fill_that_died_before_its_commit_needs_no_further_request(cluster, upst
     revive(cluster)
 
 
-@pytest.mark.asan
 def test_gateway_that_has_lost_its_lease_follows_the_new_holder(cluster, upstream, points):
     layer = CachedLayer(cluster, upstream, 3 * MIB)
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -112,7 +110,6 @@ def test_gateway_that_has_lost_its_lease_follows_the_new_holder(cluster, upstrea
     assert layer.ranges() == [None, None]
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("corrupt", [False, True])
 def test_failure_to_store_turns_running_responses_into_verified_relays(cluster, upstream, points, corrupt):
     layer = CachedLayer(cluster, upstream, 14 * MIB)

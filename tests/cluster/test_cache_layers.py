@@ -23,7 +23,6 @@ def total(cluster, result):
         f'packhouse_gateway_cache_requests_total{{result="{result}"}}', 0) for number in (1, 2))
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("size", [0, 1, 300_000, 9 * MIB])
 def test_miss_is_stored_and_then_served_without_upstream(cluster, upstream, size):
     layer = CachedLayer(cluster, upstream, size)
@@ -36,7 +35,6 @@ def test_miss_is_stored_and_then_served_without_upstream(cluster, upstream, size
     layer.wait_until_complete()
 
 
-@pytest.mark.asan
 def test_fifty_clients_of_two_gateways_cause_one_request(cluster, upstream):
     layer = CachedLayer(cluster, upstream, 6 * MIB)
     with layer.fault(rate=4 * MIB), concurrent.futures.ThreadPoolExecutor(50) as pool:
@@ -44,7 +42,6 @@ def test_fifty_clients_of_two_gateways_cause_one_request(cluster, upstream):
     assert layer.ranges() == [None] and upstream.count("HEAD", layer.digest) == 0
 
 
-@pytest.mark.asan
 def test_clients_receive_bytes_before_upstream_has_finished(cluster, upstream):
     layer = CachedLayer(cluster, upstream, 14 * MIB)
     with layer.fault(rate=8 * MIB, stall_after=13 * MIB):
@@ -105,7 +102,6 @@ def test_head_starts_no_fill(cluster, upstream):
     ok(registry.blob(layer.name, "sha256:abc"), 400)
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("ignore_range", [False, True])
 def test_interrupted_layer_is_resumed(cluster, upstream, ignore_range):
     layer = CachedLayer(cluster, upstream, 6 * MIB)
@@ -139,7 +135,6 @@ def test_fill_fails_after_five_tries_without_progress(cluster, upstream):
     assert layer.pull() == "miss"
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("quota", [None, 1])
 def test_invalid_response_stores_nothing_and_names_upstream(cluster, upstream, quota):
     layer = CachedLayer(cluster, upstream, 5000)
@@ -154,7 +149,6 @@ def test_invalid_response_stores_nothing_and_names_upstream(cluster, upstream, q
     assert layer.pull() == ("relayed" if quota else "miss")
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("quota", [None, 1])
 def test_corrupt_layer_is_cut_off_for_every_client(cluster, upstream, quota):
     layer = CachedLayer(cluster, upstream, 3 * MIB)
@@ -262,14 +256,12 @@ def test_new_fill_removes_old_and_abandoned_ones(cluster, upstream):
     assert layer.count("SELECT count(*) FROM upload WHERE package_id IN (TABLE mine)") == 0
 
 
-@pytest.mark.asan
 def test_refusal_by_a_redirect_target_is_not_a_missing_blob(cluster, upstream):
     layer, storage = CachedLayer(cluster, upstream, 1000), upstream.storage()
     with layer.fault(redirect=storage.url), storage.fault(status=403):
         assert_names_upstream(layer.get(), upstream)
 
 
-@pytest.mark.asan
 def test_resume_continues_after_error_responses(cluster, upstream):
     layer = CachedLayer(cluster, upstream, 2 * MIB)
     layer.fault(times=3, status=503)
@@ -277,7 +269,6 @@ def test_resume_continues_after_error_responses(cluster, upstream):
     assert layer.pull() == "miss" and layer.ranges() == [None] + [f"bytes={MIB}-"] * 4
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("rejection", ["status", "redirect"])
 def test_get_replaces_a_rejected_head(cluster, upstream, rejection):
     """An object store rejects HEAD for a URL that was signed for GET."""
@@ -316,7 +307,6 @@ def test_conditional_request_for_a_missing_layer_fetches_nothing(cluster, upstre
         assert upstream.count("GET", digest) == 0
 
 
-@pytest.mark.asan
 def test_lost_layer_is_fetched_again(cluster, upstream):
     layer = CachedLayer(cluster, upstream, 2 * MIB)
     layer.pull()

@@ -12,7 +12,6 @@ from harness.upstream import Cache
 from harness.whole import check
 
 SHARES_CLUSTER = True
-pytestmark = pytest.mark.asan
 
 
 def get(cache, path, gateway=1, method="GET", **options):

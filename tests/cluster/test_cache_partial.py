@@ -9,7 +9,6 @@ from harness.upstream import Cache
 from harness.whole import check
 
 TAKES_LONG = True
-pytestmark = pytest.mark.asan
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,6 @@ from harness.run import wait_for
 from harness.upstream import Cache
 
 SHARES_CLUSTER = True
-pytestmark = pytest.mark.asan
 
 
 def member(cache, team=None):

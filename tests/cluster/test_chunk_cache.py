@@ -11,8 +11,6 @@ from harness.cluster import ROOT
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

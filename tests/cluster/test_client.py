@@ -13,7 +13,7 @@ from harness.run import Failed, run
 
 SHARES_CLUSTER = True
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_journey_from_another_account(cluster, packhouse):

@@ -16,7 +16,7 @@ from harness.run import run
 
 SHARES_CLUSTER = True
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_login_verifies_and_protects_the_token(cluster, packhouse):

@@ -11,7 +11,7 @@ from harness.registry import descriptor, manifest_of, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_tags_are_moved_rolled_back_and_deleted(packhouse, owner):

@@ -11,8 +11,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture
 def admin(cluster, packhouse):

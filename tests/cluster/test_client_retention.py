@@ -11,7 +11,7 @@ from harness.mock import body_of, send
 
 SHARES_CLUSTER = True
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_retention_marks_the_images_that_are_already_due(packhouse, server):

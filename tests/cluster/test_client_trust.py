@@ -16,7 +16,7 @@ from harness.run import Failed, run
 from harness.scanner import Scanner, component, finding
 from harness.signing import Authority, Key, attach, simple_signing
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LOG4J = component("log4j-core", "2.14.1", [finding("CVE-2021-44228", "critical", "2.15.0", exploited=True),
                                            finding("ELSA-2021-1", "medium")], type="java-archive")

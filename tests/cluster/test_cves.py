@@ -82,8 +82,6 @@ from harness.whole import wait_for, wait_for_keeper_rounds
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 NOWHERE = "sha256:" + "0" * 64
 
 

@@ -16,8 +16,6 @@ from harness.routes import routes
 from harness.run import run, wait_for
 from test_hooks import Receiver
 
-pytestmark = pytest.mark.asan
-
 SCOPES = (*OWNER_SCOPES, "repo")
 PACKAGE = "/packages/{package_type}/{package_name}"
 OWN = r"user(/packages/\S+)?"

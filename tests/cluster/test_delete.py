@@ -2,13 +2,9 @@
 
 import json
 
-import pytest
-
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok, random_bytes
 
 SHARES_CLUSTER = True
-
-pytestmark = pytest.mark.asan
 
 
 def delete(registry, name, kind, reference):

@@ -221,7 +221,6 @@ def test_what_was_remembered_wrongly_is_corrected_by_the_same_command(cluster):
     assert remembered.read_text(encoding="utf-8") == text
 
 
-@pytest.mark.asan
 def test_all_killed_all_back(cluster, user):
     layers = [random_bytes(5 << 20)]
     pushed = user.registry().push_image(f"{user.login}/kept", "v1", layers)

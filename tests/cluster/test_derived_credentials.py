@@ -23,8 +23,6 @@ from test_routes import Wire
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 PACKAGE_SCOPES = ["read:packages", "write:packages", "delete:packages"]
 PERSON_SCOPES = [*PACKAGE_SCOPES, "user", "repo", "admin:org"]
 ALL_SCOPES = [*PERSON_SCOPES, "site_admin"]

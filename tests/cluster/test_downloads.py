@@ -13,8 +13,6 @@ from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 PULLS, THREADS = 1000, 10
 
 

@@ -12,8 +12,6 @@ from harness.registry import INDEX, MANIFEST, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 EVER = "2999-01-01T00:00:00Z"
 CASES = [
     {"older_than": EVER}, {"older_than": EVER, "keep": 3}, {"tags": ["v*"]}, {"tags": ["v1*", "v2*"], "keep": 1},

@@ -15,8 +15,6 @@ from harness.whole import wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 NOWHERE = "sha256:" + "0" * 64
 
 

@@ -8,8 +8,6 @@ from test_access import World
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture
 def world(cluster):

@@ -14,8 +14,6 @@ from harness.run import Failed, wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture
 def world(cluster):

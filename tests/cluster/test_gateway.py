@@ -18,8 +18,6 @@ from harness.load import Load
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
-pytestmark = pytest.mark.asan
-
 PING = b"GET /v2/ HTTP/1.1\r\nHost: localhost\r\n\r\n"
 WAITS = "waits for the client to send data"
 FEW = 900  # connections of one address; the slow clients of one test are 800

@@ -12,8 +12,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 numbers = itertools.count(1)
 
 

@@ -12,7 +12,7 @@ import pytest
 from harness.registry import digest_of, ok, random_bytes
 from harness.routes import routes_with_handlers
 
-pytestmark = [pytest.mark.asan, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LONGEST = 5  # requests on one connection
 STATE = """SELECT (SELECT count(*) FROM account WHERE deleted_at IS NULL), (SELECT count(*) FROM token),

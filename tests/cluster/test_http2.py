@@ -14,8 +14,6 @@ from harness.registry import CONFIG, MANIFEST, digest_of, manifest_of, ok, rando
 from harness.run import run
 from harness.whole import wait_for
 
-pytestmark = pytest.mark.asan
-
 STREAMS = 20
 OCTETS = ("content-type", "application/octet-stream")
 MIB = 1 << 20

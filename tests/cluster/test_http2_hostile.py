@@ -13,8 +13,6 @@ from harness.memory import Watch
 from harness.registry import MANIFEST, random_bytes
 from harness.whole import wait_for
 
-pytestmark = pytest.mark.asan
-
 STREAMS = 20
 OCTETS = ("content-type", "application/octet-stream")
 MIB = 1 << 20
@@ -327,5 +325,5 @@ def test_answers_nobody_reads(cluster, user):
         for _ in range(STREAMS):
             h2.request("GET", f"/v2/{name}/blobs/{digest}", end=True)
         wait_for("requests go on", lambda: ended() == STREAMS and running(cluster) == 0)
-    watch.check(400 * MIB if "asan" in str(cluster.build_dir) else 160 * MIB)
+    watch.check(160 * MIB)
     assert_works(cluster, user)

@@ -14,8 +14,6 @@ from test_sign_in import PASSWORD, set_up
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 key, providers = test_oidc_sign_in.key, test_oidc_sign_in.providers
 REQUEST = "session/identity-request"
 

@@ -2,16 +2,12 @@
 
 import time
 
-import pytest
-
 from harness.provider import Browser
 from harness.registry import ok
 from test_admin_api import refused, rest
 from test_oidc_sign_in import key, link, newcomer, provider, providers, told, whoami  # noqa: F401
 
 SHARES_CLUSTER = True
-
-pytestmark = pytest.mark.asan
 
 
 def linked(answer, login, words):

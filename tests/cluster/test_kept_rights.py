@@ -250,12 +250,11 @@ def pusher(world):
     return Pusher(world, world.granted())
 
 
-ASAN = ("token_revoked", "grant_lowered", "renamed", "read_only")
 doubts = []  # of the cases: on a slow machine one may find nothing remembered any more
 CASES = [name for name, way in vars(Changes).items() if callable(way) and name not in ("do", "admin", "granted")]
 
 
-@pytest.mark.parametrize("case", [pytest.param(name, marks=[pytest.mark.asan] * (name in ASAN)) for name in CASES])
+@pytest.mark.parametrize("case", CASES)
 def test_a_right_that_is_gone(world, switches, case):  # noqa: F811
     token, taken, given_back = getattr(world, case)()
     pusher = Pusher(world, token, bearer=CASES.index(case) % 2 == 0)
@@ -267,7 +266,6 @@ def test_a_right_that_is_gone(world, switches, case):  # noqa: F811
         pusher.goes_on()
 
 
-@pytest.mark.asan
 def test_that_was_remembered(world):
     """The cases above have not all been answered by a lookup that any request makes."""
     if not doubts:  # this test was asked for alone
@@ -346,7 +344,6 @@ def test_a_session_that_was_cancelled_elsewhere(pusher):
             assert pusher.put(place, data, b"wrong").status_code == 404
 
 
-@pytest.mark.asan
 def test_a_session_that_was_finished_elsewhere(pusher):
     """The same PUT again is fine, whatever this gateway thought of it."""
     place = pusher.remembered()
@@ -370,7 +367,6 @@ def told_the_place(pusher, ask):
     return answers[-1]
 
 
-@pytest.mark.asan
 def test_a_session_that_was_brought_on_elsewhere(pusher):
     """Where nothing of a body was read it is served; else it is told the place. Nothing is lost."""
     first = pusher.remembered()
@@ -389,7 +385,6 @@ def test_a_session_that_was_brought_on_elsewhere(pusher):
     ok(pusher.put(pusher.again(b"abc"), b"", b"abc"), 201)
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("empty", [True, False])
 def test_another_algorithm(pusher, empty):
     """Known before the body is read: so it is served from where it stands."""
@@ -440,7 +435,6 @@ def test_a_session_of_another(world, pusher):
     ok(pusher.put(place, b"abc"), 201)
 
 
-@pytest.mark.asan
 def test_what_was_sent_while_rights_changed_is_recorded(world, pusher):
     """A client that is cut off in the middle of a body, when what is remembered does not hold any more."""
     registry = pusher.at[1]

@@ -10,8 +10,6 @@ from harness.whole import wait_until_whole
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 TEXT = "org.opencontainers.image."
 DOCKER = ("application/vnd.docker.distribution.manifest.v2+json", "application/vnd.docker.container.image.v1+json")
 

@@ -12,8 +12,6 @@ from harness.run import wait_for
 SHARES_CLUSTER = True
 TAKES_LONG = True
 
-pytestmark = pytest.mark.asan
-
 LARGE = random_bytes(5_000_000, seed="layer files")  # spans two chunks
 LONG_NAME = "données/" + "文" * 80 + '"\n.html'
 SMALL = tar_of(("a", b"first"), ("b", LARGE[:300_000]))

@@ -12,8 +12,6 @@ from harness.registry import digest_of, ok
 SHARES_CLUSTER = True
 WRITERS = 6
 
-pytestmark = pytest.mark.asan
-
 
 def push(person, tag):
     return digest_of(person.registry().push_image(f"{person.login}/app", tag, [tag.encode()]))

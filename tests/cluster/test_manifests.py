@@ -9,8 +9,6 @@ from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 DOCKER = "application/vnd.docker.distribution.manifest.v2+json"
 WINDOWS = {"os": "windows", "architecture": "amd64", "os.version": "10.0.20348.2340", "os.features": ["win32k"]}
 NOTHING = object()

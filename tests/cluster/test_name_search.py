@@ -10,8 +10,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"sought{number}" for number in itertools.count(1))
 
 

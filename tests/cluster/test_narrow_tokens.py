@@ -12,8 +12,6 @@ from test_no_rise import World, later, narrow
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 RULES = {"rules": [{"name": "all", "tags": ["*"], "keep": {"newest": 1}}]}
 
 

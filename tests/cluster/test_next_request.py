@@ -15,8 +15,6 @@ from harness.registry import Registry, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 numbers = itertools.count(1)
 
 

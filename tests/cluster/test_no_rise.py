@@ -29,8 +29,6 @@ from harness.routes import routes
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 SOURCE = "org.opencontainers.image.source"
 numbers = itertools.count(1)
 

@@ -14,8 +14,6 @@ from test_sign_in import set_up
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 CREATES = {"match": {"groups": ["dev", "ops-*"]}, "login": "{preferred_username}", "name": "{name}", "email": "{email}"}
 
 

@@ -19,8 +19,6 @@ from harness.proxy import Proxy
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
 
-pytestmark = pytest.mark.asan
-
 PASSWORD = "s3cret/@word"
 
 

@@ -12,8 +12,6 @@ from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"lists-{number}" for number in itertools.count(1))
 IN_TOTO = "application/vnd.in-toto+json"
 

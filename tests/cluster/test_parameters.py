@@ -10,8 +10,6 @@ from harness.whole import wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 class Shelf:
     """An organization with a package of three tags."""

@@ -9,8 +9,6 @@ from harness.whole import wait_for
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(name="owner")
 def an_owner(cluster):

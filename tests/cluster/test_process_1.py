@@ -11,7 +11,6 @@ import pytest
 
 from harness.whole import wait_for
 
-pytestmark = pytest.mark.asan
 if os.geteuid():
     pytest.skip("only root makes a process 1 without more ado", allow_module_level=True)
 

@@ -10,8 +10,6 @@ from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 EMPTY = "application/vnd.oci.empty.v1+json"
 SBOM = "application/vnd.example.sbom"
 NOWHERE = "sha256:" + "0" * 64

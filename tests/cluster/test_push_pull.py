@@ -6,8 +6,6 @@ from harness.registry import digest_of, manifest_of, ok, random_bytes
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 def test_image_through_another_gateway(user):
     layers = [random_bytes(n) for n in (0, 1, 65536, 4 << 20, (9 << 20) + 13)]

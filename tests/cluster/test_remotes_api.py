@@ -17,7 +17,6 @@ from harness.registry import ok
 from harness.run import run, wait_for
 from harness.upstream import Front
 
-pytestmark = pytest.mark.asan
 SHARES_CLUSTER = True
 
 PASSWORD = "correct-horse-battery"

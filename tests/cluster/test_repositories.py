@@ -11,8 +11,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 SCOPES = ("write:packages", "read:org", "repo")
 names = (f"repos-{number}" for number in itertools.count(1))
 

@@ -13,8 +13,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 DOCUMENT = openapi_document.load()
 CONFIG = {"url": "http://127.0.0.1:1/"}
 SCOPES = ("write:packages", "delete:packages", "admin:org", "user", "repo", "site_admin")

@@ -42,7 +42,6 @@ def part_headers(start, end):
     return {"Content-Range": f"{start}-{end - 1}", "Content-Type": "application/octet-stream"}
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
 @pytest.mark.quick
 def test_each_request_at_another_gateway(user, algorithm):
@@ -64,7 +63,6 @@ def test_each_request_at_another_gateway(user, algorithm):
     assert ok(next(both).blob(name, digest)).content == data
 
 
-@pytest.mark.asan
 def test_a_part_that_is_sent_again_to_another_gateway(user):
     """Also to one that remembers the session as it was when its Location was given."""
     name, data = f"{user.login}/again", random_bytes(2 * MIB)
@@ -105,7 +103,6 @@ def test_gateway_killed_in_the_middle_of_a_body(cluster, user):
     assert ok(user.registry(1).blob(name, digest_of(data))).content == data
 
 
-@pytest.mark.asan
 def test_two_writers_at_two_gateways(user):
     """One wins; the other is told at its first record where the session stands, before it has sent everything."""
     name, registry = f"{user.login}/duel", user.registry()
@@ -150,7 +147,6 @@ def start_when_there_is_storage(registry, name):
     return answers[-1].headers["Location"]
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("whole, reset", [(False, False), (True, False), (True, True)])
 def test_client_lost_while_storage_is_slow(cluster, user, whole, reset):
     """The request is over, but what it brought is stored and recorded all the same."""
@@ -173,7 +169,6 @@ def test_client_lost_while_storage_is_slow(cluster, user, whole, reset):
     assert ok(user.registry(2).blob(name, digest_of(data))).content == data
 
 
-@pytest.mark.asan
 def test_gateway_stopped_while_storage_is_slow(cluster, user):
     """The time to drain is over and the request is dropped; the gateway still waits for what it has sent to storage."""
     name, two, data = f"{user.login}/stopped", user.registry(2), random_bytes(11 * MIB)

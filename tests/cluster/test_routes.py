@@ -25,8 +25,6 @@ from harness.routes import routes
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")
 SAMPLE = (MANIFESTS, "/token", REPO, "/{login}")  # one path for each format of error
 PACKAGES = ("public", "internal", "private", "missing")

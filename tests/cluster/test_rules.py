@@ -17,7 +17,6 @@ def fallback_tag(image):
     return image.digest.replace(":", "-")
 
 
-@pytest.mark.asan
 @pytest.mark.quick
 def test_push_and_pull_keep_platforms_referrers_and_digests(cluster, upstream):
     push = Rule(cluster, upstream, "push", tags=["v*"])
@@ -176,7 +175,6 @@ def test_tag_that_someone_else_set_is_a_conflict(cluster, upstream, mode):
     assert rule.target.digest("app", "kept") == images["kept"].digest
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("mode", ["push", "pull"])
 def test_signature_is_pruned_only_when_its_image_has_no_tag_at_the_target(cluster, upstream, mode):
     rule = Rule(cluster, upstream, mode, prune=True, interval=0)
@@ -232,7 +230,6 @@ def test_pull_rule_does_not_restore_a_deleted_tag(cluster, upstream):
     assert rule.here.tags("app") == {"stays-deleted", "moves"}
 
 
-@pytest.mark.asan
 @pytest.mark.parametrize("fault", [
     {"status": 200, "body": {"tags": []}}, {"status": 404}, {"status": 200, "body": b"<html>"},
     {"status": 200, "body": {"tags": "v1"}},
@@ -266,7 +263,6 @@ def test_pull_rule_without_a_catalog_uses_the_given_names(cluster, upstream):
     assert set(rule.run()) == {"app", "typo", "tools/cli"}
 
 
-@pytest.mark.asan
 def test_broken_tag_does_not_block_the_others(cluster, upstream):
     rule = Rule(cluster, upstream, "pull", interval=0)
     images = {tag: rule.there.put_image("app", tag) for tag in "abcde"}

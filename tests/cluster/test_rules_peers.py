@@ -33,7 +33,6 @@ def pushes(rule):
     return rule.cluster.query("SELECT count(*) FROM audit WHERE action IN ('manifest.push', 'tag.delete')")
 
 
-@pytest.mark.asan
 def test_two_registries_push_to_each_other_without_a_loop(registries, upstream):
     west, east = (Rule(registry, upstream, "push", prune=True) for registry in registries)
     connect(west, east)

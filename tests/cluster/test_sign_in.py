@@ -11,8 +11,6 @@ from test_admin_api import refused, rest
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 PASSWORD = "correct horse battery"
 
 

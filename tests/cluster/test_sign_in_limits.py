@@ -9,8 +9,6 @@ from harness.registry import ok
 from test_admin_api import refused
 from test_sign_in import PASSWORD, Browser, signed_in
 
-pytestmark = pytest.mark.asan
-
 person = test_sign_in.person
 
 

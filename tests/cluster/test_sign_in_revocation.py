@@ -12,8 +12,6 @@ from test_sign_in import PASSWORD, Browser, signed_in
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 person = test_sign_in.person
 
 

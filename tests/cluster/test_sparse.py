@@ -8,8 +8,6 @@ import requests
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok, random_bytes
 from harness.whole import check, wait_for
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

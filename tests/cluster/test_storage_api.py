@@ -3,13 +3,9 @@
 import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from harness.registry import ok
 from harness.run import wait_for
 from harness.whole import number
-
-pytestmark = pytest.mark.asan
 
 
 def test_the_map_is_replaced_while_the_report_waits_for_the_database(start_cluster):

@@ -14,8 +14,6 @@ from harness.run import Failed
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 numbers = itertools.count(1)
 
 

@@ -12,8 +12,6 @@ from test_sync import api, house, person, sync, wanted  # noqa: F401
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.mark.parametrize("document, words", [
     ({"organizations": []}, "format: must be 1"), ({"format": 1}, "organizations: is missing"),

@@ -9,8 +9,6 @@ from harness.registry import digest_of, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"tagged-{number}" for number in itertools.count(1))
 
 

@@ -7,8 +7,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 
 class Company:
     """An organization with an owner and two members, and somebody else."""

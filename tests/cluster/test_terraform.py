@@ -9,8 +9,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 SCOPES = ("write:packages", "delete:packages", "admin:org", "user", "repo")
 
 

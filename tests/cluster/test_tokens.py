@@ -13,8 +13,6 @@ from test_admin_api import refused, rest
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 NOBODY = ("GET", "user")
 
 

@@ -8,8 +8,6 @@ from harness.reports import Organization, matches, pages
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

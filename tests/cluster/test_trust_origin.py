@@ -9,8 +9,6 @@ from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import Registry, ok
 from harness.run import wait_for
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -10,8 +10,6 @@ from harness.policy import Jobs, Project, without_keeper
 from harness.registry import ok
 from harness.run import wait_for
 
-pytestmark = pytest.mark.asan
-
 DIGEST = "sha256:" + "a" * 64
 CVE = {"vulnerability": "CVE-2021-44228", "reason": "JNDI is removed"}
 DEFAULTS = {"exceptions": [], "exempt": [], "spare_running": True}

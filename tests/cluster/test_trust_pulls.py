@@ -16,8 +16,6 @@ from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 from harness.upstream import Cache
 
-pytestmark = pytest.mark.asan
-
 REFUSALS = 'packhouse_gateway_policy_refusals_total{mode="%s"}'
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
 

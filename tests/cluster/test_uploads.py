@@ -11,8 +11,6 @@ from harness.run import wait_for
 from harness.slow import Slow
 from harness.whole import wait_for_copies
 
-pytestmark = pytest.mark.asan
-
 MIB = 1 << 20
 
 

@@ -12,8 +12,6 @@ from harness.registry import ok
 from harness.run import Failed, run, wait_for
 from harness.upstream import Cache, Remote, basic, registry_error
 
-pytestmark = pytest.mark.asan
-
 
 @pytest.fixture(name="proxy", scope="module")
 def proxy_with_login():

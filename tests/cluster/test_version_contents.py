@@ -10,8 +10,6 @@ from harness.registry import CONFIG, INDEX, MANIFEST, descriptor, digest_of, man
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"filled-{number}" for number in itertools.count(1))
 BUILT = "2026-01-02T03:04:05Z"
 HISTORY = [{"created": BUILT, "created_by": "COPY / /"}, {"created_by": "ENV A=1", "empty_layer": True},

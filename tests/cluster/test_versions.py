@@ -12,8 +12,6 @@ from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"versions-{number}" for number in itertools.count(1))
 CONTAINERS = "packages?package_type=container"
 

@@ -13,8 +13,6 @@ from harness.registry import ok
 
 SHARES_CLUSTER = True
 
-pytestmark = pytest.mark.asan
-
 names = (f"viewed-{number}" for number in itertools.count(1))
 
 

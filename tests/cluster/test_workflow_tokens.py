@@ -11,8 +11,6 @@ from harness.issuer import Issuer, Key
 from harness.registry import Registry, ok
 from test_admin_api import refused, rest
 
-pytestmark = pytest.mark.asan
-
 GRANT = "urn:ietf:params:oauth:grant-type:token-exchange"
 JWT = "urn:ietf:params:oauth:token-type:jwt"
 

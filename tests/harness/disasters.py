@@ -9,7 +9,7 @@ from .run import run
 
 
 class FaultyDisk:
-    """Starts a daemon with tests/interpose/disk_faults.so, whose source tells the faults. Not for sanitized builds."""
+    """Starts a daemon with tests/interpose/disk_faults.so, whose source tells the faults."""
 
     def __init__(self, cluster, name):
         self.folder = cluster.dir / "data" / name

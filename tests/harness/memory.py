@@ -29,6 +29,7 @@ class Watch(threading.Thread):
         super().__init__(daemon=True)
         self.pids = cluster.family()
         self.peak = {}
+        self.sanitized = cluster.build_dir.name == "asan"
         self.ended = threading.Event()
 
     def run(self):
@@ -45,8 +46,10 @@ class Watch(threading.Thread):
         self.ended.set()
         self.join()
 
-    def check(self, limit):
-        above = {name: f"{size >> 20} MiB" for name, size in self.peak.items() if size > limit}
+    def check(self, limit, names=None):
+        """The limit does not apply under AddressSanitizer, which retains freed memory: mark the test `release`."""
+        above = {name: f"{size >> 20} MiB" for name, size in self.peak.items()
+                 if size > limit and (names is None or name in names) and not self.sanitized}
         assert not above, f"more than {limit >> 20} MiB of anonymous memory"
         assert len(self.peak) == len(set(self.pids.values()))
 

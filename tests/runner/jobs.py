@@ -31,6 +31,7 @@ class Job:
     cpu_seconds: float = 0
     passed: int = 0
     failed: int = 0
+    skipped: list = dataclasses.field(default_factory=list)  # the lines that give the reasons
 
     @property
     def log(self):
@@ -68,9 +69,9 @@ class Job:
         if self.failed:
             late = f"; killed after {self.timeout:.0f} s" if self.seconds > self.timeout else ""
             print(f"---- the end of {self.log}{late}", *output.splitlines()[-150:], sep="\n")
-        skipped = re.findall(r"^SKIPPED .*|^lint \w+: skipped.*", output, flags=re.M)
+        self.skipped = re.findall(r"^SKIPPED .*|^lint \w+: skipped.*", output, flags=re.M)
         print(f"{'FAILED' if self.failed else 'ok':6} {self.suite + '/' + self.name:44} {self.passed:4} passed"
-              f" {self.seconds:5.0f} s {self.cpu_seconds:5.0f} s CPU", *skipped, sep="\n       ", flush=True)
+              f" {self.seconds:5.0f} s {self.cpu_seconds:5.0f} s CPU", *self.skipped, sep="\n       ", flush=True)
 
 
 def count_tests(output, succeeded):

@@ -20,22 +20,25 @@ from jobs import REPORTS, ROOT, Job, run_jobs
 RUNNER = ROOT / "tests/runner"
 PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all", "deploy/scanner/all"]
 TARGETS = {  # of each preset; dev builds everything
-    "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale"))],
-    "asan": [*PROGRAMS, "tests/unit/all", "tests/db/all", "bucket_driver"],
+    "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale", "unit"))],
+    "asan": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "db", "interpose", "net", "unit"))],
     "dev": [],
     "fuzz": ["tests/fuzz/all"],
 }
-ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0", "UBSAN_OPTIONS": "print_stacktrace=1",
+# With the default quarantine of 256 MB, a process takes a page fault for nearly every allocation in a short test.
+ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0:quarantine_size_mb=32",
+        "UBSAN_OPTIONS": "print_stacktrace=1",
         # The unit suite runs these in full; each operation takes eight times as long with sanitizers.
         "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 
-ALL = ["lint", "unit", "cluster", "faults", "clients", "chart", "fuzz", "asan", "install"]
-BY_NAME = ["db", "extended", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "trust", "bench",
-           "kubernetes"]
+ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "install"]
+RELEASE = ["sanitized", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket"]
+GROUPS = {"all": ALL, "release": RELEASE}
+BY_NAME = ["db", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond build, run and test
-    **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "bucket", "trust", *SOAKS],
-                    ["clients"]),
+    **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
+                     *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"],
@@ -53,9 +56,13 @@ def has_quick_tests(path):
         re.search("^TAKES_LONG = True", text, flags=re.M) or marks_all(text, "slow"))
 
 
+def is_sanitized(path):
+    """Does the suite asan run this file of tests/cluster? conftest.py gives its tests the mark asan."""
+    return path.name not in (RUNNER / "unsanitized.txt").read_text(encoding="utf-8").splitlines()
+
+
 def has_release_tests(path):
-    text = path.read_text(encoding="utf-8")
-    return "mark.release" in text or not marks_all(text, "asan")
+    return not is_sanitized(path) or "mark.release" in path.read_text(encoding="utf-8")
 
 
 def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None):
@@ -150,20 +157,24 @@ def plan(suite, suites):
             return preset, lambda: [job for job in jobs() if not re.fullmatch(r"db_\w+_scale", job.name)]
         case "lint":
             return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"], 300)]
-        case "unit" | "db" | "faults" | "trust":
+        case "db":
             return labels("dev", suite)
+        case "faults":
+            return labels("asan", suite, environment=ASAN)
         case "cluster" if "asan" in suites:
             # What the asan suite runs does not run twice, unless it asserts more of a release build.
             return labels("release", "cluster", "net", needs_file=has_release_tests,
                           environment={"PYTEST_ADDOPTS": "-m 'not asan or release'"})
         case "cluster":
             return labels("release", "cluster", "net")
-        case "clients" | "chart" | "extended":
+        case "unit" | "clients" | "chart" | "extended" | "trust":
             return labels("release", suite)
         case "fuzz":
             return labels("fuzz", suite)
         case "asan":
-            return labels("asan", "unit", "db", "cluster", environment=ASAN, tools=False)
+            return labels("asan", "unit", "db", "cluster", environment=ASAN, needs_file=is_sanitized)
+        case "sanitized":
+            return labels("asan", "cluster", "extended", "net", "trust", environment=ASAN)
         case "postgres":
             return "dev", postgres_jobs
         case "gitea":
@@ -199,6 +210,15 @@ def first_jobs(suites):
     return jobs
 
 
+def shared_postgres_seconds():
+    """CPU time of the finished sessions of the server that with_postgres started for the db tests; it is in no job."""
+    if not (directory := os.environ.get("PACKHOUSE_TEST_POSTGRES")):
+        return 0
+    pid = pathlib.Path(directory, "data/postmaster.pid").read_text(encoding="utf-8").split()[0]
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
 def print_summary(suites, jobs, seconds):
     """Returns the number of failures. A suite without any test counts as one."""
     print("\n==== summary; suites run at the same time, so their times overlap")
@@ -212,6 +232,15 @@ def print_summary(suites, jobs, seconds):
         print(f"{suite:14} {good:5} passed {bad:5} failed {sum(job.seconds for job in own):6.0f} s"
               f" {sum(job.cpu_seconds for job in own):6.0f} s CPU")
         passed, failed = passed + good, failed + bad
+    postgres = shared_postgres_seconds()
+    print(f"{'PostgreSQL of the db tests':49} {postgres:6.0f} s CPU")
+    print(f"{'total':49} {postgres + sum(job.cpu_seconds for job in jobs):6.0f} s CPU\n\nthe most expensive jobs:")
+    for job in sorted(jobs, key=lambda one: -one.cpu_seconds)[:10]:
+        print(f"{job.suite + '/' + job.name:49} {job.cpu_seconds:6.0f} s CPU")
+    print()
+    for job in jobs:
+        for line in job.skipped:
+            print(f"{job.suite}/{job.name}: {line}")
     for job in jobs:
         if job.failed:
             print(f"FAILED: {job.log}")
@@ -222,18 +251,19 @@ def print_summary(suites, jobs, seconds):
 def parse(words):
     usage = ("usage: tests/run [SUITE...]\n\n"
              "Installs missing packages, builds Packhouse and runs the given test suites (see tests/README.md).\n\n"
-             "  quick  the default: lint, unit and database tests, and the shorter cluster tests\n"
-             f"  all    these suites: {' '.join(ALL)}\n\n"
-             f"Suites that are not part of all: {' '.join(BY_NAME)}\n"
+             "  quick    the default: lint, unit and database tests, and the shorter cluster tests\n"
+             f"  all      these suites: {' '.join(ALL)}\n"
+             f"  release  the additional suites that a release requires: {' '.join(RELEASE)}\n\n"
+             f"Other suites: {' '.join(BY_NAME)}\n"
              f"Long-running suites: {' '.join(SOAKS)}")
     for word in words:
         if word in ("-h", "--help"):
             print(usage, file=sys.stderr)
             sys.exit(0)
-        if word not in ["quick", "all", *ALL, *BY_NAME, *SOAKS]:
+        if word not in ["quick", *GROUPS, *ALL, *RELEASE, *BY_NAME, *SOAKS]:
             print(f'tests/run: unknown suite "{word}"\n{usage}', file=sys.stderr)
             sys.exit(2)
-    suites = [suite for word in words or ["quick"] for suite in (ALL if word == "all" else [word])]
+    suites = [suite for word in words or ["quick"] for suite in GROUPS.get(word, [word])]
     return list(dict.fromkeys(suites))
 
 
