@@ -64,8 +64,9 @@ class Tree:
         return self._text[path]
 
     def lines(self, path):
-        """(number, line) from 1"""
-        return list(enumerate(self.text(path).splitlines(), 1))
+        """(number, line) from 1; a binary file has no lines"""
+        text = self.text(path)
+        return [] if "\0" in text else list(enumerate(text.splitlines(), 1))
 
     def is_script(self, path):
         return path.endswith((".sh", ".py")) or self.text(path).startswith("#!")
