@@ -54,7 +54,8 @@ check_setting_name() {
 	local key=$1 flag=$2 name similar=
 	[ -z "${instead_of_setting[$key]-}" ] ||
 		die "$flag $key: $up manages this setting; ${instead_of_setting[$key]/DIR/$dir}"
-	[ "$want_build" = yes ] || return 0 # the programs as they are may be of another version: they know
+	# Prebuilt programs may be of another version. judge_settings asks them, but only about settings that are set.
+	[[ $want_build = yes || $flag = --unset ]] || return 0
 	[ -z "${readers_of_setting[$key]-}" ] || return 0
 	[ "$flag" = --unset ] || ! programs_are_current || return 0 # judge_settings reports it, and recognizes typos
 	for name in "${!readers_of_setting[@]}" "${!key_of_alias[@]}"; do

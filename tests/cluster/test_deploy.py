@@ -82,6 +82,7 @@ def new_folder():
     (["--set", "gateway.blobmax=1G"],
      "--set gateway.blobmax: there is no such setting; did you mean gateway.blob_max?"),
     (["--unset", "gateway.blobmax"], "--unset gateway.blobmax: there is no such setting"),
+    (["--no-build", "--unset", "gateway.blobmax"], "did you mean gateway.blob_max?"),
     (["--set", "gateway.port=5001"], "--port"),
     (["--set", "storage.dir=/srv"], "--dir"),
     (["--set", "gateway.blob_max"], "--set needs KEY=VALUE"),
