@@ -44,7 +44,7 @@ adopt
 key [ARGUMENT]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [ACTION]
-	shows whether stored secrets are encrypted; ACTION is rotate (adds a key), decrypt (for a downgrade) or encrypt
+	shows whether stored secrets are encrypted; ACTION is rotate (adds a key), decrypt or encrypt
 scanner database FILE
 	imports a vulnerability database into this host's scanner, for closed networks; `-` is standard input
 TABLE

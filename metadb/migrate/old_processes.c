@@ -110,9 +110,10 @@ int report_old_processes(struct session *s, void (*report)(void *arg, const char
 	if (names == NULL)
 		return rc;
 	text = xasprintf("processes older than release 0.3.0 use the database, and would fail "
-			 "after the migration. Stop all gateways and keepers on all hosts "
-			 "(`packhouse down` on the other hosts; on Kubernetes, scale both "
-			 "Deployments to 0), then upgrade again. Found: %s",
+			 "after the migration. Stop all gateways and keepers, then upgrade "
+			 "again. `packhouse up` stops those of its own host; run `packhouse "
+			 "down` on the other hosts first. On Kubernetes, scale both "
+			 "Deployments to 0. Found: %s (there may be others)",
 			 names);
 	report(arg, text);
 	free(text);
