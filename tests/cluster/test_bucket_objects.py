@@ -13,6 +13,8 @@ from harness.cluster import ROOT, free_ports
 from harness.registry import digest_of, ok
 from harness.run import Failed, run, wait_for
 
+pytestmark = pytest.mark.slow
+
 MARKER = "packhouse.json"
 PART = 32 << 20
 SETTINGS = {"keeper.trash_window": "1h", "storage.segment_size": "64M"}
@@ -139,7 +141,6 @@ def test_parts_have_a_fixed_size_and_head_decides_after_a_lost_response(cluster,
     assert store.uploads() == [] and cluster.query("SELECT FROM object_part") == []
 
 
-@pytest.mark.slow
 def test_complete_that_returns_200_with_an_error_is_repeated_without_the_parts(cluster, store, blobs):
     data = os.urandom(PART + 100)
     with store.refuse(200, "InternalError", op="complete"):
@@ -164,7 +165,6 @@ def test_multipart_upload_starts_over_if_dropped_and_is_aborted_if_its_blob_is_d
     assert store.uploads() == [] and cluster.query("SELECT FROM object_part") == []
 
 
-@pytest.mark.slow
 def test_lagging_listings_and_hidden_objects_lose_nothing(cluster, store, blobs):
     store.empty_listings, store.hide_for = True, 3
     data = os.urandom(2000)
@@ -176,7 +176,6 @@ def test_lagging_listings_and_hidden_objects_lose_nothing(cluster, store, blobs)
     assert_served(blobs.registry, blobs.name, data)
 
 
-@pytest.mark.slow
 def test_keeper_catches_up_after_an_outage(cluster, store, blobs):
     with store.stopped():
         digests = [blobs.push(os.urandom(100)) for _ in range(10)]
@@ -255,7 +254,6 @@ def test_object_dies_with_a_canceled_expired_or_duplicate_upload(cluster, blobs)
     blobs.wait_until_deleted(duplicate)
 
 
-@pytest.mark.slow
 def test_adopted_object_and_read_only_registry_prevent_deletion(cluster, store, blobs):
     adopted, own = os.urandom(100), os.urandom(100)
     keys = blobs.stored(adopted), blobs.stored(own)
@@ -276,7 +274,6 @@ def test_adopted_object_and_read_only_registry_prevent_deletion(cluster, store, 
     blobs.wait_until_deleted(keys[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["--bucket.mode=drain", "--bucket.read_only=true"])
 def test_nothing_is_copied(cluster, store, blobs, flag):
     with keeper_with(cluster, flag):
@@ -287,7 +284,6 @@ def test_nothing_is_copied(cluster, store, blobs, flag):
     wait_until_stored(cluster, digest)
 
 
-@pytest.mark.slow
 def test_wrong_empty_or_unset_bucket_is_reported_and_changes_nothing(cluster, store, blobs):
     kept, deleted, waiting = (os.urandom(100) for _ in range(3))
     blobs.push(kept)
@@ -328,7 +324,6 @@ def restored_keeper(cluster, url, *flags):
         assert process.wait(120) == 0, cluster.log("restored")
 
 
-@pytest.mark.slow
 def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cluster, store, blobs):
     def on_copy(statement):
         return run("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", url, "-c", statement).strip()

@@ -15,6 +15,8 @@ from harness.mock import Mock, body_of, send
 from harness.registry import digest_of, ok
 from harness.run import Failed, run
 
+pytestmark = pytest.mark.slow
+
 CHART = ROOT / "deploy/chart"
 SECRETS = "/api/v1/namespaces/here/secrets"
 STATEFULSETS = "/apis/apps/v1/namespaces/here/statefulsets"

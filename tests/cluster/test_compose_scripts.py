@@ -20,6 +20,8 @@ from harness.cluster import ROOT, SETTINGS
 from harness.registry import Registry
 from harness.run import run, wait_for
 
+pytestmark = pytest.mark.slow
+
 SERVICES = yaml.safe_load((ROOT / "deploy/compose.yaml").read_text())["services"]
 ADDRESSES = {name: f"127.0.1.{number}" for number, name in enumerate(SERVICES, 1)}
 DAEMONS = ["database", "keeper", "storage-1", "storage-2", "storage-3", "gateway"]

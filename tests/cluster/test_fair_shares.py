@@ -9,6 +9,8 @@ from harness.people import Person
 from harness.registry import INDEX, digest_of, ok, random_bytes
 from harness.run import wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -14,6 +14,8 @@ from harness.run import Failed, wait_for
 
 SHARES_CLUSTER = True
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def world(cluster):

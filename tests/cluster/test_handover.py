@@ -12,6 +12,8 @@ from harness.load import Load
 from harness.registry import ok
 from harness.whole import wait_for
 
+pytestmark = pytest.mark.slow
+
 NAME = "gateway-1"
 NOWHERE = "--database.url=host=127.0.0.1 port=1"  # with this one no gateway gets ready
 

@@ -13,6 +13,8 @@ from harness.memory import Watch
 from harness.registry import MANIFEST, random_bytes
 from harness.whole import wait_for
 
+pytestmark = pytest.mark.slow
+
 STREAMS = 20
 OCTETS = ("content-type", "application/octet-stream")
 MIB = 1 << 20

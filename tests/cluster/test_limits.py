@@ -15,6 +15,8 @@ from harness.registry import digest_of, ok, random_bytes
 from harness.slow import Slow
 from harness.whole import wait_for
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 CALLER, ADDRESS = 300, 150  # requests a minute
 

@@ -8,6 +8,8 @@ import http.client
 import re
 from urllib.parse import urlencode, urlsplit
 
+import pytest
+
 from harness import openapi_document
 from harness.registry import ok
 from harness.routes import routes
@@ -15,6 +17,8 @@ from harness.run import wait_for
 from test_admin_api import rest
 
 SHARES_CLUSTER = True
+
+pytestmark = pytest.mark.slow
 
 SCOPES = ("write:packages", "delete:packages", "repo", "admin:org", "user", "read:audit_log")
 PACKAGES = "orgs/acme/packages/container"

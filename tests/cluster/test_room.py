@@ -7,6 +7,8 @@ import pytest
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.whole import assert_clean, wait_for, wait_for_copies, wait_until_whole
 
+pytestmark = pytest.mark.slow
+
 SEGMENT = 1 << 20
 TABLES = ("manifest", "manifest_blob", "tag", "upload", "package_blob", "blob", "chunk", "instance")
 

@@ -9,6 +9,8 @@ from harness.registry import ok
 from test_admin_api import refused
 from test_sign_in import PASSWORD, Browser, signed_in
 
+pytestmark = pytest.mark.slow
+
 person = test_sign_in.person
 
 

@@ -9,6 +9,8 @@ from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import Registry, ok
 from harness.run import wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -12,6 +12,8 @@ from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
+pytestmark = pytest.mark.slow
+
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
 SIMPLE_SIGNING = "application/vnd.dev.cosign.simplesigning.v1+json"
 IN_TOTO = "application/vnd.in-toto+json"

@@ -73,7 +73,7 @@ def path_pattern(path):
 
 
 def shape(value):
-    """Identifies a value regardless of its IDs, times and digests. Keys, types, words, signs and single digits remain."""
+    """Identifies a value regardless of its IDs, times and digests. Keys, types, words and single digits remain."""
     return hash(NUMBER.sub("10", repr(value)))
 
 

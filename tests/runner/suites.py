@@ -153,8 +153,9 @@ def plan(suite, suites):
         case "quick":
             preset, jobs = labels("dev", "lint", "unit", "db", "cluster", "clients", tools=False,
                                   environment={"PYTEST_ADDOPTS": "--quick"}, needs_file=has_quick_tests)
-            # Query plans among 100,000 rows are left to the full run.
-            return preset, lambda: [job for job in jobs() if not re.fullmatch(r"db_\w+_scale", job.name)]
+            # Tests with large or released databases are left to the full run.
+            large = r"db_(\w+_scale|readable|released)"
+            return preset, lambda: [job for job in jobs() if not re.fullmatch(large, job.name)]
         case "lint":
             return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"], 300)]
         case "db":
