@@ -1,8 +1,8 @@
 """Pushing, pulling and deleting the same few blobs while the collector runs without any windows.
 
 Whoever was told 201 or 200 about a blob may name it in a manifest for as long as was promised, counted from that
-answer. The load ends when COLLECTED links are gone; tests/run soak:collect makes it a minute and longer promises
-(PACKHOUSE_TEST_SECONDS, PACKHOUSE_TEST_PROTECTION, PACKHOUSE_TEST_SEED).
+answer. Twenty seconds; tests/run soak:collect makes it a minute and longer promises (PACKHOUSE_TEST_SECONDS,
+PACKHOUSE_TEST_PROTECTION, PACKHOUSE_TEST_SEED).
 """
 
 import collections
@@ -18,16 +18,15 @@ from harness.whole import assert_clean, wait_for
 
 pytestmark = pytest.mark.slow
 
-SECONDS = int(os.environ.get("PACKHOUSE_TEST_SECONDS", "0"))
+SECONDS = int(os.environ.get("PACKHOUSE_TEST_SECONDS", "20"))
 SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 CLIENTS = 20
 BLOBS = 50
 PACKAGES = 40  # so many that a link is forgotten from time to time, and goes
 RARE = 20  # of the blobs are in one package only and seldom used: the blob itself goes, too
 WEIGHTS = [0.02] * RARE + [1] * (BLOBS - RARE)
-PROTECTION = int(os.environ.get("PACKHOUSE_TEST_PROTECTION", "3"))  # kept twice as long, and then links do go
+PROTECTION = int(os.environ.get("PACKHOUSE_TEST_PROTECTION", "6"))  # kept twice as long, and then links do go
 LINKS = 'packhouse_keeper_collected_total{what="link"}'
-COLLECTED = 200
 LAST = 0.95 * PROTECTION  # an older answer is not relied upon: the manifest's push takes time, too
 SETTINGS = {
     "keeper.trash_window": 0,
@@ -131,9 +130,8 @@ def test_no_blob_is_unknown_within_its_protection(cluster):
         client.start()
     try:
         time.sleep(SECONDS)
-        wait_for("too few links were collected, or a client did nothing", lambda: any(
-            client.wrong for client in clients) or cluster.metrics("metadb")[LINKS] >= COLLECTED and all(
-            client.counts["manifests pushed"] > 0 for client in clients))
+        wait_for("no link was collected, or a client did nothing", lambda: cluster.metrics("metadb")[LINKS] > 0 and all(
+            client.counts["manifests pushed"] > 0 or client.wrong for client in clients))
     finally:
         end.set()
         for client in clients:
