@@ -10,11 +10,11 @@ from urllib.parse import urlsplit
 import pytest
 
 from harness.registry import digest_of, ok, random_bytes
-from harness.routes import routes_with_handlers
+from harness.routes import routes
 
 pytestmark = pytest.mark.slow
 
-LONGEST = 5  # requests on one connection
+TIMES = 15
 STATE = """SELECT (SELECT count(*) FROM account WHERE deleted_at IS NULL), (SELECT count(*) FROM token),
     (SELECT count(*) FROM membership), (SELECT count(*) FROM package), (SELECT count(*) FROM upload),
     (SELECT count(*) FROM tag), (SELECT count(*) FROM manifest WHERE deleted_at IS NULL),
@@ -43,19 +43,6 @@ def send_and_go(port, requests):
         connection.sendall(requests)
 
 
-def distinct_routes():
-    """(method, pattern) for each handler, and for each permission with each method and below each kind of owner.
-
-    Paths below a user come first, because the test's package belongs to one.
-    """
-    seen = set()
-    for method, pattern, right, handler in sorted(routes_with_handlers(), key=lambda row: "/users/" not in row[1]):
-        traits = {handler, (right, method), (right, *pattern.split("/")[:4])}
-        if right != "NOTHING" and not traits <= seen:
-            seen |= traits
-            yield method, pattern
-
-
 def test_clients_gone_before_they_are_known(cluster):
     owner, stranger = cluster.new_user(), cluster.new_user()
     registry, name, layer = owner.registry(), f"{owner.login}/thing", random_bytes(100)
@@ -66,10 +53,12 @@ def test_clients_gone_before_they_are_known(cluster):
         "name": name, "digest": digest_of(layer), "reference": digest_of(manifest), "session": session, "org": "acme",
         "username": owner.login, "owner": owner.login, "package_type": "container", "package_name": "thing"})
     before, workers = cluster.query(STATE), set(cluster.family())
-    for method, pattern in distinct_routes():
+    for method, pattern, right in routes():
+        if right == "NOTHING":
+            continue
         request = request_of(method, pattern.format_map(parameters), stranger)
-        for count in range(1, LONGEST + 1):
-            send_and_go(cluster.port, request * count)
+        for number in range(TIMES):
+            send_and_go(cluster.port, request * (number % 5 + 1))
         ok(registry.manifest(name, "v1"), 200)
         assert set(cluster.family()) == workers, (method, pattern)
     assert cluster.query(STATE) == before

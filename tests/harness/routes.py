@@ -22,21 +22,16 @@ def expanded(text, macro):
 def routes():
     """[(method, pattern, the name of the right it needs)], in the table's order. HEAD stands beside GET, unless that
     changes something."""
-    return [route[:3] for route in routes_with_handlers()]
-
-
-def routes_with_handlers():
-    """Like routes(), with the name of the handler as a fourth element."""
     text = TABLE.read_text(encoding="utf-8")
     for macro in ("PACKAGE", "PACKAGE_PAGES", "TEAM", "HOOKS", "REMOTES", "TRUST", "DELEGATIONS"):
         text = expanded(text, macro)
     paths = dict(re.findall(r'^#define (UPLOADS?) +"([^"]+)"', text, flags=re.M))
-    rows = re.findall(r'^\t\{([A-Z_ |]+), +("[^"]+"|UPLOADS?), +([A-Z_]+), +(\w+)', text, flags=re.M)
+    rows = re.findall(r'^\t\{([A-Z_ |]+), +("[^"]+"|UPLOADS?), +([A-Z_]+),', text, flags=re.M)
     assert len(rows) == len(re.findall(r"^\t\{[A-Z]", text, flags=re.M)) > 20
     found = []
-    for methods, path, right, handler in rows:
+    for methods, path, right in rows:
         for method in methods.split(" | "):
-            found.append((method.removeprefix("METHOD_"), paths.get(path, path.strip('"')), right, handler))
+            found.append((method.removeprefix("METHOD_"), paths.get(path, path.strip('"')), right))
             if method == "METHOD_GET" and right != "OIDC_CALLBACK":
                 found.append(("HEAD", *found[-1][1:]))
     return found
