@@ -5,9 +5,12 @@ target_link_libraries(test_net PRIVATE packhouse_storage_client)
 target_compile_definitions(test_net PRIVATE
 	PACKHOUSE_STORAGE="$<TARGET_FILE:packhouse-storage>")
 add_dependencies(test_net packhouse-storage)
+if(NOT PACKHOUSE_SANITIZE) # a sanitizer retains freed memory, which exceeds this case's limit
+	set(memory memory)
+endif()
 foreach(case round_trip kill_one stop_one stand_in stand_still another_answers slow_on_new_map
 		silent_on_new_map stand_in_on_new_map late_chunk wrong_digest flipped_bit stale_epoch bit_flip no_quorum delete
-		elsewhere memory many_small cut_short foreign_keeper room fences files local first_use
+		elsewhere ${memory} many_small cut_short foreign_keeper room fences files local first_use
 		no_payload few_files settled_holds_no_bytes)
 	add_test(NAME net_${case} COMMAND test_net ${case})
 	set_tests_properties(net_${case} PROPERTIES TIMEOUT 900)
