@@ -9,6 +9,8 @@ from harness.bucket_roles import WebIdentity
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module", name="store")
 def store_fixture(start_store):

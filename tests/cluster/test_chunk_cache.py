@@ -11,6 +11,8 @@ from harness.cluster import ROOT
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -20,6 +20,8 @@ from harness.registry import Registry, digest_of, manifest_of, ok, random_bytes
 from harness.run import run
 from harness.whole import check, wait_for
 
+pytestmark = pytest.mark.slow
+
 BIG = 900_000  # bytes of a manifest
 
 

@@ -16,6 +16,8 @@ from harness.routes import routes
 from harness.run import run, wait_for
 from test_hooks import Receiver
 
+pytestmark = pytest.mark.slow
+
 SCOPES = (*OWNER_SCOPES, "repo")
 PACKAGE = "/packages/{package_type}/{package_name}"
 OWN = r"user(/packages/\S+)?"

@@ -21,6 +21,8 @@ from harness.cluster import Stopped, free_ports
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.whole import wait_for
 
+pytestmark = pytest.mark.slow
+
 CONFIG = """
 [databases]
 packhouse = host={host} port={port} user={user} password={password} dbname={name}

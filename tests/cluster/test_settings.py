@@ -5,6 +5,8 @@ import pytest
 from harness.cluster import ROOT
 from harness.run import run
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -12,6 +12,8 @@ from harness.cluster import ROOT, Stopped
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
 
+pytestmark = pytest.mark.slow
+
 PACKHOUSE = ROOT / "deploy/packhouse"
 
 

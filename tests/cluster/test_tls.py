@@ -19,6 +19,8 @@ from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, run
 from harness.whole import wait_for
 
+pytestmark = pytest.mark.slow
+
 PING = b"GET /v2/ HTTP/1.1\r\nHost: localhost\r\n\r\n"
 LAST_PING = PING.replace(b"\r\n\r\n", b"\r\nConnection: close\r\n\r\n")
 REFUSED = "the old certificate stays"

@@ -8,6 +8,8 @@ from harness.reports import Organization, matches, pages
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):

@@ -14,6 +14,8 @@ from harness.run import wait_for
 from harness.scanner import DEBIAN, Scanner, component, finding, newer_database
 from harness.upstream import Cache
 
+pytestmark = pytest.mark.slow
+
 LEVELS = ["unknown", "low", "medium", "high", "critical"]
 
 

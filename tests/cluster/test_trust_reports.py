@@ -8,6 +8,8 @@ from harness.reports import Organization
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
+pytestmark = pytest.mark.slow
+
 LOG4SHELL = finding("CVE-2021-44228", "critical", "2.15.0", aliases=["GHSA-jfh8-c2jp-5v3q"], exploited=True,
                     url="https://example.org/44228", summary="JNDI lookups")
 LOG4J = component("log4j-core", "2.14.1", [LOG4SHELL, finding("CVE-2021-44832", "medium")], "/app/app.jar",

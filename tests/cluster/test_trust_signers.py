@@ -13,6 +13,8 @@ from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 from harness.signing import IN_TOTO, SIGNATURE, Authority, Key, Subject, attach, simple_signing, statement
 
+pytestmark = pytest.mark.slow
+
 KEY = Key()
 OPENVEX = "https://openvex.dev/ns/v0.2.0"
 
