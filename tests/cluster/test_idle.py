@@ -14,7 +14,7 @@ TRANSACTIONS_PER_HEARTBEAT = 24  # a keeper that ran all its jobs' statements wo
 
 def keeper_transactions(cluster):
     """The keeper's transactions during its last HEARTBEATS complete heartbeat intervals, or None."""
-    statements = re.findall(r"^packhouse-metadb (\d+/\d+) LOG: +execute (.*)", cluster.log("postgres"), flags=re.M)
+    statements = re.findall(r"^packhouse-metadb \S+ (\d+/\d+) LOG: +execute (.*)", cluster.log("postgres"), re.M)
     beats = [at for at, (_, text) in enumerate(statements) if "keeper_beat(" in text]
     if len(beats) <= HEARTBEATS:
         return None

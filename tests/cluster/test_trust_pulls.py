@@ -261,7 +261,7 @@ def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, pr
         for _ in range(pulls):
             project.pull(tag)
         log = cluster.log("postgres")[start:]
-        sent = re.findall(r"^gateway-1/\d+ LOG: +(?:execute \S+|statement:) (.*)", log, re.M)
+        sent = re.findall(r"^gateway-1/\d+ \S+ LOG: +(?:execute \S+|statement:) (.*)", log, re.M)
         return {text: round(n / pulls) for text, n in collections.Counter(sent).items() if round(n / pulls)}
 
     with cluster.database(superuser=True).cursor() as cursor:
