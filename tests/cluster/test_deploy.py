@@ -198,6 +198,7 @@ def test_tutorial_of_an_installed_package(cluster, tmp_path):
     shutil.copytree(ROOT / "deploy", tmp_path / "deploy", symlinks=True)
     (cluster.dir / ".new").touch()
     output = run(tmp_path / "deploy/up", *cluster.common)
+    cluster.up()  # comments in the registry's files name the command that wrote them
     assert f"\npackhouse --dir {cluster.dir} user add ada\n" in tutorial_of(output)
     assert "deploy/" not in output and "README" not in output and f"packhouse down --dir {cluster.dir}" in output
 
