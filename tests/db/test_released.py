@@ -149,6 +149,7 @@ class Released(unittest.TestCase):
                 self.assertEqual([table for table, said in before.items() if said.startswith("0|")], [])
                 migrate("old")
                 sql("old", "DELETE FROM quota_change WHERE bytes IS NULL")  # the migration requests a recount
+                sql("old", "DELETE FROM trust_due WHERE due_at >= (SELECT min(upgraded_at) FROM policy)")
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
 

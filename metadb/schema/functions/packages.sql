@@ -184,6 +184,7 @@ BEGIN
 		UPDATE package SET namespace_id = p.namespace_id, name = p.name WHERE id = p.id;
 		RETURN 12;
 	END IF;
+	UPDATE package SET moved_at = now() WHERE id = p.id;
 	DELETE FROM package_alias WHERE namespace_id = to_namespace AND name = to_name;
 	UPDATE package_grant SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;
 	UPDATE package_team SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;

@@ -118,7 +118,7 @@ BEGIN
 		INSERT INTO policy (account_id, package_id, document, enforced_since)
 		VALUES (owner_id, p_package_id, resolved, CASE WHEN enforced THEN now() END);
 	ELSE
-		UPDATE policy l SET document = resolved, stamp = DEFAULT,
+		UPDATE policy l SET document = resolved, stamp = DEFAULT, changed_at = now(),
 			enforced_since = CASE WHEN enforced THEN coalesce(l.enforced_since, now()) END
 		WHERE l.account_id = owner_id OR l.package_id = p_package_id;
 	END IF;

@@ -153,9 +153,9 @@ CREATE OR REPLACE FUNCTION policies_for(p_package package)
 RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz)
 LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
-	RETURN QUERY SELECT 'owner', y.document, y.stamp, y.enforced_since FROM policy y
+	RETURN QUERY SELECT 'owner', policy_with_grace(y), y.stamp, y.enforced_since FROM policy y
 	WHERE y.account_id = p_package.namespace_id AND policy_covers(y.document, p_package.name)
-	UNION ALL SELECT 'package', y.document, y.stamp, y.enforced_since FROM policy y
+	UNION ALL SELECT 'package', policy_with_grace(y), y.stamp, y.enforced_since FROM policy y
 		WHERE y.package_id = p_package.id;
 END $$;
 

@@ -28,6 +28,8 @@ CREATE TABLE package (
 	description text,
 	restored_at timestamptz,
 	guarded boolean NOT NULL DEFAULT false,		-- a pull policy applies to it
+	moved_at timestamptz,				-- when it was last renamed or transferred
+	covered_at timestamptz,				-- when a move or restore brought it under its owner's policy
 	CONSTRAINT package_link_check CHECK ((repository_id IS NULL) = (linked_by IS NULL))
 );
 CREATE UNIQUE INDEX package_name ON package (namespace_id, name) WHERE deleted_at IS NULL;

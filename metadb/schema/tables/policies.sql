@@ -8,6 +8,10 @@ CREATE TABLE policy (
 	document jsonb NOT NULL,	-- as in the REST API, with defaults filled in, and IDs beside names
 	stamp bigint NOT NULL DEFAULT nextval('policy_stamp'),	-- renewed by every change
 	enforced_since timestamptz,	-- NULL: audit mode
+	created_at timestamptz NOT NULL DEFAULT now(),
+	changed_at timestamptz NOT NULL DEFAULT now(),
+	upgraded_at timestamptz,	-- the last upgrade that made its rules stricter; see upgrade_grace.sql
+	grace_ended boolean NOT NULL DEFAULT false,	-- an owner has ended the grace period of that upgrade
 	CHECK ((account_id IS NULL) <> (package_id IS NULL))
 );
 
