@@ -8,24 +8,29 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/trust/policies.h"
+#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/prefix.h"
 
-#define REASON_MAX 200 /* characters before the URL */
+#define REASON_MAX 500 /* characters before the URL */
 
-/* Jobs test and assemble what they have pushed, and signing tools read what they sign. */
-static bool is_publisher(struct request *rq)
+static bool can_push(const struct request *rq)
 {
-	const char *agent = request_header(rq, "User-Agent");
 	struct permissions permissions = rq->permissions;
 
 	if (rq->caller == NULL || rq->remote_id != 0)
 		return false;
 	/* Clients read with a pull-only bearer token, so the credential behind it decides. */
 	permissions.scopes = rq->caller->scopes;
-	return access_decide(&permissions, ACTION_PUSH, true) == VERDICT_ALLOWED &&
-	       (rq->caller->kind == TOKEN_WORKFLOW || has_prefix(agent, "cosign/") ||
-		has_prefix(agent, "notation/"));
+	return access_decide(&permissions, ACTION_PUSH, true) == VERDICT_ALLOWED;
+}
+
+/* Jobs test and assemble images. cosign reads the manifest that it signs, whoever pushed it,
+ * and nothing but its User-Agent distinguishes that request from a pull. */
+static bool is_publisher(struct request *rq)
+{
+	return can_push(rq) && (rq->caller->kind == TOKEN_WORKFLOW ||
+				has_prefix(request_header(rq, "User-Agent"), "cosign/"));
 }
 
 /* A repository's token carries the ID of the repository's owner, but is not exempt with it. */
@@ -101,13 +106,33 @@ int await_policy_check(struct request *rq, const struct reference *ref,
 		       const struct manifest_info *m)
 {
 	struct pull_refusal refusal;
+	struct pull pull;
 	int rc;
 
 	if (!m->violates_policy || is_publisher(rq))
 		return 0;
-	rc = await_pull_refusal(rq->worker->metadb, rq->arena, m->id, exemptible_account(rq),
-				ref->is_digest || has_prefix(ref->tag, "sha256-"), &refusal);
+	pull = (struct pull){.manifest_id = m->id,
+			     .account_id = exemptible_account(rq),
+			     .as_attachment = ref->is_digest || has_prefix(ref->tag, "sha256-"),
+			     .can_push = can_push(rq),
+			     .silence_ms = rq->worker->set->gateway_scan_lease};
+	rc = await_pull_refusal(rq->worker->metadb, rq->arena, &pull, &refusal);
 	return respond(rq, rc, &refusal, m->id);
+}
+
+void await_policy_note_head(struct request *rq, const struct manifest_info *m)
+{
+	int rc;
+
+	/* Clients that pull never ask for a bearer token with the action `push`. */
+	if (!m->violates_policy || exemptible_account(rq) == 0 || rq->remote_id != 0 ||
+	    rq->caller->mode != MODE_NORMAL || !rq->presented->scoped ||
+	    access_decide(&rq->permissions, ACTION_PUSH, true) != VERDICT_ALLOWED)
+		return;
+	rc = await_recent_push_record(rq->worker->metadb, m->id, rq->caller->token_id);
+	if (rc < 0)
+		log_info("cannot record the push of a stored manifest", "why=\"%s\"",
+			 err_text(rc));
 }
 
 int await_policy_check_relayed(struct request *rq, const struct digest *d)

@@ -1,5 +1,5 @@
 /*
- * Applies pull policies to a GET of a manifest. Both functions return 0 if the manifest may be
+ * Applies pull policies to a GET of a manifest. The checks return 0 if the manifest may be
  * sent, possibly after adding a warning, or else 403 or an error code. They must not be called
  * for a HEAD or a 304, which are never refused.
  */
@@ -11,6 +11,12 @@
 /* Sends no statement unless m->violates_policy is set. */
 int await_policy_check(struct request *rq, const struct reference *ref,
 		       const struct manifest_info *m) MUST_CHECK;
+
+/*
+ * A client that pushes skips the PUT if a HEAD finds the manifest. Such a HEAD therefore counts
+ * as a push, after which the account can read the manifest back.
+ */
+void await_policy_note_head(struct request *rq, const struct manifest_info *m);
 
 /* For a manifest that a pull-through cache relays without storing it. */
 int await_policy_check_relayed(struct request *rq, const struct digest *d) MUST_CHECK;

@@ -88,6 +88,8 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)
 		return rc;
+	if (request_is(rq, METHOD_HEAD))
+		await_policy_note_head(rq, m);
 	count(rq, m, ref, send);
 	return reply_manifest(rq, &m->digest, m->media_type, bytes);
 }

@@ -45,12 +45,14 @@ static void read_refusal(void *out, struct pg_rows *r, int row)
 	};
 }
 
-int await_pull_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
-		       int64_t account_id, bool as_attachment, struct pull_refusal *out)
+int await_pull_refusal(struct metadb *db, struct arena *a, const struct pull *pull,
+		       struct pull_refusal *out)
 {
 	return await_db_row(db, a,
-			    DB_READ("SELECT * FROM pull_refusal($1, $2, $3)", manifest_id,
-				    db_id(account_id), as_attachment),
+			    DB_READ("SELECT * FROM manifest_refusal($1, $2, $3, $4, "
+				    "$5 * interval '1 millisecond')",
+				    pull->manifest_id, db_id(pull->account_id),
+				    pull->as_attachment, pull->can_push, pull->silence_ms),
 			    read_refusal, out);
 }
 
@@ -62,4 +64,10 @@ int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id
 			    DB_READ("SELECT * FROM relay_refusal($1, $2, $3, $4)", namespace_id,
 				    name, digest, db_id(account_id)),
 			    read_refusal, out);
+}
+
+int await_recent_push_record(struct metadb *db, int64_t manifest_id, int64_t token_id)
+{
+	return await_db_exec(
+		db, DB_WRITE("SELECT recent_push_record($1, $2)", manifest_id, token_id));
 }

@@ -39,14 +39,22 @@ struct pull_refusal {
 	bool organization;	  /* the owner is one */
 };
 
-/*
- * Finds the reason to refuse a manifest, or returns ERR_NOT_FOUND if there is none. account_id
- * is compared with `exempt`, and may be 0. as_attachment: serve it if it is an attachment.
- */
-int await_pull_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
-		       int64_t account_id, bool as_attachment,
+struct pull {
+	int64_t manifest_id;
+	int64_t account_id; /* is compared with `exempt`, and may be 0 */
+	bool as_attachment; /* serve the manifest if it is an attachment */
+	bool can_push;	    /* serve it if the account has just pushed it */
+	int64_t silence_ms; /* how long after its last request a scanner counts as running */
+};
+
+/* Finds the reason to refuse a manifest, or returns ERR_NOT_FOUND if there is none. */
+int await_pull_refusal(struct metadb *db, struct arena *a, const struct pull *pull,
 		       struct pull_refusal *out) MUST_CHECK;
 /* The same for a manifest that a pull-through cache relays without storing it. */
 int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id,
 			const char *name, const char *digest, int64_t account_id,
 			struct pull_refusal *out) MUST_CHECK;
+
+/* Lets the token's account read the manifest back for a while, as a push does. */
+int await_recent_push_record(struct metadb *db, int64_t manifest_id,
+			     int64_t token_id) MUST_CHECK;

@@ -41,16 +41,16 @@ def containerd(work):
 @pytest.fixture
 def pullers(project, docker, containerd):
     """{client: function that pulls a name for a platform, and returns output that has the digest}"""
-    owner, host = project.owner, project.image.split("/")[0]
+    login, host = project.owner.login, project.image.split("/")[0]
 
     def with_docker(name, platform):
         output = docker("pull", "--platform", platform, name)
         docker("rmi", name)
         return output
 
-    docker("login", "-u", owner.login, "-p", owner.token, host)
+    docker("login", "-u", login, "-p", project.read_token, host)
     yield {"docker": with_docker, "ctr": lambda name, platform: containerd.pull(
-        name, "--plain-http", "--user", owner.user.credentials, "--platform", platform)}
+        name, "--plain-http", "--user", f"{login}:{project.read_token}", "--platform", platform)}
     docker("logout", host)
 
 
@@ -63,7 +63,7 @@ def test_clients_print_the_reason(project, pullers, tool, tmp_path):
     reason, _, url = message.partition("; see ")
     assert reason.startswith(f"refused by the policy of {project.org}: not pushed by an accepted workflow")
     clients = {**pullers, "podman": lambda name, _: tool(
-        "pull", "--tls-verify=false", "--creds", project.owner.user.credentials, name)}
+        "pull", "--tls-verify=false", "--creds", f"{project.owner.login}:{project.read_token}", name)}
     for client, pull in clients.items():
         for name in (f"{project.image}:by-hand", f"{project.image}@{digest}"):
             with pytest.raises(Failed) as failure:

@@ -118,13 +118,13 @@ def test_version_is_refused_from_the_moment_it_appears(cluster, project):
         project.push("v1", name=name)
     ok(owner.ask("DELETE", project.package_path("app-deleted")), 204)
     project.set_policy(packages=["app*"])
-    ok(project.registry.manifest(f"{org}/staging", "v1"), 200)
+    ok(project.reader.manifest(f"{org}/staging", "v1"), 200)
 
     def check():
         for digest in (restored, repushed):
             denied(project.pull(digest), "workflows")
         for name in ("app-new", "app-renamed", "app-deleted", "app-moved"):
-            denied(project.registry.manifest(f"{org}/{name}", "v1"), "workflows")
+            denied(project.reader.manifest(f"{org}/{name}", "v1"), "workflows")
 
     with without_keeper(cluster):
         ok(owner.ask("POST", f"{project.path}/versions/{project.version_id(restored)}/restore"), 204)
@@ -154,9 +154,9 @@ def test_only_an_owner_moves_a_package_out_of_the_policy(cluster, project):
     for name in ("test", "prod-old"):
         refused(member.ask("POST", f"{path}/rename", {"name": name}), 403, "pull policy")
     refused(member.ask("POST", f"{path}/transfer", {"new_owner": member.login}), 403, "pull policy")
-    denied(project.registry.manifest(f"{project.org}/prod-b", "v1"), "workflows")
+    denied(project.reader.manifest(f"{project.org}/prod-b", "v1"), "workflows")
     ok(project.owner.ask("POST", f"{path}/rename", {"name": "test"}), 200)
-    ok(project.registry.manifest(f"{project.org}/test", "v1"), 200)
+    ok(project.reader.manifest(f"{project.org}/test", "v1"), 200)
 
 
 def test_purging_and_deleting_leave_no_rows(cluster, project):

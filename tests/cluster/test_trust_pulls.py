@@ -51,7 +51,7 @@ def scanner(cluster):
 
 
 def get(project, reference, registry=None, method="GET", **headers):
-    return (registry or project.registry).call(method, f"/v2/{project.name}/manifests/{reference}", headers=headers)
+    return (registry or project.reader).call(method, f"/v2/{project.name}/manifests/{reference}", headers=headers)
 
 
 def replace_policy(project, **fields):
@@ -135,7 +135,7 @@ def test_policies_of_owner_and_package_apply_independently(cluster, project):
     ok(project.pull("manual"), 200)
     other = f"{project.org}/prod/new"
     project.push("1", name=other)
-    assert "/container/prod%2Fnew/" in ok(project.registry.manifest(other, "1"), 403).text
+    assert "/container/prod%2Fnew/" in ok(project.reader.manifest(other, "1"), 403).text
 
 
 def test_callers_that_are_always_served(cluster, project):
@@ -151,14 +151,40 @@ def test_callers_that_are_always_served(cluster, project):
 
     ok(pull(project.job), 200)
     denied(pull(project.job_with(access="read")), "workflows")
-    read_only = Registry(cluster.url(), project.owner.login, cluster.new_token(project.owner.login, ["read:packages"]))
-    for agent in ("cosign/v3.0.4 (linux; amd64)", "notation/1.3.0"):
-        ok(pull(project.registry, agent), 200)
-        for registry in (reader.registry(), read_only, cluster.anonymous()):
-            denied(pull(registry, agent), "workflows")
+    agent = "cosign/v3.0.4 (linux; amd64)"
+    ok(pull(project.registry, agent), 200)
+    for registry in (reader.registry(), project.reader, cluster.anonymous()):
+        denied(pull(registry, agent), "workflows")
     project.set_policy(exempt=[reader.login])
     ok(pull(reader.registry()), 200)
     denied(pull(project.registry), "workflows")
+
+
+def test_account_reads_back_what_it_has_just_pushed(cluster, project):
+    colleague = Person(cluster)
+    enroll(cluster, project.org, colleague.login, "admin")
+    other = colleague.registry()
+    project.set_policy()
+    new = project.push("new")
+
+    def head(registry, actions):
+        token = ok(registry.call("GET", f"/token?scope=repository:{project.name}:{actions}"), 200).json()["token"]
+        ok(get(project, new, cluster.anonymous(), "HEAD", Authorization=f"Bearer {token}"), 200)
+
+    content = ok(project.pull("new", project.registry), 200).content
+    denied(project.pull("manual", project.registry), "workflows")
+    denied(project.pull(new, project.reader), "workflows")
+    head(other, "pull")
+    ok(get(project, new, other, "HEAD"), 200)
+    denied(project.pull(new, other), "workflows")
+    # The manifest is already stored. Some clients send it again, and others only check that it exists.
+    for push in (lambda: ok(other.put_manifest(project.name, new, content), 201), lambda: head(other, "pull,push")):
+        cluster.query("UPDATE recent_push SET until = until - interval '1 hour'")
+        denied(project.pull(new, other), "workflows")
+        push()
+        ok(project.pull(new, other), 200)
+        denied(project.pull(new, project.registry), "workflows")
+    assert not cluster.query("SELECT FROM recent_push WHERE until <= now()")
 
 
 def test_job_of_an_exempt_user_is_not_exempt(cluster, jobs):
@@ -172,6 +198,11 @@ def test_job_of_an_exempt_user_is_not_exempt(cluster, jobs):
     wait_for("the job is served", lambda: job.manifest(name, "1").status_code == 403)
     assert f"/users/{user.login}/packages/" in job.manifest(name, "1").text
     ok(user.registry().manifest(name, "1"), 200)
+    # Nor does the job's push count as the user's.
+    ok(user.ask("PUT", "user/policy", {"mode": "enforce", "workflows": [
+        {"repository": repository, "match": {"ref": "refs/heads/main"}}]}), 200)
+    Registry(cluster.url(), "job", jobs.registry_token(repository)).push_image(name, "2", [random_bytes(100)])
+    denied(user.registry().manifest(name, "2"), "workflows")
 
 
 def test_attachments_are_known_by_their_content(cluster, project):
@@ -276,7 +307,8 @@ def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, pr
         cursor.execute("ALTER SYSTEM RESET log_statement")
         cursor.execute("SELECT pg_reload_conf()")
     assert plain and passing == plain
-    assert failing == {**plain, "SELECT * FROM pull_refusal($1, $2, $3)": 1}
+    [extra] = failing.keys() - plain.keys()
+    assert "manifest_refusal(" in extra and failing == {**plain, extra: 1}
 
 
 def test_cache_and_mirror_obey_the_policy_on_a_miss(cluster, upstream):
@@ -311,6 +343,8 @@ def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner)
     project.set_policy(**rule)
     with without_keeper(cluster):
         new = project.push("new")
+        assert "no scanner is running" in denied(project.pull("new"), "waiting")
+        list(scanner.jobs("match"))  # its first request
         assert "not checked yet, try again shortly" in denied(project.pull("new"), "waiting")
         assert project.state(new) == "waiting"
     scanner.read(new, [component("harmless", findings=[finding("CVE-2030-1", "medium")])])
@@ -335,6 +369,28 @@ def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner)
     ok(job.finish(parts=1), 204)
     project.wait_for_state(new, "refused")
     denied(project.pull("new"), "vulnerabilities")
+
+
+def test_refusal_names_all_violations_and_a_missing_scanner(cluster, project):
+    scanner = Scanner(cluster)
+    project.add_signer("release")
+    project.set_policy(workflows=None, signers=["release"], vulnerabilities={"severity": "high"})
+    scanner.read(project.manual, [component("listed", findings=[finding("CVE-2030-6")])])
+
+    def reason(tag):
+        return denied(project.pull(tag), "signers").partition(": ")[2].partition("; see ")[0]
+
+    assert reason("built") == "not signed by release; also not checked yet"
+    silent = "not signed by release; also not checked yet, and no scanner is running"
+    cluster.query("UPDATE scanner SET seen_at = now() - interval '1 hour'")
+    assert reason("built") == silent
+    scanner.remove()
+    assert reason("built") == silent
+    project.set_policy(f"{project.path}/policy")
+    assert reason("manual") == ("not signed by release; also CVE-2030-6 (critical) in listed 1.0; "
+                                "also not pushed by an accepted workflow (package policy)")
+    assert cluster.query("SELECT enforced, rule FROM pull_refusal(%s, NULL, false)",
+                         project.version_id(project.manual)) == [(True, "signers")]
 
 
 def test_new_vulnerability_gets_a_grace_period_and_then_spares_what_runs(project, scanner):
@@ -386,7 +442,7 @@ def test_signing_works_under_an_enforced_policy_and_covers_the_parts(project, sc
     index = project.push_index("index", [project.manual])
     project.wait_for_state(index, "refused")
     assert "not signed by release" in denied(project.pull("index"), "signers")
-    ok(get(project, index, **{"User-Agent": "cosign/v3.0.4"}), 200)
+    ok(get(project, index, project.registry, **{"User-Agent": "cosign/v3.0.4"}), 200)
     bundle = bundle_for(project, index)
     ok(project.registry.put_manifest(project.name, digest_of(bundle), bundle), 201)
     assert project.state(index) == "waiting"  # a pipeline that polls must not see the earlier refusal

@@ -45,6 +45,9 @@ class Project:
         self.policy_path, self.path = f"orgs/{self.org}/policy", self.package_path("app")
         self.workflows = [{"repository": self.repository}]
         self.registry = self.owner.registry()
+        # A token that can push would be served what the owner has just pushed.
+        self.read_token = cluster.new_token(self.owner.login, ["read:packages"])
+        self.reader = Registry(cluster.url(), self.owner.login, self.read_token)
         self.job_token = jobs.registry_token(self.repository)
         self.job = Registry(cluster.url(), "job", self.job_token)
         self.built = self.push("built", self.job)
@@ -88,7 +91,7 @@ class Project:
         wait_for(f"the policy's state is not {state}", lambda: self.state(digest) == state)
 
     def pull(self, reference, registry=None):
-        return (registry or self.registry).manifest(self.name, reference)
+        return (registry or self.reader).manifest(self.name, reference)
 
     def hold(self, *digests, cluster="production", **fields):
         ok(self.owner.ask("PUT", f"{self.path}/holds/{cluster}", {"digests": digests, **fields}), 200)

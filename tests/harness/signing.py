@@ -6,6 +6,7 @@ network, and invalid ones.
 
 import base64
 import datetime
+import functools
 import hashlib
 import json
 import pathlib
@@ -18,7 +19,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from .manifests import BUNDLE, COSIGN
-from .registry import CONFIG, MANIFEST, descriptor, digest_of, ok
+from .registry import CONFIG, MANIFEST, Registry, descriptor, digest_of, ok
 from .run import wait_for
 from .trust_tools import tool, tool_environment
 
@@ -283,6 +284,12 @@ class Subject:
             print(seen)
         return seen
 
+    @functools.cached_property
+    def reader(self):
+        """The person with a token that cannot push, and so cannot read back a refused version."""
+        cluster, login = self.person.cluster, self.person.login
+        return Registry(cluster.url(), login, cluster.new_token(login, ["read:packages"]))
+
     def wait_for_pull(self, status):
         wait_for(f"the pull does not get {status}",
-                 lambda: self.registry.manifest(self.package, self.digest).status_code == status)
+                 lambda: self.reader.manifest(self.package, self.digest).status_code == status)

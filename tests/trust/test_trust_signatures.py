@@ -61,7 +61,7 @@ def enforce(owner, **rules):
 def test_push_sign_verify_and_repair_under_enforce(cluster, owner, cosign, bundle):
     enforce(owner, signers=["release"])
     image = new_image(owner)
-    ok(image.registry.manifest(image.package, "latest"), 403)
+    ok(image.reader.manifest(image.package, "latest"), 403)
     wait_for("the image is not refused", lambda: image.trust()["policy"]["state"] == "refused")
     with without_keeper(cluster):
         cosign.sign(KEY, image.package, image.digest, bundle=bundle)
@@ -73,7 +73,7 @@ def test_push_sign_verify_and_repair_under_enforce(cluster, owner, cosign, bundl
     image.wait_for_pull(200)
     cosign.verify(KEY, image.package, image.digest)
     new_image(owner)
-    ok(image.registry.manifest(image.package, "latest"), 403)
+    ok(image.reader.manifest(image.package, "latest"), 403)
 
 
 def test_second_signature_is_awaited(cluster, owner, cosign):
@@ -136,7 +136,7 @@ def test_other_key_other_digest_and_signed_sbom_are_no_signature(owner, cosign):
     report = image.wait("untrusted", "verified", "untrusted", "untrusted", "verified", "untrusted", "failed")
     assert report["signed_by"] == []
     assert [one["predicate_type"] for one in report["attachments"] if one["state"] == "verified"] == [SPDX, SPDX]
-    ok(image.registry.manifest(image.package, image.digest), 403)
+    ok(image.reader.manifest(image.package, image.digest), 403)
 
     ok(owner.ask("PUT", "user/signers/release", STRANGER.signer), 200)
     image.wait("verified", "untrusted", "untrusted", "verified", "verified", "untrusted", "failed")

@@ -6,7 +6,7 @@
 -- cannot flatten into a join. This forces one index probe per table, even if the plan was cached while the table was
 -- empty.
 
--- Finds manifests by tag, or by digest if the tag is NULL. violates_policy: pull_refusal() must be consulted.
+-- Finds manifests by tag, or by digest if the tag is NULL. violates_policy: manifest_refusal() must be consulted.
 CREATE OR REPLACE FUNCTION find_manifests(p_packages bigint[], p_tags text[], p_algorithms smallint[],
 	p_digests bytea[])
 RETURNS TABLE (ord bigint, id bigint, algorithm smallint, digest bytea, kind smallint, media_type text, size integer,

@@ -418,6 +418,9 @@ BEGIN
 		IF p.guarded AND is_new THEN	-- pulls evaluate it until the keeper has stored a verdict
 			UPDATE manifest SET refused_from = now() WHERE id = its_id;
 		END IF;
+		IF p.guarded THEN
+			PERFORM recent_push_record(its_id, who.token_id);
+		END IF;
 	END IF;
 	IF guard IS NULL THEN
 		moved := tags_move(who, its_package, tags, its_id);

@@ -68,28 +68,70 @@ BEGIN
 	WHERE (p.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE;
 END $$;
 
+-- Lets the token's account read the version back for an hour, and deletes a few expired rows. A repository's token has
+-- the account of the repository's owner, and a remote has no token. Neither counts as a push by that account.
+CREATE OR REPLACE FUNCTION recent_push_record(p_manifest_id bigint, p_token_id bigint)
+RETURNS void LANGUAGE plpgsql SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	INSERT INTO recent_push (manifest_id, account_id, until)
+	SELECT p_manifest_id, t.account_id, now() + interval '1 hour' FROM token t
+	WHERE t.id = p_token_id AND t.repository_id IS NULL AND NOT EXISTS (SELECT FROM recent_push r
+		WHERE r.manifest_id = p_manifest_id AND r.account_id = t.account_id
+		AND r.until > now() + interval '59 minutes' OFFSET 0);
+	DELETE FROM recent_push r WHERE r.ctid = ANY (ARRAY(SELECT l.ctid FROM recent_push l WHERE l.until <= now()
+		ORDER BY l.until LIMIT 10 FOR UPDATE SKIP LOCKED));
+END $$;
+
 -- The reason to refuse a GET of a manifest whose refused_from has passed, or no row if it is served without a warning.
 -- If the keeper's verdict is not current, this evaluates the version, so a looser policy applies at the next request.
+-- scope and rule are those of the first violation. The message has all of them, shortened to about 320 characters.
 -- p_as_attachment: the request names a digest or a tag such as sha256-HEX.sig.
-CREATE OR REPLACE FUNCTION pull_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean)
+-- p_can_push: the credential can push to the package.
+-- p_silence: how long after its last request a scanner counts as running; NULL: do not check.
+CREATE OR REPLACE FUNCTION manifest_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean,
+	p_can_push boolean, p_silence interval)
 RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
 	t version_trust := verdict_if_current(in_package, p_manifest_id);
+	scanning boolean;
 BEGIN
-	IF p_as_attachment AND coalesce(t.attachment,
+	IF p_can_push AND EXISTS (SELECT FROM recent_push r WHERE r.manifest_id = p_manifest_id
+		AND r.account_id = p_account_id AND r.until > now()) THEN
+		RETURN;
+	ELSIF p_as_attachment AND coalesce(t.attachment,
 		(SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id)) THEN
 		RETURN;
 	ELSIF t.manifest_id IS NULL THEN
 		t.violations := version_violations(p_manifest_id);
 	END IF;
-	RETURN QUERY SELECT e.effect = 'refused', e.scope, e.rule, e.message, a.login::text, a.kind = 2, p.name::text
-	FROM (SELECT * FROM violation_effects(in_package, p_manifest_id, t.violations, p_account_id) l
-		WHERE l.effect IN ('refused', 'audit')
-		ORDER BY l.effect <> 'refused', l.rule = 'waiting', l.scope, l.rule LIMIT 1) e
+	scanning := p_silence IS NULL OR EXISTS (SELECT FROM scanner s WHERE s.seen_at >= now() - p_silence);
+	RETURN QUERY WITH effect AS (
+		-- The keeper may not have seen a signature that was just stored.
+		SELECT e.effect = 'refused' AS enforced, e.scope, e.message,
+			CASE WHEN e.rule <> 'signers' THEN e.rule
+				WHEN version_verifying(p_manifest_id) THEN 'waiting' ELSE e.rule END AS rule
+		FROM violation_effects(in_package, p_manifest_id, t.violations, p_account_id) e
+		WHERE e.effect IN ('refused', 'audit')),
+	cause AS (
+		SELECT e.enforced, min(e.scope) AS scope, e.rule, e.rule = 'waiting' AS waiting,
+			CASE WHEN e.rule <> 'waiting' THEN e.message END AS message, count(*) OVER () AS total
+		FROM effect e WHERE e.enforced = (SELECT bool_or(l.enforced) FROM effect l) GROUP BY 1, 3, 5),
+	ordered AS (
+		SELECT c.*, row_number() OVER w AS n, first_value(c.scope) OVER w AS first_scope FROM cause c
+		WINDOW w AS (ORDER BY c.waiting, c.scope, c.rule))
+	SELECT o.enforced, o.scope, o.rule, (SELECT string_agg(CASE WHEN NOT l.waiting
+				THEN message_part(l.message, 320 / l.total::integer)
+				WHEN NOT scanning THEN 'not checked yet, and no scanner is running'
+				WHEN l.n = 1 THEN 'not checked yet, try again shortly' ELSE 'not checked yet' END
+			|| CASE WHEN l.scope <> l.first_scope THEN format(' (%s policy)', l.scope) ELSE '' END,
+			'; also ' ORDER BY l.n) FROM ordered l),
+		a.login::text, a.kind = 2, p.name::text
+	FROM ordered o
 	CROSS JOIN LATERAL (SELECT l.namespace_id, l.name FROM package l WHERE l.id = in_package LIMIT 1) p
-	CROSS JOIN LATERAL (SELECT l.login, l.kind FROM account l WHERE l.id = p.namespace_id LIMIT 1) a;
+	CROSS JOIN LATERAL (SELECT l.login, l.kind FROM account l WHERE l.id = p.namespace_id LIMIT 1) a
+	WHERE o.n = 1;
 END $$;
 
 -- The same for a manifest that a pull-through cache relays without storing it; the package need not exist. Such a

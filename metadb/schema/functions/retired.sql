@@ -6,3 +6,12 @@ CREATE OR REPLACE FUNCTION secret_report(p_instance bigint, p_key_ids text[], p_
 LANGUAGE sql AS $$
 	SELECT process_report(p_instance, NULL, p_key_ids, p_keeper)
 $$;
+
+-- manifest_refusal() for a gateway that does not tell whether the caller can push.
+CREATE OR REPLACE FUNCTION pull_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean)
+RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT r.enforced, r.scope, r.rule, r.message, r.owner, r.organization, r.name
+	FROM manifest_refusal(p_manifest_id, p_account_id, p_as_attachment, false, NULL) r;
+END $$;

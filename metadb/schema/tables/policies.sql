@@ -23,6 +23,16 @@ CREATE TABLE version_origin (
 	claims jsonb NOT NULL
 );
 
+-- Until when an account can read back a version that it has pushed to a package with a policy. There is no unique
+-- key, so pushes never wait for each other here.
+CREATE TABLE recent_push (
+	manifest_id bigint NOT NULL,
+	account_id bigint NOT NULL,
+	until timestamptz NOT NULL
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
+CREATE INDEX recent_push_version ON recent_push (manifest_id, account_id, until);
+CREATE INDEX recent_push_until ON recent_push (until);
+
 -- The keeper's verdict. A version without a row has not been evaluated.
 CREATE TABLE version_trust (
 	manifest_id bigint PRIMARY KEY,
