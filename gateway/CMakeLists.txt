@@ -15,7 +15,7 @@ packhouse_library(packhouse_gateway_text
 	oidc/jwks.c oidc/jwt.c oidc/oidc_accounts.c oidc/oidc_job.c oidc/oidc_rules.c oidc/password.c oidc/sign_in_flow.c
 	registry/descriptor.c registry/download_table.c registry/labels.c registry/manifest.c registry/range.c
 	request/forwarded.c request/route.c request/secret_words.c request/time.c
-	text/base64.c text/etag.c text/gzip.c text/host.c text/json_print.c text/platform.c text/strict_json.c
+	text/archive_head.c text/base64.c text/etag.c text/gzip.c text/host.c text/json_print.c text/platform.c text/strict_json.c
 	text/traceparent.c
 	LINK packhouse_http packhouse_json packhouse_model PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
 
@@ -99,7 +99,7 @@ packhouse_program(packhouse-gateway
 	remote/rules/tag.c
 	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c
 	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
-	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/rehash.c
+	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/inspect.c transfer/rehash.c
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c
 	text/markdown.c web/asset.c web/page.c ${web_c}

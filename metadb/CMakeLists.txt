@@ -46,7 +46,7 @@ packhouse_library(packhouse_metadb
 	retention/evaluate.c retention/int64_list.c retention/holds.c retention/policy.c retention/rules.c retention/run.c
 	retention/bulk.c retention/remove.c retention/series.c retention/stored.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
-	trust/policies.c trust/reports.c trust/scan_jobs.c trust/scanners.c trust/signers.c trust/verdicts.c
+	trust/inspections.c trust/policies.c trust/reports.c trust/scan_jobs.c trust/scanners.c trust/signers.c trust/verdicts.c
 	${object_rows} ${schema_c}
 	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
 

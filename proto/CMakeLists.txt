@@ -8,7 +8,7 @@ packhouse_library(packhouse_base
 	settings/value.c
 	LINK PkgConfig::LIBEVENT PkgConfig::ZMQ Threads::Threads)
 
-packhouse_library(packhouse_json json/json_text.c LINK packhouse_base PkgConfig::JANSSON)
+packhouse_library(packhouse_json json/image_keys.c json/json_text.c LINK packhouse_base PkgConfig::JANSSON)
 
 packhouse_library(packhouse_outgoing
 	outgoing/guard.c outgoing/headers.c outgoing/pool.c outgoing/proxy.c outgoing/request.c outgoing/response.c

@@ -8,6 +8,7 @@
 
 #include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
+#include "proto/json/image_keys.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/source_url.h"
 
@@ -86,15 +87,21 @@ void labels_add(struct labels *l, const json_t *from)
 }
 
 const json_t *labels_of_config(struct arena *a, const char *text, size_t len,
-			       struct platform *platform)
+			       struct platform *platform, const char **key_fault)
 {
 	const json_t *labels;
-	const char *why;
+	const char *why, *duplicate;
 	json_t *json;
 
 	*platform = (struct platform){NULL, NULL};
-	if (len > LABEL_CONFIG_MAX ||
-	    loose_json_object(a, text, len, LABEL_CONFIG_VALUES, &json, &why) < 0)
+	*key_fault = NULL;
+	if (len > LABEL_CONFIG_MAX)
+		return NULL;
+	if (loose_json_unique(a, text, len, LABEL_CONFIG_VALUES, &json, &duplicate) == 0)
+		*key_fault = config_key_fault(a, json);
+	else if (loose_json_object(a, text, len, LABEL_CONFIG_VALUES, &json, &why) == 0)
+		*key_fault = duplicate;
+	else
 		return NULL;
 	*platform = platform_read(a, json);
 	labels = json_object_get(json_object_get(json, "config"), "Labels");

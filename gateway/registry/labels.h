@@ -37,10 +37,11 @@ void labels_init(struct labels *l, struct arena *a);
 void labels_add(struct labels *l, const json_t *from);
 /*
  * The labels of an image's config, read loosely (gateway/text/strict_json.h); NULL when there
- * are none, or this is no such JSON. And the platform that it is for.
+ * are none, or this is no such JSON. And the platform that it is for. *key_fault is NULL unless
+ * a key is duplicated or ambiguous (proto/json/image_keys.h).
  */
 const json_t *labels_of_config(struct arena *a, const char *text, size_t len,
-			       struct platform *platform);
+			       struct platform *platform, const char **key_fault);
 
 /* As JSON; NULL when there are none. */
 const char *labels_json(const struct labels *l);

@@ -14,6 +14,7 @@
 #include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
 #include "proto/base/plain_text.h"
+#include "proto/json/image_keys.h"
 
 /* A child of an index with platform and annotations is about 15 values. */
 #define MANIFEST_VALUES_MAX 131072
@@ -250,6 +251,7 @@ int manifest_parse(struct arena *a, const char *content_type, const char *body, 
 		return rc;
 	}
 	r.json = json;
+	out->key_fault = manifest_key_fault(a, json);
 	rc = decide_type(&r, content_type);
 	if (rc < 0)
 		return rc;

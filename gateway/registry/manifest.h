@@ -38,6 +38,7 @@ struct manifest {
 	const char *annotations;      /* JSON object as text, NULL if none */
 	const json_t *annotation_map; /* the same, alive as long as the arena */
 	const char *untyped;   /* path of the first descriptor without a media type, or NULL */
+	const char *key_fault; /* see proto/json/image_keys.h; it does not fail the parse */
 	const char *complaint; /* after a failure: a sentence for the client */
 };
 

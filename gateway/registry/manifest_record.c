@@ -154,13 +154,14 @@ struct labels_job {
 	struct slice text;
 	struct platform *platform;
 	struct labels *out; /* NULL: the config is not an image's */
+	const char *key_fault;
 };
 
 static void parse_labels(void *arg)
 {
 	struct labels_job *job = arg;
-	const json_t *labels =
-		labels_of_config(job->arena, job->text.data, job->text.len, job->platform);
+	const json_t *labels = labels_of_config(job->arena, job->text.data, job->text.len,
+						job->platform, &job->key_fault);
 
 	if (job->out != NULL)
 		labels_add(job->out, labels);
@@ -169,11 +170,11 @@ static void parse_labels(void *arg)
 /*
  * Adds the labels of an image's config and sets *platform; an artifact's config gives only the
  * platform. A config that is missing, too large, not JSON or slow to read adds nothing, because
- * a push must not fail over its labels.
+ * a push must not fail over its labels. Returns the fault of an image config's keys, or NULL.
  */
-static void await_config_labels(struct worker *w, struct arena *a, int64_t package_id,
-				bool sparse, const struct manifest *m, struct labels *out,
-				struct platform *platform)
+static const char *await_config_labels(struct worker *w, struct arena *a, int64_t package_id,
+				       bool sparse, const struct manifest *m,
+				       struct labels *out, struct platform *platform)
 {
 	const struct digest *d = &m->config.digest;
 	struct labels_job job = {.platform = platform};
@@ -182,7 +183,7 @@ static void await_config_labels(struct worker *w, struct arena *a, int64_t packa
 	*platform = (struct platform){NULL, NULL};
 	if (m->kind != MANIFEST_IMAGE || package_id == 0 ||
 	    !media_config_speaks(m->config.media_type, m->config.size))
-		return;
+		return NULL;
 	rc = await_config_read(w, a, package_id, sparse, d, LABEL_CONFIG_MAX, &job.text);
 	job.arena = compute_arena(a, job.text.len);
 	job.out = media_image_config(m->config.media_type) ? out : NULL;
@@ -191,16 +192,18 @@ static void await_config_labels(struct worker *w, struct arena *a, int64_t packa
 	if (rc < 0)
 		log_info("cannot read the labels of an image config", "digest=%s why=\"%s\"",
 			 digest_str(a, d), err_text(rc));
+	return job.out != NULL ? job.key_fault : NULL;
 }
 
 /* The labels of an image's config take precedence over its annotations. */
-void await_manifest_describe(struct worker *w, struct arena *a,
-			     const struct manifest_body *body, struct manifest_new *out)
+const char *await_manifest_describe(struct worker *w, struct arena *a,
+				    const struct manifest_body *body, struct manifest_new *out)
 {
 	const struct manifest *m = &body->parsed;
 	struct platform platform;
 	struct labels labels;
 	struct annotations_job job = {&labels, m->annotation_map};
+	const char *key_fault;
 
 	out->bytes = body->bytes;
 	out->digest = body->digest;
@@ -211,8 +214,8 @@ void await_manifest_describe(struct worker *w, struct arena *a,
 	out->subject = m->has_subject ? &m->subject.digest : NULL;
 	out->annotations = m->annotations;
 	labels_init(&labels, a);
-	await_config_labels(w, a, out->target.package_id, out->sparse_blobs, m, &labels,
-			    &platform);
+	key_fault = await_config_labels(w, a, out->target.package_id, out->sparse_blobs, m,
+					&labels, &platform);
 	out->platform = platform.text;
 	out->os = platform.details;
 	if (await_compute(m->annotations != NULL ? strlen(m->annotations) : 0, add_annotations,
@@ -223,4 +226,5 @@ void await_manifest_describe(struct worker *w, struct arena *a,
 	manifest_collect_references(a, m, out);
 	collect_images(a, m, out);
 	collect_told(a, m, out);
+	return key_fault;
 }

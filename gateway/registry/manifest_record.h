@@ -23,9 +23,10 @@ int await_manifest_parse(struct arena *a, const char *content_type,
 /*
  * Sets the fields of *out that follow from the manifest and its config. The caller first sets
  * out->target.package_id and out->sparse_blobs, which determine where the config is read.
+ * Returns a message if the config has a duplicate or ambiguous key, or else NULL.
  */
-void await_manifest_describe(struct worker *w, struct arena *a,
-			     const struct manifest_body *body, struct manifest_new *out);
+const char *await_manifest_describe(struct worker *w, struct arena *a,
+				    const struct manifest_body *body, struct manifest_new *out);
 
 /* False for an entry of an index whose media type shows that it is a blob. */
 bool manifest_ref_may_be_child(const struct manifest_ref *ref);

@@ -18,6 +18,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
+#include "gateway/transfer/inspect.h"
 #include "metadb/registry/manifests.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
@@ -77,13 +78,33 @@ static int reply_manifest(struct request *rq, const struct digest *d, const char
 	return reply_bytes(rq, 200, media_type, bytes.data, bytes.len);
 }
 
+/* A policy can judge some manifests only after one of their blobs has been inspected. */
+static int await_inspect_first(struct request *rq, const struct manifest_info *m,
+			       blob_fetcher *await_fetch)
+{
+	struct inspection job;
+	int rc;
+
+	if (!m->violates_policy || m->kind != MANIFEST_IMAGE)
+		return 0;
+	rc = await_inspection_for_pull(rq->worker->metadb, rq->arena, m->id, &job);
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? 0 : rc;
+	rc = await_fetch != NULL ? await_fetch(rq, &job.blob) : 0;
+	if (rc == 0)
+		rc = await_inspect(rq->worker, rq->arena, &job);
+	return rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
+}
+
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
-			   const struct manifest_info *m)
+			   const struct manifest_info *m, blob_fetcher *await_fetch)
 {
 	bool send = request_is(rq, METHOD_GET) && !client_has(rq, &m->digest);
 	struct slice bytes = {"", m->size};
-	int rc = send ? await_policy_check(rq, ref, m) : 0;
+	int rc = send ? await_inspect_first(rq, m, await_fetch) : 0;
 
+	if (rc == 0 && send)
+		rc = await_policy_check(rq, ref, m);
 	if (rc == 0 && send)
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)
@@ -125,7 +146,7 @@ int v2_manifest_get(struct request *rq)
 		return rc;
 	rc = await_manifest_find(rq->worker->metadb, rq->arena, rq->package_id, &ref, &m);
 	if (rc == 0)
-		rc = await_v2_manifest_send(rq, &ref, &m);
+		rc = await_v2_manifest_send(rq, &ref, &m, NULL);
 	if (rc == ERR_NOT_FOUND)
 		return reply_error(rq, MANIFEST_UNKNOWN, NULL);
 	return rc < 0 ? reply_failure(rq, rc, "reading the manifest") : rc;
@@ -241,12 +262,15 @@ static int await_record(struct request *rq, const struct manifest_body *body,
 	const struct manifest *m = &body->parsed;
 	const bool sparse = wanted->sparse;
 	struct put put = {.wanted = wanted};
-	const char *text = digest_str(rq->arena, &body->digest);
+	const char *text = digest_str(rq->arena, &body->digest), *key_fault;
 	int rc, status;
 
 	wanted->target.package_id = rq->package_id;
 	wanted->own_source = request_own_source(rq);
-	await_manifest_describe(rq->worker, rq->arena, body, wanted);
+	key_fault = await_manifest_describe(rq->worker, rq->arena, body, wanted);
+	if (key_fault != NULL)
+		return reply_error(rq, MANIFEST_INVALID, "invalid image configuration %s: %s",
+				   digest_str(rq->arena, &m->config.digest), key_fault);
 	/* Whether an entry without a type is a blob can only be told when all manifests must
 	 * exist. */
 	wanted->sparse = sparse && m->untyped == NULL;
@@ -335,6 +359,8 @@ int v2_manifest_put(struct request *rq)
 		rc = await_quota_check_versions(rq, &body.digest);
 	if (rc != 0)
 		return rc;
+	if (body.parsed.key_fault != NULL)
+		return reply_error(rq, MANIFEST_INVALID, "%s", body.parsed.key_fault);
 	if (body.parse_error < 0)
 		return reply_error(
 			rq, body.parse_error == ERR_LIMIT ? SIZE_INVALID : MANIFEST_INVALID,

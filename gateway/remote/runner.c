@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/transfer/inspect.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
@@ -138,6 +139,8 @@ static void TASK_ENTRY claim_task(void *arg)
 	while (r->woken && !r->stopped) {
 		r->woken = false;
 		if (await_start(r))
+			r->woken = true;
+		if (await_inspect_next(r->worker))
 			r->woken = true;
 	}
 	r->claiming = false;

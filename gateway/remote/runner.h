@@ -3,7 +3,7 @@
  *
  * The runner has no timer: it claims jobs when remote_jobs_wake() reports one, and when a run
  * ends. It cancels a run that has lost its lease, so a job must be safe to interrupt and
- * repeat.
+ * repeat. Inspections (gateway/transfer/inspect.h) share the wake-up, and run between claims.
  */
 #pragma once
 

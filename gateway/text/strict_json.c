@@ -115,8 +115,7 @@ static size_t mend_escape(char *at, const char *end)
 	return 6;
 }
 
-int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_values,
-		      json_t **out, const char **why)
+static const char *mend(struct arena *a, const char *text, size_t len)
 {
 	char *mended = arena_memdup(a, text, len); /* with a NUL behind it */
 	char *at = mended, *end = mended + len;
@@ -128,7 +127,20 @@ int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_
 			*at = '?';
 		at += n == 0 ? 1 : n;
 	}
-	return load(a, mended, len, max_values, JSON_DECODE_INT_AS_REAL, out, why);
+	return mended;
+}
+
+int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_values,
+		      json_t **out, const char **why)
+{
+	return load(a, mend(a, text, len), len, max_values, JSON_DECODE_INT_AS_REAL, out, why);
+}
+
+int loose_json_unique(struct arena *a, const char *text, size_t len, size_t max_values,
+		      json_t **out, const char **why)
+{
+	return load(a, mend(a, text, len), len, max_values,
+		    JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES, out, why);
 }
 
 const char *strict_json_text(const json_t *object, const char *key)

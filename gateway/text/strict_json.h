@@ -31,5 +31,9 @@ int strict_json_object(struct arena *a, const char *text, size_t len, size_t max
 int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_values,
 		      json_t **out, const char **why) MUST_CHECK;
 
+/* As loose_json_object(), but a duplicate key is an error. */
+int loose_json_unique(struct arena *a, const char *text, size_t len, size_t max_values,
+		      json_t **out, const char **why) MUST_CHECK;
+
 /* A member that is a string, else NULL. */
 const char *strict_json_text(const json_t *object, const char *key);

@@ -43,8 +43,8 @@ static char *await_reserve_buffer(struct worker *w, struct arena *a, size_t byte
 	return arena_alloc(a, bytes);
 }
 
-static int await_read_all(struct worker *w, struct arena *a, const struct blob_info *blob,
-			  char *to)
+int await_blob_head(struct worker *w, struct arena *a, const struct blob_info *blob, char *to,
+		    size_t len)
 {
 	struct blob_source source = blob_source_of(w, a, blob);
 	struct store_bytes piece;
@@ -52,7 +52,7 @@ static int await_read_all(struct worker *w, struct arena *a, const struct blob_i
 	int rc;
 
 	source.timeout_ms = CONFIG_WAIT_MS;
-	r = blob_read_start(&source, 0, blob->size);
+	r = blob_read_start(&source, 0, len);
 	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
 		memcpy(to, piece.buf->data + piece.offset, piece.len);
 		to += piece.len;
@@ -78,7 +78,7 @@ int await_config_read(struct worker *w, struct arena *a, int64_t package_id, boo
 	if (sparse && blob_cache_find(w, a, d, out))
 		return 0;
 	text = await_reserve_buffer(w, a, blob.size);
-	rc = text == NULL ? ERR_FULL : await_read_all(w, a, &blob, text);
+	rc = text == NULL ? ERR_FULL : await_blob_head(w, a, &blob, text, blob.size);
 	if (rc < 0)
 		return rc;
 	*out = (struct slice){text, blob.size};

@@ -4,7 +4,12 @@
 #pragma once
 
 #include "gateway/request/request.h"
+#include "metadb/registry/lookups.h"
 #include "proto/model/digest.h"
+
+/* Reads the first `len` bytes of a blob that was looked up with its chunks. */
+int await_blob_head(struct worker *w, struct arena *a, const struct blob_info *blob, char *to,
+		    size_t len) MUST_CHECK;
 
 /*
  * For a manifest that is in the package or being pushed to it. Whether the package has the blob

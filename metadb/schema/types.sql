@@ -61,3 +61,6 @@ CREATE TYPE read_scope AS (account_id bigint, role integer, internal boolean, se
 CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigint, repository_id bigint,
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
+
+-- The blob whose content decides whether a manifest is an image (functions/manifest_classes.sql).
+CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, is_config boolean, algorithm smallint, digest bytea);

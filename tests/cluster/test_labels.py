@@ -97,7 +97,7 @@ def test_a_config_that_says_nothing_is_no_mistake(world, config):
     assert world.labels(name, world.push(name, "v1", config=config)) is None
 
 
-@pytest.mark.parametrize("odd", [rb'"x":"\u0000"', rb'"\u0000":1', b'"x":1,"x":2', b'"x":"\xff"'])
+@pytest.mark.parametrize("odd", [rb'"x":"\u0000"', rb'"\u0000":1', b'"x":"\xff"'])
 def test_what_is_odd_in_a_config_hides_no_label(world, odd):
     name = world.name()
     pushed = world.push(name, "v1", config=b'{"config":{"Labels":{"a":"b"}},' + odd + b"}")

@@ -307,8 +307,9 @@ def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, pr
         cursor.execute("ALTER SYSTEM RESET log_statement")
         cursor.execute("SELECT pg_reload_conf()")
     assert plain and passing == plain
-    [extra] = failing.keys() - plain.keys()
-    assert "manifest_refusal(" in extra and failing == {**plain, extra: 1}
+    expected = {**plain, "SELECT * FROM inspection_for_pull($1)": 1}
+    [extra] = failing.keys() - expected.keys()
+    assert "manifest_refusal(" in extra and failing == {**expected, extra: 1}
 
 
 def test_cache_and_mirror_obey_the_policy_on_a_miss(cluster, upstream):

@@ -32,6 +32,11 @@ class Jobs(Issuer):
         super().close()
 
 
+def new_signer():
+    private = openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256")
+    return {"type": "key", "public_key": openssl("pkey", "-pubout", data=private).decode()}
+
+
 class Project:
     """The package ORG/app, which a job of the repository ORG/source has created with the tag `built`."""
 
@@ -75,9 +80,7 @@ class Project:
         wait_for("the policy is still pending", lambda: "pending" not in self.owner.get(path))
 
     def add_signer(self, name):
-        private = openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256")
-        body = {"type": "key", "public_key": openssl("pkey", "-pubout", data=private).decode()}
-        ok(self.owner.ask("PUT", f"orgs/{self.org}/signers/{name}", body), 201)
+        ok(self.owner.ask("PUT", f"orgs/{self.org}/signers/{name}", new_signer()), 201)
 
     def version_id(self, digest):
         return self.cluster.query(

@@ -117,10 +117,11 @@ static void a_source_that_is_no_address_is_none(void **state)
 }
 
 static struct platform platform;
+static const char *key_fault;
 
 static const json_t *config(const char *text)
 {
-	return labels_of_config(arena, text, strlen(text), &platform);
+	return labels_of_config(arena, text, strlen(text), &platform, &key_fault);
 }
 
 static void labels_stand_in_the_config(void **state)
@@ -146,8 +147,10 @@ static void labels_stand_in_the_config(void **state)
 	labels_add(&l, config("{\"os\":\"linux\",\"config\":{\"Labels\":{\"a\":\"b\"}}}"));
 	assert_string_equal(labels_json(&l), "{\"a\":\"b\"}");
 	memcpy(large, "{\"config\":{\"Labels\":{}}}", 24);
-	assert_non_null(labels_of_config(arena, large, LABEL_CONFIG_MAX, &platform));
-	assert_null(labels_of_config(arena, large, LABEL_CONFIG_MAX + 1, &platform));
+	assert_non_null(
+		labels_of_config(arena, large, LABEL_CONFIG_MAX, &platform, &key_fault));
+	assert_null(
+		labels_of_config(arena, large, LABEL_CONFIG_MAX + 1, &platform, &key_fault));
 }
 
 /* Somewhere in a config there is what a manifest would be refused for. */

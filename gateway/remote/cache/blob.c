@@ -5,6 +5,8 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
 
+#define STORE_WAIT_MS 20000
+
 /* A response without a body starts no fill. */
 static int await_head(struct blob_miss *m, bool client_has)
 {
@@ -26,25 +28,47 @@ static int await_head(struct blob_miss *m, bool client_has)
 	return await_blob_miss_finish(m, CACHE_MISS);
 }
 
+/* Sets *access and *out. Returns 0, or the status of an error response. */
+static int await_fill_spec(struct request *rq, const struct digest *digest,
+			   struct cache_access *access, struct fill_spec *out)
+{
+	int rc, status = await_cache_blob_access(rq, digest, access);
+
+	if (status != 0)
+		return status;
+	*out = (struct fill_spec){.remote = &access->remote,
+				  .name = rq->cache.name,
+				  .package_id = access->package_id,
+				  .digest = *digest,
+				  .anonymous = access->anonymous};
+	rc = await_missing_blob_size(rq->worker->metadb, out->package_id, digest, &out->size);
+	return rc < 0 ? reply_failure(rq, rc, "looking up the blob") : 0;
+}
+
+int await_cache_blob_store(struct request *rq, const struct digest *digest)
+{
+	struct cache_access access;
+	struct fill_spec spec;
+	struct fill_result result;
+	int rc = await_fill_spec(rq, digest, &access, &spec);
+
+	if (rc != 0)
+		return rc;
+	spec.deadline_ms = clock_now_ms() + STORE_WAIT_MS;
+	return await_fill(rq->worker, rq->arena, &spec, &result) < 0 ? ERR_UNAVAILABLE : 0;
+}
+
 static int await_miss(struct request *rq, const struct digest *digest)
 {
 	struct cache_access *access = arena_alloc(rq->arena, sizeof(*access));
 	struct blob_miss m = {.rq = rq};
 	bool client_has =
 		etag_listed(request_header(rq, "If-None-Match"), digest_str(rq->arena, digest));
-	int rc, status = await_cache_blob_access(rq, digest, access);
+	int status = await_fill_spec(rq, digest, access, &m.spec);
 
 	if (status != 0)
 		return status;
-	rc = await_missing_blob_size(rq->worker->metadb, access->package_id, digest, &m.size);
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the blob");
-	m.spec = (struct fill_spec){.remote = &access->remote,
-				    .name = rq->cache.name,
-				    .package_id = access->package_id,
-				    .digest = *digest,
-				    .size = m.size,
-				    .anonymous = access->anonymous};
+	m.size = m.spec.size;
 	hasher_init(&m.prefix, digest->algorithm);
 	if (request_is(rq, METHOD_HEAD) || client_has)
 		return await_head(&m, client_has);

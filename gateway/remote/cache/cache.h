@@ -41,5 +41,8 @@ struct cache_access {
 int await_cache_blob_access(struct request *rq, const struct digest *digest,
 			    struct cache_access *out) MUST_CHECK;
 
+/* A blob_fetcher (gateway/registry/handlers.h). */
+int await_cache_blob_store(struct request *rq, const struct digest *digest) MUST_CHECK;
+
 /* For a worker that is about to exit: cancels its lookups. Returns true once all have ended. */
 bool cache_lookups_stop(void);

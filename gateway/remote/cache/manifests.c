@@ -153,7 +153,7 @@ static int await_find(struct request *rq, int64_t package_id, const struct refer
 static int await_send_stored(struct request *rq, const struct reference *ref,
 			     const struct manifest_info *m, enum cache_result result)
 {
-	int rc = await_v2_manifest_send(rq, ref, m);
+	int rc = await_v2_manifest_send(rq, ref, m, await_cache_blob_store);
 
 	if (rc > 0)
 		cache_report(rq, result);
@@ -195,7 +195,7 @@ static int await_send_stale(struct request *rq, const struct reference *ref,
 	int rc = await_find(rq, rq->package_id, ref, &m);
 
 	if (rc == 0)
-		rc = await_v2_manifest_send(rq, ref, &m);
+		rc = await_v2_manifest_send(rq, ref, &m, await_cache_blob_store);
 	if (rc > 0)
 		lookup_report_stale(rq, result);
 	return rc;

@@ -176,7 +176,7 @@ BEGIN
 		AND (SELECT p.done FROM hook_place p) < (SELECT max(a.id) FROM audit a);
 END $$;
 
--- Whether remote_job_claim() has anything to do. Gateways ask with each poll of the cluster map.
+-- Whether remote_job_claim() or inspection_claim() has anything to do. Gateways ask with each poll of the cluster map.
 CREATE OR REPLACE FUNCTION remote_jobs_due() RETURNS boolean
 LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -187,7 +187,8 @@ BEGIN
 			RETURN true;
 		END IF;
 	END IF;
-	RETURN rules_behind() OR (SELECT min(m.expires_at) <= now() FROM rule_manifest m) IS TRUE
+	RETURN (SELECT min(i.due_at) <= now() FROM version_inspection i) IS TRUE
+		OR rules_behind() OR (SELECT min(m.expires_at) <= now() FROM rule_manifest m) IS TRUE
 		OR EXISTS (SELECT FROM remote r WHERE r.packages = '{packhouse-import}' AND rule_import_expired(r));
 END $$;
 

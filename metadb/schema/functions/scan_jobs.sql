@@ -17,6 +17,30 @@ BEGIN
 		(SELECT turn FROM scan_job WHERE priority = p_priority AND lease IS NULL ORDER BY turn LIMIT 1));
 END $$;
 
+-- Fails the scan of a manifest that has a manifest_scan_fault(), and returns true if it has one. The components of an
+-- earlier scan remain, so that their findings still count.
+CREATE OR REPLACE FUNCTION scan_reject(p_manifest manifest) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	fault text;
+BEGIN
+	IF NOT EXISTS (SELECT FROM scanner) AND NOT EXISTS (SELECT FROM version_scan) THEN
+		RETURN false;
+	END IF;
+	fault := manifest_scan_fault(p_manifest);
+	IF fault IS NOT NULL THEN
+		INSERT INTO version_scan AS s (manifest_id, package_id, digest, state, error)
+		VALUES (p_manifest.id, p_manifest.package_id, p_manifest.digest, 'failed', fault)
+		ON CONFLICT (manifest_id) DO UPDATE SET state = 'failed', error = fault
+		WHERE (s.state, s.error) IS DISTINCT FROM ('failed', fault);
+		IF FOUND THEN
+			PERFORM trust_mark(p_manifest.package_id, p_manifest.id);
+		END IF;
+	ELSIF p_manifest.kind = 2 THEN
+		DELETE FROM version_scan s WHERE s.manifest_id = p_manifest.id;
+	END IF;
+	RETURN fault IS NOT NULL;
+END $$;
+
 -- Adds a job. p_urgent: for a push or a request; a job that exists is then moved forward.
 CREATE OR REPLACE FUNCTION scan_job_add(p_manifest manifest, p_type text, p_urgent boolean)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -121,7 +145,9 @@ BEGIN
 		RETURN -1;
 	END IF;
 	FOR m IN SELECT * FROM manifest WHERE id = ANY (ARRAY(SELECT version_images(p_manifest_id))) ORDER BY id LOOP
-		PERFORM scan_job_add(m, 'read', true);
+		IF NOT scan_reject(m) THEN
+			PERFORM scan_job_add(m, 'read', true);
+		END IF;
 		images := images + 1;
 	END LOOP;
 	PERFORM attachments_retry(p_manifest_id);

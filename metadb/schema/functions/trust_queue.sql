@@ -137,6 +137,7 @@ BEGIN
 		DELETE FROM scan_job WHERE manifest_id = ANY (ids);
 		DELETE FROM version_scan WHERE manifest_id = ANY (ids);
 		DELETE FROM version_attachment WHERE manifest_id = ANY (ids);
+		DELETE FROM version_inspection WHERE manifest_id = ANY (ids);
 		DELETE FROM version_origin WHERE manifest_id = ANY (ids);
 		DELETE FROM version_trust WHERE manifest_id = ANY (ids);
 		DELETE FROM vulnerability_notice WHERE manifest_id = ANY (ids);
@@ -213,6 +214,7 @@ CREATE OR REPLACE FUNCTION trust_process(p_due trust_due) RETURNS void LANGUAGE 
 DECLARE
 	m manifest;
 	class text;
+	subject text;
 	delay interval;
 BEGIN
 	BEGIN
@@ -220,8 +222,15 @@ BEGIN
 		SELECT * INTO m FROM manifest l WHERE l.id = p_due.manifest_id;
 		IF m.id IS NOT NULL AND m.deleted_at IS NULL THEN
 			class := manifest_class(m);
-			IF class = 'image' THEN
-				PERFORM scan_enqueue(m.id, p_due.pushed);
+			IF class = 'image' THEN	-- an inspection may have exposed it
+				DELETE FROM version_attachment a WHERE a.manifest_id = m.id
+				RETURNING a.subject INTO subject;
+				IF FOUND THEN
+					PERFORM attachment_mark_subject(m.package_id, subject);
+				END IF;
+			END IF;
+			IF class IN ('image', 'index') AND NOT scan_reject(m) THEN
+				PERFORM scan_enqueue(m.id, p_due.pushed) WHERE class = 'image';
 			END IF;
 			IF m.refused_from IS NOT NULL OR trust_applies(m.package_id)
 			   OR EXISTS (SELECT FROM version_trust t WHERE t.manifest_id = m.id) THEN

@@ -3,93 +3,6 @@
 -- A verdict is computed from stored facts (origins, scans, findings, verified attachments and policies), never from
 -- another version's verdict. Versions can therefore be evaluated in any order, by the keeper or during a pull.
 
--- Classifies a manifest that is not an index. Its tags and index entries are ignored, because any writer can set them.
--- A manifest that PostgreSQL cannot parse, or that a client with case-insensitive keys may read differently, is an
--- image.
-CREATE OR REPLACE FUNCTION manifest_content_class(p_bytes bytea, p_has_subject boolean)
-RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
-DECLARE
-	document jsonb := manifest_json(p_bytes);
-	config_type text := coalesce(document #>> '{config,mediaType}', '');
-	layer_types text[];
-BEGIN
-	IF jsonb_typeof(document) IS DISTINCT FROM 'object' OR EXISTS (
-		SELECT FROM jsonb_path_query(jsonb_build_array(document, document -> 'config')
-			|| coalesce(document -> 'layers', '[]'), '$[*] ? (@.type() == "object")') AS o(value)
-		CROSS JOIN LATERAL jsonb_object_keys(o.value) AS k(name)
-		WHERE k.name ~* '^(config|layer.|manife.t.|mediatype)$'
-			AND k.name NOT IN ('config', 'layers', 'mediaType'))
-	THEN
-		RETURN 'image';
-	END IF;
-	layer_types := ARRAY(SELECT coalesce(l ->> 'mediaType', '') FROM jsonb_path_query(document, '$.layers[*]') l);
-	IF layer_types <> '{}' AND NOT EXISTS (SELECT FROM unnest(layer_types) t
-		WHERE t !~ '^application/vnd[.]dev[.]sigstore[.]bundle([.]v[0-9.]+)?[+]json(;version=[0-9.]+)?$'
-		AND t NOT IN ('application/vnd.dev.cosign.simplesigning.v1+json',
-			'application/vnd.dsse.envelope.v1+json',
-			'application/vnd.in-toto+json', 'application/jose+json', 'application/cose', 'text/spdx',
-			'text/spdx+json', 'text/spdx+xml', 'application/spdx+json', 'application/vnd.cyclonedx',
-			'application/vnd.cyclonedx+json', 'application/vnd.cyclonedx+xml', 'application/vnd.syft+json'))
-	THEN
-		RETURN 'attachment';
-	ELSIF config_type IN ('application/vnd.oci.image.config.v1+json',
-		'application/vnd.docker.container.image.v1+json')
-		-- Docker also runs images with these config types, which old registries produced.
-		OR config_type IN ('', 'application/octet-stream', 'application/json', 'text/html')
-		AND EXISTS (SELECT FROM unnest(layer_types) t
-			WHERE t ~ '^application/vnd[.](oci[.]image[.]layer|docker[.]image[.]rootfs)[.]')
-	THEN
-		RETURN 'image';
-	END IF;
-	RETURN CASE WHEN p_has_subject THEN 'attachment' ELSE 'other' END;
-END $$;
-
--- A version and those that it lists, at any depth. NULL if they are too many or too large to evaluate as a whole.
-CREATE OR REPLACE FUNCTION version_tree(p_manifest_id bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	tree bigint[] := versions_below(ARRAY[p_manifest_id], 1000);
-BEGIN
-	IF (SELECT sum((SELECT m.size FROM manifest m WHERE m.id = q.id)) FROM unnest(tree) AS q(id)) > 16 << 20 THEN
-		RETURN NULL;
-	END IF;
-	RETURN tree;
-END $$;
-
--- Returns image, attachment, index or other. An index that lists only attachments is an attachment.
-CREATE OR REPLACE FUNCTION manifest_class(m manifest) RETURNS text LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	tree bigint[];
-BEGIN
-	IF m.kind = 1 THEN
-		RETURN manifest_content_class(m.bytes, m.subject_digest IS NOT NULL);
-	END IF;
-	tree := version_tree(m.id);
-	IF tree IS NULL OR EXISTS (SELECT FROM unnest(tree) AS q(id)
-		CROSS JOIN LATERAL (SELECT l.kind, l.bytes, l.subject_digest FROM manifest l WHERE l.id = q.id
-			LIMIT 1) c
-		WHERE CASE WHEN c.kind = 1 THEN manifest_content_class(c.bytes,
-			c.subject_digest IS NOT NULL) <> 'attachment'
-			ELSE EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = q.id OFFSET 0)
-				OR EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = q.id OFFSET 0) END)
-	THEN
-		RETURN 'index';
-	END IF;
-	RETURN 'attachment';
-END $$;
-
--- The version if it is an image, or the images below an index. Empty for an index that exceeds version_tree().
-CREATE OR REPLACE FUNCTION version_images(p_manifest_id bigint)
-RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 AS $$
-BEGIN
-	RETURN QUERY SELECT q.id FROM unnest(CASE WHEN (SELECT m.kind FROM manifest m WHERE m.id = p_manifest_id) = 2
-		THEN version_tree(p_manifest_id) ELSE ARRAY[p_manifest_id] END) AS q(id)
-	WHERE (SELECT CASE WHEN m.kind = 2 THEN false
-		-- Only images are scanned, and the lookup is cheaper than parsing.
-		WHEN EXISTS (SELECT FROM version_scan s WHERE s.manifest_id = m.id OFFSET 0) THEN true
-		ELSE manifest_content_class(m.bytes, m.subject_digest IS NOT NULL) = 'image' END
-		FROM manifest m WHERE m.id = q.id);
-END $$;
-
 -- These versions and the live indexes that list them, at any depth; at most 1,000 indexes.
 CREATE OR REPLACE FUNCTION versions_above(p_versions bigint[]) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -421,17 +334,35 @@ BEGIN
 		ORDER BY v.rule <> p_rule, v."from" LIMIT 1), greatest(p_earliest, p_new));
 END $$;
 
+-- The end of the upgrade's grace period for a version that contains an image which release 0.3.0 did not recognize or
+-- scanned incompletely. NULL for other versions, and if the stored violations (p_previous) already refuse it.
+CREATE OR REPLACE FUNCTION reclassified_until(p_manifest_id bigint, p_scope text, p_document jsonb, p_previous jsonb)
+RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	until timestamptz := upgrade_grace(p_manifest_id, p_document);
+BEGIN
+	IF until IS NULL OR EXISTS (SELECT FROM jsonb_to_recordset(p_previous) AS v(policy text, "from" timestamptz)
+		WHERE v.policy = p_scope AND v."from" <= now()) THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT until FROM version_images(p_manifest_id) AS q(id)
+		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR manifest_content_class(m.bytes, false) <> 'image'
+			FROM manifest m WHERE m.id = q.id) LIMIT 1);
+END $$;
+
 -- Evaluates a version now, without writing. Returns the value for version_trust.violations.
 CREATE OR REPLACE FUNCTION version_violations(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	m record;
 	p package;
 	previous jsonb;
+	was_attachment boolean;
 	new_since timestamptz;
 BEGIN
 	SELECT l.package_id, l.created_at INTO m FROM manifest l WHERE l.id = p_manifest_id;
 	SELECT * INTO p FROM package l WHERE l.id = m.package_id;
-	SELECT t.violations INTO previous FROM version_trust t WHERE t.manifest_id = p_manifest_id;
+	SELECT t.violations, t.attachment INTO previous, was_attachment FROM version_trust t
+	WHERE t.manifest_id = p_manifest_id;
 	new_since := CASE WHEN FOUND THEN now() ELSE m.created_at END;
 	RETURN (SELECT jsonb_agg(jsonb_build_object('policy', v.scope, 'rule', v.rule,
 			'from', to_char(violation_start(v.scope, v.rule, v.begins, previous,
@@ -442,10 +373,12 @@ BEGIN
 				ELSE 'could not be scanned' END))
 			ORDER BY v.scope, array_position('{workflows,signers,vulnerabilities,unscanned,waiting}',
 				v.rule))
-		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, '-infinity')) AS begins,
+		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, g.until, '-infinity')) AS begins,
 			min(r.message) AS message
 			FROM policies_for(p) y
 			CROSS JOIN LATERAL digest_excepted_until(p_manifest_id, y.document, p.name) AS e(until)
+			CROSS JOIN LATERAL reclassified_until(p_manifest_id, y.scope, y.document,
+				CASE WHEN NOT was_attachment THEN previous END) AS g(until)
 			CROSS JOIN LATERAL rule_violations(p, p_manifest_id, y.document) r GROUP BY 1, 2) v
 		WHERE v.begins < 'infinity');
 END $$;
@@ -472,6 +405,11 @@ BEGIN
 	INTO verdict FROM images_scan_state(p_manifest.id, images) s,
 		policy_stamp_of(p_manifest.package_id) AS y(stamp);
 	begins := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(verdict.violations) v);
+	IF p_class IN ('attachment', 'other') THEN
+		IF inspection_enqueue(p_manifest.id) AND verdict.stamp <> 0 THEN
+			begins := p_manifest.created_at;	-- a pull must inspect it first
+		END IF;
+	END IF;
 	IF verdict IS NOT DISTINCT FROM stored AND begins IS NOT DISTINCT FROM p_manifest.refused_from THEN
 		RETURN true;
 	END IF;

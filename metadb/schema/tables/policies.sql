@@ -33,6 +33,14 @@ CREATE TABLE recent_push (
 CREATE INDEX recent_push_version ON recent_push (manifest_id, account_id, until);
 CREATE INDEX recent_push_until ON recent_push (until);
 
+-- Whether clients can unpack a manifest that is declared as an attachment or artifact (manifest_classes.sql).
+CREATE TABLE version_inspection (
+	manifest_id bigint PRIMARY KEY,
+	unpackable boolean,		-- NULL until a gateway has read the blob
+	due_at timestamptz		-- when a gateway may take the inspection; NULL: it is finished
+) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
+CREATE INDEX version_inspection_due ON version_inspection (due_at) WHERE due_at IS NOT NULL;
+
 -- The keeper's verdict. A version without a row has not been evaluated.
 CREATE TABLE version_trust (
 	manifest_id bigint PRIMARY KEY,
