@@ -78,7 +78,7 @@ static int reply_manifest(struct request *rq, const struct digest *d, const char
 	return reply_bytes(rq, 200, media_type, bytes.data, bytes.len);
 }
 
-/* A policy can judge some manifests only after one of their blobs has been inspected. */
+/* A policy can judge some manifests only after their blobs have been inspected. */
 static int await_inspect_first(struct request *rq, const struct manifest_info *m,
 			       blob_fetcher *await_fetch)
 {
@@ -90,7 +90,10 @@ static int await_inspect_first(struct request *rq, const struct manifest_info *m
 	rc = await_inspection_for_pull(rq->worker->metadb, rq->arena, m->id, &job);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
-	rc = await_fetch != NULL ? await_fetch(rq, &job.blob) : 0;
+	if (await_fetch != NULL && job.has_config)
+		rc = await_fetch(rq, &job.config);
+	if (rc == 0 && await_fetch != NULL && job.has_layer)
+		rc = await_fetch(rq, &job.layer);
 	if (rc == 0)
 		rc = await_inspect(rq->worker, rq->arena, &job);
 	return rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;

@@ -21,64 +21,74 @@
 struct config_job {
 	struct arena *arena;
 	struct slice text;
-	bool has_rootfs;
+	const char *own_layer; /* the digest that an attachment's config may name, or NULL */
+	bool runnable;
 };
 
-static void find_rootfs(void *arg)
+static void check_config(void *arg)
 {
 	struct config_job *job = arg;
-	const char *why;
+	const char *why, *first;
 	json_t *json;
 
-	if (loose_json_object(job->arena, job->text.data, job->text.len, CONFIG_VALUES, &json,
+	if (loose_json_unique(job->arena, job->text.data, job->text.len, CONFIG_VALUES, &json,
 			      &why) == 0) {
-		job->has_rootfs = has_folded_key(json, "rootfs");
+		first = json_string_value(json_array_get(
+			json_object_get(json_object_get(json, "rootfs"), "diff_ids"), 0));
+		job->runnable =
+			has_folded_key(json, "rootfs") &&
+			(job->own_layer == NULL || config_key_fault(job->arena, json) != NULL ||
+			 (first != NULL && strcmp(first, job->own_layer) != 0));
 		return;
 	}
 	/* Go accepts some objects that jansson rejects, such as those with huge numbers. */
 	for (size_t i = 0; i < job->text.len; i++) {
 		if (strchr(" \t\r\n", job->text.data[i]) == NULL) {
-			job->has_rootfs = job->text.data[i] == '{';
+			job->runnable = job->text.data[i] == '{';
 			return;
 		}
 	}
 }
 
 /* This function and the next return 1 if the blob is unpackable, 0 if not, or an error. */
-static int await_inspect_config(struct worker *w, struct arena *a, const struct inspection *job,
-				uint64_t size)
+static int await_inspect_config(struct worker *w, struct arena *a, const struct inspection *job)
 {
-	struct config_job config = {0};
-	int rc;
+	struct config_job config = {.own_layer =
+					    job->has_layer ? digest_str(a, &job->layer) : NULL};
+	struct blob_info blob;
+	int rc = await_blob_find(w->metadb, a, job->package_id, &job->config, false, &blob);
 
-	if (size > CONFIG_BYTES)
-		return 1;
-	rc = await_config_read(w, a, job->package_id, false, &job->blob, CONFIG_BYTES,
+	if (rc < 0 || blob.size > CONFIG_BYTES)
+		return rc < 0 ? rc : 1;
+	rc = await_config_read(w, a, job->package_id, false, &job->config, CONFIG_BYTES,
 			       &config.text);
-	if (rc < 0 || config.text.len != size)
+	if (rc < 0 || config.text.len != blob.size)
 		return rc < 0 ? rc : ERR_UNAVAILABLE;
 	config.arena = compute_arena(a, config.text.len);
-	rc = await_compute(config.text.len, find_rootfs, &config);
-	return rc < 0 ? rc : config.has_rootfs;
+	rc = await_compute(config.text.len, check_config, &config);
+	return rc < 0 ? rc : config.runnable;
 }
 
-static int await_inspect_layer(struct worker *w, struct arena *a, const struct blob_info *blob)
+static int await_inspect_layer(struct worker *w, struct arena *a, const struct inspection *job)
 {
 	char head[ARCHIVE_HEAD_BYTES];
-	size_t len = MIN(blob->size, sizeof(head));
-	int rc = len == 0 ? 0 : await_blob_head(w, a, blob, head, len);
+	struct blob_info blob;
+	size_t len;
+	int rc = await_blob_find(w->metadb, a, job->package_id, &job->layer, true, &blob);
 
+	if (rc < 0)
+		return rc;
+	len = MIN(blob.size, sizeof(head));
+	rc = len == 0 ? 0 : await_blob_head(w, a, &blob, head, len);
 	return rc < 0 ? rc : may_be_archive((const unsigned char *)head, len);
 }
 
 int await_inspect(struct worker *w, struct arena *a, const struct inspection *job)
 {
-	struct blob_info blob;
-	int rc = await_blob_find(w->metadb, a, job->package_id, &job->blob, true, &blob);
+	int rc = job->has_config ? await_inspect_config(w, a, job) : 0;
 
-	if (rc == 0)
-		rc = job->is_config ? await_inspect_config(w, a, job, blob.size)
-				    : await_inspect_layer(w, a, &blob);
+	if (rc == 0 && job->has_layer)
+		rc = await_inspect_layer(w, a, job);
 	return rc < 0 ? rc : await_inspection_finish(w->metadb, job->manifest_id, rc > 0);
 }
 
@@ -90,8 +100,8 @@ bool await_inspect_next(struct worker *w)
 	int rc = claimed ? await_inspect(w, a, &job) : 0;
 
 	if (rc < 0)
-		log_warn("cannot inspect a blob, retrying in a minute", "digest=%s why=\"%s\"",
-			 digest_str(a, &job.blob), err_text(rc));
+		log_warn("cannot inspect a manifest, retrying in a minute",
+			 "version=%lld why=\"%s\"", (long long)job.manifest_id, err_text(rc));
 	arena_free(a);
 	return claimed;
 }

@@ -62,5 +62,5 @@ CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigi
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
 
--- The blob whose content decides whether a manifest is an image (functions/manifest_classes.sql).
-CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, is_config boolean, algorithm smallint, digest bytea);
+-- The digests of the blobs whose content decides whether a manifest is an image (functions/manifest_classes.sql).
+CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, config text, layer text);

@@ -1,8 +1,17 @@
 /* Calls schema/functions/manifest_classes.sql. */
 #include "metadb/trust/inspections.h"
 
+#include <string.h>
+
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+
+static bool read_digest(struct pg_rows *r, int row, int column, struct digest *out)
+{
+	const char *text = pg_text(r, row, column);
+
+	return digest_parse(text, strlen(text), out) == 0;
+}
 
 static void read_inspection(void *arg, struct pg_rows *r, int row)
 {
@@ -10,8 +19,8 @@ static void read_inspection(void *arg, struct pg_rows *r, int row)
 
 	out->manifest_id = pg_int(r, row, 0);
 	out->package_id = pg_int(r, row, 1);
-	out->is_config = pg_bool(r, row, 2);
-	pg_digest(r, row, 3, &out->blob);
+	out->has_config = read_digest(r, row, 2, &out->config);
+	out->has_layer = read_digest(r, row, 3, &out->layer);
 }
 
 int await_inspection_for_pull(struct metadb *db, struct arena *a, int64_t manifest_id,

@@ -1,6 +1,6 @@
 /*
- * Inspections: for some manifests, the content of one blob decides whether clients unpack them.
- * schema/functions/manifest_classes.sql selects the blob, and a gateway reads it.
+ * Inspections: for some manifests, the content of blobs decides whether clients unpack them.
+ * schema/functions/manifest_classes.sql selects the blobs, and a gateway reads them.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
 
 struct inspection {
 	int64_t manifest_id, package_id;
-	struct digest blob;
-	bool is_config; /* false: the blob is the first layer */
+	bool has_config, has_layer;
+	struct digest config, layer; /* see manifest_unpacking() */
 };
 
 /* Returns ERR_NOT_FOUND unless an enforced policy depends on an inspection of this manifest. */

@@ -21,8 +21,14 @@ pytestmark = pytest.mark.slow
 _, DOCKER_MANIFEST, _, DOCKER_LAYER = FORMATS["docker"]
 SPDX, EMPTY, CUSTOM = "application/spdx+json", "application/vnd.oci.empty.v1+json", "application/vnd.example+json"
 TAR = layer_of({"file": b"content"})
-ROOTFS = json.dumps({"os": "linux", "rootfs": {"type": "layers", "diff_ids": [digest_of(TAR)]}}).encode()
 DOCUMENT = json.dumps({"spdxVersion": "SPDX-2.3", "comment": "0" * 1000}).encode()
+
+
+def config_of(layer):
+    return json.dumps({"os": "linux", "rootfs": {"type": "layers", "diff_ids": [digest_of(layer)]}}).encode()
+
+
+ROOTFS = config_of(TAR)
 
 
 @pytest.fixture(scope="module")
@@ -74,11 +80,14 @@ def reader(project):
 
 def disguised(project, **members):
     """Manifests that some client unpacks, although they do not look like images."""
-    chunked = manifest(project, (ROOTFS, CONFIG), (DOCUMENT, SPDX), **members)
+    chunked = manifest(project, (config_of(DOCUMENT), CONFIG), (DOCUMENT, SPDX), **members)
     chunked["layers"][0]["annotations"] = {"io.github.containers.zstd-chunked.manifest-checksum": digest_of(b"")}
     archives = (TAR, gzip.compress(TAR), bz2.compress(TAR), lzma.compress(TAR), b"\x28\xb5\x2f\xfd",
                 b"\x5a\x2a\x4d\x18", layer_of({'{"looks": "like JSON"}': b""}))
-    return [chunked, *(manifest(project, (ROOTFS, CONFIG), (data, SPDX), **members) for data in archives),
+    return [chunked, *(manifest(project, (config_of(data), CONFIG), (data, SPDX), **members) for data in archives),
+            # containerd runs these with the layers of another image.
+            manifest(project, (ROOTFS, CONFIG), (DOCUMENT, SPDX), **members),
+            manifest(project, (ROOTFS, CUSTOM), (DOCUMENT, SPDX), **members),
             manifest(project, (b"{}", CUSTOM), (TAR, DOCKER_LAYER), mediaType=DOCKER_MANIFEST, **members),
             manifest(project, (ROOTFS, CUSTOM), (TAR, LAYER), **members),
             manifest(project, (ROOTFS, CONFIG.upper()), (TAR, LAYER_GZIP), **members),
@@ -92,7 +101,7 @@ def disguised(project, **members):
 
 def genuine(project, **members):
     """An SBOM of cosign, files of oras with the default layer type, a BuildKit cache and a Helm chart."""
-    return [manifest(project, (ROOTFS, CONFIG), (DOCUMENT, SPDX), **members),
+    return [manifest(project, (config_of(DOCUMENT), CONFIG), (DOCUMENT, SPDX), **members),
             manifest(project, (b"{}", EMPTY), (TAR, LAYER), (DOCUMENT, SPDX), **members),
             manifest(project, (b'{"name": "rocket"}', CUSTOM), (TAR, LAYER), **members),
             manifest(project, (b"name: rocket", "application/yaml"), (TAR, LAYER), **members),
@@ -168,9 +177,9 @@ def test_cache_inspects_what_upstream_has_published(cluster, upstream):
     cache = Cache(cluster, upstream)
 
     def publish(layer):
-        for blob in (ROOTFS, layer):
+        for blob in (config_of(layer), layer):
             upstream.registry.push_blob("app", blob)
-        return upstream.put_manifest("app", None, MANIFEST, {"config": descriptor(ROOTFS, CONFIG),
+        return upstream.put_manifest("app", None, MANIFEST, {"config": descriptor(config_of(layer), CONFIG),
                                                              "layers": [descriptor(layer, SPDX)]})
 
     def pull(published):

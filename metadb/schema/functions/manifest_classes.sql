@@ -10,8 +10,8 @@
 --   Docker      Any whose config has `rootfs` and either an image's type or one of four types of old registries.
 --
 -- manifest_content_class() classifies a manifest by what it declares. manifest_unpacking() finds the ways in which a
--- client would unpack a declared attachment or artifact nevertheless. Where that depends on the content of a blob, a
--- gateway inspects the blob: in the background, and at the latest before it serves the manifest under a policy.
+-- client would unpack a declared attachment or artifact nevertheless. Where that depends on the content of blobs, a
+-- gateway inspects them: in the background, and at the latest before it serves the manifest under a policy.
 
 -- The declared class of a manifest that is not an index: image, attachment or other.
 CREATE OR REPLACE FUNCTION manifest_content_class(p_bytes bytea, p_has_subject boolean)
@@ -56,10 +56,11 @@ END $$;
 --
 --   unpacked    They unpack it, whatever its blobs contain.
 --   fault       Why no scan can cover what they unpack; NULL if a scan can.
---   blob        They unpack it if this blob is a config with `rootfs` (is_config) or else an archive. They apply layers
---               in order and stop at the first error, so the first layer decides.
-CREATE OR REPLACE FUNCTION manifest_unpacking(p_bytes bytea, OUT unpacked boolean, OUT fault text, OUT blob text,
-	OUT is_config boolean)
+--   config      They unpack it if this blob has `rootfs`. cosign and BuildKit write one for attachments too, so with
+--               `layer` it counts only if it names other content, which containerd takes from images that it has.
+--   layer       They unpack it if this blob is an archive. They stop at the first bad layer, so the first one decides.
+CREATE OR REPLACE FUNCTION manifest_unpacking(p_bytes bytea, p_attachment boolean DEFAULT false, OUT unpacked boolean,
+	OUT fault text, OUT config text, OUT layer text)
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
 	-- As in proto/json/image_keys.c, which rejects such keys in pushes.
@@ -74,6 +75,7 @@ DECLARE
 	document jsonb := manifest_json(p_bytes);
 	config_type text := lower(coalesce(document #>> '{config,mediaType}', ''));
 	layers record;
+	documents boolean;
 BEGIN
 	SELECT format('the key "%s" is ambiguous, because some clients read it as "%s"', k.name, known.name) INTO fault
 	FROM (SELECT l.name FROM jsonb_path_query(jsonb_build_array(document, document -> 'config',
@@ -95,20 +97,17 @@ BEGIN
 	IF layers.nested OR config_type ~ manifest_type THEN
 		fault := coalesce(fault, 'a layer or the config has the media type of another part of an image');
 	END IF;
-	is_config := layers.file_systems > 0 OR config_type !~ image_config;
-	unpacked := fault IS NOT NULL OR (layers.partial AND NOT is_config OR layers.file_systems > 0
+	documents := layers.file_systems = 0 AND config_type ~ image_config;
+	unpacked := fault IS NOT NULL OR (layers.partial AND documents OR layers.file_systems > 0
 		AND lower(document ->> 'mediaType') LIKE 'application/vnd.docker.%') IS TRUE;
 	IF layers.file_systems BETWEEN 1 AND layers.total - 1 THEN
 		fault := coalesce(fault,
 			'only some layers have a file system type, so clients unpack different layers');
 	END IF;
-	IF unpacked OR layers.total = 0 THEN
-		RETURN;
-	ELSIF NOT is_config THEN
-		blob := document #>> '{layers,0,digest}';
-	ELSIF layers.file_systems > 0
-		OR config_type IN ('', 'application/octet-stream', 'application/json', 'text/html') THEN
-		blob := nullif(document #>> '{config,digest}', digest_text(1::smallint, sha256('{}')));
+	IF NOT unpacked AND layers.total > 0 AND (p_attachment OR layers.file_systems > 0
+		OR config_type IN ('', 'application/octet-stream', 'application/json', 'text/html')) THEN
+		config := nullif(document #>> '{config,digest}', digest_text(1::smallint, sha256('{}')));
+		layer := CASE WHEN documents THEN document #>> '{layers,0,digest}' END;
 	END IF;
 END $$;
 
@@ -129,6 +128,7 @@ CREATE OR REPLACE FUNCTION inspection_needed(p_manifest_id bigint) RETURNS SETOF
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	m manifest;
+	class text;
 BEGIN
 	IF EXISTS (SELECT FROM version_scan s WHERE s.manifest_id = p_manifest_id)
 		OR EXISTS (SELECT FROM version_inspection i WHERE i.manifest_id = p_manifest_id AND i.due_at IS NULL)
@@ -136,10 +136,10 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO m FROM manifest l WHERE l.id = p_manifest_id;
-	IF m.kind = 1 AND manifest_content_class(m.bytes, false) <> 'image' THEN
-		RETURN QUERY SELECT m.id, m.package_id, u.is_config,
-			CASE WHEN u.blob LIKE 'sha256:%' THEN 1 ELSE 2 END::smallint, decode(substr(u.blob, 8), 'hex')
-		FROM manifest_unpacking(m.bytes) u WHERE u.blob IS NOT NULL;
+	class := CASE m.kind WHEN 1 THEN manifest_content_class(m.bytes, m.subject_digest IS NOT NULL) END;
+	IF class <> 'image' THEN
+		RETURN QUERY SELECT m.id, m.package_id, u.config, u.layer
+		FROM manifest_unpacking(m.bytes, class = 'attachment') u WHERE coalesce(u.config, u.layer) IS NOT NULL;
 	END IF;
 END $$;
 
@@ -158,7 +158,7 @@ DECLARE
 BEGIN
 	SELECT * INTO job FROM inspection_needed(p_manifest_id);
 	IF FOUND AND NOT EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = p_manifest_id
-		AND b.algorithm = job.algorithm AND b.digest = job.digest) THEN
+		AND digest_text(b.algorithm, b.digest) IN (job.config, job.layer)) THEN
 		INSERT INTO version_inspection (manifest_id, due_at) VALUES (p_manifest_id, now())
 		ON CONFLICT DO NOTHING;
 	END IF;
