@@ -33,7 +33,6 @@
 #include "gateway/oidc/issuer_keys.h"
 #include "gateway/registry/download_counter.h"
 #include "gateway/remote/cache/cache.h"
-#include "gateway/remote/complete.h"
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule.h"
 #include "gateway/request/worker.h"
@@ -405,7 +404,7 @@ static void open_clients(struct worker_process *p)
 		.loop = w->loop, .db = w->metadb, .store = w->store, .bucket = w->bucket};
 	w->transfer = &p->transfer;
 	w->object_usage = object_usage_new(w->loop, w->metadb);
-	p->jobs = remote_runner_new(w, await_rule_job, await_complete_image);
+	p->jobs = remote_runner_new(w, await_rule_job, await_cache_job);
 	w->map = map_watch_new(w->metadb, on_map, w);
 }
 

@@ -7,7 +7,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "metadb/trust/policies.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/prefix.h"
@@ -76,8 +75,7 @@ static const char *version_link(struct request *rq, const struct pull_refusal *r
 			    uri_escape(rq->arena, r->name, ""), (long long)id);
 }
 
-/* `rc` is the result of looking up `r`. */
-static int respond(struct request *rq, int rc, const struct pull_refusal *r, int64_t version_id)
+int policy_respond(struct request *rq, int rc, const struct pull_refusal *r, int64_t version_id)
 {
 	const char *whose, *reason, *link;
 
@@ -102,22 +100,28 @@ static int respond(struct request *rq, int rc, const struct pull_refusal *r, int
 	return 0;
 }
 
-int await_policy_check(struct request *rq, const struct reference *ref,
-		       const struct manifest_info *m)
+int await_policy_refusal(struct request *rq, const struct reference *ref,
+			 const struct manifest_info *m, struct pull_refusal *out)
 {
-	struct pull_refusal refusal;
 	struct pull pull;
-	int rc;
 
 	if (!m->violates_policy || is_publisher(rq))
-		return 0;
+		return ERR_NOT_FOUND;
 	pull = (struct pull){.manifest_id = m->id,
 			     .account_id = exemptible_account(rq),
 			     .as_attachment = ref->is_digest || has_prefix(ref->tag, "sha256-"),
 			     .can_push = can_push(rq),
 			     .silence_ms = rq->worker->set->gateway_scan_lease};
-	rc = await_pull_refusal(rq->worker->metadb, rq->arena, &pull, &refusal);
-	return respond(rq, rc, &refusal, m->id);
+	return await_pull_refusal(rq->worker->metadb, rq->arena, &pull, out);
+}
+
+int await_policy_check(struct request *rq, const struct reference *ref,
+		       const struct manifest_info *m)
+{
+	struct pull_refusal refusal;
+	int rc = await_policy_refusal(rq, ref, m, &refusal);
+
+	return policy_respond(rq, rc, &refusal, m->id);
 }
 
 void await_policy_note_head(struct request *rq, const struct manifest_info *m)
@@ -142,5 +146,5 @@ int await_policy_check_relayed(struct request *rq, const struct digest *d)
 				     rq->cache.name, digest_str(rq->arena, d),
 				     exemptible_account(rq), &refusal);
 
-	return respond(rq, rc, &refusal, 0);
+	return policy_respond(rq, rc, &refusal, 0);
 }

@@ -7,10 +7,18 @@
 
 #include "gateway/request/request.h"
 #include "metadb/registry/lookups.h"
+#include "metadb/trust/policies.h"
 
 /* Sends no statement unless m->violates_policy is set. */
 int await_policy_check(struct request *rq, const struct reference *ref,
 		       const struct manifest_info *m) MUST_CHECK;
+
+/* The two halves of that check. The first returns ERR_NOT_FOUND if there is no refusal, and its
+ * result is the `rc` of the second. */
+int await_policy_refusal(struct request *rq, const struct reference *ref,
+			 const struct manifest_info *m, struct pull_refusal *out) MUST_CHECK;
+int policy_respond(struct request *rq, int rc, const struct pull_refusal *r,
+		   int64_t version_id) MUST_CHECK;
 
 /*
  * A client that pushes skips the PUT if a HEAD finds the manifest. Such a HEAD therefore counts

@@ -40,12 +40,16 @@ int v2_manifest_reference(struct request *rq, struct reference *out); /* 0: it i
 /* Sends a manifest that is not stored. has_policy: a pull policy may apply to the package. */
 int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
 			    bool has_policy);
-/* Stores a blob that a cache lacks. Returns 0, an error code, or the status of a response. */
-typedef int blob_fetcher(struct request *rq, const struct digest *blob);
+/* How a cache applies pull policies. Each returns 0, an error code, or a response's status. */
+struct policy_steps {
+	int (*await_fetch)(struct request *rq, const struct digest *blob); /* stores it */
+	int (*await_check)(struct request *rq, const struct reference *ref,
+			   const struct manifest_info *m);
+};
 /* Sends a stored manifest and counts the download, unless a pull policy refuses it. An error
- * code means that nothing was sent. await_fetch is NULL except in a cache. */
+ * code means that nothing was sent. `cache` is NULL except in a cache. */
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
-			   const struct manifest_info *m, blob_fetcher *await_fetch);
+			   const struct manifest_info *m, const struct policy_steps *cache);
 int v2_tag_reply(struct request *rq, const struct page *page, const struct name_list *tags);
 int v2_referrers_query(struct request *rq, struct referrer_query *out); /* 0: it is valid */
 

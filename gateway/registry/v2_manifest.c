@@ -66,6 +66,11 @@ static bool client_has(struct request *rq, const struct digest *d)
 	return etags != NULL && etag_listed(etags, digest_str(rq->arena, d));
 }
 
+static bool sends_body(struct request *rq, const struct digest *d)
+{
+	return request_is(rq, METHOD_GET) && !client_has(rq, d);
+}
+
 static int reply_manifest(struct request *rq, const struct digest *d, const char *media_type,
 			  struct slice bytes)
 {
@@ -80,7 +85,7 @@ static int reply_manifest(struct request *rq, const struct digest *d, const char
 
 /* A policy can judge some manifests only after their blobs have been inspected. */
 static int await_inspect_first(struct request *rq, const struct manifest_info *m,
-			       blob_fetcher *await_fetch)
+			       const struct policy_steps *cache)
 {
 	struct inspection job;
 	int rc;
@@ -90,24 +95,25 @@ static int await_inspect_first(struct request *rq, const struct manifest_info *m
 	rc = await_inspection_for_pull(rq->worker->metadb, rq->arena, m->id, &job);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
-	if (await_fetch != NULL && job.has_config)
-		rc = await_fetch(rq, &job.config);
-	if (rc == 0 && await_fetch != NULL && job.has_layer)
-		rc = await_fetch(rq, &job.layer);
+	if (cache != NULL && job.has_config)
+		rc = cache->await_fetch(rq, &job.config);
+	if (rc == 0 && cache != NULL && job.has_layer)
+		rc = cache->await_fetch(rq, &job.layer);
 	if (rc == 0)
 		rc = await_inspect(rq->worker, rq->arena, &job);
 	return rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
 }
 
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
-			   const struct manifest_info *m, blob_fetcher *await_fetch)
+			   const struct manifest_info *m, const struct policy_steps *cache)
 {
-	bool send = request_is(rq, METHOD_GET) && !client_has(rq, &m->digest);
+	bool send = sends_body(rq, &m->digest);
 	struct slice bytes = {"", m->size};
-	int rc = send ? await_inspect_first(rq, m, await_fetch) : 0;
+	int rc = send ? await_inspect_first(rq, m, cache) : 0;
 
 	if (rc == 0 && send)
-		rc = await_policy_check(rq, ref, m);
+		rc = cache != NULL ? cache->await_check(rq, ref, m)
+				   : await_policy_check(rq, ref, m);
 	if (rc == 0 && send)
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)
@@ -121,7 +127,7 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
 			    bool has_policy)
 {
-	int rc = has_policy && request_is(rq, METHOD_GET) && !client_has(rq, &body->digest)
+	int rc = has_policy && sends_body(rq, &body->digest)
 			 ? await_policy_check_relayed(rq, &body->digest)
 			 : 0;
 

@@ -13,7 +13,8 @@
 struct cache_key {
 	int64_t remote_id;
 	const char *name;
-	const char *reference; /* a tag, a digest, or referrers/DIGEST */
+	/* A tag, a digest, referrers/DIGEST, signatures/DIGEST or attestations/DIGEST. */
+	const char *reference;
 	bool anonymous;
 };
 
@@ -24,7 +25,7 @@ enum cache_outcome {
 	CACHE_FETCHED,
 	CACHE_ABSENT,	/* 404 */
 	CACHE_DENIED,	/* 401 or 403 */
-	CACHE_FAILED,	/* never reused by a later request */
+	CACHE_FAILED,	/* only reused for signatures and attestations */
 	CACHE_UNSTORED, /* upstream has the manifest, but it was not stored */
 };
 

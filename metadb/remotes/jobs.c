@@ -148,3 +148,21 @@ struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
 			job->remote_id, job->manifest_id),
 		read_missing, sizeof(struct missing_content), rc);
 }
+
+static void read_lookup(void *out, struct pg_rows *r, int row)
+{
+	*(struct due_lookup *)out = (struct due_lookup){pg_text(r, row, 0), pg_bool(r, row, 1)};
+}
+
+struct due_lookup *await_due_lookups(struct metadb *db, struct arena *a,
+				     const struct remote_job *job, int *rc)
+{
+	return await_db_rows(
+		db, a,
+		DB_READ("SELECT DISTINCT cache_attachments_due(m.id), p.visibility <> 0 "
+			"FROM manifest m JOIN package p ON p.id = m.package_id "
+			"WHERE m.id = ANY (ARRAY(SELECT id FROM cache_prefetch_images($1, $2)) "
+			"|| $2) AND m.deleted_at IS NULL AND p.deleted_at IS NULL",
+			job->remote_id, job->manifest_id),
+		read_lookup, sizeof(struct due_lookup), rc);
+}

@@ -88,3 +88,12 @@ struct missing_content *await_missing_images(struct metadb *db, struct arena *a,
 /* Likewise the missing blobs of the job's manifest and of its selected children. */
 struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
 					    const struct remote_job *job, int *rc);
+
+struct due_lookup {
+	const char *reference; /* as in struct cache_key */
+	bool open;	       /* the package is public or internal */
+};
+
+/* The searches for attachments that the policies of a cache job's images need. */
+struct due_lookup *await_due_lookups(struct metadb *db, struct arena *a,
+				     const struct remote_job *job, int *rc);

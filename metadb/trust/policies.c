@@ -42,6 +42,8 @@ static void read_refusal(void *out, struct pg_rows *r, int row)
 		.owner = pg_text(r, row, 4),
 		.organization = pg_bool(r, row, 5),
 		.name = pg_text(r, row, 6),
+		.pending = pg_bool(r, row, 7),
+		.lookups = pg_null(r, row, 8) ? NULL : pg_text(r, row, 8),
 	};
 }
 
@@ -60,10 +62,11 @@ int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id
 			const char *name, const char *digest, int64_t account_id,
 			struct pull_refusal *out)
 {
-	return await_db_row(db, a,
-			    DB_READ("SELECT * FROM relay_refusal($1, $2, $3, $4)", namespace_id,
-				    name, digest, db_id(account_id)),
-			    read_refusal, out);
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT *, false, NULL::text FROM relay_refusal($1, $2, $3, $4)",
+			namespace_id, name, digest, db_id(account_id)),
+		read_refusal, out);
 }
 
 int await_recent_push_record(struct metadb *db, int64_t manifest_id, int64_t token_id)

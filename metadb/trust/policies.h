@@ -37,6 +37,10 @@ struct pull_refusal {
 	const char *message; /* may quote the contents of the image */
 	const char *owner, *name; /* of the package */
 	bool organization;	  /* the owner is one */
+	bool pending;		  /* a running scanner can still lift the refusal */
+	/* The lookups with which a cache finds the attachments that the policies need,
+	 * separated by spaces; or NULL. */
+	const char *lookups;
 };
 
 struct pull {

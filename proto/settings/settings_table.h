@@ -190,6 +190,7 @@ SETTING_TIME(gateway_issuer_keys_life, "gateway.issuer_keys_life", ("gateway.iss
 SETTING_TIME(gateway_issuer_keys_pause, "gateway.issuer_keys_pause", (), BY_GATEWAY, 30000, 1000, 3600000, "10s", "Minimum interval between two fetches of a provider's keys, even for a token with an unknown key. If it exceeds `gateway.issuer_keys_life`, it also delays the periodic fetch.")
 
 SETTING_SECTION("scanner")
+SETTING_TIME(gateway_policy_wait, "gateway.policy_wait", (), BY_GATEWAY, 15000, 0, 120000, "25s", "How long a pull through a cache waits for a scan or a verification that a pull policy needs. Keep it below the time that clients and proxies wait for a response. With 0, such a pull is refused until the result is known.")
 SETTING_TIME(gateway_scan_lease, "gateway.scan_lease", (), BY_GATEWAY, 300000, 1000, 3600000, "1m", "Duration of a scanner's lease on a job. If the scanner sends no request about the job for this long, the job is offered to another scanner. A running scanner renews the lease automatically.")
 SETTING_TIME(gateway_scan_stale, "gateway.scan_stale", (), BY_GATEWAY, 432000000, 1000, 31536000000, "30d", "A scan result is reported as stale when its vulnerability database is older than this. Pull policies still use the result.")
 SETTING_FORM(scanner_url, "scanner.url", (), BY_SCANNER, "", form_url, "https://registry.example.org", "URL of the registry from which the scanner takes its jobs.")

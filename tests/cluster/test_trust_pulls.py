@@ -3,6 +3,7 @@
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import json
 import re
 import threading
@@ -13,17 +14,20 @@ from harness.people import Person, enroll
 from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import INDEX, MANIFEST, Registry, descriptor, digest_of, manifest_of, ok, random_bytes
 from harness.run import wait_for
-from harness.scanner import Scanner, component, finding
+from harness.scanner import SIGNATURE, Scanner, component, finding
+from harness.signing import Key, attach, simple_signing, statement
 from harness.upstream import Cache
 
 REFUSALS = 'packhouse_gateway_policy_refusals_total{mode="%s"}'
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
+KEY = Key()
 
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     """Not shared, because these tests stop the keeper and act as the scanner."""
     made = start_cluster(storage=1, workers=1, settings={"gateway.remote_networks": "127.0.0.1",
+                                                         "gateway.policy_wait": "2m",
                                                          "keeper.downloads_interval": "500ms"})
     yield made
     made.stop()
@@ -337,6 +341,136 @@ def test_cache_and_mirror_obey_the_policy_on_a_miss(cluster, upstream):
     ok(registry.call("HEAD", f"/v2/{cache.org}/relayed/manifests/1"), 200)
     for name in ("excepted", "free"):
         assert ok(registry.manifest(f"{cache.org}/{name}", "1"), 200).content == images[name].manifest
+
+
+class GuardedCache(Cache):
+    """A cache with the signer `release`, and a scanner that counts as running."""
+
+    def __init__(self, cluster, upstream, scanner, **fields):
+        super().__init__(cluster, upstream, **fields)
+        ok(self.owner.ask("PUT", f"orgs/{self.org}/signers/release", KEY.signer), 201)
+        list(scanner.jobs("match"))
+
+    def enforce(self, **rules):
+        self.owner.do("PUT", f"orgs/{self.org}/policy", {"mode": "enforce", **rules})
+        wait_for("the policy is still pending", lambda: "pending" not in self.owner.get(f"orgs/{self.org}/policy"))
+
+    def pull(self, reference, method="GET"):
+        return self.owner.registry().call(method, f"/v2/{self.org}/app/manifests/{reference}")
+
+    def pull_during(self, reference, work):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            response = pool.submit(self.pull, reference)
+            work()
+            return response.result()
+
+
+def sign_under_tag(registry, name, digest):
+    return attach(registry, name, digest, [KEY.sig_layer(simple_signing(digest))], "sig")["digest"]
+
+
+def test_first_pull_through_a_cache_fetches_the_signature_of_an_index(cluster, upstream, scanner):
+    """The upstream has no referrers API."""
+    cache = GuardedCache(cluster, upstream, scanner, visibility="public", **upstream.login)
+    cache.enforce(signers=["release"])
+    by_tag, by_bundle = upstream.put_index("app", "tag"), upstream.put_index("app", "bundle")
+    bundle = attach(upstream.registry, "app", by_bundle.digest, [KEY.bundle(statement(by_bundle.digest))])
+    upstream.put_manifest("app", by_bundle.digest.replace(":", "-"), INDEX, {"manifests": [
+        {**bundle, "artifactType": "application/vnd.oci.empty.v1+json"}]})
+    sbom = upstream.put_referrer("app", by_tag)
+    for tag, index, signature in (("tag", by_tag, sign_under_tag(upstream.registry, "app", by_tag.digest)),
+                                  ("bundle", by_bundle, bundle["digest"])):
+        ok(cache.pull_during(tag, functools.partial(scanner.verify, signature)), 200)
+        ok(cache.pull(index.children[0].digest), 200)
+        assert upstream.count(None, index.children[0].digest[7:]) == 2  # HEAD and GET, but no search for signatures
+    assert upstream.count(None, sbom.digest) == upstream.count(None, "[.]att$") == 0
+
+
+def test_cache_fetches_referrers_for_a_later_policy(cluster, project, scanner):
+    cache = GuardedCache(cluster, None, scanner, url=f"{cluster.url()}/{project.org}", username=project.owner.login,
+                         password=project.read_token)
+    attach(project.registry, project.name, project.manual, [KEY.bundle(statement(project.manual))])
+    ok(cache.pull(project.manual), 200)
+    cache.enforce(signers=["release"])
+
+    def verify():
+        """Upstream is in the same registry, and has a job for the same digest but no signers."""
+        for job in scanner.jobs("verify"):
+            ids = [signer["id"] for signer in job["signers"]]
+            ok(job.finish(signers=ids, predicate_type=SIGNATURE), 204)
+            if ids:
+                return True
+        return False
+
+    ok(cache.pull_during(project.manual, lambda: wait_for("the signature is not fetched", verify)), 200)
+
+
+def test_refused_pulls_share_a_search_and_find_a_later_signature(cluster, upstream, scanner):
+    cache, image = GuardedCache(cluster, upstream, scanner), upstream.put_image("app", "1")
+    cache.enforce(signers=["release"])
+
+    def age(seconds):
+        cluster.query("UPDATE remote_ref SET checked_at = now() - %s * interval '1 second' WHERE remote_id = %s",
+                      seconds, cache.id)
+
+    for searches, status in ((1, 404), (2, 406)):
+        with upstream.fault("[.]sig$", status=status):
+            for _ in range(5):
+                message = denied(cache.pull(image.digest), "signers")
+                assert ("could not fetch signatures" in message) == (status == 406)
+                age(-3600)
+        assert upstream.count("HEAD", "[.]sig$") == upstream.count("GET", "/referrers/") == searches
+        age(30)
+    signature = sign_under_tag(upstream.registry, "app", image.digest)
+    ok(cache.pull_during(image.digest, lambda: scanner.verify(signature)), 200)
+
+
+def test_prefetched_image_passes_during_an_outage(cluster, upstream, scanner):
+    cache, index = GuardedCache(cluster, upstream, scanner, prefetch=["linux/amd64"]), upstream.put_index("app", "1")
+    image = index.children[0]
+    cache.enforce(signers=["release"], vulnerabilities={"severity": "high", "vex": ["release"]})
+    signatures = [sign_under_tag(upstream.registry, "app", one.digest) for one in (index, image)]
+    vex = attach(upstream.registry, "app", image.digest, [KEY.att_layer(statement(image.digest))], "att")
+    ok(cache.pull("1", "HEAD"), 200)
+    wait_for("the job is running", lambda: not cluster.query("SELECT FROM remote_job WHERE remote_id = %s", cache.id))
+    upstream.stop()
+    for signature in signatures:
+        scanner.verify(signature)
+    scanner.read(image.digest, [component("excused", findings=[finding("CVE-2030-7")])])
+    job = scanner.take("verify", vex["digest"])
+    ids = [job["signers"][0]["id"]]
+    [layer] = ok(job.call("GET", f"manifests/{vex['digest']}"), 200).json()["layers"]
+    ok(job.call("GET", f"blobs/{layer['digest']}"), 200)
+    ok(cache.pull_during(image.digest, lambda: ok(job.finish(signers=ids, predicate_type="https://openvex.dev/ns", vex=[
+        {"vulnerability": "CVE-2030-7", "status": "not_affected", "signers": ids}]), 204)), 200)
+    ok(cache.pull("1"), 200)
+
+
+def test_limited_number_of_pulls_wait_for_a_running_scanner(cluster, upstream, scanner):
+    cache, image = GuardedCache(cluster, upstream, scanner), upstream.put_image("app", "1")
+    cache.enforce(vulnerabilities={"severity": "high"})
+    cluster.query("UPDATE scanner SET seen_at = NULL")
+    assert "no scanner is running" in denied(cache.pull("1"), "waiting")
+    job = scanner.take("read", image.digest)
+    with concurrent.futures.ThreadPoolExecutor(65) as pool:
+        pulls = [pool.submit(cache.pull, "1") for _ in range(65)]
+        assert "try again shortly" in denied(next(concurrent.futures.as_completed(pulls)).result(), "waiting")
+        job.complete([component("awaited")])
+        assert collections.Counter(pull.result().status_code for pull in pulls) == {200: 64, 403: 1}
+
+
+def test_relayed_tag_of_a_stored_version_has_its_verdict(cluster, upstream, scanner):
+    cache, image = GuardedCache(cluster, upstream, scanner), upstream.put_image("app", "1")
+    cache.enforce(vulnerabilities={"severity": "high", "unscanned": "allow"})
+    ok(cache.pull("1"), 200)
+    scanner.read(image.digest, [component("relayed", findings=[finding("CVE-2030-8")])])
+    wait_for("the image is not refused", lambda: cache.pull("1").status_code == 403)
+    ok(upstream.registry.put_manifest("app", "2", image.manifest), 201)
+    ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}), 200)
+    try:
+        denied(cache.pull("2"), "vulnerabilities")
+    finally:
+        ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": False}), 200)
 
 
 def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner):

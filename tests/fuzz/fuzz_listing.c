@@ -16,6 +16,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	/* A stored list is parsed again for each request. */
 	if (entries >= 0) {
+		struct digest selected[2];
+
+		assert(listing_select_cosign(index, size % 2, selected, 2) <= (size_t)entries);
 		assert(listing_merge_referrers(a, &index, 1, NULL, &filtered) == entries);
 		assert(listing_merge_referrers(a, &index, 1, "a/b", &filtered) <= entries);
 	}

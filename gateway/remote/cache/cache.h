@@ -8,7 +8,9 @@
 #pragma once
 
 #include "gateway/remote/manifest_store.h"
+#include "gateway/remote/runner.h"
 #include "gateway/request/reply.h"
+#include "metadb/registry/lookups.h"
 
 /* Calls the cache's handler for the request's route, or else the ordinary one. */
 int await_cache_serve(struct request *rq);
@@ -17,6 +19,20 @@ int cache_manifest_get(struct request *rq);
 int cache_blob_get(struct request *rq);
 int cache_tag_list(struct request *rq);
 int cache_referrers_list(struct request *rq);
+
+/* As await_policy_check(), but it may fetch attachments and wait for a scanner. */
+int await_cache_policy_check(struct request *rq, const struct reference *ref,
+			     const struct manifest_info *m) MUST_CHECK;
+
+/* The background job of a cached version: completes it, and fetches its attachments. */
+int await_cache_job(struct job_run *run);
+
+/*
+ * Downloads upstream's list of referrers as one index. Returns 0, ERR_NOT_FOUND if there is no
+ * list, or another error of await_manifest_resolve().
+ */
+int await_cache_referrers(struct manifest_source *s, const char *digest,
+			  struct slice *out) MUST_CHECK;
 
 enum cache_result { CACHE_HIT, CACHE_MISS, CACHE_REVALIDATED, CACHE_STALE, CACHE_RELAYED };
 
@@ -41,7 +57,7 @@ struct cache_access {
 int await_cache_blob_access(struct request *rq, const struct digest *digest,
 			    struct cache_access *out) MUST_CHECK;
 
-/* A blob_fetcher (gateway/registry/handlers.h). */
+/* The await_fetch of struct policy_steps (gateway/registry/handlers.h). */
 int await_cache_blob_store(struct request *rq, const struct digest *digest) MUST_CHECK;
 
 /* For a worker that is about to exit: cancels its lookups. Returns true once all have ended. */

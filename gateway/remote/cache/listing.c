@@ -6,6 +6,7 @@
 
 #include "gateway/registry/manifest.h"
 #include "gateway/text/strict_json.h"
+#include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 
 #define TAG_VALUES_MAX 500000
@@ -116,4 +117,37 @@ int listing_merge_referrers(struct arena *a, const struct slice *pages, size_t c
 	}
 	arena_free(scratch);
 	return rc;
+}
+
+/* Under a fallback tag, an entry may lack its annotations, and have the type of its config. */
+static bool may_be_cosign(const json_t *entry, bool vex)
+{
+	const char *type = json_string_value(json_object_get(entry, "artifactType"));
+	const char *predicate = json_string_value(json_object_get(
+		json_object_get(entry, "annotations"), "dev.sigstore.bundle.predicateType"));
+
+	if (predicate != NULL)
+		return has_prefix(predicate, vex ? "https://openvex.dev/ns"
+						 : "https://sigstore.dev/cosign/sign/");
+	return type == NULL || has_prefix(type, "application/vnd.dev.sigstore.bundle") ||
+	       has_prefix(type, "application/vnd.dev.cosign.") ||
+	       strcmp(type, "application/vnd.oci.empty.v1+json") == 0;
+}
+
+size_t listing_select_cosign(struct slice index, bool vex, struct digest *out, size_t max)
+{
+	json_t *root = json_loadb(index.data, index.len, 0, NULL);
+	const json_t *list = json_object_get(root, "manifests");
+	size_t count = 0;
+
+	for (size_t i = json_array_size(list); i > 0 && count < max; i--) {
+		const json_t *entry = json_array_get(list, i - 1);
+		const char *digest = json_string_value(json_object_get(entry, "digest"));
+
+		if (digest != NULL && may_be_cosign(entry, vex) &&
+		    digest_parse(digest, strlen(digest), &out[count]) == 0)
+			count++;
+	}
+	json_decref(root);
+	return count;
 }

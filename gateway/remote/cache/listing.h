@@ -2,6 +2,7 @@
 #pragma once
 
 #include "metadb/registry/packages.h"
+#include "proto/model/digest.h"
 #include "proto/model/name.h"
 
 /* Collects one page of tags from any number of upstream pages. Set the first three fields. */
@@ -24,3 +25,10 @@ int listing_add_tags(struct tag_listing *listing, struct slice body) MUST_CHECK;
  */
 int listing_merge_referrers(struct arena *a, const struct slice *pages, size_t count,
 			    const char *artifact_type, struct slice *out) MUST_CHECK;
+
+/*
+ * Selects the entries of a list of referrers that may be cosign's signatures or, with `vex`,
+ * its OpenVEX attestations. Stores at most `max` digests, the last entry first, and returns
+ * their number.
+ */
+size_t listing_select_cosign(struct slice index, bool vex, struct digest *out, size_t max);

@@ -157,6 +157,21 @@ static void await_run(struct lookup *l, int64_t remote_id)
 			 (long long)remote_id, err_text(rc));
 }
 
+void await_lookup_for_job(struct job_run *run, const struct lookup_query *query, bool open,
+			  struct lookup_result *out)
+{
+	struct lookup l = {.query = *query,
+			   .open = open,
+			   .source = {.worker = run->worker,
+				      .arena = run->arena,
+				      .name = run->job.name,
+				      .job = true}};
+
+	await_run(&l, run->job.remote_id);
+	upstream_close(l.source.response);
+	*out = l.result;
+}
+
 static void release(void *arg)
 {
 	struct shared_lookup *s = arg;
@@ -224,7 +239,7 @@ static struct shared_lookup *find_or_start(struct request *rq, const struct look
 		.lookup = {.query = {arena_strdup(a, query->reference),
 				     query->stored != NULL ? arena_strdup(a, query->stored)
 							   : NULL,
-				     query->await_fetch},
+				     query->await_fetch, 0},
 			   .open = open,
 			   .probe = rq->cache.hidden,
 			   .read_only = rq->cache.read_only,
@@ -283,8 +298,10 @@ static int await_join(struct request *rq, const struct lookup_query *query, bool
 	}
 	s->references++;
 	arena_defer(rq->arena, release, s);
-	rc = await_until(s, s->started_ms + STALE_WAIT_MS);
-	if (rc == -ETIMEDOUT && query->stored == NULL && s->lookup.result.ref.body.len == 0)
+	rc = await_until(s, query->deadline_ms != 0 ? query->deadline_ms
+						    : s->started_ms + STALE_WAIT_MS);
+	if (rc == -ETIMEDOUT && query->deadline_ms == 0 && query->stored == NULL &&
+	    s->lookup.result.ref.body.len == 0)
 		rc = await_until(s, rq->started_us / 1000 + MISS_WAIT_MS);
 	if (rc == 0)
 		*out = s->lookup.result;

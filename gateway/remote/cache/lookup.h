@@ -20,6 +20,7 @@ struct lookup_query {
 	 * with the reason in lookup->source.response, or another error code.
 	 */
 	int (*await_fetch)(struct lookup *lookup);
+	int64_t deadline_ms; /* replaces the usual waits of await_lookup(), unless it is 0 */
 };
 
 struct lookup_result {
@@ -53,6 +54,10 @@ struct lookup {
  */
 int await_lookup(struct request *rq, const struct lookup_query *query,
 		 struct lookup_result *out) MUST_CHECK;
+
+/* Runs a lookup in the task of a background job. *out lives in the job's arena. */
+void await_lookup_for_job(struct job_run *run, const struct lookup_query *query, bool open,
+			  struct lookup_result *out);
 
 /* The response if a lookup has found nothing and there is no stored copy. */
 int lookup_refuse(struct request *rq, const struct lookup_result *result,

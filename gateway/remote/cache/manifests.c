@@ -150,10 +150,13 @@ static int await_find(struct request *rq, int64_t package_id, const struct refer
 						     ref, out);
 }
 
+static const struct policy_steps cache_steps = {await_cache_blob_store,
+						await_cache_policy_check};
+
 static int await_send_stored(struct request *rq, const struct reference *ref,
 			     const struct manifest_info *m, enum cache_result result)
 {
-	int rc = await_v2_manifest_send(rq, ref, m, await_cache_blob_store);
+	int rc = await_v2_manifest_send(rq, ref, m, &cache_steps);
 
 	if (rc > 0)
 		cache_report(rq, result);
@@ -172,7 +175,14 @@ static int await_send_found(struct request *rq, const struct reference *ref,
 	if (rq->cache.hidden)
 		return auth_refuse_private(rq);
 	if (result->ref.outcome == CACHE_UNSTORED) {
-		rc = await_v2_manifest_relay(rq, body, result->has_policy);
+		/* If only the tag could not be stored, the version's own verdict applies. */
+		found.digest = body->digest;
+		rc = result->has_policy ? await_find(rq, rq->package_id, &found, &m)
+					: ERR_NOT_FOUND;
+		if (rc == 0)
+			rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
+		else if (rc == ERR_NOT_FOUND)
+			rc = await_v2_manifest_relay(rq, body, result->has_policy);
 		if (rc > 0)
 			cache_report(rq, CACHE_RELAYED);
 		return rc;
@@ -195,7 +205,7 @@ static int await_send_stale(struct request *rq, const struct reference *ref,
 	int rc = await_find(rq, rq->package_id, ref, &m);
 
 	if (rc == 0)
-		rc = await_v2_manifest_send(rq, ref, &m, await_cache_blob_store);
+		rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
 	if (rc > 0)
 		lookup_report_stale(rq, result);
 	return rc;

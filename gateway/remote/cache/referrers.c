@@ -1,7 +1,7 @@
 /*
  * GET /v2/{name}/referrers/{digest} in a cache: upstream's list, or the index under its
  * fallback tag (OCI distribution-spec, "Unavailable Referrers API"). The whole list is kept for
- * max_age and filtered here. Its manifests are fetched when a client requests them.
+ * max_age and filtered here. Its manifests are fetched when a client or a policy needs them.
  */
 #include <string.h>
 
@@ -41,7 +41,8 @@ static int await_request_page(struct manifest_source *s, const char *path, const
 						 .path = path,
 						 .url = url,
 						 .accept = MEDIA_OCI_INDEX,
-						 .anonymous = s->anonymous};
+						 .anonymous = s->anonymous,
+						 .job = s->job};
 
 	upstream_close(s->response);
 	return await_upstream(s->worker, s->arena, &request, &s->response);
@@ -54,18 +55,16 @@ static const char *fallback_path(struct arena *a, const char *digest)
 	return arena_printf(a, "manifests/%.*s-%.64s", (int)(hex - digest - 1), digest, hex);
 }
 
-static int await_fetch(struct lookup *l)
+int await_cache_referrers(struct manifest_source *s, const char *digest, struct slice *out)
 {
-	struct manifest_source *s = &l->source;
 	struct slice pages[PAGES_MAX];
 	struct index_job job = {.arena = s->arena, .pages = pages};
 	size_t total = 0;
-	int rc = await_request_page(s, l->query.reference, NULL);
+	int rc = await_request_page(s, arena_printf(s->arena, PREFIX "%s", digest), NULL);
 
 	/* Registries without the API respond with 404, but also with 400, 401, 403 or 405. */
 	if (rc == 0 && s->response->status != 200)
-		rc = await_request_page(
-			s, fallback_path(s->arena, l->query.reference + strlen(PREFIX)), NULL);
+		rc = await_request_page(s, fallback_path(s->arena, digest), NULL);
 	if (rc == 0 && upstream_hides(s->response))
 		return ERR_NOT_FOUND;
 	while (rc == 0) {
@@ -89,8 +88,18 @@ static int await_fetch(struct lookup *l)
 		return rc;
 	if (job.entries < 0)
 		return upstream_reject(s->response, "sent an invalid list of referrers");
-	l->result.ref = (struct cache_ref){.outcome = CACHE_FETCHED, .body = job.index};
+	*out = job.index;
 	return 0;
+}
+
+static int await_fetch(struct lookup *l)
+{
+	struct slice index;
+	int rc = await_cache_referrers(&l->source, l->query.reference + strlen(PREFIX), &index);
+
+	if (rc == 0)
+		l->result.ref = (struct cache_ref){.outcome = CACHE_FETCHED, .body = index};
+	return rc;
 }
 
 static void report(struct request *rq, const struct lookup_result *result)

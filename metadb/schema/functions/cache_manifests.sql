@@ -179,21 +179,66 @@ BEGIN
 	END IF;
 END $$;
 
--- Queues a job for a tag whose selected images are incomplete. With a full quota, each attempt would only use up
--- upstream's rate limit.
+-- For how many seconds a search for attachments is not repeated, whatever its outcome. The minimum keeps refused pulls
+-- from flooding upstream.
+CREATE OR REPLACE FUNCTION cache_attachments_lifetime(p_remote remote) RETURNS integer LANGUAGE sql IMMUTABLE AS $$
+	SELECT greatest(5, least(p_remote.max_age, 30))
+$$;
+
+-- The lookups that a cached version's policies need and that have not succeeded recently: signatures/DIGEST while it
+-- lacks a signature, and attestations/DIGEST if a policy trusts VEX statements. An image inherits both from its
+-- indexes, and an index has the findings of its images.
+CREATE OR REPLACE FUNCTION cache_attachments_due(p_manifest_id bigint)
+RETURNS SETOF text LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+		WHERE m.id = p_manifest_id));
+	r remote := (SELECT l FROM remote l WHERE l.id = (SELECT a.cache_id FROM account a
+		WHERE a.id = p.namespace_id));
+	unsigned boolean;
+	uses_vex boolean;
+	lineage bigint[];
+BEGIN
+	IF r.id IS NULL OR NOT p.guarded THEN
+		RETURN;
+	END IF;
+	SELECT bool_or(y.document ? 'signers' AND NOT version_signers(p_manifest_id)
+			&& ARRAY(SELECT jsonb_array_elements_text(y.document -> 'signer_ids')::bigint)),
+		bool_or(y.document #> '{vulnerabilities,vex_ids,0}' IS NOT NULL)
+	INTO unsigned, uses_vex FROM policies_for(p) y;
+	IF (unsigned OR uses_vex) IS NOT TRUE
+	   OR (SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id) THEN
+		RETURN;
+	END IF;
+	lineage := ARRAY(SELECT v.id FROM unnest(versions_above(ARRAY[p_manifest_id])) AS v(id)
+		ORDER BY v.id <> p_manifest_id, v.id DESC LIMIT 5);
+	RETURN QUERY SELECT d.reference FROM (SELECT 'signatures/', unnest(lineage) WHERE unsigned
+		UNION SELECT 'attestations/', unnest(lineage || ARRAY(SELECT version_images(p_manifest_id) LIMIT 32))
+		WHERE uses_vex) AS w(prefix, id)
+	CROSS JOIN LATERAL (SELECT w.prefix || digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = w.id
+		LIMIT 1) AS d(reference)
+	WHERE NOT EXISTS (SELECT FROM remote_ref f WHERE f.remote_id = r.id AND f.name = p.name
+		AND f.reference = d.reference AND f.outcome = 2
+		AND f.checked_at > now() - make_interval(secs => cache_attachments_lifetime(r)) OFFSET 0);
+END $$;
+
+-- Queues a job for a tag whose selected images are incomplete, or whose policies need attachments. With a full quota,
+-- each attempt would only use up upstream's rate limit.
 CREATE OR REPLACE FUNCTION cache_prefetch(p_remote bigint, p_package bigint, p_tag text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
 	tagged bigint;
 BEGIN
-	SELECT * INTO r FROM remote l WHERE l.id = p_remote AND l.prefetch <> '{}';
+	SELECT * INTO r FROM remote l WHERE l.id = p_remote
+	AND (l.prefetch <> '{}' OR (SELECT p.guarded FROM package p WHERE p.id = p_package));
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
 	tagged := (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package AND t.name = p_tag);
-	IF EXISTS (SELECT FROM cache_prefetch_images(p_remote, tagged) i
+	IF (EXISTS (SELECT FROM cache_prefetch_images(p_remote, tagged) i
 			WHERE i.id IS NULL OR EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = i.id))
+		OR EXISTS (SELECT FROM cache_attachments_due(tagged)))
 		AND cache_quota_left(r.account_id) IS DISTINCT FROM 0 AND adopted() THEN
 		PERFORM remote_job_complete(p_remote, (SELECT p.name FROM package p WHERE p.id = p_package), tagged);
 	END IF;
@@ -222,7 +267,8 @@ BEGIN
 	END IF;
 	SELECT * INTO ref FROM remote_ref f WHERE f.remote_id = p_remote AND f.name = p_name
 	AND f.reference = p_reference AND f.anonymous = p_anonymous;
-	lifetime := CASE WHEN ref.outcome IN (1, 2) AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
+	lifetime := CASE WHEN p_reference ~ '^(signatures|attestations)/' THEN cache_attachments_lifetime(r)
+		WHEN ref.outcome IN (1, 2) AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
 		WHEN ref.outcome IN (3, 4) AND (p_stored IS NOT NULL OR ref.manifest_id IS NOT NULL) THEN r.max_age
 		WHEN ref.outcome IN (3, 4) THEN least(r.max_age, 30) END;
 	valid_ms := extract(epoch FROM ref.checked_at - now()) * 1000 + lifetime * 1000::bigint;
@@ -264,7 +310,7 @@ DECLARE
 		WHERE r.id = p_remote AND p.name = p_name AND p.deleted_at IS NULL);
 	owner bigint;
 BEGIN
-	IF p_reference LIKE 'referrers/%' THEN
+	IF p_reference LIKE '%/%' THEN
 		SELECT m.id INTO owner FROM manifest m WHERE m.package_id = package
 		AND m.algorithm = CASE WHEN p_reference LIKE '%/sha256:%' THEN 1 ELSE 2 END::smallint
 		AND m.digest = decode(split_part(p_reference, ':', 2), 'hex');

@@ -82,15 +82,27 @@ BEGIN
 		ORDER BY l.until LIMIT 10 FOR UPDATE SKIP LOCKED));
 END $$;
 
+-- Whether a policy trusts VEX statements, and an attachment of the version's images awaits verification.
+CREATE OR REPLACE FUNCTION version_awaits_vex(p_package_id bigint, p_manifest_id bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM policies_of(p_package_id) p
+			WHERE p.document #> '{vulnerabilities,vex,0}' IS NOT NULL)
+		AND EXISTS (SELECT FROM (SELECT version_images(p_manifest_id) LIMIT 32) AS i(id)
+			WHERE version_verifying(i.id));
+END $$;
+
 -- The reason to refuse a GET of a manifest whose refused_from has passed, or no row if it is served without a warning.
 -- If the keeper's verdict is not current, this evaluates the version, so a looser policy applies at the next request.
 -- scope and rule are those of the first violation. The message has all of them, shortened to about 320 characters.
 -- p_as_attachment: the request names a digest or a tag such as sha256-HEX.sig.
 -- p_can_push: the credential can push to the package.
 -- p_silence: how long after its last request a scanner counts as running; NULL: do not check.
+-- pending: a running scanner can still lift the refusal. lookups: cache_attachments_due(), separated by spaces.
 CREATE OR REPLACE FUNCTION manifest_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean,
 	p_can_push boolean, p_silence interval)
-RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
+RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text,
+	pending boolean, lookups text)
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
@@ -127,7 +139,11 @@ BEGIN
 				WHEN l.n = 1 THEN 'not checked yet, try again shortly' ELSE 'not checked yet' END
 			|| CASE WHEN l.scope <> l.first_scope THEN format(' (%s policy)', l.scope) ELSE '' END,
 			'; also ' ORDER BY l.n) FROM ordered l),
-		a.login::text, a.kind = 2, p.name::text
+		a.login::text, a.kind = 2, p.name::text,
+		scanning AND NOT EXISTS (SELECT FROM ordered l WHERE NOT l.waiting AND CASE
+			WHEN l.rule = 'vulnerabilities' THEN NOT version_awaits_vex(in_package, p_manifest_id)
+			ELSE true END),
+		(SELECT string_agg(d, ' ') FROM cache_attachments_due(p_manifest_id) d)
 	FROM ordered o
 	CROSS JOIN LATERAL (SELECT l.namespace_id, l.name FROM package l WHERE l.id = in_package LIMIT 1) p
 	CROSS JOIN LATERAL (SELECT l.login, l.kind FROM account l WHERE l.id = p.namespace_id LIMIT 1) a

@@ -5,7 +5,7 @@
 CREATE TABLE remote_ref (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,		-- of the package here
-	reference text COLLATE "C" NOT NULL,	-- a tag, a digest, or referrers/DIGEST
+	reference text COLLATE "C" NOT NULL,	-- as in struct cache_key (metadb/remotes/cache_refs.h)
 	anonymous boolean NOT NULL DEFAULT false,	-- the lookup did not use the remote's login
 	digest text COLLATE "C",		-- ALGORITHM:HEX, according to upstream
 	checked_at timestamptz,			-- when the last lookup ended; NULL: none has, or it must be repeated
