@@ -181,3 +181,36 @@ def test_containerd_uses_one_file_for_all_mirrors(cluster, upstream, containerd,
     fetch_local("old.example")
     with pytest.raises(Failed):
         fetch_local("unknown.example")
+
+
+def test_policy_holds_only_for_clients_without_fallback(cluster, upstream, podman, containerd, tmp_path):
+    cache, origin = Cache(cluster, upstream), upstream.address
+    owner, refused = cache.owner, f"{origin}/refused:v1"
+    for name in ("refused", "allowed"):
+        upstream.put_image(name, "v1")
+    owner.do("PUT", f"orgs/{cache.org}/policy", {
+        "mode": "enforce", "packages": ["refused"], "workflows": [{"repository": "linked"}]})
+    set_mirror(cluster, origin, cache.org)
+    podman("login", "--tls-verify=false", "-u", owner.login, "-p", owner.token, address(cluster))
+    hosts = hosts_directory(tmp_path, cluster, owner.token) / "_default/hosts.toml"
+    mirror = hosts.read_text(encoding="ascii")
+    location = f'location = "{address(cluster)}/{cache.org}"'
+
+    def with_podman(name):
+        podman("pull", name)
+        podman("rmi", name)
+
+    def with_containerd(name):
+        containerd.pull(name, "--hosts-dir", tmp_path)
+
+    for pull, path, fallback, strict in (
+            (with_podman, tmp_path / "registries.conf",
+             f'[[registry]]\nlocation = "{origin}"\ninsecure = true\nmirror = [{{{location}, insecure = true}}]\n',
+             f'[[registry]]\nprefix = "{origin}"\n{location}\ninsecure = true\n'),
+            (with_containerd, hosts, mirror, f'server = "{cluster.url()}"\n{mirror}')):
+        path.write_text(strict, encoding="ascii")
+        pull(f"{origin}/allowed:v1")
+        with pytest.raises(Failed, match="refused by the policy"):
+            pull(refused)
+        path.write_text(fallback, encoding="ascii")
+        pull(refused)

@@ -78,7 +78,7 @@ export function cacheClients(org, url, visibility, hosts, mirrors) {
 			privateCa(`/etc/docker/certs.d/${serverName ?? "SERVER_NAME"}/ca.crt`),
 		];
 	const output = el("div", {class: "tidy"});
-	const draw = (/** @type {string} */ client) => fill(output, views[client]());
+	const draw = (/** @type {string} */ client) => fill(output, views[client](), client !== "name" && el("p", {class: "quiet"}, texts.fallback));
 	draw("name");
 	return card(texts.title, output, choice(t.client, Object.keys(views).map(client => [client, texts.clients[client]]), "name", draw));
 }

@@ -16,6 +16,7 @@ const texts = {
 	askServerName: "Replace SERVER_NAME with the server name of the mirror, which a site admin can look up or set.",
 	privateCa: "If this registry's certificate comes from a private CA, install the CA certificate as ",
 	containerdCa: "If this registry's certificate comes from a private CA, uncomment the ca line in hosts.toml and install the CA certificate at that path.",
+	fallback: "If a pull policy refuses an image, this client pulls it from the original registry. The manual page \"Registry mirror\" shows how to prevent that.",
 	needsPublic: "A server name serves only public images, so the default visibility of this cache must be public.",
 	manageMirrors: "Manage mirrors",
 };

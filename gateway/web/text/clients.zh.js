@@ -16,6 +16,7 @@ const texts = {
 	askServerName: "请将 SERVER_NAME 替换为镜像源的服务器名称。站点管理员可以查看或设置该名称。",
 	privateCa: "如果本镜像仓库的证书由私有 CA 签发，请将 CA 证书安装为 ",
 	containerdCa: "如果本镜像仓库的证书由私有 CA 签发，请将 CA 证书安装到最后一行所示的路径，并删除该行的 #。",
+	fallback: "如果拉取策略拒绝某个镜像，此客户端会改从原始镜像仓库拉取。手册中的“Registry mirror”页面说明了如何避免。",
 	needsPublic: "服务器名称只提供公开镜像，因此此缓存的默认可见性必须为公开。",
 	manageMirrors: "管理镜像源",
 };
