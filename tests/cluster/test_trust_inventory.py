@@ -46,6 +46,18 @@ def test_below_compares_version_numbers(org):
     assert tags(org.owner, f"{org.path}/inventory?component=log4j") == []
 
 
+def test_source_package_names_match(org):
+    org.push("app", "1", [component("libssl3", "3.0.11-1", metadata={"source": "openssl"}),
+                          component("libcrypto3", "3.1.4-r0", type="apk", metadata={"originPackage": "openssl"}),
+                          component("openssl-libs", "1:3.0.7-27.el9", type="rpm",
+                                    metadata={"sourceRpm": "openssl-3.0.7-27.el9.src.rpm"}),
+                          component("crate", type="rust-crate", metadata={"source": "openssl"})])
+    for query, names in (("OpenSSL", ["libcrypto3", "libssl3", "openssl-libs"]), ("libssl3", ["libssl3"]),
+                         ("openssl&below=3.1", ["libssl3", "openssl-libs"]), ("openssl&type=apk", ["libcrypto3"])):
+        [match] = matches(org.owner, f"{org.path}/inventory?component={query}")
+        assert [one["name"] for one in match["components"]] == names
+
+
 def test_an_index_stands_for_its_untagged_images(org):
     amd64, arm64 = org.push("team/app", None, [log4j("2.14.1")]), org.push("team/app", None, [], "arm64")
     tagged = org.push("team/app", "part", [log4j("2.9.0")], "s390x")

@@ -110,8 +110,9 @@ void command_find(void)
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
 	if (!by_id && json_array_size(member(result, "matches")) == 0)
-		notice("No image matches. NAME must be a component's complete name, without a "
-		       "version or wildcard%s. To list an image's components, run "
+		notice("No image matches. NAME must be the complete name of a component or of "
+		       "its source package, without a version or wildcard%s. To list an "
+		       "image's components, run "
 		       "`packhouse image components IMAGE --search TEXT`.",
 		       option("--type") != NULL ? ", and --type must be its exact type" : "");
 	if (json_is_true(member(result, "stale")))

@@ -5,11 +5,24 @@
 -- packages. The GIN index covers the whole registry, so it only speeds up the test of an image, and never decides where
 -- a page ends.
 
+-- The components that have this name, or whose source package has it, in any case. p_type: NULL for all types.
+CREATE OR REPLACE FUNCTION components_named(p_name text, p_type text)
+RETURNS TABLE (id integer, version text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT c.id, c.version COLLATE "default" FROM component c WHERE (type = p_type OR p_type IS NULL)
+	AND (lower(name) = lower(p_name COLLATE "C") OR lower(left(CASE type
+		WHEN 'deb' THEN record #>> '{metadata,source}'
+		WHEN 'apk' THEN record #>> '{metadata,originPackage}'
+		WHEN 'alpm' THEN record #>> '{metadata,basepackage}'
+		WHEN 'rpm' THEN substring(record #>> '{metadata,sourceRpm}' FROM '^(.+)-[^-]+-[^-]+$')
+		END, 512) COLLATE "C") = lower(p_name COLLATE "C"));
+END $$;
+
 -- The distinct versions of the components with this name, for the gateway to compare.
 CREATE OR REPLACE FUNCTION inventory_versions(p_name text, p_type text) RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN QUERY SELECT DISTINCT c.version::text FROM component c WHERE lower(c.name) = lower(p_name COLLATE "C")
-	AND (c.type = p_type OR p_type IS NULL) AND length(c.version) <= 128 LIMIT 20000;
+	RETURN QUERY SELECT DISTINCT c.version FROM components_named(p_name, p_type) c
+	WHERE length(c.version) <= 128 LIMIT 20000;
 END $$;
 
 -- The vulnerabilities with this ID or alias, which may be in the wrong case: CVE-2021-44228, GHSA-jfh8-c2jp-5v3q.
@@ -198,10 +211,8 @@ BEGIN
 		RETURN ARRAY(SELECT DISTINCT f.component_id FROM finding f
 			WHERE f.vulnerability_id = ANY (p_vulnerabilities));
 	ELSIF p_search ? 'component' THEN
-		RETURN ARRAY(SELECT c.id FROM component c
-			WHERE lower(c.name) = lower((p_search ->> 'component') COLLATE "C")
-			AND c.type = coalesce(p_search ->> 'type', c.type)
-			AND c.version NOT IN (SELECT jsonb_array_elements_text(p_search -> 'other_versions')));
+		RETURN ARRAY(SELECT c.id FROM components_named(p_search ->> 'component', p_search ->> 'type') c
+			WHERE c.version NOT IN (SELECT jsonb_array_elements_text(p_search -> 'other_versions')));
 	END IF;
 	RETURN NULL;
 END $$;

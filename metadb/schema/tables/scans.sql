@@ -27,6 +27,12 @@ CREATE TABLE component (
 	record jsonb NOT NULL
 );
 CREATE INDEX component_name ON component (lower(name));
+-- The name of the source package. components_named() has the same expression.
+CREATE INDEX component_source ON component (lower(left(CASE type
+	WHEN 'deb' THEN record #>> '{metadata,source}'
+	WHEN 'apk' THEN record #>> '{metadata,originPackage}'
+	WHEN 'alpm' THEN record #>> '{metadata,basepackage}'
+	WHEN 'rpm' THEN substring(record #>> '{metadata,sourceRpm}' FROM '^(.+)-[^-]+-[^-]+$') END, 512) COLLATE "C"));
 
 -- The build time of the vulnerability database behind a component's findings. It changes daily, so the table is narrow.
 CREATE TABLE component_match (
@@ -91,7 +97,7 @@ CREATE TABLE scan_job (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	type text COLLATE "C" NOT NULL,	-- read, match, verify
 	manifest_id bigint,		-- NULL for match
-	account_id bigint,		-- the owner of its package
+	account_id bigint,		-- the owner of its package; for verify, the account that pushed it
 	-- 0 new attachments, 1 pushes and requests, 2 match, 3 old versions with a policy or a hold, 4 other old
 	-- versions
 	priority smallint NOT NULL,
