@@ -116,6 +116,16 @@ static const char *flag(struct arena *a, const char *name, bool value)
 	return arena_printf(a, "--%s=%s", name, value ? "true" : "false");
 }
 
+/* cosign wrote such entries up to version 2.1, and cannot verify them in a bundle. */
+static bool has_old_log_entry(const json_t *bundle)
+{
+	const json_t *entry =
+		json_array_get(member_at(bundle, "verificationMaterial.tlogEntries"), 0);
+
+	return has_prefix(text_at(entry, "kindVersion.kind"), "intoto") &&
+	       has_prefix(text_at(entry, "kindVersion.version"), "0.0.1");
+}
+
 /*
  * Requires a log entry and a certificate timestamp if the root has such logs. A signed time is
  * required without a log, and is otherwise used if there is one: clients request it only on
@@ -142,6 +152,11 @@ static int verify_keyless(struct job *job, const json_t *signer, const json_t *b
 				text_at(signer, "name"));
 	if (!log && !timestamps) {
 		*reason = "the signature has no signed timestamp";
+		return 0;
+	}
+	if (has_old_log_entry(bundle)) {
+		*reason = "log entries of the type intoto 0.0.1 are not supported; attest "
+			  "again with cosign 2.2 or later, without --rekor-entry-type";
 		return 0;
 	}
 	rc = job_write_json(job, "root.json", root);

@@ -10,6 +10,7 @@ import functools
 import hashlib
 import json
 import pathlib
+import struct
 import subprocess
 import time
 
@@ -39,6 +40,10 @@ def compact(value):
     return json.dumps(value, separators=(",", ":"), sort_keys=True).encode()
 
 
+def sized(data, width=2):
+    return len(data).to_bytes(width, "big") + data
+
+
 def statement(digest, predicate_type=SIGNATURE, predicate=None):
     algorithm, _, value = digest.partition(":")
     return compact({"_type": "https://in-toto.io/Statement/v1", "subject": [{"digest": {algorithm: value}}],
@@ -58,6 +63,8 @@ class Key:
         self.public_pem = self.private.public_key().public_bytes(PEM, PUBLIC).decode()
         self.private_pem = self.private.private_bytes(PEM, serialization.PrivateFormat.PKCS8,
                                                       serialization.NoEncryption()).decode()
+        self.public_der = self.private.public_key().public_bytes(DER, PUBLIC)
+        self.id = hashlib.sha256(self.public_der).digest()
         self.signer = {"type": "key", "public_key": self.public_pem}
 
     def sign(self, data):
@@ -90,8 +97,11 @@ class Key:
         return compact(envelope), DSSE, self.annotations(envelope, base64.b64decode(envelope["signatures"][0]["sig"]))
 
 
-def certificate(key, name, issuer=None, extensions=()):
-    """Returns a certificate for a day. `issuer` is a pair of a Key and its certificate; without it, this is a CA."""
+def certificate(key, name, issuer=None, extensions=(), log=None):
+    """Returns a certificate for a day. `issuer` is a pair of a Key and its certificate; without it, this is a CA.
+
+    `log` is the Key of a certificate transparency log, which adds its timestamp (RFC 6962, section 3.2).
+    """
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     signer, issuer_name = (issuer[0], issuer[1].subject) if issuer else (key, subject)
     start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
@@ -100,6 +110,12 @@ def certificate(key, name, issuer=None, extensions=()):
                                       start, start + datetime.timedelta(days=1))
     for extension, critical in ((x509.BasicConstraints(not issuer, None), True), (usage, True), *extensions):
         builder = builder.add_extension(extension, critical)
+    if log:
+        body, now = builder.sign(signer.private, hashes.SHA256()).tbs_certificate_bytes, int(time.time() * 1000)
+        signature = log.sign(struct.pack(">BBQH", 0, 0, now, 1) + signer.id + sized(body, 3) + sized(b""))
+        stamps = sized(sized(b"\0" + log.id + struct.pack(">QHBB", now, 0, 4, 3) + sized(signature)))
+        builder = builder.add_extension(x509.UnrecognizedExtension(
+            x509.ObjectIdentifier("1.3.6.1.4.1.11129.2.4.2"), b"\x04" + sized(stamps, 1)), False)
     return builder.sign(signer.private, hashes.SHA256())
 
 
@@ -109,12 +125,12 @@ class Authority:
     def __init__(self, directory):
         self.dir, self.key, self.log = pathlib.Path(directory), Key(), Key()
         self.certificate = certificate(self.key, "root")
-        self.log_id = hashlib.sha256(self.log.private.public_key().public_bytes(DER, PUBLIC)).digest()
+        self.log_id = self.log.id
         self.clock = Key()
         self.clock_certificate = certificate(self.clock, "timestamps", (self.key, self.certificate),
                                              [(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.TIME_STAMPING]), True)])
 
-    def signer(self, identity, issuer=ISSUER, log=False, timestamps=True):
+    def signer(self, identity, issuer=ISSUER, log=False, timestamps=True, certificate_log=False):
         """The document of a keyless signer whose trusted root has these authorities."""
         valid = {"start": "2020-01-01T00:00:00Z"}
 
@@ -129,8 +145,10 @@ class Authority:
         if log:
             root["tlogs"] = [{"baseUrl": "https://log.example.org", "hashAlgorithm": "SHA2_256",
                               "logId": {"keyId": b64(self.log_id)},
-                              "publicKey": {"rawBytes": b64(self.log.private.public_key().public_bytes(DER, PUBLIC)),
+                              "publicKey": {"rawBytes": b64(self.log.public_der),
                                             "keyDetails": "PKIX_ECDSA_P256_SHA_256", "validFor": valid}}]
+        if certificate_log:
+            root["ctlogs"] = root["tlogs"]
         return {"type": "keyless", "issuer": issuer, "identity": identity, "trusted_root": root}
 
     def timestamp(self, data):
@@ -161,23 +179,40 @@ class Authority:
                  "integratedTime": int(time.time()), "logIndex": 7, "logID": self.log_id.hex()}
         return {"SignedEntryTimestamp": b64(self.log.sign(compact(entry))), "Payload": entry}
 
+    def bundle_entry(self, envelope, pem):
+        """The entry of a bundle: the promise, and a proof that the envelope is the second of two leaves."""
+        promise = self.log_entry(envelope, base64.b64decode(envelope["signatures"][0]["sig"]), pem)
+        entry = promise["Payload"]
+        sibling, leaf = (hashlib.sha256(b"\0" + one).digest() for one in (b"", base64.b64decode(entry["body"])))
+        root = b64(hashlib.sha256(b"\1" + sibling + leaf).digest())
+        note = f"log.example.org - 1\n2\n{root}\n"
+        note += f"\n\N{EM DASH} log.example.org {b64(self.log_id[:4] + self.log.sign(note.encode()))}\n"
+        return {"logIndex": entry["logIndex"], "logId": {"keyId": b64(self.log_id)},
+                "kindVersion": {"kind": "dsse", "version": "0.0.1"}, "integratedTime": entry["integratedTime"],
+                "inclusionPromise": {"signedEntryTimestamp": promise["SignedEntryTimestamp"]},
+                "inclusionProof": {"logIndex": 1, "treeSize": 2, "rootHash": root, "hashes": [b64(sibling)],
+                                   "checkpoint": {"envelope": note}}, "canonicalizedBody": entry["body"]}
+
 
 class Identity(Key):
     """A short-lived key with a certificate for an identity. Its signatures get the proofs that are switched on."""
 
-    def __init__(self, authority, identity, issuer=ISSUER, log=False, timestamps=True):
+    def __init__(self, authority, identity, issuer=ISSUER, log=False, timestamps=True, certificate_log=False):
         super().__init__()
         self.authority, self.log, self.timestamps = authority, log, timestamps
         self.certificate = certificate(self, "job", (authority.key, authority.certificate), [
             (x509.SubjectAlternativeName([x509.UniformResourceIdentifier(identity)]), True),
             (x509.ExtendedKeyUsage([ExtendedKeyUsageOID.CODE_SIGNING]), False),
-            (x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.57264.1.1"), issuer.encode()), False)])
+            (x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.57264.1.1"), issuer.encode()), False)],
+            authority.log if certificate_log else None)
 
     def material(self, envelope):
         material = {"certificate": {"rawBytes": b64(self.certificate.public_bytes(DER))}}
         if self.timestamps:
             reply = self.authority.timestamp(base64.b64decode(envelope["signatures"][0]["sig"]))
             material["timestampVerificationData"] = {"rfc3161Timestamps": [{"signedTimestamp": b64(reply)}]}
+        if self.log:
+            material["tlogEntries"] = [self.authority.bundle_entry(envelope, self.certificate.public_bytes(PEM))]
         return material
 
     def annotations(self, content, signature):

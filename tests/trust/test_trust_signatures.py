@@ -198,6 +198,29 @@ def test_keyless_tags_with_a_log_entry(owner, tmp_path):
     assert image.wait("verified", "untrusted")["signed_by"] == []
 
 
+def test_keyless_bundle_with_inclusion_proof_and_certificate_timestamp(owner, tmp_path):
+    authority, image = Authority(tmp_path), new_image(owner)
+    proofs = {"log": True, "timestamps": False, "certificate_log": True}
+    ok(owner.ask("PUT", "user/signers/ci", authority.signer(WORKFLOW, **proofs)), 201)
+    enforce(owner, signers=["ci"])
+    job, payload = Identity(authority, WORKFLOW, **proofs), statement(image.digest)
+    image.attach(Identity(authority, WORKFLOW + "2", **proofs).bundle(payload))
+    image.attach(Identity(authority, WORKFLOW, log=True, timestamps=False).bundle(payload))
+    for change in (lambda entry: entry["inclusionProof"].update(hashes=[b64(bytes(32))]),
+                   lambda entry: entry["kindVersion"].update(kind="intoto")):
+        data, media, notes = job.bundle(payload)
+        bundle = json.loads(data)
+        change(bundle["verificationMaterial"]["tlogEntries"][0])
+        image.attach((json.dumps(bundle).encode(), media, notes))
+    for attachment, reason in zip(image.wait(*["untrusted"] * 4)["attachments"],
+                                  ("identity", "certificate transparency", "valid transparency log entry", "intoto")):
+        assert reason in attachment["error"]
+    ok(image.reader.manifest(image.package, image.digest), 403)
+    image.attach(job.bundle(payload))
+    assert image.wait(*["untrusted"] * 4, "verified")["signed_by"] == ["ci"]
+    image.wait_for_pull(200)
+
+
 def test_provenance(owner, cosign):
     image, source = new_image(owner), "git+https://git.example.org/acme/app@refs/heads/main"
     cosign.attest(KEY, image.package, image.digest, SLSA_1, {

@@ -178,7 +178,8 @@ static const char *check_root(struct arena *a, json_t *root)
 		if ((problem = check_root_member(a, name, member, &budget)) != NULL)
 			return problem;
 	if (json_array_size(json_object_get(root, "certificateAuthorities")) == 0)
-		return "must have a certificate authority";
+		return "must have a certificate authority; for the public instance, use "
+		       "`cosign trusted-root create --with-default-services`";
 	if (json_array_size(json_object_get(root, "tlogs")) == 0 &&
 	    json_array_size(json_object_get(root, "timestampAuthorities")) == 0)
 		return "must have a transparency log or a timestamp authority, which "

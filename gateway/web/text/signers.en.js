@@ -17,7 +17,7 @@ const texts = {
 	identity: "Certificate identity",
 	identityWhy: "* matches any text, as in https://github.com/acme/*@refs/heads/main",
 	root: "Trusted root",
-	rootWhy: "The JSON document that “cosign trusted-root create” writes. The registry never fetches one.",
+	rootWhy: "The JSON document that “cosign trusted-root create” writes; for the public instance, add “--with-default-services”. The registry never fetches one.",
 	invalidRoot: "This is not valid JSON.",
 	delete: "Delete",
 	deleteTitle: (/** @type {string} */ name) => `Delete the signer ${name}?`,

@@ -17,7 +17,7 @@ const texts = {
 	identity: "证书身份",
 	identityWhy: "* 匹配任意文本，例如 https://github.com/acme/*@refs/heads/main",
 	root: "信任根",
-	rootWhy: "“cosign trusted-root create”生成的 JSON 文档。镜像仓库不会自行获取。",
+	rootWhy: "“cosign trusted-root create”生成的 JSON 文档；使用公共实例时请加上“--with-default-services”。镜像仓库不会自行获取。",
 	invalidRoot: "这不是有效的 JSON。",
 	delete: "删除",
 	deleteTitle: (/** @type {string} */ name) => `删除签名者 ${name}？`,
