@@ -3,8 +3,11 @@
  *
  * The layers of a .sig or .att tag are independent, and anyone who can push can add one. The
  * result has one predicate type, and lists only the signers that signed a payload of that type.
- * Each VEX statement has its own signers.
+ * Each VEX statement has its own signers, and the hash of the signed bytes, by which the
+ * registry recognizes copies of a document.
  */
+#include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <string.h>
 
 #include "deploy/scanner/cosign.h"
@@ -62,13 +65,20 @@ static void add_predicate(struct job *job, struct outcome *o, const struct attes
 	bool verified = json_array_size(ids) > 0;
 	json_t *provenance = arena_own_json(job->arena, attestation_provenance(at)), *vex;
 	int rank = rank_of(at->predicate_type, verified);
+	unsigned char hash[SHA256_DIGEST_LENGTH], document[2 * SHA256_DIGEST_LENGTH];
 
 	if (provenance != NULL && rank >= o->provenance_rank) {
 		o->provenance = provenance;
 		o->provenance_rank = rank;
 	}
 	vex = verified ? attestation_vex(at, text_at(job->document, "subject")) : NULL;
+	if (vex != NULL) {
+		SHA256((const unsigned char *)at->message.data, at->message.len, hash);
+		EVP_EncodeBlock(document, hash, sizeof(hash));
+	}
 	for (size_t i = 0; i < json_array_size(vex); i++) {
+		json_object_set_new(json_array_get(vex, i), "document",
+				    json_string((const char *)document));
 		json_object_set(json_array_get(vex, i), "signers", ids);
 		json_array_append(o->vex, json_array_get(vex, i));
 	}

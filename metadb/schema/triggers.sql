@@ -85,6 +85,10 @@ FOR EACH ROW WHEN (NEW.deleted_at IS NULL AND (OLD.namespace_id, OLD.name, OLD.r
 EXECUTE FUNCTION package_trust_changed();
 CREATE OR REPLACE TRIGGER version_trust_changed BEFORE UPDATE OF deleted_at ON manifest
 FOR EACH ROW WHEN ((OLD.deleted_at IS NULL) <> (NEW.deleted_at IS NULL)) EXECUTE FUNCTION version_trust_changed();
+CREATE OR REPLACE TRIGGER vex_record AFTER UPDATE OF vex ON version_attachment
+FOR EACH ROW WHEN (OLD.vex IS NOT NULL OR NEW.vex IS NOT NULL) EXECUTE FUNCTION vex_record();
+CREATE OR REPLACE TRIGGER vex_detach AFTER DELETE ON version_attachment
+FOR EACH ROW WHEN (OLD.vex IS NOT NULL) EXECUTE FUNCTION vex_record();
 CREATE OR REPLACE TRIGGER trust_forget AFTER DELETE ON manifest REFERENCING OLD TABLE AS gone
 FOR EACH STATEMENT EXECUTE FUNCTION trust_forget();
 CREATE OR REPLACE TRIGGER trust_forget AFTER UPDATE OF emptied ON package

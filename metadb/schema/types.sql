@@ -64,3 +64,6 @@ CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigi
 
 -- The digests of the blobs whose content decides whether a manifest is an image (functions/manifest_classes.sql).
 CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, config text, layer text);
+
+-- Refers to one copy of a document in vex_document.
+CREATE TYPE vex_copy AS (manifest_id bigint, hash bytea, retracts boolean, pushed_at timestamptz);

@@ -6,9 +6,9 @@ import uuid
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from harness.manifests import Package
+from harness.manifests import BUNDLE, Package
 from harness.people import OWNER_SCOPES, Person, enroll, refused, walk
-from harness.registry import INDEX, MANIFEST, ok
+from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 from harness.signing import IN_TOTO, SIGNATURE, Authority, Key, Subject, attach, simple_signing, statement
@@ -284,6 +284,222 @@ def test_newest_vex_statement_of_a_named_signer_wins(package):
     assert excepted_after("under_investigation", 4, ["pkg:generic/a@1.0"]) == "b"
     image.wait_for_pull(403)
     assert excepted_after("not_affected", 5) == "ab"
-    assert excepted_after("affected", 5) == "b"
-    assert excepted_after("not_affected", 6, year=2999) == "b"
+    assert excepted_after("affected", 5) == ""
+    assert excepted_after("not_affected", 6, year=2999) == ""
     assert image.trust()["signed_by"] == []
+
+
+class Vulnerable:
+    """An image of an organization whose policy trusts the VEX statements of `release`. It has one component."""
+
+    def __init__(self, cluster, scanner, *findings):
+        self.cluster, self.scanner, self.owner = cluster, scanner, Person(cluster)
+        self.org = organization(cluster, self.owner)
+        ok(self.owner.ask("PUT", f"orgs/{self.org}/signers/release", KEY.signer), 201)
+        self.set_policy()
+        self.image = self.push("app")
+        scanner.read(self.image.digest, [component(self.org, "1", findings or [finding("CVE-2031-2")])])
+
+    def set_policy(self, *names):
+        ok(self.owner.ask("PUT", f"orgs/{self.org}/policy", {
+            "mode": "enforce", "vulnerabilities": {"severity": "high", "vex": ["release"]},
+            "exceptions": [{"vulnerability": name, "reason": "reviewed"} for name in names]}), 200)
+
+    def push(self, name):
+        """The same image in any package."""
+        manifest = self.owner.registry().push_image(f"{self.org}/{name}", "v1", [self.org.encode()])
+        return Subject(self.owner, f"{self.org}/{name}", digest_of(manifest))
+
+    def attest(self, status, timestamp, image=None, suffix=None, name="CVE-2031-2", **more):
+        """Attaches and verifies a statement. Returns the attachment's digest."""
+        image = image or self.image
+        said = {"vulnerability": name, "status": status, "timestamp": timestamp and f"{timestamp}T00:00:00Z", **more}
+        payload = statement(image.digest, OPENVEX, said)
+        digest = image.attach(KEY.att_layer(payload) if suffix else KEY.bundle(payload), suffix=suffix)
+        verify_vex(self.scanner.take("verify", digest), [said])
+        return digest
+
+    def served(self, image=None):
+        """Whether the keeper's verdict lets the image be pulled. The list of findings must agree."""
+        image = image or self.image
+        wait_until_idle(self.cluster)
+        served = ok(image.reader.manifest(image.package, image.digest), 200, 403).status_code == 200
+        assert all(one["excepted"] for one in self.owner.get(f"{image.path}/vulnerabilities")) == served
+        return served
+
+
+def verify_vex(job, statements):
+    ids = [one["id"] for one in job["signers"]]
+    ok(job.finish(predicate_type=OPENVEX, signers=ids, vex=[one | {"signers": ids} for one in statements]), 204)
+
+
+def wait_until_idle(cluster):
+    wait_for("the keeper still has work", lambda: not cluster.query("SELECT trust_pending() OR scans_pending()")[0][0])
+
+
+def entries_read(cluster, query, *values):
+    """The number of index entries that a query reads."""
+    counter = "SELECT sum(pg_stat_get_xact_tuples_returned(indexrelid)) FROM pg_stat_user_indexes"
+    with cluster.pooled_connection() as connection, connection.cursor() as cursor:
+        cursor.execute(f"{query}; BEGIN; {counter}", values)  # the first run also plans the query
+        [before] = cursor.fetchone()
+        cursor.execute(f"{query}; {counter}", values)
+        [after] = cursor.fetchone()
+        cursor.execute("ROLLBACK")
+    return after - before
+
+
+def test_exception_for_one_cve_excepts_only_that_cve(cluster, scanner):
+    first, second, advisory = "CVE-2032-1", "CVE-2032-2", "ALAS2023-2032-1"
+    app = Vulnerable(cluster, scanner, finding(advisory, aliases=[first, second, "GHSA-first"]))
+    for names, served in (([first], False), (["GHSA-first"], False), ([first, second.lower()], True),
+                          ([advisory], True), ([second], False)):
+        app.set_policy(*names)
+        assert app.served() == served, names
+    app.attest("not_affected", "2026-01-01", name=second, aliases=[first, advisory])
+    assert not app.served()
+    app.attest("not_affected", "2026-01-01", name=first)
+    assert app.served()
+    app.set_policy()
+    app.attest("not_affected", "2026-01-02", name=advisory)
+    app.attest("affected", "2026-01-03", name=first)
+    assert not app.served()
+
+    app = Vulnerable(cluster, scanner, finding("GHSA-one", aliases=["CVE-2032-3"]),
+                     finding("CVE-2032-4", aliases=["GHSA-two", "CVE-2032-5"]))
+    for names, served in ((["GHSA-one", "CVE-2032-4"], True), (["CVE-2032-3", "GHSA-two"], True),
+                          (["GHSA-one", "CVE-2032-5"], False)):
+        app.set_policy(*names)
+        assert app.served() == served, names
+
+
+def test_exception_for_one_cve_lasts_through_the_upgrade_grace_period(cluster, scanner):
+    app = Vulnerable(cluster, scanner, finding("ELSA-2032-1", aliases=["CVE-2032-1", "CVE-2032-2"]))
+    app.set_policy("ELSA-2032-1")
+    assert app.served()
+    cluster.query("UPDATE policy SET upgraded_at = now() WHERE account_id = (SELECT id FROM account WHERE login = %s)",
+                  app.org)
+    for names, state in ((["CVE-2032-1"], "grace"), ([], "refused"), (["CVE-2032-1"], "refused")):
+        app.set_policy(*names)
+        wait_until_idle(cluster)
+        assert app.image.trust()["policy"]["state"] == state
+        assert not app.owner.get(f"{app.image.path}/vulnerabilities")[0]["excepted"]
+
+
+def test_retraction_outlives_its_tag_and_its_version(cluster, scanner):
+    app = Vulnerable(cluster, scanner)
+    image = app.image
+    app.attest("not_affected", "2026-01-01", suffix="att")
+    assert app.served()
+    retraction = app.attest("affected", "2026-01-02", suffix="att")
+    ok(app.owner.ask("DELETE", f"{image.package_path}/tags/{image.digest.replace(':', '-')}.att"), 204)
+    app.attest("not_affected", "2026-01-01", suffix="att")
+    assert not app.served()
+
+    # As a retention rule deletes an untagged version, and garbage collection then purges it.
+    number = int(image.version_path(retraction).rsplit("/", 1)[1])
+    cluster.query("SELECT versions_take(NULL, package_id, ARRAY[id], '{}') FROM manifest WHERE id = %s", number)
+    ok(app.owner.ask("POST", f"{image.package_path}/versions/{number}/purge"), 202, 204)
+    assert not app.served()
+    app.attest("not_affected", "2026-01-02")
+    assert not app.served()
+    app.attest("not_affected", "2026-01-03")
+    assert app.served()
+
+
+def test_retraction_counts_in_all_packages_until_an_admin_deletes_it(cluster, scanner):
+    app = Vulnerable(cluster, scanner)
+    copy, scratch = app.push("copy"), app.push("scratch")
+    app.attest("not_affected", "2026-01-01", copy)
+    assert app.served(copy) and not app.served()
+
+    entry = descriptor(app.image.registry.manifest(copy.package, copy.digest).content, MANIFEST)
+    data = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [entry]}).encode()
+    ok(app.image.registry.put_manifest(app.image.package, "all", data, INDEX), 201)
+    index = Subject(app.owner, app.image.package, digest_of(data))
+    retraction = index.version_path(app.attest("affected", "2026-01-02", index))
+    assert not app.served(copy)
+    scratch.delete(app.attest("affected", "2026-01-02", scratch))
+    assert not app.served(copy)
+    ok(app.owner.ask("DELETE", retraction), 204)
+    assert app.served(copy)
+    ok(app.owner.ask("POST", f"{retraction}/restore"), 204)
+    verify_vex(scanner.take("verify", app.owner.get(retraction)["name"]),
+               [{"vulnerability": "CVE-2031-2", "status": "affected", "timestamp": "2026-01-02T00:00:00Z"}])
+    ok(app.owner.ask("DELETE", f"{index.path}?dependents=cascade"), 204)
+    assert not app.served(copy)
+
+
+def test_copies_keep_the_time_of_the_first_push(cluster, scanner):
+    def backdate(digest):
+        cluster.query("UPDATE vex_document SET pushed_at = '2026-01-02' WHERE manifest_id = %s",
+                      app.image.version_path(digest).rsplit("/", 1)[1])
+
+    app = Vulnerable(cluster, scanner)
+    app.attest("not_affected", "2026-01-01")
+    undated = app.attest("affected", None)
+    assert not app.served()
+    backdate(undated)
+    backdate(app.attest("not_affected", "2026-01-04", suffix="att"))  # postdated at that time
+    app.attest("not_affected", None, suffix="att")
+    app.attest("not_affected", "2026-01-04")
+    assert not app.served()
+    app.attest("not_affected", "2026-01-03")
+    app.attest("affected", None)
+    assert app.served()
+
+
+def test_flood_neither_displaces_nor_delays_verified_attachments(cluster, scanner):
+    app, writer = Vulnerable(cluster, scanner), Person(cluster)
+    image = app.image
+    enroll(cluster, app.org, writer.login)
+    ok(app.owner.ask("PUT", f"{image.package_path}/access/users/{writer.login}", {"role": "write"}), 200, 201, 204)
+    ok(app.owner.ask("PUT", f"orgs/{app.org}/signers/other", Key().signer), 201)
+    app.attest("not_affected", "2026-01-01")
+    wait_until_idle(cluster)
+    for job in scanner.jobs("verify"):
+        ok(job.finish(error="left from another test"), 204)
+    registry, empty = writer.registry(), descriptor(b"{}", "application/vnd.oci.empty.v1+json")
+
+    def flood(numbers, media):
+        for number in numbers:
+            data = json.dumps({"schemaVersion": 2, "mediaType": MANIFEST, "artifactType": media, "config": empty,
+                               "layers": [descriptor(b"{}", media)], "annotations": {"n": str(number)},
+                               "subject": {"mediaType": MANIFEST, "digest": image.digest, "size": 1}}).encode()
+            ok(registry.put_manifest(image.package, digest_of(data), data, MANIFEST), 201)
+        wait_until_idle(cluster)
+
+    flood(range(5), BUNDLE)
+    signature = image.attach(KEY.bundle(statement(image.digest)))
+    flood(range(5, 202), BUNDLE)
+    jobs = scanner.jobs("verify")
+    [job] = [one for one in (next(jobs), next(jobs)) if one["digest"] == signature]
+    ok(job.finish(predicate_type=SIGNATURE, signers=[job["signers"][0]["id"]]), 204)
+    for number, job in enumerate(jobs):  # copies of another signer's signature, and of a VEX document
+        if number % 2:
+            ok(job.finish(predicate_type=SIGNATURE, signers=[job["signers"][1]["id"]]), 204)
+        else:
+            verify_vex(job, [{"vulnerability": "CVE-2031-3", "status": status} for status in ("fixed", "affected")])
+    report = image.trust()
+    assert app.served() and report["signed_by"] == ["other", "release"] and len(report["attachments"]) == 100
+    assert ["release"] in [one["signers"] for one in report["attachments"]]
+    assert entries_read(cluster, "SELECT version_signers(id), version_violations(id) FROM manifest WHERE id = %s",
+                        image.path.rsplit("/", 1)[1]) < 100
+
+
+def test_work_for_a_page_of_findings_does_not_grow_with_exceptions(cluster, scanner):
+    names = [f"CVE-2033-{number}" for number in range(2000)]
+    app = Vulnerable(cluster, scanner, *map(finding, names[:200]))
+
+    def work():
+        wait_until_idle(cluster)
+        return entries_read(cluster, "SELECT report_findings_page(package_id, id, 0::smallint, false, NULL, 0, 100)"
+                            " FROM manifest WHERE id = %s", app.image.path.rsplit("/", 1)[1])
+
+    ok(app.owner.ask("DELETE", f"orgs/{app.org}/policy"), 204)
+    without = work()
+    app.set_policy(*names[:1000:2])
+    verify_vex(scanner.take("verify", app.image.attach(KEY.bundle(statement(app.image.digest, OPENVEX)))),
+               [{"vulnerability": name, "status": "fixed" if number % 2 else "affected"}
+                for number, name in enumerate(names)])
+    assert app.served() and work() < 2 * without

@@ -1,4 +1,4 @@
--- Signatures and attestations: discovery, verification results and VEX statements.
+-- Signatures and attestations: discovery and verification results. vex.sql evaluates their VEX statements.
 --
 -- version_attachment has a row for each live attachment that has a subject. The subject comes from the manifest, from
 -- a tag such as sha256-HEX.sig, or from the entry in BuildKit's index. A row's subject never changes: the row is
@@ -45,14 +45,21 @@ BEGIN
 		AND l.name = replace(p_subject, ':', '-') || s.suffix LIMIT 1) t;
 END $$;
 
+-- The live version with this digest, or NULL.
+CREATE OR REPLACE FUNCTION attachment_subject(p_package_id bigint, p_subject text)
+RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT m.id FROM manifest m WHERE m.package_id = p_package_id
+		AND m.algorithm = CASE WHEN p_subject LIKE 'sha256:%' THEN 1 ELSE 2 END
+		AND m.digest = decode(substr(p_subject, 8), 'hex') AND m.deleted_at IS NULL);
+END $$;
+
 -- Queues the subject of an attachment, and the versions that inherit from it.
 CREATE OR REPLACE FUNCTION attachment_mark_subject(p_package_id bigint, p_subject text)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM trust_mark(p_package_id, v.id) FROM manifest m
-	CROSS JOIN LATERAL unnest(coalesce(versions_below(ARRAY[m.id], 1000), '{0}')) AS v(id)
-	WHERE m.package_id = p_package_id AND m.algorithm = CASE WHEN p_subject LIKE 'sha256:%' THEN 1 ELSE 2 END
-	AND m.digest = decode(substr(p_subject, 8), 'hex') AND m.deleted_at IS NULL;
+	PERFORM trust_mark(p_package_id, v.id) FROM attachment_subject(p_package_id, p_subject) AS m(id)
+	CROSS JOIN LATERAL unnest(coalesce(versions_below(ARRAY[m.id], 1000), '{0}')) AS v(id) WHERE m.id IS NOT NULL;
 END $$;
 
 -- Records a manifest as an attachment of p_subject and queues its verification. Returns false if the manifest is no
@@ -189,9 +196,9 @@ BEGIN
 	END IF;
 	RETURN (SELECT jsonb_agg(jsonb_strip_nulls(jsonb_build_object('names', s.vulnerability || s.aliases,
 			'status', s.status, 'time', coalesce(extract(epoch FROM s."timestamp"), 0), 'purls', s.purls,
-			'signers', v.ids)))
+			'signers', v.ids, 'document', left(s.document, 100))))
 		FROM jsonb_to_recordset(p_statements) AS s(vulnerability text, aliases text[], status text,
-			"timestamp" timestamptz, purls text[], signers jsonb)
+			"timestamp" timestamptz, purls text[], signers jsonb, document text)
 		CROSS JOIN LATERAL attachment_signers(p_package_id, s.signers) AS v(ids)
 		WHERE v.ids <> '{}' AND s.vulnerability IS NOT NULL AND s.status IS NOT NULL
 		AND coalesce(isfinite(s."timestamp"), true));
@@ -266,21 +273,48 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT l.package_id, l.algorithm, l.digest FROM manifest l WHERE l.id = q.id LIMIT 1) m;
 END $$;
 
--- The newest 100 live attachments of a version, newest first: its own, those of the indexes that list it, and the
--- BuildKit attestations that it lists. signer_ids has only signers of the package's current owner.
+-- The newest live verified attachment of a digest for each predicate type and set of signers. Only signers can add to
+-- these, so unverified attachments and copies of verified ones neither displace them nor make this slower.
+CREATE OR REPLACE FUNCTION attachments_verified(p_package_id bigint, p_subject text)
+RETURNS TABLE (manifest_id bigint, predicate_type text, signer_ids bigint[])
+LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off SET enable_sort = off AS $$
+BEGIN
+	predicate_type := chr(127);
+	signer_ids := '{}';
+	FOR n IN 1 .. 1000 LOOP
+		SELECT l.manifest_id, l.predicate_type, l.signer_ids INTO manifest_id, predicate_type, signer_ids
+		FROM version_attachment l WHERE l.package_id = p_package_id AND l.subject = p_subject
+		AND l.state = 'verified' AND (l.predicate_type COLLATE "C", l.signer_ids)
+			< (attachments_verified.predicate_type, attachments_verified.signer_ids)
+		AND (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = l.manifest_id)
+		ORDER BY l.predicate_type COLLATE "C" DESC, l.signer_ids DESC, l.manifest_id DESC LIMIT 1;
+		EXIT WHEN NOT FOUND;
+		RETURN NEXT;
+	END LOOP;
+END $$;
+
+-- Up to 100 live attachments of a version, newest first: its own, those of the indexes that list it, and the BuildKit
+-- attestations that it lists. If there are more, it prefers attachments_verified(), and then goes by state. signer_ids
+-- has only signers of the package's current owner.
 CREATE OR REPLACE FUNCTION version_attachments(p_manifest_id bigint)
 RETURNS SETOF version_attachment LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off AS $$
 DECLARE
 	a version_attachment;
 BEGIN
-	FOR a IN SELECT l.* FROM (
-			SELECT o.manifest_id FROM version_lineage(p_manifest_id) v
-			CROSS JOIN LATERAL (SELECT l.manifest_id FROM version_attachment l
-				WHERE l.package_id = v.package_id AND l.subject = digest_text(v.algorithm, v.digest)
-				ORDER BY l.manifest_id DESC LIMIT 100) o
-			UNION SELECT c.id FROM index_entries(ARRAY[p_manifest_id], 200) AS c(id)
-			WHERE (SELECT l.format FROM version_attachment l WHERE l.manifest_id = c.id) = 'buildkit'
-			ORDER BY 1 DESC LIMIT 100) AS q(id)
+	FOR a IN SELECT l.* FROM (SELECT c.id FROM (
+			SELECT o.* FROM version_lineage(p_manifest_id) v
+			CROSS JOIN LATERAL digest_text(v.algorithm, v.digest) AS d(subject)
+			CROSS JOIN LATERAL (SELECT k.manifest_id, 0 FROM attachments_verified(v.package_id, d.subject) k
+				UNION ALL (SELECT k.manifest_id, s.rank
+					FROM unnest('{waiting,verified,failed,untrusted,unsupported,unsigned}'::text[])
+						WITH ORDINALITY AS s(state, rank)
+					CROSS JOIN LATERAL (SELECT l.manifest_id FROM version_attachment l
+						WHERE l.package_id = v.package_id AND l.subject = d.subject
+						AND l.state = ANY (ARRAY[s.state])
+						ORDER BY l.state DESC, l.manifest_id DESC LIMIT 100) k)) o
+			UNION ALL SELECT e.id, 6 FROM index_entries(ARRAY[p_manifest_id], 200) AS e(id)
+			WHERE (SELECT l.format FROM version_attachment l WHERE l.manifest_id = e.id) = 'buildkit'
+			) AS c(id, rank) GROUP BY c.id ORDER BY min(c.rank), c.id DESC LIMIT 100) AS q(id)
 		CROSS JOIN LATERAL (SELECT * FROM version_attachment WHERE manifest_id = q.id LIMIT 1) l
 		WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = q.id) ORDER BY q.id DESC
 	LOOP
@@ -295,7 +329,9 @@ END $$;
 -- The signers that have signed a version or an index that lists it. Signed attestations do not count.
 CREATE OR REPLACE FUNCTION version_signers(p_manifest_id bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN ARRAY(SELECT DISTINCT unnest(a.signer_ids) FROM version_attachments(p_manifest_id) a
+	RETURN ARRAY(SELECT DISTINCT unnest(attachment_signers(v.package_id, to_jsonb(a.signer_ids)))
+		FROM version_lineage(p_manifest_id) v
+		CROSS JOIN LATERAL attachments_verified(v.package_id, digest_text(v.algorithm, v.digest)) a
 		WHERE a.predicate_type = 'https://sigstore.dev/cosign/sign/v1' ORDER BY 1);
 END $$;
 
@@ -327,40 +363,6 @@ BEGIN
 		WHERE l.manifest_id = id AND l.state = 'failed';
 		PERFORM verify_enqueue(id);
 	END LOOP;
-END $$;
-
--- The vulnerabilities that these signers' OpenVEX statements except for a version, one row for each name and alias, in
--- lower case. purls: the components, without qualifiers and possibly without a version; NULL: all components.
---
--- A statement with another status cancels those of the same age or older, as far as their components overlap. If it
--- names some components and the older one covers all, the older one is canceled entirely. An excepting statement that
--- is dated over an hour after its push counts as the oldest, so that a wrong clock cannot prevent its retraction.
-CREATE OR REPLACE FUNCTION version_vex(p_manifest_id bigint, p_signer_ids bigint[])
-RETURNS TABLE (vulnerability text, purls text[]) LANGUAGE plpgsql STABLE ROWS 5 AS $$
-BEGIN
-	RETURN QUERY WITH statement AS (
-		SELECT row_number() OVER () AS n, s.names, e.excepts,
-			CASE WHEN e.excepts AND s.time > m.pushed + 3600 THEN 0 ELSE s.time END AS time, p.purl
-		FROM version_attachments(p_manifest_id) a
-		CROSS JOIN LATERAL (SELECT extract(epoch FROM l.created_at) FROM manifest l WHERE l.id = a.manifest_id
-			LIMIT 1) AS m(pushed)
-		CROSS JOIN LATERAL jsonb_to_recordset(a.vex)
-			AS s(names text[], status text, time numeric, purls text[], signers bigint[])
-		CROSS JOIN LATERAL (SELECT s.status IN ('not_affected', 'fixed')) AS e(excepts)
-		CROSS JOIN LATERAL unnest(coalesce(s.purls, '{NULL}')) AS p(purl)
-		WHERE a.state = 'verified' AND s.signers && p_signer_ids),
-	named AS (SELECT s.*, lower(unnest(s.names)) AS name, coalesce(split_part(s.purl, '@', 1), '') AS component
-		FROM statement s),
-	objection AS (SELECT o.name, o.component, max(o.time) AS time FROM named o WHERE NOT o.excepts GROUP BY 1, 2),
-	canceled AS (
-		SELECT s.n FROM named s JOIN objection o ON o.name = s.name AND o.component = s.component
-		WHERE o.time >= s.time
-		UNION SELECT s.n FROM named s JOIN objection o ON o.name = s.name AND o.component = ''
-		WHERE o.time >= s.time
-		UNION SELECT s.n FROM named s JOIN (SELECT l.name, max(l.time) AS time FROM objection l GROUP BY 1) o
-			ON o.name = s.name WHERE s.purl IS NULL AND o.time >= s.time)
-	SELECT s.name, CASE WHEN bool_and(s.purl IS NOT NULL) THEN array_agg(DISTINCT s.purl) END FROM named s
-	WHERE s.excepts AND s.n NOT IN (SELECT c.n FROM canceled c) GROUP BY s.name;
 END $$;
 
 -- A page of the versions that are attached to a digest, oldest first: its referrers, and the versions with its tags

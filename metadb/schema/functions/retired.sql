@@ -15,3 +15,14 @@ BEGIN
 	RETURN QUERY SELECT r.enforced, r.scope, r.rule, r.message, r.owner, r.organization, r.name
 	FROM manifest_refusal(p_manifest_id, p_account_id, p_as_attachment, false, NULL) r;
 END $$;
+
+-- images_findings_excepted() for one finding.
+CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM images_findings_excepted(
+		(SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id),
+		ARRAY(SELECT version_images(p_manifest_id)),
+		ARRAY(SELECT f FROM finding f WHERE f.component_id = p_component_id
+			AND f.vulnerability_id = p_vulnerability_id)));
+END $$;

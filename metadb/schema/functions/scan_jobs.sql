@@ -61,8 +61,10 @@ BEGIN
 		WHERE id IN (SELECT id FROM scan_job WHERE manifest_id = p_manifest.id AND type = 'read'
 			AND priority > rank FOR NO KEY UPDATE SKIP LOCKED);
 	ELSE
+		-- Verifications take turns by pusher, so that a flood does not delay another account's signature.
 		INSERT INTO scan_job (type, manifest_id, account_id, priority, turn)
-		VALUES (p_type, p_manifest.id, p.namespace_id, rank, scan_next_turn(p.namespace_id, rank));
+		SELECT p_type, p_manifest.id, a.id, rank, scan_next_turn(a.id, rank)
+		FROM (SELECT CASE p_type WHEN 'verify' THEN p_manifest.pushed_by ELSE p.namespace_id END) AS a(id);
 	END IF;
 END $$;
 

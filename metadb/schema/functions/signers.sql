@@ -74,6 +74,7 @@ BEGIN
 	ORDER BY 1 LIMIT 1;
 	IF holder IS NULL THEN
 		DELETE FROM signer l WHERE l.id = s.id;
+		DELETE FROM vex_document d WHERE d.signer_id = s.id;
 		PERFORM signer_changed(p_who, s, 'signer_remove');
 	END IF;
 	RETURN holder;

@@ -178,28 +178,31 @@ CREATE OR REPLACE FUNCTION report_findings_page(p_package_id bigint, p_manifest_
 	OUT total bigint)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	images bigint[];
+	all_images bigint[];
 BEGIN
-	SELECT * INTO state, images FROM report_subject(p_package_id, p_manifest_id);
+	SELECT * INTO state, all_images FROM report_subject(p_package_id, p_manifest_id);
 	IF state IS DISTINCT FROM 'done' THEN
 		RETURN;
 	END IF;
 	WITH found AS MATERIALIZED (
 		SELECT e.*, f.vulnerability_id, f.severity, f.fixed_in, v.name, v.exploited
-		FROM report_components(images) e
+		FROM report_components(all_images) e
 		CROSS JOIN LATERAL (SELECT * FROM finding l WHERE l.component_id = e.id OFFSET 0) f
 		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v
 		WHERE f.severity >= p_severity AND (f.fixed_in IS NOT NULL OR NOT p_fixable)
 		AND (p_part IS NULL OR strpos(lower(concat_ws(E'\n', v.name, array_to_string(v.aliases, E'\n'),
-			(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0))
+			(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0)),
+	page AS MATERIALIZED (SELECT * FROM found l ORDER BY l.severity DESC, l.exploited DESC, l.name DESC, l.id
+		OFFSET p_offset LIMIT p_limit)
 	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
 		SELECT jsonb_build_object('id', f.name, 'aliases', v.aliases, 'severity', severity_name(f.severity),
 			'fixed_in', f.fixed_in, 'exploited', f.exploited, 'url', v.url, 'summary', v.summary,
 			'component', (SELECT component_json(c, f.path) FROM component c WHERE c.id = f.id),
 			'platforms', report_platforms(f.images),
-			'excepted', finding_excepted(p_manifest_id, f.id, f.vulnerability_id))
-		FROM (SELECT * FROM found l ORDER BY l.severity DESC, l.exploited DESC, l.name DESC, l.id
-			OFFSET p_offset LIMIT p_limit) f
+			'excepted', (f.id, f.vulnerability_id) IN (SELECT * FROM images_findings_excepted(
+				p_package_id, all_images, ARRAY(SELECT (l.id, l.vulnerability_id, l.severity,
+					NULL, NULL, NULL)::finding FROM page l))))
+		FROM page f
 		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v))
 	INTO total, body;
 END $$;

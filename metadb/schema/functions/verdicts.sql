@@ -162,22 +162,6 @@ BEGIN
 		WHERE CASE WHEN e ->> 'digest' = ANY (digests) THEN policy_covers(e, p_name) END);
 END $$;
 
--- What a policy excepts in an image, by exceptions and by VEX statements. name: a vulnerability or an alias, in lower
--- case. purls: NULL for all components.
-CREATE OR REPLACE FUNCTION image_exceptions(p_image_id bigint, p_document jsonb, p_name text)
-RETURNS TABLE (name text, purls text[], until timestamptz) LANGUAGE plpgsql STABLE ROWS 5 AS $$
-BEGIN
-	RETURN QUERY SELECT lower(e ->> 'vulnerability'), NULL::text[],
-		coalesce((e ->> 'until')::timestamptz, 'infinity')
-	FROM jsonb_array_elements(p_document -> 'exceptions') e
-	WHERE CASE WHEN e ? 'vulnerability' THEN policy_covers(e, p_name) END;
-	IF p_document #> '{vulnerabilities,vex_ids,0}' IS NOT NULL THEN
-		RETURN QUERY SELECT lower(x.vulnerability), x.purls, 'infinity'::timestamptz
-			FROM version_vex(p_image_id,
-			ARRAY(SELECT jsonb_array_elements_text(p_document #> '{vulnerabilities,vex_ids}')::bigint)) x;
-	END IF;
-END $$;
-
 -- The findings of some components of an image, from severity p_least up, and until when a policy excepts each of them.
 -- `since` is when a later database made the finding count under the policy; further changes do not move it.
 -- There may be thousands of both findings and exceptions, so they must be joined by hash.
@@ -192,46 +176,26 @@ DECLARE
 			greatest(f.reached_at[p_least], CASE WHEN fixable THEN f.reached_at[5] END), NULL)::finding
 		FROM finding f WHERE f.component_id = ANY (p_components) AND f.severity >= p_least);
 	whole timestamptz;
+	grace timestamptz;
 BEGIN
 	IF cardinality(findings) = 0 THEN
 		RETURN;
 	END IF;
 	whole := digest_excepted_until(p_image_id, p_document, p_name);
-	IF p_document #> '{exceptions,0}' IS NULL AND p_document #> '{vulnerabilities,vex_ids,0}' IS NULL THEN
-		RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in, f.since, whole
-		FROM unnest(findings) f;
-		RETURN;
-	END IF;
+	grace := exceptions_grace(p_image_id, p_document);
 	RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in, f.since,
-		greatest(whole, max(e.until) FILTER (WHERE e.name IS NOT NULL AND (e.purls IS NULL
-			OR (SELECT e.purls && ARRAY[split_part(c.purl, '?', 1),
-				split_part(c.purl, '@', 1)] COLLATE "default"
-				FROM component c WHERE c.id = f.component_id))))
-	FROM (SELECT l.*, lower(unnest((SELECT v.name || v.aliases FROM vulnerability v
-		WHERE v.id = l.vulnerability_id))) AS name FROM unnest(findings) l) f
-	LEFT JOIN image_exceptions(p_image_id, p_document, p_name) e ON e.name = f.name
-	GROUP BY f.component_id, f.vulnerability_id, f.severity, f.fixed_in, f.since;
-END $$;
-
--- Whether a finding is excepted now, in every image of the version that has it and by every policy that has a rule on
--- vulnerabilities. False if there is no such policy.
-CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
-RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
-		WHERE m.id = p_manifest_id));
-BEGIN
-	IF NOT p.guarded THEN
-		RETURN false;
-	END IF;
-	RETURN (SELECT coalesce(bool_and(coalesce(f.excepted_until > now(), false)), false)
-		FROM (SELECT l.document FROM policies_for(p) l WHERE l.document ? 'vulnerabilities' OFFSET 0) y
-		CROSS JOIN (SELECT l.id FROM version_images(p_manifest_id) AS l(id)
-			WHERE (SELECT p_component_id = ANY (s.components) FROM version_scan s
-				WHERE s.manifest_id = l.id)
-			OFFSET 0) i
-		CROSS JOIN LATERAL image_findings(i.id, ARRAY[p_component_id], 0, y.document, p.name) f
-		WHERE f.vulnerability_id = p_vulnerability_id);
+		greatest(whole, e.until, g.until)
+	FROM unnest(findings) f
+	LEFT JOIN findings_excepted(findings, p_document, p_name,
+		ARRAY(SELECT d FROM version_vex_documents(p_image_id, p_document) d)) e
+		USING (component_id, vulnerability_id)
+	LEFT JOIN (SELECT n.component_id, n.vulnerability_id, least(grace, max(x.until)) AS until
+		FROM (SELECT l.*, lower(unnest((SELECT v.name || v.aliases FROM vulnerability v
+			WHERE v.id = l.vulnerability_id))) AS name FROM unnest(findings) l) n
+		JOIN image_exceptions(p_image_id, p_document, p_name) x ON x.name = n.name
+		WHERE grace IS NOT NULL AND (x.purls IS NULL OR (SELECT x.purls && ARRAY[split_part(c.purl, '?', 1),
+			split_part(c.purl, '@', 1)] COLLATE "default" FROM component c WHERE c.id = n.component_id))
+		GROUP BY 1, 2) g USING (component_id, vulnerability_id);
 END $$;
 
 -- Makes untrusted text safe for a message: printable ASCII of at most p_most characters.

@@ -323,6 +323,7 @@ BEGIN
 			RETURN;
 		ELSIF goes || waits <@ locked THEN
 			PERFORM versions_take(who, in_package, goes, waits);
+			PERFORM vex_withdraw(in_package, which);
 			RETURN;
 		END IF;
 		locked := goes || waits;
