@@ -9,7 +9,7 @@ from harness.containerd import Containerd
 from harness.policy import Jobs, Project
 from harness.registry import ok
 from harness.run import Failed
-from harness.scanner import Scanner
+from harness.scanner import Scanner, component, finding
 from harness.signing import Key, attach, simple_signing
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root")
@@ -55,13 +55,19 @@ def pullers(project, docker, containerd):
 
 
 @pytest.mark.parametrize("tool", ["podman"], indirect=True)
-def test_clients_print_the_reason(project, pullers, tool, tmp_path):
+def test_clients_print_the_reason(cluster, project, pullers, tool, tmp_path):
     (tmp_path / "auth.json").write_text("{}", encoding="ascii")
     digest = project.push("by-hand")
-    project.wait_for_state(digest, "refused")
+    scanner, signers = Scanner(cluster), [letter * 39 for letter in "abc"]
+    for name in signers:
+        project.add_signer(name)
+    scanner.read(digest, [component("n" * 99, "1" * 99, [finding("CVE-2030-1", fixed_in="2" * 99)])])
+    project.set_policy(signers=signers, vulnerabilities={"severity": "high"})
+    scanner.remove()
     message = ok(project.pull(digest), 403).json()["errors"][0]["message"]
     reason, _, url = message.partition("; see ")
-    assert reason.startswith(f"refused by the policy of {project.org}: not pushed by an accepted workflow")
+    assert reason.startswith(f"refused by the policy of {project.org}: not signed by")
+    assert len(reason) > 300 and "CVE-2030-1" in reason and "not pushed by an accepted workflow" in reason
     clients = {**pullers, "podman": lambda name, _: tool(
         "pull", "--tls-verify=false", "--creds", f"{project.owner.login}:{project.read_token}", name)}
     for client, pull in clients.items():
