@@ -425,6 +425,16 @@ def test_refused_pulls_share_a_search_and_find_a_later_signature(cluster, upstre
     ok(cache.pull_during(image.digest, lambda: scanner.verify(signature)), 200)
 
 
+def test_audit_mode_fetches_signatures_without_waiting(cluster, upstream, scanner):
+    cache, image = GuardedCache(cluster, upstream, scanner), upstream.put_image("app", "1")
+    signature = sign_under_tag(upstream.registry, "app", image.digest)
+    cache.enforce(mode="audit", signers=["release"])
+    with upstream.fault("[.]sig$", hang=True):
+        assert "would be refused" in ok(cache.pull(image.digest), 200).headers["Warning"]
+    scanner.verify(signature)
+    assert "Warning" not in ok(cache.pull(image.digest), 200).headers
+
+
 def test_prefetched_image_passes_during_an_outage(cluster, upstream, scanner):
     cache, index = GuardedCache(cluster, upstream, scanner, prefetch=["linux/amd64"]), upstream.put_index("app", "1")
     image = index.children[0]
