@@ -128,13 +128,16 @@ BEGIN
 		WHERE e.effect IN ('refused', 'audit')),
 	cause AS (
 		SELECT e.enforced, min(e.scope) AS scope, e.rule, e.rule = 'waiting' AS waiting,
-			CASE WHEN e.rule <> 'waiting' THEN e.message END AS message, count(*) OVER () AS total
+			CASE WHEN e.rule <> 'waiting' THEN e.message END AS message
 		FROM effect e WHERE e.enforced = (SELECT bool_or(l.enforced) FROM effect l) GROUP BY 1, 3, 5),
 	ordered AS (
-		SELECT c.*, row_number() OVER w AS n, first_value(c.scope) OVER w AS first_scope FROM cause c
+		SELECT c.*, row_number() OVER w AS n, first_value(c.scope) OVER w AS first_scope,
+			greatest(320 / count(*) OVER (),
+				320 + length(c.message) - sum(length(c.message)) OVER ()) AS room
+		FROM cause c
 		WINDOW w AS (ORDER BY c.waiting, c.scope, c.rule))
 	SELECT o.enforced, o.scope, o.rule, (SELECT string_agg(CASE WHEN NOT l.waiting
-				THEN message_part(l.message, 320 / l.total::integer)
+				THEN message_part(l.message, l.room::integer)
 				WHEN NOT scanning THEN 'not checked yet, and no scanner is running'
 				WHEN l.n = 1 THEN 'not checked yet, try again shortly' ELSE 'not checked yet' END
 			|| CASE WHEN l.scope <> l.first_scope THEN format(' (%s policy)', l.scope) ELSE '' END,
