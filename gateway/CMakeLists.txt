@@ -98,6 +98,7 @@ packhouse_program(packhouse-gateway
 	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/rule.c remote/rules/signature.c
 	remote/rules/tag.c
 	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c
+	upstream/list.c upstream/page.c
 	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/inspect.c transfer/rehash.c
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c

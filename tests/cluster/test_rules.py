@@ -8,6 +8,7 @@ from harness.image import LAYER_GZIP
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
+from harness.upstream import Fault
 
 SHARES_CLUSTER = True
 TAKES_LONG = True
@@ -100,6 +101,41 @@ def test_pull_rule_reads_all_pages_of_the_catalog_and_of_tags(cluster, upstream)
                        headers={"Link": f'</v2/{path}?last=first>; rel="next"'})
     assert {name: job["copied_tags"] for name, job in rule.run().items()} == {"app": 2, "web": 1}
     assert sum(request.query == {"last": ["first"]} for request in upstream.seen()) == 2
+
+
+@pytest.mark.parametrize("second_page, copied", [({}, 2), ({"status": 405}, 1), (None, 1)])
+def test_pull_rule_continues_after_a_full_page_without_a_link(cluster, upstream, second_page, copied):
+    """The source obeys `last`, rejects it as Amazon ECR does, or ignores it."""
+    rule = Rule(cluster, upstream, "pull", packages=["app"], tags=["v*"], interval=0)
+    for tag in ("v1", "v2"):
+        rule.there.put_image("app", tag)
+    first = upstream.fault("tags/list", status=200, body={"tags": [*(f"b{n:03}" for n in range(999)), "v1"]})
+    if second_page is not None:
+        first.times = 1
+        upstream.faults.append(Fault("tags/list", **{"status": 200, "body": {"tags": ["v2"]}, **second_page}))
+    job = rule.run()["app"]
+    assert (job["state"], job["copied_tags"]) == ("done", copied)
+    assert [request.query.get("last") for request in upstream.seen(pattern="tags/list")] == [None, ["v1"]]
+
+
+def test_pull_rule_accepts_a_small_catalog_limit_and_the_digest_map_of_gcr(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    rule.there.put_image("app", "v1")
+    upstream.fault("_catalog", times=1, status=400)
+    digests = {n: [0, 0, 0, '"]'] for n in range(25000)}
+    upstream.fault("tags/list", status=200, body={"manifest": digests, "tags": ["v1"]})
+    assert rule.run()["app"]["copied_tags"] == 1
+    assert [request.query for request in upstream.seen(pattern="_catalog")] == [{"n": ["1000"]}, {}]
+
+
+@pytest.mark.parametrize("response", [{"status": 403}, {"status": 200, "body": {"tags": ["other"]}}])
+def test_pull_rule_copies_a_named_tag_that_is_not_listed(cluster, upstream, response):
+    rule = Rule(cluster, upstream, "pull", packages=["app"], tags=["v1", "absent"], interval=0)
+    signature = fallback_tag(image := rule.there.put_image("app", "v1")) + ".sig"
+    rule.there.put_signature("app", image)
+    upstream.fault("tags/list", **response)
+    assert rule.run()["app"]["state"] == "done"
+    assert rule.here.tags("app") == {"v1", signature}
 
 
 def test_push_rule_creates_no_jobs_for_unknown_packages(cluster, upstream):
@@ -257,7 +293,9 @@ def test_pull_rule_without_a_catalog_uses_the_given_names(cluster, upstream):
     for name in ("app", "tools/cli", "other"):
         rule.there.put_image(name, "v1")
     with upstream.fault("_catalog", status=404):
-        assert {name: job["state"] for name, job in rule.run().items()} == {"app": "done", "typo": "failing"}
+        assert {name: job["state"] for name, job in rule.run().items()} == {
+            "*": "failing", "app": "done", "typo": "failing"}
+        assert "does not list its repositories" in rule.packages()["*"]["message"]
         assert rule.run(packages=["tools/cli"])["tools/cli"]["copied_tags"] == 1
         assert rule.run(packages=["tools/typo"])["tools/typo"]["state"] == "failing"
     assert set(rule.run()) == {"app", "typo", "tools/cli"}

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "gateway/upstream/headers.h"
-#include "gateway/upstream/upstream.h"
+#include "gateway/upstream/list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -20,6 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const char *text = arena_memdup(a, data, size), *next = link_parse_next(a, text);
 	struct challenge challenge = {0};
 	struct upstream_url url, again;
+	json_t *page;
 
 	challenge_parse(a, text, &challenge);
 	assert(challenge.scheme != SCHEME_BEARER || *challenge.realm != '\0');
@@ -33,6 +34,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(strpbrk(url.url, " @?#\\") == NULL);
 		assert(upstream_url_parse(a, url.url, &again) == NULL);
 		assert(strcmp(url.url, again.url) == 0);
+	}
+	if (upstream_page_parse(a, arena_memdup(a, data, size), size, "tags", &page) == 0) {
+		const char *key;
+		json_t *value;
+
+		json_object_foreach(page, key, value)
+			assert(strcmp(key, "tags") == 0 ||
+			       json_array_size(value) + json_object_size(value) == 0);
 	}
 	arena_free(a);
 	return 0;

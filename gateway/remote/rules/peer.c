@@ -3,16 +3,21 @@
 
 #include "gateway/remote/rules/rule_private.h"
 
-int await_peer(struct rule *r, struct arena *a, struct upstream_request *request,
-	       struct upstream_response **out)
+void peer_prepare(const struct rule *r, struct upstream_request *request)
 {
-	int rc;
-
 	request->remote = &r->run->remote;
 	request->job = true;
 	/* Many registries deny a pull from a repository that does not exist yet. */
 	if (r->target == &peer_side)
 		request->actions |= UPSTREAM_PULL | UPSTREAM_PUSH;
+}
+
+int await_peer(struct rule *r, struct arena *a, struct upstream_request *request,
+	       struct upstream_response **out)
+{
+	int rc;
+
+	peer_prepare(r, request);
 	rc = await_upstream(r->run->worker, a, request, out);
 	return rc == ERR_UPSTREAM ? rule_fail_response(r, rc, *out) : rc;
 }

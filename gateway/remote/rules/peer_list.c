@@ -4,11 +4,9 @@
 
 #include "gateway/remote/rules/rule_private.h"
 #include "gateway/text/strict_json.h"
+#include "gateway/upstream/list.h"
 #include "proto/compute/compute.h"
 
-#define PAGES_MAX	   1000
-#define ITEMS_MAX	   100000
-#define PAGE_BYTES_MAX	   (8 << 20) /* some registries ignore the requested page size */
 #define REFERRERS_MAX	   1000
 #define FALLBACK_BYTES_MAX (1 << 20)
 
@@ -16,86 +14,49 @@ struct parse_job {
 	struct arena *arena;
 	struct slice text;
 	json_t *json;
-	const char *why;
 	int rc;
 };
 
 static void parse(void *arg)
 {
 	struct parse_job *job = arg;
+	const char *why;
 
-	job->rc = strict_json_object(job->arena, job->text.data, job->text.len, ITEMS_MAX + 100,
-				     &job->json, &job->why);
+	job->rc = strict_json_object(job->arena, job->text.data, job->text.len,
+				     UPSTREAM_LIST_MAX, &job->json, &why);
 }
 
-/* Reads a JSON object whose member `key` is an array, null or absent. */
-static int await_read_list(struct rule *r, struct arena *a, struct upstream_response *response,
-			   size_t max, const char *key, json_t **out)
-{
-	struct parse_job job = {0};
-	const json_t *items;
-	int rc = await_upstream_read_all(response, max, &job.text);
+struct page_call {
+	struct rule *rule;
+	const struct paged_list *list;
+};
 
-	if (rc < 0)
-		return rule_fail_response(r, rc, response);
-	job.arena = compute_arena(a, job.text.len);
-	rc = await_compute(job.text.len, parse, &job);
-	if (rc < 0)
-		return rc;
-	items = job.rc == 0 ? json_object_get(job.json, key) : NULL;
-	if (job.rc < 0 || (items != NULL && !json_is_array(items) && !json_is_null(items)))
-		return rule_fail_response(
-			r,
-			upstream_reject(response, "sent an invalid or oversized list of %s",
-					key),
-			response);
-	*out = job.json;
-	return 0;
+static int await_pass_page(struct arena *a, const json_t *items, void *arg)
+{
+	const struct page_call *call = arg;
+
+	return call->list->await_page(call->rule, a, items, call->list->arg);
 }
 
 int await_peer_list(struct rule *r, struct paged_list *list)
 {
+	struct upstream_list pages = {.request = {.name = list->name, .path = list->path},
+				      .key = list->key,
+				      .await_page = await_pass_page,
+				      .arg = &(struct page_call){r, list}};
+	struct upstream_response *response;
 	struct arena *a = arena_new();
-	const char *url = NULL;
-	size_t items = 0;
-	int rc, pages = 0;
+	int rc;
 
-	do {
-		struct upstream_request request = {
-			.name = list->name, .path = list->path, .url = url};
-		struct upstream_response *response;
-		struct arena *previous = a;
-		json_t *page = NULL;
-
-		a = arena_new();
-		request.url = url == NULL ? NULL : arena_strdup(a, url);
-		arena_free(previous);
-		rc = await_peer(r, a, &request, &response);
-		if (rc < 0)
-			break;
-		list->partial |= peer_ignored_login(r, response);
-		if (response->status >= 400 && pages == 0) {
-			list->refusal = arena_strdup(r->run->arena, response->message);
-			rc = response->status;
-			break;
-		}
-		url = upstream_next_page(response);
-		rc = response->status != 200 ? rule_fail_response(r, 0, response)
-					     : await_read_list(r, a, response, PAGE_BYTES_MAX,
-							       list->key, &page);
-		items += json_array_size(json_object_get(page, list->key));
-		if (rc == 0 && (items > ITEMS_MAX || ++pages > PAGES_MAX))
-			rc = rule_fail_response(
-				r,
-				upstream_reject(
-					response,
-					"lists more than %d %s, or more than %d pages of them",
-					ITEMS_MAX, list->key, PAGES_MAX),
-				response);
-		if (rc == 0)
-			rc = list->await_page(r, a, json_object_get(page, list->key),
-					      list->arg);
-	} while (rc == 0 && url != NULL);
+	peer_prepare(r, &pages.request);
+	rc = await_upstream_list(r->run->worker, a, &pages, &response);
+	list->partial = pages.anonymous && *r->run->remote.username != '\0';
+	if (rc == ERR_UPSTREAM)
+		rc = rule_fail_response(r, rc, response);
+	if (rc == 0 && response->status >= 400) {
+		list->refusal = arena_strdup(r->run->arena, response->message);
+		rc = response->status;
+	}
 	arena_free(a);
 	return rc;
 }
@@ -117,8 +78,7 @@ static int await_note_referrers(struct rule *r, struct arena *a, const json_t *i
 	return 0;
 }
 
-/* distribution-spec, "Referrers Tag Schema": the digest is cut to 64 characters. */
-static const char *fallback_tag(struct arena *a, const struct digest *subject)
+const char *fallback_tag(struct arena *a, const struct digest *subject)
 {
 	const char *text = digest_str(a, subject);
 
@@ -134,6 +94,7 @@ static int await_read_fallback(struct rule *r, struct arena *a, const struct dig
 					   .path = arena_printf(a, "manifests/%s", tag),
 					   .accept = UPSTREAM_ACCEPT_MANIFESTS};
 	struct upstream_response *response;
+	struct parse_job job = {0};
 	int rc = await_peer(r, a, &request, &response);
 
 	if (rc < 0)
@@ -146,8 +107,13 @@ static int await_read_fallback(struct rule *r, struct arena *a, const struct dig
 	}
 	if (response->status != 200)
 		return rule_fail_response(r, rc, response);
-	rc = await_read_list(r, a, response, FALLBACK_BYTES_MAX, "manifests", index);
-	if (rc == 0 && !json_is_array(json_object_get(*index, "manifests")))
+	rc = await_upstream_read_all(response, FALLBACK_BYTES_MAX, &job.text);
+	if (rc < 0)
+		return rule_fail_response(r, rc, response);
+	job.arena = compute_arena(a, job.text.len);
+	rc = await_compute(job.text.len, parse, &job);
+	*index = job.json;
+	if (rc == 0 && (job.rc < 0 || !json_is_array(json_object_get(*index, "manifests"))))
 		return rule_fail_response(
 			r,
 			upstream_reject(response,

@@ -43,12 +43,12 @@ static int await_names(struct rule *r, struct arena *a, const json_t *items, voi
 	return rc;
 }
 
-/* Many registries have no catalog, or refuse it. The names without wildcards then remain. */
+/* Many registries have no catalog, or refuse it. The names without wildcards come first. */
 static int await_find_packages(struct rule *r)
 {
 	const struct remote_globs *globs = &r->run->remote.packages;
 	struct paged_list catalog = {
-		.path = "_catalog?n=1000", .key = "repositories", .await_page = await_names};
+		.path = "_catalog", .key = "repositories", .await_page = await_names};
 	const char **names = arena_alloc(r->run->arena, (globs->count + 1) * sizeof(*names));
 	size_t count = 0;
 	int rc;
@@ -65,7 +65,12 @@ static int await_find_packages(struct rule *r)
 		return rule_fail(r, rc,
 				 "the rule matches more than 10,000 packages; "
 				 "use narrower patterns in `packages`");
-	return rc < 0 ? rc : 0;
+	if (rc > 0)
+		return rule_fail(r, ERR_UPSTREAM,
+				 "the source does not list its repositories, so name them in "
+				 "`packages` without wildcards: %s",
+				 catalog.refusal);
+	return rc;
 }
 
 static int await_mark_local_tags(struct rule *r)
@@ -87,17 +92,100 @@ static int await_mark_local_tags(struct rule *r)
 	return rc < 0 ? rc : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
 }
 
+/* The tags of one comparison. */
+struct peer_tags {
+	size_t listed, unlisted; /* the latter were found by their names */
+	json_t *named; /* {tag: null}: patterns without wildcards that were not listed */
+};
+
+static int await_tags_page(struct rule *r, struct arena *a, const json_t *items, void *arg)
+{
+	struct peer_tags *tags = arg;
+
+	for (size_t i = 0; i < json_array_size(items); i++)
+		if (json_is_string(json_array_get(items, i)))
+			json_object_del(tags->named,
+					json_string_value(json_array_get(items, i)));
+	return await_names(r, a, items, &tags->listed);
+}
+
+/* Marks a tag unless the source responds with 404. Other failures recur when the tag is
+ * checked, and are reported then. Returns 1 if *d is its digest. */
+static int await_mark_named(struct rule *r, struct arena *a, const char *tag,
+			    struct peer_tags *tags, struct digest *d)
+{
+	struct rule_failure previous = r->failure;
+	int rc, found = peer_side.await_resolve(r, a, &(struct reference){.tag = tag}, d);
+
+	r->failure = previous;
+	if (found == ERR_NOT_FOUND || found == -ECANCELED)
+		return found == ERR_NOT_FOUND ? 0 : found;
+	tags->unlisted++;
+	rc = await_rule_tags_mark(r->db, &r->run->job, &tag, 1);
+	return rc < 0 ? rc : found == 0;
+}
+
+/* A source may serve tags that it does not list, and their signatures are then unlisted too. */
+static int await_mark_unlisted(struct rule *r, struct peer_tags *tags)
+{
+	static const char *const suffixes[] = {"", ".sig", ".att", ".sbom"};
+	int rc = 0;
+
+	for (void *at = json_object_iter(tags->named); at != NULL && rc >= 0;
+	     at = json_object_iter_next(tags->named, at)) {
+		struct arena *a = arena_new();
+		struct digest image, ignored;
+		bool found;
+
+		rc = await_mark_named(r, a, json_object_iter_key(at), tags, &image);
+		found = rc > 0;
+		for (size_t i = 0; found && rc >= 0 && i < sizeof(suffixes) / sizeof(*suffixes);
+		     i++)
+			rc = await_mark_named(
+				r, a,
+				arena_printf(a, "%s%s", fallback_tag(a, &image), suffixes[i]),
+				tags, &ignored);
+		arena_free(a);
+	}
+	return rc < 0 ? rc : 0;
+}
+
+/* Returns like await_peer_list(). A list is dispensable if no pattern has a wildcard. */
+static int await_find_peer_tags(struct rule *r, struct paged_list *list, struct peer_tags *tags)
+{
+	const struct remote_globs *globs = &r->run->remote.tags;
+	bool wildcards = false, unusable;
+	int rc, named_rc;
+
+	tags->named = arena_own_json(r->run->arena, json_object());
+	for (size_t i = 0; i < globs->count; i++)
+		if (tag_valid(globs->glob[i], strlen(globs->glob[i])))
+			json_object_set_new(tags->named, globs->glob[i], json_null());
+		else
+			wildcards = true;
+	rc = await_peer_list(r, list);
+	unusable = rc > 0 || (rc == ERR_UPSTREAM && !r->failure.temporary);
+	if (rc != 0 && (wildcards || !unusable))
+		return rc;
+	named_rc = await_mark_unlisted(r, tags);
+	if (named_rc < 0 || tags->unlisted == 0)
+		return named_rc < 0 ? named_rc : rc;
+	list->partial |= unusable;
+	r->failure = (struct rule_failure){0};
+	return 0;
+}
+
 /* An empty list, a missing repository or a rejected login may be a fault of the peer, so it
  * prunes nothing. */
 static int await_mark_peer_tags(struct rule *r)
 {
-	size_t count = 0;
+	struct peer_tags found = {0};
 	struct paged_list tags = {.name = r->peer_name,
-				  .path = "tags/list?n=1000",
+				  .path = "tags/list",
 				  .key = "tags",
-				  .await_page = await_names,
-				  .arg = &count};
-	int rc = await_peer_list(r, &tags);
+				  .await_page = await_tags_page,
+				  .arg = &found};
+	int rc = await_find_peer_tags(r, &tags, &found);
 
 	if (rc == ERR_LIMIT)
 		return rule_fail(r, rc,
@@ -109,7 +197,7 @@ static int await_mark_peer_tags(struct rule *r)
 		return 0;
 	if (rc > 0)
 		return rule_fail(r, ERR_UPSTREAM, "%s", tags.refusal);
-	return rc < 0 || count == 0 || tags.partial
+	return rc < 0 || found.listed == 0 || tags.partial
 		       ? rc
 		       : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
 }

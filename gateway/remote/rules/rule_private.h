@@ -97,6 +97,8 @@ int await_copy_tag(struct rule *r, struct arena *a, const char *tag, const struc
 /* peer.c: a request for the rule's package. Returns 0 for a status below 500 other than 429. */
 int await_peer(struct rule *r, struct arena *a, struct upstream_request *request,
 	       struct upstream_response **out) MUST_CHECK;
+/* Sets the fields that all requests of the rule share. */
+void peer_prepare(const struct rule *r, struct upstream_request *request);
 /* Whether the rule has a login, but the request had to go without it. */
 bool peer_ignored_login(const struct rule *r, const struct upstream_response *response);
 int await_peer_push_blob(struct rule *r, struct arena *a,
@@ -116,6 +118,8 @@ struct paged_list {
 	bool partial;	     /* the login was rejected, so private entries may be missing */
 };
 int await_peer_list(struct rule *r, struct paged_list *list) MUST_CHECK;
+/* distribution-spec, "Referrers Tag Schema": the digest is cut to 64 characters. */
+const char *fallback_tag(struct arena *a, const struct digest *subject);
 int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *subject,
 			 json_t *out) MUST_CHECK;
 /* Lists the descriptors in the fallback tag, if the peer has no referrers API. */

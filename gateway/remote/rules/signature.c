@@ -51,7 +51,7 @@ static int await_peer_page(struct rule *r, struct arena *a, const json_t *items,
 static int await_find_candidates(struct rule *r, struct candidates *c)
 {
 	struct paged_list list = {.name = r->peer_name,
-				  .path = "tags/list?n=1000",
+				  .path = "tags/list",
 				  .key = "tags",
 				  .await_page = await_peer_page,
 				  .arg = c};
