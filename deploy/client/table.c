@@ -149,7 +149,7 @@ const struct command command_table[] = {
 	 remote_test},
 	{"remote run OWNER ID [NAME]… [--again] [--wait] [--timeout DURATION]",
 	 "runs a replication rule, or forces a cache to check each tag at its next pull; "
-	 "--again also pulls images that were deleted in this registry; "
+	 "--again verifies the target down to the layers and restores what is missing; "
 	 "--wait fails if any package fails",
 	 remote_run},
 	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",

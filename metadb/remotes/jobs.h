@@ -12,8 +12,8 @@
 
 /*
  * Requests a comparison of the named packages that match the rule, or (names NULL) of all.
- * `again` also pulls what was deleted here. For a cache it only counts. Returns the number of
- * waiting jobs, or ERR_LIMIT if a pull rule would exceed 10,000 packages.
+ * `again` also verifies the target and restores what it lacks. For a cache it only counts.
+ * Returns the number of waiting jobs, or ERR_LIMIT if a pull rule would exceed 10,000 packages.
  */
 int await_rule_run(struct metadb *db, int64_t remote_id, const char *const *names, size_t count,
 		   bool again) MUST_CHECK;

@@ -108,6 +108,17 @@ const char **await_rule_tags_maybe_on(struct metadb *db, struct arena *a,
 			     read_name, sizeof(char *), rc);
 }
 
+int await_rule_tag_on(struct metadb *db, struct arena *a, const struct remote_job *job,
+		      const char *digest, const char **tag)
+{
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT reference FROM rule_tag WHERE remote_id = $1 AND name = $2 "
+			"AND digest = $3 AND NOT unlisted AND tag_counts(reference) LIMIT 1",
+			job->remote_id, job->name, digest),
+		read_name, tag);
+}
+
 static void read_tag(void *arg, struct pg_rows *r, int row)
 {
 	*(struct rule_tag *)arg = (struct rule_tag){
@@ -119,6 +130,7 @@ static void read_tag(void *arg, struct pg_rows *r, int row)
 		.unlisted = pg_bool(r, row, 5),
 		.stamp = pg_int(r, row, 6),
 		.selected = pg_bool(r, row, 7),
+		.verify = pg_bool(r, row, 8),
 	};
 }
 
@@ -126,8 +138,11 @@ int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_
 			struct rule_tag *out)
 {
 	return await_db_row(db, a,
-			    DB_READ("SELECT * FROM rule_tag_next($1, $2::uuid)", job->remote_id,
-				    job->lease),
+			    DB_READ("SELECT n.*, (SELECT t.verify FROM rule_tag t "
+				    "WHERE t.remote_id = $1 AND t.name = $3 "
+				    "AND t.reference = n.reference COLLATE \"C\") "
+				    "FROM rule_tag_next($1, $2::uuid) n",
+				    job->remote_id, job->lease, job->name),
 			    read_tag, out);
 }
 
@@ -157,32 +172,64 @@ int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
 			tag->owned, tag->conflict, forget, failure, db_texts(copied, count)));
 }
 
-int await_rule_has_referrer(struct metadb *db, const struct remote_job *job,
-			    const char *subject, const char *referrer)
+static void read_referrer(void *arg, struct pg_rows *r, int row)
 {
-	return await_db_bool(db,
-			     DB_READ("SELECT EXISTS (SELECT FROM rule_tag WHERE remote_id = $1 "
-				     "AND name = $2 AND reference = $3 || '/' || $4)",
-				     job->remote_id, job->name, subject, referrer));
+	*(struct rule_referrer *)arg = (struct rule_referrer){
+		pg_text(r, row, 0), pg_text(r, row, 1), pg_bool(r, row, 2)};
 }
 
-int await_rule_add_referrer(struct metadb *db, const struct remote_job *job,
-			    const char *subject, const char *referrer)
+int await_rule_referrer_find(struct metadb *db, struct arena *a, const struct remote_job *job,
+			     const char *digest, struct rule_referrer *out)
 {
-	return await_db_exec(
-		db, DB_WRITE("INSERT INTO rule_tag (remote_id, name, reference) "
-			     "SELECT $1, name, $3 || '/' || $4 FROM remote_job "
-			     "WHERE remote_id = $1 AND lease = $2::uuid ON CONFLICT DO NOTHING",
-			     job->remote_id, job->lease, subject, referrer));
+	return await_db_row(db, a,
+			    DB_READ("SELECT digest, subject, pending FROM rule_referrer "
+				    "WHERE remote_id = $1 AND name = $2 AND digest = $3",
+				    job->remote_id, job->name, digest),
+			    read_referrer, out);
 }
 
-int await_rule_forget_referrers(struct metadb *db, const struct remote_job *job,
+const char **await_rule_referrers(struct metadb *db, struct arena *a,
+				  const struct remote_job *job, const char *subject, int *rc)
+{
+	return await_db_rows(db, a,
+			     DB_READ("SELECT digest FROM rule_referrer WHERE remote_id = $1 "
+				     "AND name = $2 AND subject = $3 LIMIT 1000",
+				     job->remote_id, job->name, subject),
+			     read_name, sizeof(char *), rc);
+}
+
+int await_rule_referrer_record(struct metadb *db, const struct remote_job *job,
+			       const struct rule_referrer *referrer)
+{
+	int rc = await_db_bool(
+		db,
+		DB_WRITE(
+			"INSERT INTO rule_referrer (remote_id, name, digest, subject, pending) "
+			"SELECT $1, name, $3, $4, $5 FROM remote_job "
+			"WHERE remote_id = $1 AND lease = $2::uuid FOR KEY SHARE "
+			"ON CONFLICT (remote_id, name, digest) DO UPDATE SET pending = $5 "
+			"RETURNING true",
+			job->remote_id, job->lease, referrer->digest, referrer->subject,
+			referrer->pending));
+
+	return rc == 0 || rc == ERR_NOT_FOUND ? -ECANCELED : MIN(rc, 0);
+}
+
+int await_rule_referrer_forget(struct metadb *db, const struct remote_job *job,
+			       const char *digest)
+{
+	return await_db_exec(db, DB_WRITE("DELETE FROM rule_referrer f USING remote_job j "
+					  "WHERE j.remote_id = $1 AND j.lease = $2::uuid AND "
+					  "(f.remote_id, f.name, f.digest) = ($1, j.name, $3)",
+					  job->remote_id, job->lease, digest));
+}
+
+int await_rule_referrers_expect(struct metadb *db, const struct remote_job *job,
 				const char *subject)
 {
-	return await_db_exec(db,
-			     DB_WRITE("DELETE FROM rule_tag WHERE remote_id = $1 AND name = $2 "
-				      "AND reference BETWEEN $3 || '/' AND $3 || '0'",
-				      job->remote_id, job->name, subject));
+	return await_db_exec(db, DB_WRITE("UPDATE rule_referrer SET pending = true "
+					  "WHERE remote_id = $1 AND name = $2 AND subject = $3",
+					  job->remote_id, job->name, subject));
 }
 
 int await_rule_manifest_keep(struct metadb *db, int64_t account_id, const char *digest,
@@ -206,4 +253,22 @@ int await_rule_manifest_find(struct metadb *db, struct arena *a, int64_t account
 				    "WHERE account_id = $1 AND digest = $2",
 				    account_id, digest),
 			    read_manifest, out);
+}
+
+int await_rule_unsupported_add(struct metadb *db, int64_t account_id, const char *host,
+			       const char *digest, const char *message)
+{
+	return await_db_exec(db, DB_WRITE("SELECT rule_unsupported_add($1, $2, $3, $4)",
+					  account_id, host, digest, message));
+}
+
+int await_rule_unsupported_find(struct metadb *db, struct arena *a, int64_t account_id,
+				const char *host, const char *digest, const char **message)
+{
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT message FROM rule_unsupported WHERE account_id = $1 "
+			"AND host = $2 AND digest = $3 AND expires_at > now()",
+			account_id, host, digest),
+		read_name, message);
 }

@@ -17,6 +17,7 @@ struct rule_tag {
 	bool unlisted; /* the last complete list of the source did not have it */
 	int64_t stamp;
 	bool selected; /* the rule's patterns still match it */
+	bool verify;   /* check every manifest and blob at the target, and restore them */
 };
 
 /* The ID of the job's package, or 0 if it does not exist. ERR_DENIED: the rule's creator has no
@@ -47,6 +48,11 @@ const char **await_rule_tags_maybe_on(struct metadb *db, struct arena *a,
 				      const struct remote_job *job, const char *const *tags,
 				      size_t count, const char *digest, int *rc);
 
+/* A tag on which both registries agree with this digest, and that the source still lists.
+ * ERR_NOT_FOUND: there is none. */
+int await_rule_tag_on(struct metadb *db, struct arena *a, const struct remote_job *job,
+		      const char *digest, const char **tag) MUST_CHECK;
+
 /* The most urgent tag that is due. ERR_NOT_FOUND: there is none, or the lease is lost. */
 int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_job *job,
 			struct rule_tag *out) MUST_CHECK;
@@ -58,13 +64,24 @@ int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
 			  const struct rule_tag *tag, bool forget, const char *failure,
 			  const char *const *copied, size_t count) MUST_CHECK;
 
-/* The referrers of a manifest that a pull rule has copied. await_rule_has_referrer() returns 1
- * or 0. */
-int await_rule_has_referrer(struct metadb *db, const struct remote_job *job,
-			    const char *subject, const char *referrer) MUST_CHECK;
-int await_rule_add_referrer(struct metadb *db, const struct remote_job *job,
-			    const char *subject, const char *referrer) MUST_CHECK;
-int await_rule_forget_referrers(struct metadb *db, const struct remote_job *job,
+/* A row of rule_referrer: a referrer that the rule has copied. */
+struct rule_referrer {
+	const char *digest, *subject;
+	bool pending; /* if the target lacks it, that is not because a user deleted it */
+};
+/* ERR_NOT_FOUND: the rule has not copied it. */
+int await_rule_referrer_find(struct metadb *db, struct arena *a, const struct remote_job *job,
+			     const char *digest, struct rule_referrer *out) MUST_CHECK;
+/* Up to 1,000 digests of the subject's. *rc receives their number, or an error. */
+const char **await_rule_referrers(struct metadb *db, struct arena *a,
+				  const struct remote_job *job, const char *subject, int *rc);
+/* Must precede a change at the target, with `pending`. -ECANCELED: the lease is lost. */
+int await_rule_referrer_record(struct metadb *db, const struct remote_job *job,
+			       const struct rule_referrer *referrer) MUST_CHECK;
+int await_rule_referrer_forget(struct metadb *db, const struct remote_job *job,
+			       const char *digest) MUST_CHECK;
+/* Makes all referrers of the subject pending. */
+int await_rule_referrers_expect(struct metadb *db, const struct remote_job *job,
 				const char *subject) MUST_CHECK;
 
 /* A manifest that was downloaded but not stored. Only its account can find it again. */
@@ -76,3 +93,10 @@ int await_rule_manifest_keep(struct metadb *db, int64_t account_id, const char *
 			     const struct kept_manifest *m) MUST_CHECK;
 int await_rule_manifest_find(struct metadb *db, struct arena *a, int64_t account_id,
 			     const char *digest, struct kept_manifest *out) MUST_CHECK;
+
+/* A manifest from this host that cannot be parsed. ERR_NOT_FOUND: it is not known as such. */
+int await_rule_unsupported_add(struct metadb *db, int64_t account_id, const char *host,
+			       const char *digest, const char *message) MUST_CHECK;
+int await_rule_unsupported_find(struct metadb *db, struct arena *a, int64_t account_id,
+				const char *host, const char *digest,
+				const char **message) MUST_CHECK;

@@ -8,6 +8,7 @@ from harness.image import LAYER_GZIP
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
+from harness.upstream import Upstream
 from harness.upstream import Fault
 
 SHARES_CLUSTER = True
@@ -219,7 +220,7 @@ def test_signature_is_pruned_only_when_its_image_has_no_tag_at_the_target(cluste
     signatures = [rule.source.put_signature("app", image) for image in (index, index.children[0], plain)]
     rule.run()
     rule.target.put_tag("app", "prod", index)
-    for image in (*signatures, index, plain):
+    for image in (index, plain, *signatures):
         rule.source.delete("app", image)
     assert rule.run()["app"]["state"] == "done"
     assert rule.target.tags("app") == {"kept", "prod", fallback_tag(index) + ".sig",
@@ -235,11 +236,111 @@ def test_signature_is_kept_if_the_target_has_too_many_other_tags(cluster, upstre
     signature = rule.here.put_signature("app", image)
     rule.run()
     with upstream.fault("/tags/list", status=200, body={"tags": [f"t{n}" for n in range(51)]}):
-        for deleted in (signature, image):
+        for deleted in (image, signature):
             rule.here.delete("app", deleted)
         assert rule.run()["app"]["state"] == "done"
     assert rule.there.tags("app") == {fallback_tag(image) + ".sig"}
     assert not upstream.seen(pattern=r"/manifests/t\d")
+
+
+@pytest.mark.parametrize("mode", ["push", "pull"])
+def test_revocations_reach_the_target_without_a_referrers_api(cluster, upstream, mode):
+    rule = Rule(cluster, upstream, mode, prune=True, interval=0)
+    image = rule.source.put_image("app", "v1")
+    signature, referrers = rule.source.put_signature("app", image), []
+    for _ in range(2):  # each run leaves a fallback index that lists the first referrer
+        referrers.append(rule.here.put_referrer("app", image) if mode == "push"
+                         else Upstream.put_referrer(rule.there, "app", image))
+        rule.run()
+    revoked, kept = referrers
+    for deleted in (signature, revoked):
+        rule.source.delete("app", deleted)
+    if mode == "pull":
+        rule.there.put_manifest("app", fallback_tag(image), INDEX, {"manifests": [kept.descriptor]})
+    assert rule.run()["app"]["message"] is None
+    assert rule.target.tags("app") == {"v1", fallback_tag(image)}
+    assert [rule.target.digest("app", each.digest) for each in referrers] == [None, kept.digest]
+    listed = rule.target.registry.manifest("app", fallback_tag(image)).json()["manifests"]
+    assert [entry["digest"] for entry in listed] == [kept.digest]
+
+
+def test_pull_rule_prunes_no_referrer_during_an_outage(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", prune=True, interval=0)
+    image = rule.there.put_image("app", "v1")
+    sbom = rule.there.put_referrer("app", image)
+    with upstream.fault("/referrers/" + image.digest, status=200, body={"manifests": [sbom.descriptor]}):
+        rule.run()
+    upstream.fault("/referrers/", status=200, body={"manifests": []})
+    for pattern, times in (("sha256:", None), (sbom.digest, 1)):
+        with upstream.fault("/manifests/" + pattern, status=404, times=times):
+            rule.run()
+        assert rule.here.referrers("app", image) == [sbom.digest]
+    rule.there.delete("app", sbom)
+    rule.run()
+    assert rule.here.referrers("app", image) == []
+
+
+def test_again_restores_what_the_target_of_a_push_rule_has_lost(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", interval=0)
+    index = rule.here.put_index("app", "v1")
+    sbom = rule.here.put_referrer("app", index.children[0])
+    rule.run()
+    for image in (index.children[1], sbom):
+        rule.there.delete("app", image)
+    ok(rule.there.client.call("DELETE", f"/v2/{rule.org}/app/blobs/{index.children[0].layer_digests[0]}"), 202)
+    with upstream.fault("/blobs/uploads/", status=400):
+        assert rule.run(again=True)["app"]["state"] == "failing"
+    assert rule.run()["app"]["state"] == "done"  # the verification is still pending
+    for image in (*index.children, sbom):
+        assert rule.there.pull("app", image.digest) == (image.manifest, image.layers)
+    upstream.requests.clear()
+    rule.run()
+    assert not upstream.seen(pattern=f"{rule.org}/app/blobs/")
+
+
+def test_again_restores_a_lost_layer_of_a_pull_rule(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    image = rule.there.put_index("app", "v1").children[1]
+    size = rule.run()["app"]["copied_size"]
+    upstream.requests.clear()
+    assert cluster.query("UPDATE blob SET lost_at = now() WHERE digest = decode(%s, 'hex') RETURNING true",
+                         image.layer_digests[0].removeprefix("sha256:"))
+    assert rule.run(again=True)["app"]["copied_size"] == size + len(image.layers[0])
+    assert rule.here.pull("app", image.digest) == (image.manifest, image.layers)
+    assert not upstream.seen("GET", f"{rule.org}/app/manifests/")
+
+
+def test_first_run_of_a_push_rule_includes_a_package_that_changes_meanwhile(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", interval=0, packages=["other"])
+    rule.here.put_image("app", "old")
+    wait_for("the push is noticed", lambda: cluster.query("SELECT WHERE NOT rules_behind()"))
+    # The search for packages is pending when the next push arrives.
+    cluster.query("INSERT INTO remote_job (remote_id, name, due_at, compare_at) "
+                  "VALUES (%s, '', now() + interval '1 hour', now()) RETURNING name", rule.id)
+    rule.update(packages=["app"])
+    rule.here.put_image("app", "new")
+    wait_for("both tags arrive", lambda: rule.there.tags("app") == {"old", "new"})
+
+
+@pytest.mark.parametrize("status, state", [(500, "failing"), (501, "done")])
+def test_failing_referrers_api_does_not_hold_back_tags(cluster, upstream, status, state):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    index = rule.there.put_index("app", "a")
+    for tag in "bcd":
+        rule.there.put_tag("app", tag, index)
+    upstream.fault("/referrers/", status=status)
+    assert rule.run()["app"]["state"] == state
+    assert rule.here.tags("app") == set("abcd")
+
+
+def test_content_that_the_source_lists_but_does_not_serve_is_reported(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0)
+    image = rule.there.put_image("app", "v1")
+    with upstream.fault("/manifests/v1", status=404):
+        assert rule.run()["app"]["message"].startswith("v1: 404 Not Found")
+    with upstream.fault("/referrers/", status=200, body={"manifests": [descriptor(b"{}", MANIFEST)]}):
+        assert digest_of(b"{}") + " could not be copied" in rule.run()["app"]["message"]
+    assert rule.here.digest("app", "v1") == image.digest
 
 
 def test_prune_leaves_the_tag_if_the_target_cannot_delete(cluster, upstream):

@@ -83,6 +83,40 @@ def test_pull_rule_reads_the_catalog_and_new_referrers(registries, upstream):
     west.run(again=True)
     assert west.here.referrers("tools/app", image) == [sbom.digest]
 
+    # A gateway of release 0.3.0 has pulled this one, and a user has deleted it since.
+    deleted = east.here.put_referrer("tools/app", image)
+    west.cluster.query("INSERT INTO rule_tag (remote_id, name, reference) VALUES (%s, 'tools/app', %s) RETURNING name",
+                       west.id, f"{image.digest}/{deleted.digest}")
+    west.run()
+    assert west.here.referrers("tools/app", image) == [sbom.digest]
+
+
+@pytest.mark.parametrize("mode", ["push", "pull"])
+def test_late_referrers_and_revocations_reach_the_target(registries, upstream, mode):
+    rule, other = Rule(registries[0], upstream, mode, interval=0), Rule(registries[1], upstream, "push", active=False)
+    connect(rule, other, prune=True)
+    source, target = (rule.here, rule.there) if mode == "push" else (rule.there, rule.here)
+    index = source.put_index("app", "v1")
+    sbom = source.put_referrer("app", index)
+    rule.run()
+    subjects = (index, index.children[0], sbom)
+    late = [source.put_referrer("app", subject) for subject in subjects]
+    rule.run()
+    assert [target.digest("app", each.digest) for each in late] == [each.digest for each in late]
+
+    foreign = target.put_referrer("app", index)
+    target.put_tag("app", "pinned", late[0])
+    for revoked in (*reversed(late), sbom):
+        source.delete("app", revoked)
+    if mode == "push":
+        wait_for("no comparison is needed", lambda: not target.referrers("app", index.children[0]))
+    assert f"the referrer {late[0].digest} was deleted at the source" in rule.run()["app"]["message"]
+    assert [set(target.referrers("app", subject)) for subject in subjects] == [
+        {foreign.digest, late[0].digest}, set(), set()]
+    target.delete_tag("app", "pinned")
+    rule.run()
+    assert target.referrers("app", index) == [foreign.digest]
+
 
 def test_incomplete_index_is_pulled_only_with_sparse_indexes(registries, upstream):
     strict, sparse = (Rule(registry, upstream, "pull", path="acme", interval=0) for registry in registries)

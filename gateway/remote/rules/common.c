@@ -42,8 +42,24 @@ int rule_fail_response(struct rule *r, int rc, struct upstream_response *respons
 				: delay != NULL
 					? (int)MIN(MAX(strtol(delay, NULL, 10), 1), DELAY_MAX)
 					: 0,
+			.status = status,
 		};
 	return rule_fail(r, rc, "%s", response->message);
+}
+
+bool rule_can_continue(const struct rule *r, int rc)
+{
+	return rc != -ECANCELED && rc != ERR_LIMIT && !r->failure.limited;
+}
+
+int await_side_has(struct rule *r, struct arena *a, const struct side *side,
+		   const struct digest *d)
+{
+	struct digest found;
+	int rc = side->await_resolve(r, a, &(struct reference){.is_digest = true, .digest = *d},
+				     &found);
+
+	return rc == 0 ? 1 : rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 int await_rule_parse(struct rule *r, struct arena *a, const char *media_type,

@@ -1,10 +1,10 @@
 /*
  * Copies an image in dependency order: blobs, images, indexes, referrers. A manifest at the
- * target therefore implies that its children and blobs are there too.
+ * target therefore implies that its children and blobs are there too, unless the target has
+ * lost them. A verification does not rely on that, and asks for each of them.
  *
- * New referrers can appear at any time. A push rule looks for those of every manifest below a
- * tag, which costs only local queries. A pull rule pays a request for each, so it checks the
- * tagged manifest and those that it has just copied.
+ * Referrers can appear and disappear at any time, so each check of a tag lists those of every
+ * manifest below it. The manifests themselves are read from this registry whenever it has them.
  */
 #include <string.h>
 
@@ -79,28 +79,51 @@ static int await_visit_children(struct copy *c, const struct manifest *m, bool p
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* A pull rule does not restore a referrer that was deleted here. An import does. */
-static bool tracks_referrers(const struct rule *r)
+static bool is_import(const struct rule *r)
 {
-	return r->source == &peer_side && r->run->job.request == NULL;
+	return r->run->job.request != NULL;
+}
+
+/* A rule records the referrers that it writes, and its intent beforehand. */
+static int await_write_by_digest(struct rule *r, struct arena *a, const struct manifest_body *m)
+{
+	const struct remote_job *job = &r->run->job;
+	struct rule_referrer row = {.digest = digest_str(a, &m->digest), .pending = true};
+	int rc = 0;
+
+	if (r->source == &peer_side && !is_import(r)) /* they return with their subject */
+		rc = await_rule_referrers_expect(r->db, job, row.digest);
+	if (rc == 0 && m->parsed.has_subject && !is_import(r)) {
+		row.subject = digest_str(a, &m->parsed.subject.digest);
+		rc = await_rule_referrer_record(r->db, job, &row);
+	}
+	if (rc == 0)
+		rc = r->target->await_write(r, a, m, NULL, NULL);
+	row.pending = false;
+	return rc < 0 || row.subject == NULL ? rc
+					     : await_rule_referrer_record(r->db, job, &row);
+}
+
+/* Copies the blobs and children that the target lacks. */
+static int await_copy_parts(struct copy *c, const struct manifest *m, int depth)
+{
+	int rc = await_job_items(c->rule->run, m->ref_count + (m->kind == MANIFEST_IMAGE),
+				 await_copy_blob, &(struct image){c->rule, m});
+
+	if (rc == 0)
+		rc = await_visit_children(c, m, false, depth);
+	return rc == ERR_NOT_FOUND ? ERR_UPSTREAM : rc; /* of a blob, not of this manifest */
 }
 
 static int await_copy_missing(struct copy *c, struct arena *a, const struct manifest_body *m,
 			      int depth)
 {
 	struct rule *r = c->rule;
-	struct image image = {r, &m->parsed};
 	const char *digest = digest_str(a, &m->digest);
-	int rc = await_job_items(r->run,
-				 m->parsed.ref_count + (m->parsed.kind == MANIFEST_IMAGE),
-				 await_copy_blob, &image);
+	int rc = await_copy_parts(c, &m->parsed, depth);
 
-	if (rc == 0)
-		rc = await_visit_children(c, &m->parsed, false, depth);
-	if (rc == 0 && tracks_referrers(r)) /* they return together with their subject */
-		rc = await_rule_forget_referrers(r->db, &r->run->job, digest);
 	if (rc == 0 && r->planned_blobs == NULL)
-		rc = r->target->await_write(r, a, m, NULL, NULL);
+		rc = await_write_by_digest(r, a, m);
 	if (rc == 0)
 		json_array_append_new(c->copied, json_string(digest));
 	if (r->source == &peer_side && (rc < 0 || r->planned_blobs != NULL)) {
@@ -110,7 +133,7 @@ static int await_copy_missing(struct copy *c, struct arena *a, const struct mani
 
 		rc = rc < 0 ? rc : kept;
 	}
-	return rc == ERR_NOT_FOUND ? ERR_UPSTREAM : rc; /* of a blob, not of this manifest */
+	return rc == ERR_NOT_FOUND ? ERR_UPSTREAM : rc;
 }
 
 /* The recursion ends at DEPTH_MAX. ERR_NOT_FOUND: the source lacks the manifest. */
@@ -118,7 +141,6 @@ static int await_visit(struct copy *c, const struct digest *d, bool present, int
 {
 	struct rule *r = c->rule;
 	struct manifest_body m = {.digest = *d};
-	struct digest found;
 	char digest[DIGEST_TEXT_MAX];
 	struct arena *a;
 	int rc = 0;
@@ -132,20 +154,21 @@ static int await_visit(struct copy *c, const struct digest *d, bool present, int
 				 "or its indexes are nested too deeply");
 	json_object_set_new(c->seen, digest, json_true());
 	a = arena_new();
-	if (!present) {
-		rc = r->target->await_resolve(
-			r, a, &(struct reference){.is_digest = true, .digest = *d}, &found);
-		present = rc == 0;
+	if (!present || r->tag.verify) {
+		rc = await_side_has(r, a, r->target, d);
+		present = rc > 0;
 	}
-	if (rc == ERR_NOT_FOUND || (present && r->source == &local_side))
-		rc = r->source->await_read(r, a, &m);
+	if (rc >= 0)
+		rc = (present ? &local_side : r->source)->await_read(r, a, &m);
 	c->open_bytes += m.bytes.len;
 	if (rc == 0 && !present)
 		rc = await_copy_missing(c, a, &m, depth);
+	else if (rc == 0 && r->tag.verify)
+		rc = await_copy_parts(c, &m.parsed, depth);
 	else if (rc == 0)
 		rc = await_visit_children(c, &m.parsed, true, depth);
 	c->open_bytes -= m.bytes.len;
-	if (rc == 0 && (m.bytes.data != NULL || depth == 0))
+	if (rc == 0)
 		json_array_append_new(c->subjects, json_string(digest));
 	arena_free(a);
 	return rc;
@@ -165,21 +188,24 @@ int await_copy_manifest(struct copy *c, const struct digest *d, bool present)
 	return rc;
 }
 
-static bool can_continue(const struct copy *c, int rc)
-{
-	return rc != -ECANCELED && rc != ERR_LIMIT && !c->rule->failure.limited;
-}
-
-static int await_pull_referrer(struct copy *c, const char *subject, const struct digest *d)
+/* Returns 1 if it was skipped: a pull rule restores a referrer that was deleted here only when
+ * it verifies the tag. */
+static int await_copy_referrer(struct copy *c, struct arena *a, const char *digest,
+			       bool present)
 {
 	struct rule *r = c->rule;
-	char digest[DIGEST_TEXT_MAX];
-	int rc = await_rule_has_referrer(r->db, &r->run->job, subject, digest_text(d, digest));
+	struct rule_referrer row = {.pending = true};
+	struct digest d;
+	int rc = 0;
 
-	if (rc != 0)
-		return rc < 0 ? rc : 0;
-	rc = await_visit(c, d, false, 1);
-	return rc < 0 ? rc : await_rule_add_referrer(r->db, &r->run->job, subject, digest);
+	if (digest_parse(digest, strlen(digest), &d) < 0)
+		return rule_fail(r, ERR_UPSTREAM,
+				 "the source lists a referrer with an unsupported digest");
+	if (!present && r->source == &peer_side && !is_import(r) && !r->tag.verify)
+		rc = await_rule_referrer_find(r->db, a, &r->run->job, digest, &row);
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	return row.pending ? await_copy_manifest(c, &d, present) : 1;
 }
 
 static int await_copy_referrers_of(struct copy *c, struct arena *a,
@@ -200,23 +226,20 @@ static int await_copy_referrers_of(struct copy *c, struct arena *a,
 	}
 	json_object_foreach(wanted, key, descriptor) {
 		bool present = json_object_get(listed, key) != NULL;
-		struct digest d;
 
-		if (digest_parse(key, strlen(key), &d) < 0)
-			continue;
-		rc = !present && tracks_referrers(r)
-			     ? await_pull_referrer(c, digest_str(a, subject), &d)
-			     : await_visit(c, &d, present, 1);
+		rc = await_copy_referrer(c, a, key, present);
 		if (rc == 0 && !present)
 			json_array_append(added, descriptor);
-		else if (rc < 0 && !can_continue(c, rc))
+		else if (rc < 0 && !rule_can_continue(r, rc))
 			return rc;
-		else if (rc < 0 && rc != ERR_NOT_FOUND) /* otherwise it was deleted meanwhile */
-			failed = rc;
+		else if (rc < 0)
+			failed = rc == ERR_NOT_FOUND ? ERR_UPSTREAM : rc;
 	}
-	if (r->target != &peer_side || json_array_size(added) == 0)
-		return failed;
-	rc = await_peer_add_referrers(r, a, subject, added);
+	rc = r->target == &peer_side && json_array_size(added) > 0
+		     ? await_peer_edit_referrers(r, a, subject, added, NULL)
+		     : 0;
+	if (rc == 0 && r->run->remote.prune && !is_import(r))
+		rc = await_prune_referrers(r, subject, wanted);
 	return rc < 0 ? rc : failed;
 }
 
@@ -224,13 +247,17 @@ int await_copy_referrers(struct copy *c)
 {
 	int failed = 0;
 
-	for (size_t i = 0; i < json_array_size(c->subjects) && can_continue(c, failed); i++) {
+	for (size_t i = 0;
+	     i < json_array_size(c->subjects) && rule_can_continue(c->rule, failed); i++) {
 		const char *text = json_string_value(json_array_get(c->subjects, i));
 		struct arena *a = arena_new();
 		struct digest subject;
 		int rc = digest_parse(text, strlen(text), &subject);
 
-		if (rc == 0)
+		/* More requests to a failing API would pause the whole remote. */
+		if (c->unlisted > 0 && c->rule->failure.widespread)
+			c->unlisted++;
+		else if (rc == 0)
 			rc = await_copy_referrers_of(c, a, &subject);
 		arena_free(a);
 		if (rc < 0)

@@ -8,6 +8,7 @@
 #include "metadb/registry/lookups.h"
 #include "metadb/registry/referrers.h"
 
+#define TAGS_PAGE	    1000
 #define REFERRERS_MAX	    1000
 #define REFERRERS_BYTES_MAX (4 << 20)
 
@@ -69,6 +70,28 @@ static int await_referrers(struct rule *r, struct arena *a, const struct digest 
 					  : json_loads(item->annotations, 0, NULL)));
 	}
 	return 0;
+}
+
+static int await_tags(struct rule *r, struct paged_list *list)
+{
+	struct name_list page = {.more = r->package_id != 0};
+	char last[TAG_MAX + 1] = "";
+	int rc = 0;
+
+	while (rc == 0 && page.more) {
+		struct arena *a = arena_new();
+		json_t *names = arena_own_json(a, json_array());
+
+		rc = await_tags_list(r->db, a, r->package_id, last, TAGS_PAGE, &page);
+		if (rc == 0 && page.count > 0) {
+			snprintf(last, sizeof(last), "%s", page.name[page.count - 1]);
+			for (size_t i = 0; i < page.count; i++)
+				json_array_append_new(names, json_string(page.name[i]));
+			rc = list->await_page(r, a, names, list->arg);
+		}
+		arena_free(a);
+	}
+	return rc;
 }
 
 static struct manifest_source local_package(struct rule *r, struct arena *a)
@@ -231,5 +254,15 @@ static int await_delete(struct rule *r, struct arena *a, const char *tag, const 
 				 r->package_id, tag, &unchanged));
 }
 
-const struct side local_side = {await_resolve,	 await_read,  await_referrers,
-				await_copy_blob, await_write, await_delete};
+static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
+				 struct digest *needed_by)
+{
+	(void)a;
+	return conflict_or(await_manifest_delete(
+		r->db, &(struct actor){.account_id = r->run->job.account_id}, r->package_id, d,
+		needed_by));
+}
+
+const struct side local_side = {await_resolve, await_read,	     await_referrers,
+				await_tags,    await_copy_blob,	     await_write,
+				await_delete,  await_delete_manifest};

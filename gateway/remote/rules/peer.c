@@ -89,27 +89,26 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 }
 
 /* Remembers an unsupported manifest, because each download counts against the peer's pull
- * limit. The digest of schema 1 cannot be verified, so the record applies only to this host. */
+ * limit. */
 static int await_download(struct rule *r, struct arena *a, struct manifest_body *m)
 {
 	struct manifest_source source = peer_package(r, a);
-	const char *key = arena_printf(a, "%s/%s", upstream_host(a, &r->run->remote),
-				       digest_str(a, &m->digest));
-	struct kept_manifest error;
-	int rc = await_rule_manifest_find(r->db, a, r->run->job.account_id, key, &error);
+	const char *host = upstream_host(a, &r->run->remote),
+		   *digest = digest_str(a, &m->digest);
+	const char *message;
+	int64_t account_id = r->run->job.account_id;
+	int rc = await_rule_unsupported_find(r->db, a, account_id, host, digest, &message);
 
 	if (rc == 0)
-		return rule_fail(r, ERR_UPSTREAM, "%.*s", (int)error.bytes.len,
-				 error.bytes.data);
+		return rule_fail(r, ERR_UPSTREAM, "%s", message);
 	if (rc != ERR_NOT_FOUND)
 		return rc;
 	rc = source_result(r, await_manifest_download(&source, m), &source);
 	r->downloads += rc == 0;
 	if (!source.unsupported)
 		return rc;
-	error = (struct kept_manifest){
-		"", {source.response->message, strlen(source.response->message)}};
-	rc = await_rule_manifest_keep(r->db, r->run->job.account_id, key, &error);
+	rc = await_rule_unsupported_add(r->db, account_id, host, digest,
+					source.response->message);
 	return rc < 0 ? rc : ERR_UPSTREAM;
 }
 
@@ -216,5 +215,20 @@ static int await_delete(struct rule *r, struct arena *a, const char *tag, const 
 	return status == 404 ? ERR_NOT_FOUND : rule_fail_response(r, 0, response);
 }
 
-const struct side peer_side = {await_resolve,	     await_read,  await_peer_referrers,
-			       await_peer_push_blob, await_write, await_delete};
+static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
+				 struct digest *needed_by)
+{
+	struct upstream_response *response;
+	int status = await_delete_reference(r, a, digest_str(a, d), &response);
+
+	(void)needed_by;
+	if (status < 0 || status / 100 == 2)
+		return status < 0 ? status : 0;
+	return status == 404 && !peer_ignored_login(r, response)
+		       ? ERR_NOT_FOUND
+		       : rule_fail_response(r, 0, response);
+}
+
+const struct side peer_side = {await_resolve,	await_read,	      await_peer_referrers,
+			       await_peer_list, await_peer_push_blob, await_write,
+			       await_delete,	await_delete_manifest};

@@ -133,9 +133,16 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 		.await_page = await_note_referrers,
 		.arg = out};
 	json_t *index = NULL;
-	int rc = r->no_referrers_api ? 404 : await_peer_list(r, &list);
+	struct rule_failure earlier = r->failure;
+	bool unimplemented;
+	int rc;
 
-	if (rc <= 0)
+	r->failure = (struct rule_failure){0};
+	rc = r->no_referrers_api ? 404 : await_peer_list(r, &list);
+	unimplemented = r->failure.status == 501;
+	if (unimplemented || earlier.message != NULL)
+		r->failure = earlier;
+	if (rc <= 0 && !unimplemented)
 		return rc;
 	r->no_referrers_api = true;
 	if (r->source == &peer_side)
@@ -145,11 +152,12 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 		      : await_note_referrers(r, a, json_object_get(index, "manifests"), out);
 }
 
-int await_peer_add_referrers(struct rule *r, struct arena *a, const struct digest *subject,
-			     const json_t *descriptors)
+int await_peer_edit_referrers(struct rule *r, struct arena *a, const struct digest *subject,
+			      const json_t *added, const char *removed)
 {
 	struct manifest_body m = {.parsed.media_type = MEDIA_OCI_INDEX};
-	json_t *index = NULL;
+	json_t *index = NULL, *entries;
+	size_t before;
 	char *text;
 	int rc;
 
@@ -158,10 +166,19 @@ int await_peer_add_referrers(struct rule *r, struct arena *a, const struct diges
 	rc = await_read_fallback(r, a, subject, &index);
 	if (rc < 0)
 		return rc;
+	entries = json_object_get(index, "manifests");
+	before = json_array_size(entries);
+	for (size_t i = before; removed != NULL && i-- > 0;) {
+		const char *digest = strict_json_text(json_array_get(entries, i), "digest");
+
+		if (digest != NULL && strcmp(digest, removed) == 0)
+			json_array_remove(entries, i);
+	}
+	if (added == NULL && json_array_size(entries) == before)
+		return 0;
 	/* Deep copies, because another thread may free `index`. */
-	for (size_t i = 0; i < json_array_size(descriptors); i++)
-		json_array_append_new(json_object_get(index, "manifests"),
-				      json_deep_copy(json_array_get(descriptors, i)));
+	for (size_t i = 0; i < json_array_size(added); i++)
+		json_array_append_new(entries, json_deep_copy(json_array_get(added, i)));
 	text = json_dumps(index, JSON_COMPACT);
 	if (text == NULL)
 		fatal("out of memory");

@@ -75,20 +75,10 @@ static int await_find_packages(struct rule *r)
 
 static int await_mark_local_tags(struct rule *r)
 {
-	struct name_list page = {.more = r->package_id != 0};
-	char last[TAG_MAX + 1] = "";
-	int rc = 0;
+	size_t count = 0;
+	int rc = local_side.await_tags(
+		r, &(struct paged_list){.await_page = await_names, .arg = &count});
 
-	while (rc == 0 && page.more) {
-		struct arena *a = arena_new();
-
-		rc = await_tags_list(r->db, a, r->package_id, last, BATCH, &page);
-		if (rc == 0 && page.count > 0) {
-			snprintf(last, sizeof(last), "%s", page.name[page.count - 1]);
-			rc = await_rule_tags_mark(r->db, &r->run->job, page.name, page.count);
-		}
-		arena_free(a);
-	}
 	return rc < 0 ? rc : await_rule_tags_sweep(r->db, r->run->arena, &r->run->job);
 }
 

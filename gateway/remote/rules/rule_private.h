@@ -18,6 +18,7 @@ struct rule_failure {
 	bool temporary;	     /* an immediate retry may succeed */
 	bool limited;	     /* by the peer's rate limit */
 	int retry_after;     /* seconds that the peer asked to wait, or 0 */
+	int status;	     /* of the peer's response, or 0 */
 };
 
 /* One run of a rule for one package. */
@@ -39,6 +40,8 @@ struct rule {
 	struct rule_failure failure;
 };
 
+struct paged_list;
+
 /*
  * Results are in the arena. ERR_NOT_FOUND: the side does not have it. ERR_CONFLICT: the tag is
  * immutable, or no longer points to `current`.
@@ -51,6 +54,8 @@ struct side {
 	/* Adds {digest: descriptor} to `out`. */
 	int (*await_referrers)(struct rule *r, struct arena *a, const struct digest *subject,
 			       json_t *out);
+	/* Lists the package's tags as await_peer_list() does. */
+	int (*await_tags)(struct rule *r, struct paged_list *list);
 
 	/* The rest is used only on the target. This one first checks if the blob is missing. */
 	int (*await_copy_blob)(struct rule *r, struct arena *a,
@@ -61,6 +66,9 @@ struct side {
 			   const char *tag, const char *current);
 	int (*await_delete)(struct rule *r, struct arena *a, const char *tag,
 			    const char *current);
+	/* With its tags. Sets *needed_by if the side names an index that prevents it. */
+	int (*await_delete_manifest)(struct rule *r, struct arena *a, const struct digest *d,
+				     struct digest *needed_by);
 };
 
 extern const struct side local_side, peer_side;
@@ -69,8 +77,13 @@ extern const struct side local_side, peer_side;
 int rule_fail(struct rule *r, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* The same for an unusable response. Any rc other than -ECANCELED becomes ERR_UPSTREAM. */
 int rule_fail_response(struct rule *r, int rc, struct upstream_response *response);
+/* Whether the remaining referrers of a tag are worth an attempt after this result. */
+bool rule_can_continue(const struct rule *r, int rc);
 /* Fails unless the user who queued the import is still a site administrator. */
 int await_rule_check_admin(struct rule *r) MUST_CHECK;
+/* Returns 1 if the side has the manifest, and 0 if it does not. */
+int await_side_has(struct rule *r, struct arena *a, const struct side *side,
+		   const struct digest *d) MUST_CHECK;
 /* Parses m->bytes. */
 int await_rule_parse(struct rule *r, struct arena *a, const char *media_type,
 		     struct manifest_body *m) MUST_CHECK;
@@ -86,9 +99,10 @@ struct copy {
 };
 struct copy copy_new(struct rule *r, struct arena *a);
 /* Copies what the target lacks of a manifest, its children and their blobs. `present`: the
- * target is known to have the manifest. */
+ * target is known to have the manifest, which is trusted unless the tag is to be verified. */
 int await_copy_manifest(struct copy *c, const struct digest *d, bool present) MUST_CHECK;
-/* Copies the referrers of c->subjects, and theirs. It continues after a broken one. */
+/* Copies the referrers of c->subjects, and theirs, and prunes those that were revoked. It
+ * continues after a broken one. */
 int await_copy_referrers(struct copy *c) MUST_CHECK;
 /* Points a tag of the target at a manifest that both sides have. */
 int await_copy_tag(struct rule *r, struct arena *a, const char *tag, const struct digest *d,
@@ -122,13 +136,22 @@ int await_peer_list(struct rule *r, struct paged_list *list) MUST_CHECK;
 const char *fallback_tag(struct arena *a, const struct digest *subject);
 int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *subject,
 			 json_t *out) MUST_CHECK;
-/* Lists the descriptors in the fallback tag, if the peer has no referrers API. */
-int await_peer_add_referrers(struct rule *r, struct arena *a, const struct digest *subject,
-			     const json_t *descriptors) MUST_CHECK;
+/* Updates the fallback tag, if await_peer_referrers() has found no referrers API. `added` is an
+ * array of descriptors and `removed` a digest; either may be NULL. */
+int await_peer_edit_referrers(struct rule *r, struct arena *a, const struct digest *subject,
+			      const json_t *added, const char *removed) MUST_CHECK;
 
-/* signature.c: returns 1 if the target has a tag on the image, or may have one; otherwise 0. */
-int await_target_tags_image(struct rule *r, struct arena *a,
-			    const struct digest *subject) MUST_CHECK;
+/* signature.c: returns 1 if the tags sha256-HEX* of this image must be kept, otherwise 0. */
+int await_signature_needed(struct rule *r, struct arena *a,
+			   const struct digest *subject) MUST_CHECK;
+/* Returns 1 if a tag that the rule does not replicate may depend on the manifest at the target,
+ * otherwise 0. */
+int await_foreign_tag_needs(struct rule *r, struct arena *a, const struct digest *d) MUST_CHECK;
+
+/* revoke.c: deletes the rule's copies of the subject's referrers that were deleted at the
+ * source. `listed` is the result of the source's await_referrers(). */
+int await_prune_referrers(struct rule *r, const struct digest *subject,
+			  const json_t *listed) MUST_CHECK;
 
 /* tag.c: checks r->tag, brings the target up to date and records the result. A failure of the
  * tag is left in r->failure; the return value is that of recording it. */

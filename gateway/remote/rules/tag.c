@@ -24,16 +24,6 @@ static bool tag_subject(struct arena *a, const char *tag, struct digest *out)
 	return digest_parse(text, len, out) == 0;
 }
 
-/* Returns 1 or 0. */
-static int await_target_has(struct rule *r, struct arena *a, const struct digest *d)
-{
-	struct digest found;
-	int rc = r->target->await_resolve(
-		r, a, &(struct reference){.is_digest = true, .digest = *d}, &found);
-
-	return rc == 0 ? 1 : rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
 /* *current is "" if the target lacks the tag. */
 static int await_target_tag(struct rule *r, struct arena *a, const char **current)
 {
@@ -69,15 +59,26 @@ static int await_prune(struct rule *r, struct arena *a)
 	if (!same(current, tag->digest))
 		return ERR_CONFLICT;
 	if (tag_subject(a, tag->reference, &subject))
-		rc = await_target_has(r, a, &subject);
-	if (rc > 0)
-		rc = await_target_tags_image(r, a, &subject);
+		rc = await_signature_needed(r, a, &subject);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	rc = await_rule_tag_attempt(r->db, &r->run->job, tag, current);
 	if (rc == 0)
 		rc = r->target->await_delete(r, a, tag->reference, current);
 	return rc == 0 || rc == ERR_NOT_FOUND ? 1 : rc;
+}
+
+/* A fallback index would prevent the deletion of a revoked referrer that it lists. */
+static int await_record_fallback(struct rule *r, struct arena *a, const char *digest)
+{
+	struct digest subject;
+
+	if (strchr(r->tag.reference, '.') != NULL ||
+	    !tag_subject(a, r->tag.reference, &subject))
+		return 0;
+	return await_rule_referrer_record(
+		r->db, &r->run->job,
+		&(struct rule_referrer){.digest = digest, .subject = digest_str(a, &subject)});
 }
 
 static int await_update(struct copy *c, struct arena *a, const struct digest *d)
@@ -103,25 +104,44 @@ static int await_update(struct copy *c, struct arena *a, const struct digest *d)
 	if (!equal)
 		rc = await_rule_tag_attempt(r->db, &r->run->job, tag, wanted);
 	if (!equal && rc == 0)
+		rc = await_record_fallback(r, a, wanted);
+	if (!equal && rc == 0)
 		rc = await_copy_tag(r, a, tag->reference, d, current);
 	if (rc < 0)
 		return rc;
 	tag->owned = !equal || (tag->owned && same(wanted, tag->digest));
 	tag->digest = wanted;
+	r->failure.widespread = false; /* the peer works, apart from its referrers */
 	return referrers;
+}
+
+/* The subject of a referrer that exists here, or that the rule has pushed before. */
+static int await_find_subject(struct rule *r, struct arena *a, const struct digest *d,
+			      struct digest *subject)
+{
+	struct manifest_body m = {.digest = *d};
+	struct rule_referrer row;
+	int rc = local_side.await_read(r, a, &m);
+
+	if (rc == 0 && m.parsed.has_subject) {
+		*subject = m.parsed.subject.digest;
+		return 0;
+	}
+	if (rc == 0 || rc == ERR_NOT_FOUND)
+		rc = await_rule_referrer_find(r->db, a, &r->run->job, r->tag.reference, &row);
+	return rc < 0 ? rc : digest_parse(row.subject, strlen(row.subject), subject);
 }
 
 /* A referrer whose subject is not at the target yet is copied later, together with it. */
 static int await_sync_referrer(struct copy *c, struct arena *a, const struct digest *d)
 {
-	struct manifest_body m = {.digest = *d};
-	int rc = local_side.await_read(c->rule, a, &m);
+	struct digest subject;
+	int rc = await_find_subject(c->rule, a, d, &subject);
 
-	if (rc == 0 && m.parsed.has_subject)
-		rc = await_target_has(c->rule, a, &m.parsed.subject.digest);
+	if (rc == 0)
+		rc = await_side_has(c->rule, a, c->rule->target, &subject);
 	if (rc > 0) {
-		json_array_append_new(c->subjects,
-				      json_string(digest_str(a, &m.parsed.subject.digest)));
+		json_array_append_new(c->subjects, json_string(digest_str(a, &subject)));
 		rc = await_copy_referrers(c);
 	}
 	return rc == 0 || rc == ERR_NOT_FOUND ? 1 : rc;
@@ -141,7 +161,7 @@ static int await_sync(struct copy *c, struct arena *a)
 		return await_sync_referrer(c, a, &d);
 	if (tag->digest == NULL && !tag->unlisted && tag_subject(a, tag->reference, &d) &&
 	    !remote_globs_match(&r->run->remote.tags, tag->reference)) {
-		rc = await_target_has(r, a, &d);
+		rc = await_side_has(r, a, r->target, &d);
 		if (rc <= 0)
 			return rc;
 	}
@@ -149,7 +169,11 @@ static int await_sync(struct copy *c, struct arena *a)
 	if (rc != ERR_NOT_FOUND)
 		return rc < 0 ? rc : await_update(c, a, &d);
 	/* A peer's 404 alone is no proof: the whole repository may be missing for a while. */
-	return r->source == &local_side || tag->unlisted ? await_prune(r, a) : 0;
+	if (r->source == &local_side || tag->unlisted)
+		return await_prune(r, a);
+	return rule_fail(
+		r, ERR_UPSTREAM,
+		"404 Not Found: the source has listed this tag, but does not serve it");
 }
 
 int await_rule_tag(struct rule *r, struct arena *a)

@@ -18,8 +18,8 @@ const texts = {
 	login: {basic: ["Username", "Password or token"], aws: ["Access key ID", "Secret access key"]},
 	prune: {
 		cache: "Delete tags that the other registry no longer has",
-		pull: "Delete tags here when they are deleted in the other registry",
-		push: "Delete tags in the other registry when they are deleted here",
+		pull: "Delete tags and signatures here when they are deleted in the other registry",
+		push: "Delete tags and signatures in the other registry when they are deleted here",
 	},
 	labels: words({
 		url: "URL",

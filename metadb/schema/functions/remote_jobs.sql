@@ -62,13 +62,18 @@ BEGIN
 		due_at = CASE WHEN j.lease IS NULL THEN least(j.due_at, now()) ELSE j.due_at END;
 END $$;
 
+-- Whether the run that is looking for the rule's packages was started with `again`.
+CREATE OR REPLACE FUNCTION rule_finds_again(p_remote_id bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM remote_job j WHERE j.remote_id = p_remote_id AND j.name = '' AND j.again)
+$$;
+
 -- Adds the packages that match the rule and have no job yet. Raises PH413 if the rule has too many.
 CREATE OR REPLACE FUNCTION rule_add_packages(p_remote_id bigint, p_names text[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = p_remote_id);
 BEGIN
-	INSERT INTO remote_job (remote_id, name, compare_at)
-	SELECT r.id, n.name, now() FROM (SELECT DISTINCT unnest(p_names) AS name ORDER BY 1) n
+	INSERT INTO remote_job (remote_id, name, compare_at, again)
+	SELECT r.id, n.name, now(), rule_finds_again(r.id) FROM (SELECT DISTINCT unnest(p_names) AS name ORDER BY 1) n
 	WHERE remote_globs_match(r.packages, n.name) ON CONFLICT DO NOTHING;
 	IF FOUND AND r.mode = 2 AND EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id OFFSET 10001) THEN
 		RAISE EXCEPTION 'a pull rule can have at most 10,000 packages' USING ERRCODE = 'PH413';
@@ -91,6 +96,7 @@ BEGIN
 					AND p.deleted_at IS NULL));
 		ELSIF r.mode = 2 AND p_again THEN
 			DELETE FROM rule_manifest m WHERE m.account_id = r.account_id AND m.media_type = '';
+			DELETE FROM rule_unsupported u WHERE u.account_id = r.account_id;
 		END IF;
 		PERFORM rule_add_packages(r.id, p_names);
 		PERFORM rule_compare(r.id, CASE WHEN p_names IS NULL
@@ -113,7 +119,8 @@ BEGIN
 		RETURN;
 	END IF;
 	WITH gone AS (DELETE FROM remote_job j WHERE j.remote_id = r.id AND j.name <> ''
-		AND (p_new_url OR NOT remote_globs_match(r.packages, j.name)) RETURNING j.name)
+		AND (p_new_url OR NOT remote_globs_match(r.packages, j.name)) RETURNING j.name),
+	referrers AS (DELETE FROM rule_referrer f USING gone WHERE f.remote_id = r.id AND f.name = gone.name)
 	DELETE FROM rule_tag t USING gone WHERE t.remote_id = r.id AND t.name = gone.name;
 	IF r.interval_seconds > 0 THEN
 		PERFORM rule_run(r.id, NULL, false);
@@ -296,6 +303,7 @@ BEGIN
 		next_tag := (SELECT min(t.due_at) FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name);
 		IF next_tag IS NULL AND j.stamp = p_stamp AND rule_job_obsolete(j) THEN
 			DELETE FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name;
+			DELETE FROM rule_referrer f WHERE f.remote_id = j.remote_id AND f.name = j.name;
 			DELETE FROM remote_job l WHERE l.remote_id = p_remote_id AND l.lease = p_lease;
 			RETURN;
 		END IF;
@@ -334,11 +342,11 @@ BEGIN
 	END IF;
 	here := (SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.name = j.name
 		AND p.deleted_at IS NULL);
-	WITH marked AS (INSERT INTO rule_tag AS t (remote_id, name, reference, listed_by, due_at)
-	SELECT r.id, j.name, n.tag, p_lease, now() FROM (SELECT DISTINCT unnest(p_tags) AS tag) n
+	WITH marked AS (INSERT INTO rule_tag AS t (remote_id, name, reference, listed_by, due_at, verify)
+	SELECT r.id, j.name, n.tag, p_lease, now(), j.again FROM (SELECT DISTINCT unnest(p_tags) AS tag) n
 	WHERE rule_selects(r, n.tag)
 	ON CONFLICT (remote_id, name, reference) DO UPDATE
-	SET listed_by = p_lease, unlisted = false, due_at = least(t.due_at, now()),
+	SET listed_by = p_lease, unlisted = false, due_at = least(t.due_at, now()), verify = t.verify OR j.again,
 		digest = CASE WHEN j.again AND r.mode = 2 AND NOT EXISTS (SELECT FROM tag l
 			WHERE l.package_id = here AND l.name = t.reference) THEN NULL ELSE t.digest END
 	RETURNING t.xmax = 0 AS inserted) SELECT bool_or(m.inserted) INTO growing FROM marked m;
@@ -350,7 +358,7 @@ BEGIN
 END $$;
 
 -- Marks the tags that a complete comparison has not found, up to 1,000 rows after p_after. A pull rule forgets
--- those that it has never copied, and with `again` its referrers.
+-- those that it has never copied, and with `again` the rows of release 0.3.0 for referrers.
 -- Returns the last reference that it visited, or NULL at the end.
 CREATE OR REPLACE FUNCTION rule_tags_sweep(p_remote_id bigint, p_lease uuid, p_after text)
 RETURNS text LANGUAGE plpgsql AS $$
@@ -405,6 +413,7 @@ BEGIN
 	END IF;
 	UPDATE rule_tag t SET digest = p_digest, owned = p_owned, conflict = p_conflict, message = left(p_failure, 500),
 		attempted = CASE WHEN p_failure IS NOT NULL THEN t.attempted END,
+		verify = t.verify AND p_failure IS NOT NULL,
 		tries = CASE WHEN p_failure IS NULL THEN 0 ELSE t.tries + 1 END,
 		due_at = CASE WHEN t.stamp <> p_stamp THEN t.due_at
 			WHEN p_failure IS NOT NULL THEN remote_retry_at(t.tries) END
@@ -416,7 +425,8 @@ BEGIN
 END $$;
 
 -- Marks what the audit events in (p_after, p_upto] have changed, for the push rules of their accounts. A job that
--- is backing off keeps its time.
+-- is backing off keeps its time. A new job starts with a comparison if one is scheduled or in progress, because
+-- rule_add_packages() skips existing jobs.
 CREATE OR REPLACE FUNCTION rules_notice(p_after bigint, p_upto bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
@@ -436,13 +446,17 @@ BEGIN
 				UNION ALL SELECT a.detail ->> 'digest' FROM manifest m WHERE m.package_id = p.id
 				AND m.algorithm = CASE WHEN a.detail ->> 'digest' LIKE 'sha256:%' THEN 1 ELSE 2 END
 				AND m.digest = decode(split_part(a.detail ->> 'digest', ':', 2), 'hex')
-				AND m.subject_digest IS NOT NULL AND m.deleted_at IS NULL) n(reference)
+				AND m.subject_digest IS NOT NULL AND m.deleted_at IS NULL
+				UNION ALL SELECT f.digest FROM rule_referrer f WHERE r.prune AND f.remote_id = r.id
+				AND f.name = p.name AND f.digest = a.detail ->> 'digest') n(reference)
 			WHERE a.namespace_id = r.account_id AND a.id > p_after AND a.id <= p_upto
 			AND (a.action LIKE 'manifest.%' OR a.action = 'tag.delete') AND n.reference IS NOT NULL
 			AND remote_globs_match(r.packages, p.name)),
-		jobs AS (INSERT INTO remote_job AS j (remote_id, name, due_at, compare_at)
+		jobs AS (INSERT INTO remote_job AS j (remote_id, name, due_at, compare_at, again)
 			SELECT DISTINCT r.id, c.name, 'epoch'::timestamptz,
-				now() + nullif(r.interval_seconds, 0) * interval '1 second' FROM changed c ORDER BY 2
+				CASE WHEN r.interval_seconds > 0 OR EXISTS (SELECT FROM remote_job l
+					WHERE l.remote_id = r.id AND l.name = '' AND l.compare_at IS NOT NULL)
+				THEN now() END, rule_finds_again(r.id) FROM changed c ORDER BY 2
 			ON CONFLICT (remote_id, name, manifest_id) DO UPDATE
 			SET due_at = CASE WHEN j.lease IS NULL AND j.tries = 0 THEN 'epoch' ELSE j.due_at END
 			RETURNING j.name)
@@ -459,5 +473,17 @@ BEGIN
 	INSERT INTO rule_manifest (account_id, digest, media_type, bytes)
 	SELECT p_account_id, p_digest, p_media_type, p_bytes WHERE length(p_bytes) <= 32768
 	AND NOT EXISTS (SELECT FROM rule_manifest m WHERE m.account_id = p_account_id OFFSET 4999)
+	ON CONFLICT DO NOTHING;
+END $$;
+
+-- Remembers that a manifest is not supported. An account has at most 5,000 such rows.
+CREATE OR REPLACE FUNCTION rule_unsupported_add(p_account_id bigint, p_host text, p_digest text, p_message text)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	DELETE FROM rule_unsupported u WHERE u.ctid = ANY (ARRAY(SELECT l.ctid FROM rule_unsupported l
+		WHERE l.account_id = p_account_id AND l.expires_at <= now() FOR UPDATE SKIP LOCKED));
+	INSERT INTO rule_unsupported (account_id, host, digest, message)
+	SELECT p_account_id, p_host, p_digest, p_message
+	WHERE NOT EXISTS (SELECT FROM rule_unsupported u WHERE u.account_id = p_account_id OFFSET 4999)
 	ON CONFLICT DO NOTHING;
 END $$;

@@ -26,3 +26,13 @@ BEGIN
 		ARRAY(SELECT f FROM finding f WHERE f.component_id = p_component_id
 			AND f.vulnerability_id = p_vulnerability_id)));
 END $$;
+
+-- Records a pulled referrer in rule_referrer when a gateway stores it in rule_tag, as SUBJECT/REFERRER. The next
+-- release also deletes those rows.
+CREATE OR REPLACE FUNCTION rule_referrer_adopt() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+BEGIN
+	INSERT INTO rule_referrer (remote_id, name, digest, subject)
+	VALUES (NEW.remote_id, NEW.name, split_part(NEW.reference, '/', 2), split_part(NEW.reference, '/', 1))
+	ON CONFLICT (remote_id, name, digest) DO UPDATE SET pending = false;
+	RETURN NULL;
+END $$;

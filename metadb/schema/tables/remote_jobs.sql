@@ -10,7 +10,7 @@ CREATE TABLE remote_job (
 	lease uuid,				-- identifies the current run
 	compare_at timestamptz,			-- the next full comparison; NULL: on request only
 	stamp bigint NOT NULL DEFAULT 0,	-- counts requests, so that a run cannot consume a later one
-	again boolean NOT NULL DEFAULT false,	-- the next comparison also pulls what was deleted here
+	again boolean NOT NULL DEFAULT false,	-- the next comparison verifies its tags, and restores deleted ones
 	tries integer NOT NULL DEFAULT 0,	-- consecutive runs that failed as a whole
 	message text,				-- the reason for a failure of the run or of one of its tags
 	succeeded_at timestamptz,
@@ -24,8 +24,8 @@ CREATE INDEX remote_job_due ON remote_job (due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX remote_job_queue ON remote_job (remote_id, due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX remote_job_running ON remote_job (remote_id) WHERE lease IS NOT NULL;
 
--- The state of each tag of a rule. A digest in `reference` is a referrer that has yet to be pushed.
--- SUBJECT/REFERRER, two digests, is a referrer that was pulled; it is not pulled again after it is deleted here.
+-- The state of each tag of a rule. A digest in `reference` is a referrer that has yet to be pushed or pruned.
+-- Only release 0.3.0 uses the rows SUBJECT/REFERRER; see rule_referrer_adopt().
 CREATE TABLE rule_tag (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,
@@ -40,6 +40,7 @@ CREATE TABLE rule_tag (
 	stamp bigint NOT NULL DEFAULT 0,	-- as in remote_job
 	tries integer NOT NULL DEFAULT 0,
 	message text,
+	verify boolean NOT NULL DEFAULT false,	-- the next check covers every manifest and blob at the target
 	PRIMARY KEY (remote_id, name, reference)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02);
 CREATE INDEX rule_tag_due ON rule_tag (remote_id, name, due_at, reference) WHERE due_at IS NOT NULL;
@@ -47,8 +48,8 @@ CREATE INDEX rule_tag_failed ON rule_tag (remote_id, name, reference) WHERE mess
 CREATE INDEX rule_tag_conflict ON rule_tag (remote_id, name, reference) WHERE conflict;
 
 -- Manifests that a pull rule has downloaded but not stored, after a failure or a dry run. Some registries count each
--- download against a limit, so the next attempt reads them from here. For a manifest that is not
--- supported, `digest` is HOST/DIGEST, `media_type` is empty and `bytes` is the error message.
+-- download against a limit, so the next attempt reads them from here. Only release 0.3.0 uses the rows with an empty
+-- `media_type`, in place of rule_unsupported.
 CREATE TABLE rule_manifest (
 	account_id bigint NOT NULL REFERENCES account ON DELETE CASCADE,
 	digest text COLLATE "C" NOT NULL,
@@ -58,3 +59,26 @@ CREATE TABLE rule_manifest (
 	PRIMARY KEY (account_id, digest)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX rule_manifest_expiry ON rule_manifest (expires_at);
+
+-- The referrers that a rule has copied, and the fallback indexes that a pull rule has copied. A rule with `prune`
+-- deletes only these, and a pull rule does not copy one again after it is deleted here.
+CREATE TABLE rule_referrer (
+	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
+	name text COLLATE "C" NOT NULL,
+	digest text COLLATE "C" NOT NULL,
+	subject text COLLATE "C" NOT NULL,
+	pending boolean NOT NULL DEFAULT false,	-- if the target lacks it, that is not because a user deleted it
+	PRIMARY KEY (remote_id, name, digest)
+) WITH (autovacuum_vacuum_scale_factor = 0.02);
+CREATE INDEX rule_referrer_subject ON rule_referrer (remote_id, name, subject);
+
+-- Manifests that a pull rule has downloaded and cannot parse. The digest of schema 1 cannot be verified, so a row
+-- applies only to the host that sent the manifest.
+CREATE TABLE rule_unsupported (
+	account_id bigint NOT NULL REFERENCES account ON DELETE CASCADE,
+	host text COLLATE "C" NOT NULL,
+	digest text COLLATE "C" NOT NULL,
+	message text NOT NULL,
+	expires_at timestamptz NOT NULL DEFAULT now() + interval '7 days',
+	PRIMARY KEY (account_id, host, digest)
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
