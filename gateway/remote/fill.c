@@ -352,6 +352,7 @@ static int await_outcome(struct worker *w, struct arena *a, const struct fill_sp
 		out->message = arena_strdup(a, outcome->message);
 		out->state = outcome->state;
 		out->retry_after = outcome->retry_after;
+		out->absent = rc == ERR_NOT_FOUND && outcome->state != REMOTE_UNAUTHORIZED;
 	}
 	arena_free(membership);
 	return rc;

@@ -29,6 +29,7 @@ struct fill_result {
 	/* After ERR_UPSTREAM and ERR_BAD_DIGEST, for reply_upstream_state(). */
 	enum remote_state state;
 	int retry_after;
+	bool absent; /* ERR_NOT_FOUND stands for upstream's 404, not for its 401 or 403 */
 };
 
 /*
