@@ -95,7 +95,7 @@ packhouse_program(packhouse-gateway
 	remote/cache/cache.c remote/cache/listing.c remote/cache/lookup.c remote/cache/manifests.c remote/cache/referrers.c
 	remote/cache/attachments.c remote/cache/policy.c remote/cache/tags.c
 	remote/rules/common.c remote/rules/copy.c remote/rules/import.c remote/rules/local.c remote/rules/peer.c
-	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/revoke.c
+	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/peer_upload.c remote/rules/revoke.c
 	remote/rules/rule.c remote/rules/signature.c
 	remote/rules/tag.c
 	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c

@@ -162,6 +162,10 @@ static const char *needed_scope(const struct call *c)
 	if (*c->repository == '\0')
 		return c->request.url || *c->request.path ? "registry:catalog:*" : NULL;
 	resource = arena_printf(c->arena, "repository:%s:", c->repository);
+	if (c->request.mount_from != NULL)
+		return arena_printf(
+			c->arena, "%spull,push repository:%s:pull", resource,
+			upstream_repository(c->arena, c->remote, c->request.mount_from));
 	if ((actions & UPSTREAM_DELETE) == 0)
 		return arena_printf(c->arena, "%spull%s", resource,
 				    actions & UPSTREAM_PUSH ? ",push" : "");
@@ -190,7 +194,8 @@ static int await_request_token(struct call *c, const char *scope)
 		return call_fail(c, REMOTE_UNREACHABLE, FAILURE_REMOTE,
 				 call_message(c, "named an unusable token service: %s", why));
 	url = add_parameter(c->arena, url, "service", c->challenge.service);
-	url = add_parameter(c->arena, url, "scope", scope);
+	for (char *rest = arena_strdup(c->arena, scope != NULL ? scope : ""); rest != NULL;)
+		url = add_parameter(c->arena, url, "scope", strsep(&rest, " "));
 	return await_exchange(
 		c, (struct outgoing_request){.url = url, .total_ms = AUTH_TIMEOUT_MS}, url,
 		c->login ? c->basic : NULL);

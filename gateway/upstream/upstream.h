@@ -48,6 +48,7 @@ struct upstream_request {
 	unsigned actions;			   /* of the token; 0: UPSTREAM_PULL */
 	const char *accept, *range, *content_type; /* header values, or NULL */
 	const char *content_range;
+	const char *mount_from; /* another package, from which the token must allow a pull */
 
 	struct slice body;
 	/*

@@ -90,6 +90,42 @@ int await_rule_drop_unknown(struct metadb *db, const struct remote_job *job)
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+static void read_blob(void *arg, struct pg_rows *r, int row)
+{
+	*(struct rule_blob *)arg =
+		(struct rule_blob){pg_null(r, row, 0) ? NULL : pg_text(r, row, 0),
+				   pg_null(r, row, 1) ? NULL : pg_text(r, row, 1)};
+}
+
+int await_rule_blob_claim(struct metadb *db, struct arena *a, const struct remote_job *job,
+			  const char *url, const char *digest, struct rule_blob *out)
+{
+	return await_db_row(db, a,
+			    DB_WRITE("SELECT * FROM rule_blob_claim($1, $2::uuid, $3, $4, $5)",
+				     job->remote_id, job->lease, job->name, url, digest),
+			    read_blob, out);
+}
+
+int await_rule_blob_progress(struct metadb *db, const struct remote_job *job,
+			     const char *digest, const char *upload_url)
+{
+	return await_db_exec(
+		db, DB_WRITE("UPDATE rule_blob SET upload_name = $4, upload_url = $5 "
+			     "WHERE remote_id = $1 AND digest = $2 AND lease = $3::uuid",
+			     job->remote_id, digest, job->lease, job->name, upload_url));
+}
+
+int await_rule_blob_release(struct metadb *db, const struct remote_job *job, const char *digest,
+			    bool stored)
+{
+	return await_db_exec(
+		db, DB_WRITE("UPDATE rule_blob SET lease = NULL, "
+			     "holder = CASE WHEN $5 THEN $4 ELSE holder END, "
+			     "upload_url = CASE WHEN NOT $5 THEN upload_url END "
+			     "WHERE remote_id = $1 AND digest = $2 AND lease = $3::uuid",
+			     job->remote_id, digest, job->lease, job->name, stored));
+}
+
 static void read_name(void *arg, struct pg_rows *r, int row)
 {
 	*(const char **)arg = pg_text(r, row, 0);

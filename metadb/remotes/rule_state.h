@@ -84,6 +84,22 @@ int await_rule_referrer_forget(struct metadb *db, const struct remote_job *job,
 int await_rule_referrers_expect(struct metadb *db, const struct remote_job *job,
 				const char *subject) MUST_CHECK;
 
+/* What a push rule remembers about a blob. Both fields may be outdated, or NULL. */
+struct rule_blob {
+	const char *holder;	/* another package that has it at the target */
+	const char *upload_url; /* of an unfinished upload to the job's package */
+};
+/* See rule_blob_claim(). `url` is the remote's. ERR_NOT_FOUND: another run has the blob. */
+int await_rule_blob_claim(struct metadb *db, struct arena *a, const struct remote_job *job,
+			  const char *url, const char *digest,
+			  struct rule_blob *out) MUST_CHECK;
+/* Records where a later run can resume the upload. */
+int await_rule_blob_progress(struct metadb *db, const struct remote_job *job,
+			     const char *digest, const char *upload_url) MUST_CHECK;
+/* `stored`: the job's package now has the blob at the target. */
+int await_rule_blob_release(struct metadb *db, const struct remote_job *job, const char *digest,
+			    bool stored) MUST_CHECK;
+
 /* A manifest that was downloaded but not stored. Only its account can find it again. */
 struct kept_manifest {
 	const char *media_type;

@@ -1,6 +1,7 @@
 """Push and pull rules, with docker-registry as the other registry."""
 
 import json
+import re
 
 import pytest
 
@@ -349,8 +350,9 @@ def test_prune_leaves_the_tag_if_the_target_cannot_delete(cluster, upstream):
     rule.run()
     with upstream.fault("/manifests/", "DELETE", status=405):
         rule.here.delete_tag("app", "v1")
-        assert "405" in rule.run()["app"]["message"]
-    assert rule.there.digest("app", "v1") == image.digest
+        upstream.requests.clear()
+        assert re.search("405.*turn off `prune`", rule.run()["app"]["message"])
+    assert rule.there.digest("app", "v1") == image.digest and not upstream.seen("PUT")
 
 
 def test_pull_rule_does_not_restore_a_deleted_tag(cluster, upstream):

@@ -238,7 +238,8 @@ class Front:
             action = "push" if "/blobs/uploads/" in request.path else self.actions.get(request.method, "push")
         elif request.path == "/v2/_catalog":
             resource, action = "registry:catalog", "*"
-        if expiry > time.monotonic() and (not resource or action in granted.get(resource, ())):
+        may_mount = all("pull" in granted.get("repository:" + name, ()) for name in request.query.get("from", ()))
+        if expiry > time.monotonic() and may_mount and (not resource or action in granted.get(resource, ())):
             return None
         return self.challenge(f"{resource}:{action}" if resource else "")
 

@@ -63,6 +63,77 @@ static int source_result(struct rule *r, int rc, const struct manifest_source *s
 	return rc;
 }
 
+/*
+ * The target has the manifest, but its pull policy withholds it, as Harbor's does with 412. The
+ * response has no digest, so a tag is assumed to be as the rule left it. If that is uncertain,
+ * the tag counts as absent and is written again.
+ */
+static int resolve_withheld(struct rule *r, const struct reference *ref,
+			    struct upstream_response *response, struct digest *out)
+{
+	const struct rule_tag *tag = &r->tag;
+
+	if (ref->is_digest) {
+		*out = ref->digest;
+		return 0;
+	}
+	if (strcmp(ref->tag, tag->reference) != 0)
+		return rule_fail_response(r, 0, response);
+	if (tag->attempted != NULL &&
+	    (tag->digest == NULL || strcmp(tag->attempted, tag->digest) != 0))
+		return r->updating ? ERR_NOT_FOUND : ERR_CONFLICT;
+	if (tag->digest != NULL && !tag->conflict)
+		return digest_parse(tag->digest, strlen(tag->digest), out);
+	return r->updating && r->run->remote.replace ? ERR_NOT_FOUND : ERR_CONFLICT;
+}
+
+enum { TAG_LISTED = 1, LIST_READABLE };
+
+static int await_find_tag(struct rule *r, struct arena *a, const json_t *items, void *arg)
+{
+	const struct reference *ref = arg;
+
+	(void)r;
+	(void)a;
+	for (size_t i = 0; !ref->is_digest && i < json_array_size(items); i++) {
+		const char *name = json_string_value(json_array_get(items, i));
+
+		if (name != NULL && strcmp(name, ref->tag) == 0)
+			return TAG_LISTED;
+	}
+	return ref->is_digest ? LIST_READABLE : 0;
+}
+
+/*
+ * Artifactory's virtual repositories respond with 403 for a missing manifest. The tag list
+ * distinguishes that from a missing permission. If the list is refused too, the rule proceeds
+ * only to a write that cannot destroy anything, and which fails without the permission.
+ */
+static int await_resolve_refused(struct rule *r, struct reference ref,
+				 struct upstream_response *response, struct digest *out)
+{
+	struct paged_list tags = {.name = r->peer_name,
+				  .path = "tags/list",
+				  .key = "tags",
+				  .await_page = await_find_tag,
+				  .arg = &ref};
+	int rc = await_peer_list(r, &tags);
+
+	if (rc < 0)
+		return rc;
+	if (rc == TAG_LISTED)
+		return resolve_withheld(r, &ref, response, out);
+	if ((!tags.partial && (tags.refusal == NULL || rc == 404)) ||
+	    (r->updating && (ref.is_digest || r->run->remote.replace)))
+		return ERR_NOT_FOUND;
+	response->message = arena_printf(
+		r->run->arena,
+		"%s. Check that the login may pull and push; with Artifactory, use a local "
+		"repository or set `replace`",
+		response->message);
+	return rule_fail_response(r, 0, response);
+}
+
 static int await_resolve(struct rule *r, struct arena *a, const struct reference *ref,
 			 struct digest *out)
 {
@@ -78,9 +149,13 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 					    NULL, &response);
 		if (rc < 0 || (response->status == 404 && !peer_ignored_login(r, response)))
 			return rc < 0 ? rc : ERR_NOT_FOUND;
-		if (response->status != 200)
+		if (response->status == 412)
+			return resolve_withheld(r, ref, response, out);
+		if (upstream_hides(response) && peer_ignored_login(r, response))
 			return rule_fail_response(r, rc, response);
-		if (upstream_digest(response, out))
+		if (upstream_hides(response))
+			return await_resolve_refused(r, *ref, response, out);
+		if (response->status == 200 && upstream_digest(response, out))
 			return 0;
 	}
 	rc = await_manifest_resolve(&source, ref, &m);
@@ -179,7 +254,8 @@ static int await_delete_placeholder(struct rule *r, struct arena *a,
 /*
  * Distribution 2 deletes only by digest, which would remove the image's other tags too. The tag
  * is therefore moved to an empty index of its own, which is then deleted. A first round without
- * the tag proves that the registry allows the deletion.
+ * the tag proves that the registry allows the deletion. Before that, a request to delete the
+ * index that does not exist yet finds the registries that delete nothing, such as ghcr.io.
  */
 static int await_delete_by_placeholder(struct rule *r, struct arena *a, const char *tag)
 {
@@ -190,10 +266,19 @@ static int await_delete_by_placeholder(struct rule *r, struct arena *a, const ch
 			     tag);
 	struct manifest_body m = {.bytes = {text, strlen(text)},
 				  .parsed.media_type = MEDIA_OCI_INDEX};
+	struct upstream_response *response;
 	int rc;
 
 	digest_of(DIGEST_SHA256, m.bytes.data, m.bytes.len, &m.digest);
-	rc = await_delete_placeholder(r, a, &m, NULL);
+	rc = await_delete_reference(r, a, digest_str(a, &m.digest), &response);
+	if (rc == 405) {
+		response->message = arena_printf(
+			a, "%s. Enable deletion at the target, or turn off `prune`",
+			response->message);
+		return rule_fail_response(r, 0, response);
+	}
+	if (rc >= 0)
+		rc = await_delete_placeholder(r, a, &m, NULL);
 	if (rc == 0)
 		rc = await_rule_tag_attempt(r->db, &r->run->job, &r->tag,
 					    digest_str(a, &m.digest));

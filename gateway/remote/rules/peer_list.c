@@ -97,9 +97,12 @@ static int await_read_fallback(struct rule *r, struct arena *a, const struct dig
 	struct parse_job job = {0};
 	int rc = await_peer(r, a, &request, &response);
 
-	if (rc < 0)
+	if (rc == 0 && response->status == 403) /* it may mean that the tag is absent */
+		rc = peer_side.await_resolve(r, a, &(struct reference){.tag = tag},
+					     &(struct digest){0});
+	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return rc;
-	if (response->status == 404) {
+	if (rc == ERR_NOT_FOUND || response->status == 404) {
 		*index =
 			arena_own_json(a, json_pack("{s:i, s:s, s:[]}", "schemaVersion", 2,
 						    "mediaType", MEDIA_OCI_INDEX, "manifests"));

@@ -8,6 +8,7 @@
 
 #include "gateway/remote/manifest_store.h"
 #include "gateway/remote/runner.h"
+#include "metadb/registry/lookups.h"
 #include "metadb/remotes/rule_state.h"
 #include "proto/json/json_arena.h"
 
@@ -30,6 +31,8 @@ struct rule {
 	int64_t package_id;    /* 0: it does not exist here */
 	int64_t publisher_id;  /* the user who pushes an import; 0: the account itself */
 	bool no_referrers_api; /* at the peer */
+	bool updating;	       /* the tag exists at the source, and is being copied */
+	uint64_t body_max;     /* of a request, after the peer's 413; 0: no limit is known */
 	int downloads;	       /* of manifests from the peer */
 	json_t *planned_blobs; /* {digest: size}; if set, this is a dry run */
 	const char *in_place;  /* an import adopts the objects below this root; or NULL */
@@ -117,6 +120,10 @@ void peer_prepare(const struct rule *r, struct upstream_request *request);
 bool peer_ignored_login(const struct rule *r, const struct upstream_response *response);
 int await_peer_push_blob(struct rule *r, struct arena *a,
 			 const struct manifest_ref *blob) MUST_CHECK;
+
+/* peer_upload.c: sends a blob that the peer lacks, by the cheapest method that works. */
+int await_peer_upload(struct rule *r, struct arena *a, const struct blob_info *blob,
+		      const struct rule_blob *known) MUST_CHECK;
 
 /* peer_list.c */
 

@@ -155,6 +155,7 @@ static int await_sync(struct copy *c, struct arena *a)
 	struct digest d;
 	int rc;
 
+	r->updating = false;
 	if (!tag->selected)
 		return 1;
 	if (digest_parse(tag->reference, strlen(tag->reference), &d) == 0)
@@ -166,6 +167,7 @@ static int await_sync(struct copy *c, struct arena *a)
 			return rc;
 	}
 	rc = r->source->await_resolve(r, a, &(struct reference){.tag = tag->reference}, &d);
+	r->updating = rc == 0;
 	if (rc != ERR_NOT_FOUND)
 		return rc < 0 ? rc : await_update(c, a, &d);
 	/* A peer's 404 alone is no proof: the whole repository may be missing for a while. */

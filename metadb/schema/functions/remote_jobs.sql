@@ -195,6 +195,7 @@ BEGIN
 		END IF;
 	END IF;
 	RETURN (SELECT min(i.due_at) <= now() FROM version_inspection i) IS TRUE
+		OR (SELECT min(b.expires_at) <= now() FROM rule_blob b) IS TRUE
 		OR rules_behind() OR (SELECT min(m.expires_at) <= now() FROM rule_manifest m) IS TRUE
 		OR EXISTS (SELECT FROM remote r WHERE r.packages = '{packhouse-import}' AND rule_import_expired(r));
 END $$;
@@ -215,6 +216,8 @@ BEGIN
 	IF rules_behind() THEN
 		PERFORM hooks_notice(1000) FROM (SELECT FROM hook_place FOR UPDATE SKIP LOCKED) locked;
 	END IF;
+	DELETE FROM rule_blob b WHERE b.ctid = ANY (ARRAY(SELECT l.ctid FROM rule_blob l
+		WHERE l.expires_at <= now() LIMIT 1000 FOR UPDATE SKIP LOCKED));
 	DELETE FROM rule_manifest m WHERE m.ctid = ANY (ARRAY(SELECT l.ctid FROM rule_manifest l
 		WHERE l.expires_at <= now() ORDER BY l.expires_at LIMIT 500 FOR UPDATE SKIP LOCKED));
 	FOR r IN SELECT * FROM remote l WHERE l.packages = '{packhouse-import}' AND rule_import_expired(l)
@@ -423,6 +426,19 @@ BEGIN
 		AND t.reference BETWEEN prefix AND prefix || '/' AND t.reference <> p_reference;
 	END LOOP;
 END $$;
+
+-- Reserves a blob for a run, so that packages that share it do not upload it at the same time. Returns no row while
+-- another run has it. The reservation ends with the run's lease.
+CREATE OR REPLACE FUNCTION rule_blob_claim(p_remote_id bigint, p_lease uuid, p_name text, p_url text, p_digest text)
+RETURNS TABLE (holder text, upload_url text) LANGUAGE sql AS $$
+	INSERT INTO rule_blob AS b (remote_id, digest, url, lease) VALUES (p_remote_id, p_digest, p_url, p_lease)
+	ON CONFLICT (remote_id, digest) DO UPDATE SET lease = p_lease, url = p_url, expires_at = DEFAULT,
+		holder = CASE WHEN b.url = p_url THEN b.holder END,
+		upload_url = CASE WHEN b.url = p_url THEN b.upload_url END
+	WHERE NOT EXISTS (SELECT FROM remote_job j WHERE j.remote_id = p_remote_id AND j.lease = b.lease
+		AND j.lease <> p_lease AND j.due_at > now())
+	RETURNING nullif(b.holder, p_name), CASE WHEN b.upload_name = p_name THEN b.upload_url END
+$$;
 
 -- Marks what the audit events in (p_after, p_upto] have changed, for the push rules of their accounts. A job that
 -- is backing off keeps its time. A new job starts with a comparison if one is scheduled or in progress, because

@@ -47,6 +47,20 @@ CREATE INDEX rule_tag_due ON rule_tag (remote_id, name, due_at, reference) WHERE
 CREATE INDEX rule_tag_failed ON rule_tag (remote_id, name, reference) WHERE message IS NOT NULL;
 CREATE INDEX rule_tag_conflict ON rule_tag (remote_id, name, reference) WHERE conflict;
 
+-- The blobs that a push rule has sent or is sending. A row is only a hint for a mount or a resumption.
+CREATE TABLE rule_blob (
+	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
+	digest text COLLATE "C" NOT NULL,
+	url text NOT NULL,		-- of the remote, when the row was written
+	lease uuid,			-- the run that is sending the blob
+	holder text,			-- the package that last received it at the target
+	upload_name text,		-- the package of an unfinished upload
+	upload_url text,
+	expires_at timestamptz NOT NULL DEFAULT now() + interval '90 days',
+	PRIMARY KEY (remote_id, digest)
+) WITH (autovacuum_vacuum_scale_factor = 0.02);
+CREATE INDEX rule_blob_expiry ON rule_blob (expires_at);
+
 -- Manifests that a pull rule has downloaded but not stored, after a failure or a dry run. Some registries count each
 -- download against a limit, so the next attempt reads them from here. Only release 0.3.0 uses the rows with an empty
 -- `media_type`, in place of rule_unsupported.
