@@ -223,6 +223,18 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("creators", "SELECT creator_id, hook_enabled(h) FROM hook h ORDER BY id"),
                          ["1|t", "265|f", "|t"])
 
+    def test_composite_keys_of_rules_keep_their_meaning(self):
+        released("rules", RELEASED[2])
+        sql("rules", """
+            INSERT INTO rule_tag (remote_id, name, reference)
+            SELECT min(id), 'app', 'sha256:aa/sha256:bb' FROM remote WHERE mode = 2;
+            INSERT INTO rule_manifest VALUES (1, 'a.test:5000/sha256:cc', '', 'unsupported manifest')""")
+        migrate("rules")
+        self.assertIn("app|sha256:bb|sha256:aa|f",
+                      sql("rules", "SELECT name, digest, subject, pending FROM rule_referrer"))
+        self.assertIn("a.test:5000|sha256:cc|unsupported manifest",
+                      sql("rules", "SELECT host, digest, message FROM rule_unsupported"))
+
     def test_data_only_dump_restores_completely(self):
         """A restore runs with an empty search_path, and triggers fire."""
         released("source", RELEASED[0])
