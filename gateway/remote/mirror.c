@@ -14,6 +14,8 @@
 #include "gateway/text/host.h"
 #include "metadb/remotes/mirrors.h"
 
+#define LOGIN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789._-"
+
 static const struct mirror *find_by_host(const struct mirror_list *list, const char *host)
 {
 	for (size_t i = 0; i < list->count; i++)
@@ -77,6 +79,24 @@ static int reply_not_a_pull(struct request *rq, const struct mirror *m)
 		m->server_name, m->host);
 }
 
+/*
+ * Whether the client has put the mirror's organization before the name itself, as containerd
+ * does with override_path. These registries have no names without a slash, so ORG/NAME is one
+ * of their own names.
+ */
+static bool has_organization(const struct mirror *m, const char *name)
+{
+	static const char *const namespaced[] = {"docker.io", "ghcr.io", "nvcr.io", "quay.io"};
+	size_t len = strlen(m->organization);
+
+	if (strncmp(name, m->organization, len) != 0 || name[len] != '/')
+		return false;
+	for (size_t i = 0; i < sizeof(namespaced) / sizeof(*namespaced); i++)
+		if (strcmp(m->host, namespaced[i]) == 0)
+			return strchr(name + len + 1, '/') != NULL;
+	return true;
+}
+
 static int map_name(struct request *rq, const struct mirror *m, struct route_param *name)
 {
 	if (m->organization_deleted)
@@ -87,6 +107,8 @@ static int map_name(struct request *rq, const struct mirror *m, struct route_par
 	if (m->organization == NULL)
 		return strchr(name->value, '/') != NULL ? 0
 							: reply_error(rq, NAME_UNKNOWN, NULL);
+	if (!rq->mirror.anonymous && has_organization(m, name->value))
+		return 0;
 	rq->mirror.name = name->value;
 	rq->mirror.organization_id = m->organization_id;
 	name->value = arena_printf(rq->arena, "%s/%s", m->organization, name->value);
@@ -107,7 +129,7 @@ int await_mirror_resolve(struct request *rq)
 	struct route_param *name = name_param(rq);
 	const struct mirror *server, *m;
 	struct mirror_list list;
-	const char *ns, *host;
+	const char *ns, *host, *owner;
 	int rc = await_mirror_list_cached(rq->worker->metadb, &list);
 
 	/* With an outdated list, a local package could be served in place of a foreign one. */
@@ -131,7 +153,17 @@ int await_mirror_resolve(struct request *rq)
 		rq->mirror.ns = host;
 		return map_name(rq, m, name);
 	}
-	if (server == NULL && host != NULL && request_is_own_host(rq, host))
+	if (server != NULL || host == NULL)
+		return reply_unknown_registry(rq, host);
+	if (request_is_own_host(rq, host))
 		return 0;
-	return reply_unknown_registry(rq, host);
+	/* A name in a cache of that host is no local package that could impersonate its images.
+	 */
+	owner = arena_memdup(rq->arena, name->value, strspn(name->value, LOGIN_CHARACTERS));
+	rc = name->value[strlen(owner)] != '/'
+		     ? 0
+		     : await_is_cache_of(rq->worker->metadb, owner, host);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up mirrors");
+	return rc == 1 ? 0 : reply_unknown_registry(rq, host);
 }

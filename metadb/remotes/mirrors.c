@@ -79,6 +79,15 @@ int await_mirror_list_cached(struct metadb *db, struct mirror_list *out)
 	return rc;
 }
 
+int await_is_cache_of(struct metadb *db, const char *login, const char *host)
+{
+	return await_db_bool(db, DB_READ("SELECT EXISTS (SELECT FROM account a "
+					 "JOIN remote r ON r.id = a.cache_id "
+					 "WHERE a.login = $1 AND a.deleted_at IS NULL "
+					 "AND split_part(r.url, '/', 3) = $2)",
+					 login, host));
+}
+
 int await_mirror_set(struct metadb *db, const struct actor *who, const char *host,
 		     const char *organization, const char *server_name)
 {

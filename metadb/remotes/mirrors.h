@@ -30,6 +30,9 @@ int await_mirror_list(struct metadb *db, struct arena *a, struct mirror_list *ou
  */
 int await_mirror_list_cached(struct metadb *db, struct mirror_list *out) MUST_CHECK;
 
+/* Returns 1 if the account is a cache whose URL has this host, 0 if not, or an error. */
+int await_is_cache_of(struct metadb *db, const char *login, const char *host) MUST_CHECK;
+
 enum mirror_result {
 	MIRROR_STORED,
 	MIRROR_NO_ORGANIZATION,

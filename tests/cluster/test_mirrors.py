@@ -6,6 +6,7 @@ import requests
 from harness.people import Person, invalid
 from harness.registry import ok
 from harness.run import wait_for
+from harness.upstream import Cache
 
 SERVER = "hub.example.org"
 
@@ -72,6 +73,20 @@ def test_ns_selects_the_mirror(world):
     assert world.served(world.name, world.cluster.url().removeprefix("http://")) == world.name
     assert world.served("missing", "docker.io") == 404
     assert world.served("UPPER", "docker.io") == world.served("a" * 250, "docker.io") == 400
+
+
+def test_name_may_begin_with_the_organization(world):
+    mirrored = f"{world.org}/{world.name}"
+    assert world.served(mirrored, "docker.io", token=world.bearer(mirrored + ":pull")) == mirrored
+    assert world.served(f"{world.org}/pause", "docker.io") == 404  # a namespace at Docker Hub
+    ok(world.put("registry.k8s.io", world.org), 200)
+    world.expect(f"{world.org}/pause", f"{world.org}/pause", "registry.k8s.io")
+
+
+def test_name_of_a_cache_needs_no_mirror(world):
+    cache = Cache(world.cluster, None, url="https://registry.example.net", active=False)
+    for ns, message in (("registry.example.net", "inactive"), ("ghcr.io", "not a mirror")):
+        assert message in world.get(f"/v2/{cache.org}/app/manifests/v1?ns={ns}", token=cache.owner.token).text
 
 
 def test_unknown_ns_never_reaches_a_local_package(world):
