@@ -93,7 +93,7 @@ packhouse_program(packhouse-gateway
 	remote/manifest_store.c remote/mirror.c remote/runner.c
 	remote/cache/blob.c remote/cache/blob_follow.c remote/cache/blob_miss.c remote/cache/blob_relay.c
 	remote/cache/cache.c remote/cache/listing.c remote/cache/lookup.c remote/cache/manifests.c remote/cache/referrers.c
-	remote/cache/attachments.c remote/cache/policy.c remote/cache/tags.c
+	remote/cache/attachments.c remote/cache/policy.c remote/cache/previous.c remote/cache/tags.c
 	remote/rules/common.c remote/rules/copy.c remote/rules/import.c remote/rules/local.c remote/rules/peer.c
 	remote/rules/peer_blob.c remote/rules/peer_list.c remote/rules/peer_upload.c remote/rules/revoke.c
 	remote/rules/rule.c remote/rules/signature.c

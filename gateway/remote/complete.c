@@ -33,13 +33,11 @@ static int await_fetch_blob(void *arg, struct arena *a, size_t i)
 static int await_fetch_image(struct job_run *run, struct arena *a,
 			     const struct missing_content *image)
 {
-	const struct reference ref = {.is_digest = true, .digest = image->digest};
 	struct manifest_source source = {.worker = run->worker,
 					 .arena = a,
 					 .remote = &run->remote,
 					 .name = run->job.name,
 					 .job = true};
-	struct manifest_body m = {.digest = image->digest};
 	struct package package;
 	int rc = await_package_get(run->worker->metadb, a, image->package_id, &package);
 
@@ -47,13 +45,8 @@ static int await_fetch_image(struct job_run *run, struct arena *a,
 		return rc;
 	source.anonymous =
 		package.visibility != VISIBILITY_PRIVATE && cache_guards_login(&run->remote);
-	if (source.anonymous)
-		rc = await_manifest_resolve(&source, &ref, &m);
-	if (rc == 0)
-		rc = await_manifest_download(&source, &m);
-	if (rc == 0)
-		return await_manifest_cache(&source, &m, NULL, &package.id);
-	if (rc == ERR_UPSTREAM || rc == ERR_NOT_FOUND)
+	rc = await_manifest_cache_digest(&source, &image->digest);
+	if ((rc == ERR_UPSTREAM || rc == ERR_NOT_FOUND) && source.response->message != NULL)
 		run->result.failure = arena_strdup(run->arena, source.response->message);
 	return rc;
 }

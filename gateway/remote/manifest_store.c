@@ -198,3 +198,29 @@ int await_manifest_cache(struct manifest_source *s, const struct manifest_body *
 		rc = await_fill_config(s, *package_id, &m->parsed);
 	return rc == 0 ? await_manifest_store(s, m, &target, &put) : rc;
 }
+
+int await_manifest_cache_digest(struct manifest_source *s, const struct digest *digest)
+{
+	const struct reference ref = {.is_digest = true, .digest = *digest};
+	struct manifest_body m = {.digest = *digest};
+	int64_t package_id;
+	int rc = s->anonymous ? await_manifest_resolve(s, &ref, &m) : 0;
+
+	if (rc == 0)
+		rc = await_manifest_download(s, &m);
+	return rc == 0 ? await_manifest_cache(s, &m, NULL, &package_id) : rc;
+}
+
+int await_manifest_missing(struct manifest_source *s, const char *reference)
+{
+	int rc = await_request(s, METHOD_GET, reference, s->anonymous);
+
+	upstream_close(s->response);
+	if (rc < 0 && s->response->status != 404)
+		return rc;
+	if (rc == ERR_NOT_FOUND && s->response->from_registry)
+		return 0;
+	return upstream_reject(s->response,
+			       "responded with status 404, but the response did not "
+			       "come from the registry itself");
+}

@@ -97,3 +97,14 @@ int await_manifest_store(struct manifest_source *source, const struct manifest_b
  */
 int await_manifest_cache(struct manifest_source *source, const struct manifest_body *m,
 			 const char *tag, int64_t *package_id) MUST_CHECK;
+
+/* Downloads a manifest and stores it likewise, under the rules of a request for its digest. */
+int await_manifest_cache_digest(struct manifest_source *source,
+				const struct digest *digest) MUST_CHECK;
+
+/*
+ * After a 404 to HEAD, which has no body: returns 0 if the registry itself reports the manifest
+ * as missing. A proxy whose backend is down may send 404 too; that is ERR_UPSTREAM. Other
+ * errors as for await_manifest_resolve().
+ */
+int await_manifest_missing(struct manifest_source *source, const char *reference) MUST_CHECK;

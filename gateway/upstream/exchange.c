@@ -114,6 +114,7 @@ static const char *await_error_text(struct call *c)
 	    loose_json_object(c->arena, body.data, body.len, 500, &root, &why) < 0)
 		return "";
 	first = json_array_get(json_object_get(root, "errors"), 0);
+	c->response.from_registry = first != NULL;
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys) && (!text || !*text); i++)
 		text = strict_json_text(first != NULL ? first : root, keys[i]);
 	if (text == NULL || *text == '\0' || contains_secret(c, text))

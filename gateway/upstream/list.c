@@ -137,7 +137,7 @@ int await_upstream_list(struct worker *w, struct arena *a, struct upstream_list 
 	*p = (struct pager){
 		.worker = w, .list = list, .sized = strcmp(list->key, "manifests") != 0};
 	arena_defer(a, free_page, p);
-	rc = await_request_page(p, NULL, NULL);
+	rc = await_request_page(p, NULL, list->last);
 	if (rc == 0 && rejects_query(p)) {
 		p->sized = false;
 		rc = await_request_page(p, NULL, NULL);

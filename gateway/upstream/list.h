@@ -10,7 +10,8 @@
 struct upstream_list {
 	/* `path` has no query: "_catalog", "tags/list" or "referrers/DIGEST". */
 	struct upstream_request request;
-	const char *key; /* the member that has the entries */
+	const char *key;  /* the member that has the entries */
+	const char *last; /* asks for the names after this one; NULL: for all */
 	/* Receives each page's array, which may be NULL, in a temporary arena. Any result other
 	 * than 0 ends the list and is returned. */
 	int (*await_page)(struct arena *a, const json_t *items, void *arg);

@@ -83,6 +83,7 @@ struct upstream_response {
 	/* The login was not sent or was rejected, so a 401, 403 or 404 may hide private
 	 * content. */
 	bool anonymous;
+	bool from_registry; /* the error's body has the protocol's format, unlike a proxy's */
 };
 
 /*

@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/cache_manifests.sql. */
+/* Calls the functions of schema/functions/cache_manifests.sql and cache_fallback.sql. */
 #include "metadb/remotes/cache_refs.h"
 
 #include "metadb/core/metadb_private.h"
@@ -18,7 +18,9 @@ static void read_claim(void *arg, struct pg_rows *r, int row)
 			.body = pg_bytes(r, row, 6),
 			.message = pg_text(r, row, 7),
 			.state = (enum remote_state)pg_int(r, row, 8),
-			.retry_after = (int)pg_int(r, row, 9)},
+			.retry_after = (int)pg_int(r, row, 9),
+			.absent = pg_bool(r, row, 10),
+			.has_previous = !pg_null(r, row, 11)},
 	};
 }
 
@@ -29,7 +31,8 @@ int await_cache_ref_claim(struct metadb *db, struct arena *a, const struct cache
 		db, a,
 		DB_WRITE("SELECT verdict, valid_ms, package_id, (ref).lookups, (ref).outcome, "
 			 "(ref).digest, CASE WHEN verdict <> 2 OR $6 < 0 THEN (ref).body END, "
-			 "(ref).message, (ref).state, (ref).retry_after "
+			 "(ref).message, (ref).state, (ref).retry_after, "
+			 "(ref).absent IS TRUE, (ref).previous_id "
 			 "FROM cache_ref_claim($1, $2, $3, $4, $5, nullif($6, -1), "
 			 "$7 * interval '1 ms')",
 			 key->remote_id, key->name, key->reference, key->anonymous, stored,
@@ -49,6 +52,26 @@ int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,
 			     key->remote_id, key->name, key->reference, key->anonymous,
 			     db_int2(ref->outcome), ref->digest, db_int2(ref->state),
 			     ref->retry_after, ref->message, body));
+}
+
+static void read_gap(void *arg, struct pg_rows *r, int row)
+{
+	struct cache_gap *out = arg;
+
+	pg_digest(r, row, 0, &out->previous);
+	out->partial = pg_bool(r, row, 2);
+	out->is_blob = pg_bool(r, row, 3);
+	pg_digest(r, row, 4, &out->missing);
+	out->failure = pg_null(r, row, 6) ? NULL : pg_text(r, row, 6);
+}
+
+struct cache_gap *await_cache_tag_gaps(struct metadb *db, struct arena *a,
+				       const struct cache_key *key, int64_t version_id, int *rc)
+{
+	return await_db_rows(db, a,
+			     DB_READ("SELECT * FROM cache_tag_gaps($1, $2, $3, $4)",
+				     key->remote_id, key->name, key->reference, version_id),
+			     read_gap, sizeof(struct cache_gap), rc);
 }
 
 int await_remote_package_create(struct metadb *db, const struct remote *remote,

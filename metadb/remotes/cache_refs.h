@@ -6,6 +6,7 @@
 #pragma once
 
 #include "metadb/remotes/remotes.h"
+#include "proto/model/digest.h"
 
 /* A claim is not renewed. If it expires first, a second gateway repeats the lookup. */
 #define CACHE_CLAIM_MS 10000
@@ -37,6 +38,9 @@ struct cache_ref {
 	const char *message;
 	enum remote_state state;
 	int retry_after;
+	/* These are only read. */
+	bool absent; /* of a stored image's signature tag: upstream's last response was 404 */
+	bool has_previous; /* the tag has moved away from a version with a complete image */
 };
 
 struct cache_claim {
@@ -63,6 +67,20 @@ int await_cache_ref_claim(struct metadb *db, struct arena *a, const struct cache
 /* Records the result of a granted claim and releases it. */
 int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,
 			   const struct cache_ref *ref) MUST_CHECK;
+
+/* What a tag's version lacks, compared with the previous version: see cache_tag_gaps(). */
+struct cache_gap {
+	struct digest previous;
+	bool partial; /* the version has a complete image */
+	bool is_blob; /* otherwise `missing` is a manifest */
+	struct digest missing;
+	const char *failure; /* why its download has just failed, or NULL */
+};
+
+/* key->anonymous is ignored. *rc receives the number of gaps, or an error. */
+struct cache_gap *await_cache_tag_gaps(struct metadb *db, struct arena *a,
+				       const struct cache_key *key, int64_t version_id,
+				       int *rc);
 
 /* See remote_package() in SQL. ERR_DENIED: the package is not private. */
 int await_remote_package_create(struct metadb *db, const struct remote *remote,

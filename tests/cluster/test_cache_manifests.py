@@ -104,19 +104,69 @@ def test_head_of_a_tag_prefetches_the_selected_platforms(cluster, upstream):
             assert cache.owner.registry().pull_image(f"{cache.org}/app", image.digest) == (image.manifest, image.layers)
 
 
-def test_previous_image_is_served_by_digest_after_an_interrupted_prefetch(cluster, upstream):
+def test_previous_image_is_served_after_an_interrupted_prefetch(cluster, upstream):
     old = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream, max_age=0, prefetch=["linux/amd64"])
     ok(get(cache, "app/manifests/v1", method="HEAD"), 200)
     wait_for("the job did not end", lambda: jobs(cache) == [])
     new = upstream.put_image("app", "v1")
-    with upstream.fault(new.layer_digests[0], status=503):
+    with upstream.fault(new.layer_digests[0], "GET", status=404):  # only the download reveals it
         ok(get(cache, "app/manifests/v1", method="HEAD"), 200)
-        with upstream.fault("/v2/", status=503):
-            assert ok(get(cache, "app/manifests/v1"), 200).headers["Docker-Content-Digest"] == new.digest
-            ok(get(cache, f"app/blobs/{new.layer_digests[0]}"), 503)
-            [previous] = cache.owner.get(rest(cache, "/versions?tagged=false"))
-            assert cache.owner.registry().pull_image(f"{cache.org}/app", previous["name"]) == (old.manifest, old.layers)
+        wait_for("the job did not fail", lambda: jobs(cache)[0][0])
+        assert cache.owner.registry().pull_image(f"{cache.org}/app", "v1") == (old.manifest, old.layers)
+    assert cache.owner.registry().pull_image(f"{cache.org}/app", new.digest)[1] == new.layers
+    assert get(cache, "app/manifests/v1").content == new.manifest
+
+
+def pull_child(cache, index, number):
+    ok(get(cache, "app/manifests/v1"), 200)
+    cache.owner.registry().pull_image(f"{cache.org}/app", index.children[number].digest)
+
+
+def test_moved_tag_falls_back_until_its_new_image_is_complete(cluster, upstream):
+    def served(gateway=1):
+        response = ok(get(cache, "app/manifests/v1", gateway, "HEAD"), 200)
+        previous = "previous image" in response.headers.get("Warning", "")
+        assert previous == (response.headers["Docker-Content-Digest"] == old.digest)
+        return response.headers["Docker-Content-Digest"]
+
+    old = upstream.put_index("app", "v1", ("amd64", "arm64", "s390x"))
+    cache = Cache(cluster, upstream)
+    pull_child(cache, old, 0)
+    pull_child(cache, old, 1)
+    for _ in ("an incomplete version does not replace the previous one", "the newest"):
+        new = upstream.put_index("app", "v1", ("amd64", "arm64", "s390x"))
+        expire(cache)
+        with upstream.fault(new.children[1].digest, "GET", status=404):
+            assert served() == old.digest
+        assert served() == served(2) == new.digest
+    with upstream.fault("/v2/", status=404):  # although the tag is fresh
+        assert served() == served(2) == old.digest
+    pull_child(cache, new, 0)
+    expire(cache)
+    with upstream.fault("/v2/", status=404):
+        assert served() == old.digest
+    pull_child(cache, new, 1)
+    cache.update(active=False)
+    assert served() == new.digest and upstream.count(None, new.children[2].digest) == 0
+
+
+def test_previous_image_obeys_policies_and_deletions(cluster, upstream):
+    old = upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, max_age=0, visibility="public", **upstream.login)
+    cache.owner.registry().pull_image(f"{cache.org}/app", "v1")
+    new = upstream.put_index("app", "v1")
+    with upstream.fault(new.children[0].digest, status=403):
+        assert get(cache, "app/manifests/v1").content == old.manifest
+        assert {request.login for request in upstream.seen(None, new.children[0].digest)} == {False}
+        ok(cache.owner.ask("PUT", rest(cache, "/policy"),
+                           {"mode": "enforce", "workflows": [{"repository": "linked"}]}), 200)
+        wait_for("the policy does not apply", lambda: get(cache, f"app/manifests/{old.digest}").status_code == 403)
+        assert get(cache, "app/manifests/v1", method="HEAD").headers["Docker-Content-Digest"] == new.digest
+        ok(cache.owner.ask("DELETE", rest(cache, "/policy")), 204)
+        wait_for("the policy still applies", lambda: get(cache, "app/manifests/v1").content == old.manifest)
+        ok(get(cache, f"app/manifests/{old.digest}", method="DELETE"), 202)
+        assert get(cache, "app/manifests/v1").content == new.manifest
 
 
 def test_missing_child_does_not_stop_the_prefetch_of_others(cluster, upstream):
@@ -185,6 +235,8 @@ def test_tag_deleted_upstream_is_stale_or_pruned(cluster, upstream):
         assert (result(response), response.content) == ("stale", image.manifest)
         assert upstream.address in response.headers["Warning"]
         cache.update(prune=True)
+        with upstream.fault("/manifests/v1", status=404, body=b"404 page not found"):  # from a proxy
+            assert result(get(cache, "app/manifests/v1")) == "stale"
         assert error(get(cache, "app/manifests/v1"), 404)[0] == "MANIFEST_UNKNOWN"
     assert cache.owner.get(rest(cache, "/tags")) == []
 
@@ -350,6 +402,71 @@ def test_tag_list_is_relayed_in_pages(cluster, upstream):
     upstream.stop()
     response = get(cache, "app/tags/list")
     assert (result(response), response.json()["tags"]) == ("stale", ["d"])
+
+
+def test_tag_list_is_complete_in_any_order(cluster, upstream):
+    cache = Cache(cluster, upstream)
+    upstream.fault("/app/tags/list$", status=200, body={"tags": ["b", "c", "e"]},
+                   headers={"Link": '</v2/app/tags/next>; rel="next"'})
+    upstream.fault("/app/tags/next", status=200, body={"tags": ["d", "a", "c"]})
+    assert walk_tags(cache, 2) == [["a", "b"], ["c", "d"], ["e"]]
+    assert upstream.count("GET", "/tags/next") <= 2  # once for each worker
+
+
+def test_upstream_pages_a_very_long_sorted_list(cluster, upstream):
+    cache = Cache(cluster, upstream)
+    tags = [f"{number:05}" for number in range(90_010)]
+    link = {"Link": '</v2/app/tags/next>; rel="next"'}
+    upstream.fault("/app/tags/list", status=200, body={"tags": tags[-5:]}, headers=link)
+    upstream.fault("/app/tags/next", status=200, body={"tags": tags[10:]}, headers=link)  # without an end
+    upstream.fault("/app/tags/list", times=1, status=200, body={"tags": tags[:10]}, headers=link)
+    response = ok(get(cache, "app/tags/list?n=2&last=90005"), 200)
+    assert response.json()["tags"] == ["90006", "90007"] and "next" in response.links
+    assert upstream.seen("GET", "/tags/list")[-1].query["last"] == ["90005"]
+
+
+def referrers_of(cache, image):
+    response = ok(get(cache, f"app/referrers/{image.digest}"), 200)
+    return response.headers["X-Packhouse-Cache"], [entry["digest"] for entry in response.json()["manifests"]]
+
+
+def test_unsigned_image_keeps_its_responses_while_upstream_hangs(cluster, upstream):
+    image, other = upstream.put_image("app", "v1"), upstream.put_image("app", "v2")
+    cache = Cache(cluster, upstream, max_age=0)
+    signature, unknown = (f"app/manifests/{subject.digest.replace(':', '-')}.sig" for subject in (image, other))
+    ok(get(cache, "app/manifests/v1"), 200)
+    for path in (signature, unknown):
+        ok(get(cache, path), 404)
+    with upstream.fault("/manifests/", status=400):
+        assert result(get(cache, signature), 404) == result(get(cache, signature, 2), 404) == "stale"
+        ok(get(cache, unknown), 503)  # its image is not stored
+    with upstream.fault("/v2/", hang=True), concurrent.futures.ThreadPoolExecutor() as pool:
+        absent, tags, referrers = pool.map(lambda path: get(cache, path),
+                                           (signature, "app/tags/list", f"app/referrers/{image.digest}"))
+    assert (result(absent, 404), tags.json()["tags"], referrers.json()["manifests"]) == ("stale", ["v1"], [])
+    assert "did not respond in time" in tags.headers["Warning"]
+    signed = upstream.put_signature("app", image)
+    wait_for("the signature is missing", lambda: get(cache, signature).content == signed.manifest)
+
+
+@pytest.mark.parametrize("listed", [True, False])
+def test_referrers_outlast_their_image_upstream_but_not_a_revocation(cluster, upstream, listed):
+    image = upstream.put_image("app", "v1")
+    sbom = upstream.put_referrer("app", image)
+    cache = Cache(cluster, upstream, max_age=0)
+    for reference in ("v1", sbom.digest):
+        ok(get(cache, f"app/manifests/{reference}"), 200)
+    if listed:
+        assert referrers_of(cache, image) == ("miss", [sbom.digest])
+    with upstream.fault("/v2/", status=404):
+        assert referrers_of(cache, image) == ("stale", [sbom.digest])
+        with upstream.fault("/referrers/", status=200, body={"schemaVersion": 2, "manifests": []}):
+            assert referrers_of(cache, image) == ("stale", [sbom.digest])
+    with upstream.fault("/manifests/sha256-", status=404):
+        assert referrers_of(cache, image) == ("miss", [])
+    for status in (404, 400):
+        with upstream.fault("/v2/", status=status):
+            assert referrers_of(cache, image)[1] == []
 
 
 def check_attachments(cache, subject, sbom, signature, stop):

@@ -44,20 +44,23 @@ void cache_report(struct request *rq, enum cache_result result)
 	metric_inc(results[result].metric);
 }
 
-/* `digest` is NULL if the package is published, which needs no confirmation of its name. */
-static int await_confirm_blob(struct manifest_source *s, void *digest)
+int await_cache_confirm_blob(struct manifest_source *s, const struct digest *digest)
 {
-	struct fill_spec spec = {
-		.remote = s->remote, .name = s->name, .anonymous = s->anonymous};
-	int rc;
+	const struct fill_spec spec = {.remote = s->remote,
+				       .name = s->name,
+				       .digest = *digest,
+				       .anonymous = s->anonymous};
+	int rc = await_blob_probe(s->worker, s->arena, &spec, &s->response);
 
-	if (digest == NULL)
-		return 0;
-	spec.digest = *(struct digest *)digest;
-	rc = await_blob_probe(s->worker, s->arena, &spec, &s->response);
 	if (rc < 0 || s->response->status == 200)
 		return rc;
 	return upstream_hides(s->response) ? ERR_NOT_FOUND : upstream_reject(s->response, NULL);
+}
+
+/* `digest` is NULL if the package is published, which needs no confirmation of its name. */
+static int await_confirm_name(struct manifest_source *s, void *digest)
+{
+	return digest != NULL ? await_cache_confirm_blob(s, digest) : 0;
 }
 
 int await_cache_blob_access(struct request *rq, const struct digest *digest,
@@ -67,7 +70,7 @@ int await_cache_blob_access(struct request *rq, const struct digest *digest,
 	struct lookup_result result;
 	int rc;
 
-	await_lookup_direct(rq, &out->remote, await_confirm_blob,
+	await_lookup_direct(rq, &out->remote, await_confirm_name,
 			    rq->permissions.published ? NULL : &wanted, &result);
 	if (result.ref.outcome != CACHE_FETCHED)
 		return lookup_refuse(rq, &result, BLOB_UNKNOWN);

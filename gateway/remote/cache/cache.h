@@ -34,6 +34,9 @@ int await_cache_job(struct job_run *run);
 int await_cache_referrers(struct manifest_source *s, const char *digest,
 			  struct slice *out) MUST_CHECK;
 
+/* Asks upstream whether it has the blob. Returns like await_manifest_resolve(). */
+int await_cache_confirm_blob(struct manifest_source *s, const struct digest *digest) MUST_CHECK;
+
 enum cache_result { CACHE_HIT, CACHE_MISS, CACHE_REVALIDATED, CACHE_STALE, CACHE_RELAYED };
 
 /* Adds X-Packhouse-Cache to the response and counts the request. */

@@ -1,77 +1,11 @@
-/* Only validated tags and descriptors leave this file, whatever upstream has sent. */
+/* Only validated descriptors leave this file, whatever upstream has sent. */
 #include "gateway/remote/cache/listing.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "gateway/registry/manifest.h"
-#include "gateway/text/strict_json.h"
 #include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
-
-#define TAG_VALUES_MAX 500000
-
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-/* Keeps the smallest distinct names. They are copied, because they may point into a page. */
-static void keep_first(struct tag_listing *l, const char **names, size_t count)
-{
-	struct name_list *tags = &l->tags;
-
-	qsort(names, count, sizeof(*names), compare_names);
-	tags->name = arena_alloc(l->arena, (l->limit + 1) * sizeof(*names));
-	tags->count = 0;
-	for (size_t i = 0; i < count; i++) {
-		if (i > 0 && strcmp(names[i], names[i - 1]) == 0)
-			continue;
-		if (tags->count == l->limit) {
-			tags->more = true;
-			return;
-		}
-		tags->name[tags->count++] = arena_strdup(l->arena, names[i]);
-	}
-}
-
-static int add_tags(struct tag_listing *l, struct arena *scratch, struct slice body)
-{
-	size_t count = l->tags.count;
-	const char **names, *why;
-	json_t *root, *list;
-
-	if (strict_json_object(scratch, body.data, body.len, TAG_VALUES_MAX, &root, &why) < 0)
-		return ERR_SYNTAX;
-	list = json_object_get(root, "tags"); /* null if a repository has lost its last tag */
-	if (!json_is_array(list) && !json_is_null(list))
-		return ERR_SYNTAX;
-	names = arena_alloc(scratch, (count + json_array_size(list) + 1) * sizeof(*names));
-	for (size_t i = 0; i < count; i++)
-		names[i] = l->tags.name[i];
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		const json_t *item = json_array_get(list, i);
-		const char *tag = json_string_value(item);
-
-		if (tag == NULL || !tag_valid(tag, json_string_length(item)))
-			continue;
-		l->unsorted |= strcmp(tag, l->previous) < 0;
-		memcpy(l->previous, tag, json_string_length(item) + 1);
-		if (strcmp(tag, l->last) > 0)
-			names[count++] = tag;
-	}
-	keep_first(l, names, count);
-	return 0;
-}
-
-int listing_add_tags(struct tag_listing *listing, struct slice body)
-{
-	struct arena *scratch = arena_new();
-	int rc = add_tags(listing, scratch, body);
-
-	arena_free(scratch);
-	return rc;
-}
 
 static int add_referrers(struct arena *scratch, struct slice page, const char *artifact_type,
 			 json_t *entries)

@@ -1,23 +1,8 @@
-/* Parses the lists of tags and referrers that other registries send. Any thread. */
+/* Parses the lists of referrers that other registries send. Any thread. */
 #pragma once
 
-#include "metadb/registry/packages.h"
+#include "proto/base/arena.h"
 #include "proto/model/digest.h"
-#include "proto/model/name.h"
-
-/* Collects one page of tags from any number of upstream pages. Set the first three fields. */
-struct tag_listing {
-	struct arena *arena;
-	const char *last; /* only tags after this one */
-	size_t limit;
-
-	struct name_list tags; /* the first `limit` of them so far, in byte order */
-	bool unsorted;	       /* a later upstream page may have smaller tags */
-	char previous[TAG_MAX + 1];
-};
-
-/* Adds a response of tags/list, skipping invalid tags. Returns 0 or ERR_SYNTAX. */
-int listing_add_tags(struct tag_listing *listing, struct slice body) MUST_CHECK;
 
 /*
  * Builds one image index from the entries of several, optionally only those with this

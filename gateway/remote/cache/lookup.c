@@ -9,7 +9,6 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define STALE_WAIT_MS  3000
 #define MISS_WAIT_MS   20000
 #define CONFIG_WAIT_MS (MISS_WAIT_MS / 2)
 #define POLL_MIN_MS    5
@@ -103,12 +102,15 @@ static int await_claim(struct lookup *l, const struct cache_key *key, struct cac
 			return rc;
 		if (seen < 0) {
 			seen = claim->lookups;
-			l->result.ref.body =
-				claim->ref.body; /* for clients that stop waiting */
+			/* For clients that stop waiting, and in case the lookup fails. */
+			l->result.ref.body = claim->ref.body;
+			l->result.ref.absent = claim->ref.absent;
 			l->result.reused = claim->verdict == CLAIM_NOT_NEEDED;
 		}
-		if (claim->verdict != CLAIM_TAKEN)
+		if (claim->verdict != CLAIM_TAKEN) {
+			l->result.unmoved = !claim->ref.has_previous;
 			return 0;
+		}
 		rc = clock_now_ms() < deadline ? await_sleep(delay) : -ETIMEDOUT;
 		if (rc < 0)
 			return rc;
@@ -127,7 +129,7 @@ static void await_run(struct lookup *l, int64_t remote_id)
 		return;
 	/* Removing the login must not expose the results that needed it. */
 	key.anonymous = l->source.anonymous || l->remote.username[0] == '\0';
-	if (!l->read_only)
+	if (!l->read_only && !l->query.unrecorded)
 		rc = await_claim(l, &key, &claim);
 	if (rc < 0) {
 		lookup_set_error(result, &l->source, rc);
@@ -236,10 +238,7 @@ static struct shared_lookup *find_or_start(struct request *rq, const struct look
 	a = arena_new();
 	s = arena_alloc(a, sizeof(*s));
 	*s = (struct shared_lookup){
-		.lookup = {.query = {arena_strdup(a, query->reference),
-				     query->stored != NULL ? arena_strdup(a, query->stored)
-							   : NULL,
-				     query->await_fetch, 0},
+		.lookup = {.query = *query,
 			   .open = open,
 			   .probe = rq->cache.hidden,
 			   .read_only = rq->cache.read_only,
@@ -253,6 +252,9 @@ static struct shared_lookup *find_or_start(struct request *rq, const struct look
 		.caller = *task_caller(),
 		.references = 1,
 	};
+	s->lookup.query.reference = arena_strdup(a, query->reference);
+	if (query->stored != NULL)
+		s->lookup.query.stored = arena_strdup(a, query->stored);
 	s->task = task_spawn(rq->worker->loop, "cache lookup", rq->id, run, s);
 	if (s->task == NULL) {
 		arena_free(a);
@@ -299,9 +301,9 @@ static int await_join(struct request *rq, const struct lookup_query *query, bool
 	s->references++;
 	arena_defer(rq->arena, release, s);
 	rc = await_until(s, query->deadline_ms != 0 ? query->deadline_ms
-						    : s->started_ms + STALE_WAIT_MS);
+						    : s->started_ms + LOOKUP_STALE_WAIT_MS);
 	if (rc == -ETIMEDOUT && query->deadline_ms == 0 && query->stored == NULL &&
-	    s->lookup.result.ref.body.len == 0)
+	    (query->await_has_fallback == NULL || !query->await_has_fallback(rq, &s->lookup)))
 		rc = await_until(s, rq->started_us / 1000 + MISS_WAIT_MS);
 	if (rc == 0)
 		*out = s->lookup.result;
@@ -312,6 +314,7 @@ static int await_join(struct request *rq, const struct lookup_query *query, bool
 					  remote != NULL ? upstream_host(rq->arena, remote)
 							 : "the database"));
 	out->ref.body = s->lookup.result.ref.body;
+	out->ref.absent = s->lookup.result.ref.absent;
 	return 0;
 }
 

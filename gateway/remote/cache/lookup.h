@@ -1,5 +1,5 @@
 /*
- * Lookups: asking upstream for a manifest or a list of referrers, once for all clients.
+ * Lookups: asking upstream for a manifest or a list, once for all clients.
  *
  * A lookup runs in a task of the worker, so it outlives the request that started it. Requests
  * of the same worker wait for that task. Among workers, the task that claims the row of
@@ -8,18 +8,25 @@
 #pragma once
 
 #include "gateway/remote/cache/cache.h"
+#include "metadb/registry/packages.h"
 #include "metadb/remotes/cache_refs.h"
+
+#define LOOKUP_STALE_WAIT_MS 3000
 
 struct lookup;
 
 struct lookup_query {
 	const char *reference; /* as in struct cache_key */
 	const char *stored;    /* the digest that the tag points to here, or NULL */
+	int64_t version_id;    /* of `stored`, if await_fetch needs it */
+	bool unrecorded;       /* it has no row in remote_ref, so each worker runs its own */
 	/*
 	 * Contacts upstream and sets lookup->result. Returns 0, ERR_NOT_FOUND or ERR_UPSTREAM
 	 * with the reason in lookup->source.response, or another error code.
 	 */
 	int (*await_fetch)(struct lookup *lookup);
+	/* Whether the request can do without the running lookup although `stored` is NULL. */
+	bool (*await_has_fallback)(struct request *rq, const struct lookup *lookup);
 	int64_t deadline_ms; /* replaces the usual waits of await_lookup(), unless it is 0 */
 };
 
@@ -30,16 +37,19 @@ struct lookup_result {
 	bool reused;   /* an earlier result was still valid */
 	int64_t valid_ms; /* how long an excluded or reused result remains valid */
 	bool anonymous;	  /* the remote has a login that the lookup was not allowed to use */
+	bool unmoved;	  /* before the lookup, the tag was known to have no previous image */
 	int64_t package_id;
 	struct manifest_body manifest; /* with CACHE_UNSTORED, unless the lookup is a probe */
 	bool has_policy;	       /* with CACHE_UNSTORED: as in struct remote */
+	struct name_list tags;	       /* one page of a list */
 };
 
 struct lookup {
 	struct lookup_query query;
-	bool open;	/* for a public or internal package */
-	bool probe;	/* for rq->cache.hidden: only find out whether the content exists */
-	bool read_only; /* nothing may be stored */
+	bool open;	 /* for a public or internal package */
+	bool probe;	 /* for rq->cache.hidden: only find out whether the content exists */
+	bool read_only;	 /* nothing may be stored */
+	bool responsive; /* upstream is sending a list, or is known to be slow with it */
 	struct remote remote;
 	struct manifest_source source;
 	struct lookup_result result;
@@ -48,7 +58,7 @@ struct lookup {
 /*
  * Runs the lookup for the request's package, or joins it. If upstream hides the content from
  * anonymous clients and the caller may create a private package, repeats it with the login.
- * Waits until 3 seconds after the lookup began if there is a stored copy, and otherwise for 20
+ * Waits until 3 seconds after the lookup began if there is a fallback, and otherwise for 20
  * seconds; the outcome is then CACHE_FAILED. *out lives as long as the request's arena. Returns
  * 0, or -ECANCELED.
  */

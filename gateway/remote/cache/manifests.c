@@ -7,7 +7,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
-#include "gateway/remote/cache/lookup.h"
+#include "gateway/remote/cache/previous.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/deletes.h"
 #include "proto/base/log.h"
@@ -82,21 +82,30 @@ static int await_load(struct lookup *l, struct manifest_body *m)
 	return await_manifest_download(&l->source, m);
 }
 
-/* A 404 after a rejected login proves nothing about a private package. */
-static void await_prune(struct lookup *l, const char *tag)
+/*
+ * Returns the result of the lookup after upstream has hidden the tag. A 404 after a rejected
+ * login proves nothing about a private package.
+ */
+static int await_prune(struct lookup *l, const char *tag)
 {
 	const struct upstream_response *r = l->source.response;
 	const struct actor owner = {.account_id = l->remote.account_id};
 	int rc;
 
-	if (!l->remote.prune || l->query.stored == NULL || l->read_only || r->status != 404 ||
-	    (r->anonymous && !l->source.anonymous && l->remote.username[0] != '\0'))
-		return;
+	if (!l->remote.prune || l->query.stored == NULL || l->read_only || r->status != 404)
+		return ERR_NOT_FOUND;
+	rc = await_manifest_missing(&l->source, tag);
+	if (rc < 0)
+		return rc;
+	if (l->source.response->anonymous && !l->source.anonymous &&
+	    l->remote.username[0] != '\0')
+		return ERR_NOT_FOUND;
 	rc = await_tag_delete(l->source.worker->metadb, &owner, l->result.package_id, tag,
 			      NULL);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		log_info("cannot prune a cached tag", "remote=%lld tag=%s why=\"%s\"",
 			 (long long)l->remote.id, tag, err_text(rc));
+	return ERR_NOT_FOUND;
 }
 
 static int await_fetch(struct lookup *l)
@@ -113,7 +122,7 @@ static int await_fetch(struct lookup *l)
 	else if (rc == 0)
 		rc = await_manifest_resolve(&l->source, &ref, m);
 	if (rc == ERR_NOT_FOUND)
-		await_prune(l, ref.tag);
+		rc = await_prune(l, ref.tag);
 	if (rc < 0)
 		return rc;
 	out->digest = digest_str(l->source.arena, &m->digest);
@@ -153,68 +162,107 @@ static int await_find(struct request *rq, int64_t package_id, const struct refer
 static const struct policy_steps cache_steps = {await_cache_blob_store,
 						await_cache_policy_check};
 
-static int await_send_stored(struct request *rq, const struct reference *ref,
-			     const struct manifest_info *m, enum cache_result result)
+static int await_send_hit(struct request *rq, const struct reference *ref,
+			  const struct manifest_info *m)
 {
 	int rc = await_v2_manifest_send(rq, ref, m, &cache_steps);
 
 	if (rc > 0)
-		cache_report(rq, result);
+		cache_report(rq, CACHE_HIT);
 	return rc;
 }
 
-/* Upstream has the manifest. It is found by digest, because the tag may have moved again. */
-static int await_send_found(struct request *rq, const struct reference *ref,
-			    const struct lookup_result *result)
+/* Upstream has the manifest, but the lookup has not stored it. */
+static int await_relay(struct request *rq, const struct reference *ref,
+		       const struct lookup_result *result)
 {
-	const struct manifest_body *body = &result->manifest;
+	const struct reference found = {.is_digest = true, .digest = result->manifest.digest};
+	struct manifest_info m;
+	/* If only the tag could not be stored, the version's own verdict applies. */
+	int rc =
+		result->has_policy ? await_find(rq, rq->package_id, &found, &m) : ERR_NOT_FOUND;
+
+	if (rc == 0)
+		rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
+	else if (rc == ERR_NOT_FOUND)
+		rc = await_v2_manifest_relay(rq, &result->manifest, result->has_policy);
+	if (rc > 0)
+		cache_report(rq, CACHE_RELAYED);
+	return rc;
+}
+
+/* Sends `m` after a lookup, or the tag's previous image if `m` cannot be completed. */
+static int await_send_checked(struct request *rq, const struct reference *ref,
+			      struct manifest_info *m, struct lookup_result *result,
+			      enum cache_result how)
+{
+	int rc = ref->is_digest || result->unmoved
+			 ? 0
+			 : await_previous_image(rq, ref, how == CACHE_STALE, m, result);
+	bool previous = rc == 1;
+
+	if (rc < 0)
+		return rc;
+	if (how == CACHE_HIT && !previous)
+		set_fresh(rq, m, ref->tag, result->valid_ms);
+	rc = await_v2_manifest_send(rq, ref, m, &cache_steps);
+	if (rc > 0 && previous) {
+		cache_report(rq, CACHE_STALE);
+		reply_warning(rq,
+			      "serving the tag's previous image, because the new one cannot be "
+			      "fetched: %s",
+			      result->ref.message);
+	} else if (rc > 0 && how == CACHE_STALE) {
+		lookup_report_stale(rq, result);
+	} else if (rc > 0) {
+		cache_report(rq, how);
+	}
+	return rc;
+}
+
+/* The manifest is found by digest, because the tag may have moved again. */
+static int await_send_found(struct request *rq, const struct reference *ref,
+			    struct lookup_result *result)
+{
 	struct reference found = {.is_digest = true};
 	struct manifest_info m;
 	int rc;
 
 	if (rq->cache.hidden)
 		return auth_refuse_private(rq);
-	if (result->ref.outcome == CACHE_UNSTORED) {
-		/* If only the tag could not be stored, the version's own verdict applies. */
-		found.digest = body->digest;
-		rc = result->has_policy ? await_find(rq, rq->package_id, &found, &m)
-					: ERR_NOT_FOUND;
-		if (rc == 0)
-			rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
-		else if (rc == ERR_NOT_FOUND)
-			rc = await_v2_manifest_relay(rq, body, result->has_policy);
-		if (rc > 0)
-			cache_report(rq, CACHE_RELAYED);
-		return rc;
-	}
+	if (result->ref.outcome == CACHE_UNSTORED)
+		return await_relay(rq, ref, result);
 	rc = digest_parse(result->ref.digest, strlen(result->ref.digest), &found.digest);
 	if (rc == 0)
 		rc = await_find(rq, result->package_id, &found, &m);
 	if (rc < 0)
 		return rc;
-	return await_send_stored(rq, ref, &m,
-				 result->ref.outcome == CACHE_FETCHED ? CACHE_MISS
-								      : CACHE_REVALIDATED);
+	return await_send_checked(rq, ref, &m, result,
+				  result->ref.outcome == CACHE_FETCHED ? CACHE_MISS
+								       : CACHE_REVALIDATED);
 }
 
-/* Upstream has not confirmed the stored tag, which the lookup may have pruned. */
-static int await_send_stale(struct request *rq, const struct reference *ref,
-			    const struct lookup_result *result)
+static bool is_known_absent(struct request *rq, const struct lookup *l)
 {
-	struct manifest_info m;
-	int rc = await_find(rq, rq->package_id, ref, &m);
+	return l->result.ref.absent && !rq->cache.hidden;
+}
 
-	if (rc == 0)
-		rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
-	if (rc > 0)
-		lookup_report_stale(rq, result);
-	return rc;
+/* Podman fails a pull unless the request for the image's signature tag gets 200 or 404. */
+static int refuse(struct request *rq, const struct lookup_result *result)
+{
+	if (result->ref.outcome != CACHE_FAILED || !result->ref.absent || rq->cache.hidden)
+		return lookup_refuse(rq, result, MANIFEST_UNKNOWN);
+	cache_report(rq, CACHE_STALE);
+	return reply_error(rq, MANIFEST_UNKNOWN,
+			   "not found at the last check, which cannot be repeated now: %s",
+			   result->ref.message);
 }
 
 /* Returns the status of the response, or an error code. ERR_NOT_FOUND: try again. */
 static int await_serve(struct request *rq, const struct reference *ref)
 {
-	struct lookup_query query = {.await_fetch = await_fetch};
+	struct lookup_query query = {.await_fetch = await_fetch,
+				     .await_has_fallback = is_known_absent};
 	struct lookup_result result;
 	struct manifest_info m;
 	int rc = await_find(rq, rq->package_id, ref, &m);
@@ -223,7 +271,7 @@ static int await_serve(struct request *rq, const struct reference *ref)
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return rc;
 	if (stored && (ref->is_digest || rq->cache.read_only || is_fresh(rq, &m, ref->tag)))
-		return await_send_stored(rq, ref, &m, CACHE_HIT);
+		return await_send_hit(rq, ref, &m);
 	query.reference = ref->is_digest ? digest_str(rq->arena, &ref->digest) : ref->tag;
 	query.stored = stored ? digest_str(rq->arena, &m.digest) : NULL;
 	rc = await_lookup(rq, &query, &result);
@@ -231,14 +279,16 @@ static int await_serve(struct request *rq, const struct reference *ref)
 		return rc;
 	found = result.ref.outcome == CACHE_UNCHANGED || result.ref.outcome == CACHE_FETCHED ||
 		result.ref.outcome == CACHE_UNSTORED;
-	if (stored && (result.excluded || (found && result.reused))) {
-		set_fresh(rq, &m, ref->tag, result.valid_ms);
-		return await_send_stored(rq, ref, &m, CACHE_HIT);
-	}
-	if (found)
+	if (stored && (result.excluded || (found && result.reused)))
+		return await_send_checked(rq, ref, &m, &result, CACHE_HIT);
+	if (found) {
+		result.unmoved &= !stored || result.ref.outcome == CACHE_UNCHANGED;
 		return await_send_found(rq, ref, &result);
-	return stored ? await_send_stale(rq, ref, &result)
-		      : lookup_refuse(rq, &result, MANIFEST_UNKNOWN);
+	}
+	if (!stored)
+		return refuse(rq, &result);
+	rc = await_find(rq, rq->package_id, ref, &m); /* the lookup may have pruned the tag */
+	return rc < 0 ? rc : await_send_checked(rq, ref, &m, &result, CACHE_STALE);
 }
 
 int cache_manifest_get(struct request *rq)

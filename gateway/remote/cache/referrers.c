@@ -92,30 +92,101 @@ int await_cache_referrers(struct manifest_source *s, const char *digest, struct 
 	return 0;
 }
 
+/* Returns 1 if the package has the manifest, 0 if not, or an error code. */
+static int await_is_stored(struct worker *w, struct arena *a, int64_t package_id,
+			   const char *digest, struct reference *out)
+{
+	struct manifest_info m;
+	int rc = reference_parse(a, digest, strlen(digest), out);
+
+	if (rc == 0 && package_id != 0)
+		rc = await_manifest_find(w->metadb, a, package_id, out, &m);
+	if (package_id == 0 || rc == ERR_NOT_FOUND)
+		return 0;
+	return rc < 0 ? rc : 1;
+}
+
+/*
+ * A list shrinks when upstream deletes a referrer, which revokes it, or the whole image, whose
+ * stored copy must keep its signatures. Returns ERR_NOT_FOUND in the latter case.
+ */
+static int await_check_subject(struct lookup *l, const struct reference *subject)
+{
+	const struct referrer_query q = {.package_id = l->result.package_id,
+					 .subject = subject->digest,
+					 .count = 1,
+					 .bytes = 1};
+	struct referrer_list stored;
+	struct manifest_body m;
+
+	if (l->result.ref.body.len == 0) {
+		int rc = await_referrers_list(l->source.worker->metadb, l->source.arena, &q,
+					      &stored);
+
+		if (rc < 0 || stored.count == 0)
+			return rc;
+	}
+	return await_manifest_resolve(&l->source, subject, &m);
+}
+
 static int await_fetch(struct lookup *l)
 {
-	struct slice index;
-	int rc = await_cache_referrers(&l->source, l->query.reference + strlen(PREFIX), &index);
+	struct manifest_source *s = &l->source;
+	const char *digest = l->query.reference + strlen(PREFIX);
+	size_t before = l->result.ref.body.len;
+	struct slice none, index;
+	struct reference subject;
+	int rc = await_cache_referrers(s, digest, &index);
+	bool missing = rc == ERR_NOT_FOUND && s->response->status == 404;
 
+	if ((rc < 0 && !missing) || listing_merge_referrers(s->arena, NULL, 0, NULL, &none) < 0)
+		return rc;
+	if (missing)
+		index = none;
+	if (index.len == none.len || index.len < before) {
+		int stored = await_is_stored(s->worker, s->arena, l->result.package_id, digest,
+					     &subject);
+
+		if (stored != 0)
+			rc = stored < 0		   ? stored
+			     : index.len == before ? 0
+						   : await_check_subject(l, &subject);
+	}
 	if (rc == 0)
 		l->result.ref = (struct cache_ref){.outcome = CACHE_FETCHED, .body = index};
 	return rc;
 }
 
-static void report(struct request *rq, const struct lookup_result *result)
+static bool await_has_subject(struct request *rq)
 {
-	if (result->ref.outcome != CACHE_FETCHED && result->ref.outcome != CACHE_ABSENT)
-		lookup_report_stale(rq, result);
+	struct reference subject;
+
+	return await_is_stored(rq->worker, rq->arena, rq->package_id,
+			       request_param(rq, "digest"), &subject) != 0;
+}
+
+static bool await_has_fallback(struct request *rq, const struct lookup *l)
+{
+	return rq->permissions.published &&
+	       (l->result.ref.body.len > 0 || await_has_subject(rq));
+}
+
+static void report(struct request *rq, const struct lookup_result *result, bool current)
+{
+	if (current)
+		cache_report(rq, result->reused ? CACHE_HIT : CACHE_MISS);
 	else
-		cache_report(rq, result->reused || result->excluded ? CACHE_HIT : CACHE_MISS);
+		lookup_report_stale(rq, result);
 }
 
 int cache_referrers_list(struct request *rq)
 {
-	struct lookup_query query = {.await_fetch = await_fetch};
+	struct lookup_query query = {.await_fetch = await_fetch,
+				     .await_has_fallback = await_has_fallback};
 	struct lookup_result result;
 	struct index_job job = {.arena = rq->arena, .pages = &result.ref.body, .count = 1};
 	struct referrer_query q;
+	bool current;
 	int rc = v2_referrers_query(rq, &q);
 
 	if (rc != 0)
@@ -125,12 +196,14 @@ int cache_referrers_list(struct request *rq)
 	rc = await_lookup(rq, &query, &result);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing referrers");
-	if (result.ref.outcome == CACHE_ABSENT && !result.excluded) {
+	current = result.ref.outcome == CACHE_FETCHED;
+	if (result.ref.outcome == CACHE_ABSENT && !result.excluded && !await_has_subject(rq)) {
+		current = true;
 		job.count = 0;
+	} else if (!current && !result.excluded && !rq->permissions.published) {
+		return lookup_refuse(rq, &result, NAME_UNKNOWN);
 	} else if (result.ref.body.len == 0) {
-		if (!rq->permissions.published && !result.excluded)
-			return lookup_refuse(rq, &result, NAME_UNKNOWN);
-		report(rq, &result);
+		lookup_report_stale(rq, &result);
 		return v2_referrers_list(rq); /* those that clients have pulled */
 	}
 	job.artifact_type = q.artifact_type;
@@ -139,7 +212,7 @@ int cache_referrers_list(struct request *rq)
 		return reply_failure(rq, rc < 0 ? rc : job.entries, "listing referrers");
 	if (rq->cache.hidden && job.entries > 0)
 		return auth_refuse_private(rq);
-	report(rq, &result);
+	report(rq, &result, current);
 	if (q.artifact_type != NULL)
 		reply_header(rq, "OCI-Filters-Applied", "artifactType");
 	return reply_bytes(rq, 200, MEDIA_OCI_INDEX, job.index.data, job.index.len);

@@ -164,18 +164,9 @@ DECLARE
 BEGIN
 	SELECT * INTO m FROM manifest l WHERE platforms <> '{}' AND l.id = p_version AND l.deleted_at IS NULL
 	AND (SELECT p.deleted_at IS NULL FROM package p WHERE p.id = l.package_id);
-	IF m.kind = 1 THEN
-		RETURN QUERY SELECT m.id, m.package_id, m.algorithm, m.digest
-		WHERE platform_selected(m.platform, platforms);
-	ELSIF m.kind = 2 THEN
-		RETURN QUERY SELECT (SELECT c.id FROM manifest c WHERE c.package_id = m.package_id
-				AND c.algorithm = s.alg AND c.digest = s.dig AND c.deleted_at IS NULL),
-			m.package_id, s.alg, s.dig
-		FROM (SELECT DISTINCT CASE WHEN d ->> 'digest' LIKE 'sha256:%' THEN 1 ELSE 2 END::smallint AS alg,
-				decode(split_part(d ->> 'digest', ':', 2), 'hex') AS dig
-			FROM jsonb_path_query(manifest_json(m.bytes), '$.manifests[*]') AS d
-			WHERE platform_selected(version_platform(d -> 'platform'), platforms)
-			ORDER BY 1, 2 LIMIT 32) s;
+	IF FOUND THEN
+		RETURN QUERY SELECT DISTINCT i.id, m.package_id, i.algorithm, i.digest FROM cache_images(m.id) i
+		WHERE platform_selected(i.platform, platforms) ORDER BY 3, 4 LIMIT 32;
 	END IF;
 END $$;
 
@@ -269,7 +260,7 @@ BEGIN
 	AND f.reference = p_reference AND f.anonymous = p_anonymous;
 	lifetime := CASE WHEN p_reference ~ '^(signatures|attestations)/' THEN cache_attachments_lifetime(r)
 		WHEN ref.outcome IN (1, 2) AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
-		WHEN ref.outcome IN (3, 4) AND (p_stored IS NOT NULL OR ref.manifest_id IS NOT NULL) THEN r.max_age
+		WHEN ref.outcome IN (3, 4) AND (p_stored IS NOT NULL OR ref.body IS NOT NULL) THEN r.max_age
 		WHEN ref.outcome IN (3, 4) THEN least(r.max_age, 30) END;
 	valid_ms := extract(epoch FROM ref.checked_at - now()) * 1000 + lifetime * 1000::bigint;
 	IF valid_ms > 0 OR ref.lookups > p_seen THEN
@@ -301,7 +292,7 @@ BEGIN
 END $$;
 
 -- Records the result of a lookup and releases the claim. A result without a list of referrers keeps the previous list,
--- unless upstream has none (outcome 3).
+-- unless upstream has none (outcome 3) and their subject is not stored.
 CREATE OR REPLACE FUNCTION cache_ref_finish(p_remote bigint, p_name text, p_reference text, p_anonymous boolean,
 	p_outcome smallint, p_digest text, p_state smallint, p_retry_after integer, p_message text, p_body bytea)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -309,6 +300,7 @@ DECLARE
 	package bigint := (SELECT p.id FROM remote r JOIN package p ON p.namespace_id = r.account_id
 		WHERE r.id = p_remote AND p.name = p_name AND p.deleted_at IS NULL);
 	owner bigint;
+	subject bigint;
 BEGIN
 	IF p_reference LIKE '%/%' THEN
 		SELECT m.id INTO owner FROM manifest m WHERE m.package_id = package
@@ -317,10 +309,18 @@ BEGIN
 	ELSE
 		PERFORM cache_prefetch(p_remote, package, p_reference) WHERE p_outcome IN (1, 2);
 		SELECT t.manifest_id INTO owner FROM tag t WHERE t.package_id = package AND t.name = p_reference;
+		IF owner IS NULL AND p_reference ~ '^sha256-[0-9a-f]{64}([.](sig|att|sbom))?$' THEN
+			SELECT m.id INTO subject FROM manifest m WHERE m.package_id = package AND m.algorithm = 1
+			AND m.digest = decode(substr(p_reference, 8, 64), 'hex');
+		END IF;
 	END IF;
-	SELECT m.id INTO owner FROM manifest m WHERE m.id = owner FOR KEY SHARE;
+	SELECT m.id INTO owner FROM manifest m WHERE m.id = coalesce(owner, subject) FOR KEY SHARE;
 	UPDATE remote_ref f SET outcome = p_outcome, digest = p_digest, state = p_state, retry_after = p_retry_after,
-		message = p_message, body = CASE WHEN p_outcome <> 3 THEN coalesce(nullif(p_body, ''), f.body) END,
+		message = p_message,
+		body = CASE WHEN p_outcome <> 3 OR owner IS NOT NULL THEN coalesce(nullif(p_body, ''), f.body) END,
+		absent = subject IS NOT NULL AND (p_outcome IN (3, 4) OR p_outcome = 5 AND f.absent),
+		previous_id = CASE WHEN f.manifest_id <> owner AND cache_can_fall_back(f.manifest_id, p_reference)
+			THEN f.manifest_id ELSE nullif(f.previous_id, owner) END,
 		manifest_id = owner, checked_at = now(), claimed_until = NULL, lookups = f.lookups + 1
 	WHERE f.remote_id = p_remote AND f.name = p_name AND f.reference = p_reference AND f.anonymous = p_anonymous;
 END $$;

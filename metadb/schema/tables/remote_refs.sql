@@ -1,7 +1,8 @@
 -- What caches know about the tags and manifests of other registries.
 --
 -- A cache has a row for each recent lookup. The row belongs to the stored manifest that the tag points to, or that the
--- referrers refer to, and is deleted with it. Other rows are transient: cache_ref_claim() limits their number and age.
+-- referrers or a missing signature tag refer to, and is deleted with it. Other rows are transient: cache_ref_claim()
+-- limits their number and age.
 CREATE TABLE remote_ref (
 	remote_id bigint NOT NULL REFERENCES remote ON DELETE CASCADE,
 	name text COLLATE "C" NOT NULL,		-- of the package here
@@ -17,6 +18,8 @@ CREATE TABLE remote_ref (
 	body bytea,				-- the list of referrers
 	lookups bigint NOT NULL DEFAULT 0,	-- the number of finished lookups
 	claimed_until timestamptz,		-- a gateway is contacting upstream
+	previous_id bigint,			-- the tag's last version with a complete image; it may be gone
+	absent boolean NOT NULL DEFAULT false,	-- a stored image's signature tag was missing at the last response
 	PRIMARY KEY (remote_id, name, reference, anonymous)
 );
 CREATE INDEX remote_ref_manifest ON remote_ref (manifest_id) WHERE manifest_id IS NOT NULL;
