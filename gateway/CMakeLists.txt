@@ -100,7 +100,7 @@ packhouse_program(packhouse-gateway
 	remote/rules/tag.c
 	upstream/connection_test.c upstream/credentials.c upstream/exchange.c upstream/headers.c upstream/session.c
 	upstream/list.c upstream/page.c
-	upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
+	upstream/backoff.c upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/inspect.c transfer/rehash.c
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c

@@ -88,7 +88,8 @@ int await_blob_probe(struct worker *w, struct arena *a, const struct fill_spec *
 	request.anonymous = spec->anonymous;
 	request.small = true;
 	rc = await_upstream(w, a, &request, out);
-	if (upstream_rejects_head(rc, *out)) {
+	/* ECR Public responds with 401 to every HEAD of a blob. */
+	if (upstream_rejects_head(rc, *out) || (rc == 0 && (*out)->status == 401)) {
 		upstream_close(*out);
 		request.method = METHOD_GET;
 		rc = await_upstream(w, a, &request, out);

@@ -7,6 +7,7 @@
 #include "gateway/registry/labels.h"
 #include "gateway/remote/fill.h"
 #include "gateway/request/worker.h"
+#include "gateway/upstream/list.h"
 #include "metadb/registry/quotas.h"
 #include "metadb/remotes/cache_refs.h"
 
@@ -77,29 +78,86 @@ static int await_get(struct manifest_source *s, const char *reference,
 	return 0;
 }
 
+static int find_tag(struct arena *a, const json_t *tags, void *arg)
+{
+	const struct reference *ref = *(const struct reference **)arg;
+
+	(void)a;
+	for (size_t i = 0; i < json_array_size(tags); i++) {
+		const char *tag = json_string_value(json_array_get(tags, i));
+
+		if (tag != NULL && (ref->is_digest || strcmp(tag, ref->tag) == 0))
+			return 1;
+	}
+	return 0;
+}
+
+/*
+ * After a 429 for an anonymous check, looks for the tag in the anonymous list of tags, which
+ * registries limit separately. For a digest, any tag shows that the repository is public.
+ * Returns 0 if it is public, ERR_NOT_FOUND if the list is denied, and otherwise keeps the 429.
+ */
+static int await_confirm_public(struct manifest_source *s, const struct reference *ref)
+{
+	struct upstream_list list = {.request = {.remote = s->remote,
+						 .name = s->name,
+						 .path = "tags/list",
+						 .anonymous = true,
+						 .job = s->job,
+						 .retry = true},
+				     .key = "tags",
+				     .await_page = find_tag,
+				     .arg = &ref};
+	struct upstream_response *r;
+	int rc = await_upstream_list(s->worker, s->arena, &list, &r);
+
+	if (rc == 0 && (r->status == 401 || r->status == 403)) {
+		s->response = r;
+		return ERR_NOT_FOUND;
+	}
+	return rc > 0 ? 0 : rc == 0 ? ERR_UPSTREAM : rc;
+}
+
 int await_manifest_resolve(struct manifest_source *s, const struct reference *ref,
 			   struct manifest_body *out)
 {
 	const char *text = ref->is_digest ? digest_str(s->arena, &ref->digest) : ref->tag;
-	int rc = await_request(s, METHOD_HEAD, text, s->anonymous);
+	bool anonymous = s->anonymous;
+	int rc = await_request(s, METHOD_HEAD, text, anonymous);
 
 	*out = (struct manifest_body){0};
+	if (rc == ERR_UPSTREAM && anonymous && s->response->state == REMOTE_LIMITED) {
+		if ((rc = await_confirm_public(s, ref)) < 0)
+			return rc;
+		anonymous = false;
+		rc = await_request(s, METHOD_HEAD, text, anonymous);
+	}
 	if (rc < 0 && !upstream_rejects_head(rc, s->response))
 		return rc;
 	if (s->response->status == 200 && ref->is_digest) {
 		out->digest = ref->digest;
 		return 0;
 	}
-	if (s->response->status == 200 && upstream_digest(s->response, &out->digest))
+	if (s->response->status == 200 && upstream_digest(s->response, &out->digest)) {
+		s->tag = arena_strdup(s->arena, text);
+		s->tag_digest = out->digest;
 		return 0;
-	return await_get(s, text, ref->is_digest ? &ref->digest : NULL, s->anonymous, out);
+	}
+	return await_get(s, text, ref->is_digest ? &ref->digest : NULL, anonymous, out);
 }
 
 int await_manifest_download(struct manifest_source *s, struct manifest_body *m)
 {
+	int rc;
+
 	if (m->bytes.data != NULL)
 		return 0;
-	return await_get(s, digest_str(s->arena, &m->digest), &m->digest, false, m);
+	rc = await_get(s, digest_str(s->arena, &m->digest), &m->digest, false, m);
+	/* Some registries serve a manifest only by its tag. */
+	if (rc == ERR_NOT_FOUND && s->response->status == 404 && s->tag != NULL &&
+	    digest_equal(&s->tag_digest, &m->digest))
+		rc = await_get(s, s->tag, &m->digest, false, m);
+	return rc;
 }
 
 int await_remote_package(struct manifest_source *s, bool private, int64_t *package_id)

@@ -25,6 +25,9 @@ struct manifest_source {
 	struct upstream_response *response;
 	/* The manifest arrived intact but cannot be parsed, so a retry is pointless. */
 	bool unsupported;
+	/* The tag that await_manifest_resolve() has resolved last, or NULL, and its digest. */
+	const char *tag;
+	struct digest tag_digest;
 };
 
 /* Whether the remote has a login whose content must stay out of public and internal packages.
@@ -41,11 +44,11 @@ static inline bool upstream_hides(const struct upstream_response *r)
 }
 
 /* Whether a GET may succeed after this result of a HEAD. An object store responds with 403 if
- * the registry has signed its URL only for GET. */
+ * the registry has signed its URL only for GET, and so does a firewall that blocks HEAD. */
 static inline bool upstream_rejects_head(int rc, const struct upstream_response *r)
 {
-	return rc == 0 ? r->status != 200 && !upstream_hides(r)
-		       : rc == ERR_UPSTREAM && (r->status == 403 || r->status == 501);
+	return r->status == 403 || (rc == 0 ? r->status != 200 && !upstream_hides(r)
+					    : rc == ERR_UPSTREAM && r->status == 501);
 }
 
 /*

@@ -10,6 +10,15 @@
 
 #define MESSAGE_MAX	500
 #define AUTH_TIMEOUT_MS 30000 /* for a whole request that only serves to authenticate */
+#define RATE_LIMITS_MAX 32
+
+/* A kind of request that has recently received 429. */
+struct rate_limit {
+	char key[2 * REPOSITORY_MAX + 16];
+	int64_t until_ms;      /* the end of its pause; 0: the entry is free */
+	unsigned pauses;       /* since the last success */
+	unsigned repositories; /* in the entry for all repositories: how many were limited */
+};
 
 /* One version of one remote, in this worker. */
 struct remote_session {
@@ -30,10 +39,11 @@ struct remote_session {
 	int64_t status_us, next_report_ms;
 
 	/* Failures since the last success. */
-	unsigned failures, repository_failures;
+	unsigned failures, repository_failures, pauses;
 	char failing_repository[2 * REPOSITORY_MAX + 2];
 	int64_t repository_paused_until;
 	int64_t next_probe_ms; /* during a pause; INT64_MAX while a probe is running */
+	struct rate_limit limits[RATE_LIMITS_MAX];
 
 	TAILQ_ENTRY(remote_session) link;
 };
@@ -63,18 +73,37 @@ struct call {
 	/* The last HTTP exchange. */
 	struct outgoing_response *http;
 	const char *url;
-	bool foreign; /* it left the origin that the credential is for */
+	bool foreign;	  /* it left the origin that the credential is for */
+	bool secret_body; /* its body has the password, so it follows no redirect */
 	const char *digest;
 	enum failure_scope failure;
 	int body_result; /* what reading returns after the response was closed */
 
 	struct challenge challenge;
+	const char *asked_scope;   /* of a challenge that the usual scope did not satisfy */
 	bool login;		   /* the request uses the remote's login */
 	const char *login_problem; /* why it stopped doing so, or NULL */
 	const char *password, *basic;
 	const char *authorization; /* the header's value for the registry, or NULL */
 	bool cached; /* `authorization` is older than the call, so it may have expired */
 };
+
+/* backoff.c */
+
+/* The length of a pause that follows `earlier` others: 1, 2, 4 seconds and so on. */
+int backoff_seconds(unsigned earlier, int max);
+/* Whether the remote has a login that the caller chose not to use. */
+bool call_avoids_login(const struct call *c);
+/* The seconds for which this worker pauses such a call after a 429, or 0. */
+int call_limit_remaining(const struct call *c);
+/* call_fail() for a 429. */
+int call_fail_limited(struct call *c, const char *message);
+/* Starts the pause after a 429. Returns whether all workers must pause the whole remote. */
+bool call_record_limit(const struct call *c);
+/* After a success, the next pause is short again. A test also ends the current ones. */
+void call_clear_limits(const struct call *c);
+/* The milliseconds after which to repeat the call, or -1 if its result is final. */
+int64_t call_retry_delay(const struct call *c, unsigned retries, int64_t waited_ms);
 
 /* exchange.c */
 
@@ -86,6 +115,9 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 		   const char *authorization) MUST_CHECK;
 /* The same for GET /v2/. */
 int await_registry_ping(struct call *c, const char *authorization) MUST_CHECK;
+/* outgoing_url_resolve() for a URL that the registry has sent. */
+const char *call_resolve(const struct call *c, const char *base, const char *location,
+			 const char **why);
 /* Returns a message that starts with the host of the last exchange, made safe for display. */
 const char *call_message(struct call *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Records a failure in the response, and returns ERR_UPSTREAM. */
@@ -106,6 +138,11 @@ int await_call_authorize(struct call *c) MUST_CHECK;
 int await_call_reauthorize(struct call *c) MUST_CHECK;
 /* Reads the challenge of a 401 response and remembers it. Returns whether it has changed. */
 bool call_learn_challenge(struct call *c);
+/*
+ * Repeats a request that a redirect has led to another registry's 401, with an anonymous token
+ * of that registry. Returns ERR_UPSTREAM and keeps the response if it offers no token.
+ */
+int await_redirect_challenge(struct call *c, struct outgoing_request request) MUST_CHECK;
 
 /* token_cache.c */
 

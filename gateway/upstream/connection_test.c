@@ -30,7 +30,8 @@ static int await_test_login(struct worker *w, struct arena *a, const struct remo
 	upstream_close(r);
 	if (rc == 0 && (r->status == 401 || r->status == 403)) {
 		/* Quay issues anonymous tokens only for a repository. */
-		if (*remote->username == '\0' && c->challenge.scheme == SCHEME_BEARER)
+		if (c->foreign ||
+		    (*remote->username == '\0' && c->challenge.scheme == SCHEME_BEARER))
 			*r = (struct upstream_response){0};
 	} else if (rc == 0 &&
 		   (r->status != 200 ||

@@ -19,21 +19,29 @@
 #define LIFETIME_DEFAULT   60
 #define LIFETIME_MAX	   (12 * 3600)
 #define LOGIN_RETRY_MS	   60000
+#define IDENTITY_USER	   "<token>"	   /* Docker's username for an OAuth 2 refresh token */
 #define ERR_LOGIN_REJECTED (-EKEYREJECTED) /* with the reason in the response's message */
 
-bool call_learn_challenge(struct call *c)
+static struct challenge read_challenge(const struct call *c)
 {
-	struct remote_session *s = c->session;
-	struct challenge found = {0}, old = c->challenge;
+	struct challenge found = {0};
 	const char *name, *value;
 
 	for (size_t i = 0; outgoing_header_at(c->http, i, &name, &value); i++)
 		if (strcasecmp(name, "WWW-Authenticate") == 0)
 			challenge_parse(c->arena, value, &found);
-	if (found.scheme == SCHEME_UNKNOWN)
-		return false;
 	found.realm = found.realm != NULL ? found.realm : "";
 	found.service = found.service != NULL ? found.service : "";
+	return found;
+}
+
+bool call_learn_challenge(struct call *c)
+{
+	struct remote_session *s = c->session;
+	struct challenge found = read_challenge(c), old = c->challenge;
+
+	if (found.scheme == SCHEME_UNKNOWN)
+		return false;
 	c->challenge = found;
 	s->scheme = found.scheme;
 	snprintf(s->realm, sizeof(s->realm), "%s", found.realm);
@@ -176,6 +184,16 @@ static const char *needed_scope(const struct call *c)
 	return arena_printf(c->arena, "%spull,push,delete", resource);
 }
 
+/* The same, with what the registry has asked for in addition. */
+static const char *token_scope(const struct call *c)
+{
+	const char *own = needed_scope(c);
+
+	return own != NULL && c->asked_scope != NULL
+		       ? scope_merge(c->arena, own, c->asked_scope)
+		       : own;
+}
+
 static const char *add_parameter(struct arena *a, const char *url, const char *name,
 				 const char *value)
 {
@@ -185,20 +203,75 @@ static const char *add_parameter(struct arena *a, const char *url, const char *n
 			    outgoing_url_escape(a, value));
 }
 
-static int await_request_token(struct call *c, const char *scope)
+/* The OAuth 2 form of a token request (distribution's "OAuth2 Token Authentication"). */
+static int await_post_login(struct call *c, const char *url, const char *scope)
 {
-	const char *why,
-		*url = outgoing_url_resolve(c->arena, c->origin, c->challenge.realm, &why);
+	static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded",
+					      NULL};
+	bool identity = strcmp(c->remote->username, IDENTITY_USER) == 0;
+	const char *secret = identity ? "refresh_token" : "password";
+	const char *form =
+		add_parameter(c->arena, "?client_id=packhouse", "grant_type", secret);
+	int rc;
 
-	if (url == NULL)
-		return call_fail(c, REMOTE_UNREACHABLE, FAILURE_REMOTE,
-				 call_message(c, "named an unusable token service: %s", why));
+	form = add_parameter(c->arena, form, "service", c->challenge.service);
+	form = add_parameter(c->arena, form, "scope", scope);
+	form = add_parameter(c->arena, form, "username", identity ? NULL : c->remote->username);
+	form = add_parameter(c->arena, form, secret, c->password) + 1;
+	c->secret_body = true;
+	rc = await_exchange(c,
+			    (struct outgoing_request){.method = "POST",
+						      .url = url,
+						      .headers = headers,
+						      .body = {form, strlen(form)},
+						      .total_ms = AUTH_TIMEOUT_MS},
+			    url, NULL);
+	c->secret_body = false;
+	if (rc == 0 && c->response.status == 400)
+		c->response.status = 401; /* OAuth 2 rejects a login with 400 */
+	return rc;
+}
+
+static int await_get_token(struct call *c, const char *url, const char *scope)
+{
 	url = add_parameter(c->arena, url, "service", c->challenge.service);
 	for (char *rest = arena_strdup(c->arena, scope != NULL ? scope : ""); rest != NULL;)
 		url = add_parameter(c->arena, url, "scope", strsep(&rest, " "));
 	return await_exchange(
 		c, (struct outgoing_request){.url = url, .total_ms = AUTH_TIMEOUT_MS}, url,
 		c->login ? c->basic : NULL);
+}
+
+static bool rejects_method(const struct call *c)
+{
+	return c->response.status == 404 || c->response.status == 405;
+}
+
+/* `base` is the URL that sent the challenge. */
+static int await_request_token(struct call *c, const char *base, const char *scope)
+{
+	const char *why, *url = call_resolve(c, base, c->challenge.realm, &why);
+	/* With `auth` set to aws, c->password is a signing key, which is never sent. */
+	bool may_post = c->login && c->remote->auth != REMOTE_AUTH_AWS;
+	int rc;
+
+	if (url == NULL)
+		return call_fail(c, REMOTE_UNREACHABLE, FAILURE_REMOTE,
+				 call_message(c, "named an unusable token service: %s", why));
+	if (may_post && strcmp(c->remote->username, IDENTITY_USER) == 0) {
+		rc = await_post_login(c, url, scope);
+		return rc == 0 && rejects_method(c) ? await_get_token(c, url, scope) : rc;
+	}
+	rc = await_get_token(c, url, scope);
+	if (rc == 0 && may_post && rejects_method(c)) {
+		struct upstream_response refusal = c->response;
+
+		rc = await_post_login(c, url, scope);
+		/* A 404 for the repository says nothing about the login. */
+		if (rc == 0 && c->response.status >= 400 && refusal.status == 404)
+			c->response = refusal;
+	}
+	return rc;
 }
 
 /*
@@ -212,8 +285,9 @@ static int await_verify_login(struct call *c)
 	int rc = 0;
 
 	if (needed_scope(c) != NULL)
-		rc = c->challenge.scheme == SCHEME_BEARER ? await_request_token(c, NULL)
-							  : await_registry_ping(c, c->basic);
+		rc = c->challenge.scheme == SCHEME_BEARER
+			     ? await_request_token(c, c->origin, NULL)
+			     : await_registry_ping(c, c->basic);
 	if (rc < 0)
 		return rc;
 	if (c->response.status == 401 || c->response.status == 403)
@@ -222,14 +296,13 @@ static int await_verify_login(struct call *c)
 	return 0;
 }
 
-static int await_fetch_token(struct call *c, const char **value, int64_t *lifetime)
+static int await_token(struct call *c, const char *base, const char *scope, const char **value,
+		       int64_t *lifetime)
 {
 	const char *token;
 	json_t *root;
-	int rc = c->login ? await_load_login(c) : 0;
+	int rc = await_request_token(c, base, scope);
 
-	if (rc == 0)
-		rc = await_request_token(c, needed_scope(c));
 	if (rc == 0 && (c->response.status == 401 || c->response.status == 403)) {
 		rc = c->login ? await_verify_login(c) : 0;
 		return rc < 0 ? rc : ERR_DENIED;
@@ -248,6 +321,73 @@ static int await_fetch_token(struct call *c, const char **value, int64_t *lifeti
 		token = strict_json_text(root, "access_token");
 	*lifetime = bounded_lifetime(json_number_value(json_object_get(root, "expires_in")));
 	return make_authorization(c, "Bearer", token, value);
+}
+
+static int await_fetch_token(struct call *c, const char **value, int64_t *lifetime)
+{
+	int rc = c->login ? await_load_login(c) : 0;
+
+	return rc < 0 ? rc : await_token(c, c->origin, token_scope(c), value, lifetime);
+}
+
+/* ECR reports an expired password with 403, and ECR Public an expired token with 400. */
+static bool is_token_refusal(const struct call *c)
+{
+	bool reads = c->request.method == METHOD_GET || c->request.method == METHOD_HEAD;
+	int status = c->response.status;
+
+	return status == 401 || status == 403 || (status == 400 && reads);
+}
+
+static int await_fetch_redirect_token(struct call *c, const char **value, int64_t *lifetime)
+{
+	return await_token(c, c->url, c->challenge.scope, value, lifetime);
+}
+
+/* The scope to pull from the repository in …/v2/NAME/KIND/REFERENCE, or "". */
+static const char *scope_of_url(struct arena *a, const char *url)
+{
+	char *name = strstr(arena_memdup(a, url, strcspn(url, "?")), "/v2/"), *slash;
+
+	for (int i = 0; i < 2; i++) {
+		if (name == NULL || (slash = strrchr(name + 4, '/')) == NULL)
+			return "";
+		*slash = '\0';
+	}
+	return arena_printf(a, "repository:%.*s:pull", 2 * REPOSITORY_MAX, name + 4);
+}
+
+int await_redirect_challenge(struct call *c, struct outgoing_request request)
+{
+	struct challenge own = c->challenge, found = read_challenge(c);
+	const char *digest = c->digest, *key, *token;
+	bool login = c->login;
+	int rc;
+
+	if (found.scheme != SCHEME_BEARER || outgoing_same_origin(c->url, c->origin))
+		return ERR_UPSTREAM;
+	request.url = c->url;
+	if (found.scope == NULL || *c->repository == '\0')
+		found.scope = scope_of_url(c->arena, request.url);
+	key = arena_printf(c->arena, "redirect %.*s %s %s %s",
+			   (int)(8 + strcspn(request.url + 8, "/?")), request.url, found.realm,
+			   found.service, found.scope);
+	c->challenge = found;
+	c->login = false;
+	for (int attempt = 0; attempt < 2; attempt++) {
+		c->url = request.url;
+		rc = await_cached_credential(c, key, await_fetch_redirect_token, &token);
+		if (rc == 0)
+			rc = await_exchange(c, request, request.url, token);
+		if (rc != 0 || !c->cached || !is_token_refusal(c))
+			break;
+		token_cache_forget(c, token);
+	}
+	c->challenge = own;
+	c->login = login;
+	c->foreign = true;
+	c->digest = digest != NULL ? digest : c->digest;
+	return rc;
 }
 
 static void continue_anonymously(struct call *c, const char *problem)
@@ -269,7 +409,7 @@ static void suspend_login(struct call *c)
 static void check_realm(struct call *c)
 {
 	const char *why, *token_url = c->remote->token_url;
-	const char *realm = outgoing_url_resolve(c->arena, c->origin, c->challenge.realm, &why);
+	const char *realm = call_resolve(c, c->origin, c->challenge.realm, &why);
 
 	if (realm == NULL || outgoing_same_origin(realm, c->origin) ||
 	    (token_url != NULL && outgoing_same_origin(realm, token_url)))
@@ -295,7 +435,7 @@ static int await_credential(struct call *c)
 	}
 	if (c->challenge.scheme != SCHEME_BEARER)
 		return 0;
-	key = needed_scope(c);
+	key = token_scope(c);
 	key = arena_printf(c->arena, "%s %s", c->login ? "login" : "anonymous", key ? key : "");
 	return await_cached_credential(c, key, await_fetch_token, &c->authorization);
 }
@@ -319,16 +459,31 @@ int await_call_authorize(struct call *c)
 	return await_credential(c);
 }
 
+/* Adopts the scope of the last challenge. Returns whether the token did not include it. */
+static bool widen_scope(struct call *c)
+{
+	const char *own = needed_scope(c), *asked = c->challenge.scope, *merged;
+
+	if (own == NULL || asked == NULL || c->asked_scope != NULL ||
+	    c->request.mount_from != NULL ||
+	    (merged = scope_merge(c->arena, own, asked)) == own)
+		return false;
+	/* A challenge for another resource may be constant, and the token merely expired. */
+	if (strchr(merged, ' ') != NULL)
+		token_cache_forget(c, c->authorization);
+	c->asked_scope = asked;
+	return true;
+}
+
 int await_call_reauthorize(struct call *c)
 {
 	bool basic = c->challenge.scheme == SCHEME_BASIC;
 	int status = c->response.status, rc;
-	bool reads = c->request.method == METHOD_GET || c->request.method == METHOD_HEAD;
 
-	/* ECR reports an expired password with 403, and ECR Public an expired token with 400.
-	 */
+	if (!basic && status == 401 && widen_scope(c))
+		return 1;
 	if (c->cached && (!basic || c->remote->auth == REMOTE_AUTH_AWS) &&
-	    (status == 401 || status == 403 || (status == 400 && reads))) {
+	    is_token_refusal(c)) {
 		token_cache_forget(c, c->authorization);
 		return 1;
 	}

@@ -7,13 +7,12 @@
 #include "gateway/upstream/call.h"
 #include "proto/base/log.h"
 
-#define REDIRECTS_MAX	    5
+#define REDIRECTS_MAX	    10
+#define CONNECT_MS	    10000
 #define HEADERS_MAX	    8
 #define ERROR_BODY_MAX	    8192
 #define ERROR_TEXT_MAX	    200
 #define RETRY_AFTER_FAILURE 5
-#define RETRY_AFTER_DEFAULT 60
-#define RETRY_AFTER_MAX	    3600
 
 /* Removes query strings, which may hold signatures, and everything but printable ASCII. */
 static void sanitize(char *text, size_t max)
@@ -98,7 +97,9 @@ static bool contains_secret(const struct call *c, const char *text)
 	for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
 		if (values[i] != NULL && strstr(text, strchr(values[i], ' ') + 1) != NULL)
 			return true;
-	return c->password != NULL && *c->password != '\0' && strstr(text, c->password) != NULL;
+	return c->password != NULL && *c->password != '\0' &&
+	       (strstr(text, c->password) != NULL ||
+		strstr(text, outgoing_url_escape(c->arena, c->password)) != NULL);
 }
 
 /* Consumes an error response, and returns its explanation as ": TEXT", or "". */
@@ -126,8 +127,7 @@ static const char *await_error_text(struct call *c)
 
 static int await_check_status(struct call *c)
 {
-	int status = c->http->status, rc;
-	int64_t wait = outgoing_retry_after(c->http);
+	int status = c->http->status;
 	const char *message;
 
 	c->response.status = status;
@@ -140,12 +140,8 @@ static int await_check_status(struct call *c)
 				       : "responded with status",
 			       status, await_error_text(c));
 	c->response.message = message;
-	if (status == 429) {
-		rc = call_fail(c, REMOTE_LIMITED, FAILURE_REMOTE, message);
-		c->response.retry_after = wait < 0 ? RETRY_AFTER_DEFAULT
-						   : (int)MAX(MIN(wait, RETRY_AFTER_MAX), 1);
-		return rc;
-	}
+	if (status == 429)
+		return call_fail_limited(c, message);
 	/* Such a server rejects only the method, so it must not be paused. */
 	if (c->request.method == METHOD_HEAD &&
 	    (status == 501 || (c->foreign && status == 403)))
@@ -183,6 +179,19 @@ static bool can_follow(const struct outgoing_request *request, int status)
 		!strcmp(request->method, "HEAD"));
 }
 
+/* A registry behind a proxy that terminates TLS may believe that it serves plain HTTP. */
+const char *call_resolve(const struct call *c, const char *base, const char *location,
+			 const char **why)
+{
+	if (location != NULL && strncmp(location, "http://", 7) == 0) {
+		const char *secure = arena_printf(c->arena, "https%s", location + 4);
+
+		if (outgoing_same_origin(secure, c->origin))
+			location = secure;
+	}
+	return outgoing_url_resolve(c->arena, base, location, why);
+}
+
 int await_exchange(struct call *c, struct outgoing_request request, const char *origin,
 		   const char *authorization)
 {
@@ -197,7 +206,9 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 		headers[count] = arena_printf(c->arena, "Authorization: %s", authorization);
 	request.headers = headers;
 	request.extra_ca = c->remote->ca_certificate;
+	request.connect_ms = CONNECT_MS;
 	c->response = (struct upstream_response){.length = -1};
+	c->failure = FAILURE_NONE;
 	c->foreign = false;
 	c->digest = NULL;
 
@@ -217,13 +228,13 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 			return call_fail_transfer(c, rc);
 		if (c->digest == NULL)
 			c->digest = outgoing_header(c->http, "Docker-Content-Digest");
-		if (!can_follow(&request, c->http->status))
+		if (c->secret_body || !can_follow(&request, c->http->status))
 			return await_check_status(c);
 		/* Reading the body keeps the connection reusable. */
 		if (await_outgoing_body(c->http, ERROR_BODY_MAX, &ignored) == -ECANCELED)
 			return -ECANCELED;
-		request.url = outgoing_url_resolve(a, c->url,
-						   outgoing_header(c->http, "Location"), &why);
+		request.url =
+			call_resolve(c, c->url, outgoing_header(c->http, "Location"), &why);
 	}
 	return call_fail(
 		c, REMOTE_UNREACHABLE, FAILURE_REPOSITORY,

@@ -82,6 +82,41 @@ void challenge_parse(struct arena *a, const char *header, struct challenge *best
 	keep_better(&current, best);
 }
 
+static bool has_action(const char *actions, struct slice action)
+{
+	while (*(actions += strspn(actions, ",")) != '\0') {
+		struct slice word = read_word(&actions, ",");
+
+		if (word.len == action.len && memcmp(word.data, action.data, word.len) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Some token services read only the first scope, or only one scope for each resource. */
+const char *scope_merge(struct arena *a, const char *own, const char *asked)
+{
+	const char *colon = strrchr(own, ':'), *others = "";
+	size_t resource = colon != NULL ? (size_t)(colon + 1 - own) : 0;
+	char *rest = arena_strdup(a, asked);
+
+	for (const char *scope; (scope = strsep(&rest, " ")) != NULL;) {
+		if (resource == 0 || strncmp(scope, own, resource) != 0) {
+			if (*scope != '\0')
+				others = arena_printf(a, "%s%s ", others, scope);
+			continue;
+		}
+		for (scope += resource; *(scope += strspn(scope, ",")) != '\0';) {
+			struct slice action = read_word(&scope, ",");
+
+			if (!has_action(own + resource, action))
+				own = arena_printf(a, "%s,%.*s", own, (int)action.len,
+						   action.data);
+		}
+	}
+	return *others != '\0' ? arena_printf(a, "%s%s", others, own) : own;
+}
+
 static bool has_next(const char *relations)
 {
 	while (*(relations += strspn(relations, BLANKS)) != '\0')

@@ -21,6 +21,12 @@ struct challenge {
  */
 void challenge_parse(struct arena *a, const char *header, struct challenge *best);
 
+/*
+ * Returns the space-separated scopes that satisfy both `own`, which is one scope, and those
+ * that a challenge has `asked` for. Returns `own` itself if it covers them.
+ */
+const char *scope_merge(struct arena *a, const char *own, const char *asked);
+
 /* The target with rel="next" in one Link header (RFC 8288), or NULL. */
 const char *link_parse_next(struct arena *a, const char *header);
 

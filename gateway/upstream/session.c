@@ -15,7 +15,7 @@
 
 #define SESSIONS_MAX	   256
 #define FAILURES_TO_PAUSE  3
-#define PAUSE_SECONDS	   30
+#define PAUSE_SECONDS	   30 /* the longest pause after failures */
 #define PROBE_SECONDS	   3
 #define REPORT_INTERVAL_MS 60000
 
@@ -70,7 +70,7 @@ struct remote_session *session_acquire(const struct remote *remote)
 		set_status(s, &remote->status);
 		s->status_us = remote->loaded_us;
 		if (s->status.state == REMOTE_OK)
-			s->failures = 0;
+			s->failures = s->pauses = 0;
 	}
 	return s;
 }
@@ -131,6 +131,7 @@ int call_check_pause(struct call *c)
 {
 	const struct remote_session *s = c->session;
 	int64_t now = time(NULL);
+	int seconds;
 
 	if (!c->remote->enabled)
 		return call_fail(
@@ -145,6 +146,9 @@ int call_check_pause(struct call *c)
 	/* Rate limits count manifests, and a client that has the manifest needs the layers. */
 	if (s->status.rests_until > now && !(s->status.state == REMOTE_LIMITED && c->blob))
 		return apply_pause(c, s->status.state, s->status.rests_until, pause_reason(c));
+	if (!c->blob && (seconds = call_limit_remaining(c)) > 0)
+		return apply_pause(c, REMOTE_LIMITED, pause_end(seconds),
+				   call_message(c, "is rate-limiting requests"));
 	if (s->repository_paused_until > now &&
 	    strcmp(s->failing_repository, c->repository) == 0)
 		return apply_pause(c, REMOTE_UNREACHABLE, s->repository_paused_until,
@@ -166,7 +170,8 @@ static bool count_failure(const struct call *c)
 		return ++s->failures >= FAILURES_TO_PAUSE;
 	if (s->repository_failures > 0 && strcmp(s->failing_repository, c->repository) == 0) {
 		if (++s->repository_failures >= FAILURES_TO_PAUSE)
-			s->repository_paused_until = pause_end(PAUSE_SECONDS);
+			s->repository_paused_until = pause_end(backoff_seconds(
+				s->repository_failures - FAILURES_TO_PAUSE, PAUSE_SECONDS));
 		return false;
 	}
 	snprintf(s->failing_repository, sizeof(s->failing_repository), "%s", c->repository);
@@ -179,7 +184,8 @@ static void count_success(const struct call *c)
 {
 	struct remote_session *s = c->session;
 
-	s->failures = 0;
+	s->failures = s->pauses = 0;
+	call_clear_limits(c);
 	if (c->test || strcmp(s->failing_repository, c->repository) == 0) {
 		s->repository_failures = 0;
 		s->repository_paused_until = 0;
@@ -193,9 +199,12 @@ static struct remote_status evaluate(const struct call *c)
 	struct remote_status next = {.state = r->state, .message = r->message};
 
 	if (r->state == REMOTE_LIMITED) {
-		next.rests_until = pause_end(r->retry_after);
+		next.rests_until = call_record_limit(c) ? pause_end(r->retry_after) : 0;
 	} else if (r->state == REMOTE_UNREACHABLE) {
-		next.rests_until = count_failure(c) ? pause_end(PAUSE_SECONDS) : 0;
+		if (count_failure(c)) {
+			next.rests_until = pause_end(backoff_seconds(s->pauses, PAUSE_SECONDS));
+			s->pauses += c->test || s->status.rests_until <= time(NULL);
+		}
 		if (s->next_probe_ms != INT64_MAX && !c->request.retry)
 			s->next_probe_ms = clock_now_ms() + PROBE_SECONDS * INT64_C(1000);
 	} else if (r->state == REMOTE_OK) {
@@ -206,8 +215,10 @@ static struct remote_status evaluate(const struct call *c)
 			next.message = arena_strdup(c->arena, s->message);
 		next.state = next.message != NULL ? REMOTE_UNAUTHORIZED : REMOTE_OK;
 	}
-	next.rate_limit_remaining = rate_limit_parse(
-		c->http ? outgoing_header(c->http, "RateLimit-Remaining") : NULL);
+	next.rate_limit_remaining =
+		rate_limit_parse(c->http && !call_avoids_login(c)
+					 ? outgoing_header(c->http, "RateLimit-Remaining")
+					 : NULL);
 	return next;
 }
 

@@ -48,6 +48,7 @@ static int await_send_request(struct call *c)
 					 {"Content-Type", in->content_type},
 					 {"Content-Range", in->content_range}};
 	const char *headers[5] = {0}, **header = headers;
+	int rc;
 	struct outgoing_request out = {
 		.method = method_name(in->method),
 		.url = in->url,
@@ -68,7 +69,11 @@ static int await_send_request(struct call *c)
 		out.source =
 			(struct outgoing_source){await_next_piece, c, (uint64_t)in->body_size};
 	metric_add(M_REMOTE_BYTES_OUT, (int64_t)in->body.len);
-	return await_exchange(c, out, c->origin, c->authorization);
+	rc = await_exchange(c, out, c->origin, c->authorization);
+	if (rc == ERR_UPSTREAM && c->foreign && c->response.status == 401 &&
+	    (in->method == METHOD_GET || in->method == METHOD_HEAD))
+		rc = await_redirect_challenge(c, out);
+	return rc;
 }
 
 /*
@@ -79,8 +84,10 @@ static int await_discover_challenge(struct call *c)
 {
 	int rc = await_registry_ping(c, NULL);
 
-	if (rc == 0 && (c->response.status != 401 || !call_learn_challenge(c)))
-		c->session->scheme = SCHEME_NONE;
+	if (rc == ERR_UPSTREAM && c->foreign && c->response.status == 401)
+		rc = 0; /* the challenge of a redirect's target is not for the login */
+	if (rc == 0 && (c->foreign || c->response.status != 401 || !call_learn_challenge(c)))
+		c->challenge.scheme = c->session->scheme = SCHEME_NONE;
 	return rc;
 }
 
@@ -107,6 +114,11 @@ static int await_authenticated_request(struct call *c)
 			rc = c->login || c->challenge.scheme == SCHEME_BEARER;
 		} else if (c->authorization != NULL) {
 			rc = await_call_reauthorize(c);
+		} else if (c->challenge.scheme == SCHEME_UNKNOWN &&
+			   (c->response.status == 401 || c->response.status == 403)) {
+			/* Some registries send their challenge only for /v2/. */
+			rc = await_discover_challenge(c);
+			rc = rc < 0 ? rc : 1;
 		}
 		if (rc <= 0 || attempt == ATTEMPTS_MAX || c->request.await_body != NULL)
 			return MIN(rc, 0);
@@ -176,6 +188,36 @@ static struct call *call_new(struct worker *w, struct arena *a,
 	return c;
 }
 
+/* Sends the request, and repeats it after a brief rate limit or a transient failure. */
+static int await_attempts(struct call *c)
+{
+	int64_t waited_ms = 0;
+
+	for (unsigned retries = 0;; retries++) {
+		int rc = await_admission(c);
+		bool sent = rc == 0;
+		int64_t delay_ms;
+
+		if (sent) {
+			c->started_us = clock_now_us();
+			rc = await_authenticated_request(c);
+		}
+		if (rc != 0 && rc != ERR_UPSTREAM)
+			return rc;
+		delay_ms = call_retry_delay(c, retries, waited_ms);
+		if (delay_ms < 0) {
+			if (sent)
+				await_record_outcome(c, rc);
+			return rc;
+		}
+		upstream_close(&c->response);
+		c->response = (struct upstream_response){.length = -1};
+		waited_ms += delay_ms;
+		if (await_sleep(delay_ms) < 0)
+			return -ECANCELED;
+	}
+}
+
 int await_call(struct worker *w, struct arena *a, const struct upstream_request *request,
 	       bool test, struct call **out)
 {
@@ -185,13 +227,13 @@ int await_call(struct worker *w, struct arena *a, const struct upstream_request 
 
 	c->test = test;
 	c->session = session_acquire(c->remote);
-	rc = await_admission(c);
-	if (rc == 0) {
-		c->started_us = clock_now_us();
-		rc = await_authenticated_request(c);
-		if (rc == 0 || rc == ERR_UPSTREAM)
-			await_record_outcome(c, rc);
-	}
+	rc = await_attempts(c);
+	if (r->state == REMOTE_LIMITED && call_avoids_login(c))
+		r->message = arena_printf(
+			a,
+			"%s. The limit is that of anonymous requests, with which the cache "
+			"checks that an image is public; share_private turns the check off",
+			r->message);
 	if (rc < 0 || r->status >= 400 || r->length == 0 || c->request.method == METHOD_HEAD)
 		upstream_close(r);
 	call_release_session(c);
@@ -225,7 +267,7 @@ const char *upstream_location(struct upstream_response *r, const char *query)
 	struct call *c = call_of(r);
 	const char *why, *url;
 
-	url = outgoing_url_resolve(c->arena, c->url, upstream_header(r, "Location"), &why);
+	url = call_resolve(c, c->url, upstream_header(r, "Location"), &why);
 	if (url == NULL || query == NULL)
 		return url;
 	return arena_printf(c->arena, "%s%c%s", url, strchr(url, '?') ? '&' : '?', query);
@@ -243,7 +285,7 @@ const char *upstream_next_page(struct upstream_response *r)
 	if (target == NULL)
 		return NULL;
 	/* Requesting "" fails, so an invalid link is not mistaken for the end of the list. */
-	target = outgoing_url_resolve(c->arena, c->url, target, &why);
+	target = call_resolve(c, c->url, target, &why);
 	return target != NULL ? target : "";
 }
 

@@ -63,7 +63,7 @@ struct upstream_request {
 	bool anonymous;	   /* do not use the remote's login */
 	bool job;	   /* no client waits for it: it uses the slots of background jobs */
 	bool small;	   /* a blob of at most a few MiB, which must not queue behind layers */
-	bool ignore_pause; /* for callers that back off themselves */
+	bool ignore_pause; /* for callers that retry and back off themselves */
 	bool retry;	   /* it repeats a failed request, and does not count toward a pause */
 	/* There is no stored copy to serve instead, so it may test whether a pause can end. */
 	bool may_probe;
@@ -92,7 +92,8 @@ struct upstream_response {
  * 0: upstream responded with 2xx, or with a 4xx other than 429, whose body is already consumed.
  * A token service's refusal appears as 401 or 403. ERR_UPSTREAM: upstream is unreachable,
  * responded with 5xx or 429, or has an address that is not allowed; the remote is inactive,
- * disabled or paused; or no transfer slot became free.
+ * disabled or paused; or no transfer slot became free. A 429 and a transient failure of a read
+ * are retried first, for up to 5 seconds.
  */
 int await_upstream(struct worker *w, struct arena *a, const struct upstream_request *request,
 		   struct upstream_response **out) MUST_CHECK;

@@ -252,7 +252,8 @@ def test_immutable_tag_pins_the_cached_image(cluster, upstream):
     assert len(upstream.requests) == before
 
 
-@pytest.mark.parametrize("fault", [None, {"status": 502}, {"hang": True}, {"status": 429}])
+@pytest.mark.parametrize("fault", [None, {"status": 502}, {"hang": True},
+                                   {"status": 429, "headers": {"RateLimit-Remaining": "0"}}])
 def test_stored_tag_survives_an_outage(cluster, upstream, fault):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream, max_age=0)
@@ -261,7 +262,7 @@ def test_stored_tag_survives_an_outage(cluster, upstream, fault):
     response = get(cache, "app/manifests/v1", 2)
     assert (result(response), response.content) == ("stale", image.manifest)
     assert upstream.address in response.headers["Warning"]
-    if fault == {"status": 429}:
+    if fault and fault.get("status") == 429:
         assert error(get(cache, "app/manifests/v2"), 429)[0] == "TOOMANYREQUESTS"
         assert upstream.count(None, "/manifests/v2") == 0 and cache.status()["state"] == "limited"
     elif fault != {"hang": True}:

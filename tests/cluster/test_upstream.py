@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import os
+import re
 import ssl
+from urllib.parse import parse_qs
 
 import pytest
 
@@ -10,7 +12,7 @@ from harness.cluster import ROOT
 from harness.proxy import Proxy
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
-from harness.upstream import Cache, Remote, basic, registry_error
+from harness.upstream import Cache, Fault, Remote, basic, registry_error
 
 
 @pytest.fixture(name="proxy", scope="module")
@@ -149,10 +151,10 @@ def test_redirect_to_another_port_has_no_authorization(cluster, upstream, auth):
 def test_redirects_keep_authorization_only_within_the_origin(cluster, upstream):
     upstream.put_image("app", "v1")
     cache, storage = Cache(cluster, upstream, **upstream.login), upstream.storage()
-    with upstream.fault("/manifests/", times=5, redirect=upstream.url):
+    with upstream.fault("/manifests/", times=10, redirect=upstream.url):
         assert cache.test(package="app", tag="v1")["ok"]
-    with upstream.fault("/manifests/", times=6, redirect=upstream.url):
-        assert "redirected more than 5 times" in cache.test(package="app", tag="v1")["message"]
+    with upstream.fault("/manifests/", times=11, redirect=upstream.url):
+        assert "redirected more than 10 times" in cache.test(package="app", tag="v1")["message"]
     with upstream.fault("/manifests/", redirect=storage.url), storage.fault(redirect=upstream.url):
         assert not cache.test(package="app", tag="v1")["ok"]
         assert "Authorization" not in upstream.requests[-1].headers
@@ -161,7 +163,81 @@ def test_redirects_keep_authorization_only_within_the_origin(cluster, upstream):
         assert storage.count("GET", "/token") and authorizations(storage) == {None}
 
 
-def test_challenge_of_a_redirect_target_is_ignored(cluster, upstream):
+@pytest.mark.parametrize("auth", [None, "bearer"])
+def test_registry_behind_a_redirect_is_asked_anonymously(cluster, upstream, auth):
+    image, target = upstream.put_image("app", "v1"), upstream.storage()
+    upstream.put_image("secret", "v1")
+    upstream.auth, target.auth, target.tokens, target.private = auth, "bearer", {}, {"secret"}
+    target.challenge = lambda _: 'Bearer realm="/token",service="target"'
+    upstream.fault("/v2/", redirect=target.url)
+    cache = Cache(cluster, upstream, max_age=0, **upstream.login)
+    assert pull(cache) == image.manifest and target.count("GET", "/token") == 1
+    issued = set(target.tokens)
+    target.tokens.clear()
+    assert get(cache).headers["X-Packhouse-Cache"] == "revalidated"
+    assert "401" in message_of(get(cache, "secret"), 404)
+    assert cache.test()["ok"]
+    assert authorizations(target) <= {None, *(f"Bearer {token}" for token in (*issued, *target.tokens))}
+    assert not authorizations(target) & authorizations(upstream) - {None}
+
+    hidden = upstream.storage(host="127.0.0.2")
+    target.challenge = lambda _: f'Bearer realm="{hidden.url}/token"'
+    assert cache.test(package="app", tag="v1")["state"] == "refused" and not hidden.requests
+
+
+def test_scope_of_the_challenge_is_added(cluster, upstream):
+    upstream.put_image("app", "v1")
+    upstream.actions["GET"] = "metadata_read"
+    cache = Cache(cluster, upstream, **upstream.login)
+    for _ in range(2):
+        assert ok(cache.owner.registry().call("GET", f"/v2/{cache.org}/app/tags/list"), 200).json()["tags"] == ["v1"]
+    assert [request.query["scope"] for request in upstream.seen("GET", "/token")] == [
+        ["repository:app:pull"], ["repository:app:pull,metadata_read"]]
+
+
+def test_challenge_is_taken_from_the_api_root_if_a_401_has_none(cluster, upstream):
+    image = upstream.put_image("app", "v1")
+    challenge = upstream.challenge
+    upstream.challenge = lambda scope: "Unknown" if scope else challenge(scope)
+    assert pull(Cache(cluster, upstream)) == image.manifest
+
+
+@pytest.mark.parametrize("username, grant", [("robot", "password"), ("<token>", "refresh_token")])
+def test_token_service_that_requires_oauth(cluster, upstream, username, grant):
+    image, issue_token = upstream.put_image("app", "v1"), upstream.issue_token
+
+    def issue_for_form(handler, request):
+        request.query = parse_qs(request.body.decode())
+        request.login = (request.query["grant_type"], request.query[grant]) == ([grant], [upstream.password])
+        issue_token(handler, request)
+
+    upstream.private, upstream.issue_token = {"app"}, issue_for_form
+    upstream.fault("/token", "GET", status=405)
+    cache = Cache(cluster, upstream, username=username, password=upstream.password)
+    assert pull(cache) == image.manifest
+    other = upstream.storage()
+    with upstream.fault("/token", "POST", redirect=other.url):
+        assert not cache.test()["ok"] and not other.requests
+    upstream.fault("/token", "POST", status=400, body={"error": "invalid_grant"})
+    assert cache.test()["state"] == "unauthorized"
+
+
+def test_shared_layer_is_confirmed_with_get_if_head_is_unauthorized(cluster, upstream):
+    images = {name: upstream.put_image(name, "v1", [b"base layer"]) for name in ("app", "other")}
+    upstream.fault("/blobs/", "HEAD", status=401)
+    cache = Cache(cluster, upstream)
+    for name, image in images.items():
+        assert pull(cache, name) == image.manifest
+
+
+@pytest.mark.parametrize("pattern, method, status", [("/manifests/", "HEAD", 403), ("/manifests/sha256", "GET", 404)])
+def test_manifest_that_is_served_only_for_get_or_by_tag(cluster, upstream, pattern, method, status):
+    image = upstream.put_image("app", "v1")
+    upstream.fault(pattern, method, status=status)
+    assert pull(Cache(cluster, upstream)) == image.manifest
+
+
+def test_basic_challenge_of_a_redirect_target_is_ignored(cluster, upstream):
     storage = upstream.storage()
     storage.auth = "basic"
     upstream.fault("/manifests/", redirect=storage.url)
@@ -213,12 +289,76 @@ def test_upstream_error_text_is_safe_to_show(cluster, upstream, text, shown):
     assert Cache(cluster, upstream, **upstream.login).test()["message"] == expected
 
 
+@pytest.mark.parametrize("fault", [{"status": 429}, {"status": 502}, {"status": 408}])
+def test_brief_failure_is_retried(cluster, upstream, fault):
+    image = upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream)
+    upstream.fault("/manifests/", times=1, **fault)
+    assert pull(cache) == image.manifest and cache.status()["state"] == "ok"
+
+
+def test_pause_after_a_rate_limit_starts_at_one_second_and_doubles(cluster, upstream):
+    cache = Cache(cluster, upstream)
+    upstream.fault("/manifests/", status=429)
+    assert ok(get(cache), 429).headers["Retry-After"] == "1" and upstream.count(None, "/manifests/") == 3
+    assert ok(get(cache, tag="v2"), 429).headers["Retry-After"] == "2"
+    assert upstream.count(None, "/manifests/v2") >= 1  # it waited for the end of the pause
+
+
+def test_rate_limit_pauses_other_repositories_only_after_three(cluster, upstream):
+    upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, max_age=0)
+    upstream.fault("/v2/busy|/tags/", status=429, headers={"Retry-After": "120"})
+    for tag in ("v1", "v2"):
+        ok(get(cache, "busy", tag), 429)
+    assert upstream.count(None, "/v2/busy") == 1
+    ok(cache.owner.registry().call("GET", f"/v2/{cache.org}/app/tags/list"), 429)
+    pull(cache)
+    for name in ("busy1", "busy2", "busy3"):
+        assert cache.status()["rests_until"] is None
+        ok(get(cache, name), 429)
+    assert cache.status()["rests_until"] and get(cache).headers["X-Packhouse-Cache"] == "stale"
+
+
+def limit_anonymous(upstream, pattern):
+    take_fault = upstream.take_fault
+    limit = Fault(status=429, headers={"RateLimit-Remaining": "0;w=21600"})
+    upstream.take_fault = lambda request: (limit if not request.login and re.search(pattern, request.path)
+                                           else take_fault(request))
+
+
+def test_anonymous_rate_limit_does_not_stop_the_login(cluster, upstream, user):
+    images = {name: upstream.put_image(name, "v1") for name in ("app", "secret")}
+    upstream.put_image("app", "unlisted")
+    upstream.private = {"secret"}
+    cache = Cache(cluster, upstream, visibility="internal", **upstream.login)
+    limit_anonymous(upstream, "/manifests/")
+    upstream.fault("/manifests/", headers={"RateLimit-Remaining": "190;w=21600"})
+    assert user.registry().pull_image(f"{cache.org}/app", "v1")[0] == images["app"].manifest
+    with upstream.fault("/tags/", status=200, body={"tags": ["v1"]}):
+        assert "share_private" in message_of(user.registry().manifest(f"{cache.org}/app", "unlisted"), 429)
+    assert pull(cache, "secret") == images["secret"].manifest
+    assert user.registry().manifest(f"{cache.org}/secret", "v1").status_code in (403, 404)
+    assert (cache.status()["rate_limit_remaining"], cache.status()["rests_until"]) == (190, None)
+
+
+def test_image_is_only_relayed_if_no_anonymous_check_is_possible(cluster, upstream, user):
+    image = upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, visibility="internal", **upstream.login)
+    limit_anonymous(upstream, "")
+    assert pull(cache) == image.manifest
+    ok(user.registry().manifest(f"{cache.org}/app", "v1"), 429)
+    del upstream.take_fault
+    assert cache.test()["ok"]
+    assert user.registry().pull_image(f"{cache.org}/app", "v1")[0] == image.manifest
+
+
 @pytest.mark.parametrize("header, seconds", [({"Retry-After": "120"}, 120), ({}, 60), ({"Retry-After": "99999"}, 3600)])
-def test_rate_limit_pauses_manifests_but_not_layers(cluster, upstream, header, seconds):
+def test_spent_allowance_pauses_manifests_but_not_layers(cluster, upstream, header, seconds):
     image = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream)
     ok(get(cache), 200)
-    with upstream.fault("/manifests/", status=429, headers=header):
+    with upstream.fault("/manifests/", status=429, headers={"RateLimit-Remaining": "0", **header}):
         assert ok(get(cache, tag="v2"), 429).headers["Retry-After"] == str(seconds)
     upstream.requests.clear()
     assert 0 < int(ok(get(cache, "other"), 429).headers["Retry-After"]) <= seconds
@@ -245,6 +385,10 @@ def test_three_failures_pause_the_remote(cluster, upstream):
     for attempt in range(3):
         assert cache.status()["rests_until"] is None
         assert message_of(get(cache, tag=f"t{attempt}"), 503).startswith(f"{upstream.address} is unreachable")
+    for _ in range(5):  # each failed test doubles the pause
+        assert not cache.test()["ok"]
+    cluster.query("UPDATE remote SET rests_until = NULL WHERE id = %s", cache.id)
+    ok(get(cache, tag="t3"), 503)
     upstream.start()
     tags = cache.owner.registry().call("GET", f"/v2/{cache.org}/app/tags/list")  # which never probes
     assert "the next attempt is in" in message_of(tags, 503) and not upstream.requests
@@ -261,7 +405,7 @@ def test_failing_repository_does_not_pause_the_others(cluster, upstream):
     upstream.fault("/v2/bad/", status=500)
     for attempt in range(6):
         ok(get(cache, "bad", f"t{attempt}"), 503)
-    assert 3 <= upstream.count(None, "/v2/bad/") < 6  # a slow machine lets a probe through
+    assert 4 <= upstream.count(None, "/v2/bad/") < 7  # one retry; a slow machine lets a probe through
     pull(cache)
     assert cache.status()["state"] == "ok"
 
@@ -318,6 +462,9 @@ def test_https_through_a_connect_proxy(cluster, proxy, upstream, tmp_path):
     assert pull(cache) == image.manifest
     cache.check_attachments(upstream, "app", image)
 
+    secure.realm = f"http://{address}/token"  # as a registry behind a TLS proxy may write its own URLs
+    with secure.fault("/manifests/", times=1, redirect=f"http://{address}"):
+        assert cache.test(package="app", tag="v1")["ok"]
     with secure.fault("/manifests/", redirect=upstream.url):
         assert "unusable redirect" in cache.test(package="app", tag="v1")["message"]
     secure.realm = upstream.realm

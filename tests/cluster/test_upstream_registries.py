@@ -49,7 +49,8 @@ def test_docker_hub(cluster, upstream):
     assert cache.status()["rate_limit_remaining"] == 76
     assert cache.test(package="app", tag="v1")["digest"] == image.digest
 
-    upstream.fault("/manifests/", status=429, body=b"You have reached your pull rate limit.")
+    upstream.fault("/manifests/", status=429, body=b"You have reached your pull rate limit.",
+                   headers={"ratelimit-remaining": "0;w=21600"})
     assert ok(cache.owner.registry().manifest(f"{cache.org}/app", "v2"), 429).headers["Retry-After"] == "60"
 
 

@@ -27,6 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_value(challenge.realm);
 	check_value(challenge.service);
 	check_value(challenge.scope);
+	if (challenge.scope != NULL)
+		assert(strstr(scope_merge(a, "repository:a:pull", challenge.scope),
+			      "repository:a:pull") != NULL);
 	assert(next == NULL || strstr(text, next) != NULL);
 	assert(rate_limit_parse(text) >= -1);
 	if (upstream_url_parse(a, text, &url) == NULL) {

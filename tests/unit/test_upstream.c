@@ -58,6 +58,18 @@ static void test_challenge_prefers_bearer_and_unquotes(void **state)
 	}
 }
 
+static void test_scopes_are_merged(void **state)
+{
+	static const char own[] = "repository:a:pull,push";
+
+	(void)state;
+	assert_ptr_equal(scope_merge(arena, own, " repository:a:push,,pull "), own);
+	assert_text(scope_merge(arena, own, "repository:a:pul,pull"),
+		    "repository:a:pull,push,pul");
+	assert_text(scope_merge(arena, own, "aws repository:a:* repository:a/b:pull"),
+		    "aws repository:a/b:pull repository:a:pull,push,*");
+}
+
 static void test_link_and_rate_limit(void **state)
 {
 	(void)state;
@@ -193,6 +205,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_challenge_prefers_bearer_and_unquotes),
+		cmocka_unit_test(test_scopes_are_merged),
 		cmocka_unit_test(test_link_and_rate_limit),
 		cmocka_unit_test(test_url_is_normalized),
 		cmocka_unit_test_teardown(test_one_account_cannot_take_all_slots,

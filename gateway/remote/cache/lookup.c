@@ -323,10 +323,19 @@ static bool is_open(const struct request *rq)
 	return rq->permissions.visibility != VISIBILITY_PRIVATE;
 }
 
-static bool needs_login(const struct request *rq, const struct lookup_result *result)
+/*
+ * Whether to repeat an anonymous lookup with the login. After a rate limit, the request stores
+ * nothing, because a private package would hide a public image from the other users.
+ */
+static bool switch_to_login(struct request *rq, const struct lookup_result *result)
 {
-	return result->anonymous && rq->cache.may_read_private && !rq->permissions.published &&
-	       (result->ref.outcome == CACHE_ABSENT || result->ref.outcome == CACHE_DENIED);
+	const struct cache_ref *ref = &result->ref;
+	bool limited = ref->outcome == CACHE_FAILED && ref->state == REMOTE_LIMITED;
+
+	if (!result->anonymous || !rq->cache.may_read_private || rq->permissions.published)
+		return false;
+	rq->cache.read_only |= limited;
+	return limited || ref->outcome == CACHE_ABSENT || ref->outcome == CACHE_DENIED;
 }
 
 int await_lookup(struct request *rq, const struct lookup_query *query,
@@ -334,7 +343,7 @@ int await_lookup(struct request *rq, const struct lookup_query *query,
 {
 	int rc = await_join(rq, query, is_open(rq), out);
 
-	return rc == 0 && needs_login(rq, out) ? await_join(rq, query, false, out) : rc;
+	return rc == 0 && switch_to_login(rq, out) ? await_join(rq, query, false, out) : rc;
 }
 
 void await_lookup_direct(struct request *rq, struct remote *remote,
@@ -354,7 +363,7 @@ void await_lookup_direct(struct request *rq, struct remote *remote,
 		out->ref.outcome = CACHE_FETCHED;
 		if (rc < 0)
 			lookup_set_error(out, &source, rc);
-		if (!needs_login(rq, out))
+		if (!switch_to_login(rq, out))
 			return;
 		out->anonymous = source.anonymous = false;
 	}
