@@ -323,7 +323,7 @@ def test_first_run_of_a_push_rule_includes_a_package_that_changes_meanwhile(clus
     wait_for("both tags arrive", lambda: rule.there.tags("app") == {"old", "new"})
 
 
-@pytest.mark.parametrize("status, state", [(500, "failing"), (501, "done")])
+@pytest.mark.parametrize("status, state", [(403, "failing"), (500, "failing"), (501, "done")])
 def test_failing_referrers_api_does_not_hold_back_tags(cluster, upstream, status, state):
     rule = Rule(cluster, upstream, "pull", interval=0)
     index = rule.there.put_index("app", "a")

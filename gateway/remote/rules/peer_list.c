@@ -147,6 +147,10 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 		r->failure = earlier;
 	if (rc <= 0 && !unimplemented)
 		return rc;
+	/* Unlike the other refusals, these may hide signatures from a pull rule. */
+	if ((rc == 401 || rc == 403) && r->source == &peer_side && r->run->job.request == NULL)
+		return rule_fail(r, ERR_UPSTREAM, "cannot list the referrers of %s: %s",
+				 digest_str(a, subject), list.refusal);
 	r->no_referrers_api = true;
 	if (r->source == &peer_side)
 		return 0;
