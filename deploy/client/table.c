@@ -131,7 +131,7 @@ const struct command command_table[] = {
 	 "PATTERN]… [--prune] [--tags PATTERN]… [--interval DURATION] [--replace] [--owner "
 	 "USERNAME] [--visibility WORD] [--team TEAM] [--mirror HOST] [--max-age DURATION] "
 	 "[--keep-days N] [--max-size SIZE] [--default-path PATH] [--share-private] "
-	 "[--prefetch PLATFORM]…",
+	 "[--prefetch PLATFORM]… [--api-prefix PATH]",
 	 "creates a cache or a replication rule; --cache also creates the organization OWNER "
 	 "if needed; the --login FILE (or `-`) contains USERNAME:PASSWORD",
 	 remote_add},
@@ -139,7 +139,8 @@ const struct command command_table[] = {
 	 "[--token-url URL] [--ca FILE] [--allow-private-network STATE] [--packages "
 	 "PATTERN]… [--prune STATE] [--tags PATTERN]… [--interval DURATION] [--replace "
 	 "STATE] [--team TEAM] [--max-age DURATION] [--keep-days N] [--max-size SIZE] "
-	 "[--default-path PATH] [--share-private STATE] [--prefetch PLATFORM]…",
+	 "[--default-path PATH] [--share-private STATE] [--prefetch PLATFORM]… [--api-prefix "
+	 "PATH]",
 	 "changes the given settings; STATE is on or off, and `none` removes a login, a limit "
 	 "or another optional value",
 	 remote_update},

@@ -37,7 +37,8 @@ static int await_test_login(struct worker *w, struct arena *a, const struct remo
 		   (r->status != 200 ||
 		    (r->length != 0 && type != NULL && strstr(type, "text/html") != NULL &&
 		     !upstream_header(r, "Docker-Distribution-API-Version")))) {
-		upstream_reject(r, "is not a container registry: /v2/ returned %s",
+		upstream_reject(r, "is not a container registry: %s/v2/ returned %s",
+				remote->api_prefix,
 				r->status == 200 ? "a web page"
 						 : arena_printf(a, "status %d", r->status));
 	}

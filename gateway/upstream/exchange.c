@@ -245,8 +245,9 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 
 int await_registry_ping(struct call *c, const char *authorization)
 {
-	struct outgoing_request ping = {.url = arena_printf(c->arena, "%s/v2/", c->origin),
-					.total_ms = AUTH_TIMEOUT_MS};
+	struct outgoing_request ping = {
+		.url = arena_printf(c->arena, "%s%s/v2/", c->origin, c->remote->api_prefix),
+		.total_ms = AUTH_TIMEOUT_MS};
 
 	return await_exchange(c, ping, c->origin, authorization);
 }

@@ -63,7 +63,8 @@ static int await_send_request(struct call *c)
 			*header++ =
 				arena_printf(c->arena, "%s: %s", fields[i][0], fields[i][1]);
 	if (out.url == NULL)
-		out.url = arena_printf(c->arena, "%s/v2/%s%s%s", c->origin, c->repository,
+		out.url = arena_printf(c->arena, "%s%s/v2/%s%s%s", c->origin,
+				       c->remote->api_prefix, c->repository,
 				       *c->repository ? "/" : "", in->path);
 	if (in->await_body != NULL)
 		out.source =

@@ -186,5 +186,11 @@ const char *upstream_url_parse(struct arena *a, const char *text, struct upstrea
  */
 const char *upstream_url_check_namespace(struct arena *a, const struct upstream_url *url);
 
+/*
+ * Validates a remote's `api_prefix`. *out has a leading slash and no trailing one, and is NULL
+ * for the root. Returns NULL or a phrase, as above.
+ */
+const char *upstream_prefix_parse(struct arena *a, const char *text, const char **out);
+
 /* Frees the worker's tokens and state. No response may be open. */
 void upstream_shutdown(void);

@@ -7,9 +7,10 @@
 #include "gateway/upstream/upstream.h"
 #include "proto/model/name.h"
 
-#define URL_MAX	  400
-#define DIGITS	  "0123456789"
-#define LOWERCASE "abcdefghijklmnopqrstuvwxyz"
+#define URL_MAX	   400
+#define PREFIX_MAX 200
+#define DIGITS	   "0123456789"
+#define LOWERCASE  "abcdefghijklmnopqrstuvwxyz"
 
 static bool has_suffix(const char *text, const char *suffix)
 {
@@ -155,6 +156,25 @@ const char *upstream_url_check_namespace(struct arena *a, const struct upstream_
 			    "is ambiguous, because /v2 is the root of the registry API. Use "
 			    "%s%s, or %s/v2/%s if the repository names begin with %s/",
 			    url->origin, rest, url->origin, url->path, url->path);
+}
+
+const char *upstream_prefix_parse(struct arena *a, const char *text, const char **out)
+{
+	char *path = arena_printf(a, "/%s", text + (*text == '/'));
+	size_t len = strlen(path);
+
+	if (path[len - 1] == '/')
+		path[--len] = '\0';
+	*out = len > 0 ? path : NULL;
+	if (len > PREFIX_MAX)
+		return arena_printf(a, "must have at most %d characters", PREFIX_MAX);
+	if (strspn(login_fold(a, path, len), LOWERCASE DIGITS "-._~/") != len ||
+	    strstr(text, "//") != NULL || strstr(path, "/.") != NULL)
+		return "must be a path such as /repository/docker, whose segments consist of "
+		       "letters, digits and -._~ and do not start with a dot";
+	if (has_suffix(path, "/v2"))
+		return "must be the path before /v2, without /v2 itself";
+	return NULL;
 }
 
 const char *upstream_url_host(struct arena *a, const char *url)

@@ -68,6 +68,7 @@ static void read_remote(void *out, struct pg_rows *r, int row)
 		.ca_certificate = text_or_null(r, row, 30),
 		.importing = pg_bool(r, row, 31),
 		.has_policy = pg_bool(r, row, 32),
+		.api_prefix = pg_text(r, row, 33),
 	};
 }
 
@@ -87,7 +88,8 @@ int await_remote_load(struct metadb *db, struct arena *a, int64_t id, struct rem
 			"extract(epoch FROM r.succeeded_at)::bigint, r.ca_certificate, "
 			"remote_importing(r), EXISTS (SELECT FROM policy y "
 			"WHERE r.account_id = coalesce(y.account_id, "
-			"(SELECT p.namespace_id FROM package p WHERE p.id = y.package_id))) "
+			"(SELECT p.namespace_id FROM package p WHERE p.id = y.package_id))), "
+			"coalesce(r.api_prefix, '') "
 			"FROM remote r JOIN account a ON a.id = r.account_id WHERE r.id = $1",
 			id),
 		read_remote, &(struct remote_row){a, out, clock_now_us()});

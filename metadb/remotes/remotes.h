@@ -51,6 +51,7 @@ struct remote {
 	 * registry-1.docker.io; its token_url and default_path are stored like any others.
 	 */
 	const char *url;
+	const char *api_prefix; /* the path before /v2/, with its leading slash, or "" */
 	const char *username; /* "": anonymous */
 	/* As stored; "": none. Call secret_decrypt() with SECRET_REMOTE_PASSWORD to use it. */
 	const char *password;

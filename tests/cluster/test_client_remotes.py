@@ -134,6 +134,7 @@ def test_run_reports_typos(packhouse, owner, upstream):
     assert empty.returncode == 0 and "no packages match" in empty.stderr
     for wait in ((), ("--wait",)):
         assert "not found at the rule's source: ap" in packhouse.error("remote", "run", *rule, "ap", *wait)
+    assert "without /v2" in packhouse.error("remote", "update", *rule, "--api-prefix", "/docker/v2")
     packhouse("remote", "update", *rule, "--active", "off")
     assert "--active on" in packhouse.error("remote", "run", *rule)
     assert "use --login none" in packhouse.error("remote", "update", *rule, "--url", f"{upstream.url}/other",

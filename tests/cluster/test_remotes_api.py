@@ -100,6 +100,9 @@ INVALID = [
     ({"url": "a.example/v2/acme"}, "url", "Use https://a.example/acme, or https://a.example/v2/v2/acme if"),
     ({"url": ""}, "url", "valid host"),
     ({"token_url": "https://auth.example.org/?a=b"}, "token_url", "query"),
+    ({"api_prefix": "/a/../b"}, "api_prefix", "must be a path"),
+    ({"api_prefix": "https://a.example/b"}, "api_prefix", "must be a path"),
+    ({"api_prefix": "/docker/v2/"}, "api_prefix", "without /v2"),
     ({"username": "bot"}, "password", "required"),
     ({"password": PASSWORD}, "username", "required"),
     ({**LOGIN, "username": "a:b"}, "username", "colon"),
@@ -166,7 +169,8 @@ def test_password_is_encrypted_and_bound_to_its_destination(cluster, org):
     stored = "SELECT password FROM remote WHERE id = %s", int(path.rpartition("/")[2])
     [(before,)] = cluster.query(*stored)
     assert before.startswith("packhouse:v1:")
-    for fields in ({"url": "other.example.org"}, {"token_url": "auth.example.org"}, {"auth": "aws"}):
+    for fields in ({"url": "other.example.org"}, {"token_url": "auth.example.org"}, {"auth": "aws"},
+                   {"api_prefix": "/other"}):
         rejected(org.patch(path, **fields), "password", "sent again")
     ok(org.patch(path, url="REGISTRY.example.org/", tags=["v*"]), 200)
     assert cluster.query(*stored) == [(before,)]

@@ -9,6 +9,7 @@ from urllib.parse import parse_qs
 import pytest
 
 from harness.cluster import ROOT
+from harness.mock import send
 from harness.proxy import Proxy
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
@@ -183,6 +184,23 @@ def test_registry_behind_a_redirect_is_asked_anonymously(cluster, upstream, auth
     hidden = upstream.storage(host="127.0.0.2")
     target.challenge = lambda _: f'Bearer realm="{hidden.url}/token"'
     assert cache.test(package="app", tag="v1")["state"] == "refused" and not hidden.requests
+
+
+def test_api_below_a_path(cluster, upstream):
+    image, serve = upstream.put_image("team/app", "v1"), upstream.serve
+
+    def serve_below_path(handler, request):
+        if request.path.startswith("/v2/"):
+            return send(handler, 404, b"Not Found")
+        handler.path, request.path = (path.removeprefix("/Repo/docker") for path in (handler.path, request.path))
+        return serve(handler, request)
+
+    upstream.serve, upstream.private = serve_below_path, {"team/app"}
+    cache = Cache(cluster, upstream, url=upstream.url + "/team", **upstream.login)
+    assert "/v2/ returned status 404" in cache.test()["message"]
+    assert cache.update(api_prefix="Repo/docker/", **upstream.login)["api_prefix"] == "/Repo/docker"
+    assert cache.test()["ok"] and pull(cache) == image.manifest
+    assert cache.update(url=upstream.storage().url, **upstream.login)["api_prefix"] is None
 
 
 def test_scope_of_the_challenge_is_added(cluster, upstream):

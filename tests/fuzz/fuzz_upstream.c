@@ -20,6 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const char *text = arena_memdup(a, data, size), *next = link_parse_next(a, text);
 	struct challenge challenge = {0};
 	struct upstream_url url, again;
+	const char *prefix;
 	json_t *page;
 
 	challenge_parse(a, text, &challenge);
@@ -32,6 +33,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			      "repository:a:pull") != NULL);
 	assert(next == NULL || strstr(text, next) != NULL);
 	assert(rate_limit_parse(text) >= -1);
+	if (upstream_prefix_parse(a, text, &prefix) == NULL && prefix != NULL)
+		assert(*prefix == '/' && strpbrk(prefix, " @?#%\\") == NULL);
 	if (upstream_url_parse(a, text, &url) == NULL) {
 		check_value(url.url);
 		assert(strpbrk(url.url, " @?#\\") == NULL);

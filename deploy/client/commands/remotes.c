@@ -27,6 +27,7 @@ static const struct {
 	} kind;
 } SETTINGS[] = {
 	{"--url", "url", TEXT},
+	{"--api-prefix", "api_prefix", TEXT_OR_NONE},
 	{"--auth", "auth", TEXT},
 	{"--token-url", "token_url", TEXT_OR_NONE},
 	{"--ca", "ca_certificate", FILE_OR_NONE},
@@ -182,6 +183,7 @@ static void show_remote(const json_t *remote)
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Owner", "owner.login"),
 			    COLUMN("Mode", "mode"), COLUMN("URL", "url"),
 			    COLUMN("Username", "username"), COLUMN("Authentication", "auth"),
+			    COLUMN("API prefix", "api_prefix"),
 			    COLUMN("Token URL", "token_url"),
 			    COLUMN("Private CA", "has_ca_certificate"),
 			    COLUMN("Private network", "allow_private_network"),

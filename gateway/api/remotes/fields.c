@@ -120,6 +120,8 @@ static void apply_url_defaults(struct form *f)
 	if (old_text != NULL && upstream_url_parse(f->rq->arena, old_text, &old) == NULL) {
 		if (strcmp(old.origin, f->url.origin) != 0 && !given(f, "token_url"))
 			set_text(f, "token_url", f->url.token_url);
+		if (strcmp(old.origin, f->url.origin) != 0 && !given(f, "api_prefix"))
+			set_text(f, "api_prefix", NULL);
 		if ((old.default_path == NULL) == (f->url.default_path == NULL))
 			return;
 	} else if (!given(f, "token_url")) {
@@ -141,6 +143,19 @@ static int read_urls(struct form *f)
 		return status;
 	apply_url_defaults(f);
 	return text_of(f, "token_url") != NULL ? read_url(f, "token_url", &token_url) : 0;
+}
+
+static int read_api_prefix(struct form *f)
+{
+	const char *prefix = text_of(f, "api_prefix"), *why;
+
+	if (prefix == NULL || !given(f, "api_prefix"))
+		return 0;
+	why = upstream_prefix_parse(f->rq->arena, prefix, &prefix);
+	if (why != NULL)
+		return REJECT(f, "api_prefix", "%s", why);
+	set_text(f, "api_prefix", prefix);
+	return 0;
 }
 
 static int read_ca_certificate(struct form *f)
@@ -168,8 +183,8 @@ static int read_ca_certificate(struct form *f)
 /* Whether the change can send the login to another server. */
 static bool destination_changed(const struct form *f)
 {
-	return changed(f, "url") || changed(f, "token_url") || changed(f, "auth") ||
-	       text_of(f, "ca_certificate") != NULL;
+	return changed(f, "url") || changed(f, "api_prefix") || changed(f, "token_url") ||
+	       changed(f, "auth") || text_of(f, "ca_certificate") != NULL;
 }
 
 static bool has_control_character(const char *text)
@@ -204,8 +219,9 @@ static int read_login(struct form *f)
 	if (username != NULL && password == NULL && destination_changed(f))
 		return REJECT(
 			f, "password",
-			"must be sent again when url, token_url, auth or ca_certificate "
-			"changes. To remove the login, set it to null, or use --login none");
+			"must be sent again when url, api_prefix, token_url, auth or "
+			"ca_certificate changes. To remove the login, set it to null, or use "
+			"--login none");
 	if (auth != NULL && strcmp(auth, "aws") == 0) {
 		if (username == NULL)
 			return REJECT(
@@ -378,12 +394,13 @@ static int check_permissions(struct form *f)
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&
-	    (changed(f, "url") || changed(f, "default_path") ||
+	    (changed(f, "url") || changed(f, "api_prefix") || changed(f, "default_path") ||
 	     text_of(f, "ca_certificate") != NULL))
 		return reply_api_error(
 			f->rq, 403,
 			"Only a site administrator with the site_admin scope can change the "
-			"url, default_path or ca_certificate of a cache that a mirror uses");
+			"url, api_prefix, default_path or ca_certificate of a cache that a "
+			"mirror uses");
 	/* A demoted admin's flag shows as false. It must not return with a new creator. */
 	if (f->change->take_over)
 		json_object_set_new(f->body, private,
@@ -408,8 +425,9 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 		    *text_of(&f, optional[i]) == '\0')
 			set_text(&f, optional[i], NULL);
 	if ((status = read_mode(&f)) != 0 || (status = read_urls(&f)) != 0 ||
-	    (status = read_ca_certificate(&f)) != 0 || (status = read_login(&f)) != 0 ||
-	    (status = read_cache_limits(&f)) != 0 || (status = read_prefetch(&f)) != 0 ||
+	    (status = read_api_prefix(&f)) != 0 || (status = read_ca_certificate(&f)) != 0 ||
+	    (status = read_login(&f)) != 0 || (status = read_cache_limits(&f)) != 0 ||
+	    (status = read_prefetch(&f)) != 0 ||
 	    (status = read_globs(&f, "packages", false)) != 0 ||
 	    (status = read_globs(&f, "tags", true)) != 0 ||
 	    (status = check_permissions(&f)) != 0)

@@ -104,6 +104,7 @@ export async function editRemote(path, mode, old) {
 				? [number("max_age", seconds), number("keep_days", {min: "1", max: "3650"}), text("team"), text("default_path")]
 				: number("interval", seconds),
 			labeled("auth", choice(texts.labels.auth, Object.entries(texts.auths), values.auth, nameLogin)),
+			text("api_prefix"),
 			text("token_url"),
 			labeled("ca_certificate", el("textarea", {rows: "3", spellcheck: "false", placeholder: old?.has_ca_certificate && texts.unchanged})),
 			el(

@@ -55,7 +55,7 @@ DECLARE
 	r ALIAS FOR p_remote;
 BEGIN
 	RETURN jsonb_build_object('mode', remote_mode_name(r.mode), 'url', r.url, 'username', nullif(r.username, ''),
-		'auth', (ARRAY['basic', 'aws'])[r.auth], 'token_url', r.token_url,
+		'auth', (ARRAY['basic', 'aws'])[r.auth], 'token_url', r.token_url, 'api_prefix', r.api_prefix,
 		'has_ca_certificate', r.ca_certificate IS NOT NULL,
 		'allow_private_network', r.allow_private_network AND creator_standing(r.creator_id) = 2,
 		'packages', r.packages, 'active', r.active, 'prune', r.prune)
@@ -212,7 +212,7 @@ BEGIN
 	END IF;
 	r := jsonb_populate_record(old, p_changes - 'mode' - 'auth');
 	UPDATE remote l SET version = l.version + 1, updated_at = now(), url = r.url, token_url = r.token_url,
-		ca_certificate = r.ca_certificate,
+		ca_certificate = r.ca_certificate, api_prefix = r.api_prefix,
 		creator_id = CASE WHEN p_take_over THEN p_who.account_id ELSE l.creator_id END,
 		username = coalesce(r.username, ''), password = coalesce(p_password, l.password),
 		auth = coalesce(array_position(ARRAY['basic', 'aws'], p_changes ->> 'auth'), l.auth),
@@ -229,7 +229,7 @@ BEGIN
 		PERFORM remote_report_lost_network(old) WHERE creator_standing(old.creator_id) <> 2;
 		PERFORM remote_cache_expire(r.id, NULL);
 	END IF;
-	PERFORM remote_jobs_reset(r.id, r.url <> old.url);
+	PERFORM remote_jobs_reset(r.id, (r.url, r.api_prefix) IS DISTINCT FROM (old.url, old.api_prefix));
 	PERFORM remote_record(p_who, CASE WHEN p_id IS NULL THEN 'remote.create' ELSE 'remote.update' END, r,
 		CASE WHEN p_id IS NULL THEN remote_settings(r) ELSE (SELECT coalesce(jsonb_object_agg(n.key, n.value),
 			'{}') FROM jsonb_each(remote_settings(r)) n WHERE n.value <> remote_settings(old) -> n.key) END

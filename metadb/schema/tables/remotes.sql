@@ -36,7 +36,8 @@ CREATE TABLE remote (
 	succeeded_at timestamptz,
 	rests_until timestamptz,		-- gateways back off until then
 	rate_limit_remaining integer,
-	reported_at timestamptz
+	reported_at timestamptz,
+	api_prefix text				-- the path before /v2/, such as /repository/docker; NULL: none
 );
 CREATE INDEX remote_account ON remote (account_id, id);
 CREATE UNIQUE INDEX remote_cache ON remote (account_id) WHERE mode = 1;
