@@ -241,6 +241,19 @@ def test_tag_deleted_upstream_is_stale_or_pruned(cluster, upstream):
     assert cache.owner.get(rest(cache, "/tags")) == []
 
 
+def test_prune_keeps_the_signature_of_a_withdrawn_image(cluster, upstream):
+    image = upstream.put_image("app", "v1")
+    upstream.put_signature("app", image)
+    cache = Cache(cluster, upstream, max_age=0, prune=True)
+    signature = f"app/manifests/{image.digest.replace(':', '-')}.sig"
+    for path in ("app/manifests/v1", signature):
+        ok(get(cache, path), 200)
+    with upstream.fault("/manifests/", status=404):
+        assert result(get(cache, signature)) == "stale"
+    with upstream.fault(".sig$", status=404):
+        ok(get(cache, signature), 404)
+
+
 def test_immutable_tag_pins_the_cached_image(cluster, upstream):
     old = upstream.put_image("app", "v1")
     cache = Cache(cluster, upstream, max_age=0, prune=True)
@@ -435,9 +448,9 @@ def test_unsigned_image_keeps_its_responses_while_upstream_hangs(cluster, upstre
     image, other = upstream.put_image("app", "v1"), upstream.put_image("app", "v2")
     cache = Cache(cluster, upstream, max_age=0)
     signature, unknown = (f"app/manifests/{subject.digest.replace(':', '-')}.sig" for subject in (image, other))
-    ok(get(cache, "app/manifests/v1"), 200)
     for path in (signature, unknown):
         ok(get(cache, path), 404)
+    ok(get(cache, "app/manifests/v1"), 200)
     with upstream.fault("/manifests/", status=400):
         assert result(get(cache, signature), 404) == result(get(cache, signature, 2), 404) == "stale"
         ok(get(cache, unknown), 503)  # its image is not stored

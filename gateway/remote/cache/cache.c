@@ -1,6 +1,8 @@
 /* Selects the handler for a request to a cache, and holds what those handlers share. */
 #include "gateway/remote/cache/cache.h"
 
+#include <string.h>
+
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/blob_download.h"
@@ -42,6 +44,19 @@ void cache_report(struct request *rq, enum cache_result result)
 
 	reply_header(rq, "X-Packhouse-Cache", "%s", results[result].name);
 	metric_inc(results[result].metric);
+}
+
+int await_cache_has_manifest(struct worker *w, struct arena *a, int64_t package_id,
+			     const char *digest, struct reference *out)
+{
+	struct manifest_info m;
+	int rc = reference_parse(a, digest, strlen(digest), out);
+
+	if (rc == 0 && package_id != 0)
+		rc = await_manifest_find(w->metadb, a, package_id, out, &m);
+	if (package_id == 0 || rc == ERR_NOT_FOUND)
+		return 0;
+	return rc < 0 ? rc : 1;
 }
 
 int await_cache_confirm_blob(struct manifest_source *s, const struct digest *digest)

@@ -34,6 +34,10 @@ int await_cache_job(struct job_run *run);
 int await_cache_referrers(struct manifest_source *s, const char *digest,
 			  struct slice *out) MUST_CHECK;
 
+/* Parses the digest into *out. Returns 1 if the package has it, 0 if not, or an error code. */
+int await_cache_has_manifest(struct worker *w, struct arena *a, int64_t package_id,
+			     const char *digest, struct reference *out) MUST_CHECK;
+
 /* Asks upstream whether it has the blob. Returns like await_manifest_resolve(). */
 int await_cache_confirm_blob(struct manifest_source *s, const struct digest *digest) MUST_CHECK;
 

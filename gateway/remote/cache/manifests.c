@@ -11,6 +11,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/registry/deletes.h"
 #include "proto/base/log.h"
+#include "proto/base/prefix.h"
 
 /* Eviction or a deletion may remove a manifest between its lookup and the response. */
 #define ATTEMPTS 3
@@ -82,6 +83,22 @@ static int await_load(struct lookup *l, struct manifest_body *m)
 	return await_manifest_download(&l->source, m);
 }
 
+/* Returns ERR_NOT_FOUND for the signature tag of a stored image that upstream has deleted. */
+static int await_check_subject(struct lookup *l, const char *tag)
+{
+	struct manifest_source *s = &l->source;
+	struct reference subject;
+	struct manifest_body m;
+	int rc;
+
+	if (!has_prefix(tag, "sha256-"))
+		return 0;
+	rc = await_cache_has_manifest(s->worker, s->arena, l->result.package_id,
+				      arena_printf(s->arena, "sha256:%.64s", tag + 7),
+				      &subject);
+	return rc == 1 ? await_manifest_resolve(s, &subject, &m) : rc == ERR_SYNTAX ? 0 : rc;
+}
+
 /*
  * Returns the result of the lookup after upstream has hidden the tag. A 404 after a rejected
  * login proves nothing about a private package.
@@ -94,7 +111,9 @@ static int await_prune(struct lookup *l, const char *tag)
 
 	if (!l->remote.prune || l->query.stored == NULL || l->read_only || r->status != 404)
 		return ERR_NOT_FOUND;
-	rc = await_manifest_missing(&l->source, tag);
+	rc = await_check_subject(l, tag);
+	if (rc == 0)
+		rc = await_manifest_missing(&l->source, tag);
 	if (rc < 0)
 		return rc;
 	if (l->source.response->anonymous && !l->source.anonymous &&

@@ -92,20 +92,6 @@ int await_cache_referrers(struct manifest_source *s, const char *digest, struct 
 	return 0;
 }
 
-/* Returns 1 if the package has the manifest, 0 if not, or an error code. */
-static int await_is_stored(struct worker *w, struct arena *a, int64_t package_id,
-			   const char *digest, struct reference *out)
-{
-	struct manifest_info m;
-	int rc = reference_parse(a, digest, strlen(digest), out);
-
-	if (rc == 0 && package_id != 0)
-		rc = await_manifest_find(w->metadb, a, package_id, out, &m);
-	if (package_id == 0 || rc == ERR_NOT_FOUND)
-		return 0;
-	return rc < 0 ? rc : 1;
-}
-
 /*
  * A list shrinks when upstream deletes a referrer, which revokes it, or the whole image, whose
  * stored copy must keep its signatures. Returns ERR_NOT_FOUND in the latter case.
@@ -144,8 +130,8 @@ static int await_fetch(struct lookup *l)
 	if (missing)
 		index = none;
 	if (index.len == none.len || index.len < before) {
-		int stored = await_is_stored(s->worker, s->arena, l->result.package_id, digest,
-					     &subject);
+		int stored = await_cache_has_manifest(s->worker, s->arena, l->result.package_id,
+						      digest, &subject);
 
 		if (stored != 0)
 			rc = stored < 0		   ? stored
@@ -161,8 +147,8 @@ static bool await_has_subject(struct request *rq)
 {
 	struct reference subject;
 
-	return await_is_stored(rq->worker, rq->arena, rq->package_id,
-			       request_param(rq, "digest"), &subject) != 0;
+	return await_cache_has_manifest(rq->worker, rq->arena, rq->package_id,
+					request_param(rq, "digest"), &subject) != 0;
 }
 
 static bool await_has_fallback(struct request *rq, const struct lookup *l)

@@ -235,6 +235,16 @@ BEGIN
 	END IF;
 END $$;
 
+-- The stored manifest to which a signature tag or a fallback tag of referrers belongs, or NULL.
+CREATE OR REPLACE FUNCTION cache_tag_subject(p_package bigint, p_tag text) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_tag !~ '^sha256-[0-9a-f]{64}([.](sig|att|sbom))?$' THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT m.id FROM manifest m WHERE m.package_id = p_package AND m.algorithm = 1
+		AND m.digest = decode(substr(p_tag, 8, 64), 'hex'));
+END $$;
+
 -- Claims a lookup for p_lease, unless its last result is still valid or another gateway holds the claim. Returns the
 -- row afterwards. p_stored: the digest that the tag points to here, or NULL. p_seen: the value of `lookups` when the
 -- caller began to wait; any later result is valid for it.
@@ -258,6 +268,15 @@ BEGIN
 	END IF;
 	SELECT * INTO ref FROM remote_ref f WHERE f.remote_id = p_remote AND f.name = p_name
 	AND f.reference = p_reference AND f.anonymous = p_anonymous;
+	-- The image may have been stored after the 404 for its signature.
+	IF ref.outcome IN (3, 4) AND ref.manifest_id IS NULL AND p_reference LIKE 'sha256-%' AND adopted() THEN
+		UPDATE remote_ref f SET manifest_id = m.id, absent = true
+		FROM (SELECT l.id FROM manifest l
+			WHERE l.id = cache_tag_subject(cache_ref_claim.package_id, p_reference) FOR KEY SHARE) m
+		WHERE f.remote_id = p_remote AND f.name = p_name AND f.reference = p_reference
+		AND f.anonymous = p_anonymous AND f.lookups = ref.lookups;
+		ref.absent := FOUND;
+	END IF;
 	lifetime := CASE WHEN p_reference ~ '^(signatures|attestations)/' THEN cache_attachments_lifetime(r)
 		WHEN ref.outcome IN (1, 2) AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
 		WHEN ref.outcome IN (3, 4) AND (p_stored IS NOT NULL OR ref.body IS NOT NULL) THEN r.max_age
@@ -309,9 +328,8 @@ BEGIN
 	ELSE
 		PERFORM cache_prefetch(p_remote, package, p_reference) WHERE p_outcome IN (1, 2);
 		SELECT t.manifest_id INTO owner FROM tag t WHERE t.package_id = package AND t.name = p_reference;
-		IF owner IS NULL AND p_reference ~ '^sha256-[0-9a-f]{64}([.](sig|att|sbom))?$' THEN
-			SELECT m.id INTO subject FROM manifest m WHERE m.package_id = package AND m.algorithm = 1
-			AND m.digest = decode(substr(p_reference, 8, 64), 'hex');
+		IF owner IS NULL THEN
+			subject := cache_tag_subject(package, p_reference);
 		END IF;
 	END IF;
 	SELECT m.id INTO owner FROM manifest m WHERE m.id = coalesce(owner, subject) FOR KEY SHARE;
