@@ -458,6 +458,8 @@ const struct route route_table[] = {
 	{METHOD_GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list},
 	{METHOD_GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get},
 	{METHOD_PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put},
+	{METHOD_POST,   "/api/v3/admin/remotes/{remote_id}/import/listing", SITE_ADMIN, api_import_list},
+	{METHOD_POST,   "/api/v3/admin/remotes/{remote_id}/import/comparison", SITE_ADMIN, api_import_compare},
 	TRUST("/api/v3/orgs/{org}", ORG_MEMBER, ORG_ADMIN, ORG_SEARCH, ORG_PACKAGES)
 	TRUST("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN, SITE_ADMIN, SITE_ADMIN)
 	TRUST("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS, OWN_PACKAGES, OWN_PACKAGES)

@@ -49,7 +49,7 @@ choose_tls_options() {
 # api_request METHOD PATH [BODY]: sets `answer` and `next_page`, or exits on an error response. The token is
 # passed through a file descriptor, because all users of the machine can read command lines.
 api_request() {
-	local url status body=() trust token
+	local url status body=() trust token next='<[^>]*/api/v3/([^>]*)>; rel="next"'
 	read_environment
 	url=${environment[PACKHOUSE_URL]}
 	choose_tls_options
@@ -63,7 +63,8 @@ api_request() {
 		die "the registry is not responding: run \`packhouse status\`"
 	status=${answer##*$'\n'}
 	answer=${answer%$'\n'*}
-	next_page=$(sed -nE 's/.*<[^>]*\/api\/v3\/([^>]*)>; rel="next".*/\1/p' <<<"${answer##*$'\n'}")
+	next_page=
+	[[ ! ${answer##*$'\n'} =~ $next ]] || next_page=${BASH_REMATCH[1]}
 	answer=${answer%$'\n'*}
 	[[ $status = 2?? ]] || die "$(format_api_error) ($status)"
 }
@@ -83,7 +84,7 @@ api_get_all() {
 		list+=$answer$'\n'
 		path=$next_page
 	done
-	answer=$(jq -sc add <<<"$list")
+	[ "$list" = "$answer"$'\n' ] || answer=$(jq -sc add <<<"$list")
 }
 
 # url_encode TEXT

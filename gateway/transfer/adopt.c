@@ -8,8 +8,9 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket.h"
 
-#define ROOT_MAX	512
-#define ROOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define MANIFEST_PAGES_MAX 100
+#define ROOT_MAX	   512
+#define ROOT_CHARACTERS	   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 /* Drops the slashes around a path. */
 static struct slice trim_slashes(const char *path)
@@ -96,6 +97,43 @@ int await_adopt_find_root(struct worker *w, struct arena *a, const char *root,
 		rc = ERR_NOT_FOUND;
 	}
 	return rc;
+}
+
+/* A manifest of the repository has the key REVISIONS/sha256/HEX/link. */
+int await_adopt_list_manifests(struct worker *w, struct arena *a, const char *root,
+			       const char *repository,
+			       void (*found)(const struct digest *d, void *arg), void *arg,
+			       const char **reason)
+{
+	const char *directory = arena_printf(
+		a, "%s/docker/registry/v2/repositories/%s/_manifests/revisions/sha256/",
+		absolute_directory(a, root), repository);
+	const char *token = NULL;
+
+	for (int pages = 0; pages < MANIFEST_PAGES_MAX; pages++) {
+		struct arena *scratch = arena_new();
+		struct bucket_error error;
+		struct bucket_page page;
+		int rc = await_bucket_list(w->bucket, scratch, directory, token, &page, &error);
+
+		for (size_t i = 0; rc == 0 && i < page.count; i++) {
+			const char *hex = page.objects[i].key + strlen(directory);
+			const char *text = arena_printf(scratch, "sha256:%.64s", hex);
+			struct digest d;
+
+			if (digest_parse(text, strlen(text), &d) == 0 &&
+			    strcmp(hex + 64, "/link") == 0)
+				found(&d, arg);
+		}
+		if (rc < 0)
+			*reason = arena_strdup(a, error.reason);
+		token = rc == 0 && page.next != NULL ? arena_strdup(a, page.next) : NULL;
+		arena_free(scratch);
+		if (token == NULL)
+			return rc;
+	}
+	*reason = "the repository has more than 100,000 manifests";
+	return ERR_LIMIT;
 }
 
 static const char *distribution_key(struct arena *a, const char *root, const struct digest *d)

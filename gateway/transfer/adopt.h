@@ -36,3 +36,12 @@ int await_adopt_check(struct worker *w, struct arena *a, const char *root,
  */
 int await_adopt(struct worker *w, struct arena *a, const char *root,
 		const struct adopted_blob *blob, const char **reason) MUST_CHECK;
+
+/*
+ * Calls found() for each manifest that the other registry has stored in a repository, whether
+ * or not it has a tag. ERR_LIMIT: there are too many. A failure sets *reason.
+ */
+int await_adopt_list_manifests(struct worker *w, struct arena *a, const char *root,
+			       const char *repository,
+			       void (*found)(const struct digest *d, void *arg), void *arg,
+			       const char **reason) MUST_CHECK;

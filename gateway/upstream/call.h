@@ -83,6 +83,7 @@ struct call {
 	const char *asked_scope;   /* of a challenge that the usual scope did not satisfy */
 	bool login;		   /* the request uses the remote's login */
 	const char *login_problem; /* why it stopped doing so, or NULL */
+	const char *token_service; /* as in the response */
 	const char *password, *basic;
 	const char *authorization; /* the header's value for the registry, or NULL */
 	bool cached; /* `authorization` is older than the call, so it may have expired */

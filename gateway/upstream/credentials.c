@@ -415,6 +415,8 @@ static void check_realm(struct call *c)
 	    (token_url != NULL && outgoing_same_origin(realm, token_url)))
 		return;
 	c->url = NULL;
+	c->token_service = arena_printf(c->arena, "%.*s://%s", (int)strcspn(realm, ":"), realm,
+					upstream_url_host(c->arena, realm));
 	continue_anonymously(c,
 			     call_message(c,
 					  "uses the token service %.200s on another origin, so "

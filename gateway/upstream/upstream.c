@@ -153,6 +153,7 @@ static void await_record_outcome(struct call *c, int rc)
 		   : r->state == REMOTE_REFUSED ? M_UPSTREAM_REFUSED
 						: M_UPSTREAM_UNREACHABLE);
 	r->anonymous = !c->login;
+	r->token_service = c->token_service;
 	if (rc == 0 && c->login_problem != NULL && (r->status == 401 || r->status == 403))
 		r->message = c->login_problem;
 	if (rc == 0 || c->failure != FAILURE_NONE)

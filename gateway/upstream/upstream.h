@@ -84,6 +84,8 @@ struct upstream_response {
 	 * content. */
 	bool anonymous;
 	bool from_registry; /* the error's body has the protocol's format, unlike a proxy's */
+	/* The login was not sent because the token service is on this other origin; or NULL. */
+	const char *token_service;
 };
 
 /*

@@ -22,15 +22,18 @@ def test_import_copies_no_layer(start_store, start_cluster, tmp_path, root, mode
     with contextlib.closing(Upstream(tmp_path, storage={"s3": s3, "redirect": {"disable": True}})) as old:
         large = old.put_image("acme/app", "large", [40 << 20, 1000])
         index = old.put_index("acme/web", "v1")
+        untagged = old.put_image("acme/pinned", None)
         signature = old.put_signature("acme/app", large)
         before = store.list(root.rstrip("/") + "/docker/")
         output = run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"{old.url}/acme", "--to", user.login,
                      "--in-place", root, env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{old.username}:{old.password}"})
-        assert "Layers: 9 adopted in place, 0 copied." in output
+        assert "Layers: 11 adopted in place, 0 copied." in output
+        assert "including the platforms of indexes: 3." in output
         assert old.count("GET", "/blobs/") == 0
 
-    wait_for_status(cluster, adopted_blobs=9, waiting_blobs=0)
-    for name, image in (("app", large), ("app", signature), *(("web", child) for child in index.children)):
+    wait_for_status(cluster, adopted_blobs=11, waiting_blobs=0)
+    for name, image in (("app", large), ("app", signature), ("pinned", untagged),
+                        *(("web", child) for child in index.children)):
         assert user.registry().pull_image(f"{user.login}/{name}", image.digest) == (image.manifest, image.layers)
     cluster.metadb("bucket", "check", "--read")
     assert json.loads(cluster.metadb("check", "--json"))["clean"]

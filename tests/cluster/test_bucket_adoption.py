@@ -181,6 +181,19 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
         assert owner.registry().pull_image(f"{owner.login}/{name}", "v1") == (image.manifest, image.layers)
 
 
+def test_import_adopts_untagged_images_that_the_source_still_serves(cluster, store, upstream, owner):
+    old, current = (upstream.put_image("acme/app", "latest", [old_blob(store)]) for _ in range(2))
+    revisions = old_key(b"").split("blobs/")[0] + "repositories/acme/app/_manifests/revisions/sha256/"
+    for digest in (old.digest, current.digest, digest_of(b"deleted")):
+        store.write(f"{revisions}{digest[7:]}/link", digest.encode())
+    with store.refuse(403, "AccessDenied", op="list", prefix="/repositories/"):
+        assert "the untagged images cannot be listed" in import_in_place(cluster, upstream, owner)
+    for adopted in (1, 0):
+        report = json.loads(import_in_place(cluster, upstream, owner, "--json").splitlines()[-1])
+        assert (report["untagged"], report["failed"]) == (adopted, [])
+    assert owner.registry().pull_image(f"{owner.login}/app", old.digest) == (old.manifest, old.layers)
+
+
 def test_import_batch_stops_when_its_site_administrator_is_demoted(cluster, store, upstream, owner):
     admin = Person(cluster)
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)

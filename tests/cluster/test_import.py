@@ -106,7 +106,9 @@ def test_all_images_are_imported_once(cluster, docker_registry, front, move):
     assert (plan["package"], plan["from"], plan["new"]) == ("moved-all/kinds", "all/kinds", 5) and plan["size"] > 4000
     assert house.registry.call("GET", "/v2/moved-all/kinds/tags/list").status_code == 404
 
-    assert "Copied 5 tags. 0 were already imported, 0 failed." in move(f"{front.url}/all", "--to", house.login)
+    output = move(f"{front.url}/all", "--to", house.login)
+    assert "Copied 5 tags. 0 were already imported, 0 failed." in output
+    assert "Untagged images cannot be listed" in output
     name = f"{house.login}/kinds"
     for tag, digest in tags.items():
         assert ok(house.registry.manifest(name, tag), 200).headers["Docker-Content-Digest"] == digest
@@ -312,31 +314,23 @@ def test_signatures_are_retried_after_an_error(cluster, docker_registry, front, 
         assert len(found) == 1, name
 
 
-def test_retry_after_is_honored_as_seconds_and_as_a_date(cluster, docker_registry, front, move):
-    """As seconds, and as the time when it is over; and after it the token may be over, too."""
+def test_comparison_survives_an_expired_token_and_a_rate_limit(cluster, docker_registry, front, move):
     house = House(cluster, "moved-slowly")
     docker_registry.registry.push_image("slowly/app", "1", [random_bytes(100)])
-    answers = iter([(401, {}), (429, {"Retry-After": "0", "X-Retry-After": "1700000000"}), (401, {})])
+    answers = iter([(401, {}), (429, {"Retry-After": "0"})])
     front.refuse = lambda method, path: next(answers, None) if method == "HEAD" and path.endswith("/1") else None
     assert "Copied 1 tag. 0 were already imported, 0 failed." in move(f"{front.url}/slowly", "--to", house.login)
 
 
-def test_tag_is_kept_when_the_local_lookup_fails(cluster, docker_registry, front, move, tmp_path):
-    """It may have been pushed here."""
-    house = House(cluster, "moved-untold")
-    docker_registry.registry.push_image("untold/app", "1", [random_bytes(100)])
-    pushed = house.registry.push_image("moved-untold/app", "1", [random_bytes(100)])
-    silent_here = r"""case "$*" in
-        */here\ -w*) /usr/bin/curl "$@" | sed 's/^[0-9]*|/503|/' ;;
-        *) exec /usr/bin/curl "$@" ;;
-        esac"""
-    for name, text in {"sleep": "", "curl": silent_here}.items():
-        (tmp_path / "bin" / name).write_text(f"#!/bin/sh\n{text}\n", encoding="ascii")
-        (tmp_path / "bin" / name).chmod(stat.S_IRWXU)
-    with pytest.raises(Failed) as failed:
-        move(f"{front.url}/untold", "--to", house.login)
-    assert "moved-untold/app:1" in failed.value.output and "cannot look up this tag" in failed.value.output
-    assert house.registry.manifest("moved-untold/app", "1").content == pushed
+def test_more_than_a_hundred_tags_are_compared_after_a_rate_limit(cluster, docker_registry, front, move):
+    house = House(cluster, "moved-many")
+    image = docker_registry.registry.push_image("many/app", "0", [random_bytes(100)])
+    front.api["/v2/many/app/tags/list?n=1000"] = json.dumps({"tags": list(map(str, range(110)))}).encode()
+    limit = iter([(429, {"Retry-After": "0"})])
+    front.refuse = lambda method, path: next(limit, (200, {"Docker-Content-Digest": digest_of(image)})) if (
+        method == "HEAD" and re.search(r"/manifests/\d+$", path)) else None
+    plan, = json.loads(move(f"{front.url}/many/app", "--to", house.login, "--dry-run", "--json").splitlines()[-1])
+    assert (plan["tags"], plan["new"], plan["moved"]) == (110, 110, 0)
 
 
 def test_rejected_layer_is_reported_with_the_reason(cluster, docker_registry, front, move):
@@ -487,9 +481,9 @@ def test_a_named_docker_hub_repository_needs_no_listing(cluster, docker_registry
 def test_a_wrong_password_fails(front, move, tmp_path, kind):
     (tmp_path / "login").write_text("mover:expired\n", encoding="ascii")
     front.lenient = True
-    if kind == "without a challenge":  # /v2/ is open to the two anonymous requests before the one with the password
-        kind, statuses = "registry", iter([200, 200])
-        front.refuse = lambda method, path: (next(statuses, 401), {}) if path == "/v2/" else None
+    if kind == "without a challenge":  # /v2/ is open, and only the catalog requires a login
+        kind, front.lenient = "registry", False
+        front.refuse = lambda method, path: (200, {}) if path == "/v2/" else None
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/acme", "--kind", kind, "--api", front.url, "--login", tmp_path / "login")
     assert f"{front.address} rejected the credentials" in failed.value.output

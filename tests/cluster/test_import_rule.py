@@ -54,6 +54,34 @@ def test_private_source_with_its_own_ca_and_storage_needs_no_setting(cluster, up
     assert cluster.admin("GET", "admin/remotes").json() == []
 
 
+def test_source_that_only_the_gateways_understand(cluster, upstream, owner, tmp_path):
+    """It sends no digests, and names a token service on another origin without quotes. The password has several
+    lines, as a Google key does."""
+    image = upstream.put_image("acme/app", "v1")
+    service = upstream.storage()
+    for server in (upstream, service):
+        server.username, server.password = "_json_key", '{\n  "private_key": "a:b"\n}'
+    upstream.private.add("acme/app")
+    upstream.challenge = lambda scope: f"Bearer realm={service.url}/token,service=front"
+    upstream.fault("/manifests/", headers={"Docker-Content-Digest": None})
+    (tmp_path / "login").write_text(f"\n_json_key:{upstream.password}\n", encoding="ascii")
+    run(*import_command(cluster, upstream, owner.org), "--login", tmp_path / "login")
+    assert owner.registry().pull_image(f"{owner.org}/app", "v1") == (image.manifest, image.layers)
+    assert {request.path for request in upstream.requests if "curl" in request.headers.get("User-Agent", "")} == {
+        "/api/v2.0/ping"}
+
+
+def test_steps_reach_no_private_address_without_the_permission_of_the_rule(cluster, upstream, owner):
+    rule = ok(owner.ask("POST", f"orgs/{owner.org}/remotes", {
+        "mode": "pull", "url": f"https://{upstream.address}", "interval": 0}), 201).json()
+    route = f"admin/remotes/{rule['id']}/import"
+    for step, fields in (("listing", {"path": ""}), ("comparison", {"source": "acme/app"})):
+        ok(cluster.admin("POST", f"{route}/{step}", fields), 200)
+        wait_for("the step is not done", lambda: cluster.admin("GET", route).json()["state"] == "done")
+        assert "is not allowed" in cluster.admin("GET", route).json()["message"]
+    ok(owner.ask("DELETE", f"orgs/{owner.org}/remotes/{rule['id']}"), 204)
+
+
 def test_labels_link_a_repository_and_shared_layers_are_downloaded_once(cluster, upstream, owner):
     url, layer = f"https://git.example.org/{owner.org}/app", random_bytes(1000)
     ok(owner.ask("POST", f"orgs/{owner.org}/repos", {"name": "app", "source_url": url}), 201)
@@ -89,13 +117,16 @@ def expire_rules(cluster):
     wait_for("the rule does not expire", gone)
 
 
-def test_idle_rule_expires_and_a_running_import_replaces_it(cluster, upstream, owner):
+def test_idle_rule_expires_and_a_running_import_replaces_it(cluster, upstream, owner, tmp_path):
     """While the command waits for the source, its rule is as idle as that of a killed one."""
     upstream.put_image("acme/app", "v1")
     upstream.put_image("acme/web", "v1")
-    pause = upstream.fault("/acme/web/", hang=True)
-    with subprocess.Popen(import_command(cluster, upstream, owner.org), env=environment(upstream)) as process, pause:
-        wait_for("the first package is not done", lambda: upstream.count(pattern="/acme/web/"))
+    upstream.fault("/acme/web/", times=1, status=429, headers={"Retry-After": "600"})
+    (tmp_path / "sleep").write_text(f"#!/bin/sh\ntouch {tmp_path}/asleep\nread -r line\n", encoding="ascii")
+    (tmp_path / "sleep").chmod(0o700)
+    with subprocess.Popen(import_command(cluster, upstream, owner.org), stdin=subprocess.PIPE,
+                          env=environment(upstream, PATH=f"{tmp_path}:{os.environ['PATH']}")) as process:
+        wait_for("the command does not wait", (tmp_path / "asleep").exists)
         assert len(cluster.admin("GET", "admin/remotes").json()) == 1
         expire_rules(cluster)
     assert process.returncode == 0
@@ -115,5 +146,8 @@ def test_invalid_batch_is_rejected(cluster, owner):
     for field, value in [("source", "../app"), ("package", "App"), ("images", []), ("images", [{"digest": "x"}]),
                          ("images", [{"digest": digest, "tag": "a/b"}]), ("publisher_id", 10**9)]:
         invalid(cluster.admin("PUT", f"admin/remotes/{rule['id']}/import", {**batch, field: value}), field, "invalid")
+    for field, value in [("source", "../app"), ("images", [{}]), ("images", [{"tag": "a/b"}])]:
+        fields = {"source": "acme/app", field: value}
+        invalid(cluster.admin("POST", f"admin/remotes/{rule['id']}/import/comparison", fields), field, "invalid")
     ok(owner.ask("DELETE", f"{remotes}/{rule['id']}"), 204)
     ok(cluster.admin("PUT", f"admin/remotes/{rule['id']}/import", batch), 404)

@@ -1,7 +1,6 @@
 """The client for other registries: credentials, redirects, the address guard, pauses and messages."""
 
 import concurrent.futures
-import os
 import re
 import ssl
 from urllib.parse import parse_qs
@@ -529,15 +528,13 @@ def test_ca_certificate_does_not_apply_to_the_proxy(cluster, proxy, upstream, tm
 
 
 @pytest.mark.slow
-def test_import_prints_the_proxy_error_while_it_waits(cluster, proxy, upstream, user, tmp_path, monkeypatch):
+def test_import_prints_the_proxy_error(cluster, proxy, upstream, user, monkeypatch):
     upstream.put_image("acme/app", "v1")
-    (tmp_path / "sleep").symlink_to("/bin/true")
     monkeypatch.setattr(proxy, "authorization", "another password")
     with pytest.raises(Failed) as failed:
         run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"http://localhost:{upstream.bind[1]}/acme/app",
-            "--to", user.login, env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"})
-    waits = [line for line in failed.value.output.splitlines() if "resuming at" in line]
-    assert waits and all("status 407" in line for line in waits)
+            "--to", user.login)
+    assert "cannot reach localhost" in failed.value.output and "status 407" in failed.value.output
 
 
 def test_guard_resolves_names_before_it_uses_the_proxy(cluster, proxy, upstream, tmp_path):

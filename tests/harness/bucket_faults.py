@@ -20,10 +20,11 @@ class Request:
     status: int = 0  # 0 until the response begins
     code: str = ""  # of an error
 
-    def matches(self, op=None, key="", part=None):
-        """op: one name or several; key: a regular expression that must match the beginning of the key."""
+    def matches(self, op=None, key="", part=None, prefix=""):
+        """op: one name or several; key: a regular expression that must match the beginning of the key; prefix: a part
+        of the prefix of a listing."""
         return ((op is None or self.op in ([op] if isinstance(op, str) else op)) and re.match(key, self.key)
-                and part in (None, self.part))
+                and part in (None, self.part) and prefix in self.query.get("prefix", ""))
 
 
 class S3Error(Exception):

@@ -256,6 +256,8 @@ ROUTES = {
                              ("/{job_id}/finish", "POST"))},
     "/api/v3/admin/remotes": {"GET": ("site", 200)},
     "/api/v3/admin/remotes/{remote_id}/import": {"GET": ("site", 404), "PUT": ("site", 404)},
+    "/api/v3/admin/remotes/{remote_id}/import/listing": {"POST": ("site", 404)},
+    "/api/v3/admin/remotes/{remote_id}/import/comparison": {"POST": ("site", 404)},
     **{f"/api/v3/{owner}/delegations{path}": {method: (need, status)}
        for path, method, status in (("", "GET", 200), ("/revoke", "POST", 422), ("/take-over", "POST", 422))
        for owner, need in (("orgs/{org}", "owner"), ("users/{username}", "site"), ("user", "write:packages"),

@@ -4,8 +4,8 @@
 #   sources.sh ─▶ each repository: images.sh ─▶ copy.sh ─▶ report.sh
 #                                     └ a new one: settings.sh
 #
-# A tag that is already imported costs one HEAD request on each side. DIR/import/led records the digest to which an
-# import set each tag, as PACKAGE:TAG DIGEST HOST/REPOSITORY; the last line for a tag counts.
+# Only the gateways speak the registry protocol (rule.sh). DIR/import/led records the digest to which an import set
+# each tag, as PACKAGE:TAG DIGEST HOST/REPOSITORY; the last line for a tag counts.
 
 repository_shape='[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)+'
 
@@ -30,7 +30,7 @@ read_source() {
 # list_sources SOURCE…: writes one object per repository to $work/repositories. Its `rest` is the name without the
 # owner.
 list_sources() {
-	local source first='' hint unreachable
+	local source first='' hint owner status
 	for source in "$@"; do
 		hint="not found, or the credentials have no access to it"
 		read_source "$source"
@@ -38,11 +38,10 @@ list_sources() {
 			first=$origin
 			detect_source_kind
 			read_login
-			there=$origin/v2
-			[ "$host" != docker.io ] || there=https://registry-1.docker.io/v2
-			unreachable=$(curl -sSg --connect-timeout 30 -m 60 -o /dev/null "$there/" 2>&1) ||
-				die "cannot reach $host: ${unreachable#curl: }"
-			check_login
+			owner=${flag[to]:-$path}
+			owner=${owner%%/*}
+			[[ $owner =~ ^[a-z0-9._-]+$ ]] && find_owner || owner= # the rule can then stay in that account
+			[ "$kind" = registry ] || run_listing '{}'
 		fi
 		[ "$origin" = "$first" ] || usage_error "$source: all sources must be on the same registry"
 		[ "$kind" != github ] || path=${path,,}
@@ -75,7 +74,11 @@ name_package() {
 # default visibility would briefly expose a new package more widely than the source does.
 check_new_package() {
 	local -A seen=([private]=0 [internal]=1 [public]=2)
-	local first=${first_visibility[$owner]-private}
+	local first=private
+	if [ -n "${publishers[$owner]-}" ]; then
+		act_as_owner
+		first=${first_visibility[$owner]}
+	fi
 	place=${homes[$owner]-users/$owner}/packages/container/$(url_encode "${package#*/}")
 	[[ $(api_request GET "$place?include=tags" 2>/dev/null && jq '.tags | length' <<<"$answer") != [1-9]* ]] ||
 		return 0
@@ -97,39 +100,33 @@ copy_tags() {
 		[ -e "$part" ] || continue
 		mv "$part" "$work/group"
 		[ -n "${flag[dry-run]-}" ] || say "$package: $count of $all tags left"
-		count=$((count - $(wc -l <"$work/group")))
+		count=$((count - 50))
 		copy_group
 	done
-	sum=$(sorted "$work/blobs" | tee -a "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
-	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$package" "$name" "$(wc -l <"$work/tags")" "$all" \
-		"$(wc -l <"$work/moved")" "$sum" "$visibility" >>"$work/plan"
+	[ -n "${flag[dry-run]-}" ] || return 0
+	sum=$(sort -u "$work/blobs" | tee -a "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
+	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$package" "$name" "$tags" "$wanted" "$moved" "$sum" "$visibility" \
+		>>"$work/plan"
 }
 
 # import_repository: imports the source repository $name
 import_repository() {
-	local package owner place as_token new=
+	local package owner place as_token='' new='' target tags present wanted moved
 	if ! name_package; then
 		record_result left "$name" "$refusal"
 		return
 	fi
-	if ! act_as_owner; then
+	if ! find_owner; then
 		record_result failed "$package" "$refusal"
 		[ -n "${flag[dry-run]-}" ] || return
-		: >"$work/here"
 	fi
-	as_token=${tokens[$owner]-}
 	[ -z "$project" ] || create_teams
-	if ! list_tags; then
-		# A listed repository may have only an unfinished push, or may have been deleted meanwhile.
-		[[ $refusal = *'(404)' ]] || record_result failed "$package" "$host: $refusal"
+	target=$(json_object "source=$name" "package=${homes[$owner]+${package#*/}}" "in_place=${flag[in-place]-}")
+	if ! compare_repository; then
+		record_result failed "$package" "$refusal"
+	elif [ ! -s "$work/wanted" ]; then
 		return
-	fi
-	find_wanted_tags
-	[ -n "${flag[dry-run]-}" ] || record_same_tags
-	sed "s|^\([^ ]*\) .*|same\|$package:\1\||" "$work/same" >>"$work/report"
-	if [ ! -s "$work/wanted" ]; then
-		return
-	elif [ -s "$work/ours" ] || check_new_package; then
+	elif [[ $present != 0 || ! $visibility$source$project ]] || check_new_package; then
 		copy_tags
 	else
 		record_result failed "$package" "$refusal"
@@ -137,14 +134,15 @@ import_repository() {
 }
 
 end_import() {
-	delete_import_rules
+	delete_rule
 	revoke_import_tokens
 	rm -rf "${scratch[@]}"
 }
 
 import() {
-	local work cache=$dir/import led=$dir/import/led origin host path kind api api_name there here url trust=()
+	local work cache=$dir/import led=$dir/import/led origin host path kind api api_name
 	local name rest visibility project source about number=0 refusal='' as_token='' adopted_layers=0 copied_layers=0
+	local untagged=0
 	local -A imported=()
 	if [ -n "${flag[in-place]+given}" ]; then
 		[ -n "${flag[in-place]}" ] ||
@@ -153,9 +151,6 @@ import() {
 	fi
 	umask 077
 	read_environment
-	url=${environment[PACKHOUSE_URL]}
-	choose_tls_options
-	here=$url/v2
 	mkdir -p "$cache" && exec 8>>"$cache/lock" || die "cannot write to $cache"
 	flock -n 8 || die "another import is running$(sed 's/.*/ (process &)/' "$cache/lock"); wait until it ends"
 	echo $$ >"$cache/lock"
@@ -163,11 +158,11 @@ import() {
 	scratch+=("$work")
 	trap end_import EXIT
 	trap 'exit 130' INT TERM HUP
-	touch "$work"/{report,repositories,realm,plan,all} "$led"
+	touch "$work"/{report,repositories,plan,all,adoptable} "$led"
 	tac "$led" | awk '!seen[$1]++' >"$led.new" && mv "$led.new" "$led" || die "cannot write to $cache"
 	find "$cache" -type f -name 'sha*' -delete # manifests that older releases cached
-	list_sources "$@"
 	delete_import_rules
+	list_sources "$@"
 	while IFS='|' read -r -u 7 name rest visibility project source about; do
 		[ ! -t 2 ] || printf '\r\e[Krepository %d ' $((++number)) >&2
 		import_repository

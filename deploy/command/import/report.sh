@@ -7,11 +7,17 @@ record_result() {
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
-# count_layers: adds those of the batch in `answer`. The warning is for a ROOT that holds the blobs of a third registry.
+# count_layers: adds those in `reports`. The warning is for a ROOT that holds the blobs of a third registry.
 count_layers() {
-	local adopted copied
-	jq -r '.adoptable // {} | to_entries[] | "\(.key) \(.value)"' <<<"$answer" >>"$work/adoptable"
-	read -r adopted copied < <(jq -r '"\(.adopted_blobs // 0) \(.copied_blobs // 0)"' <<<"$answer")
+	local adopted copied list
+	if [ -n "${flag[dry-run]-}" ]; then
+		for list in blobs ${flag[in-place]+adoptable}; do
+			jq -r ".$list // {}"' | to_entries[] | "\(.key) \(.value)"' <<<"$reports" >>"$work/$list"
+		done
+		return
+	fi
+	read -r adopted copied < <(jq -sr '"\(map(.adopted_blobs // 0) | add) \(map(.copied_blobs // 0) | add)"' \
+		<<<"$reports")
 	((adopted_layers + adopted + copied_layers > 0 || copied == 0)) ||
 		say "warning: no layer has been adopted so far. Check that ${flag[in-place]} is the rootdirectory of" \
 			"$host, and that both registries use the same bucket"
@@ -30,6 +36,15 @@ list_notes() {
 	sed -nE "s/^$1\|([^|]*)\|(.*)/  \1\t\2/p" "$work/report" | sort -u | align_columns
 }
 
+# show_untagged VERB
+show_untagged() {
+	if [ -n "${flag[in-place]-}" ]; then
+		echo "Untagged manifests that $1 adopted, including the platforms of indexes: $untagged."
+	else
+		echo "Untagged images cannot be listed. They are copied only if a tagged image refers to them."
+	fi
+}
+
 # show_report: fails if any part of the import failed
 show_report() {
 	local copied same failed
@@ -38,19 +53,23 @@ show_report() {
 	failed=$(grep -c '^failed|' "$work/report")
 	if [ -n "${flag[json]-}" ]; then
 		jq -Rnc --arg lost "${lost[$kind]}" --arg root "${flag[in-place]-}" \
-			--argjson layers "{\"adopted\": $adopted_layers, \"copied\": $copied_layers}" '
+			--argjson layers "{\"adopted\": $adopted_layers, \"copied\": $copied_layers}" \
+			--argjson untagged "$untagged" '
 			reduce (inputs | split("|")) as [$what, $image, $reason]
 			({copied: [], same: [], failed: [], left: [], not_told: $lost};
 			.[$what] += [{image: $image, reason: $reason}]) |
-			(.copied, .same) |= map(.image) | if $root == "" then . else . + {$layers} end' "$work/report"
+			(.copied, .same) |= map(.image) |
+			. + if $root == "" then {untagged: null} else {$layers, $untagged} end' "$work/report"
 	else
 		((copied == 1)) && copied+=' tag' || copied+=' tags'
 		((same == 1)) && same+=' was' || same+=' were'
 		echo "Copied $copied. $same already imported, $failed failed."
 		[ -z "${flag[in-place]-}" ] || echo "Layers: $adopted_layers adopted in place, $copied_layers copied."
+		[ -z "${flag[in-place]-}" ] || show_untagged were
 		list_notes failed "Failed (run the command again to retry):"
 		list_notes left "Skipped:"
 		printf '\nNot imported: %s.\n' "${lost[$kind]}"
+		[ -n "${flag[in-place]-}" ] || show_untagged
 	fi | printable
 	((failed == 0))
 }
@@ -72,10 +91,10 @@ show_plan() {
 					printf '%s\t%s\n' "$(format_size "$size")" "$visibility"
 				done <"$work/plan"
 			} | align_columns
-			total=$(sorted -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
+			total=$(sort -u -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
 			printf '\n%s would be copied; shared layers are counted once.\n' "$(format_size "$total")"
 			if [ -n "${flag[in-place]-}" ]; then
-				read -r count total < <(sorted "$work/adoptable" |
+				read -r count total < <(sort -u "$work/adoptable" |
 					awk '{ sum += $2 } END { printf "%d %.0f\n", NR, sum }')
 				echo "Layers that would be adopted in place: $count ($(format_size "$total"))." \
 					"SIZE does not include them."
@@ -84,6 +103,7 @@ show_plan() {
 			echo "Nothing would be copied."
 		fi
 		((same == 0)) || echo "Tags that are already imported: $same."
+		show_untagged 'would be'
 		list_notes failed "Cannot be imported:"
 		list_notes left "Would be skipped:"
 	fi | printable

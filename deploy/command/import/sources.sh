@@ -14,49 +14,49 @@ declare -A lost=(
 	[registry]="permissions, which the source registry does not expose"
 )
 
-# read_login: writes the USER:PASSWORD credentials to header files, which keeps them off command lines
+# read_login: writes USER:PASSWORD to $work/login, and the API's headers to $work/api, which keeps them off command
+# lines. The login is the first line of --login, unless it is a Google key, which has several.
 read_login() {
 	local login=${PACKHOUSE_IMPORT_LOGIN-}
 	if [ -n "${flag[login]-}" ]; then
 		[ -r "${flag[login]}" ] || die "cannot read --login ${flag[login]}"
 		login=$(plain_text "--login ${flag[login]}" <"${flag[login]}") || exit
-		login=$(grep -m 1 . <<<"$login")
+		login=${login#"${login%%[!$'\n']*}"}
 	fi
-	: >"$work/there"
-	: >"$work/login"
+	[[ $login = _json_key*:* ]] || login=${login%%$'\n'*}
+	printf %s "$login" >"$work/login"
 	: >"$work/api"
 	[ "$kind" != harbor ] || echo 'X-Is-Resource-Name: true' >"$work/api" # or a numeric name is taken as an id
 	[ -n "$login" ] || return 0
 	[[ $login = ?*:?* ]] || die "the credentials for $host must have the form USER:PASSWORD or USER:TOKEN"
-	printf 'Authorization: Basic %s\n' "$(printf '%s' "$login" | base64 -w 0)" >"$work/login"
 	case $kind in
 	github) printf 'Authorization: token %s\n' "${login#*:}" >"$work/api" ;;
 	hub) log_in_hub || die "$host rejected the credentials" ;;
-	*) cat "$work/login" >>"$work/api" ;;
+	harbor) printf 'Authorization: Basic %s\n' "$(base64 -w 0 "$work/login")" >>"$work/api" ;;
 	esac
 }
 
-# check_login: as `docker login` does. Otherwise a registry may treat a wrong password as an anonymous request.
-check_login() {
-	local side=there status
-	[ -s "$work/login" ] || return 0
-	log_in "$there/"
-	[ -s "$work/there" ] || side=login # the registry sent no challenge
-	IFS='|' read -r status _ < <(fetch "$side" /dev/null <<<"$there/")
-	case $status in
-	401 | 403)
+# run_listing FIELDS: sets `answer` and `status`, and fails with `refusal`. It exits unless the gateways can reach the
+# source and log in.
+run_listing() {
+	local reports
+	! run_steps POST import/listing "$1" || return 0
+	status=$(jq -r '.status // 0' <<<"$answer")
+	[[ $answer != *'"login_rejected":true'* ]] ||
 		die "$host rejected the credentials ($status): check the username and the password or token. GitHub" \
 			"and Packhouse accept only tokens"
-		;;
-	000 | 429 | 5??) die "$host could not verify the credentials ($status): try again later" ;;
-	esac
+	if [[ $answer != *'"repositories":'* ]]; then
+		((status == 0)) || die "$host could not verify the credentials ($status): try again later"
+		die "$refusal"
+	fi
+	((status == 0)) || refusal+=" ($status)"
+	return 1
 }
 
 # log_in_hub: obtains a token for Docker Hub's API, which is valid for ten minutes
 log_in_hub() {
 	[ -s "$work/login" ] || return 0
-	sed 's/.* //' "$work/login" | base64 -d |
-		jq -Rsc 'index(":") as $at | {identifier: .[:$at], secret: .[$at + 1:]}' |
+	jq -Rsc 'index(":") as $at | {identifier: .[:$at], secret: .[$at + 1:]}' "$work/login" |
 		curl -sg --retry 5 -m 60 --json @- "$api/v2/auth/token" |
 		jq -re '.access_token | strings | "Authorization: Bearer \(.)"' >"$work/api" 2>/dev/null
 }
@@ -81,11 +81,6 @@ detect_source_kind() {
 	esac
 	api=${api%/}
 	api_name=${api/\/\/*@/\/\/} # for messages, without credentials
-}
-
-# list_from URL: writes all pages to $work/list
-list_from() {
-	list_pages api "$1" >"$work/list"
 }
 
 list_github() {
@@ -147,26 +142,19 @@ list_harbor() {
 	done <"$work/projects"
 }
 
-# list_registry: uses the catalog. Many registries have none, or restrict it; the path then names a single repository.
 list_registry() {
-	local check="check the name, or set PACKHOUSE_IMPORT_LOGIN"
+	local status check="check the name, or set PACKHOUSE_IMPORT_LOGIN"
 	[ ! -s "$work/login" ] || check="check the name and the credentials' permissions"
-	log_in "$there/_catalog"
-	if list_pages there "$there/_catalog?n=1000" >"$work/list" &&
-		jq -c --arg path "$path" '.repositories[]? | {name: .} |
-			select($path == "" or .name == $path or (.name | startswith($path + "/")))' "$work/list" |
-		grep .; then
-		return
+	if run_listing "{\"path\":\"$path\"}"; then
+		refusal='' status=404
+		[[ $answer = *'"repositories":[]'* ]] || { jq -c '{name: .repositories[]}' <<<"$answer" && return; }
 	fi
 	[ -n "$path" ] ||
 		die "$host does not list its repositories${refusal:+: $refusal}. Specify each one as $host/OWNER/NAME"
-	log_in "$there/$path/tags/list"
-	if list_pages there "$there/$path/tags/list" >/dev/null; then
-		jq -nc --arg name "$path" '{name: $name}'
-	elif [[ $path = */* ]]; then
-		hint="$refusal; $check"
+	if [[ $path = */* ]]; then
+		hint="${refusal:-not found}; $check"
 	else
 		hint="no packages are visible under $path; $check; if $host lists nothing, specify $host/OWNER/NAME"
-		[[ $refusal = *'(40'[0134]')' ]] || hint=$refusal
+		[[ $status = 40[0134] ]] || hint=$refusal
 	fi
 }

@@ -1,4 +1,4 @@
-/* Lets `packhouse import` hand a batch of images to its pull rule and collect the result. */
+/* Lets `packhouse import` hand its steps to its pull rule and collect their results. */
 #include "gateway/api/remotes/imports.h"
 
 #include <string.h>
@@ -14,22 +14,25 @@
 #include "proto/async/task.h"
 #include "proto/model/name.h"
 
-#define RESOURCE   "Import"
-#define IMAGES_MAX 100
-#define WAIT_MS	   2000
+#define RESOURCE    "Import"
+#define IMAGES_MAX  100
+#define LISTING_JOB "packhouse-import" /* a job needs the name of a package */
+#define WAIT_MS	    2000
 
-static bool image_valid(const json_t *image)
+/* In a comparison, a tag needs no digest. */
+static bool image_valid(const json_t *image, bool batch)
 {
 	const char *digest = strict_json_text(image, "digest"),
 		   *tag = strict_json_text(image, "tag");
 	struct digest d;
 
-	return digest != NULL && digest_parse(digest, strlen(digest), &d) == 0 &&
+	return (digest != NULL ? digest_parse(digest, strlen(digest), &d) == 0
+			       : !batch && tag != NULL) &&
 	       (tag == NULL || tag_valid(tag, strlen(tag)));
 }
 
 /* Returns 0, or the status of an error response. */
-static int check_batch(struct request *rq, const json_t *body)
+static int check_images(struct request *rq, const json_t *body, bool batch)
 {
 	const char *source = strict_json_text(body, "source"),
 		   *package = strict_json_text(body, "package");
@@ -40,18 +43,20 @@ static int check_batch(struct request *rq, const json_t *body)
 	if (source == NULL || !repository_valid(source, strlen(source)))
 		return api_json_wrong(rq, RESOURCE, "source",
 				      "must be a repository name such as acme/app");
-	if (package == NULL ? !json_is_true(json_object_get(body, "dry_run"))
+	if (package == NULL ? batch && !json_is_true(json_object_get(body, "dry_run"))
 			    : !repository_valid(package, strlen(package)))
 		return api_json_wrong(
 			rq, RESOURCE, "package",
 			"must be a package name such as app; only a dry run can omit it");
 	if (requirement != NULL)
 		return api_json_wrong(rq, RESOURCE, "in_place", "%s", requirement);
+	if (images == NULL && !batch)
+		return 0;
 	if (json_array_size(images) == 0 || json_array_size(images) > IMAGES_MAX)
 		return api_json_wrong(rq, RESOURCE, "images", "must have 1 to %d entries",
 				      IMAGES_MAX);
 	for (size_t i = 0; i < json_array_size(images); i++)
-		if (!image_valid(json_array_get(images, i)))
+		if (!image_valid(json_array_get(images, i), batch))
 			return api_json_wrong(
 				rq, RESOURCE, "images",
 				"images[%zu] must have a valid digest, and a valid tag or none",
@@ -70,9 +75,12 @@ static int await_check_in_place(struct request *rq, const json_t *body)
 	return rc < 0 ? api_json_wrong(rq, RESOURCE, "in_place", "%s", reason) : 0;
 }
 
-int api_import_put(struct request *rq)
+/* Queues a step, which is a batch if `step` is NULL. Returns 0, or the status of an error
+ * response. */
+static int await_queue(struct request *rq, const char *step)
 {
-	const char *package;
+	bool listing = step != NULL && strcmp(step, "listing") == 0;
+	const char *name;
 	int64_t id;
 	json_t *body;
 	int rc;
@@ -80,23 +88,45 @@ int api_import_put(struct request *rq)
 	if (!request_param_number(rq, "remote_id", &id))
 		return reply_api_error(rq, 404, "Not Found");
 	rc = await_api_json(rq, &body);
-	if (rc == 0)
-		rc = check_batch(rq, body);
-	if (rc == 0)
+	if (rc == 0 && !listing)
+		rc = check_images(rq, body, step == NULL);
+	if (rc == 0 && !listing)
 		rc = await_check_in_place(rq, body);
 	if (rc != 0)
 		return rc;
 	json_object_set_new(body, "admin_id", json_integer(auth_actor(rq).account_id));
-	package = strict_json_text(body, "package");
+	json_object_set_new(body, "step", step != NULL ? json_string(step) : json_null());
+	name = listing ? LISTING_JOB : strict_json_text(body, "package");
 	rc = await_rule_import(rq->worker->metadb, id,
-			       package != NULL ? package : strict_json_text(body, "source"),
+			       name != NULL ? name : strict_json_text(body, "source"),
 			       json_print(rq->arena, body));
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
 		return api_json_wrong(rq, RESOURCE, "publisher_id",
 				      "must be the user ID of an owner of the rule's account");
-	return rc < 0 ? reply_failure(rq, rc, "queuing an import") : reply(rq, 204);
+	return rc < 0 ? reply_failure(rq, rc, "queuing an import") : 0;
+}
+
+int api_import_put(struct request *rq)
+{
+	int status = await_queue(rq, NULL);
+
+	return status != 0 ? status : reply(rq, 204);
+}
+
+int api_import_list(struct request *rq)
+{
+	int status = await_queue(rq, "listing");
+
+	return status != 0 ? status : api_import_get(rq);
+}
+
+int api_import_compare(struct request *rq)
+{
+	int status = await_queue(rq, "comparison");
+
+	return status != 0 ? status : api_import_get(rq);
 }
 
 /* Waits briefly for the result, so that the command can poll without pauses. */

@@ -1,15 +1,20 @@
-/*
- * Copies a batch of images for `packhouse import`, which has compared the registries itself.
- * Each image is attempted once; the command decides about retries. The request and the report
- * are described in gateway/openapi/imports.json.
- */
-#include <stdlib.h>
+/* Runs a step of an import, and copies its batches of images. */
+#include "gateway/remote/rules/import.h"
+
 #include <string.h>
 
-#include "gateway/remote/rules/rule_private.h"
+#include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
 
 #define PLANNED_BLOBS_MAX 100000
+
+void import_describe_failure(json_t *out, const struct rule_failure *f)
+{
+	const char *retry = f->limited ? "limited" : f->temporary ? "temporary" : NULL;
+
+	json_object_update_new(out, json_pack("{s:s?, s:s?, s:i}", "message", f->message,
+					      "retry", retry, "retry_after", f->retry_after));
+}
 
 /* Appends the image's result. After a rate limit, r->failure applies to all further images. */
 static int await_import_image(struct rule *r, struct arena *a, const json_t *image,
@@ -20,6 +25,7 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	const struct rule_failure *f = &r->failure;
 	struct copy c = copy_new(r, a);
 	struct digest d;
+	json_t *result;
 	int referrers = 0,
 	    rc = f->limited ? ERR_UPSTREAM : digest_parse(text, strlen(text), &d);
 
@@ -42,57 +48,76 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	else if (rc < 0 || referrers < 0)
 		(void)rule_fail(r, rc < 0 ? rc : referrers, "%s",
 				err_text(rc < 0 ? rc : referrers));
-	json_array_append_new(results,
-			      json_pack("{s:s, s:s?, s:b, s:i, s:s?, s:s?, s:i}", "digest",
-					text, "tag", tag, "copied", rc == 0, "unlisted",
-					c.unlisted, "message", f->message, "retry",
-					f->limited     ? "limited"
-					: f->temporary ? "temporary"
-						       : NULL,
-					"retry_after", f->retry_after));
+	result = json_pack("{s:s, s:s?, s:b, s:i}", "digest", text, "tag", tag, "copied",
+			   rc == 0, "unlisted", c.unlisted);
+	import_describe_failure(result, f);
+	json_array_append_new(results, result);
 	return 0;
 }
 
-/* The API has validated the request. */
-int await_rule_import_batch(struct rule *r)
+static int await_import_batch(struct import_step *step)
 {
-	struct job_run *run = r->run;
-	const json_t *request =
-		arena_own_json(run->arena, json_loads(run->job.request, 0, NULL));
-	const json_t *images = json_object_get(request, "images");
-	json_t *results = arena_own_json(run->arena, json_array());
-	json_t *blobs = arena_own_json(run->arena, json_object());
-	char *report;
+	struct rule *r = step->rule;
+	const json_t *images = json_object_get(step->request, "images");
+	json_t *results = arena_own_json(r->run->arena, json_array());
+	json_t *blobs = arena_own_json(r->run->arena, json_object());
 	int rc = 0;
 
-	r->peer_name = strict_json_text(request, "source");
-	r->publisher_id = json_integer_value(json_object_get(request, "publisher_id"));
-	r->in_place = strict_json_text(request, "in_place");
-	r->admin_id = json_integer_value(json_object_get(request, "admin_id"));
-	r->adoptable = arena_own_json(run->arena, json_object());
-	if (json_is_true(json_object_get(request, "dry_run")))
+	r->publisher_id = json_integer_value(json_object_get(step->request, "publisher_id"));
+	r->adoptable = arena_own_json(r->run->arena, json_object());
+	if (json_is_true(json_object_get(step->request, "dry_run")))
 		r->planned_blobs = blobs;
-	if (strict_json_text(request, "package") == NULL)
-		r->package_id = 0;
 	for (size_t i = 0; i < json_array_size(images) && rc == 0; i++) {
 		struct arena *a = arena_new();
 
 		rc = await_import_image(r, a, json_array_get(images, i), results);
 		arena_free(a);
 	}
-	if (rc < 0)
+	json_object_update_new(step->report,
+			       json_pack("{s:O, s:O, s:O, s:i, s:i, s:i}", "images", results,
+					 "blobs", blobs, "adoptable", r->adoptable, "downloads",
+					 r->downloads, "adopted_blobs", r->adopted_blobs,
+					 "copied_blobs", r->copied_blobs));
+	return rc;
+}
+
+/* A listing or a comparison reports its failure instead of being repeated by the runner. */
+static int await_survey(struct import_step *step, const char *kind)
+{
+	struct rule *r = step->rule;
+	int rc = await_rule_check_admin(r);
+
+	if (rc == 0)
+		rc = strcmp(kind, "listing") == 0 ? await_import_listing(step)
+						  : await_import_comparison(step);
+	if (rc == -ECANCELED)
 		return rc;
-	report = json_dumps(
-		arena_own_json(run->arena,
-			       json_pack("{s:s, s:O, s:O, s:O, s:i, s:i, s:i}", "state", "done",
-					 "images", results, "blobs", blobs, "adoptable",
-					 r->adoptable, "downloads", r->downloads,
-					 "adopted_blobs", r->adopted_blobs, "copied_blobs",
-					 r->copied_blobs)),
-		JSON_COMPACT);
-	if (report == NULL)
-		fatal("out of memory");
-	arena_defer(run->arena, free, report);
-	run->result.report = report;
+	json_object_set_new(step->report, "step", json_string(kind));
+	if (rc < 0) {
+		(void)rule_fail(r, rc, "%s", err_text(rc));
+		import_describe_failure(step->report, &r->failure);
+		json_object_set_new(step->report, "status", json_integer(step->status));
+	}
 	return 0;
+}
+
+int await_rule_import_step(struct rule *r)
+{
+	struct job_run *run = r->run;
+	struct import_step step = {
+		.rule = r,
+		.request = arena_own_json(run->arena, json_loads(run->job.request, 0, NULL)),
+		.report = arena_own_json(run->arena, json_pack("{s:s}", "state", "done"))};
+	const char *kind = strict_json_text(step.request, "step");
+	int rc;
+
+	r->peer_name = strict_json_text(step.request, "source");
+	r->in_place = strict_json_text(step.request, "in_place");
+	r->admin_id = json_integer_value(json_object_get(step.request, "admin_id"));
+	if (strict_json_text(step.request, "package") == NULL)
+		r->package_id = 0;
+	rc = kind != NULL ? await_survey(&step, kind) : await_import_batch(&step);
+	if (rc == 0)
+		run->result.report = json_print(run->arena, step.report);
+	return rc;
 }

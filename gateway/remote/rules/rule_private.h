@@ -165,4 +165,4 @@ int await_prune_referrers(struct rule *r, const struct digest *subject,
 int await_rule_tag(struct rule *r, struct arena *a) MUST_CHECK;
 
 /* import.c: runs the job's request. */
-int await_rule_import_batch(struct rule *r) MUST_CHECK;
+int await_rule_import_step(struct rule *r) MUST_CHECK;

@@ -1,0 +1,279 @@
+/*
+ * Compares a repository of an import's source with its package. An unchanged tag costs one HEAD
+ * request, and one list of referrers for each image. The command decides which tags it may
+ * overwrite, because it keeps the record of earlier imports.
+ */
+#include <string.h>
+
+#include "gateway/remote/rules/import.h"
+#include "gateway/text/strict_json.h"
+#include "gateway/transfer/adopt.h"
+
+#define REFERRERS_MAX 100000
+
+struct comparison {
+	struct import_step *step;
+	json_t *images;	  /* the report's entries; each starts with a tag or a digest */
+	json_t *subjects; /* {digest: null} whose referrers have been requested */
+	size_t referrers; /* in all entries */
+	bool vanished;	  /* the source responded with 404 for a listed tag */
+	struct rule_failure limited; /* after a rate limit, it applies to all further images */
+};
+
+static int await_tags_page(struct rule *r, struct arena *a, const json_t *items, void *tags)
+{
+	(void)r;
+	(void)a;
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const char *tag = json_string_value(json_array_get(items, i));
+
+		if (tag != NULL && tag_valid(tag, strlen(tag)))
+			json_object_set_new(tags, tag, json_null());
+	}
+	return 0;
+}
+
+/* A repository may have only an unfinished push, or may have been deleted meanwhile. */
+static int await_list_tags(struct import_step *step, json_t **tags)
+{
+	struct rule *r = step->rule;
+	struct paged_list list = {.name = r->peer_name,
+				  .path = "tags/list",
+				  .key = "tags",
+				  .await_page = await_tags_page,
+				  .arg = *tags = arena_own_json(r->run->arena, json_object())};
+	int rc = await_import_list(step, &list);
+
+	return rc == 404 ? 0 : rc > 0 ? rule_fail(r, ERR_UPSTREAM, "%s", list.refusal) : rc;
+}
+
+static void add_image(struct comparison *c, const char *tag, const char *digest)
+{
+	json_array_append_new(c->images,
+			      json_pack("{s:s?, s:s?}", "tag", tag, "digest", digest));
+}
+
+static void add_revision(const struct digest *d, void *arg)
+{
+	char digest[DIGEST_TEXT_MAX];
+
+	add_image(arg, NULL, digest_text(d, digest));
+}
+
+/* A bucket policy may allow listing only the blobs. That must not stop the tags. */
+static int await_add_revisions(struct comparison *c)
+{
+	struct rule *r = c->step->rule;
+	const char *reason;
+	int rc = await_adopt_list_manifests(
+		r->run->worker, r->run->arena, r->in_place,
+		upstream_repository(r->run->arena, &r->run->remote, r->peer_name), add_revision,
+		c, &reason);
+
+	if (rc == 0 || rc == -ECANCELED)
+		return rc;
+	reason =
+		arena_printf(r->run->arena, "the untagged images cannot be listed: %s", reason);
+	if (rc == ERR_UNAVAILABLE)
+		return rule_fail(r, rc, "%s", reason);
+	json_object_set_new(c->step->report, "skipped", json_string(reason));
+	return 0;
+}
+
+static int await_find_images(struct comparison *c)
+{
+	const json_t *given = json_object_get(c->step->request, "images");
+	json_t *tags, *value;
+	const char *tag;
+	int rc;
+
+	for (size_t i = 0; i < json_array_size(given); i++) {
+		tag = strict_json_text(json_array_get(given, i), "tag");
+		add_image(c, tag,
+			  tag != NULL ? NULL
+				      : strict_json_text(json_array_get(given, i), "digest"));
+	}
+	if (given != NULL)
+		return 0;
+	rc = await_list_tags(c->step, &tags);
+	if (rc < 0)
+		return rc;
+	json_object_foreach(tags, tag, value)
+		add_image(c, tag, NULL);
+	return c->step->rule->in_place != NULL ? await_add_revisions(c) : 0;
+}
+
+/* Returns the status of the source's response, with *out set if it is 200, or an error. */
+static int await_source_digest(struct rule *r, struct arena *a, const struct reference *ref,
+			       struct digest *out)
+{
+	int rc = peer_side.await_resolve(r, a, ref, out);
+
+	if (rc == 0 || rc == ERR_NOT_FOUND)
+		return rc == 0 ? 200 : 404;
+	return r->failure.temporary || r->failure.status < 400 ? rc : r->failure.status;
+}
+
+static int refuse_image(struct rule *r, struct arena *a, int status)
+{
+	r->failure.message = NULL;
+	return rule_fail(r, ERR_UPSTREAM, "%s returned no digest for this tag (%d%s)",
+			 upstream_host(a, &r->run->remote), status,
+			 status != 412
+				 ? ""
+				 : ": a pull policy (vulnerabilities or signatures) blocks "
+				   "it; turn the policy off for the import");
+}
+
+/* Returns 1 or 0. */
+static int await_package_has(struct rule *r, struct arena *a, const struct reference *ref,
+			     struct digest *out)
+{
+	int rc = local_side.await_resolve(r, a, ref, out);
+
+	if (rc < 0 && rc != ERR_NOT_FOUND && rc != -ECANCELED)
+		return rule_fail(r, rc, "cannot look up this tag in this registry: %s",
+				 err_text(rc));
+	return rc == ERR_NOT_FOUND ? 0 : rc < 0 ? rc : 1;
+}
+
+static int await_new_referrers(struct comparison *c, struct rule *r, struct arena *a,
+			       const struct digest *subject, json_t *image)
+{
+	json_t *listed = arena_own_json(a, json_object()), *missing, *value;
+	struct reference ref = {.is_digest = true};
+	const char *key;
+	struct digest found;
+	int rc;
+
+	if (json_object_get(c->subjects, digest_str(a, subject)) != NULL)
+		return 0;
+	json_object_set_new(c->subjects, digest_str(a, subject), json_null());
+	json_object_set_new(image, "referrers", missing = json_array());
+	rc = peer_side.await_referrers(r, a, subject, listed);
+	c->step->rule->no_referrers_api |= r->no_referrers_api;
+	json_object_foreach(listed, key, value) {
+		if (rc < 0 || digest_parse(key, strlen(key), &ref.digest) < 0)
+			continue;
+		rc = await_package_has(r, a, &ref, &found);
+		if (rc == 0 && ++c->referrers > REFERRERS_MAX)
+			rc = ERR_LIMIT;
+		if (rc == 0)
+			json_array_append_new(missing, json_string(key));
+	}
+	return rc < 0 ? rc : 0;
+}
+
+static int await_compare_tag(struct comparison *c, struct rule *r, struct arena *a,
+			     json_t *image)
+{
+	const struct reference tag = {.tag = strict_json_text(image, "tag")};
+	struct reference current = {.is_digest = true};
+	struct digest source;
+	int exists, rc = await_source_digest(r, a, &tag, &source);
+
+	if (rc == 404) {
+		c->vanished = true;
+		json_object_set_new(image, "absent", json_true());
+	}
+	if (rc != 200)
+		return rc < 0 ? rc : refuse_image(r, a, rc);
+	exists = await_package_has(r, a, &tag, &current.digest);
+	if (exists < 0)
+		return exists;
+	if (exists && !digest_equal(&source, &current.digest)) {
+		struct digest ignored;
+
+		rc = await_source_digest(r, a, &current, &ignored);
+		if (rc < 0)
+			return rc;
+		r->failure = (struct rule_failure){0};
+		json_object_set_new(image, "source_has_current", json_boolean(rc == 200));
+	}
+	json_object_set_new(image, "digest", json_string(digest_str(a, &source)));
+	if (!exists)
+		return 0;
+	json_object_set_new(image, "current", json_string(digest_str(a, &current.digest)));
+	return digest_equal(&source, &current.digest)
+		       ? await_new_referrers(c, r, a, &source, image)
+		       : 0;
+}
+
+/* Harbor keeps the objects of a deleted image until its next garbage collection. */
+static int await_compare_revision(struct rule *r, struct arena *a, json_t *image)
+{
+	const char *text = strict_json_text(image, "digest");
+	struct reference ref = {.is_digest = true};
+	struct digest found;
+	int rc = digest_parse(text, strlen(text), &ref.digest);
+
+	if (rc == 0)
+		rc = await_package_has(r, a, &ref, &found);
+	if (rc == 0)
+		rc = await_source_digest(r, a, &ref, &found);
+	if (rc == 1 || rc == 404)
+		json_object_set_new(image, "absent", json_true());
+	return rc < 0 ? rc : 0;
+}
+
+static int await_compare_image(void *arg, struct arena *a, size_t i)
+{
+	struct comparison *c = arg;
+	json_t *image = json_array_get(c->images, i);
+	struct rule r = *c->step->rule; /* each task needs its own failure */
+	int rc = 0;
+
+	r.failure = c->limited;
+	if (!r.failure.limited)
+		rc = strict_json_text(image, "tag") != NULL
+			     ? await_compare_tag(c, &r, a, image)
+			     : await_compare_revision(&r, a, image);
+	if (rc == -ECANCELED)
+		return rc;
+	if (rc < 0)
+		(void)rule_fail(&r, rc, "%s", err_text(rc));
+	if (r.failure.limited)
+		c->limited = r.failure;
+	if (r.failure.message != NULL)
+		import_describe_failure(image, &r.failure);
+	return 0;
+}
+
+/* Keeps an entry that is marked as absent only if the source still lists its tag, and one
+ * without a tag only if no tag has its digest. */
+static int await_report_images(struct comparison *c)
+{
+	struct rule *r = c->step->rule;
+	json_t *tagged = arena_own_json(r->run->arena, json_object());
+	json_t *kept = json_array(), *listed = NULL, *image;
+	int rc = c->vanished ? await_list_tags(c->step, &listed) : 0;
+	size_t i;
+
+	r->failure = (struct rule_failure){0};
+	json_object_set_new(c->step->report, "images", kept);
+	json_array_foreach(c->images, i, image) {
+		const char *tag = strict_json_text(image, "tag"),
+			   *digest = strict_json_text(image, "digest");
+		bool absent = json_object_del(image, "absent") == 0;
+
+		if (tag != NULL && digest != NULL)
+			json_object_set_new(tagged, digest, json_null());
+		if (tag != NULL ? !absent || rc < 0 || json_object_get(listed, tag) != NULL
+				: !absent && json_object_get(tagged, digest) == NULL)
+			json_array_append(kept, image);
+	}
+	return rc == -ECANCELED ? rc : 0;
+}
+
+int await_import_comparison(struct import_step *step)
+{
+	struct job_run *run = step->rule->run;
+	struct comparison c = {.step = step,
+			       .images = arena_own_json(run->arena, json_array()),
+			       .subjects = arena_own_json(run->arena, json_object())};
+	int rc = await_find_images(&c);
+
+	if (rc == 0)
+		rc = await_job_items(run, json_array_size(c.images), await_compare_image, &c);
+	return rc < 0 ? rc : await_report_images(&c);
+}
