@@ -73,8 +73,9 @@ struct call {
 	/* The last HTTP exchange. */
 	struct outgoing_response *http;
 	const char *url;
-	bool foreign;	  /* it left the origin that the credential is for */
-	bool secret_body; /* its body has the password, so it follows no redirect */
+	bool foreign;	    /* it left the origin that the credential is for */
+	bool foreign_realm; /* it goes to the token service that a redirect's target named */
+	bool secret_body;   /* its body has the password, so it follows no redirect */
 	const char *digest;
 	enum failure_scope failure;
 	int body_result; /* what reading returns after the response was closed */

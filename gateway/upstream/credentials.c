@@ -341,7 +341,12 @@ static bool is_token_refusal(const struct call *c)
 
 static int await_fetch_redirect_token(struct call *c, const char **value, int64_t *lifetime)
 {
-	return await_token(c, c->url, c->challenge.scope, value, lifetime);
+	int rc;
+
+	c->foreign_realm = true;
+	rc = await_token(c, c->url, c->challenge.scope, value, lifetime);
+	c->foreign_realm = false;
+	return rc;
 }
 
 /* The scope to pull from the repository in …/v2/NAME/KIND/REFERENCE, or "". */

@@ -55,9 +55,14 @@ int call_fail(struct call *c, enum remote_state state, enum failure_scope scope,
 	return ERR_UPSTREAM;
 }
 
-/* Whether allow_private_network applies to this URL. */
+/*
+ * Whether allow_private_network applies to this URL. A redirect's target receives the token of
+ * the service that it names, so it must not be able to name a private one.
+ */
 static bool is_configured_origin(const struct call *c, const char *url)
 {
+	if (c->foreign_realm)
+		return false;
 	return outgoing_same_origin(url, c->origin) ||
 	       (c->remote->token_url != NULL &&
 		outgoing_same_origin(url, c->remote->token_url));

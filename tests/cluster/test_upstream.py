@@ -295,6 +295,9 @@ def test_private_network_flag_covers_only_the_remotes_own_origins(cluster, upstr
     assert test()["ok"]
     hidden.fault(redirect=other.url)
     assert test()["state"] == "refused" and not other.requests
+    hidden.fault("/v2/", redirect=upstream.url)
+    upstream.realm = hidden.url + "/token"
+    assert test()["state"] == "refused" and not hidden.count("GET", "/token")
 
 
 @pytest.mark.parametrize("text, shown", [
