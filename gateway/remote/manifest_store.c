@@ -95,7 +95,8 @@ static int find_tag(struct arena *a, const json_t *tags, void *arg)
 /*
  * After a 429 for an anonymous check, looks for the tag in the anonymous list of tags, which
  * registries limit separately. For a digest, any tag shows that the repository is public.
- * Returns 0 if it is public, ERR_NOT_FOUND if the list is denied, and otherwise keeps the 429.
+ * Returns 0 if it is public, ERR_NOT_FOUND if the list is denied or the tag does not exist, and
+ * otherwise keeps the 429.
  */
 static int await_confirm_public(struct manifest_source *s, const struct reference *ref)
 {
@@ -114,6 +115,16 @@ static int await_confirm_public(struct manifest_source *s, const struct referenc
 	if (rc == 0 && (r->status == 401 || r->status == 403)) {
 		s->response = r;
 		return ERR_NOT_FOUND;
+	}
+	if (rc == 0 && r->status == 200 && !ref->is_digest) {
+		struct upstream_response *limit = s->response;
+
+		/* A list may be incomplete, so only a 404 proves that the tag is missing. */
+		rc = await_request(s, METHOD_HEAD, ref->tag, false);
+		if (rc == -ECANCELED || (s->response->status == 404 && !s->response->anonymous))
+			return rc;
+		s->response = limit;
+		return ERR_UPSTREAM;
 	}
 	return rc > 0 ? 0 : rc == 0 ? ERR_UPSTREAM : rc;
 }
