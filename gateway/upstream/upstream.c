@@ -264,15 +264,11 @@ bool upstream_digest(struct upstream_response *r, struct digest *out)
 	return text != NULL && digest_parse(text, strlen(text), out) == 0;
 }
 
-const char *upstream_location(struct upstream_response *r, const char *query)
+const char *upstream_location(struct upstream_response *r)
 {
-	struct call *c = call_of(r);
-	const char *why, *url;
+	const char *why;
 
-	url = call_resolve(c, c->url, upstream_header(r, "Location"), &why);
-	if (url == NULL || query == NULL)
-		return url;
-	return arena_printf(c->arena, "%s%c%s", url, strchr(url, '?') ? '&' : '?', query);
+	return call_resolve(call_of(r), call_of(r)->url, upstream_header(r, "Location"), &why);
 }
 
 const char *upstream_next_page(struct upstream_response *r)

@@ -105,9 +105,8 @@ int await_upstream(struct worker *w, struct arena *a, const struct upstream_requ
 const char *upstream_header(struct upstream_response *r, const char *name);
 /* Parses Docker-Content-Digest, of the registry's redirect if the final response has none. */
 bool upstream_digest(struct upstream_response *r, struct digest *out);
-/* The absolute URL of Location, with `query` ("digest=…", or NULL) appended; NULL if invalid.
- */
-const char *upstream_location(struct upstream_response *r, const char *query);
+/* The absolute URL of Location; NULL if invalid. */
+const char *upstream_location(struct upstream_response *r);
 /* The absolute URL of the Link header with rel="next", or NULL. */
 const char *upstream_next_page(struct upstream_response *r);
 

@@ -126,7 +126,7 @@ static void set_offset(struct peer_upload *u, uint64_t offset)
 
 static int await_follow_location(struct peer_upload *u)
 {
-	const char *url = upstream_location(u->response, NULL);
+	const char *url = upstream_location(u->response);
 
 	if (url == NULL)
 		return upstream_reject(u->response, "sent no valid Location for an upload");
