@@ -226,6 +226,10 @@ class Front:
         else:
             self.forward(handler, request, fault)
 
+    def action(self, request):
+        """What the token must allow on the repository."""
+        return "push" if "/blobs/uploads/" in request.path else self.actions.get(request.method, "push")
+
     def authorize(self, request):
         """Returns the challenge, or None if the request may proceed."""
         if self.auth != "bearer":
@@ -234,8 +238,7 @@ class Front:
         expiry, request.login, granted = self.tokens.get(token, (0, False, {}))
         resource, action = None, None
         if name := REPOSITORY.match(request.path):
-            resource = "repository:" + name[1]
-            action = "push" if "/blobs/uploads/" in request.path else self.actions.get(request.method, "push")
+            resource, action = "repository:" + name[1], self.action(request)
         elif request.path == "/v2/_catalog":
             resource, action = "registry:catalog", "*"
         may_mount = all("pull" in granted.get("repository:" + name, ()) for name in request.query.get("from", ()))

@@ -107,7 +107,7 @@ static int await_find_tag(struct rule *r, struct arena *a, const json_t *items, 
 /*
  * Artifactory's virtual repositories respond with 403 for a missing manifest. The tag list
  * distinguishes that from a missing permission. If the list is refused too, the rule proceeds
- * only to a write that cannot destroy anything, and which fails without the permission.
+ * only to a write that it may make in either case, and which fails without the permission.
  */
 static int await_resolve_refused(struct rule *r, struct reference ref,
 				 struct upstream_response *response, struct digest *out)
