@@ -52,7 +52,7 @@ struct remote {
 	 */
 	const char *url;
 	const char *api_prefix; /* the path before /v2/, with its leading slash, or "" */
-	const char *username; /* "": anonymous */
+	const char *username;	/* "": anonymous */
 	/* As stored; "": none. Call secret_decrypt() with SECRET_REMOTE_PASSWORD to use it. */
 	const char *password;
 	enum remote_auth auth;

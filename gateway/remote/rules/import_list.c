@@ -6,7 +6,8 @@
 
 #define NAME_BYTES_MAX 512
 
-/* A registry may treat a wrong password as an anonymous request, and omit what is private. */
+/* A registry may treat a wrong password as an anonymous request, and omit what is private.
+ * `ignored`: another request has already gone without the login. */
 static int await_check_login(struct import_step *step, bool ignored)
 {
 	struct rule *r = step->rule;
@@ -24,7 +25,7 @@ static int await_check_login(struct import_step *step, bool ignored)
 				 upstream_host(r->run->arena, &r->run->remote),
 				 response->message);
 	}
-	if (*r->run->remote.username == '\0' || (rc < 0 && !r->failure.temporary)) {
+	if (*r->run->remote.username == '\0' || (rc < 0 && !r->failure.temporary && !ignored)) {
 		r->failure = (struct rule_failure){0};
 		return 0;
 	}
