@@ -16,8 +16,8 @@ status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
 logs [PROCESS]… [--follow] [--problems] [--lines N]
 	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
-import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--in-place ROOT] [--create-users] [--replace]
-  [--dry-run]
+import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--api-prefix PATH] [--in-place ROOT]
+  [--create-users] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
 backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies a backup, including its layers; exits with 1 on failure, 2 if it is intact but omits layers

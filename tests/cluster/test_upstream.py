@@ -1,6 +1,7 @@
 """The client for other registries: credentials, redirects, the address guard, pauses and messages."""
 
 import concurrent.futures
+import os
 import re
 import ssl
 from urllib.parse import parse_qs
@@ -185,7 +186,7 @@ def test_registry_behind_a_redirect_is_asked_anonymously(cluster, upstream, auth
     assert cache.test(package="app", tag="v1")["state"] == "refused" and not hidden.requests
 
 
-def test_api_below_a_path(cluster, upstream):
+def test_api_below_a_path(cluster, upstream, user):
     image, serve = upstream.put_image("team/app", "v1"), upstream.serve
 
     def serve_below_path(handler, request):
@@ -199,6 +200,10 @@ def test_api_below_a_path(cluster, upstream):
     assert "/v2/ returned status 404" in cache.test()["message"]
     assert cache.update(api_prefix="Repo/docker/", **upstream.login)["api_prefix"] == "/Repo/docker"
     assert cache.test()["ok"] and pull(cache) == image.manifest
+    run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", upstream.url + "/team/app", "--to", user.login,
+        "--api-prefix", "/Repo/docker",
+        env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{upstream.username}:{upstream.password}"})
+    assert user.registry().pull_image(f"{user.login}/app", "v1")[0] == image.manifest
     assert cache.update(url=upstream.storage().url, **upstream.login)["api_prefix"] is None
 
 

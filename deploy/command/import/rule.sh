@@ -47,9 +47,9 @@ create_rule() {
 	rule_home=$home
 	[[ $origin = https://* && -r $ca ]] || ca=/dev/null
 	call_admin POST "$home/remotes" "$(jq -nc --arg url "$origin" --arg marker "$rule_marker" --rawfile ca "$ca" \
-		--rawfile login "$work/login" --arg token_url "$token_url" '
+		--rawfile login "$work/login" --arg token_url "$token_url" --arg api_prefix "${flag[api-prefix]-}" '
 		{mode: "pull", url: $url, packages: [$marker], interval: 0, allow_private_network: true,
-			ca_certificate: $ca} + ({$token_url} | del(.[] | select(. == ""))) +
+			ca_certificate: $ca} + ({$token_url, $api_prefix} | del(.[] | select(. == ""))) +
 		($login | capture("^(?<username>[^:]*):(?<password>.*)"; "p") // {})')" || return 1
 	rule=$(jq -r .id <<<"$answer")
 }
