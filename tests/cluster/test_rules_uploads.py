@@ -24,6 +24,8 @@ class Target(Upstream):
     cut_after: int | None = None
     keeps_part = True
     mount_status: int | None = None
+    chunk_status: int | None = None  # for chunks above chunk_max
+    chunk_max = 0
     locations: dict[str, str] = {}  # {an upload's path: its current URL}
 
     def forward(self, handler: BaseHTTPRequestHandler, request: Request, fault: Fault) -> None:
@@ -33,6 +35,8 @@ class Target(Upstream):
             send(handler, 413, b"<html>Request Entity Too Large</html>")
         elif self.mount_status and "mount" in request.query:
             send(handler, self.mount_status)
+        elif self.chunk_status and "Content-Range" in request.headers and len(request.body) > self.chunk_max:
+            send(handler, self.chunk_status)
         elif self.cut_after and request.method == "PATCH" and len(request.body) > self.cut_after:
             response = requests.patch(behind + handler.path, request.body[:self.cut_after], timeout=60)
             if self.keeps_part:  # docker-registry has the offset in the URL, and rejects an older one
@@ -127,6 +131,22 @@ def test_refused_patch_is_repeated_in_another_form(cluster: Cluster, target: Tar
     target.forward = refuse_once
     push(Rule(cluster, target, "push"), 10 * KIB)
     assert [request.method for request in target.seen() if len(request.body) == 10 * KIB] == ["PATCH", method]
+
+
+@pytest.mark.parametrize("status, chunk_max, sizes", [(416, 256, [600, 300, 256, 44]), (405, 0, [600, 300, 600])])
+def test_resumption_is_refused(cluster: Cluster, target: Target, status: int, chunk_max: int, sizes: list[int]):
+    """ghcr.io limits the size of a chunk, and gcr.io accepts none."""
+    target.cut_after, target.chunk_status, target.chunk_max = 300 * KIB, status, chunk_max * KIB
+    push(Rule(cluster, target, "push"), 600 * KIB)
+    assert target.bodies() == [size * KIB for size in sizes]
+
+
+def test_blob_is_found_with_get_if_head_is_refused(cluster: Cluster, target: Target):
+    rule, layer = Rule(cluster, target, "push"), random_bytes(10 * KIB)
+    target.fault("/blobs/", "HEAD", status=403)
+    for tag in ("v1", "v2"):
+        rule.here.put_image("app", tag, [layer], labels={"tag": tag})
+    assert rule.run()["app"]["copied_tags"] == 2 and target.bodies() == [len(layer)]
 
 
 def test_forbidden_tag_is_overwritten_only_with_replace(cluster: Cluster, target: Target):

@@ -242,7 +242,7 @@ static int await_find_offset(struct peer_upload *u)
 /* Goes to the next lower power of two. Returns false if the chunks cannot be smaller. */
 static bool shrink_chunks(struct peer_upload *u)
 {
-	uint64_t failed = MIN(u->chunk, u->blob->size), chunk = CHUNK_MAX;
+	uint64_t failed = MIN(u->chunk, u->blob->size - u->offset), chunk = CHUNK_MAX;
 
 	if (u->single_put || failed <= u->chunk_min)
 		return false;
