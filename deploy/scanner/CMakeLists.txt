@@ -4,7 +4,8 @@ set(shared base/address.c base/cidr.c base/crc32c.c base/peer_key.c model/digest
 	settings/load.c settings/process.c settings/settings.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 packhouse_library(packhouse_scanner
-	attestation.c attestation_predicates.c cosign.c database.c findings.c job.c records.c registry.c sandbox.c
-	scan.c serve.c system.c tool.c tool_output.c verify.c
+	attestation.c attestation_predicates.c cosign.c database.c job.c registry.c sandbox.c
+	serve.c system.c tool.c tool_output.c verify.c
+	scan/diff_ids.c scan/distro.c scan/findings.c scan/layout.c scan/records.c scan/scan.c
 	${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
 packhouse_program(packhouse-scanner main.c LINK packhouse_scanner)

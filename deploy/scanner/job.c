@@ -326,3 +326,10 @@ int job_run_tool(struct job *job, enum tool tool, const char *const *args,
 						    : ""));
 	return 0;
 }
+
+int job_fail_grype(struct job *job, const struct tool_result *grype)
+{
+	/* A damaged database would otherwise fail every job in the queue. */
+	return job_end(job, database_load(job->arena) ? JOB_FAILED : JOB_RELEASED,
+		       arena_printf(job->arena, "grype failed: %s", grype->message));
+}

@@ -66,6 +66,9 @@ int job_save_blob(struct job *job, const char *digest, int64_t max,
 int job_run_tool(struct job *job, enum tool tool, const char *const *args,
 		 struct tool_result *out) MUST_CHECK;
 
+/* Ends the job after grype has exited with an error. Returns a negative value. */
+int job_fail_grype(struct job *job, const struct tool_result *grype);
+
 /* Sends jobs/ID/PATH, and repeats it while the registry is unavailable. */
 int job_send(struct job *job, const char *method, const char *path,
 	     const char *body) MUST_CHECK;

@@ -78,7 +78,7 @@ def test_image_reports_and_find(packhouse, owner, scanner):
     digest = push(owner, package, "1")
     assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")
     assert "scan" in packhouse.error("image", "vulnerabilities", image)
-    assert "omits 1 image" in packhouse.attempt("find", "log4j-core", "--owner", owner.org).stderr
+    assert "miss matches in 1 image" in packhouse.attempt("find", "log4j-core", "--owner", owner.org).stderr
     scanner.read(digest, [LOG4J, component("bash", "5.2")])
 
     report = packhouse("image", "report", f"{package}@{digest}", "--wait")
@@ -128,6 +128,11 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     assert re.search(r"ci +keyless .*ci@example.org\nrelease +key", packhouse("signer", "list", owner.org))
 
     assert "recognized no component" in packhouse.attempt("image", "report", image).stderr
+    packhouse("image", "scan", image)
+    scanner.read(digest, [component("trimmed")], {}, unreadable_files=1, unreadable_paths=["/cut.jar"])
+    unchecked = "1 system package, because no /etc/os-release names the distribution; 1 unreadable file (/cut.jar)"
+    assert unchecked in packhouse("image", "report", image)
+    assert unchecked in packhouse.attempt("image", "vulnerabilities", image).stderr
     with without_keeper(cluster):
         other = attach(owner.registry(), package, digest, [Key().sig_layer(simple_signing(digest))], "att")
         assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")

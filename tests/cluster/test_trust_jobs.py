@@ -9,7 +9,7 @@ import requests
 
 from harness.bucket import wait_until_cold
 from harness.people import Person, invalid, refused
-from harness.registry import digest_of, ok, random_bytes
+from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import DEBIAN, Scanner, component, finding, newer_database
 from harness.upstream import Cache
@@ -182,6 +182,18 @@ def test_job_serves_only_its_own_content(registry, scanner, owner):
     assert scanner.take("read", neighbor.digest)["id"] != held["id"] and neighbor.jobs() == [(0,)]
     job.complete([])
     refused(job.call("GET", "blobs/" + digest_of(image.layer)), 409)
+
+
+def test_foreign_layer_is_served_only_from_the_package_and_its_scan_is_not_copied(registry, scanner, owner):
+    layer, config = random_bytes(100), b"{}"
+    manifest = manifest_of(config, [layer]).replace(b"layer.v1", b"layer.nondistributable.v1")
+    for package, blobs, status_code in (("with", [config, layer], 200), ("without", [config], 404)):
+        for blob in blobs:
+            owner.registry().push_blob(f"{owner.login}/{package}", blob)
+        ok(owner.registry().put_manifest(f"{owner.login}/{package}", "v1", manifest), 201)
+        job = scanner.take("read", digest_of(manifest))
+        ok(job.call("GET", "blobs/" + digest_of(layer)), status_code)
+        job.complete([component("foreign")])
 
 
 def test_cache_fetches_missing_layers_and_retries_after_an_outage(registry, scanner, upstream):
@@ -420,6 +432,8 @@ def test_malformed_result_can_be_sent_again(scanner, owner):
     refused(job.call("PUT", "parts/0", data=b"{"), 400)
     refused(job.call("PUT", "parts/0", data=b" " * (8 << 20) + b"{}"), 413)
     rejected(job.finish(), "parts must be")
+    rejected(job.finish(parts=0, distro_covered="no"), "distro_covered must be")
+    rejected(job.finish(parts=0, unreadable_files=0, unreadable_paths=["/a"]), "unreadable_files must be")
     rejected(job.finish(error="x", parts=1), "unknown member parts")
     invalid(scanner.call("POST", "jobs", {"database_built_at": "2999-01-01T00:00:00Z"}), "database_built_at", "invalid")
     job.complete([component("well-formed")])

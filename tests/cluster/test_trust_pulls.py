@@ -498,7 +498,7 @@ def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner)
     for digest, state in ((new, "passed"), (project.built, "refused"), (project.manual, "refused")):
         project.wait_for_state(digest, state)
     ok(project.pull("new"), 200)
-    assert "could not be scanned" in denied(project.pull("built"), "unscanned")
+    assert "could not be scanned: " in denied(project.pull("built"), "unscanned")
     reason = denied(project.pull("manual"), "vulnerabilities").partition("; see ")[0]
     assert "CVE-2030-2 (critical) in l" in reason and re.fullmatch("[ -~]{1,200}", reason)
     with without_keeper(cluster):

@@ -37,7 +37,8 @@ def test_without_a_scanner_nothing_looks_clean(cluster):
     version = org.version("app", org.push("app", "1"))
     assert org.owner.get(f"{version}/trust") == {
         "scan": {"state": "off", "error": None, "scanned_at": None, "database_built_at": None, "stale": False,
-                 "pending": False, "components": None},
+                 "pending": False, "components": None, "partial": False, "distributions": [],
+                 "unmatched_packages": None, "unreadable_files": None, "unreadable_paths": [], "missing_platforms": []},
         "vulnerabilities": None, "signed_by": [], "verifying": False, "origin": None, "running": [], "attachments": [],
         "policy": {"state": "none", "violations": []}}
     for report in ("vulnerabilities", "components", "sbom"):
@@ -69,7 +70,10 @@ def test_report_findings_and_components_of_an_image(org):
     report = org.owner.get(f"{version}/trust")
     assert report["vulnerabilities"] == COUNTS and report["scan"].pop("scanned_at")
     assert report["scan"].pop("database_built_at") <= org.scanner.built_at
-    assert report["scan"] == {"state": "done", "error": None, "stale": False, "pending": False, "components": 3}
+    assert report["scan"] == {
+        "state": "done", "error": None, "stale": False, "pending": False, "components": 3, "partial": False,
+        "distributions": ["debian 12"], "unmatched_packages": 0, "unreadable_files": None, "unreadable_paths": [],
+        "missing_platforms": []}
 
     def ids(query):
         return [one["id"] for one in walk(org.owner, f"{version}/vulnerabilities?{query}")]
@@ -157,7 +161,8 @@ def test_lists_include_the_summary_on_request(org):
     org.push("app", "new")
     image = org.push("app", "old", [LOG4J, ZLIB])
     package = org.package("app")
-    done = {"scan": "done", "stale": False, "vulnerabilities": COUNTS, "signed_by": [], "policy": "none"}
+    done = {"scan": "done", "stale": False, "partial": False, "vulnerabilities": COUNTS, "signed_by": [],
+            "policy": "none"}
     waiting = {**done, "scan": "waiting", "vulnerabilities": None}
     for query, expected in (("versions?", [done, waiting]), ("versions?after=&", [done, waiting]),
                             ("versions?tag=old&", [done]), ("tags?", [waiting, done]), ("tags?q=old&", [done])):

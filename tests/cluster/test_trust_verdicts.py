@@ -23,7 +23,7 @@ EMPTY = "application/vnd.oci.empty.v1+json"
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     """Not shared, because the scanner's queue belongs to the whole registry."""
-    made = start_cluster(storage=1, workers=1)
+    made = start_cluster(storage=1, workers=1, settings={"gateway.sparse_indexes": "on"})
     yield made
     made.stop()
 
@@ -224,6 +224,102 @@ def test_index_has_the_findings_and_the_worst_state_of_its_images(cluster, proje
     cluster.query("SELECT trust_mark_account(NULL)")
     wait_until_idle(cluster)
     assert len(before) == 4 and row_versions() == before
+
+
+def is_partial(project, tag):
+    """The report, the list and the inventory must agree."""
+    wait_until_idle(project.cluster)
+    [listed] = project.owner.get(f"{project.path}/tags?q={tag}&include=trust")
+    unscanned = project.owner.get(f"{project.path}/inventory?vulnerability=CVE-2031-1")["unscanned"]
+    assert report(project, listed["digest"])["scan"]["partial"] == listed["trust"]["partial"] == (unscanned == 1)
+    return unscanned == 1
+
+
+@pytest.mark.parametrize("distro, cause", [
+    ({}, "no /etc/os-release names the distribution"), ({"id": "ours", "versionID": "1"}, "does not cover ours 1"),
+    ({"id": "ours", "idLike": ["debian"]}, None)])
+def test_system_packages_of_an_unknown_distribution_are_unscanned(project, scanner, library, distro, cause):
+    scanner.read(project.built, [component(library), component(library, type="npm")], distro)
+    require(project)
+    assert is_partial(project, "built") == (cause is not None)
+    if cause:
+        message = denied(project.pull("built"), "unscanned")
+        assert "1 system package could not be checked" in message and cause in message
+        require(project, unscanned="allow")
+    ok(project.pull("built"), 200)
+
+
+def test_coverage_of_a_distribution_follows_the_newest_database(cluster, project, scanner, library):
+    distro, older = {"id": "debian", "versionID": library}, scanner.built_at
+    scanner.read(project.built, [component(library)], distro, distro_covered=False)
+    require(project)
+    assert f"does not cover debian {library}" in denied(project.pull("built"), "unscanned")
+
+    # Only a version that was stored before the upgrade has its grace period.
+    cluster.query("UPDATE policy SET upgraded_at = now(), stamp = DEFAULT WHERE account_id = "
+                  "(SELECT id FROM account WHERE login = %s) RETURNING policy_changed(account_id, NULL)", project.org)
+    index = project.push_index("index", [project.built])
+    project.wait_for_state(project.built, "grace")
+    project.wait_for_state(index, "refused")
+
+    scanner.update_database(distro_covered=True)
+    project.wait_for_state(index, "passed")
+    newest, scanner.built_at = scanner.built_at, older
+    late = project.push("late")
+    scanner.read(late, [component(library)], distro, distro_covered=False)
+    scanner.built_at = newest
+    project.wait_for_state(late, "passed")
+
+
+def test_unreadable_files_and_absent_platforms_are_reported_but_not_refused(project, scanner, library):
+    require(project)
+    entries = [descriptor(ok(project.pull("built", project.job), 200).content, MANIFEST)] + [
+        {**descriptor(name.encode(), MANIFEST), "platform": {"os": os, "architecture": name}}
+        for os, name in (("linux", "arm64"), ("unknown", "unknown"))]
+
+    def push_index(listed):
+        content = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": listed}).encode()
+        ok(project.registry.put_manifest(project.name, "built", content, INDEX), 201)
+        return digest_of(content)
+
+    scanner.read(project.built, [component(library)], unreadable_files=2, unreadable_paths=["/a\n.jar"])
+    scan = report(project, project.built)["scan"]
+    assert (scan["unreadable_files"], scan["unreadable_paths"]) == (2, ["/a\\u000a.jar"])
+    assert is_partial(project, "built")
+    ok(project.pull("built"), 200)
+    ok(project.owner.ask("POST", f"{project.path}/versions/{project.version_id(project.built)}/scan"), 202)
+    scanner.read(project.built, [component(library)], unreadable_files=0)
+    assert not is_partial(project, "built")
+
+    scan = report(project, push_index(entries))["scan"]
+    assert (scan["state"], scan["missing_platforms"]) == ("done", ["linux/arm64"]) and is_partial(project, "built")
+    ok(project.pull("built"), 200)
+    scan = report(project, push_index(entries[1:]))["scan"]
+    assert (scan["state"], scan["missing_platforms"]) == ("waiting", ["linux/arm64"])
+    ok(project.pull("built"), 200)
+
+
+def test_findings_of_an_outdated_database_are_refused_until_they_are_matched_again(project, scanner, library):
+    scanner.read(project.built, [component(library)])
+    require(project, max_database_age="1d", unscanned="allow")
+    assert "max_database_age_seconds" not in project.owner.get(project.policy_path)["vulnerabilities"]
+    assert report(project, project.built)["policy"] == {"state": "passed", "violations": []}
+    deadline = refused_from(project, project.built)
+    assert deadline.timestamp() == datetime.datetime.fromisoformat(scanner.built_at).timestamp() + 86400
+    scanner.update_database()
+    wait_for("the deadline does not move", lambda: refused_from(project, project.built) > deadline)
+
+    newest, scanner.built_at = scanner.built_at, "2020-01-01T00:00:00Z"
+    old = project.push("old")
+    scanner.read(old, [component(library, "0")])
+    scanner.built_at = newest
+    project.wait_for_state(old, "refused")
+    assert "database of 2020-01-01, which is older than 1d" in denied(project.pull(old), "outdated")
+    scanner.update_database()
+    project.wait_for_state(old, "passed")
+    for age in ("0h", "soon", 7):
+        rule = {"severity": "high", "max_database_age": age}
+        ok(project.owner.ask("PUT", project.policy_path, {"mode": "audit", "vulnerabilities": rule}), 422)
 
 
 def test_oversized_index_is_not_called_clean(cluster, project, scanner):

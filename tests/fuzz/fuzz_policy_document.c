@@ -20,9 +20,11 @@ static void check_policy(struct arena *a, const json_t *body, bool of_package)
 		return;
 	stored = json_loads(text, 0, NULL);
 	json_object_del(json_object_get(stored, "vulnerabilities"), "grace_seconds");
+	json_object_del(json_object_get(stored, "vulnerabilities"), "max_database_age_seconds");
 	assert(policy_document_read(a, stored, of_package, &text, &fault) == 0);
 	again = json_loads(text, 0, NULL);
 	json_object_del(json_object_get(again, "vulnerabilities"), "grace_seconds");
+	json_object_del(json_object_get(again, "vulnerabilities"), "max_database_age_seconds");
 	assert(json_equal(stored, again));
 	json_decref(stored);
 	json_decref(again);

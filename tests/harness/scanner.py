@@ -60,10 +60,10 @@ class Job(dict):
     def release(self):
         return self.call("DELETE", "lease")
 
-    def complete(self, components, distro=DEBIAN):
-        """Uploads one part and finishes the job. Both must succeed."""
+    def complete(self, components, distro=DEBIAN, **coverage):
+        """Uploads one part and finishes the job. Both must succeed. coverage: more members of the result."""
         ok(self.put(0, components, distro), 204)
-        ok(self.finish(parts=1), 204)
+        ok(self.finish(parts=1, **coverage), 204)
 
 
 class Scanner:
@@ -112,7 +112,7 @@ class Scanner:
 
         return wait_for(f"no {kind} job for {digest or 'any digest'}", first, 120)
 
-    def read(self, digest=None, components=(), distro=DEBIAN, error=None):
+    def read(self, digest=None, components=(), distro=DEBIAN, error=None, **coverage):
         """Finishes the read job of an image with these components, or with an error."""
         job = self.take("read", digest)
         if error:
@@ -120,10 +120,10 @@ class Scanner:
             return job
         for one in components:
             self.known[one["record"]["name"], one["record"].get("version")] = one["findings"]
-        job.complete(components, distro)
+        job.complete(components, distro, **coverage)
         return job
 
-    def update_database(self, changes=None, built_at=None):
+    def update_database(self, changes=None, built_at=None, **coverage):
         """Switches to a newer database and runs all match jobs. Returns the number of matched components.
 
         `changes` maps a name, or a pair of name and version, to all its findings. Other components keep those that this
@@ -136,7 +136,7 @@ class Scanner:
                 key = one["record"]["name"], one["record"].get("version")
                 self.known[key] = list(changes.get(key, changes.get(key[0], self.known.get(key, []))))
                 results.append({"id": one["id"], "findings": self.known[key]})
-            job.complete(results)
+            job.complete(results, **coverage)
             matched += len(results)
         return matched
 

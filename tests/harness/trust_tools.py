@@ -168,15 +168,19 @@ def apk_system(distro, release, *packages):
     return files | {"lib/apk/db/installed": installed.encode()}
 
 
-def push_layers(user, package, tag, layers):
-    """Pushes tar files as the gzip layers of a new image in the package OWNER/NAME. Returns its digest."""
+def push_layers(user, package, tag, layers, types=(), **config_members):
+    """Pushes tar files as the gzip layers of a new image in the package OWNER/NAME. Returns its digest.
+
+    `types` replaces the media types of the first layers.
+    """
     registry, blobs = user.registry(), [gzip.compress(layer, 1, mtime=0) for layer in layers]
     config = json.dumps({"architecture": "amd64", "os": "linux", "config": {"Labels": {"id": uuid.uuid4().hex}},
-                         "rootfs": {"type": "layers", "diff_ids": [digest_of(layer) for layer in layers]}}).encode()
+                         "rootfs": {"type": "layers", "diff_ids": [digest_of(layer) for layer in layers]},
+                         **config_members}).encode()
     for data in (config, *blobs):
         registry.push_blob(package, data)
     manifest = json.dumps({"schemaVersion": 2, "mediaType": MANIFEST, "config": descriptor(config, CONFIG),
-                           "layers": [descriptor(data, LAYER_GZIP) for data in blobs]}).encode()
+                           "layers": list(map(descriptor, blobs, [*types, *[LAYER_GZIP] * len(blobs)]))}).encode()
     ok(registry.put_manifest(package, tag, manifest), 201)
     return digest_of(manifest)
 
@@ -188,9 +192,9 @@ def push_files(user, package, tag, files):
 class Image:
     """A pushed image of a harness.people.Person, in the package OWNER/NAME, and its reports."""
 
-    def __init__(self, person, files=None, layers=None, package=None):
+    def __init__(self, person, files=None, layers=None, package=None, **options):
         self.person, self.package = person, package or f"{person.login}/app-{uuid.uuid4().hex[:8]}"
-        self.digest = push_layers(person.user, self.package, "latest", layers or [layer_of(files)])
+        self.digest = push_layers(person.user, self.package, "latest", layers or [layer_of(files)], **options)
         owner, name = self.package.split("/")
         self.package_path = f"{'users' if owner == person.login else 'orgs'}/{owner}/packages/container/{name}"
         [version] = [one for one in person.get(f"{self.package_path}/versions") if one["name"] == self.digest]

@@ -78,6 +78,7 @@ ROOMS = {
     "deploy/client": ["proto/json", "proto/settings"],
     "deploy/client/commands": ["deploy/client"],
     "deploy/scanner": ["deploy/client", "proto/model"],
+    "deploy/scanner/scan": ["deploy/scanner"],
     "deploy/reference": ["gateway/openapi"],
 }
 

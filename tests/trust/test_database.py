@@ -92,7 +92,8 @@ def test_damaged_database_fails_no_image(cluster, person):
     database = make_database([LOG4SHELL], hours_ago(9))
     with Worker(cluster, database) as worker:
         wait_for("it is not loaded", lambda: "using the vulnerability database" in worker.log())
-        (worker.dir / "database/6/vulnerability.db").write_bytes(b"damaged")
+        path = worker.dir / "database/6/vulnerability.db"
+        path.write_bytes(path.read_bytes().replace(b"log4j-core", b"log4j-c0re"))  # only the checksum reveals this
         image = Image(person, log4j("2.13.0"))
         wait_for("the job is not returned", lambda: "job returned to the queue" in worker.log())
         assert image.scan()["state"] == "waiting"

@@ -9,13 +9,21 @@ import pytest
 from harness.cluster import is_alive
 from harness.image import layer_of
 from harness.people import Person
-from harness.registry import random_bytes
+from harness.registry import digest_of, random_bytes
 from harness.run import wait_for
 from harness.scanner_faults import BLOCK, Relay, blocked_tool, replace_tool
 from harness.trust_tools import LOG4SHELL, Image, Worker, hours_ago, log4j, make_database, tool
 
 BUILT_AT = hours_ago(1)
-EMPTY = """echo '{"artifacts": []}'"""
+
+
+def syft_output(*artifacts):
+    """A script that reports these packages for the image Image(person, log4j())."""
+    source = {"metadata": {"layers": [{"digest": digest_of(layer_of(log4j()))}]}}
+    return f"echo '{json.dumps({'artifacts': artifacts, 'source': source})}'"
+
+
+EMPTY = syft_output()
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +59,9 @@ def test_bad_images_fail_only_their_own_jobs(worker, person, relay):
     assert relay.count("/blobs/") == 0
     assert "invalid tar header" in Image(person, layers=[b"no archive" * 1000]).wait("failed")["error"]
     assert "the unpacked image exceeds 68 MiB" in Image(person, {"zeros": bytes(150 << 20)}).wait("failed")["error"]
-    good = Image(person, layers=[layer_of(log4j())] * 2)
+    other = {"diff_ids": [digest_of(layer_of(log4j()))]}
+    assert "do not match rootfs.diff_ids" in Image(person, {"clean": b""}, rootfs=other).wait("failed")["error"]
+    good = Image(person, layers=[layer_of(log4j())] * 2, types=["application/spdx+json"] * 2)
     good.wait()
     assert good.finding_ids() == ["CVE-2021-44228"]
     assert not list((worker.dir / "scratch").iterdir())
@@ -71,6 +81,7 @@ def test_timeout_kills_the_tool_and_its_children(worker, person):
 @pytest.mark.parametrize("script, error", [
     ("kill -9 $$", "syft was killed by signal 9"),
     ("echo '{\"artifacts\": ['", "cannot use the output of syft: it is not valid JSON"),
+    ("""echo '{"artifacts": []}'""", "syft has read 0 of 1 layers"),
     ("echo '{}'", "it has no list of packages"),
     ("printf 'bad \\377\\033]0;title\\n' >&2; exit 1", "syft cannot read the image: bad ]0;title"),
     ("""echo '{"artifacts": ['; seq -f '{"id": "%g", "name": "a"},' 100000; echo '{"id": "a", "name": "a"}]}'""",
@@ -152,7 +163,7 @@ def test_advisories_of_one_cve_become_one_finding(worker, person):
         return {"artifact": {"id": "0"}, "relatedVulnerabilities": [{"id": "CVE-2030-1"}],
                 "vulnerability": {"id": name, "severity": severity, "fix": {"versions": fix}}}
 
-    replace_tool(worker, "syft", """echo '{"artifacts": [{"id": "a", "name": "merged", "version": "1"}]}'""")
+    replace_tool(worker, "syft", syft_output({"id": "a", "name": "merged", "version": "1"}))
     matches = [match("GHSA-2", "Low", ["1.10"]), match("GHSA-1", "High", []), match("GO-1", "Odd", ["1.9"])]
     replace_tool(worker, "grype", f"echo '{json.dumps({'matches': matches})}'")
     worker.start()
@@ -162,8 +173,27 @@ def test_advisories_of_one_cve_become_one_finding(worker, person):
         ("CVE-2030-1", ["GHSA-1", "GHSA-2", "GO-1"], "high", "1.10")]
 
 
+def test_grype_gets_no_kernel_source_and_no_oversized_list_of_cpes(worker, person):
+    replace_tool(worker, "syft", syft_output(
+        {"id": "a", "name": "linux-libc-dev", "type": "deb", "metadata": {"source": "linux"}},
+        {"id": "b", "name": "kernel-headers", "type": "rpm", "metadata": {"sourceRpm": "kernel-5.14-1.src.rpm"}},
+        {"id": "c", "name": "long", "type": "python", "cpes": [{"cpe": "cpe:2.3:a:" + "x" * 200}] * 100}))
+    replace_tool(worker, "grype", """! grep -E '"linux"|src.rpm|cpe:' sbom.json >&2 && echo '{"matches": []}'""")
+    worker.start()
+    assert Image(person, log4j()).wait()["components"] == 3
+
+
+def test_coverage_is_omitted_for_a_gateway_that_rejects_it(worker, person, relay):
+    replace_tool(worker, "syft", EMPTY)
+    message = "Validation Failed: result: the result has the unknown member unreadable_files"
+    person.cluster.query("UPDATE component_match SET tried_with = 'infinity'")  # no match job may come first
+    relay.intercept("/finish", lambda: (422, {"message": message}))
+    worker.start()
+    assert Image(person, log4j()).wait()["unreadable_files"] is None
+
+
 def test_nul_in_a_name_is_replaced(worker, person):
-    replace_tool(worker, "syft", r"""echo '{"artifacts": [{"id": "a", "name": "a\u0000b\\u0000", "version": "1"}]}'""")
+    replace_tool(worker, "syft", syft_output({"id": "a", "name": "a\0b\\u0000", "version": "1"}))
     worker.start()
     image = Image(person, log4j())
     image.wait()

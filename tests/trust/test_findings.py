@@ -21,6 +21,8 @@ ADVISORIES = [
     advisory("CVE-2030-3", "openssl", "3.0.2-1", distro="debian:12"),
     advisory("CVE-2030-4", "zlib", None, "negligible", distro="debian:12"),
     advisory("CVE-2030-5", "zlib", "1.2.0-1", distro="debian:12"),
+    advisory("CVE-2030-12", "linux", None, distro="debian:12"),  # grype ignores it in the kernel's headers
+    advisory("CVE-2030-13", "linux-libc-dev", None, distro="debian:12"),
     advisory("CVE-2030-6", "openssl", "3.1.5-r0", distro="alpine:3.19"),
     advisory("CVE-2030-7", "busybox:busybox", "1.37.0", "medium", ecosystem="cpe"),
     advisory("CVE-2030-8", "curl", "8.1.0-r0", distro="wolfi"),
@@ -44,8 +46,9 @@ def go_program():
 # name: a function that returns the files, and the findings that both sides must report
 IMAGES = {
     "debian": (lambda: debian(("libssl3", "3.0.1-1", "openssl", {}), ("zlib1g", "1.2.13-1", "zlib", {}),
+                              ("linux-libc-dev", "6.1.0-1", "linux", {}),
                               ("liblog4j2-java", "2.13.0-1", "apache-log4j2", log4j("2.13.0", "usr/share/java")))
-               | log4j("2.14.1"), ["CVE-2021-44228", "CVE-2030-3", "CVE-2030-4"]),
+               | log4j("2.14.1"), ["CVE-2021-44228", "CVE-2030-13", "CVE-2030-3", "CVE-2030-4"]),
     "alpine": (lambda: apk_system("alpine", "3.19.1", ("libssl3", "3.1.4-r5", "openssl", {}),
                                   ("busybox", "1.36.1-r15", "busybox", {})), ["CVE-2030-6", "CVE-2030-7"]),
     "wolfi": (lambda: apk_system("wolfi", "20230201", ("libcurl", "8.0.0-r0", "curl", {}),
@@ -98,7 +101,7 @@ def test_findings_equal_those_of_grype(cluster, tmp_path):
             (home / "db").symlink_to(tmp_path / "db")
             image = Image(person, files())
             expected[image] = findings_of_grype(files(), home)
-            image.wait()
+            assert not image.wait()["partial"], name
             assert findings_of_registry(image) == expected[image], name
             assert image.finding_ids() == ids, name
 
@@ -108,6 +111,17 @@ def test_findings_equal_those_of_grype(cluster, tmp_path):
             for image, findings in expected.items():
                 wait_for_database(image, built_at)
                 assert findings_of_registry(image) == (findings if advisories else set())
+            system = next(iter(expected))
+            wait_for("the coverage is outdated", lambda: system.scan()["partial"] == (not advisories))
+
+        for release, distributions in ((b"", []), (b"ID=ours\n", ["ours"]),
+                                       (b"ID=debian\nVERSION_ID=99\n", ["debian 99"]),
+                                       (b"ID=ours\nID_LIKE=debian\nVERSION_ID=12\nVERSION_CODENAME=x\n", ["ours 12"])):
+            files = debian(("libssl3", "3.0.1-1", "openssl", {})) | {"etc/os-release": release, "cut.jar": b"PK\3\4"}
+            image = Image(person, {path: data for path, data in files.items() if data})
+            scan = image.wait()
+            assert (scan["distributions"], scan["unmatched_packages"], image.findings()) == (distributions, 1, [])
+            assert (scan["unreadable_files"], scan["unreadable_paths"]) == (1, ["/cut.jar"])
 
 
 def test_large_image_is_sent_in_parts(cluster):

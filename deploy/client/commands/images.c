@@ -42,6 +42,8 @@ static const char *as_scan(const json_t *scan)
 		return "not scanned, because no scanner is registered";
 	if (equal(state, "unsupported"))
 		return "not scanned, because this version is not an image";
+	if (equal(state, "waiting") && json_array_size(member(scan, "missing_platforms")) > 0)
+		return "waiting; a platform is scanned once it is stored";
 	if (!equal(state, "done"))
 		return state;
 	return format("done at %s, %s components%s%s%s", text_at(scan, "scanned_at"),
@@ -50,6 +52,44 @@ static const char *as_scan(const json_t *scan)
 							  : "",
 		      json_is_true(member(scan, "pending")) ? "; a new scan is queued" : "",
 		      error != NULL ? format("; a later scan failed: %s", error) : "");
+}
+
+/* What the scan could not check, or "". */
+static const char *as_unchecked(const json_t *scan)
+{
+	size_t packages = (size_t)json_integer_value(member(scan, "unmatched_packages"));
+	size_t files = (size_t)json_integer_value(member(scan, "unreadable_files"));
+	const json_t *paths = member(scan, "unreadable_paths");
+	const char *text = "";
+
+	if (packages > 0)
+		text = format("; %s, because %s", counted(packages, "system package"),
+			      json_array_size(member(scan, "distributions")) == 0
+				      ? "no /etc/os-release names the distribution"
+				      : "the vulnerability database does not cover the "
+					"distribution");
+	if (files > 0)
+		text = format("%s; %s (%s%s)", text, counted(files, "unreadable file"),
+			      as_enumeration(paths),
+			      files > json_array_size(paths) ? ", ..." : "");
+	if (json_array_size(member(scan, "missing_platforms")) > 0)
+		text = format("%s; platforms that are not stored (%s)", text,
+			      as_enumeration(member(scan, "missing_platforms")));
+	return *text != '\0' ? text + 2 : text;
+}
+
+/* Warns about each reason why the findings may be incomplete. */
+static void warn_about_coverage(const json_t *scan)
+{
+	if (equal(text_at(scan, "components"), "0"))
+		notice("packhouse: warning: the scanner recognized no component in this image, "
+		       "so it could not find any vulnerability");
+	if (json_is_true(member(scan, "partial")))
+		notice("packhouse: warning: the scan is partial; not checked: %s",
+		       as_unchecked(scan));
+	if (json_is_true(member(scan, "stale")))
+		notice("packhouse: warning: the vulnerability database is outdated, so recent "
+		       "vulnerabilities may be missing");
 }
 
 static const char *as_counts(const json_t *counts)
@@ -126,6 +166,8 @@ void image_report(void)
 	show_fields(report,
 		    COLUMNS({"Scan", "scan", as_scan},
 			    {"Vulnerabilities", "vulnerabilities", as_counts},
+			    COLUMN("Distribution", "scan.distributions"),
+			    {"Not checked", "scan", as_unchecked},
 			    COLUMN("Database built", "scan.database_built_at"),
 			    COLUMN("Signed by", "signed_by"),
 			    {"Pushed by", "origin", as_origin}, COLUMN("Running in", "running"),
@@ -138,9 +180,7 @@ void image_report(void)
 				    COLUMN("SIGNERS", "signers"),
 				    COLUMN("TYPE", "predicate_type"),
 				    {"DETAILS", "", as_attachment_details}));
-	if (equal(text_at(report, "scan.components"), "0"))
-		notice("packhouse: warning: the scanner recognized no component in this image, "
-		       "so it could not find any vulnerability");
+	warn_about_coverage(member(report, "scan"));
 	if (waits && equal(string_at(report, "policy.state"), "refused"))
 		fail("a pull policy refuses %s", image_name());
 	if (waits && equal(string_at(report, "scan.state"), "failed"))
@@ -158,7 +198,7 @@ static const char *as_notes(const json_t *finding)
 
 void image_vulnerabilities(void)
 {
-	const char *path = image_path("vulnerabilities");
+	const char *version = image_path(""), *path = format("%svulnerabilities", version);
 
 	label_field("severity", "--severity");
 	path = with_query(path, "severity", option("--severity"));
@@ -168,6 +208,7 @@ void image_vulnerabilities(void)
 			  COLUMN("VERSION", "component.version"),
 			  COLUMN("FIXED-IN", "fixed_in"), COLUMN("PLATFORMS", "platforms"),
 			  {"NOTES", "", as_notes}));
+	warn_about_coverage(member(get(format("%strust", version)), "scan"));
 }
 
 void image_components(void)

@@ -120,7 +120,8 @@ void command_find(void)
 		       "vulnerabilities may be missing");
 	unscanned = json_integer_value(member(result, "unscanned"));
 	if (unscanned > 0)
-		notice("packhouse: warning: the search omits %s%s without a completed scan",
+		notice("packhouse: warning: the search may miss matches in %s%s without a "
+		       "complete scan",
 		       unscanned >= UNSCANNED_MAX ? "at least " : "",
 		       counted((size_t)unscanned, "image"));
 	else if (!json_is_integer(member(result, "unscanned")))

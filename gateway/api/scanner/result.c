@@ -13,6 +13,7 @@
 #define FINDINGS_MAX 20000 /* of one component */
 #define ALIASES_MAX  200
 #define SIGNERS_MAX  100
+#define PATHS_MAX    20 /* of unreadable files */
 
 /* Lengths in bytes, after escaping. */
 #define ID_MAX	     200
@@ -322,10 +323,29 @@ static void read_verification(struct parser *p, json_t *body)
 	read_tree(p, vex, "a string in vex");
 }
 
+static void read_coverage(struct parser *p, json_t *body)
+{
+	json_t *paths = read_array(p, body, "unreadable_paths", PATHS_MAX, false), *path;
+	const json_t *files = json_object_get(body, "unreadable_files");
+	size_t i;
+
+	json_array_foreach(paths, i, path)
+		if (read_text(p, path, "an unreadable path", LOCATION_MAX) == NULL)
+			reject(p, SCAN_BODY_INVALID, "an unreadable path must be a string");
+	if (json_is_null(paths))
+		json_object_del(body, "unreadable_paths");
+	if (!is_absent(files) || json_array_size(paths) > 0)
+		check_integer(p, files, "unreadable_files", (int64_t)json_array_size(paths),
+			      INT32_MAX);
+	if (!is_absent(json_object_get(body, "distro_covered")))
+		read_flag(p, body, "distro_covered");
+}
+
 static void read_finish(struct parser *p, json_t *body)
 {
 	static const char *const of_error[] = {"error", "retry", NULL};
-	static const char *const of_parts[] = {"parts", NULL};
+	static const char *const of_parts[] = {"parts", "distro_covered", "unreadable_files",
+					       "unreadable_paths", NULL};
 	const char *error = strict_json_text(body, "error");
 
 	if (json_object_get(body, "error") != NULL) {
@@ -340,6 +360,7 @@ static void read_finish(struct parser *p, json_t *body)
 		read_verification(p, body);
 	} else if (check_object(p, body, "the result", of_parts)) {
 		check_integer(p, json_object_get(body, "parts"), "parts", 0, SCAN_PARTS_MAX);
+		read_coverage(p, body);
 	}
 }
 

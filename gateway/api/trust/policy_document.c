@@ -17,20 +17,20 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/value.h"
 
-#define LIST_MAX       20 /* workflows, signers, exempt logins, and patterns in one list */
-#define EXCEPTIONS_MAX 500
-#define PATTERNS_MAX   1000 /* in the whole policy */
-#define WILDCARDS_MAX  8
-#define NAME_BYTES     100 /* of a signer or vulnerability */
-#define REASON_BYTES   500
-#define QUOTED_BYTES   60
-#define GRACE_MAX_MS   ((int64_t)3650 * 86400 * 1000)
-#define UNTIL_MAX      ((int64_t)253402300799) /* the end of the year 9999 */
+#define LIST_MAX	20 /* workflows, signers, exempt logins, and patterns in one list */
+#define EXCEPTIONS_MAX	500
+#define PATTERNS_MAX	1000 /* in the whole policy */
+#define WILDCARDS_MAX	8
+#define NAME_BYTES	100 /* of a signer or vulnerability */
+#define REASON_BYTES	500
+#define QUOTED_BYTES	60
+#define DURATION_MAX_MS ((int64_t)3650 * 86400 * 1000)
+#define UNTIL_MAX	((int64_t)253402300799) /* the end of the year 9999 */
 
-#define DIGITS	       "0123456789"
-#define LOWER_DIGITS   "abcdefghijklmnopqrstuvwxyz" DIGITS
-#define ALNUM	       LOWER_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define WORDS(...)     ((const char *const[]){__VA_ARGS__, NULL})
+#define DIGITS		"0123456789"
+#define LOWER_DIGITS	"abcdefghijklmnopqrstuvwxyz" DIGITS
+#define ALNUM		LOWER_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define WORDS(...)	((const char *const[]){__VA_ARGS__, NULL})
 
 struct reader {
 	struct arena *arena;
@@ -363,24 +363,38 @@ static void read_objects(const struct object *o, const char *name, const json_t 
 					   json_array_get(list, i)));
 }
 
+/* Stores the text, and its value as NAME_seconds. `fallback` is NULL if there is no default. */
+static void read_duration(const struct object *o, const char *name, const char *fallback)
+{
+	const char *text =
+		member(o, name) != NULL ? json_string_value(member(o, name)) : fallback;
+	int64_t ms = 0;
+
+	if (member(o, name) == NULL && fallback == NULL)
+		return;
+	if (text == NULL || strlen(text) > NAME_BYTES || duration_parse(text, 0, &ms) < 0 ||
+	    ms > DURATION_MAX_MS)
+		reject(o, name, "must be " DURATION_EXAMPLE ", at most 3650d");
+	json_object_set_new(o->out, name, json_string(text));
+	json_object_set_new(o->out, arena_printf(o->reader->arena, "%s_seconds", name),
+			    json_integer(ms / 1000 + (ms % 1000 != 0)));
+}
+
 static json_t *read_vulnerabilities(struct reader *r, const json_t *in)
 {
-	struct object o =
-		open_object(r, "vulnerabilities", in,
-			    WORDS("severity", "fixable", "grace", "unscanned", "vex"));
-	const char *grace =
-		member(&o, "grace") != NULL ? json_string_value(member(&o, "grace")) : "0h";
-	int64_t ms = 0;
+	struct object o = open_object(
+		r, "vulnerabilities", in,
+		WORDS("severity", "fixable", "grace", "unscanned", "max_database_age", "vex"));
 
 	read_word(&o, "severity", WORDS("low", "medium", "high", "critical"), NULL);
 	read_flag(&o, "fixable", false);
 	read_word(&o, "unscanned", WORDS("refuse", "allow"), "refuse");
 	read_signers(&o, "vex", true);
-	if (grace == NULL || strlen(grace) > NAME_BYTES || duration_parse(grace, 0, &ms) < 0 ||
-	    ms > GRACE_MAX_MS)
-		reject(&o, "grace", "must be " DURATION_EXAMPLE ", at most 3650d");
-	json_object_set_new(o.out, "grace", json_string(grace));
-	json_object_set_new(o.out, "grace_seconds", json_integer(ms / 1000 + (ms % 1000 != 0)));
+	read_duration(&o, "grace", "0h");
+	read_duration(&o, "max_database_age", NULL);
+	if (json_is_integer(json_object_get(o.out, "max_database_age_seconds")) &&
+	    json_integer_value(json_object_get(o.out, "max_database_age_seconds")) == 0)
+		reject(&o, "max_database_age", "must not be zero; omit it to accept any age");
 	return o.out;
 }
 

@@ -134,6 +134,7 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		severity = select("vulnerabilities.severity", texts.severities, rule.severity ?? ""),
 		fixable = box(rule.fixable ?? false),
 		grace = text("vulnerabilities.grace", [rule.grace ?? "0h"]),
+		maxAge = text("vulnerabilities.max_database_age", [rule.max_database_age ?? ""]),
 		unscanned = select("vulnerabilities.unscanned", texts.unscannedChoices, rule.unscanned ?? "refuse"),
 		vex = signerField("vulnerabilities.vex", rule.vex);
 	const details = el(
@@ -142,6 +143,7 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		el("label", null, fixable, texts.fixable),
 		field(texts.unscanned, unscanned),
 		field(texts.grace, grace, texts.graceWhy),
+		field(texts.maxAge, maxAge, texts.maxAgeWhy),
 		field(texts.vex, vex[0], vex[1], texts.vexWhy),
 	);
 	severity.addEventListener("change", () => (details.hidden = severity.value === ""));
@@ -157,7 +159,15 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		vulnerabilities:
 			severity.value === ""
 				? undefined
-				: {...rule, severity: severity.value, fixable: fixable.checked, grace: grace.value.trim() || "0h", unscanned: unscanned.value, vex: listOf(vex[0])},
+				: {
+						...rule,
+						severity: severity.value,
+						fixable: fixable.checked,
+						grace: grace.value.trim() || "0h",
+						unscanned: unscanned.value,
+						max_database_age: maxAge.value.trim() || undefined,
+						vex: listOf(vex[0]),
+					},
 	});
 	const cards = [
 		card(texts.enforcement, [

@@ -63,24 +63,36 @@ function attachment({version_id, predicate_type, format, state, signers, provena
 	);
 }
 
+/** @param {Api.TrustReport["scan"]} scan */
+function coverageNotice({partial, distributions, unmatched_packages, unreadable_files, unreadable_paths, missing_platforms}) {
+	const gaps = [
+		unmatched_packages && texts.unmatched(unmatched_packages, distributions.length > 0),
+		unreadable_files && [texts.unreadable(unreadable_files), el("bdi", null, unreadable_paths.join(", "))],
+		missing_platforms.length > 0 && [texts.missingPlatforms, el("bdi", null, missing_platforms.join(", "))],
+	];
+	return partial && notice("warning", texts.partial, el("ul", {class: "violations"}, gaps.map(gap => (gap ? el("li", null, gap) : null))));
+}
+
 /** @param {Api.TrustReport} trust */
 function scanSummary({scan, vulnerabilities}) {
 	if (scan.state === "unsupported") return null;
 	if (scan.state === "failed") return notice("warning", texts.failed, " ", el("bdi", null, scan.error));
-	if (scan.state !== "done" || !vulnerabilities) return notice("", scan.state === "off" ? texts.noScanner : texts.waiting);
+	if (scan.state !== "done" || !vulnerabilities) return [notice("", scan.state === "off" ? texts.noScanner : texts.waiting), coverageNotice(scan)];
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
 	const marks = Object.entries(severityNames)
 		.filter(([severity]) => counts[severity] > 0)
 		.map(([severity, name]) => badge(`${name} ${count(counts[severity])}`, toneOf(severity)));
-	const none = scan.components === 0 ? texts.noComponents : scan.stale ? texts.noneInOldData : texts.noneFound;
+	const none = scan.components === 0 ? texts.noComponents : scan.stale ? texts.noneInOldData : scan.partial ? texts.noneInPart : texts.noneFound;
 	return [
 		scan.error !== null && notice("warning", texts.rescanFailed, " ", el("bdi", null, scan.error)),
 		scan.stale && notice("warning", texts.stale),
+		coverageNotice(scan),
 		el("p", {class: "tags"}, marks, marks.length > 0 ? texts.fixable(counts.fixable) : none),
 		el(
 			"p",
 			{class: "quiet"},
 			scan.scanned_at && [texts.scanned, ago(scan.scanned_at)],
+			scan.distributions.length > 0 && [" · ", texts.distribution, el("bdi", null, scan.distributions.join(", "))],
 			scan.database_built_at && [" · ", texts.databaseBuilt, ago(scan.database_built_at)],
 		),
 	];

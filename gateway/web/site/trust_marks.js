@@ -25,14 +25,14 @@ export function policyBadge(state) {
 }
 
 /** The two worst severities. The tooltip has all of them. @param {Api.TrustSummary} trust */
-function scanBadge({scan, stale, vulnerabilities}) {
+function scanBadge({scan, stale, partial, vulnerabilities}) {
 	if (scan === "unsupported") return null;
 	if (scan === "failed") return badge(texts.failed, "warning", "warning");
 	if (scan !== "done" || !vulnerabilities) return badge(texts.notScanned, "", "clock");
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
 	const found = Object.keys(severityNames).filter(severity => counts[severity] > 0);
 	const parts = found.map(severity => texts.counted(counts[severity], severityNames[severity]));
-	if (found.length === 0) return stale ? null : badge(texts.noneFound);
+	if (found.length === 0) return stale || partial ? null : badge(texts.noneFound);
 	return badge(parts.slice(0, 2).join(texts.comma), toneOf(found[0]), undefined, parts.join(texts.comma));
 }
 
@@ -40,6 +40,7 @@ function scanBadge({scan, stale, vulnerabilities}) {
 export function trustCell({trust, signed}) {
 	const marks = trust && [
 		scanBadge(trust),
+		trust.partial && trust.scan === "done" && badge(texts.partial, "warning", "warning"),
 		trust.stale && badge(texts.stale, "warning", "clock"),
 		trust.signed_by.length > 0
 			? badge(texts.signed, "good", "shield", texts.signedBy(trust.signed_by.join(texts.comma)))

@@ -24,7 +24,7 @@ const texts = {
 	noComponent: (/** @type {string} */ name) => `No scanned image matches the exact component name “${name}” and the filters`,
 	noVulnerability: (/** @type {string} */ id) => `No scanned image matches the vulnerability ${id}`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
-		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no scan result and could not be searched.`,
+		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no complete scan, so this result may be incomplete.`,
 	stale: "Some images were checked against outdated vulnerability data, so this result may be incomplete.",
 	unscannedUnknown: "Images without a scan result are not searched. Only owners can see how many there are.",
 };

@@ -23,7 +23,7 @@ const texts = {
 	why: "查找包含某个组件（例如 log4j-core）或漏洞（例如 CVE-2021-44228）的镜像。只搜索扫描器已读取的镜像。",
 	noComponent: (/** @type {string} */ name) => `没有已扫描的镜像同时符合完整组件名称“${name}”和筛选条件`,
 	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
-	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有扫描结果，无法搜索。`,
+	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有完整的扫描结果，因此搜索结果可能不完整。`,
 	stale: "部分镜像使用的漏洞数据已过期，此结果可能不完整。",
 	unscannedUnknown: "没有扫描结果的镜像不在搜索范围内。只有所有者能看到其数量。",
 };

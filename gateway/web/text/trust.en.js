@@ -45,6 +45,13 @@ const texts = {
 	stale: "The vulnerability data is outdated. These results omit vulnerabilities that were published since.",
 	noneFound: "The scan found no known vulnerabilities.",
 	noneInOldData: "The scan reported no findings, but it used outdated data.",
+	noneInPart: "The scan found no known vulnerabilities in the parts that it could check.",
+	partial: "Parts of this version were not checked.",
+	unmatched: (/** @type {number} */ n, /** @type {boolean} */ named) =>
+		`${n.toLocaleString("en")} system ${n === 1 ? "package" : "packages"}, because ${named ? "the vulnerability database does not cover" : "no /etc/os-release names"} the distribution`,
+	unreadable: (/** @type {number} */ n) => `${n.toLocaleString("en")} unreadable ${n === 1 ? "file" : "files"}: `,
+	missingPlatforms: "Platforms that are not stored: ",
+	distribution: "Distribution: ",
 	noComponents: "The scanner recognized no components in this version, so it could not check for vulnerabilities.",
 	fixable: (/** @type {number} */ n) => `${n.toLocaleString("en")} with a fix`,
 	scanned: "Scanned ",

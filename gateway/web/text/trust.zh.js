@@ -45,6 +45,13 @@ const texts = {
 	stale: "漏洞数据已过期。结果不包含此后公布的漏洞。",
 	noneFound: "扫描未发现已知漏洞。",
 	noneInOldData: "过期的数据中没有此版本的漏洞。",
+	noneInPart: "扫描在能够检查的部分中未发现已知漏洞。",
+	partial: "此版本有部分内容未经检查。",
+	unmatched: (/** @type {number} */ n, /** @type {boolean} */ named) =>
+		`${n.toLocaleString("zh")} 个系统软件包，因为${named ? "漏洞库未涵盖该发行版" : "没有 /etc/os-release 指明发行版"}`,
+	unreadable: (/** @type {number} */ n) => `${n.toLocaleString("zh")} 个无法读取的文件：`,
+	missingPlatforms: "未存储的平台：",
+	distribution: "发行版：",
 	noComponents: "扫描器未在此版本中识别出任何组件，因此无法检查漏洞。",
 	fixable: (/** @type {number} */ n) => `${n.toLocaleString("zh")} 个可修复`,
 	scanned: "扫描时间：",

@@ -9,6 +9,7 @@ const texts = {
 	noneFound: "No findings",
 	notScanned: "Not scanned",
 	failed: "Scan failed",
+	partial: "Partly scanned",
 	stale: "Outdated data",
 	signed: "Signed",
 	signedBy: (/** @type {string} */ names) => `Signature verified: ${names}`,

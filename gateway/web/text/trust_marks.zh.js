@@ -9,6 +9,7 @@ const texts = {
 	noneFound: "未发现漏洞",
 	notScanned: "未扫描",
 	failed: "扫描失败",
+	partial: "仅部分扫描",
 	stale: "数据已过期",
 	signed: "已签名",
 	signedBy: (/** @type {string} */ names) => `签名已验证：${names}`,

@@ -154,15 +154,18 @@ BEGIN
 				OFFSET 0)));
 END $$;
 
--- The number of these versions that are listed and have an image without a complete scan. The keeper's state spares
+-- The number of these versions that are listed, and whose scan is waiting, failed or partial. The keeper's state spares
 -- most versions the closer look.
 CREATE OR REPLACE FUNCTION inventory_unscanned(p_versions bigint[]) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT count(*) FROM unnest(inventory_listed(ARRAY(SELECT q.id FROM unnest(p_versions) q(id)
-			WHERE coalesce((SELECT t.scan_state FROM version_trust t WHERE t.manifest_id = q.id),
-				(SELECT s.state FROM version_scan s WHERE s.manifest_id = q.id), 'waiting')
-			IN ('waiting', 'failed')))) q(id)
-		WHERE (images_scan_state(q.id, ARRAY(SELECT version_images(q.id)))).state IN ('waiting', 'failed'));
+			WHERE coalesce((SELECT t.partial OR t.scan_state IN ('waiting', 'failed') FROM version_trust t
+					WHERE t.manifest_id = q.id),
+				(SELECT s.state = 'failed' FROM version_scan s WHERE s.manifest_id = q.id),
+				true)))) q(id)
+		CROSS JOIN LATERAL (SELECT ARRAY(SELECT version_images(q.id)) OFFSET 0) i(images)
+		WHERE (images_scan_state(q.id, i.images)).state IN ('waiting', 'failed')
+		OR version_partial(q.id, i.images));
 END $$;
 
 -- `components` and `component_count` of a match. p_vulnerabilities is NULL in a search for a component.

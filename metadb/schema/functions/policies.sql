@@ -191,7 +191,8 @@ BEGIN
 	IF d IS NULL THEN
 		RETURN '{"mode": "off"}';
 	END IF;
-	d := ((d - 'exempt_ids' - 'signer_ids') #- '{vulnerabilities,vex_ids}' #- '{vulnerabilities,grace_seconds}')
+	d := ((d - 'exempt_ids' - 'signer_ids') #- '{vulnerabilities,vex_ids}' #- '{vulnerabilities,grace_seconds}'
+		#- '{vulnerabilities,max_database_age_seconds}')
 		|| jsonb_build_object('exempt', ARRAY(SELECT a.login
 			FROM jsonb_array_elements_text(d -> 'exempt_ids') WITH ORDINALITY AS e(id, ord)
 			JOIN account a ON a.id = e.id::bigint WHERE a.deleted_at IS NULL ORDER BY e.ord));

@@ -65,7 +65,7 @@ BEGIN
 	FROM ROWS FROM (jsonb_to_recordset(p_violations) AS (policy text, rule text, "from" timestamptz, message text))
 		AS v(scope, rule, begins, message)
 	JOIN policies_of(p_package_id) p ON p.scope = v.scope
-	WHERE (p.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE;
+	WHERE (p.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE AND violation_shown(v.rule, v.begins);
 END $$;
 
 -- Lets the token's account read the version back for an hour, and deletes a few expired rows. A repository's token has
@@ -228,5 +228,6 @@ BEGIN
 	RETURN jsonb_build_object('state', state, 'violations', ARRAY(
 		SELECT jsonb_build_object('policy', v.policy, 'rule', v.rule, 'message', v.message,
 			'from', to_char(v."from" AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
-		FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, message text)));
+		FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, message text)
+		WHERE violation_shown(v.rule, v."from")));
 END $$;

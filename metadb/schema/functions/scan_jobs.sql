@@ -68,15 +68,25 @@ BEGIN
 	END IF;
 END $$;
 
--- Copies the scan of the same digest from another package. Returns false if there is none. A cache stores a manifest
--- before its blobs, and gets no copy until it has them: a manifest alone does not prove access to the layers. The copy
--- has its own time, because that of the original would reveal when another package had the image.
+-- The digests of a manifest's foreign layers. A package may have these blobs, but its manifest does not require them.
+CREATE OR REPLACE FUNCTION manifest_foreign_layers(p_manifest manifest) RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT l ->> 'digest' FROM jsonb_path_query(manifest_json(p_manifest.bytes), '$.layers[*]') l
+	WHERE l ->> 'mediaType' ~* '[.](foreign|nondistributable)[.]';
+END $$;
+
+-- Copies the scan of the same digest from another package. Returns false if there is none. A manifest alone does not
+-- prove access to the layers, so a cache gets no copy until it has them, and an image with foreign layers gets none.
+-- The copy has its own time, because that of the original would reveal when another package had the image.
 CREATE OR REPLACE FUNCTION scan_copy(p_manifest manifest) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO version_scan (manifest_id, package_id, digest, state, components, paths)
-	SELECT p_manifest.id, p_manifest.package_id, s.digest, s.state, s.components, s.paths
+	INSERT INTO version_scan (manifest_id, package_id, digest, state, components, paths, unreadable_files,
+		unreadable_paths)
+	SELECT p_manifest.id, p_manifest.package_id, s.digest, s.state, s.components, s.paths, s.unreadable_files,
+		s.unreadable_paths
 	FROM version_scan s WHERE s.digest = p_manifest.digest AND s.state = 'done'
 	AND NOT EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = p_manifest.id)
+	AND NOT EXISTS (SELECT FROM manifest_foreign_layers(p_manifest))
 	LIMIT 1 ON CONFLICT DO NOTHING;
 	IF NOT FOUND THEN
 		RETURN false;
@@ -301,6 +311,7 @@ BEGIN
 			WHERE b.manifest_id = j.manifest_id AND b.algorithm = p_algorithm AND b.digest = p_digest)
 		OR EXISTS (SELECT FROM manifest_missing_blob b
 			WHERE b.manifest_id = j.manifest_id AND b.algorithm = p_algorithm AND b.digest = p_digest)
+		OR digest_text(p_algorithm, p_digest) IN (SELECT manifest_foreign_layers(m))
 		ELSE m.algorithm = p_algorithm AND m.digest = p_digest END;
 END $$;
 
@@ -364,7 +375,7 @@ END $$;
 CREATE OR REPLACE FUNCTION scans_pending() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM scan_progress p WHERE p.changed_after IS NOT NULL OR p.sweep_at <= now()
-		OR EXISTS (SELECT FROM component_change)
+		OR EXISTS (SELECT FROM component_change) OR scan_rematch_due()
 		OR EXISTS (SELECT FROM scan_job WHERE lease IS NOT NULL AND lease_until <= now()));
 END $$;
 
@@ -383,6 +394,9 @@ BEGIN
 	done := scan_leases_expire();
 	IF done = 0 THEN
 		done := scan_changes_spread();
+	END IF;
+	IF done = 0 THEN
+		done := scan_rematch_spread();
 	END IF;
 	IF done = 0 THEN
 		done := components_sweep();

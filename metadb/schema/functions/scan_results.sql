@@ -175,6 +175,7 @@ CREATE OR REPLACE FUNCTION findings_store(p_list jsonb, p_built_at timestamptz) 
 DECLARE
 	c record;
 	previous timestamptz;
+	rematched boolean := false;
 BEGIN
 	PERFORM scan_components_lock();
 	PERFORM vulnerabilities_store(p_list, p_built_at);
@@ -182,6 +183,7 @@ BEGIN
 		SELECT matched_with INTO previous FROM component_match
 		WHERE component_id = c.id AND matched_with < p_built_at;
 		CONTINUE WHEN NOT FOUND;
+		rematched := rematched OR previous > '-infinity';
 		UPDATE component_match SET matched_with = p_built_at, tried_with = greatest(tried_with, p_built_at)
 		WHERE component_id = c.id;
 		CONTINUE WHEN c.findings = '[]' AND NOT EXISTS (SELECT FROM finding WHERE component_id = c.id);
@@ -189,6 +191,7 @@ BEGIN
 			INSERT INTO component_change (component_id) SELECT c.id WHERE previous > '-infinity';
 		END IF;
 	END LOOP;
+	INSERT INTO scan_rematch (built_at) SELECT p_built_at WHERE rematched;
 END $$;
 
 -- Stores the image's components from the parts of its job. A component with several paths keeps the first in sort
@@ -280,6 +283,7 @@ BEGIN
 			RETURN;
 		END IF;
 		PERFORM scan_store(j) WHERE j.type = 'read';
+		PERFORM scan_coverage_store(j, p_result);
 	END IF;
 	DELETE FROM scan_job WHERE id = j.id;
 END $$;

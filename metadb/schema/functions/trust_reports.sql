@@ -104,9 +104,11 @@ BEGIN
 		images := ARRAY(SELECT version_images(p_manifest_id));
 		t.scan_state := (images_scan_state(p_manifest_id, images)).state;
 		t.counts := CASE t.scan_state WHEN 'done' THEN images_finding_counts(images) END;
+		t.partial := version_partial(p_manifest_id, images);
 	END IF;
 	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
 		'stale', CASE t.scan_state WHEN 'done' THEN version_stale(p_manifest_id, p_stale) ELSE false END,
+		'partial', t.partial,
 		'signed_by', signer_names(version_signers(p_manifest_id)), 'policy', policy_state(p_manifest_id));
 END $$;
 
@@ -137,7 +139,7 @@ BEGIN
 		RETURN NULL;
 	ELSIF v.state = 'done' THEN
 		ids := report_component_ids(v.images);
-		built_at := (SELECT min(c.matched_with) FROM component_match c WHERE c.component_id = ANY (ids));
+		built_at := images_matched_with(v.images);
 		counts := images_finding_counts(v.images);
 	END IF;
 	verdict := policy_report(p_manifest_id);
@@ -151,7 +153,7 @@ BEGIN
 		'scanned_at', hook_time(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
 		'database_built_at', hook_time(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
-		'components', cardinality(ids))
+		'components', cardinality(ids)) || coverage_report(p_manifest_id, v.images)
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
 	RETURN jsonb_build_object('scan', scan, 'vulnerabilities', counts_json(counts),
 		'signed_by', signer_names(version_signers(p_manifest_id)),

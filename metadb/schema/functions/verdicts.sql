@@ -21,13 +21,15 @@ END $$;
 
 -- The worst scan state of a version's images (p_images, from version_images()). An index with more than 200,000
 -- components in all, or one that exceeds version_tree(), has failed; each of its images still has its own state.
+-- An index is waiting while none of its images is stored.
 CREATE OR REPLACE FUNCTION images_scan_state(p_manifest_id bigint, p_images bigint[], OUT state text,
 	OUT too_large boolean)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF p_images = '{}' THEN
 		too_large := version_tree(p_manifest_id) IS NULL;
-		state := 'unsupported';
+		state := CASE WHEN version_missing_platforms(p_manifest_id) = '{}' THEN 'unsupported'
+			ELSE 'waiting' END;
 	ELSE
 		SELECT CASE WHEN bool_or(s.state = 'failed') THEN 'failed' WHEN bool_or(s.state IS NULL) THEN 'waiting'
 			ELSE 'done' END, coalesce(sum(cardinality(s.components)) > 200000, false)
@@ -233,13 +235,6 @@ BEGIN
 	FROM (SELECT o.*, min(o.begins) OVER () AS earliest, count(*) OVER () AS total FROM offending o
 		WHERE o.begins <= greatest(now(), (SELECT min(l.begins) FROM offending l))
 		ORDER BY o.severity DESC, o.fixed_in IS NULL, o.vulnerability_id, o.component_id LIMIT 1) w;
-	IF wanted ->> 'unscanned' IS DISTINCT FROM 'allow' THEN
-		RETURN QUERY SELECT CASE WHEN u.state IS NULL THEN 'waiting' ELSE 'unscanned' END,
-			min(coalesce(digest_excepted_until(u.id, p_document, p_name), '-infinity')), NULL::text
-		FROM (SELECT q.id, (SELECT s.state FROM version_scan s WHERE s.manifest_id = q.id)
-			FROM unnest(p_images) AS q(id) OFFSET 0) u
-		WHERE u.state IS DISTINCT FROM 'done' GROUP BY 1;
-	END IF;
 END $$;
 
 -- How a version violates one policy, apart from exceptions of its digest. A NULL message stands for the rule's usual
@@ -271,6 +266,8 @@ BEGIN
 		images := ARRAY(SELECT version_images(p_manifest_id));
 		IF images = ARRAY[p_manifest_id] OR NOT (images_scan_state(p_manifest_id, images)).too_large THEN
 			RETURN QUERY SELECT * FROM vulnerability_violations(images, p_document, p_package.name);
+			RETURN QUERY SELECT * FROM coverage_violations(p_manifest_id, images, p_document,
+				p_package.name);
 		ELSIF p_document #>> '{vulnerabilities,unscanned}' IS DISTINCT FROM 'allow' THEN
 			RETURN QUERY SELECT 'unscanned', NULL::timestamptz,
 				'could not be scanned: the index is too large';
@@ -335,8 +332,9 @@ BEGIN
 			'message', coalesce(v.message,
 				CASE v.rule WHEN 'waiting' THEN 'not checked yet, try again shortly'
 				ELSE 'could not be scanned' END))
-			ORDER BY v.scope, array_position('{workflows,signers,vulnerabilities,unscanned,waiting}',
-				v.rule))
+			ORDER BY v.scope,
+				array_position('{workflows,signers,vulnerabilities,unscanned,outdated,waiting}',
+					v.rule))
 		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, g.until, '-infinity')) AS begins,
 			min(r.message) AS message
 			FROM policies_for(p) y
@@ -365,7 +363,8 @@ BEGIN
 		CASE WHEN s.state = 'done' THEN images_finding_counts(images) END,
 		CASE WHEN EXISTS (SELECT FROM version_attachment a WHERE a.package_id = p_manifest.package_id)
 			THEN version_signers(p_manifest.id) ELSE '{}' END,
-		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp
+		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp,
+		version_partial(p_manifest.id, images)
 	INTO verdict FROM images_scan_state(p_manifest.id, images) s,
 		policy_stamp_of(p_manifest.package_id) AS y(stamp);
 	begins := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(verdict.violations) v);
@@ -386,7 +385,8 @@ BEGIN
 	IF verdict IS DISTINCT FROM stored THEN
 		INSERT INTO version_trust SELECT verdict.* ON CONFLICT (manifest_id) DO UPDATE
 		SET attachment = excluded.attachment, scan_state = excluded.scan_state, counts = excluded.counts,
-			signer_ids = excluded.signer_ids, violations = excluded.violations, stamp = excluded.stamp;
+			signer_ids = excluded.signer_ids, violations = excluded.violations, stamp = excluded.stamp,
+			partial = excluded.partial;
 	END IF;
 	RETURN true;
 END $$;

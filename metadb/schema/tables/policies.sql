@@ -50,7 +50,8 @@ CREATE TABLE version_trust (
 	counts integer[],		-- critical, high, medium, low, unknown, fixable; NULL unless the scan is done
 	signer_ids bigint[] NOT NULL DEFAULT '{}',	-- including those that it inherits from an index
 	violations jsonb,		-- [{"policy", "rule", "from", "message"}]; NULL: none
-	stamp bigint NOT NULL DEFAULT 0	-- identifies the policies that were evaluated
+	stamp bigint NOT NULL DEFAULT 0,	-- identifies the policies that were evaluated
+	partial boolean NOT NULL DEFAULT false	-- the result of version_partial()
 );
 CREATE INDEX version_trust_violations ON version_trust (package_id, manifest_id) WHERE violations IS NOT NULL;
 

@@ -12,7 +12,9 @@ CREATE TABLE scanner (
 CREATE TABLE distro (
 	id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	hash bytea NOT NULL UNIQUE,
-	record jsonb NOT NULL
+	record jsonb NOT NULL,
+	covered boolean,	-- the vulnerability database has data for it; NULL: no scanner has reported that
+	checked_with timestamptz NOT NULL DEFAULT '-infinity'	-- the build time of that database
 );
 
 -- One installed package on one distribution, stored once for all images.
@@ -53,6 +55,12 @@ CREATE TABLE component_change (
 	component_id integer NOT NULL
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
+-- A row for each batch of components that was matched again, until the keeper has run scan_rematch_spread().
+CREATE TABLE scan_rematch (
+	built_at timestamptz NOT NULL,	-- of the database
+	at timestamptz NOT NULL DEFAULT now()
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
+
 CREATE TABLE vulnerability (
 	id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	name text COLLATE "C" NOT NULL UNIQUE,
@@ -86,7 +94,9 @@ CREATE TABLE version_scan (
 	error text,			-- with the state done: why the last rescan failed
 	scanned_at timestamptz NOT NULL DEFAULT now(),
 	components integer[] NOT NULL DEFAULT '{}',
-	paths text[] NOT NULL DEFAULT '{}'	-- of each component in this image
+	paths text[] NOT NULL DEFAULT '{}',	-- of each component in this image
+	unreadable_files integer,	-- NULL: the scanner did not count them
+	unreadable_paths text[] NOT NULL DEFAULT '{}'	-- of the first ones
 );
 CREATE INDEX version_scan_digest ON version_scan (digest);
 CREATE INDEX version_scan_components ON version_scan USING gin (components) WITH (gin_pending_list_limit = 512);

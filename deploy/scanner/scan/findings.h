@@ -7,6 +7,8 @@
 
 /*
  * Reads grype's JSON output for the document that records_to_syft() made of `components`, and
- * gives each component the member "findings". Returns NULL or an error message.
+ * gives each component the member "findings". *distro receives the distribution that grype has
+ * used. Returns NULL or an error message.
  */
-const char *findings_from_grype(struct arena *a, struct slice output, json_t *components);
+const char *findings_from_grype(struct arena *a, struct slice output, json_t *components,
+				json_t **distro);

@@ -1,7 +1,7 @@
 /* Reduces syft's artifacts to records, and assembles records into a document for grype. */
-#include "deploy/scanner/records.h"
+#include "deploy/scanner/scan/records.h"
 
-#include <stdbool.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +15,7 @@
 #define METADATA_TEXT_MAX 512
 #define PATH_TEXT_MAX	  4096
 #define ID_MAX		  200
+#define PATHS_MAX	  20 /* of unreadable files */
 #define OWNERSHIP	  "ownership-by-file-overlap"
 #define TOO_MANY	  "the image has more than 20,000 components"
 
@@ -24,7 +25,7 @@ struct catalog {
 	struct arena *arena;
 	json_t *components; /* {"record", "path"} by artifact ID */
 	json_t *owners;	    /* the owner's record by artifact ID */
-	json_t *distro;
+	struct syft_report *report;
 	size_t bytes;
 	bool has_artifacts;
 };
@@ -34,6 +35,12 @@ static bool is_one_of(const char *text, const char *const *names)
 	while (*names != NULL && strcmp(*names, text) != 0)
 		names++;
 	return *names != NULL;
+}
+
+bool record_is_system_package(const json_t *record)
+{
+	return is_one_of(text_member(record, "type"),
+			 NAMES("deb", "apk", "rpm", "alpm", "portage"));
 }
 
 static json_t *copy_members(const json_t *object, const char *const *names)
@@ -128,10 +135,45 @@ static void add_ownership(struct catalog *c, const json_t *relationship)
 	const json_t *child = record_by_id(c, child_id);
 
 	if (child != NULL && strcmp(text_member(relationship, "type"), OWNERSHIP) == 0 &&
-	    is_one_of(text_member(owner, "type"),
-		      NAMES("deb", "apk", "rpm", "alpm", "portage")) &&
+	    record_is_system_package(owner) &&
 	    (json_object_get(c->owners, child_id) == NULL || has_similar_version(owner, child)))
 		json_object_set(c->owners, child_id, owner);
+}
+
+/* syft also reports empty lists of packages, and Go programs whose modules it did read. */
+static bool hides_components(const char *problem)
+{
+	return problem != NULL && strstr(problem, "unable to determine packages") == NULL &&
+	       strstr(problem, "unable to read golang version info") == NULL &&
+	       strstr(problem, "unable to read golang arch info") == NULL;
+}
+
+static void add_file(struct catalog *c, const json_t *file)
+{
+	const char *path = text_member(json_object_get(file, "location"), "path");
+	const json_t *problem;
+	size_t i;
+
+	json_array_foreach(json_object_get(file, "unknowns"), i, problem) {
+		if (!hides_components(json_string_value(problem)))
+			continue;
+		if (c->report->unreadable_files++ < PATHS_MAX)
+			json_array_append_new(
+				c->report->unreadable_paths,
+				json_string(error_line(c->arena,
+						       (struct slice){path, strlen(path)})));
+		return;
+	}
+}
+
+static void add_layers(struct catalog *c, const json_t *source)
+{
+	const json_t *layers = json_object_get(json_object_get(source, "metadata"), "layers");
+
+	for (size_t i = 0; i < json_array_size(layers); i++)
+		json_array_append_new(
+			c->report->diff_ids,
+			json_string(text_member(json_array_get(layers, i), "digest")));
 }
 
 /* syft writes its artifacts before their relationships. */
@@ -145,13 +187,26 @@ static const char *visit_syft(void *context, const char *member, json_t *value)
 	}
 	if (strcmp(member, "artifactRelationships") == 0)
 		add_ownership(c, value);
-	if (strcmp(member, "distro") == 0 && c->distro == NULL)
-		c->distro = arena_own_json(
-			c->arena,
+	if (strcmp(member, "files") == 0)
+		add_file(c, value);
+	if (strcmp(member, "source") == 0)
+		add_layers(c, value);
+	if (strcmp(member, "distro") == 0)
+		json_object_update_new(
+			c->report->distro,
 			copy_members(value,
 				     NAMES("id", "idLike", "name", "prettyName", "version",
 					   "versionID", "versionCodename", "extendedSupport")));
 	return NULL;
+}
+
+/* syft guesses over 100 CPEs for some long names. grype ignores those of these types. */
+static void drop_unused_cpes(json_t *record)
+{
+	if (json_dumpb(record, NULL, 0, JSON_COMPACT) > RECORD_MAX &&
+	    is_one_of(text_member(record, "type"), NAMES("python", "npm", "gem", "rust-crate",
+							 "dotnet", "go-module", "deb", "rpm")))
+		json_array_clear(json_object_get(record, "cpes"));
 }
 
 /* Adds the owners, and drops the components whose record is already listed. */
@@ -170,6 +225,7 @@ static const char *list_components(struct catalog *c, json_t *list)
 				record, "owner",
 				copy_members(owner, NAMES("name", "version", "type", "purl",
 							  "metadataType", "metadata")));
+		drop_unused_cpes(record);
 		text = canonical_json(record);
 		if (strlen(text) > RECORD_MAX)
 			error = "the description of a component exceeds 16 KiB";
@@ -185,19 +241,47 @@ static const char *list_components(struct catalog *c, json_t *list)
 	return error;
 }
 
-const char *records_from_syft(struct arena *a, struct slice output, json_t **distro,
-			      json_t **components)
+const char *records_from_syft(struct arena *a, struct slice output, struct syft_report *out)
 {
 	struct catalog c = {.arena = a,
 			    .components = arena_own_json(a, json_object()),
-			    .owners = arena_own_json(a, json_object())};
-	const char *error = json_stream(output, visit_syft, &c);
+			    .owners = arena_own_json(a, json_object()),
+			    .report = out};
+	const char *error;
 
-	*distro = c.distro != NULL ? c.distro : arena_own_json(a, json_object());
-	*components = arena_own_json(a, json_array());
+	*out = (struct syft_report){.distro = arena_own_json(a, json_object()),
+				    .components = arena_own_json(a, json_array()),
+				    .diff_ids = arena_own_json(a, json_array()),
+				    .unreadable_paths = arena_own_json(a, json_array())};
+	error = json_stream(output, visit_syft, &c);
 	if (error == NULL && !c.has_artifacts)
 		error = "it has no list of packages";
-	return error != NULL ? error : list_components(&c, *components);
+	return error != NULL ? error : list_components(&c, out->components);
+}
+
+/*
+ * grype matches kernel headers against all CVEs of their source package, the kernel, and keeps
+ * the matches in memory only to ignore them. Advisories that name the headers still match.
+ */
+static void drop_kernel_source(json_t *artifact)
+{
+	static const struct {
+		const char *type, *name, *member, *source;
+	} headers[] = {{"deb", "linux-libc-dev", "source", "linux"},
+		       {"deb", "linux-headers-*", "source", "linux*"},
+		       {"deb", "linux-*-headers-*", "source", "linux*"},
+		       {"rpm", "kernel-headers", "sourceRpm", "kernel-[0-9]*"}};
+	json_t *metadata = json_object_get(artifact, "metadata");
+
+	for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+		if (strcmp(headers[i].type, text_member(artifact, "type")) != 0 ||
+		    fnmatch(headers[i].name, text_member(artifact, "name"), 0) != 0 ||
+		    fnmatch(headers[i].source, text_member(metadata, headers[i].member), 0) !=
+			    0)
+			continue;
+		json_object_del(metadata, headers[i].member);
+		json_object_del(artifact, "purl"); /* it names the source too */
+	}
 }
 
 /* Appends a copy of the record as an artifact that is located at /ID. */
@@ -206,6 +290,7 @@ static json_t *append_artifact(json_t *artifacts, const json_t *record, json_t *
 	json_t *artifact = json_is_object(record) ? json_deep_copy(record) : json_object();
 
 	json_object_del(artifact, "owner");
+	drop_kernel_source(artifact);
 	json_object_set_new(artifact, "locations",
 			    json_pack("[{s:s+}]", "path", "/", json_string_value(id)));
 	json_object_set_new(artifact, "id", id);

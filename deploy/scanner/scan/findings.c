@@ -3,7 +3,7 @@
  * the same finding. They are merged in a way that does not depend on their order, because grype
  * sorts by a risk score that changes daily.
  */
-#include "deploy/scanner/findings.h"
+#include "deploy/scanner/scan/findings.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -26,6 +26,7 @@ static const char *const SEVERITIES[] = {"unknown", "negligible", "low",
 
 struct report {
 	json_t *findings; /* for each component, an object of its findings by ID */
+	json_t *distro;
 	size_t matches, bytes;
 	bool has_matches;
 };
@@ -172,19 +173,24 @@ static const char *visit_grype(void *context, const char *member, json_t *value)
 {
 	struct report *r = context;
 
+	if (strcmp(member, "distro") == 0)
+		json_object_update(r->distro, value);
 	if (strcmp(member, "matches") != 0)
 		return NULL;
 	r->has_matches = true;
 	return value != NULL ? add_match(r, value) : NULL;
 }
 
-const char *findings_from_grype(struct arena *a, struct slice output, json_t *components)
+const char *findings_from_grype(struct arena *a, struct slice output, json_t *components,
+				json_t **distro)
 {
-	struct report r = {.findings = arena_own_json(a, json_array())};
+	struct report r = {.findings = arena_own_json(a, json_array()),
+			   .distro = arena_own_json(a, json_object())};
 	json_t *component, *finding;
 	const char *error, *id;
 	size_t i;
 
+	*distro = r.distro;
 	for (i = 0; i < json_array_size(components); i++)
 		json_array_append_new(r.findings, json_object());
 	if ((error = json_stream(output, visit_grype, &r)) != NULL)
