@@ -118,6 +118,9 @@ struct package_target auth_target(const struct request *rq);
 
 /* Does the credential have all these scopes, implied ones included? For a known caller. */
 bool auth_has_scopes(const struct request *rq, unsigned scopes);
+/* Does the caller have a role on the request's package, and the scope to use it? A token
+ * without that scope can still read a public package, but only as an anonymous caller would. */
+bool auth_has_package_role(const struct request *rq);
 
 /* REST: returns 0 if it has, or if auth_site_admin() holds; otherwise responds with 403. */
 int auth_require_scopes(struct request *rq, unsigned scopes) MUST_CHECK;

@@ -72,6 +72,11 @@ bool auth_has_scopes(const struct request *rq, unsigned scopes)
 	return (scope_closure(rq->caller->scopes) & scopes) == scopes;
 }
 
+bool auth_has_package_role(const struct request *rq)
+{
+	return rq->permissions.role != ROLE_NONE && auth_has_scopes(rq, SCOPE_READ_PACKAGES);
+}
+
 bool auth_site_admin(const struct request *rq)
 {
 	return rq->caller->site_admin && auth_has_scopes(rq, SCOPE_SITE_ADMIN) &&

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.people import Person, invalid, links, refused, walk
+from harness.people import Person, enroll, invalid, links, refused, walk
 from harness.registry import digest_of, manifest_of, ok
 from harness.reports import Organization
 from harness.run import wait_for
@@ -186,6 +186,33 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
     ok(org.owner.ask("PUT", org.package("app") + "/visibility", {"visibility": "public"}), 200)
     assert stranger.get(f"{version}/trust")["running"] is None
     ok(cluster.anonymous().call("GET", f"/api/v3/{version}/sbom"), 200)
+
+    headers = {"Authorization": f"token {cluster.new_token(org.owner.login, ['admin:org'])}"}
+    package = org.package("app")
+
+    def without_scope(path, method="GET", **options):
+        return cluster.anonymous().call(method, f"/api/v3/{path}", headers=headers, **options)
+
+    assert ok(without_scope(f"{version}/trust"), 200).json()["running"] is None
+    assert ok(without_scope(version), 200).json()["pushed_by"] is None
+    assert ok(without_scope(f"{package}/inventory?component=bash"), 200).json()["matches"][0]["running"] is None
+    ok(without_scope(f"{package}/inventory?component=bash&running=true"), 403)
+    ok(without_scope(f"{package}/holds/other", "PUT", json={"digests": [digest_of(image)]}), 403)
+
+    member = Person(cluster)
+    enroll(cluster, org.login, member.login)
+    reports = [f"{version}/{report}" for report in ("trust", "vulnerabilities", "components", "sbom")]
+    lists = [f"{package}?include=tags,trust", f"{package}/tags?include=trust", f"{package}/versions?include=trust",
+             f"{version}/contents?include=version,trust"]
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=off"])
+    for ask, visible in ((lambda path: org.owner.ask("GET", path), True), (lambda path: member.ask("GET", path), True),
+                         (lambda path: stranger.ask("GET", path), False), (without_scope, False),
+                         (lambda path: cluster.anonymous().call("GET", f"/api/v3/{path}"), False)):
+        for path in (*reports, f"{package}/inventory?component=bash"):
+            ok(ask(path), 200 if visible else 403)
+        for path in lists:
+            assert ('"signed_by"' in ok(ask(path), 200).text) == visible, path
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=on"])
 
 
 def test_new_vulnerabilities_cause_one_event_an_hour(cluster, org):

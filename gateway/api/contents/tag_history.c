@@ -8,6 +8,7 @@
 #include "gateway/api/contents/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/page.h"
+#include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/time.h"
@@ -39,7 +40,7 @@ static void add_entry(struct request *rq, json_t *list, const struct audit_entry
 
 	if (change == NULL)
 		return;
-	if (rq->permissions.role == ROLE_NONE) /* hidden, like a version's pusher */
+	if (!auth_has_package_role(rq)) /* hidden, like a version's pusher */
 		who.id = 0;
 	detail = json_loads(e->detail, 0, NULL);
 	digest = json_object_get(detail, "digest");

@@ -14,6 +14,7 @@
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
+#include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -24,7 +25,7 @@
 /* The account that set the tag: only users with a role on the package see it. */
 static json_t *setter_json(struct request *rq, const struct tag *t)
 {
-	if (t->setter == 0 || rq->permissions.role == ROLE_NONE)
+	if (t->setter == 0 || !auth_has_package_role(rq))
 		return json_null();
 	return api_package_person(&(struct person_brief){t->setter, t->setter_login});
 }

@@ -118,9 +118,8 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 		api_deletion_add(rq, json, &v->deleted_by, deferred ? 0 : v->deleted_at);
 	}
 	json_object_set_new(json, "pushed_by",
-			    rq->permissions.role == ROLE_NONE
-				    ? json_null()
-				    : api_package_person(&v->pushed_by));
+			    !auth_has_package_role(rq) ? json_null()
+						       : api_package_person(&v->pushed_by));
 	api_version_facts_add(rq, json, v);
 	json_object_set_new(json, "platform",
 			    platform_json(rq->arena, &(struct platform){v->platform, v->os}));
@@ -133,6 +132,40 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 	return json;
 }
 
+/* Returns 1 if the caller may see the package's reports, 0 if not, or an error code. */
+static int await_reports_visible(struct request *rq)
+{
+	enum membership membership;
+	int rc;
+
+	if (rq->worker->set->gateway_public_reports || auth_has_package_role(rq))
+		return 1;
+	/* A repository's token carries the ID of the repository's owner, but not its
+	 * memberships. */
+	if (!rq->permissions.signed_in || rq->permissions.restriction != RESTRICTION_NONE ||
+	    rq->caller->repository_id != 0 || !auth_has_scopes(rq, SCOPE_READ_PACKAGES))
+		return 0;
+	rc = await_membership_get(rq->worker->metadb, rq->namespace_id, rq->caller->account_id,
+				  &membership);
+	return rc < 0 ? rc : membership != MEMBERSHIP_NONE;
+}
+
+int await_api_reports_require(struct request *rq)
+{
+	int rc = await_reports_visible(rq);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the caller's membership");
+	if (rc == 0)
+		return reply_api_error(
+			rq, 403,
+			"This registry shows the reports of %s only to members of its "
+			"organization and to users with a role on it. Their tokens need the "
+			"scope read:packages.",
+			rq->repo.full);
+	return 0;
+}
+
 int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
 {
 	size_t i, count = json_array_size(list);
@@ -141,8 +174,9 @@ int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
 	const char *text;
 	int rc;
 
-	if (count == 0)
-		return 0;
+	rc = count > 0 ? await_reports_visible(rq) : 0;
+	if (rc <= 0)
+		return rc < 0 ? reply_failure(rq, rc, "looking up the caller's membership") : 0;
 	json_array_foreach(list, i, element)
 		ids[i] = json_integer_value(json_object_get(element, id_key));
 	rc = await_trust_summaries(rq->worker->metadb, rq->arena, rq->package_id, ids, count,

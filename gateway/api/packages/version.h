@@ -30,6 +30,12 @@ int await_api_trust_add(struct request *rq, json_t *list, const char *id_key) MU
 int await_api_list_trust(struct request *rq, json_t *list, const char *id_key) MUST_CHECK;
 /* Does such a list have include=trust? */
 bool api_list_includes_trust(struct request *rq);
+/*
+ * Returns 0 if the caller may see the package's reports, or else the status of an error
+ * response. Without gateway.public_reports, that needs a role or membership in the
+ * organization.
+ */
+int await_api_reports_require(struct request *rq) MUST_CHECK;
 /* Parses a JSON array that PostgreSQL has made. */
 json_t *api_version_words(const char *text);
 /* {package_version_id}; 0, which no version has, if it is no number. */

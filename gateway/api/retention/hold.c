@@ -69,11 +69,12 @@ static const char *cluster(struct request *rq, int *status)
 	const char *name = request_param(rq, "cluster");
 
 	/* Otherwise anyone who can pull a public package could block its cleanup. */
-	if (rq->permissions.role < ROLE_READ)
-		*status = reply_api_error(rq, 403,
-					  "You need a role on %s/%s to create holds. Public "
-					  "read access is not sufficient.",
-					  rq->repo.namespace, rq->repo.name);
+	if (!auth_has_package_role(rq))
+		*status = reply_api_error(
+			rq, 403,
+			"You need a role on %s/%s and the scope read:packages to "
+			"create holds. Public read access is not sufficient.",
+			rq->repo.namespace, rq->repo.name);
 	else if (strlen(name) > 100)
 		*status = api_json_wrong(rq, "Hold", "cluster", "must have at most 100 bytes");
 	else

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "gateway/api/packages/package.h"
+#include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/retention/owner.h"
@@ -263,14 +264,16 @@ static int await_scope(struct request *rq, const json_t *search, struct inventor
 	if (status != 0)
 		return status;
 	if (q->package_id != 0) {
-		if (rq->permissions.role == ROLE_NONE &&
-		    json_object_get(search, "running") != NULL)
+		if (auth_has_package_role(rq))
+			return 0;
+		if (json_object_get(search, "running") != NULL)
 			return reply_api_error(
 				rq, 403,
-				"You must have a role on the package %s to search for "
-				"its running images",
+				"You must have a role on the package %s and the scope "
+				"read:packages to search for its running images",
 				rq->repo.full);
-		return 0;
+		q->reader = (struct package_reader){0};
+		return await_api_reports_require(rq);
 	}
 	q->reader.whole = auth_site_admin(rq);
 	return q->reader.whole

@@ -37,10 +37,13 @@ static int await_reply_text(struct request *rq, const char *json)
 int api_trust_get(struct request *rq)
 {
 	const char *json;
-	int rc = await_trust_report(rq->worker->metadb, rq->arena, requested_version(rq),
-				    rq->permissions.role != ROLE_NONE,
-				    rq->worker->set->gateway_scan_stale, &json);
+	int rc, status = await_api_reports_require(rq);
 
+	if (status != 0)
+		return status;
+	rc = await_trust_report(rq->worker->metadb, rq->arena, requested_version(rq),
+				auth_has_package_role(rq), rq->worker->set->gateway_scan_stale,
+				&json);
 	return rc < 0 ? reply_lookup_failure(rq, rc) : await_reply_text(rq, json);
 }
 
@@ -92,8 +95,10 @@ int api_trust_vulnerabilities(struct request *rq)
 	struct finding_filter filter = {0};
 	struct report_page found;
 	struct api_page page;
-	int rc, status = api_page_read(rq, &page);
+	int rc, status = await_api_reports_require(rq);
 
+	if (status == 0)
+		status = api_page_read(rq, &page);
 	if (status == 0)
 		status = read_severity(rq, &filter.severity);
 	if (status == 0)
@@ -115,8 +120,10 @@ int api_trust_components(struct request *rq)
 	struct report_page found;
 	struct api_page page;
 	const char *part = NULL;
-	int rc, status = api_page_read(rq, &page);
+	int rc, status = await_api_reports_require(rq);
 
+	if (status == 0)
+		status = api_page_read(rq, &page);
 	if (status == 0)
 		status = api_query_part(rq, "Component", &part);
 	if (status == 0)
@@ -131,8 +138,10 @@ int api_trust_components(struct request *rq)
 int api_trust_sbom(struct request *rq)
 {
 	struct report_page found;
-	int rc, status = await_api_slot(rq, &exports);
+	int rc, status = await_api_reports_require(rq);
 
+	if (status == 0)
+		status = await_api_slot(rq, &exports);
 	if (status != 0)
 		return status;
 	rc = await_report_sbom(rq->worker->metadb, rq->arena, requested_version(rq), &found);
