@@ -136,6 +136,8 @@
 	{METHOD_PUT,    P "/policy",                        SETTINGS,        api_policy_put},              \
 	{METHOD_DELETE, P "/policy",                        SETTINGS,        api_policy_delete},           \
 	{METHOD_GET,    P "/policy/violations",             SETTINGS,        api_policy_violations},       \
+	{METHOD_GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get},        \
+	{METHOD_DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete},     \
 	{METHOD_GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get},           \
 	{METHOD_GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get}, \
 	{METHOD_GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities}, \
@@ -201,6 +203,8 @@
 	{METHOD_PUT,    P "/policy",                        WRITE,           api_policy_put},              \
 	{METHOD_DELETE, P "/policy",                        WRITE,           api_policy_delete},           \
 	{METHOD_GET,    P "/policy/violations",             REVIEW,          api_policy_violations},       \
+	{METHOD_GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get},        \
+	{METHOD_DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete},     \
 	{METHOD_GET,    P "/inventory",                     SEARCH,          api_inventory_get},           \
 	{METHOD_GET,    P "/signers",                       READ,            api_signer_list},             \
 	{METHOD_GET,    P "/signers/{signer}",              READ,            api_signer_get},              \

@@ -59,6 +59,8 @@ void image_scan(void);
 void command_find(void);
 void policy_show(void);
 void policy_set(void);
+void policy_grace(void);
+void policy_end_grace(void);
 void policy_violations(void);
 void policy_delete(void);
 void signer_list(void);

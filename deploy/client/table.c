@@ -196,6 +196,11 @@ const struct command command_table[] = {
 	{"policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
 	 "lists the images that violate a pull policy, even if it is in audit mode",
 	 policy_violations},
+	{"policy grace TARGET", "shows when the policy's grace period after an upgrade ends",
+	 policy_grace},
+	{"policy end-grace TARGET [--dry-run]",
+	 "ends that period, so that the stricter rules apply to older images",
+	 policy_end_grace},
 	{"policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete},
 
 	{"signer list OWNER", "lists the keys and identities whose signatures OWNER trusts",

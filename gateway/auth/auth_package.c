@@ -109,8 +109,8 @@ static int decide(struct request *rq, const struct package_check *c)
 	/* Workflows push, delete and restore, and change no settings. */
 	if (access->action == ACTION_SETTINGS && c->found.caller.repository_id != 0)
 		return reply_api_error(rq, 403, "Resource not accessible by integration");
-	if (c->found.moved_to[0] != '\0' &&
-	    (rq->api_kind == API_REST || access->action != ACTION_PULL))
+	rq->former_name = c->found.moved_to[0] != '\0';
+	if (rq->former_name && (rq->api_kind == API_REST || access->action != ACTION_PULL))
 		return auth_refuse_moved(rq, c);
 	return 0;
 }

@@ -139,6 +139,20 @@ void await_policy_note_head(struct request *rq, const struct manifest_info *m)
 			 err_text(rc));
 }
 
+int await_policy_check_name(struct request *rq, const struct reference *ref,
+			    const struct manifest_info *m)
+{
+	struct pull_refusal refusal;
+	int rc;
+
+	if (!rq->former_name || is_publisher(rq))
+		return 0;
+	rc = await_alias_refusal(rq->worker->metadb, rq->arena, m->id, &rq->repo,
+				 exemptible_account(rq),
+				 ref->is_digest || has_prefix(ref->tag, "sha256-"), &refusal);
+	return policy_respond(rq, rc, &refusal, 0);
+}
+
 int await_policy_check_relayed(struct request *rq, const struct digest *d)
 {
 	struct pull_refusal refusal;

@@ -26,5 +26,9 @@ int policy_respond(struct request *rq, int rc, const struct pull_refusal *r,
  */
 void await_policy_note_head(struct request *rq, const struct manifest_info *m);
 
+/* Applies the policy of the requested name. Sends no statement unless that is a former name. */
+int await_policy_check_name(struct request *rq, const struct reference *ref,
+			    const struct manifest_info *m) MUST_CHECK;
+
 /* For a manifest that a pull-through cache relays without storing it. */
 int await_policy_check_relayed(struct request *rq, const struct digest *d) MUST_CHECK;

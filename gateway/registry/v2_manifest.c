@@ -90,7 +90,7 @@ static int await_inspect_first(struct request *rq, const struct manifest_info *m
 	struct inspection job;
 	int rc;
 
-	if (!m->violates_policy || m->kind != MANIFEST_IMAGE)
+	if (!(m->violates_policy || rq->former_name) || m->kind != MANIFEST_IMAGE)
 		return 0;
 	rc = await_inspection_for_pull(rq->worker->metadb, rq->arena, m->id, &job);
 	if (rc < 0)
@@ -114,6 +114,8 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 	if (rc == 0 && send)
 		rc = cache != NULL ? cache->await_check(rq, ref, m)
 				   : await_policy_check(rq, ref, m);
+	if (rc == 0 && send)
+		rc = await_policy_check_name(rq, ref, m);
 	if (rc == 0 && send)
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)

@@ -73,6 +73,7 @@ struct request {
 	int64_t namespace_id;	/* with NEED_PACKAGE; 0: there is no such account */
 	int64_t package_id;	/* with NEED_PACKAGE, when it exists; otherwise 0 */
 	int64_t remote_id;	/* with NEED_PACKAGE: the namespace's cache; otherwise 0 */
+	bool former_name;	/* `repo` is a former name of the package that is pulled */
 	bool rate_counted;	/* by gateway/auth/rate_limit.c */
 	bool policy_audited;	/* a pull policy in audit mode would have refused it */
 	int64_t scanner_id;	/* with NEED_SCANNER */

@@ -3,6 +3,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+#include "proto/model/name.h"
 
 int await_policy_document(struct metadb *db, struct arena *a, const struct retention_owner *of,
 			  const struct policy_reader *reader, const char **out)
@@ -32,6 +33,31 @@ int await_policy_replace(struct metadb *db, struct arena *a, const struct actor 
 			    read_fault, out);
 }
 
+int await_guarded_aliases(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			  const char **out)
+{
+	return await_db_text(db, a,
+			     DB_READ("SELECT aliases_guarded($1, $2)::text", of->account_id,
+				     db_id(of->package_id)),
+			     out);
+}
+
+int await_upgrade_grace(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			const char **out)
+{
+	return await_db_text(db, a,
+			     DB_READ("SELECT upgrade_grace_report($1, $2)::text",
+				     of->account_id, db_id(of->package_id)),
+			     out);
+}
+
+int await_upgrade_grace_stop(struct metadb *db, const struct actor *who,
+			     const struct retention_owner *of)
+{
+	return await_db_exec(db, DB_WRITE("SELECT upgrade_grace_stop(" ACTOR_SQL ", $5, $6)",
+					  who, of->account_id, db_id(of->package_id)));
+}
+
 static void read_refusal(void *out, struct pg_rows *r, int row)
 {
 	*(struct pull_refusal *)out = (struct pull_refusal){
@@ -56,6 +82,18 @@ int await_pull_refusal(struct metadb *db, struct arena *a, const struct pull *pu
 				    pull->manifest_id, db_id(pull->account_id),
 				    pull->as_attachment, pull->can_push, pull->silence_ms),
 			    read_refusal, out);
+}
+
+int await_alias_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
+			const struct repository_name *name, int64_t account_id,
+			bool as_attachment, struct pull_refusal *out)
+{
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT *, false, NULL::text FROM alias_refusal($1, $2, $3, $4, $5)",
+			manifest_id, name->namespace, name->name, db_id(account_id),
+			as_attachment),
+		read_refusal, out);
 }
 
 int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id,

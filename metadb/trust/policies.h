@@ -7,6 +7,8 @@
 #include "metadb/core/metadb.h"
 #include "metadb/retention/stored.h"
 
+struct repository_name;
+
 struct policy_reader {
 	const struct actor *who;
 	bool member;	     /* of the organization, but not an owner */
@@ -29,6 +31,17 @@ struct policy_fault {
 int await_policy_replace(struct metadb *db, struct arena *a, const struct actor *who,
 			 const struct retention_owner *of, const char *document,
 			 struct policy_fault *out) MUST_CHECK;
+
+/* The former names to which the owner's policy applies, as a JSON array. */
+int await_guarded_aliases(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			  const char **out) MUST_CHECK;
+
+/* The policy's grace period after an upgrade, as the REST API returns it. */
+int await_upgrade_grace(struct metadb *db, struct arena *a, const struct retention_owner *of,
+			const char **out) MUST_CHECK;
+/* Ends that period, if the policy has one. The errors are those of await_policy_replace(). */
+int await_upgrade_grace_stop(struct metadb *db, const struct actor *who,
+			     const struct retention_owner *of) MUST_CHECK;
 
 struct pull_refusal {
 	bool enforced;	     /* false: audit mode, so the pull is served with a warning */
@@ -54,6 +67,10 @@ struct pull {
 /* Finds the reason to refuse a manifest, or returns ERR_NOT_FOUND if there is none. */
 int await_pull_refusal(struct metadb *db, struct arena *a, const struct pull *pull,
 		       struct pull_refusal *out) MUST_CHECK;
+/* The same for the policy that covers `name`, a former name of the manifest's package. */
+int await_alias_refusal(struct metadb *db, struct arena *a, int64_t manifest_id,
+			const struct repository_name *name, int64_t account_id,
+			bool as_attachment, struct pull_refusal *out) MUST_CHECK;
 /* The same for a manifest that a pull-through cache relays without storing it. */
 int await_relay_refusal(struct metadb *db, struct arena *a, int64_t namespace_id,
 			const char *name, const char *digest, int64_t account_id,

@@ -27,6 +27,7 @@ KEY = Key()
 def cluster(start_cluster):
     """Not shared, because these tests stop the keeper and act as the scanner."""
     made = start_cluster(storage=1, workers=1, settings={"gateway.remote_networks": "127.0.0.1",
+                                                         "gateway.sparse_indexes": "on",
                                                          "gateway.policy_wait": "2m",
                                                          "keeper.downloads_interval": "500ms"})
     yield made
@@ -287,6 +288,188 @@ def test_only_a_container_that_started_before_the_refusal_is_spared(cluster, pro
     ok(project.pull("manual"), 200)
     ok(project.owner.ask("DELETE", f"{project.path}/holds/production"), 204)
     denied(project.pull("manual"), "workflows")
+
+
+def move(project, action, **body):
+    """Renames or transfers the project's package, and follows it."""
+    ok(project.owner.ask("POST", f"{project.path}/{action}", body))
+    project.org, name = body.get("new_owner", project.org), body.get("name", project.name.partition("/")[2])
+    project.name, project.path = f"{project.org}/{name}", project.package_path(name)
+
+
+def assert_states(project, **states):
+    """Each keyword is a state, and its value lists the digests that reach it."""
+    for state, digests in states.items():
+        for digest in digests:
+            project.wait_for_state(digest, state)
+            ok(project.pull(digest), 403 if state == "refused" else 200)
+
+
+@pytest.mark.parametrize("start", ["uncovered", "excepted"])
+def test_hold_counts_only_from_the_rename_under_a_policy(cluster, project, start):
+    project.hold(project.manual, project.built)
+    exception = {"digest": project.manual, "packages": ["app"], "reason": "an experiment"}
+    fields = {"packages": ["prod/*"]} if start == "uncovered" else {"exceptions": [exception]}
+    project.set_policy(**fields)
+    with without_keeper(cluster):
+        move(project, "rename", name="prod/app")
+        project.hold(project.manual, cluster="before-the-keeper")
+        denied(project.pull("manual"), "workflows")
+        move(project, "rename", name="prod/again")
+        replace_policy(project, **fields, exempt=[Person(cluster).login])
+    assert_states(project, refused=[project.manual], passed=[project.built])
+    project.set_policy(**fields, workflows=[{"repository": project.repository, "match": {"ref": "other"}}])
+    move(project, "rename", name="prod/last")
+    assert_states(project, refused=[project.manual], spared=[project.built])
+
+
+def test_hold_does_not_survive_a_transfer_under_a_policy(cluster, project):
+    target = f"{project.org}-target"
+    cluster.new_organization(target, project.owner.login)
+    project.hold(project.manual)
+    project.set_policy(f"orgs/{target}/policy", workflows=[{"repository": "linked"}])
+    # The first owner's exception ends after the transfer, but before the keeper sees it.
+    project.set_policy(exceptions=[{"digest": project.manual, "until": "2999-01-01T00:00:00Z", "reason": "mine"}])
+    with without_keeper(cluster):
+        move(project, "transfer", new_owner=target)
+        cluster.query("UPDATE version_trust SET violations = jsonb_set(violations, '{0,from}', to_jsonb(now())) "
+                      "WHERE manifest_id = %s", project.version_id(project.manual))
+    assert_states(project, refused=[project.manual])
+
+
+def test_hold_does_not_spare_what_is_restored_under_a_new_policy(project):
+    running = project.push("running")
+    project.hold(project.manual, running)
+    hidden, seen = (f"{project.path}/versions/{project.version_id(one)}" for one in (project.manual, running))
+    ok(project.owner.ask("DELETE", hidden), 204)
+    project.set_policy()
+    ok(project.owner.ask("DELETE", seen), 204)
+    for version in (hidden, seen):
+        ok(project.owner.ask("POST", f"{version}/restore"), 204)
+    assert_states(project, refused=[project.manual], spared=[running])
+    ok(project.owner.ask("DELETE", project.policy_path), 204)
+    ok(project.owner.ask("DELETE", project.path), 204)
+    project.set_policy()
+    ok(project.owner.ask("POST", f"{project.path}/restore"), 204)
+    assert_states(project, refused=[running])
+
+
+def test_hold_does_not_survive_a_link_to_another_repository(project):
+    project.set_policy(workflows=[{"repository": "linked"}])
+    project.hold(project.built)
+    ok(project.owner.ask("DELETE", f"{project.path}/repository"))
+    assert_states(project, spared=[project.built])
+    ok(project.owner.ask("POST", f"orgs/{project.org}/repos", {"name": "other", "private": True}), 201)
+    ok(project.owner.ask("PUT", f"{project.path}/repository", {"repository": f"{project.org}/other"}))
+    assert_states(project, refused=[project.built])
+
+
+def test_hold_does_not_cover_what_was_not_scanned_or_not_pushed_yet(project, scanner):
+    bad = [component("held-early", findings=[finding("CVE-2030-7")])]
+    project.set_policy(workflows=None, vulnerabilities={"severity": "high", "unscanned": "allow"})
+    early = project.push("early")
+    wrapper = project.push_index("wrapper", [project.built, early])
+    for blob in (b"config", b"late"):
+        project.registry.push_blob(project.name, blob)
+    late = manifest_of(b"config", [b"late"])
+    sparse = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [descriptor(late, MANIFEST)]}).encode()
+    ok(project.registry.put_manifest(project.name, "sparse", sparse, INDEX), 201)
+    scanner.read(project.built, [component("held-clean")])
+    assert_states(project, waiting=[early, wrapper], passed=[project.built])
+    project.hold(project.built, early, digest_of(sparse), digest_of(late))
+    ok(project.registry.put_manifest(project.name, digest_of(late), late), 201)
+    for digest in (early, digest_of(late)):
+        scanner.read(digest, bad)
+    assert_states(project, refused=[early, wrapper, digest_of(late), digest_of(sparse)])
+
+
+def test_holds_from_audit_mode_count_only_for_named_accounts(cluster, project):
+    reporter = Person(cluster)
+    enroll(cluster, project.org, reporter.login)
+    project.hold(project.manual)
+    project.set_policy(mode="audit")
+    claimed, reported = project.push("claimed"), project.push("reported")
+    project.hold(claimed, reported)
+    assert_states(project, spared=[project.manual], audit=[claimed, reported])
+    project.set_policy()
+    assert_states(project, spared=[project.manual], refused=[claimed, reported])
+
+    project.set_policy(mode="audit", hold_accounts=[reporter.login])
+    ok(reporter.ask("PUT", f"{project.path}/holds/production", {"digests": [reported]}), 200)
+    project.set_policy(**project.owner.get(project.policy_path) | {"mode": "enforce"})
+    assert project.owner.get(project.policy_path)["hold_accounts"] == [reporter.login]
+    assert_states(project, spared=[reported], refused=[project.manual, claimed])
+    unknown = {"mode": "audit", "hold_accounts": ["nobody-at-all"]}
+    assert "hold_accounts" in ok(project.owner.ask("PUT", project.policy_path, unknown), 422).text
+
+
+def test_policy_applies_to_a_former_name(cluster, project):
+    former, running, org = project.name, project.push("running"), project.org
+    project.hold(running)
+    move(project, "rename", name="web")
+    project.set_policy(packages=["other"])
+    ok(project.registry.manifest(former, "manual"), 200)
+
+    def check(current):
+        assert f"former name of {project.name})" in denied(project.registry.manifest(former, "manual"), "workflows")
+        for name, tag in ((former, "built"), (former, "running"), (project.name, "manual")):
+            assert "Warning" not in ok(project.registry.manifest(name, tag), 200).headers
+        assert project.owner.get(f"{project.policy_path}/violations")["former_names"] == [
+            {"name": former, "package": current, "upgrade_grace_until": None}]
+
+    project.set_policy(packages=["app"])
+    check(project.name)
+    cluster.new_organization(f"{org}-target", project.owner.login)
+    move(project, "transfer", new_owner=f"{org}-target")
+    check(None)
+    project.set_policy(packages=["app"], mode="audit")
+    assert "would be refused" in ok(project.registry.manifest(former, "manual"), 200).headers["Warning"]
+    for fields in ({"exempt": [project.owner.login]}, {"exceptions": [{"digest": project.manual, "reason": "known"}]}):
+        project.set_policy(packages=["app"], **fields)
+        ok(project.registry.manifest(former, "manual"), 200)
+
+
+def test_former_name_accepts_a_signature_that_the_new_owner_verifies(cluster, project, scanner):
+    former, org, target = project.name, project.org, f"{project.org}-target"
+    project.add_signer("release")
+    project.set_policy(workflows=None, signers=["release"])
+    bundle = bundle_for(project, project.manual)
+    ok(project.registry.put_manifest(project.name, digest_of(bundle), bundle), 201)
+    scanner.verify(digest_of(bundle))
+    cluster.new_organization(target, project.owner.login)
+    key = project.owner.get(f"orgs/{org}/signers/release")["public_key"]
+    ok(project.owner.ask("PUT", f"orgs/{target}/signers/same", {"type": "key", "public_key": key}), 201)
+    move(project, "transfer", new_owner=target)
+    scanner.verify(digest_of(bundle))
+    for reference in ("manual", digest_of(bundle)):
+        ok(project.registry.manifest(former, reference), 200)
+    denied(project.registry.manifest(former, "built"), "signers")
+
+
+def test_upgrade_grace_is_shown_and_can_be_ended(cluster, project):
+    former, unheld = project.name, project.push("unheld")
+    project.hold(project.manual)
+    project.set_policy(packages=["prod/*"])
+    move(project, "rename", name="prod/app")
+    project.set_policy(packages=["prod/*", "app"])
+    assert_states(project, refused=[project.manual])
+    path = f"{project.policy_path}/upgrade-grace"
+    assert project.owner.get(path) == {"until": None}
+    cluster.query("UPDATE policy SET upgraded_at = now() WHERE account_id = (SELECT id FROM account WHERE login = %s)",
+                  project.org)
+    project.set_policy(**project.owner.get(project.policy_path) | {"exempt": [Person(cluster).login]})
+    until = project.owner.get(path)["until"]
+    assert_states(project, grace=[project.manual], refused=[unheld])
+    ok(project.registry.manifest(former, "manual"), 200)
+    listed = {one["digest"]: (violation["upgrade_grace"], violation["from"] == until)
+              for one in project.owner.get(f"{project.policy_path}/violations")["matches"]
+              for violation in one["policy"]["violations"]}
+    assert listed == {project.manual: (True, True), unheld: (False, False)}
+    for _ in range(2):
+        ok(project.owner.ask("DELETE", path), 204)
+    assert project.owner.get(path) == {"until": None}
+    assert_states(project, refused=[project.manual])
+    assert len(project.owner.get(f"orgs/{project.org}/audit-log?phrase=action:org.policy_grace_end")) == 1
 
 
 def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, project):

@@ -223,6 +223,32 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("creators", "SELECT creator_id, hook_enabled(h) FROM hook h ORDER BY id"),
                          ["1|t", "265|f", "|t"])
 
+    def test_version_that_0_3_0_spared_after_a_rename_gets_the_grace_period(self):
+        """Package 141 has unsigned versions. 1462 is held before the rename, and 1461 long before a new violation."""
+        released("grace", RELEASED[2])
+        sql("grace", """
+            UPDATE policy SET document = document || '{"packages": ["app"]}',
+                enforced_since = now() - interval '9 days';
+            UPDATE manifest SET created_at = now() - interval '8 days' WHERE package_id = 141;
+            INSERT INTO retention_hold (package_id, algorithm, digest, cluster, until, since)
+            SELECT 141, algorithm, digest, 'c', 'infinity', created_at + interval '1 hour' FROM manifest
+            WHERE id IN (1461, 1462);
+            INSERT INTO audit (action, package_id, at, detail)
+            VALUES ('package.rename', 141, now() - interval '7 days', '{"name": "app", "before": "scratch"}');
+            UPDATE version_trust SET stamp = policy_stamp_of(141), violations = jsonb_set(violations, '{0,from}',
+                to_jsonb(now() - CASE manifest_id WHEN 1461 THEN interval '1 day' ELSE '167:59:58' END))
+            WHERE package_id = 141""")
+        states = ("SELECT verdict_store(m, 'image') FROM manifest m WHERE package_id = 141 \\g /dev/null\n"
+                  "DELETE FROM trust_due; SELECT policy_state(id) FROM unnest('{1460,1461,1462,1471}'::bigint[]) id")
+        self.assertEqual(sql("grace", states), ["passed", "spared", "spared", "refused"])
+        migrate("grace")
+        self.assertEqual(sql("grace", "SELECT manifest_id FROM trust_due WHERE package_id = 141"), ["0"])
+        self.assertEqual(sql("grace", states), ["passed", "spared", "grace", "refused"])
+        for end in ("UPDATE policy SET upgraded_at = upgraded_at - interval '15 days'",
+                    "UPDATE package SET moved_at = now()", "UPDATE policy SET grace_ended = true"):
+            self.assertEqual(sql("grace", f"BEGIN; {end}; {states}; ROLLBACK"),
+                             ["passed", "spared", "refused", "refused"])
+
     def test_data_only_dump_restores_completely(self):
         """A restore runs with an empty search_path, and triggers fire."""
         released("source", RELEASED[0])

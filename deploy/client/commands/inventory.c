@@ -27,8 +27,11 @@ static const char *join(const json_t *list, const char *(*describe)(const json_t
 
 static const char *as_violation(const json_t *violation)
 {
-	return format("%s (%s policy, from %s)", text_at(violation, "message"),
-		      text_at(violation, "policy"), text_at(violation, "from"));
+	return format("%s (%s policy, from %s%s)", text_at(violation, "message"),
+		      text_at(violation, "policy"), text_at(violation, "from"),
+		      json_is_true(member(violation, "upgrade_grace"))
+			      ? ", when the grace period after the upgrade ends"
+			      : "");
 }
 
 const char *as_violations(const json_t *violations)
@@ -46,6 +49,26 @@ static const char *as_components(const json_t *components)
 	return join(components, as_component);
 }
 
+static void mention_former_names(const json_t *names)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(names, i, one) {
+		const char *until = string_at(one, "upgrade_grace_until");
+
+		notice("packhouse: warning: %s is a former name of %s. The policy also applies "
+		       "to pulls by that name, and this list omits their violations.%s",
+		       text_at(one, "name"),
+		       or_else(string_at(one, "package"), "a package of another owner"),
+		       until == NULL
+			       ? ""
+			       : format(" Images from before the upgrade are served until "
+					"%s.",
+					until));
+	}
+}
+
 /* Combines all pages of a search into the shape of one. */
 static json_t *search(const char *path)
 {
@@ -60,6 +83,7 @@ static json_t *search(const char *path)
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
 		json_array_extend(matches, member(page, "matches"));
+		mention_former_names(member(page, "former_names"));
 		stale |= json_is_true(member(page, "stale"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);

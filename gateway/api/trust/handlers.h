@@ -10,6 +10,10 @@ int api_policy_get(struct request *rq);
 int api_policy_put(struct request *rq);
 int api_policy_delete(struct request *rq);
 
+/* GET and DELETE …/policy/upgrade-grace */
+int api_policy_grace_get(struct request *rq);
+int api_policy_grace_delete(struct request *rq);
+
 /* …/signers */
 int api_signer_list(struct request *rq);
 int api_signer_get(struct request *rq);

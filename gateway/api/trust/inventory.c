@@ -20,6 +20,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "metadb/retention/stored.h"
+#include "metadb/trust/policies.h"
 #include "metadb/trust/reports.h"
 #include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
@@ -224,6 +225,7 @@ static void add_html_url(struct request *rq, json_t *match)
 struct page_job {
 	struct request *rq;
 	const char *matches;
+	const char *former_names; /* NULL unless it is the first page of violations */
 	struct inventory_position next;
 	bool violations;
 	int status;
@@ -243,7 +245,10 @@ static void reply_page(void *arg)
 		add_html_url(job->rq, match);
 	job->status = api_json_reply(
 		job->rq, 200,
-		json_pack("{s:o, s:o, s:o*, s:s?}", "matches", matches, "unscanned",
+		json_pack("{s:o, s:o*, s:o, s:o*, s:s?}", "matches", matches, "former_names",
+			  job->former_names != NULL ? json_loads(job->former_names, 0, NULL)
+						    : NULL,
+			  "unscanned",
 			  job->next.unscanned < 0 ? json_null()
 						  : json_integer(job->next.unscanned),
 			  "stale", job->violations ? NULL : json_boolean(job->next.stale),
@@ -313,6 +318,11 @@ static int await_search(struct request *rq, bool violations)
 	q.limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;
 	q.stale_ms = rq->worker->set->gateway_scan_stale;
 	rc = await_search_text(rq, search, &q.search);
+	if (rc == 0 && violations && job.next.package_id == 0)
+		rc = await_guarded_aliases(
+			rq->worker->metadb, rq->arena,
+			&(struct retention_owner){q.namespace_id, q.package_id},
+			&job.former_names);
 	if (rc == 0)
 		rc = await_inventory_page(rq->worker->metadb, rq->arena, &q, &job.next,
 					  &job.matches);

@@ -27,6 +27,17 @@ static int await_reply_policy(struct request *rq, const struct retention_owner *
 		      : await_api_json_reply_text(rq, 200, (struct slice){text, strlen(text)});
 }
 
+/* `rc` is the result of a change. Returns 0, or the status of an error response. */
+static int await_end_change(struct request *rq, const struct retention_owner *of, int rc,
+			    const struct settings_change *change)
+{
+	if (of->package_id != 0)
+		return await_settings_end(rq, rc, change);
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(rq, 404, "Not Found");
+	return rc < 0 ? reply_failure(rq, rc, change->doing) : 0;
+}
+
 /* Returns 0, or the status of an error response. */
 static int await_replace(struct request *rq, const struct retention_owner *of,
 			 const char *document)
@@ -39,11 +50,7 @@ static int await_replace(struct request *rq, const struct retention_owner *of,
 
 	if (rc == 0 && *fault.field != '\0')
 		return api_json_wrong(rq, "Policy", fault.field, "%s", fault.message);
-	if (of->package_id != 0)
-		return await_settings_end(rq, rc, &change);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, change.doing) : 0;
+	return await_end_change(rq, of, rc, &change);
 }
 
 int api_policy_get(struct request *rq)
@@ -79,5 +86,32 @@ int api_policy_delete(struct request *rq)
 
 	if (status == 0)
 		status = await_replace(rq, &of, NULL);
+	return status != 0 ? status : reply(rq, 204);
+}
+
+int api_policy_grace_get(struct request *rq)
+{
+	struct retention_owner of;
+	const char *text;
+	int rc, status = await_api_retention_owner(rq, &of);
+
+	if (status != 0)
+		return status;
+	rc = await_upgrade_grace(rq->worker->metadb, rq->arena, &of, &text);
+	return rc < 0 ? reply_failure(rq, rc, "reading the grace period")
+		      : await_api_json_reply_text(rq, 200, (struct slice){text, strlen(text)});
+}
+
+int api_policy_grace_delete(struct request *rq)
+{
+	static const struct settings_change change = {.doing = "ending the grace period"};
+	const struct actor who = auth_actor(rq);
+	struct retention_owner of;
+	int status = await_api_retention_owner(rq, &of);
+
+	if (status == 0)
+		status = await_end_change(
+			rq, &of, await_upgrade_grace_stop(rq->worker->metadb, &who, &of),
+			&change);
 	return status != 0 ? status : reply(rq, 204);
 }

@@ -435,6 +435,10 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 		     read_exception);
 	read_strings(&o, "exempt", true, as_login, "must be the login of a user or a robot");
 	read_flag(&o, "spare_running", true);
+	/* It can be empty, because a response omits deleted accounts. No hold counts then. */
+	if (member(&o, "hold_accounts") != NULL)
+		read_strings(&o, "hold_accounts", true, as_login,
+			     "must be the login of a user or a robot");
 	if (fault->field != NULL)
 		return ERR_SYNTAX;
 	*out = off ? NULL : json_print(a, o.out);

@@ -61,12 +61,18 @@ function matchTable(request, {heading, details, empty, above}) {
 export function violationList(path, {mode, pending}) {
 	const details = (/** @type {Api.PolicyViolationMatch} */ {policy}) => [
 		policyBadge(policy.state),
-		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message))),
+		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
 	];
 	const empty = pending ? texts.noViolationsYet : mode === "off" ? texts.noPolicy : texts.noViolations;
+	/** @type {Api.PolicyViolationPage["former_names"]} */
+	let names;
+	const above = (/** @type {Api.PolicyViolationPage} */ page) =>
+		(names ??= page.former_names)?.map(({name, package: now, upgrade_grace_until: until}) =>
+			notice("warning", texts.formerName(name, now), until && [" ", texts.formerNameGrace, ago(until)]),
+		);
 	return [
 		pending && notice("", texts.pending),
-		matchTable(cursor => api(`${path}?${new URLSearchParams(cursor)}`), {heading: texts.violation, details, empty}),
+		matchTable(cursor => api(`${path}?${new URLSearchParams(cursor)}`), {heading: texts.violation, details, empty, above}),
 	];
 }
 

@@ -12,6 +12,8 @@ const texts = {
 	exempt: "Exempt accounts",
 	exemptWhy: "Users and robots, separated by commas, such as the account that another registry uses to copy images. This policy never refuses their pulls.",
 	spare: "Allow versions that a cluster was already running",
+	holders: "Accounts that report running versions",
+	holdersWhy: "Only the holds of these users and robots count. If this is empty, the holds of anyone with a role on the package count.",
 	workflows: {
 		title: "Workflows",
 		why: "If you list workflows, the first push of each version must come from one of them.",

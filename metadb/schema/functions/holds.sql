@@ -63,6 +63,16 @@ BEGIN
 		AND h.creator_id IS NOT DISTINCT FROM p_who.account_id AND h.cluster <> p_cluster) >= 100 THEN
 		RAISE EXCEPTION 'too many holds on package %', p_package_id USING ERRCODE = 'PH409';
 	END IF;
+	-- An account in a policy's hold_accounts takes over the holds that others placed under its cluster's name.
+	IF EXISTS (SELECT FROM policies_of(p_package_id) y
+		WHERE y.document -> 'hold_account_ids' @> to_jsonb(p_who.account_id))
+	THEN
+		UPDATE retention_hold h SET creator_id = p_who.account_id, since = NULL
+		WHERE h.package_id = p_package_id AND h.cluster = p_cluster
+		AND (h.algorithm, h.digest) IN (SELECT * FROM unnest(p_algorithms, p_digests))
+		AND NOT EXISTS (SELECT FROM policies_of(p_package_id) y
+			WHERE y.document -> 'hold_account_ids' @> to_jsonb(h.creator_id));
+	END IF;
 	WITH held AS (
 		INSERT INTO retention_hold AS h (package_id, algorithm, digest, cluster, until, creator_id, since)
 		SELECT DISTINCT p_package_id, d.alg, d.dig, p_cluster, expiry, p_who.account_id,

@@ -147,7 +147,8 @@ CREATE OR REPLACE FUNCTION inspection_for_pull(p_manifest_id bigint) RETURNS SET
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
 	RETURN QUERY SELECT i.* FROM inspection_needed(p_manifest_id) i
-	WHERE EXISTS (SELECT FROM policies_of(i.package_id) y WHERE y.enforced_since IS NOT NULL);
+	WHERE EXISTS (SELECT FROM policies_of(i.package_id) y WHERE y.enforced_since IS NOT NULL)
+	OR EXISTS (SELECT FROM package_alias a WHERE a.package_id = i.package_id AND alias_guarded(a));
 END $$;
 
 -- Queues the inspection of a manifest, and returns whether it needs one. A blob that a cache has not stored is left to

@@ -140,7 +140,9 @@ BEGIN
 	IF FOUND THEN
 		PERFORM package_drop(who, begun);
 	END IF;
-	UPDATE package SET deleted_at = NULL, deleted_by = NULL, collect_at = NULL, restored_at = now()
+	UPDATE package SET deleted_at = NULL, deleted_by = NULL, collect_at = NULL, restored_at = now(),
+		covered_at = CASE WHEN (policy_in_scope(p, 'owner')).changed_at > p.deleted_at THEN now()
+			ELSE covered_at END
 	WHERE id = which AND deleted_at IS NOT NULL AND NOT emptied;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
@@ -184,7 +186,10 @@ BEGIN
 		UPDATE package SET namespace_id = p.namespace_id, name = p.name WHERE id = p.id;
 		RETURN 12;
 	END IF;
-	UPDATE package SET moved_at = now() WHERE id = p.id;
+	-- The package has entered a policy, or left an exception, if moving it back would escape from the policy.
+	UPDATE package l SET moved_at = now(), covered_at = CASE WHEN package_escapes_policy(l, p.namespace_id, p.name)
+		THEN now() ELSE l.covered_at END
+	WHERE l.id = p.id;
 	DELETE FROM package_alias WHERE namespace_id = to_namespace AND name = to_name;
 	UPDATE package_grant SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;
 	UPDATE package_team SET namespace_id = to_namespace, name = to_name WHERE package_id = p.id;

@@ -32,17 +32,23 @@ DECLARE
 	item record;
 	repository_id bigint;
 BEGIN
-	SELECT coalesce(jsonb_agg(a.id ORDER BY n.ord), '[]'), min(n.login) FILTER (WHERE a.id IS NULL)
-	INTO found_ids, unknown
-	FROM jsonb_array_elements_text(p_document -> 'exempt') WITH ORDINALITY AS n(login, ord)
-	LEFT JOIN LATERAL (SELECT l.id FROM account l WHERE l.login = n.login AND l.deleted_at IS NULL
-		AND (l.kind = 1 OR l.organization_id = p_account_id) LIMIT 1) a ON true;
-	IF unknown IS NOT NULL THEN
-		field := 'exempt';
-		message := unknown || ' is neither a user nor a robot of this owner; check the login, or remove it';
-		RETURN;
-	END IF;
-	resolved := p_document || jsonb_build_object('exempt_ids', found_ids);
+	resolved := p_document;
+	FOR item IN SELECT * FROM (VALUES ('exempt', 'exempt_ids'), ('hold_accounts', 'hold_account_ids'))
+		AS v(names, ids) WHERE p_document ? v.names
+	LOOP
+		SELECT coalesce(jsonb_agg(a.id ORDER BY n.ord), '[]'), min(n.login) FILTER (WHERE a.id IS NULL)
+		INTO found_ids, unknown
+		FROM jsonb_array_elements_text(p_document -> item.names) WITH ORDINALITY AS n(login, ord)
+		LEFT JOIN LATERAL (SELECT l.id FROM account l WHERE l.login = n.login AND l.deleted_at IS NULL
+			AND (l.kind = 1 OR l.organization_id = p_account_id) LIMIT 1) a ON true;
+		IF unknown IS NOT NULL THEN
+			field := item.names;
+			message := unknown
+				|| ' is neither a user nor a robot of this owner; check the login, or remove it';
+			RETURN;
+		END IF;
+		resolved := resolved || jsonb_build_object(item.ids, found_ids);
+	END LOOP;
 	FOR item IN SELECT * FROM (VALUES ('{signers}'::text[], '{signer_ids}'::text[]),
 		('{vulnerabilities,vex}', '{vulnerabilities,vex_ids}')) AS v(names, ids)
 		WHERE p_document #> v.names IS NOT NULL
@@ -177,6 +183,13 @@ BEGIN
 		FROM jsonb_array_elements(p_workflows) WITH ORDINALITY AS w(entry, ord));
 END $$;
 
+-- The current logins of a list of account IDs, without deleted accounts.
+CREATE OR REPLACE FUNCTION policy_logins(p_ids jsonb) RETURNS text[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT a.login FROM jsonb_array_elements_text(p_ids) WITH ORDINALITY AS e(id, ord)
+		JOIN account a ON a.id = e.id::bigint WHERE a.deleted_at IS NULL ORDER BY e.ord);
+END $$;
+
 -- The REST form of the policy of a package, or of the account if p_package_id is NULL. p_member: the caller is a member
 -- of the organization but not an owner. p_reads_packages: the caller's token has the scope read:packages.
 CREATE OR REPLACE FUNCTION policy_document(p_who actor, p_account_id bigint, p_package_id bigint, p_member boolean,
@@ -193,9 +206,11 @@ BEGIN
 	END IF;
 	d := ((d - 'exempt_ids' - 'signer_ids') #- '{vulnerabilities,vex_ids}' #- '{vulnerabilities,grace_seconds}'
 		#- '{vulnerabilities,max_database_age_seconds}')
-		|| jsonb_build_object('exempt', ARRAY(SELECT a.login
-			FROM jsonb_array_elements_text(d -> 'exempt_ids') WITH ORDINALITY AS e(id, ord)
-			JOIN account a ON a.id = e.id::bigint WHERE a.deleted_at IS NULL ORDER BY e.ord));
+		|| jsonb_build_object('exempt', policy_logins(d -> 'exempt_ids'));
+	IF d ? 'hold_account_ids' THEN
+		d := d - 'hold_account_ids'
+			|| jsonb_build_object('hold_accounts', policy_logins(d -> 'hold_account_ids'));
+	END IF;
 	IF d ? 'workflows' THEN
 		d := jsonb_set(d, '{workflows}',
 			policy_workflows_shown(p_who, CASE WHEN NOT p_member THEN owner_id END, d -> 'workflows'));

@@ -1,36 +1,5 @@
 -- Decides what the violations of a version mean for a pull. verdicts.sql finds the violations; this file applies the
--- mode, `exempt` and `spare_running` of the policies.
-
--- When a cluster first ran the version, or an index that contains it, among the holds in force. NULL: none runs it.
--- Some runtimes report the platform's digest instead of the index's, so an index also counts as running through an
--- image that it lists, unless that image was running before the index was pushed.
-CREATE OR REPLACE FUNCTION version_running_since(p_package_id bigint, p_manifest_id bigint)
-RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	most CONSTANT integer := 5000;
-	tree bigint[] := ARRAY[p_manifest_id];
-	level bigint[] := tree;
-	through_part timestamptz;
-BEGIN
-	IF NOT EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package_id) THEN
-		RETURN NULL;
-	END IF;
-	WHILE level <> '{}' AND cardinality(tree) < most LOOP
-		level := ARRAY(SELECT DISTINCT version_parents(level, 'infinity', most - cardinality(tree)));
-		tree := tree || level;
-	END LOOP;
-	SELECT min(h.since) INTO through_part
-	FROM (SELECT l.algorithm, l.digest FROM manifest_child l WHERE l.manifest_id = p_manifest_id LIMIT most) c
-	CROSS JOIN LATERAL (SELECT l.since FROM retention_hold l WHERE l.package_id = p_package_id
-		AND l.algorithm = c.algorithm AND l.digest = c.digest AND l.until > now()
-		AND l.cluster <> 'restored' OFFSET 0) h
-	WHERE h.since > (SELECT m.created_at FROM manifest m WHERE m.id = p_manifest_id);
-	RETURN (SELECT least(min(h.since), through_part) FROM unnest(tree) AS v(id)
-		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = v.id LIMIT 1) m
-		CROSS JOIN LATERAL (SELECT l.since FROM retention_hold l WHERE l.package_id = p_package_id
-			AND l.algorithm = m.algorithm AND l.digest = m.digest AND l.until > now()
-			AND l.cluster <> 'restored' OFFSET 0) h);
-END $$;
+-- mode and `exempt` of the policies, and policy_holds.sql applies `spare_running`.
 
 -- The keeper's verdict. All fields are NULL if there is none, if it is for other policies, or if the version is queued.
 CREATE OR REPLACE FUNCTION verdict_if_current(p_package_id bigint, p_manifest_id bigint)
@@ -47,25 +16,23 @@ BEGIN
 END $$;
 
 -- The effect of each violation on a pull by an account (NULL: by any caller who is not exempt): grace, spared, audit or
--- refused. A policy in audit mode spares what it would spare if it were enforced from now on.
+-- refused.
 CREATE OR REPLACE FUNCTION violation_effects(p_package_id bigint, p_manifest_id bigint, p_violations jsonb,
 	p_account_id bigint)
 RETURNS TABLE (effect text, scope text, rule text, message text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
 DECLARE
-	running_since timestamptz;
+	p package;
 BEGIN
 	IF p_violations IS NULL THEN
 		RETURN;
 	END IF;
-	running_since := version_running_since(p_package_id, p_manifest_id);
-	RETURN QUERY SELECT CASE WHEN v.begins > now() THEN 'grace'
-		WHEN p.document -> 'spare_running' = 'true'
-			AND running_since < greatest(v.begins, coalesce(p.enforced_since, now())) THEN 'spared'
-		WHEN p.enforced_since IS NULL THEN 'audit' ELSE 'refused' END, p.scope, v.rule, v.message
+	SELECT * INTO p FROM package l WHERE l.id = p_package_id;
+	RETURN QUERY SELECT (violation_effect(p, policy_in_scope(p, y.scope), p_manifest_id, v.rule, v.begins)).effect,
+		y.scope, v.rule, v.message
 	FROM ROWS FROM (jsonb_to_recordset(p_violations) AS (policy text, rule text, "from" timestamptz, message text))
 		AS v(scope, rule, begins, message)
-	JOIN policies_of(p_package_id) p ON p.scope = v.scope
-	WHERE (p.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE AND violation_shown(v.rule, v.begins);
+	JOIN policies_for(p) y ON y.scope = v.scope
+	WHERE (y.document -> 'exempt_ids' @> to_jsonb(p_account_id)) IS NOT TRUE AND violation_shown(v.rule, v.begins);
 END $$;
 
 -- Lets the token's account read the version back for an hour, and deletes a few expired rows. A repository's token has
@@ -216,18 +183,23 @@ END $$;
 CREATE OR REPLACE FUNCTION policy_report(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	state text := policy_state(p_manifest_id);
+	p package;
 	t version_trust;
 BEGIN
 	IF state NOT IN ('none', 'passed') THEN
-		t := verdict_if_current((SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id),
-			p_manifest_id);
+		SELECT * INTO p FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+			WHERE m.id = p_manifest_id);
+		t := verdict_if_current(p.id, p_manifest_id);
 		IF t.manifest_id IS NULL THEN
 			t.violations := version_violations(p_manifest_id);
 		END IF;
 	END IF;
 	RETURN jsonb_build_object('state', state, 'violations', ARRAY(
 		SELECT jsonb_build_object('policy', v.policy, 'rule', v.rule, 'message', v.message,
-			'from', to_char(v."from" AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
+			'from', to_char(e.begins AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'),
+			'upgrade_grace', upgrade_grace_active(y) AND e.begins = upgrade_grace_end(y))
 		FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, message text)
+		CROSS JOIN LATERAL policy_in_scope(p, v.policy) y
+		CROSS JOIN LATERAL violation_effect(p, y, p_manifest_id, v.rule, v."from") e
 		WHERE violation_shown(v.rule, v."from")));
 END $$;

@@ -115,6 +115,7 @@ BEGIN
 	IF NEW.deleted_at IS NULL THEN
 		NEW.refused_from := CASE WHEN (SELECT p.guarded FROM package p WHERE p.id = NEW.package_id)
 			THEN now() END;
+		PERFORM holds_restart(OLD) WHERE NEW.refused_from IS NOT NULL;
 	END IF;
 	IF trust_applies(NEW.package_id) OR EXISTS (SELECT FROM version_trust t WHERE t.manifest_id = NEW.id) THEN
 		PERFORM trust_mark(NEW.package_id, NEW.id);

@@ -31,3 +31,41 @@ BEGIN
 		AND greatest(m.created_at, (SELECT p.moved_at FROM package p WHERE p.id = m.package_id))
 			< (p_document ->> 'upgraded_at')::timestamptz);
 END $$;
+
+-- When a violation would have begun without the period. A hold that was placed during the period spares nothing.
+CREATE OR REPLACE FUNCTION upgrade_grace_undone(p_policy policy, p_begins timestamptz)
+RETURNS timestamptz LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN p_begins = upgrade_grace_end(p_policy) THEN p_policy.upgraded_at ELSE p_begins END
+$$;
+
+-- GET …/policy/upgrade-grace of a package, or of the account if p_package_id is NULL.
+CREATE OR REPLACE FUNCTION upgrade_grace_report(p_account_id bigint, p_package_id bigint)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN jsonb_build_object('until', (SELECT hook_time(upgrade_grace_end(y)) FROM policy y
+		WHERE (y.account_id = CASE WHEN p_package_id IS NULL THEN p_account_id END
+			OR y.package_id = p_package_id) AND upgrade_grace_active(y)));
+END $$;
+
+-- Ends the period of a policy, if it has one. Raises PH409 if the actor is no longer an admin of the package.
+CREATE OR REPLACE FUNCTION upgrade_grace_stop(p_who actor, p_account_id bigint, p_package_id bigint)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	action text := 'package.policy_grace_end';
+	p package;
+BEGIN
+	IF p_package_id IS NOT NULL THEN
+		p := package_lock(p_who, p_package_id);
+		p_account_id := p.namespace_id;
+	ELSE
+		SELECT CASE a.kind WHEN 1 THEN 'user.policy_grace_end' ELSE 'org.policy_grace_end' END INTO action
+		FROM account a WHERE a.id = p_account_id FOR NO KEY UPDATE;
+	END IF;
+	UPDATE policy y SET grace_ended = true, stamp = DEFAULT WHERE upgrade_grace_active(y)
+	AND (y.account_id = CASE WHEN p_package_id IS NULL THEN p_account_id END OR y.package_id = p_package_id);
+	IF FOUND THEN
+		PERFORM policy_changed(p_account_id, p_package_id);
+		PERFORM record(p_who, action, p_account_id, p_package_id,
+			jsonb_strip_nulls(jsonb_build_object('name', p.name)));
+	END IF;
+END $$;

@@ -275,26 +275,6 @@ BEGIN
 	END IF;
 END $$;
 
--- When a violation begins. p_earliest: the end of its grace period or exception, or NULL. p_previous: the stored
--- violations. p_new: the time for a violation that has no predecessor.
---
--- A violation that lasts keeps its time. So does one that replaces `waiting` or `unscanned`, or is replaced by them:
--- the version was refused throughout, so a hold that began in between must not spare it.
-CREATE OR REPLACE FUNCTION violation_start(p_scope text, p_rule text, p_earliest timestamptz, p_previous jsonb,
-	p_new timestamptz)
-RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	IF p_earliest > now() THEN
-		RETURN p_earliest;
-	END IF;
-	RETURN coalesce((SELECT v."from" FROM jsonb_to_recordset(p_previous) AS v(policy text, rule text,
-		"from" timestamptz)
-		WHERE v.policy = p_scope AND v."from" <= now()
-		AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}'
-			AND 'workflows' NOT IN (v.rule, p_rule))
-		ORDER BY v.rule <> p_rule, v."from" LIMIT 1), greatest(p_earliest, p_new));
-END $$;
-
 -- The end of the upgrade's grace period for a version that contains an image which release 0.3.0 did not recognize or
 -- scanned incompletely. NULL for other versions, and if the stored violations (p_previous) already refuse it.
 CREATE OR REPLACE FUNCTION reclassified_until(p_manifest_id bigint, p_scope text, p_document jsonb, p_previous jsonb)
@@ -314,21 +294,15 @@ END $$;
 -- Evaluates a version now, without writing. Returns the value for version_trust.violations.
 CREATE OR REPLACE FUNCTION version_violations(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	m record;
-	p package;
+	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+		WHERE m.id = p_manifest_id));
 	previous jsonb;
 	was_attachment boolean;
-	new_since timestamptz;
 BEGIN
-	SELECT l.package_id, l.created_at INTO m FROM manifest l WHERE l.id = p_manifest_id;
-	SELECT * INTO p FROM package l WHERE l.id = m.package_id;
 	SELECT t.violations, t.attachment INTO previous, was_attachment FROM version_trust t
 	WHERE t.manifest_id = p_manifest_id;
-	new_since := CASE WHEN FOUND THEN now() ELSE m.created_at END;
-	RETURN (SELECT jsonb_agg(jsonb_build_object('policy', v.scope, 'rule', v.rule,
-			'from', to_char(violation_start(v.scope, v.rule, v.begins, previous,
-				new_since) AT TIME ZONE 'UTC',
-				'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+	RETURN (SELECT jsonb_agg(violation_times(p, p_manifest_id, v.scope, v.rule, v.begins)
+			|| jsonb_build_object('policy', v.scope, 'rule', v.rule,
 			'message', coalesce(v.message,
 				CASE v.rule WHEN 'waiting' THEN 'not checked yet, try again shortly'
 				ELSE 'could not be scanned' END))

@@ -49,7 +49,7 @@ CREATE TABLE version_trust (
 	scan_state text COLLATE "C" NOT NULL,	-- waiting, done, failed, unsupported; of an index, its images' worst
 	counts integer[],		-- critical, high, medium, low, unknown, fixable; NULL unless the scan is done
 	signer_ids bigint[] NOT NULL DEFAULT '{}',	-- including those that it inherits from an index
-	violations jsonb,		-- [{"policy", "rule", "from", "message"}]; NULL: none
+	violations jsonb,		-- [{"policy", "rule", "from", "entered", "message"}]; NULL: none
 	stamp bigint NOT NULL DEFAULT 0,	-- identifies the policies that were evaluated
 	partial boolean NOT NULL DEFAULT false	-- the result of version_partial()
 );
