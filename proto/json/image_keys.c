@@ -40,7 +40,7 @@ static int next_folded(const char **text)
 	return tolower((unsigned char)*(*text)++);
 }
 
-static bool folds_to(const char *key, const char *name)
+bool key_folds_to(const char *key, const char *name)
 {
 	while (*key != '\0' && *name != '\0')
 		if (next_folded(&key) != tolower((unsigned char)*name++))
@@ -55,7 +55,7 @@ static int count_folded(const json_t *object, const char *name)
 	int count = 0;
 
 	json_object_foreach((json_t *)object, key, value)
-		count += folds_to(key, name);
+		count += key_folds_to(key, name);
 	return count;
 }
 
@@ -74,7 +74,7 @@ static const char *object_fault(struct arena *a, const json_t *object, const cha
 	json_object_foreach((json_t *)object, key, value) {
 		const char *const *name = names;
 
-		while (*name != NULL && !folds_to(key, *name))
+		while (*name != NULL && !key_folds_to(key, *name))
 			name++;
 		if (*name != NULL && strcmp(key, *name) != 0 &&
 		    (!allow_single || count_folded(object, *name) > 1))

@@ -18,5 +18,7 @@
 const char *manifest_key_fault(struct arena *a, const json_t *manifest);
 const char *config_key_fault(struct arena *a, const json_t *config);
 
+/* Whether a Go client would read `key` as the field `name`. */
+bool key_folds_to(const char *key, const char *name);
 /* Whether a Go client would find the member `name` in this object. */
 bool has_folded_key(const json_t *object, const char *name);

@@ -682,6 +682,10 @@ def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner)
         project.wait_for_state(digest, state)
     ok(project.pull("new"), 200)
     assert "could not be scanned: " in denied(project.pull("built"), "unscanned")
+    pushed = ok(project.pull(project.manual, project.job), 200).content
+    ok(project.registry.put_manifest(project.name, "manual", pushed), 201)
+    ok(project.registry.manifest(project.name, project.manual), 200)
+    denied(project.registry.manifest(project.name, "manual"), "vulnerabilities")
     reason = denied(project.pull("manual"), "vulnerabilities").partition("; see ")[0]
     assert "CVE-2030-2 (critical) in l" in reason and re.fullmatch("[ -~]{1,200}", reason)
     with without_keeper(cluster):

@@ -6,9 +6,8 @@
 #include <string.h>
 
 #include "deploy/scanner/tool_output.h"
+#include "proto/json/image_keys.h"
 #include "proto/json/json_arena.h"
-
-#define LONG_S "\xC5\xBF" /* U+017F, which Go folds to s */
 
 struct config {
 	struct arena *arena;
@@ -16,31 +15,19 @@ struct config {
 	bool has_rootfs;
 };
 
-/* `name` is in lower case, and has no k, the only other letter with a non-ASCII variant. */
-static bool folds_to(const char *key, const char *name)
-{
-	for (; *name != '\0'; name++) {
-		if (*name == 's' && strncmp(key, LONG_S, 2) == 0)
-			key += 2;
-		else if (tolower((unsigned char)*key++) != *name)
-			return false;
-	}
-	return *key == '\0';
-}
-
 static const char *visit_config(void *context, const char *member, json_t *value)
 {
 	struct config *c = context;
 	const char *key;
 	json_t *child;
 
-	if (!folds_to(member, "rootfs"))
+	if (!key_folds_to(member, "rootfs"))
 		return NULL;
 	if (c->has_rootfs || strcmp(member, "rootfs") != 0)
 		return "the key rootfs is repeated, or is not in lower case";
 	c->has_rootfs = true;
 	json_object_foreach(value, key, child) {
-		if (!folds_to(key, "diff_ids"))
+		if (!key_folds_to(key, "diff_ids"))
 			continue;
 		if (strcmp(key, "diff_ids") != 0)
 			return "the key diff_ids is not in lower case";

@@ -74,13 +74,12 @@ LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
 	t version_trust := verdict_if_current(in_package, p_manifest_id);
+	reads_back boolean := p_can_push AND EXISTS (SELECT FROM recent_push r WHERE r.manifest_id = p_manifest_id
+		AND r.account_id = p_account_id AND r.until > now());
 	scanning boolean;
 BEGIN
-	IF p_can_push AND EXISTS (SELECT FROM recent_push r WHERE r.manifest_id = p_manifest_id
-		AND r.account_id = p_account_id AND r.until > now()) THEN
-		RETURN;
-	ELSIF p_as_attachment AND coalesce(t.attachment,
-		(SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id)) THEN
+	IF p_as_attachment AND (reads_back OR coalesce(t.attachment,
+		(SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id))) THEN
 		RETURN;
 	ELSIF t.manifest_id IS NULL THEN
 		t.violations := version_violations(p_manifest_id);
@@ -92,7 +91,9 @@ BEGIN
 			CASE WHEN e.rule <> 'signers' THEN e.rule
 				WHEN version_verifying(p_manifest_id) THEN 'waiting' ELSE e.rule END AS rule
 		FROM violation_effects(in_package, p_manifest_id, t.violations, p_account_id) e
-		WHERE e.effect IN ('refused', 'audit')),
+		-- A pusher who pulls by tag still learns of a bad scan result.
+		WHERE e.effect IN ('refused', 'audit')
+		AND (NOT reads_back OR e.rule IN ('vulnerabilities', 'unscanned'))),
 	cause AS (
 		SELECT e.enforced, min(e.scope) AS scope, e.rule, e.rule = 'waiting' AS waiting,
 			CASE WHEN e.rule <> 'waiting' THEN e.message END AS message
