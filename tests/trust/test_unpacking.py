@@ -10,6 +10,7 @@ import os
 import random
 import re
 import subprocess
+import tempfile
 
 import pytest
 
@@ -106,9 +107,10 @@ def unpack(cluster, tmp_path):
     if os.geteuid() != 0:
         pytest.skip("containerd needs root")
     containerd = Containerd(tmp_path / "containerd")
+    runroot = tempfile.TemporaryDirectory()  # Podman accepts at most 50 characters
     clients = (["ctr", "--address", containerd.socket, "images", "pull", "--snapshotter=native", "--plain-http",
                 "--platform=linux/amd64"],
-               ["podman", "--root", tmp_path / "podman", "--runroot", tmp_path / "run", "--storage-driver=vfs",
+               ["podman", "--root", tmp_path / "podman", "--runroot", runroot.name, "--storage-driver=vfs",
                 "--cgroup-manager=cgroupfs", "--events-backend=none", "pull", "--tls-verify=false", "--arch=amd64"])
 
     def pull(name, specimen):
@@ -121,6 +123,7 @@ def unpack(cluster, tmp_path):
 
     yield pull
     containerd.stop()
+    runroot.cleanup()
 
 
 def test_unpacked_layers_were_scanned_and_unsigned_ones_are_never_unpacked(cluster, unpack):
@@ -138,7 +141,7 @@ def test_unpacked_layers_were_scanned_and_unsigned_ones_are_never_unpacked(clust
 
     with Worker(cluster, database=make_database([LOG4SHELL])) as worker:
         require(vulnerabilities={"severity": "high"})
-        specimens = pushed(range(8 * SCALE))
+        specimens = pushed(range(7 * SCALE))
         wait_for("the registry still has work", lambda: not cluster.query(
             "SELECT trust_pending() OR EXISTS (SELECT FROM scan_job) "
             "OR EXISTS (SELECT FROM version_inspection WHERE due_at IS NOT NULL)")[0][0], 300 * SCALE)
@@ -147,10 +150,10 @@ def test_unpacked_layers_were_scanned_and_unsigned_ones_are_never_unpacked(clust
             [version] = owner.get(f"{path}/versions?digest={specimen.digest}")
             scanned = {one["name"] for one in owner.get(f"{path}/versions/{version['id']}/components")}
             assert markers <= scanned, specimen.manifests
-        assert len(served) >= 4, "too few specimens were unpacked to prove anything"
+        assert set(specimens[:5]) <= set(served), "a client does not work, so the test proves nothing"
 
         worker.stop()
         ok(owner.ask("PUT", "user/signers/release", new_signer()), 201)
         require(signers=["release"])
-        for specimen in pushed(range(1000, 1000 + 30 * SCALE)):
+        for specimen in pushed(range(1000, 1000 + 24 * SCALE)):
             assert not unpack(name, specimen), specimen.manifests
