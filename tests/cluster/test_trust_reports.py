@@ -106,6 +106,12 @@ def test_failed_rescan_reports_its_error_beside_the_previous_result(org):
         assert org.owner.get(f"{version}/trust") == {**before, "scan": {**before["scan"], "error": error}}
 
 
+def test_list_marks_a_scan_without_components(org):
+    org.push("app", "bash", [BASH])
+    org.push("app", "empty", [])
+    assert [one["trust"]["empty"] for one in org.owner.get(f"{org.package('app')}/tags?include=trust")] == [False, True]
+
+
 def test_an_exception_marks_its_finding(org):
     version = org.version("app", org.push("app", "1", [ZLIB, LOG4J]))
     ok(org.owner.ask("PUT", f"{org.package('app')}/policy", {
@@ -161,8 +167,8 @@ def test_lists_include_the_summary_on_request(org):
     org.push("app", "new")
     image = org.push("app", "old", [LOG4J, ZLIB])
     package = org.package("app")
-    done = {"scan": "done", "stale": False, "partial": False, "vulnerabilities": COUNTS, "signed_by": [],
-            "policy": "none"}
+    done = {"scan": "done", "stale": False, "partial": False, "empty": False, "vulnerabilities": COUNTS,
+            "signed_by": [], "policy": "none"}
     waiting = {**done, "scan": "waiting", "vulnerabilities": None}
     for query, expected in (("versions?", [done, waiting]), ("versions?after=&", [done, waiting]),
                             ("versions?tag=old&", [done]), ("tags?", [waiting, done]), ("tags?q=old&", [done])):

@@ -25,14 +25,14 @@ export function policyBadge(state) {
 }
 
 /** The two worst severities. The tooltip has all of them. @param {Api.TrustSummary} trust */
-function scanBadge({scan, stale, partial, vulnerabilities}) {
+function scanBadge({scan, stale, partial, empty, vulnerabilities}) {
 	if (scan === "unsupported") return null;
 	if (scan === "failed") return badge(texts.failed, "warning", "warning");
 	if (scan !== "done" || !vulnerabilities) return badge(texts.notScanned, "", "clock");
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
 	const found = Object.keys(severityNames).filter(severity => counts[severity] > 0);
 	const parts = found.map(severity => texts.counted(counts[severity], severityNames[severity]));
-	if (found.length === 0) return stale || partial ? null : badge(texts.noneFound);
+	if (found.length === 0) return stale || partial ? null : badge(empty ? texts.noComponents : texts.noneFound);
 	return badge(parts.slice(0, 2).join(texts.comma), toneOf(found[0]), undefined, parts.join(texts.comma));
 }
 

@@ -7,6 +7,7 @@ const texts = {
 	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} ${severity.toLowerCase()}`,
 	comma: ", ",
 	noneFound: "No findings",
+	noComponents: "No components recognized",
 	notScanned: "Not scanned",
 	failed: "Scan failed",
 	partial: "Partly scanned",

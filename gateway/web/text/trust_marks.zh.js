@@ -7,6 +7,7 @@ const texts = {
 	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} 个${severity}`,
 	comma: "、",
 	noneFound: "未发现漏洞",
+	noComponents: "未识别出组件",
 	notScanned: "未扫描",
 	failed: "扫描失败",
 	partial: "仅部分扫描",

@@ -108,7 +108,9 @@ BEGIN
 	END IF;
 	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
 		'stale', CASE t.scan_state WHEN 'done' THEN version_stale(p_manifest_id, p_stale) ELSE false END,
-		'partial', t.partial,
+		'partial', t.partial, 'empty', t.scan_state = 'done' AND 0 = ALL (t.counts) AND NOT EXISTS (
+			SELECT FROM version_scan s WHERE s.components <> '{}'
+			AND s.manifest_id = ANY ((SELECT versions_below(ARRAY[p_manifest_id], 1000))::bigint[])),
 		'signed_by', signer_names(version_signers(p_manifest_id)), 'policy', policy_state(p_manifest_id));
 END $$;
 
