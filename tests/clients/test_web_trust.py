@@ -45,7 +45,8 @@ def test_trust_pages(cluster, web_program):
              "ids": {name: project.version_id(digest) for name, digest in digests.items()}}
     web_program("trust", owner, stage="without a scanner", **given)
 
-    Scanner(cluster, "offline", "2020-01-01T00:00:00Z").read(digests["stale"], [component("busybox")])
+    Scanner(cluster, "offline", "2020-01-01T00:00:00Z").read(
+        digests["stale"], [component("busybox")], {"id": HOSTILE}, unreadable_files=1, unreadable_paths=[HOSTILE])
     scanner = Scanner(cluster, "current")
     scanner.read(digests["vulnerable"], COMPONENTS)
     scanner.read(digests["failed"], error=HOSTILE)

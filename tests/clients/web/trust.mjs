@@ -91,6 +91,7 @@ const asOwner = {
 			await page.selectOption("[id='vulnerabilities.severity']", "critical");
 			await page.check("text=Only findings with a fix");
 			await page.fill("[id='vulnerabilities.grace']", "7d");
+			await page.fill("[id='vulnerabilities.max_database_age']", "3650d");
 			await page.fill("[id='vulnerabilities.vex']", "release");
 			await press(page, "Add workflow");
 			await page.fill("#workflow-repository", `${org}/source`);
@@ -103,7 +104,7 @@ const asOwner = {
 			const {mode, packages, signers, workflows, vulnerabilities} = await storedPolicy();
 			assert.deepEqual([mode, packages, signers], ["enforce", ["app", "prod/*"], ["release"]]);
 			assert.deepEqual(workflows, [{repository: `${org}/source`, match: {sha: ["1a2b*", "ffff*"]}}]);
-			assert.deepEqual(vulnerabilities, {severity: "critical", fixable: true, grace: "7d", unscanned: "refuse", vex: ["release"]});
+			assert.deepEqual(vulnerabilities, {severity: "critical", fixable: true, grace: "7d", max_database_age: "3650d", unscanned: "refuse", vex: ["release"]});
 
 			await go(page, `${POLICY}?view=signers`);
 			await press(page, "Delete");
@@ -119,7 +120,7 @@ const asOwner = {
 				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high\s+Signed\s+Refused/);
 				assert.match(await tagRow(page, "built"), /Scan failed/);
 				assert.match(await tagRow(page, "new"), /Not scanned/);
-				assert.match(await tagRow(page, "old"), /Outdated data/);
+				assert.match(await tagRow(page, "old"), /Partly scanned\s+Outdated data/);
 				assert.doesNotMatch(await tagRow(page, "old"), /No findings/);
 			}
 			for (const [name, pattern] of Object.entries({failed: /The scan failed.*<img/, waiting: /not been scanned yet/, stale: /data is outdated/})) {
@@ -128,6 +129,7 @@ const asOwner = {
 				assert.doesNotMatch(await words(page, "#trust"), /no known vulnerabilities/);
 			}
 			assert.match(await words(page, "#trust"), /last scan failed.*disk is full/);
+			assert.match(await words(page, "#trust"), /1 system package, because[^]*1 unreadable file: <img[^]*Distribution: <img/);
 			await go(page, `${INVENTORY}?q=CVE-2030-1`);
 			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
