@@ -33,7 +33,8 @@ export function el(name, attributes, ...children) {
 
 /** @param {(Child | Child[])[]} children @returns {(Node | string)[]} */
 function toNodes(children) {
-	return /** @type {any[]} */ (children.flat(3))
+	return /** @type {any[]} */ (children)
+		.flat(Infinity)
 		.filter(child => child !== null && child !== undefined && child !== false)
 		.map(child => (child instanceof Node ? child : String(child)));
 }
