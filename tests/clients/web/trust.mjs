@@ -170,7 +170,7 @@ const asOwner = {
 			await page.fill("[name=below]", "2.17.0");
 			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
 			await settled(page);
-			assert.match(await words(page), /2 images have no complete scan[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
+			assert.match(await words(page), /3 images have no complete scan[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
 			await go(page, `${INVENTORY}?q=log4j-core&running=true`);
 			assert.match(await words(page), /No scanned image matches/);
 			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
