@@ -34,11 +34,11 @@ int await_policy_replace(struct metadb *db, struct arena *a, const struct actor 
 }
 
 int await_guarded_aliases(struct metadb *db, struct arena *a, const struct retention_owner *of,
-			  const char **out)
+			  const char *search, const char **out)
 {
 	return await_db_text(db, a,
-			     DB_READ("SELECT aliases_guarded($1, $2)::text", of->account_id,
-				     db_id(of->package_id)),
+			     DB_READ("SELECT aliases_guarded($1, $2, $3::jsonb)::text",
+				     of->account_id, db_id(of->package_id), search),
 			     out);
 }
 

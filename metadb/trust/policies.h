@@ -32,9 +32,10 @@ int await_policy_replace(struct metadb *db, struct arena *a, const struct actor 
 			 const struct retention_owner *of, const char *document,
 			 struct policy_fault *out) MUST_CHECK;
 
-/* The former names to which the owner's policy applies, as a JSON array. */
+/* The former names to which the owner's policy applies, with their violations, as JSON, or
+ * "" if there are none. `search` has the filters of struct inventory_query. */
 int await_guarded_aliases(struct metadb *db, struct arena *a, const struct retention_owner *of,
-			  const char **out) MUST_CHECK;
+			  const char *search, const char **out) MUST_CHECK;
 
 /* The policy's grace period after an upgrade, as the REST API returns it. */
 int await_upgrade_grace(struct metadb *db, struct arena *a, const struct retention_owner *of,

@@ -62,3 +62,8 @@ def test_trust_pages(cluster, web_program):
     wait_for("the signature does not count", lambda: owner.get(report)["signed_by"] == ["release"])
     web_program("trust", owner, stage="as an owner", **given)
     web_program("trust", member, stage="as a member", **given)
+
+    ok(owner.ask("POST", f"{project.path}/rename", {"name": "moved"}))
+    project.set_policy(workflows=None, signers=["release"], packages=["app"])
+    cluster.query("UPDATE policy SET upgraded_at = now()")
+    web_program("trust", owner, stage="after an upgrade", **given)

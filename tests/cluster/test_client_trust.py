@@ -156,6 +156,18 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     packhouse("policy", "set", owner.org, "--mode", "enforce")
     assert "policy refuses" in packhouse.error("image", "report", image, "--wait")
 
+    assert "no pull policy with a grace period" in packhouse.error("policy", "end-grace", owner.org, "--yes")
+    packhouse("package", "rename", package, "moved")
+    only_former = {"mode": "enforce", "signers": ["release"], "packages": [package.partition("/")[2]]}
+    packhouse("policy", "set", owner.org, "--file", "-", stdin=json.dumps(only_former))
+    cluster.query("UPDATE policy SET upgraded_at = now()")
+    until = packhouse.json("policy", "grace", owner.org)["until"]
+    assert re.search(f"^{package} .* grace +not signed .*{until}, when the grace period after the upgrade ends",
+                     packhouse("policy", "violations", owner.org), flags=re.M)
+    packhouse("policy", "end-grace", owner.org, "--yes")
+    assert re.search(f"^{package} .* refused ", packhouse("policy", "violations", owner.org), flags=re.M)
+    packhouse("package", "rename", f"{owner.org}/moved", package.partition("/")[2])
+
     signature = attach(owner.registry(), package, digest, [key.sig_layer(simple_signing(digest))], "sig")
     scanner.verify(signature["digest"], signers=["release"])
     report = packhouse("image", "report", image, "--wait")

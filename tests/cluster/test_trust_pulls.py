@@ -414,8 +414,10 @@ def test_policy_applies_to_a_former_name(cluster, project):
         assert f"former name of {project.name})" in denied(project.registry.manifest(former, "manual"), "workflows")
         for name, tag in ((former, "built"), (former, "running"), (project.name, "manual")):
             assert "Warning" not in ok(project.registry.manifest(name, tag), 200).headers
-        assert project.owner.get(f"{project.policy_path}/violations")["former_names"] == [
-            {"name": former, "package": current, "upgrade_grace_until": None}]
+        [listed] = project.owner.get(f"{project.policy_path}/violations")["former_names"]
+        assert (listed["name"], listed["package"], listed["complete"]) == (former, current, current is not None)
+        assert [(one["digest"], one["policy"]["state"]) for one in listed["matches"]] == (
+            [(running, "spared"), (project.manual, "refused")] if current else [])
 
     project.set_policy(packages=["app"])
     check(project.name)

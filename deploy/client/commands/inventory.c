@@ -49,23 +49,24 @@ static const char *as_components(const json_t *components)
 	return join(components, as_component);
 }
 
-static void mention_former_names(const json_t *names)
+/* Adds the violations under former names, with the former name as their package. */
+static void add_former_names(json_t *matches, const json_t *names)
 {
-	json_t *one;
-	size_t i;
+	json_t *one, *match;
+	size_t i, j;
 
 	json_array_foreach(names, i, one) {
-		const char *until = string_at(one, "upgrade_grace_until");
-
-		notice("packhouse: warning: %s is a former name of %s. The policy also applies "
-		       "to pulls by that name, and this list omits their violations.%s",
+		notice("packhouse: warning: the policy also applies to %s, "
+		       "a former name of %s%s",
 		       text_at(one, "name"),
 		       or_else(string_at(one, "package"), "a package of another owner"),
-		       until == NULL
+		       json_is_true(member(one, "complete"))
 			       ? ""
-			       : format(" Images from before the upgrade are served until "
-					"%s.",
-					until));
+			       : "; the list may omit violations under that name");
+		json_array_foreach(member(one, "matches"), j, match) {
+			json_object_set(match, "package", member(one, "name"));
+			json_array_append(matches, match);
+		}
 	}
 }
 
@@ -83,7 +84,7 @@ static json_t *search(const char *path)
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
 		json_array_extend(matches, member(page, "matches"));
-		mention_former_names(member(page, "former_names"));
+		add_former_names(matches, member(page, "former_names"));
 		stale |= json_is_true(member(page, "stale"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);

@@ -222,6 +222,17 @@ static void add_html_url(struct request *rq, json_t *match)
 			rq, &d, json_integer_value(json_object_get(match, "version_id")))));
 }
 
+static json_t *former_names_json(struct request *rq, const char *text)
+{
+	json_t *names = text != NULL ? json_loads(text, 0, NULL) : NULL, *name, *match;
+	size_t i, j;
+
+	json_array_foreach(names, i, name)
+		json_array_foreach(json_object_get(name, "matches"), j, match)
+			add_html_url(rq, match);
+	return names;
+}
+
 struct page_job {
 	struct request *rq;
 	const char *matches;
@@ -246,9 +257,7 @@ static void reply_page(void *arg)
 	job->status = api_json_reply(
 		job->rq, 200,
 		json_pack("{s:o, s:o*, s:o, s:o*, s:s?}", "matches", matches, "former_names",
-			  job->former_names != NULL ? json_loads(job->former_names, 0, NULL)
-						    : NULL,
-			  "unscanned",
+			  former_names_json(job->rq, job->former_names), "unscanned",
 			  job->next.unscanned < 0 ? json_null()
 						  : json_integer(job->next.unscanned),
 			  "stale", job->violations ? NULL : json_boolean(job->next.stale),
@@ -321,13 +330,16 @@ static int await_search(struct request *rq, bool violations)
 	if (rc == 0 && violations && job.next.package_id == 0)
 		rc = await_guarded_aliases(
 			rq->worker->metadb, rq->arena,
-			&(struct retention_owner){q.namespace_id, q.package_id},
+			&(struct retention_owner){q.namespace_id, q.package_id}, q.search,
 			&job.former_names);
 	if (rc == 0)
 		rc = await_inventory_page(rq->worker->metadb, rq->arena, &q, &job.next,
 					  &job.matches);
 	if (rc == 0)
-		rc = await_compute(strlen(job.matches), reply_page, &job);
+		rc = await_compute(strlen(job.matches) + (job.former_names != NULL
+								  ? strlen(job.former_names)
+								  : 0),
+				   reply_page, &job);
 	return rc < 0 ? reply_failure(rq, rc, "searching the inventory") : job.status;
 }
 

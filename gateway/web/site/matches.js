@@ -64,15 +64,20 @@ export function violationList(path, {mode, pending}) {
 		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
 	];
 	const empty = pending ? texts.noViolationsYet : mode === "off" ? texts.noPolicy : texts.noViolations;
-	/** @type {Api.PolicyViolationPage["former_names"]} */
-	let names;
-	const above = (/** @type {Api.PolicyViolationPage} */ page) =>
-		(names ??= page.former_names)?.map(({name, package: now, upgrade_grace_until: until}) =>
-			notice("warning", texts.formerName(name, now), until && [" ", texts.formerNameGrace, ago(until)]),
-		);
+	/** @type {NonNullable<Api.PolicyViolationPage["former_names"]>} */
+	const names = [];
+	const request = async (/** @type {Record<string, string>} */ cursor) => {
+		const answer = await api(`${path}?${new URLSearchParams(cursor)}`);
+		for (const former of /** @type {typeof names} */ (answer.data.former_names ?? [])) {
+			names.push(former);
+			answer.data.matches.push(...former.matches.map(match => ({...match, package: former.name})));
+		}
+		return answer;
+	};
+	const above = () => names.map(one => notice("warning", texts.formerName(one.name, one.package), !one.complete && [" ", texts.formerNameIncomplete]));
 	return [
 		pending && notice("", texts.pending),
-		matchTable(cursor => api(`${path}?${new URLSearchParams(cursor)}`), {heading: texts.violation, details, empty, above}),
+		matchTable(request, {heading: texts.violation, details, empty, above}),
 	];
 }
 

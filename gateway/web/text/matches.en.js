@@ -12,8 +12,8 @@ const texts = {
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
 	upgradeGrace: "New since the upgrade; takes effect ",
 	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
-		`${name} is a former name of ${now ?? "a package of another owner"}. The policy also applies to pulls by that name, and this list omits their violations.`,
-	formerNameGrace: "For versions from before the upgrade, this takes effect ",
+		`${name} is a former name of ${now ?? "a package of another owner"}. The policy also applies to pulls by that name.`,
+	formerNameIncomplete: "This list may omit violations under that name.",
 	noViolations: "No violations",
 	noViolationsYet: "No violations so far",
 	noPolicy: "No violations (this account or package has no policy of its own)",

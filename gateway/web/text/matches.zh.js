@@ -12,8 +12,8 @@ const texts = {
 	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
 	upgradeGrace: "升级后新增；生效时间：",
 	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
-		`${name} 是 ${now ?? "其他所有者的软件包"} 的旧名称。策略同样适用于按该名称的拉取，此列表不包含这些违规。`,
-	formerNameGrace: "对升级前版本的生效时间：",
+		`${name} 是 ${now ?? "其他所有者的软件包"} 的旧名称。策略同样适用于按该名称的拉取。`,
+	formerNameIncomplete: "此列表可能遗漏该名称下的违规。",
 	noViolations: "没有违规版本",
 	noViolationsYet: "目前没有违规版本",
 	noPolicy: "这里没有策略，也没有违反其他策略的版本",

@@ -31,7 +31,34 @@ BEGIN
 		WHERE l.id = ANY (ARRAY(SELECT jsonb_array_elements_text(p_ids)::bigint)))));
 END $$;
 
--- Like pull_refusal(), for a pull that names the package as p_login/p_name. Release 0.3.0 did not check such pulls.
+-- How a version violates the policy of a guarded alias, the most definite violation first. Release 0.3.0 did not check
+-- aliases, so the upgrade's grace period applies to all of them.
+CREATE OR REPLACE FUNCTION alias_violations(a package_alias, p_manifest_id bigint)
+RETURNS TABLE (effect text, rule text, message text, begins timestamptz, upgrade boolean)
+LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	p package := alias_package(a);
+	y policy := policy_in_scope(p, 'owner');
+	document jsonb := policy_with_grace(y);
+	owner_id bigint := (SELECT l.namespace_id FROM package l WHERE l.id = p.id);
+	grace_end timestamptz := upgrade_grace(p_manifest_id, document);
+	earliest timestamptz := greatest(y.created_at, grace_end,
+		digest_excepted_until(p_manifest_id, document, a.name));
+BEGIN
+	IF owner_id <> a.namespace_id THEN
+		document := jsonb_set(
+			jsonb_set(document, '{signer_ids}', signers_equal(document -> 'signer_ids', owner_id)),
+			'{vulnerabilities,vex_ids}', signers_equal(document #> '{vulnerabilities,vex_ids}', owner_id));
+	END IF;
+	RETURN QUERY SELECT e.effect, r.rule, coalesce(r.message, 'not scanned or verified'), e.begins,
+		e.begins IS NOT DISTINCT FROM grace_end
+	FROM rule_violations(p, p_manifest_id, document) r
+	CROSS JOIN LATERAL violation_effect(p, y, p_manifest_id, r.rule, greatest(r.begins, earliest)) e
+	WHERE e.begins < 'infinity' AND violation_shown(r.rule, e.begins)
+	ORDER BY array_position('{refused,audit,spared,grace}', e.effect), r.rule = 'waiting', r.rule;
+END $$;
+
+-- Like manifest_refusal(), for a pull that names the package as p_login/p_name.
 CREATE OR REPLACE FUNCTION alias_refusal(p_manifest_id bigint, p_login text, p_name text, p_account_id bigint,
 	p_as_attachment boolean)
 RETURNS TABLE (enforced boolean, scope text, rule text, message text, owner text, organization boolean, name text)
@@ -42,49 +69,70 @@ DECLARE
 		(SELECT n.account_id FROM account_alias n WHERE n.login = p_login)));
 	a package_alias := (SELECT l FROM package_alias l WHERE l.namespace_id = home.id AND l.name = p_name
 		AND l.package_id = (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id));
-	p package;
-	y policy;
-	document jsonb;
-	actual record;
 BEGIN
-	IF alias_guarded(a) IS NOT TRUE THEN
+	IF alias_guarded(a) IS NOT TRUE OR EXISTS (SELECT FROM policy y WHERE y.account_id = home.id
+		AND y.document -> 'exempt_ids' @> to_jsonb(p_account_id))
+	THEN
 		RETURN;
-	END IF;
-	p := alias_package(a);
-	y := policy_in_scope(p, 'owner');
-	IF y.document -> 'exempt_ids' @> to_jsonb(p_account_id) OR p_as_attachment
-		AND (SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id)
+	ELSIF (SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id AND p_as_attachment)
 	THEN
 		RETURN;
 	END IF;
-	SELECT n.id, n.login || '/' || l.name AS name INTO actual
-	FROM package l JOIN account n ON n.id = l.namespace_id WHERE l.id = p.id;
-	document := policy_with_grace(y);
-	IF actual.id <> home.id THEN
-		document := jsonb_set(
-			jsonb_set(document, '{signer_ids}', signers_equal(document -> 'signer_ids', actual.id)),
-			'{vulnerabilities,vex_ids}', signers_equal(document #> '{vulnerabilities,vex_ids}', actual.id));
-	END IF;
-	RETURN QUERY SELECT e.effect = 'refused', 'owner'::text, r.rule,
-		format('%s (this is a former name of %s)', coalesce(r.message, 'not scanned or verified'), actual.name),
+	RETURN QUERY SELECT v.effect = 'refused', 'owner'::text, v.rule,
+		format('%s (this is a former name of %s)', message_part(v.message, 160),
+			(SELECT n.login || '/' || p.name FROM package p JOIN account n ON n.id = p.namespace_id
+				WHERE p.id = a.package_id)),
 		home.login::text, home.kind = 2, p_name
-	FROM rule_violations(p, p_manifest_id, document) r
-	CROSS JOIN LATERAL violation_effect(p, y, p_manifest_id, r.rule, greatest(r.begins, '-infinity',
-		digest_excepted_until(p_manifest_id, document, p_name), upgrade_grace(p_manifest_id, document))) e
-	WHERE e.effect IN ('refused', 'audit') ORDER BY r.rule = 'waiting', r.rule LIMIT 1;
+	FROM alias_violations(a, p_manifest_id) v WHERE v.effect IN ('refused', 'audit') LIMIT 1;
 END $$;
 
--- `former_names` of GET …/policy/violations, for a package or, if p_package_id is NULL, for the account.
-CREATE OR REPLACE FUNCTION aliases_guarded(p_account_id bigint, p_package_id bigint)
-RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+-- The violating versions among the newest 100 of an alias's package, in the form of inventory_page(). They are
+-- evaluated now, so the search stops at p_deadline.
+CREATE OR REPLACE FUNCTION alias_matches(a package_alias, p_search jsonb, p_deadline timestamptz, OUT matches jsonb,
+	OUT complete boolean)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	ids bigint[] := (inventory_next(ARRAY[a.package_id], 9223372036854775807, false, 100)).versions;
+	trees record := inventory_trees(coalesce(ids, '{}'), 10000);
+	m manifest;
+	verdict jsonb;
 BEGIN
-	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('name', n.login || '/' || a.name,
-			'package', CASE WHEN p.namespace_id = n.id THEN n.login || '/' || p.name END,
-			'upgrade_grace_until', CASE WHEN upgrade_grace_active(y)
-				AND greatest(p.created_at, p.moved_at) < y.upgraded_at
-				THEN hook_time(upgrade_grace_end(y)) END)
-		FROM account n JOIN policy y ON y.account_id = n.id JOIN package_alias a ON a.namespace_id = n.id
-		CROSS JOIN LATERAL (SELECT * FROM package l WHERE l.id = a.package_id LIMIT 1) p
-		WHERE n.id = p_account_id AND a.package_id = coalesce(p_package_id, a.package_id)
-		AND alias_active(a) AND alias_guarded(a) ORDER BY a.name LIMIT 100));
+	matches := '[]';
+	complete := coalesce(trees.taken = cardinality(ids) AND trees.taken < 100, true);
+	FOR m IN SELECT l.* FROM manifest l WHERE l.id = ANY (inventory_listed(inventory_filter(trees.roots, trees.ids,
+		p_search ? 'running', p_search ? 'tagged',
+		now() - (p_search -> 'pulled_within')::bigint * interval '1 millisecond'))) ORDER BY l.id DESC
+	LOOP
+		IF clock_timestamp() > p_deadline THEN
+			complete := false;
+			RETURN;
+		END IF;
+		CONTINUE WHEN manifest_class(m) = 'attachment';
+		SELECT jsonb_build_object('state', (array_agg(v.effect))[1], 'violations', jsonb_agg(
+			jsonb_build_object('policy', 'owner', 'rule', v.rule, 'message', v.message,
+				'from', hook_time(v.begins), 'upgrade_grace', v.upgrade)))
+		INTO verdict FROM alias_violations(a, m.id) v HAVING count(*) > 0;
+		CONTINUE WHEN verdict IS NULL;
+		matches := matches || (jsonb_build_object('policy', verdict) || inventory_match(m.id,
+			coalesce(version_tree(m.id), ARRAY[m.id]), ARRAY(SELECT version_images(m.id)), true));
+	END LOOP;
+END $$;
+
+-- `former_names` of GET …/policy/violations, for a package or, if p_package_id is NULL, for the account. The name and
+-- the versions of another owner's package are not shown. NULL if there are none.
+CREATE OR REPLACE FUNCTION aliases_guarded(p_account_id bigint, p_package_id bigint, p_search jsonb)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	deadline timestamptz := clock_timestamp() + interval '1 second';
+BEGIN
+	RETURN (SELECT jsonb_agg(jsonb_build_object('name', n.login || '/' || (g.a).name) || coalesce((
+			SELECT jsonb_build_object('package', n.login || '/' || p.name)
+				|| to_jsonb(alias_matches(g.a, p_search, deadline))
+			FROM package p WHERE p.id = (g.a).package_id AND p.namespace_id = n.id),
+			'{"package": null, "matches": [], "complete": false}') ORDER BY (g.a).name)
+		FROM account n, (SELECT a FROM package_alias a WHERE a.namespace_id = p_account_id
+			AND EXISTS (SELECT FROM policy y WHERE y.account_id = p_account_id)
+			AND a.package_id = coalesce(p_package_id, a.package_id) AND alias_active(a) AND alias_guarded(a)
+			ORDER BY a.name LIMIT 100) g
+		WHERE n.id = p_account_id);
 END $$;

@@ -276,4 +276,22 @@ const asMember = {
 		}),
 };
 
-await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember}[given.stage]);
+const afterUpgrade = {
+	"an owner sees violations under a former name, and ends the grace period": () =>
+		signedIn(async page => {
+			await go(page, `${POLICY}?view=violations`);
+			assert.match(await words(page), new RegExp(`An upgrade has made[^]*${org}/app is a former name of ${org}/moved`));
+			assert.match(await words(page, "tbody"), /Grace period\s+not signed by release · New since the upgrade; takes effect in 14 days/);
+			assert.deepEqual(await layoutFaults(page), []);
+			await press(page, "End the grace period");
+			await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
+			await page.waitForSelector("tbody >> text=Refused");
+			assert.doesNotMatch(await words(page), /An upgrade has made/);
+			await go(page, POLICY);
+			await page.fill("#hold_accounts", login);
+			await savePolicy(page);
+			assert.deepEqual((await storedPolicy()).hold_accounts, [login]);
+		}),
+};
+
+await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember, "after an upgrade": afterUpgrade}[given.stage]);
