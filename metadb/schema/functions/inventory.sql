@@ -163,9 +163,10 @@ BEGIN
 					WHERE t.manifest_id = q.id),
 				(SELECT s.state = 'failed' FROM version_scan s WHERE s.manifest_id = q.id),
 				true)))) q(id)
-		CROSS JOIN LATERAL (SELECT ARRAY(SELECT version_images(q.id)) OFFSET 0) i(images)
-		WHERE (images_scan_state(q.id, i.images)).state IN ('waiting', 'failed')
-		OR version_partial(q.id, i.images));
+		WHERE CASE WHEN (SELECT t.partial FROM version_trust t WHERE t.manifest_id = q.id) THEN true
+			ELSE (SELECT (images_scan_state(q.id, i.images)).state IN ('waiting', 'failed')
+				OR version_partial(q.id, i.images)
+				FROM (SELECT ARRAY(SELECT version_images(q.id)) OFFSET 0) i(images)) END);
 END $$;
 
 -- `components` and `component_count` of a match. p_vulnerabilities is NULL in a search for a component.
