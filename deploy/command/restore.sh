@@ -229,7 +229,7 @@ replace_database() {
 # stop_group PREFIX: stops all processes whose names start with it
 stop_group() {
 	local names
-	mapfile -t names < <(list_process_names | grep "^$1")
+	mapfile -t names < <(list_process_names "$1")
 	stop_processes TERM 60 "${names[@]}"
 }
 

@@ -36,6 +36,11 @@ make_account() {
 # Root believes nothing that the account can write, for the processes that face the network run as that. So what root
 # reads belongs to root, and into the account's own folders only the account writes: root would follow its links.
 
+# test_data OPERATOR FILE: `test` for a file of the account. It forks only if the caller cannot search the directory.
+test_data() {
+	if [ -x "${2%/*}" ]; then test "$@"; else "${as_owner[@]}" test "$@"; fi
+}
+
 # install_settings FILE: stdin, which the account may read
 install_settings() {
 	if [ $EUID = 0 ]; then

@@ -20,7 +20,7 @@ list_default_names() {
 allocate_daemon_name() {
 	local i
 	i=$(first_daemon_number)
-	while [[ " ${known[*]} " = *" storage-$i "* ]] || "${as_owner[@]}" test -e "$dir/data/storage-$i"; do
+	while [[ " ${known[*]} " = *" storage-$i "* ]] || test_data -e "$dir/data/storage-$i"; do
 		i=$((i + 1))
 	done
 	name=storage-$i
@@ -29,7 +29,7 @@ allocate_daemon_name() {
 
 # read_disk_link NAME: prints the target of the daemon's data directory, or fails if that is not a link
 read_disk_link() {
-	"${as_owner[@]}" readlink "$dir/data/$1"
+	test_data -L "$dir/data/$1" && "${as_owner[@]}" readlink "$dir/data/$1"
 }
 
 # find_daemon_on_disk DIRECTORY: sets `name` to the daemon that uses or used this disk, or fails

@@ -161,7 +161,7 @@ forget_removed_daemons() {
 	local name list
 	list=$(list_nodes) || return 0
 	for name in "${daemons[@]}"; do
-		! grep -q "^$name " <<<"$list" && await_rejection "$name" || continue
+		[[ $'\n'$list != *$'\n'"$name "* ]] && await_rejection "$name" || continue
 		say "$name was removed from the registry"
 		delete_daemon "$name"
 		if [ -n "${given[storage]+x}" ]; then

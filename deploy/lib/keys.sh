@@ -39,7 +39,7 @@ ensure_keeper_keys() {
 
 ensure_cluster_token() {
 	local file=$dir/data/keys/token
-	"${as_owner[@]}" test -s "$file" || od -An -N24 -tx1 /dev/urandom | tr -d ' \n' | install_owned "$file"
+	test_data -s "$file" || od -An -N24 -tx1 /dev/urandom | tr -d ' \n' | install_owned "$file"
 }
 
 # ensure_gateway_keys: registers missing keys in advance, so that daemons accept the gateways at once
@@ -47,7 +47,7 @@ ensure_gateway_keys() {
 	local i file
 	for ((i = 1; i <= option[gateways]; i++)); do
 		file=$dir/data/keys/gateway-$i
-		"${as_owner[@]}" test -e "$file" ||
+		test_data -e "$file" ||
 			run_clean "$dir/bin/packhouse-metadb" key add "$(qualify_gateway_name "gateway-$i")" \
 				"--config=$dir/packhouse.conf" \
 				"--cluster.key_file=$file" || die "could not generate the key pair of gateway-$i"
@@ -80,7 +80,7 @@ keyed_keeper_address() {
 # daemons_lack_keys: succeeds if a running storage daemon was started without keys
 daemons_lack_keys() {
 	local name
-	for name in $(list_process_names | grep '^storage-'); do
+	for name in $(list_process_names storage-); do
 		process_runs "$name" || continue
 		"${as_owner[@]}" grep -q '^cluster\.keeper_keys = ' "$dir/run/$name.started" || return 0
 	done
@@ -176,7 +176,7 @@ begin_key_rotation() {
 rotate_keeper_key() {
 	local file=$dir/data/keys/metadb next begun=no
 	[ "${option[keys]}" = yes ] || return 0
-	if ! "${as_owner[@]}" test -e "$file.next"; then
+	if ! test_data -e "$file.next"; then
 		[ "$new_keeper_key" = yes ] || return 0
 		begin_key_rotation
 		begun=yes

@@ -9,9 +9,8 @@ look_at_sockets() {
 	listening=()
 	while read -r port inode; do
 		listening[$((16#$port))]=$inode
-	done < <(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-		# state 0A is LISTEN; the local address ends with the port in hex
-		awk '$4 == "0A" { sub(/.*:/, "", $2); print $2, $10 }')
+	done < <( # state 0A is LISTEN; the local address ends with the port in hex
+		exec awk '$4 == "0A" { sub(/.*:/, "", $2); print $2, $10 }' /proc/net/tcp* 2>/dev/null)
 }
 
 # count_listeners PORT: addresses at which somebody listens there

@@ -21,7 +21,7 @@ list_postgres() {
 settle_postgres() {
 	local version other="on other systems, install the server and put the directory of its initdb on the PATH"
 	if [ -f "$dir/data/postgres/PG_VERSION" ]; then
-		version=$(cat "$dir/data/postgres/PG_VERSION")
+		version=$(<"$dir/data/postgres/PG_VERSION")
 	elif [ -d "$dir/data/postgres" ]; then
 		version=$("${as_owner[@]}" cat "$dir/data/postgres/PG_VERSION")
 	else
@@ -29,7 +29,8 @@ settle_postgres() {
 	fi
 	[ -n "$version" ] || die "PostgreSQL is not installed: apt-get install postgresql; $other"
 	is_number "$version" 1 999 || die "$dir/data/postgres/PG_VERSION: $version is not a PostgreSQL version"
-	pg_bin=$(list_postgres | sed -n "s/^$version //p")
+	pg_bin=/usr/lib/postgresql/$version/bin
+	[ -x "$pg_bin/initdb" ] || pg_bin=$(list_postgres | sed -n "s/^$version //p")
 	[ -x "$pg_bin/postgres" ] || die "the registry's database needs PostgreSQL $version, which is not installed:" \
 		"apt-get install postgresql-$version; $other"
 }
@@ -190,7 +191,7 @@ pg_takes_writes() {
 # long as that takes; PostgreSQL removes the file at the end.
 pg_note_replay() {
 	pg_limit=300
-	if "${as_owner[@]}" test -e "$dir/data/postgres/recovery.signal"; then
+	if test_data -e "$dir/data/postgres/recovery.signal"; then
 		say "PostgreSQL is replaying its WAL archive"
 		pg_limit=86400
 	fi

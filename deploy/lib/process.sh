@@ -20,21 +20,24 @@ mark_of() {
 	esac
 }
 
-# Prints the pid of process NAME; fails when it does not run. Asked so often that it starts no other program.
-pid_of() {
-	local pid='' word words=()
+# find_pid NAME: sets `pid`, or fails if the process does not run. It is called often, so it does not fork.
+find_pid() {
+	local word words=()
+	pid=
 	read -r pid <"$dir/run/$1.pid"
 	[[ $pid =~ ^[0-9]+$ ]] || return 1
 	mapfile -d '' -t words <"/proc/$pid/cmdline"
 	mark_of "$1"
 	for word in "${words[@]}"; do
-		if [ "$word" = "$mark" ]; then
-			echo "$pid"
-			return 0
-		fi
+		[ "$word" != "$mark" ] || return 0
 	done
 	return 1
 } 2>/dev/null
+
+pid_of() {
+	local pid
+	find_pid "$1" && echo "$pid"
+}
 
 process_runs() {
 	pid_of "$1" >/dev/null
@@ -43,8 +46,8 @@ process_runs() {
 # pids_of NAME: all processes of this name: beside the one in the pid file a gateway that drains, or gets ready to take
 # over. Their children (workers) have the same command line and are left out.
 pids_of() {
-	local file pid main all=' ' files=(/proc/[0-9]*/cmdline)
-	main=$(pid_of "$1") && echo "$main"
+	local file pid stat main='' all=' ' files=(/proc/[0-9]*/cmdline)
+	find_pid "$1" && main=$pid && echo "$main"
 	[ "$1" != postgres ] || return 0
 	mark_of "$1"
 	while read -r file; do
@@ -52,31 +55,29 @@ pids_of() {
 		all+="${file%/cmdline} "
 	done < <(exec grep --file=- -lzxF "${files[@]}" <<<"$mark" 2>/dev/null) # not in grep's own command line
 	for pid in $all; do
-		[ "$pid" = "$main" ] || [[ $all = *" $(parent_of "$pid") "* ]] || echo "$pid"
+		[ "$pid" != "$main" ] && read -r stat 2>/dev/null <"/proc/$pid/stat" || continue
+		stat=${stat##*) ? } # the parent comes next
+		[[ $all = *" ${stat%% *} "* ]] || echo "$pid"
 	done
 }
 
 # is_alive NAME PID: is this still one of that name?
 is_alive() {
-	pids_of "$1" | grep -qx "$2"
+	[[ $'\n'$(pids_of "$1")$'\n' = *$'\n'$2$'\n'* ]]
 }
 
-parent_of() {
-	local line
-	read -r line <"/proc/$1/stat" || return
-	line=${line##*) ? }
-	echo "${line%% *}"
-} 2>/dev/null
-
-# Names of all processes that a pid file or a command line speaks of, in the order in which they are to be stopped.
+# list_process_names [PREFIX…]: prints the processes that a pid file or a command line names, in the order of the
+# prefixes. The default is all processes, in the order in which they must be stopped.
 list_process_names() {
-	local group name names files=(/proc/[0-9]*/cmdline)
-	names=$({
-		printf '%s\n' "$dir"/run/*.pid
-		echo "--pidfile=$dir/run/" | grep --file=- -ahzF "${files[@]}" 2>/dev/null | tr '\0' '\n'
-	} | sed -n 's/.*\/\([a-z0-9-]*\)\.pid$/\1/p' | sort -uV)
-	for group in gateway- metadb storage- postgres; do
-		for name in $names; do
+	local group name found='' files=(/proc/[0-9]*/cmdline)
+	[ $# -gt 0 ] || set -- gateway- metadb storage- postgres
+	mapfile -d '' -t files < <(exec grep --file=- -ahzF "${files[@]}" <<<"--pidfile=$dir/run/" 2>/dev/null)
+	for name in "$dir"/run/*.pid "${files[@]}"; do
+		[[ ! $name =~ /([a-z0-9-]+)\.pid$ ]] || found+=${BASH_REMATCH[1]}$'\n'
+	done
+	found=$(exec sort -uV <<<"$found")
+	for group; do
+		for name in $found; do
 			[[ $name != "$group"* ]] || echo "$name"
 		done
 	done
@@ -149,11 +150,17 @@ start_process() {
 # a gateway that can be read from only says so after its 200. That disks are full, or that
 # uploads wait for an operator, is no reason to wait.
 probe() {
-	# shellcheck disable=SC2016 # expanded by the inner shell
-	timeout 3 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET %s HTTP/1.0\r\n\r\n" "$1" >&3 &&
-		mapfile -t line <&3 && [[ ${line[0]} = "HTTP/1."?" 200"* &&
-			${line[-1]} = @(ok|*"no space left"*|*"packhouse-metadb adopt"*) ]]' \
-		"$1" "$2" 2>/dev/null 9>&-
+	local line=
+	read -rt 3 line < <(
+		exec 2>/dev/null 8>&- 9>&- 3<>"/dev/tcp/127.0.0.1/$1" && printf 'GET %s HTTP/1.0\r\n\r\n' "$2" >&3 &&
+			mapfile -t line <&3 && [[ ${line[0]-} = "HTTP/1."?" 200"* &&
+			${line[-1]} = @(ok|*"no space left"*|*"packhouse-metadb adopt"*) ]] && echo ok
+	)
+	case $? in
+	0 | 1) ;;
+	*) kill -s KILL $! 2>/dev/null ;; # the timeout
+	esac
+	[ "$line" = ok ]
 }
 
 # The last words of a process that did not come up.
@@ -186,7 +193,7 @@ wait_until() {
 			say "still waiting for $name"
 			told=$SECONDS
 		fi
-		sleep 0.1
+		sleep 0.$((SECONDS - begin < 2 ? 1 : 4))
 	done
 }
 
@@ -230,10 +237,10 @@ stop_scanner() {
 stop_servers() {
 	local names
 	stop_scanner
-	mapfile -t names < <(list_process_names | grep '^gateway-')
+	mapfile -t names < <(list_process_names gateway-)
 	stop_processes TERM 40 "${names[@]}"
 	stop_processes TERM 20 metadb
-	mapfile -t names < <(list_process_names | grep '^storage-')
+	mapfile -t names < <(list_process_names storage-)
 	stop_processes TERM 60 "${names[@]}"
 }
 

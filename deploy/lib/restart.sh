@@ -59,8 +59,8 @@ is_old_program() {
 stop_old_release() {
 	local name pid
 	! is_old_program "$build_dir/${program_paths[0]}" || return 0
-	for name in $(list_process_names | grep -vx postgres); do
-		if pid=$(pid_of "$name") && is_old_program "/proc/$pid/exe"; then
+	for name in $(list_process_names gateway- metadb storage-); do
+		if find_pid "$name" && is_old_program "/proc/$pid/exe"; then
 			say "$name runs a release older than 0.3.0, which does not support a rolling upgrade to this" \
 				"one: stopping the registry's processes. Requests fail until the upgrade is complete"
 			stop_servers
@@ -137,16 +137,16 @@ metric_of() {
 
 # copies_are_whole: every daemon is ready, each gateway's worker reaches all of them, and no copy is known to be missing
 copies_are_whole() {
-	local i name pid reached
+	local i name pid reached workers=()
 	for name in "${known[@]}"; do
 		process_ready "$name" || return 1
 	done
 	for ((i = 1; i <= option[gateways]; i++)); do
-		pid=$(pid_of "gateway-$i") || continue
+		find_pid "gateway-$i" || continue
 		reached=$(metric_of "gateway-$i" packhouse_process_store_nodes_up)
 		# daemons on other machines are more
-		[ -z "$reached" ] || ((reached >= ${#known[@]} * $(wc -w <"/proc/$pid/task/$pid/children"))) ||
-			return 1
+		read -ra workers <"/proc/$pid/task/$pid/children"
+		[ -z "$reached" ] || ((reached >= ${#known[@]} * ${#workers[@]})) || return 1
 	done
 	is_fully_replicated
 }
@@ -170,7 +170,7 @@ await_whole() {
 			say "waiting until all data is fully replicated before restarting $name"
 			told=$SECONDS
 		fi
-		sleep 0.2
+		sleep 0.5
 	done
 }
 
@@ -276,7 +276,7 @@ replace_gateway() {
 # Only its certificate is another one: it is read again.
 renew_gateway() {
 	local name=$1 said
-	[ "$(list_changes "$name")" = certificate ] || return 0
+	speaks_tls && [ "$(list_changes "$name")" = certificate ] || return 0
 	say "reloading the certificate of $name"
 	said=$(wc -c <"$dir/log/$name.log")
 	kill -s HUP "$(pid_of "$name")"
@@ -289,10 +289,9 @@ renew_gateway() {
 
 # The ports of running gateways may move by one: the one that makes room goes first.
 list_gateways() {
-	local pid port
-	if pid=$(pid_of gateway-1) &&
-		port=$(tr '\0' '\n' <"/proc/$pid/cmdline" | sed -nE 's/^--gateway\.port=([0-9]+)$/\1/p') &&
-		((option[port] > port)); then
+	local pid words
+	if find_pid gateway-1 && mapfile -d '' -t words <"/proc/$pid/cmdline" &&
+		[[ ${words[*]} =~ --gateway\.port=([0-9]+) ]] && ((option[port] > BASH_REMATCH[1])); then
 		seq -f 'gateway-%g' "${option[gateways]}" -1 1
 	else
 		seq -f 'gateway-%g' "${option[gateways]}"
@@ -301,7 +300,7 @@ list_gateways() {
 
 bring_gateways() {
 	local name why names
-	for name in $(list_process_names | grep '^gateway-'); do
+	for name in $(list_process_names gateway-); do
 		((${name#gateway-} <= option[gateways])) || stop_processes TERM 40 "$name"
 	done
 	mapfile -t names < <(list_gateways)

@@ -7,7 +7,7 @@
 secrets_key_checked=no
 make_secrets_key() {
 	local key report file=$dir/data/keys/secrets
-	[ $secrets_key_checked = no ] && ! "${as_owner[@]}" test -s "$file" || return 0
+	[ $secrets_key_checked = no ] && ! test_data -s "$file" || return 0
 	[ -n "$(print_secrets_setting)" ] || return 0
 	secrets_key_checked=yes
 	if [ "$first" = no ] && [ -n "${option[hosts]}" ]; then

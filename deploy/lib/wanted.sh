@@ -85,11 +85,11 @@ list_changes() {
 # why_restart NAME: nothing when it runs as it should, or does not run
 why_restart() {
 	local name=$1 pid changes
-	pid=$(pid_of "$name") || return 0
+	find_pid "$name" || return 0
 	command_of "$name"
 	# In a container root may not look at other users' programs: their user may, unless these may listen on low
 	# ports.
-	if ! cmp -s "/proc/$pid/exe" "${command[0]}" &&
+	if [[ ! /proc/$pid/exe -ef ${command[0]} ]] && ! cmp -s "/proc/$pid/exe" "${command[0]}" &&
 		! "${as_owner[@]}" cmp -s "/proc/$pid/exe" "${command[0]}"; then
 		echo "new program"
 	elif [ ! -f "$dir/run/$name.started" ]; then
