@@ -1,3 +1,9 @@
+if(PACKHOUSE_FUZZ)
+	# No target hashes several streams at once, and optimizing this file with sanitizers takes nine seconds per library.
+	set_source_files_properties(${PROJECT_SOURCE_DIR}/proto/model/sha256/lanes.c
+		TARGET_DIRECTORY packhouse_model packhouse_scanner PROPERTIES COMPILE_OPTIONS -O0)
+endif()
+
 # One line a fuzzer: packhouse_fuzz_target(NAME FILE… LINK TARGET…); its first inputs are in corpus/NAME.
 packhouse_fuzz_target(auth_header fuzz_auth_header.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(bearer fuzz_bearer.c LINK packhouse_gateway_text)
