@@ -63,7 +63,8 @@ api_request() {
 		die "the registry is not responding: run \`packhouse status\`"
 	status=${answer##*$'\n'}
 	answer=${answer%$'\n'*}
-	next_page=$(sed -nE 's/.*<[^>]*\/api\/v3\/([^>]*)>; rel="next".*/\1/p' <<<"${answer##*$'\n'}")
+	next_page=
+	[[ ! ${answer##*$'\n'} =~ \<[^\>]*/api/v3/([^\>]*)\>\;\ rel=\"next\" ]] || next_page=${BASH_REMATCH[1]}
 	answer=${answer%$'\n'*}
 	[[ $status = 2?? ]] || die "$(format_api_error) ($status)"
 }
@@ -76,19 +77,14 @@ format_api_error() {
 
 # api_get_all PATH: sets `answer` to the elements of all pages
 api_get_all() {
-	local list='' path=$1
+	local pages=() path=$1
 	[[ $path = *\?* ]] && path+='&per_page=100' || path+='?per_page=100'
 	while [ -n "$path" ]; do
 		api_request GET "$path"
-		list+=$answer$'\n'
+		pages+=("$answer")
 		path=$next_page
 	done
-	answer=$(jq -sc add <<<"$list")
-}
-
-# url_encode TEXT
-url_encode() {
-	jq -rn --arg text "$1" '$text | @uri'
+	((${#pages[@]} == 1)) || answer=$(jq -sc add <<<"${pages[*]}")
 }
 
 # json_object NAME=VALUE…: prints an object with the non-empty values

@@ -17,6 +17,7 @@ call_admin() {
 # delete_import_rules: also deletes the source's password
 delete_import_rules() (
 	as_token='' api_get_all admin/remotes
+	[[ $answer = *"$rule_marker"* ]] || return 0
 	jq -r --arg marker "$rule_marker" '.[] | select(.mode == "pull" and .interval == 0 and .packages == [$marker]) |
 		"\(if .owner.type == "User" then "users" else "orgs" end)/\(.owner.login)/remotes/\(.id)"' \
 		<<<"$answer" | while read -r path; do
@@ -71,15 +72,21 @@ run_batch() {
 # copy_images IMAGES: sets `results` to one JSON object for each. It retries temporary failures up to six times, and
 # waits up to six hours for a rate limit to end.
 copy_images() {
-	local images=$1 tries=0 waited=0 retry after progress pause
+	local images=$1 tries=0 waited=0 retry after progress finished pause
 	results=
 	while :; do
 		run_batch "$images" ||
 			answer=$(jq -c --arg message "$refusal" '{images: map(. + {$message})}' <<<"$images")
-		jq -r '.blobs // {} | to_entries[] | "\(.key) \(.value)"' <<<"$answer" >>"$work/blobs"
+		{
+			read -r retry after progress
+			read -r finished
+			read -r images
+			cat >>"$work/blobs"
+		} < <(jq -rc '[.images[] | select(.retry)] as $again |
+			"\([$again[].retry] | min) \([$again[].retry_after] | max) \(.downloads > 0)",
+			([.images[] | select(.retry | not) | tojson] | join("")), ($again | map({tag, digest})),
+			(.blobs // {} | to_entries[] | "\(.key) \(.value)")' <<<"$answer")
 		[ -z "${flag[in-place]-}" ] || count_layers
-		read -r retry after progress < <(jq -r '[.images[] | select(.retry)] as $again |
-			"\([$again[].retry] | min) \([$again[].retry_after] | max) \(.downloads > 0)"' <<<"$answer")
 		[ "$progress" != true ] || tries=0 waited=0
 		case "$retry $after" in # the gateway reports 60 if the source named no delay, and at most 3600
 		'limited 60') ((waited < longest_pause)) && pause=$((tries < 4 ? 60 << 2 * tries : 4500)) ;;
@@ -87,11 +94,11 @@ copy_images() {
 		*) false ;;
 		esac || break
 		tries=$((tries + 1)) waited=$((waited + pause))
-		results+=$(jq -c '.images[] | select(.retry | not)' <<<"$answer")
-		images=$(jq -c '[.images[] | select(.retry) | {tag, digest}]' <<<"$answer")
+		results+=$finished
 		pause_for "$pause" there "$(jq -r 'first(.images[] | select(.retry).message)' <<<"$answer")"
 	done
-	results+=$(jq -c '.images[]' <<<"$answer")
+	[ "$retry" = null ] || finished=$(jq -c '.images[]' <<<"$answer")
+	results+=$finished
 }
 
 # copy_group: a new package gets its settings between its first images and their tags

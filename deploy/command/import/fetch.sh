@@ -113,8 +113,10 @@ list_pages() {
 			return 1
 		fi
 		cat "$work/page"
-		url=$(sed -nE 's/.*<([^>]*)>; *rel="?next"?.*/\1/p' <<<"$link")
-		[ -n "$url" ] || url=$(jq -r 'objects | .next // empty' "$work/page")
+		url=
+		[[ ! $link =~ .*\<([^>]*)\>\;\ *rel=\"?next ]] || url=${BASH_REMATCH[1]}
+		[ -n "$url" ] || ! grep -qF '"next"' "$work/page" ||
+			url=$(jq -r 'objects | .next // empty' "$work/page")
 		[[ $url != /* ]] || url=$origin$url
 		[ -z "$url" ] || [[ $url = "$origin"/* ]] ||
 			die "$origin returned a next-page link to another host: $url"

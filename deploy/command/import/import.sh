@@ -76,7 +76,8 @@ name_package() {
 check_new_package() {
 	local -A seen=([private]=0 [internal]=1 [public]=2)
 	local first=${first_visibility[$owner]-private}
-	place=${homes[$owner]-users/$owner}/packages/container/$(url_encode "${package#*/}")
+	place=${package#*/} # the slash is the only character of a valid name that needs escaping
+	place=${homes[$owner]-users/$owner}/packages/container/${place//\//%2F}
 	[[ $(api_request GET "$place?include=tags" 2>/dev/null && jq '.tags | length' <<<"$answer") != [1-9]* ]] ||
 		return 0
 	new=yes

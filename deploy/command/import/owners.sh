@@ -6,22 +6,28 @@ declare -A tokens=() logins=() publishers=() homes=() # by namespace; homes: its
 declare -A first_visibility=() inherits=() # each namespace's defaults for new packages
 token_ids=()
 
-# find_login: sets `login` to the user who creates the packages of $owner. On failure, it sets `refusal`.
+# find_login: sets `login` to the user who creates the packages of $owner, and notes that user's ID in `publishers`.
+# On failure, it sets `refusal`.
 find_login() {
+	local type id
 	login=$owner
-	if ! (api_request GET "users/$owner") >/dev/null 2>&1; then
+	if ! answer=$(api_request GET "users/$owner" 2>/dev/null && echo "$answer"); then
 		refusal="there is no user or organization $owner: run \`packhouse org add $owner --owner USERNAME\`,"
 		refusal+=" or use --to"
 		return 1
 	fi
 	homes[$owner]=users/$owner
-	api_request GET "users/$owner"
-	[ "$(jq -r .type <<<"$answer")" = Organization ] || return 0
+	read -r type id < <(jq -r '"\(.type) \(.id)"' <<<"$answer")
+	if [ "$type" != Organization ]; then
+		publishers[$owner]=$id
+		return 0
+	fi
 	homes[$owner]=orgs/$owner
 	api_get_all "orgs/$owner/members?role=admin"
 	for login in $(jq -r '.[].login' <<<"$answer"); do
 		api_request GET "users/$login"
-		[ "$(jq -r '.suspended_at // empty' <<<"$answer")" ] || return 0
+		publishers[$owner]=$(jq 'select(.suspended_at | not).id' <<<"$answer")
+		[ -z "${publishers[$owner]}" ] || return 0
 	done
 	refusal="$owner has no active owner: add one with \`packhouse org join $owner USERNAME --owner\`"
 	return 1
@@ -29,21 +35,18 @@ find_login() {
 
 # act_as_owner: authenticates the following requests as an owner of $owner. On failure, it sets `refusal`.
 act_as_owner() {
-	local login as_token=
+	local login token id visibility inherited expires as_token=
 	if [ -z "${tokens[$owner]-}" ]; then
 		find_login || return 1
-		api_request POST "admin/users/$login/authorizations" "$(
-			json_object "note=packhouse import" "expires_at=$(date -u -d '30 days' +%FT%TZ)" |
-				jq -c '.scopes = ["write:packages", "repo", "read:org"]'
-		)"
-		tokens[$owner]=$(jq -r .token <<<"$answer")
-		token_ids+=("$(jq -r .id <<<"$answer")")
-		logins[$owner]=$login
-		api_request GET "users/$login"
-		publishers[$owner]=$(jq -r .id <<<"$answer")
-		as_token=${tokens[$owner]} api_request GET "${homes[$owner]}"
-		first_visibility[$owner]=$(jq -r '.default_package_visibility // "private"' <<<"$answer")
-		inherits[$owner]=$(jq -r .packages_inherit_access_default <<<"$answer")
+		expires=$(date -u -d '30 days' +%FT%TZ)
+		api_request POST "admin/users/$login/authorizations" '{"note": "packhouse import",
+			"expires_at": "'"$expires"'", "scopes": ["write:packages", "repo", "read:org"]}'
+		read -r token id < <(jq -r '"\(.token) \(.id)"' <<<"$answer")
+		tokens[$owner]=$token logins[$owner]=$login token_ids+=("$id")
+		as_token=$token api_request GET "${homes[$owner]}"
+		read -r visibility inherited < <(jq -r '[.default_package_visibility // "private",
+			.packages_inherit_access_default] | "\(.[0]) \(.[1])"' <<<"$answer")
+		first_visibility[$owner]=$visibility inherits[$owner]=$inherited
 	fi
 	login=${logins[$owner]}:${tokens[$owner]}
 	printf 'Authorization: Basic %s\n' "$(printf '%s' "$login" | base64 -w 0)" >"$work/here"
