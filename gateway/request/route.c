@@ -93,6 +93,20 @@ static const char *join(struct arena *a, const struct slice *s, unsigned count)
 }
 
 /* `rest`: the parameter that may take several segments */
+/* Rejects most routes cheaply, by the segments before their first parameter. */
+static bool may_match(const char *text, const struct uri_path *path)
+{
+	for (unsigned i = 0; i < path->count && text[0] == '/' && text[1] != '{'; i++) {
+		const struct slice *segment = &path->segment[i];
+
+		text++;
+		for (size_t k = 0; k < segment->len; k++, text++)
+			if (*text == '\0' || *text != segment->data[k])
+				return false;
+	}
+	return true;
+}
+
 static bool match(const char *text, const char *rest, struct arena *a,
 		  const struct uri_path *path, struct route_match *m)
 {
@@ -101,8 +115,10 @@ static bool match(const char *text, const char *rest, struct arena *a,
 	bool slash = count > 0 && path->segment[count - 1].len == 0;
 	unsigned tail, first;
 
-	pattern_split(text, rest, &p);
 	m->count = 0;
+	if (!may_match(text, path))
+		return false;
+	pattern_split(text, rest, &p);
 	if (slash && !p.slash)
 		return false;
 	count -= slash;
