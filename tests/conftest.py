@@ -130,7 +130,10 @@ def shared_cluster(start_cluster):
 def cluster(request, start_cluster):
     """Three storage daemons, two gateways: a module's own, so that it may kill what it likes, unless it shares."""
     if getattr(request.module, "SHARES_CLUSTER", False):
-        yield request.getfixturevalue("shared_cluster")
+        shared = request.getfixturevalue("shared_cluster")
+        yield shared
+        # The keeper would scan this module's caches twice a second until the session ends.
+        shared.query("UPDATE cache_eviction SET keeper = 0, claimed_until = 'infinity'")
         return
     made = start_cluster(storage=3, gateways=2, settings={"gateway.remote_networks": "127.0.0.1"})
     yield made
