@@ -4,6 +4,7 @@ The scenarios are in web/*.mjs. They drive Debian's Chromium with playwright-cor
 """
 
 import base64
+import hashlib
 import json
 import re
 
@@ -46,6 +47,12 @@ def setup_secret(cluster, login):
 def set_password(cluster, login):
     ok(cluster.anonymous().call("PUT", "/api/v3/password", json={"setup_token": setup_secret(cluster, login),
                                                                  "password": PASSWORD}), 204)
+    # The scenarios sign in about a hundred times, so the hash gets the lowest cost that the gateway accepts.
+    salt = bytes(16)
+    key = hashlib.scrypt(PASSWORD.encode(), salt=salt, n=1024, r=1, p=1, dklen=32)
+    secret = "$".join(["scrypt$10$1$1", *(base64.urlsafe_b64encode(one).decode().rstrip("=") for one in (salt, key))])
+    cluster.query("UPDATE account_password SET secret = %s FROM account WHERE id = account_id AND login = %s",
+                  secret, login)
 
 
 class World:

@@ -1,7 +1,7 @@
 // Every page on a small screen, in the dark theme, in Chinese, by keyboard and with hostile texts, and the size and
 // request count of each page.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, preloadAxe, settled, tests, words} from "./client.mjs";
 
 const {login, org, house} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
@@ -75,6 +75,7 @@ await tests({
 		for (const who of [login, given.admin])
 			await open(
 				async page => {
+					await preloadAxe(page);
 					for (const address of Object.keys(PAGES).filter(one => (PAGES[one] ?? login) === who)) {
 						await go(page, address);
 						faults.push(...(await pageFaults(page, "zh")));
@@ -133,6 +134,7 @@ await tests({
 			await open(
 				async (page, requests, context) => {
 					if (who === given.admin) await go(page, "/admin"); // which elevates the session, once
+					await preloadAxe(page);
 					const session = await context.newCDPSession(page);
 					await page.addInitScript(() => {
 						const {fetch} = window;

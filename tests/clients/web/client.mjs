@@ -25,10 +25,11 @@ export const browser = await chromium.launch({
 		"--disable-component-update",
 		"--disable-sync",
 		"--host-resolver-rules=MAP *.test 127.0.0.1", // names of this machine
-		// These save CPU time: fewer messages between processes, and no optimization of scripts that run only once.
+		// These save CPU time: fewer messages between processes, less garbage collection, and no optimization of scripts
+		// that run only once.
 		"--in-process-gpu",
 		"--enable-features=NetworkServiceInProcess2",
-		"--js-flags=--max-opt=1",
+		"--js-flags=--max-opt=1 --min-semi-space-size=32 --no-flush-bytecode --single-threaded-gc",
 	],
 });
 
@@ -172,10 +173,18 @@ export function clippedPlaceholders(page) {
 	);
 }
 
+/**
+ * Makes layoutFaults() cheaper in a fresh window that checks many pages, because Chromium compiles an init script once.
+ * @param {import("playwright-core").Page} page
+ */
+export function preloadAxe(page) {
+	return page.addInitScript(`window.loadAxe = function () {${axe}\nreturn true;};`);
+}
+
 /** Returns the accessibility violations of a page, and its excess width. */
 export async function layoutFaults(page) {
 	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-	await page.evaluate(axe);
+	if (!(await page.evaluate(() => window.loadAxe?.()))) await page.evaluate(axe);
 	const violations = await page.evaluate(() =>
 		window.axe.run({
 			runOnly: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"],
