@@ -49,7 +49,7 @@ choose_tls_options() {
 # api_request METHOD PATH [BODY]: sets `answer` and `next_page`, or exits on an error response. The token is
 # passed through a file descriptor, because all users of the machine can read command lines.
 api_request() {
-	local url status body=() trust token next='<[^>]*/api/v3/([^>]*)>; rel="next"'
+	local url status body=() trust token
 	read_environment
 	url=${environment[PACKHOUSE_URL]}
 	choose_tls_options
@@ -64,7 +64,7 @@ api_request() {
 	status=${answer##*$'\n'}
 	answer=${answer%$'\n'*}
 	next_page=
-	[[ ! ${answer##*$'\n'} =~ $next ]] || next_page=${BASH_REMATCH[1]}
+	[[ ! ${answer##*$'\n'} =~ \<[^\>]*/api/v3/([^\>]*)\>\;\ rel=\"next\" ]] || next_page=${BASH_REMATCH[1]}
 	answer=${answer%$'\n'*}
 	[[ $status = 2?? ]] || die "$(format_api_error) ($status)"
 }
@@ -77,14 +77,14 @@ format_api_error() {
 
 # api_get_all PATH: sets `answer` to the elements of all pages
 api_get_all() {
-	local list='' path=$1
+	local pages=() path=$1
 	[[ $path = *\?* ]] && path+='&per_page=100' || path+='?per_page=100'
 	while [ -n "$path" ]; do
 		api_request GET "$path"
-		list+=$answer$'\n'
+		pages+=("$answer")
 		path=$next_page
 	done
-	[ "$list" = "$answer"$'\n' ] || answer=$(jq -sc add <<<"$list")
+	((${#pages[@]} == 1)) || answer=$(jq -sc add <<<"${pages[*]}")
 }
 
 # url_encode TEXT

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.people import Person, invalid, links, refused, walk
+from harness.people import Person, enroll, invalid, links, refused, walk
 from harness.registry import digest_of, manifest_of, ok
 from harness.reports import Organization
 from harness.run import wait_for
@@ -37,7 +37,8 @@ def test_without_a_scanner_nothing_looks_clean(cluster):
     version = org.version("app", org.push("app", "1"))
     assert org.owner.get(f"{version}/trust") == {
         "scan": {"state": "off", "error": None, "scanned_at": None, "database_built_at": None, "stale": False,
-                 "pending": False, "components": None},
+                 "pending": False, "components": None, "partial": False, "distributions": [],
+                 "unmatched_packages": None, "unreadable_files": None, "unreadable_paths": [], "missing_platforms": []},
         "vulnerabilities": None, "signed_by": [], "verifying": False, "origin": None, "running": [], "attachments": [],
         "policy": {"state": "none", "violations": []}}
     for report in ("vulnerabilities", "components", "sbom"):
@@ -69,7 +70,10 @@ def test_report_findings_and_components_of_an_image(org):
     report = org.owner.get(f"{version}/trust")
     assert report["vulnerabilities"] == COUNTS and report["scan"].pop("scanned_at")
     assert report["scan"].pop("database_built_at") <= org.scanner.built_at
-    assert report["scan"] == {"state": "done", "error": None, "stale": False, "pending": False, "components": 3}
+    assert report["scan"] == {
+        "state": "done", "error": None, "stale": False, "pending": False, "components": 3, "partial": False,
+        "distributions": ["debian 12"], "unmatched_packages": 0, "unreadable_files": None, "unreadable_paths": [],
+        "missing_platforms": []}
 
     def ids(query):
         return [one["id"] for one in walk(org.owner, f"{version}/vulnerabilities?{query}")]
@@ -100,6 +104,12 @@ def test_failed_rescan_reports_its_error_beside_the_previous_result(org):
         ok(org.owner.ask("POST", f"{version}/scan"), 202)
         org.scanner.read(digest_of(image), [LOG4J, ZLIB], error=error)
         assert org.owner.get(f"{version}/trust") == {**before, "scan": {**before["scan"], "error": error}}
+
+
+def test_list_marks_a_scan_without_components(org):
+    org.push("app", "bash", [BASH])
+    org.push("app", "empty", [])
+    assert [one["trust"]["empty"] for one in org.owner.get(f"{org.package('app')}/tags?include=trust")] == [False, True]
 
 
 def test_an_exception_marks_its_finding(org):
@@ -157,7 +167,8 @@ def test_lists_include_the_summary_on_request(org):
     org.push("app", "new")
     image = org.push("app", "old", [LOG4J, ZLIB])
     package = org.package("app")
-    done = {"scan": "done", "stale": False, "vulnerabilities": COUNTS, "signed_by": [], "policy": "none"}
+    done = {"scan": "done", "stale": False, "partial": False, "empty": False, "vulnerabilities": COUNTS,
+            "signed_by": [], "policy": "none"}
     waiting = {**done, "scan": "waiting", "vulnerabilities": None}
     for query, expected in (("versions?", [done, waiting]), ("versions?after=&", [done, waiting]),
                             ("versions?tag=old&", [done]), ("tags?", [waiting, done]), ("tags?q=old&", [done])):
@@ -181,6 +192,33 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
     ok(org.owner.ask("PUT", org.package("app") + "/visibility", {"visibility": "public"}), 200)
     assert stranger.get(f"{version}/trust")["running"] is None
     ok(cluster.anonymous().call("GET", f"/api/v3/{version}/sbom"), 200)
+
+    headers = {"Authorization": f"token {cluster.new_token(org.owner.login, ['admin:org'])}"}
+    package = org.package("app")
+
+    def without_scope(path, method="GET", **options):
+        return cluster.anonymous().call(method, f"/api/v3/{path}", headers=headers, **options)
+
+    assert ok(without_scope(f"{version}/trust"), 200).json()["running"] is None
+    assert ok(without_scope(version), 200).json()["pushed_by"] is None
+    assert ok(without_scope(f"{package}/inventory?component=bash"), 200).json()["matches"][0]["running"] is None
+    ok(without_scope(f"{package}/inventory?component=bash&running=true"), 403)
+    ok(without_scope(f"{package}/holds/other", "PUT", json={"digests": [digest_of(image)]}), 403)
+
+    member = Person(cluster)
+    enroll(cluster, org.login, member.login)
+    reports = [f"{version}/{report}" for report in ("trust", "vulnerabilities", "components", "sbom")]
+    lists = [f"{package}?include=tags,trust", f"{package}/tags?include=trust", f"{package}/versions?include=trust",
+             f"{version}/contents?include=version,trust"]
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=off"])
+    for ask, visible in ((lambda path: org.owner.ask("GET", path), True), (lambda path: member.ask("GET", path), True),
+                         (lambda path: stranger.ask("GET", path), False), (without_scope, False),
+                         (lambda path: cluster.anonymous().call("GET", f"/api/v3/{path}"), False)):
+        for path in (*reports, f"{package}/inventory?component=bash"):
+            ok(ask(path), 200 if visible else 403)
+        for path in lists:
+            assert ('"signed_by"' in ok(ask(path), 200).text) == visible, path
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=on"])
 
 
 def test_new_vulnerabilities_cause_one_event_an_hour(cluster, org):

@@ -27,8 +27,11 @@ static const char *join(const json_t *list, const char *(*describe)(const json_t
 
 static const char *as_violation(const json_t *violation)
 {
-	return format("%s (%s policy, from %s)", text_at(violation, "message"),
-		      text_at(violation, "policy"), text_at(violation, "from"));
+	return format("%s (%s policy, from %s%s)", text_at(violation, "message"),
+		      text_at(violation, "policy"), text_at(violation, "from"),
+		      json_is_true(member(violation, "upgrade_grace"))
+			      ? ", when the grace period after the upgrade ends"
+			      : "");
 }
 
 const char *as_violations(const json_t *violations)
@@ -46,6 +49,27 @@ static const char *as_components(const json_t *components)
 	return join(components, as_component);
 }
 
+/* Adds the violations under former names, with the former name as their package. */
+static void add_former_names(json_t *matches, const json_t *names)
+{
+	json_t *one, *match;
+	size_t i, j;
+
+	json_array_foreach(names, i, one) {
+		notice("packhouse: warning: the policy also applies to %s, "
+		       "a former name of %s%s",
+		       text_at(one, "name"),
+		       or_else(string_at(one, "package"), "a package of another owner"),
+		       json_is_true(member(one, "complete"))
+			       ? ""
+			       : "; the list may omit violations under that name");
+		json_array_foreach(member(one, "matches"), j, match) {
+			json_object_set(match, "package", member(one, "name"));
+			json_array_append(matches, match);
+		}
+	}
+}
+
 /* Combines all pages of a search into the shape of one. */
 static json_t *search(const char *path)
 {
@@ -60,6 +84,7 @@ static json_t *search(const char *path)
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
 		json_array_extend(matches, member(page, "matches"));
+		add_former_names(matches, member(page, "former_names"));
 		stale |= json_is_true(member(page, "stale"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
@@ -120,7 +145,8 @@ void command_find(void)
 		       "vulnerabilities may be missing");
 	unscanned = json_integer_value(member(result, "unscanned"));
 	if (unscanned > 0)
-		notice("packhouse: warning: the search omits %s%s without a completed scan",
+		notice("packhouse: warning: the search may miss matches in %s%s without a "
+		       "complete scan",
 		       unscanned >= UNSCANNED_MAX ? "at least " : "",
 		       counted((size_t)unscanned, "image"));
 	else if (!json_is_integer(member(result, "unscanned")))

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "gateway/api/packages/package.h"
+#include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/retention/owner.h"
@@ -19,6 +20,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "metadb/retention/stored.h"
+#include "metadb/trust/policies.h"
 #include "metadb/trust/reports.h"
 #include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
@@ -220,9 +222,21 @@ static void add_html_url(struct request *rq, json_t *match)
 			rq, &d, json_integer_value(json_object_get(match, "version_id")))));
 }
 
+static json_t *former_names_json(struct request *rq, const char *text)
+{
+	json_t *names = text != NULL ? json_loads(text, 0, NULL) : NULL, *name, *match;
+	size_t i, j;
+
+	json_array_foreach(names, i, name)
+		json_array_foreach(json_object_get(name, "matches"), j, match)
+			add_html_url(rq, match);
+	return names;
+}
+
 struct page_job {
 	struct request *rq;
 	const char *matches;
+	const char *former_names; /* NULL unless it is the first page of violations */
 	struct inventory_position next;
 	bool violations;
 	int status;
@@ -242,7 +256,8 @@ static void reply_page(void *arg)
 		add_html_url(job->rq, match);
 	job->status = api_json_reply(
 		job->rq, 200,
-		json_pack("{s:o, s:o, s:o*, s:s?}", "matches", matches, "unscanned",
+		json_pack("{s:o, s:o*, s:o, s:o*, s:s?}", "matches", matches, "former_names",
+			  former_names_json(job->rq, job->former_names), "unscanned",
 			  job->next.unscanned < 0 ? json_null()
 						  : json_integer(job->next.unscanned),
 			  "stale", job->violations ? NULL : json_boolean(job->next.stale),
@@ -263,14 +278,16 @@ static int await_scope(struct request *rq, const json_t *search, struct inventor
 	if (status != 0)
 		return status;
 	if (q->package_id != 0) {
-		if (rq->permissions.role == ROLE_NONE &&
-		    json_object_get(search, "running") != NULL)
+		if (auth_has_package_role(rq))
+			return 0;
+		if (json_object_get(search, "running") != NULL)
 			return reply_api_error(
 				rq, 403,
-				"You must have a role on the package %s to search for "
-				"its running images",
+				"You must have a role on the package %s and the scope "
+				"read:packages to search for its running images",
 				rq->repo.full);
-		return 0;
+		q->reader = (struct package_reader){0};
+		return await_api_reports_require(rq);
 	}
 	q->reader.whole = auth_site_admin(rq);
 	return q->reader.whole
@@ -310,11 +327,19 @@ static int await_search(struct request *rq, bool violations)
 	q.limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;
 	q.stale_ms = rq->worker->set->gateway_scan_stale;
 	rc = await_search_text(rq, search, &q.search);
+	if (rc == 0 && violations && job.next.package_id == 0)
+		rc = await_guarded_aliases(
+			rq->worker->metadb, rq->arena,
+			&(struct retention_owner){q.namespace_id, q.package_id}, q.search,
+			&job.former_names);
 	if (rc == 0)
 		rc = await_inventory_page(rq->worker->metadb, rq->arena, &q, &job.next,
 					  &job.matches);
 	if (rc == 0)
-		rc = await_compute(strlen(job.matches), reply_page, &job);
+		rc = await_compute(strlen(job.matches) + (job.former_names != NULL
+								  ? strlen(job.former_names)
+								  : 0),
+				   reply_page, &job);
 	return rc < 0 ? reply_failure(rq, rc, "searching the inventory") : job.status;
 }
 

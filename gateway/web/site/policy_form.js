@@ -130,10 +130,12 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		packages = text("packages", policy.packages),
 		exempt = text("exempt", policy.exempt),
 		spare = box(policy.spare_running ?? true),
+		holders = text("hold_accounts", policy.hold_accounts),
 		signers = signerField("signers", policy.signers),
 		severity = select("vulnerabilities.severity", texts.severities, rule.severity ?? ""),
 		fixable = box(rule.fixable ?? false),
 		grace = text("vulnerabilities.grace", [rule.grace ?? "0h"]),
+		maxAge = text("vulnerabilities.max_database_age", [rule.max_database_age ?? ""]),
 		unscanned = select("vulnerabilities.unscanned", texts.unscannedChoices, rule.unscanned ?? "refuse"),
 		vex = signerField("vulnerabilities.vex", rule.vex);
 	const details = el(
@@ -142,6 +144,7 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		el("label", null, fixable, texts.fixable),
 		field(texts.unscanned, unscanned),
 		field(texts.grace, grace, texts.graceWhy),
+		field(texts.maxAge, maxAge, texts.maxAgeWhy),
 		field(texts.vex, vex[0], vex[1], texts.vexWhy),
 	);
 	severity.addEventListener("change", () => (details.hidden = severity.value === ""));
@@ -151,13 +154,22 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 		packages: listOf(packages),
 		exempt: listOf(exempt),
 		spare_running: spare.checked,
+		hold_accounts: listOf(holders),
 		signers: listOf(signers[0]),
 		workflows: unlessEmpty([...workflows]),
 		exceptions: unlessEmpty([...exceptions]),
 		vulnerabilities:
 			severity.value === ""
 				? undefined
-				: {...rule, severity: severity.value, fixable: fixable.checked, grace: grace.value.trim() || "0h", unscanned: unscanned.value, vex: listOf(vex[0])},
+				: {
+						...rule,
+						severity: severity.value,
+						fixable: fixable.checked,
+						grace: grace.value.trim() || "0h",
+						unscanned: unscanned.value,
+						max_database_age: maxAge.value.trim() || undefined,
+						vex: listOf(vex[0]),
+					},
 	});
 	const cards = [
 		card(texts.enforcement, [
@@ -165,6 +177,7 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 			ofOwner && field(t.packages, packages, texts.packagesWhy),
 			field(texts.exempt, exempt, texts.exemptWhy),
 			el("label", null, spare, texts.spare),
+			field(texts.holders, holders, texts.holdersWhy),
 		]),
 		listCard(texts.workflows, workflows, mayChange, workflowCells, editWorkflow),
 		card(texts.signatures, field(texts.signers, signers[0], signers[1], texts.signersWhy)),

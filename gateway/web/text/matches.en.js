@@ -10,6 +10,10 @@ const texts = {
 	searching: "Searching…",
 	more: "Search for more",
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
+	upgradeGrace: "New since the upgrade; takes effect ",
+	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
+		`${name} is a former name of ${now ?? "a package of another owner"}. The policy also applies to pulls by that name.`,
+	formerNameIncomplete: "This list may omit violations under that name.",
 	noViolations: "No violations",
 	noViolationsYet: "No violations so far",
 	noPolicy: "No violations (this account or package has no policy of its own)",
@@ -24,7 +28,7 @@ const texts = {
 	noComponent: (/** @type {string} */ name) => `No scanned image matches the exact component name “${name}” and the filters`,
 	noVulnerability: (/** @type {string} */ id) => `No scanned image matches the vulnerability ${id}`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
-		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no scan result and could not be searched.`,
+		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no complete scan, so this result may be incomplete.`,
 	stale: "Some images were checked against outdated vulnerability data, so this result may be incomplete.",
 	unscannedUnknown: "Images without a scan result are not searched. Only owners can see how many there are.",
 };

@@ -10,6 +10,10 @@ const texts = {
 	searching: "正在搜索…",
 	more: "继续搜索",
 	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
+	upgradeGrace: "升级后新增；生效时间：",
+	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
+		`${name} 是 ${now ?? "其他所有者的软件包"} 的旧名称。策略同样适用于按该名称的拉取。`,
+	formerNameIncomplete: "此列表可能遗漏该名称下的违规。",
 	noViolations: "没有违规版本",
 	noViolationsYet: "目前没有违规版本",
 	noPolicy: "这里没有策略，也没有违反其他策略的版本",
@@ -23,7 +27,7 @@ const texts = {
 	why: "查找包含某个组件（例如 log4j-core）或漏洞（例如 CVE-2021-44228）的镜像。只搜索扫描器已读取的镜像。",
 	noComponent: (/** @type {string} */ name) => `没有已扫描的镜像同时符合完整组件名称“${name}”和筛选条件`,
 	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
-	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有扫描结果，无法搜索。`,
+	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有完整的扫描结果，因此搜索结果可能不完整。`,
 	stale: "部分镜像使用的漏洞数据已过期，此结果可能不完整。",
 	unscannedUnknown: "没有扫描结果的镜像不在搜索范围内。只有所有者能看到其数量。",
 };

@@ -21,13 +21,15 @@ END $$;
 
 -- The worst scan state of a version's images (p_images, from version_images()). An index with more than 200,000
 -- components in all, or one that exceeds version_tree(), has failed; each of its images still has its own state.
+-- An index is waiting while none of its images is stored.
 CREATE OR REPLACE FUNCTION images_scan_state(p_manifest_id bigint, p_images bigint[], OUT state text,
 	OUT too_large boolean)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF p_images = '{}' THEN
 		too_large := version_tree(p_manifest_id) IS NULL;
-		state := 'unsupported';
+		state := CASE WHEN version_missing_platforms(p_manifest_id) = '{}' THEN 'unsupported'
+			ELSE 'waiting' END;
 	ELSE
 		SELECT CASE WHEN bool_or(s.state = 'failed') THEN 'failed' WHEN bool_or(s.state IS NULL) THEN 'waiting'
 			ELSE 'done' END, coalesce(sum(cardinality(s.components)) > 200000, false)
@@ -233,13 +235,6 @@ BEGIN
 	FROM (SELECT o.*, min(o.begins) OVER () AS earliest, count(*) OVER () AS total FROM offending o
 		WHERE o.begins <= greatest(now(), (SELECT min(l.begins) FROM offending l))
 		ORDER BY o.severity DESC, o.fixed_in IS NULL, o.vulnerability_id, o.component_id LIMIT 1) w;
-	IF wanted ->> 'unscanned' IS DISTINCT FROM 'allow' THEN
-		RETURN QUERY SELECT CASE WHEN u.state IS NULL THEN 'waiting' ELSE 'unscanned' END,
-			min(coalesce(digest_excepted_until(u.id, p_document, p_name), '-infinity')), NULL::text
-		FROM (SELECT q.id, (SELECT s.state FROM version_scan s WHERE s.manifest_id = q.id)
-			FROM unnest(p_images) AS q(id) OFFSET 0) u
-		WHERE u.state IS DISTINCT FROM 'done' GROUP BY 1;
-	END IF;
 END $$;
 
 -- How a version violates one policy, apart from exceptions of its digest. A NULL message stands for the rule's usual
@@ -271,31 +266,13 @@ BEGIN
 		images := ARRAY(SELECT version_images(p_manifest_id));
 		IF images = ARRAY[p_manifest_id] OR NOT (images_scan_state(p_manifest_id, images)).too_large THEN
 			RETURN QUERY SELECT * FROM vulnerability_violations(images, p_document, p_package.name);
+			RETURN QUERY SELECT * FROM coverage_violations(p_manifest_id, images, p_document,
+				p_package.name);
 		ELSIF p_document #>> '{vulnerabilities,unscanned}' IS DISTINCT FROM 'allow' THEN
 			RETURN QUERY SELECT 'unscanned', NULL::timestamptz,
 				'could not be scanned: the index is too large';
 		END IF;
 	END IF;
-END $$;
-
--- When a violation begins. p_earliest: the end of its grace period or exception, or NULL. p_previous: the stored
--- violations. p_new: the time for a violation that has no predecessor.
---
--- A violation that lasts keeps its time. So does one that replaces `waiting` or `unscanned`, or is replaced by them:
--- the version was refused throughout, so a hold that began in between must not spare it.
-CREATE OR REPLACE FUNCTION violation_start(p_scope text, p_rule text, p_earliest timestamptz, p_previous jsonb,
-	p_new timestamptz)
-RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	IF p_earliest > now() THEN
-		RETURN p_earliest;
-	END IF;
-	RETURN coalesce((SELECT v."from" FROM jsonb_to_recordset(p_previous) AS v(policy text, rule text,
-		"from" timestamptz)
-		WHERE v.policy = p_scope AND v."from" <= now()
-		AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}'
-			AND 'workflows' NOT IN (v.rule, p_rule))
-		ORDER BY v.rule <> p_rule, v."from" LIMIT 1), greatest(p_earliest, p_new));
 END $$;
 
 -- The end of the upgrade's grace period for a version that contains an image which release 0.3.0 did not recognize or
@@ -317,26 +294,21 @@ END $$;
 -- Evaluates a version now, without writing. Returns the value for version_trust.violations.
 CREATE OR REPLACE FUNCTION version_violations(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	m record;
-	p package;
+	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+		WHERE m.id = p_manifest_id));
 	previous jsonb;
 	was_attachment boolean;
-	new_since timestamptz;
 BEGIN
-	SELECT l.package_id, l.created_at INTO m FROM manifest l WHERE l.id = p_manifest_id;
-	SELECT * INTO p FROM package l WHERE l.id = m.package_id;
 	SELECT t.violations, t.attachment INTO previous, was_attachment FROM version_trust t
 	WHERE t.manifest_id = p_manifest_id;
-	new_since := CASE WHEN FOUND THEN now() ELSE m.created_at END;
-	RETURN (SELECT jsonb_agg(jsonb_build_object('policy', v.scope, 'rule', v.rule,
-			'from', to_char(violation_start(v.scope, v.rule, v.begins, previous,
-				new_since) AT TIME ZONE 'UTC',
-				'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+	RETURN (SELECT jsonb_agg(violation_times(p, p_manifest_id, v.scope, v.rule, v.begins)
+			|| jsonb_build_object('policy', v.scope, 'rule', v.rule,
 			'message', coalesce(v.message,
 				CASE v.rule WHEN 'waiting' THEN 'not checked yet, try again shortly'
 				ELSE 'could not be scanned' END))
-			ORDER BY v.scope, array_position('{workflows,signers,vulnerabilities,unscanned,waiting}',
-				v.rule))
+			ORDER BY v.scope,
+				array_position('{workflows,signers,vulnerabilities,unscanned,outdated,waiting}',
+					v.rule))
 		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, g.until, '-infinity')) AS begins,
 			min(r.message) AS message
 			FROM policies_for(p) y
@@ -365,7 +337,8 @@ BEGIN
 		CASE WHEN s.state = 'done' THEN images_finding_counts(images) END,
 		CASE WHEN EXISTS (SELECT FROM version_attachment a WHERE a.package_id = p_manifest.package_id)
 			THEN version_signers(p_manifest.id) ELSE '{}' END,
-		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp
+		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp,
+		version_partial(p_manifest.id, images)
 	INTO verdict FROM images_scan_state(p_manifest.id, images) s,
 		policy_stamp_of(p_manifest.package_id) AS y(stamp);
 	begins := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(verdict.violations) v);
@@ -386,7 +359,8 @@ BEGIN
 	IF verdict IS DISTINCT FROM stored THEN
 		INSERT INTO version_trust SELECT verdict.* ON CONFLICT (manifest_id) DO UPDATE
 		SET attachment = excluded.attachment, scan_state = excluded.scan_state, counts = excluded.counts,
-			signer_ids = excluded.signer_ids, violations = excluded.violations, stamp = excluded.stamp;
+			signer_ids = excluded.signer_ids, violations = excluded.violations, stamp = excluded.stamp,
+			partial = excluded.partial;
 	END IF;
 	RETURN true;
 END $$;

@@ -43,7 +43,7 @@ const withoutScanner = {
 			}
 			assert.deepEqual(requests.map(one => one.url()).filter(url => /\/trust/.test(url)), []);
 			await go(page, `${INVENTORY}?q=log4j-core`);
-			assert.match(await words(page), /4 images have no scan result[^]*No scanned image matches/);
+			assert.match(await words(page), /4 images have no complete scan[^]*No scanned image matches/);
 		}),
 
 	"a site admin adds and removes a scanner": () =>
@@ -91,6 +91,7 @@ const asOwner = {
 			await page.selectOption("[id='vulnerabilities.severity']", "critical");
 			await page.check("text=Only findings with a fix");
 			await page.fill("[id='vulnerabilities.grace']", "7d");
+			await page.fill("[id='vulnerabilities.max_database_age']", "3650d");
 			await page.fill("[id='vulnerabilities.vex']", "release");
 			await press(page, "Add workflow");
 			await page.fill("#workflow-repository", `${org}/source`);
@@ -103,7 +104,7 @@ const asOwner = {
 			const {mode, packages, signers, workflows, vulnerabilities} = await storedPolicy();
 			assert.deepEqual([mode, packages, signers], ["enforce", ["app", "prod/*"], ["release"]]);
 			assert.deepEqual(workflows, [{repository: `${org}/source`, match: {sha: ["1a2b*", "ffff*"]}}]);
-			assert.deepEqual(vulnerabilities, {severity: "critical", fixable: true, grace: "7d", unscanned: "refuse", vex: ["release"]});
+			assert.deepEqual(vulnerabilities, {severity: "critical", fixable: true, grace: "7d", max_database_age: "3650d", unscanned: "refuse", vex: ["release"]});
 
 			await go(page, `${POLICY}?view=signers`);
 			await press(page, "Delete");
@@ -119,7 +120,7 @@ const asOwner = {
 				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high\s+Signed\s+Refused/);
 				assert.match(await tagRow(page, "built"), /Scan failed/);
 				assert.match(await tagRow(page, "new"), /Not scanned/);
-				assert.match(await tagRow(page, "old"), /Outdated data/);
+				assert.match(await tagRow(page, "old"), /Partly scanned\s+Outdated data/);
 				assert.doesNotMatch(await tagRow(page, "old"), /No findings/);
 			}
 			for (const [name, pattern] of Object.entries({failed: /The scan failed.*<img/, waiting: /not been scanned yet/, stale: /data is outdated/})) {
@@ -128,6 +129,7 @@ const asOwner = {
 				assert.doesNotMatch(await words(page, "#trust"), /no known vulnerabilities/);
 			}
 			assert.match(await words(page, "#trust"), /last scan failed.*disk is full/);
+			assert.match(await words(page, "#trust"), /1 system package, because[^]*1 unreadable file: <img[^]*Distribution: <img/);
 			await go(page, `${INVENTORY}?q=CVE-2030-1`);
 			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
@@ -168,7 +170,7 @@ const asOwner = {
 			await page.fill("[name=below]", "2.17.0");
 			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
 			await settled(page);
-			assert.match(await words(page), /2 images have no scan result[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
+			assert.match(await words(page), /3 images have no complete scan[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
 			await go(page, `${INVENTORY}?q=log4j-core&running=true`);
 			assert.match(await words(page), /No scanned image matches/);
 			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
@@ -274,4 +276,22 @@ const asMember = {
 		}),
 };
 
-await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember}[given.stage]);
+const afterUpgrade = {
+	"an owner sees violations under a former name, and ends the grace period": () =>
+		signedIn(async page => {
+			await go(page, `${POLICY}?view=violations`);
+			assert.match(await words(page), new RegExp(`An upgrade has made[^]*${org}/app is a former name of ${org}/moved`));
+			assert.match(await words(page, "tbody"), /Grace period\s+not signed by release · New since the upgrade; takes effect in 14 days/);
+			assert.deepEqual(await layoutFaults(page), []);
+			await press(page, "End the grace period");
+			await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
+			await page.waitForSelector("tbody >> text=Refused");
+			assert.doesNotMatch(await words(page), /An upgrade has made/);
+			await go(page, POLICY);
+			await page.fill("#hold_accounts", login);
+			await savePolicy(page);
+			assert.deepEqual((await storedPolicy()).hold_accounts, [login]);
+		}),
+};
+
+await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember, "after an upgrade": afterUpgrade}[given.stage]);
