@@ -116,7 +116,8 @@ def test_subject_does_not_exempt_what_a_client_unpacks(cluster, project):
     anonymous = reader(project)
     with without_keeper(cluster):
         images = [push(project, one) for one in disguised(project, subject=subject)]
-        attachments = [push(project, one) for one in genuine(project, subject=subject)]
+        *attachments, chart = (push(project, one) for one in genuine(project, subject=subject))
+        images.append(chart)
         for digest in images:
             denied(project.pull(digest, anonymous), "workflows")
         for digest in attachments:
@@ -125,6 +126,17 @@ def test_subject_does_not_exempt_what_a_client_unpacks(cluster, project):
         project.wait_for_state(digest, "refused" if digest in images else "passed")
     listed = project.owner.get(f"{project.path}/versions/{project.version_id(project.built)}/trust")["attachments"]
     assert {one["version_id"] for one in listed} == set(map(project.version_id, attachments))
+    ok(project.registry.put_manifest(project.name, "report", project.pull(attachments[0]).content), 201)
+    denied(project.pull("report", anonymous), "workflows")
+    project.wait_for_state(attachments[0], "refused")
+
+
+def test_index_does_not_turn_an_image_into_an_attestation(project):
+    entry = descriptor(ok(project.pull("built"), 200).content, MANIFEST)
+    push(project, {"schemaVersion": 2, "mediaType": INDEX,
+                   "manifests": [entry | {"annotations": {"vnd.docker.reference.type": "attestation-manifest"}}]})
+    assert project.cluster.query("SELECT variety FROM manifest WHERE id = %s",
+                                 project.version_id(project.built)) == [(1,)]
 
 
 def test_what_a_client_unpacks_is_scanned_without_a_pull(project):

@@ -7,6 +7,7 @@ import functools
 import json
 import re
 import threading
+import time
 
 import pytest
 
@@ -237,7 +238,7 @@ def test_attachments_are_known_by_their_content(cluster, project):
         ok(project.registry.put_manifest(project.name, "index", index, INDEX), 201)
         check()
     project.wait_for_state(digest_of(index), "refused")
-    project.wait_for_state(digest_of(bundle), "passed")
+    project.wait_for_state(digest_of(bundle), "refused")  # under the tag `latest`
     check()
 
 
@@ -381,6 +382,17 @@ def test_hold_does_not_cover_what_was_not_scanned_or_not_pushed_yet(project, sca
     for digest in (early, digest_of(late)):
         scanner.read(digest, bad)
     assert_states(project, refused=[early, wrapper, digest_of(late), digest_of(sparse)])
+
+
+def test_hold_does_not_outlast_an_exception(project):
+    project.set_policy()
+    project.hold(project.manual)
+    for seconds, state in ((3600, "grace"), (0, "refused")):
+        until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds + 1))
+        project.set_policy(exceptions=[{"digest": project.manual, "reason": "a fix is due", "until": until}])
+        assert_states(project, **{state: [project.manual]})
+    project.set_policy()
+    assert_states(project, refused=[project.manual])
 
 
 def test_holds_from_audit_mode_count_only_for_named_accounts(cluster, project):

@@ -177,7 +177,7 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 			ofOwner && field(t.packages, packages, texts.packagesWhy),
 			field(texts.exempt, exempt, texts.exemptWhy),
 			el("label", null, spare, texts.spare),
-			field(texts.holders, holders, texts.holdersWhy),
+			field(texts.holders, holders, policy.hold_accounts?.length === 0 ? texts.holdersNone : texts.holdersWhy),
 		]),
 		listCard(texts.workflows, workflows, mayChange, workflowCells, editWorkflow),
 		card(texts.signatures, field(texts.signers, signers[0], signers[1], texts.signersWhy)),

@@ -13,6 +13,7 @@ const texts = {
 	exemptWhy: "Users and robots, separated by commas, such as the account that another registry uses to copy images. This policy never refuses their pulls.",
 	spare: "Allow versions that a cluster was already running",
 	holders: "Accounts that report running versions",
+	holdersNone: "No hold counts, because the list of accounts is empty. Enter the accounts whose holds should count.",
 	holdersWhy: "Only the holds of these users and robots count. If this is empty, the holds of anyone with a role on the package count.",
 	workflows: {
 		title: "Workflows",

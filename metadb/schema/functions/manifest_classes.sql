@@ -118,6 +118,9 @@ DECLARE
 BEGIN
 	IF class = 'image' THEN
 		RETURN class;
+	ELSIF class = 'attachment' AND manifest_json(m.bytes) #>> '{config,mediaType}'
+		= 'application/vnd.cncf.helm.config.v1+json' THEN
+		class := 'other';	-- Helm installs a chart whether or not it has a subject
 	END IF;
 	RETURN CASE WHEN coalesce((SELECT i.unpackable FROM version_inspection i WHERE i.manifest_id = m.id),
 		(manifest_unpacking(m.bytes)).unpacked) THEN 'image' ELSE class END;

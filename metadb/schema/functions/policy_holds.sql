@@ -28,8 +28,17 @@ BEGIN
 		AND (SELECT a.cache_id IS NOT NULL FROM account a WHERE a.id = p_package.namespace_id);
 END $$;
 
+-- Whether one of a policy's exceptions ends at this time.
+CREATE OR REPLACE FUNCTION exception_ends_at(p_policy policy, p_time timestamptz)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN isfinite(p_time) AND EXISTS (SELECT FROM jsonb_array_elements(p_policy.document -> 'exceptions') e
+		WHERE (e ->> 'until')::timestamptz = p_time);
+END $$;
+
 -- `from` and `entered` of a violation in version_trust.violations. p_earliest: the end of its grace period or
--- exception. `entered` lets the next evaluation see that the package has come under another policy.
+-- exception. `entered` lets the next evaluation see that the package has come under another policy. `excepted`
+-- marks a time that ends an exception: deleting the expired exception must not let the holds from its term count.
 --
 -- A violation that lasts keeps its time. So does one that replaces `waiting` or `unscanned`, or is replaced by them:
 -- the version was refused throughout, so a hold that began in between must not spare it.
@@ -53,16 +62,19 @@ BEGIN
 			CASE p_scope WHEN 'package' THEN p_package.moved_at END)
 		INTO begins FROM manifest m WHERE m.id = p_manifest_id;
 	END IF;
-	SELECT upgrade_grace_undone(y, v."from") AS begins, v.entered INTO previous
-	FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, entered timestamptz)
+	SELECT upgrade_grace_undone(y, v."from") AS begins, v.entered, v.excepted INTO previous
+	FROM jsonb_to_recordset(t.violations)
+		AS v(policy text, rule text, "from" timestamptz, entered timestamptz, excepted boolean)
 	WHERE v.policy = p_scope AND upgrade_grace_undone(y, v."from") <= now()
 	AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}' AND 'workflows' NOT IN (v.rule, p_rule))
 	ORDER BY v.rule <> p_rule, v."from" LIMIT 1;
 	begins := CASE WHEN p_earliest > now() THEN p_earliest
+		WHEN previous.excepted AND NOT exception_ends_at(y, previous.begins)
+			THEN (SELECT m.created_at FROM manifest m WHERE m.id = p_manifest_id)
 		WHEN superseded AND previous.entered IS DISTINCT FROM entered
 			THEN least(previous.begins, greatest(p_earliest, begins))
 		ELSE coalesce(previous.begins, greatest(p_earliest, begins)) END;
-	RETURN jsonb_strip_nulls(jsonb_build_object(
+	RETURN jsonb_strip_nulls(jsonb_build_object('excepted', nullif(exception_ends_at(y, begins), false),
 		'from', to_char(begins AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
 		'entered', to_char(entered AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')));
 END $$;
@@ -106,6 +118,8 @@ DECLARE
 BEGIN
 	IF p_policy.document ? 'hold_account_ids' THEN	-- these accounts are trusted in audit mode too
 		deadline := greatest(deadline, coalesce(p_policy.enforced_since, now()));
+	ELSIF exception_ends_at(p_policy, p_begins) THEN	-- a writer must not outlast the owner's deadline
+		deadline := p_policy.created_at;
 	END IF;
 	IF greatest(p_held, policy_entered_at(p_package, p_policy, p_rule),
 		(SELECT m.created_at FROM manifest m WHERE m.id = p_manifest_id)) >= deadline THEN

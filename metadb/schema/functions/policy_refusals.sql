@@ -145,7 +145,7 @@ BEGIN
 END $$;
 
 -- Returns none, passed, waiting, grace, audit, spared or refused. A refusal that no scan or verification can lift takes
--- precedence over `waiting`. Attachments pass, because clients request them in a way that is always served.
+-- precedence over `waiting`. Attachments pass, unless they have a tag under which they are refused.
 CREATE OR REPLACE FUNCTION policy_state(p_manifest_id bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_manifest_id);
@@ -165,7 +165,8 @@ BEGIN
 		OR EXISTS (SELECT FROM version_inspection i WHERE i.manifest_id = p_manifest_id
 			AND i.unpackable IS NULL) THEN
 		RETURN 'waiting';
-	ELSIF t.attachment THEN
+	ELSIF t.attachment AND NOT EXISTS (SELECT FROM tag g WHERE g.manifest_id = p_manifest_id
+		AND g.name NOT LIKE 'sha256-%') THEN
 		RETURN 'passed';
 	END IF;
 	-- The keeper may not have seen a signature or a VEX statement that was just pushed.

@@ -275,7 +275,7 @@ BEGIN
 	END IF;
 END $$;
 
--- The end of the upgrade's grace period for a version that contains an image which release 0.3.0 did not recognize or
+-- The end of the upgrade's grace period for a version that contains a manifest which release 0.3.0 misclassified or
 -- scanned incompletely. NULL for other versions, and if the stored violations (p_previous) already refuse it.
 CREATE OR REPLACE FUNCTION reclassified_until(p_manifest_id bigint, p_scope text, p_document jsonb, p_previous jsonb)
 RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
@@ -286,8 +286,9 @@ BEGIN
 		WHERE v.policy = p_scope AND v."from" <= now()) THEN
 		RETURN NULL;
 	END IF;
-	RETURN (SELECT until FROM version_images(p_manifest_id) AS q(id)
-		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR manifest_content_class(m.bytes, false) <> 'image'
+	RETURN (SELECT until FROM (SELECT version_images(p_manifest_id) UNION SELECT p_manifest_id) AS q(id)
+		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR m.kind = 1
+			AND manifest_own_class(m) <> manifest_content_class(m.bytes, m.subject_digest IS NOT NULL)
 			FROM manifest m WHERE m.id = q.id) LIMIT 1);
 END $$;
 

@@ -79,7 +79,8 @@ BEGIN
 END $$;
 
 -- Copies an index's descriptions to those of its children (sorted) that lack them. A NULL platform marks an
--- attestation. Usually nothing is written. OS details may be added later than the platform.
+-- attestation, unless the child has file system layers. Usually nothing is written.
+-- OS details may be added later than the platform.
 CREATE OR REPLACE FUNCTION children_describe(in_package bigint, algs smallint[], digs bytea[], platforms text[],
 	details text[])
 RETURNS void LANGUAGE plpgsql AS $$
@@ -95,7 +96,8 @@ BEGIN
 	LOOP
 		UPDATE manifest l SET platform = coalesce(l.platform, t.platform),
 			os_details = coalesce(l.os_details, t.details),
-			variety = CASE WHEN t.platform IS NULL THEN 4 ELSE l.variety END
+			variety = CASE WHEN t.platform IS NULL
+				THEN coalesce(variety_certain(l.artifact_type, l.bytes), 4) ELSE l.variety END
 		WHERE l.id = t.id;
 	END LOOP;
 END $$;
