@@ -192,8 +192,9 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
     user = cluster.new_user()
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3)
-        three.join(invite(cluster, "--keeper"), "--disk", three.disks[0])
-        found = change(cluster, "replicas", 3)
+        with load.paced():  # each image prolongs the copying, during which the load pushes more
+            three.join(invite(cluster, "--keeper"), "--disk", three.disks[0])
+            found = change(cluster, "replicas", 3)
         assert {name: node["host"] for name, node in found.items()} == {
             "storage-1": "host-1", "storage-2": "host-1", "storage-201": "host-2", "storage-301": "host-3"}
         assert found["storage-201"]["places"] == found["storage-301"]["places"] == 16384  # one copy on each host
