@@ -70,6 +70,7 @@ DECLARE
 	e cache_eviction;
 	missed interval;
 	spared bigint;
+	outdated boolean;
 BEGIN
 	IF (SELECT d.last_at FROM download d WHERE d.last_at IS NOT NULL ORDER BY d.id LIMIT 1)
 	   < now() - interval '10 minutes' THEN
@@ -90,9 +91,11 @@ BEGIN
 			e.outage_size := coalesce(e.outage_size, cache_usage_settled(r.account_id));
 			spared := coalesce(e.outage_size, quota_count(r.account_id, 0));
 		END IF;
+		-- First, because a recount that commits in between would make the old size look current.
+		outdated := coalesce(cache_excess(r, spared, 80) > 0 AND cache_usage_outdated(r.account_id), false);
 		excess := cache_excess(r, spared, 80);
 		e.draining := coalesce(excess > 0 AND (e.draining OR cache_excess(r, spared, 90) > 0), false);
-		CONTINUE WHEN e.draining AND cache_usage_outdated(r.account_id);
+		CONTINUE WHEN e.draining AND outdated;
 		CONTINUE WHEN r.updated_at < e.scanned_at AND now() < e.scanned_at
 			+ least(e.scan_time * CASE WHEN e.draining THEN 10 ELSE 200 END, interval '1 hour');
 		missed := now() - e.scanned_at - p_interval - interval '1 hour';
