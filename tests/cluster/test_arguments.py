@@ -39,7 +39,7 @@ def check_syntax(command, synopsis, **options):
 
 @pytest.mark.parametrize("synopsis", SYNOPSES)
 def test_every_subcommand_rejects_bad_options(cluster, synopsis):
-    name = re.match(r"[a-z ]+", synopsis)[0].split()
+    name = re.match(r"(?:[a-z ]|(?<=[a-z])-)+", synopsis)[0].split()
     # `up --from` exists only in an installed package.
     check_syntax([PACKHOUSE, "--dir", cluster.dir, *name], "" if "--from" in synopsis else synopsis)
 
@@ -55,7 +55,7 @@ def test_every_client_command_rejects_bad_options(cluster):
     synopses = re.findall(r"^  ([a-z].*)", run(client, "help"), flags=re.M)
     assert "org add ORG --owner USERNAME" in synopses
     for synopsis in synopses:
-        check_syntax([client, *re.match(r"[a-z ]+", synopsis)[0].split()], synopsis)
+        check_syntax([client, *re.match(r"(?:[a-z ]|(?<=[a-z])-)+", synopsis)[0].split()], synopsis)
 
 
 @pytest.mark.parametrize("script", ["up", "down", "image", "deb", "release"])

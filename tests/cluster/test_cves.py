@@ -33,7 +33,8 @@ Redirects and outgoing requests:
 
     credentials after a redirect test_upstream.py test_redirects_keep_authorization_only_within_the_origin
     a foreign token service      test_upstream.py test_password_goes_to_a_foreign_realm_only_with_token_url
-                                 test_challenge_of_a_redirect_target_is_ignored
+                                 test_basic_challenge_of_a_redirect_target_is_ignored
+                                 test_registry_behind_a_redirect_is_asked_anonymously
     private addresses            test_upstream.py test_address_outside_remote_networks_is_refused
                                  test_hooks.py test_private_addresses_are_refused
     from HTTPS to HTTP           test_upstream.py test_https_through_a_connect_proxy

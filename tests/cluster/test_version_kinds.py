@@ -35,7 +35,7 @@ def deleted_by(package, **rule):
 def push_examples(package):
     """Returns (digest, kind, the variety that earlier releases stored) for each."""
     subject, blob = package.image("v1"), descriptor(b"{}", LAYER)
-    unknown = {**package.image(), "platform": {"os": "unknown", "architecture": "unknown"}}
+    unknown = {**package.image(None, "text/plain"), "platform": {"os": "unknown", "architecture": "unknown"}}
 
     def attach(artifact_type, layer=LAYER):
         return package.image(None, layer, EMPTY, artifactType=artifact_type, subject=subject)
