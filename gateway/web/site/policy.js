@@ -23,7 +23,9 @@ async function load() {
 		const [{signerList}, {data}] = await Promise.all([import("./signers.js"), api(`${path}/signers`)]);
 		return mayChange => signerList(`${path}/signers`, data, mayChange);
 	}
-	const [{data}, {data: grace}] = await Promise.all([api(`${path}/policy`), api(`${path}/policy/upgrade-grace`)]);
+	const {data} = await api(`${path}/policy`);
+	// An owner's period also covers the policies of its packages.
+	const grace = here && data.mode === "off" ? {until: null} : (await api(`${path}/policy/upgrade-grace`)).data;
 	if (view === "rules")
 		return (mayChange, signersPath) => [graceNotice(grace.until, mayChange), policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here})];
 	const {violationList} = await import("./matches.js");
