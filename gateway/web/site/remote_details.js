@@ -51,6 +51,7 @@ function facts(remote) {
 		[texts.pausedUntil, status.rests_until && upcoming(status.rests_until)],
 		[texts.rateLimit, status.rate_limit_remaining !== null && count(status.rate_limit_remaining)],
 		[texts.waiting, status.waiting > 0 && count(status.waiting)],
+		[texts.apiPrefix, remote.api_prefix],
 		[texts.login, el("bdi", null, remote.username ?? texts.anonymous)],
 		[t.packages, patterns(remote.packages)],
 		[t.tags, patterns(remote.tags)],

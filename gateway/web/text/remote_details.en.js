@@ -9,6 +9,7 @@ const texts = {
 	pausedUntil: "Requests resume",
 	rateLimit: "Rate limit remaining",
 	waiting: "Packages waiting",
+	apiPrefix: "API prefix",
 	login: "Login",
 	anonymous: "Anonymous",
 	sizeLimit: "Size limit",

@@ -9,6 +9,7 @@ const texts = {
 	pausedUntil: "恢复请求的时间",
 	rateLimit: "剩余请求配额",
 	waiting: "等待中的软件包",
+	apiPrefix: "API 前缀",
 	login: "登录名",
 	anonymous: "匿名",
 	sizeLimit: "容量上限",

@@ -29,6 +29,13 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Status]", "done")]);
 				await settled(page);
 				assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["app"]);
+				for (const [name, value] of [["api_prefix", "/docker"], ["url", upstream.replace("http:", "https:")]]) {
+					await page.click("button:text-is('Edit')");
+					await page.click("dialog summary");
+					await page.fill(`#remote-${name}`, value);
+					await submitDialog(page);
+					assert.match(await words(page, ".config"), /API prefix\s+\/docker/);
+				}
 				await page.click("button:text-is('Delete rule')");
 				await submitDialog(page);
 				assert.match(await words(page), /No remotes/);
