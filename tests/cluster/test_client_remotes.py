@@ -147,6 +147,7 @@ def test_run_waits_and_reports_failures(packhouse, owner, upstream):
     export = packhouse.json("remote", "add", owner.login, "--push", upstream.url, "--interval", "0", "--login", "-",
                             stdin=f"{upstream.username}:{upstream.password}")
     assert [one["id"] for one in packhouse.json("remote", "list")] == [export["id"]]
+    assert packhouse("remote", "test", owner.login, export["id"]) == "ok (write access was not tested)\n"
     assert re.search(r"^app +done +1 ", packhouse("remote", "run", owner.login, export["id"], "--wait"), flags=re.M)
 
     rule = (owner.org, packhouse.json("remote", "add", owner.org, "--pull", upstream.url, "--interval", "0")["id"])

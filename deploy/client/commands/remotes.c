@@ -356,7 +356,10 @@ void remote_test(void)
 		pack("{ss* ss*}", "package", name, "tag", colon != NULL ? colon + 1 : NULL));
 	digest = string_at(result, "digest");
 	if (json_is_true(member(result, "ok"))) {
-		show_result(result, "ok%s%s", digest != NULL ? ": " : "", or_else(digest, ""));
+		bool push = equal(text_at(request("GET", remote_path(), NULL), "mode"), "push");
+
+		show_result(result, "ok%s%s%s", digest != NULL ? ": " : "", or_else(digest, ""),
+			    push ? " (write access was not tested)" : "");
 		return;
 	}
 	if (option("--json") != NULL)
