@@ -490,6 +490,12 @@ def test_a_wrong_password_fails(front, move, tmp_path, kind):
     assert kind == "hub" or "Packhouse accept only tokens" in failed.value.output
 
 
+def test_a_plain_http_source_without_its_scheme_gets_a_hint(upstream, move):
+    with pytest.raises(Failed) as failed:
+        move(f"{upstream.address}/acme", "--kind", "registry")
+    assert f"specify it as http://{upstream.address}/acme" in failed.value.output
+
+
 @pytest.mark.parametrize("reset_after, copied", [(21600, 2), (10**6, 0)])
 def test_a_six_hour_rate_limit_is_waited_out(cluster, docker_registry, front, move, tmp_path, reset_after, copied):
     """On a virtual clock. The bearer expires in every pause, and each window allows one manifest."""

@@ -47,6 +47,8 @@ run_listing() {
 			"and Packhouse accept only tokens"
 	if [[ $answer != *'"repositories":'* ]]; then
 		((status == 0)) || die "$host could not verify the credentials ($status): try again later"
+		[[ $origin != https://* || ! $refusal =~ SSL|TLS || $refusal = *certificate* ]] ||
+			refusal+=". If the source does not use TLS, specify it as http://$host/$path"
 		die "$refusal"
 	fi
 	((status == 0)) || refusal+=" ($status)"
