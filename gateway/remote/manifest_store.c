@@ -250,7 +250,14 @@ static int await_fill_config(struct manifest_source *s, int64_t package_id,
 		spec.deadline_ms =
 			MAX(s->config_deadline_ms, clock_now_ms() + CONFIG_WAIT_MIN_MS);
 	rc = await_fill(s->worker, s->arena, &spec, &filled);
-	return rc == ERR_NOT_FOUND ? 0 : rc;
+	if (rc != ERR_UPSTREAM && rc != ERR_BAD_DIGEST)
+		return rc == ERR_NOT_FOUND ? 0 : rc;
+	if (s->response != NULL) {
+		s->response->message = filled.message;
+		s->response->state = filled.state;
+		s->response->retry_after = filled.retry_after;
+	}
+	return ERR_UPSTREAM;
 }
 
 int await_manifest_cache(struct manifest_source *s, const struct manifest_body *m,

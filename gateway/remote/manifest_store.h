@@ -96,7 +96,8 @@ int await_manifest_store(struct manifest_source *source, const struct manifest_b
 
 /*
  * Stores a downloaded manifest and its config in a cache, without layers and children. `tag`
- * may be NULL. *package_id receives the package, which is found or created by name.
+ * may be NULL. *package_id receives the package, which is found or created by name. If upstream
+ * fails to send the config, returns ERR_UPSTREAM and adds the reason to the last response.
  */
 int await_manifest_cache(struct manifest_source *source, const struct manifest_body *m,
 			 const char *tag, int64_t *package_id) MUST_CHECK;

@@ -54,6 +54,15 @@ int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,
 			     ref->retry_after, ref->message, body));
 }
 
+int await_cache_tag_former_urls(struct metadb *db, const struct cache_key *key, int64_t *count)
+{
+	return await_db_int64(db,
+			      DB_READ("SELECT count(former_url) FROM remote_ref "
+				      "WHERE remote_id = $1 AND name = $2 AND reference = $3",
+				      key->remote_id, key->name, key->reference),
+			      count);
+}
+
 static void read_gap(void *arg, struct pg_rows *r, int row)
 {
 	struct cache_gap *out = arg;

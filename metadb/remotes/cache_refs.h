@@ -68,6 +68,11 @@ int await_cache_ref_claim(struct metadb *db, struct arena *a, const struct cache
 int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,
 			   const struct cache_ref *ref) MUST_CHECK;
 
+/* *count is positive if the tag was last confirmed under another URL than the cache has now.
+ * key->anonymous is ignored. */
+int await_cache_tag_former_urls(struct metadb *db, const struct cache_key *key,
+				int64_t *count) MUST_CHECK;
+
 /* What a tag's version lacks, compared with the previous version: see cache_tag_gaps(). */
 struct cache_gap {
 	struct digest previous;

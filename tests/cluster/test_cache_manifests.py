@@ -118,6 +118,22 @@ def test_previous_image_is_served_after_an_interrupted_prefetch(cluster, upstrea
     assert get(cache, "app/manifests/v1").content == new.manifest
 
 
+@pytest.mark.parametrize("put", ["put_image", "put_index"])
+def test_previous_image_is_served_while_the_new_config_fails(cluster, upstream, put):
+    def warning():
+        response = get(cache, "app/manifests/v1")
+        assert (result(response), response.content) == ("stale", old.manifest)
+        return response.headers["Warning"]
+
+    old = upstream.put_image("app", "v1")
+    cache = Cache(cluster, upstream, max_age=0)
+    cache.owner.registry().pull_image(f"{cache.org}/app", "v1")
+    getattr(upstream, put)("app", "v1")
+    with upstream.fault("/blobs/", status=503):
+        assert upstream.address in warning()
+        wait_for("the warning lacks the status", lambda: "status 503" in warning())
+
+
 def pull_child(cache, index, number):
     ok(get(cache, "app/manifests/v1"), 200)
     cache.owner.registry().pull_image(f"{cache.org}/app", index.children[number].digest)
@@ -239,6 +255,21 @@ def test_tag_deleted_upstream_is_stale_or_pruned(cluster, upstream):
             assert result(get(cache, "app/manifests/v1")) == "stale"
         assert error(get(cache, "app/manifests/v1"), 404)[0] == "MANIFEST_UNKNOWN"
     assert cache.owner.get(rest(cache, "/tags")) == []
+
+
+def test_prune_keeps_tags_that_another_url_confirmed(cluster, upstream):
+    cache = Cache(cluster, upstream, max_age=0, prune=True)
+    for tag in ("v1", "v2"):
+        upstream.put_image("app", tag)
+        ok(get(cache, f"app/manifests/{tag}"), 200)
+    cache.update(url=f"{upstream.url}/typo")
+    assert result(get(cache, "app/manifests/v1")) == result(get(cache, "app/manifests/v1")) == "stale"
+    upstream.put_image("typo/app", "v2")
+    assert result(get(cache, "app/manifests/v2")) == "miss"
+    with upstream.fault("/manifests/", status=404):
+        ok(get(cache, "app/manifests/v2"), 404)
+        cache.update(url=upstream.url)
+        ok(get(cache, "app/manifests/v1"), 404)
 
 
 def test_prune_keeps_the_signature_of_a_withdrawn_image(cluster, upstream):

@@ -101,15 +101,20 @@ static int await_check_subject(struct lookup *l, const char *tag)
 
 /*
  * Returns the result of the lookup after upstream has hidden the tag. A 404 after a rejected
- * login proves nothing about a private package.
+ * login proves nothing about a private package, nor does one from a URL that never had the tag.
  */
 static int await_prune(struct lookup *l, const char *tag)
 {
 	const struct upstream_response *r = l->source.response;
 	const struct actor owner = {.account_id = l->remote.account_id};
+	const struct cache_key key = {l->remote.id, l->source.name, tag, false};
+	int64_t former;
 	int rc;
 
 	if (!l->remote.prune || l->query.stored == NULL || l->read_only || r->status != 404)
+		return ERR_NOT_FOUND;
+	if (await_cache_tag_former_urls(l->source.worker->metadb, &key, &former) < 0 ||
+	    former > 0)
 		return ERR_NOT_FOUND;
 	rc = await_check_subject(l, tag);
 	if (rc == 0)
@@ -156,11 +161,14 @@ static int await_fetch(struct lookup *l)
 	    (m->bytes.len > LARGE_BYTES &&
 	     storing >= STORING_MAX * (size_t)l->source.worker->set->gateway_manifest_max))
 		return rc;
-	/* The manifest is valid, so whatever prevents storing it must not fail the pull. */
 	storing += m->bytes.len;
 	rc = await_manifest_cache(&l->source, m, ref.is_digest ? NULL : ref.tag,
 				  &l->result.package_id);
 	storing -= m->bytes.len;
+	/* The client could not get the config either, so it is better off with the stored tag.
+	 * Otherwise the manifest is relayed, whatever has prevented storing it. */
+	if (rc == ERR_UPSTREAM && l->query.stored != NULL)
+		return rc;
 	if (rc == 0)
 		out->outcome = CACHE_FETCHED;
 	else if (rc != ERR_DENIED && rc != ERR_FULL)

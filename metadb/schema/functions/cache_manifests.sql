@@ -333,6 +333,10 @@ BEGIN
 		END IF;
 	END IF;
 	SELECT m.id INTO owner FROM manifest m WHERE m.id = coalesce(owner, subject) FOR KEY SHARE;
+	IF p_outcome IN (1, 2) THEN
+		UPDATE remote_ref f SET former_url = NULL WHERE f.remote_id = p_remote AND f.name = p_name
+		AND f.reference = p_reference AND f.former_url IS NOT NULL;
+	END IF;
 	UPDATE remote_ref f SET outcome = p_outcome, digest = p_digest, state = p_state, retry_after = p_retry_after,
 		message = p_message,
 		body = CASE WHEN p_outcome <> 3 OR owner IS NOT NULL THEN coalesce(nullif(p_body, ''), f.body) END,

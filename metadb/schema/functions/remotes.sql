@@ -154,6 +154,11 @@ BEGIN
 			AND (a.default_visibility = 1 OR cache_role(p_viewer, a.id, r.team_id) > 0))));
 END $$;
 
+-- The settings that determine where a cache looks for a name, as one value.
+CREATE OR REPLACE FUNCTION remote_location(p_remote remote) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_remote.url || ' ' || coalesce(p_remote.api_prefix, '') || ' ' || coalesce(p_remote.default_path, '')
+$$;
+
 -- Why an account cannot get another remote, or NULL; the reasons are those of enum remote_refusal. Locks the account.
 -- For a cache the lock also waits for packages that are being created.
 CREATE OR REPLACE FUNCTION remote_obstacle(p_account bigint, p_mode smallint) RETURNS integer LANGUAGE plpgsql AS $$
@@ -228,6 +233,11 @@ BEGIN
 		WHERE l.id = r.id;
 		PERFORM remote_report_lost_network(old) WHERE creator_standing(old.creator_id) <> 2;
 		PERFORM remote_cache_expire(r.id, NULL);
+	END IF;
+	IF remote_location(r) <> remote_location(old) THEN
+		UPDATE remote_ref f
+		SET former_url = nullif(coalesce(f.former_url, remote_location(old)), remote_location(r))
+		WHERE f.remote_id = r.id AND f.manifest_id IS NOT NULL;
 	END IF;
 	PERFORM remote_jobs_reset(r.id, (r.url, r.api_prefix) IS DISTINCT FROM (old.url, old.api_prefix));
 	PERFORM remote_record(p_who, CASE WHEN p_id IS NULL THEN 'remote.create' ELSE 'remote.update' END, r,

@@ -20,6 +20,7 @@ CREATE TABLE remote_ref (
 	claimed_until timestamptz,		-- a gateway is contacting upstream
 	previous_id bigint,			-- the tag's last version with a complete image; it may be gone
 	absent boolean NOT NULL DEFAULT false,	-- a stored image's signature tag was missing at the last response
+	former_url text,			-- the remote_location() that last confirmed it; NULL: the current one
 	PRIMARY KEY (remote_id, name, reference, anonymous)
 );
 CREATE INDEX remote_ref_manifest ON remote_ref (manifest_id) WHERE manifest_id IS NOT NULL;
