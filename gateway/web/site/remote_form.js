@@ -125,7 +125,8 @@ export async function editRemote(path, mode, old) {
 		const {remove_ca, ...body} = edited();
 		if (body.username === null && body.password) throw fieldError("username", texts.errors.username);
 		// The API resets these fields when the URL's origin changes, unless they are sent.
-		for (const name of ["api_prefix", "token_url"]) if (body.url && !(name in body) && values[name]) body[name] = values[name];
+		for (const name of /** @type {const} */ (["api_prefix", "token_url"]))
+			if (body.url && !(name in body) && old?.[name]) body[name] = old[name];
 		if (remove_ca) body.ca_certificate ??= null;
 		return api(path, {method: old ? "PATCH" : "POST", body: old ? body : {mode, ...body}}).catch(error => {
 			if (error.errors.some((/** @type {{field: string}} */ one) => advanced.contains(inputs[one.field] ?? null))) advanced.open = true;
