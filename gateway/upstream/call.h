@@ -117,6 +117,11 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 		   const char *authorization) MUST_CHECK;
 /* The same for GET /v2/. */
 int await_registry_ping(struct call *c, const char *authorization) MUST_CHECK;
+/*
+ * Fails the call if its response may be a front end's page and /v2/ does not respond as a
+ * registry either. Real registries also send errors without JSON, so those alone prove nothing.
+ */
+int await_confirm_registry(struct call *c) MUST_CHECK;
 /* outgoing_url_resolve() for a URL that the registry has sent. */
 const char *call_resolve(const struct call *c, const char *base, const char *location,
 			 const char **why);

@@ -25,7 +25,6 @@ static int await_test_login(struct worker *w, struct arena *a, const struct remo
 	struct call *c;
 	int rc = await_call(w, a, &request, true, &c);
 	struct upstream_response *r = &c->response;
-	const char *type = upstream_header(r, "Content-Type");
 
 	upstream_close(r);
 	if (rc == 0 && (r->status == 401 || r->status == 403)) {
@@ -33,14 +32,9 @@ static int await_test_login(struct worker *w, struct arena *a, const struct remo
 		if (c->foreign ||
 		    (*remote->username == '\0' && c->challenge.scheme == SCHEME_BEARER))
 			*r = (struct upstream_response){0};
-	} else if (rc == 0 &&
-		   (r->status != 200 ||
-		    (r->length != 0 && type != NULL && strstr(type, "text/html") != NULL &&
-		     !upstream_header(r, "Docker-Distribution-API-Version")))) {
-		upstream_reject(r, "is not a container registry: %s/v2/ returned %s",
-				remote->api_prefix,
-				r->status == 200 ? "a web page"
-						 : arena_printf(a, "status %d", r->status));
+	} else if (rc == 0 && r->status != 200) {
+		upstream_reject(r, "is not a container registry: %s/v2/ returned status %d",
+				remote->api_prefix, r->status);
 	}
 	describe(c, out);
 	return rc == ERR_UPSTREAM ? 0 : rc;

@@ -256,3 +256,46 @@ int await_registry_ping(struct call *c, const char *authorization)
 
 	return await_exchange(c, ping, c->origin, authorization);
 }
+
+/* Whether the last response shows that a registry, rather than its front end, sent it. */
+static bool looks_like_registry(struct call *c)
+{
+	struct upstream_response *r = &c->response;
+	const char *type = upstream_header(r, "Content-Type");
+
+	if (r->from_registry || c->digest != NULL ||
+	    upstream_header(r, "Docker-Distribution-API-Version") != NULL ||
+	    upstream_header(r, "WWW-Authenticate") != NULL)
+		return true;
+	if (r->status >= 200 && r->status < 300)
+		return r->length == 0 || type == NULL || strstr(type, "text/html") == NULL;
+	return c->request.method == METHOD_HEAD && type != NULL && strstr(type, "json") != NULL;
+}
+
+int await_confirm_registry(struct call *c)
+{
+	struct call ping = *c; /* a copy, because the caller still needs the response */
+	const char *message;
+	int rc, status;
+
+	if (looks_like_registry(c))
+		return 0;
+	ping.http = NULL;
+	ping.request.method = METHOD_GET;
+	rc = await_registry_ping(&ping, NULL);
+	status = ping.response.status;
+	outgoing_close(ping.http);
+	if (rc != 0 && rc != ERR_UPSTREAM)
+		return rc;
+	if (status == 429 || (status != 0 && looks_like_registry(&ping)))
+		return 0;
+	message = ping.response.message;
+	if (rc == 0)
+		message = call_message(
+			&ping, "is not a container registry, or is down: %s/v2/ returned %s",
+			c->remote->api_prefix,
+			status < 300 ? "a web page"
+				     : arena_printf(c->arena, "status %d", status));
+	c->response.status = 0; /* so that no caller takes it for the registry's */
+	return call_fail(c, REMOTE_UNREACHABLE, FAILURE_REMOTE, message);
+}

@@ -204,6 +204,8 @@ static int await_attempts(struct call *c)
 			c->started_us = clock_now_us();
 			rc = await_authenticated_request(c);
 		}
+		if (rc == 0)
+			rc = await_confirm_registry(c);
 		if (rc != 0 && rc != ERR_UPSTREAM)
 			return rc;
 		delay_ms = call_retry_delay(c, retries, waited_ms);

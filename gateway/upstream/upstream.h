@@ -70,7 +70,7 @@ struct upstream_request {
 };
 
 struct upstream_response {
-	int status;	/* 0: no response arrived */
+	int status;	/* 0: no response arrived from the registry */
 	int64_t length; /* Content-Length, also after HEAD; -1: unknown */
 	/* After ERR_UPSTREAM: the class of the failure. Otherwise REMOTE_OK. */
 	enum remote_state state;

@@ -12,6 +12,7 @@ from harness.cluster import ROOT
 from harness.mock import send
 from harness.proxy import Proxy
 from harness.registry import ok
+from harness.rules import Rule
 from harness.run import Failed, run, wait_for
 from harness.upstream import Cache, Fault, Remote, basic, registry_error
 
@@ -73,6 +74,27 @@ def test_connection_test_recognizes_a_web_server(cluster, upstream, fault):
     upstream.fault(**fault)
     result = Cache(cluster, upstream).test()
     assert not result["ok"] and "is not a container registry" in result["message"]
+
+
+@pytest.mark.parametrize("status, media", [(200, "text/html"), (403, "text/html"), (404, "text/html"),
+                                           (404, "text/plain")])
+def test_page_of_a_front_end_is_an_outage(cluster, upstream, status, media):
+    page = {"status": status, "body": b"<html>Maintenance</html>", "headers": {"Content-Type": media}}
+    cache, rule = Cache(cluster, upstream), Rule(cluster, upstream, "pull", packages=["app"], tags=["v1"])
+    rule.there.put_image("app", "v1")
+    assert rule.run()["app"]["state"] == "done"
+    with upstream.fault("/manifests/", **page):  # /v2/ still responds as a registry
+        get(cache)
+    assert cache.status()["state"] == "ok"
+
+    upstream.auth = None
+    with upstream.fault(**page):
+        assert "is not a container registry" in message_of(get(cache, tag="v2"), 503)
+        assert cache.status()["state"] == "unreachable"
+        job = rule.run()["app"]
+        assert job["state"] == "failing" and "is not a container registry" in job["message"]
+        assert rule.status()["state"] == "unreachable"
+    assert cache.test()["ok"] and cache.status()["state"] == "ok"
 
 
 def test_concurrent_requests_share_a_token_and_the_challenge_is_remembered(cluster, upstream):
