@@ -151,7 +151,10 @@ def test_run_waits_and_reports_failures(packhouse, owner, upstream):
     assert re.search(r"^app +done +1 ", packhouse("remote", "run", owner.login, export["id"], "--wait"), flags=re.M)
 
     rule = (owner.org, packhouse.json("remote", "add", owner.org, "--pull", upstream.url, "--interval", "0")["id"])
-    packhouse("remote", "run", *rule, "app", "--wait")
+    for pattern, warns in (("1.o", True), ("1", False), ("2.*", True), ("*", False)):
+        packhouse("remote", "update", *rule, "--tags", pattern)
+        result = packhouse.attempt("remote", "run", *rule, "app", "--wait")
+        assert result.returncode == 0 and ("no tags at the source match" in result.stderr) == warns, pattern
     assert tags_of(packhouse, f"{owner.org}/app") == {"1": digest}
 
     with upstream.fault("_catalog", status=200, body=b"<html>"):

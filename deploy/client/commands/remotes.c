@@ -449,7 +449,7 @@ void remote_run(void)
 {
 	const char *deadline = or_else(option_time("--timeout", 1), time_from_now(DAY_MS));
 	json_t *names = operand(2) != NULL ? pack("[]") : NULL, *result, *one;
-	size_t i, failed = 0;
+	size_t i, failed = 0, unmatched = 0;
 	const char *path;
 
 	if (option("--timeout") != NULL && option("--wait") == NULL)
@@ -482,10 +482,15 @@ void remote_run(void)
 		       "--packages; if the source has no catalog, name the packages without "
 		       "wildcards");
 	/* A package has a message until a run succeeds, also while it is retried. */
-	json_array_foreach(result, i, one)
+	json_array_foreach(result, i, one) {
 		failed += string_at(one, "message") != NULL;
+		unmatched += json_is_false(member(one, "has_tags"));
+	}
 	if (failed > 0)
 		fail("%s failed and will be retried", counted(failed, "package"));
+	if (unmatched > 0 && unmatched == json_array_size(result))
+		notice("packhouse: warning: no tags at the source match the rule. Check its "
+		       "--tags");
 }
 
 void remote_remove(void)

@@ -44,6 +44,9 @@ BEGIN
 		'next_at', CASE WHEN j.state <> 'running' AND j.due_at IS NOT NULL
 			THEN hook_time(greatest(j.due_at, now())) END,
 		'copied_tags', j.copied_tags, 'copied_size', j.copied_size,
+		'has_tags', EXISTS (SELECT FROM rule_tag t JOIN remote r ON r.id = t.remote_id
+			WHERE t.remote_id = p_remote_id AND t.name = j.name AND NOT t.unlisted
+			AND tag_counts(t.reference) AND remote_globs_match(r.tags, t.reference)),
 		'conflicts', ARRAY(SELECT t.reference FROM rule_tag t WHERE t.remote_id = p_remote_id
 			AND t.name = j.name AND t.conflict ORDER BY t.reference LIMIT 100))
 		ORDER BY j.name, j.manifest_id), '[]')
