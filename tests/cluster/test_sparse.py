@@ -98,7 +98,8 @@ def test_a_late_child_is_what_its_index_says(cluster, user, registry):
     name = f"{user.login}/late"
     for data in (b"{}", b"layer", b"proof"):
         registry.push_blob(name, data)
-    image, proof = manifest_of(b"{}", [b"layer"]), manifest_of(b"{}", [b"proof"])
+    image = manifest_of(b"{}", [b"layer"])
+    proof = json.dumps(json.loads(image) | {"layers": [descriptor(b"proof", "text/plain")]}).encode()
     index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [
         {**descriptor(image, MANIFEST), "platform": {"os": "linux", "architecture": "s390x"}},
         {**descriptor(proof, MANIFEST), "platform": {"os": "unknown", "architecture": "unknown"}}]}).encode()

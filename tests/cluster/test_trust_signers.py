@@ -313,10 +313,10 @@ class Vulnerable:
     def attest(self, status, timestamp, image=None, suffix=None, name="CVE-2031-2", **more):
         """Attaches and verifies a statement. Returns the attachment's digest."""
         image = image or self.image
-        said = {"vulnerability": name, "status": status, "timestamp": timestamp and f"{timestamp}T00:00:00Z", **more}
-        payload = statement(image.digest, OPENVEX, said)
+        claim = {"vulnerability": name, "status": status, "timestamp": timestamp and f"{timestamp}T00:00:00Z", **more}
+        payload = statement(image.digest, OPENVEX, claim)
         digest = image.attach(KEY.att_layer(payload) if suffix else KEY.bundle(payload), suffix=suffix)
-        verify_vex(self.scanner.take("verify", digest), [said])
+        verify_vex(self.scanner.take("verify", digest), [claim])
         return digest
 
     def served(self, image=None):
