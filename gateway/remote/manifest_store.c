@@ -94,7 +94,8 @@ static int find_tag(struct arena *a, const json_t *tags, void *arg)
 
 /*
  * After a 429 for an anonymous check, looks for the tag in the anonymous list of tags, which
- * registries limit separately. For a digest, any tag shows that the repository is public.
+ * registries limit separately. Permissions may differ between the images of a repository, so a
+ * digest must also belong to an image that the cache already shares.
  * Returns 0 if it is public, ERR_NOT_FOUND if the list is denied or the tag does not exist, and
  * otherwise keeps the 429.
  */
@@ -112,6 +113,11 @@ static int await_confirm_public(struct manifest_source *s, const struct referenc
 	struct upstream_response *r;
 	int rc = await_upstream_list(s->worker, s->arena, &list, &r);
 
+	if (rc > 0 && ref->is_digest) {
+		rc = await_shared_package_lists(s->worker->metadb, s->remote->account_id,
+						s->name, &ref->digest);
+		return rc > 0 ? 0 : rc == 0 ? ERR_UPSTREAM : rc;
+	}
 	if (rc == 0 && (r->status == 401 || r->status == 403)) {
 		s->response = r;
 		return ERR_NOT_FOUND;

@@ -131,6 +131,19 @@ int await_fill_read(struct metadb *db, struct arena *a, int64_t id, uint32_t fir
 	return rc < 0 ? rc : reading.rc;
 }
 
+int await_shared_package_lists(struct metadb *db, int64_t account_id, const char *name,
+			       const struct digest *d)
+{
+	return await_db_bool(
+		db, DB_READ("SELECT EXISTS (SELECT FROM package p WHERE p.namespace_id = $1 "
+			    "AND p.name = $2 AND p.deleted_at IS NULL AND p.visibility > 0 "
+			    "AND (EXISTS (SELECT FROM manifest_absent a "
+			    "WHERE a.package_id = p.id AND a.algorithm = $3 AND a.digest = $4) "
+			    "OR EXISTS (SELECT FROM manifest m WHERE m.package_id = p.id "
+			    "AND m.algorithm = $3 AND m.digest = $4)))",
+			    account_id, name, d));
+}
+
 int await_missing_blob_size(struct metadb *db, int64_t package_id, const struct digest *d,
 			    int64_t *out)
 {

@@ -73,6 +73,10 @@ struct fill_row {
 int await_fill_read(struct metadb *db, struct arena *a, int64_t id, uint32_t first_chunk,
 		    struct fill_row *out) MUST_CHECK;
 
+/* Returns 1 if a package that is not private has this manifest or an index that lists it. */
+int await_shared_package_lists(struct metadb *db, int64_t account_id, const char *name,
+			       const struct digest *d) MUST_CHECK;
+
 /* The size that the package's manifests give for a missing blob; -1 unless they agree on one.
  */
 int await_missing_blob_size(struct metadb *db, int64_t package_id, const struct digest *d,

@@ -376,7 +376,7 @@ def limit_anonymous(upstream, pattern):
 
 def test_anonymous_rate_limit_does_not_stop_the_login(cluster, upstream, user):
     images = {name: upstream.put_image(name, "v1") for name in ("app", "secret")}
-    upstream.put_image("app", "unlisted")
+    unlisted, index = upstream.put_image("app", "unlisted"), upstream.put_index("app", "multi")
     upstream.private = {"secret"}
     cache = Cache(cluster, upstream, visibility="internal", **upstream.login)
     limit_anonymous(upstream, "/manifests/")
@@ -384,6 +384,9 @@ def test_anonymous_rate_limit_does_not_stop_the_login(cluster, upstream, user):
     assert user.registry().pull_image(f"{cache.org}/app", "v1")[0] == images["app"].manifest
     with upstream.fault("/tags/", status=200, body={"tags": ["v1"]}):
         assert "share_private" in message_of(user.registry().manifest(f"{cache.org}/app", "unlisted"), 429)
+        ok(user.registry().manifest(f"{cache.org}/app", unlisted.digest), 429)
+    for reference in ("multi", index.children[0].digest):
+        ok(user.registry().manifest(f"{cache.org}/app", reference), 200)
     assert pull(cache, "secret") == images["secret"].manifest
     assert user.registry().manifest(f"{cache.org}/secret", "v1").status_code in (403, 404)
     assert (cache.status()["rate_limit_remaining"], cache.status()["rests_until"]) == (190, None)
