@@ -24,8 +24,8 @@ static bool can_push(const struct request *rq)
 	return access_decide(&permissions, ACTION_PUSH, true) == VERDICT_ALLOWED;
 }
 
-/* Jobs test and assemble images. cosign reads the manifest that it signs, whoever pushed it,
- * and nothing but its User-Agent distinguishes that request from a pull. */
+/* Jobs test and assemble images. cosign reads the manifest that it signs, even if another
+ * account pushed it. Only its User-Agent distinguishes that request from a pull. */
 static bool is_publisher(struct request *rq)
 {
 	return can_push(rq) && (rq->caller->kind == TOKEN_WORKFLOW ||

@@ -115,7 +115,7 @@ static size_t mend_escape(char *at, const char *end)
 	return 6;
 }
 
-static const char *mend(struct arena *a, const char *text, size_t len)
+static const char *repair_text(struct arena *a, const char *text, size_t len)
 {
 	char *mended = arena_memdup(a, text, len); /* with a NUL behind it */
 	char *at = mended, *end = mended + len;
@@ -133,13 +133,14 @@ static const char *mend(struct arena *a, const char *text, size_t len)
 int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_values,
 		      json_t **out, const char **why)
 {
-	return load(a, mend(a, text, len), len, max_values, JSON_DECODE_INT_AS_REAL, out, why);
+	return load(a, repair_text(a, text, len), len, max_values, JSON_DECODE_INT_AS_REAL, out,
+		    why);
 }
 
 int loose_json_unique(struct arena *a, const char *text, size_t len, size_t max_values,
 		      json_t **out, const char **why)
 {
-	return load(a, mend(a, text, len), len, max_values,
+	return load(a, repair_text(a, text, len), len, max_values,
 		    JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES, out, why);
 }
 

@@ -268,7 +268,7 @@ static bool refuses_patch(const struct peer_upload *u)
 		status == 501);
 }
 
-/* Prepares the next try after a failed request. ERR_UPSTREAM: there is none. */
+/* Prepares to retry a failed request. Returns ERR_UPSTREAM if it cannot be retried. */
 static int await_recover(struct peer_upload *u)
 {
 	int status = u->response->status;
