@@ -163,6 +163,20 @@ int await_db_count(struct metadb *db, const struct db_query *q)
 	return ERR_PROTOCOL;
 }
 
+int await_db_yes(struct metadb *db, const struct db_query *q, int no)
+{
+	int rc = await_db_bool(db, q);
+
+	return rc < 0 ? rc : rc ? 0 : no;
+}
+
+int await_db_status(struct metadb *db, const struct db_query *q, const int *codes, int count)
+{
+	int rc = await_db_count(db, q);
+
+	return rc < 0 ? rc : rc < count ? codes[rc] : ERR_PROTOCOL;
+}
+
 int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
 		  const char **out)
 {

@@ -63,6 +63,11 @@ int await_db_exec(struct metadb *db, const struct db_query *q) MUST_CHECK;
 int await_db_bool(struct metadb *db, const struct db_query *q) MUST_CHECK; /* 1 or 0 */
 /* Returns the value; ERR_PROTOCOL unless it is between 0 and INT_MAX. */
 int await_db_count(struct metadb *db, const struct db_query *q) MUST_CHECK;
+/* Returns 0 if the value is true, and otherwise the result code `no`. */
+int await_db_yes(struct metadb *db, const struct db_query *q, int no) MUST_CHECK;
+/* Returns codes[value]; ERR_PROTOCOL unless the value is an index below `count`. */
+int await_db_status(struct metadb *db, const struct db_query *q, const int *codes,
+		    int count) MUST_CHECK;
 int await_db_int64(struct metadb *db, const struct db_query *q, int64_t *out) MUST_CHECK;
 int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
 		  const char **out) MUST_CHECK;

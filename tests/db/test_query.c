@@ -125,6 +125,7 @@ H_TEST(written_rows_are_read_in_every_shape)
 
 H_TEST(unexpected_results_are_errors)
 {
+	static const int codes[] = {0, ERR_DENIED};
 	struct arena *a = arena_new();
 	int rc;
 
@@ -133,6 +134,10 @@ H_TEST(unexpected_results_are_errors)
 	assert_int_equal(await_db_count(h_db, DB_READ("SELECT -1")), ERR_PROTOCOL);
 	assert_int_equal(await_db_count(h_db, DB_READ("SELECT 2147483648")), ERR_PROTOCOL);
 	assert_int_equal(await_db_bool(h_db, DB_READ("SELECT 1")), ERR_PROTOCOL);
+	assert_int_equal(await_db_yes(h_db, DB_READ("SELECT true"), ERR_DENIED), 0);
+	assert_int_equal(await_db_yes(h_db, DB_READ("SELECT false"), ERR_DENIED), ERR_DENIED);
+	assert_int_equal(await_db_status(h_db, DB_READ("SELECT 1"), codes, 2), ERR_DENIED);
+	assert_int_equal(await_db_status(h_db, DB_READ("SELECT 2"), codes, 2), ERR_PROTOCOL);
 	await_db_rows(h_db, a, DB_READ("SELECT 1, 2"), read_note, sizeof(struct note), &rc);
 	assert_int_equal(rc, ERR_PROTOCOL);
 	rc = await_db_exec(h_db, DB_WRITE("DO $$ BEGIN RAISE SQLSTATE 'PH404'; END $$"));
