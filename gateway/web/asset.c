@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/gzip.h"
-#include "gateway/web/handlers.h"
 
 #define FILE_MAX 1048576
 

@@ -8,9 +8,9 @@
  */
 #include <string.h>
 
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/web/asset.h"
-#include "gateway/web/handlers.h"
 #include "proto/model/name.h"
 
 #define LANGUAGE_MAX  8

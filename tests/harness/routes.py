@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-TABLE = pathlib.Path(__file__).resolve().parents[2] / "gateway/route_table.c"
+TABLE = pathlib.Path(__file__).resolve().parents[2] / "gateway/request/route_table.h"
 
 
 def expanded(text, macro):
@@ -16,22 +16,20 @@ def expanded(text, macro):
             lines = re.sub(rf"\b{parameter},", f"{right},", lines)
         return re.sub(r'P(?: "([^"]+)")?,', lambda row: f'"{call[1]}{row[1] or ""}",', lines)
 
-    return re.sub(rf'^\t{macro}\("([^"]+)"((?:, \w+)*)\)$', expand, text.replace(rows[0], ""), flags=re.M)
+    return re.sub(rf'^{macro}\("([^"]+)"((?:, \w+)*)\)$', expand, text.replace(rows[0], ""), flags=re.M)
 
 
 def routes():
     """[(method, pattern, the name of the right it needs)], in the table's order. HEAD stands beside GET, unless that
     changes something."""
     text = TABLE.read_text(encoding="utf-8")
-    for macro in ("PACKAGE", "PACKAGE_PAGES", "TEAM", "HOOKS", "REMOTES", "TRUST", "DELEGATIONS"):
+    for macro in re.findall(r"^#define (ROUTES_\w+)", text, flags=re.M):
         text = expanded(text, macro)
-    paths = dict(re.findall(r'^#define (UPLOADS?) +"([^"]+)"', text, flags=re.M))
-    rows = re.findall(r'^\t\{([A-Z_ |]+), +("[^"]+"|UPLOADS?), +([A-Z_]+),', text, flags=re.M)
-    assert len(rows) == len(re.findall(r"^\t\{[A-Z]", text, flags=re.M)) > 20
+    rows = re.findall(r'^\t?ROUTE\((\w+), +"([^"]+)", +(\w+),', text, flags=re.M)
+    assert len(rows) == len(re.findall(r"^\s*ROUTE", text, flags=re.M)) > 20
     found = []
-    for methods, path, right in rows:
-        for method in methods.split(" | "):
-            found.append((method.removeprefix("METHOD_"), paths.get(path, path.strip('"')), right))
-            if method == "METHOD_GET" and right != "OIDC_CALLBACK":
-                found.append(("HEAD", *found[-1][1:]))
+    for method, path, right in rows:
+        found.append((method, path, right))
+        if method == "GET" and right != "OIDC_CALLBACK":
+            found.append(("HEAD", path, right))
     return found

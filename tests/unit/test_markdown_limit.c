@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/api/site/handlers.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/markdown.h"

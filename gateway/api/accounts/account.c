@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/accounts/handlers.h"
 #include "gateway/api/kept.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "gateway/api/accounts/handlers.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/etag.h"
 #include "proto/model/digest.h"

@@ -2,8 +2,8 @@
  * Invitations: there are none, because roles and memberships are effective at once. But
  * clients look for them before they go on (Terraform at each refresh).
  */
-#include "gateway/api/accounts/handlers.h"
 #include "gateway/api/page.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 

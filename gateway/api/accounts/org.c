@@ -15,12 +15,12 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/accounts/handlers.h"
 #include "gateway/api/kept.h"
 #include "gateway/api/query.h"
 #include "gateway/api/urls.h"
 #include "gateway/api/viewer.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"

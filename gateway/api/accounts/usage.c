@@ -5,9 +5,9 @@
 #include "gateway/api/accounts/usage.h"
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/accounts/handlers.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

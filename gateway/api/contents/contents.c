@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "gateway/api/contents/config.h"
-#include "gateway/api/contents/handlers.h"
 #include "gateway/api/packages/download.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/query.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "gateway/api/contents/handlers.h"
 #include "gateway/api/slots.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/blob_read.h"

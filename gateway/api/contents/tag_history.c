@@ -5,10 +5,10 @@
  */
 #include <string.h>
 
-#include "gateway/api/contents/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/time.h"

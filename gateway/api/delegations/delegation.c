@@ -4,11 +4,11 @@
  */
 #include <string.h>
 
-#include "gateway/api/delegations/handlers.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

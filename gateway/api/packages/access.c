@@ -4,10 +4,10 @@
  */
 #include <string.h>
 
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

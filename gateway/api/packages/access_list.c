@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

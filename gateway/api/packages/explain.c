@@ -11,10 +11,10 @@
 
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/packages/explain_text.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

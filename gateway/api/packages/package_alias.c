@@ -5,9 +5,9 @@
  */
 #include <string.h>
 
-#include "gateway/api/packages/handlers.h"
 #include "gateway/auth/auth.h"
 #include "gateway/http/uri.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/packages/package_settings.h"

@@ -1,9 +1,9 @@
 /* DELETE …/packages/container/NAME, POST …/restore and …/purge. */
 #include "gateway/api/packages/download.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

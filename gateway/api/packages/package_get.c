@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "gateway/api/packages/download.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/api/packages/tag_list.h"
@@ -17,6 +16,7 @@
 #include "gateway/api/query.h"
 #include "gateway/api/repositories/repository.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

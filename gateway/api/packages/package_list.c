@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
 #include "gateway/api/packages/package_query.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -1,10 +1,10 @@
 /* …/tags/TAG: a tag, set and deleted without a push. */
 #include <string.h>
 
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"

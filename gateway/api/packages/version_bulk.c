@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "gateway/api/packages/download.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -2,12 +2,12 @@
 #include <string.h>
 
 #include "gateway/api/packages/download.h"
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"

@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "gateway/api/packages/handlers.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/api/packages/version.h"
@@ -12,6 +11,7 @@
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

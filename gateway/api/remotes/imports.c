@@ -1,9 +1,8 @@
 /* Lets `packhouse import` hand its steps to its pull rule and collect their results. */
-#include "gateway/api/remotes/imports.h"
-
 #include <string.h>
 
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

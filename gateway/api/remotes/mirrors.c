@@ -1,10 +1,9 @@
 /* Lets site administrators list, set and delete mirrors. */
-#include "gateway/api/remotes/mirrors.h"
-
 #include <string.h>
 
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -3,9 +3,9 @@
 
 #include "gateway/api/page.h"
 #include "gateway/api/remotes/fields.h"
-#include "gateway/api/remotes/handlers.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -7,9 +7,9 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "gateway/api/repositories/handlers.h"
 #include "gateway/api/repositories/repository.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

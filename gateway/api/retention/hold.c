@@ -2,12 +2,12 @@
  * Handlers of a package's …/holds. A hold protects an image that a cluster runs from deletion
  * by retention rules.
  */
+#include "gateway/request/handlers.h"
 #include "metadb/retention/holds.h"
 
 #include <string.h>
 
 #include "gateway/api/page.h"
-#include "gateway/api/retention/handlers.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"

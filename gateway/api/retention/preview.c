@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "gateway/api/packages/version.h"
-#include "gateway/api/retention/handlers.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/api/slots.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

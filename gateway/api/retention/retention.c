@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "gateway/api/packages/settings.h"
-#include "gateway/api/retention/handlers.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/api/retention/scope.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

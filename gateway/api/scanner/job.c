@@ -2,9 +2,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/scanner/handlers.h"
 #include "gateway/api/scanner/result.h"
 #include "gateway/remote/cache/cache.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "gateway/api/packages/version.h"
-#include "gateway/api/scanner/handlers.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

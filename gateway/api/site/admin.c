@@ -8,9 +8,9 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/site/handlers.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

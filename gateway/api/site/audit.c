@@ -14,8 +14,8 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/site/audit_phrase.h"
-#include "gateway/api/site/handlers.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

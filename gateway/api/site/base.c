@@ -1,7 +1,7 @@
 /* GET /api/v3/: the list of URLs that GitHub's root has, because typed clients require it. */
 #include <jansson.h>
 
-#include "gateway/api/site/handlers.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 

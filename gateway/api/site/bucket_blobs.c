@@ -1,8 +1,8 @@
 /* POST /api/v3/manage/v1/storage/bucket/blobs adopts one object of another registry. */
 #include <string.h>
 
-#include "gateway/api/site/handlers.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

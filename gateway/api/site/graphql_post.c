@@ -8,7 +8,7 @@
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/site/graphql.h"
-#include "gateway/api/site/handlers.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/strict_json.h"

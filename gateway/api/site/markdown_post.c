@@ -1,6 +1,6 @@
 /* POST /api/v3/markdown/html: converts Markdown for the web UI, which sanitizes the result. */
-#include "gateway/api/site/handlers.h"
 #include "gateway/api/slots.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/markdown.h"

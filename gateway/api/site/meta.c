@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <time.h>
 
-#include "gateway/api/site/handlers.h"
 #include "gateway/auth/rate_limit.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "gateway/api/site/handlers.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -1,8 +1,8 @@
 /* GET /api/v3/openapi.json: each process makes the document once, at the first request. */
 #include <string.h>
 
-#include "gateway/api/site/handlers.h"
 #include "gateway/openapi/openapi.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/etag.h"
 #include "gateway/text/gzip.h"

@@ -10,7 +10,7 @@
 
 #include "gateway/api/accounts/usage.h"
 #include "gateway/api/query.h"
-#include "gateway/api/site/handlers.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

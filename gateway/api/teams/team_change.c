@@ -6,9 +6,9 @@
 
 #include "gateway/api/accounts/org.h"
 #include "gateway/api/kept.h"
-#include "gateway/api/teams/handlers.h"
 #include "gateway/api/teams/team.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

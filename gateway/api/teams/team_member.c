@@ -7,11 +7,10 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/accounts/handlers.h"
 #include "gateway/api/accounts/org.h"
 #include "gateway/api/page.h"
-#include "gateway/api/teams/handlers.h"
 #include "gateway/api/teams/team.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

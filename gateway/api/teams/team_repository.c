@@ -8,9 +8,9 @@
 
 #include "gateway/api/page.h"
 #include "gateway/api/repositories/repository.h"
-#include "gateway/api/teams/handlers.h"
 #include "gateway/api/teams/team.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

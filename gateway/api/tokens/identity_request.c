@@ -7,9 +7,9 @@
  * attacker has nothing to forward to the account's owner. The body repeats the identity that
  * was displayed, so a sign-in in another tab cannot replace it unnoticed.
  */
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/login_oidc.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

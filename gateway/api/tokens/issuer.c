@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "gateway/api/page.h"
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/oidc/fetch.h"
 #include "gateway/oidc/jwks.h"
 #include "gateway/oidc/oidc_rules.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"

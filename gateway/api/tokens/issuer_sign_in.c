@@ -4,11 +4,11 @@
  */
 #include <string.h>
 
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/oidc/fetch.h"
 #include "gateway/oidc/oidc_accounts.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -13,12 +13,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/auth/session.h"
 #include "gateway/http/uri.h"
 #include "gateway/oidc/oidc_accounts.h"
 #include "gateway/oidc/oidc_client.h"
 #include "gateway/oidc/oidc_rules.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/strict_json.h"
 #include "metadb/accounts/accounts.h"

@@ -10,13 +10,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/repository_token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/issuer_keys.h"
 #include "gateway/oidc/oidc_job.h"
 #include "gateway/oidc/oidc_rules.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"

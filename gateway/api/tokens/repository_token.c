@@ -7,10 +7,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/repository_token.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -11,11 +11,11 @@
 #include <time.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/password_work.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

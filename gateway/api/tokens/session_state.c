@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "gateway/api/query.h"
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -3,9 +3,9 @@
  * this.
  */
 #include "gateway/api/query.h"
-#include "gateway/api/tokens/handlers.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -4,9 +4,9 @@
 
 #include "gateway/api/packages/settings.h"
 #include "gateway/api/retention/owner.h"
-#include "gateway/api/trust/handlers.h"
 #include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

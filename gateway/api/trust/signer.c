@@ -10,8 +10,8 @@
 
 #include "gateway/api/page.h"
 #include "gateway/api/retention/owner.h"
-#include "gateway/api/trust/handlers.h"
 #include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"

@@ -1,0 +1,539 @@
+/*
+ * Every route of the gateway: ROUTE(method, pattern, access, handler). The access X stands for
+ * ACCESS_X, a struct route_access. Rows of one pattern stand together, and the first pattern
+ * that fits a path decides (gateway/request/route.h).
+ *
+ * The dispatcher's table and the handlers' prototypes are derived from these rows.
+ */
+/* clang-format off */
+/* /token signs a bearer token and stores nothing; a redirect stores nothing either. */
+#define ACCESS_NOTHING         {.need = NEED_NOTHING, .changes_nothing = true}
+/* The credential is in the body: another issuer's, or a password. */
+#define ACCESS_EXCHANGE        {.need = NEED_NOTHING}
+/* The issuer sends the browser back here, and a session begins: a GET that changes something. */
+#define ACCESS_OIDC_CALLBACK   {.need = NEED_NOTHING, .changes = true}
+#define ACCESS_VALID           {.need = NEED_VALID}
+#define ACCESS_RATE_LIMIT      {.need = NEED_VALID, .free_when_anonymous = true, .free_when_authenticated = true}
+#define ACCESS_CALLER          {.need = NEED_CALLER}
+/* Public, and cheap: not counted by rate limits. */
+#define ACCESS_AVATAR          {.need = NEED_NOTHING, .free_when_anonymous = true}
+#define ACCESS_PAGE            ACCESS_AVATAR
+/* Says who is signed in, or nobody: an ended session is no error. */
+#define ACCESS_SESSION         {.need = NEED_VALID, .allow_invalid = true, .allow_in_any_mode = true}
+/* Clients look these up before they turn to a package, also with a workflow's token. */
+#define ACCESS_PROFILE         {.need = NEED_CALLER, .allow_repository_tokens = true}
+#define ACCESS_REPO_LOOKUP     {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_READ, .allow_repository_tokens = true}
+#define ACCESS_MARKDOWN        {.need = NEED_VALID, .changes_nothing = true}
+/* A query in a POST body: changes nothing. */
+#define ACCESS_GRAPHQL         {.need = NEED_CALLER, .changes_nothing = true}
+/* Every client asks this first, without a credential, to learn where to get a token. */
+#define ACCESS_PING            {.need = NEED_CALLER, .free_when_anonymous = true}
+#define ACCESS_CATALOG         {.need = NEED_CALLER, .catalog = true}
+#define ACCESS_SITE_ADMIN      {.need = NEED_SITE_ADMIN}
+/* In every mode, for site admins who want to end it by a browser. */
+#define ACCESS_SIGN_IN         {.need = NEED_NOTHING, .allow_in_any_mode = true}
+#define ACCESS_ELEVATION       {.need = NEED_CALLER, .allow_in_any_mode = true}
+#define ACCESS_ADMIN_PAGE      {.need = NEED_NOTHING, .free_when_anonymous = true, .allow_in_any_mode = true}
+#define ACCESS_MODE_SWITCH     {.need = NEED_SITE_ADMIN, .allow_in_any_mode = true}
+#define ACCESS_ORG_MEMBER      {.need = NEED_ORG_MEMBER}
+#define ACCESS_ORG_ADMIN       {.need = NEED_ORG_ADMIN}
+/* The handler checks what this member may change. */
+#define ACCESS_ORG_CHANGE      {.need = NEED_ORG_MEMBER, .scopes = SCOPE_ADMIN_ORG}
+#define ACCESS_OWN_PROFILE     {.need = NEED_CALLER, .scopes = SCOPE_USER}
+#define ACCESS_ORG_PACKAGES    {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_READ_PACKAGES}
+#define ACCESS_ORG_SEARCH      {.need = NEED_ORG_MEMBER, .scopes = SCOPE_READ_PACKAGES}
+#define ACCESS_ORG_REMOTES     {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_WRITE_PACKAGES}
+#define ACCESS_ORG_AUDIT       {.need = NEED_ORG_ADMIN, .scopes = SCOPE_READ_AUDIT_LOG}
+#define ACCESS_OWN_AUDIT       {.need = NEED_CALLER, .scopes = SCOPE_READ_AUDIT_LOG}
+#define ACCESS_PULL            {.need = NEED_PACKAGE, .action = ACTION_PULL}
+#define ACCESS_PACKAGE_READ    {.need = NEED_PACKAGE, .action = ACTION_PULL, .allow_anonymous = true}
+#define ACCESS_PACKAGE_SEARCH  {.need = NEED_CALLER, .allow_anonymous = true}
+#define ACCESS_BLOB            {.need = NEED_PACKAGE, .action = ACTION_PULL, .deny_head_as_missing = true}
+#define ACCESS_REFERRERS       {.need = NEED_PACKAGE, .action = ACTION_PULL, .allow_missing = true}
+#define ACCESS_PUSH            {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true}
+#define ACCESS_TAG             {.need = NEED_PACKAGE, .action = ACTION_PUSH}
+#define ACCESS_MANIFEST_PUT    {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true, .allow_cached_auth = true}
+#define ACCESS_UPLOAD_STATUS   {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true, .upload_session = true}
+#define ACCESS_UPLOAD_CONTINUE {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true, .upload_session = true, .allow_cached_auth = true}
+#define ACCESS_UPLOAD_START    {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true, .allow_mount = true, .allow_cached_auth = true}
+#define ACCESS_VERSION_RESTORE {.need = NEED_PACKAGE, .action = ACTION_RESTORE}
+#define ACCESS_PACKAGE_RESTORE {.need = NEED_PACKAGE, .action = ACTION_RESTORE, .deleted_package = true}
+#define ACCESS_DELETE          {.need = NEED_PACKAGE, .action = ACTION_DELETE}
+#define ACCESS_PACKAGE_PURGE   {.need = NEED_PACKAGE, .action = ACTION_DELETE, .deleted_package = true}
+/* Source repositories: of the caller or the organization, then by the role on the repository. */
+#define ACCESS_OWN_REPO        {.need = NEED_CALLER, .scopes = SCOPE_REPO}
+#define ACCESS_ORG_REPO        {.need = NEED_ORG_MEMBER, .scopes = SCOPE_REPO}
+#define ACCESS_REPO_READ       {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_READ}
+#define ACCESS_README_READ     {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_READ, .allow_anonymous = true}
+#define ACCESS_REPO_WRITE      {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_WRITE}
+#define ACCESS_REPO_ADMIN      {.need = NEED_REPOSITORY, .repository_role = REPOSITORY_ADMIN}
+/* A team of the organization, and a role on the repository. */
+#define ACCESS_TEAM_READ       {.need = NEED_ORG_MEMBER, .repository_role = REPOSITORY_READ}
+#define ACCESS_TEAM_ADMIN      {.need = NEED_ORG_MEMBER, .repository_role = REPOSITORY_ADMIN}
+#define ACCESS_SETTINGS        {.need = NEED_PACKAGE, .action = ACTION_SETTINGS}
+/* Rules are tried, and nothing is changed. */
+#define ACCESS_SETTINGS_TRIAL  {.need = NEED_PACKAGE, .action = ACTION_SETTINGS, .changes_nothing = true}
+#define ACCESS_ORG_TRIAL       {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_READ_PACKAGES, .changes_nothing = true}
+#define ACCESS_SITE_TRIAL      {.need = NEED_SITE_ADMIN, .changes_nothing = true}
+/* All packages of the caller: not with a token that is limited to others. */
+#define ACCESS_OWN_TRIAL       {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES, .changes_nothing = true}
+#define ACCESS_OWN_PACKAGES    {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES}
+#define ACCESS_OWN_SETTINGS    {.need = NEED_CALLER, .scopes = SCOPE_WRITE_PACKAGES}
+#define ACCESS_SCANNER         {.need = NEED_SCANNER}
+#define ACCESS_EXPLAIN         {.need = NEED_PACKAGE, .action = ACTION_PULL, .allow_site_admins = true}
+
+/* Routes of a package, below an organization, a user, and the caller. */
+#define ROUTES_PACKAGE(P) \
+	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get) \
+	ROUTE(DELETE, P,                                  DELETE,          api_package_delete) \
+	ROUTE(POST,   P "/restore",                       PACKAGE_RESTORE, api_package_restore) \
+	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads) \
+	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads) \
+	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage) \
+	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get) \
+	ROUTE(PUT,    P "/retention",                     SETTINGS,        api_retention_put) \
+	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview) \
+	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list) \
+	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put) \
+	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete) \
+	ROUTE(GET,    P "/quota",                         SETTINGS,        api_package_quota_get) \
+	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put) \
+	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
+	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list) \
+	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many) \
+	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get) \
+	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete) \
+	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \
+	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads) \
+	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage) \
+	ROUTE(GET,    P "/versions/{package_version_id}/contents", PACKAGE_READ, api_version_contents) \
+	ROUTE(GET,    P "/versions/{package_version_id}/manifest", PACKAGE_READ, api_version_manifest) \
+	ROUTE(GET,    P "/blobs/{digest}",                PACKAGE_READ,    api_blob_download) \
+	ROUTE(GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files) \
+	ROUTE(GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file) \
+	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge) \
+	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get) \
+	ROUTE(PUT,    P "/policy",                        SETTINGS,        api_policy_put) \
+	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete) \
+	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations) \
+	ROUTE(GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get) \
+	ROUTE(DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete) \
+	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get) \
+	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get) \
+	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities) \
+	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components) \
+	ROUTE(GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom) \
+	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request) \
+	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list) \
+	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history) \
+	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get) \
+	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put) \
+	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete) \
+	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get) \
+	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain) \
+	ROUTE(PUT,    P "/access/inherit",                SETTINGS,        api_access_inherit) \
+	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people) \
+	ROUTE(PUT,    P "/access/users/{member}",         SETTINGS,        api_access_person_set) \
+	ROUTE(DELETE, P "/access/users/{member}",         SETTINGS,        api_access_person_set) \
+	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams) \
+	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS,        api_access_team_set) \
+	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS,        api_access_team_set) \
+	ROUTE(GET,    P "/access/actions",                SETTINGS,        api_access_actions) \
+	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set) \
+	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set) \
+	ROUTE(GET,    P "/access/codespaces",             SETTINGS,        api_access_codespaces) \
+	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set) \
+	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set) \
+	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility) \
+	ROUTE(GET,    P "/repository",                    PACKAGE_READ,    api_package_link_get) \
+	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put) \
+	ROUTE(DELETE, P "/repository",                    SETTINGS,        api_package_link_delete) \
+	ROUTE(GET,    P "/readme",                        PACKAGE_READ,    api_package_readme_get) \
+	ROUTE(PUT,    P "/readme",                        SETTINGS,        api_package_readme_put) \
+	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename) \
+	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer) \
+	ROUTE(GET,    P "/aliases",                       SETTINGS,        api_package_aliases) \
+	ROUTE(DELETE, P "/aliases/{owner}/{alias}",       SETTINGS,        api_package_alias_delete)
+
+#define ROUTES_HOOKS(P, RIGHT) \
+	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list) \
+	ROUTE(POST,   P "/hooks",                         RIGHT,           api_hooks_post) \
+	ROUTE(GET,    P "/hooks/{hook_id}",               RIGHT,           api_hook_get) \
+	ROUTE(PATCH,  P "/hooks/{hook_id}",               RIGHT,           api_hook_patch) \
+	ROUTE(DELETE, P "/hooks/{hook_id}",               RIGHT,           api_hook_remove) \
+	ROUTE(GET,    P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_get) \
+	ROUTE(PATCH,  P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_patch) \
+	ROUTE(POST,   P "/hooks/{hook_id}/pings",         RIGHT,           api_hook_ping) \
+	ROUTE(GET,    P "/hooks/{hook_id}/deliveries",    RIGHT,           api_hook_deliveries) \
+	ROUTE(GET,    P "/hooks/{hook_id}/deliveries/{delivery_id}", RIGHT, api_hook_delivery) \
+	ROUTE(POST,   P "/hooks/{hook_id}/deliveries/{delivery_id}/attempts", RIGHT, api_hook_attempt)
+
+#define ROUTES_REMOTES(P, READ, WRITE) \
+	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list) \
+	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create) \
+	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get) \
+	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch) \
+	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,           api_remote_delete) \
+	ROUTE(POST,   P "/remotes/{remote_id}/test",      WRITE,           api_remote_test) \
+	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
+	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages)
+
+#define ROUTES_TRUST(P, READ, WRITE, SEARCH, REVIEW) \
+	ROUTE(GET,    P "/policy",                        READ,            api_policy_get) \
+	ROUTE(PUT,    P "/policy",                        WRITE,           api_policy_put) \
+	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete) \
+	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations) \
+	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get) \
+	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete) \
+	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get) \
+	ROUTE(GET,    P "/signers",                       READ,            api_signer_list) \
+	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get) \
+	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put) \
+	ROUTE(DELETE, P "/signers/{signer}",              WRITE,           api_signer_delete)
+
+#define ROUTES_DELEGATIONS(P, RIGHT) \
+	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list) \
+	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke) \
+	ROUTE(POST,   P "/delegations/take-over",         RIGHT,           api_delegation_take_over)
+
+/* Names may have slashes; a package that is itself called `package` has the long form only. */
+#define ROUTES_PACKAGE_PAGES(P) \
+	ROUTE(GET,    P "package/{name}/versions",        PAGE,            web_long_versions_get) \
+	ROUTE(GET,    P "package/{name}/settings",        PAGE,            web_long_settings_get) \
+	ROUTE(GET,    P "package/{name}/storage",         PAGE,            web_long_package_storage_get) \
+	ROUTE(GET,    P "package/{name}/hooks",           PAGE,            web_long_package_hooks_get) \
+	ROUTE(GET,    P "package/{name}/policy",          PAGE,            web_long_package_policy_get) \
+	ROUTE(GET,    P "package/{name}/{id}",            PAGE,            web_long_version_get) \
+	ROUTE(GET,    P "package/{name}",                 PAGE,            web_package_get) \
+	ROUTE(GET,    P "{name}/versions",                PAGE,            web_versions_get) \
+	ROUTE(GET,    P "{name}/settings",                PAGE,            web_settings_get) \
+	ROUTE(GET,    P "{name}/storage",                 PAGE,            web_package_storage_get) \
+	ROUTE(GET,    P "{name}/hooks",                   PAGE,            web_package_hooks_get) \
+	ROUTE(GET,    P "{name}/policy",                  PAGE,            web_package_policy_get) \
+	ROUTE(GET,    P "{name}/{id}",                    PAGE,            web_version_get)
+
+/* A team, by its name or, as some clients remember it, by its number. */
+#define ROUTES_TEAM(P) \
+	ROUTE(GET,    P,                                  ORG_MEMBER,      api_team_get) \
+	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch) \
+	ROUTE(DELETE, P,                                  ORG_CHANGE,      api_team_delete) \
+	ROUTE(GET,    P "/teams",                         ORG_MEMBER,      api_team_child_list) \
+	ROUTE(GET,    P "/members",                       ORG_MEMBER,      api_team_member_list) \
+	ROUTE(GET,    P "/invitations",                   ORG_MEMBER,      api_team_invitation_list) \
+	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get) \
+	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put) \
+	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete) \
+	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list) \
+	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list) \
+	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get) \
+	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put) \
+	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete)
+
+ROUTE(GET,    "/v2/",                               PING,            v2_base_get)
+ROUTE(GET,    "/token",                             NOTHING,         v2_token_get)
+ROUTE(POST,   "/token",                             NOTHING,         v2_token_post)
+
+ROUTE(GET,    "/v2/_catalog",                       CATALOG,         v2_catalog_list)
+ROUTE(POST,   "/v2/{name}/blobs/uploads/",          UPLOAD_START,    v2_upload_start)
+ROUTE(GET,    "/v2/{name}/blobs/uploads/{session}", UPLOAD_STATUS,   v2_upload_status)
+ROUTE(PATCH,  "/v2/{name}/blobs/uploads/{session}", UPLOAD_CONTINUE, v2_upload_patch)
+ROUTE(PUT,    "/v2/{name}/blobs/uploads/{session}", UPLOAD_CONTINUE, v2_upload_put)
+ROUTE(DELETE, "/v2/{name}/blobs/uploads/{session}", PUSH,            v2_upload_cancel)
+ROUTE(GET,    "/v2/{name}/blobs/{digest}",          BLOB,            v2_blob_get)
+ROUTE(DELETE, "/v2/{name}/blobs/{digest}",          DELETE,          v2_blob_delete)
+ROUTE(GET,    "/v2/{name}/manifests/{reference}",   PULL,            v2_manifest_get)
+ROUTE(PUT,    "/v2/{name}/manifests/{reference}",   MANIFEST_PUT,    v2_manifest_put)
+ROUTE(DELETE, "/v2/{name}/manifests/{reference}",   DELETE,          v2_manifest_delete)
+ROUTE(GET,    "/v2/{name}/tags/list",               PULL,            v2_tag_list)
+ROUTE(GET,    "/v2/{name}/referrers/{digest}",      REFERRERS,       v2_referrers_list)
+
+ROUTE(GET,    "/login/oidc/{id}",                   NOTHING,         login_oidc_begin)
+ROUTE(GET,    "/login/oidc/{id}/callback",          OIDC_CALLBACK,   login_oidc_callback)
+ROUTE(GET,    "/orgs/{org}/sso",                    NOTHING,         login_org_sso)
+
+ROUTE(GET,    "/assets/avatars/{id}",               AVATAR,          avatar_get)
+
+ROUTE(GET,    "/assets/{hash}/{language}/{file}",   ADMIN_PAGE,      web_asset_get)
+
+ROUTE(GET,    "/",                                  PAGE,            web_home_get)
+ROUTE(GET,    "/login",                             ADMIN_PAGE,      web_sign_in_get)
+ROUTE(GET,    "/setup",                             PAGE,            web_setup_get)
+ROUTE(GET,    "/login/link",                        PAGE,            web_identity_link_get)
+ROUTE(GET,    "/search",                            PAGE,            web_search_get)
+ROUTE(GET,    "/help",                              PAGE,            web_help_get)
+ROUTE(GET,    "/admin",                             ADMIN_PAGE,      web_health_get)
+ROUTE(GET,    "/admin/users",                       ADMIN_PAGE,      web_users_get)
+ROUTE(GET,    "/admin/organizations",               ADMIN_PAGE,      web_organizations_get)
+ROUTE(GET,    "/admin/issuers",                     ADMIN_PAGE,      web_issuers_get)
+ROUTE(GET,    "/admin/packages",                    ADMIN_PAGE,      web_admin_packages_get)
+ROUTE(GET,    "/admin/inventory",                   ADMIN_PAGE,      web_admin_inventory_get)
+ROUTE(GET,    "/admin/scanners",                    ADMIN_PAGE,      web_admin_scanners_get)
+ROUTE(GET,    "/admin/hooks",                       ADMIN_PAGE,      web_admin_hooks_get)
+ROUTE(GET,    "/admin/remotes",                     ADMIN_PAGE,      web_admin_remotes_get)
+ROUTE(GET,    "/admin/delegations",                 ADMIN_PAGE,      web_admin_delegations_get)
+ROUTE(GET,    "/admin/audit-log",                   ADMIN_PAGE,      web_admin_log_get)
+ROUTE(GET,    "/settings/tokens",                   PAGE,            web_tokens_get)
+ROUTE(GET,    "/settings/tokens/new",               PAGE,            web_tokens_get)
+ROUTE(GET,    "/settings/repositories",             PAGE,            web_own_repositories_get)
+ROUTE(GET,    "/settings/repositories/{repo}",      PAGE,            web_own_repositories_get)
+ROUTE(GET,    "/orgs/{org}/repositories",           PAGE,            web_repositories_get)
+ROUTE(GET,    "/orgs/{org}/repositories/{repo}",    PAGE,            web_repositories_get)
+ROUTE(GET,    "/orgs/{org}/inventory",              PAGE,            web_inventory_get)
+ROUTE(GET,    "/orgs/{org}/people",                 PAGE,            web_people_get)
+ROUTE(GET,    "/orgs/{org}/teams",                  PAGE,            web_teams_get)
+ROUTE(GET,    "/orgs/{org}/teams/{team_slug}",      PAGE,            web_team_get)
+ROUTE(GET,    "/settings/profile",                  PAGE,            web_profile_get)
+ROUTE(GET,    "/settings/security",                 PAGE,            web_security_get)
+ROUTE(GET,    "/settings/deleted",                  PAGE,            web_own_deleted_get)
+ROUTE(GET,    "/settings/storage",                  PAGE,            web_own_storage_get)
+ROUTE(GET,    "/settings/inventory",                PAGE,            web_inventory_get)
+ROUTE(GET,    "/settings/policy",                   PAGE,            web_own_policy_get)
+ROUTE(GET,    "/settings/hooks",                    PAGE,            web_own_hooks_get)
+ROUTE(GET,    "/settings/remotes",                  PAGE,            web_own_remotes_get)
+ROUTE(GET,    "/settings/delegations",              PAGE,            web_own_delegations_get)
+ROUTE(GET,    "/organizations/{org}/settings/profile", PAGE,         web_general_get)
+ROUTE(GET,    "/organizations/{org}/settings/packages", PAGE,        web_rules_get)
+ROUTE(GET,    "/organizations/{org}/settings/robots", PAGE,          web_robots_get)
+ROUTE(GET,    "/organizations/{org}/settings/deleted", PAGE,         web_deleted_get)
+ROUTE(GET,    "/organizations/{org}/settings/storage", PAGE,         web_storage_get)
+ROUTE(GET,    "/organizations/{org}/settings/policy", PAGE,          web_policy_get)
+ROUTE(GET,    "/organizations/{org}/settings/hooks", PAGE,           web_hooks_get)
+ROUTE(GET,    "/organizations/{org}/settings/remotes", PAGE,         web_remotes_get)
+ROUTE(GET,    "/organizations/{org}/settings/delegations", PAGE,     web_delegations_get)
+ROUTE(GET,    "/organizations/{org}/settings/sso",  PAGE,            web_sso_get)
+ROUTE(GET,    "/organizations/{org}/settings/audit-log", PAGE,       web_audit_log_get)
+ROUTES_PACKAGE_PAGES("/orgs/{org}/packages/container/")
+ROUTES_PACKAGE_PAGES("/users/{username}/packages/container/")
+ROUTE(GET,    "/{owner}/{repo}/pkgs/container/{name}/{id}", PAGE, web_github_get)
+ROUTE(GET,    "/{owner}/{repo}/pkgs/container/{name}", PAGE,       web_github_get)
+
+ROUTE(GET,    "/api/v3/",                           VALID,           api_base_get)
+ROUTE(GET,    "/api/v3/openapi.json",               VALID,           api_openapi_get)
+ROUTE(GET,    "/api/v3/meta",                       VALID,           api_meta_get)
+ROUTE(GET,    "/api/v3/rate_limit",                 RATE_LIMIT,      api_rate_limit_get)
+ROUTE(POST,   "/api/v3/markdown/html",              MARKDOWN,        api_markdown_post)
+ROUTE(POST,   "/api/graphql",                       GRAPHQL,         api_graphql_post)
+ROUTE(GET,    "/api/v3/user",                       CALLER,          api_user_self)
+ROUTE(PATCH,  "/api/v3/user",                       OWN_PROFILE,     api_user_patch)
+ROUTE(GET,    "/api/v3/user/orgs",                  CALLER,          api_user_org_list)
+ROUTE(GET,    "/api/v3/user/memberships/orgs",      CALLER,          api_user_membership_list)
+ROUTE(GET,    "/api/v3/user/memberships/orgs/{org}", ORG_MEMBER, api_user_membership_get)
+ROUTE(PATCH,  "/api/v3/user/memberships/orgs/{org}", ORG_MEMBER, api_user_membership_patch)
+ROUTE(GET,    "/api/v3/user/repository_invitations", CALLER, api_invitation_list)
+ROUTE(PATCH,  "/api/v3/user/repository_invitations/{invitation_id}", CALLER, api_invitation_none)
+ROUTE(DELETE, "/api/v3/user/repository_invitations/{invitation_id}", CALLER, api_invitation_none)
+ROUTE(GET,    "/api/v3/user/teams",                 CALLER,          api_user_team_list)
+ROUTE(GET,    "/api/v3/user/tokens",                CALLER,          api_user_token_list)
+ROUTE(POST,   "/api/v3/user/tokens",                CALLER,          api_user_token_create)
+ROUTE(GET,    "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_get)
+ROUTE(DELETE, "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_delete)
+ROUTE(GET,    "/api/v3/user/sso",                   CALLER,          api_user_sso_list)
+ROUTE(PUT,    "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_token_sso_put)
+ROUTE(DELETE, "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_token_sso_delete)
+ROUTE(GET,    "/api/v3/users",                      CALLER,          api_user_list)
+ROUTE(GET,    "/api/v3/users/{username}",           PROFILE,         api_user_get)
+ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list)
+ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend)
+ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend)
+ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote)
+ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote)
+
+ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list)
+ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get)
+ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get)
+ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch)
+ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get)
+ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list)
+ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put)
+ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get)
+ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put)
+ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_invitation_list)
+
+ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list)
+ROUTE(DELETE, "/api/v3/orgs/{org}/credential-authorizations/{credential_id}", ORG_ADMIN, api_org_credential_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get)
+ROUTE(PUT,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_put)
+ROUTE(DELETE, "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_list)
+ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get)
+ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list)
+ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete)
+
+ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
+ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create)
+ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_repo_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list)
+ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get)
+ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete)
+ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/transfer", REPO_ADMIN, api_repo_transfer)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/readme", README_READ, api_readme_get)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/readme", REPO_WRITE, api_readme_put)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/topics", REPO_READ, api_repo_topics_get)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/topics", REPO_ADMIN, api_repo_topics_put)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/invitations", REPO_ADMIN, api_invitation_list)
+ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission)
+ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete)
+ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list)
+ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list)
+ROUTE(GET,    "/api/v3/user/packages",              CALLER,          api_own_package_list)
+ROUTE(GET,    "/api/v3/packages",                   PACKAGE_SEARCH,  api_package_search)
+ROUTE(GET,    "/api/v3/search",                     PACKAGE_SEARCH,  api_search)
+ROUTE(GET,    "/api/v3/admin/packages",             SITE_ADMIN,      api_admin_package_list)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/packages", REPO_READ, api_repo_package_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/deleted-packages", CALLER, api_org_deleted_list)
+ROUTE(GET,    "/api/v3/users/{username}/deleted-packages", CALLER, api_user_deleted_list)
+ROUTE(GET,    "/api/v3/user/deleted-packages",      CALLER,          api_own_deleted_list)
+ROUTE(POST,   "/api/v3/orgs/{org}/deleted-packages/{package_id}/restore", CALLER, api_org_deleted_restore)
+ROUTE(POST,   "/api/v3/users/{username}/deleted-packages/{package_id}/restore", CALLER, api_user_deleted_restore)
+ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/restore", CALLER, api_own_deleted_restore)
+ROUTE(POST,   "/api/v3/orgs/{org}/deleted-packages/{package_id}/purge", CALLER, api_org_deleted_purge)
+ROUTE(POST,   "/api/v3/users/{username}/deleted-packages/{package_id}/purge", CALLER, api_user_deleted_purge)
+ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/purge", CALLER, api_own_deleted_purge)
+ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get)
+ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put)
+ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get)
+ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put)
+ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get)
+ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put)
+ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview)
+ROUTE(POST,   "/api/v3/users/{username}/retention/preview", SITE_TRIAL, api_retention_preview)
+ROUTE(POST,   "/api/v3/user/retention/preview",     OWN_TRIAL,       api_retention_preview)
+ROUTE(GET,    "/api/v3/orgs/{org}/quota",           ORG_ADMIN,       api_org_quota_get)
+ROUTE(PUT,    "/api/v3/orgs/{org}/quota",           SITE_ADMIN,      api_org_quota_put)
+ROUTE(GET,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_get)
+ROUTE(PUT,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_put)
+ROUTE(GET,    "/api/v3/user/quota",                 OWN_PACKAGES,    api_own_quota_get)
+ROUTE(GET,    "/api/v3/orgs/{org}/storage",         ORG_ADMIN,       api_org_usage)
+ROUTE(GET,    "/api/v3/users/{username}/storage",   SITE_ADMIN,      api_user_usage)
+ROUTE(GET,    "/api/v3/user/storage",               OWN_PACKAGES,    api_own_usage)
+ROUTE(GET,    "/api/v3/orgs/{org}/docker/conflicts", CALLER, api_org_docker_conflicts)
+ROUTE(GET,    "/api/v3/users/{username}/docker/conflicts", CALLER, api_user_docker_conflicts)
+ROUTE(GET,    "/api/v3/user/docker/conflicts",      CALLER,          api_own_docker_conflicts)
+ROUTES_HOOKS("/api/v3/orgs/{org}/packages/{package_type}/{package_name}", SETTINGS)
+ROUTES_HOOKS("/api/v3/users/{username}/packages/{package_type}/{package_name}", SETTINGS)
+ROUTES_HOOKS("/api/v3/user/packages/{package_type}/{package_name}", SETTINGS)
+ROUTES_HOOKS("/api/v3/orgs/{org}", ORG_ADMIN)
+ROUTES_HOOKS("/api/v3/users/{username}", SITE_ADMIN)
+ROUTES_HOOKS("/api/v3/user", OWN_SETTINGS)
+ROUTES_HOOKS("/api/v3/admin", SITE_ADMIN)
+ROUTES_REMOTES("/api/v3/orgs/{org}", ORG_PACKAGES, ORG_REMOTES)
+ROUTES_REMOTES("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN)
+ROUTES_REMOTES("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS)
+ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list)
+ROUTE(GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get)
+ROUTE(PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put)
+ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/listing", SITE_ADMIN, api_import_list)
+ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/comparison", SITE_ADMIN, api_import_compare)
+ROUTES_TRUST("/api/v3/orgs/{org}", ORG_MEMBER, ORG_ADMIN, ORG_SEARCH, ORG_PACKAGES)
+ROUTES_TRUST("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN, SITE_ADMIN, SITE_ADMIN)
+ROUTES_TRUST("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS, OWN_PACKAGES, OWN_PACKAGES)
+ROUTE(GET,    "/api/v3/admin/inventory",            SITE_ADMIN,      api_inventory_get)
+ROUTE(GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list)
+ROUTE(POST,   "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_create)
+ROUTE(DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete)
+ROUTE(POST,   "/api/v3/scanner/jobs",               SCANNER,         api_scan_job_take)
+ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_renew)
+ROUTE(DELETE, "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_release)
+ROUTE(GET,    "/api/v3/scanner/jobs/{job_id}/manifests/{digest}", SCANNER,         api_scan_job_manifest)
+ROUTE(GET,    "/api/v3/scanner/jobs/{job_id}/blobs/{digest}", SCANNER,         api_scan_job_blob)
+ROUTE(PUT,    "/api/v3/scanner/jobs/{job_id}/parts/{part}", SCANNER,         api_scan_job_part)
+ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/finish", SCANNER,         api_scan_job_finish)
+ROUTES_DELEGATIONS("/api/v3/orgs/{org}", ORG_PACKAGES)
+ROUTES_DELEGATIONS("/api/v3/users/{username}", SITE_ADMIN)
+ROUTES_DELEGATIONS("/api/v3/user", OWN_SETTINGS)
+ROUTES_DELEGATIONS("/api/v3/admin", SITE_ADMIN)
+ROUTES_PACKAGE("/api/v3/orgs/{org}/packages/{package_type}/{package_name}")
+ROUTES_PACKAGE("/api/v3/users/{username}/packages/{package_type}/{package_name}")
+ROUTES_PACKAGE("/api/v3/user/packages/{package_type}/{package_name}")
+ROUTE(GET,    "/api/v3/orgs/{org}/audit-log",       ORG_AUDIT,       api_org_audit_log)
+ROUTE(GET,    "/api/v3/user/audit-log",             OWN_AUDIT,       api_user_audit_log)
+ROUTE(GET,    "/api/v3/admin/audit-log",            SITE_ADMIN,      api_admin_audit_log)
+
+ROUTE(GET,    "/api/v3/orgs/{org}/teams",           ORG_MEMBER,      api_team_list)
+ROUTE(POST,   "/api/v3/orgs/{org}/teams",           ORG_CHANGE,      api_team_create)
+ROUTES_TEAM("/api/v3/orgs/{org}/teams/{team_slug}")
+ROUTES_TEAM("/api/v3/organizations/{org_id}/team/{team_id}")
+
+ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/workflow-tokens", CALLER, api_workflow_token_create)
+ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/codespace-tokens", CALLER, api_codespace_token_create)
+ROUTE(DELETE, "/api/v3/installation/token",         VALID,           api_installation_token_delete)
+ROUTE(POST,   "/api/v3/oidc/token",                 EXCHANGE,        api_oidc_token)
+ROUTE(POST,   "/api/v3/credentials/revoke",         VALID,           api_credentials_revoke)
+
+ROUTE(POST,   "/api/v3/session",                    SIGN_IN,         api_session_create)
+ROUTE(GET,    "/api/v3/session",                    SESSION,         api_session_get)
+ROUTE(DELETE, "/api/v3/session",                    CALLER,          api_session_delete)
+ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session_elevate)
+ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
+ROUTE(POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm)
+ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
+ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
+ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list)
+ROUTE(DELETE, "/api/v3/user/sessions",              CALLER,          api_user_sessions_delete)
+ROUTE(DELETE, "/api/v3/user/sessions/{id}",         CALLER,          api_user_session_delete)
+ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_password_put)
+ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", SITE_ADMIN, api_admin_sessions_delete)
+
+ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list)
+ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set)
+ROUTE(DELETE, "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_delete)
+
+ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list)
+ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create)
+ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get)
+ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch)
+ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete)
+ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get)
+ROUTE(PUT,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_put)
+ROUTE(DELETE, "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_delete)
+ROUTE(GET,    "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_list)
+ROUTE(POST,   "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_create)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/identities/{id}", SITE_ADMIN, api_identity_delete)
+
+ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list)
+ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create)
+ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename)
+ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete)
+ROUTE(POST,   "/api/v3/admin/organizations",        SITE_ADMIN,      api_admin_org_create)
+ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename)
+ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_user_token_list)
+ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
+ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list)
+ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get)
+ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
+
+ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get)
+ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)
+ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)
+ROUTE(GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list)
+ROUTE(GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get)
+ROUTE(PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch)
+ROUTE(POST,   "/api/v3/manage/v1/storage/bucket/blobs", SITE_ADMIN,  api_bucket_blob_adopt)
+ROUTE(GET,    "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_get)
+ROUTE(POST,   "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_set)
+ROUTE(GET,    "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_get)
+ROUTE(POST,   "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_set)
+
+/* The last one: whatever else is one word long. */
+ROUTE(GET,    "/{login}",                           PAGE,            web_owner_get)
+/* clang-format on */
