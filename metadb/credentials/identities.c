@@ -5,6 +5,7 @@
 
 #include "metadb/accounts/accounts.h"
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
 
 #define IDENTITY_COLUMNS                                                \
@@ -109,14 +110,9 @@ int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t
 
 int await_issuer_sign_in_unset(struct metadb *db, const struct actor *who, int64_t issuer_id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT issuer_sign_in_unset(" ACTOR_SQL ", $5)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, issuer_id);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(
+		db, DB_WRITE("SELECT issuer_sign_in_unset(" ACTOR_SQL ", $5)", who, issuer_id),
+		ERR_NOT_FOUND);
 }
 
 static void take_identity(struct pg_rows *r, int row, struct arena *a, struct identity *out)
@@ -215,50 +211,31 @@ int await_identity_add(struct metadb *db, const struct actor *who, int64_t accou
 int await_identity_remove(struct metadb *db, const struct actor *who, int64_t account_id,
 			  int64_t id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT identity_remove(" ACTOR_SQL ", $5, $6)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, account_id);
-	pg_bind_int8(s, id);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(
+		db,
+		DB_WRITE("SELECT identity_remove(" ACTOR_SQL ", $5, $6)", who, account_id, id),
+		ERR_NOT_FOUND);
 }
 
 int await_identity_login(struct metadb *db, struct arena *a, const char *issuer,
 			 const char *subject, const char **login)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx,
-		      "SELECT a.login FROM issuer x JOIN account_identity i ON i.issuer_id = "
-		      "x.id JOIN account a ON a.id = i.account_id "
-		      "WHERE x.url = $1 AND i.subject = $2 AND a.deleted_at IS NULL");
-	pg_bind_text(s, issuer);
-	pg_bind_text(s, subject);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	*login = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	return pg_tx_error(tx);
+	return await_db_text(
+		db, a,
+		DB_READ("SELECT a.login FROM issuer x JOIN account_identity i "
+			"ON i.issuer_id = x.id JOIN account a ON a.id = i.account_id "
+			"WHERE x.url = $1 AND i.subject = $2 AND a.deleted_at IS NULL",
+			issuer, subject),
+		login);
 }
 
 int await_sign_in_state_use(struct metadb *db, const unsigned char hash[TOKEN_HASH_BYTES],
 			    int64_t life_ms)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT sign_in_state_take($1, $2 * interval '1 ms')");
-	pg_bind_bytes(s, hash, TOKEN_HASH_BYTES);
-	pg_bind_int8(s, life_ms);
-	return await_yes(tx, a, ERR_CONFLICT);
+	return await_db_yes(db,
+			    DB_WRITE("SELECT sign_in_state_take($1, $2 * interval '1 ms')",
+				     db_bytes(hash, TOKEN_HASH_BYTES), life_ms),
+			    ERR_CONFLICT);
 }
 
 int await_external_user_find(struct metadb *db, struct arena *a, const char *name,
@@ -283,57 +260,33 @@ int await_external_user_find(struct metadb *db, struct arena *a, const char *nam
 int await_external_user_create(struct metadb *db, const struct actor *who, const char *login,
 			       const char *name, const char *email, int64_t *id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
+	int rc = await_db_int64(db,
+				DB_WRITE("SELECT outside_account_create(" ACTOR_SQL
+					 ", $5, $6, $7)",
+					 who, login, name, email),
+				id);
 
-	s = pg_tx_add(tx, "SELECT outside_account_create(" ACTOR_SQL ", $5, $6, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_text(s, login);
-	pg_bind_text(s, name);
-	pg_bind_text(s, email);
-	rc = await_pg_tx(tx);
-	if (rc == 0 && pg_null(pg_tx_rows(tx, 0), 0, 0))
-		rc = ERR_CONFLICT;
-	if (rc == 0)
-		*id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	arena_free(a);
-	return rc;
+	return rc == 0 && *id == 0 ? ERR_CONFLICT : rc;
 }
 
 int await_address_set(struct metadb *db, const struct actor *who, int64_t account_id,
 		      const char *email)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, EMAIL_TAKEN};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
 
-	s = pg_tx_add(tx, "SELECT CASE WHEN email_taken($6, $5) THEN 2 "
-			  "WHEN address_set(" ACTOR_SQL ", $5, $6) THEN 0 ELSE 1 END");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, account_id);
-	pg_bind_text(s, email);
-	rc = await_status(tx, answer, 3);
-	arena_free(a);
-	return rc;
+	return await_db_status(db,
+			       DB_WRITE("SELECT CASE WHEN email_taken($6, $5) THEN 2 "
+					"WHEN address_set(" ACTOR_SQL
+					", $5, $6) THEN 0 ELSE 1 END",
+					who, account_id, email),
+			       answer, 3);
 }
 
 int await_address_import(struct metadb *db, const struct actor *who, const char *login,
 			 const char *email, bool dry)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT address_import(" ACTOR_SQL ", $5, $6, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_text(s, login);
-	pg_bind_text(s, email);
-	pg_bind_bool(s, dry);
-	return await_bool(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT address_import(" ACTOR_SQL ", $5, $6, $7)",
+					  who, login, email, dry));
 }
 
 int await_identity_sign_in(struct metadb *db, struct arena *a, const struct actor *who,

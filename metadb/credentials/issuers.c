@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 
 #define ISSUER_COLUMNS                                                             \
 	"id, url, audience, jwks_url, jwks, algorithms, rules, enabled, version, " \
@@ -131,12 +132,6 @@ int await_issuer_change(struct metadb *db, const struct actor *who, const struct
 
 int await_issuer_delete(struct metadb *db, const struct actor *who, int64_t id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT issuer_delete(" ACTOR_SQL ", $5)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, id);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(db, DB_WRITE("SELECT issuer_delete(" ACTOR_SQL ", $5)", who, id),
+			    ERR_NOT_FOUND);
 }

@@ -6,43 +6,26 @@
 
 #include "metadb/accounts/repositories.h"
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 
 int await_sso_authorize(struct metadb *db, const struct actor *who, int64_t token_id,
 			int64_t organization)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
 
-	s = pg_tx_add(tx, "SELECT token_sso_authorize(" ACTOR_SQL ", $5, $6)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, token_id);
-	pg_bind_int8(s, organization);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		int64_t status = pg_int(pg_tx_rows(tx, 0), 0, 0);
-
-		rc = status < 0 || status > 2 ? ERR_PROTOCOL : answer[status];
-	}
-	arena_free(a);
-	return rc;
+	return await_db_status(db,
+			       DB_WRITE("SELECT token_sso_authorize(" ACTOR_SQL ", $5, $6)",
+					who, token_id, organization),
+			       answer, 3);
 }
 
 int await_sso_withdraw(struct metadb *db, const struct actor *who, int64_t account_id,
 		       int64_t token_id, int64_t organization)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT token_sso_withdraw(" ACTOR_SQL ", nullif($5, 0), $6, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, account_id);
-	pg_bind_int8(s, token_id);
-	pg_bind_int8(s, organization);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(db,
+			    DB_WRITE("SELECT token_sso_withdraw(" ACTOR_SQL ", $5, $6, $7)",
+				     who, db_id(account_id), token_id, organization),
+			    ERR_NOT_FOUND);
 }
 
 static void take(struct pg_rows *r, int row, struct arena *a, struct sso_credential *out)
@@ -124,42 +107,31 @@ int await_sso_demands(struct metadb *db, struct arena *a, int64_t person, int64_
 	return pg_tx_error(tx);
 }
 
+static void read_issuer(void *out, struct pg_rows *r, int row)
+{
+	*(struct sso_issuer *)out = (struct sso_issuer){pg_int(r, row, 0), pg_text(r, row, 1)};
+}
+
 int await_sso_issuer(struct metadb *db, struct arena *a, int64_t organization,
 		     struct sso_issuer *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
-
-	pg_bind_int8(pg_tx_add(tx, "SELECT i.id, i.url FROM organization_sso o "
-				   "JOIN issuer i ON i.id = o.issuer_id "
-				   "WHERE o.organization_id = $1"),
-		     organization);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	out->id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	out->url = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 1));
-	return pg_tx_error(tx);
+	return await_db_row(db, a,
+			    DB_READ("SELECT i.id, i.url FROM organization_sso o "
+				    "JOIN issuer i ON i.id = o.issuer_id "
+				    "WHERE o.organization_id = $1",
+				    organization),
+			    read_issuer, out);
 }
 
 int await_sso_issuer_set(struct metadb *db, const struct actor *who, int64_t organization,
 			 const char *url)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED, ERR_SYNTAX, ERR_CONFLICT};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
 
-	s = pg_tx_add(tx, "SELECT organization_sso_set(" ACTOR_SQL ", $5, $6)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, organization);
-	pg_bind_text(s, url);
-	rc = await_status(tx, answer, 5);
-	arena_free(a);
-	return rc;
+	return await_db_status(db,
+			       DB_WRITE("SELECT organization_sso_set(" ACTOR_SQL ", $5, $6)",
+					who, organization, url),
+			       answer, 5);
 }
 
 int await_sso_hidden_organizations(struct metadb *db, struct arena *a,

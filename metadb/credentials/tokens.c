@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 #include "metadb/credentials/token_text.h"
 
 static int await_create(struct metadb *db, struct arena *a, const struct actor *who,
@@ -184,39 +185,26 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 int await_token_revoke_valid(struct metadb *db, const struct actor *who, int64_t account_id,
 			     enum token_kind kind, int64_t token_id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT token_take_back(" ACTOR_SQL ", nullif($5, 0), "
-			  "CASE WHEN $6 <> 0 THEN ARRAY[$6] END, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, account_id);
-	pg_bind_int2(s, kind);
-	pg_bind_int8(s, token_id);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(db,
+			    DB_WRITE("SELECT token_take_back(" ACTOR_SQL ", $5, "
+				     "CASE WHEN $6 <> 0 THEN ARRAY[$6] END, $7)",
+				     who, db_id(account_id), db_int2(kind), token_id),
+			    ERR_NOT_FOUND);
 }
 
 int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organization,
 			    enum token_restriction *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
-	int rc;
+	int rc = await_db_count(
+		db,
+		DB_READ("SELECT token_outside(t.id, t.kind, t.limited, a.id, '', a.sso_required) "
+			"FROM token t, account a WHERE t.id = $1 AND a.id = $2",
+			token_id, organization));
 
-	s = pg_tx_add(tx,
-		      "SELECT token_outside(t.id, t.kind, t.limited, a.id, '', a.sso_required) "
-		      "FROM token t, account a WHERE t.id = $1 AND a.id = $2");
-	pg_bind_int8(s, token_id);
-	pg_bind_int8(s, organization);
-	rc = await_pg_tx(tx);
-	if (rc == 0 && pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		rc = ERR_NOT_FOUND;
-	if (rc == 0)
-		*out = (enum token_restriction)pg_int(pg_tx_rows(tx, 0), 0, 0);
-	arena_free(a);
-	return rc;
+	if (rc < 0)
+		return rc;
+	*out = (enum token_restriction)rc;
+	return 0;
 }
 
 int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct actor *who,

@@ -155,13 +155,8 @@ int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t 
 
 int await_hook_redeliver(struct metadb *db, int64_t id, int64_t delivery)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_redeliver($1, $2)");
-
-	pg_bind_int8(s, id);
-	pg_bind_int8(s, delivery);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(db, DB_WRITE("SELECT hook_redeliver($1, $2)", id, delivery),
+			    ERR_NOT_FOUND);
 }
 
 int await_hooks_read(struct metadb *db)
@@ -176,52 +171,42 @@ int await_hooks_expire(struct metadb *db)
 	return rc < 0 ? rc : rc == FORGET_MAX;
 }
 
+static void read_message(void *out, struct pg_rows *r, int row)
+{
+	*(struct hook_message *)out = (struct hook_message){
+		.id = pg_int(r, row, 0),
+		.hook_id = pg_int(r, row, 1),
+		.guid = pg_text(r, row, 2),
+		.event = pg_text(r, row, 3),
+		.payload = pg_text(r, row, 4),
+		.url = pg_text(r, row, 5),
+		.secret = pg_text(r, row, 6),
+		.format = (enum hook_format)pg_int(r, row, 7),
+		.form = pg_bool(r, row, 8),
+		.insecure = pg_bool(r, row, 9),
+		.target_type = pg_text(r, row, 10),
+		.target_id = pg_int(r, row, 11),
+		.responsive = pg_bool(r, row, 12),
+		.own = pg_text(r, row, 13),
+	};
+}
+
 int await_hook_claim(struct metadb *db, struct arena *a, bool soon, struct hook_message *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT id, hook_id, guid, event, payload, url, secret, format, form, "
-		    "insecure, target_type, target_id, answers, registry_addresses() "
-		    "FROM hook_claim_next($1)");
-	struct pg_rows *r;
-	int rc;
+	int rc = await_db_row(
+		db, a,
+		DB_WRITE("SELECT id, hook_id, guid, event, payload, url, secret, format, form, "
+			 "insecure, target_type, target_id, answers, registry_addresses() "
+			 "FROM hook_claim_next($1) WHERE id IS NOT NULL",
+			 soon),
+		read_message, out);
 
-	pg_bind_bool(s, soon);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_null(r, 0, 0))
-		return 0;
-	*out = (struct hook_message){
-		.id = pg_int(r, 0, 0),
-		.hook_id = pg_int(r, 0, 1),
-		.guid = pg_text(r, 0, 2),
-		.event = pg_text(r, 0, 3),
-		.payload = pg_text(r, 0, 4),
-		.url = pg_text(r, 0, 5),
-		.secret = pg_text(r, 0, 6),
-		.format = (enum hook_format)pg_int(r, 0, 7),
-		.form = pg_bool(r, 0, 8),
-		.insecure = pg_bool(r, 0, 9),
-		.target_type = pg_text(r, 0, 10),
-		.target_id = pg_int(r, 0, 11),
-		.responsive = pg_bool(r, 0, 12),
-		.own = pg_text(r, 0, 13),
-	};
-	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : 1;
+	return rc == ERR_NOT_FOUND ? 0 : rc < 0 ? rc : 1;
 }
 
 int await_hook_sent(struct metadb *db, int64_t message, const struct hook_response *answer)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT hook_sent($1, $2, $3, $4, $5)");
-
-	pg_bind_int8(s, message);
-	pg_bind_int4(s, answer->status);
-	pg_bind_int4(s, answer->duration_ms);
-	pg_bind_text(s, answer->headers);
-	pg_bind_text(s, answer->body);
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT hook_sent($1, $2, $3, $4, $5)", message,
+					  answer->status, answer->duration_ms, answer->headers,
+					  answer->body));
 }
