@@ -196,10 +196,10 @@ int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organiz
 			    enum token_restriction *out)
 {
 	int rc = await_db_count(
-		db,
-		DB_READ("SELECT token_outside(t.id, t.kind, t.limited, a.id, '', a.sso_required) "
-			"FROM token t, account a WHERE t.id = $1 AND a.id = $2",
-			token_id, organization));
+		db, DB_READ("SELECT token_outside(t.id, t.kind, t.limited, a.id, '', "
+			    "a.sso_required) "
+			    "FROM token t, account a WHERE t.id = $1 AND a.id = $2",
+			    token_id, organization));
 
 	if (rc < 0)
 		return rc;
