@@ -61,18 +61,26 @@ const char *api_kept_read(struct request *rq, const json_t *body, int *status)
 	return NULL;
 }
 
-void api_kept_add(json_t *object, const char *schema, const char *kept)
+json_t *api_kept_fields(const char *schema, const json_t *kept)
 {
-	json_t *there = kept == NULL ? NULL : json_loads(kept, 0, NULL), *field;
+	json_t *object = json_object(), *field;
 	const char *name;
 
 	json_object_foreach(api_params_kept(schema), name, field) {
-		json_t *value = json_object_get(there, name);
+		json_t *value = json_object_get(kept, name);
 
 		if (value == NULL)
 			value = json_object_get(field, "default");
 		if (value != NULL)
 			json_object_set(object, name, value);
 	}
+	return object;
+}
+
+void api_kept_add(json_t *object, const char *schema, const char *kept)
+{
+	json_t *there = kept == NULL ? NULL : json_loads(kept, 0, NULL);
+
+	json_object_update_new(object, api_kept_fields(schema, there));
 	json_decref(there);
 }

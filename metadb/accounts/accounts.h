@@ -41,6 +41,12 @@ struct account {
 	struct organization_rules rules;
 };
 
+/* An account as one column, for the formats `user` and `account` of gateway/api/object.h. The
+ * argument is the table's alias. */
+#define USER_FIELDS(a) a ".id, " a ".kind, " a ".login, " a ".site_admin"
+#define USER_ROW(a)    "ROW(" USER_FIELDS(a) ")"
+#define ACCOUNT_ROW(a) "ROW(" USER_FIELDS(a) ", " a ".description)"
+
 /* An account that is not deleted; ERR_NOT_FOUND. */
 int await_account_by_login(struct metadb *db, struct arena *a, const char *login,
 			   struct account *out) MUST_CHECK;

@@ -16,6 +16,12 @@ int64_t list_total(const struct list_part *part, int64_t found, int64_t at_most)
 	return found == 0 && at_most < seen ? at_most : seen;
 }
 
+void list_trim(const struct list_part *part, struct db_page *page)
+{
+	page->total = list_total(part, (int64_t)json_array_size(page->rows), page->total);
+	json_array_remove(page->rows, (size_t)part->limit);
+}
+
 int await_repository_list_tx(struct pg_tx *tx, struct arena *a, const struct list_part *part,
 			     struct repository_list *out)
 {

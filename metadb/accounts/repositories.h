@@ -10,7 +10,7 @@
 #pragma once
 
 #include "metadb/accounts/accounts.h"
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 #include "proto/model/access.h"
 
 #define REPOSITORY_DESCRIPTION_MAX 1024 /* bytes, as all of these */
@@ -63,6 +63,9 @@ struct list_part {
 /* The total to show. found: rows of a query with limit + 1; at_most: upper bound for all
  * pages. */
 int64_t list_total(const struct list_part *part, int64_t found, int64_t at_most);
+/* For a page that was selected with limit + 1, and whose total is an upper bound: removes the
+ * extra row and applies list_total(). */
+void list_trim(const struct list_part *part, struct db_page *page);
 
 /* The owner's login is folded, the name in any case. person: whose role is returned; 0:
  * none. */

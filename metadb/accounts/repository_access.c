@@ -9,47 +9,21 @@
 
 int await_collaborator_list(struct metadb *db, struct arena *a, int64_t repository,
 			    enum collaborator_kind among, enum repository_role least,
-			    const struct list_part *part, struct collaborator_list *out)
+			    const struct list_part *part, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int64_t found;
-	int rc;
+	int rc = await_db_page(
+		db, a,
+		DB_READ("SELECT " USER_ROW("a") " AS \":user\", l.role AS \":repository_role\" "
+						"FROM list_collaborators($1, $2, $3, $4, $5) "
+						"WITH ORDINALITY AS l(id, role, ord) "
+						"JOIN account a ON a.id = l.id ORDER BY l.ord",
+			repository, (int32_t)among, db_int2(least), part->limit + 1,
+			part->offset),
+		DB_READ("SELECT collaborators_at_most($1, $2)", repository, (int32_t)among),
+		out);
 
-	memset(out, 0, sizeof(*out));
-	s = pg_tx_add(tx, "SELECT a.id, a.kind, a.login, a.name, a.email, a.site_admin, l.role "
-			  "FROM list_collaborators($1, $2, $3, $4, $5) "
-			  "WITH ORDINALITY AS l(id, role, ord) "
-			  "JOIN account a ON a.id = l.id ORDER BY l.ord");
-	pg_bind_int8(s, repository);
-	pg_bind_int4(s, among);
-	pg_bind_int2(s, least);
-	pg_bind_int8(s, part->limit + 1);
-	pg_bind_int8(s, part->offset);
-	s = pg_tx_add(tx, "SELECT collaborators_at_most($1, $2)");
-	pg_bind_int8(s, repository);
-	pg_bind_int4(s, among);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	found = pg_rows_count(r);
-	out->count = (size_t)(found > part->limit ? part->limit : found);
-	out->total = list_total(part, found, pg_int(pg_tx_rows(tx, 1), 0, 0));
-	out->collaborator = arena_alloc(a, (out->count + 1) * sizeof(*out->collaborator));
-	for (int i = 0; i < (int)out->count; i++) {
-		out->collaborator[i].account = (struct account){
-			.id = pg_int(r, i, 0),
-			.kind = (enum account_kind)pg_int(r, i, 1),
-			.login = arena_strdup(a, pg_text(r, i, 2)),
-			.name = arena_strdup(a, pg_text(r, i, 3)),
-			.email = arena_strdup(a, pg_text(r, i, 4)),
-			.site_admin = pg_bool(r, i, 5),
-		};
-		out->collaborator[i].role = (enum repository_role)pg_int(r, i, 6);
-	}
-	return pg_tx_error(tx);
+	list_trim(part, out);
+	return rc;
 }
 
 /* Runs the one statement, which answers a role. */

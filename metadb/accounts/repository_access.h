@@ -9,16 +9,6 @@
 
 #include "metadb/accounts/repositories.h"
 
-struct collaborator {
-	struct account account; /* id, kind, login, name, email, site_admin */
-	enum repository_role role;
-};
-struct collaborator_list {
-	struct collaborator *collaborator; /* in the arena */
-	size_t count;
-	int64_t total; /* as in struct repository_list */
-};
-
 /* Which collaborators a list shows; outside: those with a role who are no members. */
 enum collaborator_kind {
 	COLLABORATORS_ALL = 1,
@@ -28,8 +18,7 @@ enum collaborator_kind {
 /* Ordered by login; only those with at least the role `least`. */
 int await_collaborator_list(struct metadb *db, struct arena *a, int64_t repository,
 			    enum collaborator_kind among, enum repository_role least,
-			    const struct list_part *part,
-			    struct collaborator_list *out) MUST_CHECK;
+			    const struct list_part *part, struct db_page *out) MUST_CHECK;
 /* REPOSITORY_NONE is an answer, not an error. */
 int await_repository_role(struct metadb *db, int64_t person, int64_t repository,
 			  enum repository_role *out) MUST_CHECK;

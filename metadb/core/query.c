@@ -7,6 +7,15 @@
 
 #include "metadb/core/metadb_private.h"
 #include "proto/base/log.h"
+#include "proto/json/json_arena.h"
+
+static void bind_json(struct pg_stmt *s, const json_t *json)
+{
+	char *text = json_dumps(json, JSON_COMPACT | JSON_ENCODE_ANY);
+
+	pg_bind_text(s, text == NULL ? NULL : arena_strdup(s->arena, text));
+	free(text);
+}
 
 static void bind_param(struct pg_stmt *s, const struct db_param *p)
 {
@@ -48,6 +57,9 @@ static void bind_param(struct pg_stmt *s, const struct db_param *p)
 	case DB_PARAM_TEXTS:
 		pg_bind_texts(s, p->data, (size_t)p->number);
 		break;
+	case DB_PARAM_JSON:
+		bind_json(s, p->data);
+		break;
 	}
 }
 
@@ -66,9 +78,8 @@ static long highest_placeholder(const char *sql)
 }
 
 /* Returns NULL if the parameter count is wrong. PostgreSQL would ignore surplus parameters. */
-static struct pg_tx *prepare(struct metadb *db, struct arena *a, const struct db_query *q)
+static struct pg_tx *add(struct pg_tx *tx, const struct db_query *q)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, q->effect);
 	struct pg_stmt *s = pg_tx_add(tx, q->param[0].data);
 	char quoted[256];
 
@@ -82,11 +93,27 @@ static struct pg_tx *prepare(struct metadb *db, struct arena *a, const struct db
 	return NULL;
 }
 
+static struct pg_tx *prepare(struct metadb *db, struct arena *a, const struct db_query *q)
+{
+	return add(pg_tx_new(db, a, q->effect), q);
+}
+
+/* Runs `q`, and `then` unless it is NULL, as one transaction. */
+static int await_both(struct metadb *db, struct arena *a, const struct db_query *q,
+		      const struct db_query *then, struct pg_tx **tx)
+{
+	assert(then == NULL || then->effect == PG_READ || q->effect == PG_WRITE);
+	*tx = prepare(db, a, q);
+	if (*tx != NULL && then != NULL)
+		*tx = add(*tx, then);
+	return *tx == NULL ? -EINVAL : await_pg_tx(*tx);
+}
+
 int await_db_row(struct metadb *db, struct arena *a, const struct db_query *q,
 		 db_row_reader *read, void *out)
 {
-	struct pg_tx *tx = prepare(db, a, q);
-	int rc = tx == NULL ? -EINVAL : await_pg_tx(tx);
+	struct pg_tx *tx;
+	int rc = await_both(db, a, q, NULL, &tx);
 
 	if (rc < 0 || read == NULL)
 		return rc;
@@ -170,15 +197,93 @@ int await_db_yes(struct metadb *db, const struct db_query *q, int no)
 	return rc < 0 ? rc : rc ? 0 : no;
 }
 
-int await_db_status(struct metadb *db, const struct db_query *q, const int *codes, int count)
-{
-	int rc = await_db_count(db, q);
-
-	return rc < 0 ? rc : rc < count ? codes[rc] : ERR_PROTOCOL;
-}
-
 int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
 		  const char **out)
 {
 	return await_db_row(db, a, q, read_text, out);
+}
+
+int await_db_status_then(struct metadb *db, const struct db_query *q,
+			 const struct db_query *then, const int *results, int count)
+{
+	struct arena *a = arena_new();
+	struct pg_tx *tx;
+	int64_t status = 0;
+	int rc = await_both(db, a, q, then, &tx);
+
+	if (rc == 0) {
+		status = pg_int(pg_tx_rows(tx, 0), 0, 0);
+		rc = pg_tx_error(tx);
+	}
+	arena_free(a);
+	if (rc < 0)
+		return rc;
+	if (status < 0 || status >= count)
+		return ERR_PROTOCOL;
+	return results == NULL ? (int)status : results[status];
+}
+
+int await_db_status(struct metadb *db, const struct db_query *q, const int *results, int count)
+{
+	return await_db_status_then(db, q, NULL, results, count);
+}
+
+int await_db_page(struct metadb *db, struct arena *a, const struct db_query *rows,
+		  const struct db_query *total, struct db_page *out)
+{
+	struct pg_tx *tx;
+	int rc = await_both(db, a, rows, total, &tx);
+
+	*out = (struct db_page){arena_own_json(a, json_array()), 0};
+	if (rc < 0)
+		return rc;
+	for (int i = 0; i < pg_rows_count(pg_tx_rows(tx, 0)); i++)
+		json_array_append_new(out->rows, pg_row_json(pg_tx_rows(tx, 0), i));
+	if (total != NULL)
+		out->total = pg_int(pg_tx_rows(tx, 1), 0, 0);
+	return pg_tx_error(tx);
+}
+
+int await_db_objects(struct metadb *db, struct arena *a, const struct db_query *q,
+		     json_t **rows)
+{
+	struct db_page page;
+	int rc = await_db_page(db, a, q, NULL, &page);
+
+	*rows = page.rows;
+	return rc;
+}
+
+int await_db_object(struct metadb *db, struct arena *a, const struct db_query *q, json_t **row)
+{
+	json_t *rows;
+	int rc = await_db_objects(db, a, q, &rows);
+
+	*row = json_array_get(rows, 0);
+	return rc == 0 && *row == NULL ? ERR_NOT_FOUND : rc;
+}
+
+static const json_t *column_of(const json_t *row, const char *column)
+{
+	const json_t *value = json_object_get(row, column);
+
+	assert(value != NULL);
+	return value;
+}
+
+int64_t row_int(const json_t *row, const char *column)
+{
+	return json_integer_value(column_of(row, column));
+}
+
+bool row_bool(const json_t *row, const char *column)
+{
+	return json_is_true(column_of(row, column));
+}
+
+const char *row_text(const json_t *row, const char *column)
+{
+	const char *text = json_string_value(column_of(row, column));
+
+	return text == NULL ? "" : text;
 }

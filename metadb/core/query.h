@@ -10,6 +10,7 @@
  *   int32_t           integer      struct slice            bytea
  *   bool              boolean      struct pg_array *       an array of its element type
  *   struct db_param   see below    const struct digest *   two parameters: algorithm, bytes
+ *   json_t *          text: write $n::jsonb; NULL is NULL
  *   const struct actor *           $1 to $4, written as ACTOR_SQL; must come first
  *
  * In C, `true`, `a > b` and small constants are ints: cast them to bool or int64_t as needed.
@@ -36,6 +37,7 @@ struct db_param {
 		DB_PARAM_ARRAY,
 		DB_PARAM_INT8S,
 		DB_PARAM_TEXTS,
+		DB_PARAM_JSON,
 	} type;
 	int64_t number; /* the value, or the length of `data` */
 	const void *data;
@@ -48,7 +50,7 @@ struct db_query {
 };
 
 /*
- * DB_READ(sql, argument…), DB_WRITE(sql, argument…): a query with up to 12 arguments, valid
+ * DB_READ(sql, argument…), DB_WRITE(sql, argument…): a query with up to 15 arguments, valid
  * until the end of the enclosing block. The SQL must be a string literal. Only reads are
  * retried after a lost connection, so a statement that changes anything must use DB_WRITE.
  */
@@ -65,9 +67,6 @@ int await_db_bool(struct metadb *db, const struct db_query *q) MUST_CHECK; /* 1 
 int await_db_count(struct metadb *db, const struct db_query *q) MUST_CHECK;
 /* Returns 0 if the value is true, and otherwise the result code `no`. */
 int await_db_yes(struct metadb *db, const struct db_query *q, int no) MUST_CHECK;
-/* Returns codes[value]; ERR_PROTOCOL unless the value is an index below `count`. */
-int await_db_status(struct metadb *db, const struct db_query *q, const int *codes,
-		    int count) MUST_CHECK;
 int await_db_int64(struct metadb *db, const struct db_query *q, int64_t *out) MUST_CHECK;
 int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
 		  const char **out) MUST_CHECK;
@@ -83,6 +82,38 @@ int await_db_row(struct metadb *db, struct arena *a, const struct db_query *q,
  * number of rows, or an error. */
 void *await_db_rows(struct metadb *db, struct arena *a, const struct db_query *q,
 		    db_row_reader *read, size_t size, int *rc);
+
+/*
+ * For an SQL function that returns a status from 0 to `count` - 1 in its first column. Returns
+ * results[status], or the status itself if `results` is NULL.
+ */
+int await_db_status(struct metadb *db, const struct db_query *q, const int *results,
+		    int count) MUST_CHECK;
+/* The same, and runs `then` in the same transaction unless it is NULL. */
+int await_db_status_then(struct metadb *db, const struct db_query *q,
+			 const struct db_query *then, const int *results, int count) MUST_CHECK;
+
+/*
+ * These return rows as JSON objects with one member per column name (see pg_row_json()), which
+ * the arena owns. gateway/api/object.h turns them into responses.
+ */
+struct db_page {
+	json_t *rows;  /* an array */
+	int64_t total; /* of all pages */
+};
+/* Reads the first row. Returns 0, or ERR_NOT_FOUND if there is none. */
+int await_db_object(struct metadb *db, struct arena *a, const struct db_query *q,
+		    json_t **row) MUST_CHECK;
+int await_db_objects(struct metadb *db, struct arena *a, const struct db_query *q,
+		     json_t **rows) MUST_CHECK;
+/* Runs both queries in one round trip. `total` returns one integer. */
+int await_db_page(struct metadb *db, struct arena *a, const struct db_query *rows,
+		  const struct db_query *total, struct db_page *out) MUST_CHECK;
+
+/* The column must exist. NULL reads as 0, false or "". */
+int64_t row_int(const json_t *row, const char *column);
+bool row_bool(const json_t *row, const char *column);
+const char *row_text(const json_t *row, const char *column);
 
 /* Parameters that the C type alone cannot select. */
 /* clang-format off */
@@ -102,6 +133,7 @@ static inline struct db_param db_of_slice(struct slice v) { return db_bytes(v.da
 static inline struct db_param db_of_digest(const struct digest *v) { return (struct db_param){DB_PARAM_DIGEST, 0, v}; }
 static inline struct db_param db_of_actor(const struct actor *v) { return (struct db_param){DB_PARAM_ACTOR, 0, v}; }
 static inline struct db_param db_of_array(struct pg_array *v) { return (struct db_param){DB_PARAM_ARRAY, 0, v}; }
+static inline struct db_param db_of_json(const json_t *v) { return (struct db_param){DB_PARAM_JSON, 0, v}; }
 static inline struct db_param db_of_param(struct db_param v) { return v; }
 
 #define DB_PARAM(x) _Generic((x),                                           \
@@ -109,6 +141,7 @@ static inline struct db_param db_of_param(struct db_param v) { return v; }
 	char *: db_of_text, const char *: db_of_text,                       \
 	struct digest *: db_of_digest, const struct digest *: db_of_digest, \
 	struct actor *: db_of_actor, const struct actor *: db_of_actor,     \
+	json_t *: db_of_json, const json_t *: db_of_json,                   \
 	struct slice: db_of_slice, struct pg_array *: db_of_array, struct db_param: db_of_param)(x)
 
 #define DB_MAP_1(x)       DB_PARAM(x)
@@ -124,8 +157,11 @@ static inline struct db_param db_of_param(struct db_param v) { return v; }
 #define DB_MAP_11(x, ...) DB_PARAM(x), DB_MAP_10(__VA_ARGS__)
 #define DB_MAP_12(x, ...) DB_PARAM(x), DB_MAP_11(__VA_ARGS__)
 #define DB_MAP_13(x, ...) DB_PARAM(x), DB_MAP_12(__VA_ARGS__)
-#define DB_14TH(a, b, c, d, e, f, g, h, i, j, k, l, m, n, ...) n
-#define DB_COUNT(...) DB_14TH(__VA_ARGS__, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0)
+#define DB_MAP_14(x, ...) DB_PARAM(x), DB_MAP_13(__VA_ARGS__)
+#define DB_MAP_15(x, ...) DB_PARAM(x), DB_MAP_14(__VA_ARGS__)
+#define DB_MAP_16(x, ...) DB_PARAM(x), DB_MAP_15(__VA_ARGS__)
+#define DB_17TH(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, ...) q
+#define DB_COUNT(...) DB_17TH(__VA_ARGS__, 16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0)
 #define DB_QUERY(effect, ...) DB_QUERY_EXPAND(effect, DB_COUNT(__VA_ARGS__), __VA_ARGS__)
 #define DB_QUERY_EXPAND(...)  DB_QUERY_N(__VA_ARGS__)
 #define DB_QUERY_N(effect, n, ...) \

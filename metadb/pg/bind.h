@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,12 +26,16 @@ enum pg_type {
 	PG_INT2 = 21,
 	PG_INT4 = 23,
 	PG_TEXT = 25,
+	PG_JSON = 114,
 	PG_BOOLS = 1000,
 	PG_BYTEAS = 1001,
 	PG_INT2S = 1005,
 	PG_INT4S = 1007,
 	PG_TEXTS = 1009,
 	PG_INT8S = 1016,
+	PG_TIMESTAMPTZ = 1184,
+	PG_RECORD = 2249,
+	PG_JSONB = 3802,
 };
 
 struct pg_stmt {
@@ -124,3 +129,9 @@ struct slice pg_bytes(struct pg_rows *r, int row, int column);
 void pg_digest(struct pg_rows *r, int row, int column, struct digest *out);
 /* bigint[]: the number of elements, copied into the arena. */
 size_t pg_int8s(struct pg_rows *r, int row, int column, struct arena *a, int64_t **out);
+/*
+ * The row as a new object with one member per column name. NULL, booleans, integers, text, json
+ * and jsonb keep their value; timestamptz becomes RFC 3339 text, rounded to seconds; ROW(…)
+ * becomes an array.
+ */
+json_t *pg_row_json(struct pg_rows *r, int row);

@@ -5,6 +5,7 @@
  */
 #include <libpq-fe.h>
 #include <string.h>
+#include <time.h>
 
 #include "metadb/pg/bind.h"
 #include "proto/base/log.h"
@@ -207,4 +208,84 @@ struct pg_rows pg_record_open(struct pg_rows *r, int row, int column, struct pg_
 		mistake(r, "not a record", row, column);
 	rows.error = r->error;
 	return rows;
+}
+
+/* PostgreSQL counts microseconds from the year 2000. */
+static json_t *time_json(int64_t us)
+{
+	time_t seconds = 946684800 + us / 1000000 + (us % 1000000) / 500000;
+	char text[32];
+	struct tm tm;
+
+	if (gmtime_r(&seconds, &tm) == NULL ||
+	    strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+		return NULL;
+	return json_string(text);
+}
+
+/* PostgreSQL stores numbers that jansson rejects. One such value must not fail a whole list. */
+static json_t *parsed_or_null(const char *text, size_t length)
+{
+	json_t *json = json_loadb(text, length, JSON_DECODE_ANY, NULL);
+
+	return json == NULL ? json_null() : json;
+}
+
+/* Returns NULL if the value has no JSON form. */
+static json_t *value_json(const struct pg_member *m)
+{
+	size_t length = (size_t)m->length;
+
+	if (m->length < 0)
+		return json_null();
+	switch (m->type) {
+	case PG_BOOL:
+		return json_boolean(m->value[0]);
+	case PG_INT2:
+	case PG_INT4:
+	case PG_INT8:
+		return json_integer(number(m->value, m->length));
+	case PG_TEXT:
+		return json_stringn(m->value, length);
+	case PG_TIMESTAMPTZ:
+		return time_json(number(m->value, m->length));
+	case PG_JSON:
+		return parsed_or_null(m->value, length);
+	case PG_JSONB: /* a version byte precedes the text */
+		return parsed_or_null(m->value + 1, length - 1);
+	default:
+		return NULL;
+	}
+}
+
+static json_t *record_json(const struct pg_member *whole)
+{
+	struct pg_record record;
+	json_t *array;
+
+	if (!record_parse(whole, &record))
+		return NULL;
+	array = json_array();
+	for (unsigned i = 0; i < record.count; i++)
+		if (json_array_append_new(array, value_json(&record.member[i])) < 0) {
+			json_decref(array);
+			return NULL;
+		}
+	return array;
+}
+
+json_t *pg_row_json(struct pg_rows *r, int row)
+{
+	json_t *object = json_object();
+
+	for (int column = 0; column < PQnfields(r->result); column++) {
+		struct pg_member m;
+		json_t *value = json_null();
+
+		if (cell(r, row, column, &m))
+			value = m.type == PG_RECORD ? record_json(&m) : value_json(&m);
+		if (json_object_set_new(object, PQfname(r->result, column), value) < 0)
+			mistake(r, "no JSON form", row, column);
+	}
+	return object;
 }

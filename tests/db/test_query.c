@@ -123,6 +123,36 @@ H_TEST(written_rows_are_read_in_every_shape)
 	arena_free(a);
 }
 
+H_TEST(rows_are_read_as_json)
+{
+	struct arena *a = arena_new();
+	json_t *changes = json_pack("{s:[i]}", "k", 1), *row;
+	struct db_page page;
+	char *text;
+	int rc = await_db_page(
+		h_db, a,
+		DB_READ("SELECT -2::smallint AS i, 'x' AS t, NULL::text AS n, "
+			"'2026-01-02 03:04:05.6+01'::timestamptz AS at, "
+			"$1::jsonb AS b, '1e30'::jsonb AS j, ROW(true, NULL::int) AS r",
+			changes),
+		DB_READ("SELECT 7"), &page);
+
+	assert_int_equal(rc, 0);
+	assert_int_equal(page.total, 7);
+	text = json_dumps(page.rows, JSON_COMPACT);
+	assert_string_equal(text,
+			    "[{\"i\":-2,\"t\":\"x\",\"n\":null,\"at\":\"2026-01-02T02:04:06Z\","
+			    "\"b\":{\"k\":[1]},\"j\":null,\"r\":[true,null]}]");
+	rc = await_db_object(h_db, a, DB_READ("SELECT 1 WHERE false"), &row);
+	assert_int_equal(rc, ERR_NOT_FOUND);
+	assert_int_equal(await_db_object(h_db, a, DB_READ("SELECT 1.5"), &row), ERR_PROTOCOL);
+	assert_int_equal(await_db_object(h_db, a, DB_READ("SELECT ROW(1.5)"), &row),
+			 ERR_PROTOCOL);
+	free(text);
+	json_decref(changes);
+	arena_free(a);
+}
+
 H_TEST(unexpected_results_are_errors)
 {
 	static const int codes[] = {0, ERR_DENIED};
@@ -137,6 +167,7 @@ H_TEST(unexpected_results_are_errors)
 	assert_int_equal(await_db_yes(h_db, DB_READ("SELECT true"), ERR_DENIED), 0);
 	assert_int_equal(await_db_yes(h_db, DB_READ("SELECT false"), ERR_DENIED), ERR_DENIED);
 	assert_int_equal(await_db_status(h_db, DB_READ("SELECT 1"), codes, 2), ERR_DENIED);
+	assert_int_equal(await_db_status(h_db, DB_READ("SELECT 1"), NULL, 2), 1);
 	assert_int_equal(await_db_status(h_db, DB_READ("SELECT 2"), codes, 2), ERR_PROTOCOL);
 	await_db_rows(h_db, a, DB_READ("SELECT 1, 2"), read_note, sizeof(struct note), &rc);
 	assert_int_equal(rc, ERR_PROTOCOL);
@@ -167,6 +198,7 @@ int main(void)
 		cmocka_unit_test(actor_and_digest_bind_several_parameters),
 		cmocka_unit_test(twelve_arguments_are_bound_in_order_and_evaluated_once),
 		cmocka_unit_test(written_rows_are_read_in_every_shape),
+		cmocka_unit_test(rows_are_read_as_json),
 		cmocka_unit_test(unexpected_results_are_errors),
 		cmocka_unit_test(wrong_parameter_count_is_rejected_before_execution),
 	};

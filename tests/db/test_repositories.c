@@ -371,16 +371,19 @@ static const char *await_people(const char *repository, enum collaborator_kind a
 				enum repository_role least)
 {
 	struct list_part part = {.limit = 10};
-	struct collaborator_list list;
+	struct db_page list;
 	const char *text = "";
 	int64_t id = await_h_int(arena_printf(
 		mem, "SELECT id FROM repository WHERE key = '%s' AND deleted_at IS NULL",
 		repository));
 
 	assert_int_equal(await_collaborator_list(h_db, mem, id, among, least, &part, &list), 0);
-	for (size_t i = 0; i < list.count; i++)
-		text = arena_printf(mem, "%s%s:%s/", text, list.collaborator[i].account.login,
-				    repository_role_name(list.collaborator[i].role));
+	for (size_t i = 0; i < json_array_size(list.rows); i++) {
+		const json_t *row = json_array_get(list.rows, i);
+
+		text = arena_printf(mem, "%s%s:%s/", text, h_login(row, ":user"),
+				    repository_role_name(row_int(row, ":repository_role")));
+	}
 	return text;
 }
 

@@ -19,7 +19,7 @@ ROOMS = {
     "storage/chunkstore": ["proto/model", "proto/async"],
     "storage/daemon/threads": ["storage/chunkstore", "proto/settings"],
     "storage/daemon": ["storage/daemon/threads", "proto/wire"],
-    "metadb/pg": ["proto/model", "proto/async", "proto/settings"],
+    "metadb/pg": ["proto/json", "proto/model", "proto/async", "proto/settings"],
     "metadb/core": ["metadb/pg"],
     "metadb/accounts": ["metadb/core"],
     "metadb/secrets": ["metadb/core"],

@@ -4,49 +4,12 @@
  */
 #include "gateway/api/accounts/account_json.h"
 
-#include <string.h>
-
-#include "gateway/api/accounts/avatar.h"
 #include "gateway/api/kept.h"
-#include "gateway/api/urls.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/text/base64.h"
 #include "metadb/accounts/repositories.h"
-
-static const char *type_name(const struct account *a)
-{
-	if (a->kind == ACCOUNT_ROBOT)
-		return "Bot";
-	return a->kind == ACCOUNT_ORGANIZATION ? "Organization" : "User";
-}
-
-/* GitHub's opaque global id: type and number, encoded. */
-static const char *node_id(struct request *rq, const struct account *a)
-{
-	const char *plain = arena_printf(rq->arena, "0%zu:%s%lld", strlen(type_name(a)),
-					 type_name(a), (long long)a->id);
-
-	return base64_encode(rq->arena, BASE64_STANDARD, plain, strlen(plain));
-}
-
-json_t *api_account_brief(struct request *rq, const struct account *a)
-{
-	const char *base = request_base_url(rq);
-	const char *kind = a->kind == ACCOUNT_ORGANIZATION ? "orgs" : "users";
-	json_t *json =
-		json_pack("{s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "login", a->login,
-			  "id", (json_int_t)a->id, "node_id", node_id(rq, a), "avatar_url",
-			  avatar_url(rq, a->id), "gravatar_id", "", "url",
-			  arena_printf(rq->arena, "%s/api/v3/%s/%s", base, kind, a->login),
-			  "html_url", arena_printf(rq->arena, "%s/%s", base, a->login), "type",
-			  type_name(a), "site_admin", a->site_admin);
-
-	api_urls_account(json, arena_printf(rq->arena, "%s/api/v3/users/%s", base, a->login));
-	return json;
-}
 
 json_t *api_account_json(struct request *rq, const struct account *a, bool private)
 {
@@ -91,16 +54,6 @@ static json_t *visibility_list(unsigned bits)
 			json_array_append_new(list,
 					      json_string(visibility_name((enum visibility)v)));
 	return list;
-}
-
-json_t *api_org_brief(struct request *rq, const struct account *a)
-{
-	json_t *json = json_pack("{s:o}", "description", api_json_maybe(a->description));
-
-	api_urls_organization(json, arena_printf(rq->arena, "%s/api/v3/orgs/%s",
-						 request_base_url(rq), a->login));
-	json_object_update_missing_new(json, api_account_brief(rq, a));
-	return json;
 }
 
 json_t *api_org_json(struct request *rq, const struct account *a, bool inside)

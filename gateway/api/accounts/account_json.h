@@ -6,13 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "gateway/request/request.h"
-#include "metadb/accounts/accounts.h"
-
-/* The short form used in lists and nested objects (GitHub's "simple user"). */
-json_t *api_account_brief(struct request *rq, const struct account *a);
-/* The same for an organization ("organization simple"). */
-json_t *api_org_brief(struct request *rq, const struct account *a);
+#include "gateway/api/object.h"
 
 /* The full form. `private` adds a user's email address. */
 json_t *api_account_json(struct request *rq, const struct account *a, bool private);

@@ -5,11 +5,10 @@
  * accounts exist. It contains nothing that users wrote. A picture never changes: if the
  * drawing does, AVATAR_VERSION changes, and with it the URL (`v`) in the account's JSON.
  */
-#include "gateway/api/accounts/avatar.h"
-
 #include <stdio.h>
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/etag.h"
@@ -22,12 +21,6 @@
 static const char *const colours[] = {"#b42318", "#c4320a", "#93690b", "#4e7a1b",
 				      "#087443", "#0e7a7a", "#1570a6", "#3657c9",
 				      "#5b43c9", "#8a3ab9", "#b02a7a", "#475467"};
-
-const char *avatar_url(struct request *rq, int64_t account_id)
-{
-	return arena_printf(rq->arena, "%s/assets/avatars/%lld?v=" AVATAR_VERSION,
-			    request_base_url(rq), (long long)account_id);
-}
 
 static const char *draw(struct arena *a, const char *id)
 {

@@ -49,11 +49,10 @@ static int read_filter(struct request *rq, enum collaborator_kind *among,
 
 int api_collaborator_list(struct request *rq)
 {
-	struct collaborator_list list;
+	struct db_page list;
 	enum collaborator_kind among;
 	enum repository_role least;
 	struct api_page page;
-	json_t *array;
 	int rc, status = api_page_read(rq, &page);
 
 	if (status == 0)
@@ -64,12 +63,7 @@ int api_collaborator_list(struct request *rq)
 				     least, &(struct list_part){page.offset, page.size}, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing collaborators");
-	array = json_array();
-	for (size_t i = 0; i < list.count; i++)
-		json_array_append_new(array,
-				      collaborator_json(rq, &list.collaborator[i].account,
-							list.collaborator[i].role));
-	return api_page_reply(rq, &page, array, list.total);
+	return api_objects_reply(rq, &page, &list);
 }
 
 /* {username}, and their role on the repository: 0, or the status of an error answer. */

@@ -17,17 +17,6 @@
 
 #define RESOURCE "Repository"
 
-void api_repository_role_into(json_t *object, enum repository_role role)
-{
-	json_object_set_new(
-		object, "permissions",
-		json_pack("{s:b, s:b, s:b, s:b, s:b}", "pull", role >= REPOSITORY_READ,
-			  "triage", role >= REPOSITORY_TRIAGE, "push", role >= REPOSITORY_WRITE,
-			  "maintain", role >= REPOSITORY_MAINTAIN, "admin",
-			  role >= REPOSITORY_ADMIN));
-	json_object_set_new(object, "role_name", json_string(repository_role_name(role)));
-}
-
 static json_t *text_or_null(const char *text)
 {
 	return *text == '\0' ? json_null() : json_string(text);

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "gateway/api/object.h"
 #include "gateway/request/request.h"
 #include "metadb/accounts/repositories.h"
 
@@ -23,8 +24,6 @@ const char *api_repository_readme_url(struct request *rq, const char *owner, con
 const char *api_readme_sha(struct request *rq, const char *text);
 /* `content` of a body, decoded: 0, or the status of an error answer. */
 int api_readme_content(struct request *rq, const json_t *body, const char **out) MUST_CHECK;
-/* Adds `permissions` ({"pull":true,…}) and the name of the role. */
-void api_repository_role_into(json_t *object, enum repository_role role);
 
 /*
  * Answers for a failed change: rc is what the function of metadb returned. 0: nothing failed;

@@ -1,0 +1,202 @@
+/* Applies the naming rules of object.h to the columns of a row. */
+#include "gateway/api/object.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "gateway/api/kept.h"
+#include "gateway/api/urls.h"
+#include "gateway/request/json.h"
+#include "gateway/request/reply.h"
+#include "gateway/text/base64.h"
+
+static const char *type_name(const struct account *a)
+{
+	if (a->kind == ACCOUNT_ROBOT)
+		return "Bot";
+	return a->kind == ACCOUNT_ORGANIZATION ? "Organization" : "User";
+}
+
+/* GitHub's opaque global id: type and number, encoded. */
+static const char *node_id(struct request *rq, const struct account *a)
+{
+	const char *plain = arena_printf(rq->arena, "0%zu:%s%lld", strlen(type_name(a)),
+					 type_name(a), (long long)a->id);
+
+	return base64_encode(rq->arena, BASE64_STANDARD, plain, strlen(plain));
+}
+
+json_t *api_account_brief(struct request *rq, const struct account *a)
+{
+	const char *base = request_base_url(rq);
+	const char *kind = a->kind == ACCOUNT_ORGANIZATION ? "orgs" : "users";
+	json_t *json =
+		json_pack("{s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "login", a->login,
+			  "id", (json_int_t)a->id, "node_id", node_id(rq, a), "avatar_url",
+			  arena_printf(rq->arena, "%s/assets/avatars/%lld?v=" AVATAR_VERSION,
+				       base, (long long)a->id),
+			  "gravatar_id", "", "url",
+			  arena_printf(rq->arena, "%s/api/v3/%s/%s", base, kind, a->login),
+			  "html_url", arena_printf(rq->arena, "%s/%s", base, a->login), "type",
+			  type_name(a), "site_admin", a->site_admin);
+
+	api_urls_account(json, arena_printf(rq->arena, "%s/api/v3/users/%s", base, a->login));
+	return json;
+}
+
+json_t *api_org_brief(struct request *rq, const struct account *a)
+{
+	json_t *json = json_pack("{s:o}", "description", api_json_maybe(a->description));
+
+	api_urls_organization(json, arena_printf(rq->arena, "%s/api/v3/orgs/%s",
+						 request_base_url(rq), a->login));
+	json_object_update_missing_new(json, api_account_brief(rq, a));
+	return json;
+}
+
+void api_repository_role_into(json_t *object, enum repository_role role)
+{
+	json_object_set_new(
+		object, "permissions",
+		json_pack("{s:b, s:b, s:b, s:b, s:b}", "pull", role >= REPOSITORY_READ,
+			  "triage", role >= REPOSITORY_TRIAGE, "push", role >= REPOSITORY_WRITE,
+			  "maintain", role >= REPOSITORY_MAINTAIN, "admin",
+			  role >= REPOSITORY_ADMIN));
+	json_object_set_new(object, "role_name", json_string(repository_role_name(role)));
+}
+
+static json_t *format_url(struct request *rq, const json_t *path)
+{
+	return json_sprintf("%s%s", request_base_url(rq), json_string_value(path));
+}
+
+/* Reads USER_ROW() or ACCOUNT_ROW(). The ID is NULL if an outer join found no account. */
+static json_t *format_account(struct request *rq, const json_t *row)
+{
+	struct account a = {
+		.id = json_integer_value(json_array_get(row, 0)),
+		.kind = (enum account_kind)json_integer_value(json_array_get(row, 1)),
+		.login = json_string_value(json_array_get(row, 2)),
+		.site_admin = json_is_true(json_array_get(row, 3)),
+		.description = json_string_value(json_array_get(row, 4)),
+	};
+
+	if (a.id == 0)
+		return json_null();
+	if (a.kind == ACCOUNT_ORGANIZATION && a.description != NULL)
+		return api_org_brief(rq, &a);
+	return api_account_brief(rq, &a);
+}
+
+static json_t *format_visibility(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(visibility_name((enum visibility)json_integer_value(value)));
+}
+
+static json_t *format_repository_role(struct request *rq, const json_t *value)
+{
+	json_t *json = json_object();
+
+	(void)rq;
+	api_repository_role_into(json, (enum repository_role)json_integer_value(value));
+	return json;
+}
+
+static const struct {
+	const char *name;
+	json_t *(*convert)(struct request *rq, const json_t *value);
+} formats[] = {
+	{"url", format_url},
+	{"user", format_account},
+	{"account", format_account},
+	{"visibility", format_visibility},
+	{"repository_role", format_repository_role},
+};
+
+static json_t *convert(struct request *rq, const char *format, const json_t *value)
+{
+	size_t i = 0;
+
+	if (isupper((unsigned char)*format))
+		return api_kept_fields(format, value);
+	while (strcmp(formats[i].name, format) != 0) {
+		i++;
+		assert(i < sizeof(formats) / sizeof(formats[0]));
+	}
+	return json_is_null(value) ? json_null() : formats[i].convert(rq, value);
+}
+
+/* Takes over `json`. An empty object adopts it, which saves copying its members. */
+static void merge(json_t **object, json_t *json)
+{
+	if (json_object_size(*object) == 0 && json_is_object(json)) {
+		json_decref(*object);
+		*object = json;
+	} else {
+		json_object_update_new(*object, json);
+	}
+}
+
+static void add_column(struct request *rq, json_t **object, const char *name, json_t *value)
+{
+	const char *format = strchr(name, ':');
+
+	if (format == NULL)
+		json_object_set(*object, name, value);
+	else if (format == name)
+		merge(object, convert(rq, format + 1, value));
+	else
+		json_object_setn_new(*object, name, (size_t)(format - name),
+				     convert(rq, format + 1, value));
+}
+
+static void add_nested_column(struct request *rq, json_t *object, const char *name,
+			      json_t *value)
+{
+	size_t len = strcspn(name, ".");
+	json_t *inner = json_incref(json_object_getn(object, name, len));
+
+	if (inner == NULL)
+		inner = json_is_null(value) ? json_null() : json_object();
+	if (json_is_object(inner))
+		add_column(rq, &inner, name + len + 1, value);
+	json_object_setn_new(object, name, len, inner);
+}
+
+json_t *api_object(struct request *rq, const json_t *row)
+{
+	json_t *object = json_object(), *value;
+	const char *name;
+
+	json_object_foreach((json_t *)row, name, value) {
+		if (*name == '_')
+			continue;
+		if (strchr(name, '.') != NULL)
+			add_nested_column(rq, object, name, value);
+		else
+			add_column(rq, &object, name, value);
+	}
+	return object;
+}
+
+json_t *api_objects(struct request *rq, const json_t *rows)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		json_array_append_new(list, api_object(rq, json_array_get(rows, i)));
+	return list;
+}
+
+int api_objects_reply(struct request *rq, const struct api_page *page,
+		      const struct db_page *found)
+{
+	return api_page_reply(rq, page, api_objects(rq, found->rows), found->total);
+}
+
+int api_failure(struct request *rq, int rc, const char *doing)
+{
+	return rc == ERR_NOT_FOUND ? reply_api_error(rq, 404, "Not Found")
+				   : reply_failure(rq, rc, doing);
+}
