@@ -7,8 +7,10 @@
 #include "gateway/api/kept.h"
 #include "gateway/api/urls.h"
 #include "gateway/request/json.h"
+#include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/base64.h"
+#include "proto/json/json_arena.h"
 
 static const char *type_name(const struct account *a)
 {
@@ -193,6 +195,18 @@ int api_objects_reply(struct request *rq, const struct api_page *page,
 		      const struct db_page *found)
 {
 	return api_page_reply(rq, page, api_objects(rq, found->rows), found->total);
+}
+
+json_t *api_fields(struct request *rq, const json_t *body)
+{
+	json_t *fields = arena_own_json(rq->arena, json_object()), *value;
+	const char *name;
+
+	json_object_foreach((json_t *)body, name, value)
+		if (!json_is_null(value) &&
+		    json_object_get(api_params_fields(rq), name) != NULL)
+			json_object_set(fields, name, value);
+	return fields;
 }
 
 int api_failure(struct request *rq, int rc, const char *doing)

@@ -37,6 +37,9 @@ json_t *api_objects(struct request *rq, const json_t *rows);
 /* Responds with 200, the objects of a numbered page and its Link header. */
 int api_objects_reply(struct request *rq, const struct api_page *page,
 		      const struct db_page *found);
+/* The change document of a request: the members of `body` that its operation declares and that
+ * are not null. The arena owns it. */
+json_t *api_fields(struct request *rq, const json_t *body);
 /* Responds to a negative result of metadb: 404 for ERR_NOT_FOUND, otherwise reply_failure(). */
 int api_failure(struct request *rq, int rc, const char *doing);
 

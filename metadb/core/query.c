@@ -148,7 +148,7 @@ static void read_bool(void *out, struct pg_rows *r, int row)
 	*(bool *)out = pg_bool(r, row, 0);
 }
 
-static void read_int64(void *out, struct pg_rows *r, int row)
+void db_read_int64(void *out, struct pg_rows *r, int row)
 {
 	*(int64_t *)out = pg_int(r, row, 0);
 }
@@ -173,7 +173,7 @@ int await_db_bool(struct metadb *db, const struct db_query *q)
 
 int await_db_int64(struct metadb *db, const struct db_query *q, int64_t *out)
 {
-	return await_scalar(db, q, read_int64, out);
+	return await_scalar(db, q, db_read_int64, out);
 }
 
 int await_db_count(struct metadb *db, const struct db_query *q)
@@ -241,6 +241,9 @@ int await_db_page(struct metadb *db, struct arena *a, const struct db_query *row
 		json_array_append_new(out->rows, pg_row_json(pg_tx_rows(tx, 0), i));
 	if (total != NULL)
 		out->total = pg_int(pg_tx_rows(tx, 1), 0, 0);
+	else
+		out->total = json_integer_value(
+			json_object_get(json_array_get(out->rows, 0), "_total"));
 	return pg_tx_error(tx);
 }
 

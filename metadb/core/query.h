@@ -74,6 +74,8 @@ int await_db_text(struct metadb *db, struct arena *a, const struct db_query *q,
 /* Fills `out` from a row with pg_int(), pg_text() and so on. It need not check for errors.
  * Strings and bytes stay valid until the arena is freed. */
 typedef void db_row_reader(void *out, struct pg_rows *r, int row);
+/* Reads the first column into an int64_t. */
+db_row_reader db_read_int64;
 
 /* Reads the first row. Returns 0, or ERR_NOT_FOUND if there is none. */
 int await_db_row(struct metadb *db, struct arena *a, const struct db_query *q,
@@ -106,7 +108,8 @@ int await_db_object(struct metadb *db, struct arena *a, const struct db_query *q
 		    json_t **row) MUST_CHECK;
 int await_db_objects(struct metadb *db, struct arena *a, const struct db_query *q,
 		     json_t **rows) MUST_CHECK;
-/* Runs both queries in one round trip. `total` returns one integer. */
+/* Runs both queries in one round trip. `total` returns one integer. If it is NULL, the total is
+ * the first row's column `_total`, or 0 if there is no row. */
 int await_db_page(struct metadb *db, struct arena *a, const struct db_query *rows,
 		  const struct db_query *total, struct db_page *out) MUST_CHECK;
 
