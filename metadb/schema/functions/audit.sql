@@ -217,3 +217,32 @@ BEGIN
 		(SELECT m.token_id, (a.detail ->> 'account')::bigint, a.at FROM token_made m
 			JOIN audit a ON a.id = m.audit_id WHERE m.hint = its_hint LIMIT 100)) f;
 END $$;
+
+-- Lists the transactions that are writing to the audit log; each has this lock before it gets a row ID. Other
+-- transactions are ignored, because one may run for hours, even in another database.
+CREATE OR REPLACE FUNCTION audit_writers() RETURNS text[] LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN ARRAY(SELECT l.virtualtransaction FROM pg_locks l WHERE l.relation = 'audit'::regclass
+		AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
+		AND l.mode = 'RowExclusiveLock');
+END $$;
+
+-- The cursor for readers that must see every event. IDs are assigned before commit, so the log is complete up to `upto`
+-- only when the transactions in `writers` have ended. A reader that has processed the events up to p_done stores both
+-- values and passes them again. `last` is the ID of the p_most-th event after p_done and p_skip, at most `upto`, or
+-- NULL if nothing can be read now.
+CREATE OR REPLACE FUNCTION audit_cursor_next(p_done bigint, p_skip bigint, p_most integer, INOUT upto bigint,
+	INOUT writers text[], OUT last bigint) LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_done = upto THEN
+		upto := greatest(upto, (SELECT max(a.id) FROM audit a));
+		IF p_done = upto THEN
+			RETURN;
+		END IF;
+		writers := audit_writers();
+	END IF;
+	IF writers = '{}' OR NOT writers && audit_writers() THEN
+		last := least(upto, (SELECT a.id FROM audit a WHERE a.id > greatest(p_done, p_skip) ORDER BY a.id
+			OFFSET p_most - 1 LIMIT 1));
+	END IF;
+END $$;

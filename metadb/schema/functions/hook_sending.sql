@@ -158,8 +158,7 @@ BEGIN	-- lock the webhook first, as claims and deletions do
 	SELECT * INTO h FROM hook l WHERE l.id = (SELECT w.hook_id FROM hook_delivery w WHERE w.id = which)
 	FOR NO KEY UPDATE;
 	SELECT * INTO d FROM hook_delivery w WHERE w.id = which FOR UPDATE;
-	pause := least(interval '10 seconds' * power(2, least(d.tries, 10) - 1),
-		CASE WHEN away THEN interval '5 minutes' ELSE interval '1 hour' END);
+	pause := retry_delay('10 seconds', d.tries - 1, CASE WHEN away THEN interval '5 minutes' ELSE '1 hour' END);
 	UPDATE hook_delivery w SET sent_at = now(), status = its_status, duration_ms = took, answer_headers = headers,
 		answer = body, next_at = CASE WHEN arrived OR d.redelivery OR d.event = 'ping'
 			OR d.created_at < now() - interval '1 day'
@@ -167,7 +166,7 @@ BEGIN	-- lock the webhook first, as claims and deletions do
 			THEN NULL ELSE now() + pause END
 	WHERE w.id = which;
 	IF NOT arrived AND (away OR h.failures >= 2) THEN
-		rest := least(interval '10 seconds' * power(2, least(h.failures, 10)), interval '5 minutes');
+		rest := retry_delay('10 seconds', h.failures, '5 minutes');
 	END IF;
 	UPDATE hook l SET failures = CASE WHEN arrived THEN 0 ELSE l.failures + 1 END, rests_until = now() + rest,
 		claimed_until = '-infinity', answers = its_status <> 0 AND took < 1000,

@@ -431,15 +431,6 @@ BEGIN
 	END IF;
 END $$;
 
--- Lists the transactions that are writing to the audit log; each has this lock before it gets a row ID. Other
--- transactions are ignored, because one may run for hours, even in another database.
-CREATE OR REPLACE FUNCTION audit_writers() RETURNS text[] LANGUAGE plpgsql AS $$
-BEGIN
-	RETURN ARRAY(SELECT l.virtualtransaction FROM pg_locks l WHERE l.relation = 'audit'::regclass
-		AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
-		AND l.mode = 'RowExclusiveLock');
-END $$;
-
 -- Reads up to `most` more audit events, as far as the log is complete, and records those that a webhook may need in
 -- hook_unread. Returns true if more can be read now. Changes to webhooks cause no messages. Push rules
 -- follow the same events. The caller must have locked hook_place.
@@ -447,28 +438,22 @@ CREATE OR REPLACE FUNCTION hooks_notice(most integer) RETURNS boolean LANGUAGE p
 DECLARE
 	place hook_place := (SELECT p FROM hook_place p);
 	since bigint := coalesce((SELECT 0 FROM remote l WHERE l.mode = 3 LIMIT 1), (SELECT min(l.since) FROM hook l));
-	here bigint;
+	here bigint := greatest(place.done, coalesce(since, 9223372036854775807));
+	batch record := audit_cursor_next(place.done, here, most, place.upto, place.writers);
 BEGIN
-	IF place.done = place.upto THEN
-		place.upto := greatest(place.upto, (SELECT max(a.id) FROM audit a));
-		place.writers := audit_writers();
-		UPDATE hook_place SET upto = place.upto, writers = place.writers WHERE upto < place.upto;
-	END IF;
-	IF place.done = place.upto OR place.writers && audit_writers() THEN
+	UPDATE hook_place SET done = coalesce(batch.last, done), upto = batch.upto, writers = batch.writers
+	WHERE batch.last IS NOT NULL OR upto < batch.upto;
+	IF batch.last IS NULL THEN
 		RETURN false;
 	END IF;
-	here := greatest(place.done, coalesce(since, place.upto));
-	place.done := least(place.upto, coalesce((SELECT a.id FROM audit a WHERE a.id > here ORDER BY a.id
-		OFFSET most - 1 LIMIT 1), place.upto));
 	INSERT INTO hook_unread (namespace_id, audit_id) SELECT a.namespace_id, a.id FROM audit a
-	WHERE a.id > here AND a.id <= place.done AND a.namespace_id IS NOT NULL AND a.action NOT LIKE 'hook.%'
+	WHERE a.id > here AND a.id <= batch.last AND a.namespace_id IS NOT NULL AND a.action NOT LIKE 'hook.%'
 	AND (a.package_id IS NOT NULL OR a.action LIKE '%.quota_warned')
 	AND EXISTS (SELECT FROM hook l WHERE l.account_id = a.namespace_id OR l.account_id IS NULL);
 	IF since = 0 THEN
-		PERFORM rules_notice(here, place.done);
+		PERFORM rules_notice(here, batch.last);
 	END IF;
-	UPDATE hook_place SET done = place.done;
-	RETURN place.done < place.upto;
+	RETURN batch.last < batch.upto;
 END $$;
 
 -- Creates one owner's messages for up to 20 events or 100 ms. Suspended accounts get no messages.

@@ -177,7 +177,8 @@ CREATE OR REPLACE FUNCTION partitions_settle(parts smallint[], nodes integer[], 
 	verdicts smallint[])
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	longest integer := CASE WHEN EXISTS (SELECT FROM partition_owes OFFSET 100) THEN 300 ELSE 8 END;
+	longest interval := CASE WHEN EXISTS (SELECT FROM partition_owes OFFSET 100) THEN interval '5 minutes'
+		ELSE '8 seconds' END;
 	checked tid[];
 	paid tid[];
 	renewed tid[];		-- due again at once, without counting a failure
@@ -204,7 +205,7 @@ BEGIN
 	UPDATE partition_owes o SET tries = 0, claimed_by = NULL, not_before = now() WHERE o.ctid = ANY (renewed);
 	UPDATE partition_owes o SET tries = o.tries + 1, claimed_by = NULL, not_before = CASE
 			WHEN o.ctid = ANY (repaired) THEN now()
-			ELSE now() + least(longest, 2 ^ least(o.tries, 9)) * interval '1 second' END
+			ELSE now() + retry_delay('1 second', o.tries, longest) END
 	WHERE o.ctid = ANY (unpaid);
 	IF most_tried > 3 THEN
 		UPDATE partition_owes o SET not_before = now() WHERE o.ctid = ANY (ARRAY(

@@ -63,7 +63,7 @@ BEGIN
 	UPDATE object SET claimed_by = NULL, error = p_error,
 		tries = CASE WHEN p_error IS NULL THEN 0 ELSE tries + 1 END,
 		due_at = CASE WHEN p_error IS NOT NULL
-			THEN now() + least(2 ^ least(tries, 9), 300) * interval '1 second'
+			THEN now() + retry_delay('1 second', tries, '5 minutes')
 			ELSE least(nullif(due_at, '-infinity'), now() + p_again) END
 	WHERE id = p_id AND claimed_by = p_keeper;
 END $$;

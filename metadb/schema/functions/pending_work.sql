@@ -1,3 +1,11 @@
+-- Scheduling of background work.
+
+-- The delay before the next attempt: p_first, doubled for each of p_failures earlier failures, at most p_longest.
+CREATE OR REPLACE FUNCTION retry_delay(p_first interval, p_failures integer, p_longest interval) RETURNS interval
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT least(p_first * 2 ^ least(p_failures, 20), p_longest)
+$$;
+
 -- Whether a job of the keeper may have work. p_kind is an enum work_kind of cluster/pending_work.h.
 --
 -- An idle keeper calls this instead of the jobs' own functions, which are much more expensive. Each condition must be

@@ -9,7 +9,7 @@
 
 -- The time of the next attempt after p_tries earlier failures: in 10 seconds, doubling to 10 minutes.
 CREATE OR REPLACE FUNCTION remote_retry_at(p_tries integer) RETURNS timestamptz LANGUAGE sql STABLE AS $$
-	SELECT now() + least(10 << least(p_tries, 6), 600) * interval '1 second'
+	SELECT now() + retry_delay('10 seconds', p_tries, '10 minutes')
 $$;
 
 CREATE OR REPLACE FUNCTION remote_job_state(j remote_job) RETURNS text LANGUAGE sql STABLE AS $$

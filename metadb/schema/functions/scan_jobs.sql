@@ -342,7 +342,7 @@ BEGIN
 		END IF;
 		INSERT INTO scan_job (type, manifest_id, account_id, priority, failures, due_at)
 		SELECT 'read', m.id, p_job.account_id, 3, least(p_job.failures + 1, 100),
-			now() + least(interval '1 minute' * 2 ^ least(p_job.failures, 11), interval '1 day')
+			now() + retry_delay('1 minute', p_job.failures, '24 hours')
 		WHERE p_retry OR EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = m.id);
 	END IF;
 	DELETE FROM scan_job WHERE id = p_job.id;

@@ -162,36 +162,28 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Reads up to p_most more audit events, as far as the log is complete (see hooks.sql): records origins, and queues
+-- Reads up to p_most more audit events, as far as the log is complete: records origins, and queues
 -- versions that were pushed, tagged, untagged or restored. Returns true if more can be read now. The caller must have
 -- locked trust_place.
 CREATE OR REPLACE FUNCTION trust_read_audit(p_most integer) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	place trust_place := (SELECT p FROM trust_place p);
-	last bigint;
+	batch record := audit_cursor_next(place.done, 0, p_most, place.upto, place.writers);
 	job_tokens bigint[];
 	packages bigint[];
 BEGIN
-	IF place.done = place.upto THEN
-		place.upto := greatest(place.upto, (SELECT max(a.id) FROM audit a));
-		IF place.done = place.upto THEN
-			RETURN false;
-		END IF;
-		place.writers := audit_writers();
-		UPDATE trust_place SET upto = place.upto, writers = place.writers;
-	END IF;
-	IF place.writers <> '{}' AND place.writers && audit_writers() THEN
+	UPDATE trust_place SET done = coalesce(batch.last, done), upto = batch.upto, writers = batch.writers
+	WHERE batch.last IS NOT NULL OR upto < batch.upto;
+	IF batch.last IS NULL THEN
 		RETURN false;
 	END IF;
-	last := least(place.upto, (SELECT a.id FROM audit a WHERE a.id > place.done ORDER BY a.id OFFSET p_most - 1
-		LIMIT 1));
 	SELECT array_agg(DISTINCT a.token_id), array_agg(DISTINCT a.package_id) INTO job_tokens, packages FROM audit a
-	WHERE a.id > place.done AND a.id <= last AND a.package_id + 0 IS NOT NULL;
+	WHERE a.id > place.done AND a.id <= batch.last AND a.package_id + 0 IS NOT NULL;
 	job_tokens := ARRAY(SELECT t FROM unnest(job_tokens) t WHERE token_claims(t) IS NOT NULL);
 	packages := ARRAY(SELECT p FROM unnest(packages) p WHERE trust_applies(p));
 	IF job_tokens <> '{}' THEN
 		INSERT INTO version_origin SELECT o.* FROM (SELECT a AS event FROM audit a
-			WHERE a.id > place.done AND a.id <= last AND a.action = 'manifest.push'
+			WHERE a.id > place.done AND a.id <= batch.last AND a.action = 'manifest.push'
 			AND a.token_id = ANY (job_tokens) OFFSET 0) e
 		CROSS JOIN LATERAL push_origin(e.event) o
 		WHERE (SELECT true FROM manifest m WHERE m.id = o.manifest_id FOR KEY SHARE)
@@ -202,12 +194,11 @@ BEGIN
 		PERFORM trust_enqueue(e.package_id, e.version, e.recent, e.recent, true) FROM (
 			SELECT a.package_id, event_version(a) AS version, a.at > now() - interval '1 day' AS recent
 				FROM audit a
-			WHERE a.id > place.done AND a.id <= last AND a.package_id + 0 = ANY (packages)
+			WHERE a.id > place.done AND a.id <= batch.last AND a.package_id + 0 = ANY (packages)
 			AND a.action IN ('manifest.push', 'manifest.restore', 'tag.delete') ORDER BY a.id OFFSET 0) e
 		WHERE e.version IS NOT NULL;
 	END IF;
-	UPDATE trust_place SET done = last;
-	RETURN last < place.upto;
+	RETURN batch.last < batch.upto;
 END $$;
 
 -- Processes one version: queues its scan, records its attachments and stores its verdict. A version that is locked or
