@@ -367,8 +367,3 @@ int reply_upstream_state(struct request *rq, enum remote_state state, int retry_
 	return reply_error(rq, state == REMOTE_LIMITED ? TOOMANYREQUESTS : UNAVAILABLE, "%s",
 			   message != NULL ? message : err_text(ERR_UPSTREAM));
 }
-
-int reply_upstream_failure(struct request *rq, const struct upstream_response *r)
-{
-	return reply_upstream_state(rq, r->state, r->retry_after, r->message);
-}

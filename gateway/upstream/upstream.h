@@ -11,7 +11,7 @@
  *           rc = await_upstream_read_all(r, max, &body);
  *   upstream_close(r);
  *   if (rc == ERR_UPSTREAM)
- *           return reply_upstream_failure(rq, r);
+ *           return reply_upstream_state(rq, r->state, r->retry_after, r->message);
  *
  * The functions return ERR_UPSTREAM with the reason in the response, or -ECANCELED. A response
  * belongs to the task that requested it. It holds a connection and a transfer slot until its
@@ -132,8 +132,6 @@ void upstream_close(struct upstream_response *r);
 int upstream_reject(struct upstream_response *r, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* 429 TOOMANYREQUESTS for REMOTE_LIMITED, otherwise 503 UNAVAILABLE; both with Retry-After. */
-int reply_upstream_failure(struct request *rq, const struct upstream_response *r);
-/* The same for a failure that another task or process recorded. */
 int reply_upstream_state(struct request *rq, enum remote_state state, int retry_after,
 			 const char *message);
 
