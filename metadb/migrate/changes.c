@@ -4,6 +4,7 @@
  */
 #include "metadb/migrate/changes.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +16,38 @@
 
 const struct schema_part part_functions = {"functions", "functions/"};
 const struct schema_part part_triggers = {"triggers", "triggers.sql"};
+
+static const struct schema_constant *constant_at(const char *sql)
+{
+	size_t n = strspn(sql, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+
+	for (const struct schema_constant *c = schema_constants; n > 0 && c->name != NULL; c++)
+		if (strlen(c->name) == n && memcmp(c->name, sql, n) == 0)
+			return c;
+	return NULL;
+}
+
+char *schema_file_sql(const struct schema_file *f)
+{
+	char *sql = NULL;
+	size_t size;
+	FILE *out = open_memstream(&sql, &size);
+
+	if (out == NULL)
+		fatal("out of memory reading the schema");
+	for (const char *p = f->sql; *p != '\0'; p++) {
+		const struct schema_constant *c = *p == ':' ? constant_at(p + 1) : NULL;
+
+		if (c == NULL) {
+			fputc(*p, out);
+			continue;
+		}
+		fprintf(out, "%d", c->value);
+		p += strlen(c->name);
+	}
+	fclose(out);
+	return sql;
+}
 
 enum change_kind schema_change_kind(const struct schema_change *c)
 {
@@ -79,8 +112,12 @@ static void digest_part(const struct schema_part *p, char text[DIGEST_TEXT_MAX])
 
 	hasher_init(&h, DIGEST_SHA256);
 	for (size_t i = 0; i < schema_files_count; i++)
-		if (strncmp(schema_files[i].name, p->prefix, strlen(p->prefix)) == 0)
-			hasher_add(&h, schema_files[i].sql, strlen(schema_files[i].sql));
+		if (strncmp(schema_files[i].name, p->prefix, strlen(p->prefix)) == 0) {
+			char *sql = schema_file_sql(&schema_files[i]);
+
+			hasher_add(&h, sql, strlen(sql));
+			free(sql);
+		}
 	hasher_digest(&h, &d);
 	digest_text(&d, text);
 }

@@ -52,7 +52,7 @@ static void add_files(struct texts *t, const char *prefix)
 {
 	for (size_t i = 0; i < schema_files_count; i++)
 		if (strncmp(schema_files[i].name, prefix, strlen(prefix)) == 0)
-			add(t, schema_files[i].sql);
+			add_own(t, schema_file_sql(&schema_files[i]));
 }
 
 static void add_version_row(struct texts *t, const struct schema_change *c, int sign)
@@ -186,9 +186,12 @@ static int replace_triggers(struct session *s)
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	for (size_t i = 0; rc == 0 && i < schema_files_count; i++)
-		if (strcmp(schema_files[i].name, part_triggers.prefix) == 0)
-			rc = each_statement(s, part_triggers.name, schema_files[i].sql,
-					    run_short);
+		if (strcmp(schema_files[i].name, part_triggers.prefix) == 0) {
+			char *sql = schema_file_sql(&schema_files[i]);
+
+			rc = each_statement(s, part_triggers.name, sql, run_short);
+			free(sql);
+		}
 	if (rc < 0)
 		return rc;
 	add_own(&t, part_record_sql(&part_triggers));

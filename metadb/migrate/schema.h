@@ -13,6 +13,16 @@ struct schema_file {
 extern const struct schema_file schema_files[]; /* in the order of schema/order */
 extern const size_t schema_files_count;
 
+/* Each :NAME that occurs in the files: see metadb/schema_constants.h. */
+struct schema_constant {
+	const char *name;
+	int value;
+};
+extern const struct schema_constant schema_constants[]; /* the last has no name */
+
+/* Returns the file's SQL with a number in place of each constant. The caller frees it. */
+char *schema_file_sql(const struct schema_file *f);
+
 struct schema_change {
 	int version;
 	const char *name; /* of the file, without .sql */

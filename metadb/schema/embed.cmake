@@ -11,11 +11,18 @@ macro(embed file)
 endmacro()
 
 set(files "")
+set(constants "")
 file(STRINGS "${SCHEMA_DIR}/order" order)
 foreach(name ${order})
 	embed("${SCHEMA_DIR}/${name}")
 	string(APPEND files "\t{\"${name}\", ${row_sql}},\n")
+	file(READ "${SCHEMA_DIR}/${name}" sql)
+	string(REGEX MATCHALL "[ \t(]:[A-Z]+_[A-Z0-9_]+" named "${sql}")
+	list(APPEND constants ${named})
 endforeach()
+list(TRANSFORM constants REPLACE "^.:(.*)" "\t{\"\\1\", \\1},\n")
+list(REMOVE_DUPLICATES constants)
+list(JOIN constants "" constants)
 
 set(changes "")
 file(GLOB scripts "${SCHEMA_DIR}/changes/[0-9][0-9][0-9][0-9]_*.sql")
@@ -28,7 +35,8 @@ foreach(script ${scripts})
 	string(APPEND changes "\t{${version}, \"${name}\", ${row_sql}},\n")
 endforeach()
 
-file(WRITE "${OUT}" "#include \"metadb/migrate/schema.h\"\n\n${bodies}\n"
+file(WRITE "${OUT}" "#include \"metadb/schema_constants.h\"\n#include \"metadb/migrate/schema.h\"\n\n${bodies}\n"
+	"const struct schema_constant schema_constants[] = {\n${constants}\t{NULL, 0},\n};\n"
 	"const struct schema_file schema_files[] = {\n${files}};\n"
 	"const size_t schema_files_count = sizeof(schema_files) / sizeof(schema_files[0]);\n"
 	"const struct schema_change schema_changes[] = {\n${changes}};\n"

@@ -85,7 +85,7 @@ CREATE TABLE storage_day (
 -- The public keys of gateways, and the revoked keys of any process.
 CREATE TABLE peer_key (
 	public bytea PRIMARY KEY CHECK (length(public) = 32),
-	kind smallint NOT NULL,		-- enum peer_kind: 0 revoked, 1 a gateway's
+	kind smallint NOT NULL,		-- enum key_kind
 	name text NOT NULL,		-- its holder, for display
 	made_at timestamptz NOT NULL DEFAULT now(),
 	seen_at timestamptz NOT NULL DEFAULT now(),
