@@ -23,11 +23,12 @@ EXECUTE FUNCTION repository_named();
 CREATE OR REPLACE TRIGGER repository_forgotten AFTER UPDATE OF deleted_at ON repository
 FOR EACH ROW WHEN (NEW.deleted_at IS NOT NULL AND OLD.deleted_at IS NULL) EXECUTE FUNCTION repository_forgotten();
 CREATE OR REPLACE TRIGGER package_public AFTER INSERT OR UPDATE OF visibility, published_at, namespace_id ON package
-FOR EACH ROW WHEN (NEW.visibility = 2 AND NEW.published_at IS NOT NULL AND current_setting('search_path') <> '')
+FOR EACH ROW WHEN (NEW.visibility = :VISIBILITY_PUBLIC AND NEW.published_at IS NOT NULL
+	AND current_setting('search_path') <> '')
 EXECUTE FUNCTION public_login_note();
 CREATE OR REPLACE TRIGGER package_opens AFTER INSERT OR UPDATE OF visibility, published_at, deleted_at,
 	namespace_id ON package
-FOR EACH ROW WHEN (NEW.visibility > 0 AND NEW.published_at IS NOT NULL AND NEW.deleted_at IS NULL)
+FOR EACH ROW WHEN (NEW.visibility > :VISIBILITY_PRIVATE AND NEW.published_at IS NOT NULL AND NEW.deleted_at IS NULL)
 EXECUTE FUNCTION namespace_opens();
 CREATE OR REPLACE TRIGGER package_words AFTER UPDATE OF name, namespace_id, description,
 	published_at, deleted_at, visibility ON package
@@ -103,13 +104,13 @@ CREATE OR REPLACE TRIGGER tag_is_there BEFORE DELETE ON tag FOR EACH ROW EXECUTE
 
 -- Password links, sessions and elevation end when the status of an account changes.
 CREATE OR REPLACE TRIGGER account_status_changed AFTER UPDATE OF site_admin, suspended_at, deleted_at ON account
-FOR EACH ROW WHEN (NEW.kind = 1 AND (OLD.site_admin, OLD.suspended_at, OLD.deleted_at)
+FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_USER AND (OLD.site_admin, OLD.suspended_at, OLD.deleted_at)
 	IS DISTINCT FROM (NEW.site_admin, NEW.suspended_at, NEW.deleted_at))
 EXECUTE FUNCTION account_status_changed();
 
 -- Gateways cache the logins of the organizations that serve mirrors.
 CREATE OR REPLACE TRIGGER mirror_account_changed AFTER UPDATE OF login, deleted_at ON account
-FOR EACH ROW WHEN (NEW.kind = 2) EXECUTE FUNCTION mirror_account_changed();
+FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_ORGANIZATION) EXECUTE FUNCTION mirror_account_changed();
 
 -- Queue recounts of usage_sum.
 CREATE OR REPLACE TRIGGER usage_version_changed AFTER UPDATE OF deleted_at ON manifest
@@ -141,7 +142,7 @@ WHEN ((OLD.kind, OLD.login, OLD.site_admin, OLD.suspended_at, OLD.organization_i
 	NEW.creators, NEW.base_role, NEW.deleted_at, NEW.cache_id, NEW.default_visibility))
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON remote FOR EACH ROW
-WHEN (NEW.mode = 1 AND (OLD.version, OLD.default_path, OLD.team_id)
+WHEN (NEW.mode = :REMOTE_CACHE AND (OLD.version, OLD.default_path, OLD.team_id)
 	IS DISTINCT FROM (NEW.version, NEW.default_path, NEW.team_id))
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON repository FOR EACH ROW

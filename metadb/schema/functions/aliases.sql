@@ -20,7 +20,7 @@ BEGIN
 		RETURN true;
 	END IF;
 	RETURN CASE WHEN a.needs_owner THEN namespace_owned(a.namespace_id, a.creator_id)
-			ELSE grant_counts(a.namespace_id, 0::smallint, a.creator_id) END
+			ELSE grant_counts(a.namespace_id, :VISIBILITY_PRIVATE::smallint, a.creator_id) END
 		AND (a.creator_id = a.namespace_id OR EXISTS (SELECT FROM account c WHERE c.id = a.creator_id
 			AND c.deleted_at IS NULL AND c.suspended_at IS NULL));
 END $$;

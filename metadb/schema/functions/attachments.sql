@@ -10,7 +10,7 @@
 -- The format of an attachment, by its content; NULL if the manifest is no attachment, or is an index.
 CREATE OR REPLACE FUNCTION attachment_format(p_manifest manifest) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	IF p_manifest.kind <> 1 OR manifest_class(p_manifest) <> 'attachment' THEN
+	IF p_manifest.kind <> :MANIFEST_IMAGE OR manifest_class(p_manifest) <> 'attachment' THEN
 		RETURN NULL;
 	END IF;
 	RETURN (SELECT CASE
@@ -143,14 +143,15 @@ BEGIN
 		(SELECT replace(split_part(t.name, '.', 1), '-', ':') FROM tag t
 			WHERE t.manifest_id = m.id AND t.aside AND tag_variety(t.name) IS NOT NULL LIMIT 100)
 		UNION ALL SELECT digest_text(m.algorithm, m.digest)) AS s(subject);
-	IF m.kind = 2 AND position('vnd.docker.reference.digest' IN m.bytes) > 0 THEN
+	IF m.kind = :MANIFEST_INDEX AND position('vnd.docker.reference.digest' IN m.bytes) > 0 THEN
 		PERFORM attachment_add(c.child, e.subject, false) FROM (
 			SELECT d ->> 'digest', d #>> '{annotations,vnd.docker.reference.digest}'
 			FROM jsonb_path_query(manifest_json(m.bytes), '$.manifests[*]
 				? (@.annotations."vnd.docker.reference.digest" like_regex "^sha256:[0-9a-f]{64}$")
 				? (@.digest like_regex "^sha256:[0-9a-f]{64}$")') d LIMIT 100) AS e(digest, subject)
 		CROSS JOIN LATERAL (SELECT l AS child FROM manifest l WHERE l.package_id = m.package_id
-			AND l.algorithm = 1 AND l.digest = decode(substr(e.digest, 8), 'hex') AND l.deleted_at IS NULL
+			AND l.algorithm = :DIGEST_SHA256 AND l.digest = decode(substr(e.digest, 8), 'hex')
+			AND l.deleted_at IS NULL
 			AND l.subject_digest IS NULL AND attachment_format(l) = 'buildkit' LIMIT 1) c;
 	END IF;
 	IF a.manifest_id IS NOT NULL THEN

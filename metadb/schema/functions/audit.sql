@@ -136,7 +136,7 @@ BEGIN
 			WHEN 'repository' THEN (SELECT o.login || '/' || r.name FROM repository r
 				JOIN account o ON o.id = r.owner_id WHERE r.id = wanted
 				AND (r.owner_id = coalesce(p_namespace, r.owner_id)
-				     OR r.visibility = 2 AND r.deleted_at IS NULL))
+				     OR r.visibility = :VISIBILITY_PUBLIC AND r.deleted_at IS NULL))
 			WHEN 'issuer' THEN (SELECT i.url FROM issuer i WHERE i.id = wanted AND p_namespace IS NULL)
 			ELSE (SELECT a.login FROM account a WHERE a.id = wanted AND a.deleted_at IS NULL) END);
 	END LOOP;

@@ -7,7 +7,7 @@
 -- Is the cache enabled, and did its last request to upstream succeed?
 CREATE OR REPLACE FUNCTION cache_can_refetch(p_remote remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN p_remote.state = 0 AND remote_enabled(p_remote);
+	RETURN p_remote.state = :REMOTE_OK AND remote_enabled(p_remote);
 END $$;
 
 -- The bytes by which the cache exceeds this percentage of its limits; NULL if it has none.
@@ -17,7 +17,7 @@ DECLARE
 	soft bigint := CASE WHEN p_remote.max_size IS NOT NULL
 		THEN greatest(p_remote.max_size, ceil(p_outage_size / 0.8)) END;
 	most bigint := least(soft, (SELECT q.bytes - coalesce(s.manifest_bytes, 0) FROM quota q
-		LEFT JOIN quota_sum s USING (kind, id) WHERE q.kind = 2 AND q.id = p_remote.account_id));
+		LEFT JOIN quota_sum s USING (kind, id) WHERE q.kind = :USAGE_ACCOUNT AND q.id = p_remote.account_id));
 BEGIN
 	IF most IS NULL THEN
 		RETURN NULL;
@@ -76,7 +76,7 @@ BEGIN
 	   < now() - interval '10 minutes' THEN
 		RETURN;
 	END IF;
-	FOR r IN SELECT * FROM remote l WHERE l.mode = 1 AND l.id > p_after ORDER BY l.id LOOP
+	FOR r IN SELECT * FROM remote l WHERE l.mode = :REMOTE_CACHE AND l.id > p_after ORDER BY l.id LOOP
 		SELECT * INTO e FROM cache_eviction l WHERE l.remote_id = r.id;
 		IF NOT FOUND THEN
 			INSERT INTO cache_eviction (remote_id) SELECT l.id FROM remote l WHERE l.id = r.id FOR KEY SHARE
@@ -153,11 +153,12 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO p FROM package l WHERE l.id = p_package_id AND l.deleted_at IS NULL FOR UPDATE SKIP LOCKED;
-	SELECT * INTO r FROM remote l WHERE l.account_id = p.namespace_id AND l.mode = 1;
+	SELECT * INTO r FROM remote l WHERE l.account_id = p.namespace_id AND l.mode = :REMOTE_CACHE;
 	IF NOT FOUND OR p.created_at > now() - interval '10 minutes' OR p.repository_id IS NOT NULL
 	OR p.visibility <> (SELECT a.default_visibility FROM account a WHERE a.id = p.namespace_id)
 	OR EXISTS (SELECT FROM manifest m WHERE m.package_id = p.id AND m.deleted_at IS DISTINCT FROM to_timestamp(0))
-	OR EXISTS (SELECT FROM fill f WHERE f.package_id = p.id AND f.status = 0 AND f.claimed_until > now())
+	OR EXISTS (SELECT FROM fill f WHERE f.package_id = p.id AND f.status = :FILL_RUNNING
+		AND f.claimed_until > now())
 	OR EXISTS (SELECT FROM package_grant g WHERE g.package_id = p.id AND g.account_id <> p.publisher_id)
 	OR EXISTS (SELECT FROM package_team t WHERE t.package_id = p.id
 		AND (t.team_id, t.role) IS DISTINCT FROM (r.team_id, 1))
@@ -166,7 +167,7 @@ BEGIN
 	OR EXISTS (SELECT FROM package_readme l WHERE l.package_id = p.id)
 	OR EXISTS (SELECT FROM package_retention l WHERE l.package_id = p.id)
 	OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p.id AND h.until > now())
-	OR EXISTS (SELECT FROM quota q WHERE q.kind = 1 AND q.id = p.id) THEN
+	OR EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_PACKAGE AND q.id = p.id) THEN
 		RETURN;
 	END IF;
 	PERFORM package_drop(keeper, p.id);
@@ -189,7 +190,8 @@ BEGIN
 	AND (p_by_age OR (SELECT e.outage_size IS NULL FROM cache_eviction e WHERE e.remote_id = p_remote_id)) THEN
 		gone := '{}';
 	ELSE
-		gone := (image_delete(keeper, p_package_id, p_image, 1::smallint, true, p_stamp, p_tags, p_pushed,
+		gone := (image_delete(keeper, p_package_id, p_image, :VERSION_REFUSE::smallint,
+			true, p_stamp, p_tags, p_pushed,
 			p_pulled, NULL, p_most)).goes;
 	END IF;
 	versions := cardinality(gone);

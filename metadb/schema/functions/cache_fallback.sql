@@ -7,14 +7,15 @@ RETURNS TABLE (platform text, id bigint, algorithm smallint, digest bytea, compl
 LANGUAGE plpgsql STABLE ROWS 4 AS $$
 BEGIN
 	RETURN QUERY SELECT regexp_replace(s.platform, '/arm64/v8$', '/arm64'), c.id, s.alg, s.dig,
-		c.kind IS NOT DISTINCT FROM 1
+		c.kind IS NOT DISTINCT FROM :MANIFEST_IMAGE
 		AND NOT EXISTS (SELECT FROM manifest_missing_blob b WHERE b.manifest_id = c.id OFFSET 0)
 	FROM manifest m
-	CROSS JOIN LATERAL (SELECT coalesce(m.platform, ''), m.algorithm, m.digest WHERE m.kind = 1
+	CROSS JOIN LATERAL (SELECT coalesce(m.platform, ''), m.algorithm, m.digest WHERE m.kind = :MANIFEST_IMAGE
 		UNION SELECT version_platform(d -> 'platform'),
 			CASE WHEN d ->> 'digest' LIKE 'sha256:%' THEN 1 ELSE 2 END::smallint,
 			decode(split_part(d ->> 'digest', ':', 2), 'hex')
-		FROM jsonb_path_query(CASE WHEN m.kind = 2 THEN manifest_json(m.bytes) END, '$.manifests[*]') AS d
+		FROM jsonb_path_query(CASE WHEN m.kind = :MANIFEST_INDEX THEN manifest_json(m.bytes) END,
+			'$.manifests[*]') AS d
 	) AS s(platform, alg, dig)
 	LEFT JOIN LATERAL (SELECT l.id, l.kind, l.deleted_at FROM manifest l WHERE l.package_id = m.package_id
 		AND l.algorithm = s.alg AND l.digest = s.dig LIMIT 1) c ON c.deleted_at IS NULL
@@ -54,7 +55,8 @@ BEGIN
 	FROM cache_images(p_version) i
 	LEFT JOIN LATERAL (SELECT * FROM manifest_missing_blob l WHERE l.manifest_id = i.id OFFSET 0) b ON true
 	LEFT JOIN (SELECT * FROM fill l WHERE l.claimed_until > now() - interval '30 seconds'
-		AND l.package_id = former.package_id AND l.status IN (2, 3, 4)) f
+		AND l.package_id = former.package_id
+		AND l.status IN (:FILL_NOT_FOUND, :FILL_UPSTREAM_FAILED, :FILL_BAD_CONTENT)) f
 		ON f.algorithm = b.algorithm AND f.digest = b.digest
 	WHERE had <> '{}' AND had @> has AND i.platform <> ALL (has) AND (i.platform = ANY (had) OR i.id = p_version)
 	AND (i.id IS NULL OR b.digest IS NOT NULL)

@@ -7,9 +7,9 @@
 -- When a cache is removed, its deleted packages can no longer be restored, because nothing would fetch their blobs.
 CREATE OR REPLACE FUNCTION remote_cache_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	IF TG_OP = 'INSERT' AND NEW.mode = 1 THEN
+	IF TG_OP = 'INSERT' AND NEW.mode = :REMOTE_CACHE THEN
 		UPDATE account SET cache_id = NEW.id WHERE id = NEW.account_id;
-	ELSIF TG_OP = 'DELETE' AND OLD.mode = 1 THEN
+	ELSIF TG_OP = 'DELETE' AND OLD.mode = :REMOTE_CACHE THEN
 		UPDATE account SET cache_id = NULL WHERE id = OLD.account_id;
 		UPDATE package SET emptied = true, purged_at = now(), collect_at = to_timestamp(0)
 		WHERE namespace_id = OLD.account_id AND publisher_id = OLD.account_id
@@ -35,8 +35,8 @@ BEGIN
 	IF p.id IS NULL THEN
 		p := package_make(p_who, r.account_id, p_name);
 	END IF;
-	IF p_private AND p.visibility <> 0 THEN
-		UPDATE package SET visibility = 0 WHERE id = p.id AND published_at IS NULL;
+	IF p_private AND p.visibility <> :VISIBILITY_PRIVATE THEN
+		UPDATE package SET visibility = :VISIBILITY_PRIVATE WHERE id = p.id AND published_at IS NULL;
 		IF NOT FOUND THEN
 			RAISE EXCEPTION 'package % is not private', p.id USING ERRCODE = 'PH403';
 		END IF;
@@ -209,7 +209,7 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT w.prefix || digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = w.id
 		LIMIT 1) AS d(reference)
 	WHERE NOT EXISTS (SELECT FROM remote_ref f WHERE f.remote_id = r.id AND f.name = p.name
-		AND f.reference = d.reference AND f.outcome = 2
+		AND f.reference = d.reference AND f.outcome = :CACHE_FETCHED
 		AND f.checked_at > now() - make_interval(secs => cache_attachments_lifetime(r)) OFFSET 0);
 END $$;
 
@@ -241,7 +241,7 @@ BEGIN
 	IF p_tag !~ '^sha256-[0-9a-f]{64}([.](sig|att|sbom))?$' THEN
 		RETURN NULL;
 	END IF;
-	RETURN (SELECT m.id FROM manifest m WHERE m.package_id = p_package AND m.algorithm = 1
+	RETURN (SELECT m.id FROM manifest m WHERE m.package_id = p_package AND m.algorithm = :DIGEST_SHA256
 		AND m.digest = decode(substr(p_tag, 8, 64), 'hex'));
 END $$;
 
@@ -263,13 +263,14 @@ BEGIN
 		AND p.deleted_at IS NULL);
 	IF p_stored IS NOT NULL AND tag_rule(package_id, p_reference) IS NOT NULL THEN
 		PERFORM cache_prefetch(p_remote, package_id, p_reference);
-		verdict := 4;
+		verdict := :CLAIM_PINNED;
 		RETURN;
 	END IF;
 	SELECT * INTO ref FROM remote_ref f WHERE f.remote_id = p_remote AND f.name = p_name
 	AND f.reference = p_reference AND f.anonymous = p_anonymous;
 	-- The image may have been stored after the 404 for its signature.
-	IF ref.outcome IN (3, 4) AND ref.manifest_id IS NULL AND p_reference LIKE 'sha256-%' AND adopted() THEN
+	IF ref.outcome IN (:CACHE_ABSENT, :CACHE_DENIED) AND ref.manifest_id IS NULL
+		AND p_reference LIKE 'sha256-%' AND adopted() THEN
 		UPDATE remote_ref f SET manifest_id = m.id, absent = true
 		FROM (SELECT l.id FROM manifest l
 			WHERE l.id = cache_tag_subject(cache_ref_claim.package_id, p_reference) FOR KEY SHARE) m
@@ -278,16 +279,18 @@ BEGIN
 		ref.absent := FOUND;
 	END IF;
 	lifetime := CASE WHEN p_reference ~ '^(signatures|attestations)/' THEN cache_attachments_lifetime(r)
-		WHEN ref.outcome IN (1, 2) AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
-		WHEN ref.outcome IN (3, 4) AND (p_stored IS NOT NULL OR ref.body IS NOT NULL) THEN r.max_age
-		WHEN ref.outcome IN (3, 4) THEN least(r.max_age, 30) END;
+		WHEN ref.outcome IN (:CACHE_UNCHANGED, :CACHE_FETCHED)
+		AND (ref.body IS NOT NULL OR ref.digest = p_stored) THEN r.max_age
+		WHEN ref.outcome IN (:CACHE_ABSENT, :CACHE_DENIED)
+		AND (p_stored IS NOT NULL OR ref.body IS NOT NULL) THEN r.max_age
+		WHEN ref.outcome IN (:CACHE_ABSENT, :CACHE_DENIED) THEN least(r.max_age, 30) END;
 	valid_ms := extract(epoch FROM ref.checked_at - now()) * 1000 + lifetime * 1000::bigint;
 	IF valid_ms > 0 OR ref.lookups > p_seen THEN
-		verdict := 0;
+		verdict := :CLAIM_NOT_NEEDED;
 	ELSIF ref.claimed_until > now() THEN
-		verdict := 2;
+		verdict := :CLAIM_TAKEN;
 	ELSIF NOT adopted() THEN
-		verdict := 3;
+		verdict := :CLAIM_READ_ONLY;
 	ELSE
 		IF ref.remote_id IS NULL THEN
 			PERFORM cache_refs_trim(p_remote);
@@ -296,7 +299,7 @@ BEGIN
 		VALUES (p_remote, p_name, p_reference, p_anonymous, now() + p_lease)
 		ON CONFLICT ON CONSTRAINT remote_ref_pkey DO UPDATE SET claimed_until = excluded.claimed_until
 		WHERE f.lookups = coalesce(ref.lookups, 0) AND (f.claimed_until > now()) IS NOT TRUE;
-		verdict := CASE WHEN FOUND THEN 1 ELSE 2 END;
+		verdict := CASE WHEN FOUND THEN :CLAIM_GRANTED ELSE :CLAIM_TAKEN END;
 	END IF;
 END $$;
 
@@ -326,21 +329,24 @@ BEGIN
 		AND m.algorithm = CASE WHEN p_reference LIKE '%/sha256:%' THEN 1 ELSE 2 END::smallint
 		AND m.digest = decode(split_part(p_reference, ':', 2), 'hex');
 	ELSE
-		PERFORM cache_prefetch(p_remote, package, p_reference) WHERE p_outcome IN (1, 2);
+		PERFORM cache_prefetch(p_remote, package, p_reference)
+		WHERE p_outcome IN (:CACHE_UNCHANGED, :CACHE_FETCHED);
 		SELECT t.manifest_id INTO owner FROM tag t WHERE t.package_id = package AND t.name = p_reference;
 		IF owner IS NULL THEN
 			subject := cache_tag_subject(package, p_reference);
 		END IF;
 	END IF;
 	SELECT m.id INTO owner FROM manifest m WHERE m.id = coalesce(owner, subject) FOR KEY SHARE;
-	IF p_outcome IN (1, 2) THEN
+	IF p_outcome IN (:CACHE_UNCHANGED, :CACHE_FETCHED) THEN
 		UPDATE remote_ref f SET former_url = NULL WHERE f.remote_id = p_remote AND f.name = p_name
 		AND f.reference = p_reference AND f.former_url IS NOT NULL;
 	END IF;
 	UPDATE remote_ref f SET outcome = p_outcome, digest = p_digest, state = p_state, retry_after = p_retry_after,
 		message = p_message,
-		body = CASE WHEN p_outcome <> 3 OR owner IS NOT NULL THEN coalesce(nullif(p_body, ''), f.body) END,
-		absent = subject IS NOT NULL AND (p_outcome IN (3, 4) OR p_outcome = 5 AND f.absent),
+		body = CASE WHEN p_outcome <> :CACHE_ABSENT
+			OR owner IS NOT NULL THEN coalesce(nullif(p_body, ''), f.body) END,
+		absent = subject IS NOT NULL AND (p_outcome IN (:CACHE_ABSENT, :CACHE_DENIED)
+			OR p_outcome = :CACHE_FAILED AND f.absent),
 		previous_id = CASE WHEN f.manifest_id <> owner AND cache_can_fall_back(f.manifest_id, p_reference)
 			THEN f.manifest_id ELSE nullif(f.previous_id, owner) END,
 		manifest_id = owner, checked_at = now(), claimed_until = NULL, lookups = f.lookups + 1

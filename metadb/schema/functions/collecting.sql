@@ -234,7 +234,7 @@ BEGIN
 	seen := 1;
 	DELETE FROM package_readme WHERE package_id = p.id;
 	DELETE FROM package_retention WHERE package_id = p.id;
-	DELETE FROM quota WHERE kind = 1 AND id = p.id;
+	DELETE FROM quota WHERE kind = :USAGE_PACKAGE AND id = p.id;
 	IF NOT p.emptied THEN
 		UPDATE package SET emptied = true WHERE id = p.id;
 	END IF;

@@ -167,7 +167,7 @@ CREATE OR REPLACE FUNCTION version_popular(which bigint) RETURNS boolean LANGUAG
 BEGIN
 	RETURN EXISTS (SELECT FROM download_version v CROSS JOIN LATERAL (SELECT * FROM package
 			WHERE package.id = v.package_id LIMIT 1) p
-		WHERE v.manifest_id = which AND v.popular AND p.visibility = 2);
+		WHERE v.manifest_id = which AND v.popular AND p.visibility = :VISIBILITY_PUBLIC);
 END $$;
 
 -- Does the package have a live version that is popular?

@@ -18,7 +18,7 @@ BEGIN
 		ORDER BY claimed_until LIMIT 8 FOR UPDATE SKIP LOCKED
 	LOOP
 		DELETE FROM fill WHERE id = f.id;
-		IF f.status = 0 THEN
+		IF f.status = :FILL_RUNNING THEN
 			PERFORM fill_cancel_upload(f.upload_id);
 		END IF;
 	END LOOP;
@@ -35,17 +35,18 @@ DECLARE
 	r remote;
 	started uuid;
 BEGIN
-	IF (SELECT mode FROM registry_mode WHERE one) <> 0 THEN
+	IF (SELECT mode FROM registry_mode WHERE one) <> :MODE_NORMAL THEN
 		RAISE EXCEPTION 'the registry is read-only' USING ERRCODE = 'PH503';
 	END IF;
 	LOOP
 		INSERT INTO fill (remote_id, package_id, algorithm, digest, size, claimed_until)
 		VALUES (p_remote, p_package, p_algorithm, p_digest, p_size, now() + p_lease)
-		ON CONFLICT (package_id, algorithm, digest, remote_id) WHERE status = 0 DO NOTHING
+		ON CONFLICT (package_id, algorithm, digest, remote_id) WHERE status = :FILL_RUNNING DO NOTHING
 		RETURNING id, fill.claim INTO fill_id, claim;
 		EXIT WHEN FOUND;
 		SELECT f.id, 0 INTO fill_id, claim FROM fill f WHERE f.package_id = p_package
-		AND f.algorithm = p_algorithm AND f.digest = p_digest AND f.remote_id = p_remote AND f.status = 0;
+		AND f.algorithm = p_algorithm AND f.digest = p_digest AND f.remote_id = p_remote
+		AND f.status = :FILL_RUNNING;
 		IF FOUND THEN
 			RETURN;
 		END IF;
@@ -64,7 +65,7 @@ BEGIN
 	started := (upload_start(ROW(r.account_id, NULL, NULL, NULL)::actor, r.account_id, NULL, p_package, true,
 		p_algorithm, p_upload_life)).upload_id;
 	UPDATE fill SET upload_id = started WHERE id = fill_id;
-	IF r.mode = 1 OR remote_importing(r) THEN
+	IF r.mode = :REMOTE_CACHE OR remote_importing(r) THEN
 		SELECT l.package_id INTO sibling FROM package_blob l
 		WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND l.deleted_at IS NULL
 		AND (SELECT p.namespace_id = r.account_id AND p.deleted_at IS NULL FROM package p
@@ -80,7 +81,7 @@ DECLARE
 	f fill;
 BEGIN
 	UPDATE fill SET claim = claim + 1, claimed_until = now() + p_lease
-	WHERE id = p_fill AND status = 0 AND claimed_until <= now() RETURNING * INTO f;
+	WHERE id = p_fill AND status = :FILL_RUNNING AND claimed_until <= now() RETURNING * INTO f;
 	UPDATE upload SET version = version + 1 WHERE id = f.upload_id;
 	RETURN f.claim;
 END $$;
@@ -91,7 +92,7 @@ RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM set_config('synchronous_commit', 'off', true);
 	UPDATE fill SET claimed_until = now() + p_lease, size = greatest(size, p_size)
-	WHERE id = p_fill AND claim = p_claim AND status = 0;
+	WHERE id = p_fill AND claim = p_claim AND status = :FILL_RUNNING;
 	RETURN FOUND;
 END $$;
 
@@ -103,7 +104,7 @@ DECLARE
 BEGIN
 	UPDATE fill SET status = p_status, state = p_state, retry_after = p_retry_after, message = p_message,
 		claimed_until = now()
-	WHERE id = p_fill AND claim = p_claim AND status = 0 RETURNING * INTO f;
+	WHERE id = p_fill AND claim = p_claim AND status = :FILL_RUNNING RETURNING * INTO f;
 	PERFORM fill_cancel_upload(f.upload_id);
 	RETURN f.id IS NOT NULL;
 END $$;
@@ -119,8 +120,8 @@ DECLARE
 	f fill;
 	newest bigint;
 BEGIN
-	UPDATE fill SET status = 1, claimed_until = now()
-	WHERE id = p_fill AND claim = p_claim AND status = 0 RETURNING * INTO f;
+	UPDATE fill SET status = :FILL_STORED, claimed_until = now()
+	WHERE id = p_fill AND claim = p_claim AND status = :FILL_RUNNING RETURNING * INTO f;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'fill % was taken over', p_fill USING ERRCODE = 'PH409';
 	END IF;

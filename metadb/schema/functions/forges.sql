@@ -19,7 +19,7 @@ DECLARE
 BEGIN
 	FOR i IN 1 .. cardinality(logins) LOOP
 		SELECT a.id INTO its_id FROM account a
-		WHERE a.login = logins[i] AND a.kind = 2 AND a.deleted_at IS NULL;
+		WHERE a.login = logins[i] AND a.kind = :ACCOUNT_ORGANIZATION AND a.deleted_at IS NULL;
 		CONTINUE WHEN NOT FOUND;
 		SELECT * INTO f FROM organization_forge o WHERE o.organization_id = its_id;
 		IF NOT FOUND THEN

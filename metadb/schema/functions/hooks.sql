@@ -19,7 +19,8 @@
 CREATE OR REPLACE FUNCTION hook_enabled(h hook) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN h.creator_id IS NULL OR creator_manages(h.creator_id, h.account_id) OR EXISTS (SELECT FROM package p
-		WHERE p.id = h.package_id AND p.namespace_id = h.account_id AND creator_role(h.creator_id, p) = 3);
+		WHERE p.id = h.package_id AND p.namespace_id = h.account_id
+			AND creator_role(h.creator_id, p) = :ROLE_ADMIN);
 END $$;
 
 -- Whether new events are queued for a webhook.
@@ -56,7 +57,8 @@ DECLARE
 	url text;
 BEGIN
 	SELECT l.id, l.login, l.kind, l.site_admin INTO a FROM account l WHERE l.id = which;
-	word := CASE a.kind WHEN 1 THEN 'User' WHEN 2 THEN 'Organization' ELSE 'Bot' END;
+	word := CASE a.kind WHEN :ACCOUNT_USER THEN 'User'
+		WHEN :ACCOUNT_ORGANIZATION THEN 'Organization' ELSE 'Bot' END;
 	url := format('%s/api/v3/users/%s', origin, a.login);
 	RETURN jsonb_build_object('login', a.login, 'id', a.id, 'node_id',
 		encode(convert_to(format('0%s:%s%s', length(word), word, a.id), 'UTF8'), 'base64'),
@@ -78,7 +80,7 @@ BEGIN
 			'issues_url', u.url || '/issues', 'members_url', u.url || '/members{/member}',
 			'public_members_url', u.url || '/public_members{/member}')
 		FROM account a, format('%s/api/v3/orgs/%s', p_origin, a.login) u(url)
-		WHERE a.id = p_id AND a.kind = 2), '{}');
+		WHERE a.id = p_id AND a.kind = :ACCOUNT_ORGANIZATION), '{}');
 END $$;
 
 CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
@@ -88,7 +90,7 @@ $$;
 -- Describes a manifest's config and layers in GitHub's format. They are empty for an index or a large manifest.
 CREATE OR REPLACE FUNCTION hook_manifest(m manifest, uri text) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	said jsonb := CASE WHEN m.kind = 1 AND m.size <= 65536 THEN manifest_json(m.bytes) END;
+	said jsonb := CASE WHEN m.kind = :MANIFEST_IMAGE AND m.size <= 65536 THEN manifest_json(m.bytes) END;
 BEGIN
 	RETURN jsonb_build_object('digest', digest_text(m.algorithm, m.digest), 'media_type', m.media_type, 'uri', uri,
 		'size', m.size, 'config', jsonb_build_object('digest', coalesce(said #>> '{config,digest}', ''),
@@ -129,7 +131,8 @@ BEGIN
 	full_name := format('%s/%s', owner.login, p.name);
 	pull := format('%s/%s:%s', regexp_replace(h.origin, '^.*//', ''), full_name, its_tag);
 	page := format('%s/%s/%s/packages/container/package/%s', h.origin,
-		CASE owner.kind WHEN 2 THEN 'orgs' ELSE 'users' END, owner.login, replace(p.name, '/', '%2F'));
+		CASE owner.kind WHEN :ACCOUNT_ORGANIZATION THEN 'orgs' ELSE 'users' END,
+			owner.login, replace(p.name, '/', '%2F'));
 	RETURN jsonb_build_object('id', p.id, 'name', p.name, 'namespace', owner.login, 'description', p.description,
 		'ecosystem', 'CONTAINER', 'package_type', 'CONTAINER', 'html_url', page,
 		'created_at', hook_time(p.created_at), 'updated_at', hook_time(r.at),
@@ -166,7 +169,8 @@ BEGIN
 	END IF;
 	RETURN jsonb_build_object('id', coalesce(r.public_id, r.id), 'node_id', encode(convert_to(
 			format('010:Repository%s', coalesce(r.public_id, r.id)), 'UTF8'), 'base64'),
-		'name', r.name, 'full_name', format('%s/%s', owner, r.name), 'private', r.visibility <> 2,
+		'name', r.name, 'full_name', format('%s/%s', owner, r.name), 'private',
+			r.visibility <> :VISIBILITY_PUBLIC,
 		'visibility', (ARRAY['private', 'internal', 'public'])[r.visibility + 1],
 		'owner', hook_user(origin, r.owner_id), 'description', nullif(r.description, ''),
 		'homepage', nullif(r.homepage, ''), 'url', url, 'html_url', page, 'source_url', nullif(r.url, ''),
@@ -218,7 +222,7 @@ BEGIN
 			FROM jsonb_array_elements_text(tags) t),
 			'repository', jsonb_build_object('date_created', extract(epoch FROM p.created_at)::bigint,
 				'name', p.name, 'namespace', owner, 'repo_full_name', full_name, 'repo_type',
-				CASE p.visibility WHEN 2 THEN 'public' ELSE 'private' END)));
+				CASE p.visibility WHEN :VISIBILITY_PUBLIC THEN 'public' ELSE 'private' END)));
 END $$;
 
 -- Queues a message. Only the newest 2,000 stay pending for a receiver, because they describe the current state.
@@ -238,11 +242,11 @@ BEGIN
 		WHERE w.id IN (SELECT l.id FROM hook_delivery l WHERE l.hook_id = h.id AND l.id <= oldest
 			AND l.next_at IS NOT NULL FOR UPDATE SKIP LOCKED);
 	END IF;
-	IF h.format = 1 THEN
+	IF h.format = :HOOK_GITHUB THEN
 		SELECT l.login, l.kind INTO owner FROM account l WHERE l.id = r.namespace_id;
 		body := jsonb_build_object('action', its_action, 'sender',
 			hook_user(h.origin, coalesce(r.actor_id, r.namespace_id))) || body;
-		IF owner.kind = 2 THEN
+		IF owner.kind = :ACCOUNT_ORGANIZATION THEN
 			body := body || jsonb_build_object('organization', hook_organization(h.origin, r.namespace_id));
 		END IF;
 		repository := hook_repository(h.origin, r.package_id);
@@ -290,8 +294,9 @@ END $$;
 -- Whether a webhook subscribes to the events that an audit action causes for single tags and versions.
 CREATE OR REPLACE FUNCTION hook_wants_versions(h hook, p_action text) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE hook_harbor_type(p_action)
-		WHEN 'PUSH_ARTIFACT' THEN h.events && '{*,package}' OR h.format = 1 AND h.events && '{registry_package}'
-		WHEN 'DELETE_ARTIFACT' THEN h.format = 2 AND h.events && '{*,package_change}'
+		WHEN 'PUSH_ARTIFACT' THEN h.events && '{*,package}'
+		OR h.format = :HOOK_GITHUB AND h.events && '{registry_package}'
+		WHEN 'DELETE_ARTIFACT' THEN h.format = :HOOK_HARBOR AND h.events && '{*,package_change}'
 		ELSE false END
 $$;
 
@@ -301,7 +306,7 @@ CREATE OR REPLACE FUNCTION hook_queue_tag(h hook, r audit, p_tag text) RETURNS v
 DECLARE
 	word text;
 BEGIN
-	IF h.format = 2 THEN
+	IF h.format = :HOOK_HARBOR THEN
 		PERFORM hook_tell(h, r, 'package', r.action, hook_harbor(h, r, jsonb_build_array(p_tag)));
 		RETURN;
 	END IF;
@@ -418,7 +423,7 @@ BEGIN
 			PERFORM hook_queue_tag(h, r, r.detail ->> 'digest');
 		END IF;
 	END IF;
-	IF h.format = 2 THEN
+	IF h.format = :HOOK_HARBOR THEN
 		RETURN;
 	END IF;
 	word := CASE WHEN r.action LIKE '%.quota_warned' THEN 'quota'
@@ -437,7 +442,8 @@ END $$;
 CREATE OR REPLACE FUNCTION hooks_notice(most integer) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	place hook_place := (SELECT p FROM hook_place p);
-	since bigint := coalesce((SELECT 0 FROM remote l WHERE l.mode = 3 LIMIT 1), (SELECT min(l.since) FROM hook l));
+	since bigint := coalesce((SELECT 0 FROM remote l WHERE l.mode = :REMOTE_PUSH LIMIT 1),
+		(SELECT min(l.since) FROM hook l));
 	here bigint := greatest(place.done, coalesce(since, 9223372036854775807));
 	batch record := audit_cursor_next(place.done, here, most, place.upto, place.writers);
 BEGIN

@@ -11,7 +11,8 @@
 -- Is it a runnable image or a chart? A tag such as sha256-HEX.sig does not attach these to another version.
 CREATE OR REPLACE FUNCTION version_standalone(p_version bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT coalesce(m.variety, 1) IN (1, 3) AND variety_certain(m.artifact_type, m.bytes) IS NOT NULL
+	RETURN (SELECT coalesce(m.variety, :VERSION_IMAGE) IN (:VERSION_IMAGE, :VERSION_ARTIFACT)
+		AND variety_certain(m.artifact_type, m.bytes) IS NOT NULL
 		FROM manifest m WHERE m.id = p_version);
 END $$;
 
@@ -144,7 +145,7 @@ LANGUAGE plpgsql STABLE ROWS 200 AS $$
 DECLARE
 	most_parts CONSTANT integer := 25000;
 	most_holders CONSTANT integer := 50;
-	is_public boolean := (SELECT p.visibility = 2 FROM package p WHERE p.id = p_package);
+	is_public boolean := (SELECT p.visibility = :VISIBILITY_PUBLIC FROM package p WHERE p.id = p_package);
 	any_hold boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package AND h.until > p_at);
 	restored boolean := EXISTS (SELECT FROM package p WHERE p.id = p_package
 		AND p.restored_at > p_at - interval '7 days');
@@ -194,7 +195,7 @@ BEGIN
 			kinds := kinds | 512;	-- RETENTION_RESERVED_TAGS
 		END IF;
 		tags := coalesce(v.names, CASE WHEN part OR kinds & 512 <> 0 THEN v.aside END, '');
-		accessory := v.has_subject OR v.variety IN (4, 5);
+		accessory := v.has_subject OR v.variety IN (:VERSION_ATTESTATION, :VERSION_SIGNATURE);
 		unchecked := false;
 		holders := '{}';
 		tree := ARRAY[v.id];
@@ -203,14 +204,14 @@ BEGIN
 			holders := walk.ids[2:];
 			unchecked := walk.cost > most_holders;
 		END IF;
-		IF v.kind = 2 OR any_attachment THEN
+		IF v.kind = :MANIFEST_INDEX OR any_attachment THEN
 			walk := versions_related(p_package, tree, true, false, p_since, most_parts);
 			tree := walk.ids;
 			unchecked := unchecked OR walk.cost > most_parts;
 			spent := spent + walk.cost;
 		END IF;
 		-- A superseded index of the referrers tag schema lists only referrers.
-		IF v.kind = 2 AND v.names IS NULL AND NOT accessory THEN
+		IF v.kind = :MANIFEST_INDEX AND v.names IS NULL AND NOT accessory THEN
 			accessory := (SELECT coalesce(bool_and((SELECT l.subject_digest IS NOT NULL FROM manifest l
 				WHERE l.id = c.id)), false) FROM index_entries(ARRAY[v.id], 100) AS c(id));
 		END IF;

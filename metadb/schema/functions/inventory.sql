@@ -100,7 +100,8 @@ BEGIN
 	roots := '{}';
 	ids := '{}';
 	taken := cardinality(p_versions);
-	FOR v IN SELECT q.id, q.place, ARRAY(SELECT CASE k.kind WHEN 2 THEN -k.id ELSE k.id END FROM manifest_child c
+	FOR v IN SELECT q.id, q.place, ARRAY(SELECT CASE k.kind WHEN :MANIFEST_INDEX THEN -k.id ELSE k.id END
+		FROM manifest_child c
 			CROSS JOIN LATERAL (SELECT m.id, m.kind FROM manifest m WHERE m.package_id = c.package_id
 				AND m.algorithm = c.algorithm AND m.digest = c.digest LIMIT 1) k
 			WHERE c.manifest_id = q.id) AS entries	-- nested indexes are negative
@@ -194,7 +195,8 @@ CREATE OR REPLACE FUNCTION inventory_match(p_manifest_id bigint, p_tree bigint[]
 	p_has_role boolean)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT jsonb_build_object('package', a.login || '/' || p.name, 'organization', a.kind = 2,
+	RETURN (SELECT jsonb_build_object('package', a.login || '/'
+		|| p.name, 'organization', a.kind = :ACCOUNT_ORGANIZATION,
 			'version_id', m.id, 'digest', digest_text(m.algorithm, m.digest),
 			'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = m.id AND NOT t.aside
 				ORDER BY t.name LIMIT 100),
@@ -295,7 +297,7 @@ BEGIN
 				details := inventory_components(v.images, components, vulnerabilities);
 			END IF;
 			matches := matches || (details || inventory_match(v.root, v.tree, v.images, p_reader.whole
-				OR (SELECT deleted_role(p_reader.whose, p_reader.token, p) > 0 FROM package p
+				OR (SELECT deleted_role(p_reader.whose, p_reader.token, p) > :ROLE_NONE FROM package p
 					WHERE p.id = batch.packages[v.place])));
 			IF jsonb_array_length(matches) = p_limit THEN
 				trees.taken := v.place;

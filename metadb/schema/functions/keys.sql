@@ -24,7 +24,7 @@ DECLARE
 BEGIN
 	SELECT * INTO k FROM peer_key WHERE public = its_key;
 	IF NOT FOUND THEN
-		DELETE FROM peer_key WHERE kind = 1 AND seen_at < now() - interval '30 days';
+		DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND seen_at < now() - interval '30 days';
 		INSERT INTO peer_key (public, kind, name, replaces) VALUES (its_key, 1, its_name, in_place_of)
 		ON CONFLICT DO NOTHING;
 		IF FOUND THEN
@@ -33,11 +33,11 @@ BEGIN
 				jsonb_build_object('name', its_name, 'key', encode(its_key, 'hex')));
 		END IF;
 		RETURN 1;
-	ELSIF k.kind <> 1 THEN
+	ELSIF k.kind <> :KEY_GATEWAY THEN
 		RETURN 0;
 	END IF;
 	IF k.replaces IS NOT NULL AND in_place_of IS NULL THEN
-		UPDATE peer_key SET replaced_at = now() WHERE public = k.replaces AND kind = 1;
+		UPDATE peer_key SET replaced_at = now() WHERE public = k.replaces AND kind = :KEY_GATEWAY;
 		UPDATE peer_key SET replaces = NULL WHERE public = its_key;
 	END IF;
 	UPDATE peer_key SET seen_at = now(), name = its_name
@@ -53,7 +53,7 @@ CREATE OR REPLACE FUNCTION keys_note_told(its_number bigint, closed boolean) RET
 BEGIN
 	UPDATE node SET next_key = NULL WHERE closed AND key IS NULL AND next_key IS NOT NULL;
 	UPDATE cluster SET keys_told = its_number WHERE keys_told < its_number;
-	DELETE FROM peer_key WHERE kind = 1 AND replaced_at < now() - interval '10 minutes';
+	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at < now() - interval '10 minutes';
 	RETURN (SELECT string_agg(key, '') FROM node WHERE key IS NOT NULL AND retired_at IS NULL
 		AND key_is_old(key_since));
 END $$;
@@ -64,7 +64,7 @@ BEGIN
 	UPDATE cluster SET keys_from = now();
 	PERFORM record(NULL, 'key.rotate', NULL, NULL, '{}');
 	RETURN (SELECT count(*) FROM node WHERE key IS NOT NULL AND key_since < 'infinity' AND retired_at IS NULL)
-		+ (SELECT count(*) FROM peer_key WHERE kind = 1 AND replaced_at IS NULL);
+		+ (SELECT count(*) FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at IS NULL);
 END $$;
 
 -- node_announce() for a daemon with this key, or with NULL if it has none and accepts all peers. its_next: its next
@@ -76,7 +76,7 @@ LANGUAGE plpgsql AS $$
 BEGIN
 	-- If the key was revoked so recently that this keeper does not know yet, leave the row unchanged.
 	SELECT id INTO node_id FROM node WHERE uuid = its_uuid FOR NO KEY UPDATE;
-	PERFORM FROM peer_key WHERE public = its_key AND kind = 0;
+	PERFORM FROM peer_key WHERE public = its_key AND kind = :KEY_REVOKED;
 	IF FOUND THEN
 		status := 0;
 		RETURN;
@@ -113,7 +113,7 @@ BEGIN
 	SELECT its_key, 0, name FROM (
 		SELECT name, 1 AS place FROM peer_key WHERE public = its_key
 		UNION ALL SELECT name, 2 FROM node WHERE key = its_key ORDER BY place LIMIT 1) k
-	ON CONFLICT (public) DO UPDATE SET kind = 0;
+	ON CONFLICT (public) DO UPDATE SET kind = :KEY_REVOKED;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
@@ -121,7 +121,8 @@ BEGIN
 	-- older release without keys.
 	UPDATE node SET key = sha256('nobody'), next_key = NULL, key_since = 'infinity', incarnation = 0,
 		compared_incarnation = 0, fenced_incarnation = 0 WHERE key = its_key;
-	UPDATE peer_key SET kind = 0 WHERE replaces = its_key;	-- the holder of a key also has its successor
+	-- The holder of a key also has its successor.
+	UPDATE peer_key SET kind = :KEY_REVOKED WHERE replaces = its_key;
 	PERFORM record(NULL, 'key.revoke', NULL, NULL, jsonb_build_object('key', encode(its_key, 'hex')));
 	RETURN true;
 END $$;
@@ -131,7 +132,7 @@ END $$;
 CREATE OR REPLACE FUNCTION keeper_key_revoke(its_key bytea) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO peer_key (public, kind, name) VALUES (its_key, 0, 'keeper')
-	ON CONFLICT (public) DO UPDATE SET kind = 0;
+	ON CONFLICT (public) DO UPDATE SET kind = :KEY_REVOKED;
 	PERFORM record(NULL, 'key.revoke', NULL, NULL, jsonb_build_object('key', encode(its_key, 'hex')));
 	RETURN true;
 END $$;

@@ -107,7 +107,7 @@ CREATE OR REPLACE FUNCTION readable_at_most(p_account bigint, p_token bigint, p_
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	-- the visibilities of which the caller reads every package
-	whole integer := p_visibilities & CASE WHEN token_view(p_token, p_namespace) <> 1 THEN 4
+	whole integer := p_visibilities & CASE WHEN token_view(p_token, p_namespace) <> :VIEW_USER THEN 4
 		WHEN namespace_owned(p_namespace, p_account) THEN 7 ELSE 6 END;
 BEGIN
 	RETURN (SELECT count(*) + CASE WHEN count(*) < p_reach THEN 0 ELSE min(r) - 1 END
@@ -120,5 +120,5 @@ END $$;
 CREATE OR REPLACE FUNCTION collaborators_at_most(which bigint, among integer)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT count(*) FROM list_collaborators(which, among, 1::smallint, NULL, 0));
+	RETURN (SELECT count(*) FROM list_collaborators(which, among, :COLLABORATORS_ALL::smallint, NULL, 0));
 END $$;

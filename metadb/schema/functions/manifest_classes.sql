@@ -106,7 +106,7 @@ BEGIN
 	END IF;
 	IF NOT unpacked AND layers.total > 0 AND (p_attachment OR layers.file_systems > 0
 		OR config_type IN ('', 'application/octet-stream', 'application/json', 'text/html')) THEN
-		config := nullif(document #>> '{config,digest}', digest_text(1::smallint, sha256('{}')));
+		config := nullif(document #>> '{config,digest}', digest_text(:DIGEST_SHA256::smallint, sha256('{}')));
 		layer := CASE WHEN documents THEN document #>> '{layers,0,digest}' END;
 	END IF;
 END $$;
@@ -139,7 +139,8 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO m FROM manifest l WHERE l.id = p_manifest_id;
-	class := CASE m.kind WHEN 1 THEN manifest_content_class(m.bytes, m.subject_digest IS NOT NULL) END;
+	class := CASE m.kind
+		WHEN :MANIFEST_IMAGE THEN manifest_content_class(m.bytes, m.subject_digest IS NOT NULL) END;
 	IF class <> 'image' THEN
 		RETURN QUERY SELECT m.id, m.package_id, u.config, u.layer
 		FROM manifest_unpacking(m.bytes, class = 'attachment') u WHERE coalesce(u.config, u.layer) IS NOT NULL;
@@ -206,7 +207,7 @@ CREATE OR REPLACE FUNCTION manifest_scan_fault(m manifest) RETURNS text LANGUAGE
 DECLARE
 	fault text := (manifest_unpacking(m.bytes)).fault;
 BEGIN
-	IF fault IS NOT NULL OR m.kind = 1 THEN
+	IF fault IS NOT NULL OR m.kind = :MANIFEST_IMAGE THEN
 		RETURN fault;
 	END IF;
 	RETURN (SELECT 'the index embeds or links to a manifest that the registry has not checked'
@@ -237,12 +238,12 @@ CREATE OR REPLACE FUNCTION manifest_class(m manifest) RETURNS text LANGUAGE plpg
 DECLARE
 	tree bigint[];
 BEGIN
-	IF m.kind = 1 THEN
+	IF m.kind = :MANIFEST_IMAGE THEN
 		RETURN manifest_own_class(m);
 	END IF;
 	tree := version_tree(m.id);
 	IF tree IS NULL OR EXISTS (SELECT FROM unnest(tree) AS q(id)
-		WHERE (SELECT CASE WHEN c.kind = 1 THEN manifest_own_class(c) <> 'attachment'
+		WHERE (SELECT CASE WHEN c.kind = :MANIFEST_IMAGE THEN manifest_own_class(c) <> 'attachment'
 			ELSE EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = q.id OFFSET 0)
 				OR EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = q.id OFFSET 0)
 				OR manifest_scan_fault(c) IS NOT NULL END
@@ -260,7 +261,7 @@ RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
 	RETURN QUERY SELECT q.id FROM unnest(CASE WHEN (SELECT m.kind FROM manifest m WHERE m.id = p_manifest_id) = 2
 		THEN version_tree(p_manifest_id) ELSE ARRAY[p_manifest_id] END) AS q(id)
-	WHERE (SELECT CASE WHEN m.kind = 2 THEN manifest_scan_fault(m) IS NOT NULL
+	WHERE (SELECT CASE WHEN m.kind = :MANIFEST_INDEX THEN manifest_scan_fault(m) IS NOT NULL
 		-- Only images are scanned, and the lookup is cheaper than parsing.
 		WHEN EXISTS (SELECT FROM version_scan s WHERE s.manifest_id = m.id OFFSET 0) THEN true
 		ELSE manifest_own_class(m) = 'image' END

@@ -66,7 +66,7 @@ DECLARE
 BEGIN
 	SELECT d.status, d.needs INTO status, needs FROM versions_delete(who, in_package,
 		(SELECT m.id FROM manifest m WHERE m.package_id = in_package AND m.algorithm = alg
-		AND m.digest = dig), 1::smallint, true) d;
+		AND m.digest = dig), :VERSION_REFUSE::smallint, true) d;
 	IF status = 2 THEN
 		SELECT m.algorithm, m.digest INTO needed_by_algorithm, needed_by_digest
 		FROM manifest m WHERE m.id = needs[cardinality(needs)];
@@ -117,7 +117,8 @@ BEGIN
 			USING ERRCODE = 'PH413';
 		END IF;
 		level := ARRAY(SELECT v.id FROM (SELECT DISTINCT unnest(level)) AS v(id)
-			CROSS JOIN LATERAL (SELECT FROM manifest m WHERE m.id = v.id AND m.kind = 2 LIMIT 1) m);
+			CROSS JOIN LATERAL (SELECT FROM manifest m
+				WHERE m.id = v.id AND m.kind = :MANIFEST_INDEX LIMIT 1) m);
 	END LOOP;
 END $$;
 
@@ -342,8 +343,8 @@ BEGIN
 	WHERE w.size IS NULL OR w.size = (SELECT b.size FROM blob b WHERE b.algorithm = w.alg AND b.digest = w.dig);
 	GET DIAGNOSTICS held = ROW_COUNT;
 	IF held < cardinality(blob_digs) OR cardinality(child_digs) > 0 OR cardinality(image_digs) > 0
-	   OR its_package IS NULL OR its_kind NOT IN (1, 2) THEN
-		IF its_kind NOT IN (1, 2) THEN
+	   OR its_package IS NULL OR its_kind NOT IN (:MANIFEST_IMAGE, :MANIFEST_INDEX) THEN
+		IF its_kind NOT IN (:MANIFEST_IMAGE, :MANIFEST_INDEX) THEN
 			RAISE EXCEPTION 'invalid manifest kind %', its_kind USING ERRCODE = 'check_violation';
 		END IF;
 		missing := references_missing(its_package, blob_algs, blob_digs, child_algs, child_digs);
@@ -366,11 +367,11 @@ BEGIN
 			INTO its_labels, its_source FROM labels_agreed(its_package, image_algs, image_digs) a;
 		END IF;
 	END IF;
-	IF its_kind = 2 AND blob_digs IS NOT NULL THEN
+	IF its_kind = :MANIFEST_INDEX AND blob_digs IS NOT NULL THEN
 		its_artifact_type := index_artifact_type(its_artifact_type, subject_dig, its_bytes);
 	END IF;
 	its_variety := version_variety(its_kind, its_artifact_type, layer_type, its_annotations, subject_dig);
-	IF its_variety NOT IN (1, 3) THEN
+	IF its_variety NOT IN (:VERSION_IMAGE, :VERSION_ARTIFACT) THEN
 		its_platform := NULL;
 		its_details := NULL;
 	END IF;
@@ -439,7 +440,7 @@ BEGIN
 		IF p.published_at IS NULL THEN
 			published := package_publish(who, its_package, p.name);
 			IF published THEN
-				pusher_role := 3;
+				pusher_role := :ROLE_ADMIN;
 				PERFORM package_of_workflow(who, whole);
 			END IF;
 		END IF;

@@ -24,23 +24,23 @@ DECLARE
 BEGIN
 	IF p_organization IS NOT NULL THEN
 		SELECT a.id INTO organization_id FROM account a
-		WHERE a.login = p_organization AND a.kind = 2 AND a.deleted_at IS NULL FOR SHARE;
+		WHERE a.login = p_organization AND a.kind = :ACCOUNT_ORGANIZATION AND a.deleted_at IS NULL FOR SHARE;
 		IF NOT FOUND THEN
-			RETURN 1;
+			RETURN :MIRROR_NO_ORGANIZATION;
 		END IF;
 	END IF;
 	PERFORM FROM registry_mode WHERE one FOR UPDATE;	-- serializes the checks below
 	IF EXISTS (SELECT FROM mirror m WHERE m.server_name = p_server_name AND m.host <> p_host) THEN
-		RETURN 2;
+		RETURN :MIRROR_SERVER_NAME_TAKEN;
 	ELSIF (SELECT count(*) FROM mirror m WHERE m.host <> p_host) >= p_max THEN
-		RETURN 3;
+		RETURN :MIRROR_TOO_MANY;
 	END IF;
 	INSERT INTO mirror (host, account_id, server_name) VALUES (p_host, organization_id, p_server_name)
 	ON CONFLICT (host) DO UPDATE SET account_id = excluded.account_id, server_name = excluded.server_name;
 	PERFORM mirrors_changed();
 	PERFORM record(p_who, 'mirror.set', NULL, NULL,
 		jsonb_build_object('host', p_host, 'organization', p_organization, 'server_name', p_server_name));
-	RETURN 0;
+	RETURN :MIRROR_STORED;
 END $$;
 
 -- Returns false if there is no such mirror.

@@ -19,8 +19,8 @@ END $$;
 
 -- Activates the waiting nodes that have one of these names, or are already in the map (`placed`).
 CREATE OR REPLACE FUNCTION nodes_admit(names text[], placed integer[]) RETURNS void LANGUAGE sql AS $$
-	UPDATE node SET state = 1, counted_bytes = total_bytes
-	WHERE state = 0 AND retired_at IS NULL AND (name = ANY (names) OR id = ANY (placed))
+	UPDATE node SET state = :NODE_ACTIVE, counted_bytes = total_bytes
+	WHERE state = :NODE_WAITING AND retired_at IS NULL AND (name = ANY (names) OR id = ANY (placed))
 $$;
 
 -- Applies an operator's change to nodes. With `measure`, their current disk sizes are used for placement. Returns false
@@ -42,9 +42,10 @@ BEGIN
 				ELSE counted_bytes END
 		WHERE id = ANY (ids) RETURNING name)
 	SELECT array_agg(name ORDER BY name) INTO names FROM changed;
-	IF its_state = 1 THEN	-- cancel the unfinished moves away from these nodes
+	IF its_state = :NODE_ACTIVE THEN	-- cancel the unfinished moves away from these nodes
 		WITH kept AS (
-			DELETE FROM partition_move WHERE from_node = ANY (ids) AND why < 2 AND filled_at IS NULL
+			DELETE FROM partition_move
+			WHERE from_node = ANY (ids) AND why < :PLAN_FULL AND filled_at IS NULL
 			RETURNING part)
 		SELECT array_agg(part) INTO stays FROM kept;
 		PERFORM partitions_due(stays, 0, false);
@@ -146,7 +147,7 @@ DECLARE
 BEGIN
 	WITH gone AS (
 		DELETE FROM partition_move m WHERE m.part = ANY (wrong) OR NOT EXISTS (SELECT FROM node n
-			WHERE n.id = m.to_node AND n.retired_at IS NULL AND n.state = 1
+			WHERE n.id = m.to_node AND n.retired_at IS NULL AND n.state = :NODE_ACTIVE
 			AND (m.from_node = 0 OR n.seen_at > now() - interval '1 minute'))
 		OR (m.from_node <> 0 AND m.filled_at IS NULL AND m.progress_at < now() - interval '10 minutes'
 			AND EXISTS (SELECT FROM partition_owes o
@@ -232,7 +233,7 @@ BEGIN
 	   OR EXISTS (SELECT FROM keeper WHERE NOT fenced) OR cardinality(moved) <> (
 		SELECT count(*) FROM partition_move m JOIN node n ON n.id = m.to_node
 		WHERE m.part = ANY (moved) AND m.filled_at IS NOT NULL AND m.to_incarnation = n.incarnation
-		AND n.state = 1 AND n.retired_at IS NULL) THEN
+		AND n.state = :NODE_ACTIVE AND n.retired_at IS NULL) THEN
 		RETURN NULL;
 	END IF;
 	SELECT m.replicas - its_replicas INTO fewer FROM cluster_map m WHERE m.epoch = based;
@@ -275,9 +276,10 @@ BEGIN
 		OR (SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold) > lose)) THEN
 		RETURN false;
 	END IF;
-	UPDATE node SET retired_at = now() WHERE id = its_id AND leaves AND state >= 2 AND retired_at IS NULL
+	UPDATE node SET retired_at = now()
+	WHERE id = its_id AND leaves AND state >= :NODE_DRAINING AND retired_at IS NULL
 	AND ((its_incarnation <> 0 AND incarnation = its_incarnation)
-	     OR (its_incarnation = 0 AND state = 3 AND seen_at < now() - interval '1 minute'))
+	     OR (its_incarnation = 0 AND state = :NODE_OUT AND seen_at < now() - interval '1 minute'))
 	RETURNING name INTO its_name;
 	IF NOT FOUND THEN
 		RETURN false;

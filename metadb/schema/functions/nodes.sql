@@ -187,19 +187,22 @@ DECLARE
 	most_tried integer;	-- of the paid rows
 BEGIN
 	SELECT array_agg(k.at) FILTER (WHERE k.at IS NOT NULL),
-		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp AND c.verdict = 0),
-		array_agg(o.at) FILTER (WHERE o.stamp <> c.stamp OR (o.stamp = c.stamp AND c.verdict = 3)),
-		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp AND c.verdict NOT IN (0, 3)),
-		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp AND c.verdict = 1 AND o.tries < 3),
-		max(o.tries) FILTER (WHERE o.stamp = c.stamp AND c.verdict = 0)
+		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp AND c.verdict = :PARTITION_CLEAN),
+		array_agg(o.at) FILTER (WHERE o.stamp <> c.stamp
+			OR (o.stamp = c.stamp AND c.verdict = :PARTITION_GOES_ON)),
+		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp
+			AND c.verdict NOT IN (:PARTITION_CLEAN, :PARTITION_GOES_ON)),
+		array_agg(o.at) FILTER (WHERE o.stamp = c.stamp AND c.verdict = :PARTITION_REPAIRED AND o.tries < 3),
+		max(o.tries) FILTER (WHERE o.stamp = c.stamp AND c.verdict = :PARTITION_CLEAN)
 	INTO checked, paid, renewed, unpaid, repaired, most_tried
 	FROM (SELECT * FROM unnest(parts, nodes, stamps, verdicts) AS v(part, node, stamp, verdict)
 		ORDER BY v.part, v.node OFFSET 0) c
 	LEFT JOIN LATERAL (SELECT r.ctid AS at, r.part FROM partition_check r
-		WHERE c.verdict = 0 AND r.part = c.part FOR NO KEY UPDATE) k ON true
+		WHERE c.verdict = :PARTITION_CLEAN AND r.part = c.part FOR NO KEY UPDATE) k ON true
 	LEFT JOIN LATERAL (SELECT r.ctid AS at, r.stamp, r.tries FROM partition_owes r
 		WHERE r.part = coalesce(k.part, c.part) AND r.node + 0 = c.node FOR UPDATE) o ON true
-	LEFT JOIN LATERAL (SELECT owes_ensure(c.part, c.node) WHERE o.at IS NULL AND c.verdict <> 0) i ON true;
+	LEFT JOIN LATERAL (SELECT owes_ensure(c.part, c.node)
+		WHERE o.at IS NULL AND c.verdict <> :PARTITION_CLEAN) i ON true;
 	UPDATE partition_check k SET checked_at = now() WHERE k.ctid = ANY (checked);
 	DELETE FROM partition_owes o WHERE o.ctid = ANY (paid);
 	UPDATE partition_owes o SET tries = 0, claimed_by = NULL, not_before = now() WHERE o.ctid = ANY (renewed);
@@ -329,7 +332,7 @@ RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	old integer;
 BEGIN
-	UPDATE node SET state = 3, out_from = 0, leaves = true, name = left(its_name, 50) || '.' || id
+	UPDATE node SET state = :NODE_OUT, out_from = 0, leaves = true, name = left(its_name, 50) || '.' || id
 	WHERE name = its_name AND retired_at IS NULL AND uuid <> its_uuid
 	AND seen_at <= now() - silence
 	AND NOT EXISTS (SELECT FROM node n WHERE n.uuid = its_uuid)

@@ -48,14 +48,14 @@ DECLARE
 BEGIN
 	IF p_package = 0 THEN
 		SELECT id INTO home FROM account
-		WHERE login = p_owner AND deleted_at IS NULL AND kind <> 3 AND cache_id IS NULL;
+		WHERE login = p_owner AND deleted_at IS NULL AND kind <> :ACCOUNT_ROBOT AND cache_id IS NULL;
 		IF NOT FOUND THEN
-			RETURN 3;
+			RETURN :ADOPTION_NO_OWNER;
 		END IF;
 	END IF;
 	created := object_adopt_blob(p_algorithm, p_digest, p_size, p_key, p_needs_object);
 	IF created IS NULL THEN
-		RETURN 2;
+		RETURN :ADOPTION_REFUSED;
 	END IF;
 	p := package_target(p_who, home, p_name, p_package, true);
 	IF p.id IS NULL THEN
@@ -65,7 +65,7 @@ BEGIN
 	IF EXISTS (SELECT FROM quota) THEN
 		PERFORM quota_admit_push(p.id, 0, ARRAY[p_algorithm], ARRAY[p_digest]);
 	END IF;
-	RETURN CASE WHEN created THEN 0 ELSE 1 END;
+	RETURN CASE WHEN created THEN :ADOPTION_CREATED ELSE :ADOPTION_LINKED END;
 END $$;
 
 -- Allows the keeper to delete the next p_limit adopted objects after the ID p_after, once they are dead.

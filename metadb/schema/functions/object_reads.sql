@@ -20,10 +20,11 @@ CREATE OR REPLACE FUNCTION objects_report(p_algorithms smallint[], p_digests byt
 DECLARE
 	e record;
 BEGIN
-	FOR e IN SELECT o.id, bool_or(q.event = 0 AND coalesce(o.used_at < now() - p_precision, true)) AS used,
-			bool_or((q.event > 0 OR (o.cold AND o.size <= p_warm_max))
+	FOR e IN SELECT o.id,
+		bool_or(q.event = :OBJECT_PULLED AND coalesce(o.used_at < now() - p_precision, true)) AS used,
+			bool_or((q.event > :OBJECT_PULLED OR (o.cold AND o.size <= p_warm_max))
 				AND coalesce(o.due_at = '-infinity', true)) AS due,
-			bool_or(q.event = 2 AND o.verified_at IS NOT NULL) AS corrupt
+			bool_or(q.event = :OBJECT_CORRUPT AND o.verified_at IS NOT NULL) AS corrupt
 		FROM unnest(p_algorithms, p_digests, p_events) AS q(algorithm, digest, event)
 		CROSS JOIN LATERAL (SELECT object FROM blob
 			WHERE algorithm = q.algorithm AND digest = q.digest LIMIT 1) b

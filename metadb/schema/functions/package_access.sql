@@ -1,23 +1,7 @@
 -- Changes to a package's grants and visibility, made by its admins.
 --
 -- Each change first locks the package's row, which serializes changes to the package, and reads everything else in
--- later statements. The results are those of enum settings_refusal (metadb/packages/package_settings.h):
---    0 success
---    1 the package inherits access, so its own grants cannot be changed
---    2 the account, team, repository or grant does not exist, or is not visible to the actor
---    3 the grantee or repository is outside the organization, and the package is not public
---    4 a user's package cannot have team grants
---    5 the package is not linked to a repository
---    6 the repository and the package have different owners
---    7 the organization does not allow that visibility
---    8 only an organization's packages can be internal
---    9 only owners can make a public package private
---   10 the write role on the repository is required
---   11 a package with that name exists
---   12 the name is an alias of another package
---   13 the actor may not create packages in that namespace
---   14 the package or the new namespace belongs to a cache
---   15 only owners can move a package out of the owner's pull policy
+-- later statements. The results are those of enum settings_refusal (metadb/packages/package_settings.h), or 0.
 
 CREATE OR REPLACE FUNCTION package_grant_name() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
@@ -42,7 +26,7 @@ BEGIN
 	IF FOUND THEN	-- the keeper has not unlinked it yet
 		p := package_link_end(remover, p);
 	END IF;
-	IF person_role(who.account_id, p) <> 3 THEN
+	IF person_role(who.account_id, p) <> :ROLE_ADMIN THEN
 		RAISE EXCEPTION 'account % is not an admin of package %', who.account_id, which
 			USING ERRCODE = 'PH409';
 	END IF;
@@ -62,22 +46,22 @@ DECLARE
 	old_role smallint;
 BEGIN
 	IF p.inherits THEN
-		RETURN 1;
+		RETURN :SETTINGS_INHERITS;
 	END IF;
 	SELECT a.id INTO person FROM account a
-	WHERE a.login = its_login AND a.kind IN (1, 3) AND a.deleted_at IS NULL;
+	WHERE a.login = its_login AND a.kind IN (:ACCOUNT_USER, :ACCOUNT_ROBOT) AND a.deleted_at IS NULL;
 	IF NOT FOUND THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	END IF;
 	SELECT g.role INTO old_role FROM package_grant g
 	WHERE g.package_id = which AND g.account_id = person;
-	IF new_role = 0 THEN
+	IF new_role = :ROLE_NONE THEN
 		IF NOT FOUND THEN
-			RETURN 2;
+			RETURN :SETTINGS_UNKNOWN;
 		END IF;
 		DELETE FROM package_grant WHERE package_id = which AND account_id = person;
 	ELSIF NOT grant_counts(p.namespace_id, p.visibility, person) THEN
-		RETURN 3;
+		RETURN :SETTINGS_OUTSIDER;
 	ELSE
 		INSERT INTO package_grant (package_id, account_id, role)
 		VALUES (which, person, new_role)
@@ -98,21 +82,21 @@ DECLARE
 	its_team bigint;
 	old_role smallint;
 BEGIN
-	IF (SELECT n.kind <> 2 FROM account n WHERE n.id = p.namespace_id) THEN
-		RETURN 4;
+	IF (SELECT n.kind <> :ACCOUNT_ORGANIZATION FROM account n WHERE n.id = p.namespace_id) THEN
+		RETURN :SETTINGS_NO_TEAMS;
 	ELSIF p.inherits THEN
-		RETURN 1;
+		RETURN :SETTINGS_INHERITS;
 	END IF;
 	SELECT t.id INTO its_team FROM team t
 	WHERE t.organization_id = p.namespace_id AND t.slug = its_slug;
 	IF NOT FOUND THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	END IF;
 	SELECT g.role INTO old_role FROM package_team g
 	WHERE g.package_id = which AND g.team_id = its_team;
-	IF NOT FOUND AND (new_role = 0 OR NOT team_known(who.account_id, its_team)) THEN
-		RETURN 2;
-	ELSIF new_role = 0 THEN
+	IF NOT FOUND AND (new_role = :ROLE_NONE OR NOT team_known(who.account_id, its_team)) THEN
+		RETURN :SETTINGS_UNKNOWN;
+	ELSIF new_role = :ROLE_NONE THEN
 		DELETE FROM package_team WHERE package_id = which AND team_id = its_team;
 	ELSE
 		INSERT INTO package_team (package_id, team_id, role)
@@ -135,7 +119,7 @@ BEGIN
 	DELETE FROM package_team WHERE package_id = which;
 	INSERT INTO package_grant (package_id, account_id, role)
 	SELECT which, a.id, 3 FROM account a WHERE a.id = person AND a.deleted_at IS NULL
-	ON CONFLICT (package_id, account_id) DO UPDATE SET role = 3;
+	ON CONFLICT (package_id, account_id) DO UPDATE SET role = :ROLE_ADMIN;
 END $$;
 
 -- Turns inheritance on or off. Both remove the existing grants of users and teams.
@@ -146,7 +130,7 @@ DECLARE
 BEGIN
 	IF is_on AND NOT EXISTS (SELECT FROM repository r
 		WHERE r.id = p.repository_id AND r.deleted_at IS NULL) THEN
-		RETURN 5;
+		RETURN :SETTINGS_UNLINKED;
 	ELSIF p.inherits = is_on THEN
 		RETURN 0;
 	END IF;
@@ -168,19 +152,19 @@ CREATE OR REPLACE FUNCTION package_actions_set(who actor, which bigint, its_owne
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package := package_lock(who, which);
-	repo bigint := repository_named(who.account_id, its_owner, its_name, new_role = 0);
+	repo bigint := repository_named(who.account_id, its_owner, its_name, new_role = :ROLE_NONE);
 	old_role smallint;
 BEGIN
 	SELECT l.role INTO old_role FROM package_actions l
 	WHERE l.package_id = which AND l.repository_id = repo;
-	IF repo IS NULL OR (new_role = 0 AND NOT FOUND) THEN
-		RETURN 2;
-	ELSIF new_role = 0 THEN
+	IF repo IS NULL OR (new_role = :ROLE_NONE AND NOT FOUND) THEN
+		RETURN :SETTINGS_UNKNOWN;
+	ELSIF new_role = :ROLE_NONE THEN
 		DELETE FROM package_actions WHERE package_id = which AND repository_id = repo;
 	ELSIF NOT repository_visible(who.account_id, who.token_id, repo) THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	ELSIF NOT repository_counts(p.namespace_id, p.visibility, repo) THEN
-		RETURN 3;
+		RETURN :SETTINGS_OUTSIDER;
 	ELSE
 		INSERT INTO package_actions (package_id, repository_id, role)
 		VALUES (which, repo, new_role)
@@ -202,16 +186,16 @@ DECLARE
 	repo bigint := repository_named(who.account_id, its_owner, its_name, NOT is_on);
 BEGIN
 	IF repo IS NULL THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	ELSIF NOT is_on THEN
 		DELETE FROM package_codespace WHERE package_id = which AND repository_id = repo;
 		IF NOT FOUND THEN
-			RETURN 2;
+			RETURN :SETTINGS_UNKNOWN;
 		END IF;
 	ELSIF NOT repository_visible(who.account_id, who.token_id, repo) THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	ELSIF NOT repository_counts(p.namespace_id, p.visibility, repo) THEN
-		RETURN 3;
+		RETURN :SETTINGS_OUTSIDER;
 	ELSE
 		INSERT INTO package_codespace (package_id, repository_id) VALUES (which, repo)
 		ON CONFLICT DO NOTHING;
@@ -260,8 +244,9 @@ $$;
 CREATE OR REPLACE FUNCTION visibility_refusal(namespace bigint, visibility smallint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT CASE WHEN n.kind <> 2 AND visibility = 1 THEN 8
-		WHEN (n.visibilities >> visibility) & 1 = 0 THEN 7 ELSE 0 END
+	RETURN (SELECT CASE WHEN n.kind <> :ACCOUNT_ORGANIZATION
+		AND visibility = :VISIBILITY_INTERNAL THEN :SETTINGS_NO_INTERNAL
+		WHEN (n.visibilities >> visibility) & 1 = 0 THEN :SETTINGS_POLICY ELSE 0 END
 		FROM account n WHERE n.id = namespace);
 END $$;
 
@@ -289,8 +274,8 @@ BEGIN
 	refused := visibility_refusal(p.namespace_id, wanted);
 	IF refused <> 0 THEN
 		RETURN refused;
-	ELSIF p.visibility = 2 AND NOT namespace_owned(p.namespace_id, who.account_id) THEN
-		RETURN 9;
+	ELSIF p.visibility = :VISIBILITY_PUBLIC AND NOT namespace_owned(p.namespace_id, who.account_id) THEN
+		RETURN :SETTINGS_OWNERS_ONLY;
 	END IF;
 	UPDATE package SET visibility = wanted WHERE id = which;
 	PERFORM package_drop_foreign(which, p.namespace_id, wanted);

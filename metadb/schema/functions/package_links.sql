@@ -45,19 +45,19 @@ DECLARE
 	repo bigint := repository_named(who.account_id, its_owner, its_name, false);
 BEGIN
 	IF repo IS NULL OR NOT repository_visible(who.account_id, who.token_id, repo) THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	ELSIF (SELECT r.owner_id <> p.namespace_id FROM repository r WHERE r.id = repo) THEN
-		RETURN 6;
-	ELSIF repository_role(who.account_id, repo) < 3 THEN
-		RETURN 10;
+		RETURN :SETTINGS_ELSEWHERE;
+	ELSIF repository_role(who.account_id, repo) < :REPOSITORY_WRITE THEN
+		RETURN :SETTINGS_NO_WRITER;
 	ELSIF p.repository_id IS NOT NULL AND p.repository_id <> repo THEN
 		p := package_link_end(who, p);
 	END IF;
-	IF p.linked_by IS DISTINCT FROM 3 THEN
-		UPDATE package SET repository_id = repo, linked_by = 3, linked_at = now()
+	IF p.linked_by IS DISTINCT FROM :LINKED_BY_WORD THEN
+		UPDATE package SET repository_id = repo, linked_by = :LINKED_BY_WORD, linked_at = now()
 		WHERE id = which;
 		INSERT INTO package_actions (package_id, repository_id, role) VALUES (which, repo, 3)
-		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = 3;
+		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = :ROLE_ADMIN;
 		PERFORM record(who, 'package.link', p.namespace_id, which, jsonb_build_object(
 			'name', p.name, 'repository', repo, 'by', 'word'));
 	END IF;
@@ -69,7 +69,7 @@ DECLARE
 	p package := package_lock(who, which);
 BEGIN
 	IF p.repository_id IS NULL THEN
-		RETURN 5;
+		RETURN :SETTINGS_UNLINKED;
 	END IF;
 	PERFORM package_link_end(who, p);
 	RETURN 0;
@@ -115,18 +115,19 @@ DECLARE
 	workflow bigint;
 	there smallint;
 BEGIN
-	SELECT t.repository_id INTO workflow FROM token t WHERE t.id = who.token_id AND t.kind = 3;
+	SELECT t.repository_id INTO workflow FROM token t WHERE t.id = who.token_id AND t.kind = :TOKEN_WORKFLOW;
 	IF workflow IS NOT NULL AND p.tagged_at IS NULL THEN
 		SELECT l.repository_id, 2, l.role INTO repo, by_what, role FROM package_actions l
-		WHERE l.package_id = p.id AND l.repository_id = workflow AND l.role = 3;
+		WHERE l.package_id = p.id AND l.repository_id = workflow AND l.role = :ROLE_ADMIN;
 	END IF;
 	IF repo IS NULL AND source IS NOT NULL THEN
 		repo := repository_of_source(p.namespace_id, source, own);
-		by_what := 1;
-		there := CASE WHEN repo = workflow THEN 3 WHEN workflow IS NULL AND repo IS NOT NULL
-			THEN repository_role(who.account_id, repo) ELSE 0 END;
-		role := least(CASE WHEN there = 5 OR workflow IS NOT NULL THEN 3 ELSE 2 END, pusher_role);
-		IF there < 3 THEN
+		by_what := :LINKED_BY_LABEL;
+		there := CASE WHEN repo = workflow THEN :REPOSITORY_WRITE WHEN workflow IS NULL AND repo IS NOT NULL
+			THEN repository_role(who.account_id, repo) ELSE :REPOSITORY_NONE END;
+		role := least(CASE WHEN there = :REPOSITORY_ADMIN OR workflow IS NOT NULL THEN 3 ELSE 2 END,
+			pusher_role);
+		IF there < :REPOSITORY_WRITE THEN
 			repo := NULL;
 		END IF;
 	END IF;
@@ -146,11 +147,11 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO p FROM package l WHERE l.id = p.id FOR NO KEY UPDATE;
-	IF w.repo IS NULL OR p.repository_id IS NOT NULL OR p.unlinked_at IS NOT NULL OR w.role < 1 THEN
+	IF w.repo IS NULL OR p.repository_id IS NOT NULL OR p.unlinked_at IS NOT NULL OR w.role < :ROLE_READ THEN
 		UPDATE package SET tagged_at = now() WHERE id = p.id AND tagged_at IS NULL;
 		RETURN;
 	END IF;
-	is_on := p.tagged_at IS NULL AND pusher_role = 3
+	is_on := p.tagged_at IS NULL AND pusher_role = :ROLE_ADMIN
 		AND (SELECT n.default_inherits FROM account n WHERE n.id = p.namespace_id);
 	UPDATE package SET tagged_at = coalesce(tagged_at, now()), repository_id = w.repo,
 		linked_by = w.by_what, linked_at = now(), inherits = is_on
@@ -163,7 +164,7 @@ BEGIN
 	ON CONFLICT (package_id, repository_id) DO NOTHING;
 	PERFORM record(who, 'package.link', p.namespace_id, p.id, jsonb_build_object(
 		'name', p.name, 'repository', w.repo,
-		'by', CASE w.by_what WHEN 1 THEN 'label' ELSE 'workflow' END, 'inherits', is_on,
+		'by', CASE w.by_what WHEN :LINKED_BY_LABEL THEN 'label' ELSE 'workflow' END, 'inherits', is_on,
 		'role', (ARRAY['read', 'write', 'admin'])[w.role]));
 END $$;
 
@@ -173,11 +174,11 @@ DECLARE
 	repo bigint;
 BEGIN
 	SELECT r.id INTO repo FROM token t JOIN repository r ON r.id = t.repository_id
-	WHERE t.id = who.token_id AND t.kind = 3 AND r.owner_id = p.namespace_id
+	WHERE t.id = who.token_id AND t.kind = :TOKEN_WORKFLOW AND r.owner_id = p.namespace_id
 	AND r.deleted_at IS NULL;
 	IF FOUND THEN
 		INSERT INTO package_actions (package_id, repository_id, role) VALUES (p.id, repo, 3)
-		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = 3;
+		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = :ROLE_ADMIN;
 		PERFORM record(who, 'package.actions_set', p.namespace_id, p.id, jsonb_build_object(
 			'name', p.name, 'repository', repo, 'role', 'admin'));
 	END IF;

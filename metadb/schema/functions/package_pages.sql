@@ -29,8 +29,8 @@ END $$;
 CREATE OR REPLACE FUNCTION package_readable(whose bigint, token bigint, p package)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN p.visibility = 2 OR (token_reaches(token, p.namespace_id, p.name)
-		AND (p.visibility = 1 OR person_role(whose, p) > 0));
+	RETURN p.visibility = :VISIBILITY_PUBLIC OR (token_reaches(token, p.namespace_id, p.name)
+		AND (p.visibility = :VISIBILITY_INTERNAL OR person_role(whose, p) > :ROLE_NONE));
 END $$;
 
 -- The walk_ functions scan one index each, newest first, starting at `before`. The ORDER BY lists every column of the
@@ -53,7 +53,7 @@ RETURNS SETOF bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_in
 SET enable_bitmapscan = off AS $$
 BEGIN
 	RETURN QUERY SELECT p.id FROM package p, in_scope(p_scope, p) WHERE p.visibility >= p_visibility::smallint
-	AND (p.visibility, p.id) < (p_visibility::smallint, p_before) AND p.visibility > 0
+	AND (p.visibility, p.id) < (p_visibility::smallint, p_before) AND p.visibility > :VISIBILITY_PRIVATE
 	AND p.deleted_at IS NULL AND p.published_at IS NOT NULL ORDER BY p.visibility DESC, p.id DESC LIMIT p_limit;
 END $$;
 
@@ -82,7 +82,7 @@ RETURNS SETOF bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_in
 SET enable_bitmapscan = off AS $$
 BEGIN
 	RETURN QUERY SELECT p.id FROM package p WHERE p.repository_id >= p_repository
-	AND (p.repository_id, p.id) < (p_repository, p_before) AND p.inherits AND p.visibility = 0
+	AND (p.repository_id, p.id) < (p_repository, p_before) AND p.inherits AND p.visibility = :VISIBILITY_PRIVATE
 	AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 	ORDER BY p.repository_id DESC, p.id DESC LIMIT p_limit;
 END $$;
@@ -102,7 +102,8 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT * FROM package WHERE package.id = g.package_id LIMIT 1) p
 	WHERE g.account_id = ANY (ARRAY[person]) AND g.namespace_id >= in_namespace
 	AND (g.namespace_id, g.package_id) < (in_namespace, before)
-	AND p.visibility = 0 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL AND NOT p.inherits
+	AND p.visibility = :VISIBILITY_PRIVATE AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
+	AND NOT p.inherits
 	ORDER BY g.account_id DESC, g.namespace_id DESC, g.package_id DESC LIMIT most;
 END $$;
 
@@ -114,7 +115,8 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT * FROM package WHERE package.id = g.package_id LIMIT 1) p
 	WHERE g.team_id = ANY (ARRAY[team]) AND g.namespace_id >= in_namespace
 	AND (g.namespace_id, g.package_id) < (in_namespace, before)
-	AND p.visibility = 0 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL AND NOT p.inherits
+	AND p.visibility = :VISIBILITY_PRIVATE AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
+	AND NOT p.inherits
 	ORDER BY g.team_id DESC, g.namespace_id DESC, g.package_id DESC LIMIT most;
 END $$;
 
@@ -124,7 +126,7 @@ enable_bitmapscan = off AS $$
 BEGIN
 	RETURN QUERY SELECT p.id FROM package p WHERE p.namespace_id >= in_namespace
 	AND (p.namespace_id, p.id) < (in_namespace, before) AND p.inherits AND p.repository_id IS NOT NULL
-	AND p.visibility = 0 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
+	AND p.visibility = :VISIBILITY_PRIVATE AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 	AND p.repository_id <> ALL (ARRAY(SELECT r.id FROM repository r WHERE r.releasing))
 	ORDER BY p.namespace_id DESC, p.id DESC LIMIT most;
 END $$;
@@ -135,11 +137,11 @@ RETURNS SETOF bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT s.id FROM reading_ways(person, (SELECT a.organization_id FROM account a
 		WHERE a.id = person), in_namespace) w CROSS JOIN LATERAL (
-		SELECT walk_namespace(in_namespace, 0, before, most) WHERE w.way = 1
-		UNION ALL SELECT walk_granted(person, in_namespace, before, most) WHERE w.way = 2
-		UNION ALL SELECT walk_team(w.id, in_namespace, before, most) WHERE w.way = 3
-		UNION ALL SELECT walk_repository(w.id, before, most) WHERE w.way = 4
-		UNION ALL SELECT walk_inheriting(in_namespace, before, most) WHERE w.way = 5) s(id);
+		SELECT walk_namespace(in_namespace, 0, before, most) WHERE w.way = :ACCESS_OWNER
+		UNION ALL SELECT walk_granted(person, in_namespace, before, most) WHERE w.way = :ACCESS_GRANT
+		UNION ALL SELECT walk_team(w.id, in_namespace, before, most) WHERE w.way = :ACCESS_TEAM
+		UNION ALL SELECT walk_repository(w.id, before, most) WHERE w.way = :ACCESS_REPOSITORY
+		UNION ALL SELECT walk_inheriting(in_namespace, before, most) WHERE w.way = :ACCESS_BASE_ROLE) s(id);
 END $$;
 
 -- Scans the words with this prefix in order, in one namespace or (NULL) in all.
@@ -172,14 +174,15 @@ BEGIN
 	IF p_namespace IS NOT NULL THEN
 		RETURN QUERY SELECT w.package_id, w.word FROM package_word w
 		CROSS JOIN LATERAL (SELECT p FROM package p WHERE p.id = w.package_id LIMIT 1) x, in_scope(p_scope, x.p)
-		WHERE w.namespace_id = p_namespace AND w.visibility = p_visibility::smallint AND w.visibility > 0
+		WHERE w.namespace_id = p_namespace AND w.visibility = p_visibility::smallint
+			AND w.visibility > :VISIBILITY_PRIVATE
 		AND (w.word, w.package_id) > (p_word COLLATE "C", p_id)
 		AND w.word < (p_prefix || chr(1114111)) COLLATE "C" ORDER BY w.word, w.package_id LIMIT p_limit;
 		RETURN;
 	END IF;
 	RETURN QUERY SELECT w.package_id, w.word FROM package_word w
 	CROSS JOIN LATERAL (SELECT p FROM package p WHERE p.id = w.package_id LIMIT 1) x, in_scope(p_scope, x.p)
-	WHERE w.visibility = p_visibility::smallint AND w.visibility > 0
+	WHERE w.visibility = p_visibility::smallint AND w.visibility > :VISIBILITY_PRIVATE
 	AND (w.word, w.package_id) > (p_word COLLATE "C", p_id) AND w.word < (p_prefix || chr(1114111)) COLLATE "C"
 	ORDER BY w.word, w.package_id LIMIT p_limit;
 END $$;
@@ -206,7 +209,8 @@ BEGIN
 	LOOP
 		SELECT count(*), array_agg(w.id) FILTER (WHERE r.readable), array_agg(w.word) FILTER (WHERE r.readable)
 		INTO scanned, ids, words FROM walk_words(p_namespace, p_prefix, p_word, p_id, budget) w
-		LEFT JOIN LATERAL (SELECT p.visibility = 0 AS readable FROM package p, in_scope(p_scope, p)
+		LEFT JOIN LATERAL (SELECT p.visibility = :VISIBILITY_PRIVATE AS readable
+			FROM package p, in_scope(p_scope, p)
 			WHERE p.id = w.id LIMIT 1) r ON true;
 		IF scanned < budget OR cardinality(ids) >= p_limit THEN
 			RETURN QUERY SELECT * FROM unnest(ids, words);
@@ -415,7 +419,7 @@ BEGIN
 		END IF;
 		n := n + 1;
 		next_id := p.id;
-		IF deleted_role(whose, by_token, p) = 3 THEN
+		IF deleted_role(whose, by_token, p) = :ROLE_ADMIN THEN
 			ids := ids || p.id;
 		END IF;
 	END LOOP;

@@ -64,7 +64,7 @@ BEGIN
 	IF FOUND THEN
 		INSERT INTO package_grant (package_id, account_id, role)
 		VALUES (which, who.account_id, 3)
-		ON CONFLICT (package_id, account_id) DO UPDATE SET role = 3;
+		ON CONFLICT (package_id, account_id) DO UPDATE SET role = :ROLE_ADMIN;
 		PERFORM record(who, 'package.publish', p.namespace_id, which,
 			       jsonb_build_object('name', its_name));
 		RETURN true;
@@ -212,7 +212,7 @@ BEGIN
 		RETURN 0;
 	ELSIF package_escapes_policy(p, p.namespace_id, new_name)
 	      AND NOT namespace_owned(p.namespace_id, who.account_id) THEN
-		RETURN 15;
+		RETURN :SETTINGS_GUARDED;
 	END IF;
 	refused := package_move(p, p.namespace_id, new_name);
 	IF refused = 0 THEN
@@ -234,17 +234,17 @@ DECLARE
 	refused smallint;
 BEGIN
 	SELECT n.id INTO namespace FROM account n
-	WHERE n.login = its_login AND n.kind IN (1, 2) AND n.deleted_at IS NULL
+	WHERE n.login = its_login AND n.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION) AND n.deleted_at IS NULL
 	AND n.suspended_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
-		RETURN 2;
+		RETURN :SETTINGS_UNKNOWN;
 	ELSIF namespace = origin THEN
 		RETURN 0;
 	ELSIF NOT may_create_in(who.account_id, namespace) THEN
-		RETURN 13;
+		RETURN :SETTINGS_NO_CREATOR;
 	ELSIF NOT namespace_owned(origin, who.account_id) THEN
 		IF package_escapes_policy(p, namespace, p.name) THEN
-			RETURN 15;
+			RETURN :SETTINGS_GUARDED;
 		END IF;
 		PERFORM tags_stay(which, true);	-- no alias would remain for its immutable tags
 	END IF;
@@ -266,11 +266,11 @@ BEGIN
 	DELETE FROM package_team WHERE package_id = which;
 	DELETE FROM package_grant g WHERE g.package_id = which
 	AND (NOT grant_counts(namespace, p.visibility, g.account_id)
-	     OR (SELECT r.kind = 3 AND r.organization_id <> namespace
+	     OR (SELECT r.kind = :ACCOUNT_ROBOT AND r.organization_id <> namespace
 		 FROM account r WHERE r.id = g.account_id));
 	PERFORM package_drop_foreign(which, namespace, p.visibility);
 	INSERT INTO package_grant (package_id, account_id, role) VALUES (which, who.account_id, 3)
-	ON CONFLICT (package_id, account_id) DO UPDATE SET role = 3;
+	ON CONFLICT (package_id, account_id) DO UPDATE SET role = :ROLE_ADMIN;
 	PERFORM record(who, 'package.receive', namespace, which, jsonb_build_object(
 		'name', p.name, 'from', origin, 'to', namespace));
 	RETURN 0;

@@ -15,9 +15,9 @@ CREATE OR REPLACE FUNCTION work_pending(p_kind integer, p_restore_window interva
 RETURNS boolean LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
 	CASE p_kind
-	WHEN 0 THEN	-- partitions_claim()
+	WHEN :WORK_REPAIRS THEN	-- partitions_claim()
 		RETURN EXISTS (SELECT FROM partition_owes);
-	WHEN 1 THEN	-- collecting.sql, accounts_collect(), versions_describe() and versions_count()
+	WHEN :WORK_GARBAGE THEN	-- collecting.sql, accounts_collect(), versions_describe() and versions_count()
 		RETURN (SELECT true FROM upload WHERE expires_at <= now() ORDER BY expires_at LIMIT 1)
 		OR (SELECT true FROM account WHERE closing ORDER BY id LIMIT 1)
 		OR (SELECT true FROM repository WHERE releasing ORDER BY id LIMIT 1)
@@ -31,25 +31,25 @@ BEGIN
 			ORDER BY m.id LIMIT 1) <= now() - interval '10 minutes' FROM version_count_place p)
 		OR (SELECT true FROM version_count WHERE counted_at < now() - interval '1 hour'
 			ORDER BY counted_at LIMIT 1);
-	WHEN 2 THEN	-- retention_next()
+	WHEN :WORK_RETENTION THEN	-- retention_next()
 		RETURN EXISTS (SELECT FROM retention_place
 			WHERE account_id IS NOT NULL OR began_at <= now() - p_retention_interval);
-	WHEN 3 THEN	-- quota_fold()
+	WHEN :WORK_QUOTAS THEN	-- quota_fold()
 		RETURN EXISTS (SELECT FROM quota_change WHERE bytes IS NOT NULL);
-	WHEN 4 THEN	-- hooks_read()
+	WHEN :WORK_WEBHOOK_EVENTS THEN	-- hooks_read()
 		RETURN EXISTS (SELECT FROM hook_unread) OR EXISTS (SELECT FROM hook_backlog)
 		OR NOT EXISTS (SELECT FROM hook_place p
 			WHERE p.done = p.upto AND p.upto >= coalesce((SELECT max(a.id) FROM audit a), 0));
-	WHEN 5 THEN	-- hook_claim_next()
+	WHEN :WORK_WEBHOOK_DELIVERIES THEN	-- hook_claim_next()
 		RETURN EXISTS (SELECT FROM hook_told) OR EXISTS (SELECT FROM hook WHERE look_at = '-infinity')
 		OR EXISTS (SELECT FROM hook WHERE look_at > '-infinity' AND look_at <= now());
-	WHEN 6 THEN	-- node_resume()
+	WHEN :WORK_RESTARTS THEN	-- node_resume()
 		RETURN EXISTS (SELECT FROM node WHERE retired_at IS NULL AND incarnation <> compared_incarnation);
-	WHEN 7 THEN	-- cache_eviction_claim()
-		RETURN EXISTS (SELECT FROM remote WHERE mode = 1);
-	WHEN 8 THEN	-- trust_step()
+	WHEN :WORK_CACHES THEN	-- cache_eviction_claim()
+		RETURN EXISTS (SELECT FROM remote WHERE mode = :REMOTE_CACHE);
+	WHEN :WORK_VERDICTS THEN	-- trust_step()
 		RETURN trust_pending();
-	WHEN 9 THEN	-- scans_maintain() and vulnerability_events_send()
+	WHEN :WORK_SCANS THEN	-- scans_maintain() and vulnerability_events_send()
 		RETURN scans_pending()
 		OR (SELECT true FROM vulnerability_event WHERE due_at <= now() ORDER BY due_at LIMIT 1);
 	END CASE;

@@ -40,7 +40,7 @@ BEGIN
 		INTO found_ids, unknown
 		FROM jsonb_array_elements_text(p_document -> item.names) WITH ORDINALITY AS n(login, ord)
 		LEFT JOIN LATERAL (SELECT l.id FROM account l WHERE l.login = n.login AND l.deleted_at IS NULL
-			AND (l.kind = 1 OR l.organization_id = p_account_id) LIMIT 1) a ON true;
+			AND (l.kind = :ACCOUNT_USER OR l.organization_id = p_account_id) LIMIT 1) a ON true;
 		IF unknown IS NOT NULL THEN
 			field := item.names;
 			message := unknown
@@ -99,7 +99,7 @@ BEGIN
 		detail := detail || jsonb_build_object('name', p.name);
 	ELSE
 		-- The lock makes concurrent writers take turns, also when there is no policy yet.
-		SELECT CASE a.kind WHEN 1 THEN 'user.policy_set' ELSE 'org.policy_set' END INTO action
+		SELECT CASE a.kind WHEN :ACCOUNT_USER THEN 'user.policy_set' ELSE 'org.policy_set' END INTO action
 		FROM account a WHERE a.id = p_account_id AND a.deleted_at IS NULL FOR NO KEY UPDATE;
 		IF NOT FOUND THEN
 			RAISE EXCEPTION 'account % no longer exists', p_account_id USING ERRCODE = 'PH404';

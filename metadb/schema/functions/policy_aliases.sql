@@ -82,7 +82,7 @@ BEGIN
 		format('%s (this is a former name of %s)', message_part(v.message, 160),
 			(SELECT n.login || '/' || p.name FROM package p JOIN account n ON n.id = p.namespace_id
 				WHERE p.id = a.package_id)),
-		home.login::text, home.kind = 2, p_name
+		home.login::text, home.kind = :ACCOUNT_ORGANIZATION, p_name
 	FROM alias_violations(a, p_manifest_id) v WHERE v.effect IN ('refused', 'audit') LIMIT 1;
 END $$;
 

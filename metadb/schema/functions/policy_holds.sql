@@ -24,7 +24,7 @@ $$;
 CREATE OR REPLACE FUNCTION index_cached(p_package package, p_manifest_id bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT m.kind = 2 FROM manifest m WHERE m.id = p_manifest_id)
+	RETURN (SELECT m.kind = :MANIFEST_INDEX FROM manifest m WHERE m.id = p_manifest_id)
 		AND (SELECT a.cache_id IS NOT NULL FROM account a WHERE a.id = p_package.namespace_id);
 END $$;
 

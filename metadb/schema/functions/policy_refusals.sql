@@ -110,7 +110,7 @@ BEGIN
 				WHEN l.n = 1 THEN 'not checked yet, try again shortly' ELSE 'not checked yet' END
 			|| CASE WHEN l.scope <> l.first_scope THEN format(' (%s policy)', l.scope) ELSE '' END,
 			'; also ' ORDER BY l.n) FROM ordered l),
-		a.login::text, a.kind = 2, p.name::text,
+		a.login::text, a.kind = :ACCOUNT_ORGANIZATION, p.name::text,
 		scanning AND NOT EXISTS (SELECT FROM ordered l WHERE NOT l.waiting AND CASE
 			WHEN l.rule = 'vulnerabilities' THEN NOT version_awaits_vex(in_package, p_manifest_id)
 			ELSE true END),
@@ -130,7 +130,7 @@ BEGIN
 	RETURN QUERY SELECT y.enforced_since IS NOT NULL,
 		CASE WHEN y.package_id IS NULL THEN 'owner' ELSE 'package' END,
 		'unscanned'::text, 'could not be checked, because the cache cannot store it'::text,
-		a.login::text, a.kind = 2, p_name
+		a.login::text, a.kind = :ACCOUNT_ORGANIZATION, p_name
 	FROM policy y JOIN account a ON a.id = p_namespace_id
 	WHERE (y.account_id = p_namespace_id OR y.package_id = (SELECT p.id FROM package p
 		WHERE p.namespace_id = p_namespace_id AND p.name = p_name AND p.deleted_at IS NULL))

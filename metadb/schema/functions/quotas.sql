@@ -20,8 +20,8 @@
 CREATE OR REPLACE FUNCTION quota_home(of_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT p.namespace_id FROM package p WHERE p.id = of_package
-		AND (EXISTS (SELECT FROM quota q WHERE q.kind = 2 AND q.id = p.namespace_id OFFSET 0)
-			OR EXISTS (SELECT FROM quota q WHERE q.kind = 1 AND q.id = p.id OFFSET 0)));
+		AND (EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_ACCOUNT AND q.id = p.namespace_id OFFSET 0)
+			OR EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_PACKAGE AND q.id = p.id OFFSET 0)));
 END $$;
 
 -- Records bytes that were added to an account and its package, or removed if negative, for those that have a quota.
@@ -29,7 +29,8 @@ CREATE OR REPLACE FUNCTION quota_add(home bigint, to_home bigint, in_package big
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO quota_change (kind, id, bytes) SELECT c.kind, c.id, c.bytes
-	FROM (VALUES (1::smallint, in_package, to_package), (2::smallint, home, to_home)) c(kind, id, bytes)
+	FROM (VALUES (:USAGE_PACKAGE::smallint, in_package, to_package),
+		(:USAGE_ACCOUNT::smallint, home, to_home)) c(kind, id, bytes)
 	WHERE c.bytes <> 0 AND EXISTS (SELECT FROM quota q WHERE q.kind = c.kind AND q.id = c.id OFFSET 0);
 END $$;
 
@@ -79,7 +80,7 @@ CREATE OR REPLACE FUNCTION quota_manifests_add(p_home bigint, p_package_id bigin
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO quota_change (kind, id, bytes, manifests) SELECT c.kind, c.id, p_bytes, true
-	FROM (VALUES (1::smallint, p_package_id), (2::smallint, p_home)) c(kind, id)
+	FROM (VALUES (:USAGE_PACKAGE::smallint, p_package_id), (:USAGE_ACCOUNT::smallint, p_home)) c(kind, id)
 	WHERE EXISTS (SELECT FROM quota q WHERE q.kind = c.kind AND q.id = c.id OFFSET 0);
 END $$;
 
@@ -99,8 +100,8 @@ END $$;
 CREATE OR REPLACE FUNCTION quota_enforce(p_home bigint, p_package_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF EXISTS (SELECT FROM (SELECT k.package_id
-			FROM (VALUES (1::smallint, p_package_id, p_package_id), (2::smallint, p_home, 0))
-				k(kind, id, package_id)
+			FROM (VALUES (:USAGE_PACKAGE::smallint, p_package_id, p_package_id),
+				(:USAGE_ACCOUNT::smallint, p_home, 0)) k(kind, id, package_id)
 			WHERE (SELECT sum(c.bytes) FROM quota_change c WHERE c.kind = k.kind AND c.id = k.id
 				AND c.xact = pg_current_xact_id()) > 0 OFFSET 0) grown
 		CROSS JOIN LATERAL quota_find(p_home, grown.package_id) q WHERE q.used > q.bytes) THEN
@@ -130,8 +131,8 @@ CREATE OR REPLACE FUNCTION quota_admit(p_package_id bigint, p_versions bigint[])
 DECLARE
 	home bigint := quota_home(p_package_id);
 	own bigint := CASE WHEN p_versions IS NOT NULL THEN p_package_id END;
-	most bigint := least((SELECT q.versions FROM quota q WHERE q.kind = 2 AND q.id = home),
-		(SELECT q.versions FROM quota q WHERE q.kind = 1 AND q.id = own));
+	most bigint := least((SELECT q.versions FROM quota q WHERE q.kind = :USAGE_ACCOUNT AND q.id = home),
+		(SELECT q.versions FROM quota q WHERE q.kind = :USAGE_PACKAGE AND q.id = own));
 BEGIN
 	IF home IS NULL THEN
 		RETURN;
@@ -170,12 +171,12 @@ CREATE OR REPLACE FUNCTION quota_find(home bigint, in_package bigint, OUT bytes 
 	OUT used bigint, OUT any_quota boolean, OUT any_package boolean, OUT versions bigint)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	its_kind smallint := CASE in_package WHEN 0 THEN 2 ELSE 1 END;
+	its_kind smallint := CASE in_package WHEN 0 THEN :USAGE_ACCOUNT ELSE :USAGE_PACKAGE END;
 	its_id bigint := CASE in_package WHEN 0 THEN home ELSE in_package END;
 	kept quota_sum;
 BEGIN
 	any_quota := EXISTS (SELECT FROM quota);
-	any_package := any_quota AND EXISTS (SELECT FROM quota q WHERE q.kind = 1);
+	any_package := any_quota AND EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_PACKAGE);
 	SELECT q.bytes, q.warn_bytes, q.versions INTO bytes, warn_bytes, versions FROM quota q
 	WHERE q.kind = its_kind AND q.id = its_id;
 	IF NOT FOUND THEN
@@ -206,9 +207,9 @@ END $$;
 CREATE OR REPLACE FUNCTION quota_keep(its_kind smallint, its_id bigint, anew boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	home bigint := CASE its_kind WHEN 2 THEN its_id
+	home bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN its_id
 		ELSE (SELECT p.namespace_id FROM package p WHERE p.id = its_id) END;
-	in_package bigint := CASE its_kind WHEN 2 THEN 0 ELSE its_id END;
+	in_package bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN 0 ELSE its_id END;
 	kept quota_sum;
 	total bigint;
 BEGIN
@@ -251,7 +252,7 @@ BEGIN
 		UPDATE quota_sum s SET warned = NOT kept.warned WHERE s.kind = kept.kind AND s.id = kept.id;
 		IF NOT kept.warned THEN
 			PERFORM record(NULL, quota_whose(kept.kind, home) || '.quota_warned', home,
-				CASE kept.kind WHEN 1 THEN kept.id END,
+				CASE kept.kind WHEN :USAGE_PACKAGE THEN kept.id END,
 				jsonb_build_object('used_size', total, 'warn_size', bound));
 		END IF;
 	END IF;
@@ -278,8 +279,8 @@ END $$;
 CREATE OR REPLACE FUNCTION quota_usage_changed(changes usage_change[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO quota_change (kind, id) SELECT k.kind, k.id FROM (SELECT DISTINCT l.kind, l.id
-		FROM unnest(changes) c CROSS JOIN LATERAL (VALUES (1::smallint, c.package_id),
-			(2::smallint, c.old_home), (2::smallint, c.new_home)) l(kind, id)) k
+		FROM unnest(changes) c CROSS JOIN LATERAL (VALUES (:USAGE_PACKAGE::smallint, c.package_id),
+			(:USAGE_ACCOUNT::smallint, c.old_home), (:USAGE_ACCOUNT::smallint, c.new_home)) l(kind, id)) k
 	WHERE EXISTS (SELECT FROM quota q WHERE q.kind = k.kind AND q.id = k.id OFFSET 0);
 END $$;
 
@@ -338,8 +339,8 @@ END $$;
 -- The prefix of the audit action for this quota.
 CREATE OR REPLACE FUNCTION quota_whose(its_kind smallint, home bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE WHEN its_kind = 1 THEN 'package'
-		WHEN (SELECT a.kind FROM account a WHERE a.id = home) = 1 THEN 'user' ELSE 'org' END;
+	RETURN CASE WHEN its_kind = :USAGE_PACKAGE THEN 'package'
+		WHEN (SELECT a.kind FROM account a WHERE a.id = home) = :ACCOUNT_USER THEN 'user' ELSE 'org' END;
 END $$;
 
 -- Sets the quota of an account or package; all NULL removes it.
@@ -347,8 +348,8 @@ CREATE OR REPLACE FUNCTION quota_set(who actor, its_kind smallint, which bigint,
 	its_versions bigint)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	in_package bigint := CASE its_kind WHEN 2 THEN 0 ELSE which END;
-	home bigint := CASE its_kind WHEN 2 THEN which
+	in_package bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN 0 ELSE which END;
+	home bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN which
 		ELSE (SELECT p.namespace_id FROM package p WHERE p.id = which AND p.deleted_at IS NULL) END;
 BEGIN
 	IF NOT EXISTS (SELECT FROM account a WHERE a.id = home AND a.deleted_at IS NULL) THEN
@@ -366,6 +367,7 @@ BEGIN
 		-- Recount, because pushes in progress record nothing for it, and warn_bytes may already be exceeded.
 		INSERT INTO quota_change (kind, id) VALUES (its_kind, which);
 	END IF;
-	PERFORM record(who, quota_whose(its_kind, home) || '.quota_set', home, CASE its_kind WHEN 1 THEN which END,
+	PERFORM record(who, quota_whose(its_kind, home) || '.quota_set', home,
+		CASE its_kind WHEN :USAGE_PACKAGE THEN which END,
 		jsonb_build_object('size', its_bytes, 'warn_size', its_warning, 'versions', its_versions));
 END $$;

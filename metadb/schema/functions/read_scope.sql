@@ -13,37 +13,39 @@ BEGIN
 	IF p_account = 0 THEN
 		RETURN s;
 	END IF;
-	s.internal := token_view(p_token, coalesce(p_namespace, 0)) = 1;
+	s.internal := token_view(p_token, coalesce(p_namespace, 0)) = :VIEW_USER;
 	IF s.internal AND p_namespace IS NULL AND p_token IS NOT NULL THEN
 		s.sealed := ARRAY(SELECT o.id FROM (SELECT a.id FROM account a
-				WHERE a.kind = 2 AND a.deleted_at IS NULL AND a.sso_required OFFSET 0) o
-			WHERE token_view(p_token, o.id) <> 1);
+				WHERE a.kind = :ACCOUNT_ORGANIZATION AND a.deleted_at IS NULL
+					AND a.sso_required OFFSET 0) o
+			WHERE token_view(p_token, o.id) <> :VIEW_USER);
 	END IF;
 	FOR n IN SELECT r.id, token_view(p_token, r.id) AS view FROM reading_namespaces(p_account, p_token) r(id)
 		WHERE p_namespace IS NULL OR r.id = p_namespace
 	LOOP
-		IF n.view = 2 THEN
+		IF n.view = :VIEW_LIMITED THEN
 			s.listed := s.listed || ARRAY(SELECT (x.p).id FROM token_limit l
 				CROSS JOIN LATERAL (SELECT p FROM package p WHERE p.namespace_id = n.id
 					AND p.name = l.name AND p.published_at IS NOT NULL
-					AND (p_role = 3 OR p.deleted_at IS NULL) OFFSET 0) x
+					AND (p_role = :ROLE_ADMIN OR p.deleted_at IS NULL) OFFSET 0) x
 				WHERE l.token_id = p_token AND l.namespace_id = n.id
 				AND (deleted_role(p_account, p_token, x.p) >= p_role
-					OR (p_role = 1 AND (x.p).visibility > 0)));
-		ELSIF n.view = 3 AND p_role = 3 THEN	-- a workflow lists only the packages that it can restore
+					OR (p_role = :ROLE_READ AND (x.p).visibility > :VISIBILITY_PRIVATE)));
+		ELSIF n.view = :VIEW_WORKFLOW AND p_role = :ROLE_ADMIN THEN
+			-- A workflow lists only the packages that it can restore.
 			s.listed := s.listed || ARRAY(SELECT a.package_id FROM token t
 				JOIN repository r ON r.id = t.repository_id AND r.deleted_at IS NULL
 				JOIN package_actions a ON a.repository_id = t.repository_id
-				WHERE t.id = p_token AND a.role = 3
+				WHERE t.id = p_token AND a.role = :ROLE_ADMIN
 				AND (SELECT p.namespace_id FROM package p WHERE p.id = a.package_id) = n.id);
 		END IF;
-		CONTINUE WHEN n.view <> 1;
+		CONTINUE WHEN n.view <> :VIEW_USER;
 		s.reached := s.reached || n.id;
 		IF namespace_owned(n.id, p_account) THEN
 			s.owned := s.owned || n.id;
 			CONTINUE;
 		END IF;
-		IF grant_counts(n.id, 0::smallint, p_account) THEN
+		IF grant_counts(n.id, :VISIBILITY_PRIVATE::smallint, p_account) THEN
 			s.inside := s.inside || n.id;
 			s.teams := s.teams || ARRAY(SELECT teams_of(p_account, n.id));
 		END IF;
@@ -51,7 +53,7 @@ BEGIN
 			s.inheriting := s.inheriting || n.id;
 		ELSE
 			s.repositories := s.repositories || ARRAY(SELECT r FROM repositories_of(p_account, n.id) r
-				WHERE p_role = 1 OR role_through(repository_role(p_account, r)) >= p_role);
+				WHERE p_role = :ROLE_READ OR role_through(repository_role(p_account, r)) >= p_role);
 		END IF;
 	END LOOP;
 	RETURN s;
@@ -62,14 +64,15 @@ END $$;
 CREATE OR REPLACE FUNCTION in_scope(p_scope read_scope, p_package package)
 RETURNS SETOF boolean LANGUAGE sql STABLE ROWS 1 AS $$
 	SELECT true WHERE p_scope.everything
-		OR (p_scope.role = 1 AND (p_package.visibility = 2 OR (p_package.visibility = 1 AND CASE
+		OR (p_scope.role = :ROLE_READ AND (p_package.visibility = :VISIBILITY_PUBLIC
+			OR (p_package.visibility = :VISIBILITY_INTERNAL AND CASE
 			WHEN p_scope.internal THEN p_package.namespace_id <> ALL (p_scope.sealed)
 			ELSE p_package.namespace_id = ANY (p_scope.reached) END)))
 		OR p_package.namespace_id = ANY (p_scope.owned)
 		OR p_package.id IN (SELECT unnest(p_scope.listed))
 		OR CASE WHEN p_package.namespace_id <> ALL (p_scope.reached) THEN false
 		WHEN NOT p_package.inherits THEN
-			((p_package.visibility = 2 OR p_package.namespace_id = ANY (p_scope.inside))
+			((p_package.visibility = :VISIBILITY_PUBLIC OR p_package.namespace_id = ANY (p_scope.inside))
 				AND (SELECT g.role >= p_scope.role FROM package_grant g
 					WHERE g.package_id = p_package.id AND g.account_id = p_scope.account_id))
 			OR (p_scope.teams <> '{}' AND (SELECT bool_or(g.role >= p_scope.role) FROM package_team g

@@ -43,13 +43,13 @@ BEGIN
 	IF at_least = 2 THEN
 		RETURN QUERY
 		SELECT p.name FROM package p WHERE p.namespace_id = in_namespace AND p.name > after
-		AND p.visibility = 2 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
+		AND p.visibility = :VISIBILITY_PUBLIC AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 		ORDER BY p.name LIMIT most;
 		RETURN;
 	END IF;
 	RETURN QUERY
 	SELECT p.name FROM package p WHERE p.namespace_id = in_namespace AND p.name > after
-	AND p.visibility > 0 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
+	AND p.visibility > :VISIBILITY_PRIVATE AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 	ORDER BY p.name LIMIT most;
 END $$;
 
@@ -94,8 +94,7 @@ CREATE OR REPLACE FUNCTION teams_of(person bigint, organization bigint) RETURNS 
 $$;
 
 -- The access paths of a user (or a robot of `employer`) to the private packages of a namespace: the inverse of
--- person_rights(). way: 1 owns all, 2 direct grants, 3 grants to the team `id`, 4 packages that inherit from the
--- repository `id`, 5 all packages that inherit.
+-- person_rights(). `way` is an enum access_path, and `id` is its team or repository.
 CREATE OR REPLACE FUNCTION reading_ways(person bigint, employer bigint, in_namespace bigint)
 RETURNS TABLE (way integer, id bigint) LANGUAGE plpgsql STABLE ROWS 5 AS $$
 DECLARE
@@ -105,21 +104,21 @@ BEGIN
 	SELECT a.kind, a.base_role, (SELECT m.role FROM membership m
 		WHERE m.organization_id = in_namespace AND m.account_id = person) AS member
 	INTO n FROM account a WHERE a.id = in_namespace;
-	IF in_namespace = person OR n.member = 2 THEN
-		RETURN QUERY SELECT 1, NULL::bigint;
+	IF in_namespace = person OR n.member = :MEMBERSHIP_OWNER THEN
+		RETURN QUERY SELECT :ACCESS_OWNER, NULL::bigint;
 		RETURN;
 	END IF;
 	insider := n.member IS NOT NULL OR coalesce(employer = in_namespace, false);
-	IF insider OR n.kind = 1 THEN
-		RETURN QUERY SELECT 2, NULL::bigint;
+	IF insider OR n.kind = :ACCOUNT_USER THEN
+		RETURN QUERY SELECT :ACCESS_GRANT, NULL::bigint;
 	END IF;
 	IF insider THEN
-		RETURN QUERY SELECT 3, t FROM teams_of(person, in_namespace) t;
+		RETURN QUERY SELECT :ACCESS_TEAM, t FROM teams_of(person, in_namespace) t;
 	END IF;
-	IF n.member IS NOT NULL AND n.base_role > 0 THEN
-		RETURN QUERY SELECT 5, NULL::bigint;
+	IF n.member IS NOT NULL AND n.base_role > :REPOSITORY_NONE THEN
+		RETURN QUERY SELECT :ACCESS_BASE_ROLE, NULL::bigint;
 	ELSE
-		RETURN QUERY SELECT 4, r FROM repositories_of(person, in_namespace) r;
+		RETURN QUERY SELECT :ACCESS_REPOSITORY, r FROM repositories_of(person, in_namespace) r;
 	END IF;
 END $$;
 
@@ -129,11 +128,11 @@ CREATE OR REPLACE FUNCTION person_names(person bigint, employer bigint, in_names
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT s.name FROM reading_ways(person, employer, in_namespace) w CROSS JOIN LATERAL (
-		SELECT list_all(in_namespace, after, most) WHERE w.way = 1
-		UNION ALL SELECT given_names(person, in_namespace, after, most) WHERE w.way = 2
-		UNION ALL SELECT team_names(w.id, in_namespace, after, most) WHERE w.way = 3
-		UNION ALL SELECT repository_names(w.id, after, most) WHERE w.way = 4
-		UNION ALL SELECT inheriting_names(in_namespace, after, most) WHERE w.way = 5) s(name);
+		SELECT list_all(in_namespace, after, most) WHERE w.way = :ACCESS_OWNER
+		UNION ALL SELECT given_names(person, in_namespace, after, most) WHERE w.way = :ACCESS_GRANT
+		UNION ALL SELECT team_names(w.id, in_namespace, after, most) WHERE w.way = :ACCESS_TEAM
+		UNION ALL SELECT repository_names(w.id, after, most) WHERE w.way = :ACCESS_REPOSITORY
+		UNION ALL SELECT inheriting_names(in_namespace, after, most) WHERE w.way = :ACCESS_BASE_ROLE) s(name);
 END $$;
 
 -- The packages that a token's repository can read in one namespace through a role. They are few.
@@ -146,14 +145,14 @@ BEGIN
 	END IF;
 	RETURN QUERY
 	SELECT p.name FROM (
-		SELECT a.package_id FROM package_actions a WHERE a.repository_id = acting AND kind = 3
+		SELECT a.package_id FROM package_actions a WHERE a.repository_id = acting AND kind = :TOKEN_WORKFLOW
 		UNION SELECT c.package_id FROM package_codespace c
-			WHERE c.repository_id = acting AND kind = 4) l
+			WHERE c.repository_id = acting AND kind = :TOKEN_CODESPACE) l
 	CROSS JOIN LATERAL (SELECT * FROM package WHERE package.id = l.package_id LIMIT 1) p
 	WHERE p.namespace_id = in_namespace AND p.name > after
 	AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 	ORDER BY p.name LIMIT most;
-	IF kind = 4 AND (SELECT r.owner_id FROM repository r WHERE r.id = acting) = in_namespace THEN
+	IF kind = :TOKEN_CODESPACE AND (SELECT r.owner_id FROM repository r WHERE r.id = acting) = in_namespace THEN
 		RETURN QUERY SELECT repository_names(acting, after, most);
 	END IF;
 END $$;
@@ -170,7 +169,7 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT a.kind, a.creators FROM account a WHERE a.id = in_namespace LIMIT 1) n
 	CROSS JOIN LATERAL (SELECT k.kind, k.repository_id FROM token k WHERE k.id = l.token_id LIMIT 1) t
 	WHERE l.token_id = limited_names.token AND l.namespace_id = in_namespace AND l.name > after
-	AND p.published_at IS NOT NULL AND (p.visibility > 0 OR CASE WHEN t.repository_id IS NULL
+	AND p.published_at IS NOT NULL AND (p.visibility > :VISIBILITY_PRIVATE OR CASE WHEN t.repository_id IS NULL
 		THEN (person_rights(person, employer, false, in_namespace, n.kind, n.creators, p.id, true, p.inherits,
 			p.repository_id, p.visibility)).role
 		ELSE (repository_rights(t.repository_id, t.kind, in_namespace, n.creators, p.id, true, p.inherits,
@@ -183,24 +182,25 @@ CREATE OR REPLACE FUNCTION readable_names(whose bigint, token bigint, in_namespa
 	most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	view smallint := CASE WHEN whose = 0 THEN 5 ELSE token_view(token, in_namespace) END;
+	view smallint := CASE WHEN whose = 0 THEN :VIEW_PUBLIC ELSE token_view(token, in_namespace) END;
 	acting bigint;
 	employer bigint;
 BEGIN
-	IF view IN (3, 4) THEN
+	IF view IN (:VIEW_WORKFLOW, :VIEW_CODESPACE) THEN
 		SELECT t.repository_id INTO acting FROM token t WHERE t.id = readable_names.token;
-	ELSIF view <> 5 THEN
+	ELSIF view <> :VIEW_PUBLIC THEN
 		SELECT a.organization_id INTO employer FROM account a WHERE a.id = whose;
 	END IF;
 	RETURN QUERY SELECT DISTINCT u.name COLLATE "C" FROM (
-		SELECT s.name FROM open_names(in_namespace, (CASE WHEN view IN (2, 5) THEN 2 ELSE 1 END)::smallint,
+		SELECT s.name FROM open_names(in_namespace, (CASE WHEN view IN (:VIEW_LIMITED, :VIEW_PUBLIC)
+			THEN :VISIBILITY_PUBLIC ELSE :VISIBILITY_INTERNAL END)::smallint,
 			after, most) AS s(name)
 		UNION ALL SELECT s.name FROM person_names(whose, employer, in_namespace, after, most) AS s(name)
-			WHERE view = 1
+			WHERE view = :VIEW_USER
 		UNION ALL SELECT s.name FROM limited_names(token, whose, employer, in_namespace, after, most)
-			AS s(name) WHERE view = 2
+			AS s(name) WHERE view = :VIEW_LIMITED
 		UNION ALL SELECT s.name FROM acting_names(acting, view, in_namespace, after, most) AS s(name)
-			WHERE view IN (3, 4)) u
+			WHERE view IN (:VIEW_WORKFLOW, :VIEW_CODESPACE)) u
 	ORDER BY 1 LIMIT most;
 END $$;
 
@@ -221,9 +221,9 @@ RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	UNION SELECT l.namespace_id FROM token_limit l WHERE l.token_id = token
 	UNION SELECT p.namespace_id FROM token t
 		CROSS JOIN LATERAL (SELECT a.package_id FROM package_actions a
-				WHERE a.repository_id = t.repository_id AND t.kind = 3
+				WHERE a.repository_id = t.repository_id AND t.kind = :TOKEN_WORKFLOW
 			UNION SELECT c.package_id FROM package_codespace c
-				WHERE c.repository_id = t.repository_id AND t.kind = 4
+				WHERE c.repository_id = t.repository_id AND t.kind = :TOKEN_CODESPACE
 			OFFSET 0) l
 		CROSS JOIN LATERAL (SELECT namespace_id FROM package
 			WHERE package.id = l.package_id LIMIT 1) p
@@ -231,7 +231,7 @@ RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	UNION SELECT r.owner_id FROM token t
 		CROSS JOIN LATERAL (SELECT owner_id FROM repository
 			WHERE repository.id = t.repository_id LIMIT 1) r
-		WHERE t.id = token AND t.kind = 4
+		WHERE t.id = token AND t.kind = :TOKEN_CODESPACE
 $$;
 
 -- Returns at most `most` names after NAMESPACE/NAME `last`, or from the start for ''. Whole paths are compared, so
@@ -265,7 +265,8 @@ BEGIN
 			i := i + 1;
 		ELSE
 			names := ARRAY(SELECT open_names(open.id, (CASE WHEN whose = 0
-				OR token_view(token, open.id) IN (2, 5) THEN 2 ELSE 1 END)::smallint,
+				OR token_view(token, open.id) IN (:VIEW_LIMITED, :VIEW_PUBLIC) THEN :VISIBILITY_PUBLIC
+				ELSE :VISIBILITY_INTERNAL END)::smallint,
 				after, most));
 		END IF;
 		IF at = open.path THEN
@@ -295,15 +296,15 @@ BEGIN
 	RETURN QUERY SELECT DISTINCT u.id FROM (
 		SELECT s.id FROM newest_packages(in_namespace, 2, reach) AS s(id) WHERE visibilities & 4 <> 0
 		UNION ALL SELECT s.id FROM newest_packages(in_namespace, 1, reach) AS s(id)
-			WHERE visibilities & 2 <> 0 AND view = 1
+			WHERE visibilities & 2 <> 0 AND view = :VIEW_USER
 		UNION ALL SELECT s.id FROM walk_private(whose, in_namespace, 9223372036854775807, reach) AS s(id)
-			WHERE visibilities & 1 <> 0 AND view = 1
+			WHERE visibilities & 1 <> 0 AND view = :VIEW_USER
 		UNION ALL SELECT p.id FROM limited_names(token, whose,
 				(SELECT a.organization_id FROM account a WHERE a.id = whose),
 				in_namespace, '', 1000000) AS l(name)
 			CROSS JOIN LATERAL (SELECT * FROM package WHERE package.namespace_id = in_namespace
 				AND package.name = l.name AND package.deleted_at IS NULL LIMIT 1) p
-			WHERE view = 2 AND (visibilities >> p.visibility) & 1 = 1) u
+			WHERE view = :VIEW_LIMITED AND (visibilities >> p.visibility) & 1 = 1) u
 	ORDER BY 1 DESC LIMIT most OFFSET skip;
 END $$;
 

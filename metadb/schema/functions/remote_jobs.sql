@@ -78,7 +78,8 @@ BEGIN
 	INSERT INTO remote_job (remote_id, name, compare_at, again)
 	SELECT r.id, n.name, now(), rule_finds_again(r.id) FROM (SELECT DISTINCT unnest(p_names) AS name ORDER BY 1) n
 	WHERE remote_globs_match(r.packages, n.name) ON CONFLICT DO NOTHING;
-	IF FOUND AND r.mode = 2 AND EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id OFFSET 10001) THEN
+	IF FOUND AND r.mode = :REMOTE_PULL AND EXISTS (SELECT FROM remote_job j
+		WHERE j.remote_id = r.id OFFSET 10001) THEN
 		RAISE EXCEPTION 'a pull rule can have at most 10,000 packages' USING ERRCODE = 'PH413';
 	END IF;
 END $$;
@@ -90,14 +91,14 @@ RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
 BEGIN
-	SELECT * INTO r FROM remote l WHERE l.id = p_remote_id AND l.mode <> 1 FOR KEY SHARE;
+	SELECT * INTO r FROM remote l WHERE l.id = p_remote_id AND l.mode <> :REMOTE_CACHE FOR KEY SHARE;
 	IF FOUND THEN
-		IF r.mode = 3 AND p_names IS NOT NULL THEN
+		IF r.mode = :REMOTE_PUSH AND p_names IS NOT NULL THEN
 			p_names := ARRAY(SELECT n FROM unnest(p_names) n
 				WHERE EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id AND j.name = n)
 				OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id AND p.name = n
 					AND p.deleted_at IS NULL));
-		ELSIF r.mode = 2 AND p_again THEN
+		ELSIF r.mode = :REMOTE_PULL AND p_again THEN
 			DELETE FROM rule_manifest m WHERE m.account_id = r.account_id AND m.media_type = '';
 			DELETE FROM rule_unsupported u WHERE u.account_id = r.account_id;
 		END IF;
@@ -118,7 +119,7 @@ DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = p_remote_id);
 BEGIN
 	UPDATE remote_job j SET lease = NULL, due_at = now() WHERE j.remote_id = r.id AND j.lease IS NOT NULL;
-	IF r.mode = 1 THEN
+	IF r.mode = :REMOTE_CACHE THEN
 		RETURN;
 	END IF;
 	WITH gone AS (DELETE FROM remote_job j WHERE j.remote_id = r.id AND j.name <> ''
@@ -149,7 +150,7 @@ DECLARE
 	account bigint;
 BEGIN
 	UPDATE remote r SET version = r.version + 1, updated_at = now(), rests_until = NULL
-	WHERE r.id = p_remote_id AND r.mode = 2 RETURNING r.account_id INTO account;
+	WHERE r.id = p_remote_id AND r.mode = :REMOTE_PULL RETURNING r.account_id INTO account;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'there is no pull rule %', p_remote_id USING ERRCODE = 'PH404';
 	ELSIF publisher IS NOT NULL AND NOT namespace_owned(account, publisher) THEN
@@ -162,7 +163,8 @@ END $$;
 -- Whether a site admin's import is using the rule.
 CREATE OR REPLACE FUNCTION remote_importing(r remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN r.mode = 2 AND EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id AND j.request IS NOT NULL
+	RETURN r.mode = :REMOTE_PULL AND EXISTS (SELECT FROM remote_job j
+		WHERE j.remote_id = r.id AND j.request IS NOT NULL
 		AND j.report IS NULL);
 END $$;
 
@@ -170,7 +172,7 @@ END $$;
 -- It is then deleted with its password, since the command may have been killed. A live command creates another one.
 CREATE OR REPLACE FUNCTION rule_import_expired(r remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN r.mode = 2 AND r.interval_seconds = 0 AND r.allow_private_network
+	RETURN r.mode = :REMOTE_PULL AND r.interval_seconds = 0 AND r.allow_private_network
 		AND r.updated_at < now() - interval '10 minutes'
 		AND NOT EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id
 			AND (remote_job_state(j) = 'running'
@@ -182,7 +184,7 @@ END $$;
 -- the delay of a second poll.
 CREATE OR REPLACE FUNCTION rules_behind() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN EXISTS (SELECT FROM remote r WHERE r.mode = 3)
+	RETURN EXISTS (SELECT FROM remote r WHERE r.mode = :REMOTE_PUSH)
 		AND (SELECT p.done FROM hook_place p) < (SELECT max(a.id) FROM audit a);
 END $$;
 
@@ -213,7 +215,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
 BEGIN
-	IF EXISTS (SELECT FROM registry_mode m WHERE m.mode <> 0) THEN
+	IF EXISTS (SELECT FROM registry_mode m WHERE m.mode <> :MODE_NORMAL) THEN
 		RETURN;
 	END IF;
 	IF rules_behind() THEN
@@ -252,7 +254,7 @@ BEGIN
 	UPDATE remote_job j SET due_at = now() + interval '30 seconds'
 	WHERE j.remote_id = p_remote_id AND j.lease = p_lease
 	AND (SELECT remote_enabled(r) FROM remote r WHERE r.id = p_remote_id)
-	AND NOT EXISTS (SELECT FROM registry_mode m WHERE m.mode <> 0);
+	AND NOT EXISTS (SELECT FROM registry_mode m WHERE m.mode <> :MODE_NORMAL);
 	RETURN FOUND;
 END $$;
 
@@ -262,7 +264,7 @@ CREATE OR REPLACE FUNCTION rule_job_obsolete(j remote_job) RETURNS boolean LANGU
 DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = j.remote_id);
 BEGIN
-	IF r.mode <> 3 OR j.name = '' OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
+	IF r.mode <> :REMOTE_PUSH OR j.name = '' OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
 		AND p.name = j.name AND p.deleted_at IS NULL) THEN
 		RETURN false;
 	END IF;
@@ -329,7 +331,7 @@ END $$;
 -- rule never copies the fallback tag sha256-HEX, because it maintains the target's own.
 CREATE OR REPLACE FUNCTION rule_selects(r remote, p_tag text) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE WHEN tag_counts(p_tag) THEN remote_globs_match(r.tags, p_tag)
-		ELSE r.mode = 2 OR p_tag LIKE '%.%' END
+		ELSE r.mode = :REMOTE_PULL OR p_tag LIKE '%.%' END
 $$;
 
 -- Marks the tags that a comparison has found at the source. Raises PH413 if that gives a pull rule too many, because
@@ -353,10 +355,10 @@ BEGIN
 	WHERE rule_selects(r, n.tag)
 	ON CONFLICT (remote_id, name, reference) DO UPDATE
 	SET listed_by = p_lease, unlisted = false, due_at = least(t.due_at, now()), verify = t.verify OR j.again,
-		digest = CASE WHEN j.again AND r.mode = 2 AND NOT EXISTS (SELECT FROM tag l
+		digest = CASE WHEN j.again AND r.mode = :REMOTE_PULL AND NOT EXISTS (SELECT FROM tag l
 			WHERE l.package_id = here AND l.name = t.reference) THEN NULL ELSE t.digest END
 	RETURNING t.xmax = 0 AS inserted) SELECT bool_or(m.inserted) INTO growing FROM marked m;
-	IF growing AND r.mode = 2 THEN
+	IF growing AND r.mode = :REMOTE_PULL THEN
 		IF EXISTS (SELECT FROM rule_tag t WHERE t.remote_id = r.id OFFSET 1000000) THEN
 			RAISE EXCEPTION 'a pull rule can have at most 1,000,000 tags' USING ERRCODE = 'PH413';
 		END IF;
@@ -379,7 +381,7 @@ BEGIN
 	upto := (SELECT max(n.reference) FROM (SELECT t.reference FROM rule_tag t WHERE t.remote_id = r.id
 		AND t.name = package AND t.reference > p_after ORDER BY t.reference LIMIT 1000) n);
 	DELETE FROM rule_tag t WHERE t.remote_id = r.id AND t.name = package AND t.reference > p_after
-	AND t.reference <= upto AND r.mode = 2 AND CASE WHEN t.reference LIKE '%:%' THEN again
+	AND t.reference <= upto AND r.mode = :REMOTE_PULL AND CASE WHEN t.reference LIKE '%:%' THEN again
 		ELSE t.listed_by IS DISTINCT FROM p_lease AND t.digest IS NULL AND t.attempted IS NULL END;
 	UPDATE rule_tag t SET unlisted = true, due_at = least(t.due_at, now())
 	WHERE t.remote_id = r.id AND t.name = package AND t.reference > p_after AND t.reference <= upto
@@ -450,7 +452,8 @@ CREATE OR REPLACE FUNCTION rules_notice(p_after bigint, p_upto bigint) RETURNS v
 DECLARE
 	r remote;
 BEGIN
-	FOR r IN SELECT * FROM remote l WHERE l.mode = 3 AND l.account_id IN (SELECT a.namespace_id FROM audit a
+	FOR r IN SELECT * FROM remote l
+		WHERE l.mode = :REMOTE_PUSH AND l.account_id IN (SELECT a.namespace_id FROM audit a
 		WHERE a.id > p_after AND a.id <= p_upto AND a.package_id IS NOT NULL) ORDER BY l.id FOR KEY SHARE
 	LOOP
 		PERFORM rule_compare(r.id, ARRAY(SELECT n.name FROM audit a

@@ -5,14 +5,15 @@
 CREATE OR REPLACE FUNCTION remote_permitted(p_creator bigint, p_account bigint, p_mode smallint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN creator_manages(p_creator, p_account) AND (p_mode <> 3 OR namespace_owned(p_account, p_creator));
+	RETURN creator_manages(p_creator, p_account)
+		AND (p_mode <> :REMOTE_PUSH OR namespace_owned(p_account, p_creator));
 END $$;
 
 -- Whether a remote may contact its registry: it is active, its account is neither deleted nor suspended, and its
 -- creator still has the permission to create it.
 CREATE OR REPLACE FUNCTION remote_enabled(p_remote remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN p_remote.active AND creator_standing(p_remote.account_id) > 0
+	RETURN p_remote.active AND creator_standing(p_remote.account_id) > :CREATOR_INACTIVE
 		AND remote_permitted(p_remote.creator_id, p_remote.account_id, p_remote.mode);
 END $$;
 
@@ -40,7 +41,7 @@ DECLARE
 	until timestamptz := to_timestamp(nullif(p_rests_until, 0));
 BEGIN
 	UPDATE remote r SET state = p_state, message = left(p_message, 500), rests_until = until, reported_at = now(),
-		succeeded_at = CASE p_state WHEN 0 THEN now() ELSE r.succeeded_at END,
+		succeeded_at = CASE p_state WHEN :REMOTE_OK THEN now() ELSE r.succeeded_at END,
 		rate_limit_remaining = coalesce(nullif(p_remaining, -1), r.rate_limit_remaining)
 	WHERE r.id = (SELECT l.id FROM remote l WHERE l.id = p_id AND l.version = p_version
 		AND (l.state <> p_state OR coalesce(l.reported_at < now() - interval '1 minute', true)
@@ -57,9 +58,10 @@ BEGIN
 	RETURN jsonb_build_object('mode', remote_mode_name(r.mode), 'url', r.url, 'username', nullif(r.username, ''),
 		'auth', (ARRAY['basic', 'aws'])[r.auth], 'token_url', r.token_url, 'api_prefix', r.api_prefix,
 		'has_ca_certificate', r.ca_certificate IS NOT NULL,
-		'allow_private_network', r.allow_private_network AND creator_standing(r.creator_id) = 2,
+		'allow_private_network', r.allow_private_network
+			AND creator_standing(r.creator_id) = :CREATOR_SITE_ADMIN,
 		'packages', r.packages, 'active', r.active, 'prune', r.prune)
-	|| CASE r.mode WHEN 1 THEN jsonb_build_object('max_age', r.max_age, 'keep_days', r.keep_days,
+	|| CASE r.mode WHEN :REMOTE_CACHE THEN jsonb_build_object('max_age', r.max_age, 'keep_days', r.keep_days,
 			'max_size', r.max_size, 'default_path', r.default_path, 'prefetch', r.prefetch,
 			'team', (SELECT t.slug FROM team t WHERE t.id = r.team_id), 'share_private', r.share_private)
 		ELSE jsonb_build_object('tags', r.tags, 'interval', r.interval_seconds, 'replace', r.replace) END;
@@ -100,7 +102,7 @@ BEGIN
 	RETURN remote_settings(r) || jsonb_build_object('id', r.id, 'has_password', r.password <> '',
 		'active', r.active AND permitted, 'disabled', NOT permitted,
 		'owner', (SELECT jsonb_build_object('id', a.id, 'login', a.login,
-			'type', CASE a.kind WHEN 2 THEN 'Organization' ELSE 'User' END)
+			'type', CASE a.kind WHEN :ACCOUNT_ORGANIZATION THEN 'Organization' ELSE 'User' END)
 			FROM account a WHERE a.id = r.account_id),
 		'creator', (SELECT jsonb_build_object('id', a.id, 'login', a.login) FROM account a
 			WHERE a.id = r.creator_id),
@@ -109,9 +111,9 @@ BEGIN
 			'succeeded_at', hook_time(r.succeeded_at),
 			'rests_until', CASE WHEN r.rests_until > now() THEN hook_time(r.rests_until) END,
 			'rate_limit_remaining', r.rate_limit_remaining,
-			'quota_full', r.mode = 1 AND cache_quota_full(r.account_id))
+			'quota_full', r.mode = :REMOTE_CACHE AND cache_quota_full(r.account_id))
 			|| to_jsonb(remote_job_counts(r.id)))
-	|| CASE r.mode WHEN 1 THEN jsonb_build_object('has_packages', account_has_packages(r.account_id),
+	|| CASE r.mode WHEN :REMOTE_CACHE THEN jsonb_build_object('has_packages', account_has_packages(r.account_id),
 		'used_size', quota_count(r.account_id, 0), 'mirrors',
 		ARRAY(SELECT m.host FROM mirror m WHERE m.account_id = r.account_id ORDER BY m.host)) ELSE '{}' END;
 END $$;
@@ -139,7 +141,7 @@ END $$;
 -- Makes a cache check the tags of these packages (NULL: all) at their next pull. Workers remember checks by version.
 CREATE OR REPLACE FUNCTION remote_cache_expire(p_id bigint, p_names text[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE remote r SET version = r.version + 1 WHERE r.id = p_id AND r.mode = 1;
+	UPDATE remote r SET version = r.version + 1 WHERE r.id = p_id AND r.mode = :REMOTE_CACHE;
 	UPDATE remote_ref f SET checked_at = NULL WHERE f.remote_id = p_id AND f.checked_at IS NOT NULL
 	AND (p_names IS NULL OR f.name = ANY (p_names));
 END $$;
@@ -150,8 +152,9 @@ RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT jsonb_build_object('id', r.id, 'mode', 'cache', 'url', r.url)
 		FROM account a JOIN remote r ON r.id = a.cache_id WHERE a.id = p_account
-		AND (p_site_admin OR a.default_visibility = 2 OR (token_counts(p_token, a.id)
-			AND (a.default_visibility = 1 OR cache_role(p_viewer, a.id, r.team_id) > 0))));
+		AND (p_site_admin OR a.default_visibility = :VISIBILITY_PUBLIC OR (token_counts(p_token, a.id)
+			AND (a.default_visibility = :VISIBILITY_INTERNAL
+				OR cache_role(p_viewer, a.id, r.team_id) > :ROLE_NONE))));
 END $$;
 
 -- The settings that determine where a cache looks for a name, as one value.
@@ -163,7 +166,7 @@ $$;
 -- For a cache the lock also waits for packages that are being created.
 CREATE OR REPLACE FUNCTION remote_obstacle(p_account bigint, p_mode smallint) RETURNS integer LANGUAGE plpgsql AS $$
 BEGIN
-	IF p_mode = 1 THEN
+	IF p_mode = :REMOTE_CACHE THEN
 		PERFORM FROM account a WHERE a.id = p_account AND a.deleted_at IS NULL FOR UPDATE;
 	ELSE
 		PERFORM FROM account a WHERE a.id = p_account AND a.deleted_at IS NULL FOR NO KEY UPDATE;
@@ -171,17 +174,19 @@ BEGIN
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'account % no longer exists', p_account USING ERRCODE = 'PH404';
 	END IF;
-	RETURN CASE WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account AND r.mode = 1) THEN 4
-		WHEN p_mode <> 1 THEN (SELECT 5 FROM remote r WHERE r.account_id = p_account HAVING count(*) >= 20)
-		WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account) THEN 6
-		WHEN account_has_packages(p_account) THEN 7 END;
+	RETURN CASE WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account AND r.mode = :REMOTE_CACHE)
+			THEN :REMOTE_ACCOUNT_IS_CACHE
+		WHEN p_mode <> :REMOTE_CACHE THEN (SELECT :REMOTE_TOO_MANY FROM remote r
+			WHERE r.account_id = p_account HAVING count(*) >= 20)
+		WHEN EXISTS (SELECT FROM remote r WHERE r.account_id = p_account) THEN :REMOTE_ACCOUNT_HAS_RULES
+		WHEN account_has_packages(p_account) THEN :REMOTE_ACCOUNT_HAS_PACKAGES END;
 END $$;
 
 -- Sets the state to "refused" if a takeover has cleared allow_private_network, which the same URL probably still needs.
 -- The next request replaces this state. p_old is the row before the takeover.
 CREATE OR REPLACE FUNCTION remote_report_lost_network(p_old remote) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE remote r SET state = 4, reported_at = NULL, rests_until = NULL,
+	UPDATE remote r SET state = :REMOTE_REFUSED, reported_at = NULL, rests_until = NULL,
 		message = 'the takeover turned off allow_private_network; if the other registry has a private address '
 			'or uses plain HTTP, a site administrator must turn it on again'
 	WHERE r.id = p_old.id AND r.url = p_old.url AND p_old.allow_private_network AND NOT r.allow_private_network;
@@ -200,14 +205,14 @@ DECLARE
 BEGIN
 	IF (p_changes <> '{"active": false}' OR p_take_over)
 		AND NOT remote_permitted(p_who.account_id, p_account, p_mode) THEN
-		refusal := 1;
+		refusal := :REMOTE_NOT_OWNER;
 	ELSIF new_team IS NULL AND p_changes ->> 'team' IS NOT NULL THEN
-		refusal := 2;
+		refusal := :REMOTE_UNKNOWN_TEAM;
 	ELSIF p_id IS NULL THEN
 		refusal := remote_obstacle(p_account, p_mode);
 	ELSE
 		SELECT * INTO old FROM remote l WHERE l.id = p_id AND l.version = p_version FOR NO KEY UPDATE;
-		refusal := CASE WHEN NOT FOUND THEN 3 END;
+		refusal := CASE WHEN NOT FOUND THEN :REMOTE_CHANGED_MEANWHILE END;
 	END IF;
 	IF refusal IS NOT NULL THEN
 		RETURN;
@@ -228,10 +233,10 @@ BEGIN
 		interval_seconds = coalesce((p_changes -> 'interval')::integer, l.interval_seconds)
 	WHERE l.id = old.id RETURNING * INTO r;
 	IF p_take_over THEN	-- the status may describe another server or login
-		UPDATE remote l SET state = 0, message = NULL, rests_until = NULL, rate_limit_remaining = NULL,
+		UPDATE remote l SET state = :REMOTE_OK, message = NULL, rests_until = NULL, rate_limit_remaining = NULL,
 			reported_at = NULL, succeeded_at = CASE WHEN l.url = old.url THEN l.succeeded_at END
 		WHERE l.id = r.id;
-		PERFORM remote_report_lost_network(old) WHERE creator_standing(old.creator_id) <> 2;
+		PERFORM remote_report_lost_network(old) WHERE creator_standing(old.creator_id) <> :CREATOR_SITE_ADMIN;
 		PERFORM remote_cache_expire(r.id, NULL);
 	END IF;
 	IF remote_location(r) <> remote_location(old) THEN
@@ -259,12 +264,13 @@ DECLARE
 	ids bigint[];
 BEGIN
 	SELECT * INTO r FROM remote l WHERE l.id = p_id FOR UPDATE;	-- waits for remote_package()
-	PERFORM FROM account a WHERE a.id = r.account_id AND r.mode = 1 FOR NO KEY UPDATE;	-- and for mirror_set()
-	IF r.mode = 1 AND EXISTS (SELECT FROM mirror m WHERE m.account_id = r.account_id) THEN
+	-- Waits for mirror_set().
+	PERFORM FROM account a WHERE a.id = r.account_id AND r.mode = :REMOTE_CACHE FOR NO KEY UPDATE;
+	IF r.mode = :REMOTE_CACHE AND EXISTS (SELECT FROM mirror m WHERE m.account_id = r.account_id) THEN
 		RETURN 3;
-	ELSIF r.mode = 1 AND NOT p_purge AND account_has_packages(r.account_id) THEN
+	ELSIF r.mode = :REMOTE_CACHE AND NOT p_purge AND account_has_packages(r.account_id) THEN
 		RETURN 1;
-	ELSIF r.mode = 1 AND p_purge THEN
+	ELSIF r.mode = :REMOTE_CACHE AND p_purge THEN
 		ids := ARRAY(SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.deleted_at IS NULL
 			ORDER BY p.name LIMIT 200);
 		PERFORM package_drop(p_who, i) FROM unnest(ids) i;
@@ -277,7 +283,8 @@ BEGIN
 	END IF;
 	DELETE FROM remote l WHERE l.id = p_id;
 	IF FOUND THEN
-		PERFORM remote_record(p_who, 'remote.delete', r, jsonb_build_object('purge', p_purge AND r.mode = 1));
+		PERFORM remote_record(p_who, 'remote.delete', r,
+			jsonb_build_object('purge', p_purge AND r.mode = :REMOTE_CACHE));
 	END IF;
 	RETURN 0;
 END $$;
@@ -285,9 +292,10 @@ END $$;
 -- Revokes a remote as a delegation. A cache keeps its packages: it becomes inactive and loses its login.
 CREATE OR REPLACE FUNCTION remote_revoke(p_who actor, p_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE remote r SET active = false, username = '', password = '', auth = 1, version = r.version + 1,
+	UPDATE remote r SET active = false, username = '', password = '', auth = :REMOTE_AUTH_BASIC,
+		version = r.version + 1,
 		updated_at = now()
-	WHERE r.id = p_id AND r.mode = 1;
+	WHERE r.id = p_id AND r.mode = :REMOTE_CACHE;
 	IF NOT FOUND THEN
 		PERFORM remote_delete(p_who, p_id, false);
 	END IF;
@@ -301,8 +309,8 @@ DECLARE
 BEGIN
 	SELECT * INTO old FROM remote l WHERE l.id = p_id FOR NO KEY UPDATE;
 	UPDATE remote l SET creator_id = p_who.account_id, version = l.version + 1, updated_at = now(),
-		allow_private_network = l.allow_private_network AND creator_standing(l.creator_id) = 2
-			AND creator_standing(p_who.account_id) = 2
+		allow_private_network = l.allow_private_network AND creator_standing(l.creator_id) = :CREATOR_SITE_ADMIN
+			AND creator_standing(p_who.account_id) = :CREATOR_SITE_ADMIN
 	WHERE l.id = p_id RETURNING * INTO r;
 	IF FOUND AND NOT remote_permitted(r.creator_id, r.account_id, r.mode) THEN
 		RAISE EXCEPTION 'only an owner can take over push rule %', p_id USING ERRCODE = 'PH403';

@@ -110,7 +110,8 @@ BEGIN
 	VALUES (which, globs, patterns, rest::jsonb)
 	ON CONFLICT (account_id) DO UPDATE SET fixed_tags = globs, fixed_patterns = patterns, more = rest::jsonb,
 		changed_at = now();
-	PERFORM record(who, CASE its_kind WHEN 1 THEN 'user.retention_set' ELSE 'org.retention_set' END, which, NULL,
+	PERFORM record(who, CASE its_kind WHEN :ACCOUNT_USER THEN 'user.retention_set' ELSE 'org.retention_set' END,
+		which, NULL,
 		retention_as_written(rest::jsonb) || jsonb_build_object('fixed_tags', globs));
 END $$;
 

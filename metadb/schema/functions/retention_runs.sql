@@ -155,7 +155,8 @@ BEGIN
 	done := 0;
 	WHILE done < cardinality(images) AND cardinality(gone) < most LOOP
 		done := done + 1;
-		gone := gone || (image_plan(in_package, images[done], 1::smallint, true, without || gone, most)).goes;
+		gone := gone || (image_plan(in_package, images[done], :VERSION_REFUSE::smallint, true, without
+			|| gone, most)).goes;
 	END LOOP;
 END $$;
 

@@ -9,22 +9,22 @@
 -- one caller and one package, are therefore processed one by one, with only the small statements that they need. All
 -- statements of a STABLE function see the same snapshot.
 
--- enum caller_state: 1 active, 2 unknown, 3 expired, 4 revoked, 5 suspended. Callers turn 1 into 6, disabled,
--- unless token_enabled().
+-- Callers turn CALLER_ACTIVE into CALLER_DISABLED unless token_enabled().
 CREATE OR REPLACE FUNCTION caller_state(account_id bigint, suspended_at timestamptz, revoked_at timestamptz,
 	expires_at timestamptz)
 RETURNS smallint LANGUAGE sql STABLE AS $$
-	SELECT (CASE WHEN account_id IS NULL THEN 2
-		WHEN revoked_at IS NOT NULL THEN 4
-		WHEN suspended_at IS NOT NULL THEN 5
-		WHEN expires_at <= now() THEN 3
-		ELSE 1 END)::smallint
+	SELECT (CASE WHEN account_id IS NULL THEN :CALLER_UNKNOWN
+		WHEN revoked_at IS NOT NULL THEN :CALLER_REVOKED
+		WHEN suspended_at IS NOT NULL THEN :CALLER_SUSPENDED
+		WHEN expires_at <= now() THEN :CALLER_EXPIRED
+		ELSE :CALLER_ACTIVE END)::smallint
 $$;
 
 -- Maps a repository role to a package role.
 CREATE OR REPLACE FUNCTION role_through(repository_role smallint) RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
-	SELECT (CASE WHEN repository_role >= 5 THEN 3 WHEN repository_role >= 3 THEN 2
-		WHEN repository_role >= 1 THEN 1 ELSE 0 END)::smallint
+	SELECT (CASE WHEN repository_role >= :REPOSITORY_ADMIN THEN :ROLE_ADMIN
+		WHEN repository_role >= :REPOSITORY_WRITE THEN :ROLE_WRITE
+		WHEN repository_role >= :REPOSITORY_READ THEN :ROLE_READ ELSE :ROLE_NONE END)::smallint
 $$;
 
 -- The highest role that a user's teams and their ancestors have on a package. OFFSET keeps the subquery from being
@@ -52,10 +52,10 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	member smallint;
 BEGIN
-	role := 0;
+	role := :ROLE_NONE;
 	may_create := namespace = person;
 	IF may_create THEN
-		role := 3;
+		role := :ROLE_ADMIN;
 		RETURN;
 	ELSIF employer IS NULL THEN
 		SELECT (SELECT m.role FROM membership m
@@ -63,27 +63,27 @@ BEGIN
 			(SELECT g.role FROM package_grant g
 			WHERE g.package_id = package AND g.account_id = person AND published AND NOT inherits)
 		INTO member, role;
-		IF member = 2 THEN
-			role := 3;
+		IF member = :MEMBERSHIP_OWNER THEN
+			role := :ROLE_ADMIN;
 			may_create := true;
 			RETURN;
 		END IF;
-		may_create := member IS NOT NULL AND creators = 1;
+		may_create := member IS NOT NULL AND creators = :CREATORS_MEMBERS;
 	ELSE
-		member := CASE WHEN employer = namespace THEN 1 END;
+		member := CASE WHEN employer = namespace THEN :MEMBERSHIP_MEMBER END;
 		may_create := member IS NOT NULL AND creates;
 		SELECT g.role INTO role FROM package_grant g
 		WHERE g.package_id = package AND g.account_id = person AND published AND NOT inherits;
 	END IF;
 	IF package IS NULL THEN
-		role := 0;
+		role := :ROLE_NONE;
 	ELSIF NOT published THEN
-		role := CASE WHEN may_create THEN 2 ELSE 0 END;
+		role := CASE WHEN may_create THEN :ROLE_WRITE ELSE :ROLE_NONE END;
 	ELSIF inherits THEN
 		role := role_through(repository_role(person, repository));
-	ELSIF namespace_kind = 2 AND member IS NULL AND visibility <> 2 THEN
-		role := 0;
-	ELSIF member IS NOT NULL AND role IS DISTINCT FROM 3 THEN
+	ELSIF namespace_kind = :ACCOUNT_ORGANIZATION AND member IS NULL AND visibility <> :VISIBILITY_PUBLIC THEN
+		role := :ROLE_NONE;
+	ELSIF member IS NOT NULL AND role IS DISTINCT FROM :ROLE_ADMIN THEN
 		role := greatest(role, team_role(person, package));
 	ELSE
 		role := coalesce(role, 0);
@@ -114,21 +114,22 @@ BEGIN
 			JOIN team own ON own.id = m.team_id JOIN team_path w ON w.team_id = own.id
 			JOIN team t ON t.id = w.ancestor_id WHERE m.account_id = person)
 	SELECT w.* FROM (
-		SELECT 1, 3::smallint, '', '', 0 WHERE namespace_owned(p.namespace_id, person)
-		UNION ALL SELECT 2, g.role, '', '', 0 FROM package_grant g
+		SELECT :REASON_OWNER, :ROLE_ADMIN::smallint, '', '', 0 WHERE namespace_owned(p.namespace_id, person)
+		UNION ALL SELECT :REASON_GRANT, g.role, '', '', 0 FROM package_grant g
 			WHERE g.package_id = p.id AND g.account_id = person AND NOT p.inherits
-		UNION ALL SELECT 3, g.role, t.slug, t.own, 0 FROM teams t JOIN package_team g ON g.team_id = t.id
+		UNION ALL SELECT :REASON_TEAM, g.role, t.slug, t.own, 0
+			FROM teams t JOIN package_team g ON g.team_id = t.id
 			WHERE g.package_id = p.id AND NOT p.inherits
-		UNION ALL SELECT 4, role_through(g.role), '', '', g.role FROM repository_grant g
+		UNION ALL SELECT :REASON_REPOSITORY, role_through(g.role), '', '', g.role FROM repository_grant g
 			WHERE g.repository_id = o.id AND g.account_id = person
-		UNION ALL SELECT 5, role_through(g.role), t.slug, t.own, g.role
+		UNION ALL SELECT :REASON_REPOSITORY_TEAM, role_through(g.role), t.slug, t.own, g.role
 			FROM teams t JOIN repository_team g ON g.team_id = t.id WHERE g.repository_id = o.id
-		UNION ALL SELECT 6, role_through(o.base_role), '', '', o.base_role FROM membership m
-			WHERE m.organization_id = o.owner AND m.account_id = person AND o.base_role > 0
+		UNION ALL SELECT :REASON_BASE, role_through(o.base_role), '', '', o.base_role FROM membership m
+			WHERE m.organization_id = o.owner AND m.account_id = person AND o.base_role > :REPOSITORY_NONE
 	) w(kind, role, slug, own, given) ORDER BY w.role DESC, w.kind, w.slug, w.own LIMIT 100;
 END $$;
 
--- The permissions of a repository token (kind 3 workflow, 4 codespace) on a package of any namespace. A workflow has
+-- The permissions of a workflow or codespace token on a package of any namespace. A workflow has
 -- the role that *Actions access* lists for its repository, and may create packages in its repository's namespace if
 -- members may. A codespace can read the packages that list its repository or inherit from it.
 CREATE OR REPLACE FUNCTION repository_rights(acting bigint, kind smallint, namespace bigint, creators smallint,
@@ -138,23 +139,23 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	owner bigint;
 BEGIN
-	role := 0;
+	role := :ROLE_NONE;
 	may_create := false;
 	SELECT CASE WHEN r.deleted_at IS NULL THEN r.owner_id END INTO owner FROM repository r WHERE r.id = acting;
 	IF owner IS NULL THEN
 		RETURN;
-	ELSIF kind = 4 THEN
+	ELSIF kind = :TOKEN_CODESPACE THEN
 		IF published AND ((inherits AND repository = acting) OR EXISTS (SELECT FROM package_codespace c
 				WHERE c.package_id = package AND c.repository_id = acting)) THEN
-			role := 1;
+			role := :ROLE_READ;
 		END IF;
 		RETURN;
 	END IF;
-	may_create := owner = namespace AND creators = 1;
+	may_create := owner = namespace AND creators = :CREATORS_MEMBERS;
 	IF package IS NULL THEN
 		RETURN;
 	ELSIF NOT published THEN
-		role := CASE WHEN may_create THEN 2 ELSE 0 END;
+		role := CASE WHEN may_create THEN :ROLE_WRITE ELSE :ROLE_NONE END;
 	ELSE
 		SELECT a.role INTO role FROM package_actions a
 		WHERE a.package_id = package AND a.repository_id = acting;
@@ -162,19 +163,19 @@ BEGIN
 	END IF;
 END $$;
 
--- Is a token treated as anonymous here? 0 no, 1 yes: outside its limits, 2 yes: it is not authorized for an
--- organization that requires single sign-on. See sso_proved().
+-- Why a token is treated as anonymous here: it is outside its limits, or is not authorized for an organization that
+-- requires single sign-on. See sso_proved().
 CREATE OR REPLACE FUNCTION token_outside(token bigint, kind smallint, limited boolean, namespace bigint,
 	name text, sso_required boolean)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF limited AND NOT EXISTS (SELECT FROM token_limit l WHERE l.token_id = token
 			AND l.namespace_id = namespace AND (l.name = '' OR l.name = token_outside.name)) THEN
-		RETURN 1;
+		RETURN :RESTRICTION_LIMITS;
 	ELSIF sso_required AND NOT sso_proved(token, kind, namespace) THEN
-		RETURN 2;
+		RETURN :RESTRICTION_SSO;
 	END IF;
-	RETURN 0;
+	RETURN :RESTRICTION_NONE;
 END $$;
 
 CREATE OR REPLACE FUNCTION find_callers(hashes bytea[], token_ids bigint[], account_ids bigint[])
@@ -196,9 +197,10 @@ BEGIN
 		LIMIT 1) t ON true
 	LEFT JOIN LATERAL (SELECT * FROM account
 		WHERE account.id = t.account_id AND account.deleted_at IS NULL LIMIT 1) a ON true
-	CROSS JOIN LATERAL (SELECT w.state, CASE WHEN w.state = 1 THEN 1 END AS good
-		FROM (SELECT CASE WHEN v.state = 1 AND NOT token_enabled(t.kind, t.account_id, t.creator_id,
-				t.repository_id) THEN 6::smallint ELSE v.state END AS state
+	CROSS JOIN LATERAL (SELECT w.state, CASE WHEN w.state = :CALLER_ACTIVE THEN 1 END AS good
+		FROM (SELECT CASE WHEN v.state = :CALLER_ACTIVE
+			AND NOT token_enabled(t.kind, t.account_id, t.creator_id,
+				t.repository_id) THEN :CALLER_DISABLED::smallint ELSE v.state END AS state
 			FROM (SELECT caller_state(a.id, a.suspended_at, t.revoked_at, t.expires_at) AS state) v
 			OFFSET 0) w) s;
 END $$;
@@ -226,8 +228,8 @@ DECLARE
 	caller bigint;
 	former record;
 	moved_to text;
-	outside smallint := 0;
-	role smallint := 0;
+	outside smallint := :RESTRICTION_NONE;
+	role smallint := :ROLE_NONE;
 	may_create boolean := false;
 	cache record;
 BEGIN
@@ -244,10 +246,10 @@ BEGIN
 		l.cache_id
 	INTO a FROM account l WHERE l.id = t.account_id AND l.deleted_at IS NULL;
 	state := caller_state(a.id, a.suspended_at, t.revoked_at, t.expires_at);
-	IF state = 1 AND NOT token_enabled(t.kind, t.account_id, t.creator_id, t.repository_id) THEN
-		state := 6;
+	IF state = :CALLER_ACTIVE AND NOT token_enabled(t.kind, t.account_id, t.creator_id, t.repository_id) THEN
+		state := :CALLER_DISABLED;
 	END IF;
-	caller := CASE WHEN state = 1 THEN a.id END;
+	caller := CASE WHEN state = :CALLER_ACTIVE THEN a.id END;
 	IF namespace = a.login THEN	-- usually the caller's own namespace
 		n := a;
 	ELSE
@@ -284,14 +286,15 @@ BEGIN
 			outside := token_outside(t.id, t.kind, t.limited, n.id, coalesce(p.name, its_name),
 				n.sso_required);
 		END IF;
-		IF outside <> 0 THEN
+		IF outside <> :RESTRICTION_NONE THEN
 			NULL;
 		ELSIF n.id = caller AND t.repository_id IS NULL THEN
-			role := 3;	-- as person_rights() would return; most lookups end here
+			role := :ROLE_ADMIN;	-- as person_rights() would return; most lookups end here
 			may_create := true;
 		ELSIF t.repository_id IS NULL THEN
 			SELECT r.role, r.may_create INTO role, may_create
-			FROM person_rights(caller, a.organization_id, a.creators = 1, n.id, n.kind, n.creators,
+			FROM person_rights(caller, a.organization_id, a.creators = :CREATORS_MEMBERS,
+				n.id, n.kind, n.creators,
 				p.id, p.published_at IS NOT NULL, p.inherits, p.repository_id, p.visibility) r;
 		ELSE
 			SELECT r.role, r.may_create INTO role, may_create
@@ -301,10 +304,11 @@ BEGIN
 	END IF;
 	IF n.cache_id IS NOT NULL THEN
 		IF p.published_at IS NULL THEN
-			role := CASE WHEN caller IS NULL OR outside <> 0 OR t.repository_id IS NOT NULL THEN 0
+			role := CASE WHEN caller IS NULL OR outside <> :RESTRICTION_NONE
+				OR t.repository_id IS NOT NULL THEN :ROLE_NONE
 				ELSE cache_role(caller, n.id, cache.team_id) END;
 		END IF;
-		RETURN (1, state, CASE WHEN state = 1 THEN t.id END, caller, a.login, t.kind,
+		RETURN (1, state, CASE WHEN state = :CALLER_ACTIVE THEN t.id END, caller, a.login, t.kind,
 			t.scopes | CASE WHEN t.elevated_until > now() THEN 8 ELSE 0 END, a.site_admin,
 			extract(epoch FROM t.expires_at)::bigint,
 			coalesce(t.last_used_at < now() - interval '1 hour', true),
@@ -321,7 +325,7 @@ BEGIN
 			u := NULL;
 		END IF;
 	END IF;
-	RETURN (1, state, CASE WHEN state = 1 THEN t.id END, caller, a.login, t.kind,
+	RETURN (1, state, CASE WHEN state = :CALLER_ACTIVE THEN t.id END, caller, a.login, t.kind,
 		t.scopes | CASE WHEN t.elevated_until > now() THEN 8 ELSE 0 END, a.site_admin,
 		extract(epoch FROM t.expires_at)::bigint,
 		coalesce(t.last_used_at < now() - interval '1 hour', true),
@@ -374,8 +378,7 @@ BEGIN
 	END IF;
 END $$;
 
--- Which packages a token can reach in a namespace:
--- 1 those of its user, 2 those in its limits, 3 as a workflow, 4 as a codespace, 5 public ones only
+-- Which packages a token can reach in a namespace: an enum token_view.
 -- A session has its user's access unless single sign-on excludes it. A caller without a token (NULL) has it too.
 CREATE OR REPLACE FUNCTION token_view(token bigint, namespace bigint) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -383,23 +386,24 @@ DECLARE
 BEGIN
 	SELECT k.kind, k.limited INTO t FROM token k WHERE k.id = token_view.token;
 	IF NOT FOUND THEN
-		RETURN 1;
+		RETURN :VIEW_USER;
 	ELSIF (SELECT a.sso_required FROM account a WHERE a.id = namespace)
 	      AND NOT sso_proved(token_view.token, t.kind, namespace) THEN
-		RETURN 5;
+		RETURN :VIEW_PUBLIC;
 	ELSIF NOT t.limited OR EXISTS (SELECT FROM token_limit l WHERE l.token_id = token_view.token
 			AND l.namespace_id = namespace AND l.name = '') THEN
-		RETURN CASE WHEN t.kind IN (3, 4) THEN t.kind ELSE 1 END;
+		RETURN CASE WHEN t.kind IN (:TOKEN_WORKFLOW, :TOKEN_CODESPACE) THEN t.kind ELSE :VIEW_USER END;
 	END IF;
 	RETURN CASE WHEN EXISTS (SELECT FROM token_limit l WHERE l.token_id = token_view.token
-			AND l.namespace_id = namespace) THEN 2 ELSE 5 END;
+			AND l.namespace_id = namespace) THEN :VIEW_LIMITED ELSE :VIEW_PUBLIC END;
 END $$;
 
 -- Does the token have its user's access to this package?
 CREATE OR REPLACE FUNCTION token_reaches(which bigint, namespace bigint, its_name text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE token_view(which, namespace) WHEN 1 THEN true WHEN 2 THEN EXISTS (SELECT FROM token_limit l
+	RETURN CASE token_view(which, namespace) WHEN :VIEW_USER THEN true
+		WHEN :VIEW_LIMITED THEN EXISTS (SELECT FROM token_limit l
 		WHERE l.token_id = which AND l.namespace_id = namespace AND l.name = its_name) ELSE false END;
 END $$;
 
@@ -413,10 +417,11 @@ END $$;
 CREATE OR REPLACE FUNCTION is_owner(who actor, organization bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN is_site_admin(who) OR EXISTS (SELECT FROM membership m
-		WHERE m.organization_id = organization AND m.account_id = who.account_id AND m.role = 2);
+		WHERE m.organization_id = organization AND m.account_id = who.account_id
+			AND m.role = :MEMBERSHIP_OWNER);
 END $$;
 
--- A user's role on a repository: 0 none, 1 read, 2 triage, 3 write, 4 maintain, 5 admin.
+-- A user's role on a repository: an enum repository_role.
 --
 -- It is the highest of: admin for the owning user and for owners of its organization; the organization's base role
 -- (robots are not members); a direct grant; and the grants to the user's teams and their ancestors. A deleted
@@ -431,13 +436,13 @@ DECLARE
 BEGIN
 	SELECT CASE WHEN r.deleted_at IS NULL THEN r.owner_id END INTO owner FROM repository r WHERE r.id = which;
 	IF owner IS NULL OR person IS NULL THEN
-		RETURN 0;
+		RETURN :REPOSITORY_NONE;
 	ELSIF owner = person THEN
-		RETURN 5;
+		RETURN :REPOSITORY_ADMIN;
 	END IF;
 	RETURN coalesce(greatest(
-		(SELECT CASE WHEN m.role = 2 THEN 5
-			WHEN (SELECT a.kind FROM account a WHERE a.id = person) <> 3
+		(SELECT CASE WHEN m.role = :MEMBERSHIP_OWNER THEN :REPOSITORY_ADMIN
+			WHEN (SELECT a.kind FROM account a WHERE a.id = person) <> :ACCOUNT_ROBOT
 			THEN (SELECT o.base_role FROM account o WHERE o.id = owner) END
 			FROM membership m WHERE m.organization_id = owner AND m.account_id = person),
 		(SELECT g.role FROM repository_grant g
@@ -449,20 +454,23 @@ BEGIN
 			WHERE m.account_id = person)), 0);
 END $$;
 
--- The permission level of the creator of a token or webhook: 0 suspended or deleted, 1 active, 2 active site admin.
+-- The permission level of the creator of a token or webhook: an enum creator_standing.
 CREATE OR REPLACE FUNCTION creator_standing(p_account bigint) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN coalesce((SELECT CASE WHEN a.suspended_at IS NOT NULL OR a.deleted_at IS NOT NULL THEN 0
-		WHEN a.site_admin THEN 2 ELSE 1 END FROM account a WHERE a.id = p_account), 0);
+	RETURN coalesce((SELECT CASE WHEN a.suspended_at IS NOT NULL OR a.deleted_at IS NOT NULL THEN :CREATOR_INACTIVE
+		WHEN a.site_admin THEN :CREATOR_SITE_ADMIN ELSE :CREATOR_ACTIVE END FROM account a
+			WHERE a.id = p_account), :CREATOR_INACTIVE);
 END $$;
 
 -- Whether the creator of a token still has the permission to create it: admin of the repository for a workflow or
 -- codespace token, site admin for another user's personal token. Robot tokens belong to the organization.
 CREATE OR REPLACE FUNCTION token_enabled(p_kind smallint, p_account bigint, p_creator bigint, p_repository bigint)
 RETURNS boolean LANGUAGE sql STABLE AS $$
-	SELECT CASE WHEN p_creator IS NULL OR p_kind = 2 OR (p_kind = 1 AND p_creator = p_account) THEN true
-		ELSE CASE creator_standing(p_creator) WHEN 2 THEN true
-			WHEN 1 THEN p_repository IS NOT NULL AND repository_role(p_creator, p_repository) = 5
+	SELECT CASE WHEN p_creator IS NULL OR p_kind = :TOKEN_ROBOT
+		OR (p_kind = :TOKEN_PERSONAL AND p_creator = p_account) THEN true
+		ELSE CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN true
+			WHEN :CREATOR_ACTIVE THEN p_repository IS NOT NULL
+			AND repository_role(p_creator, p_repository) = :REPOSITORY_ADMIN
 			ELSE false END END
 $$;
 
@@ -470,7 +478,7 @@ $$;
 CREATE OR REPLACE FUNCTION token_counts(which bigint, namespace bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN which IS NULL OR coalesce((SELECT token_outside(t.id, t.kind, t.limited, namespace, '',
-			(SELECT a.sso_required FROM account a WHERE a.id = namespace)) = 0
+			(SELECT a.sso_required FROM account a WHERE a.id = namespace)) = :RESTRICTION_NONE
 		FROM token t WHERE t.id = which), false);
 END $$;
 
@@ -478,8 +486,8 @@ END $$;
 CREATE OR REPLACE FUNCTION repository_role_floor(person bigint, owner bigint)
 RETURNS smallint LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE WHEN person = owner THEN 5 ELSE coalesce((
-		SELECT CASE WHEN m.role = 2 THEN 5
+	RETURN CASE WHEN person = owner THEN :REPOSITORY_ADMIN ELSE coalesce((
+		SELECT CASE WHEN m.role = :MEMBERSHIP_OWNER THEN :REPOSITORY_ADMIN
 			ELSE (SELECT o.base_role FROM account o WHERE o.id = owner) END
 		FROM membership m WHERE m.organization_id = owner AND m.account_id = person), 0) END;
 END $$;
@@ -489,8 +497,8 @@ END $$;
 CREATE OR REPLACE FUNCTION grant_counts(namespace bigint, visibility smallint, person bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN visibility = 2
-		OR (SELECT n.kind = 1 FROM account n WHERE n.id = namespace)
+	RETURN visibility = :VISIBILITY_PUBLIC
+		OR (SELECT n.kind = :ACCOUNT_USER FROM account n WHERE n.id = namespace)
 		OR EXISTS (SELECT FROM membership m
 			WHERE m.organization_id = namespace AND m.account_id = person)
 		OR coalesce((SELECT r.organization_id = namespace FROM account r WHERE r.id = person),
@@ -501,8 +509,8 @@ END $$;
 CREATE OR REPLACE FUNCTION repository_counts(namespace bigint, visibility smallint, which bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN visibility = 2
-		OR (SELECT n.kind = 1 FROM account n WHERE n.id = namespace)
+	RETURN visibility = :VISIBILITY_PUBLIC
+		OR (SELECT n.kind = :ACCOUNT_USER FROM account n WHERE n.id = namespace)
 		OR (SELECT r.owner_id = namespace FROM repository r WHERE r.id = which);
 END $$;
 
@@ -511,14 +519,14 @@ CREATE OR REPLACE FUNCTION namespace_owned(namespace bigint, person bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce(namespace = person, false) OR EXISTS (SELECT FROM membership m
-		WHERE m.organization_id = namespace AND m.account_id = person AND m.role = 2);
+		WHERE m.organization_id = namespace AND m.account_id = person AND m.role = :MEMBERSHIP_OWNER);
 END $$;
 
 CREATE OR REPLACE FUNCTION may_create_in(person bigint, namespace bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT r.may_create FROM account a, account n, person_rights(a.id, a.organization_id,
-		a.creators = 1, n.id, n.kind, n.creators, NULL, false, false, NULL, NULL) r
+		a.creators = :CREATORS_MEMBERS, n.id, n.kind, n.creators, NULL, false, false, NULL, NULL) r
 		WHERE a.id = person AND n.id = namespace);
 END $$;
 
@@ -527,14 +535,14 @@ END $$;
 CREATE OR REPLACE FUNCTION sso_proved(token bigint, kind smallint, organization bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	IF kind = 1 THEN
+	IF kind = :TOKEN_PERSONAL THEN
 		RETURN EXISTS (SELECT FROM token_sso s WHERE s.token_id = token
 			AND s.organization_id = organization);
-	ELSIF kind IN (2, 3, 4) THEN
+	ELSIF kind IN (:TOKEN_ROBOT, :TOKEN_WORKFLOW, :TOKEN_CODESPACE) THEN
 		RETURN EXISTS (SELECT FROM token t WHERE t.id = sso_proved.token
 			AND token_home(t.account_id, t.repository_id) = organization);
 	END IF;
-	RETURN kind = 5 AND EXISTS (SELECT FROM session s
+	RETURN kind = :TOKEN_SESSION AND EXISTS (SELECT FROM session s
 		JOIN account_identity i ON i.id = s.identity_id
 		JOIN organization_sso o ON o.issuer_id = i.issuer_id
 		WHERE s.token_id = token AND o.organization_id = organization);
@@ -544,7 +552,7 @@ END $$;
 CREATE OR REPLACE FUNCTION may_purge(who actor, namespace bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (namespace = who.account_id OR EXISTS (SELECT FROM membership m WHERE m.organization_id = namespace
-			AND m.account_id = who.account_id AND m.role = 2))
+			AND m.account_id = who.account_id AND m.role = :MEMBERSHIP_OWNER))
 		AND NOT EXISTS (SELECT FROM token t WHERE t.id = who.token_id AND t.repository_id IS NOT NULL);
 END $$;
 
@@ -557,7 +565,7 @@ BEGIN
 	SELECT k.kind, k.repository_id, token_outside(k.id, k.kind, k.limited, p.namespace_id, p.name,
 		(SELECT a.sso_required FROM account a WHERE a.id = p.namespace_id)) AS outside
 	INTO t FROM token k WHERE k.id = by_token;
-	RETURN CASE WHEN t.outside <> 0 THEN 0 WHEN t.repository_id IS NOT NULL
+	RETURN CASE WHEN t.outside <> :RESTRICTION_NONE THEN :ROLE_NONE WHEN t.repository_id IS NOT NULL
 		THEN (SELECT r.role FROM repository_rights(t.repository_id, t.kind, p.namespace_id, NULL, p.id, true,
 			p.inherits, p.repository_id) r)
 		ELSE person_role(whose, p) END;

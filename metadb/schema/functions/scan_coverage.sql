@@ -64,7 +64,8 @@ END $$;
 -- Up to 100 images that an index lists, at any depth, but that are not stored: the platform, or else the digest.
 CREATE OR REPLACE FUNCTION version_missing_platforms(p_manifest_id bigint) RETURNS text[] LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	IF (SELECT m.kind <> 2 OR NOT EXISTS (SELECT FROM manifest_absent a WHERE a.package_id = m.package_id OFFSET 0)
+	IF (SELECT m.kind <> :MANIFEST_INDEX OR NOT EXISTS (SELECT FROM manifest_absent a
+		WHERE a.package_id = m.package_id OFFSET 0)
 		FROM manifest m WHERE m.id = p_manifest_id) THEN
 		RETURN '{}';
 	END IF;

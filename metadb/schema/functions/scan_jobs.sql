@@ -7,12 +7,12 @@
 CREATE OR REPLACE FUNCTION scan_next_turn(p_account_id bigint, p_priority integer)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	IF p_priority > 1 THEN
+	IF p_priority > :PRIORITY_PUSH THEN
 		RETURN 0;
 	END IF;
 	RETURN greatest(0,
 		(SELECT turn + 1 FROM scan_job
-			WHERE account_id = p_account_id AND priority = p_priority AND priority <= 1
+			WHERE account_id = p_account_id AND priority = p_priority AND priority <= :PRIORITY_PUSH
 			ORDER BY turn DESC LIMIT 1),
 		(SELECT turn FROM scan_job WHERE priority = p_priority AND lease IS NULL ORDER BY turn LIMIT 1));
 END $$;
@@ -35,7 +35,7 @@ BEGIN
 		IF FOUND THEN
 			PERFORM trust_mark(p_manifest.package_id, p_manifest.id);
 		END IF;
-	ELSIF p_manifest.kind = 2 THEN
+	ELSIF p_manifest.kind = :MANIFEST_INDEX THEN
 		DELETE FROM version_scan s WHERE s.manifest_id = p_manifest.id;
 	END IF;
 	RETURN fault IS NOT NULL;
@@ -114,7 +114,8 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN;
 	ELSIF p_pushed THEN
-		p_pushed := (SELECT count(*) < 20 FROM (SELECT j.manifest_id FROM scan_job j WHERE j.priority = 1
+		p_pushed := (SELECT count(*) < 20
+			FROM (SELECT j.manifest_id FROM scan_job j WHERE j.priority = :PRIORITY_PUSH
 				AND j.account_id = (SELECT p.namespace_id FROM package p WHERE p.id = m.package_id)
 				ORDER BY j.turn DESC LIMIT 200) j
 			WHERE (SELECT l.package_id FROM manifest l WHERE l.id = j.manifest_id) = m.package_id);
@@ -208,7 +209,7 @@ BEGIN
 	SELECT * INTO j FROM scan_job WHERE priority = p_priority AND lease IS NULL AND due_at <= clock_timestamp()
 	AND (type <> 'match' OR database_built_at <= p_built_at)
 	ORDER BY turn, id LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED;
-	IF NOT FOUND AND p_priority = 2 THEN
+	IF NOT FOUND AND p_priority = :PRIORITY_MATCH THEN
 		RETURN scan_match_create(p_built_at);
 	END IF;
 	RETURN j;
@@ -241,7 +242,8 @@ BEGIN
 		END IF;
 	END IF;
 	RETURN members || jsonb_build_object('media_type', m.media_type,
-		'digest', CASE m.algorithm WHEN 1 THEN 'sha256:' ELSE 'sha512:' END || encode(m.digest, 'hex'));
+		'digest', CASE m.algorithm WHEN :DIGEST_SHA256 THEN 'sha256:' ELSE 'sha512:' END
+			|| encode(m.digest, 'hex'));
 END $$;
 
 -- Leases the next job and returns it as the protocol describes it. Returns NULL if none is waiting, and JSON null if it
@@ -304,7 +306,8 @@ DECLARE
 	j scan_job := scan_job_hold(p_scanner_id, p_job, p_lease);
 BEGIN
 	RETURN QUERY
-	SELECT p.id, p.name::text COLLATE "default", a.cache_id, p.visibility = 0, CASE WHEN NOT p_blob THEN m.bytes END
+	SELECT p.id, p.name::text COLLATE "default", a.cache_id, p.visibility = :VISIBILITY_PRIVATE,
+		CASE WHEN NOT p_blob THEN m.bytes END
 	FROM manifest m JOIN package p ON p.id = m.package_id JOIN account a ON a.id = p.namespace_id
 	WHERE m.id = j.manifest_id AND m.deleted_at IS NULL AND p.deleted_at IS NULL AND CASE WHEN p_blob THEN
 		EXISTS (SELECT FROM manifest_blob b
@@ -358,7 +361,7 @@ BEGIN
 		FOR UPDATE SKIP LOCKED LOOP
 		PERFORM FROM manifest WHERE id = j.manifest_id FOR KEY SHARE SKIP LOCKED;
 		CONTINUE WHEN NOT FOUND AND EXISTS (SELECT FROM manifest WHERE id = j.manifest_id);
-		IF EXISTS (SELECT FROM registry_mode WHERE mode <> 0) THEN
+		IF EXISTS (SELECT FROM registry_mode WHERE mode <> :MODE_NORMAL) THEN
 			PERFORM scan_job_requeue(j.id);		-- the scanner was not allowed to renew it
 		ELSIF j.tries < 2 THEN
 			UPDATE scan_job SET tries = tries + 1 WHERE id = j.id;

@@ -20,18 +20,18 @@ BEGIN
 	scanner_id := old.id;
 	registered := (SELECT count(*) FROM scanner);
 	result := CASE
-		WHEN old.token_hash = p_token_hash THEN 1
-		WHEN old.id IS NOT NULL AND NOT p_replace THEN 2
-		WHEN EXISTS (SELECT FROM scanner WHERE token_hash = p_token_hash) THEN 3
-		WHEN old.id IS NULL AND registered >= p_max THEN 4 END;
+		WHEN old.token_hash = p_token_hash THEN :SCANNER_EXISTED
+		WHEN old.id IS NOT NULL AND NOT p_replace THEN :SCANNER_NAME_TAKEN
+		WHEN EXISTS (SELECT FROM scanner WHERE token_hash = p_token_hash) THEN :SCANNER_TOKEN_TAKEN
+		WHEN old.id IS NULL AND registered >= p_max THEN :SCANNER_TOO_MANY END;
 	IF result IS NOT NULL THEN
 		RETURN;
 	ELSIF old.id IS NOT NULL THEN
 		UPDATE scanner SET token_hash = p_token_hash WHERE id = old.id;
-		result := 1;
+		result := :SCANNER_EXISTED;
 	ELSE
 		INSERT INTO scanner (name, token_hash) VALUES (p_name, p_token_hash) RETURNING id INTO scanner_id;
-		result := 0;
+		result := :SCANNER_CREATED;
 	END IF;
 	IF registered = 0 THEN
 		INSERT INTO scan_progress DEFAULT VALUES ON CONFLICT DO NOTHING;
@@ -85,7 +85,8 @@ BEGIN
 		greatest(extract(epoch FROM now() - coalesce(max(seen_at), min(created_at))), 0), 0
 	INTO oldest, database_age, silent, jobs FROM scanner;
 	IF EXISTS (SELECT FROM scanner) THEN
-		SELECT greatest(extract(epoch FROM now() - min(due_at) FILTER (WHERE priority <= 1)), 0), count(*)
+		SELECT greatest(extract(epoch FROM now() - min(due_at) FILTER (WHERE priority <= :PRIORITY_PUSH)), 0),
+			count(*)
 		INTO oldest, jobs FROM scan_job;
 	END IF;
 END $$;

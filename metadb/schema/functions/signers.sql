@@ -23,7 +23,7 @@ $$;
 CREATE OR REPLACE FUNCTION signer_changed(p_who actor, p_signer signer, p_action text)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM record(p_who, CASE a.kind WHEN 1 THEN 'user.' ELSE 'org.' END || p_action, a.id, NULL,
+	PERFORM record(p_who, CASE a.kind WHEN :ACCOUNT_USER THEN 'user.' ELSE 'org.' END || p_action, a.id, NULL,
 		signer_json(p_signer) - '{name,updated_at,public_key,trusted_root}'::text[]
 			|| jsonb_build_object('signer', p_signer.name))
 	FROM account a WHERE a.id = p_signer.account_id;

@@ -17,13 +17,13 @@ BEGIN
 	-- start: its replicas may have moved, and it may hold the last replicas of lost blobs. An incarnation is a
 	-- start time in ms, and a node that has restarted meanwhile is compared anyway.
 	UPDATE node SET compared_incarnation = CASE WHEN seen_at > now() - heartbeat_timeout
-			AND (silent_ms > 60000 OR (state = 3 AND silent_ms > 0))
+			AND (silent_ms > 60000 OR (state = :NODE_OUT AND silent_ms > 0))
 			AND incarnation < extract(epoch FROM now()) * 1000 - silent_ms
 			THEN 0 ELSE compared_incarnation END,
 		silent_ms = CASE WHEN seen_at <= now() - heartbeat_timeout
 			THEN greatest(silent_ms, 0) + step
 			WHEN out_from > 0 THEN least(silent_ms, 0) - step ELSE 0 END
-	WHERE retired_at IS NULL AND state > 0
+	WHERE retired_at IS NULL AND state > :NODE_WAITING
 	AND (silent_ms > 0 OR out_from > 0 OR seen_at <= now() - heartbeat_timeout);
 	WITH returned AS (
 		UPDATE node SET state = out_from, out_from = 0, silent_ms = 0
@@ -48,8 +48,9 @@ BEGIN
 		RETURN 0;
 	END IF;
 	WITH given AS (
-		UPDATE node SET out_from = state, state = 3
-		WHERE id = ANY (ids) AND retired_at IS NULL AND state IN (1, 2) AND silent_ms >= ms
+		UPDATE node SET out_from = state, state = :NODE_OUT
+		WHERE id = ANY (ids) AND retired_at IS NULL AND state IN (:NODE_ACTIVE, :NODE_DRAINING)
+			AND silent_ms >= ms
 		AND seen_at <= now() - heartbeat_timeout RETURNING name)
 	SELECT array_agg(name ORDER BY name) INTO names FROM given;
 	IF names IS NOT NULL THEN

@@ -61,7 +61,7 @@ CREATE OR REPLACE FUNCTION disks_fullest() RETURNS integer LANGUAGE sql STABLE A
 	SELECT coalesce(max(100.0 * used_bytes / (used_bytes + free / sharers)), 0)::integer FROM (
 		SELECT used_bytes, greatest(total_bytes - used_bytes, 0) AS free,
 			CASE filesystem WHEN 0 THEN 1 ELSE count(*) OVER (PARTITION BY filesystem) END AS sharers
-		FROM node WHERE retired_at IS NULL AND state = 1) n
+		FROM node WHERE retired_at IS NULL AND state = :NODE_ACTIVE) n
 	WHERE used_bytes > 0
 $$;
 
@@ -146,7 +146,7 @@ BEGIN
 	IF b.gen IS NOT NULL AND p_hashed THEN
 		UPDATE object SET verified_at = now() WHERE id = p_object;
 	END IF;
-	IF (NOT b.cold AND b.lost_at IS NULL AND (SELECT mode FROM registry_mode) = 0
+	IF (NOT b.cold AND b.lost_at IS NULL AND (SELECT mode FROM registry_mode) = :MODE_NORMAL
 	    AND (SELECT evicts FROM bucket_state)
 	    AND (SELECT stored_at IS NOT NULL AND verified_at IS NOT NULL AND used_at <= p_horizon
 		FROM object WHERE id = p_object)) IS NOT TRUE THEN
@@ -163,7 +163,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	b blob := tier_lock(p_object, p_keeper, p_gen);
 BEGIN
-	IF b.gen IS NULL OR (SELECT mode FROM registry_mode) <> 0 THEN
+	IF b.gen IS NULL OR (SELECT mode FROM registry_mode) <> :MODE_NORMAL THEN
 		RETURN false;
 	END IF;
 	UPDATE object SET stored_at = NULL, verified_at = NULL, due_at = CASE WHEN b.cold THEN due_at ELSE now() END
@@ -255,7 +255,7 @@ CREATE OR REPLACE FUNCTION missing_blobs_lock(p_gens bigint[], p_keys text[]) RE
 DECLARE
 	blobs blob[] := ARRAY(SELECT b FROM blob b WHERE b.gen = ANY (p_gens) AND NOT b.cold
 		AND blob_object_key(b) = p_keys[array_position(p_gens, b.gen)]
-		AND adopted() AND (SELECT mode FROM registry_mode) = 0
+		AND adopted() AND (SELECT mode FROM registry_mode) = :MODE_NORMAL
 		ORDER BY b.algorithm, b.digest FOR UPDATE OF b);
 BEGIN
 	PERFORM FROM object WHERE id = ANY (ARRAY(SELECT coalesce(b.object, b.gen) FROM unnest(blobs) b))

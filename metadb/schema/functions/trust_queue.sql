@@ -122,7 +122,7 @@ BEGIN
 		-- A purge may remove the version, and with it these relations, before the keeper arrives.
 		PERFORM attachment_mark_subject(a.package_id, a.subject) FROM version_attachment a
 		WHERE a.manifest_id = NEW.id;
-		IF NEW.kind = 2 THEN
+		IF NEW.kind = :MANIFEST_INDEX THEN
 			PERFORM trust_mark(NEW.package_id, c.id) FROM index_entries(ARRAY[NEW.id], 100) AS c(id);
 		END IF;
 	END IF;
@@ -236,7 +236,7 @@ BEGIN
 		END IF;
 		IF p_due.relatives THEN
 			PERFORM trust_enqueue(m.package_id, r.id, p_due.urgent, false, false)
-			FROM unnest(versions_above(CASE WHEN m.kind = 2
+			FROM unnest(versions_above(CASE WHEN m.kind = :MANIFEST_INDEX
 				THEN coalesce(versions_below(ARRAY[m.id], 1000), '{0}')
 				ELSE ARRAY[m.id] END)) AS r(id) WHERE r.id <> m.id;
 		END IF;

@@ -10,7 +10,8 @@ BEGIN
 		RETURN '{}';
 	END IF;
 	RETURN ARRAY(SELECT DISTINCT h.cluster FROM unnest(coalesce(CASE m.kind
-			WHEN 2 THEN versions_below(ARRAY[p_manifest_id], 5000) END, ARRAY[p_manifest_id])) t(id)
+			WHEN :MANIFEST_INDEX THEN versions_below(ARRAY[p_manifest_id], 5000) END,
+				ARRAY[p_manifest_id])) t(id)
 		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = t.id LIMIT 1) v
 		CROSS JOIN LATERAL (SELECT * FROM retention_hold l WHERE l.package_id = m.package_id
 			AND l.algorithm = v.algorithm AND l.digest = v.digest OFFSET 0) h
@@ -252,7 +253,7 @@ BEGIN
 	SELECT l.kind, digest_text(l.algorithm, l.digest) AS digest, a.login || '/' || p.name AS name INTO m
 	FROM manifest l, package p JOIN account a ON a.id = p.namespace_id
 	WHERE l.id = p_manifest_id AND p.id = p_package_id;
-	IF state IS NOT NULL AND m.kind = 2 THEN
+	IF state IS NOT NULL AND m.kind = :MANIFEST_INDEX THEN
 		state := 'index';
 	END IF;
 	IF state IS DISTINCT FROM 'done' THEN

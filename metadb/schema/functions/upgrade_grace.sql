@@ -58,7 +58,8 @@ BEGIN
 		p := package_lock(p_who, p_package_id);
 		p_account_id := p.namespace_id;
 	ELSE
-		SELECT CASE a.kind WHEN 1 THEN 'user.policy_grace_end' ELSE 'org.policy_grace_end' END INTO action
+		SELECT CASE a.kind WHEN :ACCOUNT_USER THEN 'user.policy_grace_end' ELSE 'org.policy_grace_end' END
+			INTO action
 		FROM account a WHERE a.id = p_account_id FOR NO KEY UPDATE;
 	END IF;
 	UPDATE policy y SET grace_ended = true, stamp = DEFAULT WHERE upgrade_grace_active(y)

@@ -60,13 +60,14 @@ BEGIN
 		CROSS JOIN LATERAL (SELECT * FROM usage_share l WHERE l.algorithm = h.algorithm
 			AND l.digest = h.digest AND l.namespace_id = h.home LIMIT 1) s
 	)
-	SELECT (usage_part(1::smallint, s.package_ids, s.live > 0, 0, s.size)).* FROM shares s WHERE s.packages = 1
+	SELECT (usage_part(:USAGE_PACKAGE::smallint, s.package_ids, s.live > 0, 0, s.size)).* FROM shares s
+	WHERE s.packages = 1
 	UNION ALL
-	SELECT (usage_part(2::smallint, s.namespace_id, s.live > 0, s.size, 0)).* FROM shares s
+	SELECT (usage_part(:USAGE_ACCOUNT::smallint, s.namespace_id, s.live > 0, s.size, 0)).* FROM shares s
 	UNION ALL
-	SELECT (usage_part(2::smallint, b.home, b.live, 0, b.size)).* FROM blobs b WHERE b.homes = 1
+	SELECT (usage_part(:USAGE_ACCOUNT::smallint, b.home, b.live, 0, b.size)).* FROM blobs b WHERE b.homes = 1
 	UNION ALL
-	SELECT (usage_part(3::smallint, 0, b.live_anywhere, b.size, b.size)).* FROM blobs b;
+	SELECT (usage_part(:USAGE_REGISTRY::smallint, 0, b.live_anywhere, b.size, b.size)).* FROM blobs b;
 END $$;
 
 -- Applies changes as the difference between the blobs' old and new contributions. Rows are changed one by one, here and
@@ -94,10 +95,10 @@ BEGIN
 
 	INSERT INTO usage_sum AS s (kind, id, live, live_alone, gone, gone_alone, home)
 	SELECT p.kind, p.id, sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n), sum(p.gone_alone * p.n),
-		CASE p.kind WHEN 1 THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END
+		CASE p.kind WHEN :USAGE_PACKAGE THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END
 	FROM (SELECT b.*, -1 AS n, false AS moved FROM unnest(before) b
 		UNION ALL SELECT a.*, 1, false FROM usage_parts(changes) a
-		UNION ALL SELECT (usage_part(1::smallint, c.package_id, h.version > 0, c.size, 0)).*, h.n,
+		UNION ALL SELECT (usage_part(:USAGE_PACKAGE::smallint, c.package_id, h.version > 0, c.size, 0)).*, h.n,
 				c.old_home IS DISTINCT FROM c.new_home
 			FROM unnest(changes) c
 			CROSS JOIN LATERAL (VALUES (c.old_version, -1), (c.new_version, 1)) h(version, n)
@@ -306,7 +307,7 @@ BEGIN
 	INSERT INTO usage_due (package_id) VALUES (NEW.id);
 	PERFORM quota_manifests_add(c.home, NULL, c.sign * quota_manifests_count(c.home, NEW.id))
 	FROM (VALUES (OLD.namespace_id, OLD.deleted_at, -1), (NEW.namespace_id, NEW.deleted_at, 1)) c(home, gone, sign)
-	WHERE c.gone IS NULL AND EXISTS (SELECT FROM quota q WHERE q.kind = 2 AND q.id = c.home OFFSET 0);
+	WHERE c.gone IS NULL AND EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_ACCOUNT AND q.id = c.home OFFSET 0);
 	RETURN NULL;
 END $$;
 
@@ -321,7 +322,8 @@ BEGIN
 	IF NOT FOUND THEN
 		SELECT 0, 0, 0, 0 INTO live, live_alone, gone, gone_alone;
 	END IF;
-	owned := its_kind = 1 AND namespace_owned((SELECT p.namespace_id FROM package p WHERE p.id = its_id), person);
+	owned := its_kind = :USAGE_PACKAGE
+		AND namespace_owned((SELECT p.namespace_id FROM package p WHERE p.id = its_id), person);
 	complete := EXISTS (SELECT FROM usage_place p WHERE p.last = 0);
 END $$;
 

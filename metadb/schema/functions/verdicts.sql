@@ -48,9 +48,11 @@ DECLARE
 	ids integer[] := ARRAY(SELECT unnest((SELECT s.components FROM version_scan s WHERE s.manifest_id = q.id))
 		FROM unnest(p_images) AS q(id));
 BEGIN
-	RETURN (SELECT ARRAY[count(*) FILTER (WHERE f.severity = 4), count(*) FILTER (WHERE f.severity = 3),
-			count(*) FILTER (WHERE f.severity = 2), count(*) FILTER (WHERE f.severity = 1),
-			count(*) FILTER (WHERE f.severity = 0), count(f.fixed_in)]
+	RETURN (SELECT ARRAY[count(*) FILTER (WHERE f.severity = :SEVERITY_CRITICAL),
+		count(*) FILTER (WHERE f.severity = :SEVERITY_HIGH),
+			count(*) FILTER (WHERE f.severity = :SEVERITY_MEDIUM),
+				count(*) FILTER (WHERE f.severity = :SEVERITY_LOW),
+			count(*) FILTER (WHERE f.severity = :SEVERITY_UNKNOWN), count(f.fixed_in)]
 		FROM finding f WHERE f.component_id = ANY (ids));
 END $$;
 
@@ -287,7 +289,7 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	RETURN (SELECT until FROM (SELECT version_images(p_manifest_id) UNION SELECT p_manifest_id) AS q(id)
-		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR m.kind = 1
+		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR m.kind = :MANIFEST_IMAGE
 			AND manifest_own_class(m) <> manifest_content_class(m.bytes, m.subject_digest IS NOT NULL)
 			FROM manifest m WHERE m.id = q.id) LIMIT 1);
 END $$;

@@ -205,14 +205,14 @@ BEGIN
 	needs := '{}';
 	status := 1;
 	PERFORM FROM manifest l WHERE l.id = which AND l.package_id = in_package AND l.deleted_at IS NULL
-	AND (l.deferred_at IS NULL OR mode > 0) AND l.id <> ALL (without);
+	AND (l.deferred_at IS NULL OR mode > :VERSION_DEFER) AND l.id <> ALL (without);
 	IF NOT FOUND THEN
 		goes := '{}';
 		RETURN;
 	END IF;
 	status := 0;
 	more := goes;
-	WHILE mode = 2 AND cardinality(more) > 0 LOOP
+	WHILE mode = :VERSION_CASCADE AND cardinality(more) > 0 LOOP
 		more := ARRAY(SELECT n.id FROM versions_needing(more) AS n(id)
 			UNION SELECT r.id FROM versions_about(in_package, more) AS r(id)
 			EXCEPT SELECT g.id FROM unnest(goes || without) AS g(id) LIMIT most + 1);
@@ -223,12 +223,12 @@ BEGIN
 			RETURN;
 		END IF;
 	END LOOP;
-	IF mode < 2 THEN
+	IF mode < :VERSION_CASCADE THEN
 		needs := ARRAY(SELECT n.id FROM versions_needing(goes) AS n(id)
 			WHERE n.id <> ALL (without) ORDER BY n.id DESC LIMIT most);
 	END IF;
 	IF cardinality(needs) > 0 THEN
-		IF mode = 0 THEN
+		IF mode = :VERSION_DEFER THEN
 			waits := goes;
 		ELSE
 			status := 2;

@@ -31,19 +31,21 @@ CREATE OR REPLACE FUNCTION version_variety(its_kind smallint, artifact_type text
 RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE
 	WHEN layer_type IS NULL THEN NULL
-	WHEN its_kind = 2 THEN CASE artifact_type WHEN 'application/vnd.buildkit.cacheconfig.v0' THEN 3 ELSE 2 END
-	WHEN layer_type IN ('application/vnd.in-toto+json', 'application/vnd.dsse.envelope.v1+json') THEN 4
+	WHEN its_kind = :MANIFEST_INDEX THEN CASE artifact_type
+	WHEN 'application/vnd.buildkit.cacheconfig.v0' THEN :VERSION_ARTIFACT ELSE :VERSION_INDEX END
+	WHEN layer_type IN ('application/vnd.in-toto+json', 'application/vnd.dsse.envelope.v1+json')
+		THEN :VERSION_ATTESTATION
 	WHEN layer_type = 'application/vnd.dev.cosign.simplesigning.v1+json'
 		OR artifact_type IN ('application/vnd.cncf.notary.signature',
-			'application/vnd.dev.cosign.artifact.sig.v1+json') THEN 5
+			'application/vnd.dev.cosign.artifact.sig.v1+json') THEN :VERSION_SIGNATURE
 	WHEN artifact_type LIKE 'application/vnd.dev.sigstore.bundle.%'
 		OR layer_type LIKE 'application/vnd.dev.sigstore.bundle.%' THEN
 		CASE WHEN coalesce(annotations ->> 'dev.sigstore.bundle.predicateType',
 			'https://sigstore.dev/cosign/sign/v1') = 'https://sigstore.dev/cosign/sign/v1'
-		THEN 5 ELSE 4 END
+		THEN :VERSION_SIGNATURE ELSE :VERSION_ATTESTATION END
 	WHEN artifact_type IN ('application/vnd.oci.image.config.v1+json',
-		'application/vnd.docker.container.image.v1+json') THEN 1
-	ELSE 3 END::smallint
+		'application/vnd.docker.container.image.v1+json') THEN :VERSION_IMAGE
+	ELSE :VERSION_ARTIFACT END::smallint
 $$;
 
 -- The same, given the digest of the subject. An SBOM or an in-toto statement that is attached to a subject is an
@@ -51,8 +53,9 @@ $$;
 CREATE OR REPLACE FUNCTION version_variety(p_kind smallint, p_artifact_type text, p_layer_type text,
 	p_annotations jsonb, p_subject bytea)
 RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
-	SELECT CASE WHEN p_subject IS NOT NULL AND p_kind = 1 AND coalesce(p_artifact_type, '') || ' ' || p_layer_type
-		~* '\m(spdx3?|cyclonedx|syft|sbom|in-toto)\M' THEN 4::smallint
+	SELECT CASE WHEN p_subject IS NOT NULL AND p_kind = :MANIFEST_IMAGE
+		AND coalesce(p_artifact_type, '') || ' ' || p_layer_type
+		~* '\m(spdx3?|cyclonedx|syft|sbom|in-toto)\M' THEN :VERSION_ATTESTATION::smallint
 	ELSE version_variety(p_kind, p_artifact_type, p_layer_type, p_annotations) END
 $$;
 
@@ -90,7 +93,7 @@ BEGIN
 	FOR t IN SELECT m.id, w.platform, w.details::jsonb AS details
 		FROM unnest(algs, digs, platforms, details) AS w(alg, dig, platform, details)
 		CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = in_package
-			AND l.algorithm = w.alg AND l.digest = w.dig AND l.variety IS DISTINCT FROM 4
+			AND l.algorithm = w.alg AND l.digest = w.dig AND l.variety IS DISTINCT FROM :VERSION_ATTESTATION
 			AND (w.platform IS NULL OR l.platform IS NULL
 				OR (w.details IS NOT NULL AND l.os_details IS NULL)) LIMIT 1 FOR NO KEY UPDATE) m
 	LOOP
@@ -137,13 +140,13 @@ BEGIN
 	END IF;
 	FOR m IN SELECT * FROM manifest l WHERE l.id <= upto ORDER BY l.id DESC LIMIT p_most LOOP
 		corrected := NULL;
-		IF m.variety = 2 AND EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = m.id) THEN
+		IF m.variety = :VERSION_INDEX AND EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = m.id) THEN
 			m.artifact_type := index_artifact_type(m.artifact_type, m.subject_digest, m.bytes);
 			corrected := version_variety(m.kind, m.artifact_type, '', NULL);
-		ELSIF m.variety IN (1, 3) AND m.subject_digest IS NOT NULL THEN
+		ELSIF m.variety IN (:VERSION_IMAGE, :VERSION_ARTIFACT) AND m.subject_digest IS NOT NULL THEN
 			corrected := version_variety(m.kind, m.artifact_type, coalesce(first_layer_type(m.bytes), ''),
 				m.annotations, m.subject_digest);
-		ELSIF m.variety IN (4, 5) THEN
+		ELSIF m.variety IN (:VERSION_ATTESTATION, :VERSION_SIGNATURE) THEN
 			corrected := variety_certain(m.artifact_type, m.bytes);
 		END IF;
 		IF corrected <> m.variety AND NOT says_attestation(parent_says(m)) THEN
@@ -174,19 +177,19 @@ BEGIN
 		FOR m IN SELECT * FROM manifest WHERE variety IS NULL ORDER BY id LIMIT most
 			FOR NO KEY UPDATE SKIP LOCKED
 		LOOP
-			IF m.kind = 2 THEN
+			IF m.kind = :MANIFEST_INDEX THEN
 				m.artifact_type := index_artifact_type(m.artifact_type, m.subject_digest, m.bytes);
 			END IF;
 			what := version_variety(m.kind, m.artifact_type, coalesce(first_layer_type(m.bytes), ''),
 				m.annotations, m.subject_digest);
 			said := parent_says(m);
 			IF says_attestation(said) THEN
-				what := 4;
-			ELSIF what IN (1, 3) THEN
+				what := :VERSION_ATTESTATION;
+			ELSIF what IN (:VERSION_IMAGE, :VERSION_ARTIFACT) THEN
 				what := coalesce(variety_by_tags(m.id), what);
 			END IF;
 			UPDATE manifest SET variety = what, artifact_type = m.artifact_type,
-				platform = CASE WHEN what IN (1, 3)
+				platform = CASE WHEN what IN (:VERSION_IMAGE, :VERSION_ARTIFACT)
 					THEN coalesce(platform, version_platform(said -> 'platform')) END
 			WHERE id = m.id;
 			seen := seen + 1;
@@ -283,8 +286,8 @@ BEGIN
 	WHERE l.id = which;
 	what := version_variety(m.kind, m.artifact_type, coalesce(first_layer_type(m.bytes), ''), m.annotations,
 		m.subject_digest);
-	RETURN CASE WHEN what IN (4, 5) THEN what
-		WHEN what <> 2 THEN coalesce(variety_by_tags(which), m.kind) ELSE m.kind END;
+	RETURN CASE WHEN what IN (:VERSION_ATTESTATION, :VERSION_SIGNATURE) THEN what
+		WHEN what <> :VERSION_INDEX THEN coalesce(variety_by_tags(which), m.kind) ELSE m.kind END;
 END $$;
 
 -- An index's descriptor for one of its manifests, or NULL.
@@ -313,7 +316,7 @@ $$;
 CREATE OR REPLACE FUNCTION tags_say_what(which bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE manifest SET variety = w.what FROM variety_by_tags(which) AS w(what)
-	WHERE id = which AND variety IN (1, 3) AND w.what IS NOT NULL;
+	WHERE id = which AND variety IN (:VERSION_IMAGE, :VERSION_ARTIFACT) AND w.what IS NOT NULL;
 END $$;
 
 CREATE OR REPLACE FUNCTION version_is_back() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
@@ -380,7 +383,7 @@ BEGIN
 			AND m.algorithm = c.algorithm AND m.digest = c.digest LIMIT 1) k);
 	has_sbom := EXISTS (SELECT FROM (SELECT a.bytes FROM unnest(related) AS q(id)
 		CROSS JOIN LATERAL (SELECT m.variety, m.bytes FROM manifest m WHERE m.id = q.id LIMIT 1) a
-		WHERE a.variety = 4 LIMIT 10) s
+		WHERE a.variety = :VERSION_ATTESTATION LIMIT 10) s
 		WHERE encode(substring(s.bytes FOR 16384), 'escape') ~* '\m(spdx3?|cyclonedx|syft|sbom)\M');
 	patterns := ARRAY(SELECT r.pattern FROM tag_rules(p_package) r);
 	IF cardinality(patterns) > 0 THEN
