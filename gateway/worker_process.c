@@ -44,6 +44,7 @@
 #include "metadb/core/cache.h"
 #include "metadb/core/metadb.h"
 #include "metadb/credentials/key_watch.h"
+#include "metadb/problems/reporter.h"
 #include "metadb/secrets/secret_watch.h"
 #include "metadb/transfer/transfer.h"
 #include "proto/async/task.h"
@@ -55,19 +56,21 @@
 #include "proto/base/metrics.h"
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/process.h"
 #include "storage/bucket/bucket.h"
 #include "storage/client/cache.h"
 #include "storage/client/client.h"
 
-#define START_TICK_MS  50
-#define START_MS       3000 /* then accept connections even if not ready */
-#define TICK_MS	       500
-#define SEND_MS	       200
-#define ABORT_GRACE_MS 3000
-#define REST_MS	       20
-#define COUNT_MS       2000 /* less than ABORT_GRACE_MS */
-#define ZMQ_THREADS    1
+#define START_TICK_MS	 50
+#define START_MS	 3000 /* then accept connections even if not ready */
+#define TICK_MS		 500
+#define SEND_MS		 200
+#define ABORT_GRACE_MS	 3000
+#define REST_MS		 20
+#define COUNT_MS	 2000 /* less than ABORT_GRACE_MS */
+#define EXPIRY_WARNING_S (14 * 86400L)
+#define ZMQ_THREADS	 1
 
 /* What only this file needs of a worker. */
 struct worker_process {
@@ -77,6 +80,7 @@ struct worker_process {
 	struct conn_limit conn_limit;
 	struct gateway_key *key; /* NULL: it has none */
 	struct secret_watch *secrets;
+	struct problem_reporter *problems;
 	struct remote_runner *jobs;
 	int channel;
 	struct watch channel_watch;
@@ -208,6 +212,23 @@ static void listen_when_ready(struct worker_process *p)
 		http_server_listen(p->worker.server, p->listeners[i]);
 }
 
+static void report_problems(struct worker_process *p)
+{
+	struct worker *w = &p->worker;
+	bool no_quorum = p->listening && map_watch_view(w->map) != NULL &&
+			 !store_client_quorum_up(w->store);
+	time_t end = p->tls != NULL ? tls_end(p->tls) : 0;
+	char expiry[64] = "";
+	struct tm tm;
+
+	problem_set(PROBLEM_WRITE_QUORUM_LOST,
+		    no_quorum ? "too few storage daemons are available for a push" : NULL);
+	if (end != 0 && end < time(NULL) + EXPIRY_WARNING_S && gmtime_r(&end, &tm) != NULL)
+		strftime(expiry, sizeof(expiry), "its TLS certificate is valid until %FT%TZ",
+			 &tm);
+	problem_set(PROBLEM_CERTIFICATE_EXPIRING, expiry);
+}
+
 static void on_tick(void *arg)
 {
 	struct worker_process *p = arg;
@@ -220,6 +241,7 @@ static void on_tick(void *arg)
 		metric_set(M_CACHE_BYTES, (int64_t)cache_index_ready_bytes(p->cache));
 	report_readiness(p);
 	listen_when_ready(p);
+	report_problems(p);
 	timer_start_aligned(&p->tick, p->listening ? TICK_MS : START_TICK_MS);
 }
 
@@ -381,6 +403,7 @@ static void open_clients(struct worker_process *p)
 
 	metadb_options_load(&options, w->name);
 	w->metadb = metadb_open(w->loop, &options);
+	p->problems = problem_reporter_new(w->metadb, w->name, w->set->gateway_name);
 	p->secrets = secret_watch_new(w->metadb, false);
 	w->keys = key_watch_new(w->metadb);
 	w->bearer_cache = bearer_cache_new();
@@ -488,6 +511,7 @@ static void tear_down(struct worker_process *p)
 	remote_runner_free(p->jobs);
 	gateway_key_free(p->key);
 	secret_watch_free(p->secrets);
+	problem_reporter_free(p->problems);
 	key_watch_free(w->keys);
 	bearer_cache_free(w->bearer_cache);
 	issuer_keys_free(w->issuer_keys);

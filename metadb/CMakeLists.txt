@@ -37,6 +37,7 @@ packhouse_library(packhouse_metadb
 	packages/usage.c packages/versions.c
 	pg/batch.c pg/bind.c pg/conn.c pg/connect.c pg/error.c pg/timeout.c pg/poller.c pg/pool.c pg/prepared.c
 	pg/group.c pg/rows.c pg/servers.c pg/socket.c pg/url.c pg/watchdog.c
+	problems/list.c problems/reporter.c
 	remotes/cache_refs.c remotes/eviction.c remotes/fills.c remotes/gauges.c remotes/jobs.c remotes/manage.c
 	remotes/mirrors.c remotes/remotes.c remotes/rule_state.c
 	registry/auth_cache.c registry/blobs.c registry/deletes.c registry/lookup_authorize.c registry/lookup_blob.c
@@ -64,7 +65,7 @@ packhouse_program(packhouse-metadb
 	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
 	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
 	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c
-	keeper/cli/scanner_token.c keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/streams.c keeper/cli/verify_images.c
+	keeper/cli/scanner_token.c keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/status.c keeper/cli/streams.c keeper/cli/verify_images.c
 	keeper/kubernetes/api.c keeper/kubernetes/rollout.c
 	keeper/replication/blob_recovery.c keeper/replication/cluster.c keeper/replication/compare.c
 	keeper/replication/eta.c keeper/replication/flap_damping.c keeper/replication/inventory.c

@@ -1,6 +1,6 @@
 # The command-line client. It compiles the few files of proto/ that it uses, because packhouse_base needs libevent and ZeroMQ.
 set(shared base/arena.c base/err.c base/log.c base/log_json.c base/pem.c base/plain_text.c base/spelling.c base/utf8.c
-	json/json_text.c settings/value.c)
+	json/json_text.c json/problem_text.c settings/value.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 packhouse_library(packhouse_client_syntax syntax.c url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
 
@@ -9,7 +9,7 @@ add_executable(packhouse-client
 	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
 	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
 	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c
-	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c)
+	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/status.c)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_syntax)
 
 # On a server, `packhouse` is the script that also manages the host, and runs this program. The component "client" installs

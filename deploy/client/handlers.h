@@ -106,4 +106,5 @@ void delegation_revoke(void);
 void repo_list(void);
 void repo_add(void);
 void repo_remove(void);
+void command_status(void);
 void command_api(void);

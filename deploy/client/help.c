@@ -66,8 +66,9 @@ static const struct command *all_commands(void)
 	char *rest = format("%s", or_else(environment("PACKHOUSE_HOST_COMMANDS"), "")), *line;
 	size_t count = 0;
 
-	for (; command_table[count].synopsis != NULL; count++)
-		all[count] = command_table[count];
+	for (const struct command *c = command_table; c->synopsis != NULL; c++)
+		if (!on_server() || !equal(c->synopsis, "status")) /* the script has its own */
+			all[count++] = *c;
 	while (count < COMMANDS_MAX && (line = strsep(&rest, "\n")) != NULL) {
 		const char *synopsis = strsep(&line, "|");
 

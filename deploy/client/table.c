@@ -233,6 +233,10 @@ const struct command command_table[] = {
 	{"robot remove ORG/NAME [--dry-run]", "deletes a robot and revokes its tokens",
 	 robot_remove},
 
+	{"status",
+	 "lists the registry's problems, with a remedy for each; exits with 1 if one "
+	 "needs action",
+	 command_status},
 	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
 	 "lists ORG's audit log, newest first; without ORG, lists your own (site "
 	 "administrators get the registry's log)",

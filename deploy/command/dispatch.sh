@@ -46,6 +46,9 @@ is_host_command() {
 	running | complete) ;;
 	'' | help) [[ " $* " = *' --version '* ]] || ! find_client ;;
 	version) [[ "${operands[*]} $word" = 'version version' && " $* " != *' --json '* ]] ;;
+	status) # without a local registry, the client asks the one to which the user is logged in
+		[[ -n ${client_dir-}${PACKHOUSE_DIR-} || -e $dir/packhouse.options ]] || ! find_client
+		;;
 	*) find_command "${operands[@]:0:2}" ;;
 	esac
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "proto/base/plain_text.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/rows.h"
 
 #define FILE_MAX ((size_t)1024 * 1024)
@@ -112,6 +113,7 @@ static size_t print_metrics(FILE *out, const char *prefix)
 	fputs("| Metric | Type | Labels | Description |\n|---|---|---|---|\n", out);
 	for (size_t i = 0; i < METRIC_ROWS;) {
 		const struct metric_row *first = &METRICS[i];
+		bool is_problem = strcmp(first->name, "packhouse_keeper_problems") == 0;
 
 		if (strncmp(first->name, prefix, strlen(prefix)) != 0) {
 			i++;
@@ -121,13 +123,31 @@ static size_t print_metrics(FILE *out, const char *prefix)
 		/* A metric has one row for each value of its label. */
 		for (; i < METRIC_ROWS && strcmp(METRICS[i].name, first->name) == 0;
 		     i++, count++)
-			if (first->label[0] != '\0')
+			if (first->label[0] != '\0' && !is_problem)
 				fprintf(out, "%s `%s`", &METRICS[i] == first ? "" : ",",
 					METRICS[i].label);
+		if (is_problem)
+			fputs(" [`code`, `severity`](problems.md#codes)", out);
 		/* metric_set_why() adds this label at run time. */
 		if (first->label[0] == '\0' && strstr(first->help, "`why`") != NULL)
 			fputs(" `why`", out);
 		fprintf(out, " | %s. |\n", first->help);
+	}
+	return count;
+}
+
+static size_t print_problems(FILE *out, const char *severity)
+{
+	size_t count = 0;
+
+	fputs("| Code | Meaning | Remedy |\n|---|---|---|\n", out);
+	for (enum problem p = 0; p < PROBLEM_COUNT; p++) {
+		const struct problem_kind *kind = &problem_catalog[p];
+
+		if (strcmp(kind->severity, severity) != 0)
+			continue;
+		fprintf(out, "| `%s` | %s. | %s. |\n", kind->code, kind->summary, kind->remedy);
+		count++;
 	}
 	return count;
 }
@@ -260,6 +280,7 @@ int main(int argc, char **argv)
 	generator_end(&g);
 	generate_tables(&g, "deploy/docs/settings.md", print_settings, SETTING_ROW_COUNT);
 	generate_tables(&g, "deploy/docs/metrics.md", print_metrics, METRIC_ROWS);
+	generate_tables(&g, "deploy/docs/problems.md", print_problems, PROBLEM_COUNT);
 	generate_commands(&g, argv + 2 + g.check);
 	generate_rest_api(&g);
 	arena_free(g.a);

@@ -46,7 +46,9 @@ static const struct area {
 	{"single-sign-on", "Single sign-on", {"single_sign_on.json"}},
 	{"delegations", "Delegations", {"delegations.json"}},
 	{"audit-log", "Audit log", {"audit.json"}},
-	{"cluster", "Storage cluster and maintenance mode", {"storage.json", "modes.json"}},
+	{"cluster",
+	 "Problems, storage cluster and maintenance mode",
+	 {"problems.json", "storage.json", "modes.json"}},
 	{"server", "Server information", {"base.json"}},
 };
 #define AREA_COUNT (sizeof(AREAS) / sizeof(AREAS[0]))

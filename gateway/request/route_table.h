@@ -522,6 +522,7 @@ ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_t
 ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get)
 ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
 
+ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list)
 ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)
 ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)

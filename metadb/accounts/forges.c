@@ -3,6 +3,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+#include "proto/problems/problems.h"
 
 #define RESTORE_BATCH 500 /* packages per transaction */
 #define BY_LOGIN \
@@ -105,4 +106,25 @@ int await_forge_repository_delete(struct metadb *db, const struct actor *who,
 {
 	return await_db_exec(db, DB_WRITE("SELECT forge_repository_delete(" ACTOR_SQL ", $5)",
 					  who, repository));
+}
+
+static void set_problems(void *unused, struct pg_rows *r, int row)
+{
+	(void)unused;
+	problem_set(PROBLEM_FORGE_SYNC_FAILING, pg_text(r, row, 0));
+	problem_set(PROBLEM_FORGE_REMOVALS_HELD, pg_text(r, row, 1));
+	problem_set(PROBLEM_FORGE_SYNC_INCOMPLETE, pg_text(r, row, 2));
+}
+
+int await_forge_problems_report(struct metadb *db, const char *const *login, size_t count,
+				const char *file_error)
+{
+	struct arena *a = arena_new();
+	int rc = await_db_row(db, a,
+			      DB_READ("SELECT * FROM forge_problems($1, $2)",
+				      db_texts(login, count), file_error),
+			      set_problems, NULL);
+
+	arena_free(a);
+	return rc;
 }

@@ -52,3 +52,8 @@ int await_forge_repository(struct metadb *db, const struct actor *who, int64_t r
 /* Deletes a repository, and saves its package links and its Actions and Codespaces access. */
 int await_forge_repository_delete(struct metadb *db, const struct actor *who,
 				  int64_t repository) MUST_CHECK;
+
+/* Reports the last results of these organizations as problems of this process, together with
+ * `file_error`, the reason why the list of forges cannot be read, unless that is "". */
+int await_forge_problems_report(struct metadb *db, const char *const *login, size_t count,
+				const char *file_error) MUST_CHECK;

@@ -38,6 +38,7 @@ struct keeper {
 	struct cluster cluster;
 	struct keeper_lease lease;
 	struct jobs *jobs;
+	struct problem_reporter *problems;
 	struct outgoing *outgoing; /* the HTTP client for other servers */
 	struct keeper_bucket bucket;
 	struct throttles paces;
@@ -95,6 +96,9 @@ void node_registry_close(struct node_registry *r); /* no registration may run */
 const char *node_registry_address(const struct node_registry *r);
 /* Has the daemon with this disk announced itself since this keeper started? */
 bool node_registry_heard(const struct node_registry *r, const char *uuid);
+/* Returns a line "NAME TEXT" for each running daemon that announces this enum wire_state. */
+const char *node_registry_describe(const struct node_registry *r, struct arena *a,
+				   unsigned state, const char *text);
 
 /* Makes the identity of a keeper that has just begun to listen at this address. */
 void keeper_lease_begin(struct keeper_lease *lease, const char *address);

@@ -23,6 +23,7 @@
 #include "proto/base/address.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 #include "proto/wire/frame.h"
 
@@ -41,6 +42,7 @@ struct daemon_entry {
 	int refused;			 /* the code it was refused with, 0: not */
 	int64_t registered_ms;
 	int64_t heard_ms;
+	unsigned state;	       /* enum wire_state, as announced last */
 	bool busy;	       /* a task works on it */
 	uint64_t bad;	       /* corrupt replicas that it has dropped, as announced last */
 	uint64_t bad_compared; /* its value when the daemon's partitions were made due for it */
@@ -288,6 +290,21 @@ bool node_registry_heard(const struct node_registry *r, const char *uuid)
 	return false;
 }
 
+const char *node_registry_describe(const struct node_registry *r, struct arena *a,
+				   unsigned state, const char *text)
+{
+	const char *lines = "";
+
+	for (size_t i = 0; i < r->count && strlen(lines) < PROBLEM_DETAILS_MAX; i++) {
+		const struct daemon_entry *e = r->entry[i];
+
+		if ((e->state & state) != 0 && e->id != 0 &&
+		    clock_now_ms() - e->heard_ms < settings()->keeper_heartbeat_timeout)
+			lines = arena_printf(a, "%s%s %s\n", lines, e->heard.name, text);
+	}
+	return lines;
+}
+
 static struct daemon_entry *entry_of(struct node_registry *r, const char *uuid)
 {
 	struct daemon_entry *e;
@@ -315,6 +332,7 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 		 const struct peer_key *key)
 {
 	e->heard_ms = clock_now_ms();
+	e->state = m->state;
 	memset(&e->heard, 0, sizeof(e->heard));
 	snprintf(e->heard.uuid, sizeof(e->heard.uuid), "%s", m->uuid);
 	snprintf(e->heard.name, sizeof(e->heard.name), "%s", m->name);

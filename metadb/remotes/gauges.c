@@ -3,6 +3,7 @@
 
 #include "metadb/core/query.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 
 #define INTERVAL_MS 5000
 
@@ -47,6 +48,18 @@ int await_remote_gauges_update(struct metadb *db, bool any_remote)
 			"FROM remote WHERE active AND greatest(reported_at, rests_until) "
 			"> now() - interval '15 minutes'"),
 		set_gauges, NULL);
+	arena_free(a);
+	return rc;
+}
+
+int await_disabled_remotes_report(struct metadb *db)
+{
+	struct arena *a = arena_new();
+	const char *details;
+	int rc = await_db_text(db, a, DB_READ("SELECT remotes_disabled()"), &details);
+
+	if (rc == 0)
+		problem_set(PROBLEM_REMOTE_DISABLED, details);
 	arena_free(a);
 	return rc;
 }

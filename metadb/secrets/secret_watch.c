@@ -12,6 +12,7 @@
 #include "metadb/pg/poller.h"
 #include "metadb/secrets/secrets.h"
 #include "proto/base/log.h"
+#include "proto/problems/problems.h"
 
 #define REPORT_MS 5000
 
@@ -32,6 +33,7 @@ static void bind_report(void *arg, struct arena *a, struct pg_stmt *stmt)
 	char *ids, *end;
 
 	w->file_error = secrets_load_keys(a, &w->ring);
+	problem_set(PROBLEM_SECRETS_KEY_INVALID, w->ring.bad_line != 0 ? w->file_error : NULL);
 	ids = end = arena_alloc(a, w->ring.count * (SECRET_ID_DIGITS + 1) + 1);
 	for (size_t i = w->ring.count; i-- > 0;) {
 		end = mempcpy(end, w->ring.key[i].id, SECRET_ID_DIGITS);

@@ -137,6 +137,9 @@ METRIC(DATABASE_AGAIN,   COUNTER,   "packhouse_process_database_repeated_total",
 METRIC(DATABASE_THROTTLED, COUNTER, "packhouse_process_database_throttled_total", "", "Statements that waited because their caller had used up its share of the pool")
 METRIC(DATABASE_UP,      GAUGE,     "packhouse_process_database_connections", "", "Open connections to PostgreSQL")
 
+#define PROBLEM(id, code, severity, ...) METRIC(PROBLEM_##id, GAUGE, "packhouse_keeper_problems", "code=\"" code "\",severity=\"" severity "\"", "Occurrences of each problem that `packhouse status` lists. While `database_unavailable` is 1, the other codes keep their last values")
+#include "proto/problems/problem_table.h"
+#undef PROBLEM
 METRIC(KEEPER_EPOCH,     GAUGE,     "packhouse_keeper_epoch", "", "Epoch (revision number) of the cluster map. 0 means that no map exists yet and the registry cannot serve")
 METRIC(KEEPER_NODES,     GAUGE,     "packhouse_keeper_nodes", "", "Registered storage daemons, excluding those that are marked out and being removed")
 METRIC(KEEPER_NODES_ALIVE, GAUGE,   "packhouse_keeper_nodes_alive", "", "Storage daemons that sent a heartbeat within keeper.heartbeat_timeout")

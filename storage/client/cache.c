@@ -16,6 +16,7 @@
 #include "proto/async/failpoint.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 #include "storage/client/client_private.h"
 #include "storage/client/get.h"
 
@@ -89,6 +90,8 @@ static void pause_cache(struct chunk_cache *k, bool hits_too, const char *why)
 			 hits_too ? "reads,writes" : "writes", k->dir->path, why);
 	}
 	metric_set(M_CACHE_FAILING, 1);
+	problem_set_for(PROBLEM_CHUNK_CACHE_FAILING,
+			"could not use its chunk cache in the last five minutes", FAILING_MS);
 	k->failing_until_ms = now + FAILING_MS;
 	k->no_fills_until_ms = now + PAUSE_MS;
 	if (hits_too)

@@ -4,7 +4,8 @@ import re
 
 # room: the rooms directly below it; it may also include whatever those may
 ROOMS = {
-    "proto/base": [],
+    "proto/problems": [],
+    "proto/base": ["proto/problems"],
     "proto/json": ["proto/base"],
     "proto/settings": ["proto/base"],
     "proto/async": ["proto/settings"],
@@ -24,6 +25,7 @@ ROOMS = {
     "metadb/accounts": ["metadb/core"],
     "metadb/secrets": ["metadb/core"],
     "metadb/credentials": ["metadb/accounts", "metadb/secrets"],
+    "metadb/problems": ["metadb/core"],
     "metadb/objects": ["metadb/core"],
     "metadb/registry": ["metadb/credentials", "metadb/objects"],
     "metadb/transfer": ["metadb/registry", "storage/client", "storage/bucket"],
@@ -35,7 +37,8 @@ ROOMS = {
     "metadb/cluster/planner": ["proto/model"],
     "metadb/cluster": ["metadb/credentials", "metadb/objects", "metadb/cluster/planner"],
     "metadb/migrate": ["proto/model", "proto/async"],
-    "metadb": ["metadb/remotes", "metadb/trust", "metadb/hooks", "metadb/cluster", "metadb/migrate"],
+    "metadb": ["metadb/remotes", "metadb/trust", "metadb/hooks", "metadb/cluster", "metadb/migrate",
+               "metadb/problems"],
     "metadb/keeper/forges": ["proto/json", "proto/model", "proto/outgoing", "proto/compute"],
     "metadb/keeper/sync": ["metadb/credentials", "metadb/keeper/forges"],
     "metadb/keeper/replication": ["metadb/cluster", "storage/client", "storage/bucket"],

@@ -40,6 +40,9 @@ static const char usage[] =
 	"      working. If FILE contains the scanner's current token, print that token\n"
 	"      and change nothing. FILE may be - for standard input.\n"
 	"      With --remove, delete the scanner NAME.\n"
+	"  status [--json]\n"
+	"      List the registry's problems, with a remedy for each. The exit status is 1\n"
+	"      if one of them is a warning or critical.\n"
 	"  check [--sample N] [--json]\n"
 	"      Check the database and the stored replicas for consistency (read-only).\n"
 	"      --sample compares the replicas of only N partitions. Exit status: 0 if\n"
@@ -188,7 +191,7 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 		{"bucket", "timeout", .value = &o->bucket.timeout},
 		{"bucket", "yes", .is_set = &o->bucket.yes},
 		{"check", "sample", .value = &o->sample},
-		{"check", "json", .is_set = &o->json},
+		{"check status", "json", .is_set = &o->json},
 		{"migrate", "wait", .value = &o->wait},
 		{"migrate", "dry-run", .is_set = &o->dry_run},
 		{"nodes", "json", .is_set = &o->nodes.json},
@@ -271,6 +274,8 @@ static int run(const char *command, const struct options *o)
 		return keeper_serve();
 	if (strcmp(command, "adopt") == 0)
 		return keeper_adopt();
+	if (strcmp(command, "status") == 0)
+		return keeper_status(o->json);
 	if (strcmp(command, "check") == 0)
 		return keeper_check(parse_sample(o->sample), o->json);
 	if (strcmp(command, "sync") == 0)

@@ -14,6 +14,7 @@
 #include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/cli/keys.h"
 #include "metadb/keeper/jobs/job.h"
+#include "metadb/problems/reporter.h"
 #include "proto/async/probe.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
@@ -169,6 +170,7 @@ static int start(struct keeper *k)
 	if (rc < 0)
 		return rc;
 	keeper_lease_begin(&k->lease, node_registry_address(k->registry));
+	k->problems = problem_reporter_new(k->db, k->lease.endpoint, NULL);
 	cluster_open(&k->cluster, k->loop, k->pool, k->db, "packhouse-metadb");
 	k->planner = thread_pool_new(k->loop, "planner", 1);
 	compute_open(k->loop);
@@ -212,6 +214,7 @@ int keeper_serve(void)
 	outgoing_free(k.outgoing);
 	throttles_free(&k.paces);
 	strays_free(&k.strays);
+	problem_reporter_free(k.problems);
 	metadb_close(k.db);
 	if (k.planner != NULL)
 		thread_pool_free(k.planner);

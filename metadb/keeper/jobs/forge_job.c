@@ -257,6 +257,8 @@ static int await_sync_next(struct forge_job *f)
 		rc = rc < 0 ? rc : 1;
 	}
 	update_metrics(f);
+	if (rc == 0)
+		rc = await_forge_problems_report(f->db, login, list.count, f->file_error);
 	arena_free(a);
 	return rc;
 }

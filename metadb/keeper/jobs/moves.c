@@ -19,6 +19,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
@@ -239,6 +240,7 @@ static int await_plan(struct round *r)
 		log_warn("rebalancing cannot move all replicas to their targets", "why=\"%s\"",
 			 r->plan.blocked_by);
 	k->why_not = r->plan.blocked_by;
+	problem_set(PROBLEM_REBALANCING_BLOCKED, k->why_not);
 	/*
 	 * A partition has one move at a time. While a replica is being added, only the moves
 	 * that must happen are started, and they take its place.
@@ -347,6 +349,7 @@ static void report_stuck_writer(struct keeper *k, const char *writer)
 			 "who=\"%s\"", writer);
 	snprintf(k->writer, sizeof(k->writer), "%s", writer == NULL ? "" : writer);
 	metric_set_why(M_KEEPER_MOVES_STUCK, writer == NULL ? NULL : k->writer);
+	problem_set(PROBLEM_TRANSACTION_STUCK, writer);
 }
 
 static int await_steps(struct round *r)

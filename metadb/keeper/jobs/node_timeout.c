@@ -8,6 +8,7 @@
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
 /* The most downtime that one round can add. */
@@ -94,6 +95,12 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 	if (j.rc < 0)
 		return j.rc;
 	metric_set_why(M_KEEPER_OUT_HELD, j.mark_out.blocked_by);
+	problem_set(PROBLEM_DAEMON_NOT_MARKED_OUT,
+		    j.mark_out.blocked_by == NULL
+			    ? NULL
+			    : arena_printf(a,
+					   "%s is unreachable but has not been marked out: %s",
+					   j.mark_out.first, j.mark_out.blocked_by));
 	if (j.mark_out.blocked_by != k->out_held_by && j.mark_out.blocked_by != NULL)
 		log_warn("a storage daemon has been unreachable for longer than "
 			 "keeper.out_after but cannot be marked out",

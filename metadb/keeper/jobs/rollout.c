@@ -7,6 +7,7 @@
 #include "metadb/keeper/kubernetes/api.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
 /* Gateways need this long to connect to a restarted daemon and to report missed writes. */
@@ -102,6 +103,7 @@ static void report(struct rollout *state, const struct round *r)
 	}
 	memcpy(state->blocked, blocked, sizeof(blocked));
 	metric_set(M_KEEPER_ROLLOUT_BLOCKED, *blocked != '\0');
+	problem_set(PROBLEM_ROLLOUT_BLOCKED, blocked);
 }
 
 int await_rollout_job(struct job *job)

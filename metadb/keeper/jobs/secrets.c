@@ -8,6 +8,7 @@
 #include "metadb/secrets/secrets.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
 
 #define ROUND_MS 2000
 #define SCAN_MS	 60000
@@ -53,6 +54,17 @@ static void note_active_key(struct secrets_job *s)
 	s->next_scan_ms = 0;
 }
 
+static void report_unreadable(const struct secrets_scan *scan)
+{
+	struct arena *a = arena_new();
+	const char *lines = "";
+
+	for (int i = 0; i < scan->unreadable && i < SECRETS_LISTED_MAX; i++)
+		lines = arena_printf(a, "%scannot decrypt the %s\n", lines, scan->listed[i]);
+	problem_set(PROBLEM_SECRETS_UNREADABLE, lines);
+	arena_free(a);
+}
+
 static int await_scan(struct metadb *db, struct secrets_job *s)
 {
 	struct secrets_scan scan;
@@ -68,6 +80,7 @@ static int await_scan(struct metadb *db, struct secrets_job *s)
 		log_error("some secrets cannot be decrypted; `packhouse secrets` lists them",
 			  "count=%lld", (long long)scan.unreadable);
 	s->unreadable = scan.unreadable;
+	report_unreadable(&scan);
 	s->next_scan_ms = clock_now_ms() + SCAN_MS;
 	return 0;
 }

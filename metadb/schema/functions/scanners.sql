@@ -95,6 +95,14 @@ CREATE OR REPLACE FUNCTION scanner_time(p_time timestamptz) RETURNS text LANGUAG
 	SELECT to_char(p_time AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
 $$;
 
+-- The owners or packages of up to 20 policies.
+CREATE OR REPLACE FUNCTION policies_needing_scanner() RETURNS SETOF text LANGUAGE sql STABLE AS $$
+	SELECT a.login || coalesce('/' || p.name, '') FROM policy y
+	LEFT JOIN package p ON p.id = y.package_id AND p.deleted_at IS NULL
+	JOIN account a ON a.id = coalesce(y.account_id, p.namespace_id) AND a.deleted_at IS NULL
+	WHERE y.document ?| '{signers,vulnerabilities}' LIMIT 20
+$$;
+
 -- The body of GET /admin/scanners.
 CREATE OR REPLACE FUNCTION scanner_list(p_lease interval, p_stale interval) RETURNS json LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -118,11 +126,8 @@ BEGIN
 					WHERE state = 'failed'),
 				'oldest_seconds', (scan_gauges()).oldest)
 			FROM scan_job),
-		'required_by', (SELECT coalesce(json_agg(h.name ORDER BY h.name), '[]') FROM (
-			SELECT a.login || coalesce('/' || p.name, '') AS name FROM policy y
-			LEFT JOIN package p ON p.id = y.package_id AND p.deleted_at IS NULL
-			JOIN account a ON a.id = coalesce(y.account_id, p.namespace_id) AND a.deleted_at IS NULL
-			WHERE y.document ?| '{signers,vulnerabilities}' LIMIT 20) h),
+		'required_by', (SELECT coalesce(json_agg(name ORDER BY name COLLATE "C"), '[]')
+			FROM policies_needing_scanner() name),
 		'database_built_at', scanner_time(newest),
 		'stale', EXISTS (SELECT FROM scanner) AND coalesce(newest < now() - p_stale, true));
 END $$;

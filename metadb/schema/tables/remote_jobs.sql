@@ -23,6 +23,7 @@ CREATE TABLE remote_job (
 CREATE INDEX remote_job_due ON remote_job (due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX remote_job_queue ON remote_job (remote_id, due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX remote_job_running ON remote_job (remote_id) WHERE lease IS NOT NULL;
+CREATE INDEX remote_job_failed ON remote_job (remote_id) WHERE message IS NOT NULL;
 
 -- The state of each tag of a rule. A digest in `reference` is a referrer that has yet to be pushed or pruned.
 -- Only release 0.3.0 uses the rows SUBJECT/REFERRER; see rule_referrer_adopt().

@@ -1,0 +1,89 @@
+/* Reports the problems that no other job observes, and exports the whole list as a metric. */
+#include <string.h>
+
+#include "metadb/cluster/storage_state.h"
+#include "metadb/keeper/jobs/job.h"
+#include "metadb/problems/list.h"
+#include "metadb/remotes/gauges.h"
+#include "proto/base/metrics.h"
+#include "proto/problems/problems.h"
+
+#define REMOTES_MS 45000
+
+static int await_check_partitions(struct keeper *k, struct arena *a)
+{
+	bool all_in_bucket =
+		k->bucket.usable && metric_value(M_KEEPER_BUCKET_WAITING_BLOBS) == 0;
+	struct storage_state s = {0};
+
+	if (k->figures.nodes_alive < k->figures.nodes && !all_in_bucket) {
+		int rc = await_storage_state(k->db, a, &s);
+		const struct cluster_view *view = map_watch_view(k->cluster.map);
+
+		if (rc < 0)
+			return rc;
+		if (view != NULL)
+			storage_state_count(&s, a, &view->map);
+	}
+	problem_set(PROBLEM_LAYERS_UNAVAILABLE,
+		    s.under_replicated[0] == 0
+			    ? NULL
+			    : arena_printf(a, "%u of %d partitions have no reachable replica",
+					   s.under_replicated[0], PARTITIONS));
+	return 0;
+}
+
+static int await_check(struct keeper *k, int64_t *remotes_due_ms)
+{
+	struct arena *a = arena_new();
+	int rc = await_check_partitions(k, a);
+
+	problem_set(PROBLEM_DISK_FULL,
+		    node_registry_describe(k->registry, a, WIRE_FULL, "has no space left"));
+	problem_set(PROBLEM_DISK_WRITE_FAILED,
+		    node_registry_describe(k->registry, a, WIRE_POISONED,
+					   "has failed to write to its disk"));
+	arena_free(a);
+	if (!k->figures.any_remote) {
+		problem_set(PROBLEM_REMOTE_DISABLED, NULL);
+	} else if (rc == 0 && clock_now_ms() >= *remotes_due_ms) {
+		*remotes_due_ms = clock_now_ms() + REMOTES_MS;
+		rc = await_disabled_remotes_report(k->db);
+	}
+	return rc;
+}
+
+static int64_t count_of(const json_t *list, const char *code)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(json_object_get(list, "problems"), i, entry) {
+		if (strcmp(json_string_value(json_object_get(entry, "code")), code) == 0)
+			return json_integer_value(json_object_get(entry, "count"));
+	}
+	return 0;
+}
+
+/* While the database is unavailable, the other codes keep their values, and alerts their state.
+ */
+int await_problems_job(struct job *job)
+{
+	struct keeper *k = job->keeper;
+	int rc = k->reachable ? await_check(k, job_state(job, sizeof(int64_t))) : 0;
+	json_t *list = NULL;
+	int listed = k->reachable && rc != -ECANCELED ? await_problem_list(k->db, &list)
+						      : ERR_UNAVAILABLE;
+
+	for (enum problem p = 0; p < PROBLEM_COUNT && listed == 0; p++)
+		metric_set((enum metric)(M_PROBLEM_DATABASE_UNAVAILABLE + p),
+			   count_of(list, problem_catalog[p].code));
+	metric_set(M_PROBLEM_DATABASE_UNAVAILABLE, listed < 0);
+	json_decref(list);
+	if (!k->reachable)
+		job->delay_ms = 500;
+	rc = rc < 0 ? rc : listed;
+	return rc == ERR_UNAVAILABLE ? 0 : rc; /* other jobs log an outage */
+}
+
+_Static_assert(PROBLEM_DATABASE_UNAVAILABLE == 0, "the metrics are indexed from this one");

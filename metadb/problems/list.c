@@ -1,0 +1,81 @@
+/* Combines the rows of problem_list() with the catalog. */
+#include "metadb/problems/list.h"
+
+#include <string.h>
+
+#include "metadb/core/query.h"
+#include "proto/problems/problems.h"
+#include "proto/settings/settings.h"
+
+static const char *const severities[] = {"critical", "warning", "info"};
+
+static void append(json_t *list, const struct problem_kind *kind, json_t *found)
+{
+	json_t *entry =
+		json_pack("{s:s, s:s, s:s, s:s}", "code", kind->code, "severity",
+			  kind->severity, "summary", kind->summary, "remedy", kind->remedy);
+
+	json_object_update(entry, found);
+	json_array_append_new(list, entry);
+}
+
+static struct problem_kind kind_of(const char *code)
+{
+	for (enum problem p = 0; p < PROBLEM_COUNT; p++)
+		if (strcmp(problem_catalog[p].code, code) == 0)
+			return problem_catalog[p];
+	return (struct problem_kind){code, "warning", "A newer release has found a problem",
+				     "Finish the upgrade to see the remedy"};
+}
+
+static bool has(const json_t *found, enum problem p)
+{
+	return json_object_get(found, problem_catalog[p].code) != NULL;
+}
+
+/* Consumes `found`, which maps each code to its `count` and `details`. */
+static json_t *list_json(json_t *found)
+{
+	bool stale = has(found, PROBLEM_DATABASE_UNAVAILABLE) ||
+		     has(found, PROBLEM_KEEPER_DOWN) ||
+		     has(found, PROBLEM_BUCKET_STATE_UNKNOWN) ||
+		     has(found, PROBLEM_UPGRADE_UNFINISHED);
+	json_t *list = json_array(), *value;
+	const char *code;
+
+	for (size_t i = 0; i < sizeof(severities) / sizeof(*severities); i++) {
+		json_object_foreach(found, code, value) {
+			struct problem_kind kind = kind_of(code);
+
+			if (strcmp(kind.severity, severities[i]) == 0)
+				append(list, &kind, value);
+		}
+	}
+	json_decref(found);
+	return json_pack("{s:b, s:o}", "stale", stale, "problems", list);
+}
+
+int await_problem_list(struct metadb *db, json_t **out)
+{
+	const struct settings *s = settings();
+	struct arena *a = arena_new();
+	json_t *found = NULL;
+	const char *text;
+	int rc = await_db_text(
+		db, a,
+		DB_READ("SELECT problem_list($1 * interval '1 ms', "
+			"$2 * interval '1 ms', $3 * interval '1 ms', $4, $5)::text",
+			s->keeper_heartbeat_timeout, s->gateway_scan_lease,
+			s->gateway_scan_stale, s->bucket_url, s->bucket_mode),
+		&text);
+
+	if (rc == 0 && (found = json_loads(text, 0, NULL)) == NULL)
+		rc = ERR_PROTOCOL;
+	if (rc < 0)
+		found = json_pack("{s:{s:i, s:[s+]}}",
+				  problem_catalog[PROBLEM_DATABASE_UNAVAILABLE].code, "count",
+				  1, "details", "cannot query the database: ", err_text(rc));
+	*out = list_json(found);
+	arena_free(a);
+	return rc;
+}

@@ -1,0 +1,12 @@
+/* The list of problems, for the REST API, `status` and the keeper's metric. */
+#pragma once
+
+#include <jansson.h>
+
+#include "metadb/core/metadb.h"
+
+/*
+ * Sets *out to a new object of the OpenAPI schema `Problems`, also if it returns an error: the
+ * only problem is then `database_unavailable`.
+ */
+int await_problem_list(struct metadb *db, json_t **out) MUST_CHECK;

@@ -1,0 +1,216 @@
+-- The list of problems (metadb/problems/README.md). Each function problems_of_AREA returns one row per occurrence, with
+-- a code from proto/problems/problem_table.h. They run every few seconds, so none may read a table that grows with the
+-- number of images, except through a partial index.
+
+-- Replaces the reports of a process. Returns false if the database is read-only.
+CREATE OR REPLACE FUNCTION problems_report(p_reporter text, p_name text, p_codes text[], p_details text[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	IF current_setting('transaction_read_only')::boolean THEN	-- an error would cost the caller its connection
+		RETURN false;
+	END IF;
+	PERFORM set_config('synchronous_commit', 'off', true);	-- a report must not wait for a standby
+	DELETE FROM problem_report WHERE (reporter, code) IN (SELECT reporter, code FROM problem_report
+		WHERE reporter NOT IN ('', p_reporter) AND reported_at < now() - interval '1 hour'
+		FOR UPDATE SKIP LOCKED);
+	DELETE FROM problem_report WHERE reporter = p_reporter AND code <> ALL (p_codes);
+	INSERT INTO problem_report (reporter, code, details)
+	SELECT p_reporter, code, array_agg(concat_ws(': ', p_name, detail))
+	FROM unnest(p_codes, p_details) r (code, detail) GROUP BY code ORDER BY code
+	ON CONFLICT (reporter, code) DO UPDATE SET details = excluded.details, reported_at = now();
+	RETURN true;
+END $$;
+
+-- For commands: reports a problem until a call with a NULL detail clears it.
+CREATE OR REPLACE FUNCTION problem_record(p_code text, p_detail text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_detail IS NULL THEN
+		DELETE FROM problem_report WHERE reporter = '' AND code = p_code;
+	ELSE
+		INSERT INTO problem_report (reporter, code, details) VALUES ('', p_code, ARRAY[p_detail])
+		ON CONFLICT (reporter, code) DO UPDATE SET details = excluded.details, reported_at = now();
+	END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION problems_of_registry() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY WITH process AS (SELECT * FROM secret_process WHERE seen_at > now() - interval '15 seconds')
+	SELECT 'database_not_adopted', 'the database was restored or replaced: pushes and deletions are rejected'
+	WHERE NOT adopted()
+	UNION ALL
+	SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
+		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END) FROM registry_mode WHERE mode > 0
+	UNION ALL
+	SELECT 'upgrade_unfinished', name || ' runs an older release' FROM process WHERE version IS NULL
+	UNION ALL
+	SELECT 'secrets_key_missing', p.name || ' lacks the active encryption key' FROM process p, secret_state s
+	WHERE s.key_id <> '' AND s.key_id <> ALL (coalesce(p.key_ids, '{}'))
+	UNION ALL
+	SELECT DISTINCT 'secrets_key_pending', format('key %s is not active yet', p.key_ids[1])
+	FROM process p, secret_state s
+	WHERE NOT s.paused AND p.key_ids[1] <> s.key_id AND (s.key_id = '' OR s.key_id = ANY (p.key_ids))
+	UNION ALL
+	SELECT 'secrets_unencrypted', CASE WHEN paused THEN 'encryption of secrets is paused'
+		ELSE 'there is no key to encrypt secrets with' END FROM secret_state
+	WHERE paused OR key_id = '' AND (SELECT bool_and(key_ids[1] IS NULL) FROM process);
+END $$;
+
+-- Keepers record the heartbeats of storage daemons. A keeper counts as down before those expire, so that its absence is
+-- not blamed on the daemons.
+CREATE OR REPLACE FUNCTION problems_of_storage(p_heartbeat interval) RETURNS TABLE (code text, detail text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	keeper_runs boolean := EXISTS (SELECT FROM keeper WHERE beat_at > now() - p_heartbeat * 2 / 3);
+	copies integer := (SELECT m.replicas FROM cluster_map m ORDER BY epoch DESC LIMIT 1);
+BEGIN
+	-- Daemons that share a file system divide its free space.
+	RETURN QUERY WITH disk AS (
+		SELECT *, used_bytes * 100.0 / nullif(used_bytes + greatest(total_bytes - used_bytes, 0)
+			/ CASE filesystem WHEN 0 THEN 1 ELSE count(*) OVER (PARTITION BY filesystem) END, 0) AS percent
+		FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves))
+	SELECT 'keeper_down', 'no keeper is running, so the state of the storage is unknown' WHERE NOT keeper_runs
+	UNION ALL
+	SELECT 'storage_missing', format('there is no cluster map yet; registered storage daemons: %s',
+		(SELECT count(*) FROM disk)) WHERE copies IS NULL
+	UNION ALL
+	SELECT CASE state WHEN 3 THEN 'daemon_marked_out' ELSE 'daemon_unreachable' END,
+		name || ' is unreachable' || CASE state WHEN 3 THEN ' and marked out' ELSE '' END
+	FROM disk WHERE keeper_runs AND seen_at <= now() - p_heartbeat
+	UNION ALL
+	SELECT 'disk_nearly_full', format('%s is %s%% full', name, floor(percent)) FROM disk WHERE percent > 85
+	UNION ALL
+	SELECT 'disk_enlarged', format('the disk of %s has grown, but its share of the data has not', name)
+	FROM disk WHERE state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5
+	UNION ALL
+	SELECT 'disks_shared', CASE disks WHEN 1 THEN 'all replicas are on one disk and would be lost together'
+		ELSE format('%s replicas are on only %s disks', copies, disks) END
+	FROM (SELECT count(*) AS daemons, count(DISTINCT nullif(filesystem, 0)) + count(*) FILTER (WHERE filesystem = 0)
+		AS disks FROM disk WHERE state IN (1, 2)) d WHERE disks < least(copies, daemons)
+	UNION ALL
+	SELECT 'rebalancing_paused', 'rebalancing is paused until ' || scanner_time(moves_paused_until)
+	FROM cluster WHERE moves_paused_until > now()
+	UNION ALL
+	-- A write does not wait for its slowest replica, so recent entries are normal.
+	SELECT 'replicas_missing', format('%s of 16384 partitions are under-replicated', count(DISTINCT part))
+	FROM partition_owes WHERE urgent AND since < now() - interval '5 seconds' HAVING count(*) > 0
+	UNION ALL
+	SELECT 'layers_lost', format('lost layers: %s. Images that use them cannot be pulled', count(*))
+	FROM blob WHERE lost_at IS NOT NULL HAVING count(*) > 0;
+END $$;
+
+-- p_url and p_mode are the caller's settings.
+CREATE OR REPLACE FUNCTION problems_of_bucket(p_url text, p_mode text) RETURNS TABLE (code text, detail text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	s bucket_state;
+	f record;
+BEGIN
+	SELECT * INTO s FROM bucket_state;
+	IF s.figures IS NULL OR s.counted_at <= now() - interval '30 seconds' THEN
+		RETURN QUERY SELECT 'bucket_state_unknown', 'bucket: no keeper is reporting its state'
+		WHERE s.figures IS NOT NULL OR p_url <> '';
+		RETURN;
+	END IF;
+	SELECT * INTO f FROM jsonb_to_record(s.figures) AS (url text, mode text, read_only boolean, reachable boolean,
+		write_failed boolean, error text, waiting_blobs bigint, oldest_waiting_seconds bigint);
+	RETURN QUERY
+	SELECT 'bucket_settings_differ', format('bucket.url and bucket.mode are %s here, but %s, %s for the keeper',
+		CASE p_url WHEN '' THEN 'not set' ELSE p_url || ', ' || p_mode END, f.url, f.mode)
+	WHERE f.url <> '' AND (f.url, f.mode) <> (p_url, p_mode)
+	UNION ALL
+	-- Until the database is adopted, that is the error of a reachable bucket.
+	SELECT CASE WHEN NOT f.reachable OR pushes_fail THEN 'bucket_unreachable' ELSE 'bucket_error' END,
+		concat_ws(': ', 'bucket', CASE WHEN pushes_fail THEN 'pushes fail' END, f.error)
+	FROM (SELECT f.mode = 'primary' AND NOT f.read_only AND (f.write_failed OR NOT f.reachable)) p (pushes_fail)
+	WHERE NOT f.reachable OR f.error IS NOT NULL AND adopted()
+	UNION ALL
+	SELECT 'bucket_backlog', format('layers that are not in the bucket yet: %s; the oldest was pushed %s hours ago',
+		f.waiting_blobs, f.oldest_waiting_seconds / 3600)
+	WHERE f.oldest_waiting_seconds >= 3600 AND f.mode <> 'drain' AND NOT f.read_only;
+END $$;
+
+CREATE OR REPLACE FUNCTION remote_title(p_remote remote, p_login text) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT format('the remote %s of %s (%s, %s) ', p_remote.id, p_login,
+		remote_mode_name(p_remote.mode), p_remote.url)
+$$;
+
+CREATE OR REPLACE FUNCTION problems_of_remotes() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY WITH fault (id, code, text) AS (
+		-- An idle remote keeps its last state, which may no longer be true.
+		SELECT id, CASE state WHEN 3 THEN 'remote_rate_limited' ELSE 'remote_failing' END,
+			'is failing: ' || coalesce(message, remote_state_name(state))
+		FROM remote WHERE state <> 0 AND greatest(reported_at, rests_until) > now() - interval '15 minutes'
+		UNION ALL
+		SELECT remote_id, 'replication_failing', 'has failing packages: ' || count(*)
+		FROM remote_job WHERE message IS NOT NULL GROUP BY remote_id
+		UNION ALL
+		SELECT remote_id, 'replication_conflicts', 'has conflicting tags: ' || count(*)
+		FROM rule_tag WHERE conflict GROUP BY remote_id)
+	SELECT f.code, remote_title(r, a.login) || f.text
+	FROM fault f JOIN remote r ON r.id = f.id JOIN account a ON a.id = r.account_id
+	WHERE r.active AND a.deleted_at IS NULL AND (r.mode <> 1 OR f.code <> 'replication_failing');
+END $$;
+
+-- The details of `remote_disabled`. This checks the permissions of every creator, which is too slow for problem_list(),
+-- so keepers call it less often and report the result.
+CREATE OR REPLACE FUNCTION remotes_disabled() RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT string_agg(title || 'is disabled, because its creator lost access', E'\n') FROM (
+		SELECT remote_title(r, a.login) AS title FROM remote r JOIN account a ON a.id = r.account_id
+		WHERE r.active AND a.deleted_at IS NULL AND NOT remote_permitted(r.creator_id, r.account_id, r.mode)
+		ORDER BY r.id DESC LIMIT 20) disabled
+$$;
+
+-- The details of the three codes of forge sync. Keepers report them, because only they have the list of organizations.
+CREATE OR REPLACE FUNCTION forge_problems(p_logins text[], p_file_error text, OUT failing text, OUT held text,
+	OUT incomplete text) LANGUAGE sql STABLE AS $$
+	SELECT concat_ws(E'\n', 'forge sync is not running: ' || nullif(p_file_error, ''),
+			string_agg(title || f.problem, E'\n') FILTER (WHERE f.problem LIKE 'the last sync failed%')),
+		string_agg(title || f.problem, E'\n') FILTER (WHERE f.problem LIKE '% need confirmation'),
+		string_agg(title || replace(rtrim(coalesce(f.warnings,
+			'it has not run yet, or there is no such organization'), E'\n'), E'\n', E'\n' || title), E'\n')
+			FILTER (WHERE f.warnings IS DISTINCT FROM '')
+	FROM unnest(p_logins) l CROSS JOIN format('forge sync of %s: ', l) title
+	LEFT JOIN account a ON a.login = l AND a.deleted_at IS NULL
+	LEFT JOIN organization_forge f ON f.organization_id = a.id
+$$;
+
+CREATE OR REPLACE FUNCTION problems_of_scanners(p_lease interval, p_stale interval)
+RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM scanner) THEN
+		RETURN QUERY SELECT 'scanner_missing', 'no scanner is registered, but these pull policies need one: '
+			|| string_agg(name, ', ' ORDER BY name)
+		FROM policies_needing_scanner() name HAVING count(*) > 0;
+		RETURN;
+	END IF;
+	RETURN QUERY SELECT CASE WHEN s.created_at > now() - interval '1 hour' AND f.at IS NULL THEN 'scanner_starting'
+			ELSE f.code END,
+		format('the scanner %s has %s', s.name, coalesce(f.since || scanner_time(f.at), f.never))
+	FROM scanner s CROSS JOIN LATERAL (SELECT * FROM (VALUES
+		(1, 'scanner_silent', s.seen_at, p_lease, 'been silent since ', 'not connected yet'),
+		(2, 'scanner_database_stale', s.database_built_at, p_stale, 'a stale vulnerability database, built at ',
+			'no vulnerability database yet, so it scans no images'))
+		v (rank, code, at, max_age, since, never)
+		WHERE v.at IS NULL OR v.at < now() - v.max_age ORDER BY v.rank LIMIT 1) f
+	UNION ALL
+	SELECT 'scan_backlog', 'an image has been waiting for its scan since ' || scanner_time(min(due_at))
+	FROM scan_job WHERE priority <= 1 HAVING min(due_at) < now() - interval '30 minutes';
+END $$;
+
+-- Returns {CODE: {count, details}}, with at most ten details for each code.
+CREATE OR REPLACE FUNCTION problem_list(p_heartbeat interval, p_scan_lease interval, p_scan_stale interval,
+	p_bucket_url text, p_bucket_mode text) RETURNS json LANGUAGE plpgsql STABLE SET jit = off AS $$
+BEGIN
+	RETURN (SELECT coalesce(json_object_agg(code, entry ORDER BY code), '{}') FROM (
+		SELECT code, json_build_object('count', count(*),
+			'details', (array_agg(detail ORDER BY detail COLLATE "C"))[:10]) AS entry
+		FROM (SELECT * FROM problems_of_registry()
+			UNION SELECT * FROM problems_of_storage(p_heartbeat)
+			UNION SELECT * FROM problems_of_bucket(p_bucket_url, p_bucket_mode)
+			UNION SELECT * FROM problems_of_remotes()
+			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
+			UNION SELECT code, unnest(details) FROM problem_report WHERE reporter = ''
+				OR abs(extract(epoch FROM now() - reported_at)) < 30) p
+		GROUP BY code) entries);
+END $$;

@@ -1,0 +1,68 @@
+/*
+ * The catalog of problems: PROBLEM(id, code, severity, summary, remedy).
+ *
+ * A released code never changes. A remedy must suit hosts, Compose and Kubernetes.
+ * metadb/problems/README.md explains how to add a row.
+ */
+/* clang-format off */
+/* Database and processes */
+PROBLEM(DATABASE_UNAVAILABLE, "database_unavailable", "critical", "The database cannot be queried, so no other problem is known", "Check that PostgreSQL is running and reachable, has free disk space, and has not reached its connection limit")
+PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected, because the database was restored or replaced", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`")
+PROBLEM(TRANSACTION_STUCK, "transaction_stuck", "warning", "A long-running write transaction blocks repair and rebalancing", "End the transaction in its session, or with `pg_terminate_backend()`")
+PROBLEM(KEEPER_DOWN, "keeper_down", "critical", "No keeper is running, so repair and garbage collection have stopped, and the state of the storage is unknown", "The keeper's log shows why it stopped. Run `packhouse up`, or check its container")
+PROBLEM(UPGRADE_UNFINISHED, "upgrade_unfinished", "info", "Processes of an older release are running, and do not report their problems", "Finish the upgrade on all hosts")
+PROBLEM(ROLLOUT_BLOCKED, "rollout_blocked", "info", "The rolling update of the storage pods is waiting", "If this lasts, repair the pod that is not ready, or give the keeper access to the Kubernetes API")
+PROBLEM(WRITES_DISABLED, "writes_disabled", "info", "The registry is in read-only or maintenance mode", "A site administrator can end this mode in the web UI, at /admin")
+PROBLEM(CERTIFICATE_EXPIRING, "certificate_expiring", "warning", "A TLS certificate has expired, or expires within 14 days", "Replace the certificate's files or Secret; the gateways reload them. `packhouse up` renews a certificate that `--tls` generated")
+PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
+
+/* Disks */
+PROBLEM(STORAGE_MISSING, "storage_missing", "critical", "The registry has no storage, because its storage daemons have not registered", "Start all daemons in `cluster.daemons`, and check that they can reach the keeper")
+PROBLEM(WRITE_QUORUM_LOST, "write_quorum_lost", "critical", "Pushes fail, because a gateway reaches too few working storage daemons", "Start the daemons, and check the network between them and the gateway")
+PROBLEM(LAYERS_UNAVAILABLE, "layers_unavailable", "critical", "Pulls can fail, because all replicas of some partitions are on unreachable disks", "Bring those disks back. Replacing them with empty ones loses their layers")
+PROBLEM(LAYERS_LOST, "layers_lost", "critical", "Some layers have no intact copy", "Push the affected images again; see \"Lost layers\" in the manual (troubleshooting.md)")
+PROBLEM(DAEMON_UNREACHABLE, "daemon_unreachable", "warning", "A storage daemon is unreachable", "Run `packhouse up` on its host, or check its container. If its disk has failed, replace the disk")
+PROBLEM(DAEMON_NOT_MARKED_OUT, "daemon_not_marked_out", "warning", "The replicas of an unreachable storage daemon are not being rebuilt", "Bring the disk back, replace it, or run `packhouse nodes out NAME`")
+PROBLEM(DAEMON_MARKED_OUT, "daemon_marked_out", "info", "An unreachable storage daemon is marked out", "Bring the disk back, replace it, or run `packhouse nodes remove NAME`")
+PROBLEM(REPLICAS_MISSING, "replicas_missing", "warning", "Some partitions are under-replicated", "The keeper repairs them automatically. If their number does not fall, run `packhouse nodes` and look for an unreachable or full disk")
+PROBLEM(REBALANCING_BLOCKED, "rebalancing_blocked", "warning", "Rebalancing cannot move all replicas", "`packhouse nodes` shows the disks and the remaining moves")
+PROBLEM(REBALANCING_PAUSED, "rebalancing_paused", "info", "An operator has paused rebalancing", "`packhouse nodes resume` ends the pause")
+PROBLEM(DISK_WRITE_FAILED, "disk_write_failed", "critical", "A write to a disk has failed, so its storage daemon rejects new data", "Check the kernel log, and restart the daemon. If the error recurs, replace the disk")
+PROBLEM(DISK_FULL, "disk_full", "critical", "A disk is full. Pushes fail if too few other disks have free space", "Add or enlarge a disk, or delete and purge unused images")
+PROBLEM(DISK_NEARLY_FULL, "disk_nearly_full", "info", "A disk is more than 85% full", "Add or enlarge a disk, or delete and purge unused images")
+PROBLEM(DISK_ENLARGED, "disk_enlarged", "info", "A disk has grown, but its share of the data has not", "`packhouse nodes admit NAME` gives it a larger share")
+PROBLEM(DISKS_SHARED, "disks_shared", "info", "Several replicas are on the same disk, and would be lost together", "Give each storage daemon its own disk: use `packhouse up --disk DIR` for each, or volumes on separate devices")
+
+/* Bucket */
+PROBLEM(BUCKET_STATE_UNKNOWN, "bucket_state_unknown", "warning", "The state of the bucket is unknown", "Check that a keeper is running and has the `bucket.*` settings")
+PROBLEM(BUCKET_SETTINGS_DIFFER, "bucket_settings_differ", "warning", "The processes have different bucket settings", "Use the same `bucket.*` settings on all hosts")
+PROBLEM(BUCKET_UNREACHABLE, "bucket_unreachable", "critical", "The bucket cannot be used. Pulls of evicted layers fail, as do pushes in the mode primary", "`packhouse bucket test` shows the failing request. Restore the access, or correct the `bucket.*` settings")
+PROBLEM(BUCKET_ERROR, "bucket_error", "warning", "Some of the keeper's requests to the bucket fail", "`packhouse bucket test` checks the access to the bucket")
+PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more than an hour ago, and is not in the bucket yet", "This is expected during the first copy. If the bucket reports no error, raise `bucket.tasks` or `bucket.rate`")
+
+/* Secrets */
+PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (secrets.md)")
+PROBLEM(SECRETS_KEY_INVALID, "secrets_key_invalid", "warning", "The file with the encryption keys has an invalid line", "Correct `cluster.secrets_key_file`")
+PROBLEM(SECRETS_UNREADABLE, "secrets_unreadable", "warning", "Some stored secrets cannot be decrypted", "Restore their key, or enter them again; `packhouse secrets` lists them")
+PROBLEM(SECRETS_KEY_PENDING, "secrets_key_pending", "info", "A new encryption key is not active yet", "Every gateway and keeper must have had the key for a minute; `packhouse secrets` lists those that lack it")
+PROBLEM(SECRETS_UNENCRYPTED, "secrets_unencrypted", "info", "Secrets are stored in plain text", "`packhouse secrets` shows the reason")
+
+/* Forge sync */
+PROBLEM(FORGE_SYNC_FAILING, "forge_sync_failing", "warning", "Forge sync fails, so users who lose access on the forge keep it here", "Check that the forge is up and that its token is valid; `packhouse sync --forges --dry-run` shows the details")
+PROBLEM(FORGE_REMOVALS_HELD, "forge_removals_held", "warning", "Forge sync is waiting for the confirmation of a mass removal", "`packhouse sync --forges --dry-run` lists the removals, and shows how to confirm them")
+PROBLEM(FORGE_SYNC_INCOMPLETE, "forge_sync_incomplete", "info", "Forge sync has skipped or truncated some objects", "See \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)")
+
+/* Remotes. Any owner can create one, so a failure is not a fault of the registry. */
+PROBLEM(REMOTE_FAILING, "remote_failing", "info", "A cache or replication rule cannot use the other registry", "Fix the cause, then run `packhouse remote test OWNER ID`")
+PROBLEM(REMOTE_RATE_LIMITED, "remote_rate_limited", "info", "Another registry is rate-limiting a cache or replication rule", "Give the remote a login with a higher limit, or raise its `max_age` or `interval`")
+PROBLEM(REMOTE_DISABLED, "remote_disabled", "info", "A cache or replication rule is disabled, because its creator lost access", "An owner can take it over with `packhouse delegation takeover`")
+PROBLEM(REPLICATION_FAILING, "replication_failing", "info", "A replication rule fails to copy some packages", "`packhouse remote packages OWNER ID` shows the errors, and `packhouse remote run OWNER ID --wait` retries")
+PROBLEM(REPLICATION_CONFLICTS, "replication_conflicts", "info", "A replication rule has conflicting tags", "`packhouse remote packages OWNER ID` lists them. Delete them at the target, exclude them, or let the rule replace them")
+
+/* Scanners */
+PROBLEM(SCANNER_MISSING, "scanner_missing", "warning", "Pull policies need a scanner, but none is registered", "Add a scanner (see scanner.md in the manual), or remove the rules `signers` and `vulnerabilities`")
+PROBLEM(SCANNER_STARTING, "scanner_starting", "info", "A new scanner is not ready yet", "Check its log. In a closed network, import a database with `packhouse scanner database FILE`")
+PROBLEM(SCANNER_SILENT, "scanner_silent", "warning", "A scanner sends no requests", "Check its log. If it no longer exists, run `packhouse scanner remove NAME`")
+PROBLEM(SCANNER_DATABASE_STALE, "scanner_database_stale", "warning", "A scanner has no current vulnerability database", "Its log shows failed downloads. In a closed network, run `packhouse scanner database FILE`")
+PROBLEM(SCAN_BACKLOG, "scan_backlog", "warning", "A pushed image has waited more than 30 minutes for its scan", "`packhouse scanner list` shows the queue. If the scanners are busy, add more")
+/* clang-format on */

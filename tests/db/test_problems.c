@@ -1,0 +1,268 @@
+/* Causes and clears each problem that the database can see, and tests the reports of processes.
+ */
+#include <string.h>
+
+#include "metadb/accounts/forges.h"
+#include "metadb/problems/list.h"
+#include "metadb/problems/reporter.h"
+#include "metadb/remotes/gauges.h"
+#include "proto/problems/problems.h"
+#include "tests/db/harness.h"
+
+#define AGO(time)    "now() - interval '" time "'"
+#define NODE(change) "UPDATE node SET " change " WHERE name = 'a'"
+#define BUCKET(json) "UPDATE bucket_state SET figures = figures || '" json "'"
+#define NO_BUCKET_ERROR \
+	BUCKET("{\"reachable\": true, \"write_failed\": false, \"error\": null}")
+
+/* A registry without problems. Its times are in the future, so that they do not expire. */
+static const char healthy[] =
+	"INSERT INTO keeper (incarnation, place, beat_at) VALUES (1, '', 'infinity');"
+	"INSERT INTO cluster_map VALUES (1, 2, '', '');"
+	"INSERT INTO node (uuid, name, zone, control, bulk, state, seen_at, total_bytes) "
+	"SELECT gen_random_uuid(), n, '', '', '', 1, 'infinity', "
+	"1000 FROM unnest('{a,b}'::text[]) n;"
+	"UPDATE secret_state SET key_id = 'k1';"
+	"INSERT INTO secret_process (instance, name, key_ids, seen_at, version) "
+	"VALUES (1, 'gateway-1/1', '{k1}', 'infinity', '1');"
+	"UPDATE bucket_state SET counted_at = 'infinity', figures = '{\"url\": \"s3://b\", "
+	"\"mode\": \"primary\", \"read_only\": false, "
+	"\"reachable\": true, \"write_failed\": false}';"
+	"INSERT INTO remote (account_id, mode, creator_id, url, reported_at) "
+	"SELECT id, 2, id, 'https://r', now() FROM account;"
+	"INSERT INTO policy (account_id, document) SELECT id, '{\"signers\": []}' FROM account;"
+	"INSERT INTO scanner (name, token_hash, seen_at, database_built_at) "
+	"VALUES ('s', '', 'infinity', 'infinity')";
+
+/* Each cause must produce only its code, with this text in the first detail. */
+static const struct {
+	const char *code, *detail, *cause, *undo;
+} cases[] = {
+	{"database_not_adopted", "restored", "UPDATE cluster SET behind = true",
+	 "UPDATE cluster SET behind = false"},
+	{"keeper_down", "no keeper",
+	 "UPDATE keeper SET beat_at = 'epoch';" NODE("seen_at = 'epoch'"),
+	 "UPDATE keeper SET beat_at = 'infinity';" NODE("seen_at = 'infinity'")},
+	{"upgrade_unfinished", "gateway-1/1", "UPDATE secret_process SET version = NULL",
+	 "UPDATE secret_process SET version = '1'"},
+	{"writes_disabled", "in read-only mode", "UPDATE registry_mode SET read_only = true",
+	 "UPDATE registry_mode SET read_only = false"},
+	{"storage_missing", "daemons: 2", "DELETE FROM cluster_map",
+	 "INSERT INTO cluster_map VALUES (1, 2, '', '')"},
+	{"layers_lost", "layers: 1.", "UPDATE blob SET lost_at = now()",
+	 "UPDATE blob SET lost_at = NULL"},
+	{"daemon_unreachable", "a is", NODE("seen_at = 'epoch'"), NODE("seen_at = 'infinity'")},
+	{"daemon_marked_out", "a is", NODE("seen_at = 'epoch', state = 3"),
+	 NODE("leaves = true")},
+	{"disk_nearly_full", "a is 86%",
+	 NODE("seen_at = 'infinity', state = 1, leaves = false, used_bytes = 860"),
+	 NODE("used_bytes = 850")},
+	{"disk_enlarged", "of a", NODE("counted_bytes = 700, used_bytes = 0"),
+	 NODE("counted_bytes = 900")},
+	{"disks_shared", "on one disk", "UPDATE node SET filesystem = 7",
+	 NODE("filesystem = 8")},
+	{"replicas_missing", "1 of 16384",
+	 "INSERT INTO partition_owes (part, node, since) VALUES (1, "
+	 "1, 'epoch'), (1, 2, 'epoch')",
+	 "UPDATE partition_owes SET urgent = false"},
+	{"rebalancing_paused", "until 2100",
+	 "UPDATE cluster SET moves_paused_until = '2100-02-01'",
+	 "UPDATE cluster SET moves_paused_until = now()"},
+	{"bucket_state_unknown", "no keeper",
+	 "UPDATE bucket_state SET counted_at = " AGO("1 minute"),
+	 "UPDATE bucket_state SET counted_at = 'infinity'"},
+	{"bucket_settings_differ", "but s3://b, tier", BUCKET("{\"mode\": \"tier\"}"),
+	 BUCKET("{\"mode\": \"primary\"}")},
+	{"bucket_unreachable", "pushes fail: 403",
+	 BUCKET("{\"reachable\": false, \"error\": \"403\"}"), NO_BUCKET_ERROR},
+	{"bucket_unreachable", "pushes fail: 507",
+	 BUCKET("{\"write_failed\": true, \"error\": \"507\"}"), NO_BUCKET_ERROR},
+	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"), NO_BUCKET_ERROR},
+	{"bucket_backlog", "2 hours ago", BUCKET("{\"oldest_waiting_seconds\": 7200}"),
+	 BUCKET("{\"oldest_waiting_seconds\": 3599}")},
+	{"secrets_key_missing", "gateway-1/1", "UPDATE secret_process SET key_ids = '{k0}'",
+	 "UPDATE secret_process SET key_ids = '{k1}'"},
+	{"secrets_key_pending", "key k2", "UPDATE secret_process SET key_ids = '{k2,k1}'",
+	 "UPDATE secret_state SET key_id = 'k2'"},
+	{"secrets_unencrypted", "paused", "UPDATE secret_state SET key_id = '', paused = true",
+	 "UPDATE secret_state SET key_id = 'k2', paused = false"},
+	{"remote_failing", "of ada (pull, https://r) is failing: unauthorized",
+	 "UPDATE remote SET state = 2", "UPDATE remote SET reported_at = " AGO("1 hour")},
+	{"remote_rate_limited", "429",
+	 "UPDATE remote SET state = 3, message = '429', rests_until = 'infinity'",
+	 "UPDATE remote SET state = 0"},
+	{"replication_failing", "packages: 1",
+	 "INSERT INTO remote_job (remote_id, name, message) SELECT id, 'app', 'x' FROM remote",
+	 "UPDATE remote_job SET message = NULL"},
+	{"replication_conflicts", "tags: 1",
+	 "INSERT INTO rule_tag (remote_id, name, reference, "
+	 "conflict) SELECT id, 'app', 'v', true FROM remote",
+	 "UPDATE rule_tag SET conflict = false"},
+	{"scanner_missing", "need one: ada", "DELETE FROM scanner", "DELETE FROM policy"},
+	{"scanner_starting", "not connected",
+	 "INSERT INTO scanner (name, token_hash) VALUES ('s', '')",
+	 "UPDATE scanner SET seen_at = 'infinity', database_built_at = now()"},
+	{"scanner_silent", "silent since", "UPDATE scanner SET seen_at = " AGO("1 hour"),
+	 "UPDATE scanner SET seen_at = 'infinity'"},
+	{"scanner_database_stale", "built at",
+	 "UPDATE scanner SET database_built_at = " AGO("6 days"),
+	 "UPDATE scanner SET database_built_at = now()"},
+	{"scan_backlog", "since",
+	 "INSERT INTO scan_job (type, priority, account_id, turn, "
+	 "due_at) VALUES ('match', 1, 1, 0, " AGO("1 hour") ")",
+	 "UPDATE scan_job SET priority = 2"},
+	{"from_a_newer_release", "text",
+	 "PERFORM problem_record('from_a_newer_release', 'text')",
+	 "PERFORM problem_record('from_a_newer_release', NULL)"},
+};
+
+static void await_script(const char *statements)
+{
+	struct arena *a = arena_new();
+
+	await_h_sql(arena_printf(a, "DO $$ BEGIN %s; END $$", statements));
+	arena_free(a);
+}
+
+static const char *text_at(const json_t *entry, const char *name)
+{
+	return json_string_value(json_object_get(entry, name));
+}
+
+/* Fails unless `code` is the only problem, or there is none if it is NULL. Returns its count.
+ */
+static int64_t await_expect(const char *code, const char *detail)
+{
+	json_t *list, *problems, *first;
+	const char *text;
+	int64_t count;
+
+	assert_int_equal(await_problem_list(h_db, &list), 0);
+	problems = json_object_get(list, "problems");
+	first = json_array_get(problems, 0);
+	text = json_string_value(json_array_get(json_object_get(first, "details"), 0));
+	if (json_array_size(problems) != (code != NULL) ||
+	    (code != NULL &&
+	     (strcmp(text_at(first, "code"), code) != 0 || strstr(text, detail) == NULL)))
+		fail_msg("expected %s, but found %s", code, json_dumps(list, 0));
+	assert_int_equal(json_is_true(json_object_get(list, "stale")),
+			 code != NULL &&
+				 strstr("keeper_down bucket_state_unknown upgrade_unfinished",
+					code) != NULL);
+	assert_in_range(json_array_size(json_object_get(first, "details")), 0, 10);
+	count = json_integer_value(json_object_get(first, "count"));
+	json_decref(list);
+	return count;
+}
+
+static void await_reports(int64_t rows)
+{
+	int64_t deadline = clock_now_ms() + H_WAIT_MS;
+
+	while (await_h_int("SELECT count(*) FROM problem_report") != rows)
+		assert_true(await_sleep(20) == 0 && clock_now_ms() < deadline);
+}
+
+H_TEST(each_cause_produces_its_code)
+{
+	h_set("bucket.url", "s3://b");
+	h_set("bucket.mode", "primary");
+	(void)await_h_blob(await_h_user("ada"), "app", "layer");
+	await_h_sql("DELETE FROM partition_owes");
+	await_script(healthy);
+	(void)await_expect(NULL, NULL);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		await_script(cases[i].cause);
+		assert_int_equal(await_expect(cases[i].code, cases[i].detail), 1);
+		await_script(cases[i].undo);
+		(void)await_expect(NULL, NULL);
+	}
+}
+
+H_TEST(reports_are_merged_escaped_and_cleared)
+{
+	struct problem_reporter *r = problem_reporter_new(h_db, "gateway-1/1", "gateway-1");
+
+	problem_set(PROBLEM_DISK_FULL, "a\x1b\xff\n\nb\n");
+	await_reports(1);
+	await_h_sql("SELECT problems_report('gateway-1/2', 'gateway-1', '{disk_full}', '{b}')");
+	assert_int_equal(await_expect("disk_full", "gateway-1: a\\u001b\\x"), 2);
+	problem_set(PROBLEM_DISK_FULL, NULL);
+	await_reports(1);
+	await_h_sql("UPDATE problem_report SET reported_at = " AGO("31 seconds")); /* it died */
+	(void)await_expect(NULL, NULL);
+	problem_reporter_free(r);
+
+	problem_set_for(PROBLEM_DISK_FULL, "a", H_WAIT_MS);
+	assert_string_equal(problem_details(PROBLEM_DISK_FULL), "a");
+	problem_set_for(PROBLEM_DISK_FULL, "a", 0);
+	assert_null(problem_details(PROBLEM_DISK_FULL));
+}
+
+static void assert_reported(const char *code, const char *details)
+{
+	enum problem p = 0;
+
+	while (strcmp(problem_catalog[p].code, code) != 0)
+		assert_true(++p < PROBLEM_COUNT);
+	assert_string_equal(problem_details(p) != NULL ? problem_details(p) : "", details);
+}
+
+H_TEST(keepers_report_the_results_of_forge_sync)
+{
+	const char *login = "ada";
+
+	await_h_sql("INSERT INTO organization_forge (organization_id, place) "
+		    "SELECT id, '' FROM account");
+	assert_int_equal(
+		await_forge_result_set(h_db, login, "9 removals need confirmation", "a\nb\n"),
+		0);
+	assert_int_equal(await_forge_problems_report(h_db, &login, 1, ""), 0);
+	assert_reported("forge_sync_failing", "");
+	assert_reported("forge_removals_held",
+			"forge sync of ada: 9 removals need confirmation");
+	assert_reported("forge_sync_incomplete", "forge sync of ada: a\nforge sync of ada: b");
+	assert_int_equal(await_forge_result_set(h_db, login, "the last sync failed: 401", ""),
+			 0);
+	assert_int_equal(await_forge_problems_report(h_db, &login, 1, ""), 0);
+	assert_reported("forge_sync_failing", "forge sync of ada: the last sync failed: 401");
+	assert_reported("forge_removals_held", "");
+	assert_reported("forge_sync_incomplete", "");
+	assert_int_equal(await_forge_problems_report(h_db, &login, 0, "line 1"), 0);
+	assert_reported("forge_sync_failing", "forge sync is not running: line 1");
+	assert_int_equal(await_forge_problems_report(h_db, &login, 0, ""), 0);
+	assert_reported("forge_sync_failing", "");
+}
+
+H_TEST(keepers_report_disabled_remotes)
+{
+	await_h_sql("UPDATE remote SET creator_id = 0");
+	assert_int_equal(await_disabled_remotes_report(h_db), 0);
+	assert_reported("remote_disabled",
+			"the remote 1 of ada (pull, https://r) is disabled, because "
+			"its creator lost access");
+	await_h_sql("UPDATE remote SET creator_id = account_id");
+	assert_int_equal(await_disabled_remotes_report(h_db), 0);
+	assert_reported("remote_disabled", "");
+}
+
+H_TEST(many_occurrences_are_counted_but_not_all_listed)
+{
+	await_h_sql(
+		"INSERT INTO remote (account_id, mode, creator_id, url, state, reported_at) "
+		"SELECT id, 2, id, 'https://r', 1, now() FROM account, generate_series(1, 50)");
+	assert_int_equal(await_expect("remote_failing", "unreachable"), 50);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_cause_produces_its_code),
+		cmocka_unit_test(reports_are_merged_escaped_and_cleared),
+		cmocka_unit_test(keepers_report_the_results_of_forge_sync),
+		cmocka_unit_test(keepers_report_disabled_remotes),
+		cmocka_unit_test(many_occurrences_are_counted_but_not_all_listed),
+	};
+
+	return cmocka_run_group_tests(tests, h_setup, h_teardown);
+}
