@@ -180,9 +180,14 @@ has_ended() {
 	fi
 }
 
+# why_not_ready NAME: prints the reason that the process gives at /readyz, if any
+why_not_ready() {
+	[ -z "${ports[$1.private]-}" ] || read_private "$1" /readyz | sed -n '1{/ 503/!q}; 1,/^\r$/d; p; q' | printable
+}
+
 # wait_until NAME SECONDS COMMAND...: until COMMAND succeeds; dies when the process ends before or time is up.
 wait_until() {
-	local name=$1 limit=$2 begin=$SECONDS told=$SECONDS
+	local name=$1 limit=$2 begin=$SECONDS told=$SECONDS reason
 	shift 2
 	until "$@"; do
 		if has_ended "$name"; then
@@ -190,7 +195,8 @@ wait_until() {
 		fi
 		((SECONDS - begin < limit)) || die_with_log "$name" "is not ready after $limit seconds"
 		if ((SECONDS - told >= 10)); then
-			say "still waiting for $name"
+			reason=$(why_not_ready "$name")
+			say "still waiting for $name${reason:+: $reason}"
 			told=$SECONDS
 		fi
 		sleep 0.$((SECONDS - begin < 2 ? 1 : 4))

@@ -124,6 +124,7 @@ static void on_answer(struct call *c, int rc, const struct wire_reply *reply, st
 	if (rc == 0) {
 		rc = reply->status;
 		s->refused = rc == ERR_DENIED;
+		s->name_taken = rc == ERR_CONFLICT;
 	}
 	if (rc < 0) {
 		log_debug("the keeper did not accept the heartbeat", "keeper=%s err=\"%s\"",

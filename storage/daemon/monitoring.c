@@ -15,6 +15,9 @@ static bool ready(void *arg, FILE *why)
 		fprintf(why, "stopping\n");
 	else if (s->wrong_cluster)
 		fprintf(why, "the keeper belongs to a different cluster\n");
+	else if (s->name_taken && !s->announced)
+		fprintf(why, "another disk has this name; an empty disk replaces it after it "
+			     "has been unreachable for keeper.replace_after\n");
 	else if (s->cluster_uuid[0] == '\0')
 		fprintf(why, "the disk has not joined a cluster yet\n");
 	else if (!s->announced)

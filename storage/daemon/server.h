@@ -68,6 +68,7 @@ struct server {
 	uint32_t owed;			     /* copies that it lacks: struct wire_announced */
 	bool wrong_cluster; /* a keeper of another cluster answered: serve nobody */
 	bool refused;	    /* by the keeper: the disk has left, or its key is revoked */
+	bool name_taken;    /* the keeper has another active disk with this name */
 	bool draining;
 	struct chunkstore_stats stats; /* a second old at most */
 	size_t jobs;

@@ -12,7 +12,9 @@ import subprocess
 import time
 
 import pytest
+import requests
 
+from harness.cluster import free_ports
 from harness.extra_daemon import Beside
 from harness.load import Load, Resting
 from harness.members import assert_even, change
@@ -163,6 +165,19 @@ def test_lost_blob_is_recovered_when_its_replicas_return(cluster, user):
     wait_for("the blob is still taken for lost", lambda: not lost(cluster, data))
     assert ok(registry.blob(name, digest_of(data)), 200).content == data
     assert_clean(cluster)
+
+
+def test_empty_disk_with_a_name_in_use_explains_its_wait(cluster):
+    private = f"127.0.0.1:{free_ports(1)}"
+
+    def reason():
+        with contextlib.suppress(requests.ConnectionError):
+            return requests.get(f"http://{private}/readyz", timeout=60).text
+        return ""
+
+    with Beside(cluster, "storage-2", "empty", [f"--storage.private={private}"]):
+        wait_for("/readyz names the setting", lambda: "keeper.replace_after" in reason())
+    shutil.rmtree(cluster.dir / "data/empty")
 
 
 def test_cloned_disk_is_rejected(cluster, user):

@@ -148,7 +148,7 @@ def test_a_daemon_that_a_wrong_setting_keeps_from_serving_is_corrected(cluster):
     before = processes(cluster)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         first = start_up(cluster, "--set", f"keeper.announce=127.0.0.1:{silent.getsockname()[1]}")
-        await_line("still waiting for storage-1", first)
+        await_line("still waiting for storage-1: no keeper has responded yet", first)
         first.kill()
         first.communicate()
         said = up(cluster, "--unset", "keeper.announce")
