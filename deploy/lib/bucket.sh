@@ -35,6 +35,12 @@ check_bucket_detached() {
 			"\`packhouse bucket detach --yes\`"
 }
 
+# reset_drain_mode: the mode drain ends with its bucket. Otherwise, the next bucket would receive no layers.
+reset_drain_mode() {
+	[[ ${setting[bucket.mode]-} = drain && " ${settings_given[*]} " != *" bucket.mode="* ]] || return 0
+	[[ -n ${setting[bucket.url]-} && -n ${saved_setting[bucket.url]-} ]] || unset 'setting[bucket.mode]'
+}
+
 # needs_working_bucket KEY…: fails if these changes may be made during an outage, such as leaving the mode primary
 needs_working_bucket() {
 	local key

@@ -377,7 +377,8 @@ def test_bucket_is_unset_only_after_detach(cluster, store):
     assert "confirm with --yes" in bucket(cluster, "detach", status=1)
     assert bucket(cluster, "detach", "--yes", "--json") == {"detached": len(objects)}
     assert audited_objects(cluster, "bucket.detach") == [len(objects)]
-    configure(cluster, dict.fromkeys(store.settings("drain", evict_after="1s")))
+    configure(cluster, {"bucket.url": None})
+    assert "bucket.mode" not in (cluster.dir / "packhouse.options").read_text(encoding="utf-8")
     assert store.list("blobs/") == objects
     assert digest_of(user.registry().blob(f"{user.login}/app", digest).content) == digest
     wait_for("the status remains", lambda: cluster.admin("GET", "manage/v1/storage/bucket").status_code == 404)
