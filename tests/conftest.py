@@ -80,7 +80,7 @@ def pytest_runtest_makereport(item):
 
 @pytest.fixture(scope="session")
 def start_store():
-    """start_store("mock"), "minio" or "garage" starts an S3 store with an empty bucket; all end with the session."""
+    """start_store(kind) starts one of harness.bucket.STORES with an empty bucket; all end with the session."""
     with contextlib.ExitStack() as ends:
         yield lambda kind="mock", **options: ends.enter_context(contextlib.closing(open_store(kind, **options)))
 

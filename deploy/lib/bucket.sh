@@ -77,7 +77,10 @@ test_bucket() {
 	print_database_setting | install_settings "$copy.conf" # every user can read arguments
 	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?
 	rm -f "$copy" "$copy.conf"
-	((status != 0)) || return 0
+	if ((status == 0)); then
+		! output=$(grep -A 1 '^warning ' <<<"$output") || say "$output"
+		return 0
+	fi
 	say "$output"
 	! needs_working_bucket "${changes[@]}" ||
 		die "the test of the bucket failed, so no setting was changed; correct the bucket or the" \

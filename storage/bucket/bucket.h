@@ -71,13 +71,13 @@ struct bucket_body {
 	/*
 	 * Runs in the caller's task and lends at least one byte from `offset` of the body. The
 	 * bytes must stay valid until the next call or until the request returns. Offsets are
-	 * consecutive, except that a retry starts again at 0. An error ends the request and is
+	 * consecutive, but may start again at 0 at any time. An error ends the request and is
 	 * returned as it is, with `status` 0.
 	 */
 	int (*await_next)(void *arg, uint64_t offset, struct slice *piece);
 	void *arg;
 	uint64_t length;
-	/* The body's SHA-256 (32 bytes), which the store verifies. NULL: UNSIGNED-PAYLOAD. */
+	/* The body's SHA-256 (32 bytes), which most stores verify. NULL: UNSIGNED-PAYLOAD. */
 	const unsigned char *sha256;
 };
 
@@ -134,9 +134,9 @@ int await_bucket_multipart_abort(struct bucket *b, const char *key, const char *
 
 /*
  * Streaming reads. A reader makes one ranged GET on its first read, and verifies that the
- * response is a 206 with the requested offset and the object's `size`. If the transfer breaks,
- * it resumes with a new range. While the caller does not read, the socket is not read either,
- * and that time does not count toward bucket.timeout. One task at a time may use a reader.
+ * response has the requested range and the object's `size`. If the transfer breaks, it resumes
+ * with a new range. While the caller does not read, the socket is not read either, and that
+ * time does not count toward bucket.timeout. One task at a time may use a reader.
  */
 
 struct bucket_reader;

@@ -41,6 +41,7 @@ struct bucket {
 	const char *prefix; /* "" or "PREFIX/" */
 	struct s3_credentials credentials;
 	int64_t clock_offset;	    /* seconds by which the store's clock is ahead */
+	bool requires_md5;	    /* the store has rejected a PUT without Content-MD5 */
 	struct bucket_error health; /* the reason is "" while the store is reachable */
 	size_t open_readers;
 	TAILQ_HEAD(, bucket_reader) idle_readers; /* open ones, least recently used first */
@@ -61,6 +62,7 @@ struct s3_signing {
 	const char *method, *host;
 	const char *path;  /* percent-encoded */
 	const char *query; /* percent-encoded and sorted, with '=' in each pair; may be "" */
+	const char *md5;   /* the Content-MD5 header, or NULL */
 };
 
 /* Percent-encodes like outgoing_url_escape(), but keeps slashes. */
@@ -162,6 +164,8 @@ bool s3_code_in(const struct bucket_error *error, const char *codes);
 /* Whether the error shows that the credentials are invalid or have expired. */
 bool s3_keys_rejected(const struct bucket_error *error);
 bool s3_wrong_region(const struct bucket_error *error);
+/* Whether the store asks for Content-MD5, as Amazon S3 does for a bucket with Object Lock. */
+bool s3_md5_missing(const struct bucket_error *error);
 
 /* request.c */
 
@@ -182,6 +186,7 @@ struct s3_request {
 	int64_t backoff_ms;
 	uint64_t sent, most_sent; /* body bytes of this attempt, and of any attempt */
 	int source_result;
+	char md5[25]; /* of the body, in base64; "" until the store requires it */
 
 	/* The last attempt. s3_request_end() frees these. */
 	struct arena *arena;

@@ -38,10 +38,20 @@ enum bucket_redirect bucket_redirect(void)
 
 const char *s3_aws_url(struct arena *a, const char *service)
 {
+	static const struct {
+		const char *prefix, *domain;
+	} partitions[] = {
+		{"cn-", "amazonaws.com.cn"},	{"eusc-", "amazonaws.eu"},
+		{"us-iso-", "c2s.ic.gov"},	{"us-isob-", "sc2s.sgov.gov"},
+		{"us-isof-", "csp.hci.ic.gov"}, {"eu-isoe-", "cloud.adc-e.uk"},
+		{"", "amazonaws.com"},
+	};
 	const char *region = settings()->bucket_region;
+	size_t i = 0;
 
-	return arena_printf(a, "https://%s.%s.amazonaws.com%s", service, region,
-			    strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
+	while (strncmp(region, partitions[i].prefix, strlen(partitions[i].prefix)) != 0)
+		i++;
+	return arena_printf(a, "https://%s.%s.%s", service, region, partitions[i].domain);
 }
 
 struct s3_address s3_address_of(struct arena *a, const char *endpoint)

@@ -38,9 +38,11 @@ void s3_describe(struct bucket_error *error, const char *what,
 	make_printable(error->code);
 	if (secret != NULL && strstr(message, secret) != NULL)
 		message = "";
-	s3_fail(error, 0, "%.200s: %d%s%s%s%.200s", what, r->status,
+	s3_fail(error, 0, "%.200s: %d%s%s%s%.300s", what, r->status,
 		*error->code != '\0' ? " " : "", error->code, *message != '\0' ? ": " : "",
 		message);
+	if (r->status == 413 && *message == '\0')
+		s3_fail(error, 0, "%s (a proxy limits the size of requests)", error->reason);
 	if (region == NULL)
 		region = xml_text(document, "Region");
 	if (*region != '\0' && s3_wrong_region(error))
@@ -75,6 +77,12 @@ bool s3_wrong_region(const struct bucket_error *error)
 	       s3_code_in(error, "AuthorizationHeaderMalformed PermanentRedirect "
 				 "TemporaryRedirect IllegalLocationConstraintException "
 				 "InvalidRegion InvalidRegionName");
+}
+
+bool s3_md5_missing(const struct bucket_error *error)
+{
+	return error->status == 400 && (s3_code_in(error, "MissingContentMD5") ||
+					strcasestr(error->reason, "Content-MD5") != NULL);
 }
 
 /*

@@ -5,6 +5,7 @@
 #include "storage/bucket/probe.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include "proto/async/task.h"
@@ -17,6 +18,7 @@
 #define RANGE_OFFSET	 300
 #define RANGE_BYTES	 200
 #define MARKER_BYTES_MAX ((size_t)64 * 1024)
+#define PIECE_BYTES	 ((size_t)256 * 1024)
 #define VISIBLE_MS	 10000 /* how long a new object may be missing */
 #define POLL_MS		 250
 
@@ -31,6 +33,8 @@ struct probe {
 	char content[CONTENT_BYTES];
 	unsigned char sha256[SHA256_BYTES];
 	struct bucket_body body;
+	struct bucket_body part; /* zeros, as many as in the largest request of real traffic */
+	const char *zeros;
 	bool stopped; /* further requests would fail for the same reason */
 	bool canceled;
 	bool readable; /* the test object was read back */
@@ -89,6 +93,23 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 	return true;
 }
 
+/* Stores report a quota as 400, 403 or 507, and some have no error code for it. */
+static bool is_full(const struct bucket_error *e)
+{
+	return e->status == 507 || strcasestr(e->reason, "quota") != NULL;
+}
+
+static void add_too_large(struct probe *p, const char *request)
+{
+	add_finding(
+		p, "request_too_large", request,
+		arena_printf(p->arena,
+			     "Layers are sent in requests of up to %llu MiB. Allow that "
+			     "size in the store and in each proxy in front of it (in nginx, "
+			     "set client_max_body_size).",
+			     (unsigned long long)p->part.length >> 20));
+}
+
 /* Records the result of a request that needs `permission`. Returns true if it succeeded. */
 static bool check(struct probe *p, const char *request, const char *permission, int rc)
 {
@@ -98,6 +119,15 @@ static bool check(struct probe *p, const char *request, const char *permission, 
 		p->stopped = p->canceled = true;
 	else if (diagnose_setup(p, request, rc))
 		p->stopped = true;
+	else if (is_full(&p->error))
+		add_finding(p, "quota_exceeded", request,
+			    "The bucket or the store is full. Raise its quota, or free space.");
+	else if (p->error.status == 413 || s3_code_in(&p->error, "EntityTooLarge"))
+		add_too_large(p, request);
+	else if (strcasestr(p->error.reason, "kms") != NULL)
+		add_finding(p, "missing_permission", request,
+			    "Check that the bucket's KMS key is enabled, and grant these "
+			    "credentials kms:GenerateDataKey and kms:Decrypt on it.");
 	else if (rc == ERR_DENIED && p->error.status == 403)
 		add_finding(p, "missing_permission", request,
 			    arena_printf(p->arena, "Grant these credentials %s on %s.",
@@ -160,16 +190,15 @@ static void await_check_head(struct probe *p)
 			UNSUITABLE "Check for a proxy that compresses or rewrites the data.");
 }
 
-static void await_check_range(struct probe *p)
+static bool await_check_range(struct probe *p, size_t offset, size_t length)
 {
-	struct bucket_reader *r = bucket_reader_start(p->bucket, p->key, CONTENT_BYTES,
-						      RANGE_OFFSET, RANGE_BYTES);
-	char data[RANGE_BYTES];
+	struct bucket_reader *r =
+		bucket_reader_start(p->bucket, p->key, CONTENT_BYTES, offset, length);
+	char data[CONTENT_BYTES];
 	size_t len = 0;
 	int64_t rc = 0;
 
-	while (len < sizeof(data) &&
-	       (rc = await_bucket_read(r, data + len, sizeof(data) - len)) > 0)
+	while (len < length && (rc = await_bucket_read(r, data + len, length - len)) > 0)
 		len += (size_t)rc;
 	p->error = *bucket_reader_error(r);
 	bucket_reader_end(r);
@@ -179,7 +208,8 @@ static void await_check_range(struct probe *p)
 			    "It must respond to a range request with 206 and that "
 			    "range. Check for a proxy that removes the Range header.");
 	else if (check(p, "range", "s3:GetObject", rc < 0 ? (int)rc : 0))
-		check_content(p, "range", (struct slice){data, len}, RANGE_OFFSET, RANGE_BYTES);
+		return check_content(p, "range", (struct slice){data, len}, offset, length);
+	return false;
 }
 
 static int await_unsigned_get(struct probe *p, const char *url, struct slice *out)
@@ -229,10 +259,11 @@ static void await_check_payload_hash(struct probe *p)
 	int rc = await_bucket_put(p->bucket, p->key, &body, &p->error);
 
 	if (rc == 0)
-		add_violation(
-			p, "payload_hash_ignored", "put_wrong_hash",
+		p->out->warning = (struct bucket_finding){
+			"payload_hash_ignored", "put_wrong_hash", "",
 			"the store accepted data that does not match x-amz-content-sha256",
-			UNSUITABLE "It would not detect data that is corrupted in transit.");
+			"It does not detect data that is corrupted in transit. Use an https:// "
+			"endpoint. `packhouse bucket check --read` verifies the stored layers."};
 	else
 		check(p, "put_wrong_hash", "s3:PutObject", p->error.status / 100 == 4 ? 0 : rc);
 }
@@ -245,7 +276,30 @@ static bool await_check_create(struct probe *p, const char *key,
 		     await_bucket_multipart_create(p->bucket, key, id, &p->error));
 }
 
-/* Completes one upload and aborts another. Returns true if the object may exist. */
+static int await_next_zeros(void *probe, uint64_t offset, struct slice *piece)
+{
+	struct probe *p = probe;
+
+	*piece = (struct slice){p->zeros, MIN(p->part.length - offset, PIECE_BYTES)};
+	return 0;
+}
+
+static void await_check_large_part(struct probe *p, const char *key, const char *id)
+{
+	char etag[BUCKET_ETAG_MAX];
+	int rc = await_bucket_multipart_put(p->bucket, key, id, 1, &p->part, etag, &p->error);
+
+	/* Smaller requests have succeeded. Some proxies close the connection without a 413. */
+	if (rc == ERR_UNAVAILABLE && p->error.status == 0)
+		add_too_large(p, "multipart_put_large");
+	else
+		check(p, "multipart_put_large", "s3:PutObject", rc);
+}
+
+/*
+ * Completes one upload and aborts another. The large part belongs to the second, because
+ * versioning or Object Lock would retain it in an object. Returns true if the object may exist.
+ */
 static bool await_check_multipart(struct probe *p, const char *key)
 {
 	struct bucket_body body = {.bytes = p->body.bytes}; /* parts have unsigned payloads */
@@ -265,7 +319,11 @@ static bool await_check_multipart(struct probe *p, const char *key)
 	}
 	if (complete && p->readable)
 		await_check_get(p, key);
-	if (!p->stopped && (!complete || await_check_create(p, key, id)))
+	if (complete && !await_check_create(p, key, id))
+		return true;
+	if (complete)
+		await_check_large_part(p, key, id);
+	if (!p->stopped)
 		check(p, "multipart_abort", "s3:AbortMultipartUpload",
 		      await_bucket_multipart_abort(p->bucket, key, id, &p->error));
 	return complete;
@@ -288,8 +346,8 @@ static void await_check_writes(struct probe *p)
 	p->readable = await_check_get(p, p->key);
 	if (p->readable)
 		await_check_head(p);
-	if (p->readable && !p->stopped)
-		await_check_range(p);
+	if (p->readable && !p->stopped && await_check_range(p, RANGE_OFFSET, RANGE_BYTES))
+		await_check_range(p, 0, CONTENT_BYTES);
 	if (p->readable && !p->stopped)
 		await_check_urls(p);
 	if (!p->stopped)
@@ -311,7 +369,8 @@ static void await_check_marker(struct probe *p)
 	check(p, "get", "s3:GetObject and s3:ListBucket", rc == ERR_NOT_FOUND ? 0 : rc);
 }
 
-int await_bucket_probe(struct bucket *b, struct arena *a, struct bucket_probe *out)
+int await_bucket_probe(struct bucket *b, struct arena *a, uint64_t part_bytes,
+		       struct bucket_probe *out)
 {
 	struct probe p = {.bucket = b, .arena = a, .out = out};
 	char name[2 * SHA256_BYTES + 1];
@@ -325,6 +384,9 @@ int await_bucket_probe(struct bucket *b, struct arena *a, struct bucket_probe *o
 		p.content[i] = (char)(p.sha256[i % SHA256_BYTES] + i / SHA256_BYTES);
 	sha256_of(p.content, CONTENT_BYTES, p.sha256);
 	p.body = (struct bucket_body){.bytes = {p.content, CONTENT_BYTES}, .sha256 = p.sha256};
+	p.part = (struct bucket_body){
+		.await_next = await_next_zeros, .arg = &p, .length = part_bytes};
+	p.zeros = arena_alloc(a, PIECE_BYTES);
 	if (!bucket_writable()) {
 		await_check_marker(&p);
 	} else {

@@ -12,8 +12,8 @@
 struct bucket_finding {
 	/*
 	 * One of: unreachable, no_credentials, wrong_credentials, missing_bucket, wrong_region,
-	 * missing_permission, ranges_ignored, payload_hash_ignored, public_read, wrong_content,
-	 * request_failed.
+	 * missing_permission, quota_exceeded, request_too_large, ranges_ignored, public_read,
+	 * wrong_content, request_failed; or for the warning, payload_hash_ignored.
 	 */
 	const char *name;
 	const char *request; /* put, head, get, range, list, presign, multipart_create, … */
@@ -24,6 +24,8 @@ struct bucket_finding {
 
 struct bucket_probe {
 	struct bucket_finding findings[BUCKET_FINDINGS_MAX];
+	struct bucket_finding
+		warning;  /* does not prevent use; the name is NULL if there is none */
 	size_t count;	  /* 0: the bucket is usable */
 	size_t checks;	  /* how many checks passed */
 	bool unreachable; /* the store never responded; a finding has the reason */
@@ -32,6 +34,7 @@ struct bucket_probe {
 /*
  * Makes each kind of request below PREFIX/test/ and deletes what it has created. It stops after
  * a finding that makes further requests pointless. Returns 0, also with findings, or
- * -ECANCELED. The texts live in the arena.
+ * -ECANCELED. The largest request has `part_bytes`. The texts live in the arena.
  */
-int await_bucket_probe(struct bucket *b, struct arena *a, struct bucket_probe *out) MUST_CHECK;
+int await_bucket_probe(struct bucket *b, struct arena *a, uint64_t part_bytes,
+		       struct bucket_probe *out) MUST_CHECK;

@@ -17,7 +17,7 @@ struct bucket_reader {
 	uint64_t size, offset, end;
 	char range[64];
 	struct s3_request request;
-	bool open;	   /* request.response is a verified 206 */
+	bool open;	   /* request.response has the requested range */
 	bool has_advanced; /* that response has delivered bytes */
 	int result;	   /* the error that ended the reader */
 	bool idle;	   /* in bucket->idle_readers */
@@ -67,10 +67,14 @@ static int verify_range(struct bucket_reader *r)
 {
 	const struct outgoing_response *response = r->request.response;
 	struct bucket_error *error = &r->request.error;
-	uint64_t first, last, total;
-	bool valid = response->status == 206 &&
-		     s3_parse_content_range(outgoing_header(response, "Content-Range"), &first,
-					    &last, &total);
+	uint64_t first = 0, total = (uint64_t)response->length, last = total - 1;
+	/* The ETag shows that a 200 has the object, and not the error page of a proxy. */
+	bool whole = response->status == 200 && r->offset == 0 && r->end == r->size &&
+		     response->length >= 0 && outgoing_header(response, "ETag") != NULL;
+	bool valid =
+		whole || (response->status == 206 &&
+			  s3_parse_content_range(outgoing_header(response, "Content-Range"),
+						 &first, &last, &total));
 
 	if (valid && total == r->size && first == r->offset && last < r->end &&
 	    (response->length < 0 || (uint64_t)response->length == last - first + 1))

@@ -2,6 +2,7 @@
  * Sends one request to the store: signs it, retries it, corrects for clock skew, and records
  * metrics and health. Each attempt has its own arena, so retries do not accumulate memory.
  */
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -92,6 +93,18 @@ static uint64_t body_length(const struct bucket_body *body)
 	return body->await_next != NULL ? body->length : body->bytes.len;
 }
 
+static const char *label_of(const struct s3_request *q)
+{
+	return q->key != NULL ? arena_printf(q->arena, "%s %s", OPS[q->op].name, q->key)
+			      : OPS[q->op].name;
+}
+
+static int fail_source(struct s3_request *q, int rc)
+{
+	return s3_fail(&q->error, rc, "%.200s: cannot read the data: %s", label_of(q),
+		       err_text(rc));
+}
+
 /* Bytes that an earlier attempt has already sent are not progress. */
 static int await_next_piece(void *request, struct slice *piece)
 {
@@ -116,6 +129,34 @@ static int await_next_piece(void *request, struct slice *piece)
 	return 0;
 }
 
+/* A header precedes the body, so this reads the body one more time. */
+static int await_body_md5(struct s3_request *q)
+{
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	bool ok = context != NULL && EVP_DigestInit_ex(context, EVP_md5(), NULL);
+	unsigned char md5[16];
+	struct slice piece;
+	int rc = 0;
+
+	for (q->sent = q->most_sent = 0; ok && rc == 0 && q->sent < body_length(q->body);)
+		if ((rc = await_next_piece(q, &piece)) == 0) {
+			ok = EVP_DigestUpdate(context, piece.data, piece.len);
+			rc = await_turn();
+		}
+	q->most_sent = 0;
+	ok = ok && EVP_DigestFinal_ex(context, md5, NULL);
+	EVP_MD_CTX_free(context);
+	if (rc < 0)
+		return fail_source(q, rc);
+	if (!ok)
+		return s3_fail(&q->error, ERR_DENIED,
+			       "%.200s: the store requires Content-MD5, but OpenSSL's "
+			       "configuration disables MD5",
+			       label_of(q));
+	EVP_EncodeBlock((unsigned char *)q->md5, md5, sizeof(md5));
+	return 0;
+}
+
 static int sign_request(struct bucket *b, struct s3_request *q, struct outgoing_request *http)
 {
 	char hash[2 * SHA256_BYTES + 1] = EMPTY_SHA256;
@@ -130,6 +171,7 @@ static int sign_request(struct bucket *b, struct s3_request *q, struct outgoing_
 	else if (q->body != NULL)
 		payload = "UNSIGNED-PAYLOAD";
 	s.method = http->method;
+	s.md5 = *q->md5 != '\0' ? q->md5 : NULL;
 	s.query = q->query != NULL ? q->query : "";
 	http->headers =
 		s3_sign_headers(q->arena, &s, OPS[q->op].content_type, q->range, payload);
@@ -138,17 +180,10 @@ static int sign_request(struct bucket *b, struct s3_request *q, struct outgoing_
 	return 0;
 }
 
-static const char *label_of(const struct s3_request *q)
-{
-	return q->key != NULL ? arena_printf(q->arena, "%s %s", OPS[q->op].name, q->key)
-			      : OPS[q->op].name;
-}
-
 static int fail_transfer(struct s3_request *q, int rc)
 {
 	if (q->source_result < 0)
-		return s3_fail(&q->error, q->source_result, "%.200s: cannot read the data: %s",
-			       label_of(q), err_text(q->source_result));
+		return fail_source(q, q->source_result);
 	if (rc == ERR_LIMIT)
 		rc = q->op == S3_GET ? ERR_LIMIT : ERR_PROTOCOL;
 	else if (q->response->failure == OUTGOING_INVALID)
@@ -263,6 +298,11 @@ static void record_health(struct bucket *b, const struct s3_request *q, int rc)
 		*b->health.reason = '\0';
 }
 
+static bool lacks_md5(const struct s3_request *q)
+{
+	return (q->op == S3_PUT || q->op == S3_PART) && *q->md5 == '\0';
+}
+
 static void begin_attempt(struct s3_request *q)
 {
 	s3_request_end(q, 0, NULL);
@@ -288,6 +328,8 @@ int await_s3_request(struct bucket *b, struct s3_request *q)
 		unsigned version;
 
 		begin_attempt(q);
+		if (b->requires_md5 && lacks_md5(q) && (rc = await_body_md5(q)) < 0)
+			break;
 		rc = await_s3_credentials(b, rejected, &q->error);
 		offset = b->clock_offset;
 		version = b->credentials.version;
@@ -296,6 +338,11 @@ int await_s3_request(struct bucket *b, struct s3_request *q)
 			rc = await_attempt(b, q);
 		if ((rc == ERR_DENIED || rc == ERR_PROTOCOL) && q->error.status / 100 == 4 &&
 		    q->url == NULL) {
+			if (lacks_md5(q) && s3_md5_missing(&q->error)) {
+				b->requires_md5 = true;
+				rc = 0;
+				continue;
+			}
 			if (!clock_corrected && correct_clock(b, q, offset)) {
 				clock_corrected = true;
 				rc = 0;

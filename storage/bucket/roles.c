@@ -244,6 +244,11 @@ static int await_instance(struct role_fetch *f, struct s3_keys *out)
 	len -= f->source.url[len - 1] == '/';
 	request.url = arena_printf(f->arena, "%.*s/latest/api/token", len, f->source.url);
 	rc = await_exchange(f, &request);
+	if (rc == ERR_UNAVAILABLE && f->error->status == 0)
+		return s3_fail(f->error, rc,
+			       "%s (in a container, the instance's metadata options need a "
+			       "response hop limit of 2)",
+			       f->error->reason);
 	if (rc < 0)
 		return rc;
 	f->token = first_line(f->arena, f->body.data);

@@ -85,6 +85,7 @@ const char *const *s3_sign_headers(struct arena *a, const struct s3_signing *s,
 {
 	const char *timestamp = timestamp_of(a, s);
 	const char *const sorted[][2] = {
+		{"content-md5", s->md5},
 		{"content-type", content_type},
 		{"host", s->host},
 		{"range", range},

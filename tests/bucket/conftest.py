@@ -1,13 +1,13 @@
-"""Each test that uses `real_store` runs on MinIO and on Garage."""
+"""Each test that uses `real_store` runs on MinIO, Garage and SeaweedFS."""
 
 import contextlib
 
 import pytest
 
-from harness.bucket import open_store
+from harness.bucket import REAL_STORES, open_store
 
 
-@pytest.fixture(params=["minio", "garage"])
+@pytest.fixture(params=REAL_STORES)
 def real_store(request):
     with contextlib.closing(open_store(request.param, on_disk=True)) as store:
         yield store

@@ -49,7 +49,8 @@ def test_multipart_upload(store):
     body = f"<CompleteMultipartUpload>{body}</CompleteMultipartUpload>"
     ok(store.call("POST", "large", upload, body))
     assert store.uploads() == [] and store.read("large") == parts[1] + parts[2]
-    assert "NoSuchUpload" in ok(store.call("POST", "large", upload, body), 404).text
+    repeated = store.call("POST", "large", upload, body)
+    assert repeated.ok if store.kind == "seaweedfs" else "NoSuchUpload" in ok(repeated, 404).text
 
 
 def test_signature_of_curl_is_verified(store):
@@ -58,4 +59,5 @@ def test_signature_of_curl_is_verified(store):
                    "--aws-sigv4", f"aws:amz:{store.region}:s3", "-u", f"{store.access_key}:{secret}", "-H",
                    f"x-amz-content-sha256: {hashlib.sha256(payload).hexdigest()}", f"{store.endpoint}/layers/curl")
 
-    assert [put(store.secret, b"data"), put("wrong", b"data"), put(store.secret, b"other")] == ["200", "403", "400"]
+    assert [put(store.secret, b"data"), put("wrong", b"data")] == ["200", "403"]
+    assert put(store.secret, b"other") == ("400" if store.verifies_payload_hash else "200")

@@ -133,6 +133,33 @@ def test_read_fails_if_the_store_ignores_the_range(store, connect):
     assert (done.result, done.value) == ("protocol", b"")
 
 
+def test_whole_object_range_may_get_a_200(store, connect):
+    s3, data = connect(), random_bytes(1000)
+    store.write("k", data)
+    store.whole_range_status = 200
+    store.break_body()
+    assert s3.read("k", 1000).value == data and [request.status for request in store.requests] == [200, 206]
+    assert s3.read("k", 1001).result == "corrupt" and s3.findings() == set()
+    with store.refuse(200, "NotTheObject"):
+        assert s3.read("k", 1000).result == "protocol"
+    store.ignores_ranges = True
+    assert (s3.read("k", 1000, 0, 500).result, s3.read("k", 999).result) == ("protocol", "corrupt")
+
+
+def test_md5_is_sent_once_the_store_requires_it(store, connect):
+    s3, data = connect(), random_bytes(4 * MIB + 1)
+    store.requires_md5 = True
+    for stream, size in (True, len(data)), (False, len(data)), (False, 1), (True, 0):
+        s3.call("put", "k", data[:size], stream=stream)
+        assert store.read("k") == data[:size]
+    assert [request.status for request in store.requests] == [400, 200, 200, 200, 200]
+    assert "cannot read the data" in s3.attempt("put", "k", data, stream=True, fail_at=MIB).reason
+    assert s3.findings() == set()
+    store.requests.clear()
+    store.refuse(400, "MissingContentMD5")
+    assert connect().attempt("part", "k", b"x", upload="u", number=1).result == "protocol" and len(store.requests) == 2
+
+
 def test_listing_follows_continuation_tokens(store, connect):
     store.page_size = 2
     for i in range(5):
@@ -268,10 +295,29 @@ def test_probe_names_a_missing_permission(store, connect, op, request_name, perm
     assert f"s3:{permission}" in finding["hint"]
 
 
+@pytest.mark.parametrize("status, code, message, name, advice", [
+    (403, "AccessDenied", "Bucket size quota is reached", "quota_exceeded", "quota"),
+    (400, "XMinioAdminBucketQuotaExceeded", "", "quota_exceeded", "quota"),
+    (413, "", "", "request_too_large", "client_max_body_size"),
+    (403, "AccessDenied", f"{'r' * 220} may not perform kms:GenerateDataKey", "missing_permission", "kms:Decrypt"),
+    (400, "KMS.DisabledException", "", "missing_permission", "KMS key is enabled")],
+    ids=["garage quota", "minio quota", "body limit", "kms policy", "kms key"])
+def test_probe_names_the_cause_of_a_rejected_write(store, connect, status, code, message, name, advice):
+    store.refuse(status, code, message=message, larger_than=100000)
+    finding, = connect().call("probe")
+    assert (finding["name"], finding["request"]) == (name, "multipart_put_large") and advice in finding["hint"]
+    assert store.list("test/") == {} and store.uploads() == []
+
+
+def test_unresponsive_instance_metadata_service_suggests_the_hop_limit(store, connect, sources):
+    s3 = connect(sources["instance"], credentials_url=store.endpoint, timeout="100ms")
+    with store.stopped():
+        assert "hop limit of 2" in s3.attempt("delete", "k").reason
+
+
 def test_probe_names_unsuitable_stores(store, connect):
-    store.ignores_ranges = store.public = store.ignores_payload_hash = True
-    assert connect().findings() == {("ranges_ignored", "range"), ("public_read", "anonymous_get"),
-                                    ("payload_hash_ignored", "put_wrong_hash")}
+    store.ignores_ranges = store.public = True
+    assert connect().findings() == {("ranges_ignored", "range"), ("public_read", "anonymous_get")}
     assert store.list("test/") == {}
     store.heal()
     store.flip_bit(key="test/")

@@ -118,11 +118,13 @@ def test_up_rejects_an_unusable_bucket_and_changes_nothing(cluster, store, tmp_p
 def test_probe_needs_no_database(cluster, store):
     result = json.loads(without_database(cluster, store.settings(), "test", "--json")[0])
     assert result["clean"] and result["checks"] > 5 and not result["marker_checked"]
+    assert result["warnings"] == [] and max(request.size for request in store.requests) == 32 << 20
     absent = {**store.settings(), "database.url": f"host={store.dir}/absent"}
     assert b"the marker was not checked" in without_database(cluster, absent, "test")[0]
-    store.public = True
+    store.public = store.ignores_payload_hash = True
     result = json.loads(without_database(cluster, store.settings(), "test", "--json", status=1)[0])
     assert [finding["name"] for finding in result["findings"]] == ["public_read"]
+    assert [warning["name"] for warning in result["warnings"]] == ["payload_hash_ignored"]
     store.heal()
     with store.stopped():
         assert b"unreachable" in without_database(cluster, store.settings(timeout="100ms"), "test", status=2)[0]

@@ -1,6 +1,6 @@
 """A registry moves into a real bucket, survives an outage of it and the loss of its disk, and moves out again.
 
-The suite `bucket` tests each step in depth, also on Garage.
+The suite `bucket` tests each step in depth, also on Garage and SeaweedFS.
 """
 
 import pytest

@@ -4,11 +4,12 @@ import os
 import shutil
 
 from .bucket_mock import MockStore
-from .bucket_store import Garage, Minio
+from .bucket_store import Garage, Minio, SeaweedFS
 from .registry import digest_of, ok
 from .run import wait_for
 
-STORES = {store.kind: store for store in (MockStore, Minio, Garage)}
+STORES = {store.kind: store for store in (MockStore, Minio, Garage, SeaweedFS)}
+REAL_STORES = [kind for kind in STORES if kind != "mock"]
 # PACKHOUSE_TEST_BUCKET="minio redirect=all" gives each cluster a bucket in `primary`, with these bucket.* settings.
 VARIANT = os.environ.get("PACKHOUSE_TEST_BUCKET", "").split()
 VARIANT_SETTINGS = {"mode": "primary", **dict(word.split("=", 1) for word in VARIANT[1:])}

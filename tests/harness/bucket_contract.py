@@ -53,9 +53,10 @@ def test_absolute_key_ignores_the_prefix(store, connect):
     assert [key for key, _, _ in s3.call("list", "/old/")] == ["/old/docker/data"] and s3.call("list", "old/") == []
 
 
-def test_wrong_payload_hash_is_rejected(store, connect):
+def test_wrong_payload_hash_is_rejected_by_a_store_that_verifies_it(store, connect):
     done = connect().attempt("put", "hashed", b"data", sha256=hashlib.sha256(b"other").hexdigest())
-    assert done.result == "bad_digest" and store.read("hashed") is None, done
+    expected = ("bad_digest", None) if store.verifies_payload_hash else ("ok", b"data")
+    assert (done.result, store.read("hashed")) == expected, done
 
 
 def test_object_of_unexpected_size_is_corrupt(store, connect):
@@ -107,5 +108,5 @@ def test_probe_names_wrong_credentials(store, connect, tmp_path, wrong):
 
 
 def test_probe_names_a_wrong_region(store, connect):
-    expected = set() if store.kind == "minio" else {("wrong_region", "list")}  # by default, MinIO accepts any region
+    expected = {("wrong_region", "list")} if store.verifies_region else set()
     assert connect(region="eu-west-1").findings() == expected

@@ -20,11 +20,11 @@ class Request:
     status: int = 0  # 0 until the response begins
     code: str = ""  # of an error
 
-    def matches(self, op=None, key="", part=None, prefix=""):
+    def matches(self, op=None, key="", part=None, prefix="", larger_than=-1):
         """op: one name or several; key: a regular expression that must match the beginning of the key; prefix: a part
-        of the prefix of a listing."""
+        of the prefix of a listing; larger_than: bytes of the request body."""
         return ((op is None or self.op in ([op] if isinstance(op, str) else op)) and re.match(key, self.key)
-                and part in (None, self.part) and prefix in self.query.get("prefix", ""))
+                and part in (None, self.part) and prefix in self.query.get("prefix", "") and self.size > larger_than)
 
 
 class S3Error(Exception):
@@ -80,6 +80,8 @@ class Faults:
         self.hide_for = 0  # seconds for which an object that is written from now on is not found or listed
         self.clock_ahead = 0  # seconds
         self.ignores_ranges = self.ignores_payload_hash = False
+        self.whole_range_status = 206  # for a range that covers the whole object
+        self.requires_md5 = False  # like a bucket with Object Lock
         self.public = False  # anonymous clients may read objects
         self.page_size = 1000
 
@@ -87,9 +89,9 @@ class Faults:
         self.faults.append(fault := Fault(*arguments, **options))
         return fault
 
-    def refuse(self, status=503, code="SlowDown", share=1, times=None, **match):
+    def refuse(self, status=503, code="SlowDown", share=1, times=None, message="", **match):
         """Responds with an error and changes nothing. refuse(200, "InternalError", op="complete") is valid in S3."""
-        return self.add_fault("refuse", match, times, share, (status, code))
+        return self.add_fault("refuse", match, times, share, (status, code, message))
 
     def fail_after(self, status=500, code="InternalError", times=1, **match):
         """Executes the request, and then responds with an error."""

@@ -1,5 +1,6 @@
 """An S3 server in memory that verifies signatures, records requests and injects faults."""
 
+import base64
 import calendar
 import collections
 import contextlib
@@ -185,6 +186,7 @@ class MockStore(Store, Faults):
         try:
             self.check_headers(handler)
             self.authenticate(request, handler.command, path, body)
+            self.check_md5(request, body)
             if bucket != self.bucket:
                 raise S3Error(404, "NoSuchBucket")
             self.block("hold", request)
@@ -225,6 +227,13 @@ class MockStore(Store, Faults):
                 raise S3Error(501, "NotImplemented", f"the header {name} is not supported")
         if handler.command == "PUT" and "Content-Length" not in handler.headers:
             raise S3Error(411, "MissingContentLength")
+
+    def check_md5(self, request, body):
+        md5 = request.headers["Content-MD5"]
+        if md5 and base64.b64decode(md5) != hashlib.md5(body).digest():
+            raise S3Error(400, "BadDigest")
+        if not md5 and self.requires_md5 and request.op in ("put", "part"):
+            raise S3Error(400, "InvalidRequest", "Object Lock requires the header Content-MD5")
 
     def parse_authorization(self, request):
         """(credential, signed headers, signature, timestamp, session token, payload hash)"""
@@ -291,6 +300,8 @@ class MockStore(Store, Faults):
         last = min(int(wanted[2]), len(data) - 1) if wanted[1] and wanted[2] else len(data) - 1
         if first > last:
             raise S3Error(416, "InvalidRange")
+        if last - first + 1 == len(data) and self.whole_range_status == 200:
+            return 200, headers, data
         return 206, {**headers, "Content-Range": f"bytes {first}-{last}/{len(data)}"}, data[first:last + 1]
 
     serve_head = serve_get

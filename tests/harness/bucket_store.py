@@ -1,6 +1,7 @@
-"""The interface of an S3 store in tests, and its implementations for real MinIO and Garage servers."""
+"""The interface of an S3 store in tests, and its implementations for MinIO, Garage and SeaweedFS."""
 
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -29,6 +30,7 @@ class Store:
     """
 
     bucket, region, scheme = "layers", "us-east-1", "http"
+    verifies_payload_hash = verifies_region = True
 
     def __init__(self, port, prefix="prod", host="127.0.0.1", on_disk=False):
         tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
@@ -141,17 +143,19 @@ def flipped(data):
     return bytes(changed)
 
 
-def find_program(name):
+def find_program(name, package=None):
     """PACKHOUSE_TEST_S3_PROGRAMS names a directory to use instead of the downloads of tests/runner/get_tools."""
-    program = pathlib.Path(os.environ.get("PACKHOUSE_TEST_S3_PROGRAMS") or ROOT / f"build/{name}/bin", name)
+    program = pathlib.Path(os.environ.get("PACKHOUSE_TEST_S3_PROGRAMS") or ROOT / f"build/{package or name}/bin", name)
     return program if program.exists() else None
 
 
 class RealStore(Store):
+    command, ports = None, 2
+
     def __init__(self, **options):
-        self.program = find_program(self.kind)
+        self.program = find_program(self.command or self.kind, self.kind)
         assert self.program, f"{self.kind} is missing: run `tests/runner/get_tools bucket`, which needs micromamba"
-        super().__init__(free_ports(2), **options)
+        super().__init__(free_ports(self.ports), **options)
         self.process = None
         self.create()
         ok(self.call("PUT"))
@@ -184,7 +188,7 @@ class RealStore(Store):
 
 
 class Minio(RealStore):
-    kind = "minio"
+    kind, verifies_region = "minio", False
 
     def start(self):
         self.launch("server", "--quiet", "--address", f"{self.host}:{self.port}", self.dir / "data", MINIO_UPDATE="off",
@@ -220,3 +224,32 @@ s3_region = "{region}"
 
     def start(self):
         self.launch("-c", self.dir / "garage.toml", "server", RUST_LOG="warn")
+
+
+class SeaweedFS(RealStore):
+    kind, command, ports = "seaweedfs", "weed", 8
+    verifies_payload_hash = verifies_region = False
+    SERVERS = ("s3", "master", "volume", "filer")  # each has an HTTP port and a gRPC port
+
+    def create(self):
+        identity = {"name": "test", "actions": ["Admin"],
+                    "credentials": [{"accessKey": self.access_key, "secretKey": self.secret}]}
+        (self.dir / "s3.json").write_text(json.dumps({"identities": [identity]}), encoding="ascii")
+        (self.dir / "data").mkdir()
+        self.start()
+
+    def start(self):
+        names = [f"{server}.port{kind}" for server in self.SERVERS for kind in ("", ".grpc")]
+        self.launch("server", f"-dir={self.dir}/data", "-ip=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
+                    "-s3", f"-s3.config={self.dir}/s3.json", f"-s3.ip.bind={self.host}", "-s3.port.iceberg=0",
+                    f"-s3.localSocket={self.dir}/s3.sock", f"-filer.localSocket={self.dir}/filer.sock",
+                    *(f"-{name}={port}" for port, name in enumerate(names, self.port)),
+                    WEED_MASTER_VOLUME_GROWTH_COPY_1="1")
+        # Once it has a volume, which the first write creates, the master delays writes until it has run for 15 seconds.
+        filer = f"http://127.0.0.1:{self.port + 2 * self.SERVERS.index('filer')}/ready"
+        wait_for("seaweedfs accepts writes", lambda: all(requests.put(filer, b"x", timeout=60).ok for _ in range(2)))
+
+    def stop(self):
+        super().stop()
+        for offset, server in enumerate(self.SERVERS):  # no option moves these sockets
+            pathlib.Path(f"/tmp/seaweedfs-{server}-grpc-{self.port + 2 * offset + 1}.sock").unlink(missing_ok=True)

@@ -16,8 +16,9 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define PIECE_BYTES ((size_t)1024 * 1024)
-#define FILE_MAX    ((size_t)1024 * 1024 * 1024)
+#define PROBE_PART_BYTES ((uint64_t)1 << 20)
+#define PIECE_BYTES	 ((size_t)1024 * 1024)
+#define FILE_MAX	 ((size_t)1024 * 1024 * 1024)
 
 struct call {
 	json_t *in;
@@ -191,7 +192,7 @@ static int await_presign(struct call *c)
 static int await_probe(struct call *c)
 {
 	struct bucket_probe probe;
-	int rc = await_bucket_probe(bucket, c->arena, &probe);
+	int rc = await_bucket_probe(bucket, c->arena, PROBE_PART_BYTES, &probe);
 
 	c->value = json_array();
 	for (const struct bucket_finding *f = probe.findings; f < probe.findings + probe.count;

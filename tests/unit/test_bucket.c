@@ -43,7 +43,7 @@ static struct s3_signing example(const char *path, const char *query)
 
 	return (struct s3_signing){
 		&keys, "us-east-1", MAY_24_2013, "GET", "examplebucket.s3.amazonaws.com",
-		path,  query};
+		path,  query,	    NULL};
 }
 
 static void test_header_signatures_match_the_aws_examples(void **state)
@@ -84,6 +84,8 @@ static void test_addresses(void **state)
 		{"s3://a.b", "", "eu-west-1", "auto", "https://s3.eu-west-1.amazonaws.com/a.b"},
 		{"s3://a", "", "cn-north-1", "auto",
 		 "https://a.s3.cn-north-1.amazonaws.com.cn"},
+		{"s3://a", "", "eusc-de-east-1", "auto",
+		 "https://a.s3.eusc-de-east-1.amazonaws.eu"},
 		{"s3://a", "", "", "path", "https://s3.us-east-1.amazonaws.com/a"},
 		{"s3://a", "http://s3.test:9000", "", "auto", "http://s3.test:9000/a"},
 		{"s3://a", "https://s3.test", "", "host", "https://a.s3.test"},

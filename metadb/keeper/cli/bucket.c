@@ -6,6 +6,7 @@
 
 #include "metadb/cluster/collect.h"
 #include "metadb/objects/checks.h"
+#include "metadb/transfer/copy.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -179,12 +180,30 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 				bucket_printable(c->arena, rows[0].key + 1))};
 }
 
+/* Prints the findings unless the output is JSON, and returns them as a JSON array. */
+static json_t *report_findings(const struct bucket_command *c, const char *label,
+			       const struct bucket_finding *findings, size_t count)
+{
+	json_t *list = json_array();
+
+	for (const struct bucket_finding *f = findings; f < findings + count; f++) {
+		json_array_append_new(list,
+				      json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", f->name,
+						"request", f->request, "code", f->code,
+						"message", f->message, "hint", f->hint));
+		if (!c->options->json)
+			printf("%-8s %s: %s\n         %s\n", label, f->name, f->message,
+			       f->hint);
+	}
+	return list;
+}
+
 static int await_test(struct bucket_command *c)
 {
 	struct bucket_probe probe;
-	json_t *findings;
+	json_t *findings, *warnings;
 	bool marker_checked;
-	int rc = await_bucket_probe(c->bucket, c->arena, &probe);
+	int rc = await_bucket_probe(c->bucket, c->arena, OBJECT_PART_SIZE, &probe);
 
 	if (rc < 0)
 		return rc;
@@ -193,24 +212,15 @@ static int await_test(struct bucket_command *c)
 		puts("the marker was not checked, because the database is not available");
 	if (marker_checked && probe.count == 0)
 		await_test_adopted(c, &probe);
-	findings = json_array();
-	for (size_t i = 0; i < probe.count; i++) {
-		const struct bucket_finding *f = &probe.findings[i];
-
-		json_array_append_new(findings,
-				      json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", f->name,
-						"request", f->request, "code", f->code,
-						"message", f->message, "hint", f->hint));
-		if (!c->options->json)
-			printf("FINDING  %s: %s\n         %s\n", f->name, f->message, f->hint);
-	}
-	bucket_command_print(c,
-			     json_pack("{s:s, s:b, s:b, s:I, s:o}", "url",
-				       settings()->bucket_url, "clean", probe.count == 0,
-				       "marker_checked", marker_checked, "checks",
-				       (json_int_t)probe.checks, "findings", findings),
-			     "%s: checks passed: %zu, findings: %zu\n", settings()->bucket_url,
-			     probe.checks, probe.count);
+	warnings = report_findings(c, "warning", &probe.warning, probe.warning.name != NULL);
+	findings = report_findings(c, "FINDING", probe.findings, probe.count);
+	bucket_command_print(
+		c,
+		json_pack("{s:s, s:b, s:b, s:I, s:o, s:o}", "url", settings()->bucket_url,
+			  "clean", probe.count == 0, "marker_checked", marker_checked, "checks",
+			  (json_int_t)probe.checks, "findings", findings, "warnings", warnings),
+		"%s: checks passed: %zu, findings: %zu\n", settings()->bucket_url, probe.checks,
+		probe.count);
 	return probe.unreachable ? BUCKET_EXIT_FAILED : probe.count > 0;
 }
 
