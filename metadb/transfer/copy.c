@@ -336,10 +336,9 @@ int await_copy_object(struct transfer *t, const struct copy_target *o, uint64_t 
 	if (rc == ERR_NOT_FOUND) {
 		rc = upload_ended(error, o->key);
 	} else if (o->key[0] == '/') {
-		rc = transfer_error(
-			error, ERR_DENIED,
-			"cannot write %s, because adopted objects are never overwritten",
-			o->key);
+		rc = transfer_error(error, ERR_DENIED,
+				    "cannot write %s, because it was imported in place",
+				    o->key);
 	} else if (rc == 0 && (size > OBJECT_PART_SIZE || *upload_id != '\0')) {
 		rc = await_copy_parts(t, a, o, size, error);
 		if (rc == ERR_CONFLICT)

@@ -240,6 +240,6 @@ METRIC(KEEPER_BUCKET_HOT_BYTES, GAUGE, "packhouse_keeper_bucket_hot_bytes", "", 
 METRIC(KEEPER_BUCKET_CACHE_SIZE, GAUGE, "packhouse_keeper_bucket_cache_size", "", "The effective value of `bucket.cache_size`, in bytes")
 METRIC(KEEPER_BUCKET_COLD_BLOBS, GAUGE, "packhouse_keeper_bucket_cold_blobs", "", "Layers that are only in the bucket")
 METRIC(KEEPER_BUCKET_COLD_BYTES, GAUGE, "packhouse_keeper_bucket_cold_bytes", "", "Size of the layers that are only in the bucket")
-METRIC(KEEPER_BUCKET_ADOPTED_BLOBS, GAUGE, "packhouse_keeper_bucket_adopted_blobs", "", "Adopted layers whose objects still belong to another registry. `packhouse bucket own` takes them over")
+METRIC(KEEPER_BUCKET_ADOPTED_BLOBS, GAUGE, "packhouse_keeper_bucket_adopted_blobs", "", "Layers imported in place whose objects still belong to another registry. `packhouse bucket own` takes them over")
 METRIC(KEEPER_BUCKET_DEAD_OBJECTS, GAUGE, "packhouse_keeper_bucket_dead_objects", "", "Objects that are waiting to be deleted from the bucket")
 /* clang-format on */

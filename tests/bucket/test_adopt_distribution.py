@@ -27,7 +27,7 @@ def test_import_copies_no_layer(start_store, start_cluster, tmp_path, root, mode
         before = store.list(root.rstrip("/") + "/docker/")
         output = run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", f"{old.url}/acme", "--to", user.login,
                      "--in-place", root, env={**os.environ, "PACKHOUSE_IMPORT_LOGIN": f"{old.username}:{old.password}"})
-        assert "Layers: 11 adopted in place, 0 copied." in output
+        assert "Layers: 11 imported in place, 0 copied." in output
         assert "including the platforms of indexes: 3." in output
         assert old.count("GET", "/blobs/") == 0
 

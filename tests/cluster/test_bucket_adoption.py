@@ -160,7 +160,7 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
     with store.refuse(403, "AccessDenied", op="list", key=""), pytest.raises(Failed, match="cannot be listed: .*403"):
         import_in_place(cluster, upstream, owner)
     assert upstream.count("GET", "/blobs/") == 0
-    assert "would be adopted in place: 4 (" in import_in_place(cluster, upstream, owner, "--dry-run")
+    assert "would be imported in place: 4 (" in import_in_place(cluster, upstream, owner, "--dry-run")
     plan = json.loads(import_in_place(cluster, upstream, owner, "--dry-run", "--json"))
     assert [package["size"] for package in plan] == [2 * SMALL, 0]
     invalid(cluster.admin("PUT", "admin/remotes/1/import", {"source": "acme/app", "package": "app", "in_place": "/..",
@@ -168,11 +168,11 @@ def test_import_adopts_what_it_finds_copies_the_rest_and_resumes(cluster, store,
             "in_place", "invalid")
 
     with store.refuse(403, "AccessDenied", op="head", key=old_key(images["web"].layers[1])):
-        with pytest.raises(Failed, match="web:v1 .* could not be adopted by this registry: .*403") as failed:
+        with pytest.raises(Failed, match="web:v1 .* could not be imported in place: .*403") as failed:
             import_in_place(cluster, upstream, owner)
     assert len([request for request in store.seen("head", key=old_key(images["web"].layers[1]))
                 if request.status == 403]) <= 2, "the import retried a denied request"
-    assert "adopted in place, 2 copied" in failed.value.output
+    assert "imported in place, 2 copied" in failed.value.output
     report = json.loads(import_in_place(cluster, upstream, owner, "--json").splitlines()[-1])
     assert report["copied"] == [f"{owner.login}/web:v1"]
     assert report["layers"]["copied"] == 0 < report["layers"]["adopted"]

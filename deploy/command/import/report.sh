@@ -19,8 +19,8 @@ count_layers() {
 	read -r adopted copied < <(jq -sr '"\(map(.adopted_blobs // 0) | add) \(map(.copied_blobs // 0) | add)"' \
 		<<<"$reports")
 	((adopted_layers + adopted + copied_layers > 0 || copied == 0)) ||
-		say "warning: no layer has been adopted so far. Check that ${flag[in-place]} is the rootdirectory of" \
-			"$host, and that both registries use the same bucket"
+		say "warning: no layer has been imported in place so far. Check that ${flag[in-place]} is the" \
+			"rootdirectory of $host, and that both registries use the same bucket"
 	adopted_layers=$((adopted_layers + adopted)) copied_layers=$((copied_layers + copied))
 }
 
@@ -39,7 +39,7 @@ list_notes() {
 # show_untagged VERB
 show_untagged() {
 	if [ -n "${flag[in-place]-}" ]; then
-		echo "Untagged manifests that $1 adopted, including the platforms of indexes: $untagged."
+		echo "Untagged manifests that $1 imported, including the platforms of indexes: $untagged."
 	else
 		echo "Untagged images cannot be listed. They are copied only if a tagged image refers to them."
 	fi
@@ -64,7 +64,7 @@ show_report() {
 		((copied == 1)) && copied+=' tag' || copied+=' tags'
 		((same == 1)) && same+=' was' || same+=' were'
 		echo "Copied $copied. $same already imported, $failed failed."
-		[ -z "${flag[in-place]-}" ] || echo "Layers: $adopted_layers adopted in place, $copied_layers copied."
+		[ -z "${flag[in-place]-}" ] || echo "Layers: $adopted_layers imported in place, $copied_layers copied."
 		[ -z "${flag[in-place]-}" ] || show_untagged were
 		list_notes failed "Failed (run the command again to retry):"
 		list_notes left "Skipped:"
@@ -96,7 +96,7 @@ show_plan() {
 			if [ -n "${flag[in-place]-}" ]; then
 				read -r count total < <(sort -u "$work/adoptable" |
 					awk '{ sum += $2 } END { printf "%d %.0f\n", NR, sum }')
-				echo "Layers that would be adopted in place: $count ($(format_size "$total"))." \
+				echo "Layers that would be imported in place: $count ($(format_size "$total"))." \
 					"SIZE does not include them."
 			fi
 		else

@@ -66,9 +66,9 @@ int api_bucket_blob_adopt(struct request *rq)
 		return api_json_wrong(rq, RESOURCE, "size", "is wrong: %s", reason);
 	if (rc < 0 && reason != NULL)
 		return reply_api_error(rq, rc == ERR_NOT_FOUND ? 404 : 503,
-				       "The blob cannot be adopted: %s", reason);
+				       "The blob cannot be imported in place: %s", reason);
 	if (rc < 0)
-		return reply_failure(rq, rc, "adopting an object");
+		return reply_failure(rq, rc, "importing an object in place");
 	return api_json_reply(rq, 201,
 			      json_pack("{s:s, s:s, s:I, s:b}", "package", blob.package.full,
 					"digest", digest_str(rq->arena, &blob.digest), "size",

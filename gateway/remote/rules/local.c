@@ -132,7 +132,7 @@ static int await_adopt_blob(struct rule *r, struct arena *a, const struct manife
 		return rc;
 	if (rc == ERR_DENIED && reason == NULL)
 		reason = "the quota for storage is exhausted (403)";
-	return rule_fail(r, rc, "%s could not be adopted by this registry: %s",
+	return rule_fail(r, rc, "%s could not be imported in place: %s",
 			 digest_str(a, &blob->digest), reason != NULL ? reason : err_text(rc));
 }
 

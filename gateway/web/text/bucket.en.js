@@ -29,6 +29,6 @@ const texts = {
 	oldest: "Oldest: ",
 	hot: "On the disks",
 	limit: (/** @type {string} */ bytes) => `Cache size: ${bytes}`,
-	adopted: "Adopted layers",
+	adopted: "Layers imported in place",
 	dead: "Objects to be deleted",
 };

@@ -29,6 +29,6 @@ const texts = {
 	oldest: "最早：",
 	hot: "磁盘上",
 	limit: (/** @type {string} */ bytes) => `缓存大小：${bytes}`,
-	adopted: "接管的层",
+	adopted: "原地导入的层",
 	dead: "待删除的对象",
 };

@@ -173,7 +173,7 @@ static void await_test_adopted(struct bucket_command *c, struct bucket_probe *pr
 			"adopted_unreadable", "head", c->error.code, c->error.reason,
 			arena_printf(
 				c->arena,
-				"Layers adopted by `import --in-place` are outside the "
+				"Layers from `import --in-place` are outside the "
 				"registry's prefix. One of them is %s. If this bucket does not "
 				"have these layers, copy them to it under the same object "
 				"keys. Allow s3:GetObject on the directory that contains them.",

@@ -16,14 +16,14 @@ int await_own(struct bucket_command *c)
 	if (!c->options->yes)
 		return bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
-			"after this command, Packhouse will delete unused objects that "
-			"were adopted by `import --in-place`. First shut down the "
+			"after this command, Packhouse will delete the unused objects "
+			"from `import --in-place`. First shut down the "
 			"registry that you imported from, then confirm with --yes");
 	rc = await_objects_own(c->db, &count);
 	rc = await_audit_action(c, "bucket.own", count, rc);
 	if (rc == 0)
 		bucket_command_print(
 			c, json_pack("{s:I}", "owned", (json_int_t)count),
-			"adopted objects that this registry now owns: %" PRId64 "\n", count);
+			"imported objects that this registry now owns: %" PRId64 "\n", count);
 	return rc;
 }

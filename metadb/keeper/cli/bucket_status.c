@@ -82,7 +82,8 @@ static void print_status(struct arena *a, const json_t *status, bool recounted)
 	if (strcmp(mode, "drain") != 0)
 		print_layers(a, status, "Waiting to be copied:", "waiting");
 	printf("%-28s%" PRId64 "\n", "Lost layers:", number_of(status, "lost_blobs"));
-	printf("%-28s%" PRId64 "\n", "Adopted layers:", number_of(status, "adopted_blobs"));
+	printf("%-28s%" PRId64 "\n",
+	       "Layers imported in place:", number_of(status, "adopted_blobs"));
 	printf("%-28s%" PRId64 "\n",
 	       "Objects to be deleted:", number_of(status, "dead_objects"));
 	printf("%-28s%s\n", "On the disks:", format_size(a, number_of(status, "hot_bytes")));
