@@ -96,7 +96,8 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 /* Stores report a quota as 400, 403 or 507, and some have no error code for it. */
 static bool is_full(const struct bucket_error *e)
 {
-	return e->status == 507 || strcasestr(e->reason, "quota") != NULL;
+	return e->status == 507 || strstr(e->code, "Quota") != NULL ||
+	       strcasestr(e->reason, " quota") != NULL;
 }
 
 static void add_too_large(struct probe *p, const char *request)
@@ -124,7 +125,7 @@ static bool check(struct probe *p, const char *request, const char *permission, 
 			    "The bucket or the store is full. Raise its quota, or free space.");
 	else if (p->error.status == 413 || s3_code_in(&p->error, "EntityTooLarge"))
 		add_too_large(p, request);
-	else if (strcasestr(p->error.reason, "kms") != NULL)
+	else if (strcasestr(p->error.reason, " kms") != NULL)
 		add_finding(p, "missing_permission", request,
 			    "Check that the bucket's KMS key is enabled, and grant these "
 			    "credentials kms:GenerateDataKey and kms:Decrypt on it.");
@@ -263,7 +264,7 @@ static void await_check_payload_hash(struct probe *p)
 			"payload_hash_ignored", "put_wrong_hash", "",
 			"the store accepted data that does not match x-amz-content-sha256",
 			"It does not detect data that is corrupted in transit. Use an https:// "
-			"endpoint. `packhouse bucket check --read` verifies the stored layers."};
+			"endpoint. `packhouse bucket check --read` verifies the objects."};
 	else
 		check(p, "put_wrong_hash", "s3:PutObject", p->error.status / 100 == 4 ? 0 : rc);
 }

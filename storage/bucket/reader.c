@@ -67,15 +67,15 @@ static int verify_range(struct bucket_reader *r)
 {
 	const struct outgoing_response *response = r->request.response;
 	struct bucket_error *error = &r->request.error;
-	uint64_t first = 0, total = (uint64_t)response->length, last = total - 1;
-	/* The ETag shows that a 200 has the object, and not the error page of a proxy. */
-	bool whole = response->status == 200 && r->offset == 0 && r->end == r->size &&
-		     response->length >= 0 && outgoing_header(response, "ETag") != NULL;
-	bool valid =
-		whole || (response->status == 206 &&
-			  s3_parse_content_range(outgoing_header(response, "Content-Range"),
-						 &first, &last, &total));
+	uint64_t first, last, total;
+	bool valid = response->status == 206 &&
+		     s3_parse_content_range(outgoing_header(response, "Content-Range"), &first,
+					    &last, &total);
 
+	/* A 200 of another length may be a proxy's error page, and is not corruption. */
+	if (response->status == 200 && r->offset == 0 && r->end == r->size &&
+	    response->length == (int64_t)r->size)
+		return 0;
 	if (valid && total == r->size && first == r->offset && last < r->end &&
 	    (response->length < 0 || (uint64_t)response->length == last - first + 1))
 		return 0;
