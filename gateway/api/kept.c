@@ -7,28 +7,11 @@
 #include <string.h>
 
 #include "gateway/openapi/params.h"
-#include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/json_print.h"
 
-#define RESOURCE "Request"
 #define KEPT_MAX 16384 /* bytes that one request may store */
-
-/* Adds one field to `out`: 0, or the status of an error answer. */
-static int add(struct request *rq, json_t *out, const char *name, const json_t *schema,
-	       const json_t *said)
-{
-	json_t *value = params_take(schema, said);
-	json_int_t most = json_integer_value(json_object_get(schema, "maxLength"));
-
-	if (value == NULL)
-		return api_json_invalid(rq, RESOURCE, name, "invalid");
-	json_object_set_new(out, name, value);
-	if (most != 0 && (json_int_t)json_string_length(value) > most)
-		return api_json_invalid(rq, RESOURCE, name, "too_long");
-	return 0;
-}
 
 const char *api_kept_text(struct request *rq, json_t *kept, int *status)
 {
@@ -50,10 +33,10 @@ const char *api_kept_read(struct request *rq, const json_t *body, int *status)
 	const char *name;
 
 	json_object_foreach(api_params_fields(rq), name, schema) {
-		const json_t *said = json_object_get(body, name);
+		json_t *said = json_object_get(body, name);
 
-		if (*status == 0 && said != NULL && json_object_get(schema, "x-kept") != NULL)
-			*status = add(rq, out, name, schema, said);
+		if (said != NULL && json_object_get(schema, PARAMS_KEPT) != NULL)
+			json_object_set(out, name, said);
 	}
 	if (*status == 0 && json_object_size(out) > 0)
 		return api_kept_text(rq, out, status);

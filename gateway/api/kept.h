@@ -14,7 +14,7 @@
 
 /*
  * The fields of a body, as a JSON object for metadb (account.kept), in the arena. NULL: there
- * are none, or *status is, now or already before, that of a refusal (413, 422).
+ * are none, or *status is, now or already before, that of a refusal (413).
  */
 const char *api_kept_read(struct request *rq, const json_t *body, int *status);
 /* Such an object as text, in the arena. Takes the reference. */

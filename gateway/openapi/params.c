@@ -79,6 +79,8 @@ static void add_fields(const json_t *document, const json_t *schema, json_t *ope
 
 		if (json_object_get(s, PARAMS_KEPT) != NULL)
 			json_object_set_new(field, PARAMS_KEPT, json_true());
+		if (json_object_get(s, PARAMS_PARSED) != NULL)
+			json_object_set_new(field, PARAMS_PARSED, json_true());
 		json_object_set_new(fields, name, field);
 	}
 	if (json_is_false(json_object_get(s, "additionalProperties")) ||
@@ -155,6 +157,7 @@ static json_t *operation_of(const json_t *document, const json_t *item, const ch
 	json_t *response;
 	const char *status;
 
+	json_object_set(out, "resource", json_object_get(from, "x-resource"));
 	json_object_set(out, "mistaken", json_object_get(document, "x-mistaken"));
 	if (strcmp(method, "post") == 0)
 		json_object_set_new(out, "creates", json_true());

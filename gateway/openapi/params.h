@@ -18,6 +18,7 @@
  * (gateway/openapi/openapi.h) and may be released afterwards. An operation has:
  *
  *   fields       {name: schema}, for query and body alike
+ *   resource     the operation's x-resource, for errors
  *   closed       true or false
  *   closed_when  {name: value}: closed also if a parameter has this value
  *   needs_body   true: a PUT that replaces a document
@@ -36,6 +37,9 @@ json_t *params_table(const json_t *document);
  * each schema (gateway/api/kept.h).
  */
 #define PARAMS_KEPT "x-kept"
+
+/* Marks a schema whose limits the handler's own parser enforces, with its own messages. */
+#define PARAMS_PARSED "x-parsed"
 
 /* A borrowed reference; NULL: it is not described. `method` in lower case. */
 const json_t *params_operation(const json_t *table, const char *path, const char *method);
@@ -70,8 +74,12 @@ const char *params_words(struct arena *a, const json_t *schema);
  */
 const char *params_fault(struct arena *a, const json_t *schema, const json_t *value);
 
-/* Is it a number with an x-unit, for which a duration such as "30m" may stand? */
-bool params_is_duration(const json_t *schema);
+/*
+ * Whether every operation converts this value with params_take(). That applies to durations,
+ * to fields with x-kept, and to booleans, which `gh api -f` sends as strings. Other fields of a
+ * body are converted only by closed operations.
+ */
+bool params_converts(const json_t *schema);
 
 /* Does the schema describe a list? */
 bool params_is_list(const json_t *schema);
@@ -82,3 +90,21 @@ bool params_is_list(const json_t *schema);
  * reference, or NULL if it does not fit.
  */
 json_t *params_take(const json_t *schema, const json_t *value);
+
+/* A value that its schema does not allow. */
+struct params_violation {
+	const char *field; /* such as "limits[1].package"; for a list element, the list */
+	const char *path;  /* the same, but with the element's index */
+	const json_t *schema;
+	bool too_long; /* false for a string with an x-format, which is just invalid */
+};
+
+/*
+ * Finds a violation of `type`, `enum`, `const`, or a limit on a number, length or item count,
+ * at any depth. Lengths are in characters. A null in a nested object counts as an absent field.
+ */
+bool params_find_violation(struct arena *a, const json_t *schema, const char *name,
+			   const json_t *value, struct params_violation *out);
+
+/* Whether the text of a query parameter violates a limit on its length or number. */
+bool params_text_exceeds(const json_t *schema, const char *text);

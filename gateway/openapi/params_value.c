@@ -1,7 +1,9 @@
 /* Values against schemas: does it fit, what would fit, and converting text. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "gateway/openapi/params.h"
+#include "proto/base/utf8.h"
 #include "proto/settings/value.h"
 
 static bool has_type(const json_t *schema, const char *type)
@@ -22,9 +24,15 @@ bool params_is_list(const json_t *schema)
 	return has_type(schema, "array");
 }
 
-bool params_is_duration(const json_t *schema)
+static bool is_duration(const json_t *schema)
 {
 	return json_object_get(schema, "x-unit") != NULL;
+}
+
+bool params_converts(const json_t *schema)
+{
+	return is_duration(schema) || json_object_get(schema, PARAMS_KEPT) != NULL ||
+	       has_type(schema, "boolean");
 }
 
 const char *params_text(struct arena *a, const json_t *value)
@@ -36,7 +44,7 @@ const char *params_text(struct arena *a, const json_t *value)
 	return json_string_value(value);
 }
 
-/* "a", "a or b", "a, b or c", without null. */
+/* "a", "a or b", "a, b or c", without null and "". */
 static const char *words_of(struct arena *a, const json_t *values)
 {
 	const char *out = "", *last = NULL;
@@ -44,7 +52,7 @@ static const char *words_of(struct arena *a, const json_t *values)
 	size_t i;
 
 	json_array_foreach(values, i, one) {
-		if (json_is_null(one))
+		if (json_is_null(one) || (json_is_string(one) && json_string_length(one) == 0))
 			continue;
 		if (last != NULL)
 			out = arena_printf(a, "%s%s%s", out, *out != '\0' ? ", " : "", last);
@@ -120,9 +128,9 @@ const char *params_words(struct arena *a, const json_t *schema)
 	if (has_type(schema, "boolean"))
 		return "true or false";
 	if (has_type(schema, "integer"))
-		return arena_printf(
-			a, "an integer%s%s", range(a, schema, "minimum", "maximum", ""),
-			params_is_duration(schema) ? ", or a duration with a unit" : "");
+		return arena_printf(a, "an integer%s%s",
+				    range(a, schema, "minimum", "maximum", ""),
+				    is_duration(schema) ? ", or a duration with a unit" : "");
 	if (params_is_list(schema))
 		return words_of_list(a, schema);
 	if (has_type(schema, "string"))
@@ -133,7 +141,7 @@ const char *params_words(struct arena *a, const json_t *schema)
 /* Does params_words() describe the schema only as "text"? */
 static bool is_free_text(const json_t *schema)
 {
-	return has_type(schema, "string") && !params_is_duration(schema) && !is_time(schema) &&
+	return has_type(schema, "string") && !is_duration(schema) && !is_time(schema) &&
 	       json_object_get(schema, "enum") == NULL;
 }
 
@@ -155,7 +163,7 @@ const char *params_fault(struct arena *a, const json_t *schema, const json_t *va
 	}
 	if (!json_is_string(value) || !is_free_text(schema))
 		return NULL;
-	size = (json_int_t)json_string_length(value);
+	size = (json_int_t)utf8_count(json_string_value(value));
 	if (size == 0)
 		return "must not be empty";
 	if (longest != NULL && size > json_integer_value(longest))
@@ -194,6 +202,25 @@ static json_t *from_text(const json_t *schema, const char *text)
 	return json_integer(n);
 }
 
+static bool below(const json_t *schema, const char *limit, json_int_t n)
+{
+	const json_t *least = json_object_get(schema, limit);
+
+	return least != NULL && n < json_integer_value(least);
+}
+
+static bool above(const json_t *schema, const char *limit, json_int_t n)
+{
+	const json_t *most = json_object_get(schema, limit);
+
+	return most != NULL && n > json_integer_value(most);
+}
+
+static bool out_of_range(const json_t *schema, json_int_t n)
+{
+	return below(schema, "minimum", n) || above(schema, "maximum", n);
+}
+
 /* A number or a duration, as a whole number of the schema's x-unit; NULL if it is invalid or
  * out of range. */
 static json_t *take_duration(const json_t *schema, const json_t *value)
@@ -209,10 +236,7 @@ static json_t *take_duration(const json_t *schema, const json_t *value)
 			return NULL;
 		n = ms / unit;
 	}
-	if (n < json_integer_value(json_object_get(schema, "minimum")) ||
-	    n > json_integer_value(json_object_get(schema, "maximum")))
-		return NULL;
-	return json_integer(n);
+	return out_of_range(schema, n) ? NULL : json_integer(n);
 }
 
 /* "a,b" is two elements. */
@@ -284,7 +308,7 @@ json_t *params_take(const json_t *schema, const json_t *value)
 		return listed(values, value) ? json_incref((json_t *)value) : NULL;
 	if (json_object_get(schema, "anyOf") != NULL)
 		return take_any(json_object_get(schema, "anyOf"), value);
-	if (params_is_duration(schema) && !json_is_null(value))
+	if (is_duration(schema) && !json_is_null(value))
 		return take_duration(schema, value);
 	if (params_is_list(schema) && (json_is_string(value) || json_is_array(value)))
 		return take_list(schema, value);
@@ -292,4 +316,72 @@ json_t *params_take(const json_t *schema, const json_t *value)
 	    (has_type(schema, "boolean") || has_type(schema, "integer")))
 		return from_text(schema, json_string_value(value));
 	return fits(schema, value) ? json_incref((json_t *)value) : NULL;
+}
+
+/* Checks the value itself, but not its elements or members. */
+static bool violates(const json_t *schema, const json_t *value, bool *too_long)
+{
+	const json_t *values = json_object_get(schema, "enum");
+	const json_t *only = json_object_get(schema, "const");
+	bool text = json_is_string(value);
+	json_int_t size;
+
+	*too_long = false;
+	if (!fits(schema, value) || (values != NULL && !listed(values, value)) ||
+	    (only != NULL && !json_equal(only, value)))
+		return true;
+	if (json_is_integer(value))
+		return out_of_range(schema, json_integer_value(value));
+	if (!text && !json_is_array(value))
+		return false;
+	size = (json_int_t)(text ? utf8_count(json_string_value(value))
+				 : json_array_size(value));
+	if (above(schema, text ? "maxLength" : "maxItems", size)) {
+		*too_long = json_object_get(schema, "x-format") == NULL;
+		return true;
+	}
+	return below(schema, text ? "minLength" : "minItems", size);
+}
+
+/* The recursion follows the schema, so a request cannot make it deeper. */
+bool params_find_violation(struct arena *a, const json_t *schema, const char *name,
+			   const json_t *value, struct params_violation *out)
+{
+	const json_t *items = json_object_get(schema, "items"), *one;
+	const char *key;
+	size_t i;
+
+	if (schema == NULL || json_object_get(schema, PARAMS_PARSED) != NULL)
+		return false;
+	*out = (struct params_violation){name, name, schema, false};
+	if (violates(schema, value, &out->too_long))
+		return true;
+	json_array_foreach(value, i, one) {
+		const char *path = arena_printf(a, "%s[%zu]", name, i);
+
+		if (params_find_violation(a, items, path, one, out)) {
+			out->field = out->field == path ? name : out->field;
+			return true;
+		}
+	}
+	json_object_foreach(json_object_get(schema, "properties"), key, schema) {
+		one = json_object_get(value, key);
+		if (one != NULL && !json_is_null(one) &&
+		    params_find_violation(a, schema, arena_printf(a, "%s.%s", name, key), one,
+					  out))
+			return true;
+	}
+	return false;
+}
+
+bool params_text_exceeds(const json_t *schema, const char *text)
+{
+	json_int_t size = (json_int_t)utf8_count(text), n;
+	char *end;
+
+	if (json_object_get(schema, PARAMS_PARSED) != NULL)
+		return false;
+	n = strtoll(text, &end, 10); /* saturates */
+	return below(schema, "minLength", size) || above(schema, "maxLength", size) ||
+	       (end != text && *end == '\0' && out_of_range(schema, n));
 }

@@ -73,6 +73,14 @@ bool api_params_closed(const struct request *rq)
 	return json_is_true(json_object_get(operation_of(rq), "closed"));
 }
 
+/* The resource that errors about a value name. */
+static const char *resource_of(const struct request *rq)
+{
+	const char *name = json_string_value(json_object_get(operation_of(rq), "resource"));
+
+	return name != NULL ? name : RESOURCE;
+}
+
 static const json_t *field_of(const json_t *operation, const char *name)
 {
 	return json_object_get(json_object_get(operation, "fields"), name);
@@ -162,25 +170,26 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 {
 	const json_t *items = json_object_get(schema, "items");
 	const json_t *by_default = json_object_get(schema, "default");
+	const char *resource = resource_of(rq);
 	json_t *one;
 	size_t i;
 
 	if (json_is_null(said) && json_is_array(by_default) && json_array_size(by_default) == 0)
-		return api_json_refuse(rq, RESOURCE, name, "missing_field",
+		return api_json_refuse(rq, resource, name, "missing_field",
 				       "must not be null. Use [] for an empty list");
 	json_array_foreach(said, i, one) {
 		json_t *taken = params_take(items, one);
 
 		if (taken == NULL)
-			return api_json_wrong(rq, RESOURCE, name, "%s[%zu] must be %s", name, i,
+			return api_json_wrong(rq, resource, name, "%s[%zu] must be %s", name, i,
 					      params_words(rq->arena, items));
 		json_decref(taken);
 	}
 	if (json_is_real(said))
-		return api_json_wrong(rq, RESOURCE, name,
+		return api_json_wrong(rq, resource, name,
 				      "has a decimal point or an exponent, but must be %s",
 				      params_words(rq->arena, schema));
-	return api_json_invalid(rq, RESOURCE, name,
+	return api_json_invalid(rq, resource, name,
 				json_is_null(said) ? "missing_field" : "invalid");
 }
 
@@ -255,7 +264,7 @@ static int add_member(struct reading *r, const char *name, const json_t *value)
 	if (r->closed)
 		return schema == NULL ? check_other(r, name, value)
 				      : add(r, schema, name, value);
-	return add(r, params_is_duration(schema) ? schema : NULL, name, value);
+	return add(r, params_converts(schema) ? schema : NULL, name, value);
 }
 
 /* tags=a,b is a list as text; tags=a&tags=b and tags[]=a&tags[]=b are one of several. */
@@ -318,6 +327,31 @@ static int check_only(struct request *rq, const json_t *operation, const json_t 
 	return 0;
 }
 
+/* Enforces the types and limits of the description on the merged parameters, rq->said. */
+static int check_values(struct request *rq, const json_t *operation)
+{
+	struct params_violation v;
+	const char *name, *code, *words;
+	json_t *value;
+
+	json_object_foreach(rq->said, name, value) {
+		if (!params_find_violation(rq->arena, field_of(operation, name), name, value,
+					   &v))
+			continue;
+		code = json_is_null(value) ? "missing_field"
+		       : v.too_long	   ? "too_long"
+					   : "invalid";
+		if (v.path == name)
+			return api_json_invalid(rq, resource_of(rq), name, code);
+		words = arena_printf(rq->arena, "must be %s",
+				     params_words(rq->arena, v.schema));
+		if (v.path != v.field)
+			words = arena_printf(rq->arena, "%s %s", v.path, words);
+		return api_json_refuse(rq, resource_of(rq), v.field, code, words);
+	}
+	return 0;
+}
+
 /* A request with one of these parameters is checked as strictly as a deletion. */
 static bool says_any(const struct request *rq, const json_t *body, json_t *when)
 {
@@ -375,9 +409,11 @@ int api_params_merge(struct request *rq, json_t **body)
 		status = add_pair(&r, &rq->query.pairs[i]);
 	if (status == 0)
 		status = check_only(rq, r.operation, r.all);
+	*body = rq->said = r.all;
+	if (status == 0)
+		status = check_values(rq, r.operation);
 	if (status == 0 && r.closed)
 		restate(rq, r.all);
-	*body = rq->said = r.all;
 	return status;
 }
 
@@ -416,13 +452,21 @@ static int check_registry(struct request *rq)
 	return 0;
 }
 
-/* An ignored filter would show a wrong list: refuse unknown ones. */
+/*
+ * Enforces the limits of a GET's parameters; its handler parses their words and numbers. An
+ * ignored filter would show a wrong list, so unsupported ones are refused.
+ */
 static int check_filters(struct request *rq, const json_t *operation)
 {
 	json_t *said, *row;
 	const char *name;
 	int status;
 
+	for (unsigned i = 0; i < rq->query.count; i++) {
+		name = rq->query.pairs[i].name;
+		if (params_text_exceeds(field_of(operation, name), rq->query.pairs[i].value))
+			return api_json_invalid(rq, resource_of(rq), name, "invalid");
+	}
 	if (rq->query.count == 0 || json_object_get(operation, "only") == NULL)
 		return 0;
 	said = json_object();

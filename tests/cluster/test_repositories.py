@@ -91,7 +91,7 @@ def test_names_that_are_none(house, name):
 @pytest.mark.parametrize("field, value, code", [
     ("description", "x" * 1025, "too_long"), ("description", 7, "invalid"), ("homepage", "javascript:x", "invalid"),
     ("homepage", "https://" + "x" * 1024, "too_long"), ("source_url", "acme/web", "invalid"),
-    ("source_url", "https://h/%00", "invalid"), ("source_url", "https://h/" + "x" * 2048, "too_long"),
+    ("source_url", "https://h/%00", "invalid"), ("source_url", "https://h/" + "x" * 2048, "invalid"),
     ("visibility", "secret", "invalid"), ("private", "yes", "invalid")])
 def test_fields_that_are_wrong(house, field, value, code):
     refused(house.owner.ask("POST", f"orgs/{house.login}/repos", {"name": "wrong", field: value}), 422, (field, code))

@@ -1,5 +1,5 @@
-"""A missing body or a misspelled field is an error on every route, but the requests of GitHub's clients are
-accepted.
+"""A missing body, a misspelled field or a value beyond a declared limit is an error on every route, but the requests
+of GitHub's clients are accepted.
 """
 
 import re
@@ -214,6 +214,89 @@ def test_messages_name_the_actual_mistake(site):
 RULE = {"name": "x", "tags": ["*"], "keep": {"newest": 1}}
 
 
+MATCH = {"match": {"a": "b"}}
+# Handlers parse these objects themselves and report only the first fault, so the other fields must be valid.
+VALID = {"RetentionRule": RULE, "Policy": {"mode": "audit"}, "PolicyVulnerabilities": {"severity": "high"},
+         "PolicyWorkflow": {"repository": "a/b"}, "PolicyException": {"vulnerability": "CVE-2026-1", "reason": "r"},
+         "IssuerRule": {**MATCH, "repository": "a/b", "packages": "read"}, "IssuerCreates": {**MATCH, "login": "{sub}"}}
+REQUIRED = {"client_id": "x", "issuer": "https://other.invalid", "audience": "x"}
+
+
+def valid(schema):
+    if (name := schema.get("$ref", "").rpartition("/")[2]) in VALID:
+        return VALID[name]
+    schema = openapi_document.resolved(DOCUMENT, schema)
+    if "properties" in schema:
+        return {name: REQUIRED[name] for name in schema.get("required", []) if name in REQUIRED}
+    return schema.get("enum", [schema.get("minimum", "a")])[0]
+
+
+def beyond(schema, path=""):
+    """Yields (the path of a field, a value of the schema in which that field is just beyond one of its limits)."""
+    base, schema = valid(schema), {**openapi_document.resolved(DOCUMENT, schema), **schema}
+    items = schema.get("items", {})
+    for low, high, make in (("minimum", "maximum", int), ("minLength", "maxLength", lambda n: "a" * n),
+                            ("minItems", "maxItems", lambda n: [valid(items)] * n),
+                            ("minProperties", "maxProperties", lambda n: {f"a{i}": "a" for i in range(n)})):
+        yield from ((path, make(schema[limit] + step)) for limit, step in ((low, -1), (high, 1)) if limit in schema)
+    for part in schema.get("allOf", []) + schema.get("anyOf", []):
+        yield from beyond(part, path)
+    if items:
+        yield from ((field, [value]) for field, value in beyond(items, f"{path}[0]"))
+    if isinstance(schema.get("additionalProperties"), dict):
+        yield from ((field, {"a": value}) for field, value in beyond(schema["additionalProperties"], path))
+    for name, part in schema.get("properties", {}).items():
+        if name != "base":  # it is only compared with the stored document
+            yield from ((field, {**(base if isinstance(base, dict) else {}), name: value})
+                        for field, value in beyond(part, f"{path}.{name}".lstrip(".")))
+
+
+def requests_beyond_limits():
+    """Yields (method, pattern, field, query, body)."""
+    for pattern, method, operation, item in openapi_document.operations(DOCUMENT):
+        if pattern.startswith(("/scanner/", "/oidc/", "/session/identity-request")):  # not for users' tokens
+            continue
+        for parameter in item.get("parameters", []) + operation.get("parameters", []):
+            parameter = openapi_document.resolved(DOCUMENT, parameter)
+            if parameter["in"] == "query":
+                for field, value in beyond(parameter["schema"], parameter["name"]):
+                    yield method.upper(), pattern, field, f"?{field}={value}", None
+        body = openapi_document.resolved(DOCUMENT, operation.get("requestBody", {}))
+        for field, value in beyond(body.get("content", {}).get("application/json", {}).get("schema", {})):
+            yield method.upper(), pattern, field, "", value
+
+
+def test_a_value_beyond_any_declared_limit_is_rejected(site):
+    cases, wrong = list(requests_beyond_limits()), []
+    assert ("PATCH", "/manage/v1/storage/nodes/{node}", "weight", "", {"weight": 10001}) in cases
+    with requests.Session() as session:
+        session.trust_env = False  # reading the environment would be most of the cost
+        session.headers["Authorization"] = f"token {site.owner.token}"
+        for method, pattern, field, query, body in cases:
+            url = f"{site.owner.cluster.url()}/api/v3/{site.path(pattern)}{query}"
+            answer = session.request(method, url, json=body, timeout=120)
+            # An error about an element can name its list. The audit log's errors have only a message.
+            named = f'"field":"{field.removesuffix("[0]")}"' if '"errors"' in answer.text else field
+            if answer.status_code != 422 or named not in answer.text:
+                wrong.append(f"{method} {pattern} {field}: {answer.status_code} {answer.text[:300]}")
+    assert not wrong, "\n".join(wrong)
+
+
+def test_values_that_releases_accepted_still_work(site):
+    for query in ("per_page=0", "per_page=101", "page=0", f"per_page={'9' * 30}"):
+        ok(site.owner.ask("GET", f"user/packages/container/app/versions?{query}"), 200)
+    for method, pattern, body in (
+            ("PUT", "repos/{org}/app/topics", {"names": ["a" * 51]}),
+            ("PATCH", "repos/{org}/app", {"visibility": "private", "private": "true", "has_wiki": None}),
+            ("PATCH", "admin/issuers/{id}", {"audience": None, "algorithms": None}),
+            ("PUT", "admin/issuers/{id}/sign-in", {"client_id": "x", "links": ""}),
+            ("PATCH", "orgs/{org}/hooks/{hook_id}",
+             {"name": None, "active": None, "config": None, "events": [], "add_events": ["package"]}),
+            ("PATCH", "orgs/{org}/hooks/{hook_id}/config", {"insecure_ssl": False, "secret": None, "format": None})):
+        ok(site.owner.ask(method, site.path(pattern), body), 200)
+    site.create(f"orgs/{site.org}/teams", {"name": "a" + "é" * 99, "permission": "write"})
+
+
 @pytest.mark.parametrize("method, path, body, field", [
     ("PUT", "user/retention", {"rules": [RULE, RULE, {**RULE, "keep": {"newest": "20"}}]}, "rules[2].keep.newest"),
     ("PATCH", "orgs/{org}/hooks/{hook_id}", {"config": {"secret": 1234}}, "config.secret"),
@@ -225,7 +308,7 @@ RULE = {"name": "x", "tags": ["*"], "keep": {"newest": 1}}
     ("PUT", "admin/issuers/{id}/sign-in", {"client_id": "x", "enabled": False}, "enabled"),
     ("PUT", "admin/issuers/{id}/sign-in", {"client_id": "x", "creates": {"match": {"a": "b"}, "login": "same"}},
      "creates.login"),
-    ("POST", "user/tokens", {"limits": [{"namespace": "a"}, {"namespace": 7}]}, "limits[1]"),
+    ("POST", "user/tokens", {"limits": [{"namespace": "a"}, {"namespace": 7}]}, "limits[1].namespace"),
 ])
 def test_validation_errors_have_the_path_of_the_field(site, method, path, body, field):
     [error] = refused(site.owner.ask(method, site.path(path), body), 422, "Validation Failed")["errors"]

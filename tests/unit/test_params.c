@@ -113,6 +113,43 @@ static void taken(void **state)
 	}
 }
 
+#define NESTED "{\"properties\":{\"l\":{\"maxItems\":2,\"items\":{\"type\":\"string\"}}}}"
+
+static void violations(void **state)
+{
+	static const struct {
+		const char *schema, *value, *field, *path;
+	} cases[] = {
+		{"{\"maxLength\":2}", "\"éé\"", NULL, NULL},
+		{"{\"maxLength\":2}", "\"abc\"", "x", "x"},
+		{"{\"minimum\":1,\"maximum\":1}", "1", NULL, NULL},
+		{"{\"type\":\"integer\"}", "null", "x", "x"},
+		{"{\"const\":\"a\"}", "\"b\"", "x", "x"},
+		{"{\"maximum\":1,\"x-parsed\":true}", "2", NULL, NULL},
+		{NESTED, "{\"l\":null,\"other\":1}", NULL, NULL},
+		{NESTED, "{\"l\":[\"a\",null]}", "x.l", "x.l[1]"},
+		{"{\"items\":" NESTED "}", "[{},{\"l\":[1,2,3]}]", "x[1].l", "x[1].l"},
+	};
+	struct arena *a = arena_new();
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		json_t *schema = parse(cases[i].schema), *value = parse(cases[i].value);
+		struct params_violation v;
+
+		if (params_find_violation(a, schema, "x", value, &v) !=
+		    (cases[i].field != NULL))
+			fail_msg("%s as %s", cases[i].value, cases[i].schema);
+		if (cases[i].field != NULL) {
+			assert_string_equal(v.field, cases[i].field);
+			assert_string_equal(v.path, cases[i].path);
+		}
+		json_decref(value);
+		json_decref(schema);
+	}
+	arena_free(a);
+}
+
 static void typos(void **state)
 {
 	static const struct {
@@ -174,10 +211,8 @@ static void words(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(table),
-		cmocka_unit_test(taken),
-		cmocka_unit_test(typos),
-		cmocka_unit_test(words),
+		cmocka_unit_test(table), cmocka_unit_test(taken), cmocka_unit_test(violations),
+		cmocka_unit_test(typos), cmocka_unit_test(words),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
