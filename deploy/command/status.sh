@@ -1,9 +1,11 @@
 # shellcheck shell=bash
-# `packhouse status`: reports the processes, the disks and any problems, with a remedy for each problem.
+# `packhouse status`: prints the processes, the disks, and the registry's list of problems (metadb/problems). It checks
+# only this host's processes and files itself, because that must work while the registry is down.
 
 processes=() # lines of NAME STATE PID SINCE VERSION, separated by tabs
-problems=()  # lines of WHAT HELP
-hints=()     # recommendations, in the same form
+problems=()  # lines of WHAT HELP CODE SEVERITY
+hints=()     # those of the severity "info"
+stale=true   # whether the registry's list is incomplete, or could not be read
 nodes='{}'   # the output of `packhouse-metadb nodes --json`
 bucket=null  # the output of `packhouse-metadb bucket status --json`
 
@@ -22,8 +24,9 @@ finish_checks() {
 		while IFS= read -r -u "$pipe" line; do
 			case ${line%% *} in
 			process) processes+=("${line#* }") ;;
-			problem) problems+=("${line#* }") ;;
-			hint) hints+=("${line#* }") ;;
+			critical | warning) problems+=("${line#* }"$'\t'"${line%% *}") ;;
+			info) hints+=("${line#* }"$'\t'info) ;;
+			stale) stale=${line#* } ;;
 			nodes) nodes=${line#* } ;;
 			bucket) bucket=${line#* } ;;
 			esac
@@ -31,12 +34,9 @@ finish_checks() {
 	done
 }
 
-report_problem() {
-	printf 'problem %s\t%s\n' "${1//[$'\t\n']/ }" "$2"
-}
-
-report_hint() {
-	printf 'hint %s\t%s\n' "${1//[$'\t\n']/ }" "$2"
+# report_finding SEVERITY CODE WHAT HELP
+report_finding() {
+	printf '%s %s\t%s\t%s\n' "$1" "${3//[$'\t\n']/ }" "$4" "$2"
 }
 
 # run_metadb_briefly WORD…: times out after seconds if the database is unreachable, where commands usually wait
@@ -62,31 +62,17 @@ read_health_problems() {
 
 explain_stopped() {
 	if [[ $1 = storage-* ]] && ! has_data_directory "$1"; then
-		report_problem "$1 is not running, because $(read_disk_link "$1") is missing" \
+		report_finding critical process_stopped \
+			"$1 is not running, because $(read_disk_link "$1") is missing" \
 			"mount its disk, then run \`packhouse up\`"
 	elif [ "$1" = postgres ] && "${as_owner[@]}" tail -n 20 "$dir/log/postgres.log" 2>/dev/null |
 		awk '/ready to accept/ { full = 0 } /No space left on device/ { full = 1 } END { exit !full }'; then
-		report_problem "postgres stopped because its disk was full" \
+		report_finding critical process_stopped "postgres stopped because its disk was full" \
 			"free some space, then run \`packhouse up\`"
 	else
-		report_problem "$1 is not running" \
+		report_finding critical process_stopped "$1 is not running" \
 			"start it with \`packhouse up\`; \`packhouse logs $1\` shows why it exited"
 	fi
-}
-
-explain_health_problems() {
-	local help="see \`packhouse logs $1 --problems\`"
-	case $2 in
-	*'packhouse-metadb adopt'*)
-		help="if this is the right database, confirm it with \`packhouse adopt\`"
-		if [[ $(read_private metadb /readyz) = *'taken over'* ]]; then
-			help="another registry may have taken over the bucket: do not run \`packhouse adopt\`"
-			help+=" until that registry is stopped permanently"
-		fi
-		;;
-	*'no space left'*) help="add a disk with \`packhouse up --disk DIR\`" ;;
-	esac
-	report_problem "$1: $2" "$help"
 }
 
 inspect_process() {
@@ -98,38 +84,25 @@ inspect_process() {
 	fi
 	if [ "$name" = postgres ]; then
 		pg_ready || why="not responding"
-	elif [ "$name" != scanner-1 ]; then # which has no listener; see inspect_scanners
+	elif [ "$name" != scanner-1 ]; then # which has no listener
 		why=$(read_health_problems "$name")
 	fi
 	if [ -n "${why-}" ]; then
 		state=troubled
-		explain_health_problems "$name" "$why"
+		report_finding critical process_not_ready "$name: $why" "see \`packhouse logs $name --problems\`"
 	fi
 	[ "$name" = postgres ] || why=$(why_restart "$name")
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
-		report_hint "$name needs a restart: $why" "run \`packhouse up\`, which performs a rolling restart"
+		report_finding info restart_needed "$name needs a restart: $why" \
+			"run \`packhouse up\`, which performs a rolling restart"
 	printf 'process %s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" \
 		"$(date -d "@$(stat -c %Y "/proc/$pid")" '+%F %T')" "$(running_version "$pid")"
 }
 
-inspect_writes() {
-	[ "$(metric_of "$1" packhouse_storage_poisoned)" != 1 ] ||
-		report_problem "a write to the disk of $1 has failed" \
-			"check the kernel log, then replace the disk or restart the storage daemon"
-}
-
-# Pulls succeed without the chunk cache, so this is only a hint.
-inspect_chunk_cache() {
-	local workers
-	workers=$(metric_of "$1" packhouse_gateway_cache_failing_workers)
-	((${workers:-0} == 0)) ||
-		report_hint "$1 could not use its chunk cache in the last five minutes, so pulls are slower" \
-			"see \`packhouse logs $1 --problems\` and \"Unusable chunk cache\" in troubleshooting.md"
-}
-
 inspect_keeper_key() {
 	[ "${option[keys]}" = yes ] && "${as_owner[@]}" test -e "$dir/data/keys/metadb.next" || return 0
-	report_hint "the rotation of the keeper key is unfinished, and the old key is still in use" \
+	report_finding info key_rotation_unfinished \
+		"the rotation of the keeper key is unfinished, and the old key is still in use" \
 		"run \`packhouse up\`; with several hosts, see \"Keeper key rotation\" in the manual (keys.md)"
 }
 
@@ -142,55 +115,30 @@ inspect_processes() {
 	done
 	for ((i = 1; i <= option[gateways]; i++)); do
 		start_check inspect_process "gateway-$i"
-		start_check inspect_chunk_cache "gateway-$i"
-	done
-	for name in "${known[@]}"; do
-		start_check inspect_writes "$name"
 	done
 	! uses_scanner || start_check as_scanner inspect_process scanner-1
 }
 
-inspect_keeper() {
-	local lacking mode
-	runs_keeper && lacking=$(metric_of metadb packhouse_keeper_partitions_lacking) || return 0
-	((${lacking:-0} == 0)) ||
-		report_problem "$lacking of 16384 partitions are under-replicated" \
-			"the keeper repairs them automatically; if the number does not fall, a disk is missing or full"
-	mode=$(metric_of metadb packhouse_keeper_mode)
-	((${mode:-0} == 0)) || report_hint "writes are disabled: the registry is in read-only or maintenance mode" \
-		"a site administrator can end this mode in the web UI, at /admin"
-}
-
-# inspect_disks: includes the disks of other hosts
-inspect_disks() {
-	local said name
-	if ! said=$(run_metadb_briefly nodes --json 2>&1); then
-		if process_runs postgres || ! runs_postgres; then
-			report_problem "cannot list the storage daemons: ${said:-no response within 20 seconds}" \
-				"check that PostgreSQL runs and is reachable"
-		fi
-		inspect_placement
+# read_problem_list: prints a finding for each detail
+read_problem_list() {
+	local output
+	output=$(run_metadb_briefly status --json 2>&1)
+	if [[ ${output##*$'\n'} != '{'* ]]; then # the list follows any warnings
+		report_finding critical database_unavailable \
+			"cannot read the list of problems: ${output:-no response within 20 seconds}" \
+			"check that PostgreSQL is reachable; \`packhouse up\` updates outdated programs"
 		return
 	fi
-	nodes=${said##*$'\n'} # after any warnings about settings
-	echo "nodes $nodes"
-	while IFS=$'\t' read -r name said; do
-		[[ " ${known[*]} " = *" $name "* ]] || report_problem "$name is unreachable" "start it on its host"
-	done < <(jq -r '.nodes[] | select((.heard or .state == "out") | not) | [.name, ""] | @tsv' <<<"$nodes")
-	while IFS=$'\t' read -r name said; do
-		report_hint "$name is $said% full" \
-			"add a disk with \`packhouse up --disk DIR\`, or delete unused images"
-	done < <(jq -r '.nodes[] | select(.bytes > 0 and .used_bytes / .bytes > 0.85) |
-		[.name, (.used_bytes * 100 / .bytes | floor)] | @tsv' <<<"$nodes")
-	said=$(jq -r '.lost_blobs // 0' <<<"$nodes")
-	[ "$said" = 0 ] || report_problem "lost layers: $said. Images that use them cannot be pulled" \
-		"push those images again; see \"Lost layers\" in the manual (troubleshooting.md)"
-	said=$(jq -r '.out_held_by // .moves.why_not // empty' <<<"$nodes")
-	[ -z "$said" ] || report_problem "$said" "see \`packhouse nodes\`"
-	said=$(jq -r '[.nodes[] | select(.enlarged).name] | join(" ")' <<<"$nodes")
-	[ -z "$said" ] || report_hint "the disk of ${said// /, } has grown, but its share of the data has not" \
-		"\`packhouse nodes admit $said\` gives it a larger share"
-	inspect_placement
+	jq -r '"stale \(.stale)", (.problems[] | (.count - (.details | length)) as $more |
+		(.details[], if $more > 0 then "and \($more) more" else empty end) as $what |
+		"\(.severity) \($what | gsub("[\t\n]"; " "))\t\(.remedy)\t\(.code)")' <<<"${output##*$'\n'}"
+}
+
+# read_figures KIND WORD…: passes on the JSON output of a command. The list of problems explains a failure.
+read_figures() {
+	local output
+	output=$(run_metadb_briefly "${@:2}" --json 2>/dev/null)
+	[[ $output != '{'* ]] || echo "$1 $output"
 }
 
 # PostgreSQL stops when it cannot create a WAL segment of 16 MiB, and needs several to start again.
@@ -207,69 +155,10 @@ inspect_database_disk() {
 		else
 			continue
 		fi
-		report_problem "the database's disk is full: $size free in $folder" \
+		report_finding critical database_disk_full "the database's disk is full: $size free in $folder" \
 			"free space or enlarge the disk, then run \`packhouse up\`; never delete files in $folder"
 		return
 	done
-}
-
-# report_lines PROBLEM_HELP NOTE_HELP ARGUMENT…: reports the "problem:" and "note:" lines of a packhouse-metadb command
-report_lines() {
-	local kind text
-	while read -r kind text; do
-		case $kind in
-		problem:) report_problem "$text" "$1" ;;
-		note:) report_hint "$text" "$2" ;;
-		esac
-	done < <(run_metadb_briefly "${@:3}" 2>/dev/null)
-}
-
-inspect_secrets() {
-	report_lines "see \"Missing or lost key\" in the manual (secrets.md)" "\`packhouse secrets\`" secrets
-}
-
-inspect_bucket() {
-	local output problem
-	output=$(run_metadb_briefly bucket status --json 2>/dev/null)
-	[[ $output = '{'* ]] || return 0 # there is no bucket, or inspect_disks reports the database
-	echo "bucket $output"
-	problem=$(jq -r '.problem // empty' <<<"$output")
-	[ -z "$problem" ] ||
-		report_problem "bucket: $problem" "\`packhouse bucket test\` checks the access to the bucket"
-}
-
-inspect_forges() {
-	report_lines "\`packhouse sync --forges --dry-run\` shows the details" \
-		"see \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)" sync --status
-}
-
-# A failing remote is not a fault of this registry, and any account owner can create one, so it is only a hint.
-inspect_remotes() {
-	local what help
-	while IFS=$'\t' read -r what help; do
-		report_hint "$what" "$help"
-	done < <(api_seconds=5 && api_get_all admin/remotes 2>/dev/null && jq -r '
-		map(select(.disabled or (.active and (.status.state != "ok" or
-			.status.failing + .status.conflicts > 0)))) |
-		(sort_by(.mode, -.id)[:10][] | ["the remote \(.id) of \(.owner.login) (\(.mode), \(.url)) " +
-			if .disabled then "is disabled, because its creator lost access"
-			elif .status.state != "ok" then "is failing: \(.status.message // .status.state)"
-			elif .status.failing > 0 then "has failing packages: \(.status.failing)"
-			else "has conflicting tags: \(.status.conflicts)" end,
-			"see `packhouse remote show \(.owner.login) \(.id)`"]),
-		(select(length > 10) | ["more failing remotes: \(length - 10)", "see `packhouse remote list`"]) |
-		@tsv' <<<"$answer")
-}
-
-inspect_placement() {
-	local name devices=()
-	jq -e '.nodes and ([.nodes[].host] | unique | length) >= .replicas' <<<"$nodes" >/dev/null && return
-	for name in "${known[@]}"; do
-		devices+=("$("${as_owner[@]}" stat -L -c %d "$dir/data/$name" 2>/dev/null)")
-	done
-	((${#known[@]} < 2)) || (($(printf '%s\n' "${devices[@]}" | sort -u | wc -l) > 1)) ||
-		report_hint "all replicas are on one disk and would be lost together" \
-			"use one disk per storage daemon: \`packhouse up --disk DIR --disk DIR --disk DIR\`"
 }
 
 # as_objects KEYS LINE…: converts tab-separated lines to a JSON array of objects
@@ -280,19 +169,23 @@ as_objects() {
 
 print_json() {
 	jq -nc --arg url "${environment[PACKHOUSE_URL]}" --arg dir "$dir" --argjson nodes "$nodes" \
-		--argjson bucket "$bucket" \
+		--argjson bucket "$bucket" --argjson stale "$stale" \
 		--argjson processes "$(as_objects 'name state pid since version' "${processes[@]}")" \
-		--argjson problems "$(as_objects 'what help' "${problems[@]}")" \
-		--argjson hints "$(as_objects 'what help' "${hints[@]}")" \
+		--argjson problems "$(as_objects 'what help code severity' "${problems[@]}")" \
+		--argjson hints "$(as_objects 'what help code severity' "${hints[@]}")" \
 		'{well: ($problems == []), $url, $dir, $processes, copies: $nodes.replicas, disks: ($nodes.nodes // []),
-		$bucket, $problems, $hints}'
+		$bucket, $problems, $hints, $stale}'
 }
 
+# print_findings TITLE LINE…: prints the remedy once for consecutive findings that share it
 print_findings() {
-	local line
+	local line what help code previous=
 	printf '\n%s\n' "$1"
-	for line in "${@:2}"; do
-		printf '  %s\n      %s\n' "${line%%$'\t'*}" "${line#*$'\t'}"
+	for line in "${@:2}" ''; do
+		IFS=$'\t' read -r what help code _ <<<"$line"
+		[[ -z $previous || $previous = "$help [$code]" ]] || printf '      %s\n' "$previous"
+		[ -z "$line" ] || printf '  %s\n' "$what"
+		previous="$help [$code]"
 	done
 }
 
@@ -316,7 +209,11 @@ print_status() {
 			"waiting to be copied: \(.waiting_blobs)")' <<<"$bucket"
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
-	[ ${#problems[@]} -gt 0 ] || printf '\nNo problems found.\n'
+	if [ "$stale" = true ]; then
+		printf '\nThis list is incomplete, because some checks cannot run.\n'
+	elif [ ${#problems[@]} -eq 0 ]; then
+		printf '\nNo problems found.\n'
+	fi
 }
 
 # has_recent_backup: succeeds if `packhouse backup` or WAL archiving has run in the last two days
@@ -328,32 +225,30 @@ has_recent_backup() {
 inspect_backup() {
 	local what='there is no backup yet'
 	"${as_owner[@]}" test ! -e "$dir/run/backup" || what='the last backup is more than two days old'
-	report_hint "$what" "run \`packhouse backup DIR\` every night"
+	report_finding info backup_old "$what" "run \`packhouse backup DIR\` every night"
 }
 
 # inspect_registry: runs the checks that are possible in the registry's current state
 inspect_registry() {
 	start_check inspect_database_disk
 	if [ -e "$dir/run/needs-restore" ]; then
-		start_check report_problem "a restore was interrupted, or is still running" \
-			"run \`packhouse restore\` again"
+		start_check report_finding critical restore_unfinished \
+			"a restore was interrupted, or is still running" "run \`packhouse restore\` again"
 	elif [ ! -e "$dir/packhouse.conf" ]; then
-		start_check report_problem "packhouse.conf is missing: a restore or the first start has not finished" \
+		start_check report_finding critical restore_unfinished \
+			"packhouse.conf is missing: a restore or the first start has not finished" \
 			"run the same \`packhouse restore\` or \`packhouse up\` again"
 	elif any_process_runs; then
 		settle_postgres
 		inspect_processes
-		start_check inspect_keeper
 		start_check inspect_keeper_key
-		start_check inspect_disks
-		start_check inspect_secrets
-		start_check inspect_bucket
-		! runs_keeper || start_check inspect_forges
-		is_joined || start_check inspect_remotes
-		is_joined || start_check inspect_scanners
+		start_check read_problem_list
+		start_check read_figures nodes nodes
+		start_check read_figures bucket bucket status
 		is_joined || has_recent_backup || start_check inspect_backup
 	else
-		start_check report_problem "the registry is not running" "start it with \`packhouse up\`"
+		start_check report_finding critical registry_stopped "the registry is not running" \
+			"start it with \`packhouse up\`"
 	fi
 	finish_checks
 }

@@ -18,79 +18,46 @@ ALERTS = {rule["alert"]: rule for rule in yaml.safe_load((CHART / "alerts.yaml")
 METRIC = r"packhouse_[a-z0-9_]+"
 CREATED = 'kube_cronjob_created{cronjob="packhouse-running"}'
 SUCCEEDED = 'kube_cronjob_status_last_successful_time{cronjob="packhouse-running"}'
+SEVERITIES = dict(re.findall(r'^PROBLEM\(\w+, "(\w+)", "(\w+)"', (ROOT / "proto/problems/problem_table.h").read_text(),
+                             re.MULTILINE))
+
+
+def problem(code):
+    return f'packhouse_keeper_problems{{code="{code}",severity="{SEVERITIES[code]}"}}'
+
 
 # The metrics of a healthy registry without TLS, with one sample per minute.
 HEALTHY = {
     "packhouse_gateway_requests_running": "1x130",
     'packhouse_gateway_requests_total{class="2xx"}': "0+600x130",
     'packhouse_gateway_requests_total{class="5xx"}': "0x130",
-    "packhouse_gateway_tls_certificate_end_seconds": "0x130",
-    "packhouse_gateway_cache_pauses_total": "0x100 1x30",
     "packhouse_process_database_failures_total": "0x130",
     'packhouse_process_loop_lag_seconds_bucket{le="0.25"}': "0+300x130",
     'packhouse_process_loop_lag_seconds_bucket{le="+Inf"}': "0+300x130",
     "packhouse_keeper_epoch": "3x130",
-    "packhouse_keeper_adopted": "1x130",
-    "packhouse_keeper_nodes": "3x130",
-    "packhouse_keeper_nodes_alive": "3x130",
-    "packhouse_keeper_partitions_lacking": "0x130",
-    "packhouse_keeper_moves_stuck": "0x130",
-    "packhouse_keeper_out_held": "0x130",
-    "packhouse_keeper_mode": "0x130",
-    "packhouse_keeper_rollout_blocked": "0x130",
-    "packhouse_keeper_forge_failed": "0x130",
-    "packhouse_keeper_forge_held": "0x130",
-    'packhouse_keeper_remotes{state="ok"}': "2x130",
-    'packhouse_keeper_remotes{state="limited"}': "0x60 1x10 0x60",
-    "packhouse_keeper_remote_packages_failing": "0x130",
-    "packhouse_keeper_remote_tags_conflicting": "0x130",
-    "packhouse_keeper_blobs_lost_total": "0x130",
-    "packhouse_keeper_bucket_enabled": "1x130",
-    "packhouse_keeper_bucket_reachable": "1x130",
-    "packhouse_keeper_bucket_oldest_waiting_seconds": "3500x130",
-    "packhouse_keeper_scanner_silent_seconds": "10x130",
-    "packhouse_keeper_scan_oldest_seconds": "900x130",
-    "packhouse_keeper_scan_database_age_seconds": "172800x130",
     "packhouse_storage_full": "0x130",
-    "packhouse_storage_poisoned": "0x130",
     "packhouse_storage_bad_copies_found_total": "0x130",
     "packhouse_storage_room_bytes": "1000000000000x130",
+    problem("disks_shared"): "1x130",
+    problem("remote_rate_limited"): "0x60 1x10 0x60",
     CREATED: "-900000x130",  # the simulation starts at time 0
     SUCCEEDED: "0+60x130",
 }
+MANUAL = (ROOT / "deploy/docs/alerts.md").read_text(encoding="utf-8")
+CODES = dict(re.findall(r"^\| `(Packhouse\w+)` \| `(\w+)`", MANUAL, re.MULTILINE))  # of the alerts for problems
 FAULTS = {
+    **{name: {problem(code): "1x130"} for name, code in CODES.items()},
+    "PackhouseProblem": {problem("secrets_key_missing"): "1x130"},
+    "PackhouseDaemonsAway": {problem("daemon_unreachable"): "1x130", problem("daemon_marked_out"): "1x130"},
+    "PackhouseRemoteRateLimited": {problem("remote_rate_limited"): " ".join(["1x8 0"] * 13)},
     "PackhouseGone": {name: None for name in HEALTHY},
     "PackhouseKeeperGone": {name: None for name in HEALTHY if "keeper" in name},
     "PackhouseDatabaseFails": {"packhouse_process_database_failures_total": "0+3x130"},
-    "PackhouseDatabaseNotAdopted": {"packhouse_keeper_adopted": "0x130"},
     "PackhouseRequestsFail": {'packhouse_gateway_requests_total{class="5xx"}': "0+10x130"},
     "PackhouseEventLoopBlocked": {'packhouse_process_loop_lag_seconds_bucket{le="0.25"}': "0+295x130"},
-    "PackhouseDaemonAway": {"packhouse_keeper_nodes_alive": "2x130"},
-    "PackhouseDaemonsAway": {"packhouse_keeper_nodes_alive": "1x130"},
-    "PackhouseDaemonOut": {'packhouse_keeper_out_held{why="a zone"}': "1x130"},
-    "PackhouseCopiesMissing": {"packhouse_keeper_partitions_lacking": "7x130"},
-    "PackhouseTransactionStuck": {'packhouse_keeper_moves_stuck{why="process 7"}': "1x130"},
-    "PackhouseChunkCacheFails": {"packhouse_gateway_cache_pauses_total": "0+1x130"},
-    "PackhouseBucketUnreachable": {"packhouse_keeper_bucket_reachable": "1x108 0x21"},
-    "PackhouseBucketBacklog": {"packhouse_keeper_bucket_oldest_waiting_seconds": "3700x130"},
-    "PackhouseScannerSilent": {"packhouse_keeper_scanner_silent_seconds": "0+60x130"},
-    "PackhouseScanBacklog": {"packhouse_keeper_scan_oldest_seconds": "0+60x130"},
-    "PackhouseScanDatabaseStale": {"packhouse_keeper_scan_database_age_seconds": "500000x130"},
     "PackhouseHoldsNotRenewed": {SUCCEEDED: "-90000x130"},
-    "PackhouseModeOn": {"packhouse_keeper_mode": "1x130"},
-    "PackhouseRolloutBlocked": {"packhouse_keeper_rollout_blocked": "1x130"},
-    "PackhouseForgeFails": {'packhouse_keeper_forge_failed{why="acme"}': "1x130"},
-    "PackhouseForgeHeld": {'packhouse_keeper_forge_held{why="acme"}': "1x130"},
-    "PackhouseRemoteFails": {'packhouse_keeper_remotes{state="unauthorized"}': "1x130"},
-    "PackhouseRemoteRateLimited": {'packhouse_keeper_remotes{state="limited"}': " ".join(["1x8 0"] * 13)},
-    "PackhouseReplicationFails": {"packhouse_keeper_remote_packages_failing": "3x130"},
-    "PackhouseReplicationConflicts": {"packhouse_keeper_remote_tags_conflicting": "1x130"},
-    "PackhouseLayersLost": {"packhouse_keeper_blobs_lost_total": "0x100 1x30"},
     "PackhouseDataDamaged": {"packhouse_storage_bad_copies_found_total": "0x100 1x30"},
-    "PackhouseDiskFull": {"packhouse_storage_full": "1x130"},
     "PackhouseDiskFullSoon": {"packhouse_storage_room_bytes": "1000000000000-1000000000x130"},
-    "PackhouseDiskFails": {"packhouse_storage_poisoned": "1x130"},
-    "PackhouseCertificateEnds": {"packhouse_gateway_tls_certificate_end_seconds": "1000000x130"},
 }
 
 
@@ -124,13 +91,16 @@ def test_each_fault_fires_only_its_alert(tmp_path):
     if not PROMTOOL.exists():
         pytest.skip("promtool is not installed")
     tests = [make_rule_test(name, {**HEALTHY, **changed}) for name, changed in FAULTS.items()]
-    no_bucket = {name: "0x130" for name in HEALTHY if "keeper_bucket" in name}
-    tests.append(make_rule_test("no bucket", {**HEALTHY, **no_bucket}))
     tests.append(make_rule_test("PackhouseHoldsNotRenewed", {**HEALTHY, SUCCEEDED: None}))
     tests.append(make_rule_test("new job", {**HEALTHY, SUCCEEDED: None, CREATED: "0x130"}))
     run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)], "10m")
-    outage = {**HEALTHY, "packhouse_keeper_bucket_reachable": "1x112 0x17"}
+    outage = {**HEALTHY, problem("bucket_unreachable"): "0x112 1x17"}
     run_rule_tests(tmp_path, [make_rule_test("short outage", outage)], "1m")
+
+
+def test_the_general_alert_excludes_only_codes_with_their_own():
+    excluded = "|".join(re.findall(r'code!~"(.*?)"', ALERTS["PackhouseProblem"]["expr"])).split("|")
+    assert set(excluded) == {code for code in CODES.values() if SEVERITIES[code] != "info"}
 
 
 # Each text of the dashboard's first panel, and the alert whose fault must produce it.
@@ -142,8 +112,10 @@ SHOWN = {
     "storage daemon unreachable": "PackhouseDaemonAway",
     "disk full": "PackhouseDiskFull",
     "disk write failed": "PackhouseDiskFails",
-    "layers lost in the last day": "PackhouseLayersLost",
+    "layers lost": "PackhouseLayersLost",
     "bucket unreachable": "PackhouseBucketUnreachable",
+    "read-only or maintenance": "PackhouseModeOn",
+    "see packhouse status": "PackhouseProblem",
 }
 
 
@@ -153,12 +125,10 @@ def test_dashboard_status_panel_names_the_fault(tmp_path):
     panel = json.loads((CHART / "dashboard.json").read_text())["panels"][0]
     texts = panel["fieldConfig"]["defaults"]["mappings"][0]["options"]
     codes = {shown["text"]: int(code) for code, shown in texts.items()}
-    assert codes.keys() == SHOWN.keys() | {"read-only or maintenance"}
-    well = {**HEALTHY, "packhouse_keeper_mode": "0x130"}
+    assert codes.keys() == SHOWN.keys()
     tries = [("none", None, {})] + [(text, codes[text], FAULTS[alert]) for text, alert in SHOWN.items()]
-    tries.append(("mode", codes["read-only or maintenance"], {"packhouse_keeper_mode": "1x130"}))
     expr = "min(" + " or ".join(target["expr"].replace("$namespace", "here") for target in panel["targets"]) + ")"
-    tests = [{**make_rule_test(name, {**well, **changed}), "promql_expr_test": [
+    tests = [{**make_rule_test(name, {**HEALTHY, **changed}), "promql_expr_test": [
         {"expr": expr, "eval_time": "2h", "exp_samples": [{"labels": "{}", "value": code}] if code else []}]}
         for name, code, changed in tries]
     run_rule_tests(tmp_path, tests, "2h")
@@ -173,11 +143,14 @@ def test_alerts_and_dashboard_query_only_existing_metrics():
 
 def test_the_manual_has_a_section_for_each_alert():
     """Each alert links to its section, and includes the first step for operators who see only the alert."""
-    text = (ROOT / "deploy/docs/alerts.md").read_text(encoding="utf-8")
-    sections = dict(re.findall(r"^## (Packhouse\w+)\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL))
-    assert sections.keys() == ALERTS.keys()
+    sections = dict(re.findall(r"^## (Packhouse\w+)\n(.*?)(?=^## |\Z)", MANUAL, re.MULTILINE | re.DOTALL))
+    assert sections.keys() | CODES.keys() | {"PackhouseProblem"} == ALERTS.keys()
     for name, rule in ALERTS.items():
         assert rule["annotations"]["runbook"]
-        assert rule["annotations"]["manual"] == f"alerts.md#{name.lower()}"
-        told = "- **Diagnosis:**" in sections[name] and "- **Resolution:**" in sections[name]
-        assert told or re.search(r"\(#packhouse\w+\)", sections[name]), name
+        anchor = name.lower() if name in sections else "alerts-for-problems"
+        assert rule["annotations"]["manual"] == f"alerts.md#{anchor}"
+        if name in sections:
+            assert "- **Diagnosis:**" in sections[name] and "- **Resolution:**" in sections[name], name
+        elif name in CODES:
+            row = rf"`{name}` .* \| {rule.get('for', 'none')} \| {rule['labels']['severity']} \|"
+            assert re.search(row, MANUAL), name

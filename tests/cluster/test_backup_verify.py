@@ -78,7 +78,7 @@ class Site:
 
     def backup_hints(self, registry=None):
         status = json.loads(self.packhouse("status", "--json", registry=registry).stdout)
-        return [hint["what"] for hint in status["hints"] if "packhouse backup" in hint["help"]]
+        return [hint["what"] for hint in status["hints"] if hint["code"] == "backup_old"]
 
     @contextlib.contextmanager
     def restored(self, folder, tags, interrupt=None):

@@ -4,6 +4,7 @@ import pytest
 
 from harness.disasters import FaultyDisk
 from harness.load import Load
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.whole import assert_mended, number, wait_for, wait_for_gateways
 
@@ -38,6 +39,7 @@ def test_a_failed_sync_ends_writing_until_a_restart(cluster, user):
         disk.set()  # the kernel would say so as well: the next fdatasync succeeds
         load.await_more(pushed=3, pulled=3)
         assert poisoned(cluster)
+        wait_for_problem(cluster, "disk_write_failed", "storage-2")
         assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
         cluster.kill("storage-2")
         cluster.up()
@@ -45,6 +47,7 @@ def test_a_failed_sync_ends_writing_until_a_restart(cluster, user):
     assert load.counts()["refused"] == load.counts()["broken"] == 0
     assert not poisoned(cluster)
     assert_mended(cluster, load)
+    wait_for_no_problem(cluster, "disk_write_failed")
 
 
 def test_writes_and_reads_that_fail(cluster, user, disk):

@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from harness.chunk_cache import MIB, SETTINGS, SIZE, CachedBlobs
-from harness.cluster import ROOT
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
@@ -133,11 +133,11 @@ def test_an_unusable_directory_is_reported(blobs):
     blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_dir={missing}"])
     blobs.pull(blobs.push(MIB))
     wait_for("no worker reports the failure", lambda: blobs.metric("failing_workers") == 1)
-    assert "gateway-1 could not use its chunk cache" in run(ROOT / "deploy/packhouse", "--dir", blobs.cluster.dir,
-                                                            "status")
+    wait_for_problem(blobs.cluster, "chunk_cache_failing", "gateway-1: could not use its chunk cache")
     assert f'path="{missing}"' in blobs.cluster.log("gateway-1")
     assert blobs.metric("bytes") == 0
     blobs.cluster.restart("gateway-1", flags=[f"--gateway.cache_dir={blobs.directory}"])
+    wait_for_no_problem(blobs.cluster, "chunk_cache_failing")
 
 
 def test_expired_and_leftover_files_are_deleted_and_other_files_are_not(blobs):

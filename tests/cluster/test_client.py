@@ -312,7 +312,7 @@ def test_errors_name_what_was_not_found(cluster, packhouse, owner):
     (["retention", "add", "a", "r", "--tag", "x"], "give --keep, --pushed-within or --pulled-within"),
     (["retention", "add", "a", "r", "--keep", "1"], "give --tag or --untagged"),
     (["retention", "set", "a", "--immutable", "x", "--no-immutable"], "cannot be combined"),
-    (["status"], "on the server"),
+    (["backup"], "on the server"),
     (["quota", "set", "a", "--size", "lots"], "expected a size"),
     (["api", "user", "-H", "A: b\r\nC: d"], "must be one line"),
     (["api", "user", "-f", "a=1", "-f", "a[b]=2"], "without mixing these forms for one key"),

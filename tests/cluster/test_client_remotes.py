@@ -1,12 +1,11 @@
 """`packhouse remote` and `packhouse mirror`."""
 
 import re
-import subprocess
 
 import pytest
 
 from harness.client import logged_in_owner, new_shell, push, tags_of  # noqa: F401
-from harness.cluster import ROOT
+from harness.problems import wait_for_problem
 from harness.registry import ok
 
 SHARES_CLUSTER = True
@@ -119,10 +118,8 @@ def test_status_names_failing_remotes_and_conflicts(cluster, packhouse, owner, u
     cache = packhouse.json("remote", "add", owner.org, "--cache", upstream.url)
     upstream.fault(status=500)
     assert "500" in packhouse.error("remote", "test", owner.org, cache["id"], "app")
-    status = subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, "status"], capture_output=True, text=True,
-                            timeout=300, check=False)
-    assert f"the remote {cache['id']} of {owner.org} (cache, {upstream.url}) is failing: " in status.stdout
-    assert f"(push, {upstream.url}/{owner.login}) has conflicting tags: 1" in status.stdout
+    wait_for_problem(cluster, "remote_failing", f"{cache['id']} of {owner.org} (cache, {upstream.url}) is failing: ")
+    wait_for_problem(cluster, "replication_conflicts", f"{upstream.url}/{owner.login}) has conflicting tags: 1")
     packhouse("remote", "remove", *rule, "--yes")
     packhouse("remote", "remove", owner.org, cache["id"], "--yes")
 

@@ -1,14 +1,13 @@
 """Forge sync with unusual objects, partial views, renames and rate limits."""
 
-import json
 import subprocess
 import time
 
 import pytest
 
-from harness.cluster import ROOT
 from harness.forge_world import World
 from harness.forges import Gitea, GitHub, GitLab
+from harness.problems import wait_for_problem
 from harness.registry import ok
 from harness.run import Failed, wait_for
 
@@ -324,6 +323,4 @@ def test_status_and_metrics_name_what_the_keeper_skipped(cluster, world, github)
             name.startswith("packhouse_keeper_forge_skipped{") and f"{world.org}: warning repository a+b" in name
             for name in cluster.metrics("metadb")))
         wait_for("the status names it", lambda: "repository a+b" in world.status(github))
-        status = subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, "status", "--json"], check=False,
-                                stdout=subprocess.PIPE, timeout=600).stdout
-    assert any(f"{world.org}: warning repository a+b" in one["what"] for one in json.loads(status)["hints"])
+        wait_for_problem(cluster, "forge_sync_incomplete", f"{world.org}: warning repository a+b")

@@ -10,6 +10,7 @@ from harness.extra_daemon import Beside
 from harness.disasters import SmallDisk
 from harness.load import Load
 from harness.members import change
+from harness.problems import list_problems, wait_for_no_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed
 from harness.whole import assert_mended, check, number, wait_for
@@ -133,10 +134,12 @@ def test_full_disks(cluster, disks, user):
             cluster.kill(name)
         cluster.up()
         await_refusals(load, disks)
+        wait_while_full(disks, "no full disk is listed", lambda: "disk_full" in list_problems(cluster))
         for disk in disks:
             disk.free()
         load.await_more(pushed=5, pulled=5)
     assert_mended(cluster, load)
+    wait_for_no_problem(cluster, "disk_full")
 
 
 def test_a_full_disk_gives_places_away(cluster, disks, user):

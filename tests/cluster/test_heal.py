@@ -9,6 +9,7 @@ import time
 import pytest
 
 from harness.cluster import ROOT
+from harness.problems import wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.restarts import killed
 from harness.run import Failed, run
@@ -155,8 +156,7 @@ def test_all_copies_damaged_then_pushed_again(cluster, user):
     assert "lost all replicas of this blob" in ok(registry.blob(name, digest_of(data)), 503).text
     assert ok(cluster.admin("GET", "manage/v1/storage"), 200).json()["lost_blobs"] == 1
     assert "Lost layers: 1." in cluster.metadb("nodes")
-    with pytest.raises(Failed, match="lost layers: 1. Images that use them cannot be pulled"):
-        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+    wait_for_problem(cluster, "layers_lost", "lost layers: 1.")
     assert registry.call("HEAD", f"/v2/{name}/blobs/{digest_of(data)}").status_code == 404
     registry.push_blob(name, data)
     assert registry.has_blob(name, digest_of(data))

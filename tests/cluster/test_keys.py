@@ -13,6 +13,7 @@ import pytest
 from harness.cable import may_lay
 from harness.cluster import ROOT, Stopped, free_ports
 from harness.load import Load, Resting
+from harness.problems import run_status
 from harness.registry import random_bytes
 from harness.run import Failed, run
 from harness.whole import assert_clean, number, wait_for, wait_until_whole
@@ -284,5 +285,5 @@ def test_a_new_cluster_with_keys_serves_layers_over_encrypted_links(start_cluste
     assert user.registry().pull_image(f"{user.login}/keyed", "v1") == (manifest, layers)
     assert has_keys(keyed, "storage-1")
     (keyed.dir / "data/keys/metadb.next").touch()  # as after an interrupted `up --new-keeper-key`
-    assert "keeper key is unfinished" in run(ROOT / "deploy/packhouse", "--dir", keyed.dir, "status")
+    assert "key_rotation_unfinished" in run_status(keyed.dir)
     keyed.stop()

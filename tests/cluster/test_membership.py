@@ -18,6 +18,7 @@ from harness.cluster import free_ports
 from harness.extra_daemon import Beside
 from harness.load import Load, Resting
 from harness.members import assert_even, change
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed
 from harness.standbys import first_server
@@ -222,11 +223,13 @@ def test_long_write_transaction_blocks_reconciliation_and_is_reported(cluster):
             cluster.query("UPDATE keeper SET writer_since = now() - interval '1 hour' RETURNING 0")
             return cluster.metrics("metadb").get(f'packhouse_keeper_moves_stuck{{why="{who}"}}') == 1
         wait_for("nobody is told", is_named)
+        wait_for_problem(cluster, "transaction_stuck", who)
         assert f"blocked: a long-running write transaction is still open: {who}." in cluster.metadb("nodes")
         assert json.loads(cluster.metadb("nodes", "--json"))["moves"]["why_not"].endswith(who)
         assert number(cluster, "SELECT count(*) FROM partition_owes WHERE part = 7") == 1
     wait_until_whole(cluster)
     wait_for("it is still named", lambda: cluster.metrics("metadb").get("packhouse_keeper_moves_stuck") == 0)
+    wait_for_no_problem(cluster, "transaction_stuck")
     assert "Rebalancing is blocked" not in cluster.metadb("nodes")
 
 
@@ -335,7 +338,15 @@ def test_majority_outage_starts_no_rebalancing(cluster):
     simulate_long_outage(cluster, ["storage-2", "storage-3"], "nobody is told", lambda: cluster.metrics("metadb").get(
         'packhouse_keeper_out_held{why="storage daemons on other hosts are also unreachable"}') == 1
         and re.search(said, cluster.metadb("nodes")))  # one of the two: which of their disks came first is chance
+    codes = "daemon_not_marked_out", "write_quorum_lost", "layers_unavailable"
+    cluster.query("INSERT INTO partition_owes (part, node, since, not_before) SELECT 7, id, 'epoch', 'infinity' "
+                  "FROM node WHERE name = 'storage-1' AND retired_at IS NULL ON CONFLICT DO NOTHING")
+    for code in codes:
+        wait_for_problem(cluster, code)
+    cluster.query("UPDATE partition_owes SET not_before = '-infinity' WHERE part = 7")
     cluster.up()
+    for code in codes:
+        wait_for_no_problem(cluster, code)
     wait_for("it is still held", lambda: cluster.metrics("metadb").get("packhouse_keeper_out_held") == 0)
     assert not re.search(said, cluster.metadb("nodes"))
     assert number(cluster, "SELECT max(epoch) FROM cluster_map") == epoch

@@ -15,6 +15,7 @@ from harness.forges import GitHub
 from harness.issuer import Issuer, Key
 from harness.mock import Mock, body_of, send
 from harness.people import OWNER_SCOPES, Person
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.proxy import Proxy
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
@@ -236,7 +237,9 @@ def test_kubernetes_api_has_its_own_ca_and_no_proxy(cluster, proxy, serve, tls):
                         ["KUBERNETES_SERVICE_HOST=127.0.0.1", f"KUBERNETES_SERVICE_PORT={api.server.server_port}"],
                         ["--keeper.storage_pods=app=storage"])
         wait_for("the error is not logged", lambda: "403: this account may not list them" in cluster.log("metadb"))
+        wait_for_problem(cluster, "rollout_blocked", "403")
     finally:
         trust(cluster, tls.certificate)
+    wait_for_no_problem(cluster, "rollout_blocked")
     assert api.seen[0] == ("/apis/apps/v1/namespaces/ours/statefulsets?labelSelector=app%3Dstorage", "Bearer secret")
     assert not proxy.seen

@@ -7,6 +7,7 @@ import pytest
 
 from harness.cluster import ROOT
 from harness.issuer import Key
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.provider import Browser, Provider
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
@@ -176,8 +177,8 @@ def test_a_missing_key_stops_no_pull_and_loses_no_secret(cluster, secrets):
     cluster.restart("gateway-1")
     assert_accepted(cluster, bearer(cluster, 1))
     wait_for("nothing is logged", lambda: "lacks the active key" in cluster.log("gateway-1"))
-    wait_for("status does not report it", lambda: "active encryption key" in run(
-        "sh", "-c", '"$0" --dir "$1" status || true', ROOT / "deploy/packhouse", cluster.dir))
+    wait_for_problem(cluster, "secrets_key_missing", "gateway-1")
+    wait_for_problem(cluster, "secrets_key_invalid", "line 1")
     assert "cluster.secrets_key_file" in ok(secrets.put_client_secret(), 503).text
     ok(Browser(cluster).sign_in(secrets.provider), 503)
     secrets.ping()
@@ -186,6 +187,7 @@ def test_a_missing_key_stops_no_pull_and_loses_no_secret(cluster, secrets):
     assert len(secrets.receiver.got) == count and secrets.stored() == stored
     secrets.key_file.write_text(keys)
     secrets.assert_usable()
+    wait_for_no_problem(cluster, "secrets_key_invalid")
 
 
 def test_a_lost_key_is_replaced_only_on_request(cluster, secrets):
@@ -198,6 +200,7 @@ def test_a_lost_key_is_replaced_only_on_request(cluster, secrets):
     skip_wait(cluster)
     wait_for("the new key is not activated", lambda: active_key(cluster) != before)
     wait_for("the metric is not set", lambda: cluster.metrics("metadb")["packhouse_keeper_secrets_unreadable"])
+    wait_for_problem(cluster, "secrets_unreadable", f"secret of webhook {secrets.hook}")
     status = problems(cluster, "secrets")
     assert f"secret of webhook {secrets.hook}:" in status and f"of issuer {secrets.provider.id}:" in status
     assert secrets.stored() == stored

@@ -1,14 +1,14 @@
-"""What `packhouse status` and `nodes` report about disk space, rebalancing and unreachable processes."""
+"""What the list of problems, `packhouse status` and `nodes` report. tests/db/test_problems.c has most codes."""
 
 import json
 import os
-import re
 import shutil
 import subprocess
 
 import pytest
 
 from harness.cluster import ROOT, Stopped
+from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
 
@@ -35,6 +35,30 @@ def nodes(cluster, *words):
     return json.loads(cluster.metadb("nodes", *words, "--json"))
 
 
+def test_all_views_show_and_clear_a_problem(cluster):
+    """The keeper reports this code. tests/clients/web/health.mjs does the same for the Health page."""
+    code = "rebalancing_blocked"
+    remote = {**os.environ, "PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
+
+    def metric():
+        return cluster.metrics("metadb")[f'packhouse_keeper_problems{{code="{code}",severity="warning"}}']
+
+    cluster.query("UPDATE node SET state = 2")
+    try:
+        wait_for_problem(cluster, code, "fewer active storage daemons than replicas")
+        entry = list_problems(cluster)[code]
+        assert run_status(cluster.dir)[code] == {"code": code, "severity": "warning", "what": entry["details"][0],
+                                                 "help": entry["remedy"]}
+        with pytest.raises(Failed, match=rf"warning: {entry['summary']} \({code}\)\n  - there are fewer"):
+            run(cluster.dir / "bin/packhouse-client", "status", env=remote)
+        wait_for("the metric does not count it", lambda: metric() == 1)
+    finally:
+        cluster.query("UPDATE node SET state = 1")
+    wait_for_no_problem(cluster, code)
+    wait_for("the metric still counts it", lambda: metric() == 0)
+    assert code not in run(cluster.dir / "bin/packhouse-client", "status", env=remote)
+
+
 def test_a_shared_filesystem_counts_once(cluster):
     report = nodes(cluster)
     assert all(node["shares_filesystem"] for node in report["nodes"])
@@ -58,15 +82,11 @@ def test_a_replaced_disk_takes_no_free_space(cluster):
 
 
 def test_an_enlarged_disk_shows_its_new_size(cluster):
-    def hints():
-        return [hint for hint in status(cluster.dir)["hints"] if "has grown" in hint["what"]]
-
     cluster.metadb("nodes", "pause", "1h")
     cluster.query("UPDATE node SET counted_bytes = 1000 WHERE name = 'storage-2'")
     assert nodes(cluster)["nodes"][1]["bytes"] > 1000
     assert "`nodes admit storage-2`" in cluster.metadb("nodes")
-    hint, = wait_for("status does not suggest it", hints)
-    assert re.search("`packhouse nodes admit [^`]*storage-2", hint["help"])
+    wait_for_problem(cluster, "disk_enlarged", "storage-2")
     assert not nodes(cluster, "admit", "storage-2")["nodes"][1]["enlarged"]
 
 
@@ -88,9 +108,10 @@ def test_progress_counts_all_replicas_and_leaves_out_what_is_copied(cluster):
 
 def test_an_unreachable_database_is_reported_without_the_long_wait_of_commands(cluster):
     with Stopped(cluster, "postgres"):
-        problems = [problem["what"] for problem in status(cluster.dir)["problems"]]
-    assert "postgres: not responding" in problems
-    assert any("cannot list the storage daemons" in text and "no response" not in text for text in problems), problems
+        report = status(cluster.dir)
+    found = [(problem["code"], problem["what"]) for problem in report["problems"]]
+    assert report["stale"] and ("process_not_ready", "postgres: not responding") in found
+    assert any(code == "database_unavailable" and "cannot query" in text for code, text in found), found
 
 
 def test_a_full_database_disk_is_named(cluster):
@@ -105,7 +126,7 @@ def test_a_full_database_disk_is_named(cluster):
         run("unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=1M full "$1/data/postgres" && '
             'exec "$0" --dir "$1" status', PACKHOUSE, copy)
     assert f"the database's disk is full: 1 MiB free in {copy}/data/postgres" in failure.value.output
-    assert [problem["what"] for problem in status(copy)["problems"]] == ["the registry is not running"]
+    assert "database_disk_full" in failure.value.output and list(run_status(copy)) == ["registry_stopped"]
 
 
 def test_an_interrupted_restore_is_named(cluster):
@@ -119,12 +140,15 @@ def test_an_interrupted_restore_is_named(cluster):
     assert (done.returncode, done.stderr) == (1, "") and "a restore or the first start has not finished" in done.stdout
     (copy / "run/needs-restore").touch()
     assert status(copy)["problems"] == [{"what": "a restore was interrupted, or is still running",
-                                         "help": "run `packhouse restore` again"}]
+                                         "help": "run `packhouse restore` again", "code": "restore_unfinished",
+                                         "severity": "critical"}]
 
 
 def test_postgres_stopped_by_a_disk_that_has_free_space_again(cluster):
     cluster.kill("postgres")
-    assert "postgres is not running" in [problem["what"] for problem in status(cluster.dir)["problems"]]
+    (cluster.dir / "run/storage-1.started").unlink()
+    found = run_status(cluster.dir)
+    assert found["process_stopped"]["what"] == "postgres is not running" and "restart_needed" in found
     with open(cluster.dir / "log/postgres.log", "a", encoding="ascii") as log:
         log.write('PANIC:  could not write to file "pg_wal/xlogtemp.1": No space left on device\n')
     assert "postgres stopped because its disk was full" in str(status(cluster.dir)["problems"])

@@ -15,6 +15,7 @@ import pytest
 from harness.cluster import children_of, signal_family
 from harness.frames import Frames
 from harness.load import Load
+from harness.problems import wait_for_no_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, run
 from harness.whole import wait_for
@@ -353,8 +354,11 @@ def test_changed_files_are_read_without_a_signal(cluster, files):
         "-days", "9", "-extfile", files / "new.ext", "-out", files / "new.crt")
     os.replace(files / "new.crt", files / "server.crt")
     await_new_serial(cluster, before)
+    wait_for("its expiry is not reported", lambda: cluster.query(
+        "SELECT 1 FROM problem_report WHERE code = %s", "certificate_expiring"))  # it is not valid for 127.0.0.1
     (files / "server.crt").write_bytes(good)
     wait_for("the first one is not read", lambda: {serial(cluster) for _ in range(10)} == {before})
+    wait_for_no_problem(cluster, "certificate_expiring")
 
 
 def test_the_end_of_the_certificate_is_a_metric(cluster):

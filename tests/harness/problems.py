@@ -1,7 +1,10 @@
 """Reads the registry's list of problems."""
 
+import json
+
+from harness.cluster import ROOT
 from harness.registry import ok
-from harness.run import wait_for
+from harness.run import Failed, run, wait_for
 
 
 def list_problems(cluster):
@@ -20,3 +23,13 @@ def wait_for_problem(cluster, code, text=""):
 
 def wait_for_no_problem(cluster, code):
     wait_for(f"the problem {code} is still listed", lambda: code not in list_problems(cluster))
+
+
+def run_status(directory):
+    """Returns the findings of `packhouse status` by code."""
+    try:
+        output = run(ROOT / "deploy/packhouse", "--dir", directory, "status", "--json")
+    except Failed as failure:
+        output = failure.output
+    report = json.loads(output)
+    return {one["code"]: one for one in report["problems"] + report["hints"]}

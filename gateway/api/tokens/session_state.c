@@ -12,14 +12,13 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_list.h"
-#include "metadb/cluster/layout.h"
-#include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
 #include "metadb/credentials/identities.h"
+#include "metadb/problems/list.h"
+#include "proto/problems/problems.h"
 
 #define ISSUERS_MAX	  20
 #define ORGANIZATIONS_MAX 100
-#define LOW_SPACE_PERCENT 85
 
 /* Returns the issuer's host name, such as login.example.org, for display. */
 static const char *url_host(struct arena *a, const char *url)
@@ -115,34 +114,44 @@ static int await_add_elevation(struct request *rq, json_t *user)
 	return rc;
 }
 
-/* Sets *out to a coarse summary of storage, which an administrator may see without elevation.
- */
+/* The name under which `storage_problems` reports an entry of the list, or NULL. */
+static const char *summary_name(const json_t *problem)
+{
+	static const char *const names[PROBLEM_COUNT] = {
+		[PROBLEM_STORAGE_MISSING] = "no_storage",
+		[PROBLEM_LAYERS_LOST] = "lost_layers",
+		[PROBLEM_DAEMON_UNREACHABLE] = "unreachable_disks",
+		[PROBLEM_DISK_FULL] = "low_space",
+		[PROBLEM_DISK_NEARLY_FULL] = "low_space",
+	};
+	const char *code = json_string_value(json_object_get(problem, "code"));
+	const char *severity = json_string_value(json_object_get(problem, "severity"));
+
+	for (enum problem p = 0; p < PROBLEM_COUNT; p++)
+		if (names[p] != NULL && strcmp(problem_catalog[p].code, code) == 0)
+			return names[p];
+	return strcmp(severity, "info") != 0 ? "other" : NULL;
+}
+
+/* Sets *out to a summary of the problems, which an administrator may see without elevation. */
 static int await_storage_problems(struct request *rq, json_t **out)
 {
-	struct storage_state s;
-	struct layout layout;
-	bool unreachable = false;
-	int rc = await_storage_state(rq->worker->metadb, rq->arena, &s);
+	json_t *list, *problem, *seen = json_object();
+	int rc = await_problem_list(rq->worker->metadb, &list);
+	size_t i;
 
-	if (rc == 0)
-		rc = await_layout(rq->worker->metadb, rq->arena, &layout);
-	if (rc < 0)
-		return rc;
-	*out = json_array();
-	if (layout.map.epoch > 0)
-		storage_state_count(&s, rq->arena, &layout.map);
-	else
-		json_array_append_new(*out, json_string("no_storage"));
-	if (layout.lost > 0)
-		json_array_append_new(*out, json_string("lost_layers"));
-	layout_fini(&layout);
-	for (size_t i = 0; i < s.nodes; i++)
-		unreachable |= s.node[i].places > 0 && !s.node[i].reachable;
-	if (unreachable)
-		json_array_append_new(*out, json_string("unreachable_disks"));
-	if (s.fullest_percent >= LOW_SPACE_PERCENT)
-		json_array_append_new(*out, json_string("low_space"));
-	return 0;
+	*out = rc == 0 ? json_array() : NULL;
+	json_array_foreach(json_object_get(list, "problems"), i, problem) {
+		const char *name = summary_name(problem);
+
+		if (rc == 0 && name != NULL && json_object_get(seen, name) == NULL) {
+			json_object_set_new(seen, name, json_true());
+			json_array_append_new(*out, json_string(name));
+		}
+	}
+	json_decref(seen);
+	json_decref(list);
+	return rc;
 }
 
 static int await_reply_session(struct request *rq, bool with_storage)

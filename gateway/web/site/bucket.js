@@ -1,14 +1,6 @@
 // The bucket on /admin.
 import {ago, badge, count, el, size} from "./core.js";
 
-/** @param {Api.Bucket} bucket @returns {(string | false)[]} */
-export function bucketProblems({stale, error, mode, read_only, oldest_waiting_seconds}) {
-	return [
-		stale ? texts.stale : error !== null && texts.failing,
-		!stale && !read_only && mode !== "drain" && oldest_waiting_seconds >= 3600 && texts.backlog,
-	];
-}
-
 /** @param {Api.Bucket} bucket */
 export function bucketSection(bucket) {
 	const {stale, error, mode, waiting_blobs, updated_at} = bucket;

@@ -1,66 +1,47 @@
-// /admin: storage health, the list of disks, and the switches for read-only and maintenance mode.
+// /admin: the list of problems, the state of the storage, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
-import {bucketProblems, bucketSection} from "./bucket.js";
+import {bucketSection} from "./bucket.js";
 import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
 
 /** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
 
-/** Whether some layers are neither on a reachable disk nor readable from the bucket. @param {Storage} storage */
-function hasUnreadable({copies_short, bucket}) {
-	return copies_short["0"] > 0 && !(bucket?.reachable && bucket.waiting_blobs === 0);
+/** @param {Api.RegistryProblem} problem */
+function problemItem({code, severity, count: total, details, ...english}) {
+	const [summary, remedy] = problemTexts[code] ?? [english.summary, english.remedy];
+	return el(
+		"li",
+		{"data-code": code},
+		badge(h.severities[severity], {critical: "danger", warning: "warning", info: ""}[severity]),
+		" ",
+		el("strong", null, summary),
+		" ",
+		el("code", {class: "quiet"}, code),
+		el(
+			"ul",
+			null,
+			details.map(detail => el("li", null, el("bdi", {lang: "en"}, detail))),
+			total > details.length && el("li", null, h.more(count(total - details.length))),
+		),
+		el("p", null, remedy.split("`").map((text, at) => (at % 2 ? el("code", null, text) : text)), h.fullStop),
+	);
 }
 
-/** @param {Storage} storage @param {Api.StorageNode[]} nodes */
-function replicaStatus(storage, nodes) {
+/** The server's list, most severe first, under a headline that depends on nothing else. @param {Api.Problems} list */
+function problemList({stale, problems}) {
+	const needsAction = problems.some(problem => problem.severity !== "info"),
+		headline = stale ? h.incomplete : needsAction ? h.needsAction : problems.length > 0 ? h.onlyAdvice : h.noProblems;
+	return [
+		el("div", {class: stale || needsAction ? "health soon" : "health"}, icon(stale || needsAction ? "warning" : "done"), el("h2", null, headline)),
+		problems.length > 0 && el("ul", {class: "problems"}, problems.map(problemItem)),
+	];
+}
+
+/** @param {Storage} storage */
+function replicaStatus(storage) {
 	const short = Object.entries(storage.copies_short).filter(([, parts]) => parts > 0);
-	if (short.length === 0 && storage.bucket?.cold_blobs) return h.copiesOnDisks(storage.replicas);
-	if (short.length === 0) return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
-	return [
-		short.map(([left, parts]) => el("div", null, h.copiesLeft(Number(left), storage.replicas, count(parts)))),
-		nodes.every(node => node.heard) ? h.beingCopied : hasUnreadable(storage) ? h.onlyReplica : h.copiedWhenBack,
-	];
-}
-
-/**
- * Lists the storage problems, most severe first.
- * @param {Storage} storage @param {Api.StorageNode[]} nodes @returns {string[]}
- */
-function storageProblems(storage, nodes) {
-	const silent = nodes.filter(node => !node.heard).length;
-	return [
-		storage.epoch === 0 && h.noStorage,
-		storage.lost_blobs > 0 && h.lost(count(storage.lost_blobs)),
-		silent > 0 && silent === nodes.length && h.allSilent,
-		silent > 0 && silent < nodes.length && h.someSilent(silent, nodes.length),
-		hasUnreadable(storage) && silent < nodes.length && h.unreadable,
-		...(storage.bucket ? bucketProblems(storage.bucket) : []),
-		storage.fullest >= 95 ? h.full : storage.fullest >= 85 && h.nearlyFull,
-	].filter(text => typeof text === "string");
-}
-
-/**
- * Whether pulls and pushes work. A push needs a write quorum of reachable disks with free space. While no keeper runs,
- * all disks appear unreachable although they may be serving, so the state is then unknown.
- * @param {Storage} storage @param {Api.StorageNode[]} nodes @param {import("./core.js").Session} modes
- */
-function availability(storage, nodes, {read_only, maintenance}) {
-	const {epoch, replicas, lost_blobs, bucket} = storage,
-		outage = bucket && !bucket.stale && !bucket.reachable ? bucket : null,
-		pullsFail = lost_blobs > 0 || hasUnreadable(storage) || (outage !== null && outage.cold_blobs > 0),
-		pushesFail = bucket?.mode === "primary" && !bucket.stale && !bucket.read_only && !bucket.writable;
-	const online = nodes.filter(node => node.heard),
-		writable = online.filter(node => node.used_bytes < 0.95 * node.bytes).length;
-	const state = (/** @type {string | null} */ mode, /** @type {string | false} */ problem) => {
-		if (mode !== null) return badge(h.turnedOff, "warning");
-		if (epoch > 0 && online.length === 0) return badge(h.unknown, "warning", "warning");
-		return problem ? badge(problem, "danger", "warning") : badge(h.working, "good", "done");
-	};
-	return [
-		el("dt", null, t.pulls),
-		el("dd", null, state(maintenance, epoch === 0 ? h.failing : pullsFail && h.partly)),
-		el("dt", null, h.pushes),
-		el("dd", null, state(maintenance ?? read_only, (epoch === 0 || pushesFail || writable < Math.min(replicas, 2)) && h.failing)),
-	];
+	if (short.length > 0) return short.map(([left, parts]) => el("div", null, h.copiesLeft(Number(left), storage.replicas, count(parts))));
+	if (storage.bucket?.cold_blobs) return h.copiesOnDisks(storage.replicas);
+	return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
 }
 
 /** The progress of rebalancing, and what blocks it. @param {Storage} storage */
@@ -150,36 +131,29 @@ function modeRow(name, message) {
 	);
 }
 
-/** @param {Storage} storage @param {import("./core.js").Session} modes @returns {[status: any[], controls: any[]]} */
-function drawHealth(storage, modes) {
+/**
+ * @param {Storage} storage @param {Api.Problems} list @param {import("./core.js").Session} modes
+ * @returns {[status: any[], controls: any[]]}
+ */
+function drawHealth(storage, list, modes) {
 	const {nodes} = storage;
 	// Replaced, waiting and drained daemons need not be reachable.
-	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove),
-		inUse = wanted.filter((/** @type {Api.StorageNode} */ node) => node.places > 0),
-		wrong = storageProblems(storage, inUse);
+	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove);
+	// Without a keeper, all disks appear unreachable although they may be serving.
+	const known = !list.problems.some(problem => problem.code === "keeper_down");
 	const status = [
-		el(
-			"div",
-			{class: wrong.length > 0 ? "health soon" : "health"},
-			icon(wrong.length > 0 ? "warning" : "done"),
-			el(
-				"div",
-				null,
-				(wrong.length > 0 ? wrong : [h.allWell]).map(text => el("h2", null, text)),
-			),
-		),
+		problemList(list),
 		el(
 			"dl",
 			{class: "config"},
-			availability(storage, inUse, modes),
 			el("dt", null, h.disks),
 			el(
 				"dd",
 				null,
-				h.disksAnswer(wanted.filter((/** @type {Api.StorageNode} */ node) => node.heard).length, wanted.length),
+				!known ? h.unknown : h.disksAnswer(wanted.filter((/** @type {Api.StorageNode} */ node) => node.heard).length, wanted.length),
 			),
 			el("dt", null, h.copies),
-			el("dd", null, replicaStatus(storage, inUse)),
+			el("dd", null, known ? replicaStatus(storage) : h.unknown),
 			rebalancingStatus(storage),
 			el("dt", null, h.room),
 			el(
@@ -209,12 +183,13 @@ function drawHealth(storage, modes) {
 }
 
 const STORAGE = "manage/v1/storage?include=nodes,days,bucket";
+const PROBLEMS = "manage/v1/problems";
 const REFRESH_MS = 10000;
 
 /**
  * Refreshes while the tab is visible. It never renews the elevation and stops when that expires, so an open tab cannot
  * keep an idle session alive.
- * @param {(storage: Storage, modes: import("./core.js").Session) => void} show @param {HTMLElement} stale
+ * @param {(storage: Storage, list: Api.Problems, modes: import("./core.js").Session) => void} show @param {HTMLElement} stale
  */
 function keepFresh(show, stale) {
 	let timer = 0,
@@ -226,13 +201,14 @@ function keepFresh(show, stale) {
 	const refresh = async () => {
 		if (document.hidden || paused) return;
 		try {
-			const [storage, modes] = await Promise.all([STORAGE, "session"].map(path => api(path, {anonymous: true})));
-			show(storage.data, modes.data);
+			const [storage, list, modes] = await Promise.all([STORAGE, PROBLEMS, "session"].map(path => api(path, {anonymous: true})));
+			show(storage.data, list.data, modes.data);
 			fill(stale);
 		} catch (error) {
 			const {status, message} = /** @type {import("./core.js").ApiError} */ (error),
 				resume = el("button", {type: "button", click: () => location.reload()}, h.resume);
 			paused = status === 401 || status === 403;
+			document.querySelector(".health")?.replaceWith(problemList({stale: true, problems: []})[0] || "");
 			fill(stale, paused ? notice("warning", h.paused, " ", resume) : notice("danger", h.stale(message)));
 		}
 		schedule();
@@ -245,14 +221,15 @@ adminPage(async state => {
 	const stale = el("div"),
 		status = el("div"),
 		controls = el("div", {class: "health-controls"});
-	/** @param {Storage} storage @param {import("./core.js").Session} modes */
-	const show = (storage, modes) => {
-		const parts = drawHealth(storage, modes);
+	/** @param {Storage} storage @param {Api.Problems} list @param {import("./core.js").Session} modes */
+	const show = (storage, list, modes) => {
+		const parts = drawHealth(storage, list, modes);
 		fill(status, parts[0]);
 		// Replacing the controls would close an open menu and move the keyboard focus.
 		if (!controls.querySelector("[open], :focus") && !document.querySelector("dialog")) fill(controls, parts[1]);
 	};
-	show((await admin(STORAGE)).data, state);
+	// In sequence, because the first request may have to elevate the session.
+	show((await admin(STORAGE)).data, (await admin(PROBLEMS)).data, state);
 	keepFresh(show, stale);
 	return [stale, status, controls];
 });

@@ -1,7 +1,7 @@
-// The storage warning that site admins see on the home page.
+// The warning about problems that site admins see on the home page.
 import {api, el, notice} from "./core.js";
 
-/** Resolves to null if storage is healthy or its state is unknown. @param {import("./core.js").Session} state */
+/** Resolves to null if there is no problem, or the state is unknown. @param {import("./core.js").Session} state */
 export async function storageWarning({user}) {
 	if (!user?.site_admin) return null;
 	const response = await api("session?include=storage_problems", {anonymous: true}).catch(() => null);

@@ -1,9 +1,6 @@
 // The English texts of site/bucket.js.
 
 const texts = {
-	stale: "The state of the bucket is unknown. Check that the keeper is running.",
-	failing: "The bucket has a problem. Run “packhouse bucket test” on the server.",
-	backlog: "Layers have been waiting for over an hour to be copied to the bucket.",
 	bucket: "Bucket",
 	location: "Location",
 	state: "State",

@@ -1,9 +1,6 @@
 // The Chinese texts of site/bucket.js.
 
 const texts = {
-	stale: "存储桶状态未知。请检查 keeper 是否在运行。",
-	failing: "存储桶出现问题。请在服务器上运行“packhouse bucket test”。",
-	backlog: "部分层等待复制到存储桶已超过一小时。",
 	bucket: "存储桶",
 	location: "位置",
 	state: "状态",

@@ -1,16 +1,17 @@
 // The English texts of site/health.js.
 import {plural} from "./core.js";
 
+/** The API's summaries and remedies are in English already. @type {Record<string, string[]>} */
+const problemTexts = {};
+
 const h = {
-	allWell: "Storage is healthy",
-	noStorage: "The registry has no storage yet because its storage daemons have not registered.",
-	allSilent: "No storage daemon is reachable. Check that the keeper is running and can connect to the daemons.",
-	someSilent: (/** @type {number} */ n, /** @type {number} */ all) =>
-		`${n} of ${all} disks ${n === 1 ? "is" : "are"} unreachable. Check that each storage daemon and its host are running.`,
-	unreadable: "Some layers cannot be read because all their replicas are on unreachable disks.",
-	lost: (/** @type {string} */ n) => `Lost layers: ${n}. To recover them, push the affected images again.`,
-	full: "A disk is full. Free up space or add a disk.",
-	nearlyFull: "A disk is nearly full.",
+	noProblems: "No problems found",
+	onlyAdvice: "No failures, but see the recommendations below",
+	needsAction: "The registry needs attention",
+	incomplete: "The state of the registry is not fully known",
+	severities: {critical: "Critical", warning: "Warning", info: "Recommendation"},
+	more: (/** @type {string} */ n) => `and ${n} more`,
+	fullStop: ".",
 	disks: "Disks",
 	disksAnswer: (/** @type {number} */ n, /** @type {number} */ all) => `${n} of ${all} online`,
 	copies: "Replicas",
@@ -19,9 +20,6 @@ const h = {
 	copiesOfRest: (/** @type {number} */ n) => `All layers except the lost ones have ${plural(n, "replica", "replicas")}.`,
 	copiesLeft: (/** @type {number} */ left, /** @type {number} */ all, /** @type {string} */ parts) =>
 		`Some layers have only ${left} of ${all} replicas available (affected partitions: ${parts} of 16,384). `,
-	beingCopied: "Repair is in progress.",
-	copiedWhenBack: "Repair starts when the disk is back online or has been replaced with an empty one.",
-	onlyReplica: "Some layers exist only on unreachable disks. Bring those disks back online: replacing them with empty ones loses these layers.",
 	moves: "Rebalancing",
 	movesLeft: (/** @type {string} */ parts) => `Partition replicas left to move: ${parts}.`,
 	room: "Capacity",
@@ -93,11 +91,6 @@ const h = {
 			endQuestion: "Turn off maintenance mode?",
 		},
 	},
-	pushes: "Pushes",
-	working: "Working",
-	partly: "Failing for some images",
-	failing: "Failing",
-	turnedOff: "Turned off",
 	readAt: "Last updated",
 	paused: "Automatic updates have stopped because your admin access has expired.",
 	resume: "Resume updates",

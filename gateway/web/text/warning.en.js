@@ -5,6 +5,7 @@ const texts = {
 		lost_layers: "Some layers are lost.",
 		unreachable_disks: "At least one disk is unreachable.",
 		low_space: "A disk is full or nearly full.",
+		other: "The registry needs attention.",
 	},
-	open: "View storage health",
+	open: "View the problems",
 };

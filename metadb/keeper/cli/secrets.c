@@ -1,6 +1,5 @@
 /*
- * The subcommand secrets. `packhouse status` picks up the lines that start with "problem: " or
- * "note: ". No key is ever printed, only key IDs.
+ * The subcommand secrets. No key is ever printed, only key IDs.
  */
 #include <fcntl.h>
 #include <libgen.h>

@@ -1,5 +1,5 @@
 /*
- * Stores and prints the result of each organization's last forge sync, for `packhouse status`.
+ * Stores and prints the result of each organization's last forge sync, for `sync --status`.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -39,7 +39,8 @@ BEGIN
 	WHERE NOT adopted()
 	UNION ALL
 	SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
-		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END) FROM registry_mode WHERE mode > 0
+		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
+	FROM registry_mode WHERE mode <> :MODE_NORMAL
 	UNION ALL
 	SELECT 'upgrade_unfinished', name || ' runs an older release' FROM process WHERE version IS NULL
 	UNION ALL
@@ -67,25 +68,25 @@ BEGIN
 	RETURN QUERY WITH disk AS (
 		SELECT *, used_bytes * 100.0 / nullif(used_bytes + greatest(total_bytes - used_bytes, 0)
 			/ CASE filesystem WHEN 0 THEN 1 ELSE count(*) OVER (PARTITION BY filesystem) END, 0) AS percent
-		FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves))
+		FROM node WHERE retired_at IS NULL AND NOT (state = :NODE_OUT AND leaves))
 	SELECT 'keeper_down', 'no keeper is running, so the state of the storage is unknown' WHERE NOT keeper_runs
 	UNION ALL
 	SELECT 'storage_missing', format('there is no cluster map yet; registered storage daemons: %s',
 		(SELECT count(*) FROM disk)) WHERE copies IS NULL
 	UNION ALL
-	SELECT CASE state WHEN 3 THEN 'daemon_marked_out' ELSE 'daemon_unreachable' END,
-		name || ' is unreachable' || CASE state WHEN 3 THEN ' and marked out' ELSE '' END
+	SELECT CASE state WHEN :NODE_OUT THEN 'daemon_marked_out' ELSE 'daemon_unreachable' END,
+		name || ' is unreachable' || CASE state WHEN :NODE_OUT THEN ' and marked out' ELSE '' END
 	FROM disk WHERE keeper_runs AND seen_at <= now() - p_heartbeat
 	UNION ALL
 	SELECT 'disk_nearly_full', format('%s is %s%% full', name, floor(percent)) FROM disk WHERE percent > 85
 	UNION ALL
 	SELECT 'disk_enlarged', format('the disk of %s has grown, but its share of the data has not', name)
-	FROM disk WHERE state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5
+	FROM disk WHERE state = :NODE_ACTIVE AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5
 	UNION ALL
 	SELECT 'disks_shared', CASE disks WHEN 1 THEN 'all replicas are on one disk and would be lost together'
 		ELSE format('%s replicas are on only %s disks', copies, disks) END
 	FROM (SELECT count(*) AS daemons, count(DISTINCT nullif(filesystem, 0)) + count(*) FILTER (WHERE filesystem = 0)
-		AS disks FROM disk WHERE state IN (1, 2)) d WHERE disks < least(copies, daemons)
+		AS disks FROM disk WHERE state IN (:NODE_ACTIVE, :NODE_DRAINING)) d WHERE disks < least(copies, daemons)
 	UNION ALL
 	SELECT 'rebalancing_paused', 'rebalancing is paused until ' || scanner_time(moves_paused_until)
 	FROM cluster WHERE moves_paused_until > now()
@@ -138,9 +139,10 @@ CREATE OR REPLACE FUNCTION problems_of_remotes() RETURNS TABLE (code text, detai
 BEGIN
 	RETURN QUERY WITH fault (id, code, text) AS (
 		-- An idle remote keeps its last state, which may no longer be true.
-		SELECT id, CASE state WHEN 3 THEN 'remote_rate_limited' ELSE 'remote_failing' END,
+		SELECT id, CASE state WHEN :REMOTE_LIMITED THEN 'remote_rate_limited' ELSE 'remote_failing' END,
 			'is failing: ' || coalesce(message, remote_state_name(state))
-		FROM remote WHERE state <> 0 AND greatest(reported_at, rests_until) > now() - interval '15 minutes'
+		FROM remote WHERE state <> :REMOTE_OK
+		AND greatest(reported_at, rests_until) > now() - interval '15 minutes'
 		UNION ALL
 		SELECT remote_id, 'replication_failing', 'has failing packages: ' || count(*)
 		FROM remote_job WHERE message IS NOT NULL GROUP BY remote_id
@@ -149,7 +151,7 @@ BEGIN
 		FROM rule_tag WHERE conflict GROUP BY remote_id)
 	SELECT f.code, remote_title(r, a.login) || f.text
 	FROM fault f JOIN remote r ON r.id = f.id JOIN account a ON a.id = r.account_id
-	WHERE r.active AND a.deleted_at IS NULL AND (r.mode <> 1 OR f.code <> 'replication_failing');
+	WHERE r.active AND a.deleted_at IS NULL AND (r.mode <> :REMOTE_CACHE OR f.code <> 'replication_failing');
 END $$;
 
 -- The details of `remote_disabled`. This checks the permissions of every creator, which is too slow for problem_list(),

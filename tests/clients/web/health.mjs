@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
 const STORAGE = "**/manage/v1/storage?*";
+const PROBLEMS = "**/manage/v1/problems";
 
 await tests({
 	async "health is refreshed while the tab is visible and the session is elevated"() {
@@ -16,48 +17,49 @@ await tests({
 					window.setTimeout = (work, wait) => (wait > 5000 ? void (window.fire = work) : setTimeout(work, wait));
 				});
 				const fire = () => page.evaluate(() => window.fire());
-				let online = 2,
-					short = {};
+				let online = 2;
 				await page.route(STORAGE, async route => {
 					const response = await route.fetch(),
 						storage = await response.json();
 					// On a busy machine, the real state of the other disk could change.
 					storage.nodes.forEach((node, at) => Object.assign(node, {heard: at < online, bytes: 1e12, used_bytes: 7e9}));
-					await route.fulfill({response, json: {...storage, copies_short: short, fullest: 0}});
+					await route.fulfill({response, json: {...storage, copies_short: {}, fullest: 0}});
 				});
 				await go(page, "/admin");
-				assert.match(await words(page), /Pushes\s+Working[^]*2 of 2 online/);
+				assert.match(await words(page), /needs attention[^]*daemon_unreachable\s+storage-2 is unreachable[^]*2 of 2 online/);
 				assert.match(await words(page), /The fullest disk is 0% full[^]*\b0% of 1/);
 				const readAt = () => page.getAttribute(".config time", "datetime"),
 					first = await readAt();
 
 				online = 1;
+				await page.route(PROBLEMS, route => route.fulfill({json: {stale: false, problems: []}}));
 				await page.evaluate(() => Object.defineProperty(document, "hidden", {value: true, configurable: true}));
 				await fire();
 				assert.equal(await readAt(), first);
 				await page.evaluate(() => delete document.hidden && document.dispatchEvent(new Event("visibilitychange")));
 				await page.waitForSelector("text=1 of 2 online");
-				assert.match(await words(page), /Pulls\s+Working\s+Pushes\s+Failing/);
+				assert.match(await words(page), /No problems found/);
 				assert.notEqual(await readAt(), first);
 
 				await page.route(STORAGE, route => route.fulfill({status: 403, json: {}}), {times: 1});
 				await fire();
 				await page.waitForSelector("text=Automatic updates have stopped");
+				assert.match(await words(page, ".health"), /not fully known/);
 				await fire();
 				await settled(page);
 				const count = part => requests.filter(request => request.url().includes(part)).length;
 				assert.deepEqual([count("manage/v1/storage"), count("session/elevation")], [3, 1]);
 
-				short = {0: 16384};
+				const problem = {code: "disks_shared", severity: "info", summary: "Shared", remedy: "Run `<b>`", count: 3, details: ["<i>"]};
+				await page.route(PROBLEMS, route => route.fulfill({json: {stale: false, problems: [problem]}}));
 				await go(page, "/admin");
-				assert.match(await words(page), /exist only on unreachable disks/);
-				assert.doesNotMatch(await words(page), /Repair starts/);
+				assert.match(await words(page), /see the recommendations[^]*Shared disks_shared\s+<i>\s+and 2 more\s+Run <b>\./);
 			},
 			{login: given.admin, refused: answer => answer.status() === 403, fresh: true},
 		);
 	},
 
-	async "the state of the bucket affects the health"() {
+	async "the state of the bucket is shown"() {
 		const healthy = {
 			...{url: "s3://layers/prod", mode: "primary", read_only: false, reachable: true, error: null, stale: false},
 			...{stored_blobs: 1200, stored_bytes: 9e10, cold_blobs: 700, cold_bytes: 5e10, hot_bytes: 4e10, cache_size: 5e11},
@@ -79,15 +81,14 @@ await tests({
 					await go(page, "/admin");
 					return words(page);
 				};
-				assert.doesNotMatch(await show(undefined), /bucket/i);
-				assert.match(await show({}), /Storage is healthy[^]*Reachable[^]*Only in the bucket\s+700 layers, 50\sGB/);
+				assert.doesNotMatch(await show(undefined), /In the bucket/);
+				assert.match(await show({}), /Reachable[^]*Only in the bucket\s+700 layers, 50\sGB/);
 				assert.match(
 					await show({reachable: false, writable: false, error: "<b>403</b> AccessDenied"}),
-					/has a problem[^]*Failing for some images\s+Pushes\s+Failing[^]*Unreachable\s+<b>403<\/b>/,
+					/Unreachable\s+<b>403<\/b>/,
 				);
-				assert.match(await show({writable: false, error: "denied"}), /Pulls\s+Working\s+Pushes\s+Failing/);
-				assert.match(await show({stale: true, reachable: false, error: "stale"}), /bucket is unknown[^]*Last report/);
-				assert.match(await show({waiting_blobs: 1, oldest_waiting_seconds: 7200}), /over an hour[^]*Oldest: 2 hours ago/);
+				assert.match(await show({stale: true, reachable: false, error: "stale"}), /Unknown[^]*Last report/);
+				assert.match(await show({waiting_blobs: 1, oldest_waiting_seconds: 7200}), /Oldest: 2 hours ago/);
 			},
 			{login: given.admin},
 		);

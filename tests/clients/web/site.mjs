@@ -65,7 +65,7 @@ await tests({
 		});
 	},
 
-	async "lost layers are reported"() {
+	async "lost layers do not count as replicated"() {
 		await open(
 			async page => {
 				await page.route("**/manage/v1/storage?*", async route => {
@@ -73,8 +73,7 @@ await tests({
 					await route.fulfill({response, json: {...(await response.json()), lost_blobs: 118}});
 				});
 				await goToDisks(page);
-				assert.match(await words(page, ".health"), /Lost layers: 118/);
-				assert.doesNotMatch(await words(page), /Storage is healthy|Every layer has/);
+				assert.match(await words(page), /All layers except the lost ones/);
 			},
 			{login: admin},
 		);

@@ -1,0 +1,33 @@
+"""Each problem code has a test that names it and a Chinese text, and the manual lists the codes of `status` itself."""
+
+import re
+
+CATALOG = "proto/problems/problem_table.h"
+STATUS = "deploy/command/status.sh"
+TRANSLATIONS = "gateway/web/text/health.zh.js"
+# The suites in which a problem is caused, and not simulated.
+SUITES = ("tests/db/", "tests/cluster/", "tests/bucket/", "tests/faults/", "tests/trust/", "tests/kubernetes/")
+
+
+def check(tree):
+    tests = "".join(tree.text(path) for path in tree.select(".py", ".c") if path.startswith(SUITES))
+    catalog = dict(find(tree, CATALOG, r'^PROBLEM\(\w+, "(\w+)"'))
+    local = {code: number for code, number in find(tree, STATUS, r"report_finding \w+ (\w+)") if code not in catalog}
+    translated = dict(find(tree, TRANSLATIONS, r'^\t(\w+): \["'))
+    for path, codes in (CATALOG, catalog), (STATUS, local):
+        for code, number in codes.items():
+            if f'"{code}"' not in tests:
+                yield path, number, f"no test causes the problem {code}"
+    for code in catalog.keys() - translated.keys():
+        yield CATALOG, catalog[code], f"{TRANSLATIONS} has no text for {code}"
+    for code in translated.keys() - catalog.keys():
+        yield TRANSLATIONS, translated[code], f"{code} is not in {CATALOG}"
+    for code, number in local.items():
+        if f"| `{code}` |" not in tree.text("deploy/docs/problems.md"):
+            yield STATUS, number, f"deploy/docs/problems.md does not list {code}"
+
+
+def find(tree, path, pattern):
+    for number, line in tree.lines(path):
+        if not line.startswith("#") and (found := re.search(pattern, line)):
+            yield found[1], number
