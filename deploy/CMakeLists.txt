@@ -41,7 +41,7 @@ install(CODE [[
 
 # `cmake --build build --target manual` regenerates the committed files that reference/README.md lists.
 add_executable(generate-manual reference/generate.c reference/rest_api.c)
-target_link_libraries(generate-manual PRIVATE packhouse_openapi)
+target_link_libraries(generate-manual PRIVATE packhouse_openapi packhouse_gateway_text)
 target_compile_definitions(generate-manual PRIVATE CLIENT_PROGRAM="$<TARGET_FILE:packhouse-client>")
 add_dependencies(generate-manual packhouse-client)
 add_custom_target(manual VERBATIM COMMAND generate-manual ${PROJECT_SOURCE_DIR}

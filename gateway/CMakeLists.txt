@@ -10,7 +10,7 @@ packhouse_library(packhouse_http
 packhouse_library(packhouse_gateway_text
 	api/cursor.c api/page_links.c
 	api/site/audit_phrase.c api/site/graphql.c
-	auth/auth_header.c auth/bearer.c auth/bearer_cache.c auth/rate_table.c
+	auth/auth_header.c auth/bearer.c auth/bearer_cache.c auth/rate_table.c auth/requirement.c
 	net/client_net.c net/conn_counts.c
 	oidc/jwks.c oidc/jwt.c oidc/oidc_accounts.c oidc/oidc_job.c oidc/oidc_rules.c oidc/password.c oidc/sign_in_flow.c
 	registry/descriptor.c registry/download_table.c registry/labels.c registry/manifest.c registry/range.c

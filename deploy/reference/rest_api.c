@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "deploy/reference/generate.h"
+#include "gateway/auth/requirement.h"
 #include "gateway/openapi/openapi.h"
 
 #define FIELD_HEADINGS "\n| Field | Type | Description |\n|---|---|---|\n"
@@ -312,11 +313,17 @@ static void print_responses(struct reference *r, json_t *responses)
 			   false);
 }
 
-/* A path that starts with {owner} or {team} stands for several paths. */
-static void print_paths(struct reference *r, const char *method, const char *path)
+/*
+ * Prints the paths of an operation and its description. A path that starts with {owner} or
+ * {team} stands for several paths, whose required access may differ.
+ */
+static void print_paths(struct reference *r, const char *method, const char *path,
+			const json_t *operation)
 {
 	char *verb = arena_printf(r->a, "%s", method);
 	const char *list = strncmp(path, "{owner}", 7) == 0 ? "x-owners" : "x-teams", *name;
+	const char *words = route_requirement(r->a, method, path, operation), *each = "";
+	bool differ = false;
 	json_t *owner;
 
 	for (char *c = verb; *c != '\0'; c++)
@@ -326,10 +333,24 @@ static void print_paths(struct reference *r, const char *method, const char *pat
 		fprintf(r->out, "%s %s\n", verb, path);
 	else
 		json_object_foreach(member(member(r->fragments, "base.json"), list), name,
-				    owner)
-			fprintf(r->out, "%s %s%s\n", verb, text(owner, "path"),
-				strchr(path, '}') + 1);
+				    owner) {
+			const char *full =
+				join(r, text(owner, "path"), "", strchr(path, '}') + 1);
+			const char *own = route_requirement(r->a, method, full, operation);
+
+			fprintf(r->out, "%s %s\n", verb, full);
+			differ |= *each != '\0' && strcmp(own, words) != 0;
+			words = own;
+			each = join(r, each, " ",
+				    arena_printf(r->a, "Under `%.*s`, requires %s.",
+						 (int)strcspn(full + 1, "/") + 1, full, own));
+		}
 	fputs("```\n", r->out);
+	if (*words != '\0')
+		words = differ ? each : arena_printf(r->a, "Requires %s.", words);
+	words = join(r, words, " ", text(operation, "description"));
+	if (*words != '\0')
+		fprintf(r->out, "\n%s\n", words);
 }
 
 static void print_operation(struct reference *r, const char *path, json_t *item,
@@ -340,9 +361,7 @@ static void print_operation(struct reference *r, const char *path, json_t *item,
 	json_t *body = resolve(r, member(operation, "requestBody"));
 
 	fprintf(r->out, "\n## %s\n\n", text(operation, "summary"));
-	print_paths(r, method, path);
-	if (member(operation, "description") != NULL)
-		fprintf(r->out, "\n%s\n", text(operation, "description"));
+	print_paths(r, method, path, operation);
 	print_parameters(r, member(item, "parameters"), &headings);
 	print_parameters(r, member(operation, "parameters"), &headings);
 	note = join(r, text(body, "description"), " ",
@@ -411,6 +430,8 @@ static void print_index(struct reference *r)
 	static const char *const common[][2] = {
 		{"x-every-operation", "All operations"},
 		{"x-every-get", "GET operations"},
+		{"x-every-path-parameter", "Operations with a parameter in any of their paths"},
+		{"x-every-query", "Operations with query parameters"},
 		{"x-every-body", "Operations with a request body"},
 		{"x-every-delete", "DELETE operations"},
 	};

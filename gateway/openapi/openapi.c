@@ -4,6 +4,7 @@
  */
 #include "gateway/openapi/openapi.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 /* Members of the document whose next two levels are merged. */
@@ -28,13 +29,6 @@ static const char *merge(json_t *into, json_t *from, int levels)
 			return twice;
 	}
 	return NULL;
-}
-
-/* Adds the common answers that the operation does not describe itself. */
-static void add_answers(json_t *operation, json_t *common)
-{
-	if (common != NULL)
-		json_object_update_missing(json_object_get(operation, "responses"), common);
 }
 
 /*
@@ -89,32 +83,57 @@ static void expand(struct arena *a, json_t *document, const char *mark, const ch
 	json_object_del(document, list);
 }
 
+static bool has_query(const json_t *document, const json_t *operation)
+{
+	const json_t *shared =
+		json_object_get(json_object_get(document, "components"), "parameters");
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(operation, "parameters"), i, one) {
+		const char *ref = json_string_value(json_object_get(one, "$ref")), *in;
+
+		if (ref != NULL)
+			one = json_object_get(shared, strrchr(ref, '/') + 1);
+		in = json_string_value(json_object_get(one, "in"));
+		if (in != NULL && strcmp(in, "query") == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Adds the common responses that an operation does not describe itself. */
 static void complete(json_t *document)
 {
-	json_t *every = json_object_get(document, "x-every-operation");
-	json_t *body = json_object_get(document, "x-every-body");
-	json_t *get = json_object_get(document, "x-every-get");
-	json_t *delete = json_object_get(document, "x-every-delete");
+	static const char *const groups[] = {
+		"x-every-operation", "x-every-body",	       "x-every-get",
+		"x-every-delete",    "x-every-path-parameter", "x-every-query",
+	};
+	const size_t count = sizeof(groups) / sizeof(groups[0]);
 	const char *path;
 	json_t *item;
 
 	json_object_foreach(json_object_get(document, "paths"), path, item) {
 		for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
 			json_t *operation = json_object_get(item, methods[i]);
+			const bool applies[] = {
+				true,
+				json_object_get(operation, "requestBody") != NULL,
+				strcmp(methods[i], "get") == 0,
+				strcmp(methods[i], "delete") == 0,
+				strchr(path, '{') != NULL,
+				has_query(document, operation),
+			};
 
-			add_answers(operation, every);
-			if (json_object_get(operation, "requestBody") != NULL)
-				add_answers(operation, body);
-			if (strcmp(methods[i], "get") == 0)
-				add_answers(operation, get);
-			if (strcmp(methods[i], "delete") == 0)
-				add_answers(operation, delete);
+			for (size_t k = 0; k < count; k++)
+				if (applies[k])
+					json_object_update_missing(
+						json_object_get(operation, "responses"),
+						json_object_get(document, groups[k]));
 		}
 	}
-	json_object_del(document, "x-every-operation");
-	json_object_del(document, "x-every-body");
-	json_object_del(document, "x-every-get");
-	json_object_del(document, "x-every-delete");
+	for (size_t k = 0; k < count; k++)
+		json_object_del(document, groups[k]);
 }
 
 /* 0, or ERR_SYNTAX with *why. */
@@ -152,9 +171,9 @@ int openapi_merge(struct arena *a, const struct openapi_fragment *fragments, siz
 		json_decref(document);
 		return rc;
 	}
+	complete(document);
 	expand(a, document, "{owner}", "x-owners");
 	expand(a, document, "{team}", "x-teams");
-	complete(document);
 	*out = document;
 	return 0;
 }

@@ -3,7 +3,8 @@
  * ACCESS_X, a struct route_access. Rows of one pattern stand together, and the first pattern
  * that fits a path decides (gateway/request/route.h).
  *
- * The dispatcher's table and the handlers' prototypes are derived from these rows.
+ * The dispatcher's table, the handlers' prototypes and the "Requires" sentences of the OpenAPI
+ * description are derived from these rows.
  */
 /* clang-format off */
 /* /token signs a bearer token and stores nothing; a redirect stores nothing either. */

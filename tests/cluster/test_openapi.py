@@ -2,6 +2,7 @@
 
 import copy
 import json
+import re
 
 import pytest
 import requests
@@ -19,10 +20,27 @@ def test_it_is_served(cluster):
         answer = ok(cluster.anonymous(gateway).call("GET", PATH), 200)
         served = answer.json()
         served["info"].pop("version")
-        assert served == openapi_document.load()
+        expected = openapi_document.load()
+        for path, method, operation, _item in openapi_document.operations(expected):
+            if text := served["paths"][path][method].get("description"):
+                assert re.fullmatch(r"(Requires [^.]+\. ?)?" + re.escape(operation.get("description", "")), text)
+                operation["description"] = text
+        assert served == expected
         again = cluster.anonymous(gateway).call("GET", PATH, headers={"If-None-Match": answer.headers["ETag"]})
         assert again.status_code == 304 and again.content == b"" and again.headers["ETag"] == answer.headers["ETag"]
         assert cluster.anonymous(gateway).call("GET", PATH, headers={"If-None-Match": '"x"'}).status_code == 200
+
+
+def test_it_states_the_required_access(cluster):
+    paths = ok(cluster.anonymous().call("GET", PATH), 200).json()["paths"]
+    for path, method, words in (
+            ("/user/remotes", "get", "the `read:packages` scope"),
+            ("/users/{username}/remotes", "get", "a site administrator and the `site_admin` scope"),
+            ("/repos/{owner}/{repo}", "delete", "the admin role on the repository and the `repo` scope"),
+            ("/user/packages/{package_type}/{package_name}", "delete",
+             "the admin role on the package and the `read:packages` and `delete:packages` scopes"),
+            ("/user/tokens", "get", "a user account and the `user` scope")):  # stricter than its route
+        assert re.findall(r"Requires ([^.]+)\.", paths[path][method]["description"]) == [words]
 
 
 def test_each_answer_is_looked_at(cluster, user, monkeypatch):

@@ -69,14 +69,17 @@ def load(folder=FOLDER):
     document = {}
     for path in sorted(folder.glob("*.json")):
         merge(document, read(path), 2, path.name)
+    common = {key.removeprefix("x-every-"): document.pop(key) for key in list(document) if key.startswith("x-every-")}
+    shared = {f"#/components/parameters/{name}": one for name, one in document["components"]["parameters"].items()}
+    for path, method, operation, _item in operations(document):
+        applies = {"operation": True, method: True, "body": "requestBody" in operation, "path-parameter": "{" in path,
+                   "query": any(shared.get(one.get("$ref"), one).get("in") == "query"
+                                for one in operation.get("parameters", []))}
+        for group, responses in common.items():
+            if applies.get(group):
+                operation["responses"] = {**responses, **operation.get("responses", {})}
     document["paths"] = expanded(document["paths"], "{owner}", document.pop("x-owners"))
     document["paths"] = expanded(document["paths"], "{team}", document.pop("x-teams"))
-    every, body, get, delete = (
-        document.pop(f"x-every-{what}", {}) for what in ("operation", "body", "get", "delete"))
-    for _path, method, operation, _item in operations(document):
-        also = {**every, **(body if "requestBody" in operation else {}),
-                **{"get": get, "delete": delete}.get(method, {})}
-        operation["responses"] = {**also, **operation.get("responses", {})}
     return document
 
 

@@ -82,7 +82,7 @@ ROOMS = {
     "deploy/client/commands": ["deploy/client"],
     "deploy/scanner": ["deploy/client", "proto/model"],
     "deploy/scanner/scan": ["deploy/scanner"],
-    "deploy/reference": ["gateway/openapi"],
+    "deploy/reference": ["gateway/auth"],
 }
 
 ROOM_MAX = 32  # files

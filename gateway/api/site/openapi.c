@@ -1,6 +1,7 @@
 /* GET /api/v3/openapi.json: each process makes the document once, at the first request. */
 #include <string.h>
 
+#include "gateway/auth/requirement.h"
 #include "gateway/openapi/openapi.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
@@ -27,6 +28,7 @@ static int make_document(struct arena *a)
 		log_error("cannot load the OpenAPI description of /api/v3", "why=\"%s\"", why);
 		return ERR_CORRUPT;
 	}
+	route_requirements_add(a, json);
 	json_object_set_new(json_object_get(json, "info"), "version",
 			    json_string(PACKHOUSE_VERSION));
 	document.text = json_dumps(json, JSON_COMPACT);
