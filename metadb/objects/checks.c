@@ -14,9 +14,10 @@
 
 static void read_progress(void *out, struct pg_rows *r, int row)
 {
-	*(struct blob_progress *)out = (struct blob_progress){
-		pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2), pg_int(r, row, 3),
-		pg_int(r, row, 4), pg_int(r, row, 5), pg_int(r, row, 6), pg_int(r, row, 7)};
+	*(struct blob_progress *)out =
+		(struct blob_progress){pg_int(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2),
+				       pg_int(r, row, 3), pg_int(r, row, 4), pg_int(r, row, 5),
+				       pg_int(r, row, 6), pg_int(r, row, 7), pg_int(r, row, 8)};
 }
 
 int await_blob_progress(struct metadb *db, struct blob_progress *p)
@@ -28,6 +29,7 @@ int await_blob_progress(struct metadb *db, struct blob_progress *p)
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND o.stored_at IS NULL AND "
 			"($1 IS NULL OR b.created_at <= to_timestamp($1 / 1000000.0))), "
 			"count(*) FILTER (WHERE b.lost_at IS NULL AND b.cold), "
+			"count(*) FILTER (WHERE b.lost_at IS NULL AND o.suspect), "
 			"count(b.lost_at), count(b.lost_at) FILTER (WHERE CASE WHEN b.lost_at "
 			"IS NOT NULL THEN blob_is_needed(b.algorithm, b.digest) END), "
 			"count(b.lost_at) FILTER (WHERE o.error IS NOT NULL "

@@ -8,6 +8,7 @@ struct blob_progress {
 	int64_t since_us; /* 0 at first; the first call sets it to the database's time */
 	int64_t waiting;  /* blobs of before that time that have no stored object */
 	int64_t cold;
+	int64_t suspect;     /* objects that a keeper has yet to read back */
 	int64_t lost;	     /* these count as neither waiting nor cold */
 	int64_t lost_needed; /* lost blobs, except those of deleted images */
 	int64_t rechecking;  /* lost blobs whose objects a keeper has yet to read */

@@ -21,6 +21,7 @@ struct due_object {
 	uint64_t size;
 	bool stored;
 	bool verified;
+	char etag[128];	 /* as of the last verification; "": unknown */
 	int tries;	 /* consecutive failures */
 	int64_t used_us; /* used_at in microseconds since 1970; 0: none */
 	struct digest digest;

@@ -46,6 +46,12 @@ int await_warmings_enqueue(struct metadb *db, int most)
 	return await_db_count(db, DB_WRITE("SELECT warmings_enqueue($1)", most));
 }
 
+int await_object_etag_set(struct metadb *db, int64_t id, const char *etag)
+{
+	return await_db_exec(db,
+			     DB_WRITE("UPDATE object SET etag = $2 WHERE id = $1", id, etag));
+}
+
 int await_object_verified(struct metadb *db, int64_t keeper, const struct due_object *o)
 {
 	return await_db_bool(

@@ -60,20 +60,44 @@ static int fail_response(struct s3_request *q, const char *what)
 		       q->key != NULL ? q->key : "ListObjectsV2", what);
 }
 
+void s3_copy_etag(const struct s3_request *q, char etag[static BUCKET_ETAG_MAX])
+{
+	const char *value = outgoing_header(q->response, "ETag");
+
+	if (value != NULL && s3_printable(value, BUCKET_ETAG_MAX))
+		memcpy(etag, value, strlen(value) + 1);
+}
+
+static int await_head(struct bucket *b, struct s3_request *q, struct bucket_object *out,
+		      struct bucket_error *error)
+{
+	int rc = await_s3_request(b, q);
+
+	if (rc == 0 && q->response->length < 0)
+		rc = fail_response(q, "no Content-Length");
+	if (rc == 0) {
+		*out = (struct bucket_object){.key = q->key,
+					      .size = (uint64_t)q->response->length,
+					      .modified = s3_parse_time(outgoing_header(
+						      q->response, "Last-Modified"))};
+		s3_copy_etag(q, out->etag);
+	}
+	return s3_request_end(q, rc, error);
+}
+
 int await_bucket_head(struct bucket *b, const char *key, struct bucket_object *out,
 		      struct bucket_error *error)
 {
-	struct s3_request q = {.op = S3_HEAD, .key = key};
-	int rc = await_s3_request(b, &q);
+	return await_head(b, &(struct s3_request){.op = S3_HEAD, .key = key}, out, error);
+}
 
-	if (rc == 0 && q.response->length < 0)
-		rc = fail_response(&q, "no Content-Length");
-	if (rc == 0)
-		*out = (struct bucket_object){.key = key,
-					      .size = (uint64_t)q.response->length,
-					      .modified = s3_parse_time(outgoing_header(
-						      q.response, "Last-Modified"))};
-	return s3_request_end(&q, rc, error);
+int await_bucket_head_once(struct bucket *b, const char *key, int64_t timeout_ms,
+			   struct bucket_object *out, struct bucket_error *error)
+{
+	struct s3_request q = {
+		.op = S3_HEAD, .key = key, .once = true, .timeout_ms = timeout_ms};
+
+	return await_head(b, &q, out, error);
 }
 
 int await_bucket_get(struct bucket *b, struct arena *a, const char *key, size_t max,

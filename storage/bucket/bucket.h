@@ -84,13 +84,17 @@ struct bucket_body {
 struct bucket_object {
 	const char *key; /* relative or absolute, as the caller's key or prefix was */
 	uint64_t size;
-	int64_t modified; /* Unix time in seconds; 0: unknown */
+	int64_t modified;	    /* Unix time in seconds; 0: unknown */
+	char etag[BUCKET_ETAG_MAX]; /* "": unknown, as in listings */
 };
 
 int await_bucket_put(struct bucket *b, const char *key, const struct bucket_body *body,
 		     struct bucket_error *error) MUST_CHECK;
 int await_bucket_head(struct bucket *b, const char *key, struct bucket_object *out,
 		      struct bucket_error *error) MUST_CHECK;
+/* The same without retries, for callers that have an alternative. */
+int await_bucket_head_once(struct bucket *b, const char *key, int64_t timeout_ms,
+			   struct bucket_object *out, struct bucket_error *error) MUST_CHECK;
 /* Reads a whole small object into the arena, followed by a NUL. ERR_LIMIT: more than `max`. */
 int await_bucket_get(struct bucket *b, struct arena *a, const char *key, size_t max,
 		     struct slice *out, struct bucket_error *error) MUST_CHECK;
@@ -153,6 +157,8 @@ int await_bucket_ready(struct bucket_reader *r) MUST_CHECK;
  * later calls repeat. Buffers of 256 KiB or more need the least CPU time.
  */
 int64_t await_bucket_read(struct bucket_reader *r, void *data, size_t capacity) MUST_CHECK;
+/* The ETag of the first response, or "". Valid until the reader ends. */
+const char *bucket_reader_etag(const struct bucket_reader *r);
 /* Describes the error that a read returned. Valid until the reader ends. */
 const struct bucket_error *bucket_reader_error(const struct bucket_reader *r);
 /* NULL is allowed. */

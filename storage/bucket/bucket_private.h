@@ -179,6 +179,7 @@ struct s3_request {
 	const char *root;   /* if set, the response must be XML with this root element */
 	const char *url;    /* if set, the request goes to this URL without a signature */
 	bool fail_fast;	    /* give up early if the store does not respond */
+	bool once;	    /* give up after the first failed attempt */
 	int64_t timeout_ms; /* default: bucket.timeout */
 
 	struct bucket_error error;
@@ -210,3 +211,6 @@ int await_s3_presign(struct bucket *b, struct arena *a, const struct s3_address 
 /* bucket.c */
 const char *s3_list_query(const struct bucket *b, struct arena *a, const char *prefix,
 			  const char *token);
+
+/* Copies the response's ETag, unless it has no valid one. */
+void s3_copy_etag(const struct s3_request *q, char etag[static BUCKET_ETAG_MAX]);

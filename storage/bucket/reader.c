@@ -16,6 +16,7 @@ struct bucket_reader {
 	char *key;
 	uint64_t size, offset, end;
 	char range[64];
+	char etag[BUCKET_ETAG_MAX];
 	struct s3_request request;
 	bool open;	   /* request.response has the requested range */
 	bool has_advanced; /* that response has delivered bytes */
@@ -105,6 +106,8 @@ static int await_connect(struct bucket_reader *r)
 	rc = await_s3_request(b, &r->request);
 	if (rc == 0)
 		rc = verify_range(r);
+	if (rc == 0 && *r->etag == '\0')
+		s3_copy_etag(&r->request, r->etag);
 	r->open = rc == 0;
 	r->has_advanced = false;
 	b->open_readers += r->open;
@@ -166,6 +169,11 @@ int await_bucket_ready(struct bucket_reader *r)
 int64_t await_bucket_read(struct bucket_reader *r, void *data, size_t capacity)
 {
 	return await_receive(r, data, capacity);
+}
+
+const char *bucket_reader_etag(const struct bucket_reader *r)
+{
+	return r->etag;
 }
 
 const struct bucket_error *bucket_reader_error(const struct bucket_reader *r)

@@ -276,7 +276,7 @@ int await_s3_backoff(struct bucket *b, struct s3_request *q)
 	q->backoff_ms = q->backoff_ms == 0		     ? BACKOFF_MIN_MS
 			: q->backoff_ms > BACKOFF_MAX_MS / 2 ? BACKOFF_MAX_MS
 							     : 2 * q->backoff_ms;
-	if (left <= 0 ||
+	if (left <= 0 || q->once ||
 	    (q->fail_fast && q->error.status == 0 && q->backoff_ms > FAIL_FAST_MS)) {
 		b->health = q->error;
 		return ERR_UNAVAILABLE;

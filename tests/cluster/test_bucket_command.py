@@ -192,6 +192,20 @@ def test_wait_and_status(cluster, store):
 
 
 @pytest.mark.usefixtures("attached")
+def test_wait_verifies_the_objects(cluster, store):
+    _, [digest] = push(cluster)
+    bucket(cluster, "wait")
+    store.write(key := object_key(cluster, digest), b"short")
+    with Stopped(cluster, "metadb"):
+        assert bucket(cluster, "wait", "--timeout", "0", "--json", status=1)["waiting_blobs"] == 1
+        store.requests.clear()
+        bucket(cluster, "wait", "--timeout", "0", status=1)  # the keeper has not yet processed the finding
+        assert not store.seen("head")
+    bucket(cluster, "wait")
+    assert digest_of(store.read(key)) == digest
+
+
+@pytest.mark.usefixtures("attached")
 def test_stale_status_is_a_problem(cluster, store):
     wait_for_status(cluster, reachable=True)
     with Stopped(cluster, "metadb"):

@@ -106,6 +106,13 @@ def test_first_eviction_reads_the_object_back_and_a_pull_warms_the_blob(site):
     assert site.requests(data) == ["put", "get", "get", "get"]
     site.evict(data)
     assert site.requests(data)[4:] == ["head"]
+
+    site.update_object(data, "used_at = now(), due_at = now()")
+    wait_until_hot(site.cluster, digest_of(data))
+    site.store.corrupt(site.key(data))
+    site.evict(data)
+    assert site.store.read(site.key(data)) == data  # the keeper has noticed the new ETag
+    site.cluster.query("UPDATE instance SET dead_at = 'epoch' WHERE dead_at IS NOT NULL")
     site.assert_consistent()
 
 

@@ -21,9 +21,9 @@ static int await_head(void *arg, struct arena *a, size_t i)
 {
 	struct search *s = arg;
 	const struct missing_blob *blob = &s->blob[i];
-	int rc = blob->damaged
-			 ? OBJECT_CORRUPT
-			 : await_object_head(&s->bucket->transfer, blob->key, blob->size, NULL);
+	int rc = blob->damaged ? OBJECT_CORRUPT
+			       : await_object_head(&s->bucket->transfer, blob->key, blob->size,
+						   NULL, NULL);
 
 	(void)a;
 	if (rc == OBJECT_INTACT) {

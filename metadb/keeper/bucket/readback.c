@@ -4,7 +4,9 @@
  */
 #include "metadb/keeper/bucket/readback.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "metadb/transfer/upload_inflight.h"
 #include "proto/async/task.h"
@@ -47,17 +49,19 @@ static int await_read(struct transfer *t, struct bucket_reader *r, void *data, s
 	return rc < 0 ? rc : count;
 }
 
-int await_object_head(struct transfer *t, const char *key, uint64_t size,
+int await_object_head(struct transfer *t, const char *key, uint64_t size, char *etag,
 		      struct bucket_error *error)
 {
 	struct bucket_object found;
 	int rc = await_bucket_head(t->bucket, key, &found, error);
 
+	if (rc == 0 && etag != NULL)
+		memcpy(etag, found.etag, BUCKET_ETAG_MAX);
 	return rc == 0 && found.size != size ? OBJECT_CORRUPT : state_of(rc);
 }
 
 int await_object_hash(struct transfer *t, const char *key, uint64_t size,
-		      const struct digest *digest, struct bucket_error *error)
+		      const struct digest *digest, char *etag, struct bucket_error *error)
 {
 	size_t capacity = size < BUF_BLOCK ? (size_t)size : BUF_BLOCK;
 	struct bucket_reader *r = bucket_reader_start(t->bucket, key, size, 0, size);
@@ -68,6 +72,8 @@ int await_object_hash(struct transfer *t, const char *key, uint64_t size,
 	hasher_init(&h, digest->algorithm);
 	while ((rc = await_read(t, r, data, capacity)) > 0)
 		hasher_add(&h, data, (size_t)rc);
+	if (etag != NULL)
+		snprintf(etag, BUCKET_ETAG_MAX, "%s", bucket_reader_etag(r));
 	*error = *bucket_reader_error(r);
 	bucket_reader_end(r);
 	free(data);

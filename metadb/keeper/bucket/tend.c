@@ -8,6 +8,7 @@
  *   lost     cold                                      checked again each hour
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "metadb/keeper/bucket/doubt.h"
 #include "metadb/keeper/bucket/readback.h"
@@ -38,7 +39,7 @@ static bool is_worth_caching(const struct keeper_bucket *b, const struct due_obj
 	       o->size <= (uint64_t)b->cache_size / 4 && b->tier.fullest_percent < FULL_PERCENT;
 }
 
-/* Like the next two functions, it returns an enum object_state or an error. */
+/* Like the next three functions, it returns an enum object_state or an error. */
 static int await_warm(struct keeper_bucket *b, const struct due_object *o,
 		      struct bucket_error *error)
 {
@@ -70,13 +71,31 @@ static int await_warm(struct keeper_bucket *b, const struct due_object *o,
 	return warmed < 0 ? warmed : rc;
 }
 
-/* The first eviction of a blob reads its object back; later ones only check that it exists. */
+/*
+ * With `trusted`, HEAD suffices if the object still has the ETag of its last verification.
+ * Otherwise the object is read back, and *hashed is set.
+ */
+static int await_verify(struct transfer *t, const struct due_object *o, bool trusted,
+			bool *hashed, struct bucket_error *error)
+{
+	char etag[BUCKET_ETAG_MAX] = "";
+	int rc = trusted ? await_object_head(t, o->key, o->size, etag, error) : OBJECT_INTACT;
+
+	*hashed = !trusted || strcmp(etag, o->etag) != 0;
+	if (rc != OBJECT_INTACT || !*hashed)
+		return rc;
+	/* A proxy may change the ETag of a GET, so that of the HEAD is kept if there is one. */
+	rc = await_object_hash(t, o->key, o->size, &o->digest, trusted ? NULL : etag, error);
+	return rc == OBJECT_INTACT ? await_object_etag_set(t->db, o->id, etag) : rc;
+}
+
+/* Without an ETag, only reading the object back shows that it is unchanged. */
 static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 		       struct bucket_error *error)
 {
 	struct transfer *t = &b->transfer;
-	int rc = o->verified ? await_object_head(t, o->key, o->size, error)
-			     : await_object_hash(t, o->key, o->size, &o->digest, error);
+	bool hashed;
+	int rc = await_verify(t, o, o->verified && *o->etag != '\0', &hashed, error);
 
 	/* A store that changes all bytes would otherwise be written and read without pause. */
 	if (rc == OBJECT_CORRUPT && clock_now_ms() >= b->evicts_after_ms) {
@@ -89,7 +108,7 @@ static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 		return rc;
 	b->evict_pause_ms = 0;
 	await_failpoint(FP_BUCKET_EVICT_BEFORE);
-	rc = await_blob_evict(t->db, b->incarnation, o, !o->verified, b->horizon_us);
+	rc = await_blob_evict(t->db, b->incarnation, o, hashed, b->horizon_us);
 	if (rc > 0)
 		metric_inc(M_KEEPER_BUCKET_EVICTED);
 	return rc < 0 ? rc : OBJECT_INTACT;
@@ -102,12 +121,10 @@ static int await_evict(struct keeper_bucket *b, const struct due_object *o,
 static int await_check(struct keeper_bucket *b, const struct due_object *o,
 		       struct bucket_error *error)
 {
-	int rc;
+	bool hashed;
+	int rc = await_verify(&b->transfer, o, !o->lost && o->verified, &hashed, error);
 
-	if (!o->lost && o->verified)
-		return await_object_head(&b->transfer, o->key, o->size, error);
-	rc = await_object_hash(&b->transfer, o->key, o->size, &o->digest, error);
-	if (rc != OBJECT_INTACT)
+	if (rc != OBJECT_INTACT || !hashed)
 		return rc;
 	rc = await_object_verified(b->transfer.db, b->incarnation, o);
 	if (rc > 0 && o->lost && !o->cold) {

@@ -70,6 +70,13 @@ struct bucket_listing {
 int await_next_page(struct bucket_command *c, struct bucket_listing *l) MUST_CHECK;
 void bucket_listing_end(struct bucket_listing *l);
 
+/*
+ * Compares the stored objects with the bucket's listing, and a sample of the adopted ones with
+ * HEAD. Passes those that are missing or have the wrong size to the keepers, and adds their
+ * number to *failed. Prints no findings. Returns 0, an exit status or an error code.
+ */
+int await_confirm_objects(struct bucket_command *c, int64_t *failed) MUST_CHECK;
+
 /* Each action returns an enum bucket_exit, or an error code for bucket.c to print. */
 int await_show_status(struct bucket_command *c);
 int await_layers_moved(struct bucket_command *c);

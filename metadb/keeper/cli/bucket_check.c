@@ -6,7 +6,7 @@
  * It is a finding if a request for the object confirms it and the row has not changed. Adopted
  * objects lie outside the listing, and are therefore always suspects, as are objects that a
  * keeper has found damaged. The command repairs nothing, but passes its findings to the
- * keepers.
+ * keepers. `bucket wait` runs the same merge, but only for objects that count as stored.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -17,11 +17,13 @@
 #include "metadb/objects/checks.h"
 #include "proto/async/task.h"
 #include "proto/base/utf8.h"
+#include "proto/json/json_arena.h"
 
 #define BATCH	     1000
 #define TASKS	     8
 #define IMAGES_MAX   10 /* per finding */
 #define EXAMPLES_MAX 100
+#define SAMPLE	     100 /* of adopted objects */
 
 enum object_verdict { INTACT, MISSING, WRONG_SIZE, CORRUPT, UNKNOWN, VERDICTS };
 static const char *const verdict_names[] = {NULL, "missing", "wrong_size", "corrupt",
@@ -29,7 +31,8 @@ static const char *const verdict_names[] = {NULL, "missing", "wrong_size", "corr
 
 struct check {
 	struct bucket_command *command;
-	int64_t objects, count[VERDICTS];
+	bool confirming; /* see await_confirm_objects() */
+	int64_t objects, adopted, count[VERDICTS];
 	json_t *examples;
 
 	struct bucket_listing listing;
@@ -59,7 +62,7 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 	if (rc != 0 || !(k->command->options->read || row->damaged))
 		return rc == ERR_NOT_FOUND ? MISSING : rc;
 	rc = await_object_hash(&(struct transfer){.bucket = b}, key, row->size, &row->digest,
-			       error);
+			       NULL, error);
 	return rc == OBJECT_MISSING ? MISSING : rc == OBJECT_CORRUPT ? CORRUPT : rc;
 }
 
@@ -71,6 +74,9 @@ static int await_report(struct check *k, struct arena *a, enum object_verdict ve
 	json_t *images;
 	int count = 0;
 
+	k->count[verdict]++;
+	if (k->confirming)
+		return await_object_suspect(db, key);
 	if (row != NULL) {
 		count = await_object_suspect(db, key);
 		if (count == 0)
@@ -87,7 +93,6 @@ static int await_report(struct check *k, struct arena *a, enum object_verdict ve
 		detail = arena_printf(a, "%s %s", detail, bucket_printable(a, names[i]));
 	}
 	key = bucket_printable(a, key);
-	k->count[verdict]++;
 	if (!k->command->options->json)
 		printf("FINDING  %s: %s%s%s\n", verdict_names[verdict], key, detail,
 		       count > IMAGES_MAX ? " and others" : "");
@@ -108,6 +113,8 @@ static int await_verify(struct check *k, struct arena *a, const char *key,
 	int rc = await_object_row(db, a, key, &row), verdict;
 	bool has_row = rc == 0;
 
+	if (k->confirming && (rc == ERR_NOT_FOUND || (has_row && row.damaged)))
+		return 0;
 	if (has_row ? !row.expected : rc != ERR_NOT_FOUND)
 		return rc;
 	verdict = await_examine(k, key, has_row ? &row : NULL, error);
@@ -178,6 +185,22 @@ static int await_peek_row(struct check *k, const struct object_row **out)
 	return k->row_count < 0 ? k->row_count : 0;
 }
 
+/* `listed` is NULL if the listing omits the row's key. */
+static bool needs_request(struct check *k, const struct object_row *row,
+			  const struct bucket_object *listed)
+{
+	uint64_t lot;
+
+	if (!row->expected)
+		return false;
+	/* The sample differs in each run, and grows with the logarithm of their number. */
+	memcpy(&lot, row->digest.bytes, sizeof(lot));
+	if (k->confirming && row->key[0] == '/')
+		return (lot + (uint64_t)clock_now_us()) % (uint64_t)++k->adopted < SAMPLE;
+	return listed == NULL || row->damaged || listed->size != row->size ||
+	       k->command->options->read;
+}
+
 static int await_merge(struct check *k)
 {
 	const struct bucket_object *listed;
@@ -194,13 +217,11 @@ static int await_merge(struct check *k)
 		k->next_row += order >= 0;
 		k->objects += order >= 0 && row->expected;
 		/* The registry that writes to a read-only bucket keeps adding objects. */
-		if (order < 0 && !bucket_writable())
+		if (order < 0 && (k->confirming || !bucket_writable()))
 			continue;
 		if (order < 0)
 			k->suspects[k->suspect_count++] = xstrdup(listed->key);
-		else if (row->expected &&
-			 (order > 0 || row->damaged || listed->size != row->size ||
-			  k->command->options->read))
+		else if (needs_request(k, row, order == 0 ? listed : NULL))
 			k->suspects[k->suspect_count++] = xstrdup(row->key);
 		if (k->suspect_count == BATCH && (rc = await_verify_suspects(k)) < 0)
 			break;
@@ -231,24 +252,40 @@ static int print_summary(const struct check *k)
 	return findings > 0;
 }
 
+static int await_compare(struct check *k)
+{
+	struct marker marker;
+	int rc = await_require_marker(k->command, false, &marker);
+
+	k->listing.prefix = BUCKET_BLOBS;
+	k->row_arena = arena_new();
+	if (rc == 0 && !k->confirming)
+		rc = await_lost_objects_retry(k->command->db);
+	if (rc == 0)
+		rc = await_merge(k);
+	clear_suspects(k);
+	bucket_listing_end(&k->listing);
+	arena_free(k->row_arena);
+	return rc;
+}
+
 int await_check_objects(struct bucket_command *c)
 {
-	struct check k = {.command = c,
-			  .examples = json_array(),
-			  .listing = {.prefix = BUCKET_BLOBS},
-			  .row_arena = arena_new()};
-	struct marker marker;
-	int rc = await_require_marker(c, false, &marker);
+	struct check k = {.command = c, .examples = arena_own_json(c->arena, json_array())};
+	int rc = await_compare(&k);
 
-	if (rc == 0)
-		rc = await_lost_objects_retry(c->db);
-	if (rc == 0)
-		rc = await_merge(&k);
-	if (rc == 0)
-		rc = print_summary(&k);
-	clear_suspects(&k);
-	bucket_listing_end(&k.listing);
-	arena_free(k.row_arena);
-	json_decref(k.examples);
+	return rc == 0 ? print_summary(&k) : rc;
+}
+
+int await_confirm_objects(struct bucket_command *c, int64_t *failed)
+{
+	struct check k = {.command = c, .confirming = true};
+	struct object_row *first;
+	/* A registry without objects may not have created its marker yet. */
+	int rc = await_object_rows(c->db, c->arena, "", 1, &first);
+
+	if (rc > 0)
+		rc = await_compare(&k);
+	*failed += k.count[MISSING] + k.count[WRONG_SIZE];
 	return rc;
 }

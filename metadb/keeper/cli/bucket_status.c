@@ -1,6 +1,7 @@
-/* `bucket status`, `wait` and `detach`, which use only the database. */
+/* `bucket status`, `wait` and `detach`. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "metadb/keeper/cli/bucket.h"
 #include "metadb/objects/checks.h"
@@ -208,7 +209,7 @@ static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t
 		if (rc < 0)
 			return rc;
 		now = clock_now_ms();
-		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting;
+		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting + p->suspect;
 		p->cold = mode == BUCKET_DRAIN || mode == BUCKET_COPY ? p->cold : 0;
 		if (mode == BUCKET_DRAIN && p->unverified_nodes > 0)
 			p->since_us = 0; /* their partitions have not been queued yet */
@@ -227,6 +228,31 @@ static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t
 	}
 }
 
+/*
+ * Polls until the database shows nothing left to move, and then confirms that against the
+ * bucket. Objects that fail go back to the keepers, and the wait starts again.
+ */
+static int await_confirmed(struct bucket_command *c, struct blob_progress *p,
+			   int64_t timeout_ms)
+{
+	int64_t deadline = clock_now_ms() + timeout_ms;
+
+	for (;;) {
+		int rc = await_poll(c, p, MAX(deadline - clock_now_ms(), 0));
+
+		if (rc < 0 || p->waiting + p->cold > 0 || bucket_mode() == BUCKET_DRAIN)
+			return rc;
+		rc = await_confirm_objects(c, &p->waiting);
+		if (rc != 0 || p->waiting == 0 || clock_now_ms() >= deadline)
+			return rc;
+		if (!c->options->json)
+			fprintf(stderr,
+				"objects that are missing or have the wrong size: %" PRId64
+				"; waiting for the keeper to repair them\n",
+				p->waiting);
+	}
+}
+
 int await_layers_moved(struct bucket_command *c)
 {
 	struct blob_progress p = {0};
@@ -237,8 +263,8 @@ int await_layers_moved(struct bucket_command *c)
 	if (rc == 0)
 		rc = await_lost_objects_retry(c->db);
 	if (rc == 0)
-		rc = await_poll(c, &p, timeout_ms);
-	if (rc < 0)
+		rc = await_confirmed(c, &p, timeout_ms);
+	if (rc != 0)
 		return rc;
 	if (p.waiting > 0 && !bucket_writable())
 		problem = "layers cannot be copied to the bucket while bucket.read_only is set";

@@ -15,10 +15,12 @@ BEGIN
 	ORDER BY l.place;
 END $$;
 
--- Makes a keeper read an object back that `bucket check` found damaged. Until then, its blob is not evicted.
+-- Makes a keeper read an object back that was found missing or changed. Until then, its blob is not evicted.
 CREATE OR REPLACE FUNCTION object_suspect(p_key text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE object o SET verified_at = NULL, due_at = now() WHERE o.key = p_key COLLATE "C" AND o.dead_at IS NULL
+	UPDATE object o SET verified_at = NULL, suspect = o.stored_at IS NOT NULL,
+		due_at = CASE WHEN o.suspect THEN coalesce(o.due_at, now()) ELSE now() END
+	WHERE o.key = p_key COLLATE "C" AND o.dead_at IS NULL
 	AND (SELECT b.object FROM blob b WHERE b.algorithm = o.algorithm AND b.digest = o.digest) = o.id;
 END $$;
 

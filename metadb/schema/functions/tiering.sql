@@ -126,7 +126,8 @@ BEGIN
 	IF b.gen IS NULL THEN
 		RETURN false;
 	END IF;
-	UPDATE object SET verified_at = now(), stored_at = coalesce(stored_at, now()) WHERE id = p_object;
+	UPDATE object SET verified_at = now(), suspect = false, stored_at = coalesce(stored_at, now())
+	WHERE id = p_object;
 	IF b.cold THEN
 		PERFORM blob_recovered(b);
 	END IF;
@@ -144,7 +145,7 @@ BEGIN
 	PERFORM gens_begin();
 	b := tier_lock(p_object, p_keeper, p_gen);
 	IF b.gen IS NOT NULL AND p_hashed THEN
-		UPDATE object SET verified_at = now() WHERE id = p_object;
+		UPDATE object SET verified_at = now(), suspect = false WHERE id = p_object;
 	END IF;
 	IF (NOT b.cold AND b.lost_at IS NULL AND (SELECT mode FROM registry_mode) = :MODE_NORMAL
 	    AND (SELECT evicts FROM bucket_state)
@@ -166,7 +167,8 @@ BEGIN
 	IF b.gen IS NULL OR (SELECT mode FROM registry_mode) <> :MODE_NORMAL THEN
 		RETURN false;
 	END IF;
-	UPDATE object SET stored_at = NULL, verified_at = NULL, due_at = CASE WHEN b.cold THEN due_at ELSE now() END
+	UPDATE object SET stored_at = NULL, verified_at = NULL, suspect = false,
+		due_at = CASE WHEN b.cold THEN due_at ELSE now() END
 	WHERE id = p_object;
 	IF b.cold THEN
 		PERFORM blobs_lose(ARRAY[p_gen]);
@@ -296,7 +298,7 @@ CREATE OR REPLACE FUNCTION blobs_mark_absent(p_gens bigint[], p_keys text[]) RET
 DECLARE
 	blobs blob[] := missing_blobs_lock(p_gens, p_keys);
 BEGIN
-	UPDATE object SET stored_at = NULL, verified_at = NULL, due_at = now()
+	UPDATE object SET stored_at = NULL, verified_at = NULL, suspect = false, due_at = now()
 	WHERE id = ANY (ARRAY(SELECT b.object FROM unnest(blobs) b));
 	RETURN blobs_lose(ARRAY(SELECT b.gen FROM unnest(blobs) b));
 END $$;
