@@ -16,7 +16,7 @@ WORKDIR /src
 RUN find . -type f ! -name '*.png' -exec sed -i 's/\r$//' {} + && chmod -R 755 . \
 	&& mkdir /lists && root=/src bash -ec '. deploy/lib/packages.sh; \
 		list_packages build >/lists/build; \
-		list_packages run | grep ^postgresql >/lists/database; \
+		list_packages run | grep -E "^(postgresql|age$)" >/lists/database; \
 		list_packages run command | grep -v ^postgresql >/lists/packhouse'
 
 FROM $BASE_IMAGE AS base
@@ -31,6 +31,7 @@ RUN xargs -a /tmp/packages /usr/lib/packhouse/deploy/lib/install-quietly \
 	&& apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/packages \
 	&& ln -s /usr/lib/postgresql/*/bin/* /usr/local/bin/ && mkdir /backup
 COPY --from=source /src/deploy/chart/database-start.sh /src/deploy/chart/backup.sh /usr/lib/packhouse/deploy/chart/
+COPY --from=source /src/deploy/lib/common.sh /src/deploy/lib/age.sh /usr/lib/packhouse/deploy/lib/
 COPY --from=source /src/deploy/compose/database /usr/local/bin/
 USER 65532:65532
 STOPSIGNAL SIGINT

@@ -5,6 +5,9 @@
 #   backup verify [DUMP]    checks that a dump can be restored, and prints its name
 #   backup restore [DUMP]   replaces the database; gateways and keepers must be stopped
 # DUMP defaults to the newest dump that is not empty.
+#
+# New dumps are encrypted to the age keys in $RECIPIENTS. To read one, put its private key in $BACKUP_IDENTITY, or pass
+# it on standard input to `backup --identity COMMAND`. The plaintext is never written to a file.
 # shellcheck shell=sh
 set -eu
 
@@ -43,11 +46,31 @@ fail() {
 	exit 1
 }
 
+is_encrypted() { head -c 18 "$1" | grep -qax age-encryption.org; }
+is_locked() { [ -z "${BACKUP_IDENTITY-}" ] && is_encrypted "$1"; }
+decrypt() { echo "$BACKUP_IDENTITY" | age --decrypt --identity - "$1"; }
+
+# read_dump DUMP OPTION...: runs pg_restore, which fails if the decryption ends early
+read_dump() {
+	input=$1 && shift
+	if is_encrypted "$input"; then decrypt "$input" 2>/dev/null | pg_restore "$@"; else pg_restore "$@" "$input"; fi
+}
+
+# check_identity DUMP
+check_identity() {
+	is_encrypted "$1" || return 0
+	! is_locked "$1" || fail "$1 is encrypted: pass its private key with --identity or in BACKUP_IDENTITY"
+	command -v age >/dev/null || fail "$1 is encrypted, but age is missing: set the chart value backup.recipients"
+	decrypt "$1" >/dev/null || fail "cannot decrypt $1: the identity is not its private key, or it is damaged"
+}
+
 # rows DUMP TABLE
-rows() { pg_restore --data-only --table="$2" --file=- "$1" | sed -n '/^COPY /,/^\\\.$/p' | sed '1d; $d'; }
+rows() { read_dump "$1" --data-only --table="$2" --file=- | sed -n '/^COPY /,/^\\\.$/p' | sed '1d; $d'; }
 count() { rows "$@" | wc -l; }
 describe() {
-	if pg_restore --list "$1" >/dev/null 2>&1; then
+	if is_locked "$1"; then
+		echo "$1 (encrypted)"
+	elif read_dump "$1" --list >/dev/null 2>&1; then
 		echo "$1 (accounts: $(count "$1" account), packages: $(count "$1" package))"
 	else
 		echo "$1 (damaged, or from a newer PostgreSQL)"
@@ -60,35 +83,61 @@ has_data() {
 	[ "$(count "$1" package)" -gt 0 ] || [ "$(count "$1" account)" -gt 1 ]
 }
 
-# choose [DUMP]: sets file
+# database_has_data: the same test for the database
+database_has_data() {
+	tables=$(psql -XAtc "SELECT to_regclass('package') IS NOT NULL" "$url") || fail "cannot read the database"
+	[ "$tables" = t ] && [ "$(psql -XAtc 'SELECT EXISTS (SELECT FROM cluster_map)
+		AND (EXISTS (SELECT FROM package) OR (SELECT count(*) FROM account) > 1)' "$url")" = t ]
+}
+
+# choose [DUMP]: sets file. An encrypted dump is never empty, because `dump` checks the database.
 choose() {
 	file=${1-}
 	if [ -z "$file" ]; then
-		for file in $(printf '%s\n' packhouse-*.dump | sort -r) ''; do
-			[ ! -f "$file" ] || ! has_data "$file" || break
+		for file in $(printf '%s\n' packhouse-*.dump packhouse-*.dump.age | sort -r) ''; do
+			[ ! -f "$file" ] || ! { is_encrypted "$file" || has_data "$file"; } || break
 		done
 		[ -n "$file" ] || fail "there is no dump that contains data"
 	fi
 	[ -f "$file" ] || fail "there is no dump $file; \`backup list\` prints the names"
-	pg_restore --file=/dev/null "$file" || fail "$file is damaged, or from a newer PostgreSQL"
+}
+
+check_dump() {
+	check_identity "$file"
+	read_dump "$file" --file=/dev/null || fail "$file is damaged, or from a newer PostgreSQL"
 	has_data "$file" || fail "$file is a dump of an empty database; choose another one"
 }
 
 dump() {
 	file=packhouse-$(date -u +%Y-%m-%dT%H%M%SZ).dump
 	part=$file.$$.part
-	find . -name '*.part' -mmin +60 -exec rm -f {} + # left by a dump that was killed
-	trap 'rm -f "$part"' EXIT
-	pg_dump --format=custom --file="$part" --dbname="$url"
-	has_data "$part" || fail "the database is empty; no dump was created or deleted"
+	find . -name '*.part*' -mmin +60 -exec rm -f {} + # left by a dump that was killed
+	trap 'rm -f "$part" "$part.failed"' EXIT
+	set --
+	for key in ${RECIPIENTS-}; do set -- "$@" "--recipient=$key"; done
+	[ $# = 0 ] || age "$@" </dev/null >/dev/null || fail "check backup.recipients; no dump was created or deleted"
+	database_has_data || fail "the database is empty; no dump was created or deleted"
+	if [ $# -gt 0 ]; then
+		file=$file.age
+		{ pg_dump --format=custom --dbname="$url" || : >"$part.failed"; } | age "$@" >"$part"
+		[ ! -e "$part.failed" ] || fail "pg_dump failed; no dump was created or deleted"
+	else
+		if [ -n "${TO_BUCKET-}" ]; then # readers of the bucket must get no password hashes or signing keys
+			pg_dump --format=custom --file="$part" --dbname="$url" \
+				--exclude-table-data=account_password --exclude-table-data=signing_key
+			mv "$part" "$file.redacted"
+		fi
+		pg_dump --format=custom --file="$part" --dbname="$url"
+	fi
 	mv "$part" "$file"
 	echo "created $(describe "$file")"
 	# Subtract an hour, because the dump of exactly DAYS days ago is slightly younger than that.
-	find . -name '*.dump' -mmin "+$((DAYS * 1440 - 60))" -exec rm -fv {} +
+	find . -name '*.dump*' -mmin "+$((DAYS * 1440 - 60))" -exec rm -fv {} +
 }
 
 verify() {
 	choose "$@"
+	check_dump
 	tries=0
 	until pg_isready -q -d "$url"; do
 		[ $((tries += 1)) -lt 120 ] || fail "PostgreSQL does not accept connections"
@@ -102,19 +151,32 @@ verify() {
 
 # statements FILE: one transaction, which changes nothing without its final COMMIT. A waiting lock request blocks all
 # other sessions, so it times out soon and the job is retried. It also ends if the client disconnects.
+# A redacted dump has no passwords, so the existing ones are kept.
 statements() {
+	passwords=$(psql -XAtc "SELECT to_regclass('account_password')" "$url")
+	! read_dump "$1" --list | grep -q 'TABLE DATA .* account_password ' || passwords=
+	[ -z "$passwords" ] || echo "CREATE TEMP TABLE kept AS SELECT p.*, a.login
+		FROM account_password p JOIN account a ON a.id = p.account_id;"
 	echo "SET client_connection_check_interval = '1s'; SET client_min_messages = error;"
 	echo "BEGIN; SET LOCAL lock_timeout = '2s'; DROP SCHEMA public CASCADE; CREATE SCHEMA public;"
-	pg_restore --no-owner --file=- "$1" ||
+	read_dump "$1" --no-owner --file=- ||
 		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the dump cannot be read'; END \$\$;" # even inside a COPY
+	[ -z "$passwords" ] || echo "INSERT INTO public.account_password (account_id, secret, changed_at)
+		SELECT a.id, k.secret, k.changed_at
+		FROM kept k JOIN public.account a ON (a.id, a.login) = (k.account_id, k.login);"
 	echo "COMMIT;"
 }
 
 cd /backup
+[ "${1-}" != --identity ] || { BACKUP_IDENTITY=$(cat) && shift; }
 case ${1-} in
 dump) dump ;;
-list) for file in *.dump; do [ ! -f "$file" ] || describe "$file"; done ;;
-export) choose "${2-}" && cat "$file" ;;
+list) for file in *.dump *.dump.age; do [ ! -f "$file" ] || describe "$file"; done ;;
+export)
+	choose "${2-}"
+	is_locked "$file" || check_dump
+	cat "$file"
+	;;
 verify)
 	verify "${2-}"
 	echo "$file"
@@ -124,5 +186,5 @@ restore)
 	statements "$file" | psql -Xq -v ON_ERROR_STOP=1 "$url" >/dev/null
 	echo "restored $(describe "$file")"
 	;;
-*) fail "usage: backup dump | list | export [DUMP] | verify [DUMP] | restore [DUMP]" ;;
+*) fail "usage: backup [--identity] dump | list | export [DUMP] | verify [DUMP] | restore [DUMP]" ;;
 esac

@@ -5,6 +5,8 @@
 #   DIR/2026-01-02T030000Z/  database.dump about.json packhouse.{options,env,ports} links tls/ keys/ SHA256SUMS
 #   DIR/disks/storage-1/     a storage daemon's data directory (backup_disks.sh)
 #
+# An encrypted backup has other files, and an unencrypted one in the bucket has fewer (backup_secrets.sh).
+#
 # A backup is written to TIME.part. When its layers are durable, it gets the marker SHA256SUMS and then its final name.
 # Earlier releases wrote no marker and no `format` in about.json, which distinguishes their backups from incomplete
 # ones.
@@ -58,23 +60,23 @@ check_destination() {
 # write_metadata DIRECTORY: writes about.json, and `links`, which lists the daemons' directories on other disks
 write_metadata() {
 	run_query "SELECT json_build_object('time', now(), 'last_event', coalesce(max(id), 0), 'dir', '$dir',
-		'schema', current_schema(), 'cluster', (SELECT uuid FROM cluster), 'format', 2, 'keep', ${keep:-NULL})
-		FROM audit" >"$1/about.json" &&
+		'schema', current_schema(), 'cluster', (SELECT uuid FROM cluster), 'format', 2, 'keep', ${keep:-NULL},
+		'protection', '$protection') FROM audit" >"$1/about.json" &&
 		find "$dir/data" -maxdepth 1 -name 'storage-*' -type l -printf '%f %l\n' >"$1/links"
 }
 
 # dump_into DIRECTORY: saves everything except layers. It dumps only Packhouse's schema of an external database.
 dump_into() {
-	local file only=()
+	local schema only=() file=$1/database.dump
 	write_metadata "$1" || die "could not dump the database to $1"
-	file=$(jq -r .schema "$1/about.json")
-	[ "$file" = public ] || only=(--schema="$file")
-	run_pg_program pg_dump --format=custom --exclude-table-data=rights_change "${only[@]}" "$database_url" \
-		>"$1/database.dump" || die "could not dump the database to $1"
+	schema=$(jq -r .schema "$1/about.json")
+	[ "$schema" = public ] || only=(--schema="$schema")
+	[ "$protection" != redacted ] || only+=("${credential_tables[@]/#/--exclude-table-data=}")
+	[ "$protection" != encrypted ] || file+=.age
+	run_pg_program pg_dump --format=custom --exclude-table-data=rights_change "${only[@]}" "$database_url" |
+		encrypt_stream >"$file" || die "could not dump the database to $1"
 	sync_host_roles # the dump does not contain roles
-	for file in packhouse.{options,env,ports} tls data/keys; do
-		[ ! -e "$dir/$file" ] || cp -a "$dir/$file" "$1/" || die "cannot copy $dir/$file"
-	done
+	save_configuration "$1"
 }
 
 # sync_tree DIRECTORY: makes all its files and directories durable
@@ -174,7 +176,7 @@ backup_to_directory() {
 	sync_tree "$new.part" && mv -T "$new.part" "$new" && sync "$1" || die "cannot write to $1"
 	expire_backups "$1" "$keep"
 	[ $layers = none ] || [ ! -d "$1/disks" ] ||
-		also="; the layers use $(du -sh "$1/disks" | cut -f 1) in $1/disks"
+		also="; the layers use $(du -sh "$1/disks" | cut -f 1) in $1/disks${recipients:+, unencrypted}"
 	show_done "saved $(du -sh "$new" | cut -f 1) in $new$also"
 }
 
@@ -187,6 +189,7 @@ backup() {
 	[ $# = 0 ] || [ -z "${flag[bucket]-}" ] || usage_error "specify either DIR or --bucket"
 	[[ ${1-} != s3://* ]] ||
 		usage_error "DIR cannot be an S3 URL ($1): to back up to the registry's bucket, use --bucket"
+	choose_protection
 	settle_account
 	settle_postgres
 	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"

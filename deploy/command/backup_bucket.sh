@@ -64,6 +64,7 @@ backup_to_bucket() {
 	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"
 	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in" \
 		"$(read_setting bucket.url | sed 's|/*$||')/backups/$name"
+	report_redaction
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else
@@ -117,12 +118,31 @@ download_backup() {
 	run_with_bucket bucket get "$name" "$2" >/dev/null || die "cannot download $archive"
 }
 
+# restored_bucket_url: the bucket that the registry uses after the restore
+restored_bucket_url() {
+	echo "${bucket_given[bucket.url]-${setting[bucket.url]-}}"
+}
+
+# check_cold_layers: rejects a backup that needs a bucket which the registry has left. The dump does not know the
+# replicas that were brought back to the disks, so `adopt` would delete them.
+check_cold_layers() {
+	local url count
+	url=$(sed -n 's/^set=bucket\.url=//p' "$config_from/packhouse.options")
+	[ -n "$url" ] && [ -z "$(restored_bucket_url)${bucket_given[bucket.url]+given}" ] || return 0
+	count=$(read_dump --data-only --table=blob --file=- | awk -F '\t' '
+		/^COPY / { n = split($0, names, /[(,)] ?/); for (i = 2; i < n; i++) if (names[i] == "cold") at = i - 1 }
+		at && $at == "t" { count++ } END { print count + 0 }') || die "cannot read $(backup_name)"
+	((count == 0)) || die "this backup needs the bucket $url, which the registry no longer uses: $count layers" \
+		"were only there when it was made. Nothing was changed. Add --set bucket.url=$url, or" \
+		"--set bucket.url= to restore it without those layers"
+}
+
 # restore_bucket_settings HAD_DATA: saves the settings before the rows are restored. A copy of a registry must never
 # start with write access to the bucket: it would delete objects that the original still uses. The path alone does not
 # identify the original, because a copy on another machine usually has the same one.
 restore_bucket_settings() {
 	local key
-	[ -n "${bucket_given[bucket.url]-${setting[bucket.url]-}}" ] || return 0
+	[ -n "${bucket_given[bucket.url]-}${setting[bucket.url]-}" ] || return 0
 	if [[ $1 = no || $(backup_field dir) != "$dir" ]] && [ -z "${bucket_given[bucket.read_only]+given}" ]; then
 		bucket_given[bucket.read_only]=true made_read_only=yes
 	fi

@@ -17,32 +17,33 @@ has_surviving_disks() {
 }
 
 has_other_hosts() {
-	[ "$(backup_field dir)" = "$dir" ] && grep -q '^hosts=.' "$from/packhouse.options"
+	[ "$(backup_field dir)" = "$dir" ] && grep -q '^hosts=.' "$config_from/packhouse.options"
 }
 
 # choose_backup: sets `from` to the newest backup that passes verification. If the layers have to come from the backup,
 # they are verified too, and `report` is set.
 choose_backup() {
-	local problem fallback='' fallback_report
+	local problem fallback='' fallback_report fallback_config
 	for from in "${backups[@]}"; do
 		[[ $from = *.part ]] || say "verifying $(backup_name)"
-		if ! check_files; then
-			say "skipping $(backup_name): $problem"
-			continue
-		fi
+		check_files
+		case $? in
+		1) say "skipping $(backup_name): $problem" && continue ;;
+		2) die "cannot restore $(backup_name), and nothing was changed: $problem" ;;
+		esac
 		! has_surviving_disks && [ "$(backup_field layers)" != bucket ] || return 0
 		count_images
 		say "the backup$(jq -r 'if .in_bucket then " or the bucket" else "" end' <<<"$report") holds the" \
 			"layers of $(jq -r '"\(.complete) of \(.images)"' <<<"$report") images"
 		lacks_layers && ! has_other_hosts || return 0
 		[ -n "$fallback" ] || promises_layers || return 0
-		[ -n "$fallback" ] || fallback=$from fallback_report=$report
+		[ -n "$fallback" ] || fallback=$from fallback_report=$report fallback_config=$config_from
 		[ "$from" = "${backups[-1]}" ] ||
 			say "skipping $from: it is incomplete, because layers are missing. To restore it anyway," \
 				"specify its path"
 	done
 	[ -n "$fallback" ] || die "there is no complete backup to restore; nothing was changed"
-	from=$fallback report=$fallback_report
+	from=$fallback report=$fallback_report config_from=$fallback_config
 	say "no backup is complete; using $from, the newest one that is intact except for missing layers"
 	[ "$(backup_field layers)" != all ] || confirm "The backup is damaged: only $(print_count)."
 }
@@ -54,7 +55,7 @@ find_backup() {
 	open_backups "$1"
 	choose_backup
 	say "using $(backup_name)"
-	contents=$("$pg_bin/pg_restore" --list "$from/database.dump") || die "cannot read $from/database.dump"
+	contents=$(read_dump --list) || die "cannot read the dump in $(backup_name)"
 	[[ $(backup_field schema) = @(public|packhouse) ]] ||
 		die "the backup's tables are in the schema $(backup_field schema), which only an external" \
 			"PostgreSQL server uses: restore it with pg_restore (see disaster-recovery.md in the manual)"
@@ -149,19 +150,22 @@ print_trial_sql() {
 	echo "ROLLBACK;"
 }
 
-# print_restore_sql: the restore as one transaction, which changes nothing without its final COMMIT. The dump has the
-# addresses of the original registry's daemons, which may still be running. They are replaced with an unused port until
-# each daemon registers. This host's daemons count as never seen, so that an empty disk replaces a lost one without the
-# wait of keeper.replace_after.
+# print_restore_sql HAD_DATA: the restore as one transaction, which changes nothing without its final COMMIT. The dump
+# has the addresses of the original registry's daemons, which may still be running. They are replaced with an unused
+# port until each daemon registers. This host's daemons count as never seen, so that an empty disk replaces a lost one
+# without the wait of keeper.replace_after.
 print_restore_sql() {
 	local schema nobody=127.0.0.1:${ports[nobody]}
 	schema=$(backup_field schema)
+	[ "$1" = no ] || print_password_sql save
 	print_drop_sql
 	echo "CREATE SCHEMA $schema;"
-	"$pg_bin/pg_restore" --no-owner --no-privileges --file=- \
-		--use-list=<(grep -vE '^[0-9]+; 2615 ' <<<"$contents") "$from/database.dump" || # no schemas
+	read_dump --no-owner --no-privileges --file=- \
+		--use-list=<(grep -vE '^[0-9]+; 2615 ' <<<"$contents") || # no schemas
 		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the backup cannot be read'; END \$\$;" # even inside a COPY
 	echo "SET LOCAL search_path = $schema;"
+	[ "$1" = no ] || print_password_sql restore
+	! is_redacted || echo "ALTER ROLE CURRENT_USER PASSWORD '$database_password';" # it may be new
 	echo "UPDATE node SET control = '$nobody', bulk = '$nobody';"
 	echo "UPDATE node SET seen_at = 'epoch' WHERE name = ANY (string_to_array('${known[*]}', ' '));"
 	[ "$(backup_field dir)" = "$dir" ] || echo "DO \$\$ BEGIN IF to_regclass('hook') IS NOT NULL THEN" \
@@ -189,12 +193,12 @@ trap_interrupts() {
 	trap 'interrupted=yes; exec >/dev/null 2>&1' HUP PIPE
 }
 
-# run_sql_script FUNCTION: runs the statements that FUNCTION prints. psql is a direct child, so that it ends even if
+# run_sql_script COMMAND…: runs the statements that COMMAND prints. psql is a direct child, so that it ends even if
 # this script is killed.
 run_sql_script() {
 	local session
 	[ $interrupted = no ] || return 1
-	"$1" | {
+	"$@" | {
 		cd "$dir" && exec "${as_owner[@]}" setpriv --pdeathsig KILL \
 			"$pg_bin/psql" -Xq -v ON_ERROR_STOP=1 "$database_url" >/dev/null \
 			2> >(sed -u 's/^psql:<stdin>:[0-9]*: //' >&2)
@@ -216,7 +220,7 @@ replace_database() {
 	stop_group gateway-
 	stop_group metadb
 	say "restoring the database"
-	if ! run_sql_script print_restore_sql; then
+	if ! run_sql_script print_restore_sql "$1"; then
 		[ "$1" = yes ] || die "the backup was not restored: run this command again, or try another backup"
 		say "starting the registry again" # detects a closed terminal or pipe before the restart
 		unlock_registry
@@ -272,6 +276,10 @@ report_available_images() {
 		say "Images can be pulled from the registry's existing disks."
 	elif [ "$(jq '.incomplete == []' <<<"$report")" = true ]; then
 		say "Images can be pulled: $(print_count)."
+	elif [ -n "$(restored_bucket_url)" ]; then
+		say "According to the backup, $(print_count). The other images can be pulled if their layers" \
+			"reached the bucket later, or are on other hosts. After you run \`packhouse adopt\`," \
+			"\`packhouse status\` reports the layers that are lost."
 	elif others=$(list_nodes_where '.heard and .places > 0 and (.name | is_local | not)') &&
 		[ -n "$others" ]; then
 		say "Images can be pulled from the storage daemons on other hosts ($others). After you run" \
@@ -284,7 +292,7 @@ report_available_images() {
 }
 
 restore() {
-	local from disks contents outcome had=no
+	local from disks contents outcome had=no had_keys=no
 	is_number "${flag[port]-1}" 1 65535 || usage_error "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
@@ -293,7 +301,9 @@ restore() {
 	settle_postgres
 	find_backup "$1"
 	open_registry_directory
+	! test_data -e "$dir/data/keys" || had_keys=yes
 	restore_configuration
+	check_cold_layers
 	start_database
 	if has_registry_data; then
 		had=yes
@@ -306,6 +316,7 @@ restore() {
 	restore_missing_files
 	restore_bucket_settings $had
 	replace_database $had
+	forget_unknown_admin_token
 	"${as_owner[@]}" touch "$dir/run/backup" # for `packhouse status`
 	rm -f "$dir"/run/{restoring,needs-restore}
 	unlock_registry
@@ -314,6 +325,7 @@ restore() {
 		die "the database was restored, but the registry did not start: fix the error above, then run \`$up\`"
 	read_ports # deploy/up may have chosen new ones
 	show_done "restored the database from the backup of $(backup_field time)"
+	report_new_credentials $had $had_keys
 	report_disabled_webhooks
 	report_read_only_bucket
 	await_keeper

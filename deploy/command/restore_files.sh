@@ -73,7 +73,7 @@ restore_configuration() {
 				"(see disaster-recovery.md in the manual)"
 	else
 		say "creating a registry in $dir"
-		dir=$from read_registry
+		dir=$config_from read_registry
 		[ "$(backup_field dir)" = "$dir" ] || ports=() # other hosts expect the original's ports
 		read_ports
 		drop_original_disks
@@ -89,20 +89,22 @@ restore_configuration() {
 		read_secrets
 		settle_ports postgres
 	else
-		dir=$from read_secrets
+		dir=$config_from read_secrets
 		settle_ports postgres metadb.private gateway-1.private
 		write_environment
 	fi
-	"${as_owner[@]}" test -e "$dir/data/keys" || restore_directory "$from/keys" "$dir/data/keys"
+	"${as_owner[@]}" test -e "$dir/data/keys" || restore_directory "$config_from/keys" "$dir/data/keys"
 	restore_secrets_keys
 }
 
 # restore_secrets_keys: merges the backup's encryption keys with the registry's. They are the newer ones if they include
-# the registry's newest key.
+# the registry's newest key. A redacted backup has none, and deploy/up would not generate one for its database.
 restore_secrets_keys() {
 	local saved own
-	[ -e "$from/keys/secrets" ] || return 0
-	saved=$(cat "$from/keys/secrets") && own=$(read_secrets_keys) || exit
+	! is_redacted || test_data -s "$dir/data/keys/secrets" ||
+		write_secrets_keys "$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')"
+	[ -e "$config_from/keys/secrets" ] || return 0
+	saved=$(cat "$config_from/keys/secrets") && own=$(read_secrets_keys) || exit
 	if [[ $saved = *"${own: -64}"* ]]; then
 		write_secrets_keys "$own" "$saved"
 	else
@@ -160,8 +162,8 @@ restore_disk() {
 
 restore_missing_files() {
 	local name
-	if [ -d "$from/tls" ] && [ ! -e "$dir/tls" ]; then
-		restore_directory "$from/tls" "$dir/tls"
+	if [ -d "$config_from/tls" ] && [ ! -e "$dir/tls" ]; then
+		restore_directory "$config_from/tls" "$dir/tls"
 		chown "$(id -un):$(id -gn)" "$dir/tls" "$dir/tls/ca.key"
 	fi
 	for name in "${known[@]}"; do

@@ -19,11 +19,11 @@ logs [PROCESS]… [--follow] [--problems] [--lines N]
 import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--api-prefix PATH] [--in-place ROOT]
   [--create-users] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
-backup verify FROM [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
+backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies a backup, including its layers; exits with 1 on failure, 2 if it is intact but omits layers
-backup [DIR] [--bucket] [--disks] [--keep DAYS]
-	backs up the database, configuration and keys to DIR, `-` (stdout) or the bucket; --disks also copies the layers
-restore FROM [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
+backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
+	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
+restore FROM [--identity FILE] [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
 invite [--keeper] [--again] [--hours N] [--out FILE]
 	prints an invitation for `packhouse join`; --keeper lets the host run a keeper; --again re-invites a known host

@@ -25,6 +25,7 @@ read_build_options() {
 open_backups() {
 	local folder
 	read_bucket_options
+	read_identity
 	if [[ $1 = - || $1 = s3://* || -f $1 ]]; then
 		archive=$1
 		if [[ $1 = s3://* ]]; then
@@ -59,9 +60,10 @@ backup_name() {
 	if [ -z "$archive" ]; then echo "$from"; else echo "${archive/#-/standard input}"; fi
 }
 
-# check_files: verifies everything but the layers. If that fails, it sets `problem`.
+# check_files: verifies everything but the layers. If that fails, it sets `problem`, and returns 2 if
+# the backup is intact but cannot be decrypted.
 check_files() {
-	local file
+	local file dump=database.dump
 	problem="it is incomplete: the run that wrote it did not finish"
 	[[ $from != *.part ]] || return 1
 	if [ -e "$from/$marker" ]; then
@@ -73,16 +75,18 @@ check_files() {
 		problem="it is incomplete: $marker is missing"
 		return 1
 	fi
-	for file in about.json database.dump links packhouse.{options,env}; do
-		problem="it is incomplete: $file is missing or unreadable"
-		[ -r "$from/$file" ] || return 1
+	open_configuration || return 2
+	[ "$config_from" = "$from" ] || dump+=.age
+	for file in "$from"/{about.json,"$dump",links} "$config_from"/packhouse.{options,env}; do
+		problem="it is incomplete: ${file##*/} is missing or unreadable"
+		[ -r "$file" ] || return 1
 	done
 	problem="it is damaged: about.json is not valid"
 	[[ $(backup_field cluster) = ?*-* ]] || return 1
-	problem=$("$pg_bin/pg_restore" --file=/dev/null "$from/database.dump" 2>&1) && return
+	problem=$(read_dump --file=/dev/null 2>&1) && return
 	[[ $problem != *'unsupported version'* ]] ||
 		die "the dump in $(backup_name) needs a newer PostgreSQL than $pg_bin: $problem"
-	problem="it is damaged: database.dump: ${problem%%$'\n'*}"
+	problem="it is damaged: $dump: ${problem%%$'\n'*}"
 	return 1
 }
 
@@ -130,8 +134,8 @@ count_images() {
 			run_verifier packhouse-storage list-chunks "$copy" || exit 1
 		done >"$chunk_list"
 	fi
-	report=$("$pg_bin/pg_restore" --data-only --schema="$(backup_field schema)" --file=- \
-		--table={account,package,manifest,manifest_blob,manifest_child,tag,blob,chunk} "$from/database.dump" |
+	report=$(read_dump --data-only --schema="$(backup_field schema)" --file=- \
+		--table={account,package,manifest,manifest_blob,manifest_child,tag,blob,chunk} |
 		run_verifier packhouse-metadb verify-images "$chunk_list") ||
 		die "cannot list the images of $(backup_name)"
 }

@@ -1,10 +1,16 @@
 """Backups of a registry with a bucket, and their restoration onto empty disks."""
 
+import io
 import os
+import re
 import shutil
+import subprocess
+import tarfile
+from urllib.parse import urlsplit
 
 import pytest
 
+from harness.age import AgeKey
 from harness.bucket import configure, wait_until_cold
 from harness.cluster import ROOT, Cluster
 from harness.registry import Registry, random_bytes
@@ -69,21 +75,26 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
         store.write(key, b"not a backup")
     with pytest.raises(Failed, match="cannot read the retention period .* specify --keep"):
         packhouse(cluster, "backup", "--bucket")
-    assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30)
+    key = AgeKey(store.dir / "backup.key")
+    assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
+    assert "the files are intact" in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
     packhouse(cluster, "backup", "--bucket")
     assert {recent, foreign} < set(store.list("backups/")) and store.read(old) is None
-    assert "the files are intact" in packhouse(cluster, "backup", "verify", store.url)
     with pytest.raises(Failed, match=f"{recent} is truncated, or is not a backup"):
         packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")
 
 
 def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alone(cluster, store, other, tmp_path):
-    packhouse(cluster, "backup", tmp_path, "--keep", 30)
-    assert "1 of 1 images are complete" in packhouse(cluster, "backup", "verify", tmp_path)
+    key = AgeKey(store.dir / "copy.key")
+    packhouse(cluster, "backup", tmp_path, "--keep", 30, "--recipient", key.recipient)
+    assert "1 of 1 images are complete" in packhouse(cluster, "backup", "verify", tmp_path, "--identity", key.file)
     keys, own_key = store.dir / "copy.keys", store.issue_credentials(3600)
     keys.write_text(f"AWS_ACCESS_KEY_ID={own_key.access_key}\nAWS_SECRET_ACCESS_KEY={own_key.secret}\n"
                     f"AWS_SESSION_TOKEN={own_key.token}\n")
-    output = packhouse(other, "restore", tmp_path, "--port", other.port, "--set", f"bucket.credentials_file={keys}")
+    output = packhouse(other, "restore", tmp_path, "--port", other.port, "--set", f"bucket.credentials_file={keys}",
+                       "--identity", key.file)
+    assert (other.dir / "data/keys/secrets").read_text() == (cluster.dir / "data/keys/secrets").read_text()
+    assert cluster.env["PACKHOUSE_ADMIN_TOKEN"] in (other.dir / "packhouse.env").read_text()
     assert "The bucket is read-only in this copy" in output and "--unset bucket.read_only" in output
     registry = Registry(f"http://127.0.0.1:{other.port}", cluster.user.login, cluster.user.token)
     name = f"{cluster.user.login}/app"
@@ -96,11 +107,34 @@ def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alon
     assert "get" in operations and operations <= {"get", "head", "list"}
     cluster.user.registry().push_image(name, "original", [random_bytes(1000)])
 
+    options = other.dir / "packhouse.options"  # as after a move out of the bucket
+    options.write_text(options.read_text().replace(f"set=bucket.url={store.url}\n", ""))
+    with pytest.raises(Failed, match=f"this backup needs the bucket {store.url}, .*: 3 layers were only there"):
+        packhouse(other, "restore", tmp_path, "--identity", key.file, "--yes")
+
+
+def assert_has_no_credentials(cluster, archive):
+    with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
+        files = {member.name[2:]: tar.extractfile(member).read() for member in tar if member.isfile()}
+    assert set(files) == {"SHA256SUMS", "about.json", "database.dump", "links", "packhouse.env", "packhouse.options",
+                          "packhouse.ports"}
+    sql = subprocess.run(["pg_restore", "--file=-"], input=files["database.dump"], stdout=subprocess.PIPE, timeout=300,
+                         check=True).stdout
+    assert not re.search(rb"^COPY \S+\.(signing_key|account_password) ", sql, flags=re.M)
+    for secret in (cluster.env["PACKHOUSE_ADMIN_TOKEN"], urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"]).password,
+                   "proxy-password", (cluster.dir / "data/keys/secrets").read_text()):
+        assert secret.strip().encode() not in archive + sql
+
 
 def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     name, layers = f"{cluster.user.login}/app", [random_bytes(1000)]
     latest = cluster.user.registry().push_image(name, "latest", layers), layers
-    packhouse(cluster, "backup", "--bucket")
+    cluster.query("INSERT INTO account_password SELECT id, 'scrypt-hash' FROM account")
+    with open(cluster.dir / "packhouse.options", "a", encoding="ascii") as options:
+        options.write("set=gateway.outgoing_proxy=http://user:proxy-password@127.0.0.1:1\n"
+                      "set=gateway.outgoing_no_proxy=127.0.0.1\n")
+    assert "omits passwords and keys" in packhouse(cluster, "backup", "--bucket")
+    assert_has_no_credentials(cluster, store.read(max(key for key in store.list("backups/") if key.endswith("Z.tar"))))
     later = random_bytes(1234)
     cluster.user.registry().push_blob(name, later)
     cluster.stop()
@@ -111,7 +145,14 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     output = packhouse(cluster, "restore", store.url, *access(store))
     assert "reads their layers from the bucket" in output and "run `packhouse adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
+    assert "Users need new passwords" in output and "no passwords or keys" in output
+    cluster.up()  # reads the new database password
+    cluster.query("INSERT INTO account_password SELECT id, 'new-hash' FROM account")
+    packhouse(cluster, "restore", store.url, "--yes")  # the dump lacks the new token of the administrator
     cluster.up()
+    assert cluster.admin("GET", "admin/users").status_code == 200
+    assert cluster.query("SELECT DISTINCT secret FROM account_password") == [("new-hash",)]
+    assert "Secrets are encrypted" in packhouse(cluster, "secrets")
     registry = cluster.user.registry()
     assert (registry.pull_image(name, "v1"), registry.pull_image(name, "latest")) == (cluster.image, latest)
     configure(cluster, {"bucket.read_only": None})

@@ -54,9 +54,14 @@ def debian_programs(*packages):
 
 
 def postgres_commands(directory, version=None):
-    """The chart's PostgreSQL image and the Dockerfile's target `database`, which both add PostgreSQL to Debian."""
+    """The chart's PostgreSQL image, which adds PostgreSQL to Debian."""
     version = version or max(int(path.parts[4]) for path in POSTGRES.glob("*/bin/postgres"))
     return link(directory, [*(POSTGRES / str(version) / "bin").iterdir(), *debian_programs()])
+
+
+def database_commands(directory, version=None):
+    """The Dockerfile's target `database`, and the chart's backup container if it has recipients."""
+    return link(postgres_commands(directory, version), [shutil.which("age")])
 
 
 def compose_commands(directory):

@@ -19,7 +19,7 @@ from test_chart import CHART, PLAIN, ROOT, VERSIONS, objects_of, render
 PROGRAMS = {"packhouse", "packhouse-gateway", "packhouse-storage", "packhouse-metadb", "packhouse-scanner"}
 ALL_WORKLOADS = ["--values", CHART / "examples/bucket.yaml", *(f"--set={value}" for value in (
     "backup.enabled=true", "backup.toBucket=true", "scanner.enabled=true", "running.enabled=true",
-    "running.tokenSecret=pull", "publicUrl=https://registry.example.org"))]
+    "running.tokenSecret=pull", f"backup.recipients[0]=age1{'q' * 58}", "publicUrl=https://registry.example.org"))]
 
 
 def nodes_of(tree):
@@ -102,7 +102,7 @@ def chart_commands():
                     (postgres if "postgres" in container["image"] else ours).update(call_commands(*node["command"]))
     for file in CHART.glob("*.sh"):
         assert any(file.read_text().strip() in script for script in scripts), f"no rendered object has {file.name}"
-    return ours, postgres - {"backup"}  # mounted from its ConfigMap
+    return ours, postgres - {"backup", "age"}  # mounted from a ConfigMap, and from the Packhouse image
 
 
 @pytest.mark.parametrize("codename", images.CODENAMES)
@@ -114,16 +114,16 @@ def test_postgres_image_has_the_commands_of_the_chart(tmp_path):
     assert not missing(chart_commands()[1], images.postgres_commands(tmp_path))
 
 
-@pytest.mark.parametrize("stage, commands_of", [("database", images.postgres_commands),
+@pytest.mark.parametrize("stage, commands_of", [("database", images.database_commands),
                                                 ("packhouse", images.compose_commands)])
 def test_compose_image_has_the_commands_of_its_services_and_scripts(stage, commands_of, tmp_path):
     instructions = (ROOT / "deploy/Dockerfile").read_text().split(f" AS {stage}\n")[1].split("\nFROM ")[0]
     files = [ROOT / name for name in re.findall(r"/src/(deploy/\S+)", instructions)]
     assert files
-    library = (ROOT / "deploy/lib/common.sh").read_text()
     called = set()
-    for script in (file.read_text() for file in files):
-        called |= script_commands(re.sub(r"^\. \S+/common\.sh$", lambda _: library, script, flags=re.M))
+    for script in (file.read_text() for file in files if file.name != "age.sh"):  # parsed where it is included
+        called |= script_commands(re.sub(r"^\. \$root/(\S+)$", lambda found: (ROOT / found[1]).read_text(), script,
+                                         flags=re.M))
     for file in ROOT.glob("deploy/compose*.yaml"):
         for name, service in yaml.safe_load(file.read_text())["services"].items():
             if (name == "database") == (stage == "database"):

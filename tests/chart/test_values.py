@@ -17,7 +17,7 @@ WORKLOADS = {"gateway": "Deployment", "keeper": "Deployment", "storage": "Statef
 # Values that the first chart did not have. `helm upgrade --reuse-values` from that chart leaves them undefined.
 ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes", "extraVolumeMounts", "encryption",
          "backendTls", "nodePort", "loadBalancerIP", "preflight", "updateStrategy", "bucket", "serviceAccount",
-         "ephemeral", "toBucket", "scanner"}
+         "ephemeral", "toBucket", "recipients", "scanner"}
 
 
 def objects_with(**values):
@@ -233,6 +233,31 @@ def test_interrupted_restore_resumes_the_pods_and_asks_to_be_repeated(tmp_path):
     assert done.returncode == 130 and "repeat the command" in done.stderr
     calls = (tmp_path / "calls").read_text()
     assert "verify x.dump" in calls and '"paused": null' in calls.splitlines()[-1]
+
+
+def test_restore_passes_the_identity_on_standard_input(tmp_path):
+    kubectl = tmp_path / "kubectl"
+    kubectl.write_text('#!/bin/sh\ncase $1 in get) echo deployment/x-backup ;;\n'
+                       'exec) echo "$* <$(cat)" >&2; exit 1 ;; esac')
+    kubectl.chmod(0o755)
+    (tmp_path / "key").write_text("private")
+    done = subprocess.run([CHART / "restore", "--identity", tmp_path / "key"], capture_output=True, text=True,
+                          env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, timeout=120, check=False)
+    assert done.stderr.endswith("-- backup --identity verify  <private\nrestore: nothing was changed\n")
+
+
+def test_recipients_are_checked_and_reach_the_backup_container_with_age():
+    key = "age1" + "q" * 58
+    objects = objects_with(backup={"enabled": True, "recipients": [key, key]}, secrets={"create": False})
+    check_objects(objects)
+    for kind in "Deployment", "CronJob":
+        pod = pod_spec(objects, kind, "backup")
+        [installer], [backup] = pod["initContainers"], pod["containers"]
+        assert installer["command"] == ["cp", "/usr/bin/age", "/age/age"]
+        assert {"name": "RECIPIENTS", "value": f"{key} {key}"} in backup["env"]
+        assert "/usr/local/bin/age" in (mount["mountPath"] for mount in backup["volumeMounts"])
+    assert f"--recipient={key}" in pod_spec(objects, "Job", "preflight")["containers"][-1]["command"]
+    assert "/backup/recipients/0" in render_error(f"backup.recipients[0]={key[:-1]}")
 
 
 def test_numeric_variable_is_rejected_and_a_missing_certificate_is_mentioned(tmp_path):

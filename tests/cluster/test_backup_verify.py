@@ -13,9 +13,10 @@ import time
 import pytest
 
 from chart import images
+from harness.age import AgeKey
 from harness.cluster import ROOT, Cluster
 from harness.registry import INDEX, digest_of, ok, random_bytes
-from harness.run import Failed, run
+from harness.run import Failed, run, wait_for
 from harness.upstream import Cache
 from harness.whole import check, wait_for_copies
 
@@ -70,9 +71,9 @@ class Site:
         assert step or done.returncode == 0, done.stderr
         return done
 
-    def verify(self, folder):
+    def verify(self, folder, *options):
         """The exit status and the results. It runs without a registry."""
-        done = self.packhouse("backup", "verify", folder, "--json", registry=self.scratch / "none")
+        done = self.packhouse("backup", "verify", folder, "--json", *options, registry=self.scratch / "none")
         assert done.stdout, done.stderr
         return done.returncode, json.loads(done.stdout)["backups"]
 
@@ -208,6 +209,39 @@ def test_a_backup_on_standard_output_has_a_marker(site, tmp_path):
     run("tar", "--delete", "-f", archive, "./SHA256SUMS")
     status, (result,) = site.verify(archive)
     assert (status, result["problem"]) == (1, "it is incomplete: SHA256SUMS is missing")
+
+
+def test_an_encrypted_backup_needs_its_identity_and_leaves_no_plaintext(site, folder, tmp_path):
+    key, other = AgeKey(tmp_path / "key"), AgeKey(tmp_path / "other")
+    before = sorted(folder.iterdir())
+    for recipient, message in (key.mistyped, "typing errors"), (key.text.split()[-1], "begins with age1"):
+        done = site.packhouse("backup", folder, "--recipient", recipient)
+        assert done.returncode == 1 and message in done.stderr and "AGE-SECRET" not in done.stderr
+    assert sorted(folder.iterdir()) == before
+
+    site.backup(folder, "--recipient", key.recipient, step=("sha256sum", "*database.dump*"))
+    [part] = folder.glob("*.part")
+    assert sorted(os.listdir(part)) == ["about.json", "config.tar.age", "database.dump.age", "links"]
+    site.backup(folder, "--recipient", key.recipient)
+    assert "keys/secrets" in run("sh", "-c", f"age -d -i {key.file} config.tar.age | tar -t", cwd=newest(folder))
+
+    for options, message in ((), "it is encrypted"), (("--identity", other.file), "--identity does not decrypt it"):
+        status, (result, _) = site.verify(folder, *options)
+        assert status == 1 and message in result["problem"]
+        done = site.packhouse("restore", folder, *options, registry=tmp_path / "new")  # not the older backup
+        assert done.returncode == 1 and message in done.stderr and not (tmp_path / "new").exists()
+    status, (result,) = site.verify(folder, "--identity", key.file)
+    assert (status, result["state"]) == (0, "complete")
+
+    (tmp_path / "jq").write_text(f"""#!/bin/sh
+        case $2 in .cluster) grep -lsF {site.cluster.dir} /dev/shm/packhouse-backup-*/packhouse.env >{tmp_path}/opened
+            kill -9 0;; esac
+        exec /usr/bin/jq "$@"\n""")
+    (tmp_path / "jq").chmod(0o755)
+    site.packhouse("backup", "verify", folder, "--identity", key.file, path=f"{tmp_path}:")
+    opened = (tmp_path / "opened").read_text().split()
+    assert opened
+    wait_for("the decrypted files are deleted", lambda: not any(map(os.path.exists, opened)))
 
 
 @pytest.mark.quick
@@ -389,11 +423,11 @@ def test_a_compose_backup_is_verified_by_its_checksums(tmp_path):
     script = script.replace("/tmp", str(tmp_path)).replace("/usr/lib/packhouse", str(ROOT)).replace("cd /volumes", ":")
     environment = {"PATH": str(images.compose_commands(tmp_path / "bin"))}
 
-    def volumes(command, name, archive=b""):
+    def volumes(command, name, archive=b"", **variables):
         for volume in "keeper", "storage-1":
             (tmp_path / name / volume).mkdir(parents=True, exist_ok=True)
-        return subprocess.run(["bash", "-c", script, "volumes", command], cwd=tmp_path / name, input=archive,
-                              env=environment, capture_output=True, timeout=600)
+        return subprocess.run(["bash", "-c", script, "volumes", *command.split()], cwd=tmp_path / name, input=archive,
+                              env={**environment, **variables}, capture_output=True, timeout=600)
 
     layer = random_bytes(20_000)
     (tmp_path / "old/storage-1").mkdir(parents=True)
@@ -408,19 +442,33 @@ def test_a_compose_backup_is_verified_by_its_checksums(tmp_path):
     assert volumes("restore", "new", archive).returncode == 0
     assert [path.read_bytes() for path in (tmp_path / "new").glob("*/*")] == [layer]
 
+    key, other = AgeKey(tmp_path / "key"), AgeKey(tmp_path / "other")
+    done = volumes(f"backup {key.mistyped}", "old")
+    assert (done.returncode, done.stdout) == (1, b"") and b"typing errors" in done.stderr
+    archive = volumes(f"backup {key.recipient}", "old").stdout
+    assert layer[:64] not in archive
+    for identity, message in ("", b"is encrypted"), (other.text, b"cannot decrypt"):
+        done = volumes("restore", "third", archive, BACKUP_IDENTITY=identity)
+        assert done.returncode == 1 and message in done.stderr and not list(tmp_path.glob("third/*/*"))
+    assert volumes("verify", "old", archive[:-1], BACKUP_IDENTITY=key.text).returncode == 1
+    assert volumes("restore", "third", archive, BACKUP_IDENTITY=key.text).returncode == 0
+    assert [path.read_bytes() for path in tmp_path.glob("third/*/*")] == [layer]
+
 
 @pytest.mark.quick
-@pytest.mark.parametrize("places, message", [
-    (16384, "Images can be pulled from the storage daemons on other hosts (storage-201)."),
-    (0, "Warning: only 0 of 1 images are complete."),
+@pytest.mark.parametrize("places, bucket, message", [
+    (0, "s3://layers", "According to the backup, 0 of 1 images are complete. The other images can be pulled if"),
+    (16384, "", "Images can be pulled from the storage daemons on other hosts (storage-201)."),
+    (0, "", "Warning: only 0 of 1 images are complete."),
 ])
-def test_restore_reports_whether_other_hosts_hold_the_layers(places, message):
+def test_restore_reports_whether_other_hosts_hold_the_layers(places, bucket, message):
     nodes = json.dumps({"nodes": [{"name": "storage-2", "heard": True, "places": 16384},
                                   {"name": "storage-201", "heard": True, "places": places}]})
     report = json.dumps({"images": 1, "complete": 0, "incomplete": [{"lost": False}]})
     assert run("bash", "-c", f"""root={ROOT}; . $root/deploy/lib/common.sh; . $root/deploy/command/verify.sh
         . $root/deploy/command/restore.sh; run_nodes() {{ echo '{nodes}'; }}
-        known=(storage-2) report='{report}'; report_available_images""").startswith(message)
+        restored_bucket_url() {{ echo {bucket}; }}; known=(storage-2)
+        report='{report}'; report_available_images""").startswith(message)
 
 
 def test_partly_cached_images_are_complete_and_can_be_finished_after_a_restore(start_cluster, upstream, tmp_path):

@@ -11,6 +11,7 @@ import urllib.parse
 import pytest
 
 from chart import images
+from harness.age import AgeKey
 from harness.cluster import ROOT
 from harness.run import Failed, run
 
@@ -30,13 +31,13 @@ class Backups:
         self.cluster, self.directory = cluster, directory
         self.source = cluster.env["PACKHOUSE_DATABASE_URL"]
         self.scratch = urllib.parse.urlsplit(self.source)._replace(path=f"/{SCRATCH}").geturl()
-        self.programs = images.postgres_commands(directory / "bin", major_version(cluster))
+        self.programs = images.database_commands(directory / "bin", major_version(cluster))
 
-    def __call__(self, url, *arguments, status=0):
+    def __call__(self, url, *arguments, status=0, stdin="", **variables):
         script = (ROOT / "deploy/chart/backup.sh").read_text().replace("cd /backup", f"cd {self.directory}")
-        environment = {"PATH": str(self.programs), "DAYS": "7", "PACKHOUSE_DATABASE_URL": url}
+        environment = {"PATH": str(self.programs), "DAYS": "7", "PACKHOUSE_DATABASE_URL": url, **variables}
         done = subprocess.run(["sh", "-c", script, "backup", *arguments], stdout=subprocess.PIPE, text=True,
-                              stderr=subprocess.STDOUT, timeout=600, check=False, env=environment)
+                              stderr=subprocess.STDOUT, timeout=600, check=False, env=environment, input=stdin)
         assert done.returncode == status, done.stdout
         return done.stdout
 
@@ -92,6 +93,31 @@ def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
     backup.sql("UPDATE cluster SET uuid = gen_random_uuid()")
     assert "another registry" in backup(backup.scratch, "restore", good, status=1)
     assert backup.sql("SELECT (SELECT count(*) FROM account), count(*) FROM package") == counts
+
+
+def test_encrypted_dump_needs_its_identity(backup):
+    key, other = AgeKey(backup.directory / "key"), AgeKey(backup.directory / "other")
+    assert "check backup.recipients" in backup(backup.source, "dump", RECIPIENTS=key.mistyped, status=1)
+    name = backup(backup.source, "dump", RECIPIENTS=key.recipient, TO_BUCKET="yes").split()[1]
+    assert backup.dumps() == [name] and backup(backup.source, "list") == f"{name} (encrypted)\n"
+    assert "pass its private key" in backup(backup.scratch, "restore", status=1)
+    assert "cannot decrypt" in backup(backup.scratch, "--identity", "restore", stdin=other.text, status=1)
+    assert backup(backup.scratch, "--identity", "restore", stdin=key.text).startswith(f"restored {name} (accounts")
+    assert backup.sql("SELECT 1 FROM signing_key") and backup.dumps() == [name]
+
+    (backup.programs / "pg_dump").unlink()  # age succeeds with an empty input
+    assert "pg_dump failed" in backup(backup.source, "dump", RECIPIENTS=key.recipient, status=1)
+    assert backup.dumps() == [name]
+
+
+def test_dump_for_the_bucket_has_no_credentials_and_keeps_existing_passwords(backup, user):
+    backup.cluster.query("INSERT INTO account_password SELECT id, 'hash' FROM account WHERE login = %s", user.login)
+    name = backup(backup.source, "dump", TO_BUCKET="yes").split()[1]
+    backup(backup.scratch, "restore", f"{name}.redacted")
+    assert not backup.sql("SELECT 1 FROM account_password UNION ALL SELECT 1 FROM signing_key")
+    backup(backup.scratch, "restore", name)
+    backup(backup.scratch, "restore", f"{name}.redacted")
+    assert ("hash",) in backup.sql("SELECT secret FROM account_password")
 
 
 def test_preflight_rejects_an_image_of_another_major_version(cluster, tmp_path):

@@ -146,14 +146,18 @@ def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(store, pod)
     new, recent, old = (time.strftime("packhouse-%Y-%m-%dT%H%M%SZ.dump", time.gmtime(time.time() - days * 86400))
                         for days in (0, 6, 7))
     for name in (new, recent):
-        (pod.directory / name).write_text(name)
-    for name in (recent, old):
+        (pod.directory / name).write_text("with passwords")
+        (pod.directory / f"{name}.redacted").write_text(name)
+    for name in (recent, old, f"{old}.age"):
         store.write(f"backups/{name}", b"earlier")
     before = set(store.list("backups/"))
     settings = {f"PACKHOUSE_{key.upper().replace('.', '_')}": value for key, value in store.settings("primary").items()}
     pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
-    assert set(store.list("backups/")) == before - {f"backups/{old}"} | {f"backups/{new}"}
+    assert set(store.list("backups/")) == before - {f"backups/{old}", f"backups/{old}.age"} | {f"backups/{new}"}
     assert store.read(f"backups/{new}") == new.encode()
+    (pod.directory / f"{new}.age").write_text("encrypted")
+    pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
+    assert store.read(f"backups/{new}.age") == b"encrypted"
 
 
 def test_inline_scripts_start_the_keeper_and_the_storage_daemon(containers, pod):

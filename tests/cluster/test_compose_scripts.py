@@ -16,6 +16,7 @@ import pytest
 import yaml
 
 from chart import images
+from harness.age import AgeKey
 from harness.cluster import ROOT, SETTINGS
 from harness.registry import Registry
 from harness.run import run, wait_for
@@ -41,7 +42,7 @@ class Project:
             shutil.copy(build_dir / name, root / "usr/bin")
         deploy = shutil.copytree(ROOT / "deploy", root / "usr/lib/packhouse/deploy")
         images.link(root / "usr/bin", [deploy / "packhouse"])
-        images.postgres_commands(root / "database-commands")
+        images.database_commands(root / "database-commands")
         images.compose_commands(root / "packhouse-commands")
         places = {"/database": "/database", "/data": "$DATA", "cd /backup": ":",
                   **{path: f"{root}{path}" for path in ("/usr/lib/packhouse", "/usr/bin", "/volumes", "/tmp")},
@@ -103,7 +104,7 @@ def running_project(request):
             project.stop(*reversed(project.processes))
 
 
-def test_services_start_accept_a_push_and_restore_a_dump(project):
+def test_services_start_accept_a_push_and_restore_a_dump(project, tmp_path):
     wait_for("no setup link", lambda: f"{URL}/setup#" in project.log("gateway"))
     assert b"storage-3" in project.exec("keeper", "packhouse", "nodes")
     project.exec("keeper", "packhouse", "user", "add", "ada")
@@ -112,6 +113,12 @@ def test_services_start_accept_a_push_and_restore_a_dump(project):
 
     dump = project.exec("database", "database", "dump")
     assert project.exec("database", "database", "verify", data=dump) == b"the dump is complete\n"
+    key = AgeKey(tmp_path / "key")
+    dump = project.exec("database", "database", "dump", key.recipient)
+    with_key = "database", "env", f"BACKUP_IDENTITY={key.text}", "database"
+    assert project.exec(*with_key, "verify", data=dump) == b"the dump is complete\n"
     project.stop("gateway", "keeper")
-    assert project.exec("database", "database", "restore", data=dump).endswith(b"(accounts: 2, packages: 1)\n")
+    with pytest.raises(AssertionError, match="is encrypted: pass its private key"):
+        project.exec("database", "database", "restore", data=dump)
+    assert project.exec(*with_key, "restore", data=dump).endswith(b"(accounts: 2, packages: 1)\n")
     assert not re.findall(".*not found$", "".join(map(project.log, DAEMONS)), flags=re.M)

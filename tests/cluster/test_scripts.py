@@ -57,7 +57,7 @@ def test_restored_registry_keeps_no_address_of_the_original(folder):
     backup = make_backup(folder, "/srv/first", f"port={port}", "storage=2", "disk=storage-1=/srv/disk1",
                          "set=database.url=postgresql://packhouse:pw@192.0.2.5/registry", "set=storage.bind=192.0.2.6",
                          "set=keeper.announce=192.0.2.6:7000", "set=gateway.blob_max=2G")
-    said = call(folder / "var", f"from={backup}; open_registry_directory; restore_configuration")
+    said = call(folder / "var", f"from={backup} config_from={backup}; open_registry_directory; restore_configuration")
     assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
     assert "/srv/disk1 will not be used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
@@ -77,7 +77,8 @@ def test_restore_reuses_surviving_disks(folder):
     copy = folder / "backup/disks/storage-1"
     copy.mkdir(parents=True)
     (copy / "layers").write_text("older", encoding="ascii")
-    words = f"from={backup} disks={copy.parent}; open_registry_directory; restore_configuration; restore_missing_files"
+    words = f"from={backup} config_from={backup} disks={copy.parent}; "
+    words += "open_registry_directory; restore_configuration; restore_missing_files"
     call(home, words)
     assert (home / "data/storage-1/layers").read_text(encoding="ascii") == "here"
     call(home, words)  # once more changes nothing
@@ -290,7 +291,8 @@ def test_restored_host_keeps_its_address_and_ports(folder):
                          "set=storage.bind=192.0.2.6", "set=keeper.bind=192.0.2.6:7001")
     (folder / "backup/2026-01-02T030000Z/packhouse.ports").write_text(f"postgres={port}\n", encoding="ascii")
     (folder / "backup/2026-01-02T030000Z/keys/postgres.crt").write_text("theirs", encoding="ascii")
-    words = f"is_own_address() {{ true; }}; from={backup}; open_registry_directory; restore_configuration"
+    words = f"is_own_address() {{ true; }}; from={backup} config_from={backup}; "
+    words += "open_registry_directory; restore_configuration"
     call(home, words)
     assert (home / "data/keys/postgres.crt").read_text(encoding="ascii") == "theirs"  # before PostgreSQL makes one
     options = (home / "packhouse.options").read_text(encoding="ascii")

@@ -8,7 +8,21 @@
 {{- end }}
 automountServiceAccountToken: false
 {{- $dumpsFirst := and .values.toBucket (eq .component "backup") }}
-{{ if $dumpsFirst }}initContainers{{ else }}containers{{ end }}:
+{{- if or $dumpsFirst .values.recipients }}
+initContainers:
+{{- end }}
+{{- if .values.recipients }}
+{{- /* The PostgreSQL image has no age, so it uses the one from the registry's image. */}}
+- name: age
+  {{- include "packhouse.container" $ | nindent 2 }}
+  command: [cp, /usr/bin/age, /age/age]
+  {{- include "packhouse.smallResources" $ | nindent 2 }}
+  volumeMounts:
+  - {name: age, mountPath: /age}
+{{- end }}
+{{- if not $dumpsFirst }}
+containers:
+{{- end }}
 - name: backup
   image: {{ .values.image | default $.Values.database.embedded.image }}
   imagePullPolicy: {{ $.Values.image.pullPolicy }}
@@ -16,10 +30,19 @@ automountServiceAccountToken: false
   {{- toYaml .container | nindent 2 }}
   env:
   - {name: DAYS, value: {{ .values.keep | quote }}}
+  {{- with .values.recipients }}
+  - {name: RECIPIENTS, value: {{ join " " . | quote }}}
+  {{- end }}
+  {{- if $dumpsFirst }}
+  - {name: TO_BUCKET, value: "yes"}
+  {{- end }}
   {{- include "packhouse.databaseUrl" $ | nindent 2 }}
   {{- with .values.extraEnv }}{{ toYaml . | nindent 2 }}{{ end }}
   volumeMounts:
   - {name: backup, mountPath: /backup}
+  {{- if .values.recipients }}
+  - {name: age, mountPath: /usr/local/bin/age, subPath: age, readOnly: true}
+  {{- end }}
   - {name: script, mountPath: /usr/local/bin/backup, subPath: backup, readOnly: true}
   {{- with include "packhouse.databaseMount" $ }}{{ . | nindent 2 }}{{ end }}
   {{- with .values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
@@ -47,6 +70,10 @@ volumes:
   persistentVolumeClaim: {claimName: {{ $name }}-backup}
 - name: script
   configMap: {name: {{ $name }}-backup, defaultMode: 365} # 0555
+{{- if .values.recipients }}
+- name: age
+  emptyDir: {}
+{{- end }}
 {{- with include "packhouse.databaseVolume" $ }}{{ . | nindent 0 }}{{ end }}
 {{- if .values.toBucket }}{{ include "packhouse.bucketVolume" $ }}{{ end }}
 {{- with .values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}

@@ -93,6 +93,12 @@ env:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- if and .Values.backup.enabled .Values.backup.recipients }}
+{{- $command := list "age" "--output=/dev/null" }}
+{{- range .Values.backup.recipients }}{{ $command = append $command (printf "--recipient=%s" .) }}{{ end }}
+{{- $check := pick (first $containers) "image" "imagePullPolicy" "securityContext" "terminationMessagePolicy" "resources" }}
+{{- $containers = append $containers (merge (dict "name" "backup-recipients" "command" (append $command "/dev/null")) $check) }}
+{{- end }}
 {{- include "packhouse.preflightJob" (dict "root" $ "name" "preflight" "values" .Values.gateway "containers" $containers "volumes" $volumes) }}
 {{- if not .Values.database.existingSecret }}
 ---
