@@ -11,19 +11,20 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/packages/package_settings.h"
 
 /* The `role` of a PUT, ROLE_NONE for DELETE; 0, or the status of an error answer. */
-static int await_wanted_role(struct request *rq, enum role *out)
+static int read_wanted_role(struct request *rq, enum role *out)
 {
-	json_t *body;
-	int status;
+	const char *text = strict_json_text(rq->said, "role");
 
 	*out = ROLE_NONE;
 	if (request_is(rq, METHOD_DELETE))
 		return 0;
-	status = await_api_json(rq, &body);
-	return status != 0 ? status : settings_role(rq, body, out);
+	if (text == NULL || role_parse(text, out) < 0)
+		return api_json_invalid(rq, "Package", "role", "missing_field");
+	return 0;
 }
 
 static const char *folded(struct request *rq, const char *param)
@@ -41,7 +42,7 @@ int api_access_person_set(struct request *rq)
 					 .there = rq->repo.namespace};
 	struct actor who = auth_actor(rq);
 	enum role role;
-	int rc, status = await_wanted_role(rq, &role);
+	int rc, status = read_wanted_role(rq, &role);
 
 	if (status != 0)
 		return status;
@@ -59,7 +60,7 @@ int api_access_team_set(struct request *rq)
 					 .there = rq->repo.namespace};
 	struct actor who = auth_actor(rq);
 	enum role role;
-	int rc, status = await_wanted_role(rq, &role);
+	int rc, status = read_wanted_role(rq, &role);
 
 	if (status != 0)
 		return status;
@@ -86,7 +87,7 @@ int api_access_actions_set(struct request *rq)
 	struct settings_change change = repository_change(rq, "granting access to workflows");
 	struct actor who = auth_actor(rq);
 	enum role role;
-	int rc, status = await_wanted_role(rq, &role);
+	int rc, status = read_wanted_role(rq, &role);
 
 	if (status != 0)
 		return status;
@@ -115,15 +116,13 @@ int api_access_inherit(struct request *rq)
 					 .field = "inherit",
 					 .there = rq->repo.namespace};
 	struct actor who = auth_actor(rq);
-	json_t *body;
-	bool on;
-	int rc, status = await_api_json(rq, &body);
+	const json_t *on = json_object_get(rq->said, "inherit");
+	int rc, status;
 
-	if (status == 0)
-		status = settings_flag(rq, body, "inherit", &on);
-	if (status != 0)
-		return status;
-	rc = await_package_inherit_set(rq->worker->metadb, &who, rq->package_id, on);
+	if (on == NULL)
+		return api_json_invalid(rq, "Package", "inherit", "missing_field");
+	rc = await_package_inherit_set(rq->worker->metadb, &who, rq->package_id,
+				       json_is_true(on));
 	status = await_settings_end(rq, rc, &change);
 	return status != 0 ? status : await_api_package_reply(rq);
 }

@@ -20,11 +20,9 @@
 static int read_days(struct request *rq, int *out)
 {
 	int64_t n = DAYS;
-	int status = api_query_number(rq, "Downloads", "days", DAYS_MAX + 1, &n);
+	int status = api_query_number(rq, "Downloads", "days", DAYS_MAX, &n);
 
 	*out = (int)n;
-	if (status == 0 && (n < 1 || n > DAYS_MAX))
-		status = api_json_invalid(rq, "Downloads", "days", "invalid");
 	return status;
 }
 

@@ -20,6 +20,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/remotes/remotes.h"
 
 static json_t *package_readme_json(struct request *rq, const struct package_detail *d,
@@ -92,11 +93,11 @@ static int reply_readme_changed(struct request *rq)
  * status of an error response. */
 static int await_load_base_text(struct request *rq, const json_t *body, const char **out)
 {
-	int rc, status = 0;
-	const char *sha = api_json_text(rq, body, "Readme", "base_sha", false, &status);
+	const char *sha = strict_json_text(body, "base_sha");
+	int rc;
 
-	if (status != 0 || sha == NULL)
-		return status;
+	if (sha == NULL)
+		return 0;
 	rc = await_package_readme(rq->worker->metadb, rq->arena, rq->package_id, out);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the readme");

@@ -18,10 +18,8 @@
 #include "gateway/request/time.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/repositories.h"
-#include "proto/base/utf8.h"
 #include "proto/model/name.h"
 
-#define TEXT_MAX     256 /* characters of q */
 #define ACCOUNTS_MAX 12
 
 static int invalid(struct request *rq, const char *field)
@@ -50,7 +48,7 @@ static int read_text(struct request *rq, struct package_query *q)
 		return 0;
 	while (text[i] != '\0' && !isalnum((unsigned char)text[i]) && !(text[i] & 0x80))
 		i++;
-	return text[i] == '\0' || utf8_count(text) > TEXT_MAX ? invalid(rq, "q") : 0;
+	return text[i] == '\0' ? invalid(rq, "q") : 0;
 }
 
 static int read_since(struct request *rq, struct package_query *q)

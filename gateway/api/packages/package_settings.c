@@ -8,6 +8,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/packages/package_settings.h"
 
 static const char *fold(struct request *rq, const char *login)
@@ -21,17 +22,11 @@ int api_package_visibility(struct request *rq)
 					 .field = "visibility",
 					 .there = rq->repo.namespace};
 	struct actor who = auth_actor(rq);
-	const char *text;
-	json_t *body;
-	int rc, status = await_api_json(rq, &body);
+	const char *text = strict_json_text(rq->said, "visibility");
+	int rc, status;
 
-	if (status != 0)
-		return status;
-	text = api_json_text(rq, body, "Package", "visibility", true, &status);
-	if (status != 0)
-		return status;
-	if (visibility_parse(text, &change.visibility) < 0)
-		return api_json_invalid(rq, "Package", "visibility", "invalid");
+	if (text == NULL || visibility_parse(text, &change.visibility) < 0)
+		return api_json_invalid(rq, "Package", "visibility", "missing_field");
 	rc = await_package_visibility_set(rq->worker->metadb, &who, rq->package_id,
 					  change.visibility);
 	status = await_settings_end(rq, rc, &change);
@@ -43,16 +38,14 @@ static int read_repository(struct request *rq, const json_t *body, const char **
 			   const char **repo)
 {
 	int status = 0;
-	const char *full = api_json_text(rq, body, "Package", "repository", false, &status);
+	const char *full = strict_json_text(body, "repository");
 	const char *slash;
 
-	if (status == 0 && full == NULL) {
+	if (full == NULL) {
 		*owner = api_json_text(rq, body, "Package", "owner", true, &status);
 		*repo = api_json_text(rq, body, "Package", "repo", true, &status);
 		return status;
 	}
-	if (status != 0)
-		return status;
 	slash = strchr(full, '/');
 	if (slash == NULL || slash == full || slash[1] == '\0')
 		return api_json_wrong(rq, "Package", "repository",

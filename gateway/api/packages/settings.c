@@ -129,25 +129,3 @@ int await_settings_end(struct request *rq, int rc, const struct settings_change 
 	status = await_auth_refresh(rq);
 	return status != 0 ? status : reply_failure(rq, ERR_UNAVAILABLE, c->doing);
 }
-
-int settings_role(struct request *rq, const json_t *body, enum role *out)
-{
-	int status = 0;
-	const char *text = api_json_text(rq, body, "Package", "role", true, &status);
-
-	if (status == 0 && role_parse(text, out) < 0)
-		status = api_json_invalid(rq, "Package", "role", "invalid");
-	return status;
-}
-
-int settings_flag(struct request *rq, const json_t *body, const char *field, bool *out)
-{
-	const json_t *value = json_object_get(body, field);
-
-	if (value == NULL)
-		return api_json_invalid(rq, "Package", field, "missing_field");
-	if (!json_is_boolean(value))
-		return api_json_invalid(rq, "Package", field, "invalid");
-	*out = json_is_true(value);
-	return 0;
-}

@@ -33,9 +33,3 @@ int await_settings_end(struct request *rq, int rc, const struct settings_change 
 
 /* 403 for a "package" or "version" whose transfer or restore has failed with ERR_DENIED. */
 int settings_refuse_quota(struct request *rq, const char *what, const char *owner);
-
-/* The required `role` of a body: 0, or the status of an error answer (422). */
-int settings_role(struct request *rq, const json_t *body, enum role *out) MUST_CHECK;
-/* A required boolean of a body: 0, or the status of an error answer (422). */
-int settings_flag(struct request *rq, const json_t *body, const char *field,
-		  bool *out) MUST_CHECK;

@@ -9,6 +9,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/packages/versions.h"
 #include "metadb/registry/deletes.h"
 #include "metadb/registry/manifests.h"
@@ -53,8 +54,6 @@ static int read_target(struct request *rq, const json_t *body, struct digest *ro
 
 	if (status != 0)
 		return status;
-	if (id != NULL && (!json_is_integer(id) || json_integer_value(id) <= 0))
-		return api_json_invalid(rq, "Tag", "version_id", "invalid");
 	out->version = json_integer_value(id);
 	if (text == NULL)
 		return 0;
@@ -71,16 +70,15 @@ static int read_target(struct request *rq, const json_t *body, struct digest *ro
 static int read_base(struct request *rq, const json_t *body, bool may_be_empty,
 		     const char **out)
 {
-	const json_t *base = json_object_get(body, "base_digest");
 	struct digest parsed;
 
-	*out = json_string_value(base);
+	*out = strict_json_text(body, "base_digest");
 	if (request_header(rq, "If-Match") != NULL ||
 	    request_header(rq, "If-None-Match") != NULL)
 		return api_json_wrong(rq, "Tag", "base_digest",
 				      "must be used instead of If-Match and If-None-Match");
-	if (base == NULL || (*out != NULL && may_be_empty && **out == '\0') ||
-	    (*out != NULL && digest_parse(*out, strlen(*out), &parsed) == 0))
+	if (*out == NULL || (may_be_empty && **out == '\0') ||
+	    digest_parse(*out, strlen(*out), &parsed) == 0)
 		return 0;
 	return api_json_wrong(rq, "Tag", "base_digest", "must be a digest%s",
 			      may_be_empty ? ", or empty if the tag must not exist" : "");

@@ -12,40 +12,17 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/retention/bulk.h"
 #include "proto/async/task.h"
 #include "proto/model/tag_glob.h"
 
-#define PATTERNS_MAX 20
-#define KEEP_MAX     1000000
 #define CURSOR_PARTS (4 + 2 * RETENTION_GROUPS)
 #define TURN_EFFECTS 500 /* formatted before other tasks run */
 
 static int invalid(struct request *rq, const char *field)
 {
 	return api_json_invalid(rq, "PackageVersion", field, "invalid");
-}
-
-static bool read_flag(struct request *rq, const json_t *body, const char *field, int *status)
-{
-	const json_t *value = json_object_get(body, field);
-
-	if (*status == 0 && value != NULL && !json_is_boolean(value))
-		*status = invalid(rq, field);
-	return json_is_true(value);
-}
-
-static int64_t read_number(struct request *rq, const json_t *body, const char *field,
-			   int64_t least, int64_t most, int64_t usual, int *status)
-{
-	const json_t *value = json_object_get(body, field);
-	int64_t n = json_integer_value(value);
-
-	if (value == NULL)
-		return usual;
-	if (*status == 0 && (!json_is_integer(value) || n < least || n > most))
-		*status = invalid(rq, field);
-	return n;
 }
 
 static int read_patterns(struct request *rq, const json_t *body, struct bulk_request *q)
@@ -59,59 +36,29 @@ static int read_patterns(struct request *rq, const json_t *body, struct bulk_req
 	if (q->untagged)
 		return api_json_wrong(rq, "PackageVersion", "tags",
 				      "cannot be combined with untagged");
-	if (!json_is_array(list) || n == 0 || n > PATTERNS_MAX)
-		return invalid(rq, "tags");
 	patterns = arena_alloc(rq->arena, n * sizeof(*patterns));
 	for (size_t i = 0; i < n; i++) {
 		patterns[i] = json_string_value(json_array_get(list, i));
-		if (patterns[i] == NULL || tag_glob_like(rq->arena, patterns[i]) == NULL)
+		if (tag_glob_like(rq->arena, patterns[i]) == NULL)
 			return invalid(rq, "tags");
 	}
 	q->tags = (struct retention_globs){.glob = patterns, .count = n};
 	return 0;
 }
 
-/* An empty list is rejected: it must not select every version. */
-static int read_ids(struct request *rq, const json_t *body, struct bulk_request *q)
-{
-	const json_t *list = json_object_get(body, "ids");
-	size_t n = json_array_size(list);
-
-	if (list != NULL && (n == 0 || n > BULK_PAGE_MAX))
-		return api_json_wrong(rq, "PackageVersion", "ids",
-				      "must be a list of 1 to %d version IDs", BULK_PAGE_MAX);
-	for (size_t i = 0; i < n; i++) {
-		int64_t id = json_integer_value(json_array_get(list, i));
-
-		if (id < 1)
-			return invalid(rq, "ids");
-		int64_list_add(rq->arena, &q->ids, &id, 1);
-	}
-	return 0;
-}
-
-static int read_kinds(struct request *rq, const json_t *body, struct bulk_request *q)
+static void read_ids_and_kinds(struct request *rq, const json_t *body, struct bulk_request *q)
 {
 	static const char *const words[] = {"image",	 "index",    "child", "attestation",
 					    "signature", "artifact", "cache"};
-	const size_t count = sizeof(words) / sizeof(words[0]);
-	const json_t *list = json_object_get(body, "kinds");
+	const json_t *one;
+	size_t i;
 
-	if (list == NULL)
-		return 0;
-	if (!json_is_array(list) || json_array_size(list) == 0 || json_array_size(list) > count)
-		return invalid(rq, "kinds");
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		const char *word = json_string_value(json_array_get(list, i));
-		size_t k = 0;
-
-		while (word != NULL && k < count && strcmp(word, words[k]) != 0)
-			k++;
-		if (word == NULL || k == count)
-			return invalid(rq, "kinds");
-		q->kinds |= 1u << k;
-	}
-	return 0;
+	json_array_foreach(json_object_get(body, "ids"), i, one)
+		int64_list_add(rq->arena, &q->ids, &(int64_t){json_integer_value(one)}, 1);
+	json_array_foreach(json_object_get(body, "kinds"), i, one)
+		for (size_t k = 0; k < sizeof(words) / sizeof(words[0]); k++)
+			if (strcmp(json_string_value(one), words[k]) == 0)
+				q->kinds |= 1u << k;
 }
 
 /* A checksum of what the ranks in a cursor depend on; 0 without `keep`. It omits the times,
@@ -134,14 +81,13 @@ static long long ranking_checksum(const struct bulk_request *q)
 static int read_cursor(struct request *rq, const json_t *body, const struct bulk_request *q,
 		       struct bulk_cursor *out)
 {
-	int status = 0, count = 0, end;
-	const char *text =
-		api_json_short_text(rq, body, "PackageVersion", "cursor", 256, &status);
+	const char *text = strict_json_text(body, "cursor");
+	int count = 0, end;
 	long long n[CURSOR_PARTS] = {0};
 
 	*out = (struct bulk_cursor){.before = INT64_MAX};
-	if (status != 0 || text == NULL)
-		return status;
+	if (text == NULL)
+		return 0;
 	do {
 		if (count == CURSOR_PARTS || sscanf(text, "%18lld%n", &n[count], &end) != 1 ||
 		    n[count++] < 0)
@@ -191,7 +137,7 @@ static int check_conditions(struct request *rq, const struct bulk_request *q)
 /* 0 if the field is absent; a time up to 1970 reads as 1, which no version precedes either. */
 static int64_t read_time(struct request *rq, const json_t *body, const char *field, int *status)
 {
-	const char *text = api_json_text(rq, body, "PackageVersion", field, false, status);
+	const char *text = strict_json_text(body, field);
 	int64_t at = 0;
 
 	if (*status != 0 || text == NULL)
@@ -203,26 +149,21 @@ static int64_t read_time(struct request *rq, const json_t *body, const char *fie
 
 static int read_request(struct request *rq, const json_t *body, struct bulk_request *q)
 {
+	const json_t *limit = json_object_get(body, "limit");
 	int status = 0;
-	const char *mode =
-		api_json_text(rq, body, "PackageVersion", "dependents", false, &status);
 
 	q->older = read_time(rq, body, "older_than", &status);
 	q->unpulled = read_time(rq, body, "last_pulled_before", &status);
-	q->untagged = read_flag(rq, body, "untagged", &status);
-	q->force = read_flag(rq, body, "force", &status);
-	q->dry_run = read_flag(rq, body, "dry_run", &status);
-	q->popular = read_flag(rq, body, "popular", &status);
-	q->keep = read_number(rq, body, "keep", 0, KEEP_MAX, 0, &status);
-	q->limit = (int32_t)read_number(rq, body, "limit", 1, BULK_PAGE_MAX, BULK_PAGE_MAX,
-					&status);
+	q->untagged = json_is_true(json_object_get(body, "untagged"));
+	q->force = json_is_true(json_object_get(body, "force"));
+	q->dry_run = json_is_true(json_object_get(body, "dry_run"));
+	q->popular = json_is_true(json_object_get(body, "popular"));
+	q->keep = json_integer_value(json_object_get(body, "keep"));
+	q->limit = limit != NULL ? (int32_t)json_integer_value(limit) : BULK_PAGE_MAX;
+	read_ids_and_kinds(rq, body, q);
 	if (status == 0)
-		status = api_version_mode(rq, mode, &q->mode);
-	if (status == 0)
-		status = read_patterns(rq, body, q);
-	if (status == 0)
-		status = read_ids(rq, body, q);
-	return status != 0 ? status : read_kinds(rq, body, q);
+		status = api_version_mode(rq, strict_json_text(body, "dependents"), &q->mode);
+	return status != 0 ? status : read_patterns(rq, body, q);
 }
 
 static int await_reply(struct request *rq, const struct bulk_request *q,

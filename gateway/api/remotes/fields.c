@@ -1,6 +1,6 @@
 /*
- * Validates and normalizes the fields of a remote. Their types were already checked against the
- * OpenAPI description, and unknown fields rejected.
+ * Validates and normalizes the fields of a remote. Their types and limits were already checked
+ * against the OpenAPI description, and unknown fields rejected.
  */
 #include "gateway/api/remotes/fields.h"
 
@@ -17,9 +17,7 @@
 #include "proto/model/tag_glob.h"
 #include "proto/settings/settings.h"
 
-#define GLOBS_MAX     100
 #define WILDCARDS_MAX 8
-#define PLATFORMS_MAX 16
 #define USERNAME_MAX  255
 #define PASSWORD_MAX  8192 /* a Google service account key has about 2,400 bytes */
 #define CA_MAX	      (256 * 1024)
@@ -257,9 +255,6 @@ static int read_globs(struct form *f, const char *field, bool tags)
 	struct arena *a = f->rq->arena;
 	size_t i;
 
-	if (list != NULL && (json_array_size(list) == 0 || json_array_size(list) > GLOBS_MAX))
-		return REJECT(f, field, "must have 1 to %d patterns; \"*\" matches everything",
-			      GLOBS_MAX);
 	json_array_foreach(list, i, one) {
 		const char *glob = json_string_value(one);
 
@@ -347,8 +342,6 @@ static int read_prefetch(struct form *f)
 	int status;
 	size_t i;
 
-	if (json_array_size(list) > PLATFORMS_MAX)
-		return REJECT(f, "prefetch", "must have at most %d platforms", PLATFORMS_MAX);
 	json_array_foreach(list, i, one)
 		if ((status = check_platform(f, i, json_string_value(one))) != 0)
 			return status;
@@ -356,13 +349,10 @@ static int read_prefetch(struct form *f)
 	return 0;
 }
 
-static int read_cache_limits(struct form *f)
+static int read_default_path(struct form *f)
 {
-	const json_t *size = json_object_get(f->body, "max_size");
 	const char *path = text_of(f, "default_path");
 
-	if (json_is_integer(size) && json_integer_value(size) < 1)
-		return api_json_invalid(f->rq, REMOTE_RESOURCE, "max_size", "invalid");
 	if (path != NULL && !repository_valid(path, strlen(path)))
 		return REJECT(f, "default_path",
 			      "must be a lowercase path such as library, or null");
@@ -426,7 +416,7 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 			set_text(&f, optional[i], NULL);
 	if ((status = read_mode(&f)) != 0 || (status = read_urls(&f)) != 0 ||
 	    (status = read_api_prefix(&f)) != 0 || (status = read_ca_certificate(&f)) != 0 ||
-	    (status = read_login(&f)) != 0 || (status = read_cache_limits(&f)) != 0 ||
+	    (status = read_login(&f)) != 0 || (status = read_default_path(&f)) != 0 ||
 	    (status = read_prefetch(&f)) != 0 ||
 	    (status = read_globs(&f, "packages", false)) != 0 ||
 	    (status = read_globs(&f, "tags", true)) != 0 ||

@@ -8,6 +8,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/host.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/remotes/mirrors.h"
 
 #define RESOURCE "Mirror"
@@ -63,12 +64,9 @@ int api_mirror_list(struct request *rq)
 /* Returns 0, or the status of an error response. */
 static int read_mirror(struct request *rq, const json_t *body, struct mirror *m)
 {
-	int status = 0;
-	const char *login = api_json_text(rq, body, RESOURCE, "organization", false, &status);
-	const char *server = api_json_text(rq, body, RESOURCE, "server_name", false, &status);
+	const char *login = strict_json_text(body, "organization");
+	const char *server = strict_json_text(body, "server_name");
 
-	if (status != 0)
-		return status;
 	if (json_object_get(body, "organization") == NULL)
 		return api_json_invalid(rq, RESOURCE, "organization", "missing_field");
 	m->host = mirror_host(rq, request_param(rq, "host"));

@@ -14,8 +14,6 @@
 #include "metadb/retention/stored.h"
 #include "proto/json/json_arena.h"
 
-#define RUN_PACKAGES_MAX 1000
-
 static int reply_lookup_failure(struct request *rq, int rc)
 {
 	return rc == ERR_NOT_FOUND ? reply_api_error(rq, 404, "Not Found")
@@ -253,8 +251,6 @@ int api_remote_run(struct request *rq)
 
 	if (status != 0)
 		return status;
-	if (list != NULL && (count == 0 || count > RUN_PACKAGES_MAX))
-		return api_json_invalid(rq, REMOTE_RESOURCE, "packages", "invalid");
 	if (list != NULL)
 		names = arena_alloc(rq->arena, count * sizeof(*names));
 	for (size_t i = 0; i < count && status == 0; i++) {

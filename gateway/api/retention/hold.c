@@ -13,9 +13,8 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-#define DIGESTS_MAX 1000
-#define DAYS	    7
-#define DAY	    86400
+#define DAYS 7
+#define DAY  86400
 
 int api_hold_list(struct request *rq)
 {
@@ -49,13 +48,13 @@ static int read_digests(struct request *rq, const json_t *list, struct digest **
 {
 	size_t n = json_array_size(list);
 
-	if (!json_is_array(list) || n == 0 || n > DIGESTS_MAX)
+	if (list == NULL)
 		return api_json_invalid(rq, "Hold", "digests", "invalid");
 	*out = arena_alloc(rq->arena, n * sizeof(**out));
 	for (size_t i = 0; i < n; i++) {
 		const char *text = json_string_value(json_array_get(list, i));
 
-		if (text == NULL || digest_parse(text, strlen(text), &(*out)[i]) < 0)
+		if (digest_parse(text, strlen(text), &(*out)[i]) < 0)
 			return api_json_wrong(
 				rq, "Hold", "digests",
 				"digests[%zu] must be a digest such as sha256:9f86d08…", i);

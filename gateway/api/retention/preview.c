@@ -16,6 +16,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/retention/evaluate.h"
 #include "metadb/retention/stored.h"
 
@@ -83,14 +84,11 @@ static int read_cursor(struct request *rq, const json_t *body, struct preview *p
 static int await_read_request(struct request *rq, json_t *body, struct preview *p)
 {
 	int status = await_read_draft(rq, body, p);
-	const char *at;
+	const char *at = strict_json_text(body, "at");
 
 	if (status == 0)
 		status = read_cursor(rq, body, p);
-	if (status != 0)
-		return status;
-	p->kept = api_json_flag(rq, body, "Retention", "kept", &status);
-	at = api_json_text(rq, body, "Retention", "at", false, &status);
+	p->kept = json_is_true(json_object_get(body, "kept"));
 	if (status == 0 && at != NULL && api_json_time_parse(at, &p->at) < 0)
 		status = api_json_invalid(rq, "Retention", "at", "invalid");
 	return status;

@@ -36,14 +36,11 @@ static int await_reply_quota(struct request *rq, const struct subject *of)
 }
 
 /* Reads a limit; null becomes -1. Returns 0, or the status of an error response. */
-static int read_limit(struct request *rq, const json_t *body, const char *field, int64_t *out)
+static int64_t read_limit(const json_t *body, const char *field)
 {
 	const json_t *value = json_object_get(body, field);
 
-	*out = json_is_integer(value) ? json_integer_value(value) : -1;
-	if (value == NULL || json_is_null(value) || *out >= 0)
-		return 0;
-	return api_json_invalid(rq, "Quota", field, "invalid");
+	return json_is_integer(value) ? json_integer_value(value) : -1;
 }
 
 static int await_set_quota(struct request *rq, const struct subject *of)
@@ -57,14 +54,11 @@ static int await_set_quota(struct request *rq, const struct subject *of)
 	    json_object_get(body, "size") == NULL)
 		status = api_json_wrong(rq, "Quota", "used_size",
 					"is read-only; set size to change the limit");
-	if (status == 0)
-		status = read_limit(rq, body, "size", &q.bytes);
-	if (status == 0)
-		status = read_limit(rq, body, "warn_size", &q.warn);
-	if (status == 0)
-		status = read_limit(rq, body, "versions", &q.versions);
 	if (status != 0)
 		return status;
+	q.bytes = read_limit(body, "size");
+	q.warn = read_limit(body, "warn_size");
+	q.versions = read_limit(body, "versions");
 	rc = await_quota_set(rq->worker->metadb, &who, of->account_id, of->package_id, &q);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");

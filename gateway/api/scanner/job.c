@@ -8,6 +8,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
+#include "gateway/text/strict_json.h"
 #include "gateway/transfer/blob_read.h"
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
@@ -68,9 +69,7 @@ int api_scan_job_take(struct request *rq)
 
 	if (rc != 0)
 		return rc;
-	built = api_json_text(rq, body, RESOURCE, "database_built_at", false, &rc);
-	if (rc != 0)
-		return rc;
+	built = strict_json_text(body, "database_built_at");
 	if (built != NULL && api_json_time_parse(built, &built_at) < 0)
 		return api_json_invalid(rq, RESOURCE, "database_built_at", "invalid");
 	if (built_at > (int64_t)time(NULL) + DATABASE_AHEAD_SECONDS)

@@ -7,6 +7,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/trust/scan_jobs.h"
 #include "metadb/trust/scanners.h"
 
@@ -57,7 +58,6 @@ int api_scanner_create(struct request *rq)
 {
 	const char *name, *token;
 	json_t *body;
-	bool replace;
 	int status = await_api_json(rq, &body);
 
 	if (status != 0)
@@ -68,8 +68,7 @@ int api_scanner_create(struct request *rq)
 			"A token that expires cannot register a scanner, because scanner "
 			"tokens never expire. Use a token without an expiration date");
 	name = api_json_text(rq, body, RESOURCE, "name", true, &status);
-	token = api_json_text(rq, body, RESOURCE, "token", false, &status);
-	replace = api_json_flag(rq, body, RESOURCE, "replace", &status);
+	token = strict_json_text(body, "token");
 	if (status != 0)
 		return status;
 	if (!scanner_name_valid(name))
@@ -78,8 +77,9 @@ int api_scanner_create(struct request *rq)
 		return api_json_wrong(rq, RESOURCE, "token",
 				      "must be " SCANNER_TOKEN_PREFIX
 				      " followed by 40 random letters or digits");
-	return await_register(
-		rq, name, token != NULL ? token : scanner_token_generate(rq->arena), replace);
+	return await_register(rq, name,
+			      token != NULL ? token : scanner_token_generate(rq->arena),
+			      json_is_true(json_object_get(body, "replace")));
 }
 
 int api_scanner_delete(struct request *rq)

@@ -10,6 +10,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/cluster/map_watch.h"
 
 #define RESOURCE "Maintenance"
@@ -69,26 +70,6 @@ static int await_show(struct request *rq, const struct mode_fields *l)
 	return reply_one(rq, json);
 }
 
-/*
- * Refuses parameters for a later start, and for exceptions by address: 0, or the status of an
- * error answer.
- */
-static int refuse_the_rest(struct request *rq, const json_t *body)
-{
-	const json_t *list = json_object_get(body, "ip_exception_list");
-	int status = 0;
-	const char *when = api_json_text(rq, body, RESOURCE, "when", false, &status);
-
-	if (status != 0)
-		return status;
-	if (when != NULL && strcmp(when, "now") != 0)
-		return api_json_invalid(rq, RESOURCE, "when", "invalid");
-	if (list != NULL && !json_is_null(list) &&
-	    (!json_is_array(list) || json_array_size(list) > 0))
-		return api_json_invalid(rq, RESOURCE, "ip_exception_list", "invalid");
-	return 0;
-}
-
 static int await_set(struct request *rq, const struct mode_fields *l)
 {
 	struct actor who = auth_actor(rq);
@@ -98,17 +79,12 @@ static int await_set(struct request *rq, const struct mode_fields *l)
 	int rc, status;
 
 	status = await_api_json(rq, &body);
-	if (status == 0)
-		status = refuse_the_rest(rq, body);
 	if (status != 0)
 		return status;
 	enabled = json_object_get(body, "enabled");
-	if (!json_is_boolean(enabled))
-		return api_json_invalid(rq, RESOURCE, "enabled",
-					enabled == NULL ? "missing_field" : "invalid");
-	message = api_json_text(rq, body, RESOURCE, l->message_field, false, &status);
-	if (status != 0)
-		return status;
+	if (enabled == NULL)
+		return api_json_invalid(rq, RESOURCE, "enabled", "missing_field");
+	message = strict_json_text(body, l->message_field);
 	if (message != NULL && strlen(message) > MODE_MESSAGE_MAX)
 		return api_json_invalid(rq, RESOURCE, l->message_field, "too_long");
 	rc = await_mode_set(rq->worker->metadb, &who, l->mode, json_is_true(enabled), message);

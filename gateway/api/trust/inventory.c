@@ -22,7 +22,6 @@
 #include "metadb/retention/stored.h"
 #include "metadb/trust/policies.h"
 #include "metadb/trust/reports.h"
-#include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
 #include "proto/model/version_order.h"
 #include "proto/settings/settings.h"
@@ -38,16 +37,10 @@ static struct api_slots searches = {
 	.what = "inventory searches", .total = 2, .per_caller = 1, .wait_ms = 10000};
 
 /* Copies a text parameter to the search, if it was sent. */
-static int read_text(struct request *rq, json_t *search, const char *name, size_t max)
+static void read_text(struct request *rq, json_t *search, const char *name)
 {
-	const char *text = request_query(rq, name);
-
-	if (text == NULL)
-		return 0;
-	if (*text == '\0' || !utf8_valid(text) || utf8_count(text) > max)
-		return api_json_invalid(rq, RESOURCE, name, "invalid");
-	json_object_set_new(search, name, json_string(text));
-	return 0;
+	if (request_query(rq, name) != NULL)
+		json_object_set_new(search, name, json_string(request_query(rq, name)));
 }
 
 static int read_flag(struct request *rq, json_t *search, const char *name)
@@ -102,7 +95,6 @@ static int read_subject(struct request *rq, json_t *search)
 {
 	bool component = request_query(rq, "component") != NULL;
 	const char *below = request_query(rq, "below");
-	int status;
 
 	if (component == (request_query(rq, "vulnerability") != NULL))
 		return api_json_wrong(rq, RESOURCE, "component", "%s",
@@ -118,10 +110,10 @@ static int read_subject(struct request *rq, json_t *search)
 			      comparable_version(rq->arena, below) == NULL))
 		return api_json_wrong(rq, RESOURCE, "below",
 				      "must be a version number, such as 2.17.0");
-	status = read_text(rq, search, "component", 512);
-	if (status == 0)
-		status = read_text(rq, search, "type", 64);
-	return status != 0 ? status : read_text(rq, search, "vulnerability", 128);
+	read_text(rq, search, "component");
+	read_text(rq, search, "type");
+	read_text(rq, search, "vulnerability");
+	return 0;
 }
 
 struct search_job {

@@ -223,7 +223,7 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 	const char *type = json_string_value(json_object_get(body, "type"));
 	json_t *document;
 
-	if (type == NULL || (strcmp(type, "key") != 0 && strcmp(type, "keyless") != 0))
+	if (type == NULL)
 		return api_json_wrong(rq, "Signer", "type", "must be key or keyless");
 	document = arena_own_json(rq->arena, json_pack("{s:s}", "type", type));
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
