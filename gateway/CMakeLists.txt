@@ -52,7 +52,7 @@ packhouse_library(packhouse_requests
 packhouse_program(packhouse-gateway
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
-	api/kept.c api/object.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
+	api/changes.c api/kept.c api/object.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
 	api/accounts/account.c api/accounts/account_json.c api/accounts/account_list.c api/accounts/avatar.c
 	api/accounts/invitation.c api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
 	api/contents/config.c api/contents/contents.c api/contents/files.c api/contents/tag_history.c

@@ -16,7 +16,7 @@ file(GLOB object_rows CONFIGURE_DEPENDS objects/*.c)
 
 packhouse_library(packhouse_metadb
 	open.c
-	accounts/account_changes.c accounts/account_list.c accounts/account_row.c accounts/accounts.c
+	accounts/account_changes.c accounts/account_list.c accounts/accounts.c
 	accounts/audit_log.c accounts/forges.c accounts/former_names.c accounts/organization_rows.c accounts/repositories.c
 	accounts/repository_access.c accounts/robots.c accounts/teams.c
 	cluster/cluster_rows.c cluster/collect.c cluster/consistency.c cluster/gateway_key.c cluster/keys.c cluster/layout.c

@@ -67,3 +67,11 @@ void api_kept_add(json_t *object, const char *schema, const char *kept)
 	json_object_update_new(object, api_kept_fields(schema, there));
 	json_decref(there);
 }
+
+void api_kept_into(struct request *rq, const json_t *body, json_t *changes, int *status)
+{
+	const char *text = api_kept_read(rq, body, status);
+
+	if (text != NULL)
+		json_object_set_new(changes, "kept", json_loads(text, 0, NULL));
+}

@@ -26,3 +26,4 @@ const char *api_kept_text(struct request *rq, json_t *kept, int *status);
 void api_kept_add(json_t *object, const char *schema, const char *kept);
 /* Returns a new object with a schema's fields, from the column `kept` or their defaults. */
 json_t *api_kept_fields(const char *schema, const json_t *kept);
+void api_kept_into(struct request *rq, const json_t *body, json_t *changes, int *status);

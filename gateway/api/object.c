@@ -75,13 +75,7 @@ static json_t *format_url(struct request *rq, const json_t *path)
 /* Reads USER_ROW() or ACCOUNT_ROW(). The ID is NULL if an outer join found no account. */
 static json_t *format_account(struct request *rq, const json_t *row)
 {
-	struct account a = {
-		.id = json_integer_value(json_array_get(row, 0)),
-		.kind = (enum account_kind)json_integer_value(json_array_get(row, 1)),
-		.login = json_string_value(json_array_get(row, 2)),
-		.site_admin = json_is_true(json_array_get(row, 3)),
-		.description = json_string_value(json_array_get(row, 4)),
-	};
+	struct account a = account_of(row);
 
 	if (a.id == 0)
 		return json_null();
@@ -94,6 +88,25 @@ static json_t *format_visibility(struct request *rq, const json_t *value)
 {
 	(void)rq;
 	return json_string(visibility_name((enum visibility)json_integer_value(value)));
+}
+
+static json_t *format_visibilities(struct request *rq, const json_t *bits)
+{
+	json_t *list = json_array();
+
+	(void)rq;
+	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++)
+		if (json_integer_value(bits) & 1 << v)
+			json_array_append_new(list,
+					      json_string(visibility_name((enum visibility)v)));
+	return list;
+}
+
+static json_t *format_role_name(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(
+		repository_role_name((enum repository_role)json_integer_value(value)));
 }
 
 static json_t *format_repository_role(struct request *rq, const json_t *value)
@@ -113,6 +126,8 @@ static const struct {
 	{"user", format_account},
 	{"account", format_account},
 	{"visibility", format_visibility},
+	{"visibilities", format_visibilities},
+	{"role_name", format_role_name},
 	{"repository_role", format_repository_role},
 };
 

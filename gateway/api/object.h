@@ -15,7 +15,9 @@
  *   user              USER_ROW("a")       api_account_brief(), for any kind of account
  *   account           ACCOUNT_ROW("a")    the same, but api_org_brief() for an organization
  *   visibility        enum visibility     its name
- *   repository_role   enum                api_repository_role_into()
+ *   visibilities      1 << visibility, …  a list of names
+ *   role_name         a repository role   its name
+ *   repository_role   the same            api_repository_role_into()
  *   SchemaName        a `kept` column     that schema's stored fields (kept.h), even for NULL
  */
 #pragma once

@@ -9,10 +9,10 @@
 
 #include "metadb/accounts/accounts.h"
 
-/* NULL leaves a value as it is; the members of `kept`, a JSON object, are merged into the
- * stored ones. The caller checks lengths. EMAIL_TAKEN. */
+/* `changes`: see profile_edit() in schema/functions/accounts.sql. The caller checks lengths.
+ * EMAIL_TAKEN. */
 int await_profile_set(struct metadb *db, const struct actor *who, int64_t account,
-		      const char *name, const char *email, const char *kept) MUST_CHECK;
+		      const json_t *changes) MUST_CHECK;
 
 /*
  * Renames a user or organization. The login must be folded, valid and not reserved; the old one
@@ -40,17 +40,7 @@ int await_user_delete(struct metadb *db, struct arena *a, const struct actor *wh
 int await_organization_delete(struct metadb *db, const struct actor *who,
 			      int64_t organization) MUST_CHECK;
 
-/* The new values; NULL, or −1, leaves a value as it is. */
-struct organization_change {
-	const char *name, *description, *email;
-	const char *kept; /* a JSON object that is merged into the stored one */
-	int base_role;
-	int members_create;
-	int visibilities;
-	int default_visibility;
-	int default_inherits;
-	int sso_required;
-};
-/* ERR_CONFLICT: the default visibility is not one of those that are allowed. */
+/* `changes`: see organization_edit() in schema/functions/organizations.sql. ERR_CONFLICT: the
+ * default visibility is not one of those that are allowed. */
 int await_organization_set(struct metadb *db, const struct actor *who, int64_t organization,
-			   const struct organization_change *c) MUST_CHECK;
+			   const json_t *changes) MUST_CHECK;

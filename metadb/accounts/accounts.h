@@ -8,37 +8,24 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 #include "proto/model/access.h"
 
 enum account_kind { ACCOUNT_USER = 1, ACCOUNT_ORGANIZATION = 2, ACCOUNT_ROBOT = 3 };
 enum membership { MEMBERSHIP_NONE = 0, MEMBERSHIP_MEMBER = 1, MEMBERSHIP_OWNER = 2 };
 
-/* An organization's rules for its members and packages; unused for users. */
-struct organization_rules {
-	int base_role; /* role of members on its repositories, as repository_grant.role: 0, 1,
-			  3, 5 */
-	bool members_create;   /* may members create packages? Otherwise only owners */
-	unsigned visibilities; /* allowed for packages: bits 1 << enum visibility */
-	enum visibility default_visibility;
-	bool default_inherits; /* a package that is linked when it is published inherits access
-				*/
-	bool sso_required;
-};
-
+/* What code decides on. The fields that are only shown are in `row`. */
 struct account {
 	int64_t id;
 	enum account_kind kind;
 	const char *login;
-	const char *name;	 /* profile name, "" when there is none */
-	const char *email;	 /* "" when there is none */
-	const char *description; /* "" when there is none */
 	bool site_admin;
-	int64_t suspended_at; /* 0: not */
-	int64_t created_at;
-	int64_t updated_at;
-	const char *kept; /* schema/tables/accounts.sql: a JSON object, "" or NULL for none */
-	struct organization_rules rules;
+	const char *description; /* NULL in USER_ROW() */
+	/* The rest is set only by the lookups below. */
+	int base_role; /* role of members on its repositories, as repository_grant.role: 0, 1,
+			  3, 5 */
+	bool sso_required, suspended;
+	const json_t *row; /* ACCOUNT_COLUMNS */
 };
 
 /* An account as one column, for the formats `user` and `account` of gateway/api/object.h. The
@@ -46,6 +33,22 @@ struct account {
 #define USER_FIELDS(a) a ".id, " a ".kind, " a ".login, " a ".site_admin"
 #define USER_ROW(a)    "ROW(" USER_FIELDS(a) ")"
 #define ACCOUNT_ROW(a) "ROW(" USER_FIELDS(a) ", " a ".description)"
+
+/* Reads either of them. */
+struct account account_of(const json_t *value);
+
+/* The full form of `account a`; gateway/api/accounts/account_json.c selects what a caller sees.
+ */
+#define ACCOUNT_COLUMNS                                                              \
+	ACCOUNT_ROW("a")                                                             \
+	" AS \":account\", nullif(a.name, '') AS name, "                             \
+	"nullif(a.email, '') AS email, a.created_at, a.updated_at, a.suspended_at, " \
+	"a.base_role AS \"rules.default_repository_permission:role_name\", "         \
+	"a.creators <> 0 AS \"rules.members_can_create_packages\", "                 \
+	"a.visibilities AS \"rules.package_visibilities:visibilities\", "            \
+	"a.default_visibility AS \"rules.default_package_visibility:visibility\", "  \
+	"a.default_inherits AS \"rules.packages_inherit_access_default\", "          \
+	"a.sso_required AS \"rules.sso_required\", a.kept AS _kept"
 
 /* An account that is not deleted; ERR_NOT_FOUND. */
 int await_account_by_login(struct metadb *db, struct arena *a, const char *login,

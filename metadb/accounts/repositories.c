@@ -49,8 +49,6 @@ void repository_from_row(struct pg_rows *r, int row, struct arena *a, struct rep
 	out->owner = (struct account){.id = pg_int(r, row, 1),
 				      .kind = (enum account_kind)pg_int(r, row, 2),
 				      .login = arena_strdup(a, pg_text(r, row, 3)),
-				      .name = "",
-				      .email = "",
 				      .site_admin = pg_bool(r, row, 4)};
 	out->name = arena_strdup(a, pg_text(r, row, 5));
 	out->visibility = (enum visibility)pg_int(r, row, 6);

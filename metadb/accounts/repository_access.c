@@ -7,16 +7,17 @@
 #include "metadb/accounts/repository_row.h"
 #include "metadb/core/metadb_private.h"
 
+#define COLLABORATOR USER_ROW("a") " AS \":user\", l.role AS \":repository_role\""
+
 int await_collaborator_list(struct metadb *db, struct arena *a, int64_t repository,
 			    enum collaborator_kind among, enum repository_role least,
 			    const struct list_part *part, struct db_page *out)
 {
 	int rc = await_db_page(
 		db, a,
-		DB_READ("SELECT " USER_ROW("a") " AS \":user\", l.role AS \":repository_role\" "
-						"FROM list_collaborators($1, $2, $3, $4, $5) "
-						"WITH ORDINALITY AS l(id, role, ord) "
-						"JOIN account a ON a.id = l.id ORDER BY l.ord",
+		DB_READ("SELECT " COLLABORATOR " FROM list_collaborators($1, $2, $3, $4, $5) "
+			"WITH ORDINALITY AS l(id, role, ord) "
+			"JOIN account a ON a.id = l.id ORDER BY l.ord",
 			repository, (int32_t)among, db_int2(least), part->limit + 1,
 			part->offset),
 		DB_READ("SELECT collaborators_at_most($1, $2)", repository, (int32_t)among),

@@ -4,7 +4,7 @@
 #include "metadb/core/cache.h"
 #include "metadb/core/metadb.h"
 #include "metadb/core/modes.h"
-#include "metadb/core/pg_tx.h"
+#include "metadb/core/query.h"
 #include "metadb/pg/batch.h"
 #include "metadb/pg/pool.h"
 
@@ -67,6 +67,13 @@ void pg_bind_heartbeat_timeout(struct pg_stmt *s);
 /* Parameters of the type `actor` in the SQL functions: ROW($1, $2, $3, $4)::actor. */
 #define ACTOR_SQL "ROW($1, $2, $3, $4)::actor"
 void pg_bind_actor(struct pg_stmt *s, const struct actor *who);
+/* A forge's sync marks what it grants, in the same transaction: returns `note` for such an
+ * actor, otherwise NULL. */
+static inline const struct db_query *if_follows(const struct actor *who,
+						const struct db_query *note)
+{
+	return who != NULL && who->follows ? note : NULL;
+}
 /* For a change that has given somebody something, before it is run: notes in the same
  * transaction that it is a forge's, if the actor says so. sql: $1 where, $2 to whom. */
 void pg_note_followed(struct pg_tx *tx, const struct actor *who, const char *sql, int64_t where,

@@ -6,14 +6,14 @@
 #include "metadb/packages/package_rows.h"
 
 static const char person_sql[] =
-	"SELECT " ACCOUNT_BRIEF ", o.id, o.kind, o.login, o.name, o.site_admin, "
-	"extract(epoch FROM o.created_at)::bigint, p.name, p.visibility, p.inherits, "
+	"SELECT " ACCOUNT_BRIEF ", o.id, o.kind, o.login, o.site_admin, "
+	"p.name, p.visibility, p.inherits, "
 	"(SELECT CASE WHEN " VISIBLE_TO_VIEWER " THEN w.login || '/' || r.name "
 	"ELSE '(hidden)' END FROM repository r JOIN account w ON w.id = r.owner_id "
 	"WHERE r.id = p.repository_id AND r.deleted_at IS NULL), "
 	"grant_counts(o.id, 0::smallint, n.id), "
 	"CASE WHEN n.suspended_at IS NULL THEN person_role(n.id, p) ELSE 0::smallint END, "
-	"extract(epoch FROM n.suspended_at)::bigint "
+	"n.suspended_at IS NOT NULL "
 	"FROM package p JOIN account o ON o.id = p.namespace_id "
 	"JOIN account n ON n.login = $5 AND n.kind <> 2 AND n.deleted_at IS NULL "
 	"WHERE p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL";
@@ -40,7 +40,7 @@ static int take_person(struct pg_rows *r, struct arena *a, struct explanation *o
 	out->repository = arena_strdup(a, pg_text(r, 0, at + 3));
 	out->insider = pg_bool(r, 0, at + 4);
 	out->role = (enum role)pg_int(r, 0, at + 5);
-	out->account.suspended_at = pg_int(r, 0, at + 6);
+	out->suspended = pg_bool(r, 0, at + 6);
 	return 0;
 }
 

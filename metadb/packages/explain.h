@@ -37,6 +37,7 @@ struct explanation {
 	enum visibility visibility;
 	bool inherits;
 	const char *repository; /* OWNER/NAME that it is linked to, "(hidden)" or "" */
+	bool suspended;		/* the account */
 	bool insider;	/* it is a user's package, or the person belongs to the organization */
 	enum role role; /* as decided by grants; visibility may allow more */
 	size_t count;

@@ -15,11 +15,7 @@ void account_brief_from_row(struct pg_rows *r, int row, int column, struct arena
 		.id = pg_int(r, row, column),
 		.kind = (enum account_kind)pg_int(r, row, column + 1),
 		.login = arena_strdup(a, pg_text(r, row, column + 2)),
-		.name = arena_strdup(a, pg_text(r, row, column + 3)),
-		.email = "",
-		.description = "",
-		.site_admin = pg_bool(r, row, column + 4),
-		.created_at = pg_int(r, row, column + 5),
+		.site_admin = pg_bool(r, row, column + 3),
 	};
 }
 

@@ -10,18 +10,15 @@
 #include "metadb/pg/bind.h"
 
 /* Account n, as embedded in other objects. */
-#define ACCOUNT_BRIEF                                   \
-	"n.id, n.kind, n.login, n.name, n.site_admin, " \
-	"extract(epoch FROM n.created_at)::bigint"
-#define ACCOUNT_BRIEF_COLUMNS 6
+#define ACCOUNT_BRIEF	      USER_FIELDS("n")
+#define ACCOUNT_BRIEF_COLUMNS 4
 void account_brief_from_row(struct pg_rows *r, int row, int column, struct arena *a,
 			    struct account *out);
 
 /* A repository r and its owner o. */
 #define REPOSITORY_BRIEF                                                    \
 	"r.id, coalesce(r.public_id, r.id), r.name, r.description, r.url, " \
-	"r.visibility, o.id, o.kind, o.login, o.name, o.site_admin, "       \
-	"extract(epoch FROM o.created_at)::bigint"
+	"r.visibility, " USER_FIELDS("o")
 #define REPOSITORY_BRIEF_COLUMNS (6 + ACCOUNT_BRIEF_COLUMNS)
 void repository_brief_from_row(struct pg_rows *r, int row, int column, struct arena *a,
 			       struct repository_brief *out);

@@ -289,6 +289,26 @@ int64_t await_h_repository(int64_t owner, const char *name)
 	return id;
 }
 
+struct account h_account(const json_t *rows, size_t i, const char *column)
+{
+	return account_of(json_object_get(json_array_get(rows, i), column));
+}
+
+json_t *h_json(const char *format, ...)
+{
+	static json_t *all;
+	json_t *json;
+	va_list args;
+
+	va_start(args, format);
+	json = json_vpack_ex(NULL, 0, format, args);
+	va_end(args);
+	if (all == NULL)
+		all = json_array();
+	assert_int_equal(json_array_append_new(all, json), 0);
+	return json;
+}
+
 struct digest h_digest(const char *text)
 {
 	struct digest d;

@@ -13,7 +13,6 @@
 
 #include "metadb/accounts/accounts.h"
 #include "metadb/core/metadb.h"
-#include "metadb/core/query.h"
 #include "metadb/registry/lookups.h"
 #include "metadb/registry/uploads.h"
 #include "proto/async/task.h"
@@ -80,8 +79,7 @@ struct upload_chunk h_chunk(const char *text);
 /* The package NAMESPACE/NAME with a blob of that text; answers the package's id. */
 int64_t await_h_blob(int64_t user, const char *name, const char *text);
 
-/* The login in a column that holds USER_ROW() or ACCOUNT_ROW(). */
-static inline const char *h_login(const json_t *row, const char *column)
-{
-	return json_string_value(json_array_get(json_object_get(row, column), 2));
-}
+/* The account in a column of row `i` that holds USER_ROW() or ACCOUNT_ROW(). */
+struct account h_account(const json_t *rows, size_t i, const char *column);
+/* json_pack(); the result stays valid until the program ends. */
+json_t *h_json(const char *format, ...);

@@ -16,9 +16,9 @@ H_TEST(users_are_made_once)
 		await_user_create(h_db, a, &who, "ann", "ann@example.org", "Ann", &one), 0);
 	assert_int_equal(one.kind, ACCOUNT_USER);
 	assert_string_equal(one.login, "ann");
-	assert_string_equal(one.email, "ann@example.org");
-	assert_string_equal(one.name, "Ann");
-	assert_true(one.created_at > 1700000000);
+	assert_string_equal(row_text(one.row, "email"), "ann@example.org");
+	assert_string_equal(row_text(one.row, "name"), "Ann");
+	assert_true(strcmp(row_text(one.row, "created_at"), "2023-11") > 0);
 	assert_int_equal(await_user_create(h_db, a, &who, "ann", NULL, NULL, &two),
 			 ERR_CONFLICT);
 	assert_int_equal(await_account_by_login(h_db, a, "ann", &two), 0);
@@ -57,11 +57,16 @@ H_TEST(who_shares_an_address_may_say_it_again)
 
 	await_h_sql("UPDATE account SET email = 'twins@example.org' "
 		    "WHERE login IN ('twin-1', 'twin-2')");
-	assert_int_equal(await_profile_set(h_db, NULL, one, "One", "twins@example.org", NULL),
+	assert_int_equal(await_profile_set(
+				 h_db, NULL, one,
+				 h_json("{ssss}", "name", "One", "email", "twins@example.org")),
 			 0);
-	assert_int_equal(await_profile_set(h_db, NULL, two, "Two", "Twins@example.org", NULL),
+	assert_int_equal(await_profile_set(
+				 h_db, NULL, two,
+				 h_json("{ssss}", "name", "Two", "email", "Twins@example.org")),
 			 0);
-	assert_int_equal(await_profile_set(h_db, NULL, third, NULL, "twins@example.org", NULL),
+	assert_int_equal(await_profile_set(h_db, NULL, third,
+					   h_json("{ss}", "email", "twins@example.org")),
 			 EMAIL_TAKEN);
 }
 
@@ -82,7 +87,7 @@ H_TEST(organizations_keep_an_owner)
 	assert_int_equal(
 		await_organization_create(h_db, a, NULL, "org", "The Org", "ann", &org), 0);
 	assert_int_equal(org.kind, ACCOUNT_ORGANIZATION);
-	assert_string_equal(org.name, "The Org");
+	assert_string_equal(row_text(org.row, "name"), "The Org");
 	assert_int_equal(await_membership_get(h_db, org.id, ann.id, &role), 0);
 	assert_int_equal(role, MEMBERSHIP_OWNER);
 	assert_int_equal(await_membership_set(h_db, NULL, org.id, ann.id, MEMBERSHIP_MEMBER),

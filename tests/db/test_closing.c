@@ -277,33 +277,32 @@ H_TEST(an_organization_ends_for_all)
 
 H_TEST(an_organizations_rules)
 {
-	struct organization_change c = {.base_role = 3,
-					.members_create = 0,
-					.visibilities = 3,
-					.default_visibility = 1,
-					.default_inherits = 0,
-					.sso_required = 1,
-					.description = "we make it"};
-	struct organization_change only = {NULL, NULL, NULL, NULL, -1, -1, 1, -1, -1, -1};
+	json_t *c = h_json("{sisisisisbsbss}", "base_role", 3, "creators", 0, "visibilities", 3,
+			   "default_visibility", 1, "default_inherits", false, "sso_required",
+			   true, "description", "we make it");
+	json_t *only = h_json("{si}", "visibilities", 1);
 	struct arena *a = arena_new();
 	struct account org;
 
 	assert_int_equal(await_organization_create(h_db, a, &admin, "rules", "R", "old", &org),
 			 0);
-	assert_int_equal(org.rules.visibilities, 7);
-	assert_true(org.rules.members_create && org.rules.default_inherits);
-	assert_int_equal(await_organization_set(h_db, &admin, org.id, &c), 0);
-	assert_int_equal(await_organization_set(h_db, &admin, org.id, &only), ERR_CONFLICT);
-	only.default_visibility = 0;
-	assert_int_equal(await_organization_set(h_db, &admin, org.id, &only), 0);
+	assert_int_equal(row_int(org.row, "rules.package_visibilities:visibilities"), 7);
+	assert_true(row_bool(org.row, "rules.members_can_create_packages") &&
+		    row_bool(org.row, "rules.packages_inherit_access_default"));
+	assert_int_equal(await_organization_set(h_db, &admin, org.id, c), 0);
+	assert_int_equal(await_organization_set(h_db, &admin, org.id, only), ERR_CONFLICT);
+	json_object_set_new(only, "default_visibility", json_integer(0));
+	assert_int_equal(await_organization_set(h_db, &admin, org.id, only), 0);
 	assert_int_equal(await_account_by_id(h_db, a, org.id, &org), 0);
-	assert_string_equal(org.name, "R");
+	assert_string_equal(row_text(org.row, "name"), "R");
 	assert_string_equal(org.description, "we make it");
-	assert_int_equal(org.rules.base_role, 3);
-	assert_int_equal(org.rules.visibilities, 1);
-	assert_int_equal(org.rules.default_visibility, VISIBILITY_PRIVATE);
-	assert_false(org.rules.members_create || org.rules.default_inherits);
-	assert_true(org.rules.sso_required);
+	assert_int_equal(org.base_role, 3);
+	assert_int_equal(row_int(org.row, "rules.package_visibilities:visibilities"), 1);
+	assert_int_equal(row_int(org.row, "rules.default_package_visibility:visibility"),
+			 VISIBILITY_PRIVATE);
+	assert_false(row_bool(org.row, "rules.members_can_create_packages") ||
+		     row_bool(org.row, "rules.packages_inherit_access_default"));
+	assert_true(org.sso_required);
 	arena_free(a);
 }
 

@@ -381,7 +381,8 @@ static const char *await_people(const char *repository, enum collaborator_kind a
 	for (size_t i = 0; i < json_array_size(list.rows); i++) {
 		const json_t *row = json_array_get(list.rows, i);
 
-		text = arena_printf(mem, "%s%s:%s/", text, h_login(row, ":user"),
+		text = arena_printf(mem, "%s%s:%s/", text,
+				    h_account(list.rows, i, ":user").login,
 				    repository_role_name(row_int(row, ":repository_role")));
 	}
 	return text;

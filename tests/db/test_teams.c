@@ -269,7 +269,7 @@ H_TEST(members_of_children_are_members)
 	struct arena *a = arena_new();
 	int64_t high = await_made(&owner, "roof", 0);
 	int64_t low = await_made(&owner, "floor", high);
-	struct account_list list;
+	struct db_page list;
 	enum team_role role;
 	enum team_power power;
 	struct team t;
@@ -279,16 +279,16 @@ H_TEST(members_of_children_are_members)
 	assert_int_equal(await_team_member_set(h_db, &owner, high, bob_id, TEAM_MAINTAINER), 0);
 	assert_int_equal(await_team_member_list(h_db, a, high, 0, 0, 10, &list), 0);
 	assert_int_equal(list.total, 3);
-	assert_int_equal(list.count, 3);
-	assert_string_equal(list.at[1].account.login, "ann");
-	assert_true(list.at[1].inherited);
-	assert_int_equal(list.at[1].role, TEAM_MEMBER);
-	assert_int_equal(list.at[2].role, TEAM_MAINTAINER);
-	assert_false(list.at[2].inherited);
+	assert_int_equal(json_array_size(list.rows), 3);
+	assert_string_equal(h_account(list.rows, 1, ":account").login, "ann");
+	assert_true(row_bool(json_array_get(list.rows, 1), "inherited"));
+	assert_string_equal(row_text(json_array_get(list.rows, 1), "role"), "member");
+	assert_string_equal(row_text(json_array_get(list.rows, 2), "role"), "maintainer");
+	assert_false(row_bool(json_array_get(list.rows, 2), "inherited"));
 	assert_int_equal(await_team_member_list(h_db, a, high, TEAM_MEMBER, 0, 10, &list), 0);
 	assert_int_equal(list.total, 1);
 	assert_int_equal(await_team_member_list(h_db, a, high, 0, 1, 1, &list), 0);
-	assert_int_equal(list.count, 1);
+	assert_int_equal(json_array_size(list.rows), 1);
 	assert_int_equal(list.total, 3);
 	assert_int_equal(await_team_member_get(h_db, high, ann_id, &role), 0);
 	assert_int_equal(role, TEAM_MEMBER);
@@ -387,8 +387,9 @@ H_TEST(joining_and_leaving_at_once)
 H_TEST(members_page_by_page)
 {
 	struct arena *a = arena_new();
-	struct account_list list;
+	struct db_page list;
 	int64_t last = 0, seen = 0;
+	struct account_search q = {.limit = 100};
 	struct account many;
 
 	assert_int_equal(await_organization_create(h_db, a, NULL, "many", NULL, "olga", &many),
@@ -398,28 +399,29 @@ H_TEST(members_page_by_page)
 		"FROM generate_series(1, 250) i RETURNING id) "
 		"INSERT INTO membership SELECT (SELECT id FROM account WHERE login = 'many'), "
 		"id, 1 FROM u");
-	for (int64_t offset = 0; offset == 0 || list.count == 100; offset += 100) {
+	for (int64_t offset = 0; offset == 0 || json_array_size(list.rows) == 100;
+	     offset += 100) {
 		assert_int_equal(await_member_list(h_db, a, many.id, 0, offset, 100, &list), 0);
 		assert_int_equal(list.total, 251);
-		for (size_t i = 0; i < list.count; i++, seen++) {
-			assert_true(list.at[i].account.id > last);
-			last = list.at[i].account.id;
+		for (size_t i = 0; i < json_array_size(list.rows); i++, seen++) {
+			assert_true(h_account(list.rows, i, ":account").id > last);
+			last = h_account(list.rows, i, ":account").id;
 		}
 	}
 	assert_int_equal(seen, 251);
 	assert_int_equal(await_member_list(h_db, a, many.id, MEMBERSHIP_OWNER, 0, 100, &list),
 			 0);
 	assert_int_equal(list.total, 1);
-	assert_string_equal(list.at[0].account.login, "olga");
-	last = seen = 0;
+	assert_string_equal(h_account(list.rows, 0, ":account").login, "olga");
+	seen = 0;
 	do {
-		assert_int_equal(await_account_list(h_db, a, 0, last, 100, &list), 0);
-		seen += (int64_t)list.count;
-		last = list.at[list.count - 1].account.id;
-	} while (list.more);
+		assert_int_equal(await_account_search(h_db, a, &q, &list.rows, &q.after), 0);
+		seen += (int64_t)json_array_size(list.rows);
+	} while (q.after != 0);
 	assert_int_equal(seen, await_h_int("SELECT count(*) FROM account"));
-	assert_int_equal(await_account_list(h_db, a, ACCOUNT_ORGANIZATION, 0, 100, &list), 0);
-	assert_int_equal(list.count, 2);
+	q.organizations = true;
+	assert_int_equal(await_account_search(h_db, a, &q, &list.rows, &q.after), 0);
+	assert_int_equal(json_array_size(list.rows), 2);
 	arena_free(a);
 }
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/kept.h"
+#include "gateway/api/changes.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -71,24 +71,23 @@ const char *api_account_login(struct request *rq, const json_t *body, const char
 /* PATCH /user: the caller changes their own profile. */
 int api_user_patch(struct request *rq)
 {
+	static const struct api_field fields[] = {
+		{"name", .max = API_NAME_MAX},
+		{"email", .max = API_EMAIL_MAX},
+		{0},
+	};
 	struct actor who = auth_actor(rq);
-	const char *name, *email, *kept;
-	json_t *body;
+	json_t *body = NULL, *changes;
 	int rc, status;
 
 	status = await_api_json(rq, &body);
 	if (status == 0)
 		status = api_params_unchanged(rq, "login", rq->caller->login,
 					      "use PATCH /admin/users/LOGIN");
+	changes = api_changes_read(rq, body, "User", fields, &status);
 	if (status != 0)
 		return status;
-	name = api_json_change(rq, body, "User", "name", API_NAME_MAX, &status);
-	email = api_json_change(rq, body, "User", "email", API_EMAIL_MAX, &status);
-	kept = api_kept_read(rq, body, &status);
-	if (status != 0)
-		return status;
-	rc = await_profile_set(rq->worker->metadb, &who, rq->caller->account_id, name, email,
-			       kept);
+	rc = await_profile_set(rq->worker->metadb, &who, rq->caller->account_id, changes);
 	if (rc == EMAIL_TAKEN)
 		return api_json_invalid(rq, "User", "email", "already_exists");
 	if (rc == ERR_NOT_FOUND)

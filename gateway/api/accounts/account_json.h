@@ -8,10 +8,9 @@
 
 #include "gateway/api/object.h"
 
-/* The full form. `private` adds a user's email address. */
-json_t *api_account_json(struct request *rq, const struct account *a, bool private);
-/* The full form of an organization; `inside` adds the rules, which only members see. */
-json_t *api_org_json(struct request *rq, const struct account *a, bool inside);
+/* The full form, from ACCOUNT_COLUMNS. `private` adds a user's email address, or an
+ * organization's rules, which only members see. */
+json_t *api_account_json(struct request *rq, const json_t *row, bool private);
 
 /*
  * Builds an account's profile: the full form, repository counts and the fields of
@@ -27,6 +26,3 @@ int await_api_profile(struct request *rq, const struct account *a, bool private,
  */
 int await_api_account_search(struct request *rq, const char *part, int most,
 			     json_t *list) MUST_CHECK;
-
-/* "none", "read", "write", "admin": the role that all members have on each repository. */
-const char *api_org_permission(int role);

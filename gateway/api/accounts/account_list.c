@@ -13,54 +13,24 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_list.h"
 
-/* Each in its short form, with its name, by which it can be searched. */
-static json_t *brief_list(struct request *rq, const struct account_list *list)
-{
-	json_t *json = json_array();
-
-	for (size_t i = 0; i < list->count; i++) {
-		const struct account *a = &list->at[i].account;
-		json_t *one = a->kind == ACCOUNT_ORGANIZATION ? api_org_brief(rq, a)
-							      : api_account_brief(rq, a);
-
-		json_object_set_new(one, "name", api_json_maybe(a->name));
-		json_array_append_new(json, one);
-	}
-	return json;
-}
-
 int await_api_account_search(struct request *rq, const char *part, int most, json_t *list)
 {
 	struct account_search q = {.part = part, .limit = most};
-	struct account_list found;
 	int64_t next;
-	json_t *json;
-	int rc = await_account_search(rq->worker->metadb, rq->arena, &q, &found, &next);
+	json_t *rows;
+	int rc = await_account_search(rq->worker->metadb, rq->arena, &q, &rows, &next);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "searching accounts");
-	json = brief_list(rq, &found);
-	json_array_extend(list, json);
-	json_decref(json);
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		json_array_append_new(list, api_object(rq, json_array_get(rows, i)));
 	return 0;
-}
-
-/* Members, each with their role. */
-static json_t *member_list(struct request *rq, const struct account_list *list)
-{
-	json_t *json = brief_list(rq, list);
-
-	for (size_t i = 0; i < list->count; i++)
-		json_object_set_new(
-			json_array_get(json, i), "role",
-			json_string(list->at[i].role == MEMBERSHIP_OWNER ? "admin" : "member"));
-	return json;
 }
 
 static int await_everybody(struct request *rq, enum account_kind kind)
 {
 	struct account_search q = {.organizations = kind == ACCOUNT_ORGANIZATION};
-	struct account_list list;
+	json_t *rows;
 	struct api_since page;
 	int64_t next;
 	int rc = api_query_part(rq, "Account", &q.part);
@@ -69,19 +39,11 @@ static int await_everybody(struct request *rq, enum account_kind kind)
 		rc = api_since_read(rq, &page);
 	if (rc != 0)
 		return rc;
-	if (q.part != NULL) {
-		q.after = page.after;
-		q.limit = page.size;
-		rc = await_account_search(rq->worker->metadb, rq->arena, &q, &list, &next);
-		return rc < 0 ? reply_failure(rq, rc, "searching accounts")
-			      : api_since_reply(rq, &page, brief_list(rq, &list), next);
-	}
-	rc = await_account_list(rq->worker->metadb, rq->arena, kind, page.after, page.size,
-				&list);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing accounts");
-	return api_since_reply(rq, &page, brief_list(rq, &list),
-			       list.more ? list.at[list.count - 1].account.id : 0);
+	q.after = page.after;
+	q.limit = page.size;
+	rc = await_account_search(rq->worker->metadb, rq->arena, &q, &rows, &next);
+	return rc < 0 ? reply_failure(rq, rc, "listing accounts")
+		      : api_since_reply(rq, &page, api_objects(rq, rows), next);
 }
 
 int api_user_list(struct request *rq)
@@ -104,7 +66,7 @@ static int check_org_scope(struct request *rq)
 }
 
 /* A page of the caller's organizations. 0, or the status of an error answer. */
-static int await_own_orgs(struct request *rq, struct api_page *page, struct account_list *out)
+static int await_own_orgs(struct request *rq, struct api_page *page, struct db_page *out)
 {
 	int rc = check_org_scope(rq);
 
@@ -119,11 +81,11 @@ static int await_own_orgs(struct request *rq, struct api_page *page, struct acco
 
 int api_user_org_list(struct request *rq)
 {
-	struct account_list list;
+	struct db_page list;
 	struct api_page page;
 	int rc = await_own_orgs(rq, &page, &list);
 
-	return rc != 0 ? rc : api_page_reply(rq, &page, brief_list(rq, &list), list.total);
+	return rc != 0 ? rc : api_objects_reply(rq, &page, &list);
 }
 
 /*
@@ -132,7 +94,7 @@ int api_user_org_list(struct request *rq)
  */
 int api_user_public_org_list(struct request *rq)
 {
-	struct account_list list;
+	struct db_page list;
 	struct api_page page;
 	struct account user;
 	int rc = await_api_account(rq, "username", ACCOUNT_USER, &user);
@@ -148,7 +110,7 @@ int api_user_public_org_list(struct request *rq)
 				    rq->caller->token_id, page.offset, page.size, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing organizations");
-	return api_page_reply(rq, &page, brief_list(rq, &list), list.total);
+	return api_objects_reply(rq, &page, &list);
 }
 
 /* `state` of memberships: all are active, so `pending` finds none. */
@@ -164,7 +126,7 @@ static int read_state(struct request *rq, bool *none)
 
 int api_user_membership_list(struct request *rq)
 {
-	struct account_list list;
+	struct db_page list;
 	struct api_page page;
 	struct account me;
 	json_t *json;
@@ -179,9 +141,13 @@ int api_user_membership_list(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller");
 	json = json_array();
-	for (size_t i = 0; i < list.count && !none; i++)
-		json_array_append_new(json, api_membership_json(rq, &list.at[i].account, &me,
-								list.at[i].role));
+	for (size_t i = 0; i < json_array_size(list.rows) && !none; i++) {
+		const json_t *row = json_array_get(list.rows, i);
+		struct account org = account_of(json_object_get(row, ":account"));
+
+		json_array_append_new(
+			json, api_membership_json(rq, &org, &me, (int)row_int(row, "_role")));
+	}
 	return api_page_reply(rq, &page, json, none ? 0 : list.total);
 }
 
@@ -205,23 +171,22 @@ static int await_member_search(struct request *rq, const char *part, enum member
 	struct account_search q = {
 		.organization = rq->org->account.id, .role = role, .part = part};
 	struct cursor next = {0, ""};
-	struct account_list list;
 	struct api_after after;
+	json_t *rows;
 	int rc = api_after_read(rq, &after);
 
 	if (rc != 0)
 		return rc;
 	q.after = after.cursor.id;
 	q.limit = after.size;
-	rc = await_account_search(rq->worker->metadb, rq->arena, &q, &list, &next.id);
+	rc = await_account_search(rq->worker->metadb, rq->arena, &q, &rows, &next.id);
 	return rc < 0 ? reply_failure(rq, rc, "searching members")
-		      : api_after_reply(rq, member_list(rq, &list),
-					next.id != 0 ? &next : NULL);
+		      : api_after_reply(rq, api_objects(rq, rows), next.id != 0 ? &next : NULL);
 }
 
 int api_member_list(struct request *rq)
 {
-	struct account_list list;
+	struct db_page list;
 	enum membership role;
 	struct api_page page;
 	const char *part;
@@ -239,12 +204,12 @@ int api_member_list(struct request *rq)
 			       page.offset, page.size, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing members");
-	return api_page_reply(rq, &page, member_list(rq, &list), list.total);
+	return api_objects_reply(rq, &page, &list);
 }
 
 int api_outsider_list(struct request *rq)
 {
-	struct account_list list;
+	struct db_page list;
 	struct api_page page;
 	int rc = api_page_read(rq, &page);
 
@@ -254,5 +219,5 @@ int api_outsider_list(struct request *rq)
 					     page.offset, page.size, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing outside collaborators");
-	return api_page_reply(rq, &page, brief_list(rq, &list), list.total);
+	return api_objects_reply(rq, &page, &list);
 }

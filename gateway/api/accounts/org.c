@@ -15,9 +15,8 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
-#include "gateway/api/kept.h"
+#include "gateway/api/changes.h"
 #include "gateway/api/query.h"
-#include "gateway/api/urls.h"
 #include "gateway/api/viewer.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -158,103 +157,68 @@ int api_org_get(struct request *rq)
 	return api_json_reply(rq, 200, json);
 }
 
-/* A boolean of the body; −1: it is not there. */
-static int read_switch(struct request *rq, const json_t *body, const char *field, int *status)
+/* The role that all members have on each repository. */
+static json_t *parse_base_role(const json_t *value)
 {
-	const json_t *value = json_object_get(body, field);
+	static const enum repository_role roles[] = {REPOSITORY_NONE, REPOSITORY_READ,
+						     REPOSITORY_WRITE, REPOSITORY_ADMIN};
 
-	if (*status != 0 || value == NULL || json_is_null(value))
-		return -1;
-	if (!json_is_boolean(value))
-		*status = api_json_invalid(rq, RESOURCE, field, "invalid");
-	return json_is_true(value);
+	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]) && json_is_string(value); i++)
+		if (strcmp(repository_role_name(roles[i]), json_string_value(value)) == 0)
+			return json_integer(roles[i]);
+	return NULL;
 }
 
-static int read_permission(struct request *rq, const json_t *body, int *status)
+static json_t *parse_creators(const json_t *value)
 {
-	const char *field = "default_repository_permission";
-	const char *text = api_json_text(rq, body, RESOURCE, field, false, status);
-
-	if (*status != 0 || text == NULL)
-		return -1;
-	for (int role = REPOSITORY_NONE; role <= REPOSITORY_ADMIN; role++)
-		if (strcmp(api_org_permission(role), text) == 0)
-			return role;
-	*status = api_json_invalid(rq, RESOURCE, field, "invalid");
-	return -1;
+	return json_is_boolean(value) ? json_integer(json_is_true(value)) : NULL;
 }
 
-static int read_visibilities(struct request *rq, const json_t *body, int *status)
+static json_t *parse_visibilities(const json_t *list)
 {
-	const json_t *list = json_object_get(body, "package_visibilities");
 	unsigned bits = 0;
 
-	if (*status != 0 || list == NULL || json_is_null(list))
-		return -1;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const char *text = json_string_value(json_array_get(list, i));
 		enum visibility v;
 
-		if (text == NULL || visibility_parse(text, &v) < 0) {
-			bits = 0;
-			break;
-		}
+		if (text == NULL || visibility_parse(text, &v) < 0)
+			return NULL;
 		bits |= 1u << v;
 	}
-	if (bits == 0)
-		*status = api_json_invalid(rq, RESOURCE, "package_visibilities", "invalid");
-	return (int)bits;
+	return bits == 0 ? NULL : json_integer(bits);
 }
 
-static int read_default_visibility(struct request *rq, const json_t *body, int *status)
-{
-	const char *field = "default_package_visibility";
-	const char *text = api_json_text(rq, body, RESOURCE, field, false, status);
-	enum visibility v = VISIBILITY_PRIVATE;
-
-	if (*status != 0 || text == NULL)
-		return -1;
-	if (visibility_parse(text, &v) < 0)
-		*status = api_json_invalid(rq, RESOURCE, field, "invalid");
-	return (int)v;
-}
-
-/* Reads the body: 0, or the status of an error answer. */
-static int read_change(struct request *rq, const json_t *body, struct organization_change *c)
-{
-	int status = 0;
-
-	c->name = api_json_change(rq, body, RESOURCE, "name", API_NAME_MAX, &status);
-	c->description =
-		api_json_change(rq, body, RESOURCE, "description", DESCRIPTION_MAX, &status);
-	c->email = api_json_change(rq, body, RESOURCE, "email", API_EMAIL_MAX, &status);
-	c->base_role = read_permission(rq, body, &status);
-	c->members_create = read_switch(rq, body, "members_can_create_packages", &status);
-	c->visibilities = read_visibilities(rq, body, &status);
-	c->default_visibility = read_default_visibility(rq, body, &status);
-	c->default_inherits = read_switch(rq, body, "packages_inherit_access_default", &status);
-	c->sso_required = read_switch(rq, body, "sso_required", &status);
-	c->kept = api_kept_read(rq, body, &status);
-	return status;
-}
+static const struct api_field fields[] = {
+	{"name", .max = API_NAME_MAX},
+	{"description", .max = DESCRIPTION_MAX},
+	{"email", .max = API_EMAIL_MAX},
+	{"default_repository_permission", .parse = parse_base_role, .column = "base_role"},
+	{"members_can_create_packages", .parse = parse_creators, .column = "creators"},
+	{"package_visibilities", .parse = parse_visibilities, .column = "visibilities"},
+	{"default_package_visibility", .parse = api_parse_visibility,
+	 .column = "default_visibility"},
+	{"packages_inherit_access_default", .parse = api_parse_boolean,
+	 .column = "default_inherits"},
+	{"sso_required", .parse = api_parse_boolean},
+	{0},
+};
 
 int api_org_patch(struct request *rq)
 {
 	struct account *a = &rq->org->account;
 	struct actor who = auth_actor(rq);
-	struct organization_change change;
-	json_t *body;
+	json_t *body = NULL, *changes;
 	int rc, status;
 
 	status = await_api_json(rq, &body);
 	if (status == 0)
 		status = api_params_unchanged(rq, "login", a->login,
 					      "use PATCH /admin/organizations/ORG");
-	if (status == 0)
-		status = read_change(rq, body, &change);
+	changes = api_changes_read(rq, body, RESOURCE, fields, &status);
 	if (status != 0)
 		return status;
-	rc = await_organization_set(rq->worker->metadb, &who, a->id, &change);
+	rc = await_organization_set(rq->worker->metadb, &who, a->id, changes);
 	if (rc == ERR_CONFLICT)
 		return api_json_wrong(rq, RESOURCE, "default_package_visibility",
 				      "must be one of package_visibilities");

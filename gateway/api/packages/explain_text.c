@@ -62,7 +62,7 @@ static const char *nothing_text(struct arena *a, const struct explanation *e, bo
 {
 	const char *visibility = visibility_name(e->visibility);
 
-	if (e->account.suspended_at != 0)
+	if (e->suspended)
 		return "the account is suspended";
 	if (!e->insider)
 		return arena_printf(a, "not a member of %s, and the package is %s",
@@ -80,7 +80,7 @@ static const char *nothing_text(struct arena *a, const struct explanation *e, bo
 void explain_person(struct arena *a, const struct explanation *e, bool names,
 		    struct explain_text *out)
 {
-	bool active = e->account.suspended_at == 0;
+	bool active = !e->suspended;
 
 	memset(out, 0, sizeof(*out));
 	out->role = e->role;

@@ -39,7 +39,7 @@ int api_admin_user_create(struct request *rq)
 		return api_json_invalid(rq, "User", "login", "already_exists");
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a user");
-	return api_json_reply(rq, 201, api_account_json(rq, &a, true));
+	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));
 }
 
 int api_admin_org_create(struct request *rq)
@@ -69,7 +69,7 @@ int api_admin_org_create(struct request *rq)
 			"must be the username of an existing user who is not suspended");
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating an organization");
-	return api_json_reply(rq, 201, api_org_json(rq, &a, true));
+	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));
 }
 
 static int reply_token(struct request *rq, const struct token *t, const char *text)

@@ -31,7 +31,7 @@ static json_t *field_of(struct request *rq, const struct account *me, const char
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]) && one == NULL; i++) {
 		if (strcmp(known[i][0], name) != 0)
 			continue;
-		all = api_account_json(rq, me, true);
+		all = api_account_json(rq, me->row, true);
 		one = json_incref(json_object_get(all, known[i][1]));
 		json_decref(all);
 	}

@@ -24,11 +24,11 @@
 /* Organizations are passed over, so a page may be short. */
 int api_admin_user_list(struct request *rq)
 {
-	struct account_search q = {0};
+	struct account_search q = {.full = true};
 	struct cursor next = {0, ""};
-	struct account_list list;
 	struct api_after page;
-	json_t *json;
+	json_t *rows, *row, *json;
+	size_t i;
 	int rc = api_query_part(rq, "User", &q.part);
 
 	if (rc == 0)
@@ -37,20 +37,13 @@ int api_admin_user_list(struct request *rq)
 		return rc;
 	q.after = page.cursor.id;
 	q.limit = page.size;
-	if (q.part != NULL)
-		rc = await_account_search(rq->worker->metadb, rq->arena, &q, &list, &next.id);
-	else
-		rc = await_account_list(rq->worker->metadb, rq->arena, 0, q.after, q.limit,
-					&list);
+	rc = await_account_search(rq->worker->metadb, rq->arena, &q, &rows, &next.id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing users");
-	if (q.part == NULL && list.more)
-		next.id = list.at[list.count - 1].account.id;
 	json = json_array();
-	for (size_t i = 0; i < list.count; i++)
-		if (list.at[i].account.kind == ACCOUNT_USER)
-			json_array_append_new(json,
-					      api_account_json(rq, &list.at[i].account, true));
+	json_array_foreach(rows, i, row)
+		if (account_of(json_object_get(row, ":account")).kind == ACCOUNT_USER)
+			json_array_append_new(json, api_account_json(rq, row, true));
 	return api_after_reply(rq, json, next.id != 0 ? &next : NULL);
 }
 

@@ -48,22 +48,14 @@ static int read_role(struct request *rq, enum team_role *out)
 int await_api_team_members(struct request *rq, const struct team *t, enum team_role role,
 			   const struct api_page *page, json_t **json, int64_t *total)
 {
-	struct account_list list;
+	struct db_page list;
 	int rc = await_team_member_list(rq->worker->metadb, rq->arena, t->self.id, role,
 					page->offset, page->size, &list);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing members of a team");
-	*json = json_array();
+	*json = api_objects(rq, list.rows);
 	*total = list.total;
-	for (size_t i = 0; i < list.count; i++) {
-		json_t *one = api_account_brief(rq, &list.at[i].account);
-
-		json_object_set_new(one, "name", api_json_maybe(list.at[i].account.name));
-		json_object_set_new(one, "role", json_string(role_word(list.at[i].role)));
-		json_object_set_new(one, "inherited", json_boolean(list.at[i].inherited));
-		json_array_append_new(*json, one);
-	}
 	return 0;
 }
 

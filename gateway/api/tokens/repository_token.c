@@ -114,7 +114,7 @@ static int await_read_actor(struct request *rq, const json_t *body, struct accou
 	rc = await_account_by_login(rq->worker->metadb, rq->arena, login, out);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up the actor");
-	if (rc == ERR_NOT_FOUND || out->kind == ACCOUNT_ORGANIZATION || out->suspended_at != 0)
+	if (rc == ERR_NOT_FOUND || out->kind == ACCOUNT_ORGANIZATION || out->suspended)
 		return api_json_wrong(rq, RESOURCE, "actor",
 				      "must be the username of an existing user or robot "
 				      "that is not suspended");

@@ -353,7 +353,7 @@ int api_admin_password_setup(struct request *rq)
 
 	if (status != 0)
 		return status;
-	if (user.suspended_at != 0)
+	if (user.suspended)
 		return reply_api_error(
 			rq, 404,
 			"The account %s is suspended: resume it before you issue a "

@@ -44,10 +44,15 @@ static json_t *issuers_json(struct request *rq, const struct issuer_list *found)
 	return list;
 }
 
-static bool is_listed(const struct account_list *l, int64_t id)
+static struct account account_at(const struct db_page *l, size_t i)
 {
-	for (size_t i = 0; i < l->count; i++)
-		if (l->at[i].account.id == id)
+	return account_of(json_object_get(json_array_get(l->rows, i), ":account"));
+}
+
+static bool is_listed(const struct db_page *l, int64_t id)
+{
+	for (size_t i = 0; i < json_array_size(l->rows); i++)
+		if (account_at(l, i).id == id)
 			return true;
 	return false;
 }
@@ -63,7 +68,7 @@ struct organizations {
 static int await_list_organizations(struct request *rq, const struct organizations *out)
 {
 	struct metadb *db = rq->worker->metadb;
-	struct account_list found, with_hidden = {.count = 0};
+	struct db_page found, with_hidden = {0};
 	int rc;
 
 	if (rq->caller == NULL || !auth_has_scopes(rq, SCOPE_READ_ORG))
@@ -73,18 +78,19 @@ static int await_list_organizations(struct request *rq, const struct organizatio
 	if (rc == 0 && rq->caller->kind == TOKEN_SESSION)
 		rc = await_organizations_of(db, rq->arena, rq->caller->account_id, 0, 0, 0,
 					    ORGANIZATIONS_MAX, &with_hidden);
-	for (size_t i = 0; rc == 0 && i < found.count; i++) {
-		const char *login = found.at[i].account.login;
+	for (size_t i = 0; rc == 0 && i < json_array_size(found.rows); i++) {
+		const char *login = account_at(&found, i).login;
 
 		json_array_append_new(out->all, json_string(login));
-		if (found.at[i].role == MEMBERSHIP_OWNER)
+		if (row_int(json_array_get(found.rows, i), "_role") == MEMBERSHIP_OWNER)
 			json_array_append_new(out->owns, json_string(login));
 	}
-	for (size_t i = 0; rc == 0 && i < with_hidden.count; i++) {
-		const struct account *a = &with_hidden.at[i].account;
+	for (size_t i = 0; rc == 0 && i < json_array_size(with_hidden.rows); i++) {
+		struct account a = account_at(&with_hidden, i);
 
-		if (a->rules.sso_required && !is_listed(&found, a->id))
-			json_array_append_new(out->hidden, json_string(a->login));
+		if (row_bool(json_array_get(with_hidden.rows, i), "_sso_required") &&
+		    !is_listed(&found, a.id))
+			json_array_append_new(out->hidden, json_string(a.login));
 	}
 	return rc;
 }

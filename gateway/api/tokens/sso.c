@@ -237,7 +237,7 @@ static int await_reply_sso(struct request *rq, bool tokens)
 	json = json_pack(
 		"{s:s, s:s, s:b}", "issuer", issuer.url, "login_url",
 		arena_printf(rq->arena, "%s/orgs/%s/sso", request_base_url(rq), org->login),
-		"required", org->rules.sso_required);
+		"required", org->sso_required);
 	if (tokens) {
 		json_object_set_new(json, "authorized_tokens", list);
 		json_object_set_new(json, "authorized_tokens_count", json_integer(total));

@@ -1,21 +1,16 @@
 /* Syncs one organization: first members, then teams, then repositories. */
 #include "metadb/accounts/account_changes.h"
 #include "metadb/keeper/sync/sync.h"
+#include "proto/json/json_arena.h"
 
 /* Syncs the base permission that every member has on every repository. */
 static int await_base_role(struct sync *s, const struct account *org,
 			   const struct wanted_organization *w)
 {
-	struct organization_change c = {.base_role = w->base_role,
-					.members_create = -1,
-					.visibilities = -1,
-					.default_visibility = -1,
-					.default_inherits = -1,
-					.sso_required = -1};
-	bool lower = w->base_role < org->rules.base_role;
+	bool lower = w->base_role < org->base_role;
 	int rc;
 
-	if (s->forge == NULL || w->base_role < 0 || w->base_role == org->rules.base_role ||
+	if (s->forge == NULL || w->base_role < 0 || w->base_role == org->base_role ||
 	    (lower && s->keeps))
 		return 0;
 	if (!sync_report(s, lower ? SYNC_LOWER : SYNC_CHANGE,
@@ -24,7 +19,9 @@ static int await_base_role(struct sync *s, const struct account *org,
 				 ? "none"
 				 : repository_role_name((enum repository_role)w->base_role)))
 		return 0;
-	rc = await_organization_set(s->db, s->who, org->id, &c);
+	rc = await_organization_set(
+		s->db, s->who, org->id,
+		arena_own_json(s->arena, json_pack("{s:i}", "base_role", w->base_role)));
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

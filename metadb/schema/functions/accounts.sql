@@ -93,19 +93,6 @@ BEGIN
 			AND l.account_id IS DISTINCT FROM by_account);
 END $$;
 
--- Updates an account's profile; NULL leaves a value unchanged. Returns false if there is no such account.
-CREATE OR REPLACE FUNCTION profile_set(who actor, which bigint, its_name text, its_email text)
-RETURNS boolean LANGUAGE plpgsql AS $$
-BEGIN
-	UPDATE account SET name = coalesce(its_name, name), email = coalesce(its_email, email),
-		updated_at = now()
-	WHERE id = which AND deleted_at IS NULL;
-	IF FOUND THEN
-		PERFORM record(who, 'user.update', which, NULL, '{}');
-	END IF;
-	RETURN FOUND;
-END $$;
-
 -- Renames an account and its robots. 0 done, 1 no such user or organization, 2 the login is taken.
 CREATE OR REPLACE FUNCTION account_rename(who actor, which bigint, new_login text)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -329,6 +316,11 @@ BEGIN
 	RETURN status;
 END $$;
 
+-- The new value of a `kept` column: the members of changes.kept, if any, are merged into it.
+CREATE OR REPLACE FUNCTION kept_merged(kept jsonb, changes jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(coalesce(kept, '{}') || (changes -> 'kept'), kept)
+$$;
+
 -- Does another user have this address? An account may keep, and set again, a duplicate from before this check existed.
 CREATE OR REPLACE FUNCTION email_taken(address text, by_account bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -357,16 +349,22 @@ BEGIN
 	RETURN 0;
 END $$;
 
+-- Updates an account's profile. `changes` has the new values by column name.
 -- 0 done, 1 no such account, 2 the email address belongs to another user
-CREATE OR REPLACE FUNCTION profile_change(who actor, which bigint, its_name text, its_email text, fields jsonb)
-RETURNS smallint LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION profile_edit(who actor, which bigint, changes jsonb) RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM logins_lock();
-	IF email_taken(its_email, which) THEN
+	IF email_taken(changes ->> 'email', which) THEN
 		RETURN 2;
 	END IF;
-	RETURN kept_set(CASE WHEN profile_set(who, which, its_name, its_email) THEN 0 ELSE 1 END::smallint, 1::smallint,
-			which, fields);
+	UPDATE account a SET (name, email, kept, updated_at) =
+		(SELECT n.name, n.email, kept_merged(a.kept, changes), now() FROM jsonb_populate_record(a, changes) n)
+	WHERE id = which AND deleted_at IS NULL;
+	IF NOT FOUND THEN
+		RETURN 1;
+	END IF;
+	PERFORM record(who, 'user.update', which, NULL, '{}');
+	RETURN 0;
 END $$;
 
 -- Records an account's verified email address; '' or NULL removes it.

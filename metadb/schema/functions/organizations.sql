@@ -104,11 +104,9 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Updates an organization's settings; NULL leaves a value unchanged. 0 done, 1 no such organization, 2 denied, 3 the
--- default visibility is not among the allowed ones
-CREATE OR REPLACE FUNCTION organization_set(who actor, which bigint, its_name text, its_description text,
-	its_email text, its_base_role smallint, its_creators smallint, its_visibilities smallint,
-	its_default_visibility smallint, its_default_inherits boolean, its_sso_required boolean)
+-- Updates an organization. `changes` has the new values by column name.
+-- 0 done, 1 no such organization, 2 denied, 3 the default visibility is not among the allowed ones
+CREATE OR REPLACE FUNCTION organization_edit(who actor, which bigint, changes jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	a account;
@@ -120,19 +118,16 @@ BEGIN
 		RETURN 1;
 	ELSIF NOT is_owner(who, which) THEN
 		RETURN 2;
-	ELSIF (coalesce(its_visibilities, a.visibilities)
-			>> coalesce(its_default_visibility, a.default_visibility)) & 1 = 0 THEN
+	END IF;
+	b := jsonb_populate_record(a, changes);
+	IF (b.visibilities >> b.default_visibility) & 1 = 0 THEN
 		RETURN 3;
 	END IF;
-	UPDATE account SET name = coalesce(its_name, name),
-		description = coalesce(its_description, description),
-		email = coalesce(its_email, email), base_role = coalesce(its_base_role, base_role),
-		creators = coalesce(its_creators, creators),
-		visibilities = coalesce(its_visibilities, visibilities),
-		default_visibility = coalesce(its_default_visibility, default_visibility),
-		default_inherits = coalesce(its_default_inherits, default_inherits),
-		sso_required = coalesce(its_sso_required, sso_required), updated_at = now()
-	WHERE id = which RETURNING * INTO b;
+	UPDATE account SET name = b.name, description = b.description, email = b.email, base_role = b.base_role,
+		creators = b.creators, visibilities = b.visibilities, default_visibility = b.default_visibility,
+		default_inherits = b.default_inherits, sso_required = b.sso_required,
+		kept = kept_merged(a.kept, changes), updated_at = now()
+	WHERE id = which;
 	PERFORM record(who, 'org.update', which, NULL, jsonb_build_object('base_role', b.base_role,
 		'creators', b.creators, 'visibilities', b.visibilities,
 		'default_visibility', b.default_visibility, 'default_inherits', b.default_inherits,

@@ -36,3 +36,26 @@ BEGIN
 	ON CONFLICT (remote_id, name, digest) DO UPDATE SET pending = false;
 	RETURN NULL;
 END $$;
+
+-- profile_edit() and organization_edit() with a parameter for each field. NULL leaves a value unchanged.
+CREATE OR REPLACE FUNCTION profile_change(who actor, which bigint, its_name text, its_email text, fields jsonb)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT kept_set(profile_edit(who, which, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'email', its_email))), 1::smallint, which, fields)
+$$;
+
+CREATE OR REPLACE FUNCTION profile_set(who actor, which bigint, its_name text, its_email text)
+RETURNS boolean LANGUAGE sql AS $$
+	SELECT profile_edit(who, which, jsonb_strip_nulls(jsonb_build_object('name', its_name, 'email', its_email))) = 0
+$$;
+
+CREATE OR REPLACE FUNCTION organization_set(who actor, which bigint, its_name text, its_description text,
+	its_email text, its_base_role smallint, its_creators smallint, its_visibilities smallint,
+	its_default_visibility smallint, its_default_inherits boolean, its_sso_required boolean)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT organization_edit(who, which, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'description', its_description, 'email', its_email, 'base_role', its_base_role,
+		'creators', its_creators, 'visibilities', its_visibilities,
+		'default_visibility', its_default_visibility, 'default_inherits', its_default_inherits,
+		'sso_required', its_sso_required)))
+$$;
