@@ -130,6 +130,8 @@ dump() {
 		pg_dump --format=custom --file="$part" --dbname="$url"
 	fi
 	mv "$part" "$file"
+	psql -Xqc "SELECT backup_record('${TO_BUCKET:-no}', $# > 0, now())" "$url" >/dev/null 2>&1 ||
+		echo "backup: warning: cannot record the dump for the list of problems" >&2
 	echo "created $(describe "$file")"
 	# Subtract an hour, because the dump of exactly DAYS days ago is slightly younger than that.
 	find . -name '*.dump*' -mmin "+$((DAYS * 1440 - 60))" -exec rm -fv {} +

@@ -180,6 +180,11 @@ backup_to_directory() {
 	show_done "saved $(du -sh "$new" | cut -f 1) in $new$also"
 }
 
+# record_backup IN_BUCKET TIME: for the list of problems. The database of an older release cannot record it.
+record_backup() {
+	run_query "SELECT backup_record('$1', '$protection' = 'encrypted', '$2')" &>/dev/null
+}
+
 backup() {
 	local keep='' folder
 	if [ -n "${flag[keep]+set}" ]; then
@@ -212,7 +217,7 @@ backup() {
 	-) backup_to_pipe ;;
 	*) backup_to_directory "$folder" ;;
 	esac
-	"${as_owner[@]}" touch "$dir/run/backup"
+	[ -n "$incomplete" ] || record_backup "${flag[bucket]:-no}" now
 	[ -z "$incomplete" ] || exit 2
 	[ -n "$degraded" ] || return 0
 	say "$program: the layers were not copied: $degraded." \

@@ -317,13 +317,13 @@ restore() {
 	restore_bucket_settings $had
 	replace_database $had
 	forget_unknown_admin_token
-	"${as_owner[@]}" touch "$dir/run/backup" # for `packhouse status`
 	rm -f "$dir"/run/{restoring,needs-restore}
 	unlock_registry
 	say "starting the registry"
 	restart_registry "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
 		die "the database was restored, but the registry did not start: fix the error above, then run \`$up\`"
 	read_ports # deploy/up may have chosen new ones
+	record_backup no "$(backup_field time)"
 	show_done "restored the database from the backup of $(backup_field time)"
 	report_new_credentials $had $had_keys
 	report_disabled_webhooks

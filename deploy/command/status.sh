@@ -216,18 +216,6 @@ print_status() {
 	fi
 }
 
-# has_recent_backup: succeeds if `packhouse backup` or WAL archiving has run in the last two days
-has_recent_backup() {
-	[ -n "$("${as_owner[@]}" find "$dir/run/backup" "$dir/data/postgres/pg_wal/archive_status" -mtime -2 \
-		'(' -name backup -o -name '*.done' ')' 2>/dev/null)" ]
-}
-
-inspect_backup() {
-	local what='there is no backup yet'
-	"${as_owner[@]}" test ! -e "$dir/run/backup" || what='the last backup is more than two days old'
-	report_finding info backup_old "$what" "run \`packhouse backup DIR\` every night"
-}
-
 # inspect_registry: runs the checks that are possible in the registry's current state
 inspect_registry() {
 	start_check inspect_database_disk
@@ -245,7 +233,6 @@ inspect_registry() {
 		start_check read_problem_list
 		start_check read_figures nodes nodes
 		start_check read_figures bucket bucket status
-		is_joined || has_recent_backup || start_check inspect_backup
 	else
 		start_check report_finding critical registry_stopped "the registry is not running" \
 			"start it with \`packhouse up\`"

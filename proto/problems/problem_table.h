@@ -40,6 +40,10 @@ PROBLEM(BUCKET_UNREACHABLE, "bucket_unreachable", "critical", "The bucket cannot
 PROBLEM(BUCKET_ERROR, "bucket_error", "warning", "Some of the keeper's requests to the bucket fail", "`packhouse bucket test` checks the access to the bucket")
 PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more than an hour ago, and is not in the bucket yet", "This is expected during the first copy. If the bucket reports no error, raise `bucket.tasks` or `bucket.rate`")
 
+/* Backups */
+PROBLEM(BACKUP_OLD, "backup_old", "info", "No backup or WAL archive of the database was recorded in the last two days", "Schedule a nightly backup (see backup.md in the manual). Other tools, and the full backup of Compose, are not recorded")
+PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, and omit passwords and keys", "Pass an age public key to `packhouse backup --recipient`, or set the chart value `backup.recipients`")
+
 /* Secrets */
 PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (secrets.md)")
 PROBLEM(SECRETS_KEY_INVALID, "secrets_key_invalid", "warning", "The file with the encryption keys has an invalid line", "Correct `cluster.secrets_key_file`")

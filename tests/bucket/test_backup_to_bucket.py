@@ -13,6 +13,7 @@ import pytest
 from harness.age import AgeKey
 from harness.bucket import configure, wait_until_cold
 from harness.cluster import ROOT, Cluster
+from harness.problems import list_problems
 from harness.registry import Registry, random_bytes
 from harness.run import Failed, run
 
@@ -76,9 +77,12 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
     with pytest.raises(Failed, match="cannot read the retention period .* specify --keep"):
         packhouse(cluster, "backup", "--bucket")
     key = AgeKey(store.dir / "backup.key")
+    assert "backup_old" in list_problems(cluster)
     assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
     assert "the files are intact" in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
+    assert not {"backup_old", "backup_unencrypted"} & set(list_problems(cluster))
     packhouse(cluster, "backup", "--bucket")
+    assert "backup_unencrypted" in list_problems(cluster)
     assert {recent, foreign} < set(store.list("backups/")) and store.read(old) is None
     with pytest.raises(Failed, match=f"{recent} is truncated, or is not a backup"):
         packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")

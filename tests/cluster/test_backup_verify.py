@@ -15,6 +15,7 @@ import pytest
 from chart import images
 from harness.age import AgeKey
 from harness.cluster import ROOT, Cluster
+from harness.problems import list_problems
 from harness.registry import INDEX, digest_of, ok, random_bytes
 from harness.run import Failed, run, wait_for
 from harness.upstream import Cache
@@ -76,10 +77,6 @@ class Site:
         done = self.packhouse("backup", "verify", folder, "--json", *options, registry=self.scratch / "none")
         assert done.stdout, done.stderr
         return done.returncode, json.loads(done.stdout)["backups"]
-
-    def backup_hints(self, registry=None):
-        status = json.loads(self.packhouse("status", "--json", registry=registry).stdout)
-        return [hint["what"] for hint in status["hints"] if hint["code"] == "backup_old"]
 
     @contextlib.contextmanager
     def restored(self, folder, tags, interrupt=None):
@@ -279,15 +276,6 @@ def test_backups_of_an_earlier_release_expire_only_with_keep(site, folder):
     assert [path.exists() for path in older] == [True, False]
 
 
-@pytest.mark.quick
-def test_status_of_a_new_registry_does_not_claim_an_old_backup(site, original):
-    stamp = site.cluster.dir / "run/backup"
-    os.utime(stamp, (1e9, 1e9))
-    assert site.backup_hints() == ["the last backup is more than two days old"]
-    stamp.unlink()
-    assert site.backup_hints() == ["there is no backup yet"]
-
-
 def test_an_interrupted_backup_of_an_earlier_release_is_skipped(site, folder, tmp_path):
     """It has its final name, although its layers were not copied. The restore is killed once, and resumes."""
     def interrupt(words, registry):
@@ -356,7 +344,7 @@ def test_a_backup_that_is_killed_at_any_step_leaves_the_last_one_complete(site, 
 
     with site.restored(killed, ["v0", "v1"]) as (other, said):
         assert "Z.part: it is incomplete" in said and "Images can be pulled: 2 of 2 images are complete" in said
-        assert not site.backup_hints(other.dir)
+        assert "backup_old" not in list_problems(other)
         other.metadb("adopt")
         status, report = check(other)
         assert (status, report["findings"], report["warnings"]["partition_owes_copies"]) == (0, 0, 0), report

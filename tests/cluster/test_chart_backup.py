@@ -13,6 +13,7 @@ import pytest
 from chart import images
 from harness.age import AgeKey
 from harness.cluster import ROOT
+from harness.problems import list_problems
 from harness.run import Failed, run
 
 SHARES_CLUSTER = True
@@ -113,6 +114,7 @@ def test_encrypted_dump_needs_its_identity(backup):
 def test_dump_for_the_bucket_has_no_credentials_and_keeps_existing_passwords(backup, user):
     backup.cluster.query("INSERT INTO account_password SELECT id, 'hash' FROM account WHERE login = %s", user.login)
     name = backup(backup.source, "dump", TO_BUCKET="yes").split()[1]
+    assert "backup_unencrypted" in list_problems(backup.cluster)
     backup(backup.scratch, "restore", f"{name}.redacted")
     assert not backup.sql("SELECT 1 FROM account_password UNION ALL SELECT 1 FROM signing_key")
     backup(backup.scratch, "restore", name)

@@ -113,6 +113,7 @@ def test_services_start_accept_a_push_and_restore_a_dump(project, tmp_path):
 
     dump = project.exec("database", "database", "dump")
     assert project.exec("database", "database", "verify", data=dump) == b"the dump is complete\n"
+    assert b"there is no backup yet" not in project.exec("keeper", "packhouse", "status")
     key = AgeKey(tmp_path / "key")
     dump = project.exec("database", "database", "dump", key.recipient)
     with_key = "database", "env", f"BACKUP_IDENTITY={key.text}", "database"

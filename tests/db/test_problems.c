@@ -23,6 +23,7 @@ static const char healthy[] =
 	"SELECT gen_random_uuid(), n, '', '', '', 1, 'infinity', "
 	"1000 FROM unnest('{a,b}'::text[]) n;"
 	"UPDATE secret_state SET key_id = 'k1';"
+	"PERFORM backup_record(false, false, now());"
 	"INSERT INTO secret_process (instance, name, key_ids, seen_at, version) "
 	"VALUES (1, 'gateway-1/1', '{k1}', 'infinity', '1');"
 	"UPDATE bucket_state SET counted_at = 'infinity', figures = '{\"url\": \"s3://b\", "
@@ -80,6 +81,12 @@ static const struct {
 	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"), NO_BUCKET_ERROR},
 	{"bucket_backlog", "2 hours ago", BUCKET("{\"oldest_waiting_seconds\": 7200}"),
 	 BUCKET("{\"oldest_waiting_seconds\": 3599}")},
+	{"backup_old", "no backup", "DELETE FROM last_backup",
+	 "PERFORM backup_record(false, false, " AGO("47 hours") ")"},
+	{"backup_old", "3 days old", "PERFORM backup_record(false, false, " AGO("73 hours") ")",
+	 "PERFORM backup_record(true, true, now())"},
+	{"backup_unencrypted", "bucket", "PERFORM backup_record(true, false, now())",
+	 "PERFORM backup_record(true, true, now())"},
 	{"secrets_key_missing", "gateway-1/1", "UPDATE secret_process SET key_ids = '{k0}'",
 	 "UPDATE secret_process SET key_ids = '{k1}'"},
 	{"secrets_key_pending", "key k2", "UPDATE secret_process SET key_ids = '{k2,k1}'",

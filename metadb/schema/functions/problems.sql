@@ -210,6 +210,7 @@ BEGIN
 		FROM (SELECT * FROM problems_of_registry()
 			UNION SELECT * FROM problems_of_storage(p_heartbeat)
 			UNION SELECT * FROM problems_of_bucket(p_bucket_url, p_bucket_mode)
+			UNION SELECT * FROM problems_of_backups()
 			UNION SELECT * FROM problems_of_remotes()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
 			UNION SELECT code, unnest(details) FROM problem_report WHERE reporter = ''

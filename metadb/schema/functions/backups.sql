@@ -1,0 +1,18 @@
+-- The backup scripts of hosts, Compose and the chart record each backup here, for the list of problems.
+
+CREATE OR REPLACE FUNCTION backup_record(p_in_bucket boolean, p_encrypted boolean, p_made_at timestamptz)
+RETURNS void LANGUAGE sql AS $$
+	INSERT INTO last_backup (in_bucket, encrypted, made_at) VALUES (p_in_bucket, p_encrypted, p_made_at)
+	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at
+$$;
+
+-- WAL archiving counts as a backup. The advice to encrypt ends a week after the last backup to the bucket.
+CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
+	SELECT 'backup_old', CASE WHEN at IS NULL THEN 'there is no backup yet'
+		ELSE format('the last backup is %s days old', extract(day FROM now() - at)) END
+	FROM greatest((SELECT max(made_at) FROM last_backup), (SELECT last_archived_time FROM pg_stat_archiver)) at
+	WHERE at IS NULL OR at < now() - interval '2 days'
+	UNION ALL
+	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
+	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
+$$;
