@@ -230,34 +230,50 @@ H_TEST(there_are_only_so_many)
 	arena_free(a);
 }
 
+static int await_set_robot(int64_t org, int64_t robot, const char *text)
+{
+	json_t *fields = json_loads(text, 0, NULL);
+	int rc = await_robot_set(h_db, NULL, org, robot, fields);
+
+	json_decref(fields);
+	return rc;
+}
+
 H_TEST(robots_belong_to_their_organization)
 {
 	struct arena *a = arena_new();
-	struct robot_list list;
-	struct robot r;
-	bool yes = true;
-	int64_t org;
+	struct db_page list;
+	int64_t org, id;
+	json_t *r;
 
 	await_h_user("dora");
 	org = organization_of("works", "dora");
-	assert_int_equal(await_robot_create(h_db, NULL, org, "ci", "builds", false), 0);
-	assert_int_equal(await_robot_create(h_db, NULL, org, "ci", NULL, false), ERR_CONFLICT);
-	assert_int_equal(await_robot_create(h_db, NULL, org, "bot", NULL, true), 0);
+	assert_int_equal(
+		await_set_robot(org, 0, "{\"name\":\"ci\",\"description\":\"builds\"}"), 0);
+	assert_int_equal(await_set_robot(org, 0, "{\"name\":\"ci\"}"), ERR_CONFLICT);
+	assert_int_equal(
+		await_set_robot(org, 0, "{\"name\":\"bot\",\"may_create_packages\":true}"), 0);
 	assert_int_equal(await_robot_find(h_db, a, org, "ci", &r), 0);
-	assert_string_equal(r.login, "works+ci");
-	assert_string_equal(r.name, "ci");
-	assert_string_equal(r.description, "builds");
-	assert_false(r.may_create);
-	assert_int_equal(await_robot_change(h_db, NULL, org, r.id, "pushes", &yes), 0);
-	assert_int_equal(await_robot_change(h_db, NULL, org + 1, r.id, "x", NULL),
+	assert_string_equal(row_text(r, "login"), "works+ci");
+	assert_string_equal(row_text(r, "name"), "ci");
+	assert_string_equal(row_text(r, "description"), "builds");
+	assert_false(row_bool(r, "may_create_packages"));
+	id = row_int(r, "id");
+	assert_int_equal(await_set_robot(org, id, "{\"description\":\"pushes\"}"), 0);
+	for (int i = 0; i < 2; i++) /* the second request changes nothing */
+		assert_int_equal(await_set_robot(org, id, "{\"may_create_packages\":true}"), 0);
+	assert_int_equal(
+		await_h_int("SELECT count(*) FROM audit WHERE action = 'robot.change'"), 2);
+	assert_int_equal(await_set_robot(org + 1, id, "{\"description\":\"x\"}"),
 			 ERR_NOT_FOUND);
 	assert_int_equal(await_robot_list(h_db, a, org, 0, 1, &list), 0);
-	assert_int_equal(list.count, 1);
+	assert_int_equal(json_array_size(list.rows), 1);
 	assert_int_equal(list.total, 2);
-	assert_string_equal(list.item[0].name, "bot");
+	assert_string_equal(row_text(json_array_get(list.rows, 0), "name"), "bot");
 	assert_int_equal(await_robot_list(h_db, a, org, 1, 1, &list), 0);
-	assert_string_equal(list.item[0].description, "pushes");
-	assert_true(list.item[0].may_create);
+	r = json_array_get(list.rows, 0);
+	assert_string_equal(row_text(r, "description"), "pushes");
+	assert_true(row_bool(r, "may_create_packages"));
 
 	arena_free(a);
 }
@@ -270,14 +286,14 @@ H_TEST(tokens_of_a_robot_end_with_it)
 	struct arena *a = arena_new();
 	struct caller caller;
 	struct account org_row;
-	struct robot r;
+	json_t *r;
 	struct token t;
 	int64_t org, first;
 
 	assert_int_equal(await_account_by_login(h_db, a, "works", &org_row), 0);
 	org = org_row.id;
 	assert_int_equal(await_robot_find(h_db, a, org, "ci", &r), 0);
-	first = r.id;
+	first = row_int(r, "id");
 	wanted.account_id = first;
 	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t), TOKEN_MADE);
 	token_hash(text, TOKEN_TEXT_LEN, cred.hash);
@@ -302,9 +318,9 @@ H_TEST(tokens_of_a_robot_end_with_it)
 	assert_int_equal(await_robot_delete(h_db, NULL, org, first), ERR_NOT_FOUND);
 	assert_int_equal(await_caller(h_db, &cred, &caller), 0);
 	assert_int_not_equal(caller.state, CALLER_ACTIVE);
-	assert_int_equal(await_robot_create(h_db, NULL, org, "ci", NULL, false), 0);
+	assert_int_equal(await_set_robot(org, 0, "{\"name\":\"ci\"}"), 0);
 	assert_int_equal(await_robot_find(h_db, a, org, "ci", &r), 0);
-	assert_true(r.id > first);
+	assert_true(row_int(r, "id") > first);
 	assert_int_equal(await_caller(h_db, &cred, &caller), 0);
 	assert_int_not_equal(caller.state, CALLER_ACTIVE);
 	arena_free(a);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/page.h"
+#include "gateway/api/object.h"
 #include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
@@ -21,93 +21,44 @@
 #define RESOURCE "Robot"
 #define SCOPES	 (SCOPE_READ_PACKAGES | SCOPE_WRITE_PACKAGES | SCOPE_DELETE_PACKAGES)
 
-/* The fields of a body; NULL: missing. */
-struct robot_fields {
-	const char *description;
-	const bool *may_create;
-	bool value;
-};
-
-static int read_wish(struct request *rq, const json_t *body, struct robot_fields *out)
+/* Returns 0, or the status of an error response. */
+static int check_fields(struct request *rq, const json_t *body)
 {
-	const json_t *may = json_object_get(body, "may_create_packages");
 	int status = 0;
 
-	*out = (struct robot_fields){0};
-	out->description = api_json_text(rq, body, RESOURCE, "description", false, &status);
-	if (status != 0)
-		return status;
-	if (out->description != NULL && strlen(out->description) > ROBOT_DESCRIPTION_MAX)
-		return api_json_invalid(rq, RESOURCE, "description", "too_long");
-	if (may == NULL || json_is_null(may))
-		return 0;
-	if (!json_is_boolean(may))
-		return api_json_invalid(rq, RESOURCE, "may_create_packages", "invalid");
-	out->value = json_is_true(may);
-	out->may_create = &out->value;
-	return 0;
-}
-
-static const char *robot_url(struct request *rq, const struct account *org, const char *name)
-{
-	return arena_printf(rq->arena, "%s/api/v3/orgs/%s/robots/%s", request_base_url(rq),
-			    org->login, name);
-}
-
-static json_t *robot_json(struct request *rq, const struct account *org, const struct robot *r)
-{
-	const char *url = robot_url(rq, org, r->name);
-
-	return json_pack("{s:I, s:s, s:s, s:s, s:s, s:b, s:s, s:s, s:s, s:s}", "id",
-			 (json_int_t)r->id, "name", r->name, "login", r->login, "type", "Bot",
-			 "description", r->description, "may_create_packages", r->may_create,
-			 "url", url, "tokens_url", arena_printf(rq->arena, "%s/tokens", url),
-			 "created_at", api_json_time(rq->arena, r->created_at), "updated_at",
-			 api_json_time(rq->arena, r->updated_at));
-}
-
-/* The robot with that name: 0, or the status of an error answer. */
-static int await_find(struct request *rq, const struct account *org, const char *name,
-		      struct robot *out)
-{
-	int rc = await_robot_find(rq->worker->metadb, rq->arena, org->id, name, out);
-
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a robot") : 0;
+	api_json_short_text(rq, body, RESOURCE, "description", ROBOT_DESCRIPTION_MAX, &status);
+	api_json_flag(rq, body, RESOURCE, "may_create_packages", &status);
+	return status;
 }
 
 /* The organization {org} and its robot {robot}. */
-static int await_both(struct request *rq, struct account *org, struct robot *robot)
+static int await_both(struct request *rq, struct account *org, json_t **robot)
 {
 	const char *name = request_param(rq, "robot");
-	int status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, org);
+	int rc, status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, org);
 
 	if (status != 0)
 		return status;
-	return await_find(rq, org, login_fold(rq->arena, name, strlen(name)), robot);
+	rc = await_robot_find(rq->worker->metadb, rq->arena, org->id,
+			      login_fold(rq->arena, name, strlen(name)), robot);
+	return rc < 0 ? api_failure(rq, rc, "looking up a robot") : 0;
 }
 
 int api_robot_list(struct request *rq)
 {
-	struct robot_list found;
+	struct db_page found;
 	struct account org;
 	struct api_page page;
-	json_t *list;
 	int rc, status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
-	rc = await_robot_list(rq->worker->metadb, rq->arena, org.id, page.offset,
-			      (int)page.size, &found);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing robots");
-	list = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(list, robot_json(rq, &org, &found.item[i]));
-	return api_page_reply(rq, &page, list, found.total);
+	rc = await_robot_list(rq->worker->metadb, rq->arena, org.id, page.offset, page.size,
+			      &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing robots")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 /* `name` of a body, folded; NULL: *status is that of a refusal. */
@@ -129,96 +80,89 @@ static const char *read_name(struct request *rq, const json_t *body, int *status
 	return NULL;
 }
 
-int api_robot_create(struct request *rq)
+/* Changes the robot `id`, or creates one if that is 0, and responds with it. */
+static int await_store(struct request *rq, int64_t org, int64_t id, const char *name,
+		       const json_t *body)
 {
 	struct actor who = auth_actor(rq);
+	json_t *fields = api_fields(rq, body), *robot;
+	int rc;
+
+	if (id == 0)
+		json_object_set_new(fields, "name", json_string(name));
+	rc = await_robot_set(rq->worker->metadb, &who, org, id, fields);
+	if (rc == ERR_CONFLICT)
+		return api_json_invalid(rq, RESOURCE, "name", "already_exists");
+	if (rc == 0)
+		rc = await_robot_find(rq->worker->metadb, rq->arena, org, name, &robot);
+	if (rc < 0)
+		return api_failure(rq, rc, id == 0 ? "creating a robot" : "changing a robot");
+	return api_json_reply(rq, id == 0 ? 201 : 200, api_object(rq, robot));
+}
+
+int api_robot_create(struct request *rq)
+{
 	struct account org;
-	struct robot made;
-	struct robot_fields robot_fields;
 	const char *name;
 	json_t *body;
-	int rc, status;
+	int status = await_api_json(rq, &body);
 
-	status = await_api_json(rq, &body);
 	if (status != 0)
 		return status;
 	name = read_name(rq, body, &status);
 	if (status == 0)
-		status = read_wish(rq, body, &robot_fields);
+		status = check_fields(rq, body);
 	if (status == 0)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
-	if (status != 0)
-		return status;
-	rc = await_robot_create(rq->worker->metadb, &who, org.id, name,
-				robot_fields.description, robot_fields.value);
-	if (rc == ERR_CONFLICT)
-		return api_json_invalid(rq, RESOURCE, "name", "already_exists");
-	if (rc < 0)
-		return reply_failure(rq, rc, "creating a robot");
-	status = await_find(rq, &org, name, &made);
-	return status != 0 ? status : api_json_reply(rq, 201, robot_json(rq, &org, &made));
+	return status != 0 ? status : await_store(rq, org.id, 0, name, body);
 }
 
 int api_robot_patch(struct request *rq)
 {
-	struct actor who = auth_actor(rq);
 	struct account org;
-	struct robot robot;
-	struct robot_fields robot_fields;
-	json_t *body;
-	int rc, status;
+	json_t *body, *robot;
+	const char *name;
+	int status = await_api_json(rq, &body);
 
-	status = await_api_json(rq, &body);
 	if (status == 0)
-		status = read_wish(rq, body, &robot_fields);
+		status = check_fields(rq, body);
 	if (status == 0)
 		status = await_both(rq, &org, &robot);
-	if (status == 0)
-		status = api_params_unchanged(rq, "name", robot.name,
-					      "create another robot, and delete this one");
 	if (status != 0)
 		return status;
-	rc = await_robot_change(rq->worker->metadb, &who, org.id, robot.id,
-				robot_fields.description, robot_fields.may_create);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	if (rc < 0)
-		return reply_failure(rq, rc, "changing a robot");
-	status = await_find(rq, &org, robot.name, &robot);
-	return status != 0 ? status : api_json_reply(rq, 200, robot_json(rq, &org, &robot));
+	name = row_text(robot, "name");
+	status = api_params_unchanged(rq, "name", name,
+				      "create another robot, and delete this one");
+	return status != 0 ? status : await_store(rq, org.id, row_int(robot, "id"), name, body);
 }
 
 int api_robot_delete(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	struct account org;
-	struct robot robot;
+	json_t *robot;
 	int rc, status = await_both(rq, &org, &robot);
 
 	if (status != 0)
 		return status;
-	rc = await_robot_delete(rq->worker->metadb, &who, org.id, robot.id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "deleting a robot") : reply(rq, 204);
+	rc = await_robot_delete(rq->worker->metadb, &who, org.id, row_int(robot, "id"));
+	return rc < 0 ? api_failure(rq, rc, "deleting a robot") : reply(rq, 204);
 }
 
-static const char *tokens_url(struct request *rq, const struct account *org,
-			      const struct robot *robot)
+static const char *tokens_url(struct request *rq, const char *login)
 {
-	return arena_printf(rq->arena, "%s/tokens", robot_url(rq, org, robot->name));
+	int len = (int)strcspn(login, "+");
+
+	return arena_printf(rq->arena, "%s/api/v3/orgs/%.*s/robots/%s/tokens",
+			    request_base_url(rq), len, login, login + len + 1);
 }
 
 /* The token of a robot, whose login is ORGANIZATION+NAME. */
 static json_t *token_json(struct request *rq, const struct token *t)
 {
-	size_t len = strcspn(t->login, "+");
-	struct account org = {.login = arena_memdup(rq->arena, t->login, len)};
-	struct robot robot = {.name = t->login + len + 1};
-
-	return api_token_json(rq, t,
-			      arena_printf(rq->arena, "%s/%lld", tokens_url(rq, &org, &robot),
-					   (long long)t->id));
+	return api_token_json(
+		rq, t,
+		arena_printf(rq->arena, "%s/%lld", tokens_url(rq, t->login), (long long)t->id));
 }
 
 int api_robot_get(struct request *rq)
@@ -229,7 +173,7 @@ int api_robot_get(struct request *rq)
 	json_t *json, *tokens;
 	unsigned wanted = 0;
 	struct account org;
-	struct robot robot;
+	json_t *robot;
 	int64_t total;
 	int status = api_query_words(rq, RESOURCE, "include", part, 1, &wanted);
 
@@ -237,8 +181,8 @@ int api_robot_get(struct request *rq)
 		status = await_both(rq, &org, &robot);
 	if (status != 0)
 		return status;
-	json = robot_json(rq, &org, &robot);
-	q.account_id = robot.id;
+	json = api_object(rq, robot);
+	q.account_id = row_int(robot, "id");
 	if (wanted != 0)
 		status = await_api_tokens(rq, q, &first, token_json, &tokens, &total);
 	if (status != 0) {
@@ -254,12 +198,12 @@ int api_robot_token_list(struct request *rq)
 {
 	struct token_query q = {.kind = TOKEN_ROBOT};
 	struct account org;
-	struct robot robot;
+	json_t *robot;
 	int status = await_both(rq, &org, &robot);
 
 	if (status != 0)
 		return status;
-	q.account_id = robot.id;
+	q.account_id = row_int(robot, "id");
 	return await_api_token_list(rq, q, token_json);
 }
 
@@ -267,7 +211,7 @@ int api_robot_token_create(struct request *rq)
 {
 	struct token_new wanted = {.kind = TOKEN_ROBOT};
 	struct account org;
-	struct robot robot;
+	json_t *robot;
 	json_t *body;
 	int status = await_api_json(rq, &body);
 
@@ -280,15 +224,15 @@ int api_robot_token_create(struct request *rq)
 		status = api_token_refuse_scopes(rq, SCOPES);
 	if (status != 0)
 		return status;
-	wanted.account_id = robot.id;
-	return await_api_token_make(rq, &wanted, tokens_url(rq, &org, &robot));
+	wanted.account_id = row_int(robot, "id");
+	return await_api_token_make(rq, &wanted, tokens_url(rq, row_text(robot, "login")));
 }
 
 int api_robot_token_delete(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	struct account org;
-	struct robot robot;
+	json_t *robot;
 	int64_t id;
 	int rc, status = api_token_id(rq, "id", &id);
 
@@ -296,7 +240,8 @@ int api_robot_token_delete(struct request *rq)
 		status = await_both(rq, &org, &robot);
 	if (status != 0)
 		return status;
-	rc = await_token_revoke_valid(rq->worker->metadb, &who, robot.id, TOKEN_ROBOT, id);
+	rc = await_token_revoke_valid(rq->worker->metadb, &who, row_int(robot, "id"),
+				      TOKEN_ROBOT, id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	return rc < 0 ? reply_failure(rq, rc, "revoking a token") : reply(rq, 204);

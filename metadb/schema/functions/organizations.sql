@@ -166,49 +166,40 @@ BEGIN
 		WHERE m.organization_id = which AND m.account_id = who.account_id), 0);
 END $$;
 
--- Creates a robot. Its only name is ORGANIZATION+NAME, which grants it nothing. Returns NULL if there is no such
--- organization or the name is taken.
-CREATE OR REPLACE FUNCTION robot_create(who actor, organization bigint, its_name text, its_description text,
-	may_create boolean)
+-- Changes the given fields of a robot, or creates one if p_id is NULL, and returns its ID. Its only name is
+-- ORGANIZATION+NAME, which grants it nothing. Returns NULL if there is no such organization or robot, or if the name is
+-- taken.
+CREATE OR REPLACE FUNCTION robot_set(who actor, p_organization_id bigint, p_id bigint, p_fields jsonb)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
-	made bigint;
-BEGIN
-	INSERT INTO account (kind, login, organization_id, description, creators)
-	SELECT 3, o.login || '+' || its_name, o.id, coalesce(its_description, ''),
-		coalesce(may_create, false)::integer
-	FROM account o WHERE o.id = organization AND o.kind = 2 AND o.deleted_at IS NULL
-	ON CONFLICT (login) WHERE deleted_at IS NULL DO NOTHING
-	RETURNING id INTO made;
-	IF made IS NOT NULL THEN
-		PERFORM record(who, 'robot.create', organization, NULL, jsonb_build_object(
-			'robot', made, 'name', its_name, 'may_create_packages',
-			coalesce(may_create, false)));
-	END IF;
-	RETURN made;
-END $$;
-
--- NULL leaves a value unchanged. Returns false if there is no such robot.
-CREATE OR REPLACE FUNCTION robot_change(who actor, organization bigint, robot bigint, its_description text,
-	may_create boolean)
-RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
 	was account;
+	r account;
 BEGIN
-	SELECT * INTO was FROM account WHERE id = robot AND organization_id = organization
-	AND deleted_at IS NULL FOR NO KEY UPDATE;
+	IF p_id IS NULL THEN
+		INSERT INTO account (kind, login, organization_id, creators)
+		SELECT 3, o.login || '+' || (p_fields ->> 'name'), o.id, 0
+		FROM account o WHERE o.id = p_organization_id AND o.kind = 2 AND o.deleted_at IS NULL
+		ON CONFLICT (login) WHERE deleted_at IS NULL DO NOTHING
+		RETURNING * INTO was;
+	ELSE
+		SELECT * INTO was FROM account WHERE id = p_id AND organization_id = p_organization_id
+		AND deleted_at IS NULL FOR NO KEY UPDATE;
+	END IF;
 	IF NOT FOUND THEN
-		RETURN false;
+		RETURN NULL;
 	END IF;
-	IF coalesce(its_description, was.description) = was.description
-	   AND coalesce(may_create::integer, was.creators) = was.creators THEN
-		RETURN true;
+	UPDATE account SET description = coalesce(p_fields ->> 'description', description),
+		creators = coalesce((p_fields ->> 'may_create_packages')::boolean::integer, creators)
+	WHERE id = was.id RETURNING * INTO r;
+	IF p_id IS NULL THEN
+		PERFORM record(who, 'robot.create', p_organization_id, NULL, jsonb_build_object(
+			'robot', r.id, 'name', p_fields -> 'name', 'may_create_packages', r.creators = 1));
+	ELSIF r IS DISTINCT FROM was THEN
+		UPDATE account SET updated_at = now() WHERE id = r.id;
+		PERFORM record(who, 'robot.change', p_organization_id, NULL,
+			p_fields || jsonb_build_object('robot', r.id));
 	END IF;
-	UPDATE account SET description = coalesce(its_description, description),
-		creators = coalesce(may_create::integer, creators), updated_at = now() WHERE id = robot;
-	PERFORM record(who, 'robot.change', organization, NULL, jsonb_strip_nulls(jsonb_build_object(
-		'robot', robot, 'description', its_description, 'may_create_packages', may_create)));
-	RETURN true;
+	RETURN r.id;
 END $$;
 
 -- Deletes a robot with its tokens and grants. A new robot with the same name inherits nothing.

@@ -16,6 +16,21 @@ BEGIN
 	FROM manifest_refusal(p_manifest_id, p_account_id, p_as_attachment, false, NULL) r;
 END $$;
 
+-- robot_set() with one parameter per field.
+CREATE OR REPLACE FUNCTION robot_create(who actor, organization bigint, its_name text, its_description text,
+	may_create boolean)
+RETURNS bigint LANGUAGE sql AS $$
+	SELECT robot_set(who, organization, NULL, jsonb_build_object('name', its_name, 'description', its_description,
+		'may_create_packages', may_create))
+$$;
+
+CREATE OR REPLACE FUNCTION robot_change(who actor, organization bigint, robot bigint, its_description text,
+	may_create boolean)
+RETURNS boolean LANGUAGE sql AS $$
+	SELECT robot_set(who, organization, robot, jsonb_strip_nulls(jsonb_build_object('description', its_description,
+		'may_create_packages', may_create))) IS NOT NULL
+$$;
+
 -- images_findings_excepted() for one finding.
 CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
