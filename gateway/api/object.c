@@ -118,11 +118,25 @@ static json_t *format_repository_role(struct request *rq, const json_t *value)
 	return json;
 }
 
+static json_t *format_scopes(struct request *rq, const json_t *bits)
+{
+	json_t *list = json_array();
+	char names[256], *save = NULL;
+
+	(void)rq;
+	scope_names((unsigned)json_integer_value(bits), names, sizeof(names));
+	for (char *name = strtok_r(names, ", ", &save); name != NULL;
+	     name = strtok_r(NULL, ", ", &save))
+		json_array_append_new(list, json_string(name));
+	return list;
+}
+
 static const struct {
 	const char *name;
 	json_t *(*convert)(struct request *rq, const json_t *value);
 } formats[] = {
 	{"url", format_url},
+	{"scopes", format_scopes},
 	{"user", format_account},
 	{"account", format_account},
 	{"visibility", format_visibility},

@@ -2,11 +2,8 @@
  * schema/functions/sign_in.sql and identities.sql. */
 #include "metadb/credentials/sso.h"
 
-#include <string.h>
-
 #include "metadb/accounts/repositories.h"
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 
 int await_sso_authorize(struct metadb *db, const struct actor *who, int64_t token_id,
 			int64_t organization)
@@ -28,99 +25,59 @@ int await_sso_withdraw(struct metadb *db, const struct actor *who, int64_t accou
 			    ERR_NOT_FOUND);
 }
 
-static void take(struct pg_rows *r, int row, struct arena *a, struct sso_credential *out)
-{
-	out->token.id = pg_int(r, row, 0);
-	out->token.kind = TOKEN_PERSONAL;
-	out->token.login = arena_strdup(a, pg_text(r, row, 1));
-	out->token.scopes = (unsigned)pg_int(r, row, 2);
-	out->token.note = arena_strdup(a, pg_text(r, row, 3));
-	out->token.hint = arena_strdup(a, pg_text(r, row, 4));
-	out->token.expires_at = pg_int(r, row, 5);
-	out->token.last_used_at = pg_int(r, row, 6);
-	out->authorized_at = pg_int(r, row, 7);
-}
-
 int await_sso_list(struct metadb *db, struct arena *a, int64_t organization, const char *login,
-		   int64_t skip, int max, struct sso_list *out)
+		   int64_t skip, int64_t max, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int rc;
-
-	memset(out, 0, sizeof(*out));
-	s = pg_tx_add(tx, "SELECT t.id, a.login, t.scopes, t.note, t.hint, "
-			  "extract(epoch FROM t.expires_at)::bigint, "
-			  "extract(epoch FROM t.last_used_at)::bigint, "
-			  "extract(epoch FROM s.authorized_at)::bigint, count(*) OVER () "
-			  "FROM token_sso s JOIN token t ON t.id = s.token_id "
-			  "JOIN account a ON a.id = t.account_id "
-			  "WHERE s.organization_id = $1 AND t.kind = 1 "
-			  "AND t.revoked_at IS NULL AND a.login = coalesce($2, a.login) "
-			  "ORDER BY t.id DESC LIMIT $3 OFFSET $4");
-	pg_bind_int8(s, organization);
-	pg_bind_text(s, login);
-	pg_bind_int8(s, max);
-	pg_bind_int8(s, skip);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	out->count = (size_t)pg_rows_count(r);
-	out->item = arena_alloc(a, sizeof(*out->item) * (out->count + 1));
-	for (size_t i = 0; i < out->count; i++) {
-		take(r, (int)i, a, &out->item[i]);
-		out->total = pg_int(r, (int)i, 8);
-	}
-	return pg_tx_error(tx);
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT a.login, t.id AS credential_id, "
+			"'personal access token' AS credential_type, "
+			"t.hint AS token_last_eight, "
+			"s.authorized_at AS credential_authorized_at, "
+			"t.last_used_at AS credential_accessed_at, "
+			"t.id AS authorized_credential_id, "
+			"NULL AS authorized_credential_title, "
+			"t.note AS authorized_credential_note, "
+			"t.expires_at AS authorized_credential_expires_at, "
+			"t.scopes AS \"scopes:scopes\", count(*) OVER () AS _total "
+			"FROM token_sso s JOIN token t ON t.id = s.token_id "
+			"JOIN account a ON a.id = t.account_id "
+			"WHERE s.organization_id = $1 AND t.kind = 1 "
+			"AND t.revoked_at IS NULL AND a.login = coalesce($2, a.login) "
+			"ORDER BY t.id DESC LIMIT $3 OFFSET $4",
+			organization, login, max, skip),
+		NULL, out);
 }
 
 int await_sso_demands(struct metadb *db, struct arena *a, int64_t person, int64_t session,
-		      struct sso_demand **out, size_t *count)
+		      json_t **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx,
-		      "SELECT o.login, sso_proved($2, 5::smallint, o.id), coalesce(t.id, 0) "
-		      "FROM membership m JOIN account o ON o.id = m.organization_id "
-		      "LEFT JOIN LATERAL (SELECT k.id FROM token k JOIN token_sso s "
-		      "ON s.token_id = k.id AND s.organization_id = o.id "
-		      "WHERE k.account_id = $1 AND k.kind = 1 AND k.revoked_at IS NULL) t "
-		      "ON true WHERE m.account_id = $1 AND o.sso_required "
-		      "ORDER BY o.login, t.id LIMIT $3");
-	pg_bind_int8(s, person);
-	pg_bind_int8(s, session);
-	pg_bind_int8(s, SSO_DEMANDS_MAX);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*count = (size_t)pg_rows_count(r);
-	*out = arena_alloc(a, sizeof(**out) * (*count + 1));
-	for (size_t i = 0; i < *count; i++)
-		(*out)[i] = (struct sso_demand){arena_strdup(a, pg_text(r, (int)i, 0)),
-						pg_bool(r, (int)i, 1), pg_int(r, (int)i, 2)};
-	return pg_tx_error(tx);
+	return await_db_objects(
+		db, a,
+		DB_READ("SELECT login AS organization, '/orgs/' || login || '/sso' "
+			"AS \"login_url:url\", sso_proved($2, 5::smallint, id) AS signed_in, "
+			"to_json(array_remove(array_agg(token ORDER BY token), NULL)) "
+			"AS authorized_tokens FROM (SELECT o.id, o.login, t.id AS token "
+			"FROM membership m JOIN account o ON o.id = m.organization_id "
+			"LEFT JOIN LATERAL (SELECT k.id FROM token k JOIN token_sso s "
+			"ON s.token_id = k.id AND s.organization_id = o.id "
+			"WHERE k.account_id = $1 AND k.kind = 1 AND k.revoked_at IS NULL) t "
+			"ON true WHERE m.account_id = $1 AND o.sso_required "
+			"ORDER BY o.login, t.id LIMIT $3) d GROUP BY id, login ORDER BY login",
+			person, session, SSO_DEMANDS_MAX),
+		out);
 }
 
-static void read_issuer(void *out, struct pg_rows *r, int row)
+int await_sso_issuer(struct metadb *db, struct arena *a, int64_t organization, json_t **out)
 {
-	*(struct sso_issuer *)out = (struct sso_issuer){pg_int(r, row, 0), pg_text(r, row, 1)};
-}
-
-int await_sso_issuer(struct metadb *db, struct arena *a, int64_t organization,
-		     struct sso_issuer *out)
-{
-	return await_db_row(db, a,
-			    DB_READ("SELECT i.id, i.url FROM organization_sso o "
-				    "JOIN issuer i ON i.id = o.issuer_id "
-				    "WHERE o.organization_id = $1",
-				    organization),
-			    read_issuer, out);
+	return await_db_object(
+		db, a,
+		DB_READ("SELECT i.id AS _id, i.url AS issuer, '/orgs/' || o.login || '/sso' "
+			"AS \"login_url:url\", o.sso_required AS required "
+			"FROM organization_sso s JOIN issuer i ON i.id = s.issuer_id "
+			"JOIN account o ON o.id = s.organization_id WHERE o.id = $1",
+			organization),
+		out);
 }
 
 int await_sso_issuer_set(struct metadb *db, const struct actor *who, int64_t organization,
@@ -138,25 +95,14 @@ int await_sso_hidden_organizations(struct metadb *db, struct arena *a,
 				   const struct repository_filter *f, int64_t **ids,
 				   size_t *count)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
 	int rc;
 
-	s = pg_tx_add(tx, "SELECT o FROM sso_left_out($1, $2, nullif($3, 0), $4, $5, $6) o");
-	pg_bind_int8(s, f->person);
-	pg_bind_int8(s, f->token);
-	pg_bind_int8(s, f->owner);
-	pg_bind_int4(s, (int32_t)f->affiliations);
-	pg_bind_int4(s, (int32_t)f->visibilities);
-	pg_bind_int8(s, SSO_HIDDEN_MAX);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*count = (size_t)pg_rows_count(r);
-	*ids = arena_alloc(a, sizeof(**ids) * (*count + 1));
-	for (size_t i = 0; i < *count; i++)
-		(*ids)[i] = pg_int(r, (int)i, 0);
-	return pg_tx_error(tx);
+	*ids = await_db_rows(db, a,
+			     DB_READ("SELECT o FROM sso_left_out($1, $2, $3, $4, $5, $6) o",
+				     f->person, f->token, db_id(f->owner),
+				     (int32_t)f->affiliations, (int32_t)f->visibilities,
+				     SSO_HIDDEN_MAX),
+			     db_read_int64, sizeof(**ids), &rc);
+	*count = rc < 0 ? 0 : (size_t)rc;
+	return rc < 0 ? rc : 0;
 }

@@ -10,16 +10,6 @@
 
 #include "metadb/credentials/tokens.h"
 
-struct sso_credential {
-	struct token token;
-	int64_t authorized_at;
-};
-struct sso_list {
-	struct sso_credential *item;
-	size_t count;
-	int64_t total; /* 0 when skip leaves none */
-};
-
 /*
  * Authorizes a token of the actor with the actor's session. ERR_NOT_FOUND: no such token;
  * ERR_DENIED: the session was not opened through the organization's issuer.
@@ -31,29 +21,20 @@ int await_sso_withdraw(struct metadb *db, const struct actor *who, int64_t accou
 		       int64_t token_id, int64_t organization) MUST_CHECK;
 /* Authorized personal tokens that are not revoked, newest first; login NULL: of all people. */
 int await_sso_list(struct metadb *db, struct arena *a, int64_t organization, const char *login,
-		   int64_t skip, int max, struct sso_list *out) MUST_CHECK;
+		   int64_t skip, int64_t max, struct db_page *out) MUST_CHECK;
 
 /*
- * Organizations of a person that require single sign-on, by their logins: one row for each
- * token that is authorized there, or one with token_id 0. `proved`: their issuer opened the
- * session `session`.
+ * Organizations of a person that require single sign-on, by their logins, with the IDs of the
+ * tokens that are authorized there. `signed_in`: their issuer opened the session `session`.
  */
-struct sso_demand {
-	const char *organization;
-	bool proved;
-	int64_t token_id;
-};
-#define SSO_DEMANDS_MAX 1000
+#define SSO_DEMANDS_MAX 1000 /* pairs of an organization and a token */
 int await_sso_demands(struct metadb *db, struct arena *a, int64_t person, int64_t session,
-		      struct sso_demand **out, size_t *count) MUST_CHECK;
+		      json_t **out) MUST_CHECK;
 
-/* The issuer of an organization. ERR_NOT_FOUND: none, or no such organization. */
-struct sso_issuer {
-	int64_t id;
-	const char *url;
-};
+/* The issuer of an organization, with its `_id`. ERR_NOT_FOUND: none, or no such organization.
+ */
 int await_sso_issuer(struct metadb *db, struct arena *a, int64_t organization,
-		     struct sso_issuer *out) MUST_CHECK;
+		     json_t **out) MUST_CHECK;
 /*
  * Sets the issuer; url NULL: removes it. Another issuer than before ends all authorizations.
  * ERR_NOT_FOUND: no such organization; ERR_DENIED: the actor is not an owner; ERR_SYNTAX: there

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 #include "proto/model/access.h"
 #include "proto/model/token_shape.h"
 

@@ -332,7 +332,8 @@ H_TEST(owners_see_and_withdraw_authorizations)
 	int64_t eve = await_h_user("eve"), org = organization_of("secure", "eve");
 	struct token t = plain(a, eve, SCOPE_READ_PACKAGES, 0, NULL, 0);
 	struct actor who = {.account_id = eve, .token_id = t.id};
-	struct sso_list list;
+	struct db_page list;
+	json_t *row;
 
 	/* A token authorizes nothing, not even itself. */
 	assert_int_equal(await_sso_authorize(h_db, &who, t.id, org), ERR_DENIED);
@@ -343,17 +344,18 @@ H_TEST(owners_see_and_withdraw_authorizations)
 				 (long long)t.id, (long long)org));
 	assert_int_equal(await_sso_authorize(h_db, &who, t.id, org), ERR_DENIED);
 	assert_int_equal(await_sso_list(h_db, a, org, NULL, 0, 30, &list), 0);
-	assert_int_equal(list.count, 1);
-	assert_int_equal(list.item[0].token.id, t.id);
-	assert_string_equal(list.item[0].token.login, "eve");
-	assert_true(list.item[0].authorized_at > 1700000000);
+	assert_int_equal(json_array_size(list.rows), 1);
+	row = json_array_get(list.rows, 0);
+	assert_int_equal(row_int(row, "credential_id"), t.id);
+	assert_string_equal(row_text(row, "login"), "eve");
+	assert_true(strcmp(row_text(row, "credential_authorized_at"), "2023-11") > 0);
 	assert_int_equal(await_sso_list(h_db, a, org, "ann", 0, 30, &list), 0);
-	assert_int_equal(list.count, 0);
+	assert_int_equal(json_array_size(list.rows), 0);
 	assert_int_equal(await_sso_withdraw(h_db, NULL, eve + 1, t.id, org), ERR_NOT_FOUND);
 	assert_int_equal(await_sso_withdraw(h_db, NULL, 0, t.id, org), 0);
 	assert_int_equal(await_sso_withdraw(h_db, NULL, 0, t.id, org), ERR_NOT_FOUND);
 	assert_int_equal(await_sso_list(h_db, a, org, NULL, 0, 30, &list), 0);
-	assert_int_equal(list.count, 0);
+	assert_int_equal(json_array_size(list.rows), 0);
 	arena_free(a);
 }
 

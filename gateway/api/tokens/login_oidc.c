@@ -182,7 +182,7 @@ int login_oidc_begin(struct request *rq)
 int login_org_sso(struct request *rq)
 {
 	const char *login = request_param(rq, "org"), *return_to;
-	struct sso_issuer issuer;
+	json_t *issuer;
 	struct account org;
 	int rc, status = await_session_admit(rq);
 
@@ -202,7 +202,7 @@ int login_org_sso(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
 	return send_to(rq, arena_printf(rq->arena, "%s/login/oidc/%lld?return_to=%s",
-					request_origin(rq), (long long)issuer.id,
+					request_origin(rq), (long long)row_int(issuer, "_id"),
 					uri_escape(rq->arena, return_to, "/")));
 }
 

@@ -10,7 +10,6 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/org.h"
-#include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
@@ -34,34 +33,11 @@ static int await_both(struct request *rq, int64_t *token, struct account *org)
 /* What the caller's organizations require: 0, or the status of an error answer. */
 static int await_demands(struct request *rq, json_t **out)
 {
-	struct sso_demand *found;
-	json_t *list, *tokens = NULL;
-	const char *before = "";
-	size_t count;
 	int rc = await_sso_demands(rq->worker->metadb, rq->arena, rq->caller->account_id,
-				   rq->caller->token_id, &found, &count);
+				   rq->caller->token_id, out);
 
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up organizations with single sign-on");
-	*out = list = json_array();
-	for (size_t i = 0; i < count; i++) {
-		const char *login = found[i].organization;
-
-		if (strcmp(login, before) != 0) {
-			tokens = json_array();
-			json_array_append_new(
-				list, json_pack("{s:s, s:s, s:b, s:o}", "organization", login,
-						"login_url",
-						arena_printf(rq->arena, "%s/orgs/%s/sso",
-							     request_base_url(rq), login),
-						"signed_in", found[i].proved,
-						"authorized_tokens", tokens));
-		}
-		if (found[i].token_id != 0)
-			json_array_append_new(tokens, json_integer(found[i].token_id));
-		before = login;
-	}
-	return 0;
+	return rc < 0 ? reply_failure(rq, rc, "looking up organizations with single sign-on")
+		      : 0;
 }
 
 int api_user_sso_list(struct request *rq)
@@ -71,7 +47,7 @@ int api_user_sso_list(struct request *rq)
 
 	if (status == 0)
 		status = await_demands(rq, &list);
-	return status != 0 ? status : api_json_reply(rq, 200, list);
+	return status != 0 ? status : api_json_reply(rq, 200, api_objects(rq, list));
 }
 
 static bool is_authorized(const json_t *demand, json_int_t token)
@@ -93,11 +69,11 @@ int await_api_sso_add(struct request *rq, json_t *tokens)
 	if (status != 0)
 		return status;
 	json_array_foreach(tokens, i, token) {
-		json_int_t id = json_integer_value(json_object_get(token, "id"));
+		json_int_t id = row_int(token, "id");
 		json_t *list = json_array();
 
 		json_array_foreach(demands, k, demand) {
-			json_t *one = json_copy(demand);
+			json_t *one = api_object(rq, demand);
 
 			json_object_del(one, "authorized_tokens");
 			json_object_set_new(one, "authorized",
@@ -106,7 +82,6 @@ int await_api_sso_add(struct request *rq, json_t *tokens)
 		}
 		json_object_set_new(token, "sso", list);
 	}
-	json_decref(demands);
 	return 0;
 }
 
@@ -120,14 +95,12 @@ int api_user_token_sso_put(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_sso_authorize(rq->worker->metadb, &who, token, org.id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403,
 				       "Sign in with single sign-on for %s, then authorize the "
 				       "token in that session",
 				       org.login);
-	return rc < 0 ? reply_failure(rq, rc, "authorizing a token") : reply(rq, 204);
+	return rc < 0 ? api_failure(rq, rc, "authorizing a token") : reply(rq, 204);
 }
 
 int api_user_token_sso_delete(struct request *rq)
@@ -141,43 +114,8 @@ int api_user_token_sso_delete(struct request *rq)
 		return status;
 	rc = await_sso_withdraw(rq->worker->metadb, &who, rq->caller->account_id, token,
 				org.id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "revoking a single sign-on authorization")
+	return rc < 0 ? api_failure(rq, rc, "revoking a single sign-on authorization")
 		      : reply(rq, 204);
-}
-
-static json_t *credential_json(struct request *rq, const struct sso_credential *c)
-{
-	const struct token *t = &c->token;
-
-	return json_pack(
-		"{s:s, s:I, s:s, s:s, s:o, s:o, s:I, s:n, s:s, s:o, s:o}", "login", t->login,
-		"credential_id", (json_int_t)t->id, "credential_type", "personal access token",
-		"token_last_eight", t->hint, "credential_authorized_at",
-		api_token_time_or_null(rq, c->authorized_at), "credential_accessed_at",
-		api_token_time_or_null(rq, t->last_used_at), "authorized_credential_id",
-		(json_int_t)t->id, "authorized_credential_title", "authorized_credential_note",
-		t->note, "authorized_credential_expires_at",
-		api_token_time_or_null(rq, t->expires_at), "scopes",
-		api_token_scope_list(t->scopes));
-}
-
-/* Tokens that are authorized for an organization: 0, or the status of an error answer. */
-static int await_credentials(struct request *rq, int64_t org, const char *login,
-			     const struct api_page *page, json_t **json, int64_t *total)
-{
-	struct sso_list found;
-	int rc = await_sso_list(rq->worker->metadb, rq->arena, org, login, page->offset,
-				(int)page->size, &found);
-
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing authorized tokens");
-	*json = json_array();
-	*total = found.total;
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(*json, credential_json(rq, &found.item[i]));
-	return 0;
 }
 
 int api_org_credential_list(struct request *rq)
@@ -185,17 +123,19 @@ int api_org_credential_list(struct request *rq)
 	const char *login = request_query(rq, "login");
 	struct account org;
 	struct api_page page;
-	json_t *json = NULL;
-	int64_t total = 0;
-	int status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
+	struct db_page found;
+	int rc, status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
-	if (status == 0 && login != NULL)
+	if (status != 0)
+		return status;
+	if (login != NULL)
 		login = login_fold(rq->arena, login, strlen(login));
-	if (status == 0)
-		status = await_credentials(rq, org.id, login, &page, &json, &total);
-	return status != 0 ? status : api_page_reply(rq, &page, json, total);
+	rc = await_sso_list(rq->worker->metadb, rq->arena, org.id, login, page.offset,
+			    page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing authorized tokens")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 int api_org_credential_delete(struct request *rq)
@@ -210,39 +150,32 @@ int api_org_credential_delete(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_sso_withdraw(rq->worker->metadb, &who, 0, token, org.id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "revoking a single sign-on authorization")
+	return rc < 0 ? api_failure(rq, rc, "revoking a single sign-on authorization")
 		      : reply(rq, 204);
 }
 
 /* With `tokens` also the first of those that are authorized. */
 static int await_reply_sso(struct request *rq, bool tokens)
 {
-	static const struct api_page first = {1, API_PAGE_MAX, 0};
-	const struct account *org = &rq->org->account;
-	json_t *json, *list = NULL;
-	struct sso_issuer issuer;
-	int64_t total = 0;
-	int status, rc = await_sso_issuer(rq->worker->metadb, rq->arena, org->id, &issuer);
+	int64_t org = rq->org->account.id;
+	struct db_page found;
+	json_t *row;
+	int rc = await_sso_issuer(rq->worker->metadb, rq->arena, org, &row);
 
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404,
 				       "The organization has no identity provider configured");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
-	status = tokens ? await_credentials(rq, org->id, NULL, &first, &list, &total) : 0;
-	if (status != 0)
-		return status;
-	json = json_pack(
-		"{s:s, s:s, s:b}", "issuer", issuer.url, "login_url",
-		arena_printf(rq->arena, "%s/orgs/%s/sso", request_base_url(rq), org->login),
-		"required", org->sso_required);
 	if (tokens) {
-		json_object_set_new(json, "authorized_tokens", list);
-		json_object_set_new(json, "authorized_tokens_count", json_integer(total));
+		rc = await_sso_list(rq->worker->metadb, rq->arena, org, NULL, 0, API_PAGE_MAX,
+				    &found);
+		if (rc < 0)
+			return reply_failure(rq, rc, "listing authorized tokens");
+		json_object_set_new(row, "authorized_tokens", api_objects(rq, found.rows));
+		json_object_set_new(row, "authorized_tokens_count", json_integer(found.total));
 	}
-	return api_json_reply(rq, 200, json);
+	return api_json_reply(rq, 200, api_object(rq, row));
 }
 
 int api_org_sso_get(struct request *rq)

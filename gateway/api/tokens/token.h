@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "gateway/api/page.h"
+#include "gateway/api/object.h"
 #include "gateway/request/request.h"
 #include "metadb/credentials/tokens.h"
 
