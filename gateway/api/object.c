@@ -10,6 +10,7 @@
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/text/base64.h"
+#include "metadb/credentials/tokens.h"
 #include "proto/json/json_arena.h"
 
 static const char *type_name(const struct account *a)
@@ -131,11 +132,18 @@ static json_t *format_scopes(struct request *rq, const json_t *bits)
 	return list;
 }
 
+static json_t *format_token_kind(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(token_kind_name((enum token_kind)json_integer_value(value)));
+}
+
 static const struct {
 	const char *name;
 	json_t *(*convert)(struct request *rq, const json_t *value);
 } formats[] = {
 	{"url", format_url},
+	{"token_kind", format_token_kind},
 	{"scopes", format_scopes},
 	{"user", format_account},
 	{"account", format_account},

@@ -15,6 +15,7 @@
  *   user              USER_ROW("a")       api_account_brief(), for any kind of account
  *   account           ACCOUNT_ROW("a")    the same, but api_org_brief() for an organization
  *   scopes            bits of enum scope  their names, without the implied ones
+ *   token_kind        enum token_kind     its name
  *   visibility        enum visibility     its name
  *   visibilities      1 << visibility, …  a list of names
  *   role_name         a repository role   its name

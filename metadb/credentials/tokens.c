@@ -4,100 +4,75 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 #include "metadb/credentials/token_text.h"
 
-static int await_create(struct metadb *db, struct arena *a, const struct actor *who,
-			const struct token_new *wanted, const char text[TOKEN_TEXT_LEN + 1],
-			struct token *out)
+const char *token_kind_name(enum token_kind kind)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	const char *note = wanted->note == NULL ? "" : wanted->note;
-	unsigned char hash[TOKEN_HASH_BYTES];
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int rc;
+	static const char *const names[] = {"",		"personal",  "robot",
+					    "workflow", "codespace", "session"};
 
-	if (strlen(note) > TOKEN_NOTE_MAX)
-		return ERR_LIMIT;
-	token_hash(text, TOKEN_TEXT_LEN, hash);
-	memset(out, 0, sizeof(*out));
-	out->account_id = wanted->account_id;
-	out->kind = wanted->kind;
-	out->scopes = wanted->scopes;
-	out->note = arena_strdup(a, note);
-	out->hint = arena_strdup(a, text + TOKEN_TEXT_LEN - TOKEN_HINT_LEN);
-	out->expires_at = wanted->expires_at;
-	s = pg_tx_add(tx, "SELECT id, extract(epoch FROM created_at)::bigint "
-			  "FROM token_create(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10, "
-			  "to_timestamp(nullif($11, 0)))");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, wanted->account_id);
-	pg_bind_int2(s, wanted->kind);
-	pg_bind_bytes(s, hash, sizeof(hash));
-	pg_bind_text(s, out->hint);
-	pg_bind_int4(s, (int32_t)wanted->scopes);
-	pg_bind_text(s, note);
-	pg_bind_int8(s, wanted->expires_at);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_null(r, 0, 0))
-		return ERR_NOT_FOUND;
-	out->id = pg_int(r, 0, 0);
-	out->created_at = pg_int(r, 0, 1);
-	return pg_tx_error(tx);
+	return names[kind];
 }
 
-int await_token_create(struct metadb *db, struct arena *a, const struct actor *who,
+static int await_create(struct metadb *db, const struct actor *who,
+			const struct token_new *wanted, const char text[TOKEN_TEXT_LEN + 1],
+			int64_t *id)
+{
+	unsigned char hash[TOKEN_HASH_BYTES];
+	int rc;
+
+	if (wanted->note != NULL && strlen(wanted->note) > TOKEN_NOTE_MAX)
+		return ERR_LIMIT;
+	token_hash(text, TOKEN_TEXT_LEN, hash);
+	rc = await_db_int64(
+		db,
+		DB_WRITE("SELECT id FROM token_create(" ACTOR_SQL
+			 ", $5, $6, $7, $8, $9, $10, to_timestamp($11))",
+			 who, wanted->account_id, db_int2(wanted->kind),
+			 db_bytes(hash, sizeof(hash)), text + TOKEN_TEXT_LEN - TOKEN_HINT_LEN,
+			 (int32_t)wanted->scopes, wanted->note, db_id(wanted->expires_at)),
+		id);
+	return rc == 0 && *id == 0 ? ERR_NOT_FOUND : rc;
+}
+
+int await_token_create(struct metadb *db, const struct actor *who,
 		       const struct token_new *wanted, char text[TOKEN_TEXT_LEN + 1],
-		       struct token *out)
+		       int64_t *id)
 {
 	token_make(text);
-	return await_create(db, a, who, wanted, text, out);
+	return await_create(db, who, wanted, text, id);
 }
 
 /* 1: there is none with this text. */
-static int await_existing(struct metadb *db, struct arena *a, const struct token_new *wanted,
-			  const char *text)
+static int await_existing(struct metadb *db, const struct token_new *wanted, const char *text)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	static const int answer[] = {0, ERR_DENIED, ERR_CONFLICT};
 	unsigned char hash[TOKEN_HASH_BYTES];
-	struct pg_stmt *s;
-	struct pg_rows *r;
 	int rc;
 
 	token_hash(text, TOKEN_TEXT_LEN, hash);
-	s = pg_tx_add(tx, "SELECT revoked_at IS NULL AND coalesce(expires_at > now(), true), "
-			  "account_id = $2 AND kind = $3 AND scopes & $4 = $4 AND NOT limited "
-			  "FROM token WHERE hash = $1");
-	pg_bind_bytes(s, hash, sizeof(hash));
-	pg_bind_int8(s, wanted->account_id);
-	pg_bind_int2(s, wanted->kind);
-	pg_bind_int4(s, (int32_t)wanted->scopes);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return 1;
-	if (!pg_bool(r, 0, 0))
-		return ERR_DENIED;
-	return pg_bool(r, 0, 1) ? 0 : ERR_CONFLICT;
+	rc = await_db_status(
+		db,
+		DB_READ("SELECT CASE WHEN revoked_at IS NOT NULL OR expires_at <= now() THEN 1 "
+			"WHEN account_id = $2 AND kind = $3 AND scopes & $4 = $4 "
+			"AND NOT limited THEN 0 ELSE 2 END FROM token WHERE hash = $1",
+			db_bytes(hash, sizeof(hash)), wanted->account_id, db_int2(wanted->kind),
+			(int32_t)wanted->scopes),
+		answer, 3);
+	return rc == ERR_NOT_FOUND ? 1 : rc;
 }
 
-int await_token_admit(struct metadb *db, struct arena *a, const struct actor *who,
+int await_token_admit(struct metadb *db, const struct actor *who,
 		      const struct token_new *wanted, const char *text)
 {
-	struct token made;
-	int rc = await_existing(db, a, wanted, text);
+	int64_t id;
+	int rc = await_existing(db, wanted, text);
 
 	if (rc != 1)
 		return rc;
-	rc = await_create(db, a, who, wanted, text, &made);
+	rc = await_create(db, who, wanted, text, &id);
 	/* Somebody else has just done the same. */
-	return rc == ERR_CONFLICT ? await_existing(db, a, wanted, text) : rc;
+	return rc == ERR_CONFLICT ? await_existing(db, wanted, text) : rc;
 }
 
 /* Two parameters: logins and names, '' for a whole namespace. */
@@ -142,12 +117,10 @@ static void bind_new(struct pg_stmt *s, const struct token_bounds *b,
 
 int await_token_issue(struct metadb *db, struct arena *a, const struct actor *who,
 		      const struct token_bounds *bounds, const struct token_new *wanted,
-		      char text[TOKEN_TEXT_LEN + 1], struct token *out)
+		      char text[TOKEN_TEXT_LEN + 1], int64_t *id)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct token_query made = {.kind = wanted->kind, .max = 1};
 	unsigned char hash[TOKEN_HASH_BYTES];
-	struct token_list list;
 	struct pg_stmt *s;
 	int64_t verdict;
 	int rc;
@@ -171,15 +144,8 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 	if (rc < 0)
 		return rc;
 	verdict = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	made.id = pg_int(pg_tx_rows(tx, 0), 0, 1);
-	if (pg_tx_error(tx) < 0 || verdict != TOKEN_MADE)
-		return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : (int)verdict;
-	made.account_id = wanted->account_id;
-	rc = await_token_list(db, a, &made, &list);
-	if (rc < 0 || list.count == 0)
-		return rc < 0 ? rc : TOKEN_MAKER_INVALID;
-	*out = list.item[0];
-	return TOKEN_MADE;
+	*id = pg_int(pg_tx_rows(tx, 0), 0, 1);
+	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : (int)verdict;
 }
 
 int await_token_revoke_valid(struct metadb *db, const struct actor *who, int64_t account_id,
@@ -209,27 +175,17 @@ int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organiz
 
 int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct actor *who,
 			       const unsigned char (*hash)[TOKEN_HASH_BYTES], size_t count,
-			       int64_t **ids, size_t *found)
+			       int64_t **ids)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_array hashes;
-	struct pg_rows *r;
-	struct pg_stmt *s;
 	int rc;
 
-	s = pg_tx_add(tx, "SELECT f FROM tokens_found(" ACTOR_SQL ", $5) f");
-	pg_bind_actor(s, who);
 	pg_array_init(&hashes, a, PG_BYTEA, count);
 	for (size_t i = 0; i < count; i++)
 		pg_array_bytes(&hashes, hash[i], TOKEN_HASH_BYTES);
-	pg_bind_array(s, &hashes);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*found = (size_t)pg_rows_count(r);
-	*ids = arena_alloc(a, sizeof(**ids) * (*found + 1));
-	for (size_t i = 0; i < *found; i++)
-		(*ids)[i] = pg_int(r, (int)i, 0);
-	return pg_tx_error(tx);
+	*ids = await_db_rows(
+		db, a,
+		DB_WRITE("SELECT f FROM tokens_found(" ACTOR_SQL ", $5) f", who, &hashes),
+		db_read_int64, sizeof(**ids), &rc);
+	return rc;
 }

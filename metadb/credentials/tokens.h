@@ -32,26 +32,6 @@ struct token_limit {
 	const char *package;   /* NULL: the whole namespace, also future packages */
 };
 
-struct token {
-	int64_t id;
-	int64_t account_id;
-	enum token_kind kind;
-	unsigned scopes;  /* bits of enum scope */
-	const char *note; /* "" when there is none */
-	const char *hint; /* its last eight characters, by which people tell tokens apart */
-	int64_t created_at;
-	int64_t expires_at;	/* 0: never */
-	int64_t last_used_at;	/* to the hour; 0: never */
-	int64_t revoked_at;	/* 0: not */
-	const char *login;	/* of the account */
-	bool suspended;		/* the account is */
-	const char *repository; /* OWNER/NAME that it acts for; "": none */
-	/* Of a session: the address and the browser that it was opened from; else "". */
-	const char *remote, *agent;
-	const struct token_limit *limits;
-	size_t limit_count; /* 0: none */
-};
-
 struct token_new {
 	int64_t account_id;
 	enum token_kind kind;
@@ -86,6 +66,9 @@ enum token_verdict {
 	TOKEN_NO_ISSUER = 8,	 /* deleted or disabled meanwhile */
 };
 
+/* "personal", "robot", "workflow", "codespace" or "session". */
+const char *token_kind_name(enum token_kind kind);
+
 /* True if prefix, length, characters and checksum are right. Pure. */
 bool token_shaped(const char *text, size_t len);
 void token_hash(const char *text, size_t len, unsigned char hash[TOKEN_HASH_BYTES]);
@@ -94,19 +77,19 @@ void token_hash(const char *text, size_t len, unsigned char hash[TOKEN_HASH_BYTE
  * Makes a token without limits. `text` gets it, NUL-terminated, for the only time.
  * ERR_NOT_FOUND: no such active user; ERR_LIMIT: the note is too long.
  */
-int await_token_create(struct metadb *db, struct arena *a, const struct actor *who,
+int await_token_create(struct metadb *db, const struct actor *who,
 		       const struct token_new *wanted, char text[TOKEN_TEXT_LEN + 1],
-		       struct token *out) MUST_CHECK;
+		       int64_t *id) MUST_CHECK;
 /*
  * Makes this text a token, one that token_make() has made. Again it does nothing. ERR_DENIED:
  * it was revoked, or has expired; ERR_CONFLICT: it is somebody else's, or may less.
  */
-int await_token_admit(struct metadb *db, struct arena *a, const struct actor *who,
+int await_token_admit(struct metadb *db, const struct actor *who,
 		      const struct token_new *wanted, const char *text) MUST_CHECK;
 /* Makes a token of any kind; bounds NULL: none. An enum token_verdict, or codes of metadb.h. */
 int await_token_issue(struct metadb *db, struct arena *a, const struct actor *who,
 		      const struct token_bounds *bounds, const struct token_new *wanted,
-		      char text[TOKEN_TEXT_LEN + 1], struct token *out) MUST_CHECK;
+		      char text[TOKEN_TEXT_LEN + 1], int64_t *id) MUST_CHECK;
 /*
  * Is an active token treated as anonymous in an organization, and why? A limited one is, unless
  * the whole organization is among its limits.
@@ -118,24 +101,19 @@ int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organiz
 int await_token_revoke_valid(struct metadb *db, const struct actor *who, int64_t account_id,
 			     enum token_kind kind, int64_t token_id) MUST_CHECK;
 
-/*
- * Tokens that are not revoked, newest first. total: the number without skip and max. id 0: any;
- * account_id 0: of any account.
- */
-struct token_query {
-	int64_t account_id;
-	enum token_kind kind;
-	int64_t id;
-	int64_t skip;
-	int max;
-};
-struct token_list {
-	struct token *item;
-	size_t count;
-	int64_t total;
-};
-int await_token_list(struct metadb *db, struct arena *a, const struct token_query *q,
-		     struct token_list *out) MUST_CHECK;
+/* An account's personal or robot tokens that are not revoked, newest first. */
+int await_token_list(struct metadb *db, struct arena *a, int64_t account_id,
+		     enum token_kind kind, int64_t skip, int64_t max,
+		     struct db_page *out) MUST_CHECK;
+/* One of them, or ERR_NOT_FOUND. */
+int await_token_find(struct metadb *db, struct arena *a, int64_t account_id,
+		     enum token_kind kind, int64_t id, json_t **out) MUST_CHECK;
+/* Likewise its sessions. `current` is the ID of the caller's token. */
+int await_session_list(struct metadb *db, struct arena *a, int64_t account_id, int64_t current,
+		       int64_t skip, int64_t max, struct db_page *out) MUST_CHECK;
+/* A token as GitHub's "authorization", for the site admin who created it. */
+int await_token_authorization(struct metadb *db, struct arena *a, int64_t id,
+			      json_t **out) MUST_CHECK;
 
 /* A search for site admins, newest first. With last_eight it finds revoked tokens as well. */
 enum token_state { TOKEN_ANY_STATE, TOKEN_ACTIVE, TOKEN_EXPIRED, TOKEN_SUSPENDED };
@@ -149,22 +127,22 @@ struct token_search {
 	 * may be short although more follow. */
 	bool numbered;
 	int64_t skip, past;
-	int max;
+	int64_t max;
 };
 /* total: only for numbered pages, a million at most. *next: only for others, the next `past`;
  * 0: there is none. */
 int await_token_search(struct metadb *db, struct arena *a, const struct token_search *q,
-		       struct token_list *out, int64_t *next) MUST_CHECK;
+		       struct db_page *out, int64_t *next) MUST_CHECK;
 
 /* The tokens with these ids, also revoked ones; ids without a token are left out. */
 int await_token_list_by_ids(struct metadb *db, struct arena *a, const int64_t *ids,
-			    size_t count, struct token_list *out) MUST_CHECK;
+			    size_t count, json_t **out) MUST_CHECK;
 
 #define LEAKED_TOKENS_MAX 1000
 /*
  * Revokes leaked tokens, of any kind: to know the text of a token is enough to end it. *ids:
- * those that were valid.
+ * those that were valid. Returns their number.
  */
 int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct actor *who,
 			       const unsigned char (*hash)[TOKEN_HASH_BYTES], size_t count,
-			       int64_t **ids, size_t *found) MUST_CHECK;
+			       int64_t **ids) MUST_CHECK;

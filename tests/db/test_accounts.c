@@ -146,18 +146,20 @@ H_TEST(tokens_are_known_by_their_hash_only)
 	struct arena *a = arena_new();
 	struct token_new wanted = {.kind = TOKEN_PERSONAL, .scopes = 3, .note = "ci"};
 	struct account ann;
-	struct token t;
+	int64_t token;
+	json_t *t;
 	char text[TOKEN_TEXT_LEN + 1];
 	char note[TOKEN_NOTE_MAX + 2];
 
 	assert_int_equal(await_account_by_login(h_db, a, "ann", &ann), 0);
 	wanted.account_id = ann.id;
 	wanted.expires_at = 4000000000;
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), 0);
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), 0);
 	assert_int_equal(strlen(text), TOKEN_TEXT_LEN);
-	assert_string_equal(t.hint, text + TOKEN_TEXT_LEN - 8);
-	assert_string_equal(t.note, "ci");
-	assert_int_equal(t.expires_at, 4000000000);
+	assert_int_equal(await_token_find(h_db, a, ann.id, TOKEN_PERSONAL, token, &t), 0);
+	assert_string_equal(row_text(t, "token_last_eight"), text + TOKEN_TEXT_LEN - 8);
+	assert_string_equal(row_text(t, "note"), "ci");
+	assert_string_equal(row_text(t, "expires_at"), "2096-10-02T07:06:40Z");
 	assert_int_equal(await_h_int("SELECT count(*) FROM token WHERE length(hash) = 32 "
 				     "AND extract(epoch FROM expires_at) = 4000000000"),
 			 1);
@@ -170,10 +172,10 @@ H_TEST(tokens_are_known_by_their_hash_only)
 	memset(note, 'n', sizeof(note));
 	note[sizeof(note) - 1] = '\0';
 	wanted.note = note;
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), ERR_LIMIT);
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), ERR_LIMIT);
 	wanted.note = NULL;
 	wanted.account_id = 999;
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), ERR_NOT_FOUND);
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), ERR_NOT_FOUND);
 	arena_free(a);
 }
 

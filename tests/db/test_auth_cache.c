@@ -42,15 +42,15 @@ H_TEST(makes_a_world)
 	struct arena *a = arena_new();
 	char text[TOKEN_TEXT_LEN + 1];
 	struct account org;
-	struct token t;
+	int64_t token;
 
 	await_h_user("alice");
 	bob.account_id = wanted.account_id = await_h_user("bob");
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), 0);
-	bob.token_id = t.id;
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), 0);
+	bob.token_id = token;
 	secret.form = CREDENTIAL_HASH;
 	token_hash(text, strlen(text), secret.hash);
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), 0);
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), 0);
 	assert_int_equal(await_organization_create(h_db, a, NULL, "acme", NULL, "alice", &org),
 			 0);
 	acme = org.id;

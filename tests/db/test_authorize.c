@@ -27,14 +27,14 @@ H_TEST(makes_people)
 	struct arena *a = arena_new();
 	char text[TOKEN_TEXT_LEN + 1];
 	struct account org;
-	struct token t;
+	int64_t token;
 
 	for (int i = 0; i < PEOPLE; i++) {
 		person[i] = await_h_user(login[i]);
 		wanted.account_id = person[i];
-		assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, &t), 0);
+		assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &token), 0);
 		credential[i] = by_hash(text);
-		token_id[i] = t.id;
+		token_id[i] = token;
 	}
 	assert_int_equal(await_organization_create(h_db, a, NULL, "acme", NULL, "owner", &org),
 			 0);

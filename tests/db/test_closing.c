@@ -136,30 +136,27 @@ H_TEST(robots_are_named_after_their_organization)
 }
 
 /* Known by its credential, as at each request. */
-static enum caller_state await_state(const struct token *t)
+static enum caller_state await_state(const struct credential *c)
 {
-	struct credential c = {
-		.form = CREDENTIAL_ID, .token_id = t->id, .account_id = t->account_id};
 	struct caller caller;
 
-	assert_int_equal(await_caller(h_db, &c, &caller), 0);
+	assert_int_equal(await_caller(h_db, c, &caller), 0);
 	return caller.state;
 }
 
-static void await_token(int64_t account, struct token *t)
+static void await_token(int64_t account, struct credential *c)
 {
 	struct token_new wanted = {.kind = TOKEN_PERSONAL, .account_id = account};
 	char text[TOKEN_TEXT_LEN + 1];
-	struct arena *a = arena_new();
 
-	assert_int_equal(await_token_create(h_db, a, NULL, &wanted, text, t), 0);
-	arena_free(a);
+	*c = (struct credential){.form = CREDENTIAL_ID, .account_id = account};
+	assert_int_equal(await_token_create(h_db, NULL, &wanted, text, &c->token_id), 0);
 }
 
 H_TEST(suspended_is_nobody_at_once)
 {
 	int64_t id = await_h_user("sue");
-	struct token t;
+	struct credential t;
 
 	await_token(id, &t);
 	assert_int_equal(await_state(&t), CALLER_ACTIVE);
@@ -217,7 +214,7 @@ H_TEST(deleted_is_gone_with_all)
 	int64_t id = await_h_user("gone");
 	const char *sole = NULL;
 	struct account org, found;
-	struct token t;
+	struct credential t;
 
 	await_token(id, &t);
 	await_h_blob(id, "app", "a blob");

@@ -20,6 +20,34 @@ static int64_t organization_of(const char *login, const char *owner)
 	return org.id;
 }
 
+struct token {
+	int64_t id, account_id;
+	json_t *row;
+};
+
+static int await_issue(struct arena *a, const struct actor *who,
+		       const struct token_bounds *bounds, const struct token_new *wanted,
+		       struct token *out)
+{
+	char text[TOKEN_TEXT_LEN + 1];
+	int rc = await_token_issue(h_db, a, who, bounds, wanted, text, &out->id);
+
+	out->account_id = wanted->account_id;
+	return rc != TOKEN_MADE ? rc
+				: await_token_find(h_db, a, out->account_id, wanted->kind,
+						   out->id, &out->row);
+}
+
+static size_t limit_count(const json_t *row)
+{
+	return json_array_size(json_object_get(row, "limits"));
+}
+
+static const json_t *limit_at(const json_t *row, size_t i)
+{
+	return json_array_get(json_object_get(row, "limits"), i);
+}
+
 /* A token that is made with nothing: by a site admin, as it were. */
 static struct token plain(struct arena *a, int64_t account, unsigned scopes, int64_t ends,
 			  const struct token_limit *limits, size_t count)
@@ -30,10 +58,9 @@ static struct token plain(struct arena *a, int64_t account, unsigned scopes, int
 				   .expires_at = ends,
 				   .limits = limits,
 				   .limit_count = count};
-	char text[TOKEN_TEXT_LEN + 1];
 	struct token t;
 
-	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t), TOKEN_MADE);
+	assert_int_equal(await_issue(a, NULL, NULL, &wanted, &t), TOKEN_MADE);
 	return t;
 }
 
@@ -42,12 +69,12 @@ static int with(struct arena *a, const struct token *maker, struct token_new wan
 		struct token *out)
 {
 	struct actor who = {.account_id = maker->account_id, .token_id = maker->id};
-	struct token_bounds bounds = {scope_closure(maker->scopes), true, true};
-	char text[TOKEN_TEXT_LEN + 1];
+	struct token_bounds bounds = {
+		scope_closure((unsigned)row_int(maker->row, "scopes:scopes")), true, true};
 
 	wanted.account_id = maker->account_id;
 	wanted.kind = TOKEN_PERSONAL;
-	return await_token_issue(h_db, a, &who, &bounds, &wanted, text, out);
+	return await_issue(a, &who, &bounds, &wanted, out);
 }
 
 H_TEST(a_token_passes_on_no_more_than_it_has)
@@ -59,14 +86,15 @@ H_TEST(a_token_passes_on_no_more_than_it_has)
 	struct token t;
 
 	assert_int_equal(with(a, &maker, (struct token_new){.expires_at = 3900000000}, &t), 0);
-	assert_int_equal(t.expires_at, 3900000000);
+	assert_string_equal(row_text(t.row, "expires_at"), "2093-08-01T21:20:00Z");
 	assert_int_equal(
 		with(a, &maker,
 		     (struct token_new){.scopes = SCOPE_READ_PACKAGES | SCOPE_READ_USER,
 					.expires_at = 4000000000},
 		     &t),
 		0);
-	assert_int_equal(t.scopes, SCOPE_READ_PACKAGES | SCOPE_READ_USER);
+	assert_int_equal(row_int(t.row, "scopes:scopes"),
+			 SCOPE_READ_PACKAGES | SCOPE_READ_USER);
 	assert_int_equal(
 		with(a, &maker,
 		     (struct token_new){.scopes = SCOPE_SITE_ADMIN, .expires_at = 3900000000},
@@ -100,14 +128,14 @@ H_TEST(limits_only_narrow)
 
 	organization_of("shop", "bea");
 	maker = plain(a, bea, SCOPE_USER, 0, own, 2);
-	assert_int_equal(maker.limit_count, 2);
-	assert_string_equal(maker.limits[0].namespace, "bea");
-	assert_null(maker.limits[0].package);
-	assert_string_equal(maker.limits[1].package, "web/app");
+	assert_int_equal(limit_count(maker.row), 2);
+	assert_string_equal(row_text(limit_at(maker.row, 0), "namespace"), "bea");
+	assert_true(json_is_null(json_object_get(limit_at(maker.row, 0), "package")));
+	assert_string_equal(row_text(limit_at(maker.row, 1), "package"), "web/app");
 	assert_int_equal(
 		with(a, &maker, (struct token_new){.limits = inside, .limit_count = 2}, &t), 0);
-	assert_int_equal(t.limit_count, 2);
-	assert_string_equal(t.limits[0].package, "tool");
+	assert_int_equal(limit_count(t.row), 2);
+	assert_string_equal(row_text(limit_at(t.row, 0), "package"), "tool");
 	assert_int_equal(
 		with(a, &maker, (struct token_new){.limits = whole, .limit_count = 1}, &t),
 		TOKEN_BEYOND_LIMITS);
@@ -119,7 +147,7 @@ H_TEST(limits_only_narrow)
 		TOKEN_NO_NAMESPACE);
 	/* None are those of the maker, not all. */
 	assert_int_equal(with(a, &maker, (struct token_new){0}, &t), 0);
-	assert_int_equal(t.limit_count, 2);
+	assert_int_equal(limit_count(t.row), 2);
 	assert_int_equal(await_h_int("SELECT count(*) FROM token WHERE limited "
 				     "AND id IN (SELECT token_id FROM token_limit)"),
 			 3);
@@ -129,42 +157,38 @@ H_TEST(limits_only_narrow)
 H_TEST(lists_show_the_newest_first)
 {
 	struct token_limit two[] = {{"cora", "one"}, {"cora", "two"}};
-	struct token_query q = {.kind = TOKEN_PERSONAL, .max = 2};
+	struct token_search all = {.kind = TOKEN_PERSONAL, .numbered = true, .max = 100};
 	struct arena *a = arena_new();
+	int64_t cora = await_h_user("cora"), next;
 	struct token t[3];
-	struct token_list list;
+	struct db_page list;
+	json_t *row;
 
-	q.account_id = await_h_user("cora");
 	for (int i = 0; i < 3; i++)
-		t[i] = plain(a, q.account_id, SCOPE_GIST, 0, two, i == 2 ? 2 : 0);
-	assert_int_equal(await_token_list(h_db, a, &q, &list), 0);
-	assert_int_equal(list.count, 2);
+		t[i] = plain(a, cora, SCOPE_GIST, 0, two, i == 2 ? 2 : 0);
+	assert_int_equal(await_token_list(h_db, a, cora, TOKEN_PERSONAL, 0, 2, &list), 0);
+	assert_int_equal(json_array_size(list.rows), 2);
 	assert_int_equal(list.total, 3);
-	assert_int_equal(list.item[0].id, t[2].id);
-	assert_int_equal(list.item[0].limit_count, 2);
-	assert_string_equal(list.item[0].login, "cora");
-	assert_string_equal(list.item[0].limits[1].package, "two");
-	assert_int_equal(list.item[1].limit_count, 0);
-	q.skip = 2;
-	assert_int_equal(await_token_list(h_db, a, &q, &list), 0);
-	assert_int_equal(list.count, 1);
-	assert_int_equal(list.item[0].id, t[0].id);
-	q.id = t[1].id;
-	q.skip = 0;
+	row = json_array_get(list.rows, 0);
+	assert_int_equal(row_int(row, "id"), t[2].id);
+	assert_int_equal(limit_count(row), 2);
+	assert_string_equal(row_text(limit_at(row, 1), "package"), "two");
+	assert_int_equal(limit_count(json_array_get(list.rows, 1)), 0);
+	assert_int_equal(await_token_list(h_db, a, cora, TOKEN_PERSONAL, 2, 2, &list), 0);
+	assert_int_equal(json_array_size(list.rows), 1);
+	assert_int_equal(row_int(json_array_get(list.rows, 0), "id"), t[0].id);
 	assert_int_equal(
-		await_token_revoke_valid(h_db, NULL, q.account_id + 1, TOKEN_PERSONAL, t[1].id),
+		await_token_revoke_valid(h_db, NULL, cora + 1, TOKEN_PERSONAL, t[1].id),
 		ERR_NOT_FOUND);
-	assert_int_equal(
-		await_token_revoke_valid(h_db, NULL, q.account_id, TOKEN_ROBOT, t[1].id),
-		ERR_NOT_FOUND);
-	assert_int_equal(await_token_list(h_db, a, &q, &list), 0);
-	assert_int_equal(list.count, 1);
+	assert_int_equal(await_token_revoke_valid(h_db, NULL, cora, TOKEN_ROBOT, t[1].id),
+			 ERR_NOT_FOUND);
+	assert_int_equal(await_token_find(h_db, a, cora, TOKEN_PERSONAL, t[1].id, &row), 0);
 	assert_int_equal(await_token_revoke_valid(h_db, NULL, 0, TOKEN_PERSONAL, t[1].id), 0);
-	assert_int_equal(await_token_list(h_db, a, &q, &list), 0);
-	assert_int_equal(list.count, 0);
-	q = (struct token_query){.kind = TOKEN_PERSONAL, .max = 100};
-	assert_int_equal(await_token_list(h_db, a, &q, &list), 0);
-	assert_true(list.total >= 2 && list.count == (size_t)list.total);
+	assert_int_equal(await_token_find(h_db, a, cora, TOKEN_PERSONAL, t[1].id, &row),
+			 ERR_NOT_FOUND);
+	assert_int_equal(await_token_search(h_db, a, &all, &list, &next), 0);
+	assert_true(list.total >= 2 && json_array_size(list.rows) == (size_t)list.total);
+	assert_string_equal(row_text(json_array_get(list.rows, 0), "user.login"), "cora");
 	arena_free(a);
 }
 
@@ -186,7 +210,7 @@ H_TEST(a_search_costs_a_page)
 	struct token_search q = {.last_eight = "h0000777", .numbered = true, .max = 30};
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
-	struct token_list found;
+	struct db_page found;
 	int64_t next;
 
 	await_h_user("busy");
@@ -202,8 +226,8 @@ H_TEST(a_search_costs_a_page)
 			cases[i / 3].rows, cases[i / 3].most);
 	assert_int_equal(await_pg_commit(tx), 0);
 	assert_int_equal(await_token_search(h_db, a, &q, &found, &next), 0);
-	assert_int_equal(found.count, 1);
-	assert_string_equal(found.item[0].login, "busy");
+	assert_int_equal(json_array_size(found.rows), 1);
+	assert_string_equal(row_text(json_array_get(found.rows, 0), "user.login"), "busy");
 	q.last_eight = NULL;
 	assert_int_equal(await_token_search(h_db, a, &q, &found, &next), 0);
 	assert_true(found.total >= 30000);
@@ -223,10 +247,11 @@ H_TEST(there_are_only_so_many)
 		"INSERT INTO token (account_id, kind, hash, hint, scopes, expires_at) SELECT "
 		"a.id, 1, sha256(n::text::bytea), '', 0, now() + interval '1 hour' "
 		"FROM account a, generate_series(1, 1000) n WHERE a.login = 'many'");
-	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t),
+	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t.id),
 			 TOKEN_TOO_MANY);
 	await_h_sql("UPDATE token SET expires_at = now() WHERE hash = sha256('7')");
-	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t), TOKEN_MADE);
+	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t.id),
+			 TOKEN_MADE);
 	arena_free(a);
 }
 
@@ -295,7 +320,8 @@ H_TEST(tokens_of_a_robot_end_with_it)
 	assert_int_equal(await_robot_find(h_db, a, org, "ci", &r), 0);
 	first = row_int(r, "id");
 	wanted.account_id = first;
-	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t), TOKEN_MADE);
+	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t.id),
+			 TOKEN_MADE);
 	token_hash(text, TOKEN_TEXT_LEN, cred.hash);
 	assert_int_equal(await_caller(h_db, &cred, &caller), 0);
 	assert_int_equal(caller.state, CALLER_ACTIVE);
@@ -307,7 +333,7 @@ H_TEST(tokens_of_a_robot_end_with_it)
 			 1);
 	/* Neither a person's token for a robot, nor the other way round. */
 	wanted.kind = TOKEN_PERSONAL;
-	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t),
+	assert_int_equal(await_token_issue(h_db, a, NULL, NULL, &wanted, text, &t.id),
 			 TOKEN_NO_ACCOUNT);
 	/* A robot joins nothing. */
 	assert_int_equal(await_membership_set(h_db, NULL, org, first, MEMBERSHIP_OWNER),

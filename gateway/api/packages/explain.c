@@ -88,7 +88,7 @@ static json_t *token_json(const struct token_explanation *t)
 
 	return json_pack(
 		"{s:I, s:s, s:s, s:s, s:s, s:s, s:o, s:o}", "id", (json_int_t)t->id, "login",
-		t->login, "kind", api_token_kind(t->kind), "state", states[t->state], "scopes",
+		t->login, "kind", token_kind_name(t->kind), "state", states[t->state], "scopes",
 		scope_names(t->permissions.scopes, scopes, sizeof(scopes)), "repository",
 		t->repository, "token_last_eight", api_json_maybe(t->last_eight), "claims",
 		claims == NULL ? json_null() : claims);

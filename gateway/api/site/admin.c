@@ -72,23 +72,14 @@ int api_admin_org_create(struct request *rq)
 	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));
 }
 
-static int reply_token(struct request *rq, const struct token *t, const char *text)
-{
-	const char *url = arena_printf(rq->arena, "%s/api/v3/authorizations/%lld",
-				       request_base_url(rq), (long long)t->id);
-
-	reply_header(rq, "Cache-Control", "no-store");
-	return api_json_reply(rq, 201, api_token_authorization(rq, t, url, text));
-}
-
 int api_admin_token_create(struct request *rq)
 {
 	struct token_new wanted = {.kind = TOKEN_PERSONAL};
 	char text[TOKEN_TEXT_LEN + 1];
 	struct account user;
-	struct token t;
-	json_t *body;
-	int status;
+	json_t *body, *row;
+	int64_t id;
+	int rc, status;
 
 	status = await_api_json(rq, &body);
 	if (status == 0)
@@ -100,6 +91,10 @@ int api_admin_token_create(struct request *rq)
 	if (status != 0)
 		return status;
 	wanted.account_id = user.id;
-	status = await_api_token_issue(rq, &wanted, text, &t);
-	return status != 0 ? status : reply_token(rq, &t, text);
+	status = await_api_token_issue(rq, &wanted, text, &id);
+	if (status != 0)
+		return status;
+	rc = await_token_authorization(rq->worker->metadb, rq->arena, id, &row);
+	return rc < 0 ? api_failure(rq, rc, "creating a token")
+		      : api_token_reply(rq, row, text);
 }

@@ -6,10 +6,8 @@
  * it.
  */
 #include <string.h>
-#include <time.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/page.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -18,43 +16,6 @@
 #include "gateway/request/worker.h"
 
 #define RESOURCE API_TOKEN_RESOURCE
-
-static const char *state_of(const struct token *t)
-{
-	if (t->revoked_at != 0)
-		return "revoked";
-	if (t->expires_at != 0 && t->expires_at <= (int64_t)time(NULL))
-		return "expired";
-	return t->suspended ? "suspended" : "active";
-}
-
-/* The robot ORGANIZATION+NAME has its URL below the organization. */
-static const char *owner_url(struct request *rq, const char *login)
-{
-	const char *plus = strchr(login, '+'), *base = request_base_url(rq);
-
-	if (plus == NULL)
-		return arena_printf(rq->arena, "%s/api/v3/users/%s", base, login);
-	return arena_printf(rq->arena, "%s/api/v3/orgs/%.*s/robots/%s", base,
-			    (int)(plus - login), login, plus + 1);
-}
-
-static json_t *token_json(struct request *rq, const struct token *t)
-{
-	const char *url = arena_printf(rq->arena, "%s/api/v3/admin/tokens/%lld",
-				       request_base_url(rq), (long long)t->id);
-	json_t *json = api_token_authorization(rq, t, url, "");
-
-	json_object_set_new(json, "user",
-			    json_pack("{s:s, s:I, s:s}", "login", t->login, "id",
-				      (json_int_t)t->account_id, "url",
-				      owner_url(rq, t->login)));
-	json_object_set_new(json, "kind", json_string(api_token_kind(t->kind)));
-	json_object_set_new(json, "state", json_string(state_of(t)));
-	json_object_set_new(json, "revoked_at", api_token_time_or_null(rq, t->revoked_at));
-	json_object_set_new(json, "repository", api_json_maybe(t->repository));
-	return json;
-}
 
 /* The number of the word that a parameter has; 0: it was not sent. */
 static int read_word(struct request *rq, const char *name, const char *const *words, int count,
@@ -110,10 +71,9 @@ static int read_search(struct request *rq, struct token_search *q)
 static int await_list(struct request *rq, struct token_search q)
 {
 	struct api_after after;
-	struct token_list found;
+	struct db_page found;
 	struct api_page page;
 	int64_t next = 0;
-	json_t *list;
 	int rc, status = read_search(rq, &q);
 
 	if (status != 0)
@@ -124,16 +84,14 @@ static int await_list(struct request *rq, struct token_search q)
 		return status;
 	q.skip = q.numbered ? page.offset : 0;
 	q.past = q.numbered ? 0 : after.cursor.id;
-	q.max = (int)(q.numbered ? page.size : after.size);
+	q.max = q.numbered ? page.size : after.size;
 	rc = await_token_search(rq->worker->metadb, rq->arena, &q, &found, &next);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing tokens");
-	list = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(list, token_json(rq, &found.item[i]));
 	if (q.numbered)
-		return api_page_reply(rq, &page, list, found.total);
-	return api_after_reply(rq, list, next == 0 ? NULL : &(struct cursor){next, ""});
+		return api_objects_reply(rq, &page, &found);
+	return api_after_reply(rq, api_objects(rq, found.rows),
+			       next == 0 ? NULL : &(struct cursor){next, ""});
 }
 
 int api_admin_token_list(struct request *rq)
@@ -152,51 +110,28 @@ int api_admin_user_token_list(struct request *rq)
 			  (struct token_search){.account_id = user.id, .kind = TOKEN_PERSONAL});
 }
 
-/*
- * The tokens with these ids, revoked or not; *list is an array. 0, or the status of an error
- * answer.
- */
-static int await_shown(struct request *rq, const int64_t *ids, size_t count, json_t **list)
-{
-	struct token_list found;
-	int rc = await_token_list_by_ids(rq->worker->metadb, rq->arena, ids, count, &found);
-
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up tokens");
-	*list = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(*list, token_json(rq, &found.item[i]));
-	return 0;
-}
-
 int api_admin_token_get(struct request *rq)
 {
-	json_t *list, *one;
-	int64_t id;
-	int status = api_token_id(rq, "id", &id);
-
-	if (status == 0)
-		status = await_shown(rq, &id, 1, &list);
-	if (status != 0)
-		return status;
-	one = json_incref(json_array_get(list, 0));
-	json_decref(list);
-	return one == NULL ? reply_api_error(rq, 404, "Not Found")
-			   : api_json_reply(rq, 200, one);
-}
-
-int api_admin_token_delete(struct request *rq)
-{
-	struct actor who = auth_actor(rq);
+	json_t *rows;
 	int64_t id;
 	int rc, status = api_token_id(rq, "id", &id);
 
 	if (status != 0)
 		return status;
-	rc = await_token_revoke_valid(rq->worker->metadb, &who, 0, 0, id);
-	if (rc == ERR_NOT_FOUND)
+	rc = await_token_list_by_ids(rq->worker->metadb, rq->arena, &id, 1, &rows);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up tokens");
+	if (json_array_size(rows) == 0)
 		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "revoking a token") : reply(rq, 204);
+	return api_json_reply(rq, 200, api_object(rq, json_array_get(rows, 0)));
+}
+
+int api_admin_token_delete(struct request *rq)
+{
+	int64_t id;
+	int status = api_token_id(rq, "id", &id);
+
+	return status != 0 ? status : await_api_token_revoke(rq, 0, 0, id);
 }
 
 /* The hashes of all texts that look like our tokens; others are ignored. */
@@ -233,22 +168,22 @@ int api_credentials_revoke(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	unsigned char(*hash)[TOKEN_HASH_BYTES] = NULL;
-	size_t count = 0, found;
+	size_t count = 0;
 	int64_t *ids;
-	json_t *body, *list = NULL;
+	json_t *body, *rows;
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0)
 		status = read_credentials(rq, body, &hash, &count);
 	if (status != 0)
 		return status;
-	rc = await_leaked_tokens_revoke(rq->worker->metadb, rq->arena, &who, hash, count, &ids,
-					&found);
+	rc = await_leaked_tokens_revoke(rq->worker->metadb, rq->arena, &who, hash, count, &ids);
 	if (rc < 0)
 		return reply_failure(rq, rc, "revoking leaked tokens");
 	if (rq->caller == NULL || !auth_site_admin(rq))
 		return api_json_reply(rq, 202, json_object());
-	status = await_shown(rq, ids, found, &list);
-	return status != 0 ? status
-			   : api_json_reply(rq, 202, json_pack("{s:o}", "revoked", list));
+	rc = await_token_list_by_ids(rq->worker->metadb, rq->arena, ids, (size_t)rc, &rows);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up tokens");
+	return api_json_reply(rq, 202, json_pack("{s:o}", "revoked", api_objects(rq, rows)));
 }

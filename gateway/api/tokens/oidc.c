@@ -301,8 +301,7 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	struct repository repository;
 	struct oidc_grant grant;
 	struct issuer issuer;
-	struct token made;
-	int64_t seconds;
+	int64_t seconds, id;
 	struct jwt t;
 	int rc, status;
 
@@ -323,7 +322,7 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	wanted.note = note_of(rq->arena, &t, &issuer);
 	wanted.claims = oidc_job(rq->arena, t.claims);
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &nobody, NULL, &wanted, text,
-			       &made);
+			       &id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");
 	if (rc == TOKEN_NO_ISSUER)

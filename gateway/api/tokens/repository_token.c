@@ -125,14 +125,16 @@ static int await_read_actor(struct request *rq, const json_t *body, struct accou
 }
 
 static int reply_token(struct request *rq, const struct repository *r,
-		       const struct account *actor, const struct token *t, const char *text)
+		       const struct account *actor, const struct token_new *t, int64_t id,
+		       const char *text)
 {
 	bool write = (t->scopes & SCOPE_WRITE_PACKAGES) != 0;
 	json_t *json = json_pack("{s:s, s:I, s:s, s:s, s:{s:s}, s:{s:I, s:s}, s:{s:s, s:I}}",
-				 "token", text, "id", (json_int_t)t->id, "token_last_eight",
-				 t->hint, "expires_at", api_json_time(rq->arena, t->expires_at),
-				 "permissions", "packages", write ? "write" : "read",
-				 "repository", "id", (json_int_t)r->public_id, "full_name",
+				 "token", text, "id", (json_int_t)id, "token_last_eight",
+				 text + TOKEN_TEXT_LEN - TOKEN_HINT_LEN, "expires_at",
+				 api_json_time(rq->arena, t->expires_at), "permissions",
+				 "packages", write ? "write" : "read", "repository", "id",
+				 (json_int_t)r->public_id, "full_name",
 				 arena_printf(rq->arena, "%s/%s", r->owner.login, r->name),
 				 "actor", "login", actor->login, "id", (json_int_t)actor->id);
 
@@ -146,7 +148,7 @@ static int await_make(struct request *rq, enum token_kind kind)
 	char text[TOKEN_TEXT_LEN + 1];
 	struct repository repository;
 	struct account actor;
-	struct token made;
+	int64_t id;
 	json_t *body;
 	bool write;
 	int status = await_api_json(rq, &body);
@@ -163,8 +165,8 @@ static int await_make(struct request *rq, enum token_kind kind)
 	wanted.account_id = actor.id;
 	wanted.repository_id = repository.id;
 	wanted.scopes = repository_token_scopes(write);
-	status = await_api_token_issue(rq, &wanted, text, &made);
-	return status != 0 ? status : reply_token(rq, &repository, &actor, &made, text);
+	status = await_api_token_issue(rq, &wanted, text, &id);
+	return status != 0 ? status : reply_token(rq, &repository, &actor, &wanted, id, text);
 }
 
 int api_workflow_token_create(struct request *rq)

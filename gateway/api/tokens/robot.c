@@ -149,62 +149,45 @@ int api_robot_delete(struct request *rq)
 	return rc < 0 ? api_failure(rq, rc, "deleting a robot") : reply(rq, 204);
 }
 
-static const char *tokens_url(struct request *rq, const char *login)
-{
-	int len = (int)strcspn(login, "+");
-
-	return arena_printf(rq->arena, "%s/api/v3/orgs/%.*s/robots/%s/tokens",
-			    request_base_url(rq), len, login, login + len + 1);
-}
-
-/* The token of a robot, whose login is ORGANIZATION+NAME. */
-static json_t *token_json(struct request *rq, const struct token *t)
-{
-	return api_token_json(
-		rq, t,
-		arena_printf(rq->arena, "%s/%lld", tokens_url(rq, t->login), (long long)t->id));
-}
-
 int api_robot_get(struct request *rq)
 {
-	static const struct api_page first = {1, API_PAGE_MAX, 0};
 	static const char *const part[] = {"tokens"};
-	struct token_query q = {.kind = TOKEN_ROBOT};
-	json_t *json, *tokens;
+	struct db_page tokens;
 	unsigned wanted = 0;
 	struct account org;
 	json_t *robot;
-	int64_t total;
-	int status = api_query_words(rq, RESOURCE, "include", part, 1, &wanted);
+	int rc, status = api_query_words(rq, RESOURCE, "include", part, 1, &wanted);
 
 	if (status == 0)
 		status = await_both(rq, &org, &robot);
 	if (status != 0)
 		return status;
-	json = api_object(rq, robot);
-	q.account_id = row_int(robot, "id");
-	if (wanted != 0)
-		status = await_api_tokens(rq, q, &first, token_json, &tokens, &total);
-	if (status != 0) {
-		json_decref(json);
-		return status;
+	if (wanted != 0) {
+		rc = await_token_list(rq->worker->metadb, rq->arena, row_int(robot, "id"),
+				      TOKEN_ROBOT, 0, API_PAGE_MAX, &tokens);
+		if (rc < 0)
+			return reply_failure(rq, rc, "listing tokens");
+		json_object_set_new(robot, "tokens", api_objects(rq, tokens.rows));
 	}
-	if (wanted != 0)
-		json_object_set_new(json, "tokens", tokens);
-	return api_json_reply(rq, 200, json);
+	return api_json_reply(rq, 200, api_object(rq, robot));
 }
 
 int api_robot_token_list(struct request *rq)
 {
-	struct token_query q = {.kind = TOKEN_ROBOT};
+	struct api_page page;
+	struct db_page found;
 	struct account org;
 	json_t *robot;
-	int status = await_both(rq, &org, &robot);
+	int rc, status = await_both(rq, &org, &robot);
 
+	if (status == 0)
+		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
-	q.account_id = row_int(robot, "id");
-	return await_api_token_list(rq, q, token_json);
+	rc = await_token_list(rq->worker->metadb, rq->arena, row_int(robot, "id"), TOKEN_ROBOT,
+			      page.offset, page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing tokens")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 int api_robot_token_create(struct request *rq)
@@ -225,24 +208,18 @@ int api_robot_token_create(struct request *rq)
 	if (status != 0)
 		return status;
 	wanted.account_id = row_int(robot, "id");
-	return await_api_token_make(rq, &wanted, tokens_url(rq, row_text(robot, "login")));
+	return await_api_token_make(rq, &wanted);
 }
 
 int api_robot_token_delete(struct request *rq)
 {
-	struct actor who = auth_actor(rq);
 	struct account org;
 	json_t *robot;
 	int64_t id;
-	int rc, status = api_token_id(rq, "id", &id);
+	int status = api_token_id(rq, "id", &id);
 
 	if (status == 0)
 		status = await_both(rq, &org, &robot);
-	if (status != 0)
-		return status;
-	rc = await_token_revoke_valid(rq->worker->metadb, &who, row_int(robot, "id"),
-				      TOKEN_ROBOT, id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "revoking a token") : reply(rq, 204);
+	return status != 0 ? status
+			   : await_api_token_revoke(rq, row_int(robot, "id"), TOKEN_ROBOT, id);
 }

@@ -165,39 +165,32 @@ int api_session_elevate(struct request *rq)
 		rq, 201, json_pack("{s:s}", "expires_at", api_json_time(rq->arena, until)));
 }
 
-static json_t *session_json(struct request *rq, const struct token *t)
-{
-	return json_pack("{s:I, s:o, s:o, s:o, s:b, s:s, s:s}", "id", (json_int_t)t->id,
-			 "created_at", api_token_time_or_null(rq, t->created_at),
-			 "last_used_at", api_token_time_or_null(rq, t->last_used_at),
-			 "expires_at", api_token_time_or_null(rq, t->expires_at), "current",
-			 t->id == rq->caller->token_id, "address", t->remote, "user_agent",
-			 t->agent);
-}
-
 int api_user_session_list(struct request *rq)
 {
-	struct token_query q = {.account_id = rq->caller->account_id, .kind = TOKEN_SESSION};
-	int status = api_token_manager(rq);
+	struct api_page page;
+	struct db_page found;
+	int rc, status = api_token_manager(rq);
 
-	return status != 0 ? status : await_api_token_list(rq, q, session_json);
+	if (status == 0)
+		status = api_page_read(rq, &page);
+	if (status != 0)
+		return status;
+	rc = await_session_list(rq->worker->metadb, rq->arena, rq->caller->account_id,
+				rq->caller->token_id, page.offset, page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing tokens")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 int api_user_session_delete(struct request *rq)
 {
-	struct actor who = auth_actor(rq);
 	int64_t id;
-	int rc, status = api_token_manager(rq);
+	int status = api_token_manager(rq);
 
 	if (status == 0)
 		status = api_token_id(rq, "id", &id);
-	if (status != 0)
-		return status;
-	rc = await_token_revoke_valid(rq->worker->metadb, &who, rq->caller->account_id,
-				      TOKEN_SESSION, id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "ending a session") : reply(rq, 204);
+	return status != 0
+		       ? status
+		       : await_api_token_revoke(rq, rq->caller->account_id, TOKEN_SESSION, id);
 }
 
 static int await_sign_out_everywhere(struct request *rq, int64_t account_id)
@@ -363,10 +356,8 @@ int api_admin_password_setup(struct request *rq)
 	token_hash(text, SESSION_TEXT_LEN, hash);
 	rc = await_password_setup_make(rq->worker->metadb, &who, user.id, hash,
 				       PASSWORD_SETUP_LIFE_MS);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, "creating a password setup token");
+		return api_failure(rq, rc, "creating a password setup token");
 	reply_header(rq, "Cache-Control", "no-store");
 	return api_json_reply(
 		rq, 201,

@@ -1,13 +1,12 @@
 /*
- * The JSON of tokens, and creating them. The database checks that a token does not exceed the
- * one that it is created with.
+ * Creates and revokes tokens. The database checks that a token does not exceed the one that it
+ * is created with.
  */
 #include "gateway/api/tokens/token.h"
 
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -137,58 +136,9 @@ int api_token_read(struct request *rq, const json_t *body, unsigned allowed,
 	return status;
 }
 
-json_t *api_token_scope_list(unsigned scopes)
-{
-	json_t *list = json_array();
-	char names[256], *save = NULL;
-
-	scope_names(scopes, names, sizeof(names));
-	for (char *name = strtok_r(names, ", ", &save); name != NULL;
-	     name = strtok_r(NULL, ", ", &save))
-		json_array_append_new(list, json_string(name));
-	return list;
-}
-
 json_t *api_token_time_or_null(struct request *rq, int64_t seconds)
 {
 	return seconds == 0 ? json_null() : json_string(api_json_time(rq->arena, seconds));
-}
-
-const char *api_token_kind(enum token_kind kind)
-{
-	static const char *const names[] = {"",		"personal",  "robot",
-					    "workflow", "codespace", "session"};
-
-	return names[kind];
-}
-
-json_t *api_token_json(struct request *rq, const struct token *t, const char *url)
-{
-	json_t *limits = json_array();
-
-	for (size_t i = 0; i < t->limit_count; i++)
-		json_array_append_new(limits, json_pack("{s:s, s:s?}", "namespace",
-							t->limits[i].namespace, "package",
-							t->limits[i].package));
-	return json_pack("{s:I, s:s, s:s, s:o, s:o, s:s, s:o, s:o, s:o}", "id",
-			 (json_int_t)t->id, "url", url, "note", t->note, "scopes",
-			 api_token_scope_list(t->scopes), "limits", limits, "token_last_eight",
-			 t->hint, "created_at", api_token_time_or_null(rq, t->created_at),
-			 "expires_at", api_token_time_or_null(rq, t->expires_at),
-			 "last_used_at", api_token_time_or_null(rq, t->last_used_at));
-}
-
-json_t *api_token_authorization(struct request *rq, const struct token *t, const char *url,
-				const char *text)
-{
-	json_t *json = api_token_json(rq, t, url);
-
-	json_object_update_new(
-		json, json_pack("{s:s, s:n, s:n, s:n, s:o, s:{s:s, s:s, s:s}}", "token", text,
-				"hashed_token", "note_url", "fingerprint", "updated_at",
-				api_token_time_or_null(rq, t->created_at), "app", "client_id",
-				"", "name", t->note, "url", request_base_url(rq)));
-	return json;
 }
 
 int64_t api_token_expiry(const struct request *rq, int64_t fallback)
@@ -234,7 +184,7 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 }
 
 int await_api_token_issue(struct request *rq, const struct token_new *wanted,
-			  char text[TOKEN_TEXT_LEN + 1], struct token *out)
+			  char text[TOKEN_TEXT_LEN + 1], int64_t *id)
 {
 	struct token_bounds bounds = {
 		.scopes = auth_site_admin(rq) ? API_TOKEN_SCOPES
@@ -245,25 +195,46 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 	struct actor who = auth_actor(rq);
 	int rc;
 
-	rc = await_token_issue(rq->worker->metadb, rq->arena, &who, &bounds, wanted, text, out);
+	rc = await_token_issue(rq->worker->metadb, rq->arena, &who, &bounds, wanted, text, id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");
 	return rc == TOKEN_MADE ? 0 : refuse_verdict(rq, (enum token_verdict)rc);
 }
 
-int await_api_token_make(struct request *rq, const struct token_new *wanted, const char *url)
+int api_token_reply(struct request *rq, const json_t *row, const char *text)
 {
-	char text[TOKEN_TEXT_LEN + 1];
-	struct token t;
-	json_t *json;
-	int status = await_api_token_issue(rq, wanted, text, &t);
+	json_t *json = api_object(rq, row);
 
-	if (status != 0)
-		return status;
-	json = api_token_json(rq, &t, arena_printf(rq->arena, "%s/%lld", url, (long long)t.id));
 	json_object_set_new(json, "token", json_string(text));
 	reply_header(rq, "Cache-Control", "no-store");
 	return api_json_reply(rq, 201, json);
+}
+
+int await_api_token_make(struct request *rq, const struct token_new *wanted)
+{
+	char text[TOKEN_TEXT_LEN + 1];
+	json_t *row;
+	int64_t id;
+	int rc, status = await_api_token_issue(rq, wanted, text, &id);
+
+	if (status != 0)
+		return status;
+	rc = await_token_find(rq->worker->metadb, rq->arena, wanted->account_id, wanted->kind,
+			      id, &row);
+	return rc < 0 ? api_failure(rq, rc, "creating a token")
+		      : api_token_reply(rq, row, text);
+}
+
+int await_api_token_revoke(struct request *rq, int64_t account_id, enum token_kind kind,
+			   int64_t id)
+{
+	struct actor who = auth_actor(rq);
+	int rc = await_token_revoke_valid(rq->worker->metadb, &who, account_id, kind, id);
+
+	if (rc == 0)
+		return reply(rq, 204);
+	return api_failure(rq, rc,
+			   kind == TOKEN_SESSION ? "ending a session" : "revoking a token");
 }
 
 int api_token_id(struct request *rq, const char *param, int64_t *out)
@@ -291,34 +262,4 @@ int api_token_manager(struct request *rq)
 	if (status == 0 && rq->caller->limited)
 		return auth_refuse_restricted(rq, RESTRICTION_LIMITS, rq->caller->login);
 	return status;
-}
-
-int await_api_tokens(struct request *rq, struct token_query q, const struct api_page *page,
-		     api_token_shape *shape, json_t **json, int64_t *total)
-{
-	struct token_list found;
-	int rc;
-
-	q.skip = page->offset;
-	q.max = (int)page->size;
-	rc = await_token_list(rq->worker->metadb, rq->arena, &q, &found);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing tokens");
-	*json = json_array();
-	*total = found.total;
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(*json, shape(rq, &found.item[i]));
-	return 0;
-}
-
-int await_api_token_list(struct request *rq, struct token_query q, api_token_shape *shape)
-{
-	struct api_page page;
-	json_t *json = NULL;
-	int64_t total = 0;
-	int status = api_page_read(rq, &page);
-
-	if (status == 0)
-		status = await_api_tokens(rq, q, &page, shape, &json, &total);
-	return status != 0 ? status : api_page_reply(rq, &page, json, total);
 }

@@ -34,41 +34,24 @@ int64_t api_token_expiry(const struct request *rq, int64_t fallback);
 /* 422: `scopes` must be a list of some of these. */
 int api_token_refuse_scopes(struct request *rq, unsigned allowed);
 
-/* "personal", "robot", "workflow", "codespace"; TOKEN_SESSION: "session". */
-const char *api_token_kind(enum token_kind kind);
-/* `url`: that of the token. */
-json_t *api_token_json(struct request *rq, const struct token *t, const char *url);
-/*
- * The same as GitHub's site admins see it, an "authorization"; `text` is "" except at its
- * creation.
- */
-json_t *api_token_authorization(struct request *rq, const struct token *t, const char *url,
-				const char *text);
-json_t *api_token_scope_list(unsigned scopes);
 json_t *api_token_time_or_null(struct request *rq, int64_t seconds);
 
 /*
  * Creates a token and responds with 201. The token cannot exceed the caller's credential in
  * scopes, limits or expiry, except that a site admin (auth_site_admin()) may issue any scope
- * and that a token may outlive a session. The new id is appended to `url`.
+ * and that a token may outlive a session.
  */
-int await_api_token_make(struct request *rq, const struct token_new *wanted,
-			 const char *url) MUST_CHECK;
+int await_api_token_make(struct request *rq, const struct token_new *wanted) MUST_CHECK;
 /* The same without the answer; `text` receives the token. 0, or the status of an error answer.
  */
 int await_api_token_issue(struct request *rq, const struct token_new *wanted,
-			  char text[TOKEN_TEXT_LEN + 1], struct token *out) MUST_CHECK;
+			  char text[TOKEN_TEXT_LEN + 1], int64_t *id) MUST_CHECK;
+/* Responds with 201, the row of a new token and its text. */
+int api_token_reply(struct request *rq, const json_t *row, const char *text);
 
-/*
- * A page of the tokens that the query finds, and how many there are; `page` sets its skip and
- * max. 0, or the status of an error answer.
- */
-typedef json_t *api_token_shape(struct request *rq, const struct token *t);
-int await_api_tokens(struct request *rq, struct token_query q, const struct api_page *page,
-		     api_token_shape *shape, json_t **json, int64_t *total) MUST_CHECK;
-/* Answers with it. */
-int await_api_token_list(struct request *rq, struct token_query q,
-			 api_token_shape *shape) MUST_CHECK;
+/* Revokes a token as await_token_revoke_valid() does, and responds with 204 or 404. */
+int await_api_token_revoke(struct request *rq, int64_t account_id, enum token_kind kind,
+			   int64_t id) MUST_CHECK;
 
 /* A path parameter that is an id: 0, or the status of an error answer (404). */
 int api_token_id(struct request *rq, const char *param, int64_t *out) MUST_CHECK;

@@ -55,7 +55,7 @@ static int await_job(struct job *e, struct arena *a)
 		.note = "Site admin token (created on the server)",
 	};
 	struct account account;
-	struct token token;
+	int64_t id;
 	int rc;
 
 	rc = await_site_admin_ensure(e->db, a, e->login, &account);
@@ -65,8 +65,8 @@ static int await_job(struct job *e, struct arena *a)
 		return await_password_text(e, account.id);
 	wanted.account_id = account.id;
 	if (e->admit)
-		return await_token_admit(e->db, a, NULL, &wanted, e->text);
-	return await_token_create(e->db, a, NULL, &wanted, e->text, &token);
+		return await_token_admit(e->db, NULL, &wanted, e->text);
+	return await_token_create(e->db, NULL, &wanted, e->text, &id);
 }
 
 static void TASK_ENTRY job_main(void *arg)
