@@ -8,10 +8,9 @@
 #include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
 
-#define IDENTITY_COLUMNS                                                \
-	"n.id, n.issuer_id, i.url, n.subject, "                         \
-	"extract(epoch FROM n.created_at)::bigint, "                    \
-	"extract(epoch FROM n.last_used_at)::bigint, count(*) OVER () " \
+#define IDENTITY_COLUMNS                                                                      \
+	"n.id, i.url AS issuer, n.subject, n.created_at, n.last_used_at AS last_sign_in_at, " \
+	"count(*) OVER () AS _total "                                                         \
 	"FROM account_identity n LEFT JOIN issuer i ON i.id = n.issuer_id WHERE "
 
 int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer_id,
@@ -115,97 +114,38 @@ int await_issuer_sign_in_unset(struct metadb *db, const struct actor *who, int64
 		ERR_NOT_FOUND);
 }
 
-static void take_identity(struct pg_rows *r, int row, struct arena *a, struct identity *out)
-{
-	out->id = pg_int(r, row, 0);
-	out->issuer_id = pg_int(r, row, 1);
-	out->issuer = arena_strdup(a, pg_text(r, row, 2));
-	out->subject = arena_strdup(a, pg_text(r, row, 3));
-	out->created_at = pg_int(r, row, 4);
-	out->last_used_at = pg_int(r, row, 5);
-}
-
 int await_identity_list(struct metadb *db, struct arena *a, int64_t account_id, int64_t skip,
-			int max, struct identity_list *out)
+			int64_t max, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int rc;
-
-	memset(out, 0, sizeof(*out));
-	s = pg_tx_add(tx, "SELECT " IDENTITY_COLUMNS
-			  "n.account_id = $1 ORDER BY n.id LIMIT $2 OFFSET $3");
-	pg_bind_int8(s, account_id);
-	pg_bind_int8(s, max);
-	pg_bind_int8(s, skip);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	out->count = (size_t)pg_rows_count(r);
-	out->item = arena_alloc(a, sizeof(*out->item) * (out->count + 1));
-	for (size_t i = 0; i < out->count; i++) {
-		take_identity(r, (int)i, a, &out->item[i]);
-		out->total = pg_int(r, (int)i, 6);
-	}
-	return pg_tx_error(tx);
+	return await_db_page(db, a,
+			     DB_READ("SELECT " IDENTITY_COLUMNS
+				     "n.account_id = $1 ORDER BY n.id LIMIT $2 OFFSET $3",
+				     account_id, max, skip),
+			     NULL, out);
 }
 
-int await_identity_find(struct metadb *db, struct arena *a, int64_t account_id, int64_t id,
-			struct identity *out)
+int await_identity_add(struct metadb *db, struct arena *a, const struct actor *who,
+		       int64_t account_id, const char *issuer_url, const char *subject,
+		       json_t **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx, "SELECT " IDENTITY_COLUMNS "n.account_id = $1 AND n.id = $2");
-	pg_bind_int8(s, account_id);
-	pg_bind_int8(s, id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	take_identity(pg_tx_rows(tx, 0), 0, a, out);
-	return pg_tx_error(tx);
-}
-
-/* Runs the one statement, whose first column is a status from 0 to `most`. The status or an
- * error. */
-static int await_said(struct pg_tx *tx, int most)
-{
-	int64_t status;
-	int rc = await_pg_tx(tx);
+	const struct db_query *add =
+		issuer_url == NULL
+			? DB_WRITE("SELECT status, id FROM outside_name_add(" ACTOR_SQL
+				   ", $5, $6)",
+				   who, account_id, subject)
+			: DB_WRITE("SELECT status, id FROM identity_add(" ACTOR_SQL
+				   ", $5, $6, $7)",
+				   who, account_id, issuer_url, subject);
+	json_t *added;
+	int rc = await_db_object(db, a, add, &added);
 
 	if (rc < 0)
 		return rc;
-	status = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	return status < 0 || status > most ? ERR_PROTOCOL : (int)status;
-}
-
-int await_identity_add(struct metadb *db, const struct actor *who, int64_t account_id,
-		       const char *issuer_url, const char *subject, int64_t *id)
-{
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(
-		tx, issuer_url == NULL
-			    ? "SELECT status, id FROM outside_name_add(" ACTOR_SQL ", $5, $6)"
-			    : "SELECT status, id FROM identity_add(" ACTOR_SQL ", $5, $6, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, account_id);
-	if (issuer_url != NULL)
-		pg_bind_text(s, issuer_url);
-	pg_bind_text(s, subject);
-	rc = await_said(tx, IDENTITY_TAKEN);
-	if (rc == IDENTITY_ADDED)
-		*id = pg_int(pg_tx_rows(tx, 0), 0, 1);
-	arena_free(a);
-	return rc;
+	if (row_int(added, "status") != IDENTITY_ADDED)
+		return (int)row_int(added, "status");
+	return await_db_object(
+		db, a, DB_READ("SELECT " IDENTITY_COLUMNS "n.id = $1", row_int(added, "id")),
+		out);
 }
 
 int await_identity_remove(struct metadb *db, const struct actor *who, int64_t account_id,
@@ -241,20 +181,18 @@ int await_sign_in_state_use(struct metadb *db, const unsigned char hash[TOKEN_HA
 int await_external_user_find(struct metadb *db, struct arena *a, const char *name,
 			     const char *login, int64_t *id, const char **found)
 {
-	static const int answer[] = {0, ERR_NOT_FOUND, ERR_CONFLICT};
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
-	int rc;
+	json_t *row;
+	int rc = await_db_object(
+		db, a,
+		DB_READ("SELECT status, id, login FROM outside_name_find($1, $2)", name, login),
+		&row);
 
-	s = pg_tx_add(tx, "SELECT status, id, login FROM outside_name_find($1, $2)");
-	pg_bind_text(s, name);
-	pg_bind_text(s, login);
-	rc = await_said(tx, 2);
 	if (rc < 0)
 		return rc;
-	*id = pg_int(pg_tx_rows(tx, 0), 0, 1);
-	*found = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 2));
-	return answer[rc];
+	*id = row_int(row, "id");
+	*found = row_text(row, "login");
+	rc = (int)row_int(row, "status");
+	return rc == 0 ? 0 : rc == 1 ? ERR_NOT_FOUND : ERR_CONFLICT;
 }
 
 int await_external_user_create(struct metadb *db, const struct actor *who, const char *login,
@@ -297,6 +235,7 @@ int await_identity_sign_in(struct metadb *db, struct arena *a, const struct acto
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s;
+	int64_t status;
 	int rc;
 
 	s = pg_tx_add(tx, "SELECT status, login, linked FROM identity_enter(" ACTOR_SQL
@@ -321,10 +260,11 @@ int await_identity_sign_in(struct metadb *db, struct arena *a, const struct acto
 			  "WHERE $2 > 0 AND token_id = (SELECT id FROM token WHERE hash = $1)");
 	pg_bind_bytes(s, hash, TOKEN_HASH_BYTES);
 	pg_bind_int8(s, claims->auth_time);
-	rc = await_said(tx, IDENTITY_OTHER_SUBJECT);
+	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
 	out->login = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 1));
 	out->linked = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 2));
-	return rc;
+	status = pg_int(pg_tx_rows(tx, 0), 0, 0);
+	return status < 0 || status > IDENTITY_OTHER_SUBJECT ? ERR_PROTOCOL : (int)status;
 }

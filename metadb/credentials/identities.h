@@ -44,26 +44,9 @@ int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t
 int await_issuer_sign_in_unset(struct metadb *db, const struct actor *who,
 			       int64_t issuer_id) MUST_CHECK;
 
-struct identity {
-	int64_t id;
-	int64_t issuer_id;
-	const char *issuer; /* its URL; "": none, the subject is a name
-			       (await_external_user_find()) */
-	const char *subject;
-	int64_t created_at;
-	int64_t last_used_at; /* 0: never */
-};
-struct identity_list {
-	struct identity *item;
-	size_t count;
-	int64_t total; /* 0 when skip leaves none */
-};
-/* Of one account. */
+/* Of one account. An identity without an issuer is a name (await_external_user_find()). */
 int await_identity_list(struct metadb *db, struct arena *a, int64_t account_id, int64_t skip,
-			int max, struct identity_list *out) MUST_CHECK;
-/* ERR_NOT_FOUND: no such account, or no such identity of the account. */
-int await_identity_find(struct metadb *db, struct arena *a, int64_t account_id, int64_t id,
-			struct identity *out) MUST_CHECK;
+			int64_t max, struct db_page *out) MUST_CHECK;
 
 enum identity_added {
 	IDENTITY_ADDED,
@@ -73,8 +56,9 @@ enum identity_added {
 };
 /* An enum identity_added, or an error. issuer_url NULL: `subject` is the folded name of the
  * person in an external system. */
-int await_identity_add(struct metadb *db, const struct actor *who, int64_t account_id,
-		       const char *issuer_url, const char *subject, int64_t *id) MUST_CHECK;
+int await_identity_add(struct metadb *db, struct arena *a, const struct actor *who,
+		       int64_t account_id, const char *issuer_url, const char *subject,
+		       json_t **out) MUST_CHECK;
 /* Ends the sessions that were opened through it, and the authorizations made in them.
  * ERR_NOT_FOUND. */
 int await_identity_remove(struct metadb *db, const struct actor *who, int64_t account_id,

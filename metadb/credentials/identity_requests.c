@@ -2,45 +2,34 @@
 #include "metadb/credentials/identity_requests.h"
 
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 
 int await_identity_request_create(struct metadb *db, const struct actor *who,
 				  const unsigned char browser[TOKEN_HASH_BYTES],
-				  const struct identity_request *r, int life_s)
+				  const struct identity_claims *c, int life_s)
 {
-	return await_db_exec(db,
-			     DB_WRITE("SELECT identity_request_create(" ACTOR_SQL
-				      ", $5, $6, $7, $8, $9, $10 * interval '1 s')",
-				      who, db_bytes(browser, TOKEN_HASH_BYTES), r->issuer_id,
-				      r->subject, r->username, r->email, life_s));
-}
-
-static void read_request(void *out, struct pg_rows *r, int row)
-{
-	*(struct identity_request *)out = (struct identity_request){
-		.issuer_id = pg_int(r, row, 0),
-		.issuer = pg_text(r, row, 1),
-		.subject = pg_text(r, row, 2),
-		.username = pg_text(r, row, 3),
-		.email = pg_text(r, row, 4),
-		.matches_account = pg_bool(r, row, 5),
-	};
+	return await_db_exec(
+		db, DB_WRITE("SELECT identity_request_create(" ACTOR_SQL
+			     ", $5, $6, $7, $8, $9, $10 * interval '1 s')",
+			     who, db_bytes(browser, TOKEN_HASH_BYTES), c->issuer_id, c->subject,
+			     c->username == NULL ? "" : c->username, c->address, life_s));
 }
 
 int await_identity_request_find(struct metadb *db, struct arena *a,
 				const unsigned char browser[TOKEN_HASH_BYTES],
-				int64_t account_id, struct identity_request *out)
+				int64_t account_id, json_t **out)
 {
-	return await_db_row(
+	return await_db_object(
 		db, a,
-		DB_READ("SELECT i.id, i.url, r.subject, r.username, r.email, "
+		DB_READ("SELECT i.url AS issuer, r.subject, "
+			"nullif(r.username, '') AS username, r.email, "
 			"EXISTS (SELECT FROM account_address d "
 			"WHERE d.account_id = $2 AND d.email = lower(r.email)) "
+			"AS matches_account "
 			"FROM identity_request r JOIN issuer i ON i.id = r.issuer_id "
 			"WHERE r.browser = $1 AND r.ends_at > now() AND i.enabled "
 			"ORDER BY r.ends_at DESC LIMIT 1",
 			db_bytes(browser, TOKEN_HASH_BYTES), account_id),
-		read_request, out);
+		out);
 }
 
 int await_identity_request_confirm(struct metadb *db, const struct actor *who,

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/page.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -16,44 +15,29 @@
 
 #define RESOURCE "Identity"
 
-static json_t *identity_json(struct request *rq, const struct identity *i)
-{
-	return json_pack("{s:I, s:s?, s:s, s:o, s:o}", "id", (json_int_t)i->id, "issuer",
-			 *i->issuer == '\0' ? NULL : i->issuer, "subject", i->subject,
-			 "created_at", api_token_time_or_null(rq, i->created_at),
-			 "last_sign_in_at", api_token_time_or_null(rq, i->last_used_at));
-}
-
 int api_identity_list(struct request *rq)
 {
-	struct identity_list found;
+	struct db_page found;
 	struct account user;
 	struct api_page page;
-	json_t *list;
 	int rc, status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
-	rc = await_identity_list(rq->worker->metadb, rq->arena, user.id, page.offset,
-				 (int)page.size, &found);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing identities");
-	list = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(list, identity_json(rq, &found.item[i]));
-	return api_page_reply(rq, &page, list, found.total);
+	rc = await_identity_list(rq->worker->metadb, rq->arena, user.id, page.offset, page.size,
+				 &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing identities")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 int api_identity_create(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	const char *issuer, *subject;
-	struct identity made;
 	struct account user;
-	json_t *body;
-	int64_t id;
+	json_t *body, *made;
 	int rc, status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 
 	if (status == 0)
@@ -71,7 +55,8 @@ int api_identity_create(struct request *rq)
 				      IDENTITY_SUBJECT_MAX);
 	if (issuer == NULL)
 		subject = login_fold(rq->arena, subject, strlen(subject));
-	rc = await_identity_add(rq->worker->metadb, &who, user.id, issuer, subject, &id);
+	rc = await_identity_add(rq->worker->metadb, rq->arena, &who, user.id, issuer, subject,
+				&made);
 	if (rc == IDENTITY_NO_ACCOUNT)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == IDENTITY_NO_ISSUER)
@@ -82,11 +67,9 @@ int api_identity_create(struct request *rq)
 			"(forge sync)");
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
-	if (rc == IDENTITY_ADDED)
-		rc = await_identity_find(rq->worker->metadb, rq->arena, user.id, id, &made);
 	if (rc < 0)
 		return reply_failure(rq, rc, "linking an account");
-	return api_json_reply(rq, 201, identity_json(rq, &made));
+	return api_json_reply(rq, 201, api_object(rq, made));
 }
 
 int api_identity_delete(struct request *rq)
@@ -101,7 +84,5 @@ int api_identity_delete(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_identity_remove(rq->worker->metadb, &who, user.id, id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "unlinking an identity") : reply(rq, 204);
+	return rc < 0 ? api_failure(rq, rc, "unlinking an identity") : reply(rq, 204);
 }

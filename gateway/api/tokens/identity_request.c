@@ -7,6 +7,7 @@
  * attacker has nothing to forward to the account's owner. The body repeats the identity that
  * was displayed, so a sign-in in another tab cannot replace it unnoticed.
  */
+#include "gateway/api/object.h"
 #include "gateway/api/tokens/login_oidc.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -28,22 +29,18 @@ static int reply_no_request(struct request *rq)
 int api_identity_request_get(struct request *rq)
 {
 	unsigned char browser[TOKEN_HASH_BYTES];
-	struct identity_request r;
+	json_t *row;
 	int rc;
 
 	if (!login_oidc_browser(rq, browser))
 		return reply_no_request(rq);
 	rc = await_identity_request_find(rq->worker->metadb, rq->arena, browser,
-					 rq->caller == NULL ? 0 : rq->caller->account_id, &r);
+					 rq->caller == NULL ? 0 : rq->caller->account_id, &row);
 	if (rc == ERR_NOT_FOUND)
 		return reply_no_request(rq);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an identity request");
-	return api_json_reply(rq, 200,
-			      json_pack("{s:s, s:s, s:o, s:s, s:b}", "issuer", r.issuer,
-					"subject", r.subject, "username",
-					api_json_maybe(r.username), "email", r.email,
-					"matches_account", r.matches_account));
+	return api_json_reply(rq, 200, api_object(rq, row));
 }
 
 int api_identity_request_confirm(struct request *rq)

@@ -338,10 +338,6 @@ static int refuse_taken(struct request *rq, const struct issuer *i,
 static int await_request_link(struct request *rq, const struct issuer *i,
 			      const struct identity_claims *c, const char *return_to)
 {
-	struct identity_request r = {.issuer_id = i->id,
-				     .subject = c->subject,
-				     .username = c->username == NULL ? "" : c->username,
-				     .email = c->address};
 	struct actor who = {.remote = rq->stream->remote};
 	unsigned char browser[TOKEN_HASH_BYTES];
 	const char *page =
@@ -350,7 +346,7 @@ static int await_request_link(struct request *rq, const struct issuer *i,
 	int rc = ERR_DENIED;
 
 	if (login_oidc_browser(rq, browser))
-		rc = await_identity_request_create(rq->worker->metadb, &who, browser, &r,
+		rc = await_identity_request_create(rq->worker->metadb, &who, browser, c,
 						   SIGN_IN_LIFE_S);
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing an identity request");

@@ -136,11 +136,6 @@ int api_token_read(struct request *rq, const json_t *body, unsigned allowed,
 	return status;
 }
 
-json_t *api_token_time_or_null(struct request *rq, int64_t seconds)
-{
-	return seconds == 0 ? json_null() : json_string(api_json_time(rq->arena, seconds));
-}
-
 int64_t api_token_expiry(const struct request *rq, int64_t fallback)
 {
 	int64_t parent = rq->caller->kind == TOKEN_SESSION ? 0 : rq->caller->expires_at;

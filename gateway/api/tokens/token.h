@@ -34,8 +34,6 @@ int64_t api_token_expiry(const struct request *rq, int64_t fallback);
 /* 422: `scopes` must be a list of some of these. */
 int api_token_refuse_scopes(struct request *rq, unsigned allowed);
 
-json_t *api_token_time_or_null(struct request *rq, int64_t seconds);
-
 /*
  * Creates a token and responds with 201. The token cannot exceed the caller's credential in
  * scopes, limits or expiry, except that a site admin (auth_site_admin()) may issue any scope
