@@ -48,30 +48,16 @@ int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer
 	return pg_tx_error(tx);
 }
 
-int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max,
-			      struct issuer_list *out)
+int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max, json_t **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	int rc;
-
-	memset(out, 0, sizeof(*out));
-	pg_bind_int8(pg_tx_add(tx, "SELECT i.id, i.url FROM issuer i JOIN issuer_sign_in s "
-				   "ON s.issuer_id = i.id WHERE i.enabled ORDER BY i.url "
-				   "LIMIT $1"),
-		     max);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	out->count = (size_t)pg_rows_count(r);
-	out->total = pg_rows_count(r);
-	out->item = arena_alloc(a, sizeof(*out->item) * (out->count + 1));
-	for (size_t i = 0; i < out->count; i++) {
-		out->item[i].id = pg_int(r, (int)i, 0);
-		out->item[i].url = arena_strdup(a, pg_text(r, (int)i, 1));
-	}
-	return pg_tx_error(tx);
+	return await_db_objects(
+		db, a,
+		DB_READ("SELECT substring(i.url FROM '://([^/]*)') AS name, i.url AS issuer, "
+			"'/login/oidc/' || i.id AS \"url:url\" "
+			"FROM issuer i JOIN issuer_sign_in s ON s.issuer_id = i.id "
+			"WHERE i.enabled ORDER BY i.url LIMIT $1",
+			max),
+		out);
 }
 
 int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t issuer_id,

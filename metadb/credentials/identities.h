@@ -33,9 +33,9 @@ struct issuer_sign_in {
 /* With its issuer. ERR_NOT_FOUND: no such issuer, or it is not used for signing in. */
 int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer_id,
 			      struct issuer *issuer, struct issuer_sign_in *out) MUST_CHECK;
-/* The enabled issuers through which people sign in, `max` at most: id and url only. */
+/* The enabled issuers through which people sign in, `max` at most, named by their hosts. */
 int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max,
-			      struct issuer_list *out) MUST_CHECK;
+			      json_t **out) MUST_CHECK;
 /* updated_at is ignored. ERR_NOT_FOUND: no such issuer. */
 int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t issuer_id,
 			     const struct issuer_sign_in *wanted) MUST_CHECK;

@@ -4,12 +4,13 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 
 #define ISSUER_URL_MAX	 1024
 #define ISSUER_JWKS_MAX	 (64 * 1024)
 #define ISSUER_RULES_MAX (64 * 1024)
 
+/* What is needed to verify an issuer's tokens. */
 struct issuer {
 	int64_t id;
 	const char *url; /* exactly as in the claim iss */
@@ -21,28 +22,23 @@ struct issuer {
 	const char *rules;   /* JSON: gateway/oidc/oidc_rules.h */
 	bool enabled;
 	int64_t version; /* grows with each change */
-	int64_t created_at;
-	int64_t updated_at;
 };
 
-struct issuer_list {
-	struct issuer *item;
-	size_t count;
-	int64_t total; /* of all pages */
-};
-
-/* Ordered by URL; skip and max are the page. */
-int await_issuer_list(struct metadb *db, struct arena *a, int64_t skip, int max,
-		      struct issuer_list *out) MUST_CHECK;
 /* By id, or with id 0 by url. ERR_NOT_FOUND. */
 int await_issuer_find(struct metadb *db, struct arena *a, int64_t id, const char *url,
 		      struct issuer *out) MUST_CHECK;
-/* id, version and times are ignored; *id is that of the new one. ERR_CONFLICT: there is an
+
+/* Ordered by URL; skip and max are the page. */
+int await_issuer_list(struct metadb *db, struct arena *a, int64_t skip, int64_t max,
+		      struct db_page *out) MUST_CHECK;
+/* One row of that list, or ERR_NOT_FOUND. */
+int await_issuer_get(struct metadb *db, struct arena *a, int64_t id, json_t **out) MUST_CHECK;
+/* `fields` has columns of the table; *id is that of the new one. ERR_CONFLICT: there is an
  * issuer with this URL. */
-int await_issuer_create(struct metadb *db, const struct actor *who, const struct issuer *wanted,
+int await_issuer_create(struct metadb *db, const struct actor *who, const json_t *fields,
 			int64_t *id) MUST_CHECK;
-/* Changes all but the URL. ERR_CONFLICT: somebody else has changed it since `version`.
- * ERR_NOT_FOUND. */
-int await_issuer_change(struct metadb *db, const struct actor *who,
-			const struct issuer *wanted) MUST_CHECK;
+/* Changes the given columns, except the URL. ERR_CONFLICT: somebody else has changed it since
+ * `version`, the row's `_version`. ERR_NOT_FOUND. */
+int await_issuer_change(struct metadb *db, const struct actor *who, int64_t id, int64_t version,
+			const json_t *fields) MUST_CHECK;
 int await_issuer_delete(struct metadb *db, const struct actor *who, int64_t id) MUST_CHECK;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
@@ -19,30 +20,6 @@
 
 #define ISSUERS_MAX	  20
 #define ORGANIZATIONS_MAX 100
-
-/* Returns the issuer's host name, such as login.example.org, for display. */
-static const char *url_host(struct arena *a, const char *url)
-{
-	const char *host = strstr(url, "://");
-
-	host = host == NULL ? url : host + 3;
-	return arena_memdup(a, host, strcspn(host, "/"));
-}
-
-static json_t *issuers_json(struct request *rq, const struct issuer_list *found)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < found->count; i++)
-		json_array_append_new(list,
-				      json_pack("{s:s, s:s, s:s}", "name",
-						url_host(rq->arena, found->item[i].url),
-						"issuer", found->item[i].url, "url",
-						arena_printf(rq->arena, "%s/login/oidc/%lld",
-							     request_base_url(rq),
-							     (long long)found->item[i].id)));
-	return list;
-}
 
 static struct account account_at(const struct db_page *l, size_t i)
 {
@@ -164,8 +141,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 {
 	const struct caller *c = rq->caller;
 	struct organizations orgs = {json_array(), json_array(), json_array()};
-	json_t *user = json_null(), *problems = NULL;
-	struct issuer_list issuers;
+	json_t *user = json_null(), *problems = NULL, *issuers;
 	struct registry_modes now;
 	int rc = await_list_organizations(rq, &orgs);
 
@@ -193,7 +169,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o}, s:o, s:o, s:o*}", "user", user,
 			  "organizations", orgs.all, "owned_organizations", orgs.owns,
 			  "sign_on_needed", orgs.hidden, "sign_in", "password", true, "issuers",
-			  issuers_json(rq, &issuers), "read_only",
+			  api_objects(rq, issuers), "read_only",
 			  now.read_only.on ? json_string(now.read_only.message) : json_null(),
 			  "maintenance",
 			  now.maintenance.on ? json_string(now.maintenance.message)

@@ -1,44 +1,42 @@
 -- OpenID Connect issuers: the rules that map a workload's token to a repository, and the identities with which users
 -- sign in. deploy/docs/single-sign-on.md describes how identities are linked to accounts.
 
--- Returns NULL if an issuer with this URL exists.
-CREATE OR REPLACE FUNCTION issuer_create(who actor, its_url text, its_audience text, its_jwks_url text,
-	its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
-RETURNS bigint LANGUAGE plpgsql AS $$
+-- Creates an issuer from the columns in p_fields. Returns NULL if an issuer with this URL exists.
+CREATE OR REPLACE FUNCTION issuer_add(who actor, p_fields jsonb) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
-	made bigint;
+	i issuer := jsonb_populate_record(NULL::issuer,
+		'{"jwks_url": "", "jwks": "", "algorithms": 7, "rules": "[]", "enabled": true}' || p_fields);
 BEGIN
 	INSERT INTO issuer (url, audience, jwks_url, jwks, algorithms, rules, enabled)
-	VALUES (its_url, its_audience, its_jwks_url, its_jwks, its_algorithms, its_rules, its_enabled)
+	VALUES (i.url, i.audience, i.jwks_url, i.jwks, i.algorithms, i.rules, i.enabled)
 	ON CONFLICT (url) DO NOTHING
-	RETURNING id INTO made;
-	IF made IS NOT NULL THEN
-		PERFORM record(who, 'issuer.create', NULL, NULL, jsonb_build_object('issuer', made, 'url',
-			its_url, 'audience', its_audience, 'enabled', its_enabled, 'rules', its_rules));
+	RETURNING id INTO i.id;
+	IF i.id IS NOT NULL THEN
+		PERFORM record(who, 'issuer.create', NULL, NULL, jsonb_build_object('issuer', i.id, 'url',
+			i.url, 'audience', i.audience, 'enabled', i.enabled, 'rules', i.rules));
 	END IF;
-	RETURN made;
+	RETURN i.id;
 END $$;
 
--- Updates an issuer. Disabling it ends its sessions. 0 done, 1 no such issuer, 2 it was changed after `of_version`.
-CREATE OR REPLACE FUNCTION issuer_change(who actor, which bigint, of_version bigint, its_audience text,
-	its_jwks_url text, its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
+-- Updates an issuer. Disabling it ends its sessions. 0 done, 1 no such issuer, 2 it was changed after p_version.
+CREATE OR REPLACE FUNCTION issuer_update(who actor, p_id bigint, p_version bigint, p_fields jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
+	i issuer := jsonb_populate_record((SELECT x FROM issuer x WHERE x.id = p_id), p_fields);
 	ended bigint := 0;
 BEGIN
-	UPDATE issuer SET audience = its_audience, jwks_url = its_jwks_url, jwks = its_jwks,
-		algorithms = its_algorithms, rules = its_rules, enabled = its_enabled,
-		version = version + 1, updated_at = now()
-	WHERE id = which AND version = of_version;
+	UPDATE issuer SET audience = i.audience, jwks_url = i.jwks_url, jwks = i.jwks, algorithms = i.algorithms,
+		rules = i.rules, enabled = i.enabled, version = version + 1, updated_at = now()
+	WHERE id = p_id AND version = p_version;
 	IF NOT FOUND THEN
-		RETURN CASE WHEN EXISTS (SELECT FROM issuer WHERE id = which) THEN 2 ELSE 1 END;
+		RETURN CASE WHEN EXISTS (SELECT FROM issuer WHERE id = p_id) THEN 2 ELSE 1 END;
 	END IF;
-	IF NOT its_enabled THEN
-		PERFORM issuer_sessions_end(which);
-		ended := issuer_tokens_end(which);
+	IF NOT i.enabled THEN
+		PERFORM issuer_sessions_end(p_id);
+		ended := issuer_tokens_end(p_id);
 	END IF;
-	PERFORM record(who, 'issuer.change', NULL, NULL, jsonb_build_object('issuer', which, 'audience',
-		its_audience, 'enabled', its_enabled, 'rules', its_rules, 'tokens_ended', ended));
+	PERFORM record(who, 'issuer.change', NULL, NULL, jsonb_build_object('issuer', p_id, 'audience',
+		i.audience, 'enabled', i.enabled, 'rules', i.rules, 'tokens_ended', ended));
 	RETURN 0;
 END $$;
 

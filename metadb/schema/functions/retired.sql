@@ -31,6 +31,22 @@ RETURNS boolean LANGUAGE sql AS $$
 		'may_create_packages', may_create))) IS NOT NULL
 $$;
 
+-- issuer_add() and issuer_update() with one parameter per column.
+CREATE OR REPLACE FUNCTION issuer_create(who actor, its_url text, its_audience text, its_jwks_url text,
+	its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
+RETURNS bigint LANGUAGE sql AS $$
+	SELECT issuer_add(who, jsonb_build_object('url', its_url, 'audience', its_audience, 'jwks_url', its_jwks_url,
+		'jwks', its_jwks, 'algorithms', its_algorithms, 'rules', its_rules, 'enabled', its_enabled))
+$$;
+
+CREATE OR REPLACE FUNCTION issuer_change(who actor, which bigint, of_version bigint, its_audience text,
+	its_jwks_url text, its_jwks text, its_algorithms smallint, its_rules text, its_enabled boolean)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT issuer_update(who, which, of_version, jsonb_build_object('audience', its_audience,
+		'jwks_url', its_jwks_url, 'jwks', its_jwks, 'algorithms', its_algorithms, 'rules', its_rules,
+		'enabled', its_enabled))
+$$;
+
 -- images_findings_excepted() for one finding.
 CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
