@@ -1,11 +1,8 @@
 /* Wrappers of the SQL functions of schema/functions/identities.sql, and lists of their rows. */
 #include "metadb/credentials/identities.h"
 
-#include <string.h>
-
 #include "metadb/accounts/accounts.h"
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
 
 #define IDENTITY_COLUMNS                                                                      \
@@ -13,39 +10,32 @@
 	"count(*) OVER () AS _total "                                                         \
 	"FROM account_identity n LEFT JOIN issuer i ON i.id = n.issuer_id WHERE "
 
+static void read_sign_in(void *out, struct pg_rows *r, int row)
+{
+	*(struct issuer_sign_in *)out = (struct issuer_sign_in){
+		.client_id = pg_text(r, row, 0),
+		.client_secret = pg_text(r, row, 1),
+		.authorization_url = pg_text(r, row, 2),
+		.token_url = pg_text(r, row, 3),
+		.scopes = pg_text(r, row, 4),
+		.subject_claim = pg_text(r, row, 5),
+		.creates = pg_text(r, row, 6),
+	};
+}
+
 int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer_id,
 			      struct issuer *issuer, struct issuer_sign_in *out)
 {
-	struct pg_tx *tx;
-	struct pg_rows *r;
 	int rc = await_issuer_find(db, a, issuer_id, NULL, issuer);
 
 	if (rc < 0)
 		return rc;
-	tx = pg_tx_new(db, a, PG_READ);
-	pg_bind_int8(pg_tx_add(tx,
-			       "SELECT client_id, client_secret, authorization_url, "
-			       "token_url, scopes, subject_claim, creates, "
-			       "extract(epoch FROM updated_at)::bigint, links, verifies_email "
-			       "FROM issuer_sign_in WHERE issuer_id = $1"),
-		     issuer_id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return ERR_NOT_FOUND;
-	out->client_id = arena_strdup(a, pg_text(r, 0, 0));
-	out->client_secret = arena_strdup(a, pg_text(r, 0, 1));
-	out->authorization_url = arena_strdup(a, pg_text(r, 0, 2));
-	out->token_url = arena_strdup(a, pg_text(r, 0, 3));
-	out->scopes = arena_strdup(a, pg_text(r, 0, 4));
-	out->subject_claim = arena_strdup(a, pg_text(r, 0, 5));
-	out->creates = arena_strdup(a, pg_text(r, 0, 6));
-	out->updated_at = pg_int(r, 0, 7);
-	out->links = arena_strdup(a, pg_text(r, 0, 8));
-	out->verifies_email = pg_bool(r, 0, 9);
-	return pg_tx_error(tx);
+	return await_db_row(db, a,
+			    DB_READ("SELECT client_id, client_secret, authorization_url, "
+				    "token_url, scopes, subject_claim, creates "
+				    "FROM issuer_sign_in WHERE issuer_id = $1",
+				    issuer_id),
+			    read_sign_in, out);
 }
 
 int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max, json_t **out)
@@ -60,37 +50,37 @@ int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max, json_
 		out);
 }
 
-int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t issuer_id,
-			     const struct issuer_sign_in *wanted)
+int await_issuer_sign_in_get(struct metadb *db, struct arena *a, int64_t issuer_id,
+			     json_t **out)
 {
-	struct arena *a = arena_new();
-	const char *secret = wanted->client_secret;
-	int rc = await_secret_encrypt(db, a, SECRET_CLIENT_SECRET, &secret);
-	struct pg_tx *tx;
-	struct pg_stmt *s;
+	return await_db_object(
+		db, a,
+		DB_READ("SELECT i.url AS issuer, s.client_id, "
+			"s.client_secret <> '' AS has_client_secret, "
+			"nullif(s.authorization_url, '') AS authorization_url, "
+			"nullif(s.token_url, '') AS token_url, "
+			"to_json(string_to_array(s.scopes, ' ')) AS scopes, s.subject_claim, "
+			"s.creates::json, nullif(s.links, '') AS links, s.verifies_email, "
+			"'/login/oidc/' || i.id AS \"login_url:url\", "
+			"'/login/oidc/' || i.id || '/callback' AS \"callback_url:url\", "
+			"s.updated_at FROM issuer i "
+			"JOIN issuer_sign_in s ON s.issuer_id = i.id WHERE i.id = $1",
+			issuer_id),
+		out);
+}
 
-	if (rc < 0) {
-		arena_free(a);
+int await_issuer_sign_in_set(struct metadb *db, struct arena *a, const struct actor *who,
+			     int64_t issuer_id, const json_t *fields, const char *secret)
+{
+	int rc = await_secret_encrypt(db, a, SECRET_CLIENT_SECRET, &secret);
+
+	if (rc < 0)
 		return rc;
-	}
-	tx = pg_tx_new(db, a, PG_WRITE);
-	s = pg_tx_add(tx, "SELECT issuer_sign_in_put(" ACTOR_SQL
-			  ", $5, $6, $7, $8, $9, $10, $11, $12, $13)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, issuer_id);
-	pg_bind_text(s, wanted->client_id);
-	pg_bind_text(s, secret);
-	pg_bind_text(s, wanted->authorization_url);
-	pg_bind_text(s, wanted->token_url);
-	pg_bind_text(s, wanted->scopes);
-	pg_bind_text(s, wanted->subject_claim);
-	pg_bind_text(s, wanted->creates);
-	pg_bind_text(s, wanted->links);
-	s = pg_tx_add(tx, "SELECT issuer_verifies_email_set(" ACTOR_SQL ", $5, $6)");
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, issuer_id);
-	pg_bind_bool(s, wanted->verifies_email);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(db,
+			    DB_WRITE("SELECT issuer_sign_in_store(" ACTOR_SQL
+				     ", $5, $6::jsonb, $7)",
+				     who, issuer_id, fields, secret),
+			    ERR_NOT_FOUND);
 }
 
 int await_issuer_sign_in_unset(struct metadb *db, const struct actor *who, int64_t issuer_id)

@@ -15,8 +15,7 @@
 /* How people sign in through one issuer. */
 struct issuer_sign_in {
 	const char *client_id;
-	/* "": none; NULL in a change: stays as it is. Needed only for requests to the issuer,
-	 * never shown. */
+	/* "": none. Needed only for requests to the issuer, never shown. */
 	const char *client_secret;
 	const char *authorization_url; /* "", as token_url: taken from the issuer's discovery
 					  document */
@@ -25,10 +24,6 @@ struct issuer_sign_in {
 	const char *subject_claim;
 	const char
 		*creates; /* JSON: gateway/oidc/oidc_accounts.h; "null": no accounts are made */
-	const char *links;   /* how an existing account is recognised at the first sign-in:
-				"email" or "subject"; "": not at all */
-	bool verifies_email; /* false: a match by "email" needs confirmation */
-	int64_t updated_at;
 };
 /* With its issuer. ERR_NOT_FOUND: no such issuer, or it is not used for signing in. */
 int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer_id,
@@ -36,9 +31,14 @@ int await_issuer_sign_in_find(struct metadb *db, struct arena *a, int64_t issuer
 /* The enabled issuers through which people sign in, `max` at most, named by their hosts. */
 int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max,
 			      json_t **out) MUST_CHECK;
-/* updated_at is ignored. ERR_NOT_FOUND: no such issuer. */
-int await_issuer_sign_in_set(struct metadb *db, const struct actor *who, int64_t issuer_id,
-			     const struct issuer_sign_in *wanted) MUST_CHECK;
+/* The settings as the REST API shows them, without the secret; ERR_NOT_FOUND. */
+int await_issuer_sign_in_get(struct metadb *db, struct arena *a, int64_t issuer_id,
+			     json_t **out) MUST_CHECK;
+/* Replaces the settings with the columns in `fields`, or their defaults. A NULL `secret` stays
+ * as it is. ERR_NOT_FOUND: no such issuer. */
+int await_issuer_sign_in_set(struct metadb *db, struct arena *a, const struct actor *who,
+			     int64_t issuer_id, const json_t *fields,
+			     const char *secret) MUST_CHECK;
 /* Ends the sessions that were opened through it. ERR_NOT_FOUND: it was not used for signing
  * in. */
 int await_issuer_sign_in_unset(struct metadb *db, const struct actor *who,

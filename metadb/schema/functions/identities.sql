@@ -384,38 +384,35 @@ BEGIN
 	RETURN (SELECT least(a.status, 1) FROM identity_add(who, who.account_id, p_issuer, p_subject) a);
 END $$;
 
--- Declares whether a provider verifies email addresses. Runs in the transaction that stores its other sign-in settings.
-CREATE OR REPLACE FUNCTION issuer_verifies_email_set(who actor, p_issuer_id bigint, p_verifies boolean)
-RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-	UPDATE issuer_sign_in SET verifies_email = p_verifies
-	WHERE issuer_id = p_issuer_id AND verifies_email <> p_verifies;
-	IF FOUND THEN
-		PERFORM record(who, 'issuer.verifies_email_set', NULL, NULL,
-			jsonb_build_object('issuer', p_issuer_id, 'verifies_email', p_verifies));
-	END IF;
-END $$;
-
--- Stores an issuer's sign-in settings, including how its users are matched to existing accounts.
-CREATE OR REPLACE FUNCTION issuer_sign_in_put(who actor, which bigint, its_client text, its_secret text,
-	its_authorization_url text, its_token_url text, its_scopes text, its_subject_claim text, its_creates text,
-	its_links text)
+-- Replaces an issuer's sign-in settings, including how its users are matched to existing accounts, with the columns in
+-- p_fields or their defaults. A NULL p_secret keeps the secret. Returns false if there is no such issuer.
+CREATE OR REPLACE FUNCTION issuer_sign_in_store(who actor, p_issuer_id bigint, p_fields jsonb, p_secret text)
 RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	s issuer_sign_in := jsonb_populate_record(NULL::issuer_sign_in, jsonb_build_object('authorization_url', '',
+		'token_url', '', 'scopes', 'openid', 'subject_claim', 'sub', 'creates', 'null', 'links', '',
+		'verifies_email', false) || p_fields);
+	was issuer_sign_in;
 BEGIN
-	PERFORM 1 FROM issuer WHERE id = which FOR NO KEY UPDATE;
+	PERFORM 1 FROM issuer WHERE id = p_issuer_id FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	INSERT INTO issuer_sign_in AS s (issuer_id, client_id, client_secret, authorization_url, token_url,
-					 scopes, subject_claim, creates, links)
-	VALUES (which, its_client, coalesce(its_secret, ''), its_authorization_url, its_token_url, its_scopes,
-		its_subject_claim, its_creates, its_links)
-	ON CONFLICT (issuer_id) DO UPDATE SET client_id = its_client,
-		client_secret = coalesce(its_secret, s.client_secret),
-		authorization_url = its_authorization_url, token_url = its_token_url, scopes = its_scopes,
-		subject_claim = its_subject_claim, creates = its_creates, links = its_links, updated_at = now();
-	PERFORM record(who, 'issuer.sign_in_set', NULL, NULL, jsonb_build_object('issuer', which, 'client_id',
-		its_client, 'secret', its_secret IS NOT NULL, 'subject_claim', its_subject_claim,
-		'creates', its_creates, 'links', its_links));
+	SELECT * INTO was FROM issuer_sign_in WHERE issuer_id = p_issuer_id;
+	INSERT INTO issuer_sign_in AS n (issuer_id, client_id, client_secret, authorization_url, token_url,
+					 scopes, subject_claim, creates, links, verifies_email)
+	VALUES (p_issuer_id, s.client_id, coalesce(p_secret, ''), s.authorization_url, s.token_url, s.scopes,
+		s.subject_claim, s.creates, s.links, s.verifies_email)
+	ON CONFLICT (issuer_id) DO UPDATE SET client_id = s.client_id,
+		client_secret = coalesce(p_secret, n.client_secret), authorization_url = s.authorization_url,
+		token_url = s.token_url, scopes = s.scopes, subject_claim = s.subject_claim, creates = s.creates,
+		links = s.links, verifies_email = s.verifies_email, updated_at = now();
+	PERFORM record(who, 'issuer.sign_in_set', NULL, NULL, jsonb_build_object('issuer', p_issuer_id, 'client_id',
+		s.client_id, 'secret', p_secret IS NOT NULL, 'subject_claim', s.subject_claim,
+		'creates', s.creates, 'links', s.links));
+	IF s.verifies_email <> coalesce(was.verifies_email, false) THEN
+		PERFORM record(who, 'issuer.verifies_email_set', NULL, NULL,
+			jsonb_build_object('issuer', p_issuer_id, 'verifies_email', s.verifies_email));
+	END IF;
 	RETURN true;
 END $$;

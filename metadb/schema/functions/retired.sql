@@ -47,6 +47,43 @@ RETURNS smallint LANGUAGE sql AS $$
 		'enabled', its_enabled))
 $$;
 
+-- issuer_sign_in_store() in two steps.
+-- Declares whether a provider verifies email addresses. Runs in the transaction that stores its other sign-in settings.
+CREATE OR REPLACE FUNCTION issuer_verifies_email_set(who actor, p_issuer_id bigint, p_verifies boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE issuer_sign_in SET verifies_email = p_verifies
+	WHERE issuer_id = p_issuer_id AND verifies_email <> p_verifies;
+	IF FOUND THEN
+		PERFORM record(who, 'issuer.verifies_email_set', NULL, NULL,
+			jsonb_build_object('issuer', p_issuer_id, 'verifies_email', p_verifies));
+	END IF;
+END $$;
+
+-- Stores an issuer's sign-in settings, including how its users are matched to existing accounts.
+CREATE OR REPLACE FUNCTION issuer_sign_in_put(who actor, which bigint, its_client text, its_secret text,
+	its_authorization_url text, its_token_url text, its_scopes text, its_subject_claim text, its_creates text,
+	its_links text)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM 1 FROM issuer WHERE id = which FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN false;
+	END IF;
+	INSERT INTO issuer_sign_in AS s (issuer_id, client_id, client_secret, authorization_url, token_url,
+					 scopes, subject_claim, creates, links)
+	VALUES (which, its_client, coalesce(its_secret, ''), its_authorization_url, its_token_url, its_scopes,
+		its_subject_claim, its_creates, its_links)
+	ON CONFLICT (issuer_id) DO UPDATE SET client_id = its_client,
+		client_secret = coalesce(its_secret, s.client_secret),
+		authorization_url = its_authorization_url, token_url = its_token_url, scopes = its_scopes,
+		subject_claim = its_subject_claim, creates = its_creates, links = its_links, updated_at = now();
+	PERFORM record(who, 'issuer.sign_in_set', NULL, NULL, jsonb_build_object('issuer', which, 'client_id',
+		its_client, 'secret', its_secret IS NOT NULL, 'subject_claim', its_subject_claim,
+		'creates', its_creates, 'links', its_links));
+	RETURN true;
+END $$;
+
 -- images_findings_excepted() for one finding.
 CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
