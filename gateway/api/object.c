@@ -68,6 +68,12 @@ void api_repository_role_into(json_t *object, enum repository_role role)
 	json_object_set_new(object, "role_name", json_string(repository_role_name(role)));
 }
 
+static json_t *format_json(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_incref((json_t *)value);
+}
+
 static json_t *format_url(struct request *rq, const json_t *path)
 {
 	return json_sprintf("%s%s", request_base_url(rq), json_string_value(path));
@@ -142,6 +148,7 @@ static const struct {
 	const char *name;
 	json_t *(*convert)(struct request *rq, const json_t *value);
 } formats[] = {
+	{"json", format_json},
 	{"url", format_url},
 	{"token_kind", format_token_kind},
 	{"scopes", format_scopes},

@@ -11,6 +11,7 @@
  *   :format        the same, but the members of the result are added to the object itself
  *
  *   Format            Value               Result
+ *   json              a JSON object       itself, so that ":json" adds its members
  *   url               a path              the absolute URL on this registry
  *   user              USER_ROW("a")       api_account_brief(), for any kind of account
  *   account           ACCOUNT_ROW("a")    the same, but api_org_brief() for an organization

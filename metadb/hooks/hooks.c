@@ -1,110 +1,53 @@
 /* Queries for webhook settings, the delivery history and the delivery queue. */
 #include "metadb/hooks/hooks.h"
 
-#include <string.h>
-
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
 
 #define READ_MAX   5000
 #define FORGET_MAX 1000
 
-static void bind_scope(struct pg_stmt *s, const struct hook_place *at)
-{
-	if (at->account_id == 0)
-		pg_bind_null(s, PG_INT8);
-	else
-		pg_bind_int8(s, at->account_id);
-	if (at->package_id == 0)
-		pg_bind_null(s, PG_INT8);
-	else
-		pg_bind_int8(s, at->package_id);
-}
-
 int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place *at,
-		    const char *base, int64_t skip, int64_t most, const char **json,
-		    int64_t *total)
+		    const char *base, int64_t skip, int64_t most, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT coalesce(jsonb_agg(hook_json(h, $3 || '/' || h.id) ORDER BY h.id), "
-		    "'[]')::text, (SELECT count(*) FROM hooks_of($1, $2)) "
-		    "FROM (SELECT * FROM hooks_of($1, $2) OFFSET $4 LIMIT $5) h");
-	int rc;
+	struct db_param account = db_id(at->account_id), package = db_id(at->package_id);
 
-	bind_scope(s, at);
-	pg_bind_text(s, base);
-	pg_bind_int8(s, skip);
-	pg_bind_int8(s, most);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	*json = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	*total = pg_int(pg_tx_rows(tx, 0), 0, 1);
-	return pg_tx_error(tx);
+	return await_db_page(db, a,
+			     DB_READ("SELECT hook_json(h, $3 || '/' || h.id) AS \":json\" "
+				     "FROM hooks_of($1, $2) h ORDER BY h.id OFFSET $4 LIMIT $5",
+				     account, package, base, skip, most),
+			     DB_READ("SELECT count(*) FROM hooks_of($1, $2)", account, package),
+			     out);
 }
 
 int await_hook_get(struct metadb *db, struct arena *a, const struct hook_place *at, int64_t id,
-		   const char *base, struct hook *out, const char **json)
+		   const char *base, json_t **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT h.url, array_to_string(h.events, ' '), h.format, h.form, "
-			      "h.insecure, h.active, hook_json(h, $3 || '/' || h.id)::text, "
-			      "hook_enabled(h) FROM hooks_of($1, $2) h WHERE h.id = $4");
-	const char **events;
-	struct pg_rows *r;
-	char *save = NULL, *names;
-	int rc;
+	json_t *row;
+	int rc =
+		await_db_object(db, a,
+				DB_READ("SELECT hook_json(h, $3 || '/' || h.id) AS hook "
+					"FROM hooks_of($1, $2) h WHERE h.id = $4",
+					db_id(at->account_id), db_id(at->package_id), base, id),
+				&row);
 
-	bind_scope(s, at);
-	pg_bind_text(s, base);
-	pg_bind_int8(s, id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return ERR_NOT_FOUND;
-	names = arena_strdup(a, pg_text(r, 0, 1));
-	events = arena_alloc(a, (strlen(names) / 2 + 2) * sizeof(*events));
-	*out = (struct hook){
-		.id = id,
-		.url = arena_strdup(a, pg_text(r, 0, 0)),
-		.events = events,
-		.format = (enum hook_format)pg_int(r, 0, 2),
-		.form = pg_bool(r, 0, 3),
-		.insecure = pg_bool(r, 0, 4),
-		.active = pg_bool(r, 0, 5) && pg_bool(r, 0, 7),
-		.disabled = !pg_bool(r, 0, 7),
-	};
-	for (const char *name = strtok_r(names, " ", &save); name != NULL;
-	     name = strtok_r(NULL, " ", &save))
-		events[out->events_count++] = name;
-	*json = arena_strdup(a, pg_text(r, 0, 6));
-	return pg_tx_error(tx);
+	*out = json_object_get(row, "hook");
+	return rc;
 }
 
-int await_hook_set(struct metadb *db, const struct actor *who, const struct hook_place *at,
-		   struct hook *h)
+int await_hook_set(struct metadb *db, struct arena *a, const struct actor *who,
+		   const struct hook_place *at, const json_t *hook, const char *secret,
+		   int64_t *id)
 {
-	struct arena *a = arena_new();
-	const char *secret = h->secret;
 	int rc = await_secret_encrypt(db, a, SECRET_WEBHOOK, &secret);
 
-	if (rc == 0)
-		rc = await_db_int64(
-			db,
-			DB_WRITE("SELECT hook_set(" ACTOR_SQL ", $5, $6, $7, $8, $9, "
-				 "$10, $11, $12, $13, $14, $15)",
-				 who, db_id(h->id), db_id(at->account_id),
-				 db_id(at->package_id), h->url, secret,
-				 db_texts(h->events, h->events_count), db_int2(h->format),
-				 h->form, h->insecure, h->active, h->origin),
-			&h->id);
-	arena_free(a);
-	return rc;
+	if (rc < 0)
+		return rc;
+	return await_db_int64(
+		db,
+		DB_WRITE("SELECT hook_store(" ACTOR_SQL ", $5, $6, $7::jsonb, $8)", who,
+			 db_id(at->account_id), db_id(at->package_id), hook, secret),
+		id);
 }
 
 int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id)
@@ -119,25 +62,16 @@ int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, cons
 }
 
 int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
-			  int64_t most, const char **json, int64_t *last)
+			  int64_t most, json_t **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT coalesce(jsonb_agg(hook_delivery_json(d, false) ORDER BY d.id "
-		    "DESC), '[]')::text, CASE count(*) WHEN $3 THEN min(d.id) ELSE 0 END "
-		    "FROM (SELECT * FROM hook_delivery w WHERE w.hook_id = $1 AND w.id < $2 "
-		    "ORDER BY w.id DESC LIMIT $3) d");
-	int rc;
-
-	pg_bind_int8(s, id);
-	pg_bind_int8(s, before);
-	pg_bind_int8(s, most);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	*json = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	*last = pg_int(pg_tx_rows(tx, 0), 0, 1);
-	return pg_tx_error(tx);
+	return await_db_objects(
+		db, a,
+		DB_READ("SELECT hook_delivery_json(d, false) AS \":json\", d.id AS _id "
+			"FROM (SELECT * FROM hook_delivery w "
+			"WHERE w.hook_id = $1 AND w.id < $2 "
+			"ORDER BY w.id DESC LIMIT $3) d ORDER BY d.id DESC",
+			id, before, most),
+		out);
 }
 
 int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t delivery,

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 
 /* The scope of a webhook: a package, all packages of an account, or (0, 0) the registry. */
 struct hook_place {
@@ -15,46 +15,28 @@ struct hook_place {
 
 enum hook_format { HOOK_GITHUB = 1, HOOK_HARBOR = 2 };
 
-struct hook {
-	int64_t id;
-	const char *url;
-	const char *secret; /* NULL: unchanged */
-	const char *const *events;
-	size_t events_count;
-	enum hook_format format;
-	bool form;     /* form-encoded instead of JSON */
-	bool insecure; /* skip certificate verification */
-	bool active;
-	bool disabled;	    /* its creator lost the permission to create it; read only */
-	const char *origin; /* of the registry, for URLs in messages */
-};
-
-/*
- * Returns a page of webhooks as a JSON array. `base` is their URL without the ID. *total counts
- * all pages.
- */
+/* Returns a page of webhooks. `base` is their URL without the ID. */
 int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place *at,
-		    const char *base, int64_t skip, int64_t most, const char **json,
-		    int64_t *total) MUST_CHECK;
-/* Returns a webhook as a struct and as JSON, or ERR_NOT_FOUND. */
+		    const char *base, int64_t skip, int64_t most,
+		    struct db_page *out) MUST_CHECK;
+/* Returns a webhook as the REST API shows it, or ERR_NOT_FOUND. The arena owns it. */
 int await_hook_get(struct metadb *db, struct arena *a, const struct hook_place *at, int64_t id,
-		   const char *base, struct hook *out, const char **json) MUST_CHECK;
+		   const char *base, json_t **out) MUST_CHECK;
 /*
- * Updates a webhook, or creates one and sets h->id if that is 0. ERR_CONFLICT: too many
- * webhooks. Also returns ERR_NOT_FOUND.
+ * Stores a webhook in that form, or creates one if it has no `id`, and sets *id. Its extra
+ * member `origin` is the registry's URL, for links in messages. A NULL `secret` is unchanged.
+ * ERR_CONFLICT: too many webhooks. Also returns ERR_NOT_FOUND.
  */
-int await_hook_set(struct metadb *db, const struct actor *who, const struct hook_place *at,
-		   struct hook *h) MUST_CHECK;
+int await_hook_set(struct metadb *db, struct arena *a, const struct actor *who,
+		   const struct hook_place *at, const json_t *hook, const char *secret,
+		   int64_t *id) MUST_CHECK;
 int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id) MUST_CHECK;
 int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id,
 		    const char *url) MUST_CHECK;
 
-/*
- * Returns the deliveries with IDs below `before` as a JSON array, newest first. *last receives
- * the lowest ID, or 0 if there are no more.
- */
+/* Returns the deliveries with IDs (`_id`) below `before`, newest first. */
 int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
-			  int64_t most, const char **json, int64_t *last) MUST_CHECK;
+			  int64_t most, json_t **out) MUST_CHECK;
 /*
  * Returns one delivery with its request and response, as `viewer` may see it, or ERR_NOT_FOUND.
  */

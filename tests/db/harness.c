@@ -235,6 +235,21 @@ const char *await_h_plan(struct arena *a, const char *sql)
 	return plan;
 }
 
+int64_t await_h_hook(const struct actor *who, const struct hook_place *at, const char *url,
+		     const char *event, bool harbor)
+{
+	json_t *hook = json_pack("{s:[s], s:b, s:s, s:{s:s, s:s}}", "events", event, "active",
+				 true, "origin", "https://registry.test", "config", "url", url,
+				 "format", harbor ? "harbor" : "github");
+	struct arena *a = arena_new();
+	int64_t id = 0;
+	int rc = await_hook_set(h_db, a, who, at, hook, "secret", &id);
+
+	json_decref(hook);
+	arena_free(a);
+	return rc < 0 ? rc : id;
+}
+
 int await_h_hook_claim(struct arena *a, bool soon, struct hook_message *out)
 {
 	int64_t began;

@@ -64,6 +64,10 @@ const char *await_h_plan(struct arena *a, const char *sql);
  * is repeated. */
 #define H_CLAIM_MS 1000
 struct hook_message;
+struct hook_place;
+/* Creates an active webhook with the secret "secret". Returns its ID, or an error. */
+int64_t await_h_hook(const struct actor *who, const struct hook_place *at, const char *url,
+		     const char *event, bool harbor);
 int await_h_hook_claim(struct arena *a, bool soon, struct hook_message *out);
 struct pg_tx;
 /* Runs a statement that answers a page of `rows`, in a transaction that was begun; no more rows

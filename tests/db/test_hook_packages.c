@@ -7,16 +7,8 @@ static struct actor owner;
 
 static void await_hook(const char *event, enum hook_format format)
 {
-	struct hook h = {.url = "https://receiver.test/",
-			 .secret = "",
-			 .events = &event,
-			 .events_count = 1,
-			 .format = format,
-			 .active = true,
-			 .origin = "https://registry.test"};
-
-	assert_int_equal(
-		await_hook_set(h_db, &owner, &(struct hook_place){owner.account_id, 0}, &h), 0);
+	assert_true(await_h_hook(&owner, &(struct hook_place){owner.account_id, 0},
+				 "https://receiver.test/", event, format == HOOK_HARBOR) > 0);
 }
 
 /* Deletes all webhooks and creates a package. Every `every`-th version N has the tag vN. */

@@ -38,16 +38,10 @@ static void await_push(const char *name, const char *text, const char *tag)
 static int64_t await_hook(const struct hook_place *at, const char *url, const char *event,
 			  enum hook_format format)
 {
-	struct hook h = {.url = url,
-			 .secret = "secret",
-			 .events = &event,
-			 .events_count = 1,
-			 .format = format,
-			 .active = true,
-			 .origin = "https://registry.test"};
+	int64_t id = await_h_hook(&owner, at, url, event, format == HOOK_HARBOR);
 
-	assert_int_equal(await_hook_set(h_db, &owner, at, &h), 0);
-	return h.id;
+	assert_true(id > 0);
+	return id;
 }
 
 /* One call remembers the end of the log, the next one reads up to there. */
@@ -508,12 +502,11 @@ H_TEST(addresses_of_the_registry_are_known)
 H_TEST(webhooks_per_account_are_limited)
 {
 	struct hook_place place = {owner.account_id, package};
-	const char *event = "package";
-	struct hook h = {.url = "https://more.test/",
-			 .events = &event,
-			 .events_count = 1,
-			 .format = HOOK_GITHUB,
-			 .origin = "https://registry.test"};
+	json_t *h = json_pack("{s:[s], s:b, s:s, s:{s:s}}", "events", "package", "active",
+			      false, "origin", "https://registry.test", "config", "url",
+			      "https://more.test/");
+	struct arena *a = arena_new();
+	int64_t id;
 
 	await_h_sql(
 		"INSERT INTO hook (account_id, package_id, url, secret, events, format, form, "
@@ -521,13 +514,16 @@ H_TEST(webhooks_per_account_are_limited)
 		"h.events, 1, false, false, false, '', 0 FROM hook h, package p, "
 		"generate_series(1, 200) WHERE h.url = 'https://all.test/' AND p.name = "
 		"'other'");
-	assert_int_equal(await_hook_set(h_db, &owner, &place, &h), ERR_CONFLICT);
+	assert_int_equal(await_hook_set(h_db, a, &owner, &place, h, NULL, &id), ERR_CONFLICT);
 	/* they can no longer be deleted there */
 	await_h_sql("UPDATE package SET deleted_at = now() WHERE name = 'other'");
-	assert_int_equal(await_hook_set(h_db, &owner, &place, &h), 0);
+	assert_int_equal(await_hook_set(h_db, a, &owner, &place, h, NULL, &id), 0);
 	await_h_sql("UPDATE package SET deleted_at = NULL WHERE name = 'other'");
 	await_h_sql("DELETE FROM hook WHERE url = 'x'");
-	assert_int_equal(await_hook_set(h_db, &owner, &place, &h), 0);
+	json_object_set_new(h, "id", json_integer(id));
+	assert_int_equal(await_hook_set(h_db, a, &owner, &place, h, NULL, &id), 0);
+	json_decref(h);
+	arena_free(a);
 }
 
 /* A receiver that has trouble of its own for an hour gets it afterwards. */

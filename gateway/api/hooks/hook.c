@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "gateway/api/page.h"
+#include "gateway/api/object.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/openapi/params.h"
@@ -14,6 +14,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/hooks/hooks.h"
 #include "metadb/retention/stored.h"
+#include "proto/json/json_arena.h"
 
 #define URL_MAX	   2048
 #define SECRET_MAX 255
@@ -22,8 +23,9 @@
 struct subject {
 	struct hook_place at;
 	const char *base; /* URL of the webhook list */
-	struct hook hook;
-	const char *json;
+	int64_t id;
+	json_t *hook;	    /* as in a response; a change edits it */
+	const char *secret; /* a new one, or NULL */
 };
 
 /* Returns the URL of the webhook list: the request path without the segments after /hooks. */
@@ -53,30 +55,22 @@ static int await_find_owner(struct request *rq, struct subject *s)
 
 static int await_find_hook(struct request *rq, struct subject *s)
 {
-	int64_t id = 0;
 	int rc, status = await_find_owner(rq, s);
 
 	if (status != 0)
 		return status;
-	rc = request_param_number(rq, "hook_id", &id)
-		     ? await_hook_get(rq->worker->metadb, rq->arena, &s->at, id, s->base,
-				      &s->hook, &s->json)
+	rc = request_param_number(rq, "hook_id", &s->id)
+		     ? await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->id, s->base,
+				      &s->hook)
 		     : ERR_NOT_FOUND;
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a webhook") : 0;
-}
-
-static int reply_hook_json(struct request *rq, int status, const char *json)
-{
-	return api_json_reply_text(rq, status, json, strlen(json));
+	return rc < 0 ? api_failure(rq, rc, "looking up a webhook") : 0;
 }
 
 int api_hooks_list(struct request *rq)
 {
 	struct api_page page;
+	struct db_page found;
 	struct subject s;
-	int64_t total = 0;
 	int rc, status = await_find_owner(rq, &s);
 
 	if (status == 0)
@@ -84,11 +78,9 @@ int api_hooks_list(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_hook_list(rq->worker->metadb, rq->arena, &s.at, s.base, page.offset,
-			     page.size, &s.json, &total);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing webhooks");
-	api_page_link(rq, &page, total);
-	return reply_hook_json(rq, 200, s.json);
+			     page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing webhooks")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 /* An @ in the path is not a user name; some receivers use one there. */
@@ -127,17 +119,21 @@ static int reject_config(struct request *rq, const char *path, const char *name,
 			      why);
 }
 
-/*
- * Applies the fields of `config`; omitted ones are unchanged. The Harbor format is always JSON.
- */
+static bool is_one(const json_t *value)
+{
+	return json_integer_value(value) == 1 ||
+	       (json_is_string(value) && strcmp(json_string_value(value), "1") == 0);
+}
+
+/* Applies the fields of `config`; omitted ones are unchanged. */
 static int read_config(struct request *rq, const json_t *config, const char *path,
-		       struct hook *h)
+		       struct subject *s)
 {
 	static const char *const strings[] = {"content_type", "format", "secret"};
 	const char *type = json_string_value(json_object_get(config, "content_type"));
 	const char *format = json_string_value(json_object_get(config, "format"));
 	const json_t *insecure = json_object_get(config, "insecure_ssl");
-	const json_t *url = json_object_get(config, "url");
+	json_t *url = json_object_get(config, "url"), *to = json_object_get(s->hook, "config");
 
 	for (size_t i = 0; i < sizeof(strings) / sizeof(strings[0]); i++) {
 		const json_t *value = json_object_get(config, strings[i]);
@@ -145,13 +141,10 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		if (value != NULL && !json_is_null(value) && !json_is_string(value))
 			return reject_config(rq, path, strings[i], "must be a string");
 	}
-	if (url != NULL)
-		h->url = json_string_value(url);
-	if (json_object_get(config, "secret") != NULL)
-		h->secret = json_string_value(json_object_get(config, "secret"));
-	if (h->secret != NULL && strcmp(h->secret, "********") == 0)
-		h->secret = NULL; /* the mask from a response was sent back */
-	if (h->secret != NULL && !secret_valid(h->secret))
+	s->secret = json_string_value(json_object_get(config, "secret"));
+	if (s->secret != NULL && strcmp(s->secret, "********") == 0)
+		s->secret = NULL; /* the mask from a response was sent back */
+	if (s->secret != NULL && !secret_valid(s->secret))
 		return reject_config(rq, path, "secret",
 				     "must be one line of at most 255 bytes, without control "
 				     "characters");
@@ -159,16 +152,16 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		return reject_config(rq, path, "content_type", "must be json or form");
 	if (format != NULL && strcmp(format, "github") != 0 && strcmp(format, "harbor") != 0)
 		return reject_config(rq, path, "format", "must be github or harbor");
+	if (url != NULL)
+		json_object_set(to, "url", url);
 	if (type != NULL)
-		h->form = strcmp(type, "form") == 0;
+		json_object_set_new(to, "content_type", json_string(type));
 	if (format != NULL)
-		h->format = strcmp(format, "harbor") == 0 ? HOOK_HARBOR : HOOK_GITHUB;
-	h->form = h->form && h->format == HOOK_GITHUB;
+		json_object_set_new(to, "format", json_string(format));
 	if (insecure != NULL)
-		h->insecure = json_integer_value(insecure) == 1 ||
-			      (json_is_string(insecure) &&
-			       strcmp(json_string_value(insecure), "1") == 0);
-	if (!url_valid(h->url))
+		json_object_set_new(to, "insecure_ssl",
+				    json_string(is_one(insecure) ? "1" : "0"));
+	if (!url_valid(json_string_value(json_object_get(to, "url"))))
 		return reject_config(rq, path, "url",
 				     "must be a URL such as https://example.org/path, "
 				     "without a user name or fragment");
@@ -179,13 +172,22 @@ static const char *const known_events[] = {
 	"*", "package", "registry_package", "package_change", "quota", "vulnerability"};
 #define EVENTS (sizeof(known_events) / sizeof(known_events[0]))
 
-/* The index of `word`, or `count` if it is absent or NULL. */
-static size_t find_event(const char *const *events, size_t count, const char *word)
+static bool event_known(const char *word)
 {
-	size_t i = 0;
+	for (size_t i = 0; word != NULL && i < EVENTS; i++)
+		if (strcmp(known_events[i], word) == 0)
+			return true;
+	return false;
+}
 
-	while (i < count && (word == NULL || strcmp(events[i], word) != 0))
-		i++;
+/* The index of `word`, or -1 if it is absent. */
+static int find_event(const json_t *events, const char *word)
+{
+	int i = (int)json_array_size(events) - 1;
+
+	while (i >= 0 &&
+	       strcmp(json_string_value(json_array_get(events, (size_t)i)), word) != 0)
+		i--;
 	return i;
 }
 
@@ -198,55 +200,47 @@ static int reject_events(struct request *rq, const char *field)
 
 /* Adds or removes the events that are listed in a field of the body. */
 static int edit_events(struct request *rq, const json_t *body, const char *field, bool add,
-		       struct hook *h)
+		       json_t *events)
 {
-	const json_t *list = json_object_get(body, field), *one;
-	const char **events;
-	size_t i, count = 0;
+	json_t *list = json_object_get(body, field), *one;
+	size_t i;
 
 	if (list == NULL || json_is_null(list))
 		return 0;
 	if (!json_is_array(list) || json_array_size(list) > EVENTS)
 		return reject_events(rq, field);
-	events = arena_alloc(rq->arena, (h->events_count + EVENTS) * sizeof(*events));
-	for (i = 0; i < h->events_count; i++)
-		if (find_event(events, count, h->events[i]) == count)
-			events[count++] = h->events[i];
 	json_array_foreach(list, i, one) {
-		const char *word = json_string_value(one);
-		size_t at = find_event(events, count, word);
+		int at;
 
-		if (find_event(known_events, EVENTS, word) == EVENTS)
+		if (!event_known(json_string_value(one)))
 			return reject_events(rq, field);
-		if (add && at == count)
-			events[count++] = word;
-		else if (!add && at < count)
-			memmove(events + at, events + at + 1, (--count - at) * sizeof(*events));
+		at = find_event(events, json_string_value(one));
+		if (add && at < 0)
+			json_array_append(events, one);
+		else if (!add && at >= 0)
+			json_array_remove(events, (size_t)at);
 	}
-	if (!add && i > 0 && find_event(events, count, "*") < count)
+	if (!add && i > 0 && find_event(events, "*") >= 0)
 		return api_json_wrong(
 			rq, "Hook", field,
 			"has no effect while events contains *; set events instead");
-	h->events = events;
-	h->events_count = count;
 	return 0;
 }
 
-static int read_events(struct request *rq, const json_t *body, struct hook *h)
+static int read_events(struct request *rq, const json_t *body, json_t *events)
 {
-	bool replaces = json_object_get(body, "events") != NULL;
 	int status;
 
-	if (replaces)
-		h->events_count = 0;
-	status = edit_events(rq, body, "events", true, h);
+	if (json_object_get(body, "events") != NULL)
+		json_array_clear(events);
+	status = edit_events(rq, body, "events", true, events);
 	if (status == 0)
-		status = edit_events(rq, body, "add_events", true, h);
-	if (status == 0 && h->events_count == 0)
+		status = edit_events(rq, body, "add_events", true, events);
+	if (status == 0 && json_array_size(events) == 0)
 		return reject_events(rq, "events");
 	if (status == 0)
-		status = edit_events(rq, body, "remove_events", false, h);
-	if (status == 0 && h->events_count == 0)
+		status = edit_events(rq, body, "remove_events", false, events);
+	if (status == 0 && json_array_size(events) == 0)
 		return api_json_wrong(rq, "Hook", "remove_events",
 				      "must leave at least one event; to stop deliveries, set "
 				      "active to false");
@@ -262,8 +256,9 @@ static int await_store_hook(struct request *rq, struct subject *s)
 
 	if (status != 0)
 		return status;
-	s->hook.origin = request_base_url(rq);
-	rc = await_hook_set(rq->worker->metadb, &who, &s->at, &s->hook);
+	json_object_set_new(s->hook, "origin", json_string(request_base_url(rq)));
+	rc = await_hook_set(rq->worker->metadb, rq->arena, &who, &s->at, s->hook, s->secret,
+			    &s->id);
 	if (rc == ERR_CONFLICT)
 		return api_json_refuse(
 			rq, "Hook", "url", "custom",
@@ -271,11 +266,9 @@ static int await_store_hook(struct request *rq, struct subject *s)
 			"webhooks, and an account and its packages can have 200 in total. "
 			"Delete a webhook first");
 	if (rc == 0)
-		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->hook.id, s->base,
-				    &s->hook, &s->json);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "storing a webhook") : 0;
+		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->id, s->base,
+				    &s->hook);
+	return rc < 0 ? api_failure(rq, rc, "storing a webhook") : 0;
 }
 
 /* Updates the webhook from the request body. Returns 0, or the status of an error response. */
@@ -292,54 +285,57 @@ static int await_update_hook(struct request *rq, struct subject *s)
 	active = json_object_get(body, "active");
 	if (config != NULL && !json_is_null(config) && !json_is_object(config))
 		return api_json_invalid(rq, "Hook", "config", "invalid");
-	status = read_config(rq, config, "config.", &s->hook);
+	status = read_config(rq, config, "config.", s);
 	if (status == 0)
-		status = read_events(rq, body, &s->hook);
+		status = read_events(rq, body, json_object_get(s->hook, "events"));
 	if (status != 0)
 		return status;
 	if (active != NULL && !json_is_null(active)) {
 		word = params_text(rq->arena, active); /* `gh api -f` sends strings */
-		s->hook.active = word != NULL && strcmp(word, "true") == 0;
-		if (!s->hook.active && (word == NULL || strcmp(word, "false") != 0))
+		if (word == NULL || (strcmp(word, "true") != 0 && strcmp(word, "false") != 0))
 			return api_json_invalid(rq, "Hook", "active", "invalid");
+		json_object_set_new(s->hook, "active", json_boolean(strcmp(word, "true") == 0));
 	}
-	if (json_is_true(json_object_get(body, "disabled")) && !s->hook.disabled &&
-	    s->hook.active)
+	if (json_is_true(json_object_get(body, "disabled")) && !row_bool(s->hook, "disabled") &&
+	    row_bool(s->hook, "active"))
 		return api_json_wrong(rq, "Hook", "disabled",
 				      "is read-only: to stop deliveries, set active to false");
 	return await_store_hook(rq, s);
+}
+
+static bool has_ping(const struct subject *s)
+{
+	return strcmp(row_text(json_object_get(s->hook, "config"), "format"), "github") == 0;
 }
 
 static int await_send_ping(struct request *rq, const struct subject *s)
 {
 	struct actor who = auth_actor(rq);
 
-	return await_hook_ping(
-		rq->worker->metadb, &who, s->hook.id,
-		arena_printf(rq->arena, "%s/%lld", s->base, (long long)s->hook.id));
+	return await_hook_ping(rq->worker->metadb, &who, s->id,
+			       arena_printf(rq->arena, "%s/%lld", s->base, (long long)s->id));
 }
 
 int api_hooks_post(struct request *rq)
 {
-	static const char *const default_events[] = {"package"};
 	struct subject s;
 	int rc, status = await_find_owner(rq, &s);
 
 	if (status != 0)
 		return status;
-	s.hook = (struct hook){.events = default_events,
-			       .events_count = 1,
-			       .format = HOOK_GITHUB,
-			       .form = true, /* GitHub's default */
-			       .active = true};
+	/* The content type is GitHub's default. */
+	s.hook = arena_own_json(rq->arena, json_pack("{s:[s], s:b, s:b, s:{s:s, s:s}}",
+						     "events", "package", "active", true,
+						     "disabled", false, "config", "format",
+						     "github", "content_type", "form"));
 	status = await_update_hook(rq, &s);
 	if (status != 0)
 		return status;
-	rc = s.hook.format == HOOK_GITHUB ? await_send_ping(rq, &s) : 0;
+	rc = has_ping(&s) ? await_send_ping(rq, &s) : 0;
 	if (rc < 0)
 		return reply_failure(rq, rc, "sending a ping to a webhook");
-	reply_header(rq, "Location", "%s/%lld", s.base, (long long)s.hook.id);
-	return reply_hook_json(rq, 201, s.json);
+	reply_header(rq, "Location", "%s/%lld", s.base, (long long)s.id);
+	return api_json_reply(rq, 201, json_incref(s.hook));
 }
 
 int api_hook_get(struct request *rq)
@@ -347,7 +343,7 @@ int api_hook_get(struct request *rq)
 	struct subject s;
 	int status = await_find_hook(rq, &s);
 
-	return status != 0 ? status : reply_hook_json(rq, 200, s.json);
+	return status != 0 ? status : api_json_reply(rq, 200, json_incref(s.hook));
 }
 
 int api_hook_patch(struct request *rq)
@@ -357,17 +353,13 @@ int api_hook_patch(struct request *rq)
 
 	if (status == 0)
 		status = await_update_hook(rq, &s);
-	return status != 0 ? status : reply_hook_json(rq, 200, s.json);
+	return status != 0 ? status : api_json_reply(rq, 200, json_incref(s.hook));
 }
 
 /* Responds with only the webhook's `config`, for GitHub's clients. */
 static int reply_hook_config(struct request *rq, const struct subject *s)
 {
-	json_t *hook = json_loads(s->json, 0, NULL);
-	json_t *config = json_incref(json_object_get(hook, "config"));
-
-	json_decref(hook);
-	return api_json_reply(rq, 200, config);
+	return api_json_reply(rq, 200, json_incref(json_object_get(s->hook, "config")));
 }
 
 int api_hook_config_get(struct request *rq)
@@ -387,7 +379,7 @@ int api_hook_config_patch(struct request *rq)
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
-		status = read_config(rq, body, "", &s.hook);
+		status = read_config(rq, body, "", &s);
 	if (status == 0)
 		status = await_store_hook(rq, &s);
 	return status != 0 ? status : reply_hook_config(rq, &s);
@@ -401,7 +393,7 @@ int api_hook_remove(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_hook_delete(rq->worker->metadb, &who, s.hook.id);
+	rc = await_hook_delete(rq->worker->metadb, &who, s.id);
 	return rc < 0 ? reply_failure(rq, rc, "deleting a webhook") : reply(rq, 204);
 }
 
@@ -410,7 +402,7 @@ static int await_find_enabled_hook(struct request *rq, struct subject *s)
 {
 	int status = await_find_hook(rq, s);
 
-	if (status != 0 || !s->hook.disabled)
+	if (status != 0 || !row_bool(s->hook, "disabled"))
 		return status;
 	return reply_api_error(
 		rq, 403,
@@ -425,7 +417,7 @@ int api_hook_ping(struct request *rq)
 
 	if (status != 0)
 		return status;
-	if (s.hook.format != HOOK_GITHUB)
+	if (!has_ping(&s))
 		return api_json_refuse(rq, "Hook", "format", "custom",
 				       "the Harbor format has no ping event, and receivers "
 				       "reject unknown events; to test the webhook, push an "
@@ -438,20 +430,23 @@ int api_hook_deliveries(struct request *rq)
 {
 	struct api_after page;
 	struct subject s;
-	int64_t last = 0;
+	json_t *rows, *last;
 	int rc, status = await_find_hook(rq, &s);
 
 	if (status == 0)
 		status = api_after_read(rq, &page);
 	if (status != 0)
 		return status;
-	rc = await_hook_deliveries(rq->worker->metadb, rq->arena, s.hook.id,
+	rc = await_hook_deliveries(rq->worker->metadb, rq->arena, s.id,
 				   page.cursor.id != 0 ? page.cursor.id : INT64_MAX, page.size,
-				   &s.json, &last);
+				   &rows);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing webhook deliveries");
-	return api_after_reply(rq, json_loads(s.json, 0, NULL),
-			       last == 0 ? NULL : &(struct cursor){.id = last});
+	last = json_array_get(rows,
+			      (size_t)page.size - 1); /* only a full page has a successor */
+	return api_after_reply(rq, api_objects(rq, rows),
+			       last == NULL ? NULL
+					    : &(struct cursor){.id = row_int(last, "_id")});
 }
 
 /* Returns {delivery_id}, or 0, which matches no delivery. */
@@ -465,6 +460,7 @@ static int64_t delivery_id(struct request *rq)
 int api_hook_delivery(struct request *rq)
 {
 	struct actor viewer = auth_actor(rq);
+	const char *json;
 	struct subject s;
 	int rc, status = await_find_hook(rq, &s);
 
@@ -472,12 +468,10 @@ int api_hook_delivery(struct request *rq)
 		status = auth_require_scopes(rq, SCOPE_READ_PACKAGES);
 	if (status != 0)
 		return status;
-	rc = await_hook_delivery(rq->worker->metadb, rq->arena, s.hook.id, delivery_id(rq),
-				 &viewer, &s.json);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a webhook delivery")
-		      : reply_hook_json(rq, 200, s.json);
+	rc = await_hook_delivery(rq->worker->metadb, rq->arena, s.id, delivery_id(rq), &viewer,
+				 &json);
+	return rc < 0 ? api_failure(rq, rc, "looking up a webhook delivery")
+		      : api_json_reply_text(rq, 200, json, strlen(json));
 }
 
 int api_hook_attempt(struct request *rq)
@@ -487,9 +481,7 @@ int api_hook_attempt(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_hook_redeliver(rq->worker->metadb, s.hook.id, delivery_id(rq));
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "redelivering a webhook event")
+	rc = await_hook_redeliver(rq->worker->metadb, s.id, delivery_id(rq));
+	return rc < 0 ? api_failure(rq, rc, "redelivering a webhook event")
 		      : api_json_reply(rq, 202, json_object());
 }

@@ -43,20 +43,23 @@ BEGIN
 	UPDATE hook l SET rests_until = least(l.rests_until, now()) WHERE l.id = which;
 END $$;
 
--- Creates a webhook if its_id is NULL, and otherwise updates one (PH404 if it is missing). The limits are 20 per
--- account or package, and 200 for an account together with its packages (PH409). Deleted packages do not count, because
--- their webhooks cannot be deleted. A NULL its_secret keeps the secret, unless the URL or the format changes: the
--- caller could then read it. The caller becomes the creator by changing the URL, or by activating a webhook that is
--- disabled.
-CREATE OR REPLACE FUNCTION hook_set(who actor, its_id bigint, account bigint, package bigint, its_url text,
-	its_secret text, its_events text[], its_format smallint, as_form boolean, is_insecure boolean,
-	is_active boolean, its_origin text)
+-- Stores a webhook in the form of hook_json(), with the extra member `origin`. Creates one if it has no ID, and
+-- otherwise updates one (PH404 if it is missing). The limits are 20 per account or package, and 200 for an account
+-- together with its packages (PH409). Deleted packages do not count, because their webhooks cannot be deleted. A NULL
+-- its_secret keeps the secret, unless the URL or the format changes: the caller could then read it. The caller becomes
+-- the creator by changing the URL, or by activating a webhook that is disabled. The Harbor format is always JSON.
+CREATE OR REPLACE FUNCTION hook_store(who actor, account bigint, package bigint, p_hook jsonb, its_secret text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
+	config jsonb := p_hook -> 'config';
+	n hook := jsonb_populate_record(NULL::hook, p_hook || jsonb_build_object('url', config -> 'url',
+		'format', CASE config ->> 'format' WHEN 'harbor' THEN 2 ELSE 1 END,
+		'form', config @> '{"content_type": "form", "format": "github"}',
+		'insecure', config @> '{"insecure_ssl": "1"}'));
 	h hook;
 	by_limited boolean := NOT token_counts(who.token_id, account);
 BEGIN
-	IF its_id IS NULL THEN
+	IF n.id IS NULL THEN
 		IF (SELECT count(*) FROM hooks_of(account, package)) >= 20
 		   OR (SELECT count(*) FROM hook l LEFT JOIN package p ON p.id = l.package_id
 			WHERE l.account_id = account AND p.deleted_at IS NULL) >= 200 THEN
@@ -65,27 +68,27 @@ BEGIN
 		END IF;
 		INSERT INTO hook (account_id, package_id, url, secret, events, format, form, insecure, active, origin,
 			since, creator_id, limited)
-		VALUES (account, package, its_url, coalesce(its_secret, ''), its_events, its_format, as_form,
-			is_insecure, is_active, its_origin, coalesce((SELECT max(a.id) FROM audit a), 0),
+		VALUES (account, package, n.url, coalesce(its_secret, ''), n.events, n.format, n.form,
+			n.insecure, n.active, n.origin, coalesce((SELECT max(a.id) FROM audit a), 0),
 			who.account_id, by_limited)
 		RETURNING * INTO h;
 	ELSE
-		UPDATE hook l SET url = its_url, events = its_events,
+		UPDATE hook l SET url = n.url, events = n.events,
 			secret = coalesce(its_secret,
-				CASE WHEN (l.url, l.format) = (its_url, its_format) THEN l.secret ELSE '' END),
-			creator_id = CASE WHEN l.url <> its_url OR (is_active AND NOT hook_enabled(l))
+				CASE WHEN (l.url, l.format) = (n.url, n.format) THEN l.secret ELSE '' END),
+			creator_id = CASE WHEN l.url <> n.url OR (n.active AND NOT hook_enabled(l))
 				THEN who.account_id ELSE l.creator_id END,
-			limited = CASE WHEN l.url <> its_url THEN by_limited ELSE l.limited END,
-			format = its_format, form = as_form, insecure = is_insecure, active = is_active,
-			origin = its_origin, updated_at = now(), rests_until = now()
-		WHERE l.id = its_id AND l.account_id IS NOT DISTINCT FROM account
+			limited = CASE WHEN l.url <> n.url THEN by_limited ELSE l.limited END,
+			format = n.format, form = n.form, insecure = n.insecure, active = n.active,
+			origin = n.origin, updated_at = now(), rests_until = now()
+		WHERE l.id = n.id AND l.account_id IS NOT DISTINCT FROM account
 		AND l.package_id IS NOT DISTINCT FROM package RETURNING * INTO h;
 		IF NOT FOUND THEN
-			RAISE EXCEPTION 'webhook % no longer exists', its_id USING ERRCODE = 'PH404';
+			RAISE EXCEPTION 'webhook % no longer exists', n.id USING ERRCODE = 'PH404';
 		END IF;
-		INSERT INTO hook_told VALUES (its_id);	-- resume the messages that waited while it was inactive
+		INSERT INTO hook_told VALUES (n.id);	-- resume the messages that waited while it was inactive
 	END IF;
-	PERFORM hook_record(who, CASE WHEN its_id IS NULL THEN 'hook.create' ELSE 'hook.update' END, h);
+	PERFORM hook_record(who, CASE WHEN n.id IS NULL THEN 'hook.create' ELSE 'hook.update' END, h);
 	RETURN h.id;
 END $$;
 

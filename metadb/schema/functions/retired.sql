@@ -84,6 +84,18 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- hook_store() with one parameter per column.
+CREATE OR REPLACE FUNCTION hook_set(who actor, its_id bigint, account bigint, package bigint, its_url text,
+	its_secret text, its_events text[], its_format smallint, as_form boolean, is_insecure boolean,
+	is_active boolean, its_origin text)
+RETURNS bigint LANGUAGE sql AS $$
+	SELECT hook_store(who, account, package, jsonb_build_object('id', its_id, 'events', its_events,
+		'active', is_active, 'origin', its_origin, 'config', jsonb_build_object('url', its_url,
+			'format', CASE its_format WHEN 2 THEN 'harbor' ELSE 'github' END,
+			'content_type', CASE WHEN as_form THEN 'form' ELSE 'json' END,
+			'insecure_ssl', is_insecure::integer::text)), its_secret)
+$$;
+
 -- images_findings_excepted() for one finding.
 CREATE OR REPLACE FUNCTION finding_excepted(p_manifest_id bigint, p_component_id integer, p_vulnerability_id integer)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
