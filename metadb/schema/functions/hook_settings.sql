@@ -53,7 +53,7 @@ RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	config jsonb := p_hook -> 'config';
 	n hook := jsonb_populate_record(NULL::hook, p_hook || jsonb_build_object('url', config -> 'url',
-		'format', CASE config ->> 'format' WHEN 'harbor' THEN 2 ELSE 1 END,
+		'format', CASE config ->> 'format' WHEN 'harbor' THEN :HOOK_HARBOR ELSE :HOOK_GITHUB END,
 		'form', config @> '{"content_type": "form", "format": "github"}',
 		'insecure', config @> '{"insecure_ssl": "1"}'));
 	h hook;

@@ -177,8 +177,9 @@ DECLARE
 BEGIN
 	IF p_id IS NULL THEN
 		INSERT INTO account (kind, login, organization_id, creators)
-		SELECT 3, o.login || '+' || (p_fields ->> 'name'), o.id, 0
-		FROM account o WHERE o.id = p_organization_id AND o.kind = 2 AND o.deleted_at IS NULL
+		SELECT :ACCOUNT_ROBOT, o.login || '+' || (p_fields ->> 'name'), o.id, 0
+		FROM account o WHERE o.id = p_organization_id AND o.kind = :ACCOUNT_ORGANIZATION
+		AND o.deleted_at IS NULL
 		ON CONFLICT (login) WHERE deleted_at IS NULL DO NOTHING
 		RETURNING * INTO was;
 	ELSE

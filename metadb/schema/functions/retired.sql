@@ -91,7 +91,7 @@ CREATE OR REPLACE FUNCTION hook_set(who actor, its_id bigint, account bigint, pa
 RETURNS bigint LANGUAGE sql AS $$
 	SELECT hook_store(who, account, package, jsonb_build_object('id', its_id, 'events', its_events,
 		'active', is_active, 'origin', its_origin, 'config', jsonb_build_object('url', its_url,
-			'format', CASE its_format WHEN 2 THEN 'harbor' ELSE 'github' END,
+			'format', CASE its_format WHEN :HOOK_HARBOR THEN 'harbor' ELSE 'github' END,
 			'content_type', CASE WHEN as_form THEN 'form' ELSE 'json' END,
 			'insecure_ssl', is_insecure::integer::text)), its_secret)
 $$;
