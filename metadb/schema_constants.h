@@ -19,6 +19,7 @@
 #include "metadb/hooks/hooks.h"
 #include "metadb/objects/adoption.h"
 #include "metadb/objects/reads.h"
+#include "metadb/objects/writer.h"
 #include "metadb/packages/explain.h"
 #include "metadb/packages/package_detail.h"
 #include "metadb/packages/package_settings.h"

@@ -39,8 +39,8 @@ check [--sample N]
 	checks the consistency of the database, and compares it with the replicas on the storage daemons
 sync [OPTION]…
 	synchronizes the members, teams and repositories of organizations from a file, GitHub, GitLab or Gitea
-adopt
-	confirms a restored or failed-over database and re-enables writes
+adopt [--take-over]
+	confirms a restored or failed-over database and re-enables writes; --take-over: even if a copy uses the bucket
 key [ARGUMENT]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
 secrets [ACTION]

@@ -77,6 +77,7 @@ test_bucket() {
 	print_database_setting | install_settings "$copy.conf" # every user can read arguments
 	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?
 	rm -f "$copy" "$copy.conf"
+	[[ $output != *"marker was not checked"* ]] || marker_unchecked=yes
 	if ((status == 0)); then
 		! output=$(grep -A 1 '^warning ' <<<"$output") || say "$output"
 		return 0
@@ -86,6 +87,15 @@ test_bucket() {
 		die "the test of the bucket failed, so no setting was changed; correct the bucket or the" \
 			"bucket.* settings"
 	say "warning: the test of the bucket failed; applying ${changes[*]} anyway"
+}
+
+# check_bucket_marker: completes test_bucket once the database runs. With bucket.read_only, the test only reads.
+check_bucket_marker() {
+	local output
+	[ -n "${marker_unchecked-}" ] || return 0
+	output=$(run_clean "$dir/bin/packhouse-metadb" bucket test "--config=$dir/packhouse.conf" \
+		--bucket.read_only=true 2>&1) || [[ $output != *_marker:* ]] ||
+		say "warning: the registry cannot use its bucket, so it stores no layers there:"$'\n'"$output"
 }
 
 # roll_out_bucket: applies the mode copy first if a running gateway has no bucket. The keeper restarts before the

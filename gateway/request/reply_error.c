@@ -322,8 +322,9 @@ static bool alarming(int rc)
 }
 
 static const char not_adopted[] =
-	"the registry's database was restored or replaced: pulls still work, but uploads "
-	"and deletions are disabled until an operator runs `packhouse-metadb adopt`";
+	"the registry's database was restored or replaced, or another registry has taken over "
+	"its bucket: pulls still work, but uploads and deletions are disabled until an "
+	"operator runs `packhouse-metadb adopt`";
 
 /* "no space left on device": where docker reads that it does not try again. */
 static const char no_room[] =

@@ -57,9 +57,8 @@ struct keeper {
 	bool reachable;
 	/* This server is the adopted one, and every live daemon has reported its position. */
 	bool adopted;
-	bool waits;	 /* this server is not adopted: changes wait for `adopt` */
-	bool behind;	 /* it is older than a position that daemons have reported */
-	bool taken_over; /* it waits, and the bucket's marker has a later adoption */
+	bool waits;  /* this server is not adopted: changes wait for `adopt` */
+	bool behind; /* it is older than a position that daemons have reported */
 	bool logged_waits;
 	bool catching_up; /* after `adopt`, until the work list has been empty once */
 	/* Positions of the adopted server, zeros: not known. The newest one that was read, and

@@ -23,8 +23,7 @@ int await_bucket_identity(struct metadb *db, struct arena *a, const char *url,
 int await_bucket_marker_due(struct metadb *db, int64_t age_ms)
 {
 	return await_db_bool(
-		db,
-		DB_WRITE("SELECT bucket_marker_due($1 * interval '1 millisecond')", age_ms));
+		db, DB_WRITE("SELECT bucket_write_due($1 * interval '1 millisecond')", age_ms));
 }
 
 int await_bucket_marker_request(struct metadb *db)
@@ -32,6 +31,13 @@ int await_bucket_marker_request(struct metadb *db)
 	return await_db_bool(
 		db, DB_WRITE("WITH u AS (UPDATE bucket_state SET marked_at = "
 			     "'-infinity' WHERE marked_at > '-infinity') SELECT false"));
+}
+
+int await_bucket_marker_unreadable(struct metadb *db)
+{
+	return await_db_bool(
+		db,
+		DB_READ("SELECT (figures -> 'reachable' = 'false') IS TRUE FROM bucket_state"));
 }
 
 int await_bucket_figures_update(struct metadb *db, struct arena *a, const char *known,

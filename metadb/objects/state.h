@@ -19,10 +19,12 @@ int await_bucket_identity(struct metadb *db, struct arena *a, const char *url,
 			  const char *cluster, const char *marker_id, bool create,
 			  struct bucket_identity *out) MUST_CHECK;
 
-/* Returns 1 if no keeper has updated the marker for `age_ms`, and the caller must do so. */
+/* Returns 1 if no keeper has written the marker or the claim for `age_ms`; the caller must. */
 int await_bucket_marker_due(struct metadb *db, int64_t age_ms) MUST_CHECK;
 /* Makes that update due now. It tests whether the bucket can be read and written. */
 int await_bucket_marker_request(struct metadb *db) MUST_CHECK;
+/* Returns 1 if the status says that the keeper cannot read this registry's marker. */
+int await_bucket_marker_unreadable(struct metadb *db) MUST_CHECK;
 
 /*
  * Stores and returns the figures. They are counted again if that takes at most 1% of the time.

@@ -6,6 +6,7 @@
 
 #include "metadb/core/query.h"
 #include "metadb/objects/objects.h"
+#include "metadb/objects/writer.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
 #include "proto/settings/settings.h"
@@ -198,13 +199,17 @@ int await_multipart_open(struct transfer *t, const struct copy_target *o, struct
 	return rc < 0 ? rc : 0;
 }
 
-/* Aborts the upload and removes it from the row. After a failure, the next attempt to use the
- * upload arrives here again. */
+/* Removes the upload from the row, and aborts it unless a copy of the registry may have the
+ * same row. After a failure, the next attempt to use the upload arrives here again. */
 static void await_multipart_drop(struct transfer *t, struct arena *a, const struct multipart *m)
 {
+	struct writer_state writer;
 	const char *current;
+	int rc = await_writer_state(t->db, &writer);
 
-	if (await_bucket_multipart_abort(t->bucket, m->target.key, m->upload_id, NULL) == 0)
+	if (rc == 0 && writer.sole)
+		rc = await_bucket_multipart_abort(t->bucket, m->target.key, m->upload_id, NULL);
+	if (rc == 0)
 		(void)!await_object_multipart_swap(t->db, a, m->target.id, m->upload_id, NULL,
 						   &current);
 }

@@ -9,13 +9,15 @@
 
 #define MARKER_MAX	4096
 #define MARKER_TRUST_MS 70000 /* keepers read it each minute */
+#define MARKER_ASK_MS	1000
 
-int await_marker_write(struct transfer *t, const struct marker *m, struct bucket_error *error)
+int await_marker_write(struct transfer *t, const char *key, const struct marker *m,
+		       struct bucket_error *error)
 {
 	char text[MARKER_TEXT_MAX];
 	struct bucket_body body = {.bytes = marker_format(m, text)};
 
-	return await_bucket_put(t->bucket, BUCKET_MARKER_KEY, &body, error);
+	return await_bucket_put(t->bucket, key, &body, error);
 }
 
 static int await_marker_missing(struct transfer *t, struct arena *a, bool create,
@@ -44,7 +46,7 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 				      "%s has no marker yet; the registry creates it unless "
 				      "bucket.read_only is set",
 				      url);
-	return await_marker_write(t, out, error);
+	return await_marker_write(t, BUCKET_MARKER_KEY, out, error);
 }
 
 static int compare_identity(const struct marker *m, const struct bucket_identity *ours,
@@ -96,6 +98,18 @@ static int await_marker_get(struct transfer *t, struct arena *a, struct marker *
 	return rc;
 }
 
+int await_claim_read(struct transfer *t, struct marker *out, struct bucket_error *error)
+{
+	struct arena *a = arena_new();
+	struct slice text;
+	int rc = await_bucket_get(t->bucket, a, BUCKET_CLAIM_KEY, MARKER_MAX, &text, error);
+
+	if (rc < 0 || marker_parse(text, out) < 0)
+		*out = (struct marker){0};
+	arena_free(a);
+	return rc == ERR_NOT_FOUND || rc == ERR_LIMIT ? 0 : rc;
+}
+
 int await_marker_inspect(struct transfer *t, struct arena *a,
 			 const struct bucket_identity *ours, struct bucket_error *error)
 {
@@ -128,6 +142,14 @@ int await_marker_check(struct transfer *t, struct bucket_error *error)
 	struct marker m;
 	int rc;
 
+	if (clock_now_ms() < t->marker_expires_ms && clock_now_ms() >= t->marker_asks_ms) {
+		t->marker_asks_ms = clock_now_ms() + MARKER_ASK_MS;
+		rc = await_bucket_marker_unreadable(t->db);
+		if (rc == -ECANCELED)
+			return rc;
+		if (rc == 1)
+			t->marker_expires_ms = 0;
+	}
 	/* While one task reads it again, the others rely on the previous result. */
 	if (clock_now_ms() < t->marker_expires_ms ||
 	    (t->marker_renewing && t->marker_expires_ms))

@@ -8,13 +8,15 @@
 #include "metadb/transfer/transfer.h"
 #include "proto/wire/wire.h"
 
-#define MARKER_FORMAT	1
-#define MARKER_TEXT_MAX 256
+#define BUCKET_CLAIM_KEY "packhouse-claim.json"
+#define MARKER_FORMAT	 1
+#define MARKER_TEXT_MAX	 320
 
 struct marker {
 	char cluster[37]; /* UUIDs */
 	char id[37];	  /* distinguishes the buckets that one cluster has used */
 	struct wire_pg_position position;
+	char token[37]; /* unique to each write; empty in a new marker and in release 0.3.0 */
 };
 
 /* Returns 0 or ERR_SYNTAX. */
@@ -43,10 +45,15 @@ int await_marker_inspect(struct transfer *t, struct arena *a,
 
 /*
  * Every writer calls this before it creates a row of `object` or sends a byte. It returns 0
- * without a request if this process has read our marker within the last minute or so, and
- * otherwise reads or creates it. A missing or foreign marker is ERR_DENIED.
+ * without a request if this process has read our marker within the last minute or so and no
+ * keeper has failed to since. Otherwise it reads or creates the marker. A missing or foreign
+ * marker is ERR_DENIED.
  */
 int await_marker_check(struct transfer *t, struct bucket_error *error) MUST_CHECK;
 
-int await_marker_write(struct transfer *t, const struct marker *m,
+/* `key` is that of the marker or of the claim, which has the same format. */
+int await_marker_write(struct transfer *t, const char *key, const struct marker *m,
 		       struct bucket_error *error) MUST_CHECK;
+/* Reads the claim. *out is zeroed if there is none, or if it is invalid. */
+int await_claim_read(struct transfer *t, struct marker *out,
+		     struct bucket_error *error) MUST_CHECK;

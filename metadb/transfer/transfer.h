@@ -15,6 +15,7 @@ struct transfer {
 
 	int64_t throttled_until_us;
 	int64_t marker_expires_ms; /* 0: the last attempt to read the marker failed */
+	int64_t marker_asks_ms;	   /* when to ask the database whether keepers can read it */
 	bool marker_renewing;
 };
 

@@ -37,6 +37,9 @@ PROBLEM(DISKS_SHARED, "disks_shared", "info", "Several replicas are on the same 
 PROBLEM(BUCKET_STATE_UNKNOWN, "bucket_state_unknown", "warning", "The state of the bucket is unknown", "Check that a keeper is running and has the `bucket.*` settings")
 PROBLEM(BUCKET_SETTINGS_DIFFER, "bucket_settings_differ", "warning", "The processes have different bucket settings", "Use the same `bucket.*` settings on all hosts")
 PROBLEM(BUCKET_UNREACHABLE, "bucket_unreachable", "critical", "The bucket cannot be used. Pulls of evicted layers fail, as do pushes in the mode primary", "`packhouse bucket test` shows the failing request. Restore the access, or correct the `bucket.*` settings")
+PROBLEM(BUCKET_MARKER_WRONG, "bucket_marker_wrong", "critical", "The bucket's marker is missing or belongs to another registry, so nothing is written to the bucket", "Correct `bucket.url`. If only the marker was deleted, upload the one that `packhouse bucket status` prints")
+PROBLEM(BUCKET_SHARED, "bucket_shared", "warning", "Another registry has used the bucket, so nothing is deleted from it", "Stop the copy, or set `bucket.read_only` there. Then run `packhouse adopt` on the registry that keeps the bucket")
+PROBLEM(BUCKET_TAKEN, "bucket_taken", "critical", "Another registry holds the bucket. Deletions from the bucket, webhooks, push rules and forge sync are suspended here", "If this registry is the copy, set `bucket.read_only`; otherwise, stop the other registry permanently. Then run `packhouse adopt` here")
 PROBLEM(BUCKET_ERROR, "bucket_error", "warning", "Some of the keeper's requests to the bucket fail", "`packhouse bucket test` checks the access to the bucket")
 PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more than an hour ago, and is not in the bucket yet", "This is expected during the first copy. If the bucket reports no error, raise `bucket.tasks` or `bucket.rate`")
 

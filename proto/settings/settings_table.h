@@ -126,6 +126,7 @@ SETTING_FORM(bucket_redirect, "bucket.redirect", (), BY_GATEWAY | BY_KEEPER, "ne
 SETTING_TIME(bucket_redirect_ttl, "bucket.redirect_ttl", (), BY_GATEWAY | BY_KEEPER, 1200000, 1000, 604800000, "5m", "Lifetime of a presigned URL. The URL stays valid even if the client's access is revoked.")
 SETTING_FORM(bucket_public_endpoint, "bucket.public_endpoint", (), BY_GATEWAY | BY_KEEPER, "", form_bucket_endpoint, "https://s3.example.org", "URL at which clients reach the object store after a redirect. Empty: `bucket.endpoint`.")
 SETTING_TIME(bucket_timeout, "bucket.timeout", (), BY_GATEWAY | BY_KEEPER, 20000, 100, 600000, "1m", "A request to the bucket fails if it makes no progress for this long. The time includes retries.")
+SETTING_TIME(bucket_watch_time, "bucket.watch_time", (), BY_KEEPER, 60000, 0, 3600000, "5m", "After a start, the keeper watches this long for [another registry that uses the bucket](bucket.md#copies-of-a-registry) before anything is deleted from it. Use the same value in all copies of a registry. `0` turns off the watch, so that a copy can delete the original's layers.")
 SETTING_INT(bucket_tasks, "bucket.tasks", (), BY_KEEPER, 4, 1, 64, "16", "Number of layers that a keeper copies to or from the bucket concurrently.")
 SETTING_SIZE(bucket_rate, "bucket.rate", (), BY_KEEPER, 0, 0, 64 * GIB, "100M", "Maximum bytes per second that a keeper copies to or from the bucket. `0`: no limit.")
 

@@ -363,6 +363,15 @@ def test_failed_push_appears_in_the_status(cluster, store):
         assert "bucket: pushes fail: " in output and "AccessDenied" in output
     wait_for_status(cluster, writable=True, error=None)
     ok(user.registry().call("PUT", upload, params={"digest": digest_of(blob)}), 201)
+    marker = store.read(MARKER)
+    store.delete(MARKER)
+    cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
+    wait_for_status(cluster, reachable=False)
+    time.sleep(1)  # a gateway asks the database once a second
+    upload = user.registry().start_upload(f"{user.login}/app")
+    ok(user.registry().call("PUT", upload, params={"digest": digest_of(b"new")}, data=b"new"), 503)
+    store.write(MARKER, marker)
+    wait_for_status(cluster, writable=True, error=None)
     with store.hold(op="get", key=MARKER, times=None):
         cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
         wait_for_status(cluster, writable=False, error="the bucket is not responding")

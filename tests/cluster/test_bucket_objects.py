@@ -9,13 +9,15 @@ import re
 import pytest
 
 from harness.bucket import assert_served, object_key, wait_until_stored
-from harness.cluster import ROOT, free_ports
+from harness.bucket_store import CLAIM, MARKER
+from harness.cluster import Stopped, free_ports
+from harness.problems import list_problems, wait_for_problem
 from harness.registry import digest_of, ok
 from harness.run import Failed, run, wait_for
 
 pytestmark = pytest.mark.slow
 
-MARKER = "packhouse.json"
+WATCH = "--bucket.watch_time=4s"
 PART = 32 << 20
 SETTINGS = {"keeper.trash_window": "1h", "storage.segment_size": "64M"}
 
@@ -296,6 +298,7 @@ def test_wrong_empty_or_unset_bucket_is_reported_and_changes_nothing(cluster, st
         blobs.end_delay(key)
         status = wait_for_error(cluster, "has objects, but .* has no marker")
         assert not status["reachable"] and f'"id": "{marker["id"]}"' in status["error"]
+        wait_for_problem(cluster, "bucket_marker_wrong")
         for content, error in (({**marker, "cluster": other}, "another registry"), ([], "not a valid marker"),
                                ({**marker, "id": other}, "earlier use")):
             store.write(f"other/{MARKER}", json.dumps(content).encode())
@@ -310,7 +313,7 @@ def test_wrong_empty_or_unset_bucket_is_reported_and_changes_nothing(cluster, st
 
 
 @contextlib.contextmanager
-def restored_keeper(cluster, url, *flags):
+def second_keeper(cluster, url, *flags):
     """A second keeper, on the database at `url`."""
     prefix, command = cluster.command("metadb")
     port = free_ports(2)
@@ -324,7 +327,70 @@ def restored_keeper(cluster, url, *flags):
         assert process.wait(120) == 0, cluster.log("restored")
 
 
-def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cluster, store, blobs):
+def writer_state(cluster):
+    [(state,)] = cluster.query("SELECT to_jsonb(w) FROM bucket_writer_state() w")
+    return state
+
+
+def wait_until_sole(cluster):
+    wait_for("the watch does not end", lambda: writer_state(cluster)["sole"])
+
+
+def test_one_registry_raises_no_false_alarm(cluster, store, blobs):
+    def rewritten():
+        update_marker(cluster)
+        wait_for("the marker has no token", lambda: "token" in json.loads(store.read(MARKER)))
+
+    data = os.urandom(100)
+    key = blobs.stored(data)
+    blobs.delete(data)
+    with keeper_with(cluster, WATCH), second_keeper(cluster, cluster.env["PACKHOUSE_DATABASE_URL"]):
+        with store.refuse(403, "AccessDenied", op="put", key=CLAIM):  # no other registry could respond
+            cluster.restart("metadb")
+            wait_for_error(cluster, "AccessDenied")
+            blobs.end_delay(key)
+            assert not figures(cluster)["read_only"] and store.read(key) == data
+        with store.lose_response(op="put", key=CLAIM), store.fail_after(op="put", key=MARKER):
+            blobs.wait_until_deleted(key)
+        rewritten()
+        earlier = json.loads(store.read(MARKER))
+        cluster.query("SELECT bucket_marker_due('1 minute')")  # as keepers of release 0.3.0 do
+        for less in 1, 2:
+            old_form = {name: value for name, value in earlier.items() if name != "token"}
+            store.write(MARKER, json.dumps({**old_form, "wal_end": earlier["wal_end"] - less}).encode())
+            rewritten()
+        store.write(MARKER, json.dumps(earlier).encode())  # a delayed write
+        wait_until_sole(cluster)
+        assert cluster.query("SELECT FROM bucket_token WHERE source <> 'own'") == []
+    cluster.query("UPDATE bucket_state SET old_keeper_at = '-infinity'")
+
+
+def test_marker_of_a_running_old_release_is_a_second_writer(cluster):
+    with contextlib.closing(cluster.database()) as connection:
+        cursor = connection.cursor()
+        cursor.execute("BEGIN")
+        for place, rival in (1, 0), (1, 0), (2, 2):
+            cursor.execute("SELECT FROM cluster, bucket_writer_check(NULL, adoption, %s, NULL, 0, '1h', false, false);"
+                           "SELECT sole, rival FROM bucket_writer_state()", [place])
+            assert cursor.fetchall() == [(False, rival)]
+
+
+def test_copy_pauses_push_rules_and_forge_sync(cluster):
+    owner = cluster.new_user().login
+    cluster.new_organization("synced", owner)
+    with contextlib.closing(cluster.database()) as connection:
+        cursor = connection.cursor()
+        cursor.execute("""BEGIN;
+            INSERT INTO remote (account_id, creator_id, mode, url) SELECT o.id, a.id, 3, 'https://target.test'
+            FROM account o, account a WHERE o.login = 'synced' AND a.login = %s;
+            INSERT INTO remote_job (remote_id, name, due_at) SELECT id, 'app', now() FROM remote""", [owner])
+        for displaced, work in (True, (0, None)), (False, (1, 1)):
+            cursor.execute("UPDATE bucket_state SET displaced = %s; SELECT count(*), forge_next(1, '{synced}', '1h')"
+                           " FROM remote_job_claim('{}')", [displaced])
+            assert cursor.fetchall() == [work]
+
+
+def test_copy_of_the_database_needs_an_explicit_takeover(cluster, store, blobs):
     def on_copy(statement):
         return run("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", url, "-c", statement).strip()
 
@@ -340,34 +406,36 @@ def test_marker_stops_a_restored_database_and_after_its_adoption_the_original(cl
     # The copy reaches no storage daemon, so only the marker can show that it is old.
     on_copy(f"UPDATE node SET control = '127.0.0.1:{(closed := free_ports(1))}', bulk = '127.0.0.1:{closed}';"
             "UPDATE object SET dead_at = dead_at - interval '1 hour'; UPDATE bucket_state SET figures = NULL")
-    newer_key = blobs.stored(newer)
-    gen = cluster.query("SELECT id FROM object WHERE key = %s", newer_key)[0][0]
+    cluster.restart("metadb", flags=[WATCH])
+    gen = cluster.query("SELECT id FROM object WHERE key = %s", blobs.stored(newer))[0][0]
     wait_for("the marker is not updated",
              lambda: update_marker(cluster) or json.loads(store.read(MARKER))["gen"] >= gen)
-    adoption = json.loads(store.read(MARKER))["adoption"]
 
-    with restored_keeper(cluster, url, "--bucket.read_only=true"):
+    with second_keeper(cluster, url, "--bucket.read_only=true"):
         wait_for("the copy reports nothing",
                  lambda: on_copy("SELECT figures -> 'reachable' FROM bucket_state") == "true")
         assert on_copy("SELECT behind FROM cluster") == "f"
-    with restored_keeper(cluster, url):
-        wait_for("the copy is not stopped", lambda: "metadb adopt" in on_copy("SELECT figures FROM bucket_state"))
-        assert on_copy("SELECT behind FROM cluster") == "t" and store.read(dead) == deleted
-        assert "taken over" not in on_copy("SELECT figures FROM bucket_state")
-        cluster.metadb("adopt", f"--database.url={url}")
-        wait_for("the copy does not take over",
-                 lambda: store.read(dead) is None and json.loads(store.read(MARKER))["adoption"] > adoption)
-    assert store.read(newer_key) == newer
+    with second_keeper(cluster, url):
+        wait_for("the copy is not detected", lambda: "holds the bucket" in on_copy("SELECT figures FROM bucket_state"))
+        wait_for_problem(cluster, "bucket_shared")
+        assert on_copy("SELECT behind, registry_is_copy() FROM cluster") == "t|t"
+        assert cluster.query("SELECT registry_is_copy()") == [(False,)]
+        with pytest.raises(Failed, match="another registry is running"):
+            cluster.metadb("adopt", f"--database.url={url}")
+        with pytest.raises(Failed, match="another registry"):
+            cluster.metadb("bucket", "delete", "any", WATCH)
+        blobs.stored(os.urandom(100))
 
-    store.requests.clear()
+        cluster.metadb("adopt", "--take-over", f"--database.url={url}")
+        wait_for_problem(cluster, "bucket_taken")
+        assert "bucket_error" not in list_problems(cluster)
+        assert "taken over" in ok(blobs.registry.call("POST", f"/v2/{blobs.name}/blobs/uploads/"), 503).text
+        assert_served(blobs.registry, blobs.name, newer)
+        assert store.read(dead) == deleted  # the original still serves layers from the bucket
+        with Stopped(cluster, "metadb"):
+            wait_for("the copy does not take over", lambda: store.read(dead) is None)
     blobs.end_delay(dead)
-    wait_for_error(cluster, "another registry may have taken over the bucket.*first stop.*metadb adopt")
-    wait_for("the takeover is not logged", lambda: "may have taken over the bucket" in cluster.log("metadb"))
-    with pytest.raises(Failed, match="do not run `packhouse adopt` until") as status:
-        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
-    assert "if this is the right database" not in status.value.output
-    assert writes(store) == []
-    ok(blobs.registry.call("POST", f"/v2/{blobs.name}/blobs/uploads/"), 503)
-    assert_served(blobs.registry, blobs.name, newer)
     cluster.metadb("adopt")
     blobs.wait_until_deleted(dead)
+    assert "holds the bucket" in cluster.log("metadb") and figures(cluster)["error"] is None
+    assert not {"bucket_shared", "bucket_taken"} & list_problems(cluster).keys()

@@ -96,6 +96,9 @@ H_TEST(deliveries_of_a_dead_keeper_are_taken_over)
 				 hook_columns));
 	await_h_sql("INSERT INTO hook_delivery (hook_id, event, payload) "
 		    "SELECT h.id, 'package', '{}' FROM hook h");
+	await_h_sql("UPDATE bucket_state SET displaced = true"); /* a copy sends nothing */
+	assert_int_equal(await_h_hook_claim(a, false, &m), 0);
+	await_h_sql("UPDATE bucket_state SET displaced = false");
 	assert_int_equal(await_h_hook_claim(a, false, &m), 1);
 	first = m.id;
 	assert_int_equal(await_h_hook_claim(a, false, &m), 0);

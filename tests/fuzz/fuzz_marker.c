@@ -17,6 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(written.len < sizeof(text));
 	assert(marker_parse(written, &again) == 0);
 	assert(strcmp(read.cluster, again.cluster) == 0 && strcmp(read.id, again.id) == 0);
+	assert(strcmp(read.token, again.token) == 0);
 	assert(memcmp(&read.position, &again.position, sizeof(read.position)) == 0);
 	return 0;
 }

@@ -19,10 +19,11 @@ def open_store(kind="mock", **options):
     return STORES[kind](**options)
 
 
-def configure(cluster, settings):
+def configure(cluster, settings, *options):
     """Applies settings with deploy/up, which restarts the processes that read them. None removes a setting."""
     cluster.first = [word for key, value in settings.items()
                      for word in (("--unset", key) if value is None else ("--set", f"{key}={value}"))]
+    cluster.first += options
     try:
         return cluster.up()
     finally:

@@ -20,6 +20,7 @@ from .registry import ok
 from .run import run, wait_for
 
 MARKER = "packhouse.json"
+CLAIM = "packhouse-claim.json"
 
 
 class Store:
@@ -50,8 +51,10 @@ class Store:
         return f"s3://{self.bucket}/{self.prefix}".rstrip("/")
 
     def settings(self, mode=None, **more):
-        """For start_cluster(settings=…): settings("tier", evict_after="1s") also sets bucket.evict_after."""
-        values = {"url": self.url, "endpoint": self.endpoint, "credentials_file": self.credentials_file, "mode": mode}
+        """For start_cluster(settings=…): settings("tier", evict_after="1s") also sets bucket.evict_after.
+        Without the watch for other registries, deletions need not wait after a start."""
+        values = {"url": self.url, "endpoint": self.endpoint, "credentials_file": self.credentials_file, "mode": mode,
+                  "watch_time": 0}
         return {f"bucket.{name}": str(value) for name, value in {**values, **more}.items() if value is not None}
 
     def write_credentials(self, access_key, secret, token=None):

@@ -1,26 +1,20 @@
 /* The state that the keeper's bucket jobs share: `k->bucket`. */
 #pragma once
 
+#include "metadb/keeper/bucket/watch.h"
 #include "metadb/objects/tiering.h"
-#include "metadb/transfer/transfer.h"
 
 #define BUCKET_TASKS_MAX 64 /* of bucket.tasks */
-
-/* Replaces the usual advice to adopt the database. `packhouse status` matches "taken over". */
-#define BUCKET_TAKEN_OVER                                                         \
-	"another registry may have taken over the bucket: the bucket's marker "   \
-	"file shows that `adopt` was run on a copy of this database. This "       \
-	"registry has suspended uploads, repairs and deletions. To resume them, " \
-	"first stop the other registry permanently, then run `packhouse-metadb "  \
-	"adopt` on this registry"
 
 struct keeper_bucket {
 	/* transfer.bucket is NULL without bucket.url. Its rate is bucket.rate. */
 	struct transfer transfer;
 	/* The last read of the marker found ours. Until then, no job uses the bucket. */
 	bool usable;
-	struct bucket_error error;	   /* why it did not */
-	int64_t marker_adoption;	   /* that it found; 0 with bucket.read_only */
+	struct bucket_error error; /* why it did not */
+	bool wrong_marker;	   /* it is missing, invalid or another registry's */
+	struct writer_watch watch;
+	int64_t sole_until_ms;		   /* until then, objects may be deleted */
 	struct bucket_error write_error;   /* of the last update of the marker */
 	int64_t marker_started_ms;	   /* when its current read or update began, or 0 */
 	int64_t running[BUCKET_TASKS_MAX]; /* the object of each task, or 0 */

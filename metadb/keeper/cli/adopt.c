@@ -1,31 +1,70 @@
 /* The subcommand adopt: an operator confirms, after a restore or a failover, that this
- * PostgreSQL is the authoritative one. */
+ * PostgreSQL is the authoritative one. That also settles which registry uses the bucket. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "metadb/cluster/collect.h"
 #include "metadb/keeper/cli/commands.h"
+#include "metadb/objects/writer.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 struct job {
 	struct metadb *db;
-	bool ended;
+	bool take_over, ended;
 	int rc;
 };
+
+/*
+ * Waits until the keeper's watch shows whether another registry uses the bucket. Returns
+ * ERR_CONFLICT if one does. If the bucket is unreachable, only the database is adopted.
+ */
+static int await_adopt(struct metadb *db, bool take_over)
+{
+	struct server_position none = {0};
+	struct writer_wait wait = {0};
+	struct writer_state first, now;
+	struct server_status server;
+	int rc;
+
+	if (!bucket_writable())
+		return await_writer_choose(db, false);
+	if ((rc = await_server_status(db, &none, &server)) < 0 ||
+	    (rc = await_writer_state(db, &first)) < 0)
+		return rc;
+	if (server.adopted && first.rival == RIVAL_NONE && !first.marker_foreign)
+		return 0;
+	for (now = first; !(take_over ? now.watched : now.quiet);) {
+		if (now.rival_seen != first.rival_seen && !take_over)
+			return ERR_CONFLICT;
+		rc = await_writer_wait(&wait, &now);
+		if (rc == 0 && !take_over) {
+			fputs("no keeper is watching the bucket, so only the "
+			      "database is adopted\n",
+			      stderr);
+			return await_cluster_adopt(db);
+		}
+		if (rc == 0)
+			break;
+		if (rc < 0 || (rc = await_writer_state(db, &now)) < 0)
+			return rc;
+	}
+	return await_writer_choose(db, true);
+}
 
 static void TASK_ENTRY job_main(void *arg)
 {
 	struct job *e = arg;
 
-	e->rc = await_cluster_adopt(e->db);
+	e->rc = await_adopt(e->db, e->take_over);
 	e->ended = true;
 }
 
-int keeper_adopt(void)
+int keeper_adopt(bool take_over)
 {
 	struct metadb_options options;
-	struct job e = {0};
+	struct job e = {.take_over = take_over};
 	struct loop *loop;
 
 	log_open("metadb", LOG_WARN);
@@ -38,6 +77,17 @@ int keeper_adopt(void)
 		loop_turn(loop, 1000);
 	metadb_close(e.db);
 	loop_free(loop);
+	if (e.rc == ERR_CONFLICT) {
+		fprintf(stderr,
+			"packhouse-metadb: adopt: another registry is running with the "
+			"bucket %s, so nothing was changed. If this registry is a copy, set "
+			"bucket.read_only here and repeat the command. To make it the "
+			"bucket's writer, stop the other registry permanently and repeat the "
+			"command, or specify --take-over, which makes the other registry "
+			"reject pushes\n",
+			settings()->bucket_url);
+		return EXIT_FAILURE;
+	}
 	if (e.rc < 0) {
 		fprintf(stderr, "packhouse-metadb: adopt: %s\n", err_text(e.rc));
 		return EXIT_FAILURE;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "metadb/cluster/collect.h"
+#include "metadb/keeper/bucket/watch.h"
 #include "metadb/objects/checks.h"
 #include "metadb/transfer/copy.h"
 #include "proto/async/task.h"
@@ -82,20 +83,57 @@ int await_require_marker(struct bucket_command *c, bool create, struct marker *o
 	return rc;
 }
 
+/* Waits while the keeper's watch may still lead to the permission. */
+static int await_require_writer(struct bucket_command *c, bool create, bool deletes)
+{
+	struct transfer t = {.loop = c->loop, .db = c->db, .bucket = c->bucket};
+	struct writer_wait wait = {0};
+	struct writer_watch w = {0};
+	struct marker marker;
+	int rc;
+
+	do {
+		if ((rc = await_require_marker(c, create, &marker)) != 0 ||
+		    (rc = await_writer_check(&t, &marker, false, &w, &c->error)) < 0)
+			return rc;
+		c->error = (struct bucket_error){0};
+		if (w.state.rival == RIVAL_HOLDS ||
+		    (w.state.rival != RIVAL_NONE && (deletes || !w.ours || !w.adopted)))
+			return bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s",
+						   rival_text(w.state.rival));
+		if (!w.adopted)
+			return ERR_NOT_ADOPTED;
+		if (deletes ? w.state.sole : w.ours || w.holds)
+			return 0;
+	} while ((rc = await_writer_wait(&wait, &w.state)) == 1);
+	if (rc < 0)
+		return rc;
+	return bucket_command_fail(
+		c, BUCKET_EXIT_FINDINGS,
+		"no keeper has confirmed that only this registry uses the bucket; "
+		"check that a keeper is running, and see `packhouse bucket status`");
+}
+
 int await_require_authority(struct bucket_command *c, bool create)
 {
-	struct server_position seen = {0};
+	struct server_position none = {0};
 	struct server_status server;
 	struct marker marker;
-	int rc = await_require_marker(c, create, &marker);
+	int rc;
 
-	if (rc != 0)
-		return rc;
 	if (bucket_writable())
-		seen = (struct server_position){marker.position.adoption,
-						marker.position.wal_end, marker.position.gen};
-	rc = await_server_status(c->db, &seen, &server);
+		return await_require_writer(c, create, false);
+	if ((rc = await_require_marker(c, create, &marker)) != 0)
+		return rc;
+	rc = await_server_status(c->db, &none, &server);
 	return rc < 0 ? rc : server.adopted ? 0 : ERR_NOT_ADOPTED;
+}
+
+int await_require_sole_use(struct bucket_command *c)
+{
+	int rc = bucket_command_require_writable(c);
+
+	return rc != 0 ? rc : await_require_writer(c, false, true);
 }
 
 int await_audit_action(struct bucket_command *c, const char *action, int64_t objects, int rc)

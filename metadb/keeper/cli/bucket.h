@@ -53,6 +53,8 @@ int bucket_command_require_writable(const struct bucket_command *c) MUST_CHECK;
 int await_require_marker(struct bucket_command *c, bool create, struct marker *out) MUST_CHECK;
 /* Also requires that the database is adopted, and not older than the marker. */
 int await_require_authority(struct bucket_command *c, bool create) MUST_CHECK;
+/* Also requires that no other registry uses the bucket. Call it just before each deletion. */
+int await_require_sole_use(struct bucket_command *c) MUST_CHECK;
 
 /* Writes an audit row if the action changed any objects, even if it then failed with `rc`.
  * Returns `rc`, or an exit status if only the row could not be written. */

@@ -248,7 +248,7 @@ int await_backup_get(struct bucket_command *c)
 int await_backup_delete(struct bucket_command *c)
 {
 	struct bucket_object o;
-	int rc = await_check_writable(c);
+	int rc = await_require_sole_use(c);
 
 	if (rc == 0)
 		rc = await_find(c, c->options->word[1], &o);

@@ -28,7 +28,8 @@ struct sweep {
 static int await_check_authority(struct bucket_command *c, struct arena *a)
 {
 	struct registry_modes modes;
-	int rc = await_require_authority(c, false);
+	int rc =
+		c->options->yes ? await_require_sole_use(c) : await_require_authority(c, false);
 
 	if (rc != 0 || (rc = await_modes(c->db, a, &modes)) < 0)
 		return rc;
@@ -102,10 +103,8 @@ int await_sweep(struct bucket_command *c)
 	struct bucket_listing listing = {.prefix = BUCKET_BLOBS};
 	bool yes = c->options->yes;
 	struct sweep s = {.command = c};
-	int rc = yes ? bucket_command_require_writable(c) : 0;
+	int rc = await_check_authority(c, c->arena);
 
-	if (rc == 0)
-		rc = await_check_authority(c, c->arena);
 	while (rc == 0 && (rc = await_next_page(c, &listing)) > 0)
 		rc = await_sweep_page(&s, listing.arena, &listing.page);
 	bucket_listing_end(&listing);

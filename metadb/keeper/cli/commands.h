@@ -10,7 +10,7 @@ int keeper_admin_password(const char *login);
 /* Prints the token in `file` (may be NULL) if it is the scanner's, or else a new one. */
 int keeper_scanner_token(const char *name, const char *file, bool remove);
 int keeper_status(bool json);
-int keeper_adopt(void);
+int keeper_adopt(bool take_over);
 /* word: status (also if NULL), rotate, decrypt or encrypt; an extra word is an error */
 int keeper_secrets(const char *word, const char *extra);
 /*

@@ -123,8 +123,11 @@ static const char usage[] =
 	"      Read a database dump as SQL from standard input and report which of its\n"
 	"      images are complete. CHUNKS is a file with the output of\n"
 	"      `packhouse-storage list-chunks`. Used by `packhouse backup verify`.\n"
-	"  adopt\n"
-	"      Confirm a restored or failed-over database and re-enable writes.\n";
+	"  adopt [--take-over]\n"
+	"      Confirm a restored or failed-over database and re-enable writes. If a copy\n"
+	"      of the registry has used the same bucket, also choose this registry as the\n"
+	"      bucket's writer. The command refuses while the other registry is running,\n"
+	"      unless you specify --take-over; that registry then rejects pushes.\n";
 
 /* `packhouse` passes the command that the user typed, such as "packhouse bucket". */
 static int usage_error(const char *what, const char *word)
@@ -145,6 +148,7 @@ struct options {
 	bool remove;	    /* likewise */
 	const char *sample; /* partitions to compare; NULL: all */
 	bool json, help;
+	bool take_over;	  /* of adopt */
 	bool dry_run;	  /* of migrate */
 	const char *wait; /* of migrate; NULL: do not wait */
 	struct sync_options sync;
@@ -186,6 +190,7 @@ static const char *extract_options(struct arena *a, const char *command, int *ar
 		{"admin-token admin-password", "login", .value = &o->login},
 		{"admin-token scanner-token", "file", .value = &o->file},
 		{"admin-token", "new", .is_set = &o->new_token},
+		{"adopt", "take-over", .is_set = &o->take_over},
 		{"bucket", "json", .is_set = &o->bucket.json},
 		{"bucket", "read", .is_set = &o->bucket.read},
 		{"bucket", "timeout", .value = &o->bucket.timeout},
@@ -273,7 +278,7 @@ static int run(const char *command, const struct options *o)
 	if (strcmp(command, "serve") == 0)
 		return keeper_serve();
 	if (strcmp(command, "adopt") == 0)
-		return keeper_adopt();
+		return keeper_adopt(o->take_over);
 	if (strcmp(command, "status") == 0)
 		return keeper_status(o->json);
 	if (strcmp(command, "check") == 0)

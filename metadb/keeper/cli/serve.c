@@ -49,9 +49,7 @@ static bool ready(void *arg, FILE *why)
 			"no cluster map yet: %lld of %zu storage daemons have registered\n",
 			(long long)k->figures.nodes, k->daemons);
 	else {
-		if (k->taken_over)
-			fprintf(why, BUCKET_TAKEN_OVER "\n");
-		else if (k->waits)
+		if (k->waits)
 			fprintf(why, "uploads, repairs and deletions are suspended until you "
 				     "run `packhouse-metadb adopt`\n");
 		return true;

@@ -112,11 +112,7 @@ static bool heard_all(const struct keeper *k)
 
 static void log_status(const struct keeper *k, const struct server_status *now)
 {
-	if (k->taken_over)
-		log_error(BUCKET_TAKEN_OVER, "adoption=%lld marker_adoption=%lld",
-			  (long long)now->position.adoption,
-			  (long long)k->bucket.marker_adoption);
-	else if (now->behind)
+	if (now->behind)
 		log_error(
 			"the database is older than the data on the disks, so it may have been "
 			"restored from a backup or snapshot; uploads, repairs and deletions "
@@ -178,11 +174,6 @@ static int await_adoption(struct keeper *k)
 		log_info("PostgreSQL failed over to an up-to-date standby, which was adopted "
 			 "automatically",
 			 "adoption=%lld", (long long)now.position.adoption);
-	if (k->taken_over !=
-	    (!now.adopted && k->bucket.marker_adoption > now.position.adoption)) {
-		k->taken_over = !k->taken_over;
-		k->logged_waits = false;
-	}
 	if (!now.adopted && heard && (!k->logged_waits || now.behind != k->behind))
 		log_status(k, &now);
 	k->logged_waits = !now.adopted && heard;

@@ -20,6 +20,12 @@ struct deletion {
 	size_t deleted;
 };
 
+static bool may_delete(struct keeper *k)
+{
+	return k->adopted && mode_seen(k->db) == MODE_NORMAL &&
+	       clock_now_ms() < k->bucket.sole_until_ms;
+}
+
 static int await_delete(void *arg, struct arena *a, size_t i)
 {
 	struct deletion *d = arg;
@@ -29,7 +35,7 @@ static int await_delete(void *arg, struct arena *a, size_t i)
 	int rc = 0;
 
 	(void)a;
-	if (mode_seen(k->db) != MODE_NORMAL || !k->adopted)
+	if (!may_delete(k))
 		return 0;
 	d->attempted[i] = true;
 	if (o->multipart[0] != '\0')
@@ -82,7 +88,7 @@ int await_bucket_deletion_job(struct job *job)
 
 	if (!bucket_writable())
 		job->delay_ms = BUCKET_JOB_OFF_MS;
-	if (!bucket_writable() || !k->bucket.usable || mode_seen(k->db) != MODE_NORMAL)
+	if (!may_delete(k))
 		return 0;
 	a = arena_new();
 	rc = await_objects_claim_dead(k->db, a, &by, settings()->keeper_trash_window, BATCH,

@@ -68,8 +68,8 @@ static const char *keeper_error(const struct keeper *k)
 		return NOT_SET_ERROR;
 	if (k->bucket.error.reason[0] != '\0')
 		return k->bucket.error.reason;
-	if (k->taken_over)
-		return BUCKET_TAKEN_OVER;
+	if (k->bucket.watch.state.rival != RIVAL_NONE && write_error(&k->bucket) == NULL)
+		return rival_text(k->bucket.watch.state.rival);
 	if (k->waits)
 		return "the database was restored or replaced; copying, eviction and deletion "
 		       "are suspended until you run `packhouse-metadb adopt`";
@@ -81,11 +81,12 @@ static int await_store_figures(struct keeper *k, struct arena *a)
 	const struct settings *s = settings();
 	enum bucket_mode mode = bucket_mode();
 	bool write_failed = write_error(&k->bucket) != NULL;
-	json_t *j = json_pack("{s:s, s:s, s:b, s:b, s:b, s:s?, s:I}", "url", s->bucket_url,
-			      "mode", mode == BUCKET_NONE ? "none" : s->bucket_mode,
-			      "read_only", s->bucket_read_only, "reachable", k->bucket.usable,
-			      "write_failed", write_failed, "error", keeper_error(k),
-			      "cache_size", (json_int_t)k->bucket.cache_size);
+	json_t *j =
+		json_pack("{s:s, s:s, s:b, s:b, s:b, s:b, s:s?, s:I}", "url", s->bucket_url,
+			  "mode", mode == BUCKET_NONE ? "none" : s->bucket_mode, "read_only",
+			  s->bucket_read_only, "reachable", k->bucket.usable, "write_failed",
+			  write_failed, "wrong_marker", k->bucket.wrong_marker, "error",
+			  keeper_error(k), "cache_size", (json_int_t)k->bucket.cache_size);
 	char *known = json_dumps(j, JSON_COMPACT);
 	const char *stored;
 	int rc = await_bucket_figures_update(k->db, a, known != NULL ? known : "{}",

@@ -8,7 +8,7 @@
 #define BUCKET_JOB_OFF_MS (24 * 3600 * 1000)
 
 /*
- * Reads the marker, compares its position with the database's, and updates k->bucket.usable and
- * k->bucket.error. Returns ERR_NOT_ADOPTED if the marker is ours but nothing may be changed.
+ * Reads the marker and the claim, compares them with the database, and updates k->bucket.
+ * Returns ERR_NOT_ADOPTED if the marker is ours but nothing may be changed.
  */
 int await_bucket_confirm(struct keeper *k, struct marker *out) MUST_CHECK;

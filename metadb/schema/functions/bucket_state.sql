@@ -19,13 +19,6 @@ BEGIN
 	SELECT s.marker_id, s.marker_url INTO marker_id, url FROM bucket_state s;
 END $$;
 
--- Returns true to one keeper per p_age, which then writes the database's position into the marker.
-CREATE OR REPLACE FUNCTION bucket_marker_due(p_age interval) RETURNS boolean LANGUAGE plpgsql AS $$
-BEGIN
-	UPDATE bucket_state SET marked_at = now() WHERE marked_at NOT BETWEEN now() - p_age AND now() + p_age;
-	RETURN FOUND;
-END $$;
-
 -- Counts about p_rows objects and waiting blobs, so that the statement's duration is bounded. If more remain, the
 -- result has the field `after`, and must be passed as p_counted to continue. Lost blobs are neither stored nor waiting.
 -- `object_error` is the reason for a failure of work that has not succeeded since.

@@ -111,6 +111,9 @@ DECLARE
 	began timestamptz := clock_timestamp();
 BEGIN
 	PERFORM hooks_queue();
+	IF registry_is_copy() THEN
+		RETURN;
+	END IF;
 	LOOP
 		tried := tried || hook_next(soon, tried);
 		IF tried[cardinality(tried)] IS NULL OR clock_timestamp() > began + interval '1 second' THEN

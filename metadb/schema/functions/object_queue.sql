@@ -72,7 +72,8 @@ END $$;
 CREATE OR REPLACE FUNCTION objects_claim_dead(p_keeper bigint, p_running bigint[], p_delay interval, p_most integer)
 RETURNS SETOF object LANGUAGE plpgsql SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
-	IF NOT adopted() OR (SELECT mode FROM registry_mode) <> :MODE_NORMAL THEN
+	IF NOT adopted() OR (SELECT mode FROM registry_mode) <> :MODE_NORMAL
+	   OR (bucket_writer_state()).rival <> :RIVAL_NONE THEN
 		RETURN;
 	END IF;
 	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, due_at = '-infinity'

@@ -35,8 +35,14 @@ END $$;
 CREATE OR REPLACE FUNCTION problems_of_registry() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY WITH process AS (SELECT * FROM secret_process WHERE seen_at > now() - interval '15 seconds')
-	SELECT 'database_not_adopted', 'the database was restored or replaced: pushes and deletions are rejected'
-	WHERE NOT adopted()
+	SELECT 'database_not_adopted', CASE WHEN displaced THEN 'another registry holds the bucket'
+		ELSE 'the database was restored or replaced' END || ': pushes and deletions are rejected'
+	FROM bucket_state WHERE NOT adopted()
+	UNION ALL
+	SELECT CASE rival WHEN :RIVAL_HOLDS THEN 'bucket_taken' ELSE 'bucket_shared' END,
+		'another registry with a copy of this database '
+		|| CASE rival WHEN :RIVAL_HOLDS THEN 'holds' ELSE 'has used' END || ' the bucket'
+	FROM bucket_writer_state() WHERE rival <> :RIVAL_NONE
 	UNION ALL
 	SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
 		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
@@ -113,17 +119,20 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO f FROM jsonb_to_record(s.figures) AS (url text, mode text, read_only boolean, reachable boolean,
-		write_failed boolean, error text, waiting_blobs bigint, oldest_waiting_seconds bigint);
+		write_failed boolean, wrong_marker boolean, error text,
+		waiting_blobs bigint, oldest_waiting_seconds bigint);
 	RETURN QUERY
 	SELECT 'bucket_settings_differ', format('bucket.url and bucket.mode are %s here, but %s, %s for the keeper',
 		CASE p_url WHEN '' THEN 'not set' ELSE p_url || ', ' || p_mode END, f.url, f.mode)
 	WHERE f.url <> '' AND (f.url, f.mode) <> (p_url, p_mode)
 	UNION ALL
-	-- Until the database is adopted, that is the error of a reachable bucket.
-	SELECT CASE WHEN NOT f.reachable OR pushes_fail THEN 'bucket_unreachable' ELSE 'bucket_error' END,
+	-- An unadopted database or another registry is also reported as the error of a reachable bucket.
+	SELECT CASE WHEN f.wrong_marker THEN 'bucket_marker_wrong'
+			WHEN NOT f.reachable OR pushes_fail THEN 'bucket_unreachable' ELSE 'bucket_error' END,
 		concat_ws(': ', 'bucket', CASE WHEN pushes_fail THEN 'pushes fail' END, f.error)
 	FROM (SELECT f.mode = 'primary' AND NOT f.read_only AND (f.write_failed OR NOT f.reachable)) p (pushes_fail)
 	WHERE NOT f.reachable OR f.error IS NOT NULL AND adopted()
+		AND (f.write_failed OR (bucket_writer_state()).rival = :RIVAL_NONE)
 	UNION ALL
 	SELECT 'bucket_backlog', format('layers that are not in the bucket yet: %s; the oldest was pushed %s hours ago',
 		f.waiting_blobs, f.oldest_waiting_seconds / 3600)

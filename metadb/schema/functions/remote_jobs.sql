@@ -195,7 +195,7 @@ BEGIN
 	IF (SELECT true FROM remote_job j WHERE j.due_at <= now() ORDER BY j.due_at LIMIT 1) THEN
 		IF EXISTS (SELECT FROM remote r WHERE CASE WHEN (SELECT true FROM remote_job j
 				WHERE j.remote_id = r.id AND j.due_at <= now() ORDER BY j.due_at LIMIT 1)
-				THEN remote_enabled(r) END) THEN
+				THEN remote_runs_jobs(r) END) THEN
 			RETURN true;
 		END IF;
 	END IF;
@@ -237,7 +237,7 @@ BEGIN
 		AND (SELECT count(*) FROM running n WHERE n.id = l.id) < 4
 		ORDER BY (SELECT count(*) FROM running n WHERE n.account_id = l.account_id), random()
 	LOOP
-		CONTINUE WHEN NOT remote_enabled(r);
+		CONTINUE WHEN NOT remote_runs_jobs(r);
 		RETURN QUERY UPDATE remote_job j SET lease = gen_random_uuid(), due_at = now() + interval '30 seconds'
 		WHERE (j.remote_id, j.name, j.manifest_id) = (SELECT l.remote_id, l.name, l.manifest_id
 			FROM remote_job l WHERE l.remote_id = r.id AND l.due_at <= now()
@@ -253,7 +253,7 @@ CREATE OR REPLACE FUNCTION remote_job_renew(p_remote_id bigint, p_lease uuid) RE
 BEGIN
 	UPDATE remote_job j SET due_at = now() + interval '30 seconds'
 	WHERE j.remote_id = p_remote_id AND j.lease = p_lease
-	AND (SELECT remote_enabled(r) FROM remote r WHERE r.id = p_remote_id)
+	AND (SELECT remote_runs_jobs(r) FROM remote r WHERE r.id = p_remote_id)
 	AND NOT EXISTS (SELECT FROM registry_mode m WHERE m.mode <> :MODE_NORMAL);
 	RETURN FOUND;
 END $$;

@@ -17,6 +17,12 @@ BEGIN
 		AND remote_permitted(p_remote.creator_id, p_remote.account_id, p_remote.mode);
 END $$;
 
+-- A copy of a registry must not change the targets of the original's push rules.
+CREATE OR REPLACE FUNCTION remote_runs_jobs(p_remote remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN remote_enabled(p_remote) AND NOT (p_remote.mode = :REMOTE_PUSH AND registry_is_copy());
+END $$;
+
 -- Whether a package name or a tag matches one of the globs. * matches any string, including /, and ? one character.
 CREATE OR REPLACE FUNCTION remote_globs_match(p_globs text[], p_name text) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$

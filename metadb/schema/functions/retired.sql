@@ -139,3 +139,10 @@ RETURNS smallint LANGUAGE sql AS $$
 		'default_visibility', its_default_visibility, 'default_inherits', its_default_inherits,
 		'sso_required', its_sso_required)))
 $$;
+
+-- Keepers of release 0.3.0 call this every second. They write markers without a token: see bucket_writer_check().
+CREATE OR REPLACE FUNCTION bucket_marker_due(p_age interval) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE bucket_state SET old_keeper_at = now() WHERE old_keeper_at NOT BETWEEN now() - p_age AND now() + p_age;
+	RETURN CASE WHEN registry_is_copy() THEN false ELSE bucket_write_due(p_age) END;
+END $$;

@@ -47,5 +47,24 @@ CREATE TABLE bucket_state (
 	figures jsonb,						-- see bucket_count(); NULL: there is no bucket
 	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
 	recount_at timestamptz NOT NULL DEFAULT '-infinity',	-- until then, keepers reuse the counts
-	counting jsonb						-- the unfinished result of bucket_count()
+	counting jsonb,						-- the unfinished result of bucket_count()
+	-- The other columns belong to bucket_writer.sql.
+	watch_time interval NOT NULL DEFAULT '1 minute',	-- the keepers' bucket.watch_time
+	watched_on text NOT NULL DEFAULT '',			-- bucket_watch_server() at watched_at
+	watched_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last read the marker and the claim
+	watched_since timestamptz NOT NULL DEFAULT '-infinity',	-- keepers have done so without interruption since then
+	quiet_since timestamptz NOT NULL DEFAULT '-infinity',	-- and without finding a new foreign token
+	foreign_until timestamptz NOT NULL DEFAULT '-infinity',	-- in the future while the marker has a foreign token
+	rival_at timestamptz NOT NULL DEFAULT '-infinity',	-- when another registry was last shown to be live
+	contested boolean NOT NULL DEFAULT false,		-- it may be the original; until `adopt`
+	displaced boolean NOT NULL DEFAULT false,		-- it held the marker; until `adopt`
+	chosen_adoption bigint NOT NULL DEFAULT 0,		-- markers of earlier adoptions are overwritten
+	old_keeper_at timestamptz NOT NULL DEFAULT '-infinity'	-- about when a keeper of release 0.3.0 last ran
 ) WITH (fillfactor = 50);
+
+-- The tokens of the marker and the claim from the last 7 days, and the two that are in the bucket now.
+CREATE TABLE bucket_token (
+	token uuid PRIMARY KEY,
+	source text NOT NULL,	-- own: issued by this database; marker, claim: foreign, and read from that object
+	seen_at timestamptz NOT NULL DEFAULT now()
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
