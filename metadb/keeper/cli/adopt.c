@@ -9,6 +9,7 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
+#include "storage/bucket/config.h"
 
 struct job {
 	struct metadb *db;
