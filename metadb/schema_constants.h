@@ -63,8 +63,6 @@ enum creator_standing { CREATOR_INACTIVE, CREATOR_ACTIVE, CREATOR_SITE_ADMIN };
 /* Who may create an organization's packages. For a robot, MEMBERS means that it may. */
 enum package_creators { CREATORS_OWNERS, CREATORS_MEMBERS };
 
-enum team_privacy { PRIVACY_SECRET = 1, PRIVACY_CLOSED = 2 };
-
 enum key_kind { KEY_REVOKED, KEY_GATEWAY };
 
 enum finding_severity {

@@ -116,6 +116,13 @@ static json_t *format_role_name(struct request *rq, const json_t *value)
 		repository_role_name((enum repository_role)json_integer_value(value)));
 }
 
+static json_t *format_permission_name(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(
+		repository_permission_name((enum repository_role)json_integer_value(value)));
+}
+
 static json_t *format_repository_role(struct request *rq, const json_t *value)
 {
 	json_t *json = json_object();
@@ -157,6 +164,7 @@ static const struct {
 	{"visibility", format_visibility},
 	{"visibilities", format_visibilities},
 	{"role_name", format_role_name},
+	{"permission_name", format_permission_name},
 	{"repository_role", format_repository_role},
 };
 

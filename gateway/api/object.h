@@ -20,6 +20,7 @@
  *   visibility        enum visibility     its name
  *   visibilities      1 << visibility, …  a list of names
  *   role_name         a repository role   its name
+ *   permission_name   the same            its older name, such as "push"
  *   repository_role   the same            api_repository_role_into()
  *   SchemaName        a `kept` column     that schema's stored fields (kept.h), even for NULL
  */

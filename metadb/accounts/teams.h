@@ -16,6 +16,7 @@
 #define TEAMS_MAX	     5000 /* of an organization */
 #define TEAM_MAINTAINERS_MAX 100  /* may be named when a team is made */
 
+enum team_privacy { PRIVACY_SECRET = 1, PRIVACY_CLOSED = 2 };
 enum team_role { TEAM_NONE = 0, TEAM_MEMBER = 1, TEAM_MAINTAINER = 2 };
 
 /* What the actor may do to a team: the answer of team_power() in schema/functions/teams.sql. */
@@ -27,52 +28,30 @@ struct team_actor {
 	bool site;
 };
 
-struct team_brief {
-	int64_t id;
-	const char *slug, *name, *description;
-	bool secret;
-	const char *kept; /* schema/tables/accounts.sql: a JSON object, "" for none */
-};
-struct team {
-	struct team_brief self;
-	struct team_brief parent; /* id 0: none */
-	int64_t organization_id;
-	const char *organization; /* login */
-	int64_t created_at, updated_at;
-	int64_t members, repositories; /* members of the team and those below it, repositories
-					  of the team and those above it; 0 unless a function
-					  says "with counts" */
-	enum repository_role on;       /* the team's role on the repository; only in
-					  await_repository_team_list() */
-};
-struct team_list {
-	struct team *at;
-	size_t count;
-	int64_t total;
-};
-
-/* A team with its counts. ERR_NOT_FOUND: no such team, or the actor may not see it. */
+/*
+ * Teams are read as rows for gateway/api/object.h. Those "with counts" also have the number of
+ * members of the team and those below it, and of repositories of the team and those above it.
+ *
+ * This finds a team of the organization by its slug or, if that is NULL, by its ID. The row has
+ * counts and `_power` (enum team_power). ERR_NOT_FOUND: no such team, or the actor may not see
+ * it.
+ */
 int await_team_get(struct metadb *db, struct arena *a, const struct team_actor *who,
-		   int64_t organization, const char *slug, struct team *out,
-		   enum team_power *power) MUST_CHECK;
-/* By its id, of the organization; as above. */
-int await_team_by_id(struct metadb *db, struct arena *a, const struct team_actor *who,
-		     int64_t organization, int64_t id, struct team *out,
-		     enum team_power *power) MUST_CHECK;
+		   int64_t organization, const char *slug, int64_t id, json_t **out) MUST_CHECK;
 
 /* Teams that the actor may see, ordered by slug. parent: only its children, 0: all. part: only
  * those whose name contains it, in any case; NULL: all. */
 int await_team_list(struct metadb *db, struct arena *a, const struct team_actor *who,
 		    int64_t organization, int64_t parent, const char *part, int64_t offset,
-		    int64_t limit, struct team_list *out) MUST_CHECK;
-/* Teams that have a role on a repository (`on`) and that the actor may see, ordered by slug. */
+		    int64_t limit, struct db_page *out) MUST_CHECK;
+/* Teams that have a role on a repository and that the actor may see, ordered by slug. */
 int await_repository_team_list(struct metadb *db, struct arena *a, const struct team_actor *who,
 			       int64_t repository, int64_t offset, int64_t limit,
-			       struct team_list *out) MUST_CHECK;
+			       struct db_page *out) MUST_CHECK;
 /* Teams that an account is a direct member of, with counts, in the order of ids. Organizations
  * where the token is treated as anonymous are left out. */
 int await_teams_of(struct metadb *db, struct arena *a, int64_t account, int64_t token,
-		   int64_t offset, int64_t limit, struct team_list *out) MUST_CHECK;
+		   int64_t offset, int64_t limit, struct db_page *out) MUST_CHECK;
 
 /* Why a team was not made or changed. The functions below answer one of these, or an error. */
 enum team_answer {
@@ -92,31 +71,12 @@ enum team_answer {
 	TEAM_HAS_CHILDREN = 13, /* only an owner may delete those with it */
 };
 
-struct team_new {
-	const char *name;
-	const char *description; /* may be NULL */
-	bool secret;
-	int64_t parent_id;	  /* 0: none */
-	const char **maintainers; /* logins, folded */
-	size_t maintainer_count;
-	const int64_t *repositories; /* of the organization; the team gets the role on them */
-	size_t repository_count;
-	enum repository_role role;
-	const char *kept; /* a JSON object, or NULL */
-};
-/* *id is that of the new team. ERR_NOT_FOUND: a repository is not there any more. */
+/* For the documents, see team_add() and team_edit() in schema/functions/teams.sql. *id is that
+ * of the new team. ERR_NOT_FOUND: a repository is not there any more. */
 int await_team_create(struct metadb *db, const struct team_actor *who, int64_t organization,
-		      const struct team_new *wanted, int64_t *id) MUST_CHECK;
-
-struct team_change {
-	const char *name, *description; /* NULL: as they are */
-	int secret;			/* −1: as it is */
-	bool moves;			/* to parent_id; 0: to the top level */
-	int64_t parent_id;
-	const char *kept; /* a JSON object that is merged into the stored one */
-};
+		      const json_t *fields, int64_t *id) MUST_CHECK;
 int await_team_update(struct metadb *db, const struct team_actor *who, int64_t team,
-		      const struct team_change *c) MUST_CHECK;
+		      const json_t *changes) MUST_CHECK;
 int await_team_delete(struct metadb *db, const struct team_actor *who, int64_t team) MUST_CHECK;
 
 /*

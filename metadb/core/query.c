@@ -228,6 +228,25 @@ int await_db_status(struct metadb *db, const struct db_query *q, const int *resu
 	return await_db_status_then(db, q, NULL, results, count);
 }
 
+static void read_pair(void *out, struct pg_rows *r, int row)
+{
+	int64_t *pair = out;
+
+	pair[0] = pg_int(r, row, 0);
+	pair[1] = pg_int(r, row, 1);
+}
+
+int await_db_created(struct metadb *db, const struct db_query *q, int count, int64_t *id)
+{
+	int64_t pair[2] = {0};
+	int rc = await_scalar(db, q, read_pair, pair);
+
+	*id = pair[1];
+	if (rc < 0)
+		return rc;
+	return pair[0] < 0 || pair[0] >= count ? ERR_PROTOCOL : (int)pair[0];
+}
+
 int await_db_page(struct metadb *db, struct arena *a, const struct db_query *rows,
 		  const struct db_query *total, struct db_page *out)
 {

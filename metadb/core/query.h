@@ -91,7 +91,10 @@ void *await_db_rows(struct metadb *db, struct arena *a, const struct db_query *q
  */
 int await_db_status(struct metadb *db, const struct db_query *q, const int *results,
 		    int count) MUST_CHECK;
-/* The same, and runs `then` in the same transaction unless it is NULL. */
+/* For a function that returns such a status and the ID of a new row. Returns the status. */
+int await_db_created(struct metadb *db, const struct db_query *q, int count,
+		     int64_t *id) MUST_CHECK;
+/* await_db_status() that runs `then` in the same transaction unless it is NULL. */
 int await_db_status_then(struct metadb *db, const struct db_query *q,
 			 const struct db_query *then, const int *results, int count) MUST_CHECK;
 

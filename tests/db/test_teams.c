@@ -35,20 +35,34 @@ H_TEST(an_organization)
 	arena_free(a);
 }
 
+/* A parent of 0 is the top level. */
+static json_t *under(int64_t parent)
+{
+	return h_json("{so}", "parent_id", parent == 0 ? json_null() : json_integer(parent));
+}
+
+static json_t *named(const char *name, int64_t parent)
+{
+	json_t *fields = under(parent);
+
+	json_object_set_new(fields, "name", json_string(name));
+	return fields;
+}
+
 static int64_t await_made(const struct team_actor *who, const char *name, int64_t parent)
 {
-	struct team_new wanted = {.name = name, .parent_id = parent};
 	int64_t id = 0;
 
-	assert_int_equal(await_team_create(h_db, who, org, &wanted, &id), TEAM_DONE);
+	assert_int_equal(await_team_create(h_db, who, org, named(name, parent), &id),
+			 TEAM_DONE);
 	return id;
 }
 
-static int await_make(const struct team_actor *who, struct team_new wanted)
+static int await_make(const struct team_actor *who, const json_t *fields)
 {
 	int64_t id;
 
-	return await_team_create(h_db, who, org, &wanted, &id);
+	return await_team_create(h_db, who, org, fields, &id);
 }
 
 /* Above a team stand its parent and all above that one, at their distance. */
@@ -70,20 +84,18 @@ static void await_assert_paths(void)
 H_TEST(names_become_slugs)
 {
 	struct arena *a = arena_new();
-	enum team_power power;
-	struct team t;
+	json_t *t;
 
 	await_made(&ann, "My TEam Näme", 0);
-	assert_int_equal(await_team_get(h_db, a, &ann, org, "my-team-name", &t, &power), 0);
-	assert_string_equal(t.self.name, "My TEam Näme");
-	assert_string_equal(t.organization, "acme");
-	assert_int_equal(power, TEAM_MAINTAINS);
-	assert_int_equal(t.members, 1);
-	assert_int_equal(await_make(&bob, (struct team_new){.name = "my team name"}),
-			 TEAM_NAME_TAKEN);
-	assert_int_equal(await_make(&bob, (struct team_new){.name = "漢"}), TEAM_NAME_EMPTY);
-	assert_int_equal(await_make(&zoe, (struct team_new){.name = "zoes"}), TEAM_ABSENT);
-	assert_int_equal(await_team_get(h_db, a, &zoe, org, "my-team-name", &t, &power),
+	assert_int_equal(await_team_get(h_db, a, &ann, org, "my-team-name", 0, &t), 0);
+	assert_string_equal(row_text(t, "name"), "My TEam Näme");
+	assert_string_equal(row_text(t, "html_url:url"), "/orgs/acme/teams/my-team-name");
+	assert_int_equal(row_int(t, "_power"), TEAM_MAINTAINS);
+	assert_int_equal(row_int(t, "members_count"), 1);
+	assert_int_equal(await_make(&bob, named("my team name", 0)), TEAM_NAME_TAKEN);
+	assert_int_equal(await_make(&bob, named("漢", 0)), TEAM_NAME_EMPTY);
+	assert_int_equal(await_make(&zoe, named("zoes", 0)), TEAM_ABSENT);
+	assert_int_equal(await_team_get(h_db, a, &zoe, org, "my-team-name", 0, &t),
 			 ERR_NOT_FOUND);
 	assert_int_equal(await_h_int("SELECT count(*) FROM audit WHERE action = 'team.create'"),
 			 1);
@@ -92,11 +104,10 @@ H_TEST(names_become_slugs)
 
 H_TEST(maintainers_are_members)
 {
-	const char *people[] = {"bob", "zoe"};
-	struct team_new wanted = {.name = "kept", .maintainers = people, .maintainer_count = 2};
+	json_t *wanted = h_json("{sss[ss]}", "name", "kept", "maintainers", "bob", "zoe");
 
 	assert_int_equal(await_make(&ann, wanted), TEAM_NO_MEMBER);
-	wanted.maintainer_count = 1;
+	json_array_remove(json_object_get(wanted, "maintainers"), 1);
 	assert_int_equal(await_make(&owner, wanted), TEAM_DONE);
 	assert_int_equal(await_h_int("SELECT count(*) FROM team_member m JOIN team t "
 				     "ON t.id = m.team_id WHERE t.slug = 'kept' AND role = 2"),
@@ -109,33 +120,32 @@ H_TEST(nesting_needs_both)
 {
 	int64_t high = await_made(&owner, "high", 0);
 	int64_t mine = await_made(&ann, "anns", 0);
-	struct team_change under = {.secret = -1, .moves = true, .parent_id = high};
-	struct team_change hide = {.secret = 1};
+	json_t *move = under(high);
+	json_t *hide = h_json("{si}", "privacy", PRIVACY_SECRET);
 
-	assert_int_equal(await_make(&ann, (struct team_new){.name = "x", .parent_id = high}),
-			 TEAM_PARENT_FOREIGN);
-	assert_int_equal(await_team_update(h_db, &ann, mine, &under), TEAM_PARENT_FOREIGN);
-	assert_int_equal(await_team_update(h_db, &bob, mine, &under), TEAM_FOREIGN);
+	assert_int_equal(await_make(&ann, named("x", high)), TEAM_PARENT_FOREIGN);
+	assert_int_equal(await_team_update(h_db, &ann, mine, move), TEAM_PARENT_FOREIGN);
+	assert_int_equal(await_team_update(h_db, &bob, mine, move), TEAM_FOREIGN);
 	assert_int_equal(await_team_member_set(h_db, &owner, high, ann_id, TEAM_MAINTAINER), 0);
-	assert_int_equal(await_team_update(h_db, &ann, mine, &under), TEAM_DONE);
+	assert_int_equal(await_team_update(h_db, &ann, mine, move), TEAM_DONE);
 	await_assert_paths();
-	assert_int_equal(await_team_update(h_db, &owner, mine, &hide), TEAM_SECRET_NESTED);
-	assert_int_equal(await_team_update(h_db, &owner, high, &hide), TEAM_SECRET_NESTED);
-	under.parent_id = 0;
-	assert_int_equal(await_team_update(h_db, &ann, mine, &under), TEAM_DONE);
+	assert_int_equal(await_team_update(h_db, &owner, mine, hide), TEAM_SECRET_NESTED);
+	assert_int_equal(await_team_update(h_db, &owner, high, hide), TEAM_SECRET_NESTED);
+	move = under(0);
+	assert_int_equal(await_team_update(h_db, &ann, mine, move), TEAM_DONE);
 	await_assert_paths();
-	assert_int_equal(await_team_update(h_db, &owner, high, &hide), TEAM_DONE);
-	under.parent_id = high;
-	assert_int_equal(await_team_update(h_db, &owner, mine, &under), TEAM_PARENT_SECRET);
-	assert_int_equal(await_team_update(h_db, &bob, mine, &under), TEAM_FOREIGN);
-	under.parent_id = 4711;
-	assert_int_equal(await_team_update(h_db, &owner, mine, &under), TEAM_PARENT_ABSENT);
+	assert_int_equal(await_team_update(h_db, &owner, high, hide), TEAM_DONE);
+	move = under(high);
+	assert_int_equal(await_team_update(h_db, &owner, mine, move), TEAM_PARENT_SECRET);
+	assert_int_equal(await_team_update(h_db, &bob, mine, move), TEAM_FOREIGN);
+	move = under(4711);
+	assert_int_equal(await_team_update(h_db, &owner, mine, move), TEAM_PARENT_ABSENT);
 }
 
 H_TEST(no_circles_and_no_abyss)
 {
 	int64_t id[TEAM_DEPTH_MAX];
-	struct team_change under = {.secret = -1, .moves = true};
+	json_t *move;
 
 	for (int i = 0; i < TEAM_DEPTH_MAX; i++) {
 		char name[16];
@@ -144,17 +154,15 @@ H_TEST(no_circles_and_no_abyss)
 		id[i] = await_made(&owner, name, i == 0 ? 0 : id[i - 1]);
 	}
 	await_assert_paths();
-	assert_int_equal(
-		await_make(&owner, (struct team_new){.name = "deeper",
-						     .parent_id = id[TEAM_DEPTH_MAX - 1]}),
-		TEAM_TOO_DEEP);
-	under.parent_id = id[0];
-	assert_int_equal(await_team_update(h_db, &owner, id[0], &under), TEAM_PARENT_BELOW);
-	under.parent_id = id[9];
-	assert_int_equal(await_team_update(h_db, &owner, id[4], &under), TEAM_PARENT_BELOW);
-	under.parent_id = await_made(&owner, "above", 0);
-	assert_int_equal(await_team_update(h_db, &owner, id[0], &under), TEAM_TOO_DEEP);
-	assert_int_equal(await_team_update(h_db, &owner, id[5], &under), TEAM_DONE);
+	assert_int_equal(await_make(&owner, named("deeper", id[TEAM_DEPTH_MAX - 1])),
+			 TEAM_TOO_DEEP);
+	move = under(id[0]);
+	assert_int_equal(await_team_update(h_db, &owner, id[0], move), TEAM_PARENT_BELOW);
+	move = under(id[9]);
+	assert_int_equal(await_team_update(h_db, &owner, id[4], move), TEAM_PARENT_BELOW);
+	move = under(await_made(&owner, "above", 0));
+	assert_int_equal(await_team_update(h_db, &owner, id[0], move), TEAM_TOO_DEEP);
+	assert_int_equal(await_team_update(h_db, &owner, id[5], move), TEAM_DONE);
 	await_assert_paths();
 	assert_int_equal(await_team_delete(h_db, &owner, id[6]), TEAM_DONE);
 	await_assert_paths();
@@ -169,14 +177,12 @@ struct move {
 static void move_one(void *arg)
 {
 	struct move *m = arg;
-	struct team_change c = {.secret = -1, .moves = true, .parent_id = m->under};
 
-	m->rc = await_team_update(h_db, &owner, m->team, &c);
+	m->rc = await_team_update(h_db, &owner, m->team, under(m->under));
 }
 
 H_TEST(two_moves_make_no_circle)
 {
-	struct team_change top = {.secret = -1, .moves = true};
 	int64_t one = await_made(&owner, "one", 0);
 	int64_t two = await_made(&owner, "two", 0);
 
@@ -186,8 +192,8 @@ H_TEST(two_moves_make_no_circle)
 		await_h_all(move_one, m, sizeof(m[0]), 2);
 		assert_int_equal(m[0].rc + m[1].rc, TEAM_DONE + TEAM_PARENT_BELOW);
 		await_assert_paths();
-		assert_int_equal(await_team_update(h_db, &owner, one, &top), TEAM_DONE);
-		assert_int_equal(await_team_update(h_db, &owner, two, &top), TEAM_DONE);
+		assert_int_equal(await_team_update(h_db, &owner, one, under(0)), TEAM_DONE);
+		assert_int_equal(await_team_update(h_db, &owner, two, under(0)), TEAM_DONE);
 	}
 }
 
@@ -195,41 +201,41 @@ H_TEST(secret_teams_are_seen_by_their_own)
 {
 	struct arena *a = arena_new();
 	struct team_actor site = {.site = true};
-	struct team_list list;
-	enum team_power power;
-	struct team t;
+	struct db_page list;
+	json_t *t;
 	int64_t id;
 
-	assert_int_equal(await_team_create(h_db, &ann, org,
-					   &(struct team_new){.name = "hush", .secret = true},
-					   &id),
-			 0);
-	assert_int_equal(await_team_get(h_db, a, &bob, org, "hush", &t, &power), ERR_NOT_FOUND);
-	assert_int_equal(await_team_get(h_db, a, &owner, org, "hush", &t, &power), 0);
-	assert_int_equal(power, TEAM_OWNS);
+	assert_int_equal(
+		await_team_create(h_db, &ann, org,
+				  h_json("{sssi}", "name", "hush", "privacy", PRIVACY_SECRET),
+				  &id),
+		0);
+	assert_int_equal(await_team_get(h_db, a, &bob, org, "hush", 0, &t), ERR_NOT_FOUND);
+	assert_int_equal(await_team_get(h_db, a, &owner, org, "hush", 0, &t), 0);
+	assert_int_equal(row_int(t, "_power"), TEAM_OWNS);
 	assert_int_equal(await_team_delete(h_db, &bob, id), TEAM_ABSENT);
 	assert_int_equal(await_team_member_set(h_db, &bob, id, bob_id, TEAM_MEMBER),
 			 ERR_NOT_FOUND);
 	/* Who says that he is a site admin must be one. */
 	site.actor.account_id = bob_id;
-	assert_int_equal(await_team_get(h_db, a, &site, org, "hush", &t, &power),
-			 ERR_NOT_FOUND);
+	assert_int_equal(await_team_get(h_db, a, &site, org, "hush", 0, &t), ERR_NOT_FOUND);
 	await_h_sql("UPDATE account SET site_admin = true WHERE login = 'zoe'");
 	site.actor.account_id = zoe_id;
-	assert_int_equal(await_team_get(h_db, a, &site, org, "hush", &t, &power), 0);
-	assert_int_equal(await_team_get(h_db, a, &zoe, org, "hush", &t, &power), ERR_NOT_FOUND);
+	assert_int_equal(await_team_get(h_db, a, &site, org, "hush", 0, &t), 0);
+	assert_int_equal(await_team_get(h_db, a, &zoe, org, "hush", 0, &t), ERR_NOT_FOUND);
 	await_h_sql("UPDATE account SET site_admin = false WHERE login = 'zoe'");
 
 	assert_int_equal(await_team_list(h_db, a, &bob, org, 0, NULL, 0, 100, &list), 0);
-	for (size_t i = 0; i < list.count; i++)
-		assert_false(list.at[i].self.secret);
+	for (size_t i = 0; i < json_array_size(list.rows); i++)
+		assert_string_equal(row_text(json_array_get(list.rows, i), "privacy"),
+				    "closed");
 	id = list.total;
 	assert_int_equal(await_team_list(h_db, a, &ann, org, 0, NULL, 0, 2, &list), 0);
-	assert_int_equal(list.count, 2);
+	assert_int_equal(json_array_size(list.rows), 2);
 	assert_int_equal(list.total, id + 2); /* hush, and the high one that he maintains */
 	assert_int_equal(await_team_list(h_db, a, &ann, org, 0, NULL, list.total - 1, 2, &list),
 			 0);
-	assert_int_equal(list.count, 1);
+	assert_int_equal(json_array_size(list.rows), 1);
 	arena_free(a);
 }
 
@@ -271,8 +277,7 @@ H_TEST(members_of_children_are_members)
 	int64_t low = await_made(&owner, "floor", high);
 	struct db_page list;
 	enum team_role role;
-	enum team_power power;
-	struct team t;
+	json_t *t;
 
 	assert_int_equal(await_team_member_set(h_db, &owner, low, ann_id, TEAM_MAINTAINER), 0);
 	assert_int_equal(await_team_member_set(h_db, &owner, low, bob_id, TEAM_MEMBER), 0);
@@ -292,8 +297,8 @@ H_TEST(members_of_children_are_members)
 	assert_int_equal(list.total, 3);
 	assert_int_equal(await_team_member_get(h_db, high, ann_id, &role), 0);
 	assert_int_equal(role, TEAM_MEMBER);
-	assert_int_equal(await_team_get(h_db, a, &bob, org, "roof", &t, &power), 0);
-	assert_int_equal(t.members, 3);
+	assert_int_equal(await_team_get(h_db, a, &bob, org, "roof", 0, &t), 0);
+	assert_int_equal(row_int(t, "members_count"), 3);
 	/* A maintainer deletes his team, but not those below it. */
 	assert_int_equal(await_team_delete(h_db, &bob, high), TEAM_HAS_CHILDREN);
 	assert_int_equal(await_team_delete(h_db, &bob, low), TEAM_FOREIGN);

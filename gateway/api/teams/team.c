@@ -8,7 +8,6 @@
 
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/accounts/org.h"
-#include "gateway/api/kept.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/viewer.h"
@@ -19,61 +18,8 @@
 #include "gateway/request/worker.h"
 #include "metadb/registry/lookups.h"
 
-static json_t *brief_json(struct request *rq, const char *organization, int64_t organization_id,
-			  const struct team_brief *t)
-{
-	const char *base = request_base_url(rq);
-	const char *url = arena_printf(rq->arena, "%s/api/v3/orgs/%s/teams/%s", base,
-				       organization, t->slug);
-
-	json_t *json = json_pack(
-		"{s:I, s:o, s:s, s:s, s:o, s:s, s:s, s:s, s:o, s:o, s:s, s:s, s:I}", "id",
-		(json_int_t)t->id, "node_id", json_sprintf("T_%lld", (long long)t->id), "name",
-		t->name, "slug", t->slug, "description", api_json_maybe(t->description),
-		"privacy", t->secret ? "secret" : "closed", "permission", "pull", "url", url,
-		"members_url", json_sprintf("%s/members{/member}", url), "repositories_url",
-		json_sprintf("%s/repos", url), "html_url",
-		arena_printf(rq->arena, "%s/orgs/%s/teams/%s", base, organization, t->slug),
-		"type", "organization", "organization_id", (json_int_t)organization_id);
-
-	api_kept_add(json, "TeamProfile", t->kept);
-	return json;
-}
-
-const char *api_team_url(struct request *rq, const struct team *t)
-{
-	return arena_printf(rq->arena, "%s/api/v3/orgs/%s/teams/%s", request_base_url(rq),
-			    t->organization, t->self.slug);
-}
-
-json_t *api_team_json(struct request *rq, const struct team *t)
-{
-	json_t *json = brief_json(rq, t->organization, t->organization_id, &t->self);
-	json_t *parent = t->parent.id == 0 ? json_null()
-					   : brief_json(rq, t->organization, t->organization_id,
-							&t->parent);
-
-	json_object_set_new(json, "parent", parent);
-	return json;
-}
-
-/* With counts and the organization. */
-static json_t *full_json(struct request *rq, const struct team *t, json_t *organization)
-{
-	json_t *json = api_team_json(rq, t);
-
-	json_object_set_new(json, "members_count", json_integer(t->members));
-	json_object_set_new(json, "repos_count", json_integer(t->repositories));
-	json_object_set_new(json, "created_at",
-			    json_string(api_json_time(rq->arena, t->created_at)));
-	json_object_set_new(json, "updated_at",
-			    json_string(api_json_time(rq->arena, t->updated_at)));
-	json_object_set_new(json, "organization", organization);
-	return json;
-}
-
 /* Adds `viewer`: 0, or the status of an error answer. */
-static int await_add_viewer(struct request *rq, enum team_power power, json_t *json)
+static int await_add_viewer(struct request *rq, const json_t *team, json_t *json)
 {
 	json_t *actions;
 	const char *why;
@@ -81,7 +27,7 @@ static int await_add_viewer(struct request *rq, enum team_power power, json_t *j
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller's permissions");
-	if (why == NULL && power < TEAM_MAINTAINS)
+	if (why == NULL && row_int(team, "_power") < TEAM_MAINTAINS)
 		why = "You must be a maintainer of the team";
 	else if (why == NULL)
 		why = auth_scope_denial_reason(rq, SCOPE_ADMIN_ORG);
@@ -91,48 +37,39 @@ static int await_add_viewer(struct request *rq, enum team_power power, json_t *j
 	return 0;
 }
 
-static int await_reply_full(struct request *rq, int status, const struct team *t)
+/* The full form: a row with counts, and the organization. 0, or the status of an error answer.
+ */
+static int await_full_json(struct request *rq, const json_t *team, const struct account *org,
+			   json_t **json)
 {
 	json_t *organization;
-	int refused = await_api_profile(rq, &rq->org->account, false, &organization);
+	int status = await_api_profile(rq, org, false, &organization);
 
-	return refused != 0 ? refused
-			    : api_json_reply(rq, status, full_json(rq, t, organization));
+	if (status != 0)
+		return status;
+	*json = api_object(rq, team);
+	json_object_set_new(*json, "organization", organization);
+	return 0;
 }
 
-int await_api_team(struct request *rq, struct team *out, enum team_power *power)
+int await_api_team(struct request *rq, json_t **team)
 {
 	struct team_actor who = api_org_actor(rq);
 	const char *slug = request_param_maybe(rq, "team_slug");
-	int64_t id;
+	int64_t id = 0;
 	int rc = ERR_NOT_FOUND;
 
-	if (slug != NULL)
+	if (slug != NULL || request_param_number(rq, "team_id", &id))
 		rc = await_team_get(rq->worker->metadb, rq->arena, &who, rq->org->account.id,
-				    slug, out, power);
-	else if (request_param_number(rq, "team_id", &id))
-		rc = await_team_by_id(rq->worker->metadb, rq->arena, &who, rq->org->account.id,
-				      id, out, power);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a team") : 0;
-}
-
-static int reply_list(struct request *rq, const struct api_page *page,
-		      const struct team_list *list)
-{
-	json_t *json = json_array();
-
-	for (size_t i = 0; i < list->count; i++)
-		json_array_append_new(json, api_team_json(rq, &list->at[i]));
-	return api_page_reply(rq, page, json, list->total);
+				    slug, id, team);
+	return rc < 0 ? api_failure(rq, rc, "looking up a team") : 0;
 }
 
 /* All teams that the caller sees, or the children of `parent`. */
 static int await_list(struct request *rq, int64_t parent)
 {
 	struct team_actor who = api_org_actor(rq);
-	struct team_list list;
+	struct db_page list;
 	struct api_page page;
 	const char *part;
 	int rc = api_query_part(rq, "Team", &part);
@@ -143,7 +80,8 @@ static int await_list(struct request *rq, int64_t parent)
 		return rc;
 	rc = await_team_list(rq->worker->metadb, rq->arena, &who, rq->org->account.id, parent,
 			     part, page.offset, page.size, &list);
-	return rc < 0 ? reply_failure(rq, rc, "listing teams") : reply_list(rq, &page, &list);
+	return rc < 0 ? reply_failure(rq, rc, "listing teams")
+		      : api_objects_reply(rq, &page, &list);
 }
 
 int api_team_list(struct request *rq)
@@ -153,11 +91,10 @@ int api_team_list(struct request *rq)
 
 int api_team_child_list(struct request *rq)
 {
-	enum team_power power;
-	struct team t;
-	int status = await_api_team(rq, &t, &power);
+	json_t *t;
+	int status = await_api_team(rq, &t);
 
-	return status != 0 ? status : await_list(rq, t.self.id);
+	return status != 0 ? status : await_list(rq, row_int(t, "id"));
 }
 
 static const struct api_page first = {1, API_PAGE_MAX, 0};
@@ -167,18 +104,18 @@ static const char *const part_names[] = {"viewer", "members", "repositories", "p
 
 /* Adds the first of its members, repositories or packages: 0, or the status of an error
  * answer. */
-static int await_add_part(struct request *rq, int part, const struct team *t, json_t *json)
+static int await_add_part(struct request *rq, int part, int64_t team, json_t *json)
 {
 	json_t *list = NULL;
 	int64_t total;
 	int status;
 
 	if (part == MEMBERS)
-		status = await_api_team_members(rq, t, TEAM_NONE, &first, &list, &total);
+		status = await_api_team_members(rq, team, TEAM_NONE, &first, &list, &total);
 	else if (part == REPOSITORIES)
-		status = await_api_team_repositories(rq, t, &first, &list, &total);
+		status = await_api_team_repositories(rq, team, &first, &list, &total);
 	else
-		status = await_api_team_packages(rq, t, &first, &list, &total);
+		status = await_api_team_packages(rq, team, &first, &list, &total);
 	if (status == 0)
 		json_object_set_new(json, part_names[part], list);
 	return status;
@@ -186,23 +123,21 @@ static int await_add_part(struct request *rq, int part, const struct team *t, js
 
 int api_team_get(struct request *rq)
 {
-	json_t *organization, *json;
-	enum team_power power;
+	json_t *json;
 	unsigned wanted = 0;
-	struct team t;
+	json_t *t;
 	int status = api_query_words(rq, "Team", "include", part_names, PARTS, &wanted);
 
 	if (status == 0)
-		status = await_api_team(rq, &t, &power);
+		status = await_api_team(rq, &t);
 	if (status == 0)
-		status = await_api_profile(rq, &rq->org->account, false, &organization);
+		status = await_full_json(rq, t, &rq->org->account, &json);
 	if (status != 0)
 		return status;
-	json = full_json(rq, &t, organization);
 	for (int i = 0; i < PARTS && status == 0; i++)
 		if ((wanted & (1u << i)) != 0)
-			status = i == VIEWER ? await_add_viewer(rq, power, json)
-					     : await_add_part(rq, i, &t, json);
+			status = i == VIEWER ? await_add_viewer(rq, t, json)
+					     : await_add_part(rq, i, row_int(t, "id"), json);
 	if (status == 0)
 		return api_json_reply(rq, 200, json);
 	json_decref(json);
@@ -213,38 +148,37 @@ int api_team_get(struct request *rq)
  * Adds one of the caller's teams, with its organization, which the team before may have loaded
  * already. 0, or the status of an error answer.
  */
-static int await_add_own(struct request *rq, json_t *json, const struct team *t)
+static int await_add_own(struct request *rq, json_t *list, const json_t *team)
 {
-	json_t *organization = NULL;
+	int64_t organization = row_int(team, "organization_id");
 	struct account org;
+	json_t *json, *before;
+	size_t i;
 	int rc;
 
-	for (size_t k = 0; k < json_array_size(json) && organization == NULL; k++) {
-		const json_t *before = json_array_get(json, k);
-
-		if (json_integer_value(json_object_get(before, "organization_id")) ==
-		    t->organization_id)
-			organization = json_incref(json_object_get(before, "organization"));
+	json_array_foreach(list, i, before) {
+		if (row_int(before, "organization_id") != organization)
+			continue;
+		json = api_object(rq, team);
+		json_object_set(json, "organization", json_object_get(before, "organization"));
+		json_array_append_new(list, json);
+		return 0;
 	}
-	if (organization == NULL) {
-		rc = await_account_by_id(rq->worker->metadb, rq->arena, t->organization_id,
-					 &org);
-		if (rc == ERR_NOT_FOUND) /* deleted since, with the team */
-			return 0;
-		if (rc < 0)
-			return reply_failure(rq, rc, "looking up an organization");
-		rc = await_api_profile(rq, &org, false, &organization);
-		if (rc != 0)
-			return rc;
-	}
-	json_array_append_new(json, full_json(rq, t, organization));
-	return 0;
+	rc = await_account_by_id(rq->worker->metadb, rq->arena, organization, &org);
+	if (rc == ERR_NOT_FOUND) /* deleted since, with the team */
+		return 0;
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up an organization");
+	rc = await_full_json(rq, team, &org, &json);
+	if (rc == 0)
+		json_array_append_new(list, json);
+	return rc;
 }
 
 /* The caller's teams in all organizations. */
 int api_user_team_list(struct request *rq)
 {
-	struct team_list list;
+	struct db_page list;
 	struct api_page page;
 	json_t *json;
 	int rc;
@@ -261,8 +195,8 @@ int api_user_team_list(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing teams");
 	json = json_array();
-	for (size_t i = 0; i < list.count && rc == 0; i++)
-		rc = await_add_own(rq, json, &list.at[i]);
+	for (size_t i = 0; i < json_array_size(list.rows) && rc == 0; i++)
+		rc = await_add_own(rq, json, json_array_get(list.rows, i));
 	if (rc != 0) {
 		json_decref(json);
 		return rc;
@@ -273,14 +207,12 @@ int api_user_team_list(struct request *rq)
 int await_api_team_reply(struct request *rq, int status, int64_t id)
 {
 	struct team_actor who = api_org_actor(rq);
-	enum team_power power;
-	struct team t;
-	int rc;
+	json_t *t, *json;
+	int rc = await_team_get(rq->worker->metadb, rq->arena, &who, rq->org->account.id, NULL,
+				id, &t);
 
-	rc = await_team_by_id(rq->worker->metadb, rq->arena, &who, rq->org->account.id, id, &t,
-			      &power);
-	if (rc == ERR_NOT_FOUND) /* deleted since */
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up a team")
-		      : await_reply_full(rq, status, &t);
+	if (rc < 0) /* also if it was deleted since */
+		return api_failure(rq, rc, "looking up a team");
+	rc = await_full_json(rq, t, &rq->org->account, &json);
+	return rc != 0 ? rc : api_json_reply(rq, status, json);
 }

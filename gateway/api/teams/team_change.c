@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "gateway/api/accounts/org.h"
-#include "gateway/api/kept.h"
+#include "gateway/api/changes.h"
 #include "gateway/api/teams/team.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -55,92 +55,81 @@ static int refuse_answer(struct request *rq, int answer)
 				       "has child teams"},
 	};
 
-	if (answer == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
 	if (answer < 0)
-		return reply_failure(rq, answer, "changing a team");
+		return api_failure(rq, answer, "changing a team");
 	if (words[answer].field != NULL)
 		return api_json_refuse(rq, RESOURCE, words[answer].field, words[answer].code,
 				       words[answer].text);
 	return reply_api_error(rq, words[answer].status, "%s", words[answer].text);
 }
 
-/*
- * The common part of the bodies of POST and PATCH. parent_given: `parent_team_id` is there,
- * though it may be null.
- */
-struct team_fields {
-	const char *name, *description;
-	int secret; /* −1: not given */
-	bool parent_given;
-	int64_t parent_id;
-	const char *kept;
-};
-
 /* The parent by its slug, as newer clients of GitHub send it. */
-static int await_parent_slug(struct request *rq, const json_t *body, struct team_fields *w)
+static int await_parent_slug(struct request *rq, const json_t *body, json_t *changes)
 {
 	static const char field[] = "parent_team_slug";
 	struct team_actor who = api_org_actor(rq);
-	enum team_power power;
-	struct team t;
+	const json_t *given = json_object_get(changes, "parent_id");
+	json_t *t;
 	int rc, status = 0;
 	const char *slug = api_json_text(rq, body, RESOURCE, field, false, &status);
 
 	if (status != 0 || slug == NULL)
 		return status;
-	rc = await_team_get(rq->worker->metadb, rq->arena, &who, rq->org->account.id, slug, &t,
-			    &power);
+	rc = await_team_get(rq->worker->metadb, rq->arena, &who, rq->org->account.id, slug, 0,
+			    &t);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up the parent team");
-	if (rc == ERR_NOT_FOUND || (w->parent_given && w->parent_id != t.self.id))
+	if (rc == ERR_NOT_FOUND ||
+	    (given != NULL && json_integer_value(given) != row_int(t, "id")))
 		return api_json_wrong(rq, RESOURCE, field,
 				      "must be a team in the organization, and must match "
 				      "parent_team_id if both are given");
-	w->parent_given = true;
-	w->parent_id = t.self.id;
+	json_object_set(changes, "parent_id", json_object_get(t, "id"));
 	return 0;
 }
 
-static int await_parent(struct request *rq, const json_t *body, struct team_fields *w)
+static json_t *parse_privacy(const json_t *value)
 {
-	const json_t *parent = json_object_get(body, "parent_team_id");
+	const char *text = json_is_string(value) ? json_string_value(value) : "";
 
-	w->parent_given = parent != NULL;
-	w->parent_id = json_integer_value(parent);
-	if (parent != NULL && !json_is_null(parent) && w->parent_id <= 0)
-		return api_json_invalid(rq, RESOURCE, "parent_team_id", "invalid");
-	return await_parent_slug(rq, body, w);
+	if (strcmp(text, "secret") == 0)
+		return json_integer(PRIVACY_SECRET);
+	return strcmp(text, "closed") == 0 ? json_integer(PRIVACY_CLOSED) : NULL;
 }
 
-static int await_wish(struct request *rq, const json_t *body, bool required,
-		      struct team_fields *w)
+/* The common part of the bodies of POST and PATCH. 0, or the status of an error answer. */
+static int await_changes(struct request *rq, const json_t *body, bool creating,
+			 json_t **changes)
 {
-	const char *privacy;
+	static const struct api_field fields[] = {
+		{"description", .max = DESCRIPTION_MAX},
+		{"privacy", .parse = parse_privacy},
+		{0},
+	};
+	json_t *parent = json_object_get(body, "parent_team_id");
 	int status = 0;
+	const char *name = api_json_text(rq, body, RESOURCE, "name", creating, &status);
 
-	w->name = api_json_text(rq, body, RESOURCE, "name", required, &status);
-	w->description =
-		api_json_change(rq, body, RESOURCE, "description", DESCRIPTION_MAX, &status);
-	privacy = api_json_text(rq, body, RESOURCE, "privacy", false, &status);
-	w->kept = api_kept_read(rq, body, &status);
+	*changes = api_changes_read(rq, body, RESOURCE, fields, &status);
 	if (status != 0)
 		return status;
-	if (w->name != NULL && *w->name == '\0')
+	if (name != NULL && *name == '\0')
 		return api_json_invalid(rq, RESOURCE, "name", "invalid");
-	if (w->name != NULL && utf8_count(w->name) > TEAM_NAME_MAX)
+	if (name != NULL && utf8_count(name) > TEAM_NAME_MAX)
 		return api_json_invalid(rq, RESOURCE, "name", "too_long");
-	w->secret = privacy == NULL ? -1 : strcmp(privacy, "secret") == 0;
-	if (w->secret == 0 && strcmp(privacy, "closed") != 0)
-		return api_json_invalid(rq, RESOURCE, "privacy", "invalid");
-	return await_parent(rq, body, w);
+	if (parent != NULL && !json_is_null(parent) && json_integer_value(parent) <= 0)
+		return api_json_invalid(rq, RESOURCE, "parent_team_id", "invalid");
+	json_object_update_new(*changes,
+			       json_pack("{s:s*, s:O*}", "name", name, "parent_id", parent));
+	return await_parent_slug(rq, body, *changes);
 }
 
 /* `maintainers`: logins. */
-static int read_maintainers(struct request *rq, const json_t *body, struct team_new *out)
+static int read_maintainers(struct request *rq, const json_t *body, json_t *fields)
 {
 	const json_t *list = json_object_get(body, "maintainers");
 	size_t count = json_array_size(list);
+	json_t *logins;
 
 	if (list == NULL || json_is_null(list))
 		return 0;
@@ -148,23 +137,24 @@ static int read_maintainers(struct request *rq, const json_t *body, struct team_
 		return api_json_invalid(rq, RESOURCE, "maintainers", "invalid");
 	if (count > TEAM_MAINTAINERS_MAX)
 		return api_json_invalid(rq, RESOURCE, "maintainers", "too_long");
-	out->maintainers = arena_alloc(rq->arena, (count + 1) * sizeof(out->maintainers[0]));
+	logins = json_array();
+	json_object_set_new(fields, "maintainers", logins);
 	for (size_t i = 0; i < count; i++) {
 		const char *login = json_string_value(json_array_get(list, i));
 
 		if (login == NULL)
 			return api_json_invalid(rq, RESOURCE, "maintainers", "invalid");
-		out->maintainers[i] = login_fold(rq->arena, login, strlen(login));
+		json_array_append_new(logins,
+				      json_string(login_fold(rq->arena, login, strlen(login))));
 	}
-	out->maintainer_count = count;
 	return 0;
 }
 
 /*
- * A repository OWNER/NAME of the organization, of which the caller must be an admin: 0, or the
- * status of an error answer.
+ * Adds a repository OWNER/NAME of the organization, of which the caller must be an admin: 0, or
+ * the status of an error answer.
  */
-static int await_repository(struct request *rq, const char *full, int64_t *id)
+static int await_repository(struct request *rq, const char *full, json_t *ids)
 {
 	const struct account *org = &rq->org->account;
 	const char *slash = full != NULL ? strchr(full, '/') : NULL;
@@ -183,24 +173,24 @@ static int await_repository(struct request *rq, const char *full, int64_t *id)
 			"must list only repositories in the organization on which "
 			"you have the admin role, such as %s/NAME",
 			org->login);
-	*id = r.id;
+	json_array_append_new(ids, json_integer(r.id));
 	return 0;
 }
 
 /* `repo_names`, with the role in `permission`. */
-static int await_repositories(struct request *rq, const json_t *body, struct team_new *out)
+static int await_repositories(struct request *rq, const json_t *body, json_t *fields)
 {
 	const json_t *list = json_object_get(body, "repo_names");
 	size_t count = json_array_size(list);
 	int status = 0;
 	const char *permission =
 		api_json_text(rq, body, RESOURCE, "permission", false, &status);
-	int64_t *ids;
+	enum repository_role role = REPOSITORY_READ;
+	json_t *ids;
 
-	out->role = REPOSITORY_READ;
 	if (status != 0)
 		return status;
-	if (permission != NULL && repository_role_parse(permission, &out->role) < 0)
+	if (permission != NULL && repository_role_parse(permission, &role) < 0)
 		return api_json_invalid(rq, RESOURCE, "permission", "invalid");
 	if (list != NULL && !json_is_null(list) && !json_is_array(list))
 		return api_json_invalid(rq, RESOURCE, "repo_names", "invalid");
@@ -208,12 +198,11 @@ static int await_repositories(struct request *rq, const json_t *body, struct tea
 		return api_json_invalid(rq, RESOURCE, "repo_names", "too_long");
 	if (count > 0)
 		status = auth_require_scopes(rq, SCOPE_REPO);
-	ids = arena_alloc(rq->arena, (count + 1) * sizeof(ids[0]));
+	ids = json_array();
+	json_object_update_new(fields,
+			       json_pack("{s:o, s:i}", "repositories", ids, "role", role));
 	for (size_t i = 0; i < count && status == 0; i++)
-		status = await_repository(rq, json_string_value(json_array_get(list, i)),
-					  &ids[i]);
-	out->repositories = ids;
-	out->repository_count = count;
+		status = await_repository(rq, json_string_value(json_array_get(list, i)), ids);
 	return status;
 }
 
@@ -221,27 +210,23 @@ static int await_repositories(struct request *rq, const json_t *body, struct tea
 int api_team_create(struct request *rq)
 {
 	struct team_actor who = api_org_actor(rq);
-	struct team_new wanted = {0};
-	struct team_fields w;
-	json_t *body;
+	json_t *body, *fields;
 	int64_t id;
 	int status;
 
 	status = await_api_json(rq, &body);
 	if (status == 0)
-		status = await_wish(rq, body, true, &w);
+		status = await_changes(rq, body, true, &fields);
 	if (status == 0)
-		status = read_maintainers(rq, body, &wanted);
+		status = read_maintainers(rq, body, fields);
 	if (status == 0)
-		status = await_repositories(rq, body, &wanted);
+		status = await_repositories(rq, body, fields);
 	if (status != 0)
 		return status;
-	wanted.name = w.name;
-	wanted.description = w.description;
-	wanted.parent_id = w.parent_id;
-	wanted.kept = w.kept;
-	wanted.secret = w.secret > 0 || (w.secret < 0 && w.parent_id == 0);
-	status = await_team_create(rq->worker->metadb, &who, rq->org->account.id, &wanted, &id);
+	if (json_object_get(fields, "privacy") == NULL &&
+	    !json_is_integer(json_object_get(fields, "parent_id")))
+		json_object_set_new(fields, "privacy", json_integer(PRIVACY_SECRET));
+	status = await_team_create(rq->worker->metadb, &who, rq->org->account.id, fields, &id);
 	if (status != TEAM_DONE)
 		return refuse_answer(rq, status);
 	return await_api_team_reply(rq, 201, id);
@@ -250,37 +235,30 @@ int api_team_create(struct request *rq)
 int api_team_patch(struct request *rq)
 {
 	struct team_actor who = api_org_actor(rq);
-	struct team_change change;
-	enum team_power power;
-	struct team_fields w;
-	struct team t;
-	json_t *body;
+	json_t *body, *changes, *t;
 	int status;
 
 	status = await_api_json(rq, &body);
 	if (status == 0)
-		status = await_wish(rq, body, false, &w);
+		status = await_changes(rq, body, false, &changes);
 	if (status == 0)
-		status = await_api_team(rq, &t, &power);
+		status = await_api_team(rq, &t);
 	if (status != 0)
 		return status;
-	change = (struct team_change){w.name,	      w.description, w.secret,
-				      w.parent_given, w.parent_id,   w.kept};
-	status = await_team_update(rq->worker->metadb, &who, t.self.id, &change);
+	status = await_team_update(rq->worker->metadb, &who, row_int(t, "id"), changes);
 	if (status != TEAM_DONE)
 		return refuse_answer(rq, status);
-	return await_api_team_reply(rq, 200, t.self.id);
+	return await_api_team_reply(rq, 200, row_int(t, "id"));
 }
 
 int api_team_delete(struct request *rq)
 {
 	struct team_actor who = api_org_actor(rq);
-	enum team_power power;
-	struct team t;
-	int status = await_api_team(rq, &t, &power);
+	json_t *t;
+	int status = await_api_team(rq, &t);
 
 	if (status != 0)
 		return status;
-	status = await_team_delete(rq->worker->metadb, &who, t.self.id);
+	status = await_team_delete(rq->worker->metadb, &who, row_int(t, "id"));
 	return status != TEAM_DONE ? refuse_answer(rq, status) : reply(rq, 204);
 }

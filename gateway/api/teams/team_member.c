@@ -45,12 +45,12 @@ static int read_role(struct request *rq, enum team_role *out)
 	return 0;
 }
 
-int await_api_team_members(struct request *rq, const struct team *t, enum team_role role,
+int await_api_team_members(struct request *rq, int64_t team, enum team_role role,
 			   const struct api_page *page, json_t **json, int64_t *total)
 {
 	struct db_page list;
-	int rc = await_team_member_list(rq->worker->metadb, rq->arena, t->self.id, role,
-					page->offset, page->size, &list);
+	int rc = await_team_member_list(rq->worker->metadb, rq->arena, team, role, page->offset,
+					page->size, &list);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing members of a team");
@@ -61,10 +61,9 @@ int await_api_team_members(struct request *rq, const struct team *t, enum team_r
 
 int api_team_member_list(struct request *rq)
 {
-	enum team_power power;
 	struct api_page page;
 	enum team_role role;
-	struct team t;
+	json_t *t;
 	int64_t total;
 	json_t *json;
 	int rc = read_role(rq, &role);
@@ -72,27 +71,27 @@ int api_team_member_list(struct request *rq)
 	if (rc == 0)
 		rc = api_page_read(rq, &page);
 	if (rc == 0)
-		rc = await_api_team(rq, &t, &power);
+		rc = await_api_team(rq, &t);
 	if (rc == 0)
-		rc = await_api_team_members(rq, &t, role, &page, &json, &total);
+		rc = await_api_team_members(rq, row_int(t, "id"), role, &page, &json, &total);
 	return rc != 0 ? rc : api_page_reply(rq, &page, json, total);
 }
 
-static int reply_membership(struct request *rq, const struct team *t,
-			    const struct account *user, enum team_role role)
+static int reply_membership(struct request *rq, const json_t *t, const struct account *user,
+			    enum team_role role)
 {
 	return api_json_reply(
 		rq, 200,
 		json_pack("{s:o, s:s, s:s}", "url",
-			  json_sprintf("%s/memberships/%s", api_team_url(rq, t), user->login),
+			  json_sprintf("%s%s/memberships/%s", request_base_url(rq),
+				       row_text(t, "url:url"), user->login),
 			  "role", role_word(role), "state", "active"));
 }
 
 /* Team and user of the path: 0, or the status of an error answer. */
-static int await_both(struct request *rq, struct team *t, struct account *user)
+static int await_both(struct request *rq, json_t **t, struct account *user)
 {
-	enum team_power power;
-	int status = await_api_team(rq, t, &power);
+	int status = await_api_team(rq, t);
 
 	if (status == 0)
 		status = await_api_account(rq, "username", 0, user);
@@ -109,27 +108,27 @@ int api_team_membership_get(struct request *rq)
 {
 	struct account user;
 	enum team_role role;
-	struct team t;
+	json_t *t;
 	int rc, status = await_both(rq, &t, &user);
 
 	if (status != 0)
 		return status;
-	rc = await_team_member_get(rq->worker->metadb, t.self.id, user.id, &role);
+	rc = await_team_member_get(rq->worker->metadb, row_int(t, "id"), user.id, &role);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a member of a team");
 	if (role == TEAM_NONE)
 		return reply_api_error(rq, 404, "Not Found");
-	return reply_membership(rq, &t, &user, role);
+	return reply_membership(rq, t, &user, role);
 }
 
 /* 0, or the status of an error answer. */
-static int await_set(struct request *rq, const struct team *t, const struct account *user,
+static int await_set(struct request *rq, const json_t *t, const struct account *user,
 		     enum team_role role)
 {
 	struct team_actor who = api_org_actor(rq);
 	int rc;
 
-	rc = await_team_member_set(rq->worker->metadb, &who, t->self.id, user->id, role);
+	rc = await_team_member_set(rq->worker->metadb, &who, row_int(t, "id"), user->id, role);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_CONFLICT)
@@ -137,7 +136,7 @@ static int await_set(struct request *rq, const struct team *t, const struct acco
 			rq, 403,
 			"%s is not a member of %s, so only an owner can add them "
 			"to a team",
-			user->login, t->organization);
+			user->login, rq->org->account.login);
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403, "You must be a maintainer of the team");
 	return rc < 0 ? reply_failure(rq, rc, "changing a member of a team") : 0;
@@ -148,7 +147,7 @@ int api_team_membership_put(struct request *rq)
 	struct account user;
 	enum team_role role;
 	const char *text;
-	struct team t;
+	json_t *t;
 	json_t *body;
 	int rc, status;
 
@@ -162,13 +161,13 @@ int api_team_membership_put(struct request *rq)
 		return api_json_invalid(rq, RESOURCE, "role", "invalid");
 	status = await_both(rq, &t, &user);
 	if (status == 0)
-		status = await_set(rq, &t, &user, role);
+		status = await_set(rq, t, &user, role);
 	if (status != 0)
 		return status;
-	rc = await_team_member_get(rq->worker->metadb, t.self.id, user.id, &role);
+	rc = await_team_member_get(rq->worker->metadb, row_int(t, "id"), user.id, &role);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a member of a team");
-	return reply_membership(rq, &t, &user, role);
+	return reply_membership(rq, t, &user, role);
 }
 
 /*
@@ -177,20 +176,19 @@ int api_team_membership_put(struct request *rq)
 int api_team_membership_delete(struct request *rq)
 {
 	struct account user;
-	struct team t;
+	json_t *t;
 	int status = await_both(rq, &t, &user);
 
 	if (status == 0)
-		status = await_set(rq, &t, &user, TEAM_NONE);
+		status = await_set(rq, t, &user, TEAM_NONE);
 	return status != 0 ? status : reply(rq, 204);
 }
 
 /* There are none: gateway/api/accounts/invitation.c */
 int api_team_invitation_list(struct request *rq)
 {
-	enum team_power power;
-	struct team t;
-	int status = await_api_team(rq, &t, &power);
+	json_t *t;
+	int status = await_api_team(rq, &t);
 
 	return status != 0 ? status : api_invitation_list(rq);
 }

@@ -12,8 +12,8 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-int await_api_team_packages(struct request *rq, const struct team *t,
-			    const struct api_page *page, json_t **json, int64_t *total)
+int await_api_team_packages(struct request *rq, int64_t team, const struct api_page *page,
+			    json_t **json, int64_t *total)
 {
 	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, false};
 	struct list_part part = {page->offset, page->size};
@@ -23,7 +23,7 @@ int await_api_team_packages(struct request *rq, const struct team *t,
 
 	*total = 0;
 	if (auth_has_scopes(rq, SCOPE_READ_PACKAGES))
-		rc = await_team_packages(rq->worker->metadb, rq->arena, &who, t->self.id, &part,
+		rc = await_team_packages(rq->worker->metadb, rq->arena, &who, team, &part,
 					 &found, &role, total);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing a team's packages");
@@ -37,20 +37,19 @@ int await_api_team_packages(struct request *rq, const struct team *t,
 
 static int await_reply_list(struct request *rq, bool packages)
 {
-	enum team_power power;
 	struct api_page page;
 	json_t *json = NULL;
 	int64_t total = 0;
-	struct team t;
+	json_t *t;
 	int status = api_page_read(rq, &page);
 
 	if (status == 0)
-		status = await_api_team(rq, &t, &power);
+		status = await_api_team(rq, &t);
 	if (status == 0 && packages)
 		status = api_package_filter_scope(rq);
 	if (status == 0)
-		status = (packages ? await_api_team_packages
-				   : await_api_team_repositories)(rq, &t, &page, &json, &total);
+		status = (packages ? await_api_team_packages : await_api_team_repositories)(
+			rq, row_int(t, "id"), &page, &json, &total);
 	return status != 0 ? status : api_page_reply(rq, &page, json, total);
 }
 

@@ -17,13 +17,13 @@
 #include "metadb/accounts/repository_access.h"
 #include "metadb/registry/lookups.h"
 
-int await_api_team_repositories(struct request *rq, const struct team *t,
-				const struct api_page *page, json_t **json, int64_t *total)
+int await_api_team_repositories(struct request *rq, int64_t team, const struct api_page *page,
+				json_t **json, int64_t *total)
 {
 	struct repository_list list;
 	int rc = await_team_repository_list(
 		rq->worker->metadb, rq->arena, rq->caller->account_id,
-		auth_has_scopes(rq, SCOPE_REPO), t->self.id,
+		auth_has_scopes(rq, SCOPE_REPO), team,
 		&(struct list_part){page->offset, page->size}, &list);
 
 	if (rc < 0)
@@ -40,15 +40,14 @@ int api_team_repo_get(struct request *rq)
 {
 	const char *accept = request_header(rq, "Accept");
 	enum repository_role role;
-	enum team_power power;
 	struct repository r;
-	struct team t;
-	int rc, status = await_api_team(rq, &t, &power);
+	json_t *t;
+	int rc, status = await_api_team(rq, &t);
 
 	if (status != 0)
 		return status;
-	rc = await_team_repository_role(rq->worker->metadb, t.self.id, rq->repository->id,
-					&role);
+	rc = await_team_repository_role(rq->worker->metadb, row_int(t, "id"),
+					rq->repository->id, &role);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a team's role");
 	if (role == REPOSITORY_NONE)
@@ -63,14 +62,13 @@ int api_team_repo_get(struct request *rq)
 static int await_set(struct request *rq, enum repository_role role)
 {
 	struct actor who = auth_actor(rq);
-	enum team_power power;
-	struct team t;
-	int rc, status = await_api_team(rq, &t, &power);
+	json_t *t;
+	int rc, status = await_api_team(rq, &t);
 
 	if (status != 0)
 		return status;
-	rc = await_repository_team_set(rq->worker->metadb, &who, rq->repository->id, t.self.id,
-				       role);
+	rc = await_repository_team_set(rq->worker->metadb, &who, rq->repository->id,
+				       row_int(t, "id"), role);
 	status = api_repository_refused(rq, rc, "changing a team's repositories");
 	return status != 0 ? status : reply(rq, 204);
 }
@@ -100,9 +98,8 @@ int api_team_repo_delete(struct request *rq)
 int api_repo_team_list(struct request *rq)
 {
 	struct team_actor who = {.actor = auth_actor(rq)};
-	struct team_list list;
+	struct db_page list;
 	struct api_page page;
-	json_t *array;
 	int rc, status = api_page_read(rq, &page);
 
 	if (status != 0)
@@ -111,15 +108,5 @@ int api_repo_team_list(struct request *rq)
 					page.offset, page.size, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing a repository's teams");
-	array = json_array();
-	for (size_t i = 0; i < list.count; i++) {
-		json_t *json = api_team_json(rq, &list.at[i]);
-
-		json_object_set_new(json, "permission",
-				    json_string(repository_permission_name(list.at[i].on)));
-		api_repository_role_into(json, list.at[i].on);
-		json_object_set_new(json, "access_source", json_string("direct"));
-		json_array_append_new(array, json);
-	}
-	return api_page_reply(rq, &page, array, list.total);
+	return api_objects_reply(rq, &page, &list);
 }

@@ -6,6 +6,7 @@
 
 #include "metadb/accounts/forges.h"
 #include "metadb/keeper/sync/sync.h"
+#include "proto/json/json_arena.h"
 
 /* It has its name, and is still another one at the forge, which has got a new name there. */
 static bool another(const struct team_row *row, const struct wanted_team *w)
@@ -83,56 +84,63 @@ static int refused(struct teams *t, const struct wanted_team *w, int rc)
 	return 0;
 }
 
+static json_t *parent_json(int64_t id)
+{
+	return id == 0 ? json_null() : json_integer(id);
+}
+
 static int await_make(struct teams *t, size_t i, int64_t parent)
 {
 	const struct wanted_team *w = &t->w->team[i];
-	struct team_new wanted = {.name = w->name,
-				  .description = w->description,
-				  .secret = w->secret == 1,
-				  .parent_id = parent};
+	json_t *fields = arena_own_json(
+		t->s->arena, json_pack("{s:s, s:s*, s:i, s:o}", "name", w->name, "description",
+				       w->description, "privacy",
+				       w->secret == 1 ? PRIVACY_SECRET : PRIVACY_CLOSED,
+				       "parent_id", parent_json(parent)));
 
 	if (!sync_report(t->s, SYNC_ADD, "team %s/%s", t->w->login, w->slug))
 		return 0;
 	return refused(
-		t, w,
-		await_team_create(t->s->db, &t->who, t->organization, &wanted, &t->id[i]));
+		t, w, await_team_create(t->s->db, &t->who, t->organization, fields, &t->id[i]));
 }
 
 /* parent: -1 leaves it unchanged. */
 static int await_change(struct teams *t, size_t i, const struct team_row *now, int64_t parent)
 {
 	const struct wanted_team *w = &t->w->team[i];
-	struct team_change c = {.secret = -1, .parent_id = parent};
+	json_t *c = arena_own_json(t->s->arena, json_object());
 	const char *what = "";
 	int rc;
 
 	t->id[i] = now->id;
 	if (strcmp(w->name, now->name) != 0 &&
 	    (t->s->forge != NULL || strcmp(w->name, w->slug) != 0)) {
-		c.name = w->name;
+		json_object_set_new(c, "name", json_string(w->name));
 		what = arena_printf(t->s->arena, "%s name", what);
 	}
 	if (w->description != NULL && strcmp(w->description, now->description) != 0) {
-		c.description = w->description;
+		json_object_set_new(c, "description", json_string(w->description));
 		what = arena_printf(t->s->arena, "%s description", what);
 	}
 	if (w->secret >= 0 && (w->secret == 1) != now->secret) {
-		c.secret = w->secret;
+		json_object_set_new(c, "privacy",
+				    json_integer(w->secret ? PRIVACY_SECRET : PRIVACY_CLOSED));
 		what = arena_printf(t->s->arena, "%s privacy", what);
 	}
 	if (w->moves && parent >= 0 && parent != now->parent_id) {
-		c.moves = true;
+		json_object_set_new(c, "parent_id", parent_json(parent));
 		what = arena_printf(t->s->arena, "%s parent", what);
 	}
 	if (*what == '\0' ||
 	    !sync_report(t->s, SYNC_CHANGE, "team %s/%s:%s", t->w->login, w->slug, what))
 		return 0;
-	rc = await_team_update(t->s->db, &t->who, now->id, &c);
-	if ((rc == TEAM_NAME_TAKEN || rc == TEAM_NAME_EMPTY) && c.moves &&
-	    t->s->forge != NULL) {
+	rc = await_team_update(t->s->db, &t->who, now->id, c);
+	if ((rc == TEAM_NAME_TAKEN || rc == TEAM_NAME_EMPTY) &&
+	    json_object_get(c, "parent_id") != NULL && t->s->forge != NULL) {
 		(void)refused(t, w, rc);
-		c.name = NULL; /* the move still applies, because it changes access */
-		rc = await_team_update(t->s->db, &t->who, now->id, &c);
+		/* The move still applies, because it changes access. */
+		json_object_del(c, "name");
+		rc = await_team_update(t->s->db, &t->who, now->id, c);
 	}
 	return refused(t, w, rc);
 }
@@ -281,9 +289,9 @@ static int await_free_names(struct teams *t)
 
 	for (size_t i = 0; i < t->rows->teams && rc >= 0; i++) {
 		const struct team_row *row = &t->rows->team[i];
-		struct team_change c = {.secret = -1};
 		const struct wanted_team *own = NULL;
 		bool needed = false;
+		json_t *c;
 
 		for (size_t k = 0; k < t->w->teams; k++) {
 			const struct wanted_team *w = &t->w->team[k];
@@ -297,9 +305,10 @@ static int await_free_names(struct teams *t)
 		if (!needed ||
 		    (own == NULL ? t->s->keeps : strcasecmp(own->name, row->name) == 0))
 			continue;
-		c.name = arena_printf(t->s->arena, "%.70s-old-%lld", row->slug,
-				      (long long)row->id);
-		rc = await_team_update(t->s->db, &t->who, row->id, &c);
+		c = json_pack("{s:o}", "name",
+			      json_sprintf("%.70s-old-%lld", row->slug, (long long)row->id));
+		rc = await_team_update(t->s->db, &t->who, row->id, c);
+		json_decref(c);
 	}
 	return rc < 0 ? rc : 0;
 }

@@ -146,3 +146,31 @@ BEGIN
 	UPDATE bucket_state SET old_keeper_at = now() WHERE old_keeper_at NOT BETWEEN now() - p_age AND now() + p_age;
 	RETURN CASE WHEN registry_is_copy() THEN false ELSE bucket_write_due(p_age) END;
 END $$;
+
+-- team_add() and team_edit() with a parameter for each field.
+CREATE OR REPLACE FUNCTION team_make(who actor, site boolean, organization bigint, its_name text,
+	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer, fields jsonb,
+	repositories bigint[], its_role smallint, OUT status smallint, OUT id bigint)
+LANGUAGE sql AS $$
+	SELECT * FROM team_add(who, site, organization, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'description', its_description, 'privacy', its_privacy, 'parent_id', parent, 'maintainers', maintainers,
+		'repositories', repositories, 'role', its_role)) || jsonb_build_object('kept', coalesce(fields, '{}')),
+		most)
+$$;
+
+CREATE OR REPLACE FUNCTION team_create(who actor, site boolean, organization bigint, its_name text,
+	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer,
+	OUT status smallint, OUT id bigint)
+LANGUAGE sql AS $$
+	SELECT * FROM team_add(who, site, organization, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'description', its_description, 'privacy', its_privacy, 'parent_id', parent,
+		'maintainers', maintainers)), most)
+$$;
+
+CREATE OR REPLACE FUNCTION team_update(who actor, site boolean, which bigint, its_name text,
+	its_description text, its_privacy smallint, moves boolean, parent bigint)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT team_edit(who, site, which, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'description', its_description, 'privacy', its_privacy))
+		|| CASE WHEN moves THEN jsonb_build_object('parent_id', parent) ELSE '{}' END)
+$$;

@@ -59,16 +59,27 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- Creates a team. An actor who is a member becomes a maintainer.
+-- Stores the fields that need no checks, for a new team or a change.
+CREATE OR REPLACE FUNCTION team_store(which bigint, changes jsonb) RETURNS void LANGUAGE sql AS $$
+	UPDATE team SET description = coalesce(changes ->> 'description', description),
+		kept = kept_merged(kept, changes), updated_at = now()
+	WHERE id = which
+$$;
+
+-- Creates a team. An actor who is a member becomes a maintainer. `fields` has the values by column name, and may have
+-- `maintainers` (logins) and `repositories` (IDs), on which the team gets `role`. The caller has checked that the actor
+-- may grant it.
 -- status: 0 done, 1 the actor is not in the organization, 2 the name is taken, 3 to 7 as in team_parent_check(), 8 a
--- secret team cannot have a parent or children, 9 one of `maintainers` (logins) is not a member, 10 too many teams, 11
--- the name gives an empty slug.
-CREATE OR REPLACE FUNCTION team_create(who actor, site boolean, organization bigint, its_name text,
-	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer,
+-- secret team cannot have a parent or children, 9 one of the maintainers is not a member, 10 too many teams, 11 the
+-- name gives an empty slug.
+CREATE OR REPLACE FUNCTION team_add(who actor, site boolean, organization bigint, fields jsonb, most integer,
 	OUT status smallint, OUT id bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
+	n team := jsonb_populate_record(NULL::team, fields);
+	maintainers text[] := ARRAY(SELECT DISTINCT jsonb_array_elements_text(fields -> 'maintainers'));
 	people bigint[];
+	one bigint;
 BEGIN
 	IF organization_power(who, site, organization) = 0 THEN
 		status := 1;
@@ -78,70 +89,73 @@ BEGIN
 		ON m.account_id = a.id AND m.organization_id = organization
 		WHERE a.login = ANY (maintainers) AND a.deleted_at IS NULL ORDER BY a.id);
 	status := CASE
-		WHEN team_slug(its_name) = '' THEN 11
-		WHEN cardinality(people) <> cardinality(ARRAY(SELECT DISTINCT unnest(maintainers))) THEN 9
-		WHEN parent IS NOT NULL AND its_privacy = 1 THEN 8
-		WHEN parent IS NOT NULL THEN team_parent_check(who, site, organization, 0, parent)
+		WHEN team_slug(n.name) = '' THEN 11
+		WHEN cardinality(people) <> cardinality(maintainers) THEN 9
+		WHEN n.parent_id IS NOT NULL AND n.privacy = :PRIVACY_SECRET THEN 8
+		WHEN n.parent_id IS NOT NULL THEN team_parent_check(who, site, organization, 0, n.parent_id)
 		WHEN (SELECT count(*) FROM team t WHERE t.organization_id = organization) >= most THEN 10
 		ELSE 0 END;
 	IF status <> 0 THEN
 		RETURN;
 	END IF;
-	INSERT INTO team (organization_id, slug, name, description, privacy, parent_id)
-	VALUES (organization, team_slug(its_name), its_name, coalesce(its_description, ''), its_privacy, parent)
+	INSERT INTO team (organization_id, slug, name, privacy, parent_id)
+	VALUES (organization, team_slug(n.name), n.name, coalesce(n.privacy, :PRIVACY_CLOSED), n.parent_id)
 	ON CONFLICT (organization_id, slug) DO NOTHING RETURNING team.id INTO id;
 	IF NOT FOUND THEN
 		status := 2;
 		RETURN;
 	END IF;
+	PERFORM team_store(id, fields);
 	INSERT INTO team_path (team_id, ancestor_id, depth) VALUES (id, id, 0);
 	INSERT INTO team_path (team_id, ancestor_id, depth)
-	SELECT id, p.ancestor_id, p.depth + 1 FROM team_path p WHERE p.team_id = parent;
+	SELECT id, p.ancestor_id, p.depth + 1 FROM team_path p WHERE p.team_id = n.parent_id;
 	INSERT INTO team_member (team_id, account_id, role)
-	SELECT id, m.account_id, 2 FROM membership m WHERE m.organization_id = organization
+	SELECT id, m.account_id, :TEAM_MAINTAINER FROM membership m WHERE m.organization_id = organization
 	AND (m.account_id = ANY (people) OR m.account_id = who.account_id);
 	PERFORM record(who, 'team.create', organization, NULL, jsonb_build_object('team', id,
-		'slug', team_slug(its_name), 'parent', parent, 'maintainers', people));
+		'slug', team_slug(n.name), 'parent', n.parent_id, 'maintainers', people));
+	FOR one IN SELECT jsonb_array_elements_text(fields -> 'repositories') LOOP
+		IF repository_team_set(who, one, id, (fields ->> 'role')::smallint) <> 0 THEN
+			RAISE EXCEPTION 'repository % was transferred to another owner', one USING ERRCODE = 'PH404';
+		END IF;
+	END LOOP;
 END $$;
 
--- Updates a team. NULL leaves a value unchanged, and the parent is set if `moves` is.
--- 0 done, 1 the actor cannot see the team, 2 to 11 as in team_create(), 12 the actor does not maintain it.
-CREATE OR REPLACE FUNCTION team_update(who actor, site boolean, which bigint, its_name text,
-	its_description text, its_privacy smallint, moves boolean, parent bigint)
+-- Updates a team. `changes` has the new values by column name; a parent_id of null moves it to the top level.
+-- 0 done, 1 the actor cannot see the team, 2 to 11 as in team_add(), 12 the actor does not maintain it.
+CREATE OR REPLACE FUNCTION team_edit(who actor, site boolean, which bigint, changes jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	t team;
+	n team;
 	power smallint;
 	refused smallint := 0;
 BEGIN
 	PERFORM organization_power(who, site, (SELECT organization_id FROM team WHERE id = which));
 	SELECT * INTO t FROM team WHERE id = which;
 	power := team_power(who, site, which);
-	IF NOT moves THEN
-		parent := t.parent_id;
-	END IF;
-	IF parent IS DISTINCT FROM t.parent_id AND parent IS NOT NULL THEN
-		refused := team_parent_check(who, site, t.organization_id, which, parent);
+	n := jsonb_populate_record(t, changes);
+	n.slug := coalesce(team_slug(changes ->> 'name'), t.slug);
+	IF n.parent_id IS DISTINCT FROM t.parent_id AND n.parent_id IS NOT NULL THEN
+		refused := team_parent_check(who, site, t.organization_id, which, n.parent_id);
 	END IF;
 	refused := CASE WHEN power = 0 THEN 1 WHEN power < 2 THEN 12 WHEN refused <> 0 THEN refused
-		WHEN coalesce(its_privacy, t.privacy) = 1 AND (parent IS NOT NULL
+		WHEN n.privacy = :PRIVACY_SECRET AND (n.parent_id IS NOT NULL
 			OR EXISTS (SELECT FROM team c WHERE c.parent_id = which)) THEN 8
-		WHEN team_slug(its_name) = '' THEN 11 ELSE 0 END;
+		WHEN n.slug = '' THEN 11 ELSE 0 END;
 	IF refused <> 0 THEN
 		RETURN refused;
 	ELSIF EXISTS (SELECT FROM team o WHERE o.organization_id = t.organization_id
-		      AND o.slug = team_slug(its_name) AND o.id <> which) THEN
+		      AND o.slug = n.slug AND o.id <> which) THEN
 		RETURN 2;
 	END IF;
-	UPDATE team SET name = coalesce(its_name, name), slug = coalesce(team_slug(its_name), slug),
-		description = coalesce(its_description, description),
-		privacy = coalesce(its_privacy, privacy), parent_id = parent, updated_at = now()
-	WHERE id = which;
-	IF parent IS DISTINCT FROM t.parent_id THEN
-		PERFORM team_move(which, parent);
+	UPDATE team SET name = n.name, slug = n.slug, privacy = n.privacy, parent_id = n.parent_id WHERE id = which;
+	PERFORM team_store(which, changes);
+	IF n.parent_id IS DISTINCT FROM t.parent_id THEN
+		PERFORM team_move(which, n.parent_id);
 	END IF;
 	PERFORM record(who, 'team.update', t.organization_id, NULL, jsonb_build_object('team', which,
-		'slug', coalesce(team_slug(its_name), t.slug), 'parent', parent));
+		'slug', n.slug, 'parent', n.parent_id));
 	RETURN 0;
 END $$;
 
@@ -244,26 +258,4 @@ BEGIN
 			WHERE p.ancestor_id = which AND m.account_id = person)
 		OR EXISTS (SELECT FROM team t JOIN membership m ON m.organization_id = t.organization_id
 			WHERE t.id = which AND m.account_id = person AND m.role = 2);
-END $$;
-
--- team_create() that also gives the team a role on these repositories of the organization. The caller has checked that
--- the actor may grant it.
-CREATE OR REPLACE FUNCTION team_make(who actor, site boolean, organization bigint, its_name text,
-	its_description text, its_privacy smallint, parent bigint, maintainers text[], most integer, fields jsonb,
-	repositories bigint[], its_role smallint, OUT status smallint, OUT id bigint)
-LANGUAGE plpgsql AS $$
-DECLARE
-	one bigint;
-BEGIN
-	SELECT c.status, c.id INTO status, id FROM team_create(who, site, organization, its_name, its_description,
-		its_privacy, parent, maintainers, most) c;
-	IF status <> 0 THEN
-		RETURN;
-	END IF;
-	FOREACH one IN ARRAY repositories LOOP
-		IF repository_team_set(who, one, id, its_role) <> 0 THEN
-			RAISE EXCEPTION 'repository % was transferred to another owner', one USING ERRCODE = 'PH404';
-		END IF;
-	END LOOP;
-	status := kept_set(status, 2::smallint, id, fields);
 END $$;
