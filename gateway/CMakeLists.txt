@@ -103,6 +103,7 @@ packhouse_program(packhouse-gateway
 	upstream/backoff.c upstream/slots.c upstream/token_cache.c upstream/upstream.c upstream/url.c
 	transfer/blob_cache.c transfer/blob_read.c transfer/config_read.c transfer/inspect.c transfer/rehash.c
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
+	transfer/bucket_faults.c transfer/object_check.c
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c
 	text/markdown.c web/asset.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing

@@ -227,6 +227,7 @@ static void report_problems(struct worker_process *p)
 		strftime(expiry, sizeof(expiry), "its TLS certificate is valid until %FT%TZ",
 			 &tm);
 	problem_set(PROBLEM_CERTIFICATE_EXPIRING, expiry);
+	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE, bucket_key_file_reload(w->bucket));
 }
 
 static void on_tick(void *arg)

@@ -55,3 +55,6 @@ int reply_range_unsatisfiable(struct request *rq, int64_t size);
 /* Sends `lead` and then the piece that was read last, and releases that piece. */
 int await_blob_send_piece(struct request *rq, struct blob_reader *r, const char *lead,
 			  const struct store_bytes *piece) MUST_CHECK;
+
+/* 503 for a push that cannot reach the bucket. */
+int reply_bucket_failure(struct request *rq);

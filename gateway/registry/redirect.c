@@ -10,11 +10,15 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/host.h"
+#include "gateway/transfer/object_check.h"
 #include "gateway/transfer/object_read.h"
 #include "metadb/objects/reads.h"
 #include "proto/base/metrics.h"
 #include "proto/outgoing/outgoing.h"
 #include "storage/bucket/bucket.h"
+
+#define CHECK_MS    10000
+#define CHECK_SLOTS 1024
 
 /*
  * A browser would need CORS headers from the bucket. The object has another ETag than the blob,
@@ -55,6 +59,30 @@ static bool receives_credentials(struct request *rq, const char *url)
 	       is_within(host, host_normalize(rq->arena, rq->head->host.data));
 }
 
+/*
+ * With bucket.redirect=all, no gateway or keeper would notice that an object is gone. A worker
+ * therefore checks each object every CHECK_MS, and serves the blob itself after a failure.
+ */
+static bool await_recently_confirmed(struct worker *w, const struct digest *d)
+{
+	static struct check {
+		uint64_t hash;
+		int64_t until_ms;
+		bool confirmed;
+	} checks[CHECK_SLOTS];
+	struct check *c;
+	uint64_t hash;
+	bool confirmed;
+
+	memcpy(&hash, d->bytes, sizeof(hash));
+	c = &checks[hash % CHECK_SLOTS];
+	if (c->hash == hash && clock_now_ms() < c->until_ms)
+		return c->confirmed;
+	confirmed = await_object_confirmed(w, d);
+	*c = (struct check){hash, clock_now_ms() + CHECK_MS, confirmed};
+	return confirmed;
+}
+
 int await_blob_redirect(struct request *rq, const struct blob_info *blob, enum range_kind range)
 {
 	enum bucket_redirect mode = bucket_redirect();
@@ -68,7 +96,9 @@ int await_blob_redirect(struct request *rq, const struct blob_info *blob, enum r
 	if (await_blob_object(rq->worker->metadb, rq->arena, &blob->digest, &object) < 0 ||
 	    !object.stored || !object.reachable ||
 	    await_bucket_presign(rq->worker->bucket, rq->arena, object.key, &url, NULL) < 0 ||
-	    receives_credentials(rq, url))
+	    receives_credentials(rq, url) ||
+	    (mode == BUCKET_REDIRECT_ALL &&
+	     !await_recently_confirmed(rq->worker, &blob->digest)))
 		return 0;
 	metric_inc(M_BLOB_READS_REDIRECT);
 	reply_header(rq, "Location", "%s", url);

@@ -18,6 +18,7 @@
 #include "gateway/text/etag.h"
 #include "gateway/transfer/blob_cache.h"
 #include "gateway/transfer/blob_read.h"
+#include "gateway/transfer/object_check.h"
 #include "gateway/transfer/object_read.h"
 #include "gateway/transfer/object_usage.h"
 #include "metadb/cluster/map_watch.h"
@@ -45,8 +46,10 @@ static int await_row(struct request *rq, const struct digest *d, const struct sl
 	bool get = request_is(rq, METHOD_GET);
 	int rc;
 
-	if (!get && auth_may(rq, ACTION_PUSH))
-		return await_blob_protect(db, rq->package_id, d, out);
+	if (!get && auth_may(rq, ACTION_PUSH)) {
+		rc = await_blob_protect(db, rq->package_id, d, out);
+		return rc < 0 ? rc : await_cold_object_check(rq->worker, d);
+	}
 	if (held != NULL && auth_cache_has_blob(db, rq->arena, held, d)) {
 		*out = (struct blob_info){.digest = *d, .size = cached->len};
 		return 0;

@@ -19,6 +19,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
 #include "gateway/transfer/inspect.h"
+#include "gateway/transfer/object_check.h"
 #include "metadb/registry/manifests.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
@@ -195,6 +196,9 @@ static int await_put(struct request *rq, void *arg)
 
 	put->wanted->target = auth_target(rq);
 	put->wanted->pusher_role = rq->permissions.role;
+	rc = await_manifest_objects_check(rq->worker, rq->arena, put->wanted, &put->done);
+	if (rc < 0) /* the check is no confirmation of cached permissions */
+		return rq->cached_auth != NULL && rc == ERR_NOT_FOUND ? ERR_STALE_RIGHTS : rc;
 	await_failpoint(FP_MANIFEST_BEFORE);
 	rc = await_manifest_put(rq->worker->metadb, rq->arena, &who, put->wanted, &put->done);
 	await_failpoint(FP_MANIFEST_DONE);
@@ -302,6 +306,12 @@ static int await_record(struct request *rq, const struct manifest_body *body,
 			"an index may be nested at most 16 levels deep and have at most "
 			"20000 entries, including those of its nested indexes; list the "
 			"images directly, or split the index");
+	if (rc == -EREMOTEIO)
+		return reply_bucket_failure(rq);
+	if (rc == -EAGAIN)
+		return reply_error(rq, UNAVAILABLE,
+				   "a layer has changed in the registry's bucket and is being "
+				   "verified; try again later, or push the layers again");
 	if (rc == ERR_DENIED)
 		return await_quota_exceeded(rq, "manifest");
 	if (rc == ERR_FIXED_TAG)

@@ -31,8 +31,9 @@
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/transfer/bucket_faults.h"
+#include "gateway/transfer/object_check.h"
 #include "gateway/transfer/rehash.h"
-#include "gateway/transfer/upload_object.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/blobs.h"
 #include "metadb/transfer/chunk_fill.h"
@@ -84,13 +85,22 @@ static int reply_blob(struct request *rq, const struct digest *d)
 	return reply(rq, 201);
 }
 
+int reply_bucket_failure(struct request *rq)
+{
+	if (bucket_writable())
+		return reply_error(
+			rq, UNAVAILABLE,
+			"the registry cannot write the blob to its bucket; try again later");
+	return reply_error(rq, UNAVAILABLE,
+			   "the registry accepts no layers, because bucket.mode is primary and "
+			   "bucket.read_only is set; an administrator must change one of them");
+}
+
 /* Like reply_failure(), but reports full disks and a failing bucket as such. */
 static int reply_storage_failure(struct request *rq, int rc, const char *doing)
 {
 	if (rc == -EREMOTEIO)
-		return reply_error(
-			rq, UNAVAILABLE,
-			"the registry cannot write the blob to its bucket; try again later");
+		return reply_bucket_failure(rq);
 	if (rc == ERR_UNAVAILABLE && store_client_full(rq->worker->store))
 		rc = ERR_FULL;
 	return reply_failure(rq, rc, doing);
@@ -332,11 +342,11 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 		/* A repeated PUT succeeds if the first one has committed the blob. */
 		rc = await_blob_protect(rq->worker->metadb, rq->package_id, p->digest, &blob);
 		if (rc == 0)
-			rc = await_upload_object_exists(rq->worker, p->digest);
+			rc = await_object_check(rq->worker, p->digest);
 		if (rc == 0)
 			return reply_blob(rq, p->digest);
 		if (rc != ERR_NOT_FOUND)
-			return reply_failure(rq, rc, "looking up the blob");
+			return reply_storage_failure(rq, rc, "looking up the blob");
 	}
 	/* Rehashing has found that the disks lost a chunk, so the client must start again. */
 	if (u != NULL && rc == ERR_NOT_FOUND && p->step == STEP_OPEN &&
@@ -512,9 +522,9 @@ static int await_try_mount(struct request *rq, const char *digest, struct digest
 
 	if (status != 0)
 		return status;
-	rc = await_upload_object_exists(rq->worker, d);
+	rc = await_mount(rq, d);
 	if (rc == 0)
-		rc = await_mount(rq, d);
+		rc = await_object_check(rq->worker, d);
 	if (rc == 0)
 		return reply_blob(rq, d);
 	if (rc == ERR_DENIED)
@@ -522,7 +532,7 @@ static int await_try_mount(struct request *rq, const char *digest, struct digest
 	/* Starting the upload authorizes again, and reports a reserved name. */
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT || rc == ERR_FIXED_TAG)
 		return 0;
-	return reply_failure(rq, rc, "mounting the blob");
+	return reply_storage_failure(rq, rc, "mounting the blob");
 }
 
 int v2_upload_start(struct request *rq)
@@ -558,6 +568,9 @@ int v2_upload_start(struct request *rq)
 	if (!store_client_writable(rq->worker->store))
 		return reply_storage_failure(rq, ERR_UNAVAILABLE,
 					     "finding a quorum of storage daemons");
+	if (bucket_mode() == BUCKET_PRIMARY &&
+	    (rc = bucket_writable() ? await_bucket_outage(rq->worker) : -EREMOTEIO) < 0)
+		return reply_storage_failure(rq, rc, "checking the bucket");
 	p.upload = arena_alloc(rq->arena, sizeof(*p.upload));
 	status = await_auth_cached_run(rq, await_create_session, &p, &rc);
 	if (status != 0)

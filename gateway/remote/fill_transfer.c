@@ -9,7 +9,7 @@
 #include "gateway/remote/blob_download.h"
 #include "gateway/remote/fill_private.h"
 #include "gateway/request/worker.h"
-#include "gateway/transfer/upload_object.h"
+#include "gateway/transfer/object_check.h"
 #include "gateway/transfer/upload_stream.h"
 #include "metadb/registry/quotas.h"
 #include "storage/client/client.h"
@@ -66,13 +66,13 @@ static int64_t await_source_read(void *arg, void *data, size_t capacity)
 static int await_link_sibling(struct fill_transfer *t)
 {
 	struct fill *f = t->fill;
-	int rc = await_upload_object_exists(f->worker, &t->spec.digest);
+	int rc = await_object_check(f->worker, &t->spec.digest);
 
 	if (rc == 0)
 		rc = await_blob_download_head(&t->download);
 	if (rc == 0)
 		rc = await_fill_commit(f->worker->metadb, &f->claim, NULL, !f->spec.job);
-	return rc == 0 ? 1 : rc == ERR_NOT_FOUND ? 0 : rc;
+	return rc == 0 ? 1 : rc == ERR_NOT_FOUND || rc == -EREMOTEIO ? 0 : rc;
 }
 
 /* Checks that the blob can be stored, and starts the download. */

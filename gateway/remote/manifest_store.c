@@ -7,6 +7,7 @@
 #include "gateway/registry/labels.h"
 #include "gateway/remote/fill.h"
 #include "gateway/request/worker.h"
+#include "gateway/transfer/object_check.h"
 #include "gateway/upstream/list.h"
 #include "metadb/registry/quotas.h"
 #include "metadb/remotes/cache_refs.h"
@@ -227,6 +228,11 @@ int await_manifest_store(struct manifest_source *s, const struct manifest_body *
 		record.pusher_role = ROLE_ADMIN;
 	else /* another registry's labels must not link a repository here */
 		record.source = NULL;
+	/* A later run of the rule downloads the blobs that the keeper has then marked as lost.
+	 */
+	if (!target->sparse &&
+	    (rc = await_manifest_objects_check(s->worker, s->arena, &record, out)) < 0)
+		return rc == -ECANCELED ? rc : ERR_UNAVAILABLE;
 	rc = await_manifest_put(s->worker->metadb, s->arena, &owner, &record, out);
 	if (rc == ERR_NOT_FOUND && manifest_retype(&m->parsed, out)) {
 		manifest_collect_references(s->arena, &m->parsed, &record);

@@ -1,7 +1,8 @@
 /*
  * A large object is streamed: the reader fills one buffer, and does not read the socket again
  * until the caller asks for the next. A small object is read whole and verified, and every
- * range is then served from that copy.
+ * range is then served from that copy. A large object that is read from its start is hashed on
+ * the way, and its last piece is withheld if the digest is wrong.
  */
 #include "gateway/transfer/object_read.h"
 
@@ -23,6 +24,7 @@ struct object_reader {
 	struct bucket_reader *stream;
 	uint64_t offset, left; /* the unread part of the stream */
 	struct buf *whole;     /* a small object, verified */
+	struct hasher hash;    /* of the bytes from the start that were read without a gap */
 };
 
 struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
@@ -36,6 +38,7 @@ struct object_reader *object_reader_new(struct worker *w, const struct blob_info
 		.key = xstrdup(key),
 		.timeout_ms = timeout_ms > 0 ? timeout_ms : w->set->bucket_timeout,
 	};
+	hasher_init(&r->hash, blob->digest.algorithm);
 	return r;
 }
 
@@ -54,7 +57,9 @@ static int fail(const struct object_reader *r, int rc, const char *reason)
 static int fail_stream(const struct object_reader *r, int rc)
 {
 	if (rc != -ECANCELED)
-		object_usage_add(r->worker->object_usage, r->blob, OBJECT_UNREADABLE);
+		object_usage_add(r->worker->object_usage, r->blob,
+				 rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? OBJECT_CORRUPT
+									  : OBJECT_UNREADABLE);
 	return fail(r, rc, bucket_reader_error(r->stream)->reason);
 }
 
@@ -97,11 +102,17 @@ static int await_fill(struct object_reader *r, struct buf *b)
 	return 0;
 }
 
-static int verify(const struct object_reader *r, const struct buf *b)
+/* Call it for each filled buffer. It compares the digest after the last one. */
+static int verify(struct object_reader *r, const struct buf *b)
 {
 	struct digest actual;
 
-	digest_of(r->blob->digest.algorithm, b->data, b->len, &actual);
+	if (r->offset - b->len != r->hash.total || r->offset + r->left != r->blob->size)
+		return 0;
+	hasher_add(&r->hash, b->data, b->len);
+	if (r->left > 0)
+		return 0;
+	hasher_digest(&r->hash, &actual);
 	if (digest_equal(&actual, &r->blob->digest))
 		return 0;
 	object_usage_add(r->worker->object_usage, r->blob, OBJECT_CORRUPT);
@@ -146,6 +157,8 @@ static int await_next_piece(struct object_reader *r, uint64_t offset, uint64_t l
 	if (rc < 0)
 		return fail_memory(r, rc);
 	rc = await_fill(r, b);
+	if (rc == 0)
+		rc = verify(r, b);
 	if (rc < 0)
 		buf_unref(b);
 	else

@@ -9,9 +9,9 @@
 #include <sys/param.h>
 
 #include "gateway/request/worker.h"
+#include "gateway/transfer/bucket_faults.h"
+#include "gateway/transfer/object_check.h"
 #include "metadb/objects/objects.h"
-#include "metadb/objects/state.h"
-#include "metadb/registry/blobs.h"
 #include "metadb/transfer/copy.h"
 #include "metadb/transfer/marker.h"
 #include "proto/base/log.h"
@@ -21,8 +21,6 @@
 #define UNSENT_PARTS_MAX 8
 /* The most that a task holds of buffers.budget while the bucket does not read its request. */
 #define SENDER_BYTES ((size_t)(STORE_READER_WINDOW + 1) * WIRE_PIECE_MAX)
-/* The least time between two requests of one worker for a test of the bucket. */
-#define TEST_INTERVAL_MS 2000
 
 struct sender {
 	struct upload_object *object;
@@ -51,11 +49,6 @@ struct upload_object {
 static size_t objects_open, senders_running;
 static size_t offered_bytes;
 
-static bool object_required(void)
-{
-	return bucket_mode() == BUCKET_PRIMARY && bucket_writable();
-}
-
 /* A blob of exactly one part is sent with a single PUT, so part 1 waits for one more byte. */
 static unsigned complete_parts(uint64_t size)
 {
@@ -67,7 +60,7 @@ struct upload_object *upload_object_new(struct worker *w, const struct upload *u
 	struct upload_object *o;
 	struct arena *a;
 
-	if (w->bucket == NULL || !object_required())
+	if (w->bucket == NULL || bucket_mode() != BUCKET_PRIMARY)
 		return NULL;
 	a = arena_new();
 	o = arena_alloc(a, sizeof(*o));
@@ -221,29 +214,17 @@ static void add_parts(struct upload_object *o, uint64_t size, unsigned parts)
 	start_sender(o);
 }
 
-/* Has a keeper test the bucket, so that the status shows the failure until it has ended. */
-static int await_request_test(struct worker *w)
-{
-	static int64_t next_ms;
-
-	if (clock_now_ms() < next_ms)
-		return 0;
-	next_ms = clock_now_ms() + TEST_INTERVAL_MS;
-	return await_bucket_marker_request(w->metadb);
-}
-
 /* Maps a result of metadb/transfer, which o->error describes, to the codes of this module. */
 static int await_report(struct upload_object *o, int rc)
 {
 	const struct upload *u = &o->upload;
-	char quoted[1024];
 
 	if (rc == 0 || rc == -ECANCELED)
 		return rc;
-	log_warn("cannot copy an upload to the bucket", "upload=%s why=%s", u->id,
-		 log_quote(quoted, sizeof(quoted), o->error.reason, strlen(o->error.reason)));
 	if (rc != ERR_NOT_FOUND)
-		return await_request_test(o->worker) == -ECANCELED ? -ECANCELED : -EREMOTEIO;
+		return await_bucket_write_failed(o->worker, o->size, &o->error);
+	log_warn("cannot copy an upload to the bucket, because it has ended or lost a chunk",
+		 "upload=%s", u->id);
 	rc = await_upload_cancel(o->worker->metadb, u->id, u->package_id, u->account_id);
 	return rc == -ECANCELED ? rc : ERR_NOT_FOUND;
 }
@@ -295,8 +276,8 @@ int await_upload_object_prepare(struct upload_object *o)
 	return rc == -ECANCELED ? rc : rc == 0;
 }
 
-int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
-			       const struct digest *digest)
+static int await_complete(struct upload_object *o, const struct upload *u, const char *key,
+			  const struct digest *digest)
 {
 	struct copy_target target = {u->gen, key, u->gen};
 	uint64_t size = u->size;
@@ -329,9 +310,22 @@ int await_upload_object_finish(struct upload_object *o, const struct upload *u, 
 		o, await_copy_object(o->worker->transfer, &target, size, digest, &o->error));
 }
 
-int await_upload_object_exists(struct worker *w, const struct digest *digest)
+int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
+			       const struct digest *digest)
 {
-	int rc = object_required() ? await_blob_in_bucket(w->metadb, digest) : 1;
+	int rc;
 
-	return rc == 0 ? ERR_NOT_FOUND : MIN(rc, 0);
+	o->size = u->size;
+	rc = await_complete(o, u, key, digest);
+	if (rc == 0)
+		bucket_write_succeeded(u->size);
+	return rc;
+}
+
+int await_upload_object_confirm(struct upload_object *o, const struct digest *digest)
+{
+	int rc = await_object_check(o->worker, digest);
+
+	/* The blob has just become cold or lost, so a repeated request writes the object. */
+	return rc == ERR_NOT_FOUND ? -EREMOTEIO : rc;
 }

@@ -43,9 +43,6 @@ int await_upload_object_prepare(struct upload_object *o) MUST_CHECK;
 /* Completes the object of the sealed upload `u`. `key` is from struct upload_seal. */
 int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
 			       const struct digest *digest) MUST_CHECK;
-
-/*
- * For requests that acknowledge an existing blob without storing it, such as a mount. Returns
- * ERR_NOT_FOUND if pushes must reach the bucket and the blob has not, 0, or a database error.
- */
-int await_upload_object_exists(struct worker *w, const struct digest *digest) MUST_CHECK;
+/* Replaces that call if the seal has found the blob in the bucket: see object_check.h. */
+int await_upload_object_confirm(struct upload_object *o,
+				const struct digest *digest) MUST_CHECK;

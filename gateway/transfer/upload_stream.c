@@ -476,7 +476,7 @@ static int await_seal(struct upload_stream *s, unsigned n, const struct digest *
 	if (note_append(s, n, &after, rc) < 0)
 		return rc;
 	await_failpoint(FP_BUCKET_UPLOAD_SEALED);
-	return out->in_bucket ? 0
+	return out->in_bucket ? await_upload_object_confirm(s->object, digest)
 			      : await_upload_object_finish(s->object, s->u, out->key, digest);
 }
 

@@ -1,10 +1,9 @@
-/* Calls of blob_promise() and blob_in_bucket() in schema/functions. */
+/* Calls blob_promise() in schema/functions. */
 #include "metadb/registry/blobs.h"
 
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
 
 int await_blob_protect(struct metadb *db, int64_t package_id, const struct digest *d,
 		       struct blob_info *out)
@@ -39,9 +38,4 @@ int await_blob_protect(struct metadb *db, int64_t package_id, const struct diges
 	}
 	arena_free(a);
 	return rc;
-}
-
-int await_blob_in_bucket(struct metadb *db, const struct digest *d)
-{
-	return await_db_bool(db, DB_READ("SELECT blob_in_bucket($1, $2, false)", d));
 }

@@ -20,6 +20,3 @@
  */
 int await_blob_protect(struct metadb *db, int64_t package_id, const struct digest *d,
 		       struct blob_info *out) MUST_CHECK;
-
-/* Returns 1 if the blob is empty or has a stored object in the bucket, 0, or an error. */
-int await_blob_in_bucket(struct metadb *db, const struct digest *d) MUST_CHECK;

@@ -63,6 +63,13 @@ struct bucket_health {
 };
 struct bucket_health bucket_health(const struct bucket *b);
 
+/*
+ * Reads bucket.credentials_file if that is due. A server calls it regularly, so that it has a
+ * key even if the file becomes unreadable before its first request. Returns the reason why the
+ * last attempt failed, or NULL. `b` may be NULL.
+ */
+const char *bucket_key_file_reload(struct bucket *b);
+
 /* Objects */
 
 /* The body of a PUT: either `bytes`, or `length` bytes from `await_next`. */

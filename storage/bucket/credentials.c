@@ -29,17 +29,9 @@ const char *s3_read_keys(struct arena *a, struct s3_keys *out)
 	return s3_parse_keys(a, text.data, out);
 }
 
-static int await_fetch(struct bucket *b, struct arena *a, struct s3_keys *out,
-		       struct bucket_error *error)
+static bool from_file(void)
 {
-	const char *why;
-
-	if (strcmp(settings()->bucket_credentials, "file") != 0)
-		return await_s3_role_keys(b, a, out, error);
-	why = s3_read_keys(a, out);
-	return why == NULL ? 0
-			   : s3_fail(error, ERR_DENIED, "bucket.credentials_file = %s: %s",
-				     settings()->bucket_credentials_file, why);
+	return strcmp(settings()->bucket_credentials, "file") == 0;
 }
 
 static bool usable(const struct s3_credentials *c)
@@ -74,26 +66,11 @@ static void record_failure(struct s3_credentials *c, int rc, const struct bucket
 				   strlen(error->reason)));
 }
 
-/* Returns 0, also after a failure that it has recorded, or -ECANCELED. */
-static int await_renew(struct bucket *b)
+/* Takes over the arena, which holds the keys. */
+static void replace_keys(struct s3_credentials *c, struct arena *a, struct s3_keys keys)
 {
-	struct s3_credentials *c = &b->credentials;
-	struct arena *a = arena_new();
-	struct bucket_error error = {0};
-	struct s3_keys keys = {0};
 	int64_t now;
-	int rc;
 
-	c->renewing = true;
-	rc = await_fetch(b, a, &keys, &error);
-	c->renewing = false;
-	if (rc < 0) {
-		arena_free(a);
-		if (rc == -ECANCELED)
-			return rc;
-		record_failure(c, rc, &error);
-		return 0;
-	}
 	c->version += c->arena == NULL || !same_keys(&c->keys, &keys);
 	if (c->arena != NULL)
 		arena_free(c->arena);
@@ -103,6 +80,53 @@ static int await_renew(struct bucket *b)
 	c->expires_ms = keys.lifetime_ms > 0 ? now + keys.lifetime_ms : INT64_MAX;
 	c->renew_ms = now + (keys.lifetime_ms > 0 ? keys.lifetime_ms / 2 : FILE_INTERVAL_MS);
 	c->result = s3_fail(&c->error, ERR_UNAVAILABLE, "the bucket credentials have expired");
+}
+
+const char *bucket_key_file_reload(struct bucket *b)
+{
+	struct s3_credentials *c;
+
+	if (b == NULL || !from_file())
+		return NULL;
+	c = &b->credentials;
+	if (clock_now_ms() >= c->renew_ms) {
+		struct arena *a = arena_new();
+		struct s3_keys keys = {0};
+		struct bucket_error error;
+		const char *why = s3_read_keys(a, &keys);
+
+		if (why == NULL) {
+			replace_keys(c, a, keys);
+			return NULL;
+		}
+		s3_fail(&error, 0, "bucket.credentials_file = %s: %s",
+			settings()->bucket_credentials_file, why);
+		record_failure(c, ERR_DENIED, &error);
+		arena_free(a);
+	}
+	return c->result == ERR_DENIED ? c->error.reason : NULL;
+}
+
+/* Returns 0, also after a failure that it has recorded, or -ECANCELED. */
+static int await_renew_role(struct bucket *b)
+{
+	struct s3_credentials *c = &b->credentials;
+	struct arena *a = arena_new();
+	struct bucket_error error = {0};
+	struct s3_keys keys = {0};
+	int rc;
+
+	c->renewing = true;
+	rc = await_s3_role_keys(b, a, &keys, &error);
+	c->renewing = false;
+	if (rc == 0) {
+		replace_keys(c, a, keys);
+		return 0;
+	}
+	arena_free(a);
+	if (rc == -ECANCELED)
+		return rc;
+	record_failure(c, rc, &error);
 	return 0;
 }
 
@@ -118,8 +142,10 @@ int await_s3_credentials(struct bucket *b, unsigned rejected, struct bucket_erro
 	/* The renewal has a timeout. */
 	while (rc == 0 && c->renewing && (!usable(c) || rejected == c->version))
 		rc = await_sleep(POLL_MS);
-	if (rc == 0 && !c->renewing && clock_now_ms() >= c->renew_ms)
-		rc = await_renew(b);
+	if (from_file())
+		bucket_key_file_reload(b);
+	else if (rc == 0 && !c->renewing && clock_now_ms() >= c->renew_ms)
+		rc = await_renew_role(b);
 	if (rc < 0)
 		return s3_fail(error, rc, "the request was canceled");
 	if (usable(c))

@@ -28,9 +28,10 @@ def test_primary_serves_hot_blobs_during_an_outage(start_with_store, real_store,
 
     with Load(user, kind=Resting) as load:
         load.await_more(pushed=10, pulled=10)
+        registry = user.registry()
+        upload = registry.start_upload(name)
         with getattr(real_store, outage)():
-            registry = user.registry()
-            assert_unavailable(registry.finish_upload(registry.start_upload(name), new, digest_of(new)))
+            assert_unavailable(registry.finish_upload(upload, new, digest_of(new)))
             assert not registry.has_blob(name, digest_of(new))
             assert_unavailable(registry.blob(name, digest_of(cold)))
             wait_for_status(cluster, reachable=False)

@@ -13,6 +13,7 @@ import pytest
 from harness.bucket import audited_objects, bucket_status, configure, object_key, wait_for_status, wait_until_cold
 from harness.bucket_store import MARKER
 from harness.cluster import ROOT, Stopped
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, strip_asan_notice, wait_for
 
@@ -362,6 +363,9 @@ def test_failed_push_appears_in_the_status(cluster, store):
         output = packhouse(cluster, "status", status=1)
         assert "bucket: pushes fail: " in output and "AccessDenied" in output
     wait_for_status(cluster, writable=True, error=None)
+    user.registry().push_blob(f"{user.login}/app", b"small")  # a full bucket may accept this, and the marker
+    assert "bucket_write_failed" in packhouse(cluster, "status", status=1)
+    wait_for_problem(cluster, "bucket_write_failed", "AccessDenied")
     ok(user.registry().call("PUT", upload, params={"digest": digest_of(blob)}), 201)
     marker = store.read(MARKER)
     store.delete(MARKER)
@@ -372,10 +376,24 @@ def test_failed_push_appears_in_the_status(cluster, store):
     ok(user.registry().call("PUT", upload, params={"digest": digest_of(b"new")}, data=b"new"), 503)
     store.write(MARKER, marker)
     wait_for_status(cluster, writable=True, error=None)
+    wait_for_no_problem(cluster, "bucket_write_failed")
     with store.hold(op="get", key=MARKER, times=None):
         cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
         wait_for_status(cluster, writable=False, error="the bucket is not responding")
     wait_for_status(cluster, writable=True, error=None)
+
+
+@pytest.mark.usefixtures("attached")
+def test_worker_keeps_its_key_while_the_file_is_unreadable(cluster, store):
+    cluster.restart("gateway-1")  # it has sent no request to the bucket
+    mode = store.credentials_file.stat().st_mode
+    store.credentials_file.chmod(0)
+    try:
+        wait_for_problem(cluster, "bucket_credentials_unreadable", "gateway-1")
+        push(cluster)
+    finally:
+        store.credentials_file.chmod(mode)
+    wait_for_no_problem(cluster, "bucket_credentials_unreadable")
 
 
 @pytest.mark.usefixtures("attached")

@@ -2,12 +2,13 @@
 
 import concurrent.futures
 import hashlib
+import json
 
 import pytest
 
-from harness.bucket import count_blobs, object_key, wait_until_stored, wipe_disks
+from harness.bucket import count_blobs, object_key, wait_until_cold, wipe_disks
 from harness.cached_layer import CachedLayer
-from harness.registry import digest_of, ok, random_bytes
+from harness.registry import INDEX, MANIFEST, digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
 from harness.upstream import Cache
@@ -237,25 +238,69 @@ def test_concurrent_pushes_of_one_blob_leave_one_object(cluster, store, user, po
     assert_stored(cluster, store, data)
 
 
-def test_push_of_a_stored_blob_needs_no_request(cluster, store, user):
+def test_push_of_a_stored_blob_only_checks_its_object(cluster, store, user):
     user.registry().push_blob(f"{user.login}/app", data := random_bytes(1000))
     user.registry(2).push_blob(f"{user.login}/other", data)
-    assert writes(store) == ["put"]
+    assert [request.op for request in store.seen()] == ["put", "head"]
     assert_stored(cluster, store, data)
 
 
-def test_waiting_blob_gets_no_201_without_an_object(cluster, store, user):
-    registry, data, push = user.registry(), random_bytes(1000), Push(user)
-    digest = digest_of(data)
-    mount = f"/v2/{user.login}/other/blobs/uploads/?mount={digest}&from={push.name}"
-    ok(push.close(digest, data), 201)
-    make_waiting(cluster, digest)
-    store.delete(object_key(cluster, digest))
-    assert registry.has_blob(push.name, digest)
-    ok(push.close(digest), 404)
-    ok(registry.finish_upload(ok(registry.call("POST", mount), 202).headers["Location"], data, digest), 201)
-    assert_stored(cluster, store, data)
-    ok(registry.call("POST", mount), 201)
+class Reuse:
+    """An image, and each kind of request that acknowledges its layer without receiving it."""
+
+    ROUTES = ("mount", "repeat", "manifest", "index")
+
+    def __init__(self, user):
+        self.data, self.push, self.registry = random_bytes(1000), Push(user), user.registry()
+        self.digest, self.name = digest_of(self.data), self.push.name
+        ok(self.push.close(self.digest, self.data), 201)
+        self.image = self.registry.push_image(self.name, "v1", [self.data])
+
+    def mount(self):
+        return self.registry.call("POST", f"/v2/{self.name}-2/blobs/uploads/?mount={self.digest}&from={self.name}")
+
+    def repeat(self):
+        return self.push.close(self.digest)
+
+    def upload(self):
+        return Push(self.push.user).close(self.digest, self.data)
+
+    def manifest(self):
+        return self.registry.put_manifest(self.name, "v2", self.image)
+
+    def index(self):
+        entry = {"mediaType": MANIFEST, "digest": digest_of(self.image), "size": len(self.image)}
+        index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [entry]}).encode()
+        return self.registry.put_manifest(self.name, "all", index, INDEX)
+
+
+@pytest.mark.parametrize("route", [*Reuse.ROUTES, "upload"])
+@pytest.mark.parametrize("state", ["waiting", "missing"])
+def test_reused_hot_blob_is_written_to_the_bucket_before_the_201(cluster, store, user, state, route):
+    reuse = Reuse(user)
+    if state == "waiting":
+        make_waiting(cluster, reuse.digest)
+    store.delete(object_key(cluster, reuse.digest))
+    assert reuse.registry.has_blob(reuse.name, reuse.digest)
+    ok(getattr(reuse, route)(), 201)
+    assert_stored(cluster, store, reuse.data)
+
+
+@pytest.mark.parametrize("route, missing, changed", [
+    ("mount", 202, 202), ("repeat", 404, 404), ("manifest", 404, 503), ("index", 404, 503)])
+def test_reused_cold_blob_with_a_damaged_object_must_be_uploaded(cluster, store, user, route, missing, changed):
+    for damage, status in ((store.delete, missing), (store.corrupt, changed)):
+        reuse = Reuse(user)
+        key = object_key(cluster, reuse.digest)
+        cluster.query("UPDATE object SET used_at = now() - interval '1 year' WHERE key = %s", key)
+        wait_until_cold(cluster, reuse.digest)
+        ok(getattr(reuse, route)(), 201)
+        damage(key)
+        ok(getattr(reuse, route)(), status)
+        assert not reuse.registry.has_blob(reuse.name, reuse.digest)
+        ok(reuse.upload(), 201)
+        ok(getattr(reuse, route)(), 201)
+        assert_stored(cluster, store, reuse.data)
 
 
 @pytest.mark.parametrize("state", ["cold", "lost"])
@@ -298,6 +343,11 @@ def test_cache_fills_and_pull_rules_store_objects(cluster, store, upstream):
     assert rule.run()["tool"]["state"] == "done"
     assert_stored(cluster, store, image.layers[0])
 
+    store.delete(object_key(cluster, digest_of(image.layers[0])))
+    rule.there.put_image("tool", "v2", layers=[image.layers[0], 100])
+    assert rule.run()["tool"]["state"] == "done"
+    assert_stored(cluster, store, image.layers[0])
+
 
 def test_cache_relays_without_the_bucket_and_does_not_link_a_waiting_blob(cluster, store, upstream):
     first = CachedLayer(cluster, upstream, 1000)
@@ -337,21 +387,24 @@ def test_unreachable_or_overloaded_bucket_fails_pushes_but_not_hot_pulls(cluster
     with store.stopped():
         assert_unavailable(push.close(digest_of(data), data, gateway=2))
         assert ok(user.registry(2).blob(push.name, digest), 200).content == hot
+        # Gateway 1, which would retry for five minutes, learns of the outage and rejects uploads at their start.
+        wait_for("uploads are accepted",
+                 lambda: user.registry().call("POST", f"/v2/{push.name}/blobs/uploads/").status_code == 503)
+    user.registry().start_upload(push.name)
     with store.refuse(op="put", key="blobs/"):
         assert_unavailable(push.close(digest_of(data), data, gateway=2))
     ok(push.close(digest_of(data)), 201)
     assert_stored(cluster, store, data)
 
 
-def test_read_only_bucket_leaves_pushes_to_the_disks(cluster, store, user):
-    """It also finishes an upload that was sealed before the change. The keeper, which may write, copies both."""
-    sealed, data, push = random_bytes(1000), random_bytes(1000), Push(user)
-    with store.refuse(403, "AccessDenied", op="put", key="blobs/"):
-        assert_unavailable(push.close(digest_of(sealed), sealed))
+def test_read_only_bucket_rejects_pushes(cluster, store, user):
+    data, push, reuse = random_bytes(1000), Push(user), Reuse(user)
     cluster.restart("gateway-2", flags=["--bucket.read_only=true"])
-    ok(push.close(digest_of(sealed + data), data, gateway=2), 416)
-    ok(push.close(digest_of(sealed), sealed, gateway=2), 201)
-    user.registry(2).push_blob(push.name, data)
-    assert not any(count for series, count in cluster.metrics("gateway-2").items() if "bucket_requests" in series)
-    wait_until_stored(cluster, digest_of(sealed), digest_of(data))
-    assert_stored(cluster, store, sealed)
+    reuse.registry = user.registry(2)
+    ok(reuse.manifest(), 201)
+    store.delete(object_key(cluster, reuse.digest))
+    store.requests.clear()
+    for response in (reuse.registry.call("POST", f"/v2/{push.name}/blobs/uploads/"), reuse.manifest(), reuse.mount(),
+                     push.close(digest_of(data), data, gateway=2)):
+        assert "bucket.read_only is set" in ok(response, 503).text
+    assert not writes(store)

@@ -94,6 +94,12 @@ class Site:
         finally:
             self.store.write(key, BLOBS[name])
 
+    def assert_reported(self, name):
+        """Also clears the report, as the keeper would."""
+        wait_for("the object is not reported", lambda: self.holds(name, "suspect AND due_at IS NOT NULL"))
+        assert self.holds(name, "verified_at IS NULL")
+        self.update(self.digests[name], "suspect = false, verified_at = now()")
+
     def stalled_pull(self, name):
         """Returns a socket that has sent a GET and has a small receive buffer."""
         connection = socket.socket()
@@ -161,7 +167,7 @@ def test_many_ranges_of_a_cold_blob_do_not_multiply_requests(site):
 def test_hot_pulls_head_and_304_do_not_use_the_bucket(site):
     before = site.reads("disks")
     site.assert_served("hot")
-    assert int(ok(site.get("large", "HEAD"), 200).headers["Content-Length"]) == len(COLD["large"])
+    assert int(ok(site.get("hot", "HEAD"), 200).headers["Content-Length"]) == len(HOT["hot"])
     ok(site.get("large", If_None_Match=f'"{site.digests["large"]}"'), 304)
     ok(site.get("large", Range="bytes=99999999-"), 416)
     assert site.store.seen() == [] and site.reads("disks") == before + 1
@@ -189,14 +195,23 @@ def test_corrupt_small_object_is_neither_served_nor_cached(site):
     with site.replaced("tiny", bytes(len(COLD["tiny"]))):
         assert_unavailable(site.get("tiny"))
         assert_unavailable(site.get("tiny", Range="bytes=0-9"))
-    wait_for("the object is not due", lambda: site.holds("tiny", "due_at IS NOT NULL AND verified_at IS NULL"))
+    site.assert_reported("tiny")
     site.assert_served("tiny")
 
 
-@pytest.mark.parametrize("data", [None, bytes(4 * MIB)], ids=["missing", "wrong_size"])
-def test_unusable_object_is_503(site, data):
-    with site.replaced("large", data):
-        assert_unavailable(site.get("large"))
+@pytest.mark.parametrize("name, data", [("large", None), ("limit", bytes(4 * MIB))], ids=["missing", "wrong_size"])
+def test_unusable_object_is_503(site, name, data):
+    with site.replaced(name, data):
+        assert_unavailable(site.get(name))
+    site.assert_reported(name)
+
+
+def test_corrupt_large_object_is_cut_off_and_requested_again(site):
+    site.store.flip_bit(op="get")  # the ETag does not change
+    with pytest.raises((requests.RequestException, AssertionError)):
+        assert len(site.get("huge").content) == len(COLD["huge"])
+    wait_for("a push would skip the blob", lambda: site.get("huge", "HEAD").status_code == 404)
+    site.assert_reported("huge")
 
 
 def test_only_cold_pulls_fail_while_the_bucket_is_unreachable(site):
@@ -278,6 +293,10 @@ def test_redirect_all_needs_a_stored_object_and_a_reachable_bucket(site, redirec
     ok(site.user.registry(2).blob(site.name, waiting, allow_redirects=False), 200)
     with reported_unreachable(site):
         site.assert_served("hot", gateway=2)
+    with site.replaced("hot", None):
+        site.cluster.restart("gateway-2", environment=["PACKHOUSE_BUCKET_REDIRECT=all"])  # forgets the last check
+        site.assert_served("hot", gateway=2)
+    site.assert_reported("hot")
 
 
 def test_redirect_all_warms_only_blobs_that_the_gateway_serves(site, redirecting):

@@ -181,6 +181,12 @@ int await_upload_object_flush(struct upload_object *o)
 	abort();
 }
 
+int await_upload_object_confirm(struct upload_object *o, const struct digest *digest)
+{
+	(void)o, (void)digest;
+	abort();
+}
+
 int await_upload_object_prepare(struct upload_object *o)
 {
 	(void)o;

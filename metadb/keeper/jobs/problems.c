@@ -43,6 +43,8 @@ static int await_check(struct keeper *k, int64_t *remotes_due_ms)
 	problem_set(PROBLEM_DISK_WRITE_FAILED,
 		    node_registry_describe(k->registry, a, WIRE_POISONED,
 					   "has failed to write to its disk"));
+	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE,
+		    bucket_key_file_reload(k->bucket.transfer.bucket));
 	arena_free(a);
 	if (!k->figures.any_remote) {
 		problem_set(PROBLEM_REMOTE_DISABLED, NULL);

@@ -134,6 +134,14 @@ BEGIN
 	WHERE NOT f.reachable OR f.error IS NOT NULL AND adopted()
 		AND (f.write_failed OR (bucket_writer_state()).rival = :RIVAL_NONE)
 	UNION ALL
+	SELECT 'bucket_read_only', 'bucket: ' || f.url || ' is read-only' WHERE f.mode = 'primary' AND f.read_only
+	UNION ALL
+	-- Such objects are due until they are repaired, so the queue's index finds them.
+	SELECT 'bucket_objects_damaged', 'the object ' || o.key FROM (SELECT * FROM object
+		WHERE due_at IS NOT NULL AND dead_at IS NULL ORDER BY due_at LIMIT 10000) o
+	WHERE (o.suspect OR o.stored_at IS NULL AND o.used_at IS NOT NULL AND f.mode <> 'drain')
+	AND (SELECT b.lost_at FROM blob b WHERE b.algorithm = o.algorithm AND b.digest = o.digest) IS NULL
+	UNION ALL
 	SELECT 'bucket_backlog', format('layers that are not in the bucket yet: %s; the oldest was pushed %s hours ago',
 		f.waiting_blobs, f.oldest_waiting_seconds / 3600)
 	WHERE f.oldest_waiting_seconds >= 3600 AND f.mode <> 'drain' AND NOT f.read_only;

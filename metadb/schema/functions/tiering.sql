@@ -167,7 +167,7 @@ BEGIN
 	IF b.gen IS NULL OR (SELECT mode FROM registry_mode) <> :MODE_NORMAL THEN
 		RETURN false;
 	END IF;
-	UPDATE object SET stored_at = NULL, verified_at = NULL, suspect = false,
+	UPDATE object SET stored_at = NULL, verified_at = NULL, etag = NULL, suspect = false,
 		due_at = CASE WHEN b.cold THEN due_at ELSE now() END
 	WHERE id = p_object;
 	IF b.cold THEN

@@ -108,3 +108,65 @@ BEGIN
 	PERFORM fill_commit(p_fill, p_claim, p_version, NULL, p_complete, p_protection);
 	PERFORM upload_object_attach(p_gen, p_key, f.algorithm, f.digest) FROM fill f WHERE f.id = p_fill;
 END $$;
+
+-- The objects of the given blobs, and of all blobs below the given manifests. With p_package, the blobs of other
+-- packages are omitted. The limit bounds the requests that one push causes, and drops the safest objects first.
+CREATE OR REPLACE FUNCTION pushed_objects(p_package bigint, p_algorithms smallint[], p_digests bytea[],
+	p_manifest_algorithms smallint[], p_manifest_digests bytea[], p_cold_only boolean)
+RETURNS TABLE (algorithm smallint, digest bytea, size bigint, cold boolean, lost boolean, stored boolean,
+	suspect boolean, key text, etag text)
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+BEGIN
+	RETURN QUERY WITH RECURSIVE below (algorithm, digest) AS (
+		SELECT * FROM unnest(p_manifest_algorithms, p_manifest_digests)
+		UNION
+		SELECT c.* FROM below q CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest_child l
+			WHERE l.manifest_id = (SELECT m.id FROM manifest m WHERE m.package_id = p_package
+				AND m.algorithm = q.algorithm AND m.digest = q.digest) OFFSET 0) c
+	), wanted AS (
+		SELECT * FROM unnest(p_algorithms, p_digests) q (algorithm, digest)
+		WHERE p_package IS NULL OR (SELECT l.deleted_at IS NULL FROM package_blob l
+			WHERE l.package_id = p_package AND l.algorithm = q.algorithm AND l.digest = q.digest)
+		UNION
+		SELECT r.* FROM below q CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest_blob l
+			WHERE l.manifest_id = (SELECT m.id FROM manifest m WHERE m.package_id = p_package
+				AND m.algorithm = q.algorithm AND m.digest = q.digest) OFFSET 0) r
+	)
+	SELECT b.algorithm, b.digest, b.size, b.cold, b.lost_at IS NOT NULL,
+		b.lost_at IS NULL AND o.stored_at IS NOT NULL, o.suspect, o.key, o.etag
+	FROM wanted q
+	CROSS JOIN LATERAL (SELECT * FROM blob l WHERE l.algorithm = q.algorithm AND l.digest = q.digest LIMIT 1) b
+	LEFT JOIN LATERAL (SELECT * FROM object l WHERE l.id = b.object LIMIT 1) o ON true
+	WHERE b.size > 0 AND (b.cold OR NOT p_cold_only)
+	ORDER BY o.stored_at NULLS FIRST LIMIT 10000;
+END $$;
+
+-- Gives a hot blob an object that is not stored, so that the caller can write it. A keeper does that if the caller
+-- fails. Another registry's file is replaced. Returns no row if the blob is cold, lost or deleted.
+CREATE OR REPLACE FUNCTION object_reopen(p_algorithm smallint, p_digest bytea)
+RETURNS TABLE (object_id bigint, key text, gen bigint) LANGUAGE plpgsql AS $$
+DECLARE
+	b blob;
+BEGIN
+	PERFORM deletion_check();
+	SELECT * INTO b FROM blob l WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND NOT l.cold
+	AND l.lost_at IS NULL FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	IF (SELECT starts_with(o.key, '/') FROM object o WHERE o.id = b.object) THEN
+		PERFORM objects_end(ARRAY[b.object]);
+		b.object := NULL;
+	END IF;
+	INSERT INTO object AS o (id, key, algorithm, digest, size, due_at)
+	VALUES (coalesce(b.object, b.gen), blob_object_key(b), p_algorithm, p_digest, b.size,
+		now() + interval '1 minute')
+	ON CONFLICT (id) DO UPDATE SET algorithm = p_algorithm, digest = p_digest, size = b.size, stored_at = NULL,
+		verified_at = NULL, etag = NULL, suspect = false, due_at = coalesce(o.due_at, excluded.due_at)
+	WHERE o.dead_at IS NULL
+	RETURNING o.id, o.key, b.gen INTO object_id, key, gen;
+	IF FOUND THEN
+		RETURN NEXT;
+	END IF;
+	UPDATE blob l SET object = object_id WHERE l.gen = b.gen AND l.object IS DISTINCT FROM object_id;
+END $$;
