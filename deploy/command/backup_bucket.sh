@@ -154,6 +154,7 @@ restore_bucket_settings() {
 
 report_read_only_bucket() {
 	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the original registry" \
-		"may still use it. New layers are stored only on the disks. To take over," \
-		"stop that registry permanently, then run \`$up --dir $dir --detach --unset bucket.read_only\`."
+		"may still use it. New layers are stored only on the disks, or rejected in the mode" \
+		"primary. To take over, stop that registry permanently, then run" \
+		"\`$up --dir $dir --detach --unset bucket.read_only\`."
 }

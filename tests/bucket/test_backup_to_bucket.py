@@ -104,7 +104,7 @@ def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alon
     name = f"{cluster.user.login}/app"
     assert registry.pull_image(name, "v1") == cluster.image
     packhouse(other, "adopt")
-    registry.push_image(name, "copy", [random_bytes(1000)])
+    assert "bucket.read_only is set" in registry.call("POST", f"/v2/{name}/blobs/uploads/").text
     with pytest.raises(Failed, match="because bucket.read_only is set"):
         packhouse(other, "backup", "--bucket")
     operations = {request.op for request in store.requests if request.access_key == own_key.access_key}
