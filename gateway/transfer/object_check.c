@@ -50,7 +50,7 @@ static int await_examine(const struct check *k, const struct pushed_object *o,
 static int await_rewrite(struct worker *w, struct arena *a, const struct pushed_object *o,
 			 struct bucket_error *error)
 {
-	struct copy_target target;
+	struct reopened_object target;
 	int rc = bucket_writable()
 			 ? await_marker_check(w->transfer, error)
 			 : transfer_error(error, ERR_DENIED, "bucket.read_only is set");
@@ -59,7 +59,9 @@ static int await_rewrite(struct worker *w, struct arena *a, const struct pushed_
 		return rc;
 	rc = await_object_reopen(w->metadb, a, &o->digest, &target);
 	if (rc == 0)
-		rc = await_copy_object(w->transfer, &target, o->size, &o->digest, error);
+		rc = await_copy_object(w->transfer,
+				       &(struct copy_target){target.id, target.key, target.gen},
+				       o->size, &o->digest, error);
 	if (rc == 0)
 		rc = await_object_stored(w->metadb, target.id, target.key, o->size);
 	if (rc > 0)

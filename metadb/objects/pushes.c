@@ -45,17 +45,17 @@ int await_pushed_objects(struct metadb *db, struct arena *a, const struct push_b
 	return rc;
 }
 
-static void read_target(void *out, struct pg_rows *r, int row)
+static void read_reopened(void *out, struct pg_rows *r, int row)
 {
-	*(struct copy_target *)out =
-		(struct copy_target){pg_int(r, row, 0), pg_text(r, row, 1), pg_int(r, row, 2)};
+	*(struct reopened_object *)out = (struct reopened_object){
+		pg_int(r, row, 0), pg_text(r, row, 1), pg_int(r, row, 2)};
 }
 
 int await_object_reopen(struct metadb *db, struct arena *a, const struct digest *d,
-			struct copy_target *out)
+			struct reopened_object *out)
 {
 	return await_db_row(db, a, DB_WRITE("SELECT * FROM object_reopen($1, $2)", d),
-			    read_target, out);
+			    read_reopened, out);
 }
 
 int await_bucket_failure_reported(struct metadb *db)

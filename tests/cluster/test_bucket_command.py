@@ -367,6 +367,7 @@ def test_failed_push_appears_in_the_status(cluster, store):
     assert "bucket_write_failed" in packhouse(cluster, "status", status=1)
     wait_for_problem(cluster, "bucket_write_failed", "AccessDenied")
     ok(user.registry().call("PUT", upload, params={"digest": digest_of(blob)}), 201)
+    wait_for_no_problem(cluster, "bucket_write_failed")
     marker = store.read(MARKER)
     store.delete(MARKER)
     cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
@@ -376,7 +377,6 @@ def test_failed_push_appears_in_the_status(cluster, store):
     ok(user.registry().call("PUT", upload, params={"digest": digest_of(b"new")}, data=b"new"), 503)
     store.write(MARKER, marker)
     wait_for_status(cluster, writable=True, error=None)
-    wait_for_no_problem(cluster, "bucket_write_failed")
     with store.hold(op="get", key=MARKER, times=None):
         cluster.query("UPDATE bucket_state SET marked_at = '-infinity'")
         wait_for_status(cluster, writable=False, error="the bucket is not responding")
