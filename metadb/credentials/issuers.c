@@ -8,8 +8,7 @@
 	"nullif(jwks_url, '') AS jwks_url, nullif(jwks, '')::json AS jwks, "             \
 	"(SELECT json_agg(name ORDER BY mask) FROM (VALUES (1, 'RS256'), (2, 'ES256'), " \
 	"(4, 'EdDSA')) a(mask, name) WHERE algorithms & mask <> 0) AS algorithms, "      \
-	"rules::json, enabled, created_at, "                                             \
-	"updated_at, version AS _version"
+	"rules::json, enabled, created_at, updated_at, version AS _version"
 #define VERIFIER_SQL                                                                     \
 	"SELECT id, url, audience, jwks_url, jwks, algorithms, rules, enabled, version " \
 	"FROM issuer WHERE "

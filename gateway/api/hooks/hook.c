@@ -442,8 +442,8 @@ int api_hook_deliveries(struct request *rq)
 				   &rows);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing webhook deliveries");
-	last = json_array_get(rows,
-			      (size_t)page.size - 1); /* only a full page has a successor */
+	/* Only a full page has a successor. */
+	last = json_array_get(rows, (size_t)page.size - 1);
 	return api_after_reply(rq, api_objects(rq, rows),
 			       last == NULL ? NULL
 					    : &(struct cursor){.id = row_int(last, "_id")});

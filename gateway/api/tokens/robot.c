@@ -21,13 +21,12 @@
 #define RESOURCE "Robot"
 #define SCOPES	 (SCOPE_READ_PACKAGES | SCOPE_WRITE_PACKAGES | SCOPE_DELETE_PACKAGES)
 
-/* Returns 0, or the status of an error response. */
-static int check_fields(struct request *rq, const json_t *body)
+/* The limit counts bytes, not characters. 0, or the status of an error response. */
+static int check_description(struct request *rq, const json_t *body)
 {
 	int status = 0;
 
 	api_json_short_text(rq, body, RESOURCE, "description", ROBOT_DESCRIPTION_MAX, &status);
-	api_json_flag(rq, body, RESOURCE, "may_create_packages", &status);
 	return status;
 }
 
@@ -111,7 +110,7 @@ int api_robot_create(struct request *rq)
 		return status;
 	name = read_name(rq, body, &status);
 	if (status == 0)
-		status = check_fields(rq, body);
+		status = check_description(rq, body);
 	if (status == 0)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 	return status != 0 ? status : await_store(rq, org.id, 0, name, body);
@@ -125,7 +124,7 @@ int api_robot_patch(struct request *rq)
 	int status = await_api_json(rq, &body);
 
 	if (status == 0)
-		status = check_fields(rq, body);
+		status = check_description(rq, body);
 	if (status == 0)
 		status = await_both(rq, &org, &robot);
 	if (status != 0)
