@@ -79,7 +79,7 @@ groups:
   - alert: PackhouseProblem
     expr: >-
       max by (namespace, code, severity) (packhouse_keeper_problems{severity!="info",
-      code!~"bucket_backlog|bucket_unreachable|certificate_expiring|daemon_not_marked_out|daemon_unreachable|database_not_adopted",
+      code!~"bucket_backlog|bucket_marker_wrong|bucket_unreachable|certificate_expiring|daemon_not_marked_out|daemon_unreachable|database_not_adopted",
       code!~"disk_full|disk_write_failed|forge_removals_held|forge_sync_failing|layers_lost|replicas_missing",
       code!~"scan_backlog|scanner_database_stale|scanner_silent|transaction_stuck"}) > 0
     for: 5m
@@ -225,7 +225,7 @@ groups:
       runbook: "`packhouse status` shows the details and the remedy. In Kubernetes, run `packhouse-metadb status` in a keeper pod"
       manual: "alerts.md#alerts-for-problems"
   - alert: PackhouseBucketUnreachable
-    expr: max by (namespace) (packhouse_keeper_problems{code="bucket_unreachable"}) > 0
+    expr: max by (namespace) (packhouse_keeper_problems{code=~"bucket_unreachable|bucket_marker_wrong"}) > 0
     for: 10m
     labels: {severity: critical}
     annotations:

@@ -99,8 +99,10 @@ def test_each_fault_fires_only_its_alert(tmp_path):
 
 
 def test_the_general_alert_excludes_only_codes_with_their_own():
-    excluded = "|".join(re.findall(r'code!~"(.*?)"', ALERTS["PackhouseProblem"]["expr"])).split("|")
-    assert set(excluded) == {code for code in CODES.values() if SEVERITIES[code] != "info"}
+    def select_codes(operator):
+        return set("|".join(re.findall(f'code{operator}"(.*?)"', (CHART / "alerts.yaml").read_text())).split("|"))
+
+    assert select_codes("!~") == {code for code in select_codes("=~?") if SEVERITIES[code] != "info"}
 
 
 # Each text of the dashboard's first panel, and the alert whose fault must produce it.

@@ -240,6 +240,7 @@ def test_kubernetes_api_has_its_own_ca_and_no_proxy(cluster, proxy, serve, tls):
         wait_for_problem(cluster, "rollout_blocked", "403")
     finally:
         trust(cluster, tls.certificate)
-    wait_for_no_problem(cluster, "rollout_blocked")
     assert api.seen[0] == ("/apis/apps/v1/namespaces/ours/statefulsets?labelSelector=app%3Dstorage", "Bearer secret")
     assert not proxy.seen
+    cluster.restart("metadb")
+    wait_for_no_problem(cluster, "rollout_blocked")

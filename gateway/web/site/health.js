@@ -11,7 +11,7 @@ function problemItem({code, severity, count: total, details, ...english}) {
 	return el(
 		"li",
 		{"data-code": code},
-		badge(h.severities[severity], {critical: "danger", warning: "warning", info: ""}[severity]),
+		badge(h.severities[severity], severity === "critical" ? "danger" : severity === "warning" ? "warning" : ""),
 		" ",
 		el("strong", null, summary),
 		" ",
