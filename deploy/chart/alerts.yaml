@@ -148,7 +148,7 @@ groups:
       runbook: "`packhouse status` shows the details and the remedy. In Kubernetes, run `packhouse-metadb status` in a keeper pod"
       manual: "alerts.md#alerts-for-problems"
   - alert: PackhouseForgeFails
-    expr: max by (namespace) (packhouse_keeper_problems{code="forge_sync_failing"}) > 0
+    expr: max by (namespace) (packhouse_keeper_problems{code=~"forge_sync_failing|forge_list_missing"}) > 0
     for: 30m
     labels: {severity: warning}
     annotations:

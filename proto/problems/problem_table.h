@@ -61,6 +61,7 @@ PROBLEM(SECRETS_UNENCRYPTED, "secrets_unencrypted", "info", "Secrets are stored 
 /* Forge sync */
 PROBLEM(FORGE_SYNC_FAILING, "forge_sync_failing", "warning", "Forge sync fails, so users who lose access on the forge keep it here", "Check that the forge is up and that its token is valid; `packhouse sync --forges --dry-run` shows the details")
 PROBLEM(FORGE_REMOVALS_HELD, "forge_removals_held", "warning", "Forge sync is waiting for the confirmation of a mass removal", "`packhouse sync --forges --dry-run` lists the removals, and shows how to confirm them")
+PROBLEM(FORGE_LIST_MISSING, "forge_list_missing", "info", "Forge sync is not running, because its list of forges does not exist", "Create the file that `keeper.forges` names, or unset that setting")
 PROBLEM(FORGE_SYNC_INCOMPLETE, "forge_sync_incomplete", "info", "Forge sync has skipped or truncated some objects", "`packhouse sync --status` lists them; see \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)")
 
 /* Remotes. Any owner can create one, so a failure is not a fault of the registry. */

@@ -7,7 +7,7 @@ import pytest
 
 from harness.forge_world import World
 from harness.forges import Gitea, GitHub, GitLab
-from harness.problems import wait_for_problem
+from harness.problems import list_problems, wait_for_problem
 from harness.registry import ok
 from harness.run import Failed, wait_for
 
@@ -324,3 +324,6 @@ def test_status_and_metrics_name_what_the_keeper_skipped(cluster, world, github)
             for name in cluster.metrics("metadb")))
         wait_for("the status names it", lambda: "repository a+b" in world.status(github))
         wait_for_problem(cluster, "forge_sync_incomplete", f"{world.org}: warning repository a+b")
+        assert "forge_list_missing" not in list_problems(cluster)
+    (cluster.dir / "forges.json").unlink(missing_ok=True)
+    wait_for_problem(cluster, "forge_list_missing", "forges.json")

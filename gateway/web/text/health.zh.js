@@ -47,6 +47,7 @@ const problemTexts = {
 	secrets_unencrypted: ["机密以明文存储", "`packhouse secrets` 会显示原因"],
 	forge_sync_failing: ["代码托管平台同步失败，在平台上失去权限的用户在此仍保留权限", "请检查平台是否正常、令牌是否有效；`packhouse sync --forges --dry-run` 会显示详情"],
 	forge_removals_held: ["代码托管平台同步正在等待确认批量移除", "`packhouse sync --forges --dry-run` 会列出待移除项及确认方法"],
+	forge_list_missing: ["代码托管平台列表不存在，同步未运行", "请创建 `keeper.forges` 指定的文件，或取消该设置"],
 	forge_sync_incomplete: ["代码托管平台同步跳过或截断了部分对象", "`packhouse sync --status` 会列出这些对象，参见手册 forge-sync-changes.md"],
 	remote_failing: ["有缓存或复制规则无法使用对方镜像仓库", "请排除原因，然后运行 `packhouse remote test OWNER ID`"],
 	remote_rate_limited: ["有缓存或复制规则被对方镜像仓库限流", "请改用限额更高的账号，或提高其 `max_age` 或 `interval`"],

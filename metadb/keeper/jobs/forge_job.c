@@ -12,6 +12,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/utf8.h"
+#include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
 #define IDLE_MS 3600000 /* after this, another keeper has taken over or it is unlisted */
@@ -239,6 +240,7 @@ static int await_sync_next(struct forge_job *f)
 	const char **login;
 	char file_error[WHY_MAX] = "";
 	int rc = forge_list_read(a, path, &list, &why);
+	bool missing = rc == -ENOENT;
 
 	if (rc < 0)
 		format_label(file_error, path, why);
@@ -257,8 +259,10 @@ static int await_sync_next(struct forge_job *f)
 		rc = rc < 0 ? rc : 1;
 	}
 	update_metrics(f);
+	problem_set(PROBLEM_FORGE_LIST_MISSING, missing ? file_error : NULL);
 	if (rc == 0)
-		rc = await_forge_problems_report(f->db, login, list.count, f->file_error);
+		rc = await_forge_problems_report(f->db, login, list.count,
+						 missing ? "" : file_error);
 	arena_free(a);
 	return rc;
 }
