@@ -165,7 +165,8 @@ print_restore_sql() {
 		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the backup cannot be read'; END \$\$;" # even inside a COPY
 	echo "SET LOCAL search_path = $schema;"
 	[ "$1" = no ] || print_password_sql restore
-	! is_redacted || echo "ALTER ROLE CURRENT_USER PASSWORD '$database_password';" # it may be new
+	# The password may be new. So may the encryption key, whose activation would wait for the dump's processes.
+	! is_redacted || echo "ALTER ROLE CURRENT_USER PASSWORD '$database_password'; DELETE FROM secret_process;"
 	echo "UPDATE node SET control = '$nobody', bulk = '$nobody';"
 	echo "UPDATE node SET seen_at = 'epoch' WHERE name = ANY (string_to_array('${known[*]}', ' '));"
 	[ "$(backup_field dir)" = "$dir" ] || echo "DO \$\$ BEGIN IF to_regclass('hook') IS NOT NULL THEN" \
@@ -269,14 +270,15 @@ await_keeper() {
 
 # report_available_images: reports which images can be pulled, and from where
 report_available_images() {
-	local others
+	local others bucket
+	bucket=$(restored_bucket_url)
 	if [ "$(backup_field layers)" = bucket ]; then
 		say "Images can be pulled: the registry reads their layers from the bucket."
 	elif [ -z "$report" ]; then
-		say "Images can be pulled from the registry's existing disks."
+		say "Images can be pulled from the registry's existing disks${bucket:+ and the bucket}."
 	elif [ "$(jq '.incomplete == []' <<<"$report")" = true ]; then
 		say "Images can be pulled: $(print_count)."
-	elif [ -n "$(restored_bucket_url)" ]; then
+	elif [ -n "$bucket" ]; then
 		say "According to the backup, $(print_count). The other images can be pulled if their layers" \
 			"reached the bucket later, or are on other hosts. After you run \`packhouse adopt\`," \
 			"\`packhouse status\` reports the layers that are lost."
