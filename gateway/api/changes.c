@@ -27,7 +27,8 @@ json_t *api_changes_read(struct request *rq, const json_t *body, const char *res
 		else if (*status == 0)
 			*status = api_json_invalid(rq, resource, f->name, "invalid");
 	}
-	api_kept_into(rq, body, changes, status);
+	if (*status == 0)
+		*status = api_kept_read(rq, body, changes);
 	return changes;
 }
 

@@ -13,21 +13,20 @@
 
 #define KEPT_MAX 16384 /* bytes that one request may store */
 
-const char *api_kept_text(struct request *rq, json_t *kept, int *status)
+int api_kept_set(struct request *rq, json_t *changes, json_t *kept)
 {
 	const char *text = json_print(rq->arena, kept);
 
-	json_decref(kept);
-	if (text != NULL && strlen(text) > KEPT_MAX)
-		*status = reply_api_error(
-			rq, 413,
-			"The descriptive fields of this resource must not exceed "
-			"%d bytes in total",
-			KEPT_MAX);
-	return text;
+	json_object_set_new(changes, "kept", kept);
+	if (text == NULL || strlen(text) <= KEPT_MAX)
+		return 0;
+	return reply_api_error(rq, 413,
+			       "The descriptive fields of this resource must not exceed "
+			       "%d bytes in total",
+			       KEPT_MAX);
 }
 
-const char *api_kept_read(struct request *rq, const json_t *body, int *status)
+int api_kept_read(struct request *rq, const json_t *body, json_t *changes)
 {
 	json_t *out = json_object(), *schema;
 	const char *name;
@@ -38,10 +37,10 @@ const char *api_kept_read(struct request *rq, const json_t *body, int *status)
 		if (said != NULL && json_object_get(schema, PARAMS_KEPT) != NULL)
 			json_object_set(out, name, said);
 	}
-	if (*status == 0 && json_object_size(out) > 0)
-		return api_kept_text(rq, out, status);
+	if (json_object_size(out) > 0)
+		return api_kept_set(rq, changes, out);
 	json_decref(out);
-	return NULL;
+	return 0;
 }
 
 json_t *api_kept_fields(const char *schema, const json_t *kept)
@@ -60,18 +59,7 @@ json_t *api_kept_fields(const char *schema, const json_t *kept)
 	return object;
 }
 
-void api_kept_add(json_t *object, const char *schema, const char *kept)
+void api_kept_add(json_t *object, const char *schema, const json_t *row)
 {
-	json_t *there = kept == NULL ? NULL : json_loads(kept, 0, NULL);
-
-	json_object_update_new(object, api_kept_fields(schema, there));
-	json_decref(there);
-}
-
-void api_kept_into(struct request *rq, const json_t *body, json_t *changes, int *status)
-{
-	const char *text = api_kept_read(rq, body, status);
-
-	if (text != NULL)
-		json_object_set_new(changes, "kept", json_loads(text, 0, NULL));
+	json_object_update_new(object, api_kept_fields(schema, json_object_get(row, "_kept")));
 }

@@ -12,18 +12,12 @@
 
 #include "gateway/request/request.h"
 
-/*
- * The fields of a body, as a JSON object for metadb (account.kept), in the arena. NULL: there
- * are none, or *status is, now or already before, that of a refusal (413).
- */
-const char *api_kept_read(struct request *rq, const json_t *body, int *status);
-/* Such an object as text, in the arena. Takes the reference. */
-const char *api_kept_text(struct request *rq, json_t *kept, int *status);
-/*
- * Adds the stored fields of a schema to an answer; `kept` is the text from metadb, "" or NULL
- * for none.
- */
-void api_kept_add(json_t *object, const char *schema, const char *kept);
+/* Copies these fields of a body, if it has any, to the member `kept` of a change document.
+ * Returns 0, or the status of a refusal (413). */
+int api_kept_read(struct request *rq, const json_t *body, json_t *changes) MUST_CHECK;
+/* The same for an object of such fields, whose reference it takes. */
+int api_kept_set(struct request *rq, json_t *changes, json_t *kept) MUST_CHECK;
 /* Returns a new object with a schema's fields, from the column `kept` or their defaults. */
 json_t *api_kept_fields(const char *schema, const json_t *kept);
-void api_kept_into(struct request *rq, const json_t *body, json_t *changes, int *status);
+/* Adds them to a response, from the column `_kept` of a row. */
+void api_kept_add(json_t *object, const char *schema, const json_t *row);

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "metadb/accounts/repository_row.h"
 #include "metadb/core/metadb_private.h"
 
 static struct pg_stmt *add(struct pg_tx *tx, const char *sql, int64_t organization)
@@ -48,12 +47,16 @@ static void take_repositories(struct pg_rows *r, struct arena *a, struct organiz
 {
 	out->repositories = (size_t)pg_rows_count(r);
 	out->repository = arena_alloc(a, (out->repositories + 1) * sizeof(*out->repository));
-	out->repository_forge_id =
-		arena_alloc(a, (out->repositories + 1) * sizeof(*out->repository_forge_id));
-	for (int i = 0; i < (int)out->repositories; i++) {
-		repository_from_row(r, i, a, &out->repository[i]);
-		out->repository_forge_id[i] = pg_int(r, i, REPOSITORY_NEXT_COLUMN);
-	}
+	for (int i = 0; i < (int)out->repositories; i++)
+		out->repository[i] = (struct repository_row){
+			.id = pg_int(r, i, 0),
+			.name = arena_strdup(a, pg_text(r, i, 1)),
+			.description = arena_strdup(a, pg_text(r, i, 2)),
+			.homepage = arena_strdup(a, pg_text(r, i, 3)),
+			.url = arena_strdup(a, pg_text(r, i, 4)),
+			.visibility = (enum visibility)pg_int(r, i, 5),
+			.forge_id = pg_int(r, i, 6),
+		};
 }
 
 int await_organization_rows(struct metadb *db, struct arena *a, int64_t organization,
@@ -73,9 +76,8 @@ int await_organization_rows(struct metadb *db, struct arena *a, int64_t organiza
 	    "WHERE t.organization_id = $1 ORDER BY m.team_id",
 	    organization);
 	add(tx,
-	    "SELECT " REPOSITORY_COLUMNS ", 0::smallint, r.forge_id FROM repository r "
-	    "JOIN account o ON o.id = r.owner_id "
-	    "WHERE r.owner_id = $1 AND r.deleted_at IS NULL ORDER BY r.key",
+	    "SELECT id, name, description, homepage, url, visibility, forge_id FROM repository "
+	    "WHERE owner_id = $1 AND deleted_at IS NULL ORDER BY key",
 	    organization);
 	add(tx,
 	    "SELECT g.repository_id, a.id, a.login, g.role, g.followed FROM repository r "
@@ -124,32 +126,31 @@ struct role_rows role_rows_on(const struct role_rows *rows, int64_t on)
 
 static int compare_names(const void *name, const void *row)
 {
-	return strcasecmp(name, ((const struct repository *)row)->name);
+	return strcasecmp(name, ((const struct repository_row *)row)->name);
 }
 
-struct repository *organization_repository(const struct organization_rows *rows,
-					   const char *name)
+struct repository_row *organization_repository(const struct organization_rows *rows,
+					       const char *name)
 {
 	return bsearch(name, rows->repository, rows->repositories, sizeof(*rows->repository),
 		       compare_names);
 }
 
+static void read_login(void *out, struct pg_rows *r, int row)
+{
+	*(const char **)out = pg_text(r, row, 0);
+}
+
 int await_organization_logins(struct metadb *db, struct arena *a, const char ***out,
 			      size_t *count)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
 	int rc;
 
-	pg_tx_add(tx, "SELECT login FROM account WHERE kind = 2 AND deleted_at IS NULL "
-		      "ORDER BY login");
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*count = (size_t)pg_rows_count(r);
-	*out = arena_alloc(a, (*count + 1) * sizeof(**out));
-	for (int i = 0; i < (int)*count; i++)
-		(*out)[i] = arena_strdup(a, pg_text(r, i, 0));
-	return pg_tx_error(tx);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT login FROM account WHERE kind = 2 AND deleted_at IS NULL "
+			"ORDER BY login"),
+		read_login, sizeof(**out), &rc);
+	*count = rc < 0 ? 0 : (size_t)rc;
+	return rc < 0 ? rc : 0;
 }

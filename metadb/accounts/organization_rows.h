@@ -16,6 +16,12 @@ struct team_row {
 	int64_t parent_id; /* 0: none */
 	int64_t forge_id;  /* 0: made here, −1: not known (schema/tables/teams.sql) */
 };
+struct repository_row {
+	int64_t id;
+	const char *name, *description, *homepage, *url;
+	enum visibility visibility;
+	int64_t forge_id; /* as above */
+};
 /* The role of a person or robot in an organization or team, or of a person or team on a
  * repository. */
 struct role_row {
@@ -35,9 +41,8 @@ struct organization_rows {
 	struct team_row *team;
 	size_t teams;
 	struct role_rows members;
-	struct repository *repository; /* in the order of names, without case; `role` is none */
+	struct repository_row *repository; /* in the order of names, without case */
 	size_t repositories;
-	int64_t *repository_forge_id; /* of each, as team_row.forge_id */
 	struct role_rows people, repository_teams;
 };
 
@@ -46,8 +51,8 @@ int await_organization_rows(struct metadb *db, struct arena *a, int64_t organiza
 /* The rows of one team or repository. Pure. */
 struct role_rows role_rows_on(const struct role_rows *rows, int64_t on);
 /* By name, in any case; NULL: there is none. Pure. */
-struct repository *organization_repository(const struct organization_rows *rows,
-					   const char *name);
+struct repository_row *organization_repository(const struct organization_rows *rows,
+					       const char *name);
 /* Logins of all organizations. */
 int await_organization_logins(struct metadb *db, struct arena *a, const char ***out,
 			      size_t *count) MUST_CHECK;

@@ -31,26 +31,19 @@ enum repository_refusal {
 	REPOSITORY_TEAM_FOREIGN,    /* the team is another organization's */
 };
 
+/* What code decides on. The fields that are only shown are in `row`. */
 struct repository {
 	int64_t id;
 	int64_t public_id;    /* what others know it by */
-	struct account owner; /* id, kind, login and site_admin; all else is empty */
+	struct account owner; /* USER_ROW() */
 	const char *name;
 	enum visibility visibility;
-	const char *description; /* "" when there is none, as for the next two */
-	const char *homepage;	 /* of the project */
-	const char *url;	 /* where the source is */
-	int64_t created_at;
-	int64_t updated_at;
-	const char *kept;	   /* schema/tables/accounts.sql: a JSON object, "" for none */
+	const char *url;	   /* where the source is; "" when it is not known */
 	enum repository_role role; /* of the person that was asked about */
+	const json_t *row;	   /* REPOSITORY_COLUMNS */
 };
-
-struct repository_list {
-	struct repository *repository; /* in the arena */
-	size_t count;
-	int64_t total; /* of all pages; see below */
-};
+/* Reads a row of the lists below. */
+struct repository repository_of(const json_t *row);
 
 /*
  * The range of a page. The total of a list is never too low; where it is too high, the last
@@ -75,9 +68,9 @@ int await_repository_find(struct metadb *db, struct arena *a, int64_t person, co
 int await_repository_readme(struct metadb *db, struct arena *a, int64_t id,
 			    const char **out) MUST_CHECK;
 
-/* The number of public repositories of an owner, and of others, among the first 10,000. */
-int await_repository_counts(struct metadb *db, int64_t owner, int64_t *is_public,
-			    int64_t *others) MUST_CHECK;
+/* The numbers of an owner's repositories: `public` and `others`. */
+int await_repository_counts(struct metadb *db, struct arena *a, int64_t owner,
+			    json_t **row) MUST_CHECK;
 
 /* How a person got the role on a repository. */
 enum { AFFILIATION_OWNER = 1, AFFILIATION_COLLABORATOR = 2, AFFILIATION_MEMBER = 4 };
@@ -94,7 +87,7 @@ struct repository_filter {
 	bool descending;
 };
 int await_repository_list(struct metadb *db, struct arena *a, const struct repository_filter *f,
-			  const struct list_part *part, struct repository_list *out) MUST_CHECK;
+			  const struct list_part *part, struct db_page *out) MUST_CHECK;
 
 /*
  * Those of that list whose name contains `part`, in any case, from its element *skip on. At
@@ -104,27 +97,16 @@ int await_repository_list(struct metadb *db, struct arena *a, const struct repos
 #define REPOSITORY_SCAN_MAX 1000
 int await_repository_search(struct metadb *db, struct arena *a,
 			    const struct repository_filter *f, const char *part, int64_t most,
-			    struct repository_list *out, int64_t *skip) MUST_CHECK;
+			    json_t **rows, int64_t *skip) MUST_CHECK;
 
-/*
- * The new values; NULL leaves a value as it is, in a new repository it is "". `source` goes
- * with `url`: its normal form (proto/model/source_url.h), "" for none.
- */
-struct repository_change {
-	const char *name;
-	const enum visibility *visibility;
-	const char *description;
-	const char *homepage;
-	const char *url, *source;
-	const char *readme;
-	const char *kept; /* a JSON object that is merged into the stored one */
-};
+/* For the documents, see repository_add() and repository_edit() in
+ * schema/functions/repositories.sql. */
 /* The next five answer enum repository_refusal, or a code < 0. id: that of the new
  * repository. */
 int await_repository_create(struct metadb *db, const struct actor *who, int64_t owner,
-			    const struct repository_change *wanted, int64_t *id) MUST_CHECK;
+			    const json_t *fields, int64_t *id) MUST_CHECK;
 int await_repository_update(struct metadb *db, const struct actor *who, int64_t id,
-			    const struct repository_change *wanted) MUST_CHECK;
+			    const json_t *changes) MUST_CHECK;
 /*
  * Transfers a repository to another owner, where the actor may have repositories; `name` may be
  * NULL. Its packages are unlinked; if they inherited access, the actor becomes their only

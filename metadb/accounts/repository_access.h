@@ -34,4 +34,4 @@ int await_team_repository_role(struct metadb *db, int64_t team, int64_t reposito
 /* Repositories of a team that `person` may see, by name; `role` is the team's. */
 int await_team_repository_list(struct metadb *db, struct arena *a, int64_t person, bool scoped,
 			       int64_t team, const struct list_part *part,
-			       struct repository_list *out) MUST_CHECK;
+			       struct db_page *out) MUST_CHECK;

@@ -1,22 +1,16 @@
-/* Columns of source repositories, and how they are read from a row. */
+/* Columns of source repositories. */
 #pragma once
 
 #include "metadb/core/metadb_private.h"
 
-/* Columns of repository r and its owner, account o; the caller's statement adds a role as the
- * last column. */
-#define REPOSITORY_COLUMNS                                                                 \
-	"r.id, o.id, o.kind, o.login, o.site_admin, r.name, r.visibility, r.description, " \
-	"r.homepage, r.url, extract(epoch FROM r.created_at)::bigint, "                    \
-	"extract(epoch FROM r.updated_at)::bigint, r.kept::text, coalesce(r.public_id, r.id)"
-#define REPOSITORY_NEXT_COLUMN 15 /* behind the role */
-struct repository;
-struct repository_list;
-struct list_part;
-void repository_from_row(struct pg_rows *r, int row, struct arena *a, struct repository *out);
-/* Runs a transaction of two statements: the rows of a page, one more than its limit if others
- * follow, and the upper bound for all pages. */
-int await_repository_list_tx(struct pg_tx *tx, struct arena *a, const struct list_part *part,
-			     struct repository_list *out) MUST_CHECK;
-/* Runs the one statement, which answers enum repository_refusal. */
-int await_refusal(struct pg_tx *tx) MUST_CHECK;
+/* Columns of repository r and its owner, account o; the caller's statement adds `_role`.
+ * api_repository_json() places those with an underscore, and appends the others. */
+#define REPOSITORY_COLUMNS                                                               \
+	"r.id AS _id, coalesce(r.public_id, r.id) AS _public_id, r.name AS _name, "      \
+	"r.visibility AS _visibility, r.created_at AS _created_at, "                     \
+	"r.updated_at AS _updated_at, r.kept AS _kept, "                                 \
+	"nullif(r.description, '') AS description, nullif(r.homepage, '') AS homepage, " \
+	"nullif(r.url, '') AS source_url, " USER_ROW("o") " AS _owner"
+
+/* The number of values of enum repository_refusal. */
+#define REPOSITORY_REFUSALS (REPOSITORY_TEAM_FOREIGN + 1)

@@ -61,18 +61,6 @@ void pg_bind_actor(struct pg_stmt *s, const struct actor *who)
 	pg_bind_text(s, who == NULL ? NULL : who->remote);
 }
 
-void pg_note_followed(struct pg_tx *tx, const struct actor *who, const char *sql, int64_t where,
-		      int64_t whom)
-{
-	struct pg_stmt *s;
-
-	if (who == NULL || !who->follows)
-		return;
-	s = pg_tx_add(tx, sql);
-	pg_bind_int8(s, where);
-	pg_bind_int8(s, whom);
-}
-
 int await_status(struct pg_tx *tx, const int *answer, int64_t count)
 {
 	int rc = await_pg_tx(tx);

@@ -74,10 +74,6 @@ static inline const struct db_query *if_follows(const struct actor *who,
 {
 	return who != NULL && who->follows ? note : NULL;
 }
-/* For a change that has given somebody something, before it is run: notes in the same
- * transaction that it is a forge's, if the actor says so. sql: $1 where, $2 to whom. */
-void pg_note_followed(struct pg_tx *tx, const struct actor *who, const char *sql, int64_t where,
-		      int64_t whom);
 
 /*
  * Runs the one statement. Its first column is a status, an index into `answer`, which has

@@ -296,11 +296,11 @@ int64_t await_h_user(const char *login)
 
 int64_t await_h_repository(int64_t owner, const char *name)
 {
-	struct repository_change wanted = {.name = name};
 	int64_t id = 0;
 
-	assert_int_equal(await_repository_create(h_db, NULL, owner, &wanted, &id),
-			 REPOSITORY_DONE);
+	assert_int_equal(
+		await_repository_create(h_db, NULL, owner, h_json("{ss}", "name", name), &id),
+		REPOSITORY_DONE);
 	return id;
 }
 

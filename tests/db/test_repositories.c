@@ -37,10 +37,10 @@ H_TEST(people)
 static int await_make(int64_t who, int64_t owner, const char *name, const char *source,
 		      int64_t *id)
 {
-	struct repository_change wanted = {.name = name, .url = source, .source = source};
+	json_t *wanted = h_json("{ssssss}", "name", name, "url", source, "source", source);
 	struct actor actor = as(who);
 
-	return await_repository_create(h_db, &actor, owner, &wanted, id);
+	return await_repository_create(h_db, &actor, owner, wanted, id);
 }
 
 static enum repository_role await_role_of(int64_t person, int64_t repository)
@@ -96,7 +96,7 @@ H_TEST(who_may_create)
 H_TEST(a_source_leads_to_one)
 {
 	struct actor who = as(ann);
-	struct repository_change change = {.url = "U", .source = "h/first"};
+	json_t *change = h_json("{ssss}", "url", "U", "source", "h/first");
 	int64_t one, two;
 
 	assert_int_equal(await_make(ann, org, "first", "h/first", &one), REPOSITORY_DONE);
@@ -105,18 +105,18 @@ H_TEST(a_source_leads_to_one)
 	assert_int_equal(await_h_int("SELECT count(*) FROM repository WHERE key = 'second'"),
 			 0);
 	two = await_h_repository(org, "second");
-	change.description = "not written either";
-	assert_int_equal(await_repository_update(h_db, &who, two, &change),
+	json_object_set_new(change, "description", json_string("not written either"));
+	assert_int_equal(await_repository_update(h_db, &who, two, change),
 			 REPOSITORY_SOURCE_TAKEN);
 	assert_int_equal(await_h_int("SELECT count(*) FROM repository WHERE key = 'second' "
 				     "AND url = '' AND description = ''"),
 			 1);
-	change.source = "h/elsewhere";
-	assert_int_equal(await_repository_update(h_db, &who, one, &change), REPOSITORY_DONE);
-	change.source = "h/first";
-	assert_int_equal(await_repository_update(h_db, &who, two, &change), REPOSITORY_DONE);
-	change.url = change.source = "";
-	assert_int_equal(await_repository_update(h_db, &who, two, &change), REPOSITORY_DONE);
+	json_object_set_new(change, "source", json_string("h/elsewhere"));
+	assert_int_equal(await_repository_update(h_db, &who, one, change), REPOSITORY_DONE);
+	json_object_set_new(change, "source", json_string("h/first"));
+	assert_int_equal(await_repository_update(h_db, &who, two, change), REPOSITORY_DONE);
+	change = h_json("{ssss}", "url", "", "source", "");
+	assert_int_equal(await_repository_update(h_db, &who, two, change), REPOSITORY_DONE);
 	assert_int_equal(await_h_int("SELECT count(*) FROM repository_source "
 				     "WHERE source IN ('h/first', 'h/elsewhere')"),
 			 1);
@@ -124,20 +124,19 @@ H_TEST(a_source_leads_to_one)
 
 H_TEST(updates_change_what_they_name)
 {
-	static const enum visibility internal = VISIBILITY_INTERNAL;
-	struct repository_change change = {.name = "Renamed", .visibility = &internal};
+	json_t *change = h_json("{sssi}", "name", "Renamed", "visibility", VISIBILITY_INTERNAL);
 	struct actor who = as(ann);
 	int64_t id = await_h_repository(org, "before"), own = await_h_repository(ann, "own");
 	struct repository found;
 	const char *readme;
 
-	assert_int_equal(await_repository_update(h_db, &who, id, &change), REPOSITORY_DONE);
-	change = (struct repository_change){.description = "d", .homepage = "p", .readme = "r"};
-	assert_int_equal(await_repository_update(h_db, &who, id, &change), REPOSITORY_DONE);
+	assert_int_equal(await_repository_update(h_db, &who, id, change), REPOSITORY_DONE);
+	change = h_json("{ssssss}", "description", "d", "homepage", "p", "readme", "r");
+	assert_int_equal(await_repository_update(h_db, &who, id, change), REPOSITORY_DONE);
 	assert_int_equal(await_repository_find(h_db, mem, carl, "org", "renamed", &found), 0);
 	assert_int_equal(found.visibility, VISIBILITY_INTERNAL);
-	assert_string_equal(found.description, "d");
-	assert_string_equal(found.homepage, "p");
+	assert_string_equal(row_text(found.row, "description"), "d");
+	assert_string_equal(row_text(found.row, "homepage"), "p");
 	assert_int_equal(found.role, REPOSITORY_NONE);
 	assert_int_equal(await_repository_readme(h_db, mem, id, &readme), 0);
 	assert_string_equal(readme, "r");
@@ -145,18 +144,18 @@ H_TEST(updates_change_what_they_name)
 				     "(SELECT id FROM account WHERE login = 'org') AND "
 				     "detail ->> 'name' = 'Renamed'"),
 			 3);
-	assert_int_equal(await_repository_update(h_db, &who, id, &change), REPOSITORY_DONE);
+	assert_int_equal(await_repository_update(h_db, &who, id, change), REPOSITORY_DONE);
 	assert_int_equal(await_h_int("SELECT count(*) FROM audit "
 				     "WHERE action = 'repo.update' "
 				     "AND detail ->> 'name' = 'Renamed'"),
 			 1);
-	change = (struct repository_change){.name = "web"};
-	assert_int_equal(await_repository_update(h_db, &who, id, &change),
+	change = h_json("{ss}", "name", "web");
+	assert_int_equal(await_repository_update(h_db, &who, id, change),
 			 REPOSITORY_NAME_TAKEN);
-	change = (struct repository_change){.visibility = &internal};
-	assert_int_equal(await_repository_update(h_db, &who, own, &change),
+	change = h_json("{si}", "visibility", VISIBILITY_INTERNAL);
+	assert_int_equal(await_repository_update(h_db, &who, own, change),
 			 REPOSITORY_USER_INTERNAL);
-	assert_int_equal(await_repository_update(h_db, &who, 4711, &change), ERR_NOT_FOUND);
+	assert_int_equal(await_repository_update(h_db, &who, 4711, change), ERR_NOT_FOUND);
 }
 
 /* A team, its parent, and who is in it. */
@@ -253,30 +252,31 @@ static const char *await_listed(const struct repository_filter *f, int64_t limit
 				int64_t offset, bool *more)
 {
 	struct list_part part = {.limit = limit, .offset = offset};
-	struct repository_list list;
+	struct db_page list;
 	const char *names = "";
 
 	assert_int_equal(await_repository_list(h_db, mem, f, &part, &list), 0);
-	for (size_t i = 0; i < list.count; i++)
-		names = arena_printf(mem, "%s%s/", names, list.repository[i].name);
-	*more = list.total > offset + (int64_t)list.count;
+	for (size_t i = 0; i < json_array_size(list.rows); i++)
+		names = arena_printf(mem, "%s%s/", names,
+				     repository_of(json_array_get(list.rows, i)).name);
+	*more = list.total > offset + (int64_t)json_array_size(list.rows);
 	return names;
 }
 
 /* dora's organization: one repository of each visibility, and one of her own. */
 static int64_t await_gallery(void)
 {
-	static const enum visibility internal = VISIBILITY_INTERNAL, public = VISIBILITY_PUBLIC;
 	int64_t dora = await_h_user("dora"), id;
-	struct repository_change wanted = {.name = "b-internal", .visibility = &internal};
+	json_t *wanted =
+		h_json("{sssi}", "name", "b-internal", "visibility", VISIBILITY_INTERNAL);
 	struct actor who = as(dora);
 	struct account made;
 
 	assert_int_equal(
 		await_organization_create(h_db, mem, NULL, "arts", NULL, "dora", &made), 0);
-	assert_int_equal(await_repository_create(h_db, &who, made.id, &wanted, &id), 0);
-	wanted = (struct repository_change){.name = "A-public", .visibility = &public};
-	assert_int_equal(await_repository_create(h_db, &who, made.id, &wanted, &id), 0);
+	assert_int_equal(await_repository_create(h_db, &who, made.id, wanted, &id), 0);
+	wanted = h_json("{sssi}", "name", "A-public", "visibility", VISIBILITY_PUBLIC);
+	assert_int_equal(await_repository_create(h_db, &who, made.id, wanted, &id), 0);
 	assert_int_equal(await_make(dora, made.id, "c-private", "", &id), 0);
 	assert_int_equal(await_make(dora, dora, "at-home", "", &id), 0);
 	await_h_sql("UPDATE repository SET created_at = now() + id * interval '1 second'");
@@ -413,18 +413,18 @@ H_TEST(collaborators)
 H_TEST(repositories_of_a_team)
 {
 	struct list_part part = {.limit = 10};
-	struct repository_list list;
+	struct db_page list;
 
 	assert_int_equal(await_team_repository_list(h_db, mem, bea, true, await_team("below"),
 						    &part, &list),
 			 0);
-	assert_int_equal(list.count, 1);
-	assert_string_equal(list.repository[0].name, "roles");
-	assert_int_equal(list.repository[0].role, REPOSITORY_WRITE);
+	assert_int_equal(json_array_size(list.rows), 1);
+	assert_string_equal(repository_of(json_array_get(list.rows, 0)).name, "roles");
+	assert_int_equal(repository_of(json_array_get(list.rows, 0)).role, REPOSITORY_WRITE);
 	assert_int_equal(await_team_repository_list(h_db, mem, carl, true, await_team("below"),
 						    &part, &list),
 			 0);
-	assert_int_equal(list.count, 0);
+	assert_int_equal(json_array_size(list.rows), 0);
 }
 
 /* Each table of the rules is reached through an index, however empty it was. */

@@ -120,14 +120,14 @@ static void await_links_ended(const char *name)
 
 H_TEST(a_rename_keeps_links)
 {
-	struct repository_change change = {.name = "other-name"};
+	json_t *change = h_json("{ss}", "name", "other-name");
 	struct actor who = as(ann);
 
 	await_linked("linked", org);
 	assert_int_equal(await_repository_update(
 				 h_db, &who,
 				 await_h_int("SELECT id FROM repository WHERE key = 'linked'"),
-				 &change),
+				 change),
 			 REPOSITORY_DONE);
 	assert_int_equal(await_h_int("SELECT count(*) FROM package p JOIN repository r "
 				     "ON r.id = p.repository_id WHERE r.key = 'other-name'"),

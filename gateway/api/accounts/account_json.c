@@ -26,14 +26,9 @@ json_t *api_account_json(struct request *rq, const json_t *row, bool private)
 	return json;
 }
 
-static void add_kept(json_t *json, const char *schema, const struct account *a)
-{
-	json_object_update_new(json, api_kept_fields(schema, json_object_get(a->row, "_kept")));
-}
-
 static void add_user(json_t *json, const struct account *a, bool private, int64_t others)
 {
-	add_kept(json, "UserProfile", a);
+	api_kept_add(json, "UserProfile", a->row);
 	if (!private)
 		return;
 	json_object_update_new(
@@ -53,22 +48,23 @@ static bool counts_private(struct request *rq)
 
 int await_api_profile(struct request *rq, const struct account *a, bool private, json_t **json)
 {
-	int64_t is_public = 0, others = 0;
-	int rc = await_repository_counts(rq->worker->metadb, a->id, &is_public, &others);
+	json_t *counts;
+	int rc = await_repository_counts(rq->worker->metadb, rq->arena, a->id, &counts);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "counting repositories");
 	*json = api_account_json(rq, a->row, private);
-	json_object_update_new(*json, json_pack("{s:I, s:i, s:i, s:i}", "public_repos",
-						(json_int_t)is_public, "public_gists", 0,
-						"followers", 0, "following", 0));
+	json_object_update_new(*json,
+			       json_pack("{s:I, s:i, s:i, s:i}", "public_repos",
+					 (json_int_t)row_int(counts, "public"), "public_gists",
+					 0, "followers", 0, "following", 0));
 	if (a->kind != ACCOUNT_ORGANIZATION) {
-		add_user(*json, a, private, counts_private(rq) ? others : 0);
+		add_user(*json, a, private, counts_private(rq) ? row_int(counts, "others") : 0);
 		return 0;
 	}
 	json_object_set_new(*json, "archived_at", json_null());
-	add_kept(*json, "OrganizationProfile", a);
+	api_kept_add(*json, "OrganizationProfile", a->row);
 	if (private)
-		add_kept(*json, "OrganizationSettings", a);
+		api_kept_add(*json, "OrganizationSettings", a->row);
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/base64.h"
 #include "proto/base/utf8.h"
+#include "proto/json/json_arena.h"
 
 #define RESOURCE "Readme"
 #define NAME	 "README.md"
@@ -112,16 +113,18 @@ int api_readme_content(struct request *rq, const json_t *body, const char **out)
 
 int api_readme_put(struct request *rq)
 {
-	struct repository_change change = {0};
+	const char *readme = NULL;
 	struct actor who = auth_actor(rq);
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0)
-		status = api_readme_content(rq, body, &change.readme);
+		status = api_readme_content(rq, body, &readme);
 	if (status != 0)
 		return status;
-	rc = await_repository_update(rq->worker->metadb, &who, rq->repository->id, &change);
+	rc = await_repository_update(
+		rq->worker->metadb, &who, rq->repository->id,
+		arena_own_json(rq->arena, json_pack("{s:s}", "readme", readme)));
 	status = api_repository_refused(rq, rc, "writing the readme");
-	return status != 0 ? status : reply_readme(rq, change.readme);
+	return status != 0 ? status : reply_readme(rq, readme);
 }

@@ -5,6 +5,7 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/changes.h"
 #include "gateway/api/kept.h"
 #include "gateway/api/urls.h"
 #include "gateway/auth/auth.h"
@@ -13,14 +14,10 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/base64.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/source_url.h"
 
 #define RESOURCE "Repository"
-
-static json_t *text_or_null(const char *text)
-{
-	return *text == '\0' ? json_null() : json_string(text);
-}
 
 static bool is_web_address(const char *text)
 {
@@ -84,16 +81,13 @@ json_t *api_repository_json(struct request *rq, const struct repository *r)
 		arena_printf(rq->arena, "%s/%s", r->owner.login, r->name), "private",
 		r->visibility != VISIBILITY_PUBLIC, "owner", api_account_brief(rq, &r->owner),
 		"html_url", page, "fork", false, "url", url, "visibility",
-		visibility_name(r->visibility), "created_at",
-		api_json_time(rq->arena, r->created_at), "updated_at",
-		api_json_time(rq->arena, r->updated_at), "pushed_at");
+		visibility_name(r->visibility), "created_at", row_text(r->row, "_created_at"),
+		"updated_at", row_text(r->row, "_updated_at"), "pushed_at");
 
 	api_urls_repository(json, url);
-	json_object_set_new(json, "description", text_or_null(r->description));
-	json_object_set_new(json, "homepage", text_or_null(r->homepage));
-	json_object_set_new(json, "source_url", text_or_null(r->url));
+	json_object_update_new(json, api_object(rq, r->row));
 	add_rest(json, r->url, page);
-	api_kept_add(json, "RepositoryProfile", r->kept);
+	api_kept_add(json, "RepositoryProfile", r->row);
 	json_object_set_new(json, "archived", json_false());
 	json_object_set_new(json, "disabled", json_false());
 	/* Whoever sees a repository may read it, by a role or because it is public. */
@@ -101,12 +95,22 @@ json_t *api_repository_json(struct request *rq, const struct repository *r)
 	return json;
 }
 
+json_t *api_repositories_json(struct request *rq, const json_t *rows)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		struct repository r = repository_of(json_array_get(rows, i));
+
+		json_array_append_new(list, api_repository_json(rq, &r));
+	}
+	return list;
+}
+
 int api_repository_refused(struct request *rq, int rc, const char *doing)
 {
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, doing);
+		return api_failure(rq, rc, doing);
 	switch ((enum repository_refusal)rc) {
 	case REPOSITORY_DONE:
 		return 0;
@@ -138,69 +142,65 @@ int api_repository_refused(struct request *rq, int rc, const char *doing)
 	return reply_failure(rq, ERR_PROTOCOL, doing);
 }
 
-/* `visibility`, or GitHub's `private`, which says less. NULL: neither was sent. */
-static const enum visibility *read_visibility(struct request *rq, const json_t *body,
-					      const struct repository *now, int *status)
+static json_t *parse_name(const json_t *value)
 {
-	const char *text = api_json_text(rq, body, RESOURCE, "visibility", false, status);
-	const json_t *private = json_object_get(body, "private");
-	enum visibility *out = arena_alloc(rq->arena, sizeof(*out));
+	const char *name = json_string_value(value);
 
-	if (*status != 0)
-		return NULL;
-	if (text != NULL) {
-		if (visibility_parse(text, out) < 0)
-			*status = api_json_invalid(rq, RESOURCE, "visibility", "invalid");
-		return out;
-	}
-	if (private == NULL || json_is_null(private))
-		return NULL;
-	if (!json_is_boolean(private))
-		*status = api_json_invalid(rq, RESOURCE, "private", "invalid");
-	/* Internal counts as private. */
-	if (json_is_true(private) && now != NULL && now->visibility != VISIBILITY_PUBLIC)
-		return NULL;
-	*out = json_is_true(private) ? VISIBILITY_PRIVATE : VISIBILITY_PUBLIC;
-	return out;
+	return name != NULL && source_repository_valid(name, strlen(name)) ? json_string(name)
+									   : NULL;
 }
 
-/* source_url and its normal form; both NULL when it was not sent. */
-static void read_source(struct request *rq, const json_t *body, struct repository_change *out,
-			int *status)
+static const struct api_field fields[] = {
+	{"name", .parse = parse_name},
+	{"visibility", .parse = api_parse_visibility},
+	{"description", .max = REPOSITORY_DESCRIPTION_MAX},
+	{"homepage", .max = REPOSITORY_HOMEPAGE_MAX},
+	{"source_url", .max = SOURCE_URL_MAX, .column = "url"},
+	{0},
+};
+
+/* "" if the column does not change. */
+static const char *new_text(const json_t *changes, const char *column)
 {
-	out->url = api_json_change(rq, body, RESOURCE, "source_url", SOURCE_URL_MAX, status);
-	out->source = out->url;
-	if (*status != 0 || out->url == NULL || *out->url == '\0')
+	return json_object_get(changes, column) == NULL ? "" : row_text(changes, column);
+}
+
+/* GitHub's `private` says less than `visibility`: internal counts as private. */
+static void read_private(const json_t *body, const struct repository *now, json_t *changes)
+{
+	const json_t *private = json_object_get(body, "private");
+
+	if (!json_is_boolean(private) || json_object_get(changes, "visibility") != NULL)
 		return;
-	if (source_url_normalise(rq->arena, out->url, strlen(out->url), &out->source) < 0)
-		*status = api_json_invalid(rq, RESOURCE, "source_url", "invalid");
+	if (json_is_false(private))
+		json_object_set_new(changes, "visibility", json_integer(VISIBILITY_PUBLIC));
+	else if (now == NULL || now->visibility == VISIBILITY_PUBLIC)
+		json_object_set_new(changes, "visibility", json_integer(VISIBILITY_PRIVATE));
 }
 
 /* Reads the body; now: NULL for a new repository. 0, or the status of an error answer. */
-static int await_change(struct request *rq, const struct repository *now,
-			struct repository_change *out)
+static int await_change(struct request *rq, const struct repository *now, json_t **changes)
 {
+	const char *homepage, *source;
 	json_t *body;
 	int status = await_api_json(rq, &body);
 
-	memset(out, 0, sizeof(*out));
 	if (status != 0)
 		return status;
-	out->name = api_json_text(rq, body, RESOURCE, "name", now == NULL, &status);
-	if (status == 0 && out->name != NULL &&
-	    !source_repository_valid(out->name, strlen(out->name)))
-		status = api_json_invalid(rq, RESOURCE, "name", "invalid");
-	out->visibility = read_visibility(rq, body, now, &status);
-	out->description = api_json_change(rq, body, RESOURCE, "description",
-					   REPOSITORY_DESCRIPTION_MAX, &status);
-	out->homepage = api_json_change(rq, body, RESOURCE, "homepage", REPOSITORY_HOMEPAGE_MAX,
-					&status);
-	if (status == 0 && out->homepage != NULL && *out->homepage != '\0' &&
-	    !is_web_address(out->homepage))
-		status = api_json_invalid(rq, RESOURCE, "homepage", "invalid");
-	read_source(rq, body, out, &status);
-	out->kept = api_kept_read(rq, body, &status);
-	return status;
+	(void)api_json_text(rq, body, RESOURCE, "name", now == NULL, &status);
+	*changes = api_changes_read(rq, body, RESOURCE, fields, &status);
+	if (status != 0)
+		return status;
+	read_private(body, now, *changes);
+	homepage = new_text(*changes, "homepage");
+	if (*homepage != '\0' && !is_web_address(homepage))
+		return api_json_invalid(rq, RESOURCE, "homepage", "invalid");
+	source = new_text(*changes, "url");
+	if (*source != '\0' &&
+	    source_url_normalise(rq->arena, source, strlen(source), &source) < 0)
+		return api_json_invalid(rq, RESOURCE, "source_url", "invalid");
+	json_object_set_new(*changes, "source", json_string(source));
+	return 0;
 }
 
 /*
@@ -209,13 +209,13 @@ static int await_change(struct request *rq, const struct repository *now,
  * must not claim an address in this way: only owners may. 0, or the status of an error answer.
  */
 static int await_check_source(struct request *rq, const struct account *owner,
-			      const struct repository_change *change)
+			      const json_t *changes)
 {
 	enum membership role;
 	int rc;
 
-	if (change->url == NULL || *change->url == '\0' ||
-	    owner->kind != ACCOUNT_ORGANIZATION || auth_site_admin(rq))
+	if (*new_text(changes, "url") == '\0' || owner->kind != ACCOUNT_ORGANIZATION ||
+	    auth_site_admin(rq))
 		return 0;
 	rc = await_membership_get(rq->worker->metadb, owner->id, rq->caller->account_id, &role);
 	if (rc < 0)
@@ -235,28 +235,27 @@ static int await_reply_repository(struct request *rq, int status, const char *ow
 	int rc = await_repository_find(rq->worker->metadb, rq->arena, rq->caller->account_id,
 				       owner, name, &r);
 
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the repository");
+		return api_failure(rq, rc, "looking up the repository");
 	return api_json_reply(rq, status, api_repository_json(rq, &r));
 }
 
 static int await_create(struct request *rq, const struct account *owner)
 {
-	struct repository_change wanted;
+	json_t *wanted = NULL;
 	struct actor who = auth_actor(rq);
 	int64_t id;
 	int rc, status = await_change(rq, NULL, &wanted);
 
 	if (status == 0)
-		status = await_check_source(rq, owner, &wanted);
+		status = await_check_source(rq, owner, wanted);
 	if (status != 0)
 		return status;
-	rc = await_repository_create(rq->worker->metadb, &who, owner->id, &wanted, &id);
+	rc = await_repository_create(rq->worker->metadb, &who, owner->id, wanted, &id);
 	status = api_repository_refused(rq, rc, "creating a repository");
 	return status != 0 ? status
-			   : await_reply_repository(rq, 201, owner->login, wanted.name);
+			   : await_reply_repository(rq, 201, owner->login,
+						    row_text(wanted, "name"));
 }
 
 int api_user_repo_create(struct request *rq)
@@ -283,41 +282,39 @@ int api_repo_get(struct request *rq)
 int api_repo_update(struct request *rq)
 {
 	const struct repository *r = rq->repository;
-	struct repository_change change;
+	json_t *changes = NULL;
+	const char *name;
 	struct actor who = auth_actor(rq);
-	int rc, status = await_change(rq, r, &change);
+	int rc, status = await_change(rq, r, &changes);
 
 	if (status == 0)
-		status = await_check_source(rq, &r->owner, &change);
+		status = await_check_source(rq, &r->owner, changes);
 	if (status != 0)
 		return status;
-	rc = await_repository_update(rq->worker->metadb, &who, r->id, &change);
+	rc = await_repository_update(rq->worker->metadb, &who, r->id, changes);
+	name = new_text(changes, "name");
 	status = api_repository_refused(rq, rc, "changing a repository");
-	return status != 0
-		       ? status
-		       : await_reply_repository(rq, 200, r->owner.login,
-						change.name != NULL ? change.name : r->name);
+	return status != 0 ? status
+			   : await_reply_repository(rq, 200, r->owner.login,
+						    *name != '\0' ? name : r->name);
 }
 
-static int reply_topics(struct request *rq, const struct repository *r)
+static int reply_topics(struct request *rq, const json_t *kept)
 {
-	json_t *json = json_object(), *names;
+	json_t *all = arena_own_json(rq->arena, api_kept_fields("RepositoryProfile", kept));
 
-	api_kept_add(json, "RepositoryProfile", r->kept);
-	names = json_incref(json_object_get(json, "topics"));
-	json_decref(json);
-	return api_json_reply(rq, 200, json_pack("{s:o}", "names", names));
+	return api_json_reply(rq, 200,
+			      json_pack("{s:O}", "names", json_object_get(all, "topics")));
 }
 
 int api_repo_topics_get(struct request *rq)
 {
-	return reply_topics(rq, rq->repository);
+	return reply_topics(rq, json_object_get(rq->repository->row, "_kept"));
 }
 
 int api_repo_topics_put(struct request *rq)
 {
-	struct repository r = *rq->repository;
-	struct repository_change change = {0};
+	json_t *changes = arena_own_json(rq->arena, json_object());
 	struct actor who = auth_actor(rq);
 	json_t *body, *kept;
 	int rc, status = await_api_json(rq, &body);
@@ -327,12 +324,12 @@ int api_repo_topics_put(struct request *rq)
 	if (!json_is_array(json_object_get(body, "names")))
 		return api_json_invalid(rq, RESOURCE, "names", "missing_field");
 	kept = json_pack("{s:O}", "topics", json_object_get(body, "names"));
-	r.kept = change.kept = api_kept_text(rq, kept, &status);
+	status = api_kept_set(rq, changes, kept);
 	if (status != 0)
 		return status;
-	rc = await_repository_update(rq->worker->metadb, &who, r.id, &change);
+	rc = await_repository_update(rq->worker->metadb, &who, rq->repository->id, changes);
 	status = api_repository_refused(rq, rc, "changing a repository's topics");
-	return status != 0 ? status : reply_topics(rq, &r);
+	return status != 0 ? status : reply_topics(rq, kept);
 }
 
 int api_repo_delete(struct request *rq)

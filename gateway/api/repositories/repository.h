@@ -13,6 +13,8 @@
 
 /* The full form, with the caller's `permissions`. */
 json_t *api_repository_json(struct request *rq, const struct repository *r);
+/* The same for the rows of a list. */
+json_t *api_repositories_json(struct request *rq, const json_t *rows);
 /* The web page: that of the source, otherwise the owner's page here. */
 const char *api_repository_html_url(struct request *rq, const char *url, const char *owner);
 /* GitHub's opaque global id. */

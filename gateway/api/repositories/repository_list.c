@@ -80,20 +80,11 @@ static int await_note_left_out(struct request *rq, const struct repository_filte
 	return 0;
 }
 
-static json_t *list_json(struct request *rq, const struct repository_list *list)
-{
-	json_t *array = json_array();
-
-	for (size_t i = 0; i < list->count; i++)
-		json_array_append_new(array, api_repository_json(rq, &list->repository[i]));
-	return array;
-}
-
 /* With `q`: pages go on by `after`, whose id is a place in the list. */
 static int await_reply_search(struct request *rq, const struct repository_filter *f,
 			      const char *part)
 {
-	struct repository_list list;
+	json_t *rows;
 	struct cursor next = {0, ""};
 	struct api_after after;
 	int rc, status = api_after_read(rq, &after);
@@ -101,19 +92,19 @@ static int await_reply_search(struct request *rq, const struct repository_filter
 	if (status != 0)
 		return status;
 	next.id = after.cursor.id;
-	rc = await_repository_search(rq->worker->metadb, rq->arena, f, part, after.size, &list,
+	rc = await_repository_search(rq->worker->metadb, rq->arena, f, part, after.size, &rows,
 				     &next.id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "searching repositories");
 	status = await_note_left_out(rq, f);
-	return status != 0
-		       ? status
-		       : api_after_reply(rq, list_json(rq, &list), next.id != 0 ? &next : NULL);
+	return status != 0 ? status
+			   : api_after_reply(rq, api_repositories_json(rq, rows),
+					     next.id != 0 ? &next : NULL);
 }
 
 static int await_reply_list(struct request *rq, struct repository_filter *f)
 {
-	struct repository_list list;
+	struct db_page list;
 	struct api_page page;
 	const char *part;
 	int rc, status = api_query_part(rq, "Repository", &part);
@@ -134,7 +125,7 @@ static int await_reply_list(struct request *rq, struct repository_filter *f)
 	status = await_note_left_out(rq, f);
 	if (status != 0)
 		return status;
-	return api_page_reply(rq, &page, list_json(rq, &list), list.total);
+	return api_page_reply(rq, &page, api_repositories_json(rq, list.rows), list.total);
 }
 
 int api_org_repo_list(struct request *rq)

@@ -20,7 +20,7 @@
 int await_api_team_repositories(struct request *rq, int64_t team, const struct api_page *page,
 				json_t **json, int64_t *total)
 {
-	struct repository_list list;
+	struct db_page list;
 	int rc = await_team_repository_list(
 		rq->worker->metadb, rq->arena, rq->caller->account_id,
 		auth_has_scopes(rq, SCOPE_REPO), team,
@@ -28,10 +28,8 @@ int await_api_team_repositories(struct request *rq, int64_t team, const struct a
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing a team's repositories");
-	*json = json_array();
+	*json = api_repositories_json(rq, list.rows);
 	*total = list.total;
-	for (size_t i = 0; i < list.count; i++)
-		json_array_append_new(*json, api_repository_json(rq, &list.repository[i]));
 	return 0;
 }
 

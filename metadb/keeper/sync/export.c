@@ -65,7 +65,7 @@ static json_t *repositories_json(const struct organization_rows *rows)
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < rows->repositories; i++) {
-		const struct repository *r = &rows->repository[i];
+		const struct repository_row *r = &rows->repository[i];
 
 		json_array_append_new(
 			list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o}", "name", r->name,

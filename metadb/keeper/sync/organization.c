@@ -32,8 +32,8 @@ static void invalidate_forge_ids(struct organization_rows *rows)
 		if (rows->team[i].forge_id > 0)
 			rows->team[i].forge_id = -1;
 	for (size_t i = 0; i < rows->repositories; i++)
-		if (rows->repository_forge_id[i] > 0)
-			rows->repository_forge_id[i] = -1;
+		if (rows->repository[i].forge_id > 0)
+			rows->repository[i].forge_id = -1;
 }
 
 static int await_rows(struct sync *s, int64_t organization, struct organization_rows *out)

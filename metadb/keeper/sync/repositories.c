@@ -5,6 +5,7 @@
 #include "metadb/accounts/forges.h"
 #include "metadb/accounts/repository_access.h"
 #include "metadb/keeper/sync/sync.h"
+#include "proto/json/json_arena.h"
 
 struct repositories {
 	struct sync *s;
@@ -36,6 +37,16 @@ static int refused(struct repositories *t, const char *what, int rc)
 	return rc < 0 && rc != ERR_NOT_FOUND ? rc : 0;
 }
 
+static const json_t *document(struct repositories *t, const struct repository_fields *f)
+{
+	return arena_own_json(
+		t->s->arena,
+		json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*, s:o*}", "name", f->name,
+			  "description", f->description, "homepage", f->homepage, "url", f->url,
+			  "source", f->source, "visibility",
+			  f->visibility == NULL ? NULL : json_integer(*f->visibility)));
+}
+
 static int await_make(struct repositories *t, const struct wanted_repository *w, int64_t *id)
 {
 	const char *what =
@@ -44,9 +55,9 @@ static int await_make(struct repositories *t, const struct wanted_repository *w,
 	*id = 0;
 	if (!sync_report(t->s, SYNC_ADD, "%s", what))
 		return 0;
-	return refused(
-		t, what,
-		await_repository_create(t->s->db, t->s->who, t->organization, &w->fields, id));
+	return refused(t, what,
+		       await_repository_create(t->s->db, t->s->who, t->organization,
+					       document(t, &w->fields), id));
 }
 
 /* Adds the name of a text that differs to *what, and sets *wanted to NULL if it does not. */
@@ -60,9 +71,9 @@ static void compare(struct repositories *t, const char **wanted, const char *now
 }
 
 static int await_change(struct repositories *t, const struct wanted_repository *w,
-			const struct repository *now)
+			const struct repository_row *now)
 {
-	struct repository_change c = w->fields;
+	struct repository_fields c = w->fields;
 	const char *what = "", *name;
 	int rc;
 
@@ -77,12 +88,12 @@ static int await_change(struct repositories *t, const struct wanted_repository *
 	name = arena_printf(t->s->arena, "repository %s/%s", t->w->login, now->name);
 	if (*what == '\0' || !sync_report(t->s, SYNC_CHANGE, "%s:%s", name, what))
 		return 0;
-	rc = await_repository_update(t->s->db, t->s->who, now->id, &c);
+	rc = await_repository_update(t->s->db, t->s->who, now->id, document(t, &c));
 	if ((rc == REPOSITORY_NAME_TAKEN || rc == REPOSITORY_SOURCE_TAKEN) &&
 	    t->s->forge != NULL) {
 		(void)refused(t, name, rc);
 		c.name = c.url = NULL; /* the rest still applies, above all the visibility */
-		rc = await_repository_update(t->s->db, t->s->who, now->id, &c);
+		rc = await_repository_update(t->s->db, t->s->who, now->id, document(t, &c));
 	}
 	return refused(t, name, rc);
 }
@@ -226,31 +237,27 @@ static int await_share(const struct share *h)
 }
 
 /* By its id at the forge, or by its name, unless that is another one there by now. */
-static const struct repository *row_of(const struct repositories *t,
-				       const struct wanted_repository *w)
+static const struct repository_row *row_of(const struct repositories *t,
+					   const struct wanted_repository *w)
 {
 	const struct organization_rows *rows = t->rows;
-	const struct repository *row;
+	const struct repository_row *row;
 
 	for (size_t i = 0; i < rows->repositories && w->forge_id > 0; i++)
-		if (rows->repository_forge_id[i] == w->forge_id)
+		if (rows->repository[i].forge_id == w->forge_id)
 			return &rows->repository[i];
 	row = organization_repository(rows, w->fields.name);
-	return row != NULL && w->forge_id > 0 &&
-			       rows->repository_forge_id[row - rows->repository] > 0
-		       ? NULL
-		       : row;
+	return row != NULL && w->forge_id > 0 && row->forge_id > 0 ? NULL : row;
 }
 
 /* From now on it is the forge's, and it gets back the packages that it had before a removal. */
-static int await_mark(struct repositories *t, int64_t id, const struct repository *now,
+static int await_mark(struct repositories *t, int64_t id, const struct repository_row *now,
 		      const struct wanted_repository *w)
 {
 	int rc;
 
 	if (t->s->forge == NULL || t->s->options->dry_run ||
-	    (now != NULL &&
-	     t->rows->repository_forge_id[now - t->rows->repository] == w->forge_id))
+	    (now != NULL && now->forge_id == w->forge_id))
 		return 0;
 	rc = await_forge_repository(t->s->db, t->s->who, id, w->forge_id);
 	if (rc > 0)
@@ -261,7 +268,7 @@ static int await_mark(struct repositories *t, int64_t id, const struct repositor
 
 static int await_repository(struct repositories *t, struct wanted_repository *w)
 {
-	const struct repository *now = row_of(t, w);
+	const struct repository_row *now = row_of(t, w);
 	struct wanted_roles teams;
 	struct share h = {.t = t};
 	int rc;
@@ -302,7 +309,7 @@ static const bool *listed_rows(const struct repositories *t)
 	bool *kept = arena_alloc(t->s->arena, t->rows->repositories + 1);
 
 	for (size_t i = 0; i < t->w->repositories; i++) {
-		const struct repository *row = row_of(t, &t->w->repository[i]);
+		const struct repository_row *row = row_of(t, &t->w->repository[i]);
 
 		if (row != NULL)
 			kept[row - t->rows->repository] = true;
@@ -315,10 +322,9 @@ static int await_prune(struct repositories *t, const bool *kept)
 	int rc = 0;
 
 	for (size_t i = 0; i < t->rows->repositories && rc == 0; i++) {
-		const struct repository *row = &t->rows->repository[i];
+		const struct repository_row *row = &t->rows->repository[i];
 
-		if (kept[i] ||
-		    !sync_should_remove(t->s, t->rows->repository_forge_id[i] != 0) ||
+		if (kept[i] || !sync_should_remove(t->s, row->forge_id != 0) ||
 		    !sync_report(t->s, SYNC_REMOVE, "repository %s/%s", t->w->login, row->name))
 			continue;
 		rc = t->s->forge != NULL
@@ -337,10 +343,10 @@ static int await_free_names(struct repositories *t, const bool *listed)
 {
 	for (size_t i = 0; i < t->w->repositories; i++) {
 		const struct wanted_repository *w = &t->w->repository[i];
-		struct repository *row = organization_repository(t->rows, w->fields.name);
+		struct repository_row *row = organization_repository(t->rows, w->fields.name);
 		size_t at = row == NULL ? 0 : (size_t)(row - t->rows->repository);
-		int64_t holder = row == NULL ? 0 : t->rows->repository_forge_id[at];
-		struct repository_change c = {.url = "", .source = ""};
+		int64_t holder = row == NULL ? 0 : row->forge_id;
+		struct repository_fields c = {.url = "", .source = ""};
 		int rc;
 
 		if (holder <= 0 || w->forge_id <= 0 || holder == w->forge_id ||
@@ -348,7 +354,7 @@ static int await_free_names(struct repositories *t, const bool *listed)
 			continue;
 		c.name = arena_printf(t->s->arena, "%.70s-old-%lld", row->name,
 				      (long long)row->id);
-		rc = await_repository_update(t->s->db, t->s->who, row->id, &c);
+		rc = await_repository_update(t->s->db, t->s->who, row->id, document(t, &c));
 		if (rc < 0 && rc != ERR_NOT_FOUND)
 			return rc;
 		row->url = "";

@@ -354,7 +354,7 @@ static void read_repository(struct reading *r, const char *place, const json_t *
 			    struct wanted_repository *out)
 {
 	const char *visibility = text_of(r, place, object, "visibility", TEXT_MAX);
-	struct repository_change *f = &out->fields;
+	struct repository_fields *f = &out->fields;
 
 	f->name = required_text(r, place, object, "name", SOURCE_REPOSITORY_MAX);
 	if (!source_repository_valid(f->name, strlen(f->name))) {

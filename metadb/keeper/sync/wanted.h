@@ -43,8 +43,15 @@ struct wanted_team {
 	 * `members` is left out, its members stay in the organization. */
 	bool partial;
 };
+/* NULL leaves a value as it is. `source` is the normal form of `url`
+ * (proto/model/source_url.h). */
+struct repository_fields {
+	const char *name, *description, *homepage, *url, *source;
+	const enum visibility *visibility;
+};
+
 struct wanted_repository {
-	struct repository_change fields; /* without a readme; name "": an API's is unusable */
+	struct repository_fields fields; /* name "": an API's is unusable */
 	enum visibility visibility;	 /* which `fields` may point at */
 	struct wanted_roles people, teams;
 	int64_t forge_id; /* 0: not given */

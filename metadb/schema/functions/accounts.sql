@@ -299,23 +299,6 @@ BEGIN
 	END IF;
 END $$;
 
--- Merges `fields` into the `kept` column if the preceding change in this transaction returned `status` 0. kind: 1
--- account, 2 team, 3 repository.
-CREATE OR REPLACE FUNCTION kept_set(status smallint, kind smallint, which bigint, fields jsonb)
-RETURNS smallint LANGUAGE plpgsql AS $$
-BEGIN
-	IF status <> 0 OR fields IS NULL THEN
-		RETURN status;
-	ELSIF kind = 1 THEN
-		UPDATE account SET kept = coalesce(kept, '{}') || fields WHERE id = which;
-	ELSIF kind = 2 THEN
-		UPDATE team SET kept = coalesce(kept, '{}') || fields WHERE id = which;
-	ELSE
-		UPDATE repository SET kept = coalesce(kept, '{}') || fields WHERE id = which;
-	END IF;
-	RETURN status;
-END $$;
-
 -- The new value of a `kept` column: the members of changes.kept, if any, are merged into it.
 CREATE OR REPLACE FUNCTION kept_merged(kept jsonb, changes jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
 	SELECT coalesce(coalesce(kept, '{}') || (changes -> 'kept'), kept)

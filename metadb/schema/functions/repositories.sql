@@ -58,26 +58,39 @@ BEGIN
 	END IF;
 END $$;
 
-CREATE OR REPLACE FUNCTION repository_create(who actor, owner bigint, its_name text, its_visibility smallint,
-	its_description text, its_homepage text, its_url text, its_source text, OUT status smallint, OUT id bigint)
+-- Stores the fields that need no checks, for a new repository or a change. `url` comes with `source`, its normal form.
+CREATE OR REPLACE FUNCTION repository_store(which bigint, changes jsonb) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE repository SET description = coalesce(changes ->> 'description', description),
+		homepage = coalesce(changes ->> 'homepage', homepage), url = coalesce(changes ->> 'url', url),
+		readme = coalesce(changes ->> 'readme', readme), kept = kept_merged(kept, changes)
+	WHERE id = which;
+	IF changes ? 'url' THEN
+		PERFORM repository_source_set(which, changes ->> 'source');
+	END IF;
+END $$;
+
+-- Creates a repository. `fields` has the values by column name.
+CREATE OR REPLACE FUNCTION repository_add(who actor, owner bigint, fields jsonb, OUT status smallint, OUT id bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
+	its_name text := fields ->> 'name';
+	its_visibility smallint := coalesce((fields ->> 'visibility')::smallint, :VISIBILITY_PRIVATE);
 	owner_kind smallint;
 	broken text;
 BEGIN
 	SELECT a.kind INTO owner_kind FROM account a WHERE a.id = owner AND a.kind IN (1, 2)
 	AND a.deleted_at IS NULL FOR KEY SHARE;
 	status := CASE WHEN owner_kind IS NULL THEN 5
-		WHEN NOT repository_may_own(who, owner) THEN 4
+		WHEN NOT repository_may_own(who, owner) OR NOT repository_may_be(who, owner, its_visibility) THEN 4
 		WHEN owner_kind = 1 AND its_visibility = 1 THEN 3 ELSE 0 END;
 	IF status <> 0 THEN
 		RETURN;
 	END IF;
 	BEGIN
-		INSERT INTO repository (owner_id, name, visibility, description, homepage, url)
-		VALUES (owner, its_name, its_visibility, its_description, its_homepage, its_url)
+		INSERT INTO repository (owner_id, name, visibility) VALUES (owner, its_name, its_visibility)
 		RETURNING repository.id INTO id;
-		PERFORM repository_source_set(id, its_source);
+		PERFORM repository_store(id, fields);
 	EXCEPTION WHEN unique_violation THEN
 		GET STACKED DIAGNOSTICS broken = CONSTRAINT_NAME;
 		id := NULL;
@@ -87,7 +100,7 @@ BEGIN
 	PERFORM record(who, 'repo.create', owner, NULL, jsonb_build_object('repository', id,
 		'name', its_name, 'visibility', repository_visibility_word(its_visibility)));
 	-- A member becomes admin of the repository, as at GitHub. Owners are admins already.
-	PERFORM repository_grant_set(who, repository_create.id, a.login, 5::smallint)
+	PERFORM repository_grant_set(who, repository_add.id, a.login, 5::smallint)
 	FROM membership m JOIN account a ON a.id = m.account_id
 	WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 1;
 END $$;
@@ -118,32 +131,32 @@ BEGIN
 	END IF;
 END $$;
 
--- NULL leaves a value unchanged. new_url and new_source are set together.
-CREATE OR REPLACE FUNCTION repository_update(who actor, which bigint, new_name text, new_visibility smallint,
-	new_description text, new_homepage text, new_url text, new_source text, new_readme text)
+-- Updates a repository. `changes` has the new values by column name. A wider visibility is checked as for a new one.
+CREATE OR REPLACE FUNCTION repository_edit(who actor, which bigint, changes jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	was repository := repository_lock(which);
+	new_visibility smallint := changes ->> 'visibility';
 	r repository;
 	broken text;
 BEGIN
-	IF new_visibility = 1 AND (SELECT a.kind <> 2 FROM account a WHERE a.id = was.owner_id) THEN
-		RETURN 3;
+	IF new_visibility > was.visibility AND NOT repository_may_be(who, was.owner_id, new_visibility) THEN
+		RETURN :REPOSITORY_OWNER_FOREIGN;
+	ELSIF new_visibility = :VISIBILITY_INTERNAL
+		AND (SELECT a.kind <> :ACCOUNT_ORGANIZATION FROM account a WHERE a.id = was.owner_id) THEN
+		RETURN :REPOSITORY_USER_INTERNAL;
 	END IF;
 	BEGIN
-		UPDATE repository SET name = coalesce(new_name, name),
-			visibility = coalesce(new_visibility, visibility),
-			description = coalesce(new_description, description),
-			homepage = coalesce(new_homepage, homepage), url = coalesce(new_url, url),
-			readme = coalesce(new_readme, readme)
-		WHERE id = which RETURNING * INTO r;
-		IF new_url IS NOT NULL THEN
-			PERFORM repository_source_set(which, new_source);
-		END IF;
+		UPDATE repository SET name = coalesce(changes ->> 'name', name),
+			visibility = coalesce(new_visibility, visibility)
+		WHERE id = which;
+		PERFORM repository_store(which, changes);
 	EXCEPTION WHEN unique_violation THEN
 		GET STACKED DIAGNOSTICS broken = CONSTRAINT_NAME;
 		RETURN repository_taken(broken);
 	END;
+	SELECT * INTO r FROM repository WHERE id = which;
+	r.kept := was.kept;	-- these fields alone do not count as a change
 	IF r IS DISTINCT FROM was THEN
 		UPDATE repository SET updated_at = now() WHERE id = which;
 		PERFORM repository_update_record(who, was, r);
@@ -222,7 +235,7 @@ BEGIN
 	ELSIF NOT repository_may_own(who, heir) THEN
 		RETURN 4;
 	ELSIF heir = r.owner_id THEN
-		RETURN repository_update(who, which, new_name, NULL, NULL, NULL, NULL, NULL, NULL);
+		RETURN repository_edit(who, which, jsonb_strip_nulls(jsonb_build_object('name', new_name)));
 	END IF;
 	BEGIN
 		IF repository_unlink(who, which, 500) = 500 THEN
@@ -411,35 +424,6 @@ BEGIN
 				repository_visibility_word(its_visibility)), false))
 		OR EXISTS (SELECT FROM membership m
 			WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 2);
-END $$;
-
--- repository_create() that checks the organization's settings and stores `fields` in `kept`. 4: not allowed.
-CREATE OR REPLACE FUNCTION repository_make(who actor, owner bigint, its_name text, its_visibility smallint,
-	its_description text, its_homepage text, its_url text, its_source text, fields jsonb, OUT status smallint,
-	OUT id bigint)
-LANGUAGE plpgsql AS $$
-BEGIN
-	IF NOT repository_may_be(who, owner, its_visibility) THEN
-		status := 4;
-		RETURN;
-	END IF;
-	SELECT c.status, c.id INTO status, id FROM repository_create(who, owner, its_name, its_visibility,
-		its_description, its_homepage, its_url, its_source) c;
-	status := kept_set(status, 3::smallint, id, fields);
-END $$;
-
--- repository_update() that checks the organization's settings: a wider visibility is checked as for a new repository.
-CREATE OR REPLACE FUNCTION repository_change(who actor, which bigint, new_name text, new_visibility smallint,
-	new_description text, new_homepage text, new_url text, new_source text, new_readme text, fields jsonb)
-RETURNS smallint LANGUAGE plpgsql AS $$
-DECLARE
-	r repository := repository_lock(which);
-BEGIN
-	IF new_visibility > r.visibility AND NOT repository_may_be(who, r.owner_id, new_visibility) THEN
-		RETURN 4;
-	END IF;
-	RETURN kept_set(repository_update(who, which, new_name, new_visibility, new_description, new_homepage, new_url,
-		new_source, new_readme), 3::smallint, which, fields);
 END $$;
 
 -- repository_transfer() that checks the new owner's settings.

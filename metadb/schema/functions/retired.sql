@@ -117,6 +117,23 @@ BEGIN
 	RETURN NULL;
 END $$;
 
+-- Merges `fields` into the `kept` column if the preceding change in this transaction returned `status` 0. kind: 1
+-- account, 2 team, 3 repository.
+CREATE OR REPLACE FUNCTION kept_set(status smallint, kind smallint, which bigint, fields jsonb)
+RETURNS smallint LANGUAGE plpgsql AS $$
+BEGIN
+	IF status <> 0 OR fields IS NULL THEN
+		RETURN status;
+	ELSIF kind = 1 THEN
+		UPDATE account SET kept = coalesce(kept, '{}') || fields WHERE id = which;
+	ELSIF kind = 2 THEN
+		UPDATE team SET kept = coalesce(kept, '{}') || fields WHERE id = which;
+	ELSE
+		UPDATE repository SET kept = coalesce(kept, '{}') || fields WHERE id = which;
+	END IF;
+	RETURN status;
+END $$;
+
 -- profile_edit() and organization_edit() with a parameter for each field. NULL leaves a value unchanged.
 CREATE OR REPLACE FUNCTION profile_change(who actor, which bigint, its_name text, its_email text, fields jsonb)
 RETURNS smallint LANGUAGE sql AS $$
@@ -173,4 +190,37 @@ RETURNS smallint LANGUAGE sql AS $$
 	SELECT team_edit(who, site, which, jsonb_strip_nulls(jsonb_build_object('name', its_name,
 		'description', its_description, 'privacy', its_privacy))
 		|| CASE WHEN moves THEN jsonb_build_object('parent_id', parent) ELSE '{}' END)
+$$;
+
+-- repository_add() and repository_edit() with a parameter for each field.
+CREATE OR REPLACE FUNCTION repository_create(who actor, owner bigint, its_name text, its_visibility smallint,
+	its_description text, its_homepage text, its_url text, its_source text, OUT status smallint, OUT id bigint)
+LANGUAGE sql AS $$
+	SELECT * FROM repository_add(who, owner, jsonb_strip_nulls(jsonb_build_object('name', its_name,
+		'visibility', its_visibility, 'description', its_description, 'homepage', its_homepage, 'url', its_url,
+		'source', its_source)))
+$$;
+
+CREATE OR REPLACE FUNCTION repository_make(who actor, owner bigint, its_name text, its_visibility smallint,
+	its_description text, its_homepage text, its_url text, its_source text, fields jsonb, OUT status smallint,
+	OUT id bigint)
+LANGUAGE sql AS $$
+	SELECT kept_set(c.status, 3::smallint, c.id, fields), c.id
+	FROM repository_create(who, owner, its_name, its_visibility, its_description, its_homepage, its_url,
+		its_source) c
+$$;
+
+CREATE OR REPLACE FUNCTION repository_update(who actor, which bigint, new_name text, new_visibility smallint,
+	new_description text, new_homepage text, new_url text, new_source text, new_readme text)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT repository_edit(who, which, jsonb_strip_nulls(jsonb_build_object('name', new_name,
+		'visibility', new_visibility, 'description', new_description, 'homepage', new_homepage, 'url', new_url,
+		'source', new_source, 'readme', new_readme)))
+$$;
+
+CREATE OR REPLACE FUNCTION repository_change(who actor, which bigint, new_name text, new_visibility smallint,
+	new_description text, new_homepage text, new_url text, new_source text, new_readme text, fields jsonb)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT kept_set(repository_update(who, which, new_name, new_visibility, new_description, new_homepage, new_url,
+		new_source, new_readme), 3::smallint, which, fields)
 $$;
