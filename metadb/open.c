@@ -115,16 +115,9 @@ int schema_version_needed(void)
 
 int await_schema_version(struct metadb *db, int *version)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
+	int rc = await_db_count(db, DB_READ(SCHEMA_VERSION_SQL));
 
-	pg_tx_add(tx, SCHEMA_VERSION_SQL);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		*version = (int)pg_int(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	if (rc >= 0)
+		*version = rc;
+	return rc < 0 ? rc : 0;
 }

@@ -12,20 +12,14 @@
 #include "metadb/core/metadb_private.h"
 #include "proto/base/log.h"
 
+static void read_uuid(void *out, struct pg_rows *r, int row)
+{
+	snprintf(out, 37, "%s", pg_text(r, row, 0));
+}
+
 int await_cluster_uuid(struct metadb *db, char uuid[37])
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
-
-	pg_tx_add(tx, "SELECT uuid::text FROM cluster");
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		snprintf(uuid, 37, "%s", pg_text(pg_tx_rows(tx, 0), 0, 0));
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_value(db, DB_READ("SELECT uuid::text FROM cluster"), read_uuid, uuid);
 }
 
 static void bind_key(struct pg_stmt *s, const struct peer_key *key)
@@ -97,24 +91,13 @@ int await_node_register(struct metadb *db, const struct node_announcement *n, ui
 }
 
 /* 1: the first epoch can be written. A quick check without locks. */
-static int await_epoch_is_due(struct metadb *db, struct arena *a, const char *const *name,
-			      size_t count)
+static int await_epoch_is_due(struct metadb *db, const char *const *name, size_t count)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_array names;
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx,
-		      "SELECT NOT EXISTS (SELECT FROM cluster_map) AND $2 = (SELECT count(*) "
-		      "FROM node WHERE name = ANY ($1) AND retired_at IS NULL)");
-	pg_array_init(&names, a, PG_TEXT, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_text(&names, name[i]);
-	pg_bind_array(s, &names);
-	pg_bind_int8(s, (int64_t)count);
-	rc = await_pg_tx(tx);
-	return rc < 0 ? rc : pg_bool(pg_tx_rows(tx, 0), 0, 0);
+	return await_db_bool(
+		db,
+		DB_READ("SELECT NOT EXISTS (SELECT FROM cluster_map) AND $2 = (SELECT count(*) "
+			"FROM node WHERE name = ANY ($1) AND retired_at IS NULL)",
+			db_texts(name, count), (int64_t)count));
 }
 
 /* 1: this transaction holds the lock, and there is no epoch yet. */
@@ -213,7 +196,7 @@ int await_first_epoch(struct metadb *db, const char *const *name, size_t count,
 	struct map_node *node = NULL;
 	int rc;
 
-	rc = await_epoch_is_due(db, a, name, count);
+	rc = await_epoch_is_due(db, name, count);
 	if (rc > 0)
 		rc = await_epoch_is_missing(tx);
 	if (rc > 0)
@@ -241,51 +224,41 @@ out:
 
 int await_epoch_pass(struct metadb *db, int64_t heard)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
+	return await_db_bool(db, DB_WRITE("SELECT epoch_pass($1)", heard));
+}
 
-	pg_bind_int8(pg_tx_add(tx, "SELECT epoch_pass($1)"), heard);
-	return await_bool(tx, a);
+static void read_figures(void *element, struct pg_rows *r, int row)
+{
+	struct cluster_figures *out = element;
+
+	out->epoch = pg_int(r, row, 0);
+	out->nodes = pg_int(r, row, 1);
+	out->nodes_alive = pg_int(r, row, 2);
+	out->partitions_due = pg_int(r, row, 3);
+	out->partitions_under_replicated = pg_int(r, row, 4);
+	out->newest_stamp = pg_int(r, row, 5);
+	out->uploads_open = pg_int(r, row, 6);
+	out->keepers = pg_int(r, row, 7);
+	out->any_remote = pg_bool(r, row, 8);
+	out->any_scanner = pg_bool(r, row, 9);
 }
 
 int await_cluster_figures(struct metadb *db, struct cluster_figures *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
-	struct pg_rows *r;
-	int rc;
-
-	s = pg_tx_add(tx,
-		      "SELECT (SELECT coalesce(max(epoch), 0) FROM cluster_map), "
-		      "wanted, alive, "
-		      "(SELECT count(DISTINCT part) FROM partition_owes), "
-		      "(SELECT count(DISTINCT part) FROM partition_owes WHERE urgent "
-		      "AND ($2 = 0 OR stamp <= $2)), "
-		      "(SELECT last_value FROM partition_owes_stamp), "
-		      "(SELECT count(*) FROM upload), "
-		      "(SELECT coalesce(bit_xor(incarnation), 0) FROM keeper), "
-		      "EXISTS (SELECT FROM remote), EXISTS (SELECT FROM scanner) "
-		      "FROM (SELECT count(*) AS wanted, count(*) FILTER "
-		      "(WHERE seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ") AS alive "
-		      "FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves)) n");
-	pg_bind_heartbeat_timeout(s);
-	pg_bind_int8(s, out->newest_stamp);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		r = pg_tx_rows(tx, 0);
-		out->epoch = pg_int(r, 0, 0);
-		out->nodes = pg_int(r, 0, 1);
-		out->nodes_alive = pg_int(r, 0, 2);
-		out->partitions_due = pg_int(r, 0, 3);
-		out->partitions_under_replicated = pg_int(r, 0, 4);
-		out->newest_stamp = pg_int(r, 0, 5);
-		out->uploads_open = pg_int(r, 0, 6);
-		out->keepers = pg_int(r, 0, 7);
-		out->any_remote = pg_bool(r, 0, 8);
-		out->any_scanner = pg_bool(r, 0, 9);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_value(
+		db,
+		DB_READ("SELECT (SELECT coalesce(max(epoch), 0) FROM cluster_map), "
+			"wanted, alive, "
+			"(SELECT count(DISTINCT part) FROM partition_owes), "
+			"(SELECT count(DISTINCT part) FROM partition_owes WHERE urgent "
+			"AND ($2 = 0 OR stamp <= $2)), "
+			"(SELECT last_value FROM partition_owes_stamp), "
+			"(SELECT count(*) FROM upload), "
+			"(SELECT coalesce(bit_xor(incarnation), 0) FROM keeper), "
+			"EXISTS (SELECT FROM remote), EXISTS (SELECT FROM scanner) "
+			"FROM (SELECT count(*) AS wanted, count(*) FILTER "
+			"(WHERE seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ") AS alive "
+			"FROM node WHERE retired_at IS NULL AND NOT (state = 3 AND leaves)) n",
+			heartbeat_timeout_ms(), out->newest_stamp),
+		read_figures, out);
 }

@@ -10,99 +10,88 @@
 
 #define COUNT_BATCH 500 /* manifests; a lock for each package that is large */
 
-static int await_collected(struct pg_tx *tx, struct arena *a, struct collected *out)
+static void read_collected(void *element, struct pg_rows *r, int row)
 {
-	int rc = await_pg_tx(tx);
+	struct collected *out = element;
 
-	if (rc == 0) {
-		out->seen = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		out->gone = pg_int(pg_tx_rows(tx, 0), 0, 1);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	out->seen = pg_int(r, row, 0);
+	out->gone = pg_int(r, row, 1);
 }
 
-static int await_batch_of(struct metadb *db, const char *sql, const int64_t *window_ms,
-			  struct collected *out)
+static int await_collected(struct metadb *db, const struct db_query *q, struct collected *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, sql);
-
-	pg_bind_int4(s, COLLECT_BATCH);
-	if (window_ms != NULL)
-		pg_bind_int8(s, *window_ms);
-	return await_collected(tx, a, out);
+	return await_db_value(db, q, read_collected, out);
 }
 
 int await_uploads_expire(struct metadb *db, struct collected *out)
 {
-	return await_batch_of(db, "SELECT n, n FROM uploads_expire($1) AS n", NULL, out);
+	return await_collected(
+		db, DB_WRITE("SELECT n, n FROM uploads_expire($1) AS n", COLLECT_BATCH), out);
 }
 
 int await_accounts_collect(struct metadb *db, struct collected *out)
 {
-	return await_batch_of(db, "SELECT seen, gone FROM accounts_collect($1)", NULL, out);
+	return await_collected(
+		db, DB_WRITE("SELECT seen, gone FROM accounts_collect($1)", COLLECT_BATCH),
+		out);
 }
 
 int await_packages_collect(struct metadb *db, int64_t window_ms, struct collected *out)
 {
-	return await_batch_of(db,
-			      "SELECT seen, gone FROM "
-			      "packages_collect($2 * interval '1 millisecond', $1)",
-			      &window_ms, out);
+	return await_collected(db,
+			       DB_WRITE("SELECT seen, gone FROM "
+					"packages_collect($2 * interval '1 millisecond', $1)",
+					COLLECT_BATCH, window_ms),
+			       out);
 }
 
 int await_manifests_collect(struct metadb *db, int64_t window_ms, struct collected *out)
 {
-	return await_batch_of(db,
-			      "SELECT n, n FROM "
-			      "manifests_collect($2 * interval '1 millisecond', $1) AS n",
-			      &window_ms, out);
+	return await_collected(
+		db,
+		DB_WRITE("SELECT n, n FROM "
+			 "manifests_collect($2 * interval '1 millisecond', $1) AS n",
+			 COLLECT_BATCH, window_ms),
+		out);
 }
 
 int await_links_collect(struct metadb *db, struct collected *out)
 {
-	return await_batch_of(db, "SELECT seen, gone FROM links_collect($1)", NULL, out);
+	return await_collected(
+		db, DB_WRITE("SELECT seen, gone FROM links_collect($1)", COLLECT_BATCH), out);
 }
 
 int await_blobs_collect(struct metadb *db, struct collected *out)
 {
-	return await_batch_of(db, "SELECT seen, gone FROM blobs_collect($1)", NULL, out);
+	return await_collected(
+		db, DB_WRITE("SELECT seen, gone FROM blobs_collect($1)", COLLECT_BATCH), out);
 }
 
 int await_versions_describe(struct metadb *db, struct collected *out)
 {
-	return await_batch_of(db, "SELECT seen, gone FROM versions_describe($1)", NULL, out);
+	return await_collected(
+		db, DB_WRITE("SELECT seen, gone FROM versions_describe($1)", COLLECT_BATCH),
+		out);
 }
 
 int await_versions_count(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int4(pg_tx_add(tx, "SELECT versions_count($1)"), COUNT_BATCH);
-	return await_bool(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT versions_count($1)", COUNT_BATCH));
 }
 
 int await_audit_expire(struct metadb *db, int days, int64_t *past)
 {
 	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT gone, upto FROM audit_expire($1, $2, $3)");
-	int rc;
+	json_t *row;
+	int rc = await_db_object(db, a,
+				 DB_WRITE("SELECT gone, upto FROM audit_expire($1, $2, $3)",
+					  days, *past, COLLECT_BATCH),
+				 &row);
 
-	pg_bind_int4(s, days);
-	pg_bind_int8(s, *past);
-	pg_bind_int4(s, COLLECT_BATCH);
-	rc = await_pg_tx(tx);
 	if (rc == 0) {
-		rc = (int)pg_int(pg_tx_rows(tx, 0), 0, 0);
-		*past = pg_int(pg_tx_rows(tx, 0), 0, 1);
+		rc = (int)row_int(row, "gone");
+		*past = row_int(row, "upto");
 	}
-	if (rc >= 0 && pg_tx_error(tx) < 0)
-		rc = pg_tx_error(tx);
 	arena_free(a);
 	return rc;
 }
@@ -157,13 +146,9 @@ int await_purge_finish(struct metadb *db, const struct purge *p, const uint16_t 
 		       size_t down_count)
 {
 	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_array gens, parts, nodes;
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT purge_finish($1, $2, $3)");
+	struct pg_array parts, nodes;
+	int rc;
 
-	pg_array_init(&gens, a, PG_INT8, p->gens);
-	for (size_t i = 0; i < p->gens; i++)
-		pg_array_int8(&gens, p->gen[i]);
 	pg_array_init(&parts, a, PG_INT2, p->pairs * down_count);
 	pg_array_init(&nodes, a, PG_INT4, p->pairs * down_count);
 	for (size_t i = 0; i < p->pairs; i++)
@@ -171,10 +156,10 @@ int await_purge_finish(struct metadb *db, const struct purge *p, const uint16_t 
 			pg_array_int2(&parts, p->pair[i].part);
 			pg_array_int4(&nodes, down[k]);
 		}
-	pg_bind_array(s, &gens);
-	pg_bind_array(s, &parts);
-	pg_bind_array(s, &nodes);
-	return await_number(tx, a);
+	rc = await_db_count(db, DB_WRITE("SELECT purge_finish($1, $2, $3)",
+					 db_int8s(p->gen, p->gens), &parts, &nodes));
+	arena_free(a);
+	return rc;
 }
 
 int await_rights_changes_prune(struct metadb *db, int64_t *horizon)
@@ -207,62 +192,40 @@ int await_rights_changes_prune(struct metadb *db, int64_t *horizon)
 	return rc;
 }
 
-static void bind_position(struct pg_stmt *s, const struct server_position *p)
+static void read_server_status(void *element, struct pg_rows *r, int row)
 {
-	pg_bind_int8(s, p->adoption);
-	pg_bind_int8(s, p->wal_end);
-	pg_bind_int8(s, p->gen);
-}
+	struct server_status *out = element;
 
-static int await_server_row(struct pg_tx *tx, struct arena *a, struct server_status *out)
-{
-	struct pg_rows *r;
-	int rc = await_pg_tx(tx);
-
-	if (rc == 0) {
-		r = pg_tx_rows(tx, 0);
-		out->adopted = pg_bool(r, 0, 0);
-		out->behind = pg_bool(r, 0, 1);
-		out->position.adoption = pg_int(r, 0, 2);
-		out->position.wal_end = pg_int(r, 0, 3);
-		out->position.gen = pg_int(r, 0, 4);
-		out->failed_over = pg_bool(r, 0, 5);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	out->adopted = pg_bool(r, row, 0);
+	out->behind = pg_bool(r, row, 1);
+	out->position.adoption = pg_int(r, row, 2);
+	out->position.wal_end = pg_int(r, row, 3);
+	out->position.gen = pg_int(r, row, 4);
+	out->failed_over = pg_bool(r, row, 5);
 }
 
 int await_server_status(struct metadb *db, const struct server_position *seen,
 			struct server_status *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	bind_position(pg_tx_add(tx, "SELECT is_adopted, is_behind, adoption, place, gen, false "
-				    "FROM server_seen($1, $2, $3)"),
-		      seen);
-	return await_server_row(tx, a, out);
+	return await_db_value(
+		db,
+		DB_WRITE("SELECT is_adopted, is_behind, adoption, place, gen, false "
+			 "FROM server_seen($1, $2, $3)",
+			 seen->adoption, seen->wal_end, seen->gen),
+		read_server_status, out);
 }
 
 int await_server_follow(struct metadb *db, const struct server_position *seen, bool shut_down,
 			struct server_status *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT is_adopted, is_behind, adoption, place, gen, "
-					  "failed_over FROM server_look($1, $2, $3, $4)");
-
-	bind_position(s, seen);
-	pg_bind_bool(s, shut_down);
-	return await_server_row(tx, a, out);
+	return await_db_value(db,
+			      DB_WRITE("SELECT is_adopted, is_behind, adoption, place, gen, "
+				       "failed_over FROM server_look($1, $2, $3, $4)",
+				       seen->adoption, seen->wal_end, seen->gen, shut_down),
+			      read_server_status, out);
 }
 
 int await_cluster_adopt(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_tx_add(tx, "SELECT cluster_adopt()");
-	return await_bool(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT cluster_adopt()"));
 }

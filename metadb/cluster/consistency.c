@@ -167,51 +167,40 @@ int await_row_checks(struct metadb *db, struct row_check out[ROW_CHECKS_MAX])
 
 int await_privileges_lacking(struct metadb *db, const char *serving_role, int64_t *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
+	return await_db_int64(
+		db,
+		DB_READ("SELECT count(*) FROM role_lacks(coalesce(nullif($1, ''), "
+			"current_user))",
+			serving_role),
+		out);
+}
 
-	pg_bind_text(pg_tx_add(tx, "SELECT count(*) FROM role_lacks(coalesce(nullif($1, ''), "
-				   "current_user))"),
-		     serving_role);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		*out = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+static void read_server_state(void *element, struct pg_rows *r, int row)
+{
+	struct server_state *out = element;
+
+	out->fsync = pg_bool(r, row, 0);
+	out->full_page_writes = pg_bool(r, row, 1);
+	out->synchronous_standby = pg_bool(r, row, 2);
+	out->adopted = pg_bool(r, row, 3);
+	out->epoch = pg_int(r, row, 4);
+	out->replicas = pg_int(r, row, 5);
+	out->under_replicated = pg_int(r, row, 6);
+	out->behind = pg_bool(r, row, 7);
 }
 
 int await_server_state(struct metadb *db, struct server_state *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	int rc;
-
-	pg_tx_add(tx, "SELECT current_setting('fsync')::boolean, "
-		      "current_setting('full_page_writes')::boolean, "
-		      "current_setting('synchronous_standby_names') <> '', adopted(), "
-		      "(SELECT max(epoch) FROM cluster_map), "
-		      "(SELECT replicas FROM cluster_map ORDER BY epoch DESC LIMIT 1), "
-		      "(SELECT count(DISTINCT part) FROM partition_owes WHERE urgent), "
-		      "(SELECT behind FROM cluster)");
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		r = pg_tx_rows(tx, 0);
-		out->fsync = pg_bool(r, 0, 0);
-		out->full_page_writes = pg_bool(r, 0, 1);
-		out->synchronous_standby = pg_bool(r, 0, 2);
-		out->adopted = pg_bool(r, 0, 3);
-		out->epoch = pg_int(r, 0, 4);
-		out->replicas = pg_int(r, 0, 5);
-		out->under_replicated = pg_int(r, 0, 6);
-		out->behind = pg_bool(r, 0, 7);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_value(
+		db,
+		DB_READ("SELECT current_setting('fsync')::boolean, "
+			"current_setting('full_page_writes')::boolean, "
+			"current_setting('synchronous_standby_names') <> '', adopted(), "
+			"(SELECT max(epoch) FROM cluster_map), "
+			"(SELECT replicas FROM cluster_map ORDER BY epoch DESC LIMIT 1), "
+			"(SELECT count(DISTINCT part) FROM partition_owes WHERE urgent), "
+			"(SELECT behind FROM cluster)"),
+		read_server_state, out);
 }
 
 int await_adoption_backlog(struct metadb *db)

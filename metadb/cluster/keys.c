@@ -5,74 +5,63 @@
 
 int await_gateway_key(struct metadb *db, const struct peer_key *key, const char *gateway)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT gateway_key_note($1, $2, NULL) > 0");
-
-	pg_bind_bytes(s, key->bytes, sizeof(key->bytes));
-	pg_bind_text(s, gateway);
-	return await_bool(tx, a);
-}
-
-static int await_revoke(struct metadb *db, const struct peer_key *key, const char *sql)
-{
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_bytes(pg_tx_add(tx, sql), key->bytes, sizeof(key->bytes));
-	return await_bool(tx, a);
+	return await_db_bool(db, DB_WRITE("SELECT gateway_key_note($1, $2, NULL) > 0",
+					  db_bytes(key->bytes, sizeof(key->bytes)), gateway));
 }
 
 int await_key_revoke(struct metadb *db, const struct peer_key *key)
 {
-	return await_revoke(db, key, "SELECT key_revoke($1)");
+	return await_db_bool(db, DB_WRITE("SELECT key_revoke($1)",
+					  db_bytes(key->bytes, sizeof(key->bytes))));
 }
 
 int await_keeper_key_revoke(struct metadb *db, const struct peer_key *key)
 {
-	return await_revoke(db, key, "SELECT keeper_key_revoke($1)");
+	return await_db_bool(db, DB_WRITE("SELECT keeper_key_revoke($1)",
+					  db_bytes(key->bytes, sizeof(key->bytes))));
+}
+
+struct packed_keys {
+	int64_t number;
+	struct slice bytes; /* NULL: the list has not changed */
+};
+
+static void read_packed_keys(void *out, struct pg_rows *r, int row)
+{
+	*(struct packed_keys *)out =
+		(struct packed_keys){pg_int(r, row, 0), pg_bytes(r, row, 1)};
 }
 
 int await_key_list(struct metadb *db, struct arena *a, int64_t known, struct peer_list *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT number, packed FROM keys_packed($1, $2)");
-	struct slice packed;
-	int rc;
+	struct packed_keys keys;
+	int rc = await_db_row(db, a,
+			      DB_READ("SELECT number, packed FROM keys_packed($1, $2)", known,
+				      (int32_t)PEER_LIST_MAX),
+			      read_packed_keys, &keys);
 
-	pg_bind_int8(s, known);
-	pg_bind_int4(s, PEER_LIST_MAX);
-	rc = await_pg_tx(tx);
-	if (rc < 0 || pg_null(pg_tx_rows(tx, 0), 0, 1))
+	if (rc < 0 || keys.bytes.data == NULL)
 		return rc;
-	packed = pg_bytes(pg_tx_rows(tx, 0), 0, 1);
-	rc = peer_list_read(pg_int(pg_tx_rows(tx, 0), 0, 0), packed.data, packed.len, out);
+	rc = peer_list_read(keys.number, keys.bytes.data, keys.bytes.len, out);
 	return rc < 0 ? rc : 1;
+}
+
+static void read_bytes(void *out, struct pg_rows *r, int row)
+{
+	*(struct slice *)out = pg_bytes(r, row, 0);
 }
 
 int await_keys_distributed(struct metadb *db, struct arena *a, int64_t number, bool closed,
 			   struct slice *old)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT keys_note_told($1, $2)");
-	int rc;
-
-	pg_bind_int8(s, number);
-	pg_bind_bool(s, closed);
-	rc = await_pg_tx(tx);
 	*old = (struct slice){0};
-	if (rc == 0 && !pg_null(pg_tx_rows(tx, 0), 0, 0))
-		*old = pg_bytes(pg_tx_rows(tx, 0), 0, 0);
-	return rc;
+	return await_db_row(db, a, DB_WRITE("SELECT keys_note_told($1, $2)", number, closed),
+			    read_bytes, old);
 }
 
 int await_keys_rotate(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_tx_add(tx, "SELECT keys_rotate()");
-	return await_number(tx, a);
+	return await_db_count(db, DB_WRITE("SELECT keys_rotate()"));
 }
 
 static void read_key_row(void *element, struct pg_rows *r, int i)
@@ -84,21 +73,22 @@ static void read_key_row(void *element, struct pg_rows *r, int i)
 
 int await_key_rows(struct metadb *db, struct arena *a, struct key_row **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	int rc;
 
 	/* keys_note_told() deletes a replaced key after the same interval. */
-	pg_tx_add(tx, "SELECT encode(public, 'hex'), CASE kind WHEN 0 THEN 'revoked' "
-		      "ELSE 'gateway' END, name, to_char(made_at AT TIME ZONE 'UTC', "
-		      "'YYYY-MM-DD'), CASE WHEN kind = 0 THEN '' "
-		      "WHEN replaced_at IS NOT NULL THEN 'replaced; expires at ' || "
-		      "to_char((replaced_at + interval '10 minutes') AT TIME ZONE 'UTC', "
-		      "'YYYY-MM-DD HH24:MI') || ' UTC' "
-		      "WHEN replaces IS NOT NULL THEN 'new; not in use yet' ELSE '' END "
-		      "FROM peer_key UNION ALL SELECT encode(key, 'hex'), 'storage', name, "
-		      "to_char(key_since AT TIME ZONE 'UTC', 'YYYY-MM-DD'), '' "
-		      "FROM node WHERE key_since < 'infinity' AND retired_at IS NULL "
-		      "AND key IS NOT NULL ORDER BY 2, 3, 1");
-	*out = await_pg_list(tx, sizeof(**out), read_key_row, &rc);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT encode(public, 'hex'), CASE kind WHEN 0 THEN 'revoked' "
+			"ELSE 'gateway' END, name, to_char(made_at AT TIME ZONE 'UTC', "
+			"'YYYY-MM-DD'), CASE WHEN kind = 0 THEN '' "
+			"WHEN replaced_at IS NOT NULL THEN 'replaced; expires at ' || "
+			"to_char((replaced_at + interval '10 minutes') AT TIME ZONE 'UTC', "
+			"'YYYY-MM-DD HH24:MI') || ' UTC' "
+			"WHEN replaces IS NOT NULL THEN 'new; not in use yet' ELSE '' END "
+			"FROM peer_key UNION ALL SELECT encode(key, 'hex'), 'storage', name, "
+			"to_char(key_since AT TIME ZONE 'UTC', 'YYYY-MM-DD'), '' "
+			"FROM node WHERE key_since < 'infinity' AND retired_at IS NULL "
+			"AND key IS NOT NULL ORDER BY 2, 3, 1"),
+		read_key_row, sizeof(**out), &rc);
 	return rc;
 }

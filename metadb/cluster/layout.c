@@ -127,7 +127,7 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"total_bytes, filesystem, " NODE_CAPACITY_SQL ", " NODE_SHARERS_SQL " > 1, "
 		"state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5 "
 		"FROM node WHERE retired_at IS NULL ORDER BY id");
-	pg_bind_heartbeat_timeout(s);
+	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx,
 		  "SELECT m.part, m.from_node, m.to_node, m.why, m.filled_at IS NOT NULL "
 		  "AND m.to_incarnation = n.incarnation, "

@@ -152,42 +152,21 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 
 int await_nodes_count_downtime(struct metadb *db, int64_t interval_ms, int64_t back_after_ms)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT nodes_count_downtime(" HEARTBEAT_TIMEOUT_SQL ", $2, $3)");
-
-	pg_bind_heartbeat_timeout(s);
-	pg_bind_int8(s, interval_ms);
-	pg_bind_int8(s, back_after_ms);
-	return await_number(tx, a);
+	return await_db_count(db, DB_WRITE("SELECT nodes_count_downtime(" HEARTBEAT_TIMEOUT_SQL
+					   ", $2, $3)",
+					   heartbeat_timeout_ms(), interval_ms, back_after_ms));
 }
 
 int await_nodes_mark_out(struct metadb *db, const uint16_t *node, size_t count,
 			 int64_t out_after_ms)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT nodes_mark_out(" HEARTBEAT_TIMEOUT_SQL ", $2, $3)");
-	struct pg_array ids;
-
-	pg_array_init(&ids, a, PG_INT4, count);
-	for (size_t i = 0; i < count; i++)
-		pg_array_int4(&ids, node[i]);
-	pg_bind_heartbeat_timeout(s);
-	pg_bind_array(s, &ids);
-	pg_bind_int8(s, out_after_ms);
-	return await_number(tx, a);
+	return await_db_count(
+		db, DB_WRITE("SELECT nodes_mark_out(" HEARTBEAT_TIMEOUT_SQL ", $2, $3)",
+			     heartbeat_timeout_ms(), db_int4s(node, count), out_after_ms));
 }
 
 int await_out_pause(struct metadb *db, const struct actor *who, int64_t ms)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT 0 FROM out_pause(" ACTOR_SQL ", $5)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, ms);
-	return await_number(tx, a);
+	return await_db_exec(db,
+			     DB_WRITE("SELECT 0 FROM out_pause(" ACTOR_SQL ", $5)", who, ms));
 }

@@ -20,21 +20,14 @@ int await_partitions_claim(struct metadb *db, struct arena *a, const uint16_t *u
 			   size_t up_count, unsigned most, int64_t lease_ms, int64_t keeper,
 			   struct partition_claim **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_array nodes;
-	struct pg_stmt *s;
 	int rc;
 
-	s = pg_tx_add(tx, "SELECT part, node, stamp FROM "
-			  "partitions_claim($1, $2, $3 * interval '1 millisecond', $4)");
-	pg_array_init(&nodes, a, PG_INT4, up_count);
-	for (size_t i = 0; i < up_count; i++)
-		pg_array_int4(&nodes, up[i]);
-	pg_bind_array(s, &nodes);
-	pg_bind_int4(s, (int32_t)most);
-	pg_bind_int8(s, lease_ms);
-	pg_bind_int8(s, keeper);
-	*out = await_pg_list(tx, sizeof(**out), take_claim, &rc);
+	*out = await_db_rows(
+		db, a,
+		DB_WRITE("SELECT part, node, stamp FROM "
+			 "partitions_claim($1, $2, $3 * interval '1 millisecond', $4)",
+			 db_int4s(up, up_count), (int32_t)most, lease_ms, keeper),
+		take_claim, sizeof(**out), &rc);
 	return rc;
 }
 
@@ -76,11 +69,9 @@ int await_partitions_finish(struct metadb *db, const struct partition_claim *cla
 			    size_t count)
 {
 	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_array part, node, stamp, verdict;
-	struct pg_stmt *s;
+	int rc;
 
-	s = pg_tx_add(tx, "SELECT 0 FROM partitions_settle($1, $2, $3, $4)");
 	pg_array_init(&part, a, PG_INT2, count);
 	pg_array_init(&node, a, PG_INT4, count);
 	pg_array_init(&stamp, a, PG_INT8, count);
@@ -91,33 +82,22 @@ int await_partitions_finish(struct metadb *db, const struct partition_claim *cla
 		pg_array_int8(&stamp, claim[i].stamp);
 		pg_array_int2(&verdict, claim[i].verdict);
 	}
-	pg_bind_array(s, &part);
-	pg_bind_array(s, &node);
-	pg_bind_array(s, &stamp);
-	pg_bind_array(s, &verdict);
-	return await_number(tx, a);
+	rc = await_db_exec(db, DB_WRITE("SELECT 0 FROM partitions_settle($1, $2, $3, $4)",
+					&part, &node, &stamp, &verdict));
+	arena_free(a);
+	return rc;
 }
 
 int await_partitions_retry(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_tx_add(tx, "SELECT 0 FROM partitions_retry()");
-	return await_number(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT 0 FROM partitions_retry()"));
 }
 
 int await_partitions_due(struct metadb *db, const uint16_t *part, size_t count, uint16_t node,
 			 bool urgent)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT 0 FROM partitions_due($1, $2, $3)");
-
-	pg_bind_int2s(s, part, count);
-	pg_bind_int4(s, node);
-	pg_bind_bool(s, urgent);
-	return await_number(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT 0 FROM partitions_due($1, $2, $3)",
+					  db_int2s(part, count), (int32_t)node, urgent));
 }
 
 int await_partition_due(struct metadb *db, uint16_t part, uint16_t node)
@@ -127,23 +107,15 @@ int await_partition_due(struct metadb *db, uint16_t part, uint16_t node)
 
 int await_partitions_doubt(struct metadb *db, const uint16_t *part, size_t count)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int2s(pg_tx_add(tx, "SELECT 0 FROM partitions_doubt($1)"), part, count);
-	return await_number(tx, a);
+	return await_db_exec(
+		db, DB_WRITE("SELECT 0 FROM partitions_doubt($1)", db_int2s(part, count)));
 }
 
 int await_partitions_due_by_age(struct metadb *db, int64_t age_ms, unsigned most)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-
-	s = pg_tx_add(tx, "SELECT partitions_due_by_age($1 * interval '1 millisecond', $2)");
-	pg_bind_int8(s, age_ms);
-	pg_bind_int4(s, (int32_t)most);
-	return await_number(tx, a);
+	return await_db_count(
+		db, DB_WRITE("SELECT partitions_due_by_age($1 * interval '1 millisecond', $2)",
+			     age_ms, (int32_t)most));
 }
 
 static void take_life(void *element, struct pg_rows *r, int i)
@@ -157,33 +129,26 @@ static void take_life(void *element, struct pg_rows *r, int i)
 
 int await_node_lives(struct metadb *db, struct arena *a, struct node_life **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s;
 	int rc;
 
-	s = pg_tx_add(tx, "SELECT id, incarnation, compared_incarnation = incarnation, "
-			  "seen_at < now() - " HEARTBEAT_TIMEOUT_SQL " FROM node "
-			  "WHERE retired_at IS NULL AND EXISTS (SELECT FROM node "
-			  "WHERE retired_at IS NULL AND incarnation <> compared_incarnation) "
-			  "ORDER BY id");
-	pg_bind_heartbeat_timeout(s);
-	*out = await_pg_list(tx, sizeof(**out), take_life, &rc);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT id, incarnation, compared_incarnation = incarnation, "
+			"seen_at < now() - " HEARTBEAT_TIMEOUT_SQL " FROM node "
+			"WHERE retired_at IS NULL AND EXISTS (SELECT FROM node "
+			"WHERE retired_at IS NULL AND incarnation <> compared_incarnation) "
+			"ORDER BY id",
+			heartbeat_timeout_ms()),
+		take_life, sizeof(**out), &rc);
 	return rc;
 }
 
 int await_node_started(struct metadb *db, const struct node_life *n, int64_t epoch,
 		       const uint16_t *part, size_t count, const uint16_t *alike, size_t alikes)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT node_resume($1, $2, $3, $4, $5)::integer");
-
-	pg_bind_int4(s, n->id);
-	pg_bind_int8(s, (int64_t)n->incarnation);
-	pg_bind_int8(s, epoch);
-	pg_bind_int2s(s, part, count);
-	pg_bind_int2s(s, alike, alikes);
-	return await_number(tx, a);
+	return await_db_count(db, DB_WRITE("SELECT node_resume($1, $2, $3, $4, $5)::integer",
+					   (int32_t)n->id, (int64_t)n->incarnation, epoch,
+					   db_int2s(part, count), db_int2s(alike, alikes)));
 }
 
 static bool was_compared(const struct node_debts *last, const struct node_debt *n)
@@ -284,35 +249,18 @@ static void take_pair(struct partition_rows *out, struct pg_rows *r, int row)
 
 int await_transaction_number(struct metadb *db, int64_t *number)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	int rc;
-
-	pg_tx_add(tx, "SELECT pg_current_xact_id()::text::bigint");
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		*number = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_int64(db, DB_WRITE("SELECT pg_current_xact_id()::text::bigint"),
+			      number);
 }
 
 int await_transactions_ended(struct metadb *db, int64_t number, bool *ended)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
+	int rc = await_db_bool(
+		db,
+		DB_READ("SELECT " ENDED_SQL " FROM (SELECT $1::bigint AS number) n", number));
 
-	pg_bind_int8(pg_tx_add(tx, "SELECT " ENDED_SQL " FROM (SELECT $1::bigint AS number) n"),
-		     number);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		*ended = pg_bool(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	*ended = rc > 0;
+	return rc < 0 ? rc : 0;
 }
 
 static void take_moves(struct partition_rows *out, struct arena *a, struct pg_rows *r, int row)
@@ -382,9 +330,8 @@ int await_partition_names(struct metadb *db, struct arena *a, const uint16_t *pa
 int await_blobs_mark_lost(struct metadb *db, const struct partition_pair *pair, size_t count)
 {
 	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_array gens, digests;
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT blobs_mark_lost($1, $2)");
+	int rc;
 
 	pg_array_init(&gens, a, PG_INT8, count);
 	pg_array_init(&digests, a, PG_BYTEA, count);
@@ -392,9 +339,9 @@ int await_blobs_mark_lost(struct metadb *db, const struct partition_pair *pair, 
 		pg_array_int8(&gens, (int64_t)pair[i].gen);
 		pg_array_bytes(&digests, pair[i].digest, sizeof(pair[i].digest));
 	}
-	pg_bind_array(s, &gens);
-	pg_bind_array(s, &digests);
-	return await_number(tx, a);
+	rc = await_db_count(db, DB_WRITE("SELECT blobs_mark_lost($1, $2)", &gens, &digests));
+	arena_free(a);
+	return rc;
 }
 
 static void take_lost(void *element, struct pg_rows *r, int i)
@@ -413,23 +360,20 @@ static void take_lost(void *element, struct pg_rows *r, int i)
 int await_lost_chunks(struct metadb *db, struct arena *a, uint64_t gen,
 		      struct partition_pair **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT DISTINCT c.part, c.digest, c.gen FROM blob b "
-					  "JOIN chunk c ON c.gen = b.gen "
-					  "WHERE b.gen = $1 AND b.lost_at IS NOT NULL "
-					  "ORDER BY 1, 2");
 	int rc;
 
-	pg_bind_int8(s, (int64_t)gen);
-	*out = await_pg_list(tx, sizeof(**out), take_lost, &rc);
+	*out = await_db_rows(db, a,
+			     DB_READ("SELECT DISTINCT c.part, c.digest, c.gen FROM blob b "
+				     "JOIN chunk c ON c.gen = b.gen "
+				     "WHERE b.gen = $1 AND b.lost_at IS NOT NULL "
+				     "ORDER BY 1, 2",
+				     (int64_t)gen),
+			     take_lost, sizeof(**out), &rc);
 	return rc;
 }
 
 int await_blob_mark_found(struct metadb *db, uint64_t gen)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int8(pg_tx_add(tx, "SELECT blob_mark_found($1)::integer"), (int64_t)gen);
-	return await_number(tx, a);
+	return await_db_count(db,
+			      DB_WRITE("SELECT blob_mark_found($1)::integer", (int64_t)gen));
 }

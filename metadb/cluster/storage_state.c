@@ -52,7 +52,7 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 		", greatest(extract(epoch FROM now() - seen_at), 0)::bigint, " NODE_CAPACITY_SQL
 		", used_bytes, host, state, leaves, filesystem FROM node "
 		"WHERE retired_at IS NULL ORDER BY name");
-	pg_bind_heartbeat_timeout(s);
+	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx, "SELECT part, node FROM partition_owes WHERE urgent AND node <> 0 "
 		      "AND since < now() - interval '15 seconds'");
 	pg_tx_add(tx, "SELECT coalesce(extract(epoch FROM moves_paused_until), 0)::bigint, "
@@ -78,25 +78,21 @@ static void read_day(void *element, struct pg_rows *r, int i)
 int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **out,
 		       size_t *count)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT to_char(day, 'YYYY-MM-DD'), used_bytes FROM storage_day "
-			      "WHERE day > (now() AT TIME ZONE 'UTC')::date - $1 ORDER BY day");
 	int rc;
 
-	pg_bind_int4(s, STORAGE_DAYS);
-	*out = await_pg_list(tx, sizeof(**out), read_day, &rc);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT to_char(day, 'YYYY-MM-DD'), used_bytes FROM storage_day "
+			"WHERE day > (now() AT TIME ZONE 'UTC')::date - $1 ORDER BY day",
+			STORAGE_DAYS),
+		read_day, sizeof(**out), &rc);
 	*count = rc < 0 ? 0 : (size_t)rc;
 	return rc < 0 ? rc : 0;
 }
 
 int await_storage_day_record(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_tx_add(tx, "SELECT storage_day_note()");
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT storage_day_note()"));
 }
 
 /* Returns the node with this ID if it is reachable, or else NULL. */

@@ -39,9 +39,9 @@ struct pg_pool *metadb_pool(struct metadb *db)
 	return db->pool;
 }
 
-void pg_bind_heartbeat_timeout(struct pg_stmt *s)
+int64_t heartbeat_timeout_ms(void)
 {
-	pg_bind_int8(s, settings()->keeper_heartbeat_timeout);
+	return settings()->keeper_heartbeat_timeout;
 }
 
 void pg_bind_actor(struct pg_stmt *s, const struct actor *who)

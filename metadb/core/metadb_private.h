@@ -59,10 +59,10 @@ enum registry_mode mode_from_row(struct metadb *db, struct pg_rows *r, int row, 
 
 extern const struct batch_kind lookup_modes_kind; /* metadb/core/modes.c */
 
-/* keeper.heartbeat_timeout as an interval, in a statement whose first parameter is bound by
- * pg_bind_heartbeat_timeout(). */
+/* keeper.heartbeat_timeout as an interval, in a statement whose first parameter is
+ * heartbeat_timeout_ms(). */
 #define HEARTBEAT_TIMEOUT_SQL "($1 * interval '1 millisecond')"
-void pg_bind_heartbeat_timeout(struct pg_stmt *s);
+int64_t heartbeat_timeout_ms(void);
 
 /* Parameters of the type `actor` in the SQL functions: ROW($1, $2, $3, $4)::actor. */
 #define ACTOR_SQL "ROW($1, $2, $3, $4)::actor"

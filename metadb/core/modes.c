@@ -59,19 +59,8 @@ int await_modes(struct metadb *db, struct arena *a, struct registry_modes *out)
 int await_mode_set(struct metadb *db, const struct actor *who, enum registry_mode which,
 		   bool on, const char *message)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx, "SELECT registry_mode_set(" ACTOR_SQL ", $5, $6, $7)");
-	pg_bind_actor(s, who);
-	pg_bind_int2(s, (int)which);
-	pg_bind_bool(s, on);
-	pg_bind_text(s, message);
-	rc = await_pg_tx(tx);
-	arena_free(a);
-	return rc;
+	return await_db_exec(db, DB_WRITE("SELECT registry_mode_set(" ACTOR_SQL ", $5, $6, $7)",
+					  who, db_int2((int)which), on, message));
 }
 
 enum registry_mode modes_effective(const struct registry_modes *m)

@@ -17,6 +17,16 @@ static void bind_json(struct pg_stmt *s, const json_t *json)
 	free(text);
 }
 
+static void bind_int4s(struct pg_stmt *s, const uint16_t *number, size_t count)
+{
+	struct pg_array list;
+
+	pg_array_init(&list, s->arena, PG_INT4, count);
+	for (size_t i = 0; i < count; i++)
+		pg_array_int4(&list, number[i]);
+	pg_bind_array(s, &list);
+}
+
 static void bind_param(struct pg_stmt *s, const struct db_param *p)
 {
 	switch (p->type) {
@@ -50,6 +60,12 @@ static void bind_param(struct pg_stmt *s, const struct db_param *p)
 		break;
 	case DB_PARAM_ARRAY:
 		pg_bind_array(s, (struct pg_array *)p->data);
+		break;
+	case DB_PARAM_INT2S:
+		pg_bind_int2s(s, p->data, (size_t)p->number);
+		break;
+	case DB_PARAM_INT4S:
+		bind_int4s(s, p->data, (size_t)p->number);
 		break;
 	case DB_PARAM_INT8S:
 		pg_bind_int8s(s, p->data, (size_t)p->number);
@@ -132,9 +148,7 @@ void *await_db_rows(struct metadb *db, struct arena *a, const struct db_query *q
 	return tx == NULL ? NULL : await_pg_list(tx, size, read, rc);
 }
 
-/* For results that hold no pointers, and so need no arena from the caller. */
-static int await_scalar(struct metadb *db, const struct db_query *q, db_row_reader *read,
-			void *out)
+int await_db_value(struct metadb *db, const struct db_query *q, db_row_reader *read, void *out)
 {
 	struct arena *a = arena_new();
 	int rc = await_db_row(db, a, q, read, out);
@@ -160,20 +174,20 @@ static void read_text(void *out, struct pg_rows *r, int row)
 
 int await_db_exec(struct metadb *db, const struct db_query *q)
 {
-	return await_scalar(db, q, NULL, NULL);
+	return await_db_value(db, q, NULL, NULL);
 }
 
 int await_db_bool(struct metadb *db, const struct db_query *q)
 {
 	bool value = false;
-	int rc = await_scalar(db, q, read_bool, &value);
+	int rc = await_db_value(db, q, read_bool, &value);
 
 	return rc < 0 ? rc : value;
 }
 
 int await_db_int64(struct metadb *db, const struct db_query *q, int64_t *out)
 {
-	return await_scalar(db, q, db_read_int64, out);
+	return await_db_value(db, q, db_read_int64, out);
 }
 
 int await_db_count(struct metadb *db, const struct db_query *q)
@@ -239,7 +253,7 @@ static void read_pair(void *out, struct pg_rows *r, int row)
 int await_db_created(struct metadb *db, const struct db_query *q, int count, int64_t *id)
 {
 	int64_t pair[2] = {0};
-	int rc = await_scalar(db, q, read_pair, pair);
+	int rc = await_db_value(db, q, read_pair, pair);
 
 	*id = pair[1];
 	if (rc < 0)

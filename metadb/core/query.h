@@ -35,6 +35,8 @@ struct db_param {
 		DB_PARAM_DIGEST,
 		DB_PARAM_ACTOR,
 		DB_PARAM_ARRAY,
+		DB_PARAM_INT2S,
+		DB_PARAM_INT4S,
 		DB_PARAM_INT8S,
 		DB_PARAM_TEXTS,
 		DB_PARAM_JSON,
@@ -80,6 +82,9 @@ db_row_reader db_read_int64;
 /* Reads the first row. Returns 0, or ERR_NOT_FOUND if there is none. */
 int await_db_row(struct metadb *db, struct arena *a, const struct db_query *q,
 		 db_row_reader *read, void *out) MUST_CHECK;
+/* The same for a result without pointers, which needs no arena. */
+int await_db_value(struct metadb *db, const struct db_query *q, db_row_reader *read,
+		   void *out) MUST_CHECK;
 /* Returns an array in the arena with one element of `size` bytes per row. *rc receives the
  * number of rows, or an error. */
 void *await_db_rows(struct metadb *db, struct arena *a, const struct db_query *q,
@@ -127,6 +132,9 @@ static inline struct db_param db_int2(int v) { return (struct db_param){DB_PARAM
 /* bigint; 0 is NULL */
 static inline struct db_param db_id(int64_t id) { return (struct db_param){DB_PARAM_ID, id, NULL}; }
 static inline struct db_param db_bytes(const void *p, size_t n) { return (struct db_param){DB_PARAM_BYTES, (int64_t)n, p}; }
+/* smallint[] of partitions, and integer[] of node IDs */
+static inline struct db_param db_int2s(const uint16_t *v, size_t n) { return (struct db_param){DB_PARAM_INT2S, (int64_t)n, v}; }
+static inline struct db_param db_int4s(const uint16_t *v, size_t n) { return (struct db_param){DB_PARAM_INT4S, (int64_t)n, v}; }
 static inline struct db_param db_int8s(const int64_t *v, size_t n) { return (struct db_param){DB_PARAM_INT8S, (int64_t)n, v}; }
 static inline struct db_param db_texts(const char *const *v, size_t n) { return (struct db_param){DB_PARAM_TEXTS, (int64_t)n, v}; }
 

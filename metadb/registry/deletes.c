@@ -55,20 +55,17 @@ int await_link_delete(struct metadb *db, const struct actor *who, int64_t packag
 int await_tag_delete(struct metadb *db, const struct actor *who, int64_t package_id,
 		     const char *tag, const struct manifest_precondition *precondition)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	bool asked = precondition != NULL;
-	struct pg_stmt *s =
-		pg_tx_add(tx, asked ? "SELECT tag_delete_guarded(" ACTOR_SQL ", $5, $6, $7, $8)"
-				    : "SELECT tag_delete(" ACTOR_SQL ", $5, $6)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	pg_bind_text(s, tag);
-	if (asked) {
-		pg_bind_texts(s, precondition->if_match, precondition->if_match_count);
-		pg_bind_texts(s, precondition->if_none_match,
-			      precondition->if_none_match_count);
-	}
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	if (precondition == NULL)
+		return await_db_yes(db,
+				    DB_WRITE("SELECT tag_delete(" ACTOR_SQL ", $5, $6)", who,
+					     package_id, tag),
+				    ERR_NOT_FOUND);
+	return await_db_yes(
+		db,
+		DB_WRITE("SELECT tag_delete_guarded(" ACTOR_SQL ", $5, $6, $7, $8)", who,
+			 package_id, tag,
+			 db_texts(precondition->if_match, precondition->if_match_count),
+			 db_texts(precondition->if_none_match,
+				  precondition->if_none_match_count)),
+		ERR_NOT_FOUND);
 }

@@ -7,35 +7,32 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/registry/registry_private.h"
 
+static void read_package(void *element, struct pg_rows *r, int row)
+{
+	struct package *out = element;
+
+	out->id = pg_int(r, row, 0);
+	out->namespace_id = pg_int(r, row, 1);
+	out->namespace = pg_text(r, row, 2);
+	out->name = pg_text(r, row, 3);
+	out->visibility = (enum visibility)pg_int(r, row, 4);
+	out->publisher_id = pg_int(r, row, 5);
+	out->created_at = pg_int(r, row, 6);
+	out->published_at = pg_int(r, row, 7);
+}
+
 int await_package_get(struct metadb *db, struct arena *a, int64_t package_id,
 		      struct package *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_rows *r;
-	struct pg_stmt *s;
-	int rc;
-
-	s = pg_tx_add(tx, "SELECT p.id, p.namespace_id, n.login, p.name, p.visibility, "
-			  "p.publisher_id, extract(epoch FROM p.created_at)::bigint, "
-			  "extract(epoch FROM p.published_at)::bigint "
-			  "FROM package p JOIN account n ON n.id = p.namespace_id "
-			  "WHERE p.id = $1 AND p.deleted_at IS NULL");
-	pg_bind_int8(s, package_id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return ERR_NOT_FOUND;
-	out->id = pg_int(r, 0, 0);
-	out->namespace_id = pg_int(r, 0, 1);
-	out->namespace = arena_strdup(a, pg_text(r, 0, 2));
-	out->name = arena_strdup(a, pg_text(r, 0, 3));
-	out->visibility = (enum visibility)pg_int(r, 0, 4);
-	out->publisher_id = pg_int(r, 0, 5);
-	out->created_at = pg_int(r, 0, 6);
-	out->published_at = pg_int(r, 0, 7);
-	return pg_tx_error(tx);
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT p.id, p.namespace_id, n.login, p.name, p.visibility, "
+			"p.publisher_id, extract(epoch FROM p.created_at)::bigint, "
+			"extract(epoch FROM p.published_at)::bigint "
+			"FROM package p JOIN account n ON n.id = p.namespace_id "
+			"WHERE p.id = $1 AND p.deleted_at IS NULL",
+			package_id),
+		read_package, out);
 }
 
 int await_name_list(struct pg_tx *tx, struct arena *a, size_t limit, struct name_list *out)
@@ -75,43 +72,27 @@ int await_catalog_list(struct metadb *db, struct arena *a, int64_t account_id, i
 
 int await_package_delete(struct metadb *db, const struct actor *who, int64_t package_id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT package_delete(" ACTOR_SQL ", $5)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	return await_yes(tx, a, ERR_NOT_FOUND);
+	return await_db_yes(
+		db, DB_WRITE("SELECT package_delete(" ACTOR_SQL ", $5)", who, package_id),
+		ERR_NOT_FOUND);
 }
 
 int await_package_restore(struct metadb *db, const struct actor *who, int64_t package_id)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_CONFLICT};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT package_restore(" ACTOR_SQL ", $5)");
-	int rc;
 
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	rc = await_status(tx, answer, 3);
-	arena_free(a);
-	return rc;
+	return await_db_status(
+		db, DB_WRITE("SELECT package_restore(" ACTOR_SQL ", $5)", who, package_id),
+		answer, 3);
 }
 
 int await_package_purge(struct metadb *db, const struct actor *who, int64_t package_id)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT package_purge(" ACTOR_SQL ", $5)");
-	int rc;
 
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	rc = await_status(tx, answer, 3);
-	arena_free(a);
-	return rc;
+	return await_db_status(
+		db, DB_WRITE("SELECT package_purge(" ACTOR_SQL ", $5)", who, package_id),
+		answer, 3);
 }
 
 int await_package_deleted(struct metadb *db, int64_t account_id, int64_t token_id,
@@ -119,20 +100,16 @@ int await_package_deleted(struct metadb *db, int64_t account_id, int64_t token_i
 			  enum role *role)
 {
 	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT id, role FROM deleted_package($1, $2, $3, $4)");
-	int rc;
+	json_t *row;
+	int rc = await_db_object(db, a,
+				 DB_READ("SELECT id, role FROM deleted_package($1, $2, $3, $4)",
+					 account_id, token_id, namespace_id, name),
+				 &row);
 
-	pg_bind_int8(s, account_id);
-	pg_bind_int8(s, token_id);
-	pg_bind_int8(s, namespace_id);
-	pg_bind_text(s, name);
-	rc = await_pg_tx(tx);
 	if (rc == 0) {
-		*package_id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		*role = (enum role)pg_int(pg_tx_rows(tx, 0), 0, 1);
-		rc = *package_id == 0 ? ERR_NOT_FOUND : pg_tx_error(tx);
+		*package_id = row_int(row, "id");
+		*role = (enum role)row_int(row, "role");
+		rc = *package_id == 0 ? ERR_NOT_FOUND : 0;
 	}
 	arena_free(a);
 	return rc;

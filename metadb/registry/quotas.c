@@ -188,14 +188,8 @@ int await_quota(struct metadb *db, int64_t namespace_id, int64_t package_id, boo
 int await_quota_full(struct metadb *db, int64_t package_id, const struct digest *d,
 		     int64_t versions)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT quota_full($1, $2, $3, $4)");
-
-	pg_bind_int8(s, package_id);
-	pg_bind_digest(s, d);
-	pg_bind_int8(s, versions);
-	return await_bool(tx, a);
+	return await_db_bool(
+		db, DB_READ("SELECT quota_full($1, $2, $3, $4)", package_id, d, versions));
 }
 
 int await_quota_get(struct metadb *db, int64_t account_id, int64_t package_id,
@@ -208,36 +202,17 @@ int await_quota_get(struct metadb *db, int64_t account_id, int64_t package_id,
 	return rc;
 }
 
-static void bind_bound(struct pg_stmt *s, int64_t bound)
-{
-	if (bound < 0)
-		pg_bind_null(s, PG_INT8);
-	else
-		pg_bind_int8(s, bound);
-}
-
 int await_quota_set(struct metadb *db, const struct actor *who, int64_t account_id,
 		    int64_t package_id, const struct quota *q)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT quota_set(" ACTOR_SQL ", $5, $6, $7, $8, $9)");
-
-	pg_bind_actor(s, who);
-	pg_bind_int2(s, package_id != 0 ? 1 : 2);
-	pg_bind_int8(s, package_id != 0 ? package_id : account_id);
-	bind_bound(s, q->bytes);
-	bind_bound(s, q->warn);
-	bind_bound(s, q->versions);
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT quota_set(" ACTOR_SQL ", $5, $6, "
+					  "nullif($7, -1), nullif($8, -1), nullif($9, -1))",
+					  who, db_int2(package_id != 0 ? 1 : 2),
+					  package_id != 0 ? package_id : account_id, q->bytes,
+					  q->warn, q->versions));
 }
 
 int await_quota_fold(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_tx_add(tx, "SELECT quota_fold()");
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT quota_fold()"));
 }
