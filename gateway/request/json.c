@@ -11,6 +11,7 @@
 #include "gateway/text/json_print.h"
 #include "gateway/text/strict_json.h"
 #include "proto/base/plain_text.h"
+#include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
 
 #define API_VALUES_MAX 20000
@@ -267,10 +268,16 @@ const char *api_json_text(struct request *rq, const json_t *body, const char *re
 const char *api_json_short_text(struct request *rq, const json_t *body, const char *resource,
 				const char *field, size_t max, int *status)
 {
-	const char *text = api_json_text(rq, body, resource, field, false, status);
+	const char *words, *text = api_json_text(rq, body, resource, field, false, status);
 
-	if (*status == 0 && text != NULL && strlen(text) > max)
-		*status = api_json_invalid(rq, resource, field, "too_long");
+	if (text == NULL || strlen(text) <= max)
+		return text;
+	/* The description counts characters, so it cannot explain an excess of bytes. */
+	words = utf8_count(text) > max
+			? api_params_fit(rq, field)
+			: arena_printf(rq->arena, "is too long (at most %zu bytes)", max);
+	*status = reply_api_errors(rq, 422, one_error(rq, resource, field, "too_long", words),
+				   "Validation Failed");
 	return text;
 }
 

@@ -130,9 +130,7 @@ int api_token_read(struct request *rq, const json_t *body, unsigned allowed,
 		status = read_expiry(rq, body, &out->expires_at);
 	if (status == 0)
 		status = read_limits(rq, body, out);
-	out->note = api_json_text(rq, body, RESOURCE, "note", false, &status);
-	if (status == 0 && out->note != NULL && strlen(out->note) > TOKEN_NOTE_MAX)
-		status = api_json_invalid(rq, RESOURCE, "note", "too_long");
+	out->note = api_json_short_text(rq, body, RESOURCE, "note", TOKEN_NOTE_MAX, &status);
 	return status;
 }
 
