@@ -304,6 +304,7 @@ ROUTES = {
     "/api/v3/admin/users/{username}/identities/{id}": {"DELETE": ("site", 404)},
     MODES + "storage": {"GET": ("site", 200), "PATCH": ("site", 200)},
     MODES + "storage/bucket": {"GET": ("site", 404)},
+    MODES + "problems": {"GET": ("site", 200)},
     MODES + "storage/nodes": {"GET": ("site", 200)},
     MODES + "storage/nodes/{node}": {"GET": ("site", 404), "PATCH": ("site", 404)},
     MODES + "storage/bucket/blobs": {"POST": ("site", 404)},  # no bucket; done in test_bucket_adoption.py
