@@ -56,16 +56,13 @@ file(GLOB transfer_sources CONFIGURE_DEPENDS transfer/*.c)
 packhouse_library(packhouse_transfer ${transfer_sources}
 	LINK packhouse_metadb packhouse_storage_client packhouse_bucket)
 
-# A new job needs no entry here: see keeper/jobs/README.md.
+# A new job or command needs no entry here: see keeper/jobs/README.md and keeper/cli/README.md.
 file(GLOB keeper_jobs CONFIGURE_DEPENDS keeper/jobs/*.c keeper/bucket/*.c)
-file(GLOB bucket_commands CONFIGURE_DEPENDS keeper/cli/bucket*.c)
+file(GLOB keeper_commands CONFIGURE_DEPENDS keeper/cli/*.c)
 
 packhouse_program(packhouse-metadb
-	${keeper_jobs} ${bucket_commands}
+	${keeper_jobs} ${keeper_commands}
 	keeper/clone_detect.c keeper/key_rotation.c keeper/lease.c keeper/node_registry.c
-	keeper/cli/admin_token.c keeper/cli/adopt.c keeper/cli/check.c keeper/cli/check_report.c
-	keeper/cli/check_settings.c keeper/cli/keys.c keeper/cli/main.c keeper/cli/nodes.c keeper/cli/nodes_report.c
-	keeper/cli/scanner_token.c keeper/cli/secrets.c keeper/cli/serve.c keeper/cli/status.c keeper/cli/streams.c keeper/cli/verify_images.c
 	keeper/kubernetes/api.c keeper/kubernetes/rollout.c
 	keeper/replication/blob_recovery.c keeper/replication/cluster.c keeper/replication/compare.c
 	keeper/replication/eta.c keeper/replication/flap_damping.c keeper/replication/inventory.c

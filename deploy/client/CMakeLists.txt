@@ -1,8 +1,8 @@
 # The command-line client. It compiles the few files of proto/ that it uses, because packhouse_base needs libevent and ZeroMQ.
 set(shared base/arena.c base/err.c base/log.c base/log_json.c base/pem.c base/plain_text.c base/spelling.c base/utf8.c
-	json/json_text.c json/problem_text.c settings/value.c)
+	json/json_text.c json/problem_text.c settings/syntax.c settings/value.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
-packhouse_library(packhouse_client_syntax syntax.c url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
+packhouse_library(packhouse_client_syntax url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
 
 add_executable(packhouse-client
 	credentials.c help.c http.c invocation.c main.c output.c resources.c table.c

@@ -100,7 +100,7 @@ static json_t *next_words(const char *first)
 	size_t count = 0, index = first != NULL;
 
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++) {
-		const struct syntax *s = syntax_read(invocation.arena, c->synopsis);
+		const struct syntax *s = read_synopsis(c->synopsis);
 
 		if (s->word_count > index && (first == NULL || equal(first, s->words[0])))
 			words[count++] = s->words[index];
@@ -231,7 +231,7 @@ void print_completions(char *const *words)
 		return;
 	typed = arena_alloc(invocation.arena, (count + 1) * sizeof(*typed));
 	memcpy(typed, words, (count > 0 ? count - 1 : 0) * sizeof(*typed));
-	args = syntax_parse(invocation.arena, syntax_read(invocation.arena, "help"), typed);
+	args = syntax_parse(invocation.arena, read_synopsis("help"), typed);
 	first = args.operands[0];
 	if (args.operand_count < 2) {
 		json_t *next = next_words(first);
@@ -240,7 +240,7 @@ void print_completions(char *const *words)
 			puts(json_string_value(word));
 	}
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++) {
-		const struct syntax *s = syntax_read(invocation.arena, c->synopsis);
+		const struct syntax *s = read_synopsis(c->synopsis);
 
 		args = syntax_parse(invocation.arena, s, typed);
 		if (args.matched_words < s->word_count)

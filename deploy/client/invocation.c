@@ -31,6 +31,12 @@ char *format(const char *fmt, ...)
 	return text;
 }
 
+const struct syntax *read_synopsis(const char *synopsis)
+{
+	return syntax_read(invocation.arena,
+			   format("%s [--json] [--yes] [--dir DIR] [-h|--help]", synopsis));
+}
+
 const char *escaped(const char *text)
 {
 	size_t len = strlen(text), size = len * ESCAPE_MAX + 1;

@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#include "deploy/client/syntax.h"
+#include "proto/settings/syntax.h"
 
 #define DAY_MS 86400000LL
 
@@ -19,6 +19,9 @@ struct invocation {
 };
 
 extern struct invocation invocation;
+
+/* Adds the options that all commands have. */
+const struct syntax *read_synopsis(const char *synopsis);
 
 /* Allocates the text in the arena. */
 char *format(const char *fmt, ...) PRINTF_LIKE(1, 2);

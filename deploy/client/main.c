@@ -9,7 +9,7 @@
 /* Makes `synopsis` the running command, and returns its syntax. */
 static const struct syntax *parse_as(const char *synopsis, char *const *argv)
 {
-	const struct syntax *s = syntax_read(invocation.arena, synopsis);
+	const struct syntax *s = read_synopsis(synopsis);
 
 	invocation.synopsis = synopsis;
 	invocation.args = syntax_parse(invocation.arena, s, argv);

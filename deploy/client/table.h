@@ -2,7 +2,7 @@
 #pragma once
 
 struct command {
-	const char *synopsis; /* as syntax.h describes */
+	const char *synopsis; /* as proto/settings/syntax.h describes */
 	const char *description;
 	void (*run)(void); /* NULL for a command that deploy/packhouse implements */
 };

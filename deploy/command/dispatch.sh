@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Passes a command to the client, or finds it in table.sh, parses its arguments by its synopsis, and calls its function:
-# `backup verify` is backup_verify.
+# `backup verify` is backup_verify. packhouse-metadb implements the commands that have no function.
 
 global_options=() # the options that came before the command, except for --dir
 
@@ -95,6 +95,10 @@ run_metadb() {
 run_command() {
 	local synopsis name
 	find_command "$@"
+	if ! declare -F "${name// /_}" >/dev/null; then
+		run_metadb "$@"
+		return
+	fi
 	read -ra words <<<"$name"
 	parse_arguments print_command_help "packhouse $synopsis" '[--json] [--yes] [--dir DIR]' "${global_options[@]}" \
 		"${@:${#words[@]}+1}"

@@ -77,9 +77,10 @@ complete_words() {
 	case ${*:1:$#-1} in
 	logs*) list_logs | sed 's/^metadb$/&\nkeeper/' ;;
 	up | 'up '* | join*) grep -oE -- '--[a-z-]+' <<<"$up_options" ;;
-	nodes) printf '%s\n' admit drain keep out remove set replicas pause resume ;;
-	bucket) printf '%s\n' status test wait check sweep detach own put get list delete ;;
-	key) printf '%s\n' list rotate add revoke ;;
-	secrets) printf '%s\n' status rotate decrypt encrypt ;;
+	*) # the subcommands in the help of packhouse-metadb
+		local found name synopsis
+		[ $# -eq 2 ] && find_command "$1" && found=$(find_program packhouse-metadb 2>/dev/null) || return 0
+		"$found" "$1" --help 2>/dev/null | awk '/^  [a-z]/ && $2 ~ /^[a-z]+$/ { print $2 }' || true
+		;;
 	esac
 }

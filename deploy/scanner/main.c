@@ -133,30 +133,31 @@ static const struct command {
 	{"database", true, check_dir_setting, run_database},
 };
 
-static int dispatch(struct arena *a, int argc, char **argv)
+static int dispatch(struct arena *a, char *const *argv)
 {
-	const char *operands[2] = {"serve", NULL}, *error;
-	struct command_syntax syntax = {.command = "",
-					.options = &(struct command_option){0},
-					.operands = operands,
-					.operands_max = 2};
+	struct syntax *syntax = syntax_read(a, "[COMMAND] [FILE]");
+	const char *error, *name, *file;
+	struct arguments args;
 
-	if ((error = args_extract_options(a, &syntax, &argc, argv)) != NULL)
+	syntax->take_setting = args_take_setting;
+	args = syntax_parse(a, syntax, argv);
+	if ((error = syntax_check(a, syntax, &args)) != NULL)
 		return report(EXIT_USAGE, error);
+	name = args.operand_count > 0 ? args.operands[0] : "serve";
+	file = args.operand_count > 1 ? args.operands[1] : NULL;
 	for (size_t i = 0; i < sizeof(COMMANDS) / sizeof(COMMANDS[0]); i++) {
-		if (strcmp(COMMANDS[i].name, operands[0]) != 0)
+		if (strcmp(COMMANDS[i].name, name) != 0)
 			continue;
-		if (operands[1] != NULL && !COMMANDS[i].has_operand)
+		if (file != NULL && !COMMANDS[i].has_operand)
 			return report(EXIT_USAGE,
-				      arena_printf(a, "unexpected argument %s", operands[1]));
-		settings_load(argc, argv, USAGE, COMMANDS[i].check);
+				      arena_printf(a, "unexpected argument %s", file));
+		settings_load(args.setting_count, args.settings, USAGE, COMMANDS[i].check);
 		process_log_open("scanner");
 		stop_on_signals();
-		return COMMANDS[i].run(a, operands[1]);
+		return COMMANDS[i].run(a, file);
 	}
-	return report(
-		EXIT_USAGE,
-		arena_printf(a, "unknown command %s; --help lists the commands", operands[0]));
+	return report(EXIT_USAGE,
+		      arena_printf(a, "unknown command %s; --help lists the commands", name));
 }
 
 int main(int argc, char **argv)
@@ -166,7 +167,7 @@ int main(int argc, char **argv)
 
 	process_begin();
 	arena = arena_new();
-	status = dispatch(arena, argc, argv);
+	status = dispatch(arena, argv + (argc > 0));
 	arena_free(arena);
 	return status;
 }

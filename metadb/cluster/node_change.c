@@ -2,9 +2,18 @@
 #include "metadb/cluster/node_change.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* The size assumed for a disk that is not admitted yet. Any size will do for a plan. */
 #define UNKNOWN_SIZE (1 << 30)
+
+struct layout_node *layout_find_node(const struct layout *l, const char *name)
+{
+	for (size_t i = 0; i < l->nodes; i++)
+		if (strcmp(l->node[i].name, name) == 0)
+			return &l->node[i];
+	return NULL;
+}
 
 int layout_plan(const struct layout *l, struct plan *out)
 {
@@ -57,6 +66,24 @@ uint64_t layout_place_bytes(const struct layout *l)
 	for (size_t i = 0; i < l->nodes; i++)
 		used += (uint64_t)l->node[i].used;
 	return used / ((uint64_t)l->map.replicas * PARTITIONS);
+}
+
+json_t *layout_moves_json(const struct layout *l, const struct plan *p)
+{
+	char text[HELD_MAX];
+
+	return json_pack("{s:I, s:I, s:s?}", "under_way", (json_int_t)l->moves, "left",
+			 (json_int_t)layout_places_queued(l, p), "why_not",
+			 layout_blocked_by(l, p, text));
+}
+
+json_t *layout_plan_json(const struct layout *l, const struct plan *p)
+{
+	size_t places = p->move_count + p->left;
+
+	return json_pack("{s:I, s:I, s:f, s:I}", "places", (json_int_t)places, "bytes",
+			 (json_int_t)(layout_place_bytes(l) * places), "fullest",
+			 p->fullest_end, "usable_bytes", (json_int_t)p->usable_bytes);
 }
 
 int layout_try_change(struct layout *l, struct layout_node *const *node, size_t count,

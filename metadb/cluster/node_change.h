@@ -4,7 +4,12 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include "metadb/cluster/moves.h"
+
+/* Returns NULL if there is no such node. */
+struct layout_node *layout_find_node(const struct layout *l, const char *name);
 
 /*
  * Applies the change to the layout and plans it. Free *out with plan_free(). On ERR_CONFLICT,
@@ -26,6 +31,10 @@ const char *layout_blocked_by(const struct layout *l, const struct plan *p,
 			      char text[HELD_MAX]);
 /* The average size of one partition replica. */
 uint64_t layout_place_bytes(const struct layout *l);
+/* The running and queued moves: {"under_way", "left", "why_not"}. */
+json_t *layout_moves_json(const struct layout *l, const struct plan *p);
+/* The result of a dry run: {"places", "bytes", "fullest", "usable_bytes"}. */
+json_t *layout_plan_json(const struct layout *l, const struct plan *p);
 
 /*
  * True if the node is out, unreachable, empty and to be removed. Only lost blobs can still

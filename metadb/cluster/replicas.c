@@ -75,5 +75,6 @@ int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *
 	while (rc == 0 && out->blocked_by == NULL && table.replicas < replicas);
 	map_fini(&table);
 	arena_free(a);
-	return rc;
+	return rc == 0 && replicas > l->map.replicas && out->blocked_by != NULL ? ERR_CONFLICT
+										: rc;
 }

@@ -8,6 +8,7 @@
 
 /*
  * *out receives the places to fill (`left`), the resulting fill levels, and a constant
- * `why_not` if the change could not complete. Free it with plan_free().
+ * `blocked_by` if the change could not complete. Free it with plan_free(). Returns ERR_CONFLICT
+ * if an increase is blocked.
  */
 int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *out) MUST_CHECK;

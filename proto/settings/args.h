@@ -1,45 +1,13 @@
-/*
- * Command-line syntax of all programs: --name VALUE, --name=VALUE and switches. An unknown
- * option is an error, and "--" ends the options. deploy/lib/args.sh has the same rules.
- */
+/* Settings on a command line: --key VALUE, --key=VALUE and the switches of settings_load(). */
 #pragma once
 
-#include <ctype.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <string.h>
-
-#include "proto/base/arena.h"
-
-/* False for "-", "-5" and "- some text". */
-static inline bool args_looks_like_option(const char *word)
-{
-	return word[0] == '-' && (word[1] == '-' || (isalpha((unsigned char)word[1]) &&
-						     word[strcspn(word, " \t=")] != ' '));
-}
-
-/* An option of a subcommand. It has either `value` or `is_set`. */
-struct command_option {
-	const char *commands; /* the subcommands that have it, separated by spaces */
-	const char *name;     /* without the dashes */
-	const char **value;
-	bool *is_set;
-};
-
-struct command_syntax {
-	const char *command;
-	const struct command_option *options; /* ends with a NULL name */
-	const char **operands;		      /* has operands_max elements */
-	size_t operands_max;
-	size_t operand_count;
-};
+#include "proto/settings/syntax.h"
 
 /*
- * Moves the subcommand's options and operands out of argv, and leaves the flags that
- * settings_load() reads. Returns NULL, or an error message in `a`.
+ * For syntax.take_setting: adds the flag at **argv to args->settings, and advances *argv if the
+ * next word is its value. Returns NULL, or an error message in `a`.
  */
-const char *args_extract_options(struct arena *a, struct command_syntax *syntax, int *argc,
-				 char **argv);
+const char *args_take_setting(struct arena *a, char *const **argv, struct arguments *args);
 
 struct flag {
 	char key[64];
@@ -47,4 +15,4 @@ struct flag {
 };
 
 /* Splits the setting or switch at argv[i], which starts with "--". Returns 1 or 2 words. */
-int args_split_flag(int argc, char **argv, int i, struct flag *f);
+int args_split_flag(int argc, char *const *argv, int i, struct flag *f);

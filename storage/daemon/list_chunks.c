@@ -13,8 +13,8 @@
 
 #include "proto/base/hex.h"
 #include "proto/model/digest.h"
-#include "proto/settings/args.h"
 #include "proto/settings/process.h"
+#include "proto/settings/syntax.h"
 #include "storage/chunkstore/cursor.h"
 #include "storage/chunkstore/identity.h"
 
@@ -180,22 +180,17 @@ int storage_list_chunks(int argc, char **argv)
 {
 	static const char usage[] = "usage: packhouse-storage list-chunks DIR";
 	struct arena *a = arena_new();
-	const char *dir = NULL;
-	bool help = false;
-	const struct command_option options[] = {{argv[0], "help", .is_set = &help}, {0}};
-	struct command_syntax syntax = {argv[0], options, &dir, .operands_max = 1};
-	const char *error = args_extract_options(a, &syntax, &argc, argv);
+	const struct syntax *syntax = syntax_read(a, "DIR [--help]");
+	struct arguments args = syntax_parse(a, syntax, argv + (argc > 0));
+	const char *error = syntax_check(a, syntax, &args);
 	int status = EXIT_USAGE;
 
-	if (error == NULL && argc > 1)
-		error = arena_printf(a, "unknown option %s", argv[1]);
-	if (error == NULL && help)
+	if (args.error == NULL && arguments_find(&args, "--help") != NULL)
 		status = puts(usage) < 0;
-	else if (error == NULL && dir != NULL)
-		status = list_directory(dir);
+	else if (error == NULL)
+		status = list_directory(args.operands[0]);
 	else
-		fprintf(stderr, "packhouse-storage: %s; %s\n", error ? error : "DIR is missing",
-			usage);
+		fprintf(stderr, "packhouse-storage: %s; %s\n", error, usage);
 	arena_free(a);
 	return status;
 }

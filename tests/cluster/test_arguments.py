@@ -105,6 +105,19 @@ def test_usage_errors(cluster, tmp_path, words, message):
     assert_refused(message, PACKHOUSE, "--dir", cluster.dir, *words, cwd=tmp_path)
 
 
+def test_metadb_accepts_its_released_argument_forms(cluster):
+    """--check stops after the arguments and settings were read."""
+    metadb = [cluster.dir / "bin/packhouse-metadb"]
+    settings = ["--check", "--database.url", "postgresql://localhost/unused"]
+    for words in ("nodes --json set a weight=1 host=h weight=2 --wait", "nodes remove a b lose=3 --dry-run",
+                  "nodes --dry-run", "nodes pause --out 1h", "bucket --yes list", "key rotate tokens", "secrets",
+                  "sync --status --dry-run", "migrate --wait=10m", "scanner-token --remove --name a"):
+        assert attempt(*metadb, *words.split(), *settings) == (0, ""), words
+    for words, status in (("key forget", 1), ("key add", 1), ("secrets status x", 1), ("nodes forget", 2),
+                          ("nodes drain", 2), ("bucket", 2), ("admin-token --login=", 2), ("verify-images", 2)):
+        assert attempt(*metadb, *words.split(), *settings)[0] == status, words
+
+
 def test_values_and_operands_may_start_with_a_dash(cluster):
     run(PACKHOUSE, "user", "add", "--name=--admin", "--dir", cluster.dir, "--", "args-ada")
     run(PACKHOUSE, "--dir", cluster.dir, "user", "add", "args-bob", "--name", "x", "--name", "- Bob -")

@@ -130,7 +130,7 @@ def test_a_dump_contains_no_secret(cluster, secrets):
     assert secrets.key_file.stat().st_mode & 0o777 == 0o600
     status = packhouse(cluster, "secrets")
     assert f"encrypted with key {active_key(cluster)}" in status and "note:" not in status
-    assert "expected status, rotate" in problems(cluster, "secrets", "forget")
+    assert "the subcommands are: status, rotate" in problems(cluster, "secrets", "forget")
 
 
 def test_rotation_waits_until_every_process_has_the_key(cluster, secrets, upstream):

@@ -9,7 +9,7 @@
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/partitions.h"
 #include "metadb/core/pg_tx.h"
-#include "metadb/keeper/cli/nodes.h"
+#include "metadb/keeper/cli/commands.h"
 #include "proto/settings/settings.h"
 #include "tests/db/harness.h"
 
@@ -56,6 +56,22 @@ static int64_t count(const char *where)
 	snprintf(sql, sizeof(sql), "SELECT count(*) FROM node WHERE %s", where);
 	h_run(await_count, sql);
 	return answer;
+}
+
+/* Runs `nodes ACTION WORD…`, and returns its exit status. */
+#define NODES(action, ...) run_nodes(action, (const char *[]){__VA_ARGS__, NULL})
+
+static int run_nodes(const char *action, const char **words)
+{
+	struct command command = {.run = await_nodes_command, .flags = IN_TASK};
+	struct invocation in = {&command, "nodes", action, .arena = arena_new()};
+	const struct syntax *syntax = syntax_read(in.arena, "NAME… [--dry-run] [--wait]");
+	int status;
+
+	in.args = syntax_parse(in.arena, syntax, (char *const *)words);
+	status = command_run(&in);
+	arena_free(in.arena);
+	return status;
 }
 
 static int setup(void **state)
@@ -105,23 +121,16 @@ H_TEST(missing_keeper_is_detected)
 
 static void other_commands_neither_wait_for_a_dead_disk_nor_complain_of_it(void **state)
 {
-	struct nodes_options o = {.word = {"keep", "storage-1"}, .words = 2, .wait = true};
-
 	(void)state;
-	assert_int_equal(keeper_nodes(&o), 0);
-	o.word[0] = "remove";
-	o.word[1] = "storage-2.6";
-	assert_int_equal(keeper_nodes(&o), 1);
+	assert_int_equal(NODES("keep", "storage-1", "--wait"), 0);
+	assert_int_equal(NODES("remove", "storage-2.6", "--wait"), 1);
 	assert_int_equal(count("retired_at IS NOT NULL"), 0);
 }
 
 static void accepted_data_loss_applies_to_one_disk_only(void **state)
 {
-	struct nodes_options o = {
-		.word = {"remove", "storage-4", "lose=1"}, .words = 3, .wait = true};
-
 	(void)state;
-	assert_int_equal(keeper_nodes(&o), 0);
+	assert_int_equal(NODES("remove", "storage-4", "lose=1", "--wait"), 0);
 	assert_int_equal(count("retired_at IS NOT NULL AND name = 'storage-4'"), 1);
 	assert_int_equal(count("retired_at IS NOT NULL"), 1);
 }
@@ -129,18 +138,11 @@ static void accepted_data_loss_applies_to_one_disk_only(void **state)
 /* With two replicas, any one of three disks can leave, but two cannot. */
 static void disks_named_together_get_one_plan(void **state)
 {
-	struct nodes_options o = {
-		.word = {"drain", "storage-1", "storage-2"}, .words = 2, .dry_run = true};
-
 	(void)state;
-	assert_int_equal(keeper_nodes(&o), 0);
-	o.word[1] = "storage-2";
-	assert_int_equal(keeper_nodes(&o), 0);
-	o.word[1] = "storage-1";
-	o.words = 3;
-	assert_int_equal(keeper_nodes(&o), 1);
-	o.dry_run = false;
-	assert_int_equal(keeper_nodes(&o), 1);
+	assert_int_equal(NODES("drain", "storage-1", "--dry-run"), 0);
+	assert_int_equal(NODES("drain", "storage-2", "--dry-run"), 0);
+	assert_int_equal(NODES("drain", "storage-1", "storage-2", "--dry-run"), 1);
+	assert_int_equal(NODES("drain", "storage-1", "storage-2"), 1);
 	assert_int_equal(count("state = 2"), 0);
 }
 
@@ -153,14 +155,10 @@ static void await_disks_change(void *arg __attribute__((unused)))
 /* An empty one had taken its place, because the right volume was not mounted. */
 static void replaced_disk_can_return_to_service(void **state)
 {
-	struct nodes_options o = {.word = {"keep", "storage-2.6"}, .words = 2};
-
 	(void)state;
 	h_run(await_disks_change, NULL);
-	assert_int_equal(keeper_nodes(&o), 0);
-	o.word[0] = "out";
-	o.word[1] = "storage-2";
-	assert_int_equal(keeper_nodes(&o), 0);
+	assert_int_equal(NODES("keep", "storage-2.6"), 0);
+	assert_int_equal(NODES("out", "storage-2"), 0);
 	assert_int_equal(count("state = 1 AND NOT leaves AND name = 'storage-2.6'"), 1);
 	assert_int_equal(count("state = 3 AND name = 'storage-2'"), 1);
 }

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "deploy/client/syntax.h"
 #include "deploy/client/url.h"
+#include "proto/settings/syntax.h"
 
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size);
 

@@ -85,7 +85,6 @@ static void run_plan(void *arg)
 static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 {
 	struct plan_job l = {.rc = 0};
-	char why[HELD_MAX];
 	int rc = await_layout(rq->worker->metadb, rq->arena, &l.layout);
 
 	if (rc < 0)
@@ -93,12 +92,12 @@ static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 	*lost = l.layout.lost;
 	if (l.layout.map.epoch > 0)
 		await_work(rq->worker->threads, "a rebalancing plan", run_plan, &l);
-	if (l.rc == 0)
-		*out = json_pack(
-			"{s:I, s:I, s:I, s:s?}", "under_way", (json_int_t)l.layout.moves,
-			"left", (json_int_t)layout_places_queued(&l.layout, &l.plan), "to_copy",
-			(json_int_t)layout_places_to_copy(&l.layout, &l.plan), "why_not",
-			layout_blocked_by(&l.layout, &l.plan, why));
+	if (l.rc == 0) {
+		*out = layout_moves_json(&l.layout, &l.plan);
+		json_object_set_new(
+			*out, "to_copy",
+			json_integer((json_int_t)layout_places_to_copy(&l.layout, &l.plan)));
+	}
 	plan_free(&l.plan);
 	layout_fini(&l.layout);
 	return l.rc < 0 ? reply_failure(rq, l.rc, "planning rebalancing") : 0;

@@ -19,6 +19,9 @@
 
 #define RESOURCE	"StorageNode"
 #define CANNOT_COMPLETE "This change could not be completed: %s"
+#define NO_MAP                                                                 \
+	"There is no cluster map yet. The keeper creates it once all storage " \
+	"daemons have registered."
 
 struct node_update {
 	struct request *rq;
@@ -43,14 +46,6 @@ static void plan_node_update(void *arg)
 	t->rc = t->changes_state ? layout_try_change(&t->layout, &t->node, 1, &t->change,
 						     &t->plan, &t->why, &which)
 				 : layout_plan(&t->layout, &t->plan);
-}
-
-static struct layout_node *find_node(struct layout *l, const char *name)
-{
-	for (size_t i = 0; i < l->nodes; i++)
-		if (strcmp(l->node[i].name, name) == 0)
-			return &l->node[i];
-	return NULL;
 }
 
 /* Reads the requested state, which was validated against the OpenAPI description. */
@@ -85,17 +80,6 @@ static int read_weight_and_host(struct node_update *t, const json_t *body)
 	if (t->host != NULL)
 		n->host = t->host;
 	return status;
-}
-
-static int reply_plan(struct request *rq, const struct layout *l, const struct plan *p)
-{
-	size_t places = p->move_count + p->left;
-
-	return api_json_reply(rq, 200,
-			      json_pack("{s:I, s:I, s:f, s:I}", "places", (json_int_t)places,
-					"bytes", (json_int_t)(layout_place_bytes(l) * places),
-					"fullest", p->fullest_end, "usable_bytes",
-					(json_int_t)p->usable_bytes));
 }
 
 /*
@@ -134,14 +118,11 @@ static int await_update_node(struct node_update *t, const json_t *body, bool dry
 	struct request *rq = t->rq;
 	int rc, status;
 
-	t->node = find_node(&t->layout, request_param(rq, "node"));
+	t->node = layout_find_node(&t->layout, request_param(rq, "node"));
 	if (t->node == NULL)
 		return reply_api_error(rq, 404, "Not Found");
 	if (t->layout.map.epoch == 0)
-		return reply_api_error(
-			rq, 409,
-			"There is no cluster map yet. The keeper creates it once all storage "
-			"daemons have registered.");
+		return reply_api_error(rq, 409, NO_MAP);
 	read_state(t, body);
 	status = read_weight_and_host(t, body);
 	if (status != 0)
@@ -157,7 +138,7 @@ static int await_update_node(struct node_update *t, const json_t *body, bool dry
 	if (status != 0)
 		return status;
 	if (dry_run)
-		return reply_plan(rq, &t->layout, &t->plan);
+		return api_json_reply(rq, 200, layout_plan_json(&t->layout, &t->plan));
 	rc = await_store_node_update(t);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
@@ -220,19 +201,16 @@ static int await_update_replication(struct request *rq, const struct actor *who,
 	int rc;
 
 	if (s->layout.map.epoch == 0)
-		return reply_api_error(
-			rq, 409,
-			"There is no cluster map yet. The keeper creates it once all storage "
-			"daemons have registered.");
+		return reply_api_error(rq, 409, NO_MAP);
 	if (s->zone_copies != NULL)
 		s->layout.zone_replicas = (unsigned)json_integer_value(s->zone_copies);
 	await_work(rq->worker->threads, "a replication plan", plan_replication, s);
+	if (s->rc == ERR_CONFLICT)
+		return reply_api_error(rq, 409, CANNOT_COMPLETE, s->plan.blocked_by);
 	if (s->rc < 0)
 		return reply_failure(rq, s->rc, "planning a change of the replica count");
-	if (s->replicas > s->layout.map.replicas && s->plan.blocked_by != NULL)
-		return reply_api_error(rq, 409, CANNOT_COMPLETE, s->plan.blocked_by);
 	if (dry_run)
-		return reply_plan(rq, &s->layout, &s->plan);
+		return api_json_reply(rq, 200, layout_plan_json(&s->layout, &s->plan));
 	rc = await_store_replication(rq->worker->metadb, who, s);
 	return rc < 0 ? reply_failure(rq, rc, "changing the replica count") : 0;
 }

@@ -15,7 +15,6 @@
 #include "metadb/credentials/token_text.h"
 #include "metadb/credentials/tokens.h"
 #include "metadb/keeper/cli/commands.h"
-#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
 #include "proto/model/access.h"
@@ -25,13 +24,11 @@
 #define TOKEN_FILE_MAX 4096
 
 struct job {
-	struct metadb *db;
+	struct invocation *in;
 	const char *login;
 	bool password;			 /* a text to choose it with, not a token */
 	bool admit;			 /* `text` is the token; otherwise it gets a new one */
 	char text[2 * RANDOM_BYTES + 1]; /* longer than a token */
-	bool ended;
-	int rc;
 };
 
 static int await_password_text(struct job *e, int64_t account_id)
@@ -44,10 +41,11 @@ static int await_password_text(struct job *e, int64_t account_id)
 		snprintf(e->text + 2 * i, 3, "%02x", random[i]);
 	OPENSSL_cleanse(random, sizeof(random));
 	token_hash(e->text, strlen(e->text), hash);
-	return await_password_setup_make(e->db, NULL, account_id, hash, PASSWORD_SETUP_LIFE_MS);
+	return await_password_setup_make(e->in->db, NULL, account_id, hash,
+					 PASSWORD_SETUP_LIFE_MS);
 }
 
-static int await_job(struct job *e, struct arena *a)
+static int await_job(struct job *e)
 {
 	struct token_new wanted = {
 		.kind = TOKEN_PERSONAL,
@@ -58,84 +56,56 @@ static int await_job(struct job *e, struct arena *a)
 	int64_t id;
 	int rc;
 
-	rc = await_site_admin_ensure(e->db, a, e->login, &account);
+	rc = await_site_admin_ensure(e->in->db, e->in->arena, e->login, &account);
 	if (rc < 0)
 		return rc;
 	if (e->password)
 		return await_password_text(e, account.id);
 	wanted.account_id = account.id;
 	if (e->admit)
-		return await_token_admit(e->db, NULL, &wanted, e->text);
-	return await_token_create(e->db, NULL, &wanted, e->text, &id);
+		return await_token_admit(e->in->db, NULL, &wanted, e->text);
+	return await_token_create(e->in->db, NULL, &wanted, e->text, &id);
 }
 
-static void TASK_ENTRY job_main(void *arg)
+static int complain(const struct job *e, int rc)
 {
-	struct job *e = arg;
-	struct arena *a = arena_new();
+	const char *why = err_text(rc);
 
-	e->rc = await_job(e, a);
-	arena_free(a);
-	e->ended = true;
-}
-
-static int complain(const struct job *e)
-{
-	const char *why = err_text(e->rc);
-
-	if (e->rc == ERR_CONFLICT)
+	if (rc == ERR_CONFLICT)
 		why = e->admit ? "the name belongs to an organization, or the token belongs to "
 				 "another account"
 			       : "the name belongs to an organization";
-	if (e->rc == ERR_DENIED)
+	if (rc == ERR_DENIED)
 		why = "the token in the file was revoked; replace it with the output of "
 		      "`packhouse-metadb admin-token --new`";
-	if (e->rc == ERR_NOT_FOUND)
+	if (rc == ERR_NOT_FOUND)
 		why = "the account is suspended";
-	fprintf(stderr, "packhouse-metadb: %s for %s: %s\n",
-		e->password ? "admin-password" : "admin-token", e->login, why);
+	fprintf(stderr, "packhouse-metadb: %s for %s: %s\n", e->in->name, e->login, why);
 	return EXIT_FAILURE;
 }
 
-static int say(const struct job *e)
+static int await_run(struct job *e)
 {
-	if (e->rc < 0)
-		return complain(e);
-	if (e->admit)
-		return EXIT_SUCCESS;
-	return puts(e->text) < 0 || fflush(stdout) != 0 ? EXIT_FAILURE : EXIT_SUCCESS;
-}
+	const char *login = command_option(e->in, "--login");
+	int rc;
 
-static int run(struct job e, const char *login)
-{
-	struct arena *a = arena_new();
-	struct metadb_options options;
-	struct loop *loop;
-	int status;
-
-	e.login = login_fold(a, login, strlen(login));
-	if (!login_valid(e.login, strlen(e.login)) || login_reserved(e.login)) {
+	if (login == NULL)
+		return command_usage_error("%s requires --login NAME", e->in->name);
+	e->login = login_fold(e->in->arena, login, strlen(login));
+	if (!login_valid(e->login, strlen(e->login)) || login_reserved(e->login)) {
 		fprintf(stderr,
 			"packhouse-metadb: --login %s: a username must have 1 to %d characters "
 			"(a-z, 0-9 and single hyphens between them) and must not be a reserved "
 			"name\n",
 			login, LOGIN_MAX);
-		arena_free(a);
-		return 2;
+		return EXIT_USAGE;
 	}
-	log_open("metadb", LOG_WARN);
-	metadb_options_load_command(&options, "packhouse-metadb admin-token");
-	loop = loop_new();
-	e.db = metadb_open(loop, &options);
-	if (task_spawn(loop, "admin-token", NULL, job_main, &e) == NULL)
-		fatal("cannot start a task");
-	while (!e.ended)
-		loop_turn(loop, 1000);
-	metadb_close(e.db);
-	loop_free(loop);
-	status = say(&e);
-	arena_free(a);
-	return status;
+	rc = await_job(e);
+	if (rc < 0)
+		return complain(e, rc);
+	if (!e->admit)
+		puts(e->text);
+	return EXIT_SUCCESS;
 }
 
 /* The file holds only the token, and any white space that editors and shells add. */
@@ -163,22 +133,24 @@ static bool read_token(const char *path, char text[TOKEN_TEXT_LEN + 1])
 	return found;
 }
 
-int keeper_admin_token(const char *login, const char *file)
+int await_admin_token(struct invocation *in)
 {
-	struct job e = {.admit = file != NULL};
+	const char *file = command_option(in, "--file");
+	struct job e = {.in = in, .admit = file != NULL};
 
-	return file != NULL && !read_token(file, e.text) ? 2 : run(e, login);
+	return file != NULL && !read_token(file, e.text) ? EXIT_USAGE : await_run(&e);
 }
 
-int keeper_new_token(void)
+int keeper_new_token(struct invocation *in __attribute__((unused)))
 {
 	char text[TOKEN_TEXT_LEN + 1];
 
 	token_make(text);
-	return puts(text) < 0 || fflush(stdout) != 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+	puts(text);
+	return EXIT_SUCCESS;
 }
 
-int keeper_admin_password(const char *login)
+int await_admin_password(struct invocation *in)
 {
-	return run((struct job){.password = true}, login);
+	return await_run(&(struct job){.in = in, .password = true});
 }

@@ -6,16 +6,8 @@
 #include "metadb/cluster/collect.h"
 #include "metadb/keeper/cli/commands.h"
 #include "metadb/objects/writer.h"
-#include "proto/async/task.h"
-#include "proto/base/log.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/config.h"
-
-struct job {
-	struct metadb *db;
-	bool take_over, ended;
-	int rc;
-};
 
 /*
  * Waits until the keeper's watch shows whether another registry uses the bucket. Returns
@@ -54,47 +46,24 @@ static int await_adopt(struct metadb *db, bool take_over)
 	return await_writer_choose(db, true);
 }
 
-static void TASK_ENTRY job_main(void *arg)
+int await_adopt_command(struct invocation *in)
 {
-	struct job *e = arg;
+	int rc = await_adopt(in->db, command_switch(in, "--take-over"));
 
-	e->rc = await_adopt(e->db, e->take_over);
-	e->ended = true;
-}
-
-int keeper_adopt(bool take_over)
-{
-	struct metadb_options options;
-	struct job e = {.take_over = take_over};
-	struct loop *loop;
-
-	log_open("metadb", LOG_WARN);
-	metadb_options_load_command(&options, "packhouse-metadb adopt");
-	loop = loop_new();
-	e.db = metadb_open(loop, &options);
-	if (task_spawn(loop, "adopt", NULL, job_main, &e) == NULL)
-		fatal("cannot start a task");
-	while (!e.ended)
-		loop_turn(loop, 1000);
-	metadb_close(e.db);
-	loop_free(loop);
-	if (e.rc == ERR_CONFLICT) {
-		fprintf(stderr,
-			"packhouse-metadb: adopt: another registry is running with the "
+	if (rc == ERR_CONFLICT)
+		return command_fail(
+			in, EXIT_FAILURE,
+			"another registry is running with the "
 			"bucket %s, so nothing was changed. If this registry is a copy, set "
 			"bucket.read_only here and repeat the command. To make it the "
 			"bucket's writer, stop the other registry permanently and repeat the "
 			"command, or specify --take-over, which makes the other registry "
-			"reject pushes\n",
+			"reject pushes",
 			settings()->bucket_url);
-		return EXIT_FAILURE;
-	}
-	if (e.rc < 0) {
-		fprintf(stderr, "packhouse-metadb: adopt: %s\n", err_text(e.rc));
-		return EXIT_FAILURE;
-	}
-	puts(e.rc == 1 ? "adopted: writes are enabled, and the keeper is checking "
-			 "all partitions against this database"
-		       : "nothing to do: this database is already adopted");
+	if (rc < 0)
+		return rc;
+	puts(rc == 1 ? "adopted: writes are enabled, and the keeper is checking "
+		       "all partitions against this database"
+		     : "nothing to do: this database is already adopted");
 	return EXIT_SUCCESS;
 }

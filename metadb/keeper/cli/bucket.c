@@ -1,4 +1,4 @@
-/* The `bucket` subcommand: its table of actions, their common setup, and `bucket test`. */
+/* The `bucket` subcommand: the common setup of its actions, and `bucket test`. */
 #include "metadb/keeper/cli/bucket.h"
 
 #include <inttypes.h>
@@ -11,7 +11,6 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
-#include "proto/base/spelling.h"
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
@@ -236,7 +235,7 @@ static json_t *report_findings(const struct bucket_command *c, const char *label
 	return list;
 }
 
-static int await_test(struct bucket_command *c)
+int await_test_bucket(struct bucket_command *c)
 {
 	struct bucket_probe probe;
 	json_t *findings, *warnings;
@@ -262,87 +261,8 @@ static int await_test(struct bucket_command *c)
 	return probe.unreachable ? BUCKET_EXIT_FAILED : probe.count > 0;
 }
 
-enum {
-	NEEDS_DATABASE = 1,
-	TAKES_READ = 2,
-	TAKES_TIMEOUT = 4,
-	BUCKET_OPTIONAL = 8,
-	DATABASE_OPTIONAL = 16,
-};
-
-static const struct action {
-	const char *name;
-	size_t operands;
-	const char *synopsis;
-	unsigned flags;
-	int (*await_run)(struct bucket_command *);
-} actions[] = {
-	{"status", 0, "", NEEDS_DATABASE | BUCKET_OPTIONAL, await_show_status},
-	{"test", 0, "", DATABASE_OPTIONAL, await_test},
-	{"wait", 0, " [--timeout 1h]", NEEDS_DATABASE | TAKES_TIMEOUT, await_layers_moved},
-	{"check", 0, " [--read]", NEEDS_DATABASE | TAKES_READ, await_check_objects},
-	{"sweep", 0, " [--yes]", NEEDS_DATABASE, await_sweep},
-	{"detach", 0, " --yes", NEEDS_DATABASE, await_detach},
-	{"own", 0, " --yes", NEEDS_DATABASE, await_own},
-	{"put", 2, " FILE NAME", NEEDS_DATABASE, await_backup_put},
-	{"get", 2, " NAME FILE", 0, await_backup_get},
-	{"list", 0, "", 0, await_backup_list},
-	{"delete", 1, " NAME", NEEDS_DATABASE, await_backup_delete},
-	{NULL, 0, NULL, 0, NULL},
-};
-
-static const struct action *find_action(const struct bucket_options *o)
-{
-	for (const struct action *action = actions; action->name != NULL; action++)
-		if (o->words > 0 && strcmp(action->name, o->word[0]) == 0)
-			return action;
-	return NULL;
-}
-
-static const char *describe_unknown_action(struct arena *a, const struct bucket_options *o)
-{
-	const char *names = "", *typed = o->words > 0 ? o->word[0] : "", *best = NULL;
-
-	for (const struct action *action = actions; action->name != NULL; action++) {
-		names = arena_printf(a, "%s%s %s", names, *names ? "," : "", action->name);
-		if (spelling_close(typed, action->name) &&
-		    (best == NULL ||
-		     spelling_distance(typed, action->name) < spelling_distance(typed, best)))
-			best = action->name;
-	}
-	if (o->words == 0)
-		return arena_printf(a, "bucket must be followed by one of:%s", names);
-	if (best != NULL)
-		return arena_printf(a, "unknown command bucket %s (did you mean `bucket %s`?)",
-				    typed, best);
-	return arena_printf(a, "unknown command bucket %s; the subcommands are:%s", typed,
-			    names);
-}
-
-const char *bucket_command_check(struct arena *a, const struct bucket_options *o)
-{
-	const struct action *action = find_action(o);
-	int64_t ms;
-
-	if (action == NULL)
-		return describe_unknown_action(a, o);
-	if (o->words != action->operands + 1 || (o->read && !(action->flags & TAKES_READ)) ||
-	    (o->timeout != NULL && !(action->flags & TAKES_TIMEOUT)))
-		return arena_printf(a, "usage: bucket %s%s [--json]", action->name,
-				    action->synopsis);
-	if (o->timeout != NULL && settings_time(o->timeout, &ms) < 0)
-		return arena_printf(
-			a, "--timeout must be a duration of at most 30d, such as 10m, not %s",
-			o->timeout);
-	return NULL;
-}
-
-bool bucket_command_needs_database(const struct bucket_options *o)
-{
-	return (find_action(o)->flags & NEEDS_DATABASE) != 0;
-}
-
 struct job {
+	const struct command *action;
 	struct bucket_command command;
 	bool ended;
 	int status;
@@ -352,13 +272,12 @@ static void TASK_ENTRY job_main(void *arg)
 {
 	struct job *job = arg;
 	struct bucket_command *c = &job->command;
-	const struct action *action = find_action(c->options);
 	int rc;
 
-	if (c->bucket == NULL && !(action->flags & BUCKET_OPTIONAL))
+	if (c->bucket == NULL && !(job->action->flags & BUCKET_OPTIONAL))
 		rc = bucket_command_unconfigured(c);
 	else
-		rc = action->await_run(c);
+		rc = job->action->await_bucket(c);
 	if (rc == ERR_NOT_ADOPTED)
 		rc = bucket_command_fail(
 			c, BUCKET_EXIT_FINDINGS,
@@ -371,19 +290,27 @@ static void TASK_ENTRY job_main(void *arg)
 	job->ended = true;
 }
 
-int keeper_bucket(const struct bucket_options *o)
+int keeper_bucket(struct invocation *in)
 {
-	struct job job = {.command = {.options = o, .arena = arena_new()}};
+	const char **operands = in->args.operands;
+	struct bucket_options o = {
+		.word = {in->action, operands[0], operands[0] != NULL ? operands[1] : NULL},
+		.timeout = command_option(in, "--timeout"),
+		.json = command_switch(in, "--json"),
+		.yes = command_switch(in, "--yes"),
+		.read = command_switch(in, "--read"),
+	};
+	struct job job = {.action = in->command,
+			  .command = {.options = &o, .arena = in->arena}};
 	struct bucket_command *c = &job.command;
-	bool optional =
-		(find_action(o)->flags & DATABASE_OPTIONAL) && *settings()->database_url;
+	bool optional = (in->command->flags & DATABASE_OPTIONAL) && *settings()->database_url;
 	struct metadb_options options;
 
 	log_open("metadb", LOG_ERROR);
 	metrics_setup(1);
 	c->loop = loop_new();
 	c->bucket = bucket_new(c->loop, BUCKET_IN_KEEPER);
-	if (bucket_command_needs_database(o) || optional) {
+	if ((in->command->flags & NEEDS_DATABASE) || optional) {
 		metadb_options_load_command(&options, "packhouse-metadb bucket");
 		options.timeout_ms = optional ? OPTIONAL_DATABASE_MS : STATEMENT_MS;
 		if (optional)
@@ -398,6 +325,5 @@ int keeper_bucket(const struct bucket_options *o)
 		metadb_close(c->db);
 	bucket_free(c->bucket);
 	loop_free(c->loop);
-	arena_free(c->arena);
 	return fflush(stdout) == 0 && !ferror(stdout) ? job.status : BUCKET_EXIT_FAILED;
 }

@@ -1,24 +1,19 @@
-/* The `bucket` subcommand. bucket.c selects an action and runs it in a task. */
+/*
+ * The `bucket` subcommand. bucket.c runs an action in a task. Each action returns an enum
+ * bucket_exit, or an error code for bucket.c to print.
+ */
 #pragma once
 
 #include <jansson.h>
 
+#include "metadb/keeper/cli/commands.h"
 #include "metadb/transfer/marker.h"
 
 struct bucket_options {
 	const char *word[3]; /* the action and its operands */
-	size_t words;
 	const char *timeout;
 	bool json, yes, read;
 };
-
-/* Returns an error message in `a`, or NULL if the command line is valid. */
-const char *bucket_command_check(struct arena *a, const struct bucket_options *o);
-/* These require a valid command line. */
-bool bucket_command_needs_database(const struct bucket_options *o);
-int keeper_bucket(const struct bucket_options *o);
-
-/* The rest is for the actions. */
 
 #define BUCKET_BLOBS "blobs/"
 
@@ -78,15 +73,3 @@ void bucket_listing_end(struct bucket_listing *l);
  * number to *failed. Prints no findings. Returns 0, an exit status or an error code.
  */
 int await_confirm_objects(struct bucket_command *c, int64_t *failed) MUST_CHECK;
-
-/* Each action returns an enum bucket_exit, or an error code for bucket.c to print. */
-int await_show_status(struct bucket_command *c);
-int await_layers_moved(struct bucket_command *c);
-int await_check_objects(struct bucket_command *c);
-int await_sweep(struct bucket_command *c);
-int await_detach(struct bucket_command *c);
-int await_own(struct bucket_command *c);
-int await_backup_put(struct bucket_command *c);
-int await_backup_get(struct bucket_command *c);
-int await_backup_list(struct bucket_command *c);
-int await_backup_delete(struct bucket_command *c);

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "metadb/keeper/cli/commands.h"
-#include "metadb/keeper/cli/keys.h"
 #include "metadb/keeper/replication/inventory.h"
 #include "proto/async/task.h"
 #include "proto/async/zsock.h"
@@ -235,7 +234,8 @@ static void choose_parts(struct check *k, long sample)
 	}
 }
 
-int keeper_check(long sample, bool json)
+/* Returns 0 if clean, 1 if there are findings, or CANNOT_CHECK. */
+static int run_check(long sample, bool json)
 {
 	struct check *k = xcalloc(1, sizeof(*k));
 	struct metadb_options options;
@@ -276,4 +276,16 @@ int keeper_check(long sample, bool json)
 		rc = fflush(stdout) != 0 ? CANNOT_CHECK : check_findings(&k->report) > 0;
 	free(k);
 	return rc < 0 ? CANNOT_CHECK : rc;
+}
+
+int keeper_check(struct invocation *in)
+{
+	const char *text = command_option(in, "--sample");
+	char *end;
+	long sample = text != NULL ? strtol(text, &end, 10) : 0;
+
+	if (text != NULL && (*end != '\0' || sample < 1 || sample > PARTITIONS))
+		return command_usage_error("--sample must be a number of partitions, not %s",
+					   text);
+	return run_check(sample, command_switch(in, "--json"));
 }

@@ -1,8 +1,7 @@
 /* Settings of the keeper that contradict each other. */
-#include "metadb/keeper/cli/check_settings.h"
-
 #include <string.h>
 
+#include "metadb/keeper/cli/commands.h"
 #include "metadb/keeper/keeper.h"
 #include "metadb/pg/url.h"
 #include "proto/settings/check.h"
@@ -23,11 +22,6 @@ static void check_daemons(void)
 			       "must not exceed the number of names in cluster.daemons (%lld), "
 			       "because each replica needs its own storage daemon",
 			       (long long)count);
-}
-
-void keeper_check_database(void)
-{
-	metadb_check_url();
 }
 
 static void check_keys(void)

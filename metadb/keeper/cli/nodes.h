@@ -1,24 +1,7 @@
-/* The `nodes` subcommand, which lists, adds, drains and removes storage daemons. */
+/* The output of the `nodes` subcommand, as text or JSON. */
 #pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdio.h>
-
-struct layout;
-struct plan;
-
-#define NODES_WORDS_MAX 256
-
-struct nodes_options {
-	const char *word[NODES_WORDS_MAX]; /* the action and its arguments, if any */
-	size_t words;
-	bool json, dry_run, wait;
-	bool out; /* pause only the automatic marking out */
-};
-
-/* Returns the exit status: 0 on success, 1 if rejected or failed, 2 for a usage error. */
-int keeper_nodes(const struct nodes_options *o);
+#include "metadb/cluster/layout.h"
 
 /* Prints the daemons and the progress of rebalancing. */
 void nodes_print(const struct layout *l, const struct plan *p, bool json, FILE *out);

@@ -37,15 +37,6 @@ static json_t *node_json(const struct layout *l, const struct layout_node *n)
 		n->enlarged);
 }
 
-static json_t *moves_json(const struct layout *l, const struct plan *p)
-{
-	char text[HELD_MAX];
-
-	return json_pack("{s:I, s:I, s:s?}", "under_way", (json_int_t)l->moves, "left",
-			 (json_int_t)layout_places_queued(l, p), "why_not",
-			 layout_blocked_by(l, p, text));
-}
-
 static void print_json(json_t *json, FILE *out)
 {
 	json_dumpf(json, out, JSON_COMPACT);
@@ -136,7 +127,8 @@ void nodes_print(const struct layout *l, const struct plan *p, bool json, FILE *
 			     (json_int_t)p->usable_bytes, "fullest", p->fullest_now,
 			     "out_held_by", silent[0] == '\0' ? NULL : silent, "places_to_copy",
 			     (json_int_t)layout_places_to_copy(l, p), "lost_blobs",
-			     (json_int_t)l->lost, "moves", moves_json(l, p), "nodes", nodes),
+			     (json_int_t)l->lost, "moves", layout_moves_json(l, p), "nodes",
+			     nodes),
 		   out);
 }
 
@@ -146,10 +138,7 @@ void nodes_print_plan(const struct layout *l, const struct plan *p, bool json, F
 	uint64_t used = layout_place_bytes(l) * places;
 
 	if (json)
-		print_json(json_pack("{s:I, s:I, s:f, s:I}", "places", (json_int_t)places,
-				     "bytes", (json_int_t)used, "fullest", p->fullest_end,
-				     "usable_bytes", (json_int_t)p->usable_bytes),
-			   out);
+		print_json(layout_plan_json(l, p), out);
 	else
 		fprintf(out,
 			"%zu partition replicas would move (about %.1f GiB). The fullest disk "

@@ -12,25 +12,21 @@
 #include "metadb/keeper/cli/commands.h"
 #include "metadb/secrets/reencrypt.h"
 #include "metadb/secrets/secrets.h"
-#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
 struct secrets_command {
-	const char *word;
 	struct metadb *db;
 	struct arena *arena;
 	struct keyring ring;
 	const char *file_error;
 	int problems;
-	bool ended;
-	int rc;
 };
 
-static int fail(const char *message)
+static void load_keys(const struct invocation *in, struct secrets_command *c)
 {
-	fprintf(stderr, "packhouse-metadb: secrets: %s\n", message);
-	return EXIT_FAILURE;
+	*c = (struct secrets_command){.db = in->db, .arena = in->arena};
+	c->file_error = secrets_load_keys(c->arena, &c->ring);
 }
 
 /* Appending keeps the file's owner and mode, and cannot lose an older key. */
@@ -71,22 +67,27 @@ static int sync_directory(char *path)
 	return rc;
 }
 
-static int rotate(struct secrets_command *c)
+int keeper_secrets_rotate(struct invocation *in)
 {
 	const char *path = settings()->cluster_secrets_key_file;
-	int rc = *path == '\0' ? ERR_SYNTAX : append_key(c, path);
+	struct secrets_command c;
+	int rc;
 
+	log_open("metadb", LOG_WARN);
+	load_keys(in, &c);
+	rc = *path == '\0' ? ERR_SYNTAX : append_key(&c, path);
 	if (rc == 0)
-		rc = sync_directory(arena_strdup(c->arena, path));
-	if (rc == 0 && (c->file_error = secrets_load_keys(c->arena, &c->ring)) != NULL)
+		rc = sync_directory(arena_strdup(c.arena, path));
+	if (rc == 0 && (c.file_error = secrets_load_keys(c.arena, &c.ring)) != NULL)
 		rc = ERR_SYNTAX;
 	if (rc == ERR_SYNTAX)
-		return fail(c->file_error);
+		return command_fail(in, EXIT_FAILURE, "%s", c.file_error);
 	if (rc < 0)
-		return fail(arena_printf(c->arena, "cannot write %s: %s", path, err_text(rc)));
+		return command_fail(in, EXIT_FAILURE, "cannot write %s: %s", path,
+				    err_text(rc));
 	printf("Added key %s to %s. It becomes active once every gateway and keeper has this "
 	       "file.\n",
-	       c->ring.key[c->ring.count - 1].id, path);
+	       c.ring.key[c.ring.count - 1].id, path);
 	return EXIT_SUCCESS;
 }
 
@@ -168,61 +169,31 @@ static int await_print_status(struct secrets_command *c)
 	return await_print_rows(c, *s.key_id != '\0');
 }
 
-static int await_decrypt(struct metadb *db)
+int await_secrets_status(struct invocation *in)
+{
+	struct secrets_command c;
+	int rc;
+
+	load_keys(in, &c);
+	rc = await_print_status(&c);
+	return rc < 0 ? rc : c.problems > 0;
+}
+
+int await_secrets_decrypt(struct invocation *in)
 {
 	struct secrets_scan scan;
-	int rc = await_secrets_pause(db);
+	int rc = await_secrets_pause(in->db);
 
 	if (rc == 0)
-		rc = await_signing_key_rotate(db);
-	return rc < 0 ? rc : await_secrets_scan(db, SECRETS_DECRYPT, &scan);
+		rc = await_signing_key_rotate(in->db);
+	if (rc >= 0)
+		rc = await_secrets_scan(in->db, SECRETS_DECRYPT, &scan);
+	return rc < 0 ? rc : await_secrets_status(in);
 }
 
-static void TASK_ENTRY command_main(void *arg)
+int await_secrets_encrypt(struct invocation *in)
 {
-	struct secrets_command *c = arg;
+	int rc = await_secrets_resume(in->db);
 
-	if (strcmp(c->word, "decrypt") == 0)
-		c->rc = await_decrypt(c->db);
-	else if (strcmp(c->word, "encrypt") == 0)
-		c->rc = await_secrets_resume(c->db);
-	if (c->rc == 0)
-		c->rc = await_print_status(c);
-	c->ended = true;
-}
-
-static int run_with_database(struct secrets_command *c)
-{
-	struct metadb_options options;
-	struct loop *loop = loop_new();
-
-	metadb_options_load_command(&options, "packhouse-metadb secrets");
-	c->db = metadb_open(loop, &options);
-	if (task_spawn(loop, "secrets", NULL, command_main, c) == NULL)
-		fatal("cannot start a task");
-	while (!c->ended)
-		loop_turn(loop, 1000);
-	metadb_close(c->db);
-	loop_free(loop);
-	if (c->rc < 0)
-		return fail(err_text(c->rc));
-	return c->problems > 0 ? EXIT_FAILURE : EXIT_SUCCESS;
-}
-
-int keeper_secrets(const char *word, const char *extra)
-{
-	struct secrets_command c = {.word = word != NULL ? word : "status"};
-	bool rotates = strcmp(c.word, "rotate") == 0;
-	int status;
-
-	if (extra != NULL ||
-	    !(rotates || strcmp(c.word, "status") == 0 || strcmp(c.word, "decrypt") == 0 ||
-	      strcmp(c.word, "encrypt") == 0))
-		return fail("expected status, rotate, decrypt or encrypt");
-	log_open("metadb", LOG_WARN);
-	c.arena = arena_new();
-	c.file_error = secrets_load_keys(c.arena, &c.ring);
-	status = rotates ? rotate(&c) : run_with_database(&c);
-	arena_free(c.arena);
-	return fflush(stdout) == 0 ? status : EXIT_FAILURE;
+	return rc < 0 ? rc : await_secrets_status(in);
 }

@@ -12,7 +12,6 @@
 
 #include "metadb/core/modes.h"
 #include "metadb/keeper/cli/commands.h"
-#include "metadb/keeper/cli/keys.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/problems/reporter.h"
 #include "proto/async/probe.h"
@@ -181,7 +180,7 @@ static int start(struct keeper *k)
 	return jobs_start(k);
 }
 
-int keeper_serve(void)
+int keeper_serve(struct invocation *in __attribute__((unused)))
 {
 	struct keeper k = {.hears_since_ms = clock_now_ms()};
 	int rc;

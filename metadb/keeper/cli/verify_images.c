@@ -12,12 +12,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/keeper/cli/commands.h"
 #include "proto/base/hex.h"
 #include "proto/model/digest.h"
 
 #define COLUMNS_MAX 128
 #define NESTING_MAX 256 /* far more levels of indexes than a push may have */
-#define EXIT_USAGE  2
 
 enum table { ACCOUNT, PACKAGE, MANIFEST, LAYER, CHILD, TAG, BLOB, CHUNK, STORED, TABLES };
 
@@ -378,17 +378,13 @@ json_t *verify_images(FILE *chunks, FILE *dump, const char **error)
 	return report;
 }
 
-int keeper_verify_images(const char *chunk_file)
+int keeper_verify_images(struct invocation *in)
 {
-	const char *error = "cannot write the report";
+	const char *chunk_file = in->args.operands[0], *error = "cannot write the report";
 	json_t *report;
 	FILE *chunks;
 	bool done;
 
-	if (chunk_file == NULL) {
-		fputs("usage: packhouse-metadb verify-images CHUNKS <SQL\n", stderr);
-		return EXIT_USAGE;
-	}
 	chunks = fopen(chunk_file, "re");
 	if (chunks == NULL) {
 		fprintf(stderr, "packhouse-metadb: %s: %s\n", chunk_file, strerror(errno));

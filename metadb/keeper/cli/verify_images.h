@@ -15,6 +15,3 @@
  * Returns NULL and sets *error if the input is malformed.
  */
 json_t *verify_images(FILE *chunks, FILE *dump, const char **error);
-
-/* The subcommand verify-images CHUNKS: reads the dump from stdin. Returns the exit status. */
-int keeper_verify_images(const char *chunk_file);

@@ -4,12 +4,15 @@
  *   token add USERNAME [--scope SCOPE]… [-n|--note TEXT] --owner USERNAME
  *
  * Lower-case words are the command's name, and upper-case words are operands and values. [ ]
- * marks what is optional and … what may be repeated. Options may be in any position, and "--"
- * ends them. The rules are those of proto/settings/args.h and deploy/lib/args.sh.
+ * marks what is optional and … what may be repeated, as may an operand such as weight=N.
+ * Options are written --name VALUE or --name=VALUE and may be in any position. An unknown
+ * option is an error, and "--" ends the options. deploy/lib/args.sh has the same rules.
  */
 #pragma once
 
+#include <ctype.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include "proto/base/arena.h"
 
@@ -22,11 +25,19 @@ struct parameter {
 	bool optional, repeats;
 };
 
+struct arguments;
+
 struct syntax {
 	const char *name; /* "token add" */
 	const char *words[2];
 	struct parameter options[SYNTAX_WORDS_MAX], operands[SYNTAX_WORDS_MAX];
 	size_t word_count, option_count, operand_count;
+	/*
+	 * In a program with settings, args_take_setting(), which handles unknown long options.
+	 * No value is then free text, which could be empty or start with a dash.
+	 */
+	const char *(*take_setting)(struct arena *a, char *const **argv,
+				    struct arguments *args);
 };
 
 struct given_option {
@@ -40,16 +51,30 @@ struct arguments {
 	size_t matched_words; /* how many words of the command's name the command line has */
 	const char *error;    /* the first invalid option */
 	const char *suggestion;
+	char **settings; /* argv and argc for settings_load(), which skips the first word */
+	int setting_count;
 };
 
-/* Adds the options that all commands have. `synopsis` is trusted. */
+/* False for "-", "-5" and "- some text". */
+static inline bool args_looks_like_option(const char *word)
+{
+	return word[0] == '-' && (word[1] == '-' || (isalpha((unsigned char)word[1]) &&
+						     word[strcspn(word, " \t=")] != ' '));
+}
+
+/* `synopsis` is trusted. */
 struct syntax *syntax_read(struct arena *a, const char *synopsis);
+/* The option "--name" or "-n", or NULL. */
+const struct parameter *syntax_option(const struct syntax *s, const char *name);
 
 /* Splits `argv`, which ends with NULL. It continues after errors, to identify the command. */
 struct arguments syntax_parse(struct arena *a, const struct syntax *s, char *const *argv);
 
 /* Returns an error message if an argument is invalid, missing or unexpected, or else NULL. */
 const char *syntax_check(struct arena *a, const struct syntax *s, const struct arguments *args);
+/* The part of syntax_check() that concerns the operands. */
+const char *syntax_check_operands(struct arena *a, const struct syntax *s,
+				  const struct arguments *args);
 
 /* The last value of an option, or NULL. */
 const char *arguments_find(const struct arguments *args, const char *name);

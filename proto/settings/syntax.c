@@ -1,13 +1,11 @@
 /* Reads a synopsis, and parses a command line according to it. */
-#include "deploy/client/syntax.h"
+#include "proto/settings/syntax.h"
 
 #include <ctype.h>
 #include <string.h>
 
 #include "proto/base/spelling.h"
-#include "proto/settings/args.h"
 
-#define GLOBAL_OPTIONS "[--json] [--yes] [--dir DIR] [-h|--help]"
 /* An empty value of these types means "none". */
 #define MAY_BE_EMPTY \
 	" ADDRESS JSON KIND N NAME SCOPE STATE TEAM=ROLE TEXT URL USERNAME=ROLE WORD "
@@ -15,7 +13,8 @@
 /* Removes the closing bracket and the ellipsis from the last word of a parameter. */
 static const char *strip_marks(char *word, struct parameter *p)
 {
-	p->repeats = strstr(word, "…") != NULL;
+	p->repeats = strstr(word, "…") != NULL ||
+		     (islower((unsigned char)*word) && strchr(word, '=') != NULL);
 	word[strcspn(word, "]…")] = '\0';
 	return word;
 }
@@ -23,7 +22,7 @@ static const char *strip_marks(char *word, struct parameter *p)
 struct syntax *syntax_read(struct arena *a, const char *synopsis)
 {
 	struct syntax *s = arena_alloc(a, sizeof(*s));
-	char *rest = arena_printf(a, "%s " GLOBAL_OPTIONS, synopsis), *word;
+	char *rest = arena_strdup(a, synopsis), *word;
 
 	while ((word = strsep(&rest, " ")) != NULL) {
 		struct parameter p = {.optional = *word == '['};
@@ -43,7 +42,7 @@ struct syntax *syntax_read(struct arena *a, const char *synopsis)
 				p.letter = word[1];
 				word += strlen("-X|");
 			}
-			if (strchr(word, ']') == NULL && rest != NULL)
+			if (strchr(word, ']') == NULL && rest != NULL && *rest != '[')
 				p.metavar = strip_marks(strsep(&rest, " "), &p);
 			else
 				strip_marks(word, &p);
@@ -54,11 +53,11 @@ struct syntax *syntax_read(struct arena *a, const char *synopsis)
 	return s;
 }
 
-static const struct parameter *find_option(const struct syntax *s, const char *name)
+const struct parameter *syntax_option(const struct syntax *s, const char *name)
 {
 	for (size_t i = 0; i < s->option_count; i++)
 		if (name[1] == '-' ? strcmp(name, s->options[i].name) == 0
-				   : name[1] == s->options[i].letter)
+				   : name[1] != '\0' && name[1] == s->options[i].letter)
 			return &s->options[i];
 	return NULL;
 }
@@ -77,10 +76,11 @@ static bool is_option_instead_of_value(struct arena *a, const struct syntax *s,
 {
 	if (!args_looks_like_option(word))
 		return false;
-	if (strcmp(p->metavar, "TEXT") != 0 && strcmp(p->metavar, "NAME") != 0)
+	if (s->take_setting != NULL ||
+	    (strcmp(p->metavar, "TEXT") != 0 && strcmp(p->metavar, "NAME") != 0))
 		return true;
 	word = arena_memdup(a, word, strcspn(word, "="));
-	return strlen(word) == 2 || find_option(s, word) != NULL ||
+	return strlen(word) == 2 || syntax_option(s, word) != NULL ||
 	       similar_option(s, word) != NULL;
 }
 
@@ -90,9 +90,11 @@ static const char *take_option(struct arena *a, const struct syntax *s, char *co
 {
 	const char *word = **argv, *next = (*argv)[1];
 	const char *name = arena_memdup(a, word, strcspn(word, "="));
-	const struct parameter *p = find_option(s, name);
+	const struct parameter *p = syntax_option(s, name);
 	const char *value = word + (word[1] == '-' ? strlen(name) : 2);
 
+	if (p == NULL && s->take_setting != NULL && word[1] == '-')
+		return s->take_setting(a, argv, args);
 	if (p == NULL) {
 		if (args->error == NULL)
 			args->suggestion = similar_option(s, name);
@@ -113,7 +115,9 @@ static const char *take_option(struct arena *a, const struct syntax *s, char *co
 	} else {
 		value = *++*argv;
 	}
-	if (*value == '\0' && strstr(MAY_BE_EMPTY, arena_printf(a, " %s ", p->metavar)) == NULL)
+	if (*value == '\0' &&
+	    (s->take_setting != NULL ||
+	     strstr(MAY_BE_EMPTY, arena_printf(a, " %s ", p->metavar)) == NULL))
 		return arena_printf(a, "%s needs a value", p->name);
 	args->options[args->option_count++] = (struct given_option){p->name, value};
 	return NULL;
@@ -129,6 +133,8 @@ struct arguments syntax_parse(struct arena *a, const struct syntax *s, char *con
 		count++;
 	args.options = arena_alloc(a, (count + 1) * sizeof(*args.options));
 	args.operands = arena_alloc(a, (count + 1) * sizeof(*args.operands));
+	args.settings = arena_alloc(a, (count + 2) * sizeof(*args.settings));
+	args.setting_count = 1;
 	for (; *argv != NULL; argv++) {
 		bool in_name = args.operand_count == 0 && args.matched_words < s->word_count;
 
@@ -157,13 +163,19 @@ const char *arguments_find(const struct arguments *args, const char *name)
 
 const char *syntax_check(struct arena *a, const struct syntax *s, const struct arguments *args)
 {
-	size_t most = s->operand_count, count = args->operand_count;
-
 	if (args->error != NULL)
 		return args->error;
 	for (const struct parameter *p = s->options; p < s->options + s->option_count; p++)
 		if (!p->optional && arguments_find(args, p->name) == NULL)
 			return arena_printf(a, "%s is missing", p->name);
+	return syntax_check_operands(a, s, args);
+}
+
+const char *syntax_check_operands(struct arena *a, const struct syntax *s,
+				  const struct arguments *args)
+{
+	size_t most = s->operand_count, count = args->operand_count;
+
 	if (count < most && !s->operands[count].optional)
 		return arena_printf(a, "%s is missing", s->operands[count].metavar);
 	if (count > most && (most == 0 || !s->operands[most - 1].repeats))

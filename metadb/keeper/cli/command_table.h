@@ -1,0 +1,135 @@
+/*
+ * The commands of packhouse-metadb, from which parsing, help, completion and the prototypes are
+ * derived. README.md explains how to add one.
+ *
+ *   COMMAND(function, flags, synopsis, description)
+ *   BUCKET(…)    the same for a function that takes a struct bucket_command
+ *
+ * `flags` are those of enum command_flag, and proto/settings/syntax.h describes the synopsis. A
+ * row with an empty description shares that of the next row.
+ */
+/* clang-format off */
+COMMAND(keeper_migrate, NEEDS_DATABASE, "migrate [--dry-run] [--wait DURATION]",
+	"Create or upgrade the database schema. --dry-run prints the steps instead.\n"
+	"--wait waits up to the given time for PostgreSQL to accept connections.")
+COMMAND(keeper_serve, NEEDS_ALL_SETTINGS, "serve",
+	"Run the keeper, which maintains the cluster map and runs background jobs.")
+COMMAND(await_admin_token, IN_TASK, "admin-token --login NAME [--file FILE]",
+	"Print a new token for the site administrator NAME. With --file, activate\n"
+	"the token in FILE instead.")
+COMMAND(keeper_new_token, 0, "admin-token --new",
+	"Print an inactive token. Save it in a file, then activate it with --file.")
+COMMAND(await_admin_password, IN_TASK, "admin-password --login NAME",
+	"Print a code for setting the password of the site administrator NAME.\n"
+	"To use it, open /setup#CODE on the registry in a browser.")
+COMMAND(await_scanner_token, IN_TASK, "scanner-token --name NAME [--file FILE] [--remove]",
+	"Register the scanner NAME and print a new token. Any previous token stops\n"
+	"working. If FILE contains the scanner's current token, print that token\n"
+	"and change nothing. FILE may be - for standard input.\n"
+	"With --remove, delete the scanner NAME.")
+COMMAND(await_status_command, IN_TASK, "status [--json]",
+	"List the registry's problems, with a remedy for each. The exit status is 1\n"
+	"if one of them is a warning or critical.")
+COMMAND(keeper_check, NEEDS_DATABASE, "check [--sample N] [--json]",
+	"Check the database and the stored replicas for consistency (read-only).\n"
+	"--sample compares the replicas of only N partitions. Exit status: 0 if\n"
+	"clean, 1 if there are findings, 2 if the check could not run.")
+
+COMMAND(keeper_sync_command, NEEDS_DATABASE,
+	"sync --file FILE [--org LOGIN] [--dry-run] [--prune] [--create-users]", "")
+COMMAND(keeper_sync_command, NEEDS_DATABASE,
+	"sync --url URL [--token-file FILE] [--org LOGIN] [--dry-run] [--prune] [--create-users]",
+	"Import the members, teams and repositories of organizations from a file\n"
+	"or from a GitHub-compatible API.")
+COMMAND(keeper_sync_command, NEEDS_DATABASE,
+	"sync --forges [--org LOGIN] [--dry-run] [--prune] [--removals N]",
+	"Sync organizations with the GitHub, Gitea or GitLab servers listed in\n"
+	"keeper.forges. Sync does not apply mass removals without confirmation.\n"
+	"--removals allows it to remove a total of up to N members, teams, team\n"
+	"memberships, repositories and roles from each organization.")
+COMMAND(keeper_sync_command, NEEDS_DATABASE, "sync --status [--org LOGIN]",
+	"Print the problems and warnings of the last forge sync.")
+COMMAND(keeper_sync_command, NEEDS_DATABASE, "sync --export [--org LOGIN]",
+	"Print members, teams and repositories in the format that --file reads.")
+
+COMMAND(await_nodes_command, IN_TASK, "nodes [--json]",
+	"List the storage daemons and show the progress of rebalancing.")
+COMMAND(await_nodes_command, IN_TASK, "nodes admit NAME… [--dry-run] [--wait]", "")
+COMMAND(await_nodes_command, IN_TASK, "nodes drain NAME… [--dry-run] [--wait]", "")
+COMMAND(await_nodes_command, IN_TASK, "nodes keep NAME… [--dry-run] [--wait]", "")
+COMMAND(await_nodes_command, IN_TASK, "nodes out NAME… [--dry-run] [--wait]", "")
+COMMAND(await_nodes_command, IN_TASK, "nodes remove NAME… [lose=N] [--dry-run] [--wait]",
+	"admit: add the named daemons to the cluster.\n"
+	"drain: move their data to other daemons.\n"
+	"keep: return draining or marked-out daemons to service.\n"
+	"out: rebuild their data from other replicas.\n"
+	"remove: drain and remove them; lose=N accepts the loss of N layers.\n"
+	"--wait returns when rebalancing has finished.")
+COMMAND(await_nodes_command, IN_TASK, "nodes set NAME [weight=N] [host=NAME]",
+	"Set a daemon's weight (a percentage of its normal share) or its host.")
+COMMAND(await_nodes_command, IN_TASK, "nodes replicas N [--dry-run] [--wait]",
+	"Change the number of replicas.")
+COMMAND(await_nodes_command, IN_TASK, "nodes pause [--out] DURATION",
+	"Pause rebalancing. With --out, rebalancing continues, but the keeper does\n"
+	"not automatically mark unreachable daemons as out.")
+COMMAND(await_nodes_command, IN_TASK, "nodes resume", "End both kinds of pause.")
+
+BUCKET(await_show_status, NEEDS_DATABASE | BUCKET_OPTIONAL, "bucket status [--json]",
+	"Show the mode, the statistics and the last error of the S3 bucket.")
+BUCKET(await_test_bucket, DATABASE_OPTIONAL, "bucket test [--json]",
+	"Send each kind of request to the bucket, and report those that fail.\n"
+	"If the database is available, also check packhouse.json, the marker object\n"
+	"that records which registry owns the bucket prefix.")
+BUCKET(await_layers_moved, NEEDS_DATABASE, "bucket wait [--timeout DURATION] [--json]",
+	"Wait until the layers pushed so far are in the bucket (tier and primary\n"
+	"modes), on the disks (drain mode), or in both places (copy mode).\n"
+	"The default timeout is 1h.")
+BUCKET(await_check_objects, NEEDS_DATABASE, "bucket check [--read] [--json]",
+	"Compare the objects with the database. --read also verifies their digests.")
+BUCKET(await_sweep, NEEDS_DATABASE, "bucket sweep [--yes] [--json]",
+	"List the unknown objects below blobs/ that are older than\n"
+	"keeper.deletion_delay. --yes deletes them.")
+BUCKET(await_detach, NEEDS_DATABASE, "bucket detach --yes [--json]",
+	"Stop tracking the objects in the bucket, so that bucket.url can be unset.\n"
+	"Requires drain mode. No object is deleted.")
+BUCKET(await_own, NEEDS_DATABASE, "bucket own --yes [--json]",
+	"Allow Packhouse to delete the objects from `import --in-place` once no\n"
+	"image uses them.")
+BUCKET(await_backup_put, NEEDS_DATABASE, "bucket put FILE NAME [--json]", "")
+BUCKET(await_backup_get, 0, "bucket get NAME FILE [--json]", "")
+BUCKET(await_backup_list, 0, "bucket list [--json]", "")
+BUCKET(await_backup_delete, NEEDS_DATABASE, "bucket delete NAME [--json]",
+	"Manage the files below backups/ in the bucket. put replaces an existing\n"
+	"file. FILE may be - for standard input or output.\n"
+	"Exit status of all bucket commands: 0 on success, 1 if there are findings\n"
+	"or the action was refused, 2 if it could not run.")
+
+COMMAND(keeper_key_print, MISUSE_IS_FAILURE, "key", "Print the public key in cluster.key_file.")
+COMMAND(await_key_list_command, IN_TASK, "key list",
+	"List the cluster keys of all gateways and storage daemons.")
+COMMAND(await_key_rotate_command, IN_TASK, "key rotate [tokens]",
+	"Rotate those keys. With `tokens`, immediately replace the keys that sign\n"
+	"bearer tokens instead.")
+COMMAND(await_key_add_command, IN_TASK, "key add GATEWAY",
+	"Register the key in cluster.key_file for the gateway named GATEWAY.")
+COMMAND(await_key_revoke_command, IN_TASK, "key revoke KEY", "Revoke a cluster key.")
+
+COMMAND(await_secrets_status, IN_TASK | MISUSE_IS_FAILURE, "secrets", "")
+COMMAND(await_secrets_status, IN_TASK, "secrets status",
+	"Show whether the stored secrets are encrypted.")
+COMMAND(keeper_secrets_rotate, 0, "secrets rotate",
+	"Add a new encryption key to cluster.secrets_key_file.")
+COMMAND(await_secrets_decrypt, IN_TASK, "secrets decrypt", "")
+COMMAND(await_secrets_encrypt, IN_TASK, "secrets encrypt",
+	"Store secrets in plain text, or resume encryption.")
+
+COMMAND(keeper_verify_images, 0, "verify-images CHUNKS",
+	"Read a database dump as SQL from standard input and report which of its\n"
+	"images are complete. CHUNKS is a file with the output of\n"
+	"`packhouse-storage list-chunks`. Used by `packhouse backup verify`.")
+COMMAND(await_adopt_command, IN_TASK, "adopt [--take-over]",
+	"Confirm a restored or failed-over database and re-enable writes. If a copy\n"
+	"of the registry has used the same bucket, also choose this registry as the\n"
+	"bucket's writer. The command refuses while the other registry is running,\n"
+	"unless you specify --take-over; that registry then rejects pushes.")
+/* clang-format on */

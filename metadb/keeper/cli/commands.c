@@ -1,0 +1,88 @@
+/* Runs the function of a command, and gives it its options and error messages. */
+#include "metadb/keeper/cli/commands.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "metadb/core/metadb.h"
+#include "proto/async/task.h"
+#include "proto/base/log.h"
+
+const char *command_option(const struct invocation *in, const char *name)
+{
+	return arguments_find(&in->args, name);
+}
+
+bool command_switch(const struct invocation *in, const char *name)
+{
+	return command_option(in, name) != NULL;
+}
+
+int command_fail(const struct invocation *in, int status, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	fprintf(stderr, "packhouse-metadb: %s: %s\n", in->name,
+		arena_vprintf(in->arena, fmt, args));
+	va_end(args);
+	return status;
+}
+
+int command_usage_error(const char *fmt, ...)
+{
+	/* `packhouse` passes the command that the user typed, such as "packhouse bucket". */
+	const char *typed = getenv("_PACKHOUSE_COMMAND");
+	struct arena *a = arena_new();
+	va_list args;
+
+	va_start(args, fmt);
+	fprintf(stderr, "packhouse-metadb: %s; see `%s --help`\n", arena_vprintf(a, fmt, args),
+		typed != NULL ? typed : "packhouse-metadb");
+	va_end(args);
+	arena_free(a);
+	return EXIT_USAGE;
+}
+
+struct job {
+	struct invocation *in;
+	bool ended;
+	int rc;
+};
+
+static void TASK_ENTRY job_main(void *arg)
+{
+	struct job *job = arg;
+
+	job->rc = job->in->command->run(job->in);
+	job->ended = true;
+}
+
+static int run_in_task(struct invocation *in)
+{
+	struct job job = {.in = in};
+	struct metadb_options options;
+	struct loop *loop;
+
+	log_open("metadb", LOG_WARN);
+	metadb_options_load_command(&options,
+				    arena_printf(in->arena, "packhouse-metadb %s", in->name));
+	loop = loop_new();
+	in->db = metadb_open(loop, &options);
+	if (task_spawn(loop, in->name, NULL, job_main, &job) == NULL)
+		fatal("cannot start a task");
+	while (!job.ended)
+		loop_turn(loop, 1000);
+	metadb_close(in->db);
+	loop_free(loop);
+	return job.rc;
+}
+
+int command_run(struct invocation *in)
+{
+	int rc = in->command->flags & IN_TASK ? run_in_task(in) : in->command->run(in);
+
+	if (rc < 0)
+		return command_fail(in, EXIT_FAILURE, "%s", err_text(rc));
+	return rc == 0 && (fflush(stdout) != 0 || ferror(stdout)) ? EXIT_FAILURE : rc;
+}
