@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 
 /* Used instead of an id: matches no row. */
 #define AUDIT_NOTHING (-1)
@@ -28,38 +28,18 @@ struct audit_query {
 	size_t bytes;	/* stops after the row with which the details reach this size */
 };
 
-struct audit_entry {
-	int64_t id;
-	int64_t at_ms;
-	const char *action;
-	int64_t actor_id;	/* 0: the program itself */
-	const char *actor;	/* login; NULL: no actor, or the account is deleted */
-	int64_t token_id;	/* 0: none */
-	const char *token_hint; /* its last eight characters; NULL: not known */
-	const char *repository; /* OWNER/NAME that it acted for; NULL: none */
-	const char *claims;	/* JSON: the issuer's claims about the CI job; NULL: none */
-	const char *remote, *request_id; /* NULL: none */
-	int64_t namespace_id;		 /* 0: none */
-	const char *namespace;
-	bool of_organization;
-	int64_t package_id;  /* 0: none */
-	const char *package; /* name; NULL: none, or the package is deleted */
-	const char *detail;  /* JSON object as text */
-	const char *names;   /* JSON: the names for the IDs in `detail`; NULL: none */
-};
-
 struct audit_list {
-	struct audit_entry *entry; /* texts in the arena, like all of it */
-	size_t count;
+	json_t *rows;  /* in the arena; ENTRY_COLUMNS of audit_log.c */
 	int64_t go_on; /* `past` of the next page; 0: there is none */
 };
 
 int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
 		     struct audit_list *out) MUST_CHECK;
+/* The ID of one of its rows. */
+int64_t audit_id(const json_t *row);
 
 /* Turns names into ids: AUDIT_NOTHING for one that does not exist. */
-int await_audit_login(struct metadb *db, struct arena *a, const char *login,
-		      int64_t *id) MUST_CHECK;
+int await_audit_login(struct metadb *db, const char *login, int64_t *id) MUST_CHECK;
 /*
  * Finds tokens by their last eight characters or by their hash (the other one is NULL), also
  * revoked and expired ones, and puts them into *q, with their account and, as `since`, the time

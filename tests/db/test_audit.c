@@ -56,12 +56,12 @@ static const char *await_page(struct arena *a, struct audit_query q, int64_t *go
 	if (q.bytes == 0)
 		q.bytes = 1000000;
 	assert_int_equal(await_audit_list(h_db, a, &q, &l), 0);
-	for (size_t i = 0; i < l.count; i++) {
-		const char *n = strstr(l.entry[i].detail, "\"n\": ");
+	for (size_t i = 0; i < json_array_size(l.rows); i++) {
+		const json_t *n = json_object_get(
+			json_object_get(json_array_get(l.rows, i), "data"), "n");
 
 		assert_non_null(n);
-		out = arena_printf(a, "%s%s%.*s", out, i > 0 ? " " : "",
-				   (int)strspn(n + 5, "0123456789"), n + 5);
+		out = arena_printf(a, "%s%s%lld", out, i > 0 ? " " : "", json_integer_value(n));
 	}
 	*go_on = l.go_on;
 	return l.go_on != 0 ? arena_printf(a, "%s …", out) : out;
@@ -133,10 +133,11 @@ static int64_t await_walk(struct audit_query q, int *pages)
 	q.bytes = 1000000;
 	for (*pages = 0; *pages == 0 || l.go_on != 0; ++*pages) {
 		assert_int_equal(await_audit_list(h_db, a, &q, &l), 0);
-		for (size_t i = 0; i < l.count; i++) {
-			assert_true(found == 0 || (q.ascending ? l.entry[i].id > last
-							       : l.entry[i].id < last));
-			last = l.entry[i].id;
+		for (size_t i = 0; i < json_array_size(l.rows); i++) {
+			int64_t id = audit_id(json_array_get(l.rows, i));
+
+			assert_true(found == 0 || (q.ascending ? id > last : id < last));
+			last = id;
 			found++;
 		}
 		q.past = l.go_on;
@@ -261,8 +262,10 @@ H_TEST(tags_and_tokens_are_found)
 	assert_int_equal(q.actor_id, 1);
 	q = (struct audit_query){.count = 1, .bytes = 1000000, .token = seven, .tokens = 2};
 	assert_int_equal(await_audit_list(h_db, a, &q, &l), 0);
-	assert_string_equal(l.entry[0].token_hint, "abcdefgh");
-	assert_string_equal(l.entry[0].claims, "{\"run_id\": \"1\"}");
+	assert_string_equal(row_text(json_array_get(l.rows, 0), "token_last_eight"),
+			    "abcdefgh");
+	assert_true(json_equal(json_object_get(json_array_get(l.rows, 0), "workflow"),
+			       h_json("[n{ss}]", "run_id", "1")));
 	assert_int_equal(await_audit_token(h_db, a, "nonesuch", NULL, &q), 0);
 	assert_int_equal(q.token[0], AUDIT_NOTHING);
 	await_h_sql("DELETE FROM audit WHERE action = 'token.create'");
@@ -286,9 +289,9 @@ H_TEST(names_of_what_is_gone_are_found)
 			 0);
 	assert_int_equal(package, AUDIT_NOTHING);
 	assert_int_equal(repository, 0);
-	assert_int_equal(await_audit_login(h_db, a, "ada", &id), 0);
+	assert_int_equal(await_audit_login(h_db, "ada", &id), 0);
 	assert_int_equal(id, ada);
-	assert_int_equal(await_audit_login(h_db, a, "nobody", &id), 0);
+	assert_int_equal(await_audit_login(h_db, "nobody", &id), 0);
 	assert_int_equal(id, AUDIT_NOTHING);
 	arena_free(a);
 }

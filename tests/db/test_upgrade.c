@@ -121,12 +121,14 @@ H_TEST(existing_rows_are_migrated)
 	struct audit_query q = {.action = "manifest.push", .count = 1, .bytes = 1000};
 	struct arena *a = arena_new();
 	struct audit_list l;
+	json_t *workflow;
 	int version = 0;
 
 	assert_int_equal(await_schema_version(h_db, &version), 0);
 	assert_int_equal(version, schema_version_needed());
 	assert_int_equal(await_audit_list(h_db, a, &q, &l), 0);
-	assert_string_equal(l.entry[0].repository, "old-ada/web");
+	workflow = json_object_get(json_array_get(l.rows, 0), "workflow");
+	assert_string_equal(json_string_value(json_array_get(workflow, 0)), "old-ada/web");
 	assert_int_equal(await_h_int("SELECT count(*) FROM account_address "
 				     "WHERE email = 'ada@acme.example'"),
 			 1);

@@ -32,23 +32,23 @@ static const char *event_to_change(const char *event)
 	return NULL;
 }
 
-static void add_entry(struct request *rq, json_t *list, const struct audit_entry *e)
+static void add_entry(struct request *rq, json_t *list, const json_t *e)
 {
-	const char *change = event_to_change(e->action);
-	struct person_brief who = {.id = e->actor == NULL ? 0 : e->actor_id, .login = e->actor};
-	json_t *detail, *digest;
+	const char *change = event_to_change(row_text(e, "action"));
+	struct person_brief who = {.id = *row_text(e, "actor") == '\0' ? 0
+								       : row_int(e, "actor_id"),
+				   .login = row_text(e, "actor")};
+	json_t *digest = json_object_get(json_object_get(e, "data"), "digest");
 
 	if (change == NULL)
 		return;
 	if (!auth_has_package_role(rq)) /* hidden, like a version's pusher */
 		who.id = 0;
-	detail = json_loads(e->detail, 0, NULL);
-	digest = json_object_get(detail, "digest");
-	json_array_append_new(list, json_pack("{s:s, s:O?, s:s, s:o}", "change", change,
-					      "digest", digest, "changed_at",
-					      api_json_time(rq->arena, e->at_ms / 1000),
-					      "changed_by", api_package_person(&who)));
-	json_decref(detail);
+	json_array_append_new(
+		list, json_pack("{s:s, s:O?, s:s, s:o}", "change", change, "digest", digest,
+				"changed_at",
+				api_json_time(rq->arena, row_int(e, "created_at") / 1000),
+				"changed_by", api_package_person(&who)));
 }
 
 int api_tag_history(struct request *rq)
@@ -69,8 +69,8 @@ int api_tag_history(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the history of a tag");
 	list = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		add_entry(rq, list, &found.entry[i]);
+	for (size_t i = 0; i < json_array_size(found.rows); i++)
+		add_entry(rq, list, json_array_get(found.rows, i));
 	return api_after_reply(rq, list,
 			       found.go_on != 0 ? &(struct cursor){found.go_on, ""} : NULL);
 }

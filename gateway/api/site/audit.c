@@ -162,7 +162,7 @@ static int await_place(struct request *rq, const struct audit_phrase *p, struct 
 	if (login == NULL)
 		return 0;
 	at->namespace = login_fold(rq->arena, login, strlen(login));
-	rc = await_audit_login(rq->worker->metadb, rq->arena, at->namespace, &at->namespace_id);
+	rc = await_audit_login(rq->worker->metadb, at->namespace, &at->namespace_id);
 	return rc < 0 ? reply_failure(rq, rc, "looking up a namespace") : 0;
 }
 
@@ -185,8 +185,7 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	v->q.tag = p.tag;
 	rc = 0;
 	if (p.actor != NULL)
-		rc = await_audit_login(db, rq->arena,
-				       login_fold(rq->arena, p.actor, strlen(p.actor)),
+		rc = await_audit_login(db, login_fold(rq->arena, p.actor, strlen(p.actor)),
 				       &v->q.actor_id);
 	if (rc == 0 && (p.package != NULL || p.repository != NULL))
 		rc = await_audit_names(db, rq->arena, at->namespace_id,
@@ -200,16 +199,6 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	return rc < 0 ? reply_failure(rq, rc, "resolving the names in an audit log search") : 0;
 }
 
-static json_t *text_or_null(const char *text)
-{
-	return text == NULL ? json_null() : json_string(text);
-}
-
-static json_t *id_or_null(int64_t id)
-{
-	return id == 0 ? json_null() : json_integer((json_int_t)id);
-}
-
 /* "ADDR" of "ADDR:PORT" or "[ADDR]:PORT". */
 static json_t *address_or_null(struct arena *a, const char *remote)
 {
@@ -217,46 +206,48 @@ static json_t *address_or_null(struct arena *a, const char *remote)
 	bool bracket = remote != NULL && *remote == '[';
 
 	if (colon == NULL || colon - remote < 2 * bracket)
-		return text_or_null(remote);
+		return remote == NULL ? json_null() : json_string(remote);
 	return json_string(
 		arena_memdup(a, remote + bracket, (size_t)(colon - remote) - 2 * bracket));
 }
 
 /* The repository and the job that the token acted for; null for other tokens. */
-static json_t *workflow_json(const struct audit_entry *e)
+static json_t *workflow_json(const json_t *pair)
 {
-	json_t *claims = NULL;
+	json_t *repository = json_array_get(pair, 0), *claims = json_array_get(pair, 1);
 
-	if (e->repository == NULL && e->claims == NULL)
+	if (json_is_null(repository) && json_is_null(claims))
 		return json_null();
-	if (e->claims != NULL)
-		claims = json_loads(e->claims, 0, NULL);
-	return json_pack("{s:s?, s:o}", "repository", e->repository, "claims",
-			 claims == NULL ? json_null() : claims);
+	return json_pack("{s:O, s:O}", "repository", repository, "claims", claims);
 }
 
-static json_t *entry_json(struct arena *a, const struct audit_entry *e)
+/* Turns a row into the response's object in place, because a stream has many of them. */
+static void finish_entry(struct arena *a, json_t *e)
 {
-	json_t *json = json_pack(
-		"{s:I, s:s, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
-		"@timestamp", (json_int_t)e->at_ms, "_document_id",
-		arena_printf(a, "%" PRId64, e->id), "action", e->action, "created_at",
-		(json_int_t)e->at_ms, "actor", text_or_null(e->actor), "actor_id",
-		id_or_null(e->actor_id), "actor_ip", address_or_null(a, e->remote), "token_id",
-		id_or_null(e->token_id), "token_last_eight", text_or_null(e->token_hint),
-		"workflow", workflow_json(e), "request_id", text_or_null(e->request_id),
-		"package", text_or_null(e->package), "package_id", id_or_null(e->package_id),
-		"data", json_loads(e->detail, JSON_DECODE_ANY, NULL));
+	static const char *const internal[] = {"namespace", "namespace_id", "namespace_kind",
+					       "go_on"};
+	const char *remote = json_string_value(json_object_get(e, "actor_ip"));
+	bool org = row_int(e, "namespace_kind") == ACCOUNT_ORGANIZATION;
 
-	json_object_set_new(json, "names",
-			    e->names == NULL ? json_object() : json_loads(e->names, 0, NULL));
-	if (e->namespace_id != 0) {
-		json_object_set_new(json, e->of_organization ? "org" : "user",
-				    text_or_null(e->namespace));
-		json_object_set_new(json, e->of_organization ? "org_id" : "user_id",
-				    id_or_null(e->namespace_id));
+	json_object_set_new(e, "actor_ip", address_or_null(a, remote));
+	json_object_set_new(e, "workflow", workflow_json(json_object_get(e, "workflow")));
+	if (row_int(e, "namespace_id") != 0) {
+		json_object_set(e, org ? "org" : "user", json_object_get(e, "namespace"));
+		json_object_set(e, org ? "org_id" : "user_id",
+				json_object_get(e, "namespace_id"));
 	}
-	return json;
+	for (size_t i = 0; i < sizeof(internal) / sizeof(internal[0]); i++)
+		json_object_del(e, internal[i]);
+}
+
+static int await_entries(struct request *rq, struct arena *a, const struct audit_query *q,
+			 struct audit_list *out)
+{
+	int rc = await_audit_list(rq->worker->metadb, a, q, out);
+
+	for (size_t i = 0; rc == 0 && i < json_array_size(out->rows); i++)
+		finish_entry(a, json_array_get(out->rows, i));
+	return rc;
 }
 
 /* The page's URL, but for its cursor. */
@@ -280,15 +271,13 @@ static const char *page_url(struct request *rq, const struct place *at, const st
 static void add_links(struct request *rq, const struct place *at, const struct view *v,
 		      const struct audit_list *l)
 {
-	int64_t first = l->count > 0 ? l->entry[0].id : v->q.past;
-	int64_t last = l->count > 0 ? l->entry[l->count - 1].id : v->q.past;
+	size_t count = json_array_size(l->rows);
+	int64_t first = count > 0 ? audit_id(json_array_get(l->rows, 0)) : v->q.past;
 	int64_t next = v->backwards ? first : l->go_on;
 	int64_t prev = v->backwards ? l->go_on : v->q.past != 0 ? first : 0;
 	const char *url = page_url(rq, at, v);
 	const char *links = "";
 
-	if (v->backwards && l->count == 0)
-		next = last;
 	if (next != 0)
 		links = arena_printf(rq->arena, "<%s&after=%" PRId64 ">; rel=\"next\"", url,
 				     next);
@@ -304,57 +293,35 @@ static void free_text(void *text)
 	free(text);
 }
 
-static int reply_lines(struct request *rq, const json_t *list)
-{
-	char *text = NULL;
-	size_t len = 0, i;
-	json_t *one;
-	FILE *out = open_memstream(&text, &len);
-
-	if (out == NULL)
-		return reply_failure(rq, ERR_FULL, "writing the response");
-	json_array_foreach(list, i, one) {
-		json_dumpf(one, out, JSON_COMPACT);
-		fputc('\n', out);
-	}
-	fclose(out);
-	arena_defer(rq->arena, free_text, text);
-	return reply_bytes(rq, 200, LINES, text, len);
-}
-
-/* Rows that were read in reverse are shown in the right order. */
-static int reply_list(struct request *rq, const struct view *v, const struct audit_list *l)
-{
-	json_t *list = json_array();
-	int status;
-
-	for (size_t i = 0; i < l->count; i++)
-		json_array_append_new(list, entry_json(rq->arena, &l->entry[i]));
-	if (!v->lines)
-		return api_json_reply(rq, 200, list);
-	status = reply_lines(rq, list);
-	json_decref(list);
-	return status;
-}
-
 /* The lines of some rows as one text, which is the caller's to free; NULL: it cannot be made.
  */
-static char *lines_of(struct arena *a, const struct audit_list *l, size_t *len)
+static char *lines_of(const json_t *rows, size_t *len)
 {
 	char *text = NULL;
 	FILE *out = open_memstream(&text, len);
 
 	if (out == NULL)
 		return NULL;
-	for (size_t i = 0; i < l->count; i++) {
-		json_t *one = entry_json(a, &l->entry[i]);
-
-		json_dumpf(one, out, JSON_COMPACT);
-		json_decref(one);
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		json_dumpf(json_array_get(rows, i), out, JSON_COMPACT);
 		fputc('\n', out);
 	}
 	fclose(out);
 	return text;
+}
+
+static int reply_list(struct request *rq, const struct view *v, json_t *rows)
+{
+	size_t len = 0;
+	char *text;
+
+	if (!v->lines)
+		return api_json_reply(rq, 200, rows == NULL ? json_array() : json_incref(rows));
+	text = lines_of(rows, &len);
+	if (text == NULL)
+		return reply_failure(rq, ERR_FULL, "writing the response");
+	arena_defer(rq->arena, free_text, text);
+	return reply_bytes(rq, 200, LINES, text, len);
 }
 
 /*
@@ -370,10 +337,10 @@ static int await_stretch(struct request *rq, struct audit_query *q, int64_t *pas
 	int rc;
 
 	q->past = *past;
-	rc = await_audit_list(rq->worker->metadb, a, q, &l);
+	rc = await_entries(rq, a, q, &l);
 	if (rc == 0) {
 		*past = l.go_on;
-		text = lines_of(a, &l, &len);
+		text = lines_of(l.rows, &len);
 		rc = text == NULL ? ERR_FULL : 0;
 	}
 	arena_free(a);
@@ -409,20 +376,21 @@ static int await_stream(struct request *rq, struct view *v)
 	return rc < 0 ? reply_failure(rq, rc, "reading the audit log") : 200;
 }
 
-static void reverse(struct audit_list *l)
+/* Rows that were read in reverse are shown in the right order. */
+static void reverse(json_t *rows)
 {
-	for (size_t i = 0; i < l->count / 2; i++) {
-		struct audit_entry other = l->entry[i];
+	for (size_t i = 0, k = json_array_size(rows); i + 1 < k; i++, k--) {
+		json_t *other = json_incref(json_array_get(rows, i));
 
-		l->entry[i] = l->entry[l->count - 1 - i];
-		l->entry[l->count - 1 - i] = other;
+		json_array_set(rows, i, json_array_get(rows, k - 1));
+		json_array_set_new(rows, k - 1, other);
 	}
 }
 
 static int await_log(struct request *rq, struct place at)
 {
 	struct view v = {.size = 0};
-	struct audit_list l = {.count = 0};
+	struct audit_list l = {0};
 	int rc, status = read_page(rq, &v);
 
 	if (status == 0)
@@ -432,14 +400,14 @@ static int await_log(struct request *rq, struct place at)
 	if (v.whole)
 		return await_stream(rq, &v);
 	if (!v.nothing) {
-		rc = await_audit_list(rq->worker->metadb, rq->arena, &v.q, &l);
+		rc = await_entries(rq, rq->arena, &v.q, &l);
 		if (rc < 0)
 			return reply_failure(rq, rc, "reading the audit log");
 		if (v.backwards)
-			reverse(&l);
+			reverse(l.rows);
 		add_links(rq, &at, &v, &l);
 	}
-	return reply_list(rq, &v, &l);
+	return reply_list(rq, &v, l.rows);
 }
 
 int api_org_audit_log(struct request *rq)
