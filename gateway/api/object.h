@@ -49,7 +49,11 @@ json_t *api_fields(struct request *rq, const json_t *body);
 /* Responds to a negative result of metadb: 404 for ERR_NOT_FOUND, otherwise reply_failure(). */
 int api_failure(struct request *rq, int rc, const char *doing);
 
-/* The short form used in lists and nested objects (GitHub's "simple user"). */
+/*
+ * The short form used in lists and nested objects (GitHub's "simple user"). Webhook payloads
+ * are built in the database, so hook_user() and hook_organization() repeat these two;
+ * test_hooks.py compares them.
+ */
 json_t *api_account_brief(struct request *rq, const struct account *a);
 /* The same for an organization ("organization simple"). */
 json_t *api_org_brief(struct request *rq, const struct account *a);

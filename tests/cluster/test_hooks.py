@@ -99,6 +99,10 @@ def test_push_is_delivered_once(cluster, owner, org):
     told = json.loads(body)
     version = told["package"]["package_version"]
     assert (told["action"], told["organization"]["login"], told["sender"]["login"]) == ("published", org, owner.login)
+    for account, path in (told["sender"], f"users/{owner.login}"), (told["organization"], f"orgs/{org}"):
+        shown = ok(owner.ask("GET", path), 200).json()
+        shown["avatar_url"] = shown["avatar_url"].partition("?")[0]
+        assert account == {key: shown[key] for key in account}
     assert version["package_url"] == f"{cluster.url().split('//')[1]}/{name}:1.0"
     assert version["container_metadata"]["tag"] == {"name": "1.0", "digest": digest_of(index)}
     same = ("id", "node_id", "name", "full_name", "private", "visibility", "description", "url", "html_url")
