@@ -131,8 +131,8 @@ static const struct {
 	 "due_at) VALUES ('match', 1, 1, 0, " AGO("1 hour") ")",
 	 "UPDATE scan_job SET priority = 2"},
 	{"from_a_newer_release", "text",
-	 "PERFORM problem_record('from_a_newer_release', 'text')",
-	 "PERFORM problem_record('from_a_newer_release', NULL)"},
+	 "PERFORM problems_report('x', NULL, '{from_a_newer_release}', '{text}')",
+	 "PERFORM problems_report('x', NULL, '{}', '{}')"},
 };
 
 static void await_script(const char *statements)

@@ -11,7 +11,7 @@ BEGIN
 	END IF;
 	PERFORM set_config('synchronous_commit', 'off', true);	-- a report must not wait for a standby
 	DELETE FROM problem_report WHERE (reporter, code) IN (SELECT reporter, code FROM problem_report
-		WHERE reporter NOT IN ('', p_reporter) AND reported_at < now() - interval '1 hour'
+		WHERE reporter <> p_reporter AND reported_at < now() - interval '1 hour'
 		FOR UPDATE SKIP LOCKED);
 	DELETE FROM problem_report WHERE reporter = p_reporter AND code <> ALL (p_codes);
 	INSERT INTO problem_report (reporter, code, details)
@@ -19,17 +19,6 @@ BEGIN
 	FROM unnest(p_codes, p_details) r (code, detail) GROUP BY code ORDER BY code
 	ON CONFLICT (reporter, code) DO UPDATE SET details = excluded.details, reported_at = now();
 	RETURN true;
-END $$;
-
--- For commands: reports a problem until a call with a NULL detail clears it.
-CREATE OR REPLACE FUNCTION problem_record(p_code text, p_detail text) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-	IF p_detail IS NULL THEN
-		DELETE FROM problem_report WHERE reporter = '' AND code = p_code;
-	ELSE
-		INSERT INTO problem_report (reporter, code, details) VALUES ('', p_code, ARRAY[p_detail])
-		ON CONFLICT (reporter, code) DO UPDATE SET details = excluded.details, reported_at = now();
-	END IF;
 END $$;
 
 CREATE OR REPLACE FUNCTION problems_of_registry() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
@@ -230,7 +219,7 @@ BEGIN
 			UNION SELECT * FROM problems_of_backups()
 			UNION SELECT * FROM problems_of_remotes()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
-			UNION SELECT code, unnest(details) FROM problem_report WHERE reporter = ''
-				OR abs(extract(epoch FROM now() - reported_at)) < 30) p
+			UNION SELECT code, unnest(details) FROM problem_report
+				WHERE abs(extract(epoch FROM now() - reported_at)) < 30) p
 		GROUP BY code) entries);
 END $$;

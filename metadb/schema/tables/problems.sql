@@ -1,6 +1,6 @@
--- The problems that only a gateway, a keeper or a command can see. See functions/problems.sql.
+-- The problems that only a gateway or a keeper can see. See functions/problems.sql.
 CREATE TABLE problem_report (
-	reporter text COLLATE "C" NOT NULL,	-- a process, which must renew its rows; '': a command
+	reporter text COLLATE "C" NOT NULL,	-- a process, which must renew its rows
 	code text COLLATE "C" NOT NULL,
 	details text[] NOT NULL,
 	reported_at timestamptz NOT NULL DEFAULT now(),
