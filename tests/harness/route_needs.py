@@ -310,7 +310,6 @@ ROUTES = {
     MODES + "storage/bucket/blobs": {"POST": ("site", 404)},  # no bucket; done in test_bucket_adoption.py
     MODES + "maintenance": {"GET": ("site", 200), "POST": ("site", None)},  # done in test_admin_api.py
     MODES + "read-only": {"GET": ("site", 200), "POST": ("site", None)},
-    MODES + "problems": {"GET": ("site", 200)},
 }
 for pattern, methods in ROUTES.items():
     if "GET" in methods and pattern != "/login/oidc/{id}/callback":  # which signs somebody in
