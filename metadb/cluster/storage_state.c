@@ -69,25 +69,15 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 	return pg_tx_error(tx);
 }
 
-static void read_day(void *element, struct pg_rows *r, int i)
+int await_storage_days(struct metadb *db, struct arena *a, unsigned replicas, json_t **rows)
 {
-	*(struct storage_day *)element =
-		(struct storage_day){pg_text(r, i, 0), pg_int(r, i, 1)};
-}
-
-int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **out,
-		       size_t *count)
-{
-	int rc;
-
-	*out = await_db_rows(
+	return await_db_objects(
 		db, a,
-		DB_READ("SELECT to_char(day, 'YYYY-MM-DD'), used_bytes FROM storage_day "
-			"WHERE day > (now() AT TIME ZONE 'UTC')::date - $1 ORDER BY day",
-			STORAGE_DAYS),
-		read_day, sizeof(**out), &rc);
-	*count = rc < 0 ? 0 : (size_t)rc;
-	return rc < 0 ? rc : 0;
+		DB_READ("SELECT to_char(day, 'YYYY-MM-DD') AS day, "
+			"used_bytes / nullif($2, 0) AS used_bytes FROM storage_day WHERE $2 > 0 "
+			"AND day > (now() AT TIME ZONE 'UTC')::date - $1 ORDER BY day",
+			STORAGE_DAYS, (int32_t)replicas),
+		rows);
 }
 
 int await_storage_day_record(struct metadb *db)

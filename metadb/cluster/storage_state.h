@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include "metadb/core/metadb.h"
 #include "proto/model/cluster.h"
 
@@ -25,11 +27,6 @@ struct storage_node {
 struct storage_repair {
 	uint16_t part;
 	uint16_t node;
-};
-
-struct storage_day {
-	const char *day; /* 2026-01-31, in UTC */
-	int64_t used_bytes;
 };
 
 struct storage_state {
@@ -60,9 +57,9 @@ int await_storage_state(struct metadb *db, struct arena *a,
 /* Computes the totals. A replica counts if its node is reachable and lacks no chunks. */
 void storage_state_count(struct storage_state *s, struct arena *a,
 			 const struct cluster_map *map);
-/* Loads the usage of the last STORAGE_DAYS days, oldest first, counting every replica. */
+/* Loads the usage of the last STORAGE_DAYS days (UTC), oldest first, per replica. */
 #define STORAGE_DAYS 90
-int await_storage_days(struct metadb *db, struct arena *a, struct storage_day **out,
-		       size_t *count) MUST_CHECK;
+int await_storage_days(struct metadb *db, struct arena *a, unsigned replicas,
+		       json_t **rows) MUST_CHECK;
 /* Records today's disk usage. Called by the keeper. */
 int await_storage_day_record(struct metadb *db) MUST_CHECK;

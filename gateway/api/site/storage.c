@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "gateway/api/accounts/usage.h"
+#include "gateway/api/object.h"
 #include "gateway/api/query.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -128,17 +129,12 @@ static json_t *nodes_json(const struct storage_state *s)
  */
 static int await_daily_usage_json(struct request *rq, unsigned replicas, json_t **out)
 {
-	struct storage_day *day;
-	size_t count;
-	int rc = await_storage_days(rq->worker->metadb, rq->arena, &day, &count);
+	json_t *rows;
+	int rc = await_storage_days(rq->worker->metadb, rq->arena, replicas, &rows);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the disk usage history");
-	*out = json_array();
-	for (size_t i = 0; i < count && replicas > 0; i++)
-		json_array_append_new(*out,
-				      json_pack("{s:s, s:I}", "day", day[i].day, "used_bytes",
-						(json_int_t)(day[i].used_bytes / replicas)));
+	*out = api_objects(rq, rows);
 	return 0;
 }
 
