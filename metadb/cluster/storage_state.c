@@ -74,8 +74,9 @@ int await_storage_days(struct metadb *db, struct arena *a, unsigned replicas, js
 	return await_db_objects(
 		db, a,
 		DB_READ("SELECT to_char(day, 'YYYY-MM-DD') AS day, "
-			"used_bytes / nullif($2, 0) AS used_bytes FROM storage_day WHERE $2 > 0 "
-			"AND day > (now() AT TIME ZONE 'UTC')::date - $1 ORDER BY day",
+			"used_bytes / nullif($2, 0) AS used_bytes FROM storage_day "
+			"WHERE $2 > 0 AND day > (now() AT TIME ZONE 'UTC')::date - $1 "
+			"ORDER BY day",
 			STORAGE_DAYS, (int32_t)replicas),
 		rows);
 }
