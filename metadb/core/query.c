@@ -225,6 +225,8 @@ int await_db_status_then(struct metadb *db, const struct db_query *q,
 	int64_t status = 0;
 	int rc = await_both(db, a, q, then, &tx);
 
+	if (rc == 0 && pg_rows_count(pg_tx_rows(tx, 0)) == 0)
+		rc = ERR_NOT_FOUND;
 	if (rc == 0) {
 		status = pg_int(pg_tx_rows(tx, 0), 0, 0);
 		rc = pg_tx_error(tx);
