@@ -347,7 +347,7 @@ static bool violates(const json_t *schema, const json_t *value, bool *too_long)
 bool params_find_violation(struct arena *a, const json_t *schema, const char *name,
 			   const json_t *value, struct params_violation *out)
 {
-	const json_t *items = json_object_get(schema, "items"), *one;
+	const json_t *items = json_object_get(schema, "items"), *one, *member;
 	const char *key;
 	size_t i;
 
@@ -364,10 +364,10 @@ bool params_find_violation(struct arena *a, const json_t *schema, const char *na
 			return true;
 		}
 	}
-	json_object_foreach(json_object_get(schema, "properties"), key, schema) {
+	json_object_foreach(json_object_get(schema, "properties"), key, member) {
 		one = json_object_get(value, key);
 		if (one != NULL && !json_is_null(one) &&
-		    params_find_violation(a, schema, arena_printf(a, "%s.%s", name, key), one,
+		    params_find_violation(a, member, arena_printf(a, "%s.%s", name, key), one,
 					  out))
 			return true;
 	}

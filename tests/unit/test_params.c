@@ -113,7 +113,8 @@ static void taken(void **state)
 	}
 }
 
-#define NESTED "{\"properties\":{\"l\":{\"maxItems\":2,\"items\":{\"type\":\"string\"}}}}"
+#define NESTED \
+	"{\"properties\":{\"k\":{},\"l\":{\"maxItems\":2,\"items\":{\"type\":\"string\"}}}}"
 
 static void violations(void **state)
 {
