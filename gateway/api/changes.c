@@ -19,12 +19,11 @@ json_t *api_changes_read(struct request *rq, const json_t *body, const char *res
 		if (f->parse != NULL)
 			value = f->parse(value);
 		else
-			value = json_string(
-				api_json_change(rq, body, resource, f->name, f->max, status));
+			value = json_string(api_json_change(body, f->name));
 		if (value != NULL)
 			json_object_set_new(changes, f->column != NULL ? f->column : f->name,
 					    value);
-		else if (*status == 0)
+		else
 			*status = api_json_invalid(rq, resource, f->name, "invalid");
 	}
 	if (*status == 0)
@@ -34,14 +33,14 @@ json_t *api_changes_read(struct request *rq, const json_t *body, const char *res
 
 json_t *api_parse_boolean(const json_t *value)
 {
-	return json_is_boolean(value) ? json_boolean(json_is_true(value)) : NULL;
+	return json_boolean(json_is_true(value));
 }
 
 json_t *api_parse_visibility(const json_t *value)
 {
 	enum visibility v;
 
-	if (!json_is_string(value) || visibility_parse(json_string_value(value), &v) < 0)
+	if (visibility_parse(json_string_value(value), &v) < 0)
 		return NULL;
 	return json_integer(v);
 }

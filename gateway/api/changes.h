@@ -11,10 +11,9 @@
 /* A field of the body. A table ends with a row that has no name. */
 struct api_field {
 	const char *name;
-	/* For text, which null clears: the limit in bytes. */
-	size_t max;
-	/* For other fields, where null changes nothing: returns the column's value as a new
-	 * reference, or NULL if the field's value is invalid. */
+	/* NULL for text, which null clears. For other fields, where null changes nothing:
+	 * returns the column's value as a new reference, or NULL if the field's value is
+	 * invalid. */
 	json_t *(*parse)(const json_t *value);
 	const char *column; /* NULL: the same as `name` */
 };

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "gateway/request/json.h"
-#include "proto/base/utf8.h"
 
 /* "" is none. ERR_SYNTAX. */
 static int number_read(const char *text, int64_t max, int64_t *out)
@@ -72,12 +71,9 @@ int api_query_viewer(struct request *rq, const char *resource, bool *out)
 	return status;
 }
 
-int api_query_part(struct request *rq, const char *resource, const char **out)
+const char *api_query_part(struct request *rq)
 {
 	const char *text = request_query(rq, "q");
 
-	*out = text != NULL && *text != '\0' ? text : NULL;
-	return *out != NULL && utf8_count(text) > API_PART_MAX
-		       ? api_json_invalid(rq, resource, "q", "invalid")
-		       : 0;
+	return text != NULL && *text != '\0' ? text : NULL;
 }

@@ -21,5 +21,4 @@ int api_query_words(struct request *rq, const char *resource, const char *name,
 /* include=viewer, the only word of most routes that have the parameter. */
 int api_query_viewer(struct request *rq, const char *resource, bool *out) MUST_CHECK;
 /* q: a part of a name; NULL if it was not sent or is empty. */
-#define API_PART_MAX 128 /* characters */
-int api_query_part(struct request *rq, const char *resource, const char **out) MUST_CHECK;
+const char *api_query_part(struct request *rq);

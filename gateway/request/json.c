@@ -281,22 +281,9 @@ const char *api_json_short_text(struct request *rq, const json_t *body, const ch
 	return text;
 }
 
-const char *api_json_change(struct request *rq, const json_t *body, const char *resource,
-			    const char *field, size_t max, int *status)
+const char *api_json_change(const json_t *body, const char *field)
 {
-	if (json_is_null(json_object_get(body, field)))
-		return "";
-	return api_json_short_text(rq, body, resource, field, max, status);
-}
-
-bool api_json_flag(struct request *rq, const json_t *body, const char *resource,
-		   const char *field, int *status)
-{
-	const json_t *value = json_object_get(body, field);
-
-	if (*status == 0 && value != NULL && !json_is_null(value) && !json_is_boolean(value))
-		*status = api_json_invalid(rq, resource, field, "invalid");
-	return json_is_true(value);
+	return json_is_null(json_object_get(body, field)) ? "" : strict_json_text(body, field);
 }
 
 json_t *api_json_maybe(const char *text)

@@ -43,20 +43,12 @@ int await_api_json_reply_text(struct request *rq, int status, struct slice text)
 const char *api_json_text(struct request *rq, const json_t *body, const char *resource,
 			  const char *field, bool required, int *status);
 
-/* The same for an optional one of at most `max` bytes. */
+/* The same for an optional one whose limit counts bytes, which OpenAPI cannot declare. */
 const char *api_json_short_text(struct request *rq, const json_t *body, const char *resource,
 				const char *field, size_t max, int *status);
-/* Likewise, where a null that is sent means "". */
-const char *api_json_change(struct request *rq, const json_t *body, const char *resource,
-			    const char *field, size_t max, int *status);
 
-/* A flag; absent and null are false. *status as above. */
-bool api_json_flag(struct request *rq, const json_t *body, const char *resource,
-		   const char *field, int *status);
-
-/* Limits of what accounts say of themselves, in bytes. */
-#define API_EMAIL_MAX 254
-#define API_NAME_MAX  255
+/* The new text of a member: NULL if it is absent, and "" if it is null. */
+const char *api_json_change(const json_t *body, const char *field);
 
 /*
  * 422 "Validation Failed" with one error {resource, field, code, message}. The message says

@@ -8,8 +8,7 @@
 
 #include "metadb/core/query.h"
 
-#define ROBOT_NAME_MAX	      39
-#define ROBOT_DESCRIPTION_MAX 255
+#define ROBOT_NAME_MAX 39
 
 /* SQL for the REST path of the robot `a`. */
 #define ROBOT_PATH "'/api/v3/orgs/' || replace(a.login, '+', '/robots/')"

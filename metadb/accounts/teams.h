@@ -11,10 +11,9 @@
 #include "metadb/accounts/accounts.h"
 #include "proto/model/access.h"
 
-#define TEAM_NAME_MAX	     100 /* characters */
-#define TEAM_DEPTH_MAX	     32
-#define TEAMS_MAX	     5000 /* of an organization */
-#define TEAM_MAINTAINERS_MAX 100  /* may be named when a team is made */
+#define TEAM_NAME_MAX  100 /* characters */
+#define TEAM_DEPTH_MAX 32
+#define TEAMS_MAX      5000 /* of an organization */
 
 enum team_privacy { PRIVACY_SECRET = 1, PRIVACY_CLOSED = 2 };
 enum team_role { TEAM_NONE = 0, TEAM_MEMBER = 1, TEAM_MAINTAINER = 2 };

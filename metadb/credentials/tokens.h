@@ -138,7 +138,6 @@ int await_token_search(struct metadb *db, struct arena *a, const struct token_se
 int await_token_list_by_ids(struct metadb *db, struct arena *a, const int64_t *ids,
 			    size_t count, json_t **out) MUST_CHECK;
 
-#define LEAKED_TOKENS_MAX 1000
 /*
  * Revokes leaked tokens, of any kind: to know the text of a token is enough to end it. *ids:
  * those that were valid. Returns their number.

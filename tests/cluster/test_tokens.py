@@ -153,7 +153,8 @@ def test_robots(cluster, owner):
     assert ok(robots(cluster, owner, name="ci?include=tokens"), 200).json() == {**changed, "tokens": tokens}
     again = refused(robots(cluster, owner, "POST", json={"name": "ci"}), 422, "Validation Failed")
     assert again["errors"][0]["code"] == "already_exists"
-    wide = refused(robots(cluster, owner, "PATCH", "ci", json={"description": "é" * 200}), 422, "Validation Failed")
+    wide = refused(robots(cluster, owner, "POST", "ci/tokens", json={"scopes": ["read:packages"], "note": "é" * 200}),
+                   422, "Validation Failed")
     assert wide["errors"][0]["message"] == "is too long (at most 255 bytes)"
     ok(robots(cluster, owner, "DELETE", "ci"), 204)
     for method in ("GET", "PATCH", "DELETE"):

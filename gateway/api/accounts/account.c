@@ -72,8 +72,8 @@ const char *api_account_login(struct request *rq, const json_t *body, const char
 int api_user_patch(struct request *rq)
 {
 	static const struct api_field fields[] = {
-		{"name", .max = API_NAME_MAX},
-		{"email", .max = API_EMAIL_MAX},
+		{.name = "name"},
+		{.name = "email"},
 		{0},
 	};
 	struct actor who = auth_actor(rq);

@@ -33,10 +33,9 @@ static int await_everybody(struct request *rq, enum account_kind kind)
 	json_t *rows;
 	struct api_since page;
 	int64_t next;
-	int rc = api_query_part(rq, "Account", &q.part);
+	int rc = api_since_read(rq, &page);
 
-	if (rc == 0)
-		rc = api_since_read(rq, &page);
+	q.part = api_query_part(rq);
 	if (rc != 0)
 		return rc;
 	q.after = page.after;
@@ -192,8 +191,7 @@ int api_member_list(struct request *rq)
 	const char *part;
 	int rc = read_role(rq, &role);
 
-	if (rc == 0)
-		rc = api_query_part(rq, "OrganizationMembership", &part);
+	part = api_query_part(rq);
 	if (rc == 0 && part != NULL)
 		return await_member_search(rq, part, role);
 	if (rc == 0)

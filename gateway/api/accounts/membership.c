@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 
 json_t *api_membership_json(struct request *rq, const struct account *org,
 			    const struct account *user, int role)
@@ -69,22 +70,12 @@ int api_membership_get(struct request *rq)
 
 int api_membership_put(struct request *rq)
 {
-	enum membership role = MEMBERSHIP_MEMBER;
+	const char *text = strict_json_text(rq->said, "role");
+	enum membership role = text != NULL && strcmp(text, "admin") == 0 ? MEMBERSHIP_OWNER
+									  : MEMBERSHIP_MEMBER;
 	struct account user;
-	const char *text;
-	json_t *body;
 	int status;
 
-	status = await_api_json(rq, &body);
-	if (status != 0)
-		return status;
-	text = api_json_text(rq, body, "OrganizationMembership", "role", false, &status);
-	if (status != 0)
-		return status;
-	if (text != NULL && strcmp(text, "admin") == 0)
-		role = MEMBERSHIP_OWNER;
-	else if (text != NULL && strcmp(text, "member") != 0)
-		return api_json_invalid(rq, "OrganizationMembership", "role", "invalid");
 	status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 	if (status == 0)
 		status = await_set(rq, &user, role);

@@ -27,8 +27,7 @@
 #include "metadb/accounts/account_changes.h"
 #include "metadb/remotes/manage.h"
 
-#define RESOURCE	"Organization"
-#define DESCRIPTION_MAX 1000
+#define RESOURCE "Organization"
 
 struct team_actor api_org_actor(const struct request *rq)
 {
@@ -163,7 +162,7 @@ static json_t *parse_base_role(const json_t *value)
 	static const enum repository_role roles[] = {REPOSITORY_NONE, REPOSITORY_READ,
 						     REPOSITORY_WRITE, REPOSITORY_ADMIN};
 
-	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]) && json_is_string(value); i++)
+	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++)
 		if (strcmp(repository_role_name(roles[i]), json_string_value(value)) == 0)
 			return json_integer(roles[i]);
 	return NULL;
@@ -171,7 +170,7 @@ static json_t *parse_base_role(const json_t *value)
 
 static json_t *parse_creators(const json_t *value)
 {
-	return json_is_boolean(value) ? json_integer(json_is_true(value)) : NULL;
+	return json_integer(json_is_true(value));
 }
 
 static json_t *parse_visibilities(const json_t *list)
@@ -182,17 +181,17 @@ static json_t *parse_visibilities(const json_t *list)
 		const char *text = json_string_value(json_array_get(list, i));
 		enum visibility v;
 
-		if (text == NULL || visibility_parse(text, &v) < 0)
+		if (visibility_parse(text, &v) < 0)
 			return NULL;
 		bits |= 1u << v;
 	}
-	return bits == 0 ? NULL : json_integer(bits);
+	return json_integer(bits);
 }
 
 static const struct api_field fields[] = {
-	{"name", .max = API_NAME_MAX},
-	{"description", .max = DESCRIPTION_MAX},
-	{"email", .max = API_EMAIL_MAX},
+	{.name = "name"},
+	{.name = "description"},
+	{.name = "email"},
 	{"default_repository_permission", .parse = parse_base_role, .column = "base_role"},
 	{"members_can_create_packages", .parse = parse_creators, .column = "creators"},
 	{"package_visibilities", .parse = parse_visibilities, .column = "visibilities"},

@@ -88,7 +88,7 @@ static unsigned scopes_needed(const char *id, bool revoke)
 static int await_change_delegations(struct request *rq, bool revoke)
 {
 	struct actor who = auth_actor(rq);
-	const char *ids[API_PAGE_MAX];
+	const char **ids;
 	struct retention_owner of;
 	json_t *body = NULL, *list;
 	size_t count;
@@ -100,13 +100,11 @@ static int await_change_delegations(struct request *rq, bool revoke)
 		return status;
 	list = json_object_get(body, "ids");
 	count = json_array_size(list);
-	if (count == 0 || count > API_PAGE_MAX)
-		return api_json_invalid(rq, RESOURCE, "ids",
-					list ? "invalid" : "missing_field");
+	if (list == NULL)
+		return api_json_invalid(rq, RESOURCE, "ids", "missing_field");
+	ids = arena_alloc(rq->arena, count * sizeof(*ids));
 	for (size_t i = 0; i < count; i++) {
 		ids[i] = json_string_value(json_array_get(list, i));
-		if (ids[i] == NULL)
-			return api_json_invalid(rq, RESOURCE, "ids", "invalid");
 		status = auth_require_scopes(rq, scopes_needed(ids[i], revoke));
 		if (status != 0)
 			return status;

@@ -7,7 +7,6 @@
 #include "gateway/api/object.h"
 #include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
-#include "gateway/openapi/params.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -129,18 +128,11 @@ static bool is_one(const json_t *value)
 static int read_config(struct request *rq, const json_t *config, const char *path,
 		       struct subject *s)
 {
-	static const char *const strings[] = {"content_type", "format", "secret"};
 	const char *type = json_string_value(json_object_get(config, "content_type"));
 	const char *format = json_string_value(json_object_get(config, "format"));
 	const json_t *insecure = json_object_get(config, "insecure_ssl");
 	json_t *url = json_object_get(config, "url"), *to = json_object_get(s->hook, "config");
 
-	for (size_t i = 0; i < sizeof(strings) / sizeof(strings[0]); i++) {
-		const json_t *value = json_object_get(config, strings[i]);
-
-		if (value != NULL && !json_is_null(value) && !json_is_string(value))
-			return reject_config(rq, path, strings[i], "must be a string");
-	}
 	s->secret = json_string_value(json_object_get(config, "secret"));
 	if (s->secret != NULL && strcmp(s->secret, "********") == 0)
 		s->secret = NULL; /* the mask from a response was sent back */
@@ -148,10 +140,6 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		return reject_config(rq, path, "secret",
 				     "must be one line of at most 255 bytes, without control "
 				     "characters");
-	if (type != NULL && strcmp(type, "json") != 0 && strcmp(type, "form") != 0)
-		return reject_config(rq, path, "content_type", "must be json or form");
-	if (format != NULL && strcmp(format, "github") != 0 && strcmp(format, "harbor") != 0)
-		return reject_config(rq, path, "format", "must be github or harbor");
 	if (url != NULL)
 		json_object_set(to, "url", url);
 	if (type != NULL)
@@ -205,10 +193,6 @@ static int edit_events(struct request *rq, const json_t *body, const char *field
 	json_t *list = json_object_get(body, field), *one;
 	size_t i;
 
-	if (list == NULL || json_is_null(list))
-		return 0;
-	if (!json_is_array(list) || json_array_size(list) > EVENTS)
-		return reject_events(rq, field);
 	json_array_foreach(list, i, one) {
 		int at;
 
@@ -274,28 +258,18 @@ static int await_store_hook(struct request *rq, struct subject *s)
 /* Updates the webhook from the request body. Returns 0, or the status of an error response. */
 static int await_update_hook(struct request *rq, struct subject *s)
 {
-	const json_t *active, *config;
-	const char *word;
 	json_t *body;
 	int status = await_api_json(rq, &body);
 
 	if (status != 0)
 		return status;
-	config = json_object_get(body, "config");
-	active = json_object_get(body, "active");
-	if (config != NULL && !json_is_null(config) && !json_is_object(config))
-		return api_json_invalid(rq, "Hook", "config", "invalid");
-	status = read_config(rq, config, "config.", s);
+	status = read_config(rq, json_object_get(body, "config"), "config.", s);
 	if (status == 0)
 		status = read_events(rq, body, json_object_get(s->hook, "events"));
 	if (status != 0)
 		return status;
-	if (active != NULL && !json_is_null(active)) {
-		word = params_text(rq->arena, active); /* `gh api -f` sends strings */
-		if (word == NULL || (strcmp(word, "true") != 0 && strcmp(word, "false") != 0))
-			return api_json_invalid(rq, "Hook", "active", "invalid");
-		json_object_set_new(s->hook, "active", json_boolean(strcmp(word, "true") == 0));
-	}
+	if (json_is_boolean(json_object_get(body, "active")))
+		json_object_set(s->hook, "active", json_object_get(body, "active"));
 	if (json_is_true(json_object_get(body, "disabled")) && !row_bool(s->hook, "disabled") &&
 	    row_bool(s->hook, "active"))
 		return api_json_wrong(rq, "Hook", "disabled",

@@ -127,7 +127,8 @@ static int read_order(struct request *rq, struct tag_sort_request *out)
 		direction == NULL ? out->sort != BY_NAME : strcmp(direction, "desc") == 0;
 	if (direction != NULL && !out->descending && strcmp(direction, "asc") != 0)
 		return api_json_invalid(rq, "Tag", "direction", "invalid");
-	return api_query_part(rq, "Tag", &out->part);
+	out->part = api_query_part(rq);
+	return 0;
 }
 
 static int await_reply_numbered(struct request *rq, const struct api_page *page,

@@ -409,8 +409,7 @@ int api_version_list(struct request *rq)
 	const char *part = NULL;
 	int status = read_state(rq, &f.deleted);
 
-	if (status == 0)
-		status = api_query_part(rq, "PackageVersion", &part);
+	part = api_query_part(rq);
 	if (status == 0)
 		status = read_kinds(rq, &f.kinds);
 	if (status == 0)

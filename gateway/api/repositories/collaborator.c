@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/repository_access.h"
 
 #define RESOURCE "Collaborator"
@@ -128,16 +129,10 @@ static int await_set(struct request *rq, const struct account *a, enum repositor
 int api_collaborator_put(struct request *rq)
 {
 	enum repository_role role = REPOSITORY_WRITE;
-	const char *text;
+	const char *text = strict_json_text(rq->said, "permission");
 	struct account a;
-	json_t *body;
-	int status = await_api_json(rq, &body);
+	int status;
 
-	if (status != 0)
-		return status;
-	text = api_json_text(rq, body, RESOURCE, "permission", false, &status);
-	if (status != 0)
-		return status;
 	if (text != NULL && repository_role_parse(text, &role) < 0)
 		return api_json_invalid(rq, RESOURCE, "permission", "invalid");
 	status = await_api_account(rq, "username", 0, &a);

@@ -14,6 +14,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/base64.h"
+#include "gateway/text/strict_json.h"
 #include "proto/base/utf8.h"
 #include "proto/json/json_arena.h"
 
@@ -102,12 +103,11 @@ static const char *decode(struct request *rq, const char *content, int *status)
 int api_readme_content(struct request *rq, const json_t *body, const char **out)
 {
 	int status = 0;
-	const char *content = api_json_text(rq, body, RESOURCE, "content", false, &status);
+	const char *content = strict_json_text(body, "content");
 
-	if (status == 0 && content == NULL)
-		status = api_json_invalid(rq, RESOURCE, "content", "missing_field");
-	if (status == 0)
-		*out = decode(rq, content, &status);
+	if (content == NULL)
+		return api_json_invalid(rq, RESOURCE, "content", "missing_field");
+	*out = decode(rq, content, &status);
 	return status;
 }
 

@@ -14,6 +14,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/base64.h"
+#include "gateway/text/strict_json.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/source_url.h"
 
@@ -151,12 +152,9 @@ static json_t *parse_name(const json_t *value)
 }
 
 static const struct api_field fields[] = {
-	{"name", .parse = parse_name},
-	{"visibility", .parse = api_parse_visibility},
-	{"description", .max = REPOSITORY_DESCRIPTION_MAX},
-	{"homepage", .max = REPOSITORY_HOMEPAGE_MAX},
-	{"source_url", .max = SOURCE_URL_MAX, .column = "url"},
-	{0},
+	{"name", .parse = parse_name},	 {"visibility", .parse = api_parse_visibility},
+	{.name = "description"},	 {.name = "homepage"},
+	{"source_url", .column = "url"}, {0},
 };
 
 /* "" if the column does not change. */
@@ -376,7 +374,7 @@ int api_repo_transfer(struct request *rq)
 	if (status != 0)
 		return status;
 	owner = api_json_text(rq, body, RESOURCE, "new_owner", true, &status);
-	name = api_json_text(rq, body, RESOURCE, "new_name", false, &status);
+	name = strict_json_text(body, "new_name");
 	if (status == 0 && name != NULL && !source_repository_valid(name, strlen(name)))
 		status = api_json_invalid(rq, RESOURCE, "new_name", "invalid");
 	if (status == 0)

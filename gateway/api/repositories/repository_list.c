@@ -106,16 +106,15 @@ static int await_reply_list(struct request *rq, struct repository_filter *f)
 {
 	struct db_page list;
 	struct api_page page;
-	const char *part;
-	int rc, status = api_query_part(rq, "Repository", &part);
+	const char *part = api_query_part(rq);
+	int rc, status;
 
 	f->person = rq->caller->account_id;
 	f->token = rq->caller->token_id;
 	f->scoped = auth_has_scopes(rq, SCOPE_REPO);
-	if (status == 0 && part != NULL)
+	if (part != NULL)
 		return await_reply_search(rq, f, part);
-	if (status == 0)
-		status = api_page_read(rq, &page);
+	status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
 	rc = await_repository_list(rq->worker->metadb, rq->arena, f,

@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 
 int api_admin_user_create(struct request *rq)
 {
@@ -27,9 +28,9 @@ int api_admin_user_create(struct request *rq)
 	if (status != 0)
 		return status;
 	wanted.login = api_account_login(rq, body, "User", &status);
-	wanted.email = api_json_short_text(rq, body, "User", "email", API_EMAIL_MAX, &status);
-	wanted.name = api_json_short_text(rq, body, "User", "name", API_NAME_MAX, &status);
-	wanted.suspended = api_json_flag(rq, body, "User", "suspended", &status);
+	wanted.email = strict_json_text(body, "email");
+	wanted.name = strict_json_text(body, "name");
+	wanted.suspended = json_is_true(json_object_get(body, "suspended"));
 	if (status != 0)
 		return status;
 	rc = await_user_make(rq->worker->metadb, rq->arena, &who, &wanted, &a);
@@ -55,8 +56,7 @@ int api_admin_org_create(struct request *rq)
 		return status;
 	login = api_account_login(rq, body, "Organization", &status);
 	admin = api_json_text(rq, body, "Organization", "admin", true, &status);
-	name = api_json_short_text(rq, body, "Organization", "profile_name", API_NAME_MAX,
-				   &status);
+	name = strict_json_text(body, "profile_name");
 	if (status != 0)
 		return status;
 	rc = await_organization_create(rq->worker->metadb, rq->arena, &who, login, name,

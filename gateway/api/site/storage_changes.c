@@ -74,7 +74,8 @@ static int read_weight_and_host(struct node_update *t, const json_t *body)
 	int status = 0;
 
 	t->weight = (unsigned)json_integer_value(json_object_get(body, "weight"));
-	t->host = api_json_change(t->rq, body, RESOURCE, "host", NODE_NAME_MAX - 1, &status);
+	t->host =
+		api_json_short_text(t->rq, body, RESOURCE, "host", NODE_NAME_MAX - 1, &status);
 	if (t->weight > 0)
 		n->bytes = n->bytes / n->weight * t->weight;
 	if (t->host != NULL)

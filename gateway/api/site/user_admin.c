@@ -15,11 +15,10 @@
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/account_changes.h"
 #include "metadb/accounts/account_list.h"
 #include "metadb/credentials/identities.h"
-
-#define REASON_MAX 1000
 
 /* Organizations are passed over, so a page may be short. */
 int api_admin_user_list(struct request *rq)
@@ -29,10 +28,9 @@ int api_admin_user_list(struct request *rq)
 	struct api_after page;
 	json_t *rows, *row, *json;
 	size_t i;
-	int rc = api_query_part(rq, "User", &q.part);
+	int rc = api_after_read(rq, &page);
 
-	if (rc == 0)
-		rc = api_after_read(rq, &page);
+	q.part = api_query_part(rq);
 	if (rc != 0)
 		return rc;
 	q.after = page.cursor.id;
@@ -64,11 +62,11 @@ static int reply_accepted(struct request *rq, enum account_kind kind, const char
 static int await_address(struct request *rq, const json_t *body, const struct account *a)
 {
 	struct actor who = auth_actor(rq);
-	int rc, status = 0;
-	const char *email = api_json_change(rq, body, "User", "email", API_EMAIL_MAX, &status);
+	const char *email = api_json_change(body, "email");
+	int rc;
 
-	if (status != 0 || email == NULL)
-		return status;
+	if (email == NULL)
+		return 0;
 	rc = await_address_set(rq->worker->metadb, &who, a->id, email);
 	if (rc == EMAIL_TAKEN)
 		return api_json_invalid(rq, "User", "email", "already_exists");
@@ -173,9 +171,7 @@ static int await_suspend(struct request *rq, bool suspended)
 		status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 	if (status != 0)
 		return status;
-	reason = api_json_short_text(rq, body, "User", "reason", REASON_MAX, &status);
-	if (status != 0)
-		return status;
+	reason = strict_json_text(body, "reason");
 	return reply_changed(
 		rq, await_user_suspend(rq->worker->metadb, &who, user.id, suspended, reason),
 		"suspending a user");

@@ -71,11 +71,9 @@ static int await_list(struct request *rq, int64_t parent)
 	struct team_actor who = api_org_actor(rq);
 	struct db_page list;
 	struct api_page page;
-	const char *part;
-	int rc = api_query_part(rq, "Team", &part);
+	const char *part = api_query_part(rq);
+	int rc = api_page_read(rq, &page);
 
-	if (rc == 0)
-		rc = api_page_read(rq, &page);
 	if (rc != 0)
 		return rc;
 	rc = await_team_list(rq->worker->metadb, rq->arena, &who, rq->org->account.id, parent,

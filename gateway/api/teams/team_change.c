@@ -12,12 +12,10 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/repositories.h"
-#include "proto/base/utf8.h"
 
-#define RESOURCE	 "Team"
-#define DESCRIPTION_MAX	 1000
-#define REPOSITORIES_MAX 100 /* that a new team gets */
+#define RESOURCE "Team"
 
 /* Why a team was not created or changed, in REST's words. */
 static int refuse_answer(struct request *rq, int answer)
@@ -70,11 +68,11 @@ static int await_parent_slug(struct request *rq, const json_t *body, json_t *cha
 	struct team_actor who = api_org_actor(rq);
 	const json_t *given = json_object_get(changes, "parent_id");
 	json_t *t;
-	int rc, status = 0;
-	const char *slug = api_json_text(rq, body, RESOURCE, field, false, &status);
+	const char *slug = strict_json_text(body, field);
+	int rc;
 
-	if (status != 0 || slug == NULL)
-		return status;
+	if (slug == NULL)
+		return 0;
 	rc = await_team_get(rq->worker->metadb, rq->arena, &who, rq->org->account.id, slug, 0,
 			    &t);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
@@ -90,11 +88,8 @@ static int await_parent_slug(struct request *rq, const json_t *body, json_t *cha
 
 static json_t *parse_privacy(const json_t *value)
 {
-	const char *text = json_is_string(value) ? json_string_value(value) : "";
-
-	if (strcmp(text, "secret") == 0)
-		return json_integer(PRIVACY_SECRET);
-	return strcmp(text, "closed") == 0 ? json_integer(PRIVACY_CLOSED) : NULL;
+	return json_integer(strcmp(json_string_value(value), "secret") == 0 ? PRIVACY_SECRET
+									    : PRIVACY_CLOSED);
 }
 
 /* The common part of the bodies of POST and PATCH. 0, or the status of an error answer. */
@@ -102,7 +97,7 @@ static int await_changes(struct request *rq, const json_t *body, bool creating,
 			 json_t **changes)
 {
 	static const struct api_field fields[] = {
-		{"description", .max = DESCRIPTION_MAX},
+		{.name = "description"},
 		{"privacy", .parse = parse_privacy},
 		{0},
 	};
@@ -115,39 +110,22 @@ static int await_changes(struct request *rq, const json_t *body, bool creating,
 		return status;
 	if (name != NULL && *name == '\0')
 		return api_json_invalid(rq, RESOURCE, "name", "invalid");
-	if (name != NULL && utf8_count(name) > TEAM_NAME_MAX)
-		return api_json_invalid(rq, RESOURCE, "name", "too_long");
-	if (parent != NULL && !json_is_null(parent) && json_integer_value(parent) <= 0)
-		return api_json_invalid(rq, RESOURCE, "parent_team_id", "invalid");
 	json_object_update_new(*changes,
 			       json_pack("{s:s*, s:O*}", "name", name, "parent_id", parent));
 	return await_parent_slug(rq, body, *changes);
 }
 
 /* `maintainers`: logins. */
-static int read_maintainers(struct request *rq, const json_t *body, json_t *fields)
+static void read_maintainers(struct request *rq, const json_t *body, json_t *fields)
 {
-	const json_t *list = json_object_get(body, "maintainers");
-	size_t count = json_array_size(list);
-	json_t *logins;
+	json_t *logins = json_array(), *one;
+	size_t i;
 
-	if (list == NULL || json_is_null(list))
-		return 0;
-	if (!json_is_array(list))
-		return api_json_invalid(rq, RESOURCE, "maintainers", "invalid");
-	if (count > TEAM_MAINTAINERS_MAX)
-		return api_json_invalid(rq, RESOURCE, "maintainers", "too_long");
-	logins = json_array();
-	json_object_set_new(fields, "maintainers", logins);
-	for (size_t i = 0; i < count; i++) {
-		const char *login = json_string_value(json_array_get(list, i));
-
-		if (login == NULL)
-			return api_json_invalid(rq, RESOURCE, "maintainers", "invalid");
+	json_array_foreach(json_object_get(body, "maintainers"), i, one)
 		json_array_append_new(logins,
-				      json_string(login_fold(rq->arena, login, strlen(login))));
-	}
-	return 0;
+				      json_string(login_fold(rq->arena, json_string_value(one),
+							     json_string_length(one))));
+	json_object_set_new(fields, "maintainers", logins);
 }
 
 /*
@@ -183,19 +161,12 @@ static int await_repositories(struct request *rq, const json_t *body, json_t *fi
 	const json_t *list = json_object_get(body, "repo_names");
 	size_t count = json_array_size(list);
 	int status = 0;
-	const char *permission =
-		api_json_text(rq, body, RESOURCE, "permission", false, &status);
+	const char *permission = strict_json_text(body, "permission");
 	enum repository_role role = REPOSITORY_READ;
 	json_t *ids;
 
-	if (status != 0)
-		return status;
 	if (permission != NULL && repository_role_parse(permission, &role) < 0)
 		return api_json_invalid(rq, RESOURCE, "permission", "invalid");
-	if (list != NULL && !json_is_null(list) && !json_is_array(list))
-		return api_json_invalid(rq, RESOURCE, "repo_names", "invalid");
-	if (count > REPOSITORIES_MAX)
-		return api_json_invalid(rq, RESOURCE, "repo_names", "too_long");
 	if (count > 0)
 		status = auth_require_scopes(rq, SCOPE_REPO);
 	ids = json_array();
@@ -218,7 +189,7 @@ int api_team_create(struct request *rq)
 	if (status == 0)
 		status = await_changes(rq, body, true, &fields);
 	if (status == 0)
-		status = read_maintainers(rq, body, fields);
+		read_maintainers(rq, body, fields);
 	if (status == 0)
 		status = await_repositories(rq, body, fields);
 	if (status != 0)

@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/account_list.h"
 
 #define RESOURCE "TeamMember"
@@ -154,9 +155,7 @@ int api_team_membership_put(struct request *rq)
 	status = await_api_json(rq, &body);
 	if (status != 0)
 		return status;
-	text = api_json_text(rq, body, RESOURCE, "role", false, &status);
-	if (status != 0)
-		return status;
+	text = strict_json_text(body, "role");
 	if (role_parse_or(text, TEAM_MEMBER, &role) < 0)
 		return api_json_invalid(rq, RESOURCE, "role", "invalid");
 	status = await_both(rq, &t, &user);

@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/repository_access.h"
 #include "metadb/registry/lookups.h"
 
@@ -74,15 +75,8 @@ static int await_set(struct request *rq, enum repository_role role)
 int api_team_repo_put(struct request *rq)
 {
 	enum repository_role role = REPOSITORY_READ;
-	const char *text;
-	json_t *body;
-	int status = await_api_json(rq, &body);
+	const char *text = strict_json_text(rq->said, "permission");
 
-	if (status != 0)
-		return status;
-	text = api_json_text(rq, body, "Team", "permission", false, &status);
-	if (status != 0)
-		return status;
 	if (text != NULL && repository_role_parse(text, &role) < 0)
 		return api_json_invalid(rq, "Team", "permission", "invalid");
 	return await_set(rq, role);

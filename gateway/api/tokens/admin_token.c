@@ -144,14 +144,10 @@ static int read_credentials(struct request *rq, const json_t *body,
 	json_t *one;
 
 	*count = 0;
-	if (json_array_size(list) == 0 || json_array_size(list) > LEAKED_TOKENS_MAX)
-		return api_json_wrong(rq, RESOURCE, "credentials",
-				      "must be a list of 1 to %d tokens", LEAKED_TOKENS_MAX);
+	if (list == NULL)
+		return api_json_invalid(rq, RESOURCE, "credentials", "missing_field");
 	hash = arena_alloc(rq->arena, sizeof(*hash) * json_array_size(list));
 	json_array_foreach(list, i, one) {
-		if (!json_is_string(one))
-			return api_json_wrong(rq, RESOURCE, "credentials",
-					      "must contain only strings");
 		if (token_shaped(json_string_value(one), json_string_length(one)))
 			token_hash(json_string_value(one), json_string_length(one),
 				   hash[(*count)++]);

@@ -15,6 +15,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/credentials/issuers.h"
 
 #define RESOURCE "Issuer"
@@ -43,11 +44,8 @@ static int read_algorithms(struct request *rq, const json_t *list, json_t *field
 	if (list == NULL || json_is_null(list))
 		return 0;
 	json_array_foreach(list, i, name) {
-		if (!json_is_string(name) ||
-		    jwt_algorithm_parse(json_string_value(name), &one) < 0)
-			return refuse_field(rq, "algorithms",
-					    "must contain only RS256, ES256 or EdDSA");
-		bits |= one;
+		if (jwt_algorithm_parse(json_string_value(name), &one) == 0)
+			bits |= one;
 	}
 	json_object_set_new(fields, "algorithms", json_integer(bits));
 	return bits != 0
@@ -59,13 +57,10 @@ static int read_algorithms(struct request *rq, const json_t *list, json_t *field
 static int read_keys(struct request *rq, const json_t *body, json_t *fields)
 {
 	const json_t *jwks = json_object_get(body, "jwks");
-	int status = 0;
-	const char *url = api_json_text(rq, body, RESOURCE, "jwks_url", false, &status);
+	const char *url = strict_json_text(body, "jwks_url");
 	const char *why = "must be a JSON object of at most 64 KiB", *secret, *text;
 	struct jwks *set;
 
-	if (status != 0)
-		return status;
 	if (url != NULL && (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX))
 		return refuse_field(
 			rq, "jwks_url",
@@ -81,7 +76,7 @@ static int read_keys(struct request *rq, const json_t *body, json_t *fields)
 	secret = jwks_secret(rq->arena, jwks);
 	if (secret != NULL)
 		return refuse_field(rq, "jwks", secret);
-	text = json_is_object(jwks) ? to_store(rq, jwks, ISSUER_JWKS_MAX) : NULL;
+	text = to_store(rq, jwks, ISSUER_JWKS_MAX);
 	if (text == NULL || jwks_parse(rq->arena, text, strlen(text), &set, &why) < 0)
 		return refuse_field(rq, "jwks", why);
 	jwks_free(set);
@@ -108,18 +103,12 @@ static int read_rules(struct request *rq, const json_t *rules, json_t *fields)
 /* Converts the body to the columns that it sets. 0, or the status of an error answer. */
 static int read_issuer(struct request *rq, const json_t *body, bool required, json_t **fields)
 {
-	const json_t *enabled = json_object_get(body, "enabled");
 	int status = 0;
-	const char *audience = api_json_text(rq, body, RESOURCE, "audience", required, &status);
 
 	*fields = api_fields(rq, body);
-	if (status != 0)
-		return status;
-	if (audience != NULL && (*audience == '\0' || strlen(audience) > ISSUER_URL_MAX))
-		return refuse_field(rq, "audience", "must be 1 to 1024 bytes long");
-	if (enabled != NULL && !json_is_boolean(enabled))
-		return api_json_invalid(rq, RESOURCE, "enabled", "invalid");
-	status = read_algorithms(rq, json_object_get(body, "algorithms"), *fields);
+	(void)api_json_text(rq, body, RESOURCE, "audience", required, &status);
+	if (status == 0)
+		status = read_algorithms(rq, json_object_get(body, "algorithms"), *fields);
 	if (status == 0)
 		status = read_keys(rq, body, *fields);
 	return status != 0 ? status : read_rules(rq, json_object_get(body, "rules"), *fields);

@@ -13,11 +13,10 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/credentials/identities.h"
 
 #define RESOURCE       "Issuer"
-#define CLIENT_MAX     1024
-#define SCOPE_COUNT    20
 #define CLAIM_NAME_MAX 255
 
 /* 422 with a sentence that says what is wrong. */
@@ -46,13 +45,9 @@ int api_issuer_sign_in_get(struct request *rq)
 /* authorization_url and token_url: both, or neither. */
 static int check_urls(struct request *rq, const json_t *body)
 {
-	int status = 0;
-	const char *authorization =
-		api_json_text(rq, body, RESOURCE, "authorization_url", false, &status);
-	const char *token = api_json_text(rq, body, RESOURCE, "token_url", false, &status);
+	const char *authorization = strict_json_text(body, "authorization_url");
+	const char *token = strict_json_text(body, "token_url");
 
-	if (status != 0)
-		return status;
 	if ((authorization == NULL) != (token == NULL))
 		return refuse_field(rq, "token_url",
 				    "authorization_url and token_url must be set together");
@@ -67,7 +62,7 @@ static int check_urls(struct request *rq, const json_t *body)
 /* A scope of RFC 6749, 3.3. */
 static bool scope_fine(const char *text)
 {
-	if (text == NULL || *text == '\0')
+	if (*text == '\0')
 		return false;
 	for (; *text != '\0'; text++)
 		if (*text <= ' ' || *text > '~' || *text == '"' || *text == '\\')
@@ -84,8 +79,6 @@ static int read_scopes(struct request *rq, const json_t *list, json_t *fields)
 
 	if (list == NULL || json_is_null(list))
 		return 0;
-	if (json_array_size(list) > SCOPE_COUNT)
-		return refuse_field(rq, "scopes", "must not contain more than 20 scopes");
 	json_array_foreach(list, i, one) {
 		const char *text = json_string_value(one);
 
@@ -120,47 +113,27 @@ static int read_creates(struct request *rq, const json_t *creates, json_t *field
 		       : refuse_field(rq, "creates", "must not exceed 16 KiB");
 }
 
-static int check_links(struct request *rq, const json_t *body)
-{
-	int status = 0;
-	const char *links = api_json_text(rq, body, RESOURCE, "links", false, &status);
-
-	api_json_flag(rq, body, RESOURCE, "verifies_email", &status);
-	if (status != 0 || links == NULL || *links == '\0' || strcmp(links, "email") == 0 ||
-	    strcmp(links, "subject") == 0)
-		return status;
-	return refuse_field(rq, "links",
-			    "must be email (link to the account with the verified email "
-			    "address), subject (link to the account whose username equals "
-			    "the subject) or null");
-}
-
 /* Converts the body to columns, and to the secret as await_issuer_sign_in_set() takes it. */
 static int read_body(struct request *rq, const json_t *body, json_t **fields,
 		     const char **secret)
 {
 	int status = 0;
-	const char *client_id = api_json_text(rq, body, RESOURCE, "client_id", true, &status);
-	const char *claim = api_json_text(rq, body, RESOURCE, "subject_claim", false, &status);
+	const char *claim = strict_json_text(body, "subject_claim");
 
 	*fields = api_fields(rq, body);
 	json_object_del(*fields, "client_secret");
+	(void)api_json_text(rq, body, RESOURCE, "client_id", true, &status);
 	if (status != 0)
 		return status;
-	if (strlen(client_id) > CLIENT_MAX)
-		return api_json_wrong(rq, RESOURCE, "client_id", "must not exceed %d bytes",
-				      CLIENT_MAX);
-	if (claim != NULL && (*claim == '\0' || strlen(claim) > CLAIM_NAME_MAX))
+	if (claim != NULL && strlen(claim) > CLAIM_NAME_MAX)
 		return api_json_wrong(
 			rq, RESOURCE, "subject_claim",
 			"must be a claim name such as sub, or a JSON pointer to a claim, of "
 			"at most %d bytes",
 			CLAIM_NAME_MAX);
-	status = check_links(rq, body);
 	/* The secret stays if the body does not have it; null removes it. */
-	*secret = api_json_change(rq, body, RESOURCE, "client_secret", CLIENT_MAX, &status);
-	if (status == 0)
-		status = check_urls(rq, body);
+	*secret = api_json_change(body, "client_secret");
+	status = check_urls(rq, body);
 	if (status == 0)
 		status = read_scopes(rq, json_object_get(body, "scopes"), *fields);
 	return status != 0 ? status

@@ -14,6 +14,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/accounts/repositories.h"
 
 #define RESOURCE "ActingToken"
@@ -103,11 +104,9 @@ static int64_t expiry_of(struct request *rq, const json_t *body)
  */
 static int await_read_actor(struct request *rq, const json_t *body, struct account *out)
 {
-	int rc, status = 0;
-	const char *login = api_json_text(rq, body, RESOURCE, "actor", false, &status);
+	const char *login = strict_json_text(body, "actor");
+	int rc;
 
-	if (status != 0)
-		return status;
 	if (login == NULL)
 		login = rq->caller->login;
 	login = login_fold(rq->arena, login, strlen(login));

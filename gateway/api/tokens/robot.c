@@ -21,15 +21,6 @@
 #define RESOURCE "Robot"
 #define SCOPES	 (SCOPE_READ_PACKAGES | SCOPE_WRITE_PACKAGES | SCOPE_DELETE_PACKAGES)
 
-/* The limit counts bytes, not characters. 0, or the status of an error response. */
-static int check_description(struct request *rq, const json_t *body)
-{
-	int status = 0;
-
-	api_json_short_text(rq, body, RESOURCE, "description", ROBOT_DESCRIPTION_MAX, &status);
-	return status;
-}
-
 /* The organization {org} and its robot {robot}. */
 static int await_both(struct request *rq, struct account *org, json_t **robot)
 {
@@ -110,8 +101,6 @@ int api_robot_create(struct request *rq)
 		return status;
 	name = read_name(rq, body, &status);
 	if (status == 0)
-		status = check_description(rq, body);
-	if (status == 0)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 	return status != 0 ? status : await_store(rq, org.id, 0, name, body);
 }
@@ -123,8 +112,6 @@ int api_robot_patch(struct request *rq)
 	const char *name;
 	int status = await_api_json(rq, &body);
 
-	if (status == 0)
-		status = check_description(rq, body);
 	if (status == 0)
 		status = await_both(rq, &org, &robot);
 	if (status != 0)

@@ -19,6 +19,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 #include "metadb/credentials/sign_in.h"
 
 #define RESOURCE     "Session"
@@ -150,8 +151,8 @@ int api_session_elevate(struct request *rq)
 		return reply_api_error(
 			rq, 403,
 			"This endpoint requires a site administrator's browser session");
-	password = api_json_text(rq, body, RESOURCE, "password", false, &status);
-	if (status == 0 && password != NULL)
+	password = strict_json_text(body, "password");
+	if (password != NULL)
 		status = await_confirmed(rq, password);
 	if (status != 0)
 		return status;

@@ -11,6 +11,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/strict_json.h"
 
 #define RESOURCE API_TOKEN_RESOURCE
 
@@ -39,16 +40,11 @@ static int read_scopes(struct request *rq, const json_t *body, unsigned allowed,
 	const json_t *list = json_object_get(body, "scopes");
 
 	*out = 0;
-	if (list == NULL || json_is_null(list))
-		return 0;
-	if (!json_is_array(list))
-		return api_token_refuse_scopes(rq, allowed);
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *name = json_array_get(list, i);
 		unsigned bit;
 
-		if (!json_is_string(name) ||
-		    scope_parse(json_string_value(name), json_string_length(name), &bit) < 0 ||
+		if (scope_parse(json_string_value(name), json_string_length(name), &bit) < 0 ||
 		    (bit & ~allowed) != 0)
 			return api_token_refuse_scopes(rq, allowed);
 		*out |= bit;
@@ -58,13 +54,12 @@ static int read_scopes(struct request *rq, const json_t *body, unsigned allowed,
 
 static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 {
-	int status = 0;
-	const char *text = api_json_text(rq, body, RESOURCE, "expires_at", false, &status);
+	const char *text = strict_json_text(body, "expires_at");
 	int64_t now = (int64_t)time(NULL);
 
 	*out = api_token_expiry(rq, 0);
-	if (status != 0 || text == NULL)
-		return status;
+	if (text == NULL)
+		return 0;
 	if (api_json_time_parse(text, out) < 0 || *out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
 				      "must be a time in the future, such as %s; omit it "
@@ -106,12 +101,8 @@ static int read_limits(struct request *rq, const json_t *body, struct token_new 
 	size_t count = json_array_size(list);
 	struct token_limit *limit;
 
-	if (list == NULL || json_is_null(list))
-		return 0;
 	if (!json_is_array(list))
-		return refuse_limits(rq, "limits");
-	if (count > TOKEN_LIMITS_MAX)
-		return api_json_invalid(rq, RESOURCE, "limits", "too_long");
+		return 0;
 	limit = arena_alloc(rq->arena, sizeof(*limit) * (count + 1));
 	for (size_t i = 0; i < count; i++)
 		if (!read_limit(rq, json_array_get(list, i), &limit[i]))

@@ -103,8 +103,7 @@ int api_trust_vulnerabilities(struct request *rq)
 		status = read_severity(rq, &filter.severity);
 	if (status == 0)
 		status = api_query_flag(rq, "Finding", "fixable", &filter.fixable);
-	if (status == 0)
-		status = api_query_part(rq, "Finding", &filter.part);
+	filter.part = api_query_part(rq);
 	if (status == 0)
 		status = await_api_slot(rq, &lists);
 	if (status != 0)
@@ -124,8 +123,7 @@ int api_trust_components(struct request *rq)
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
-	if (status == 0)
-		status = api_query_part(rq, "Component", &part);
+	part = api_query_part(rq);
 	if (status == 0)
 		status = await_api_slot(rq, &lists);
 	if (status != 0)
