@@ -76,7 +76,13 @@ static json_t *format_json(struct request *rq, const json_t *value)
 
 static json_t *format_url(struct request *rq, const json_t *path)
 {
-	return json_sprintf("%s%s", request_base_url(rq), json_string_value(path));
+	const char *base = request_base_url(rq);
+	size_t start = strlen(base), len = start + json_string_length(path);
+	char *url = arena_alloc(rq->arena, len + 1);
+
+	/* A list has hundreds of these, and json_sprintf() formats each twice. */
+	memcpy(mempcpy(url, base, start), json_string_value(path), len - start);
+	return json_stringn(url, len);
 }
 
 /* Reads USER_ROW() or ACCOUNT_ROW(). The ID is NULL if an outer join found no account. */
@@ -197,12 +203,12 @@ static void add_column(struct request *rq, json_t **object, const char *name, js
 	const char *format = strchr(name, ':');
 
 	if (format == NULL)
-		json_object_set(*object, name, value);
+		json_object_set_nocheck(*object, name, value);
 	else if (format == name)
 		merge(object, convert(rq, format + 1, value));
 	else
-		json_object_setn_new(*object, name, (size_t)(format - name),
-				     convert(rq, format + 1, value));
+		json_object_setn_new_nocheck(*object, name, (size_t)(format - name),
+					     convert(rq, format + 1, value));
 }
 
 static void add_nested_column(struct request *rq, json_t *object, const char *name,
@@ -215,7 +221,7 @@ static void add_nested_column(struct request *rq, json_t *object, const char *na
 		inner = json_is_null(value) ? json_null() : json_object();
 	if (json_is_object(inner))
 		add_column(rq, &inner, name + len + 1, value);
-	json_object_setn_new(object, name, len, inner);
+	json_object_setn_new_nocheck(object, name, len, inner);
 }
 
 json_t *api_object(struct request *rq, const json_t *row)

@@ -284,7 +284,7 @@ json_t *pg_row_json(struct pg_rows *r, int row)
 
 		if (cell(r, row, column, &m))
 			value = m.type == PG_RECORD ? record_json(&m) : value_json(&m);
-		if (json_object_set_new(object, PQfname(r->result, column), value) < 0)
+		if (json_object_set_new_nocheck(object, PQfname(r->result, column), value) < 0)
 			mistake(r, "no JSON form", row, column);
 	}
 	return object;
