@@ -1,16 +1,13 @@
 # Uploads the newest dump in /backup to the bucket, and deletes the dumps there that are older than $DAYS days.
-# The dump is either encrypted, or the redacted copy that `backup dump` made for the bucket.
 # It runs in the registry's image, which has only BusyBox.
 # shellcheck shell=sh
 set -eu
 cd "${1:-/backup}"
-file=$(find . -name 'packhouse-2*Z.dump.age' -o -name 'packhouse-2*Z.dump.redacted' | sort | tail -n 1)
-dump=$(basename "${file:?there is no dump to upload}" .redacted)
+dump=$(printf '%s\n' packhouse-2*Z.dump packhouse-2*Z.dump.age | grep -vF '*' | sort | tail -n 1)
 
 # A dump is only useful if the bucket also has its layers. Status 1 reports lost layers, which waiting cannot fix.
 packhouse-metadb bucket wait || incomplete=$?
-packhouse-metadb bucket put "$file" "$dump"
-rm -f ./*.redacted
+packhouse-metadb bucket put "$dump" "$dump"
 [ -z "${incomplete-}" ] || exit "$incomplete"
 
 oldest=packhouse-$(date -u -d "@$(($(date +%s) - DAYS * 86400 + 3600))" +%Y-%m-%dT%H%M%SZ).dump

@@ -122,11 +122,6 @@ dump() {
 		{ pg_dump --format=custom --dbname="$url" || : >"$part.failed"; } | age "$@" >"$part"
 		[ ! -e "$part.failed" ] || fail "pg_dump failed; no dump was created or deleted"
 	else
-		if [ -n "${TO_BUCKET-}" ]; then # readers of the bucket must get no password hashes or signing keys
-			pg_dump --format=custom --file="$part" --dbname="$url" \
-				--exclude-table-data=account_password --exclude-table-data=signing_key
-			mv "$part" "$file.redacted"
-		fi
 		pg_dump --format=custom --file="$part" --dbname="$url"
 	fi
 	mv "$part" "$file"
@@ -153,19 +148,11 @@ verify() {
 
 # statements FILE: one transaction, which changes nothing without its final COMMIT. A waiting lock request blocks all
 # other sessions, so it times out soon and the job is retried. It also ends if the client disconnects.
-# A redacted dump has no passwords, so the existing ones are kept.
 statements() {
-	passwords=$(psql -XAtc "SELECT to_regclass('account_password')" "$url")
-	! read_dump "$1" --list | grep -q 'TABLE DATA .* account_password ' || passwords=
-	[ -z "$passwords" ] || echo "CREATE TEMP TABLE kept AS SELECT p.*, a.login
-		FROM account_password p JOIN account a ON a.id = p.account_id;"
 	echo "SET client_connection_check_interval = '1s'; SET client_min_messages = error;"
 	echo "BEGIN; SET LOCAL lock_timeout = '2s'; DROP SCHEMA public CASCADE; CREATE SCHEMA public;"
 	read_dump "$1" --no-owner --file=- ||
 		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the dump cannot be read'; END \$\$;" # even inside a COPY
-	[ -z "$passwords" ] || echo "INSERT INTO public.account_password (account_id, secret, changed_at)
-		SELECT a.id, k.secret, k.changed_at
-		FROM kept k JOIN public.account a ON (a.id, a.login) = (k.account_id, k.login);"
 	echo "COMMIT;"
 }
 

@@ -186,7 +186,7 @@ backup: # scheduled database dumps, on a separate volume
   enabled: false
   schedule: "0 3 * * *"
   keep: 7 # days to keep dumps; deleted layers stay on disk one day longer than this, so that every dump can be restored
-  toBucket: false # also uploads each dump to the bucket; without recipients, the upload omits passwords
+  toBucket: false # also uploads each dump to the bucket; without recipients, it reveals metadata and password hashes
   recipients: [] # age public keys (age1…) to which dumps are encrypted
   size: 20Gi
   storageClassName: ""

@@ -5,7 +5,7 @@
 #   DIR/2026-01-02T030000Z/  database.dump about.json packhouse.{options,env,ports} links tls/ keys/ SHA256SUMS
 #   DIR/disks/storage-1/     a storage daemon's data directory (backup_disks.sh)
 #
-# An encrypted backup has other files, and an unencrypted one in the bucket has fewer (backup_secrets.sh).
+# An encrypted backup has other files (backup_secrets.sh).
 #
 # A backup is written to TIME.part. When its layers are durable, it gets the marker SHA256SUMS and then its final name.
 # Earlier releases wrote no marker and no `format` in about.json, which distinguishes their backups from incomplete
@@ -71,7 +71,7 @@ dump_into() {
 	write_metadata "$1" || die "could not dump the database to $1"
 	schema=$(jq -r .schema "$1/about.json")
 	[ "$schema" = public ] || only=(--schema="$schema")
-	[ "$protection" != redacted ] || only+=("${credential_tables[@]/#/--exclude-table-data=}")
+	[ "$protection" != redacted ] || only+=(--exclude-table-data=signing_key)
 	[ "$protection" != encrypted ] || file+=.age
 	run_pg_program pg_dump --format=custom --exclude-table-data=rights_change "${only[@]}" "$database_url" |
 		encrypt_stream >"$file" || die "could not dump the database to $1"

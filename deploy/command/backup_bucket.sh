@@ -64,7 +64,8 @@ backup_to_bucket() {
 	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"
 	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in" \
 		"$(read_setting bucket.url | sed 's|/*$||')/backups/$name"
-	report_redaction
+	[ "$protection" = encrypted ] || say "This backup is not encrypted: anyone who can read the bucket gets the" \
+		"registry's keys, stored secrets and password hashes. To encrypt it, add --recipient."
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else

@@ -150,23 +150,21 @@ print_trial_sql() {
 	echo "ROLLBACK;"
 }
 
-# print_restore_sql HAD_DATA: the restore as one transaction, which changes nothing without its final COMMIT. The dump
-# has the addresses of the original registry's daemons, which may still be running. They are replaced with an unused
-# port until each daemon registers. This host's daemons count as never seen, so that an empty disk replaces a lost one
-# without the wait of keeper.replace_after.
+# print_restore_sql: the restore as one transaction, which changes nothing without its final COMMIT. The dump has the
+# addresses of the original registry's daemons, which may still be running. They are replaced with an unused port until
+# each daemon registers. This host's daemons count as never seen, so that an empty disk replaces a lost one without the
+# wait of keeper.replace_after.
 print_restore_sql() {
 	local schema nobody=127.0.0.1:${ports[nobody]}
 	schema=$(backup_field schema)
-	[ "$1" = no ] || print_password_sql save
 	print_drop_sql
 	echo "CREATE SCHEMA $schema;"
 	read_dump --no-owner --no-privileges --file=- \
 		--use-list=<(grep -vE '^[0-9]+; 2615 ' <<<"$contents") || # no schemas
 		printf '\n%s\n' '\.' "DO \$\$ BEGIN RAISE 'the backup cannot be read'; END \$\$;" # even inside a COPY
 	echo "SET LOCAL search_path = $schema;"
-	[ "$1" = no ] || print_password_sql restore
-	# The password may be new. So may the encryption key, whose activation would wait for the dump's processes.
-	! is_redacted || echo "ALTER ROLE CURRENT_USER PASSWORD '$database_password'; DELETE FROM secret_process;"
+	[ "$(backup_field protection)" != redacted ] ||
+		echo "ALTER ROLE CURRENT_USER PASSWORD '$database_password';" # it may be new
 	echo "UPDATE node SET control = '$nobody', bulk = '$nobody';"
 	echo "UPDATE node SET seen_at = 'epoch' WHERE name = ANY (string_to_array('${known[*]}', ' '));"
 	[ "$(backup_field dir)" = "$dir" ] || echo "DO \$\$ BEGIN IF to_regclass('hook') IS NOT NULL THEN" \
@@ -194,12 +192,12 @@ trap_interrupts() {
 	trap 'interrupted=yes; exec >/dev/null 2>&1' HUP PIPE
 }
 
-# run_sql_script COMMAND…: runs the statements that COMMAND prints. psql is a direct child, so that it ends even if
+# run_sql_script FUNCTION: runs the statements that FUNCTION prints. psql is a direct child, so that it ends even if
 # this script is killed.
 run_sql_script() {
 	local session
 	[ $interrupted = no ] || return 1
-	"$@" | {
+	"$1" | {
 		cd "$dir" && exec "${as_owner[@]}" setpriv --pdeathsig KILL \
 			"$pg_bin/psql" -Xq -v ON_ERROR_STOP=1 "$database_url" >/dev/null \
 			2> >(sed -u 's/^psql:<stdin>:[0-9]*: //' >&2)
@@ -221,7 +219,7 @@ replace_database() {
 	stop_group gateway-
 	stop_group metadb
 	say "restoring the database"
-	if ! run_sql_script print_restore_sql "$1"; then
+	if ! run_sql_script print_restore_sql; then
 		[ "$1" = yes ] || die "the backup was not restored: run this command again, or try another backup"
 		say "starting the registry again" # detects a closed terminal or pipe before the restart
 		unlock_registry
@@ -294,7 +292,7 @@ report_available_images() {
 }
 
 restore() {
-	local from disks contents outcome had=no had_keys=no
+	local from disks contents outcome had=no
 	is_number "${flag[port]-1}" 1 65535 || usage_error "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
@@ -303,7 +301,6 @@ restore() {
 	settle_postgres
 	find_backup "$1"
 	open_registry_directory
-	! test_data -e "$dir/data/keys" || had_keys=yes
 	restore_configuration
 	check_cold_layers
 	start_database
@@ -327,7 +324,6 @@ restore() {
 	read_ports # deploy/up may have chosen new ones
 	record_backup no "$(backup_field time)"
 	show_done "restored the database from the backup of $(backup_field time)"
-	report_new_credentials $had $had_keys
 	report_disabled_webhooks
 	report_read_only_bucket
 	await_keeper

@@ -98,11 +98,9 @@ restore_configuration() {
 }
 
 # restore_secrets_keys: merges the backup's encryption keys with the registry's. They are the newer ones if they include
-# the registry's newest key. A redacted backup has none, and deploy/up would not generate one for its database.
+# the registry's newest key.
 restore_secrets_keys() {
 	local saved own
-	! is_redacted || test_data -s "$dir/data/keys/secrets" ||
-		write_secrets_keys "$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')"
 	[ -e "$config_from/keys/secrets" ] || return 0
 	saved=$(cat "$config_from/keys/secrets") && own=$(read_secrets_keys) || exit
 	if [[ $saved = *"${own: -64}"* ]]; then

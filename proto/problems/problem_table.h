@@ -49,7 +49,7 @@ PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more th
 
 /* Backups */
 PROBLEM(BACKUP_OLD, "backup_old", "info", "No backup or WAL archive of the database was recorded in the last two days", "Schedule a nightly backup (see backup.md in the manual). Other tools, and the full backup of Compose, are not recorded")
-PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, and omit passwords and keys", "Pass an age public key to `packhouse backup --recipient`, or set the chart value `backup.recipients`")
+PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, password hashes and any keys that they contain", "Pass an age public key to `packhouse backup --recipient`, or set the chart value `backup.recipients`")
 
 /* Secrets */
 PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (secrets.md)")

@@ -1,5 +1,6 @@
 """Backups of a registry with a bucket, and their restoration onto empty disks."""
 
+import hmac
 import io
 import os
 import re
@@ -9,13 +10,15 @@ import tarfile
 from urllib.parse import urlsplit
 
 import pytest
+import requests
 
+from cluster.test_hooks import Receiver
 from harness.age import AgeKey
 from harness.bucket import configure, wait_until_cold
 from harness.cluster import ROOT, Cluster
 from harness.problems import list_problems
-from harness.registry import Registry, random_bytes
-from harness.run import Failed, run
+from harness.registry import Registry, ok, random_bytes
+from harness.run import Failed, run, wait_for
 
 TAKES_LONG = True
 
@@ -28,7 +31,8 @@ def mock_store(start_store):
 @pytest.fixture(name="cluster", scope="module")
 def cluster_with_a_cold_image(start_cluster, store):
     cluster = start_cluster(storage=1, workers=1, settings={
-        **store.settings("primary", evict_after="1s"), "keeper.trash_window": "31d"})
+        **store.settings("primary", evict_after="1s"), "keeper.trash_window": "31d",
+        "keeper.hook_networks": "127.0.0.1"})
     cluster.user, layers = cluster.new_user(), [random_bytes(2 << 20), random_bytes(1000)]
     cluster.image = cluster.user.registry().push_image(f"{cluster.user.login}/app", "v1", layers), layers
     wait_until_cold(cluster)
@@ -117,28 +121,32 @@ def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alon
         packhouse(other, "restore", tmp_path, "--identity", key.file, "--yes")
 
 
-def assert_has_no_credentials(cluster, archive):
+def assert_has_no_recreated_credentials(cluster, archive):
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
-        files = {member.name[2:]: tar.extractfile(member).read() for member in tar if member.isfile()}
-    assert set(files) == {"SHA256SUMS", "about.json", "database.dump", "links", "packhouse.env", "packhouse.options",
-                          "packhouse.ports"}
-    sql = subprocess.run(["pg_restore", "--file=-"], input=files["database.dump"], stdout=subprocess.PIPE, timeout=300,
-                         check=True).stdout
-    assert not re.search(rb"^COPY \S+\.(signing_key|account_password) ", sql, flags=re.M)
-    for secret in (cluster.env["PACKHOUSE_ADMIN_TOKEN"], urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"]).password,
-                   "proxy-password", (cluster.dir / "data/keys/secrets").read_text()):
-        assert secret.strip().encode() not in archive + sql
+        dump = tar.extractfile("./database.dump").read()
+    sql = subprocess.run(["pg_restore", "--file=-"], input=dump, stdout=subprocess.PIPE, timeout=300, check=True).stdout
+    assert not re.search(rb"^COPY \S+\.signing_key ", sql, flags=re.M)
+    for secret in cluster.env["PACKHOUSE_ADMIN_TOKEN"], urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"]).password:
+        assert secret.encode() not in archive + sql
 
 
 def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     name, layers = f"{cluster.user.login}/app", [random_bytes(1000)]
     latest = cluster.user.registry().push_image(name, "latest", layers), layers
-    cluster.query("INSERT INTO account_password SELECT id, 'scrypt-hash' FROM account")
-    with open(cluster.dir / "packhouse.options", "a", encoding="ascii") as options:
-        options.write("set=gateway.outgoing_proxy=http://user:proxy-password@127.0.0.1:1\n"
-                      "set=gateway.outgoing_no_proxy=127.0.0.1\n")
-    assert "omits passwords and keys" in packhouse(cluster, "backup", "--bucket")
-    assert_has_no_credentials(cluster, store.read(max(key for key in store.list("backups/") if key.endswith("Z.tar"))))
+    password, api = "correct horse battery", f"{cluster.url()}/api/v3"
+    link = ok(cluster.admin("POST", f"admin/users/{cluster.user.login}/password-setup"), 201).json()
+    ok(requests.put(f"{api}/password", json={"setup_token": link["setup_token"], "password": password},
+                    timeout=60), 204)
+    receiver = Receiver()
+    hook = ok(cluster.admin("POST", "admin/hooks", {"name": "web", "config": {
+        "url": receiver.url, "content_type": "json", "secret": "hook-secret"}}), 201).json()["id"]
+    options = cluster.dir / "packhouse.options"
+    saved = options.read_text()
+    options.write_text(f"{saved}set=database.url={cluster.env['PACKHOUSE_DATABASE_URL']}\n")
+    assert "This backup is not encrypted" in packhouse(cluster, "backup", "--bucket")
+    options.write_text(saved)
+    newest = max(key for key in store.list("backups/") if key.endswith("Z.tar"))
+    assert_has_no_recreated_credentials(cluster, store.read(newest))
     later = random_bytes(1234)
     cluster.user.registry().push_blob(name, later)
     cluster.stop()
@@ -149,18 +157,21 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     output = packhouse(cluster, "restore", store.url, *access(store))
     assert "reads their layers from the bucket" in output and "run `packhouse adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
-    assert "Users need new passwords" in output and "no passwords or keys" in output
-    cluster.up()  # reads the new database password
-    cluster.query("INSERT INTO account_password SELECT id, 'new-hash' FROM account")
     packhouse(cluster, "restore", store.url, "--yes")  # the dump lacks the new token of the administrator
-    cluster.up()
+    cluster.up()  # reads the new token and database password
     assert cluster.admin("GET", "admin/users").status_code == 200
-    assert cluster.query("SELECT DISTINCT secret FROM account_password") == [("new-hash",)]
-    assert "Secrets are encrypted" in packhouse(cluster, "secrets")
+    ok(requests.post(f"{api}/session", json={"login": cluster.user.login, "password": password},
+                     headers={"Sec-Fetch-Site": "same-origin"}, timeout=60), 201)
+    wait_for("the keeper has created no signing key", lambda: cluster.query(
+        "SELECT 1 FROM signing_key WHERE encrypted_seed <> ''"))
     registry = cluster.user.registry()
     assert (registry.pull_image(name, "v1"), registry.pull_image(name, "latest")) == (cluster.image, latest)
     configure(cluster, {"bucket.read_only": None})
     packhouse(cluster, "adopt")
+    count = len(receiver.got)
+    ok(cluster.admin("POST", f"admin/hooks/{hook}/pings"), 204)
+    headers, body = receiver.wait(count + 1)
+    assert headers["X-Hub-Signature-256"] == "sha256=" + hmac.new(b"hook-secret", body, "sha256").hexdigest()
     registry.push_image(name, "new", [random_bytes(1000)])
     assert len(later) in store.list("blobs/").values()
     with pytest.raises(Failed) as findings:

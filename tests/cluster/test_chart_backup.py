@@ -111,15 +111,9 @@ def test_encrypted_dump_needs_its_identity(backup):
     assert backup.dumps() == [name]
 
 
-def test_dump_for_the_bucket_has_no_credentials_and_keeps_existing_passwords(backup, user):
-    backup.cluster.query("INSERT INTO account_password SELECT id, 'hash' FROM account WHERE login = %s", user.login)
+def test_unencrypted_dump_for_the_bucket_is_reported(backup):
     name = backup(backup.source, "dump", TO_BUCKET="yes").split()[1]
-    assert "backup_unencrypted" in list_problems(backup.cluster)
-    backup(backup.scratch, "restore", f"{name}.redacted")
-    assert not backup.sql("SELECT 1 FROM account_password UNION ALL SELECT 1 FROM signing_key")
-    backup(backup.scratch, "restore", name)
-    backup(backup.scratch, "restore", f"{name}.redacted")
-    assert ("hash",) in backup.sql("SELECT secret FROM account_password")
+    assert backup.dumps() == [name] and "backup_unencrypted" in list_problems(backup.cluster)
 
 
 def test_preflight_rejects_an_image_of_another_major_version(cluster, tmp_path):

@@ -146,8 +146,7 @@ def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(store, pod)
     new, recent, old = (time.strftime("packhouse-%Y-%m-%dT%H%M%SZ.dump", time.gmtime(time.time() - days * 86400))
                         for days in (0, 6, 7))
     for name in (new, recent):
-        (pod.directory / name).write_text("with passwords")
-        (pod.directory / f"{name}.redacted").write_text(name)
+        (pod.directory / name).write_text(name)
     for name in (recent, old, f"{old}.age"):
         store.write(f"backups/{name}", b"earlier")
     before = set(store.list("backups/"))

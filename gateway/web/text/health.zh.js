@@ -39,7 +39,7 @@ const problemTexts = {
 	bucket_error: ["keeper 对存储桶的部分请求失败", "`packhouse bucket test` 可检查对存储桶的访问"],
 	bucket_backlog: ["有层在一个多小时前推送，但仍未进入存储桶", "首次复制期间属正常现象。如果存储桶没有报错，请提高 `bucket.tasks` 或 `bucket.rate`"],
 	backup_old: ["最近两天没有记录到数据库的备份或 WAL 归档", "请安排每晚备份（参见手册中的 backup.md）。其他工具的备份以及 Compose 的完整备份不会被记录"],
-	backup_unencrypted: ["存储桶中的备份未加密，因此会暴露元数据，且不包含密码和密钥", "请将 age 公钥传给 `packhouse backup --recipient`，或设置 chart 的 `backup.recipients` 值"],
+	backup_unencrypted: ["存储桶中的备份未加密，能读取存储桶的人可获得其中的元数据、密码哈希以及所含的密钥", "请将 age 公钥传给 `packhouse backup --recipient`，或设置 chart 的 `backup.recipients` 值"],
 	secrets_key_missing: ["有进程缺少解密机密所需的密钥", "请从其他主机或备份复制 `cluster.secrets_key_file`，参见手册 secrets.md"],
 	secrets_key_invalid: ["加密密钥文件中有无效的行", "请更正 `cluster.secrets_key_file`"],
 	secrets_unreadable: ["部分已存储的机密无法解密", "请恢复其密钥或重新输入；`packhouse secrets` 会列出这些机密"],
