@@ -7,14 +7,16 @@
 CREATE OR REPLACE FUNCTION creator_manages(p_creator bigint, p_namespace bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE creator_standing(p_creator) WHEN 2 THEN true WHEN 1 THEN namespace_owned(p_namespace, p_creator)
+	RETURN CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN true
+		WHEN :CREATOR_ACTIVE THEN namespace_owned(p_namespace, p_creator)
 		ELSE false END;
 END $$;
 
 -- An account's role on a package; admin for a site admin, and none if the account is not active.
 CREATE OR REPLACE FUNCTION creator_role(p_creator bigint, p package) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE creator_standing(p_creator) WHEN 2 THEN 3 WHEN 1 THEN person_role(p_creator, p) ELSE 0 END;
+	RETURN CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN :ROLE_ADMIN
+		WHEN :CREATOR_ACTIVE THEN person_role(p_creator, p) ELSE :ROLE_NONE END;
 END $$;
 
 -- The delegations of an organization or user, or (0) of the registry. `number` and `name` identify the underlying row.
@@ -24,7 +26,8 @@ CREATE OR REPLACE FUNCTION delegations_of(p_owner bigint)
 RETURNS TABLE (id text, kind text, number bigint, name text, creator_id bigint, subject text, detail text,
 	created_at timestamptz, expires_at timestamptz, state text)
 LANGUAGE sql STABLE AS $$
-	SELECT 'token-' || t.id, CASE t.kind WHEN 3 THEN 'workflow_token' ELSE 'codespace_token' END, t.id, '',
+	SELECT 'token-' || t.id, CASE t.kind WHEN :TOKEN_WORKFLOW THEN 'workflow_token' ELSE 'codespace_token' END,
+		t.id, '',
 		t.creator_id, r.name COLLATE "default", t.hint, t.created_at, t.expires_at,
 		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, r.id) THEN 'active' ELSE 'disabled' END
 	FROM repository r JOIN token t ON t.repository_id = r.id
@@ -36,14 +39,14 @@ LANGUAGE sql STABLE AS $$
 		CASE WHEN t.creator_id IS NULL OR creator_manages(t.creator_id, p_owner) THEN 'active'
 			ELSE 'inherited' END
 	FROM account a JOIN token t ON t.account_id = a.id
-	WHERE a.organization_id = p_owner AND t.kind = 2 AND t.revoked_at IS NULL
+	WHERE a.organization_id = p_owner AND t.kind = :TOKEN_ROBOT AND t.revoked_at IS NULL
 	AND coalesce(t.expires_at > now(), true)
 	UNION ALL
 	SELECT 'token-' || t.id, 'personal_token', t.id, '', t.creator_id, a.login COLLATE "default",
 		concat_ws(' ', t.hint, nullif(t.note, '')), t.created_at, t.expires_at,
 		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, NULL) THEN 'active' ELSE 'disabled' END
 	FROM token t JOIN account a ON a.id = t.account_id
-	WHERE p_owner = 0 AND t.kind = 1 AND t.revoked_at IS NULL AND t.creator_id <> t.account_id
+	WHERE p_owner = 0 AND t.kind = :TOKEN_PERSONAL AND t.revoked_at IS NULL AND t.creator_id <> t.account_id
 	AND coalesce(t.expires_at > now(), true)
 	UNION ALL
 	SELECT 'link-' || l.account_id, 'password_link', l.account_id, '', l.creator_id, a.login COLLATE "default", '',
@@ -60,21 +63,23 @@ LANGUAGE sql STABLE AS $$
 	UNION ALL
 	SELECT 'remote-' || r.id, 'remote', r.id, '', r.creator_id, r.url, remote_mode_name(r.mode), r.created_at, NULL,
 		CASE WHEN remote_permitted(r.creator_id, r.account_id, r.mode) THEN 'active' ELSE 'disabled' END
-	FROM remote r WHERE r.account_id = p_owner AND (r.active OR r.mode <> 1 OR r.password <> '')
+	FROM remote r WHERE r.account_id = p_owner AND (r.active OR r.mode <> :REMOTE_CACHE OR r.password <> '')
 	UNION ALL
 	SELECT 'alias-' || l.name COLLATE "default", 'alias', p.id, l.name COLLATE "default", l.creator_id,
 		l.name COLLATE "default", (SELECT a.login FROM account a WHERE a.id = p.namespace_id) || '/'
-			|| CASE WHEN p.namespace_id = p_owner OR p.visibility = 2 THEN p.name ELSE '*' END
+			|| CASE WHEN p.namespace_id = p_owner
+				OR p.visibility = :VISIBILITY_PUBLIC THEN p.name ELSE '*' END
 			COLLATE "default", l.created_at, NULL,
 		CASE WHEN NOT alias_active(l) THEN 'disabled'
-			WHEN l.creator_id IS NULL OR creator_role(l.creator_id, p) = 3 OR p.namespace_id <> p_owner
+			WHEN l.creator_id IS NULL OR creator_role(l.creator_id, p) = :ROLE_ADMIN
+			OR p.namespace_id <> p_owner
 			THEN 'active' ELSE 'inherited' END
 	FROM package_alias l JOIN package p ON p.id = l.package_id
 	WHERE l.namespace_id = p_owner AND NOT l.disabled AND p.deleted_at IS NULL
 	UNION ALL
 	SELECT concat_ws('-', 'hold', p.id, coalesce(h.creator_id, 0), h.cluster COLLATE "default"), 'hold', p.id,
 		h.cluster COLLATE "default", h.creator_id, p.name COLLATE "default", h.cluster COLLATE "default", NULL,
-		h.until, CASE WHEN h.creator_id IS NULL OR creator_role(h.creator_id, p) > 0 THEN 'active'
+		h.until, CASE WHEN h.creator_id IS NULL OR creator_role(h.creator_id, p) > :ROLE_NONE THEN 'active'
 			ELSE 'inherited' END
 	FROM package p CROSS JOIN LATERAL (SELECT l.cluster, l.creator_id, max(l.until) AS until FROM retention_hold l
 		WHERE l.package_id = p.id AND l.until > now() GROUP BY l.cluster, l.creator_id) h

@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sq
 		'events', h.events,
 		'config', jsonb_build_object('url', h.url, 'content_type', CASE WHEN h.form THEN 'form' ELSE 'json' END,
 			'insecure_ssl', CASE WHEN h.insecure THEN '1' ELSE '0' END,
-			'format', CASE h.format WHEN 2 THEN 'harbor' ELSE 'github' END)
+			'format', CASE h.format WHEN :HOOK_HARBOR THEN 'harbor' ELSE 'github' END)
 			|| CASE h.secret WHEN '' THEN '{}' ELSE '{"secret": "********"}'::jsonb END,
 		'created_at', hook_time(h.created_at), 'updated_at', hook_time(h.updated_at), 'url', url,
 		'ping_url', url || '/pings', 'deliveries_url', url || '/deliveries')

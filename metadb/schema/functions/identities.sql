@@ -82,24 +82,24 @@ DECLARE
 BEGIN
 	SELECT x.id INTO its_issuer FROM issuer x WHERE x.url = of_issuer FOR SHARE;
 	IF NOT FOUND THEN
-		status := 2;
+		status := :IDENTITY_NO_ISSUER;
 		RETURN;
 	END IF;
-	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = 1 AND a.deleted_at IS NULL FOR KEY SHARE;
+	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
-		status := 1;
+		status := :IDENTITY_NO_ACCOUNT;
 		RETURN;
 	END IF;
 	INSERT INTO account_identity AS n (issuer_id, subject, account_id)
 	VALUES (its_issuer, its_subject, owner)
 	ON CONFLICT (issuer_id, subject) DO NOTHING RETURNING n.id INTO identity_add.id;
 	IF identity_add.id IS NULL THEN
-		status := 3;
+		status := :IDENTITY_TAKEN;
 		RETURN;
 	END IF;
 	PERFORM record(who, 'user.identity_add', owner, NULL, jsonb_build_object('identity', identity_add.id,
 		'issuer', its_issuer, 'subject', its_subject));
-	status := 0;
+	status := :IDENTITY_ADDED;
 END $$;
 
 -- Returns false if the account has no such identity.
@@ -148,7 +148,8 @@ DECLARE
 	o account;
 	it bigint;
 BEGIN
-	SELECT * INTO o FROM account WHERE id = which AND kind = 2 AND deleted_at IS NULL FOR NO KEY UPDATE;
+	SELECT * INTO o FROM account
+	WHERE id = which AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	ELSIF NOT is_owner(who, which) THEN
@@ -205,7 +206,7 @@ CREATE OR REPLACE FUNCTION outside_name_add(who actor, owner bigint, outside tex
 	OUT id bigint)
 LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = 1 AND a.deleted_at IS NULL FOR KEY SHARE;
+	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		status := 1;
 		RETURN;
@@ -234,7 +235,7 @@ END $$;
 CREATE OR REPLACE FUNCTION outside_account_create(who actor, its_login text, outside text, its_email text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
-	made bigint := account_create(who, 1::smallint, its_login, its_email, NULL);
+	made bigint := account_create(who, :ACCOUNT_USER::smallint, its_login, its_email, NULL);
 BEGIN
 	IF made IS NOT NULL AND outside <> its_login THEN
 		PERFORM outside_name_note(who, made, outside);
@@ -258,11 +259,11 @@ BEGIN
 	IF how = 'email' AND address <> '' THEN
 		found := ARRAY(SELECT l.id FROM account_address d JOIN account l ON l.id = d.account_id
 			WHERE d.email = lower(address) AND lower(l.email) = d.email
-				AND l.kind = 1 AND l.deleted_at IS NULL
+				AND l.kind = :ACCOUNT_USER AND l.deleted_at IS NULL
 			LIMIT 2);
 	ELSIF how = 'subject' THEN
 		found := ARRAY(SELECT l.id FROM account l
-			WHERE l.login = subject_login AND l.kind = 1 AND l.deleted_at IS NULL);
+			WHERE l.login = subject_login AND l.kind = :ACCOUNT_USER AND l.deleted_at IS NULL);
 	END IF;
 	IF cardinality(found) <> 1 OR found IS NULL THEN	-- an address of several accounts matches none
 		RETURN;
@@ -298,7 +299,7 @@ BEGIN
 		SELECT s.verifies_email INTO verifies FROM issuer_sign_in s WHERE s.issuer_id = which;
 	END IF;
 	IF NOT FOUND THEN
-		status := 1;
+		status := :IDENTITY_ISSUER_ENDED;
 		RETURN;
 	END IF;
 	SELECT * INTO i FROM account_identity WHERE issuer_id = which AND subject = its_subject FOR NO KEY UPDATE;
@@ -310,7 +311,7 @@ BEGIN
 		m := identity_meant(which, subject_login, address);
 		i.account_id := m.other;
 		IF m.status = 7 THEN
-			status := 2;
+			status := :IDENTITY_UNKNOWN;
 			linked := m.how;
 			RETURN;
 		ELSIF m.status > 0 THEN
@@ -320,12 +321,12 @@ BEGIN
 		ELSIF m.other IS NOT NULL THEN
 			linked := m.how;
 		ELSIF its_login IS NULL THEN
-			status := 2;
+			status := :IDENTITY_UNKNOWN;
 			RETURN;
 		ELSE
-			i.account_id := account_create(who, 1::smallint, its_login, its_email, its_name);
+			i.account_id := account_create(who, :ACCOUNT_USER::smallint, its_login, its_email, its_name);
 			IF i.account_id IS NULL THEN
-				status := 3;
+				status := :IDENTITY_LOGIN_TAKEN;
 				login := its_login;
 				RETURN;
 			END IF;
@@ -343,7 +344,7 @@ BEGIN
 	UPDATE account_identity SET last_used_at = now() WHERE id = i.id;
 	SELECT a.login INTO login FROM account a WHERE a.id = i.account_id;
 	status := CASE WHEN session_make(who, i.account_id, i.id, its_hash, its_scopes, its_idle, its_life, login,
-		its_remote, its_agent) IS NULL THEN 4 ELSE 0 END;
+		its_remote, its_agent) IS NULL THEN :IDENTITY_SUSPENDED ELSE :IDENTITY_SIGNED_IN END;
 END $$;
 
 -- Stores a first sign-in that waits for confirmation, for the browser in which it took place.

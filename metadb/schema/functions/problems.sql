@@ -203,7 +203,7 @@ BEGIN
 		WHERE v.at IS NULL OR v.at < now() - v.max_age ORDER BY v.rank LIMIT 1) f
 	UNION ALL
 	SELECT 'scan_backlog', 'an image has been waiting for its scan since ' || scanner_time(min(due_at))
-	FROM scan_job WHERE priority <= 1 HAVING min(due_at) < now() - interval '30 minutes';
+	FROM scan_job WHERE priority <= :PRIORITY_PUSH HAVING min(due_at) < now() - interval '30 minutes';
 END $$;
 
 -- Returns {CODE: {count, details}}, with at most ten details for each code.

@@ -5,14 +5,14 @@
 CREATE OR REPLACE FUNCTION token_sso_authorize(who actor, which bigint, organization bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM 1 FROM token WHERE id = which AND account_id = who.account_id AND kind = 1
+	PERFORM 1 FROM token WHERE id = which AND account_id = who.account_id AND kind = :TOKEN_PERSONAL
 	AND revoked_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
 	-- Serializes with a change of the organization's issuer.
 	PERFORM 1 FROM organization_sso WHERE organization_id = organization FOR SHARE;
-	PERFORM 1 FROM token t WHERE t.id = who.token_id AND t.kind = 5 AND t.account_id = who.account_id
+	PERFORM 1 FROM token t WHERE t.id = who.token_id AND t.kind = :TOKEN_SESSION AND t.account_id = who.account_id
 	AND sso_proved(t.id, t.kind, organization);
 	IF NOT FOUND THEN
 		RETURN 2;
@@ -110,7 +110,8 @@ DECLARE
 	ends timestamptz;
 BEGIN
 	UPDATE token t SET elevated_until = now() + life FROM account a
-	WHERE t.id = who.token_id AND t.kind = 5 AND t.revoked_at IS NULL AND a.id = t.account_id AND a.site_admin
+	WHERE t.id = who.token_id AND t.kind = :TOKEN_SESSION AND t.revoked_at IS NULL
+		AND a.id = t.account_id AND a.site_admin
 	AND (lately IS NULL OR session_authenticated_at(t) > now() - lately)
 	RETURNING t.elevated_until INTO ends;
 	IF FOUND THEN
@@ -126,7 +127,7 @@ DECLARE
 	ended bigint;
 BEGIN
 	UPDATE token SET revoked_at = now()
-	WHERE account_id = p_account_id AND kind = 5 AND revoked_at IS NULL AND expires_at > now();
+	WHERE account_id = p_account_id AND kind = :TOKEN_SESSION AND revoked_at IS NULL AND expires_at > now();
 	GET DIAGNOSTICS ended = ROW_COUNT;
 	PERFORM record(who, 'user.sign_out_everywhere', p_account_id, NULL, jsonb_build_object('sessions', ended));
 END $$;
@@ -149,7 +150,7 @@ BEGIN
 		DELETE FROM password_setup WHERE creator_id = NEW.id;
 	END IF;
 	UPDATE token SET elevated_until = NULL, revoked_at = CASE WHEN NOT only_role THEN now() END
-	WHERE account_id = NEW.id AND kind = 5 AND revoked_at IS NULL;
+	WHERE account_id = NEW.id AND kind = :TOKEN_SESSION AND revoked_at IS NULL;
 	RETURN NULL;
 END $$;
 
@@ -173,7 +174,7 @@ BEGIN
 		END IF;
 		DELETE FROM password_setup WHERE account_id = owner;
 	END IF;
-	UPDATE token SET revoked_at = now() WHERE account_id = owner AND kind = 5 AND revoked_at IS NULL
+	UPDATE token SET revoked_at = now() WHERE account_id = owner AND kind = :TOKEN_SESSION AND revoked_at IS NULL
 	AND id IS DISTINCT FROM who.token_id;
 	who.account_id := coalesce(who.account_id, owner);
 	PERFORM record(who, 'user.password', owner, NULL, '{}');
@@ -186,9 +187,9 @@ RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	-- The link does not outlive the token that creates it. It may outlive a session.
 	expiry timestamptz := least(now() + life,
-		(SELECT t.expires_at FROM token t WHERE t.id = who.token_id AND t.kind <> 5));
+		(SELECT t.expires_at FROM token t WHERE t.id = who.token_id AND t.kind <> :TOKEN_SESSION));
 BEGIN
-	PERFORM 1 FROM account WHERE id = owner AND kind = 1 AND deleted_at IS NULL
+	PERFORM 1 FROM account WHERE id = owner AND kind = :ACCOUNT_USER AND deleted_at IS NULL
 	AND suspended_at IS NULL FOR SHARE;
 	IF NOT FOUND THEN
 		RETURN false;
@@ -208,19 +209,19 @@ DECLARE
 	old bigint[];
 	made bigint;
 BEGIN
-	PERFORM 1 FROM account WHERE id = owner AND kind = 1 AND deleted_at IS NULL
+	PERFORM 1 FROM account WHERE id = owner AND kind = :ACCOUNT_USER AND deleted_at IS NULL
 	AND suspended_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;
-	old := ARRAY(SELECT t.id FROM token t WHERE t.account_id = owner AND t.kind = 5
+	old := ARRAY(SELECT t.id FROM token t WHERE t.account_id = owner AND t.kind = :TOKEN_SESSION
 		AND coalesce(t.revoked_at, t.expires_at) < now() - interval '1 day' ORDER BY t.id LIMIT 20
 		FOR UPDATE SKIP LOCKED);
 	DELETE FROM session WHERE token_id = ANY (old);
 	DELETE FROM token_sso WHERE token_id = ANY (old);
 	DELETE FROM token WHERE id = ANY (old);
 	UPDATE token SET revoked_at = now() WHERE id IN (SELECT t.id FROM token t
-		WHERE t.account_id = owner AND t.kind = 5 AND t.revoked_at IS NULL AND t.expires_at > now()
+		WHERE t.account_id = owner AND t.kind = :TOKEN_SESSION AND t.revoked_at IS NULL AND t.expires_at > now()
 		ORDER BY t.id DESC OFFSET 99);
 	INSERT INTO token (account_id, kind, hash, hint, scopes, expires_at, last_used_at)
 	VALUES (owner, 5, its_hash, '', its_scopes, now() + least(its_idle, its_life), now())

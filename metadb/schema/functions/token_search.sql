@@ -12,7 +12,7 @@ DECLARE
 	-- A condition with a NULL value is itself NULL, so concat_ws() omits it.
 	walk text := concat_ws(' AND ',
 		CASE WHEN its_hint IS NOT NULL THEN 't.hint <> '''' AND t.hint = ' || quote_literal(its_hint)
-		WHEN of_kind IN (3, 4) THEN 't.kind IN (3, 4) AND t.revoked_at IS NULL'
+		WHEN of_kind IN (:TOKEN_WORKFLOW, :TOKEN_CODESPACE) THEN 't.kind IN (3, 4) AND t.revoked_at IS NULL'
 		ELSE 't.kind IN (1, 2) AND t.revoked_at IS NULL' END,
 		't.kind = ' || of_kind, 't.account_id = ' || of_account, 't.id < ' || past);
 	suspended text := '((SELECT a.suspended_at FROM account a WHERE a.id = t.account_id) IS NOT NULL'
@@ -53,7 +53,7 @@ CREATE OR REPLACE FUNCTION tokens_found(who actor, hashes bytea[]) RETURNS SETOF
 DECLARE
 	t token;
 BEGIN
-	FOR t IN SELECT * FROM token k WHERE k.hash = ANY (hashes) AND k.kind <> 5 AND k.revoked_at IS NULL
+	FOR t IN SELECT * FROM token k WHERE k.hash = ANY (hashes) AND k.kind <> :TOKEN_SESSION AND k.revoked_at IS NULL
 		ORDER BY k.id FOR NO KEY UPDATE
 	LOOP
 		UPDATE token SET revoked_at = now() WHERE id = t.id;

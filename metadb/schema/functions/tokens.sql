@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION token_create(who actor, owner bigint, of_kind smallin
 	its_hint text, its_scopes integer, its_note text, ends timestamptz, OUT id bigint, OUT created_at timestamptz)
 LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = 1 AND a.deleted_at IS NULL
+	PERFORM 1 FROM account a WHERE a.id = owner AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL
 	AND a.suspended_at IS NULL;
 	IF NOT FOUND THEN
 		RETURN;
@@ -119,30 +119,32 @@ DECLARE
 	namespaces bigint[];
 BEGIN
 	PERFORM 1 FROM account a WHERE a.id = owner AND a.deleted_at IS NULL AND a.suspended_at IS NULL
-	AND CASE of_kind WHEN 2 THEN a.kind = 3 WHEN 3 THEN true WHEN 4 THEN true ELSE a.kind = 1 END;
+	AND CASE of_kind WHEN :TOKEN_ROBOT THEN a.kind = :ACCOUNT_ROBOT WHEN :TOKEN_WORKFLOW THEN true
+	WHEN :TOKEN_CODESPACE THEN true ELSE a.kind = :ACCOUNT_USER END;
 	IF NOT FOUND THEN
-		status := 1;
+		status := :TOKEN_NO_ACCOUNT;
 		RETURN;
 	END IF;
 	IF its_scopes & ~bounds.scopes <> 0 THEN
-		status := 2;
+		status := :TOKEN_BEYOND_SCOPES;
 		RETURN;
 	END IF;
 	-- Serializes with a revocation of the creating token.
 	SELECT * INTO maker FROM token t WHERE t.id = who.token_id FOR SHARE;
 	IF maker.revoked_at IS NOT NULL OR maker.expires_at <= now() THEN
-		status := 7;
+		status := :TOKEN_MAKER_INVALID;
 		RETURN;
 	END IF;
 	IF bounds.lifetime AND maker.expires_at < coalesce(ends, 'infinity') THEN
-		status := 3;
+		status := :TOKEN_BEYOND_LIFETIME;
 		RETURN;
 	END IF;
 	SELECT coalesce(array_agg(a.id ORDER BY w.ord), '{}') INTO namespaces
 	FROM unnest(logins) WITH ORDINALITY AS w(login, ord)
-	JOIN account a ON a.login = w.login AND a.deleted_at IS NULL AND a.kind IN (1, 2);
+	JOIN account a ON a.login = w.login AND a.deleted_at IS NULL
+		AND a.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION);
 	IF cardinality(namespaces) <> cardinality(logins) THEN
-		status := 5;
+		status := :TOKEN_NO_NAMESPACE;
 		RETURN;
 	END IF;
 	IF bounds.limits AND maker.limited AND cardinality(namespaces) = 0 THEN
@@ -150,18 +152,19 @@ BEGIN
 		FROM token_limit l WHERE l.token_id = maker.id;
 	END IF;
 	IF bounds.limits AND NOT token_covers(maker.id, namespaces, names) THEN
-		status := 4;
+		status := :TOKEN_BEYOND_LIMITS;
 		RETURN;
 	END IF;
 	IF token_count(owner, of_kind, of_repository, most) >= most THEN
-		status := 6;
+		status := :TOKEN_TOO_MANY;
 		RETURN;
 	END IF;
 	-- A site admin who issued a user's token may have kept it, so derived tokens depend on that admin too.
 	INSERT INTO token (account_id, kind, repository_id, hash, hint, scopes, note, expires_at, limited, creator_id)
 	VALUES (owner, of_kind, of_repository, its_hash, its_hint, its_scopes, coalesce(its_note, ''),
 		ends, cardinality(namespaces) > 0,
-		coalesce(CASE WHEN of_kind = 1 AND owner = who.account_id THEN maker.creator_id END, who.account_id))
+		coalesce(CASE WHEN of_kind = :TOKEN_PERSONAL AND owner = who.account_id THEN maker.creator_id END,
+			who.account_id))
 	RETURNING token.id, token.created_at INTO id, created_at;
 	INSERT INTO token_limit (token_id, namespace_id, name)
 	SELECT DISTINCT token_make.id, w.namespace_id, w.name
@@ -170,7 +173,7 @@ BEGIN
 		'token', id, 'account', owner, 'kind', of_kind, 'scopes', its_scopes,
 		'repository', of_repository, 'note', its_note, 'token_last_eight', its_hint,
 		'limits', cardinality(coalesce(namespaces, '{}'))) || more);
-	status := 0;
+	status := :TOKEN_MADE;
 END $$;
 
 -- token_issue() in exchange for an issuer's token. The audit log keeps its claims about the job. status 8: the issuer
@@ -183,7 +186,7 @@ LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM 1 FROM issuer i WHERE i.id = of_issuer AND i.enabled FOR SHARE;
 	IF NOT FOUND THEN
-		status := 8;
+		status := :TOKEN_NO_ISSUER;
 		RETURN;
 	END IF;
 	SELECT m.status, m.id, m.created_at INTO status, id, created_at
