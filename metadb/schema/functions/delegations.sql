@@ -108,8 +108,8 @@ BEGIN
 	total := cardinality(ids);
 	ids := ids[least(p_offset, total) + 1 : least(p_offset + p_limit, total)];
 	SELECT coalesce(jsonb_agg(jsonb_build_object('id', d.id, 'kind', d.kind, 'state', d.state, 'subject', d.subject,
-			'detail', d.detail, 'created_at', hook_time(d.created_at),
-			'expires_at', hook_time(d.expires_at),
+			'detail', d.detail, 'created_at', rfc3339(d.created_at),
+			'expires_at', rfc3339(d.expires_at),
 			'creator', (SELECT jsonb_build_object('id', a.id, 'login', a.login) FROM account a
 				WHERE a.id = d.creator_id)) ORDER BY array_position(ids, d.id)), '[]')
 	INTO page FROM delegations_of(p_owner) d WHERE d.id = ANY (ids);

@@ -10,7 +10,7 @@ CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sq
 			'insecure_ssl', CASE WHEN h.insecure THEN '1' ELSE '0' END,
 			'format', CASE h.format WHEN :HOOK_HARBOR THEN 'harbor' ELSE 'github' END)
 			|| CASE h.secret WHEN '' THEN '{}' ELSE '{"secret": "********"}'::jsonb END,
-		'created_at', hook_time(h.created_at), 'updated_at', hook_time(h.updated_at), 'url', url,
+		'created_at', rfc3339(h.created_at), 'updated_at', rfc3339(h.updated_at), 'url', url,
 		'ping_url', url || '/pings', 'deliveries_url', url || '/deliveries')
 $$;
 
@@ -116,13 +116,13 @@ $$;
 -- Formats a delivery as GitHub does. `whole` adds the request and the response.
 CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('id', d.id, 'guid', d.guid,
-		'delivered_at', hook_time(coalesce(d.sent_at, d.created_at)),
+		'delivered_at', rfc3339(coalesce(d.sent_at, d.created_at)),
 		'redelivery', d.redelivery, 'duration', round(coalesce(d.duration_ms, 0) / 1000.0, 3),
 		'status', CASE WHEN d.status IS NULL THEN 'pending' WHEN d.status BETWEEN 200 AND 299 THEN 'OK'
 			WHEN d.status = 0 THEN 'failed to connect' ELSE 'Invalid HTTP Response: ' || d.status END,
 		'status_code', coalesce(d.status, 0), 'event', d.event, 'action', d.action, 'installation_id', NULL,
 		'repository_id', NULL, 'throttled_at', NULL, 'attempts', d.tries,
-		'next_attempt_at', hook_time(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer END)
+		'next_attempt_at', rfc3339(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer END)
 	|| hook_delivery_subject(d.payload::jsonb)
 	|| CASE WHEN whole THEN jsonb_build_object('url', (SELECT split_part(h.url, '?', 1) FROM hook h
 			WHERE h.id = d.hook_id),

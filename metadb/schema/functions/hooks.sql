@@ -83,10 +83,6 @@ BEGIN
 		WHERE a.id = p_id AND a.kind = :ACCOUNT_ORGANIZATION), '{}');
 END $$;
 
-CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
-	SELECT to_char(moment AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
-$$;
-
 -- Describes a manifest's config and layers in GitHub's format. They are empty for an index or a large manifest.
 CREATE OR REPLACE FUNCTION hook_manifest(m manifest, uri text) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -135,14 +131,14 @@ BEGIN
 			owner.login, replace(p.name, '/', '%2F'));
 	RETURN jsonb_build_object('id', p.id, 'name', p.name, 'namespace', owner.login, 'description', p.description,
 		'ecosystem', 'CONTAINER', 'package_type', 'CONTAINER', 'html_url', page,
-		'created_at', hook_time(p.created_at), 'updated_at', hook_time(r.at),
+		'created_at', rfc3339(p.created_at), 'updated_at', rfc3339(r.at),
 		'owner', hook_user(h.origin, p.namespace_id),
 		'package_version', jsonb_build_object('id', m.id, 'version', name, 'name', name, 'summary', '',
 			'description', coalesce(m.labels ->> 'org.opencontainers.image.description', ''),
 			'manifest', '', 'html_url', page, 'target_commitish',
 			coalesce(m.labels ->> 'org.opencontainers.image.version', ''), 'target_oid',
 			coalesce(m.labels ->> 'org.opencontainers.image.revision', ''),
-			'created_at', hook_time(m.created_at), 'updated_at', hook_time(r.at),
+			'created_at', rfc3339(m.created_at), 'updated_at', rfc3339(r.at),
 			'metadata', '[]'::jsonb, 'package_files', '[]'::jsonb, 'package_url', pull,
 			'installation_command', 'docker pull ' || pull,
 			'author', hook_user(h.origin, coalesce(r.actor_id, p.namespace_id)),
@@ -175,7 +171,7 @@ BEGIN
 		'owner', hook_user(origin, r.owner_id), 'description', nullif(r.description, ''),
 		'homepage', nullif(r.homepage, ''), 'url', url, 'html_url', page, 'source_url', nullif(r.url, ''),
 		'clone_url', source, 'git_url', source, 'ssh_url', source, 'svn_url', page,
-		'created_at', hook_time(r.created_at), 'updated_at', hook_time(r.updated_at))
+		'created_at', rfc3339(r.created_at), 'updated_at', rfc3339(r.updated_at))
 	|| '{"fork": false, "archived": false, "disabled": false, "pushed_at": null, "language": null, "license": null,
 		"mirror_url": null, "size": 0, "forks": 0, "forks_count": 0, "open_issues": 0, "open_issues_count": 0,
 		"watchers": 0, "watchers_count": 0, "stargazers_count": 0, "network_count": 0, "subscribers_count": 0,
@@ -429,7 +425,7 @@ BEGIN
 	word := CASE WHEN r.action LIKE '%.quota_warned' THEN 'quota'
 		WHEN r.action = 'package.vulnerable' THEN 'vulnerability' ELSE 'package_change' END;
 	IF r.action <> 'manifest.push' AND h.events && ARRAY['*', word] THEN
-		PERFORM hook_tell(h, r, word, r.action, jsonb_build_object('created_at', hook_time(r.at),
+		PERFORM hook_tell(h, r, word, r.action, jsonb_build_object('created_at', rfc3339(r.at),
 			'package', (SELECT jsonb_build_object('id', p.id, 'name', p.name, 'namespace', a.login)
 				FROM package p JOIN account a ON a.id = p.namespace_id WHERE p.id = r.package_id),
 			'data', r.detail));

@@ -201,7 +201,7 @@ BEGIN
 			'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = m.id AND NOT t.aside
 				ORDER BY t.name LIMIT 100),
 			'platforms', report_platforms(p_images),
-			'last_pulled_at', hook_time((versions_used(p_tree)).pulled),
+			'last_pulled_at', rfc3339((versions_used(p_tree)).pulled),
 			'running', CASE WHEN p_has_role THEN version_clusters(m.id) END)
 		FROM manifest m
 		CROSS JOIN LATERAL (SELECT l.name, l.namespace_id FROM package l WHERE l.id = m.package_id LIMIT 1) p

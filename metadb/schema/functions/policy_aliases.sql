@@ -110,7 +110,7 @@ BEGIN
 		CONTINUE WHEN manifest_class(m) = 'attachment';
 		SELECT jsonb_build_object('state', (array_agg(v.effect))[1], 'violations', jsonb_agg(
 			jsonb_build_object('policy', 'owner', 'rule', v.rule, 'message', v.message,
-				'from', hook_time(v.begins), 'upgrade_grace', v.upgrade)))
+				'from', rfc3339(v.begins), 'upgrade_grace', v.upgrade)))
 		INTO verdict FROM alias_violations(a, m.id) v HAVING count(*) > 0;
 		CONTINUE WHEN verdict IS NULL;
 		matches := matches || (jsonb_build_object('policy', verdict) || inventory_match(m.id,

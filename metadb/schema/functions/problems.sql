@@ -83,7 +83,7 @@ BEGIN
 	FROM (SELECT count(*) AS daemons, count(DISTINCT nullif(filesystem, 0)) + count(*) FILTER (WHERE filesystem = 0)
 		AS disks FROM disk WHERE state IN (:NODE_ACTIVE, :NODE_DRAINING)) d WHERE disks < least(copies, daemons)
 	UNION ALL
-	SELECT 'rebalancing_paused', 'rebalancing is paused until ' || scanner_time(moves_paused_until)
+	SELECT 'rebalancing_paused', 'rebalancing is paused until ' || rfc3339(moves_paused_until)
 	FROM cluster WHERE moves_paused_until > now()
 	UNION ALL
 	-- A write does not wait for its slowest replica, so recent entries are normal.
@@ -194,7 +194,7 @@ BEGIN
 	END IF;
 	RETURN QUERY SELECT CASE WHEN s.created_at > now() - interval '1 hour' AND f.at IS NULL THEN 'scanner_starting'
 			ELSE f.code END,
-		format('the scanner %s has %s', s.name, coalesce(f.since || scanner_time(f.at), f.never))
+		format('the scanner %s has %s', s.name, coalesce(f.since || rfc3339(f.at), f.never))
 	FROM scanner s CROSS JOIN LATERAL (SELECT * FROM (VALUES
 		(1, 'scanner_silent', s.seen_at, p_lease, 'been silent since ', 'not connected yet'),
 		(2, 'scanner_database_stale', s.database_built_at, p_stale, 'a stale vulnerability database, built at ',
@@ -202,7 +202,7 @@ BEGIN
 		v (rank, code, at, max_age, since, never)
 		WHERE v.at IS NULL OR v.at < now() - v.max_age ORDER BY v.rank LIMIT 1) f
 	UNION ALL
-	SELECT 'scan_backlog', 'an image has been waiting for its scan since ' || scanner_time(min(due_at))
+	SELECT 'scan_backlog', 'an image has been waiting for its scan since ' || rfc3339(min(due_at))
 	FROM scan_job WHERE priority <= :PRIORITY_PUSH HAVING min(due_at) < now() - interval '30 minutes';
 END $$;
 

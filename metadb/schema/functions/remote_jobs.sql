@@ -40,9 +40,9 @@ BEGIN
 		AND (j.name <> '' OR remote_job_state(j) <> 'done'))
 	SELECT (SELECT count(*) FROM matches), coalesce(jsonb_agg(jsonb_build_object(
 		'name', coalesce(nullif(j.name, ''), '*'), 'state', j.state, 'message', j.message,
-		'succeeded_at', hook_time(j.succeeded_at),
+		'succeeded_at', rfc3339(j.succeeded_at),
 		'next_at', CASE WHEN j.state <> 'running' AND j.due_at IS NOT NULL
-			THEN hook_time(greatest(j.due_at, now())) END,
+			THEN rfc3339(greatest(j.due_at, now())) END,
 		'copied_tags', j.copied_tags, 'copied_size', j.copied_size,
 		'has_tags', EXISTS (SELECT FROM rule_tag t JOIN remote r ON r.id = t.remote_id
 			WHERE t.remote_id = p_remote_id AND t.name = j.name AND NOT t.unlisted

@@ -112,10 +112,10 @@ BEGIN
 			FROM account a WHERE a.id = r.account_id),
 		'creator', (SELECT jsonb_build_object('id', a.id, 'login', a.login) FROM account a
 			WHERE a.id = r.creator_id),
-		'created_at', hook_time(r.created_at), 'updated_at', hook_time(r.updated_at),
+		'created_at', rfc3339(r.created_at), 'updated_at', rfc3339(r.updated_at),
 		'status', jsonb_build_object('state', remote_state_name(r.state), 'message', r.message,
-			'succeeded_at', hook_time(r.succeeded_at),
-			'rests_until', CASE WHEN r.rests_until > now() THEN hook_time(r.rests_until) END,
+			'succeeded_at', rfc3339(r.succeeded_at),
+			'rests_until', CASE WHEN r.rests_until > now() THEN rfc3339(r.rests_until) END,
 			'rate_limit_remaining', r.rate_limit_remaining,
 			'quota_full', r.mode = :REMOTE_CACHE AND cache_quota_full(r.account_id))
 			|| to_jsonb(remote_job_counts(r.id)))

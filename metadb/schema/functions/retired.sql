@@ -224,3 +224,11 @@ RETURNS smallint LANGUAGE sql AS $$
 	SELECT kept_set(repository_update(who, which, new_name, new_visibility, new_description, new_homepage, new_url,
 		new_source, new_readme), 3::smallint, which, fields)
 $$;
+
+CREATE OR REPLACE FUNCTION scanner_time(p_time timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT rfc3339(p_time)
+$$;
+
+CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT rfc3339(moment)
+$$;

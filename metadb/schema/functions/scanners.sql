@@ -91,10 +91,6 @@ BEGIN
 	END IF;
 END $$;
 
-CREATE OR REPLACE FUNCTION scanner_time(p_time timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
-	SELECT to_char(p_time AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
-$$;
-
 -- The owners or packages of up to 20 policies.
 CREATE OR REPLACE FUNCTION policies_needing_scanner() RETURNS SETOF text LANGUAGE sql STABLE AS $$
 	SELECT a.login || coalesce('/' || p.name, '') FROM policy y
@@ -110,9 +106,9 @@ DECLARE
 BEGIN
 	RETURN json_build_object(
 		'scanners', (SELECT coalesce(json_agg(json_build_object('id', s.id, 'name', s.name,
-				'created_at', scanner_time(s.created_at), 'seen_at', scanner_time(s.seen_at),
+				'created_at', rfc3339(s.created_at), 'seen_at', rfc3339(s.seen_at),
 				'silent', coalesce(s.seen_at < now() - p_lease, true),
-				'database_built_at', scanner_time(s.database_built_at),
+				'database_built_at', rfc3339(s.database_built_at),
 				'stale', coalesce(s.database_built_at < now() - p_stale, true), 'programs', s.programs,
 				'jobs', (SELECT count(*) FROM scan_job j
 					WHERE j.lease IS NOT NULL AND j.scanner_id = s.id))
@@ -128,6 +124,6 @@ BEGIN
 			FROM scan_job),
 		'required_by', (SELECT coalesce(json_agg(name ORDER BY name COLLATE "C"), '[]')
 			FROM policies_needing_scanner() name),
-		'database_built_at', scanner_time(newest),
+		'database_built_at', rfc3339(newest),
 		'stale', EXISTS (SELECT FROM scanner) AND coalesce(newest < now() - p_stale, true));
 END $$;

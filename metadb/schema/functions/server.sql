@@ -351,3 +351,8 @@ BEGIN
 			UNION ALL SELECT btrim(regexp_replace(a, ':[0-9]+$', ''), '[]')
 			FROM node n, unnest(ARRAY[n.control, n.bulk]) a WHERE n.retired_at IS NULL) l(address));
 END $$;
+
+-- A time as responses and messages show it.
+CREATE OR REPLACE FUNCTION rfc3339(p_time timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT to_char(p_time AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')
+$$;

@@ -153,8 +153,8 @@ BEGIN
 	END IF;
 	SELECT jsonb_build_object('state', v.state, 'error', coalesce(min(s.error) FILTER (WHERE s.state = v.state),
 			CASE v.state WHEN 'failed' THEN 'the index is too large; see the reports of its images' END),
-		'scanned_at', hook_time(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
-		'database_built_at', hook_time(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
+		'scanned_at', rfc3339(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
+		'database_built_at', rfc3339(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
 		'components', cardinality(ids)) || coverage_report(p_manifest_id, v.images)
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
@@ -287,7 +287,7 @@ BEGIN
 					os -> 'versionID', 'syft:distro:idLike:0', os #> '{idLike,0}'))))::json;
 	END IF;
 	body := json_build_object('bomFormat', 'CycloneDX', 'specVersion', '1.6', 'version', 1,
-		'metadata', json_build_object('timestamp', hook_time(s.scanned_at),
+		'metadata', json_build_object('timestamp', rfc3339(s.scanned_at),
 			'tools', '{"components": [{"type": "application", "name": "Packhouse"}]}'::json,
 			'component', json_build_object('type', 'container', 'bom-ref', 'image', 'name', m.name,
 				'version', m.digest)),

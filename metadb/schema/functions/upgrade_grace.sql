@@ -42,7 +42,7 @@ $$;
 CREATE OR REPLACE FUNCTION upgrade_grace_report(p_account_id bigint, p_package_id bigint)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN jsonb_build_object('until', (SELECT hook_time(upgrade_grace_end(y)) FROM policy y
+	RETURN jsonb_build_object('until', (SELECT rfc3339(upgrade_grace_end(y)) FROM policy y
 		WHERE (y.account_id = CASE WHEN p_package_id IS NULL THEN p_account_id END
 			OR y.package_id = p_package_id) AND upgrade_grace_active(y)));
 END $$;
