@@ -169,6 +169,7 @@ def test_site_admins_change_disks(cluster, user):
     assert ok(cluster.admin("GET", disk), 200).json()["weight"] == 100
     changed = ok(cluster.admin("PATCH", disk, {"weight": 50, "host": "rack-7"}), 200).json()
     assert changed["weight"] == 50 and changed["host"] == "rack-7" and changed["state"] == "active"
+    assert ok(cluster.admin("PATCH", disk, {"weight": 0}), 200).json()["weight"] == 50
     changed = ok(cluster.admin("PATCH", disk, {"weight": 100, "host": ""}), 200).json()
     assert changed["weight"] == 100 and changed["host"] == ""
     noted = ok(cluster.admin("GET", "admin/audit-log?phrase=action:node.set"), 200).json()
