@@ -52,7 +52,7 @@ packhouse_library(packhouse_requests
 packhouse_program(packhouse-gateway
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
 	conn_limit.c bad_copy_reports.c route_table.c
-	api/changes.c api/kept.c api/object.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
+	api/changes.c api/kept.c api/object.c api/owner.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
 	api/accounts/account.c api/accounts/account_json.c api/accounts/account_list.c api/accounts/avatar.c
 	api/accounts/invitation.c api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
 	api/contents/config.c api/contents/contents.c api/contents/files.c api/contents/tag_history.c
@@ -65,8 +65,8 @@ packhouse_program(packhouse-gateway
 	api/packages/viewer.c
 	api/repositories/collaborator.c api/repositories/readme.c api/repositories/repository.c
 	api/repositories/repository_list.c
-	api/retention/hold.c api/retention/owner.c api/retention/preview.c api/retention/quota.c api/retention/retention.c
-	api/retention/scope.c
+	api/retention/document.c api/retention/hold.c api/retention/preview.c api/retention/quota.c
+	api/retention/retention.c api/retention/scope.c
 	api/scanner/job.c api/scanner/result.c api/scanner/scanner.c
 	api/trust/inventory.c api/trust/policy.c api/trust/policy_document.c api/trust/report.c api/trust/signer.c
 	api/teams/team.c api/teams/team_change.c api/teams/team_member.c api/teams/team_package.c api/teams/team_repository.c

@@ -5,6 +5,7 @@
 
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/changes.h"
+#include "gateway/api/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -13,29 +14,6 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_changes.h"
 #include "metadb/registry/lookups.h"
-
-int await_api_account(struct request *rq, const char *param, enum account_kind kind,
-		      struct account *out)
-{
-	const char *login = request_param(rq, param);
-	int rc;
-
-	rc = await_account_by_login(rq->worker->metadb, rq->arena,
-				    login_fold(rq->arena, login, strlen(login)), out);
-	if (rc == ERR_NOT_FOUND || (rc == 0 && kind != 0 && out->kind != kind))
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up an account") : 0;
-}
-
-int await_api_self(struct request *rq, struct account *out)
-{
-	int rc =
-		await_account_by_id(rq->worker->metadb, rq->arena, rq->caller->account_id, out);
-
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up the caller") : 0;
-}
 
 static int await_reply_profile(struct request *rq, const struct account *a, bool private)
 {

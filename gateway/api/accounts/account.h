@@ -1,4 +1,4 @@
-/* Finding the accounts that requests name, for all handlers of /api/v3. */
+/* Validates the login of a new or renamed account. */
 #pragma once
 
 #include <jansson.h>
@@ -12,12 +12,3 @@
  */
 const char *api_account_login(struct request *rq, const json_t *body, const char *resource,
 			      int *status);
-
-/* The caller's account: 0, or the status of an error answer. */
-int await_api_self(struct request *rq, struct account *out) MUST_CHECK;
-/*
- * The account that a path parameter names; kind 0: any kind. 0, or the status of an error
- * answer (404).
- */
-int await_api_account(struct request *rq, const char *param, enum account_kind kind,
-		      struct account *out) MUST_CHECK;

@@ -1,9 +1,9 @@
 /* Lists of accounts: users, organizations, members of organizations. */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/accounts/org.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"

@@ -6,9 +6,9 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/accounts/org.h"
+#include "gateway/api/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"

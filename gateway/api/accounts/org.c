@@ -13,9 +13,9 @@
 
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/changes.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/query.h"
 #include "gateway/api/viewer.h"
 #include "gateway/auth/auth.h"

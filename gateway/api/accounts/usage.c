@@ -4,7 +4,7 @@
  */
 #include "gateway/api/accounts/usage.h"
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"

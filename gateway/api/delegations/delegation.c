@@ -4,16 +4,15 @@
  */
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
-#include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/delegations.h"
-#include "metadb/retention/stored.h"
 
 #define RESOURCE "Delegation"
 
@@ -41,7 +40,7 @@ int api_delegation_list(struct request *rq)
 	struct delegation_query q;
 	struct retention_owner of;
 	struct api_page page;
-	int rc, status = await_api_retention_owner(rq, &of);
+	int rc, status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
@@ -92,7 +91,7 @@ static int await_change_delegations(struct request *rq, bool revoke)
 	struct retention_owner of;
 	json_t *body = NULL, *list;
 	size_t count;
-	int rc, status = await_api_retention_owner(rq, &of);
+	int rc, status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);

@@ -5,14 +5,13 @@
 #include <string.h>
 
 #include "gateway/api/object.h"
-#include "gateway/api/retention/owner.h"
+#include "gateway/api/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/hooks/hooks.h"
-#include "metadb/retention/stored.h"
 #include "proto/json/json_arena.h"
 
 #define URL_MAX	   2048
@@ -46,7 +45,7 @@ static const char *hook_list_url(struct request *rq)
 static int await_find_owner(struct request *rq, struct subject *s)
 {
 	struct retention_owner of;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	*s = (struct subject){.at = {of.account_id, of.package_id}, .base = hook_list_url(rq)};
 	return status;

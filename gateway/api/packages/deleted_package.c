@@ -4,7 +4,7 @@
  *
  * Several may have had the same name, so these name them by id.
  */
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
 #include "gateway/api/packages/settings.h"

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
 #include "gateway/api/packages/package_query.h"

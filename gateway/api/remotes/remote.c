@@ -1,9 +1,9 @@
 /* Handlers of …/remotes for an organization and a user: caches and replication rules. */
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/remotes/fields.h"
-#include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -11,7 +11,6 @@
 #include "gateway/request/worker.h"
 #include "gateway/upstream/upstream.h"
 #include "metadb/remotes/jobs.h"
-#include "metadb/retention/stored.h"
 #include "proto/json/json_arena.h"
 
 static int reply_lookup_failure(struct request *rq, int rc)
@@ -26,7 +25,7 @@ static int await_find_remote(struct request *rq, struct remote *out)
 {
 	struct retention_owner owner;
 	int64_t id = 0;
-	int rc, status = await_api_retention_owner(rq, &owner);
+	int rc, status = await_api_owner(rq, &owner);
 
 	*out = (struct remote){0};
 	if (status != 0)
@@ -53,7 +52,7 @@ int api_remote_list(struct request *rq)
 	struct retention_owner owner;
 	struct remote_page found;
 	struct api_page page;
-	int rc, status = await_api_retention_owner(rq, &owner);
+	int rc, status = await_api_owner(rq, &owner);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
@@ -122,7 +121,7 @@ int api_remote_create(struct request *rq)
 	struct remote_change change = {0};
 	struct retention_owner owner;
 	struct slice path, query;
-	int status = await_api_retention_owner(rq, &owner);
+	int status = await_api_owner(rq, &owner);
 
 	change.account_id = owner.account_id;
 	if (status == 0)

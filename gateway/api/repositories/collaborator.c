@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/repositories/repository.h"
 #include "gateway/auth/auth.h"

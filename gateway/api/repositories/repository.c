@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/changes.h"
 #include "gateway/api/kept.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/urls.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"

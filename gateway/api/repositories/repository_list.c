@@ -1,7 +1,7 @@
 /* Lists of repositories: those of an owner, and those on which the caller has a role. */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/repositories/repository.h"

@@ -9,8 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/version.h"
-#include "gateway/api/retention/owner.h"
+#include "gateway/api/retention/document.h"
 #include "gateway/api/slots.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -235,7 +236,7 @@ int api_retention_preview(struct request *rq)
 {
 	struct preview p = {.minimum_age = -1};
 	json_t *body;
-	int status = await_api_retention_owner(rq, &p.of);
+	int status = await_api_owner(rq, &p.of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);

@@ -1,10 +1,10 @@
 /*
  * Handlers of …/quota, which read and set the quota of a package, an organization or a user.
  */
+#include "gateway/api/owner.h"
 #include "gateway/request/handlers.h"
 #include "metadb/registry/quotas.h"
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"

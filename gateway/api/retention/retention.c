@@ -4,8 +4,9 @@
  */
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/settings.h"
-#include "gateway/api/retention/owner.h"
+#include "gateway/api/retention/document.h"
 #include "gateway/api/retention/scope.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -60,7 +61,7 @@ int api_retention_put(struct request *rq)
 	struct retention_rules rules;
 	const char *field, *words, *base = NULL;
 	json_t *body;
-	int rc, status = await_api_retention_owner(rq, &of);
+	int rc, status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
@@ -94,7 +95,7 @@ int api_retention_put(struct request *rq)
 int api_retention_get(struct request *rq)
 {
 	struct retention_owner of;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	return status != 0 ? status : await_reply_rules(rq, &of);
 }

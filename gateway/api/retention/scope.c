@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "gateway/api/retention/owner.h"
+#include "gateway/api/retention/document.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"

@@ -8,6 +8,7 @@
 
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/site/audit_phrase.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"

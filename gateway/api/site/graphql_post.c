@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/site/graphql.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"

@@ -7,6 +7,7 @@
  */
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"

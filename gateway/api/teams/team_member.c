@@ -5,9 +5,9 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
 #include "gateway/api/accounts/org.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/teams/team.h"
 #include "gateway/request/handlers.h"

@@ -7,7 +7,7 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"

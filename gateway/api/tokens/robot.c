@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/object.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/accounts/account.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/tokens/password_work.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"

@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/org.h"
+#include "gateway/api/owner.h"
 #include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
-#include "gateway/api/retention/owner.h"
 #include "gateway/api/slots.h"
 #include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
@@ -19,7 +19,6 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
-#include "metadb/retention/stored.h"
 #include "metadb/trust/policies.h"
 #include "metadb/trust/reports.h"
 #include "proto/compute/compute.h"
@@ -261,7 +260,7 @@ static void reply_page(void *arg)
 static int await_scope(struct request *rq, const json_t *search, struct inventory_query *q)
 {
 	struct retention_owner owner;
-	int status = await_api_retention_owner(rq, &owner);
+	int status = await_api_owner(rq, &owner);
 
 	q->namespace_id = owner.account_id;
 	q->package_id = owner.package_id;

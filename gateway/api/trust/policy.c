@@ -2,8 +2,8 @@
  */
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/packages/settings.h"
-#include "gateway/api/retention/owner.h"
 #include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -56,7 +56,7 @@ static int await_replace(struct request *rq, const struct retention_owner *of,
 int api_policy_get(struct request *rq)
 {
 	struct retention_owner of;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	return status != 0 ? status : await_reply_policy(rq, &of);
 }
@@ -67,7 +67,7 @@ int api_policy_put(struct request *rq)
 	struct policy_fault fault;
 	const char *document;
 	json_t *body;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
@@ -82,7 +82,7 @@ int api_policy_put(struct request *rq)
 int api_policy_delete(struct request *rq)
 {
 	struct retention_owner of;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = await_replace(rq, &of, NULL);
@@ -93,7 +93,7 @@ int api_policy_grace_get(struct request *rq)
 {
 	struct retention_owner of;
 	const char *text;
-	int rc, status = await_api_retention_owner(rq, &of);
+	int rc, status = await_api_owner(rq, &of);
 
 	if (status != 0)
 		return status;
@@ -107,7 +107,7 @@ int api_policy_grace_delete(struct request *rq)
 	static const struct settings_change change = {.doing = "ending the grace period"};
 	const struct actor who = auth_actor(rq);
 	struct retention_owner of;
-	int status = await_api_retention_owner(rq, &of);
+	int status = await_api_owner(rq, &of);
 
 	if (status == 0)
 		status = await_end_change(

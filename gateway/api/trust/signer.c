@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/api/owner.h"
 #include "gateway/api/page.h"
-#include "gateway/api/retention/owner.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -17,7 +17,6 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/base64.h"
-#include "metadb/retention/stored.h"
 #include "metadb/trust/signers.h"
 #include "proto/json/json_arena.h"
 
@@ -261,7 +260,7 @@ int api_signer_list(struct request *rq)
 	int rc, status = api_page_read(rq, &page);
 
 	if (status == 0)
-		status = await_api_retention_owner(rq, &of);
+		status = await_api_owner(rq, &of);
 	if (status != 0)
 		return status;
 	rc = await_signers(rq->worker->metadb, rq->arena, of.account_id, &text);
@@ -279,7 +278,7 @@ int api_signer_get(struct request *rq)
 {
 	const char *name = request_param(rq, "signer"), *text = "";
 	struct retention_owner of;
-	int rc = ERR_NOT_FOUND, status = await_api_retention_owner(rq, &of);
+	int rc = ERR_NOT_FOUND, status = await_api_owner(rq, &of);
 
 	if (status != 0)
 		return status;
@@ -296,7 +295,7 @@ int api_signer_put(struct request *rq)
 	struct retention_owner of = {0};
 	struct signer_stored stored;
 	json_t *body = NULL;
-	int rc, status = await_api_retention_owner(rq, &of);
+	int rc, status = await_api_owner(rq, &of);
 
 	if (status == 0 && !is_name(name))
 		status = api_json_wrong(
@@ -330,7 +329,7 @@ int api_signer_delete(struct request *rq)
 	const char *name = request_param(rq, "signer"), *used_by = "";
 	const struct actor who = auth_actor(rq);
 	struct retention_owner of = {0};
-	int rc = ERR_NOT_FOUND, status = await_api_retention_owner(rq, &of);
+	int rc = ERR_NOT_FOUND, status = await_api_owner(rq, &of);
 
 	if (status != 0)
 		return status;

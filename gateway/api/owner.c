@@ -2,15 +2,36 @@
  * Resolves the owner that a request refers to, so that one handler can serve the routes below
  * orgs/, users/ and user/.
  */
-#include "gateway/api/retention/owner.h"
+#include "gateway/api/owner.h"
 
 #include <string.h>
 
-#include "gateway/api/accounts/account.h"
-#include "gateway/request/json.h"
+#include "gateway/auth/auth.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "metadb/retention/stored.h"
+
+int await_api_account(struct request *rq, const char *param, enum account_kind kind,
+		      struct account *out)
+{
+	const char *login = request_param(rq, param);
+	int rc;
+
+	rc = await_account_by_login(rq->worker->metadb, rq->arena,
+				    login_fold(rq->arena, login, strlen(login)), out);
+	if (rc == ERR_NOT_FOUND || (rc == 0 && kind != 0 && out->kind != kind))
+		return reply_api_error(rq, 404, "Not Found");
+	return rc < 0 ? reply_failure(rq, rc, "looking up an account") : 0;
+}
+
+int await_api_self(struct request *rq, struct account *out)
+{
+	int rc =
+		await_account_by_id(rq->worker->metadb, rq->arena, rq->caller->account_id, out);
+
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(rq, 404, "Not Found");
+	return rc < 0 ? reply_failure(rq, rc, "looking up the caller") : 0;
+}
 
 /* Checks the route pattern, because a URL can contain any word in a query or package name. */
 static bool is_admin_route(const struct request *rq)
@@ -20,7 +41,7 @@ static bool is_admin_route(const struct request *rq)
 	return strncmp(rq->match.route->pattern, admin, sizeof(admin) - 1) == 0;
 }
 
-int await_api_retention_owner(struct request *rq, struct retention_owner *out)
+int await_api_owner(struct request *rq, struct retention_owner *out)
 {
 	struct account a;
 	int status;
@@ -36,19 +57,4 @@ int await_api_retention_owner(struct request *rq, struct retention_owner *out)
 		status = await_api_self(rq, &a);
 	out->account_id = a.id;
 	return status;
-}
-
-int await_api_retention_fill_omitted(struct request *rq, const struct retention_owner *of,
-				     json_t *document)
-{
-	const char *text;
-	json_t *stored;
-	int rc = await_retention(rq->worker->metadb, rq->arena, of, &text);
-
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up retention rules");
-	stored = json_loads(text, 0, NULL);
-	json_object_update_missing(document, stored);
-	json_decref(stored);
-	return 0;
 }
