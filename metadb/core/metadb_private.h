@@ -75,14 +75,8 @@ static inline const struct db_query *if_follows(const struct actor *who,
 	return who != NULL && who->follows ? note : NULL;
 }
 
-/*
- * Runs the one statement. Its first column is a status, an index into `answer`, which has
- * `count` result codes.
- */
-int await_status(struct pg_tx *tx, const int *answer, int64_t count) MUST_CHECK;
 /* Each runs the one statement and frees the arena. The result is an error or: */
 int await_done(struct pg_tx *tx, struct arena *a) MUST_CHECK;	/* 0 */
-int await_bool(struct pg_tx *tx, struct arena *a) MUST_CHECK;	/* the answer, 1 or 0 */
 int await_number(struct pg_tx *tx, struct arena *a) MUST_CHECK; /* the answer; 0: no row */
 /* 0: the answer is true; `no`: it is not. */
 int await_yes(struct pg_tx *tx, struct arena *a, int no) MUST_CHECK;

@@ -4,17 +4,20 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/packages/package_rows.h"
 
-static void bind_counts(struct pg_stmt *s, const struct download_count *count, size_t counts)
+int await_downloads_append(struct metadb *db, int64_t source, int64_t number,
+			   const struct download_count *count, size_t counts)
 {
+	struct arena *a = arena_new();
 	struct pg_array packages, manifests, tags, days, downloads, checks, last;
+	int rc;
 
-	pg_array_init(&packages, s->arena, PG_INT8, counts);
-	pg_array_init(&manifests, s->arena, PG_INT8, counts);
-	pg_array_init(&tags, s->arena, PG_TEXT, counts * 2);
-	pg_array_init(&days, s->arena, PG_INT4, counts);
-	pg_array_init(&downloads, s->arena, PG_INT8, counts);
-	pg_array_init(&checks, s->arena, PG_INT8, counts);
-	pg_array_init(&last, s->arena, PG_INT8, counts);
+	pg_array_init(&packages, a, PG_INT8, counts);
+	pg_array_init(&manifests, a, PG_INT8, counts);
+	pg_array_init(&tags, a, PG_TEXT, counts * 2);
+	pg_array_init(&days, a, PG_INT4, counts);
+	pg_array_init(&downloads, a, PG_INT8, counts);
+	pg_array_init(&checks, a, PG_INT8, counts);
+	pg_array_init(&last, a, PG_INT8, counts);
 	for (size_t i = 0; i < counts; i++) {
 		pg_array_int8(&packages, count[i].package_id);
 		pg_array_int8(&manifests, count[i].manifest_id);
@@ -24,47 +27,23 @@ static void bind_counts(struct pg_stmt *s, const struct download_count *count, s
 		pg_array_int8(&checks, count[i].checks);
 		pg_array_int8(&last, count[i].last_at);
 	}
-	pg_bind_array(s, &packages);
-	pg_bind_array(s, &manifests);
-	pg_bind_array(s, &tags);
-	pg_bind_array(s, &days);
-	pg_bind_array(s, &downloads);
-	pg_bind_array(s, &checks);
-	pg_bind_array(s, &last);
-}
-
-int await_downloads_append(struct metadb *db, int64_t source, int64_t number,
-			   const struct download_count *count, size_t counts)
-{
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT downloads_append($1, $2, $3, $4, $5, $6, $7, $8, $9)::int");
-
-	pg_bind_int8(s, source);
-	pg_bind_int8(s, number);
-	bind_counts(s, count, counts);
-	return await_number(tx, a);
+	rc = await_db_bool(
+		db, DB_WRITE("SELECT downloads_append($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+			     source, number, &packages, &manifests, &tags, &days, &downloads,
+			     &checks, &last));
+	arena_free(a);
+	return rc;
 }
 
 int await_downloads_aggregate(struct metadb *db)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-
-	pg_bind_int4(pg_tx_add(tx, "SELECT downloads_fold($1)"), DOWNLOADS_BATCH);
-	return await_number(tx, a);
+	return await_db_count(db, DB_WRITE("SELECT downloads_fold($1)", DOWNLOADS_BATCH));
 }
 
 int await_downloads_expire(struct metadb *db, int days)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT downloads_expire($1, $2)");
-
-	pg_bind_int4(s, days);
-	pg_bind_int4(s, DOWNLOADS_BATCH);
-	return await_number(tx, a);
+	return await_db_count(
+		db, DB_WRITE("SELECT downloads_expire($1, $2)", days, DOWNLOADS_BATCH));
 }
 
 struct downloads downloads_from_row(struct pg_rows *r, int row, int column, struct arena *a)
@@ -133,19 +112,13 @@ int await_downloads_by_day(struct metadb *db, struct arena *a, int64_t package_i
 int await_downloads_popular(struct metadb *db, int64_t package_id, const int64_t *version,
 			    size_t versions, int64_t account_id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx,
-		"SELECT CASE WHEN CASE WHEN cardinality($2) = 0 THEN package_popular($1) "
-		"ELSE EXISTS (SELECT FROM unnest($2) AS q(id) CROSS JOIN LATERAL (SELECT "
-		"FROM manifest WHERE manifest.id = q.id AND manifest.package_id = $1 "
-		"AND manifest.deleted_at IS NULL LIMIT 1) m WHERE version_popular(q.id)) END "
-		"THEN 1 + namespace_owned((SELECT p.namespace_id FROM package p "
-		"WHERE p.id = $1), $3)::int ELSE 0 END");
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int8s(s, version, versions);
-	pg_bind_int8(s, account_id);
-	return await_number(tx, a);
+	return await_db_count(
+		db,
+		DB_READ("SELECT CASE WHEN CASE WHEN cardinality($2) = 0 THEN package_popular($1) "
+			"ELSE EXISTS (SELECT FROM unnest($2) AS q(id) CROSS JOIN LATERAL (SELECT "
+			"FROM manifest WHERE manifest.id = q.id AND manifest.package_id = $1 "
+			"AND manifest.deleted_at IS NULL LIMIT 1) m WHERE version_popular(q.id)) END "
+			"THEN 1 + namespace_owned((SELECT p.namespace_id FROM package p "
+			"WHERE p.id = $1), $3)::int ELSE 0 END",
+			package_id, db_int8s(version, versions), account_id));
 }

@@ -85,61 +85,52 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 	return pg_tx_error(tx);
 }
 
-/* The permissions are those that permissions_all() answers for any request with the token. */
-static const char token_sql[] =
-	"SELECT t.id, n.login, t.kind, coalesce((SELECT w.login || '/' || r.name "
-	"FROM repository r JOIN account w ON w.id = r.owner_id "
-	"WHERE r.id = t.repository_id), ''), "
-	"f.state, f.published, f.visibility, coalesce(f.cache_role, f.role), "
-	"f.may_create, f.outside, t.scopes, "
-	"t.hint, CASE WHEN t.repository_id IS NOT NULL THEN token_claims(t.id)::text END "
-	"FROM token t JOIN account n ON n.id = t.account_id, package p "
-	"JOIN account o ON o.id = p.namespace_id "
-	"CROSS JOIN LATERAL permissions_all(ARRAY[NULL]::bytea[], ARRAY[t.id], "
-	"ARRAY[t.account_id], ARRAY[o.login], ARRAY[p.name], ARRAY[NULL]::text[]) f "
-	"WHERE t.id = $2 AND p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL "
-	"AND (t.account_id = $3 OR $4 OR (namespace_owned(o.id, $3) AND ("
-	"n.organization_id = o.id "
-	"OR EXISTS (SELECT FROM membership m WHERE m.organization_id = o.id "
-	"AND m.account_id = n.id) "
-	"OR EXISTS (SELECT FROM repository r WHERE r.id = t.repository_id "
-	"AND r.owner_id = o.id))))";
+static void read_token(void *token, struct pg_rows *r, int row)
+{
+	struct token_explanation *out = token;
 
+	out->id = pg_int(r, row, 0);
+	out->login = pg_text(r, row, 1);
+	out->kind = (enum token_kind)pg_int(r, row, 2);
+	out->repository = pg_text(r, row, 3);
+	out->last_eight = pg_text(r, row, 11);
+	out->claims = pg_text(r, row, 12);
+	out->state = (enum caller_state)pg_int(r, row, 4);
+	out->permissions = (struct permissions){
+		.package_exists = true,
+		.published = pg_bool(r, row, 5),
+		.visibility = (enum visibility)pg_int(r, row, 6),
+		.role = (enum role)pg_int(r, row, 7),
+		.may_create = pg_bool(r, row, 8),
+		.signed_in = out->state == CALLER_ACTIVE,
+		.restriction = (enum token_restriction)pg_int(r, row, 9),
+		.scopes = (unsigned)pg_int(r, row, 10),
+	};
+}
+
+/* The permissions are those that permissions_all() answers for any request with the token. */
 int await_explain_token(struct metadb *db, struct arena *a, int64_t package_id,
 			int64_t token_id, struct token_asker asker,
 			struct token_explanation *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, token_sql);
-	struct pg_rows *r;
-	int rc;
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, token_id);
-	pg_bind_int8(s, asker.account_id);
-	pg_bind_bool(s, asker.site_admin);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return ERR_NOT_FOUND;
-	out->id = pg_int(r, 0, 0);
-	out->login = arena_strdup(a, pg_text(r, 0, 1));
-	out->kind = (enum token_kind)pg_int(r, 0, 2);
-	out->repository = arena_strdup(a, pg_text(r, 0, 3));
-	out->last_eight = arena_strdup(a, pg_text(r, 0, 11));
-	out->claims = arena_strdup(a, pg_text(r, 0, 12));
-	out->state = (enum caller_state)pg_int(r, 0, 4);
-	out->permissions = (struct permissions){
-		.package_exists = true,
-		.published = pg_bool(r, 0, 5),
-		.visibility = (enum visibility)pg_int(r, 0, 6),
-		.role = (enum role)pg_int(r, 0, 7),
-		.may_create = pg_bool(r, 0, 8),
-		.signed_in = out->state == CALLER_ACTIVE,
-		.restriction = (enum token_restriction)pg_int(r, 0, 9),
-		.scopes = (unsigned)pg_int(r, 0, 10),
-	};
-	return pg_tx_error(tx);
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT t.id, n.login, t.kind, coalesce((SELECT w.login || '/' || "
+			"r.name FROM repository r JOIN account w ON w.id = r.owner_id WHERE "
+			"r.id = t.repository_id), ''), f.state, f.published, f.visibility, "
+			"coalesce(f.cache_role, f.role), f.may_create, f.outside, t.scopes, "
+			"t.hint, CASE WHEN t.repository_id IS NOT NULL THEN "
+			"token_claims(t.id)::text END FROM token t JOIN account n ON n.id = "
+			"t.account_id, package p JOIN account o ON o.id = p.namespace_id "
+			"CROSS JOIN LATERAL permissions_all(ARRAY[NULL]::bytea[], "
+			"ARRAY[t.id], ARRAY[t.account_id], ARRAY[o.login], ARRAY[p.name], "
+			"ARRAY[NULL]::text[]) f WHERE t.id = $2 AND p.id = $1 AND "
+			"p.deleted_at IS NULL AND p.published_at IS NOT NULL AND "
+			"(t.account_id = $3 OR $4 OR (namespace_owned(o.id, $3) AND "
+			"(n.organization_id = o.id OR EXISTS (SELECT FROM membership m WHERE "
+			"m.organization_id = o.id AND m.account_id = n.id) OR EXISTS (SELECT "
+			"FROM repository r WHERE r.id = t.repository_id AND r.owner_id = "
+			"o.id))))",
+			package_id, token_id, asker.account_id, asker.site_admin),
+		read_token, out);
 }

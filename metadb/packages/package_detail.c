@@ -62,10 +62,6 @@ void package_from_row(struct pg_rows *r, int row, struct arena *a, struct packag
 		repository_brief_from_row(r, row, REPOSITORY_COLUMN, a, &out->repository);
 }
 
-static const char detail_sql[] =
-	"SELECT " DETAIL_COLUMNS " FROM package p" DETAIL_JOINS
-	"WHERE p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL";
-
 void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v)
 {
 	pg_bind_bool(s, v->site_admin);
@@ -73,46 +69,44 @@ void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v)
 	pg_bind_int8(s, v->token_id);
 }
 
+struct detail_result {
+	struct arena *arena;
+	struct package_detail *detail;
+};
+
+static void read_detail(void *out, struct pg_rows *r, int row)
+{
+	struct detail_result *result = out;
+
+	package_from_row(r, row, result->arena, result->detail);
+}
+
 int await_package_detail(struct metadb *db, struct arena *a, int64_t package_id,
 			 struct package_viewer viewer, struct package_detail *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, detail_sql);
-	struct pg_rows *r;
-	int rc;
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT " DETAIL_COLUMNS " FROM package p" DETAIL_JOINS
+			"WHERE p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT "
+			"NULL",
+			package_id, VIEWER_PARAMS(viewer)),
+		read_detail, &(struct detail_result){a, out});
+}
 
-	pg_bind_int8(s, package_id);
-	package_viewer_bind(s, &viewer);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	if (pg_rows_count(r) == 0)
-		return ERR_NOT_FOUND;
-	package_from_row(r, 0, a, out);
-	return pg_tx_error(tx);
+static void read_counts(void *out, struct pg_rows *r, int row)
+{
+	*(struct package_counts *)out = (struct package_counts){.tags = pg_int(r, row, 0),
+								.deleted = pg_int(r, row, 1)};
 }
 
 int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 			 struct package_counts *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT (SELECT count(*) FROM list_tags($1, '', $2)), "
-			      "(SELECT count(*) FROM list_versions($1, true, $2, 0))");
-	int rc;
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, most);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		out->tags = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		out->deleted = pg_int(pg_tx_rows(tx, 0), 0, 1);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_value(db,
+			      DB_READ("SELECT (SELECT count(*) FROM list_tags($1, '', $2)), "
+				      "(SELECT count(*) FROM list_versions($1, true, $2, 0))",
+				      package_id, most),
+			      read_counts, out);
 }
 
 int await_package_default_tag(struct metadb *db, struct arena *a, int64_t package_id,
@@ -132,16 +126,9 @@ int await_package_source(struct metadb *db, struct arena *a, int64_t package_id,
 int await_package_readme(struct metadb *db, struct arena *a, int64_t package_id,
 			 const char **out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	int rc;
-
-	pg_bind_int8(pg_tx_add(tx, "SELECT text FROM package_readme WHERE package_id = $1"),
-		     package_id);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	*out = pg_rows_count(pg_tx_rows(tx, 0)) == 0
-		       ? ""
-		       : arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
-	return pg_tx_error(tx);
+	return await_db_text(
+		db, a,
+		DB_READ("SELECT (SELECT text FROM package_readme WHERE package_id = $1)",
+			package_id),
+		out);
 }

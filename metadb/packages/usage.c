@@ -7,57 +7,36 @@
 #define COLUMNS \
 	"coalesce(live, -1), coalesce(live_alone, -1), coalesce(gone, -1), owned, complete "
 
-/* Reads the statement's single row, and frees the arena. */
-static int await_row(struct pg_tx *tx, struct arena *a, struct usage *out)
+static void read_usage(void *out, struct pg_rows *r, int row)
 {
-	int rc = await_pg_tx(tx);
-	struct pg_rows *r;
-
-	if (rc == 0) {
-		r = pg_tx_rows(tx, 0);
-		if (pg_null(r, 0, 3))
-			rc = ERR_NOT_FOUND;
-	}
-	if (rc == 0) {
-		*out = (struct usage){
-			.live = pg_int(r, 0, 0),
-			.live_exclusive = pg_int(r, 0, 1),
-			.deleted = pg_int(r, 0, 2),
-			.owned = pg_bool(r, 0, 3),
-			.complete = pg_bool(r, 0, 4),
-		};
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	*(struct usage *)out = (struct usage){
+		.live = pg_int(r, row, 0),
+		.live_exclusive = pg_int(r, row, 1),
+		.deleted = pg_int(r, row, 2),
+		.owned = pg_bool(r, row, 3),
+		.complete = pg_bool(r, row, 4),
+	};
 }
 
 int await_usage(struct metadb *db, enum usage_of kind, int64_t id, int64_t person,
 		struct usage *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " COLUMNS "FROM usage_read($1, $2, $3)");
-
-	pg_bind_int2(s, kind);
-	pg_bind_int8(s, id);
-	pg_bind_int8(s, person);
-	return await_row(tx, a, out);
+	return await_db_value(db,
+			      DB_READ("SELECT " COLUMNS
+				      "FROM usage_read($1, $2, $3) WHERE owned IS NOT NULL",
+				      db_int2(kind), id, person),
+			      read_usage, out);
 }
 
 int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t version,
 			   int64_t person, struct usage *out)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT " COLUMNS "FROM usage_read_version($1, $2, $3, $4)");
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, version);
-	pg_bind_int8(s, person);
-	pg_bind_int8(s, USAGE_BLOBS_MAX);
-	return await_row(tx, a, out);
+	return await_db_value(db,
+			      DB_READ("SELECT " COLUMNS
+				      "FROM usage_read_version($1, $2, $3, $4) "
+				      "WHERE owned IS NOT NULL",
+				      package_id, version, person, (int64_t)USAGE_BLOBS_MAX),
+			      read_usage, out);
 }
 
 static void read_package(void *element, struct pg_rows *r, int row)

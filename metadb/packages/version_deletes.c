@@ -15,10 +15,24 @@ static void take_effects(struct pg_rows *r, struct arena *a, struct version_effe
 		*e = (struct version_effect){
 			.what = (unsigned)pg_int(r, row, 1),
 			.id = pg_int(r, row, 2),
-			.tags = pg_null(r, row, 5) ? "[]" : arena_strdup(a, pg_text(r, row, 5)),
+			.tags = pg_null(r, row, 5) ? "[]" : pg_text(r, row, 5),
 		};
 		pg_digest(r, row, 3, &e->digest);
 	}
+}
+
+struct removal_result {
+	struct arena *arena;
+	int64_t status;
+	struct version_effects *effects;
+};
+
+static void read_removal(void *out, struct pg_rows *r, int row)
+{
+	struct removal_result *result = out;
+
+	result->status = pg_int(r, row, 0);
+	take_effects(r, result->arena, result->effects);
 }
 
 int await_version_remove(struct metadb *db, struct arena *a, const struct actor *who,
@@ -26,61 +40,61 @@ int await_version_remove(struct metadb *db, struct arena *a, const struct actor 
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_CONFLICT, VERSION_LAST,
 				     VERSION_MANY};
-	struct pg_tx *tx = pg_tx_new(db, a, v->dry_run ? PG_READ : PG_WRITE);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT status, effect, id, algorithm, digest, tags "
-			      "FROM version_remove(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10)");
+	const struct db_query *q =
+		DB_QUERY(v->dry_run ? PG_READ : PG_WRITE,
+			 "SELECT status, effect, id, algorithm, digest, tags "
+			 "FROM version_remove(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10)",
+			 who, v->package_id, v->id, db_int2(v->mode), v->force, v->dry_run,
+			 db_int8s(v->assume_deleted, v->assume_deleted_count));
+	struct removal_result result = {.arena = a, .effects = out};
 	int rc;
 
 	*out = (struct version_effects){0};
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, v->package_id);
-	pg_bind_int8(s, v->id);
-	pg_bind_int2(s, v->mode);
-	pg_bind_bool(s, v->force);
-	pg_bind_bool(s, v->dry_run);
-	pg_bind_int8s(s, v->assume_deleted, v->assume_deleted_count);
-	rc = await_status(tx, answer, sizeof(answer) / sizeof(answer[0]));
-	if (rc < 0 && rc != ERR_CONFLICT)
+	rc = await_db_row(db, a, q, read_removal, &result);
+	if (rc < 0)
 		return rc;
-	take_effects(pg_tx_rows(tx, 0), a, out);
-	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : rc;
+	return (uint64_t)result.status < sizeof(answer) / sizeof(answer[0])
+		       ? answer[result.status]
+		       : ERR_PROTOCOL;
 }
 
 int await_version_restore(struct metadb *db, const struct actor *who, int64_t package_id,
 			  int64_t id)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT version_restore(" ACTOR_SQL ", $5, $6)");
-	int rc;
 
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, id);
-	rc = await_status(tx, answer, 2);
-	arena_free(a);
-	return rc;
+	return await_db_status(
+		db,
+		DB_WRITE("SELECT version_restore(" ACTOR_SQL ", $5, $6)", who, package_id, id),
+		answer, 2);
+}
+
+struct purge_result {
+	int rc;
+	struct digest *needed_by;
+};
+
+static void read_purge(void *out, struct pg_rows *r, int row)
+{
+	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED, ERR_CONFLICT};
+	struct purge_result *result = out;
+	uint64_t status = (uint64_t)pg_int(r, row, 0);
+
+	result->rc =
+		status < sizeof(answer) / sizeof(answer[0]) ? answer[status] : ERR_PROTOCOL;
+	if (result->rc == ERR_CONFLICT)
+		pg_digest(r, row, 1, result->needed_by);
 }
 
 int await_version_purge(struct metadb *db, const struct actor *who, int64_t package_id,
 			int64_t id, struct digest *needed_by)
 {
-	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED, ERR_CONFLICT};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT status, needed_by_algorithm, needed_by_digest "
-			      "FROM version_purge(" ACTOR_SQL ", $5, $6)");
-	int rc;
+	struct purge_result result = {.needed_by = needed_by};
+	int rc = await_db_value(db,
+				DB_WRITE("SELECT status, needed_by_algorithm, needed_by_digest "
+					 "FROM version_purge(" ACTOR_SQL ", $5, $6)",
+					 who, package_id, id),
+				read_purge, &result);
 
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, id);
-	rc = await_status(tx, answer, 4);
-	if (rc == ERR_CONFLICT)
-		pg_digest(pg_tx_rows(tx, 0), 0, 1, needed_by);
-	arena_free(a);
-	return rc;
+	return rc < 0 ? rc : result.rc;
 }

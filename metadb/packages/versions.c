@@ -1,8 +1,6 @@
 /* Rows of find_versions() in schema/functions/versions.sql, with version_facts(). */
 #include "metadb/packages/versions.h"
 
-#include <string.h>
-
 #include "metadb/core/metadb_private.h"
 #include "metadb/packages/package_rows.h"
 
@@ -42,9 +40,9 @@
 /* Of find_versions() f. */
 #define VERSION_FACTS " f CROSS JOIN LATERAL version_facts(f.id) v" VERSION_REST
 
-static const char *array_or_empty(struct pg_rows *r, int row, int column, struct arena *a)
+static const char *array_or_empty(struct pg_rows *r, int row, int column)
 {
-	return pg_null(r, row, column) ? "[]" : arena_strdup(a, pg_text(r, row, column));
+	return pg_null(r, row, column) ? "[]" : pg_text(r, row, column);
 }
 
 static void take(struct pg_rows *r, int row, struct arena *a, struct version *out)
@@ -52,28 +50,28 @@ static void take(struct pg_rows *r, int row, struct arena *a, struct version *ou
 	*out = (struct version){
 		.id = pg_int(r, row, 0),
 		.variety = (enum version_variety)pg_int(r, row, 3),
-		.media_type = arena_strdup(a, pg_text(r, row, 4)),
-		.artifact_type = arena_strdup(a, pg_text(r, row, 5)),
+		.media_type = pg_text(r, row, 4),
+		.artifact_type = pg_text(r, row, 5),
 		.size = pg_int(r, row, 6),
 		.has_subject = !pg_null(r, row, 8),
 		.created_at = pg_int(r, row, 9),
 		.updated_at = pg_int(r, row, 10),
 		.deleted_at = pg_int(r, row, 11),
-		.description = arena_strdup(a, pg_text(r, row, 12)),
-		.license = arena_strdup(a, pg_text(r, row, 13)),
-		.tags = array_or_empty(r, row, 14, a),
-		.parents = array_or_empty(r, row, 15, a),
-		.platform = arena_strdup(a, pg_text(r, row, 16)),
+		.description = pg_text(r, row, 12),
+		.license = pg_text(r, row, 13),
+		.tags = array_or_empty(r, row, 14),
+		.parents = array_or_empty(r, row, 15),
+		.platform = pg_text(r, row, 16),
 		.compressed = pg_null(r, row, 17) ? -1 : pg_int(r, row, 17),
 		.unique = pg_null(r, row, 18) ? -1 : pg_int(r, row, 18),
 		.downloads = downloads_from_row(r, row, 19, a),
-		.os = pg_null(r, row, 20) ? NULL : arena_strdup(a, pg_text(r, row, 20)),
-		.platforms = pg_null(r, row, 21) ? NULL : arena_strdup(a, pg_text(r, row, 21)),
-		.pushed_by = {pg_int(r, row, 22), arena_strdup(a, pg_text(r, row, 23))},
-		.deleted_by = {pg_int(r, row, 24), arena_strdup(a, pg_text(r, row, 25))},
+		.os = pg_null(r, row, 20) ? NULL : pg_text(r, row, 20),
+		.platforms = pg_null(r, row, 21) ? NULL : pg_text(r, row, 21),
+		.pushed_by = {pg_int(r, row, 22), pg_text(r, row, 23)},
+		.deleted_by = {pg_int(r, row, 24), pg_text(r, row, 25)},
 		.is_signed = pg_bool(r, row, 26),
 		.has_sbom = pg_bool(r, row, 27),
-		.immutable_tags = array_or_empty(r, row, 28, a),
+		.immutable_tags = array_or_empty(r, row, 28),
 		.missing = pg_null(r, row, 29) ? -1 : pg_int(r, row, 29),
 	};
 	pg_digest(r, row, 1, &out->digest);
@@ -81,26 +79,29 @@ static void take(struct pg_rows *r, int row, struct arena *a, struct version *ou
 		pg_digest(r, row, 7, &out->subject);
 }
 
+struct list_result {
+	struct arena *arena;
+	struct version_list *list;
+	int64_t *number;
+};
+
 /* Rows of a page that has a number in column 30, which also a page without rows has. */
-static int64_t take_list(struct pg_rows *r, struct arena *a, struct version_list *out)
+static void read_list(void *result, struct pg_rows *r, int row)
 {
-	out->count = pg_null(r, 0, 0) ? 0 : (size_t)pg_rows_count(r);
-	out->version = arena_alloc(a, (out->count + 1) * sizeof(*out->version));
+	struct list_result *to = result;
+	struct version_list *out = to->list;
+
+	out->count = pg_null(r, row, 0) ? 0 : (size_t)pg_rows_count(r);
+	out->version = arena_alloc(to->arena, (out->count + 1) * sizeof(*out->version));
 	for (size_t i = 0; i < out->count; i++)
-		take(r, (int)i, a, &out->version[i]);
-	return pg_int(r, 0, 30);
+		take(r, (int)i, to->arena, &out->version[i]);
+	*to->number = pg_int(r, row, 30);
 }
 
 /* $1 to $5: the filter, and how many words of a version. */
-static void bind_filter(struct pg_stmt *s, const struct version_filter *f)
-{
-	pg_bind_int8(s, f->package_id);
-	pg_bind_bool(s, f->deleted);
-	pg_bind_int4(s, (int32_t)f->kinds);
-	pg_bind_int2(s, (int)f->tagged);
-	pg_bind_int4(s, VERSION_TEXTS_MAX);
-}
-
+#define FILTER_PARAMS(f)                                                          \
+	(f)->package_id, (f)->deleted, (int32_t)(f)->kinds, db_int2((f)->tagged), \
+		VERSION_TEXTS_MAX
 #define FILTER_SQL "$1, $2, $3, CASE $4::smallint WHEN 1 THEN true WHEN 2 THEN false END"
 /* Of a function's row n with ids. */
 #define VERSIONS_OF_N VERSIONS_OF("$5")
@@ -108,174 +109,141 @@ static void bind_filter(struct pg_stmt *s, const struct version_filter *f)
 	" n LEFT JOIN LATERAL find_versions(n.ids, " few ") f " \
 	"ON true LEFT JOIN LATERAL version_facts(f.id) v ON f.id IS NOT NULL" VERSION_REST
 
-static int await_list(struct pg_tx *tx, struct arena *a, struct version_list *out,
-		      int64_t *number)
+static int await_list(struct metadb *db, struct arena *a, const struct db_query *q,
+		      struct version_list *out, int64_t *number)
 {
-	int rc = await_pg_tx(tx);
-
-	memset(out, 0, sizeof(*out));
-	if (rc < 0)
-		return rc;
-	*number = take_list(pg_tx_rows(tx, 0), a, out);
-	return pg_tx_error(tx);
+	*out = (struct version_list){0};
+	return await_db_row(db, a, q, read_list, &(struct list_result){a, out, number});
 }
 
 int await_version_list(struct metadb *db, struct arena *a, const struct version_filter *f,
 		       const struct list_part *part, struct version_list *out, int64_t *total)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
-					  ", n.total FROM numbered_versions(" FILTER_SQL
-					  ", $6, $7, $8)" VERSIONS_OF_N);
-
-	bind_filter(s, f);
-	pg_bind_int8(s, part->limit);
-	pg_bind_int8(s, part->offset);
-	pg_bind_int8(s, VERSION_COUNT_EXACT);
-	return await_list(tx, a, out, total);
+	return await_list(db, a,
+			  DB_READ("SELECT " VERSION_COLUMNS
+				  ", n.total FROM numbered_versions(" FILTER_SQL
+				  ", $6, $7, $8)" VERSIONS_OF_N,
+				  FILTER_PARAMS(f), part->limit, part->offset,
+				  (int64_t)VERSION_COUNT_EXACT),
+			  out, total);
 }
-
-static const char sorted_sql[] =
-	"SELECT " VERSION_COLUMNS ", n.total FROM (SELECT CASE WHEN p.next = 0 "
-	"THEN cardinality(p.ids) ELSE -1 END AS total, ARRAY(SELECT q.id "
-	"FROM unnest(p.ids) AS q(id) LEFT JOIN LATERAL (SELECT * FROM download_version v "
-	"WHERE v.manifest_id = q.id LIMIT 1) d ON true "
-	"ORDER BY $9 * coalesce(CASE $10 WHEN 1 THEN d.downloads "
-	"ELSE extract(epoch FROM d.last_at)::bigint END, 0), q.id DESC LIMIT $6 OFFSET $7) "
-	"AS ids FROM page_versions(" FILTER_SQL
-	", 9223372036854775807, $8, $8 + 1) p)" VERSIONS_OF_N;
 
 int await_version_sorted(struct metadb *db, struct arena *a, const struct version_filter *f,
 			 enum version_sort sort, bool reversed, const struct list_part *part,
 			 struct version_list *out, int64_t *total)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, sorted_sql);
-	int rc;
+	const struct db_query *q = DB_READ(
+		"SELECT " VERSION_COLUMNS
+		", n.total FROM (SELECT CASE WHEN p.next = 0 THEN cardinality(p.ids) ELSE -1 "
+		"END AS total, ARRAY(SELECT q.id FROM unnest(p.ids) AS q(id) LEFT JOIN "
+		"LATERAL (SELECT * FROM download_version v WHERE v.manifest_id = q.id LIMIT "
+		"1) d ON true ORDER BY $9 * coalesce(CASE $10 WHEN 1 THEN d.downloads ELSE "
+		"extract(epoch FROM d.last_at)::bigint END, 0), q.id DESC LIMIT $6 OFFSET $7) "
+		"AS ids FROM page_versions(" FILTER_SQL
+		", 9223372036854775807, $8, $8 + 1) p)" VERSIONS_OF_N,
+		FILTER_PARAMS(f), part->limit, part->offset, (int64_t)VERSION_COUNT_EXACT,
+		(int64_t)(reversed ? 1 : -1), (int32_t)sort);
+	int rc = await_list(db, a, q, out, total);
 
-	bind_filter(s, f);
-	pg_bind_int8(s, part->limit);
-	pg_bind_int8(s, part->offset);
-	pg_bind_int8(s, VERSION_COUNT_EXACT);
-	pg_bind_int8(s, reversed ? 1 : -1);
-	pg_bind_int4(s, (int32_t)sort);
-	rc = await_list(tx, a, out, total);
 	return rc == 0 && *total < 0 ? ERR_LIMIT : rc;
 }
 
 int await_version_page(struct metadb *db, struct arena *a, const struct version_filter *f,
 		       int64_t before, int64_t most, struct version_list *out, int64_t *next)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
-					  ", n.next FROM page_versions(" FILTER_SQL
-					  ", $6, $7, $8)" VERSIONS_OF_N);
-
-	bind_filter(s, f);
-	pg_bind_int8(s, before == 0 ? INT64_MAX : before);
-	pg_bind_int8(s, most);
-	pg_bind_int8(s, VERSION_SCAN_MAX);
-	return await_list(tx, a, out, next);
+	return await_list(db, a,
+			  DB_READ("SELECT " VERSION_COLUMNS
+				  ", n.next FROM page_versions(" FILTER_SQL
+				  ", $6, $7, $8)" VERSIONS_OF_N,
+				  FILTER_PARAMS(f), before == 0 ? INT64_MAX : before, most,
+				  (int64_t)VERSION_SCAN_MAX),
+			  out, next);
 }
 
 int await_version_resolve(struct metadb *db, struct arena *a, int64_t package_id,
 			  const char *tag, const struct digest *digest,
 			  struct version_list *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
-					  ", 0 FROM (SELECT ARRAY[named_version($1, $2, $3, "
-					  "$4)] AS ids)" VERSIONS_OF_N);
 	int64_t none;
 
-	pg_bind_int8(s, package_id);
-	pg_bind_text(s, tag);
-	pg_bind_digest(s, digest);
-	pg_bind_int4(s, VERSION_TEXTS_MAX);
-	return await_list(tx, a, out, &none);
+	return await_list(db, a,
+			  DB_READ("SELECT " VERSION_COLUMNS
+				  ", 0 FROM (SELECT ARRAY[named_version($1, $2, $3, "
+				  "$4)] AS ids)" VERSIONS_OF_N,
+				  package_id, tag, digest, VERSION_TEXTS_MAX),
+			  out, &none);
 }
 
 int await_versions_with_ids(struct metadb *db, struct arena *a, const int64_t *id, size_t ids,
 			    int texts, struct version_list *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
-					  ", 0 FROM (SELECT $1 AS ids)" VERSIONS_OF("$2"));
 	int64_t none;
 
-	pg_bind_int8s(s, id, ids);
-	pg_bind_int4(s, texts);
-	return await_list(tx, a, out, &none);
+	return await_list(db, a,
+			  DB_READ("SELECT " VERSION_COLUMNS
+				  ", 0 FROM (SELECT $1 AS ids)" VERSIONS_OF("$2"),
+				  db_int8s(id, ids), texts),
+			  out, &none);
 }
 
 int await_version_attachments(struct metadb *db, struct arena *a, int64_t id, int most,
 			      struct version_list *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT " VERSION_COLUMNS
-					  ", 0 FROM (SELECT ARRAY(SELECT version_attachments("
-					  "$1, $2)) AS ids)" VERSIONS_OF("$3"));
 	int64_t none;
 
-	pg_bind_int8(s, id);
-	pg_bind_int4(s, most);
-	pg_bind_int4(s, VERSION_TEXTS_MAX);
-	return await_list(tx, a, out, &none);
+	return await_list(db, a,
+			  DB_READ("SELECT " VERSION_COLUMNS
+				  ", 0 FROM (SELECT ARRAY(SELECT version_attachments("
+				  "$1, $2)) AS ids)" VERSIONS_OF("$3"),
+				  id, most, VERSION_TEXTS_MAX),
+			  out, &none);
+}
+
+static void read_child(void *out, struct pg_rows *r, int row)
+{
+	struct version_child *child = out;
+
+	child->id = pg_int(r, row, 0);
+	pg_digest(r, row, 1, &child->digest);
 }
 
 /* An index lists at most MANIFEST_REFS_MAX (gateway/registry/manifest.h). */
-static const char children_sql[] =
-	"SELECT k.id, k.algorithm, k.digest FROM (SELECT m.id FROM manifest m "
-	"WHERE m.package_id = $1 AND m.algorithm = $2 AND m.digest = $3 "
-	"AND m.deleted_at IS NULL LIMIT 1) i "
-	"CROSS JOIN LATERAL (SELECT * FROM manifest_child "
-	"WHERE manifest_child.manifest_id = i.id LIMIT 4096) c "
-	"CROSS JOIN LATERAL (SELECT m.id, m.algorithm, m.digest FROM manifest m "
-	"WHERE m.package_id = c.package_id AND m.algorithm = c.algorithm "
-	"AND m.digest = c.digest LIMIT 1) k ORDER BY k.id DESC";
-
 int await_version_children(struct metadb *db, struct arena *a, int64_t package_id,
 			   const struct digest *index, struct version_child **out,
 			   size_t *count)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, children_sql);
-	struct pg_rows *r;
 	int rc;
 
-	pg_bind_int8(s, package_id);
-	pg_bind_digest(s, index);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*count = (size_t)pg_rows_count(r);
-	*out = arena_alloc(a, (*count + 1) * sizeof(**out));
-	for (size_t i = 0; i < *count; i++) {
-		(*out)[i].id = pg_int(r, (int)i, 0);
-		pg_digest(r, (int)i, 1, &(*out)[i].digest);
-	}
-	return pg_tx_error(tx);
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT k.id, k.algorithm, k.digest FROM (SELECT m.id FROM manifest m "
+			"WHERE m.package_id = $1 AND m.algorithm = $2 AND m.digest = $3 AND "
+			"m.deleted_at IS NULL LIMIT 1) i CROSS JOIN LATERAL (SELECT * FROM "
+			"manifest_child WHERE manifest_child.manifest_id = i.id LIMIT 4096) c "
+			"CROSS JOIN LATERAL (SELECT m.id, m.algorithm, m.digest FROM manifest "
+			"m WHERE m.package_id = c.package_id AND m.algorithm = c.algorithm "
+			"AND m.digest = c.digest LIMIT 1) k ORDER BY k.id DESC",
+			package_id, index),
+		read_child, sizeof(**out), &rc);
+	*count = rc < 0 ? 0 : (size_t)rc;
+	return rc < 0 ? rc : 0;
 }
 
 int await_version_find(struct metadb *db, struct arena *a, int64_t package_id, int64_t id,
 		       struct version *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT " VERSION_COLUMNS " FROM find_versions(ARRAY(SELECT m.id "
-		    "FROM manifest m WHERE m.id = $2 AND m.package_id = $1 "
-		    "AND m.deleted_at IS NULL AND m.deferred_at IS NULL), $3)" VERSION_FACTS);
-	int rc;
+	struct version_list found;
+	int64_t none;
+	int rc = await_list(db, a,
+			    DB_READ("SELECT " VERSION_COLUMNS
+				    ", 0 FROM find_versions(ARRAY(SELECT m.id "
+				    "FROM manifest m WHERE m.id = $2 AND m.package_id = $1 "
+				    "AND m.deleted_at IS NULL "
+				    "AND m.deferred_at IS NULL), $3)" VERSION_FACTS,
+				    package_id, id, VERSION_TEXTS_MAX),
+			    &found, &none);
 
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, id);
-	pg_bind_int4(s, VERSION_TEXTS_MAX);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	take(pg_tx_rows(tx, 0), 0, a, out);
-	return pg_tx_error(tx);
+	if (rc == 0)
+		*out = found.version[0];
+	return rc;
 }

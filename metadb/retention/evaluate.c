@@ -298,29 +298,25 @@ static int await_preview_deletion(struct metadb *db, struct arena *a, int64_t pa
 static int await_preview_parts(struct metadb *db, struct arena *a, int64_t package_id,
 			       size_t first, struct int64_list *g)
 {
-	size_t at = first, roots, n = 0;
-	int64_t *gone;
-	int rc = 0;
+	size_t at = first;
 
-	for (; rc == 0 && at < g->count && g->count < RETENTION_PREVIEW_MAX;
-	     at += n < PREVIEW_STEP ? roots : 0) {
-		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_along($1, $2, $3, $4, $5)");
+	while (at < g->count && g->count < RETENTION_PREVIEW_MAX) {
+		size_t roots = retention_root_count(g, at);
+		struct int64_list gone;
+		int rc = await_retention_ids(
+			db, a,
+			DB_READ("SELECT retention_along($1, $2, $3, $4, $5)", package_id,
+				g->id[first], db_int8s(g->id + at, roots),
+				db_int8s(g->id, g->count), PREVIEW_STEP),
+			&gone);
 
-		roots = retention_root_count(g, at);
-		pg_bind_int8(s, package_id);
-		pg_bind_int8(s, g->id[first]);
-		pg_bind_int8s(s, g->id + at, roots);
-		pg_bind_int8s(s, g->id, g->count);
-		pg_bind_int4(s, PREVIEW_STEP);
-		rc = await_pg_tx(tx);
 		if (rc < 0)
-			break;
-		n = pg_int8s(pg_tx_rows(tx, 0), 0, 0, a, &gone);
-		int64_list_add(a, g, gone, n);
-		rc = pg_tx_error(tx);
+			return rc;
+		int64_list_add(a, g, gone.id, gone.count);
+		if (gone.count < PREVIEW_STEP)
+			at += roots;
 	}
-	return rc;
+	return 0;
 }
 
 static int await_bytes(struct metadb *db, int64_t package_id, const struct int64_list *g,
@@ -329,19 +325,13 @@ static int await_bytes(struct metadb *db, int64_t package_id, const struct int64
 	int rc = 0;
 
 	for (size_t i = 0; i < g->count && rc == 0; i += FREED_STEP) {
-		struct arena *a = arena_new();
-		struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-		struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_frees($1, $2, $3)");
+		int64_t freed = 0;
 
-		pg_bind_int8(s, package_id);
-		pg_bind_int8s(s, g->id + i, g->count - i);
-		pg_bind_int4(s, FREED_STEP);
-		rc = await_pg_tx(tx);
-		if (rc == 0) {
-			*bytes += pg_int(pg_tx_rows(tx, 0), 0, 0);
-			rc = pg_tx_error(tx);
-		}
-		arena_free(a);
+		rc = await_db_int64(db,
+				    DB_READ("SELECT retention_frees($1, $2, $3)", package_id,
+					    db_int8s(g->id + i, g->count - i), FREED_STEP),
+				    &freed);
+		*bytes += freed;
 	}
 	return rc;
 }
@@ -406,17 +396,15 @@ int await_retention_freed(struct metadb *db, int64_t package_id,
 int await_retention_package(struct metadb *db, struct arena *a, int64_t account_id,
 			    const char *name, bool that, int64_t *id, const char **found)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT id, name FROM retention_next_of($1, $2, $3)");
-	int rc;
+	json_t *row;
+	int rc = await_db_object(db, a,
+				 DB_READ("SELECT id, name FROM retention_next_of($1, $2, $3)",
+					 account_id, name, that),
+				 &row);
 
-	pg_bind_int8(s, account_id);
-	pg_bind_text(s, name);
-	pg_bind_bool(s, that);
-	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
-	*id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	*found = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 1));
-	return pg_tx_error(tx);
+	*id = row_int(row, "id");
+	*found = row_text(row, "name");
+	return 0;
 }

@@ -30,14 +30,8 @@ static int await_delete_image(struct metadb *db, int64_t package_id, const char 
 static int await_record_run(struct metadb *db, int64_t package_id,
 			    const struct retention_run *run)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_ran($1, $2, $3)");
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int4(s, (int32_t)run->images);
-	pg_bind_int4(s, (int32_t)run->versions);
-	return await_done(tx, a);
+	return await_db_exec(db, DB_WRITE("SELECT retention_ran($1, $2, $3)", package_id,
+					  (int32_t)run->images, (int32_t)run->versions));
 }
 
 /*
@@ -46,14 +40,9 @@ static int await_record_run(struct metadb *db, int64_t package_id,
  */
 static int await_renew_claim(struct metadb *db, int64_t keeper)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	int rc;
-
-	pg_bind_int8(pg_tx_add(tx, "SELECT retention_goes_on($1)"), keeper);
-	rc = keeper == 0 ? 0 : await_pg_tx(tx);
-	arena_free(a);
-	return rc;
+	return keeper == 0
+		       ? 0
+		       : await_db_exec(db, DB_WRITE("SELECT retention_goes_on($1)", keeper));
 }
 
 /*
@@ -117,20 +106,9 @@ int await_retention_run(struct metadb *db, int64_t package_id, struct retention_
 /* *package_id 0: none is due. */
 static int await_next(struct metadb *db, int64_t keeper, int64_t pause_ms, int64_t *package_id)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT retention_next($1, $2)");
-	int rc;
-
-	pg_bind_int8(s, keeper);
-	pg_bind_int8(s, pause_ms / 1000);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		*package_id = pg_int(pg_tx_rows(tx, 0), 0, 0);
-		rc = pg_tx_error(tx);
-	}
-	arena_free(a);
-	return rc;
+	return await_db_int64(
+		db, DB_WRITE("SELECT retention_next($1, $2)", keeper, pause_ms / 1000),
+		package_id);
 }
 
 int await_retention_next(struct metadb *db, int64_t keeper, int64_t pause_ms,

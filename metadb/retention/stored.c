@@ -38,32 +38,26 @@ int await_retention_other_rules(struct metadb *db, const struct retention_owner 
 			    of->account_id));
 }
 
+static void read_fixed_tag(void *tag, struct pg_rows *r, int row)
+{
+	struct fixed_tag *out = tag;
+
+	*out = (struct fixed_tag){0};
+	if (!pg_null(r, row, 1))
+		*out = (struct fixed_tag){pg_text(r, row, 0), pg_text(r, row, 1),
+					  pg_bool(r, row, 2), pg_bool(r, row, 3)};
+}
+
 int await_immutable_tag_find(struct metadb *db, struct arena *a, int64_t package_id,
 			     const char *const *names, size_t count, const struct digest *d,
 			     struct fixed_tag *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT f.name, f.rule, f.of_package, NOT EXISTS (SELECT FROM package p "
-		    "JOIN account_retention r ON r.account_id = p.namespace_id WHERE p.id = $1 "
-		    "AND f.rule = ANY (r.fixed_tags)) FROM fixed_tag($1, $2, $3, $4) f");
-	struct pg_rows *r;
-	int rc;
-
-	pg_bind_int8(s, package_id);
-	if (count == 0)
-		pg_bind_null(s, PG_TEXTS);
-	else
-		pg_bind_texts(s, names, count);
-	pg_bind_digest(s, d);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	*out = (struct fixed_tag){0};
-	if (!pg_null(r, 0, 1))
-		*out = (struct fixed_tag){arena_strdup(a, pg_text(r, 0, 0)),
-					  arena_strdup(a, pg_text(r, 0, 1)), pg_bool(r, 0, 2),
-					  pg_bool(r, 0, 3)};
-	return pg_tx_error(tx);
+	return await_db_row(
+		db, a,
+		DB_READ("SELECT f.name, f.rule, f.of_package, NOT EXISTS (SELECT FROM package "
+			"p JOIN account_retention r ON r.account_id = p.namespace_id WHERE "
+			"p.id = $1 AND f.rule = ANY (r.fixed_tags)) FROM fixed_tag($1, $2, "
+			"$3, $4) f",
+			package_id, db_texts(count == 0 ? NULL : names, count), d),
+		read_fixed_tag, out);
 }
