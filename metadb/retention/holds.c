@@ -29,38 +29,19 @@ int await_retention_hold(struct metadb *db, struct arena *a, const struct actor 
 	return pg_tx_error(tx);
 }
 
-static void read_hold(void *element, struct pg_rows *r, int row)
-{
-	struct retention_hold *h = element;
-
-	pg_digest(r, row, 0, &h->digest);
-	h->cluster = pg_text(r, row, 2);
-	h->until = pg_int(r, row, 3);
-	h->since = pg_int(r, row, 4);
-}
-
 int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id, int64_t skip,
-			  int64_t most, struct retention_hold **out, int64_t *total)
+			  int64_t most, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT algorithm, digest, cluster, extract(epoch FROM until)::bigint, "
-		    "extract(epoch FROM since)::bigint "
-		    "FROM retention_hold WHERE package_id = $1 AND until > now() "
-		    "ORDER BY algorithm, digest, cluster OFFSET $2 LIMIT $3");
-	int rc, rows;
-
-	pg_bind_int8(s, package_id);
-	pg_bind_int8(s, skip);
-	pg_bind_int8(s, most);
-	s = pg_tx_add(tx, "SELECT count(*) FROM retention_hold WHERE package_id = $1 "
-			  "AND until > now()");
-	pg_bind_int8(s, package_id);
-	*out = await_pg_list(tx, sizeof(**out), read_hold, &rows);
-	rc = rows < 0 ? rows : 0;
-	if (rc == 0)
-		*total = pg_int(pg_tx_rows(tx, 1), 0, 0);
-	return rc < 0 ? rc : rows;
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT digest_text(algorithm, digest) AS digest, cluster, until, "
+			"since FROM retention_hold h WHERE package_id = $1 AND until > now() "
+			"ORDER BY h.algorithm, h.digest, h.cluster OFFSET $2 LIMIT $3",
+			package_id, skip, most),
+		DB_READ("SELECT count(*) FROM retention_hold "
+			"WHERE package_id = $1 AND until > now()",
+			package_id),
+		out);
 }
 
 int await_retention_release(struct metadb *db, const struct actor *who, int64_t package_id,

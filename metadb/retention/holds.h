@@ -6,14 +6,8 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 #include "proto/model/digest.h"
-
-struct retention_hold {
-	struct digest digest;
-	const char *cluster;
-	int64_t until; /* Unix seconds */
-	int64_t since; /* the first report of a started container; 0: none */
-};
 
 struct hold_request {
 	int64_t package_id;
@@ -31,9 +25,9 @@ struct hold_request {
 int await_retention_hold(struct metadb *db, struct arena *a, const struct actor *who,
 			 const struct hold_request *hold, int64_t **unknown,
 			 size_t *unknown_count) MUST_CHECK;
-/* Lists a page of holds and returns its length. */
+/* Lists a page of holds. `since` is the first report of a started container, or null. */
 int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id, int64_t skip,
-			  int64_t most, struct retention_hold **out, int64_t *total) MUST_CHECK;
+			  int64_t most, struct db_page *out) MUST_CHECK;
 /* Removes the cluster's holds and returns 1. Without any_creator, returns 0 and removes nothing
  * if another account created one of them. */
 int await_retention_release(struct metadb *db, const struct actor *who, int64_t package_id,

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "gateway/api/page.h"
+#include "gateway/api/object.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -18,29 +18,16 @@
 
 int api_hold_list(struct request *rq)
 {
-	struct retention_hold *found;
+	struct db_page found;
 	struct api_page page;
-	json_t *list;
-	int64_t total = 0;
-	int count, status = api_page_read(rq, &page);
+	int rc, status = api_page_read(rq, &page);
 
 	if (status != 0)
 		return status;
-	count = await_retention_holds(rq->worker->metadb, rq->arena, rq->package_id,
-				      page.offset, page.size, &found, &total);
-	if (count < 0)
-		return reply_failure(rq, count, "listing holds");
-	list = json_array();
-	for (int i = 0; i < count; i++)
-		json_array_append_new(
-			list,
-			json_pack("{s:s, s:s, s:s, s:s?}", "digest",
-				  digest_str(rq->arena, &found[i].digest), "cluster",
-				  found[i].cluster, "until",
-				  api_json_time(rq->arena, found[i].until), "since",
-				  found[i].since != 0 ? api_json_time(rq->arena, found[i].since)
-						      : NULL));
-	return api_page_reply(rq, &page, list, total);
+	rc = await_retention_holds(rq->worker->metadb, rq->arena, rq->package_id, page.offset,
+				   page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing holds")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 /* Returns 0, or the status of an error response. */
