@@ -57,56 +57,39 @@ struct downloads downloads_from_row(struct pg_rows *r, int row, int column, stru
 	return (struct downloads){0, 0};
 }
 
-/* Is it there, and how often was it pulled in all? Of the parameters each needs its own. */
-static const char version_sql[] =
-	"SELECT version_downloads(m.id) FROM manifest m WHERE m.id = $2 AND m.package_id = $1 "
-	"AND m.deleted_at IS NULL";
-static const char tag_sql[] = "SELECT ARRAY[0, 0]::bigint[] FROM tag t WHERE t.package_id = $1 "
-			      "AND t.name = $3";
-static const char package_sql[] = "SELECT package_downloads($1)";
-
-static void bind_subject(struct pg_stmt *s, int64_t package_id, int64_t version,
-			 const char *tag)
-{
-	pg_bind_int8(s, package_id);
-	if (version != 0)
-		pg_bind_int8(s, version);
-	else
-		pg_bind_null(s, PG_INT8);
-	pg_bind_text(s, tag);
-}
+/* Of d, a result of version_downloads() or package_downloads(). */
+#define TOTAL "d[1] AS download_count, to_timestamp(nullif(d[2], 0)) AS last_downloaded_at, "
+/* The last $2 days in package $1, of the version $3 (NULL: all) or of the tag $3. */
+#define DAYS                                                                           \
+	"(SELECT json_agg(json_build_object('day', day, 'download_count', downloads) " \
+	"ORDER BY day) FROM downloads_by_day($1, $3, NULL, $2)) AS days "
+#define TAG_DAYS                                                                       \
+	"(SELECT json_agg(json_build_object('day', day, 'download_count', downloads, " \
+	"'check_count', checks) ORDER BY day) "                                        \
+	"FROM downloads_by_day($1, NULL, $3, $2)) AS days "
 
 int await_downloads_by_day(struct metadb *db, struct arena *a, int64_t package_id,
-			   int64_t version, const char *tag, int days,
-			   struct download_days *out)
+			   int64_t version, const char *tag, int days, json_t **out)
 {
-	const char *whole = tag != NULL ? tag_sql : version != 0 ? version_sql : package_sql;
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, whole);
-	struct pg_rows *r;
-	int rc;
-
-	bind_subject(s, package_id, version, tag);
-	s = pg_tx_add(tx, "SELECT day, downloads, checks FROM "
-			  "downloads_by_day($1, $2, $3, $4)");
-	bind_subject(s, package_id, version, tag);
-	pg_bind_int4(s, days);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	if (pg_rows_count(pg_tx_rows(tx, 0)) == 0)
-		return ERR_NOT_FOUND;
-	out->whole = downloads_from_row(pg_tx_rows(tx, 0), 0, 0, a);
-	r = pg_tx_rows(tx, 1);
-	out->count = (size_t)pg_rows_count(r);
-	out->day = arena_alloc(a, (out->count + 1) * sizeof(*out->day));
-	for (size_t i = 0; i < out->count; i++)
-		out->day[i] = (struct download_day){
-			.day = arena_strdup(a, pg_text(r, (int)i, 0)),
-			.downloads = pg_int(r, (int)i, 1),
-			.checks = pg_int(r, (int)i, 2),
-		};
-	return pg_tx_error(tx);
+	if (tag != NULL)
+		return await_db_object(
+			db, a,
+			DB_READ("SELECT t.name AS tag, " TAG_DAYS
+				"FROM tag t WHERE t.package_id = $1 AND t.name = $3",
+				package_id, days, tag),
+			out);
+	if (version != 0)
+		return await_db_object(
+			db, a,
+			DB_READ("SELECT " TOTAL DAYS
+				"FROM manifest m, version_downloads(m.id) d WHERE m.id = $3 "
+				"AND m.package_id = $1 AND m.deleted_at IS NULL",
+				package_id, days, version),
+			out);
+	return await_db_object(db, a,
+			       DB_READ("SELECT " TOTAL DAYS "FROM package_downloads($1) d",
+				       package_id, days, db_id(0)),
+			       out);
 }
 
 int await_downloads_popular(struct metadb *db, int64_t package_id, const int64_t *version,
@@ -114,11 +97,12 @@ int await_downloads_popular(struct metadb *db, int64_t package_id, const int64_t
 {
 	return await_db_count(
 		db,
-		DB_READ("SELECT CASE WHEN CASE WHEN cardinality($2) = 0 THEN package_popular($1) "
-			"ELSE EXISTS (SELECT FROM unnest($2) AS q(id) CROSS JOIN LATERAL (SELECT "
-			"FROM manifest WHERE manifest.id = q.id AND manifest.package_id = $1 "
-			"AND manifest.deleted_at IS NULL LIMIT 1) m WHERE version_popular(q.id)) END "
-			"THEN 1 + namespace_owned((SELECT p.namespace_id FROM package p "
-			"WHERE p.id = $1), $3)::int ELSE 0 END",
+		DB_READ("SELECT CASE WHEN CASE WHEN cardinality($2) = 0 THEN "
+			"package_popular($1) ELSE EXISTS (SELECT FROM unnest($2) AS q(id) "
+			"CROSS JOIN LATERAL (SELECT FROM manifest WHERE manifest.id = q.id "
+			"AND manifest.package_id = $1 AND manifest.deleted_at IS NULL LIMIT "
+			"1) m WHERE version_popular(q.id)) END THEN 1 + "
+			"namespace_owned((SELECT p.namespace_id FROM package p WHERE p.id = "
+			"$1), $3)::int ELSE 0 END",
 			package_id, db_int8s(version, versions), account_id));
 }

@@ -5,6 +5,8 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include "metadb/core/metadb.h"
 
 /* The pulls that one worker has counted for one version, by one tag or by digest, on one
@@ -42,24 +44,13 @@ struct downloads {
 	int64_t last_at; /* 0: never */
 };
 
-struct download_day {
-	const char *day; /* YYYY-MM-DD, in the arena */
-	int64_t downloads;
-	int64_t checks; /* of tags only */
-};
-struct download_days {
-	struct downloads whole;	  /* not for a tag, which may have pointed to many versions */
-	struct download_day *day; /* oldest first, today last; in the arena */
-	size_t count;
-};
-
 /*
  * The last `days` days of a live version, an existing tag, or the package (version 0 and tag
- * NULL). ERR_NOT_FOUND.
+ * NULL), oldest first, as the response of …/downloads. A tag has no total, because it may have
+ * pointed to many versions. ERR_NOT_FOUND.
  */
 int await_downloads_by_day(struct metadb *db, struct arena *a, int64_t package_id,
-			   int64_t version, const char *tag, int days,
-			   struct download_days *out) MUST_CHECK;
+			   int64_t version, const char *tag, int days, json_t **out) MUST_CHECK;
 
 /*
  * Are these live versions (or, without any, all of the package) too popular to be deleted? 0:

@@ -102,20 +102,25 @@ static struct downloads await_total(const struct manifest_put *m)
 	return found;
 }
 
+static int64_t of_day(const json_t *found, size_t day, const char *member)
+{
+	return row_int(json_array_get(json_object_get(found, "days"), day), member);
+}
+
 /* The days of one thing: the sum of all, and that of one. */
 static int64_t await_days(const struct manifest_put *m, int64_t version, const char *tag,
 			  int days_ago, int64_t *whole)
 {
 	struct arena *a = arena_new();
-	struct download_days found;
+	json_t *found;
 	int64_t sum = 0, one;
 
 	assert_int_equal(
 		await_downloads_by_day(h_db, a, m->package_id, version, tag, 10, &found), 0);
-	assert_int_equal(found.count, 10);
-	for (size_t i = 0; i < found.count; i++)
-		sum += found.day[i].downloads;
-	one = found.day[9 - days_ago].downloads;
+	assert_int_equal(json_array_size(json_object_get(found, "days")), 10);
+	for (size_t i = 0; i < 10; i++)
+		sum += of_day(found, i, "download_count");
+	one = of_day(found, (size_t)(9 - days_ago), "download_count");
 	if (whole != NULL)
 		*whole = sum;
 	arena_free(a);
@@ -127,7 +132,7 @@ H_TEST(by_version_tag_package_and_day)
 	struct manifest_put one = await_push("days", 0, "{one}", "v1");
 	struct manifest_put two = await_push("days", one.package_id, "{two}", "v2");
 	struct arena *a = arena_new();
-	struct download_days found;
+	json_t *found;
 	int64_t whole;
 
 	await_counted(&one, "v1", 0, 5, 3);
@@ -149,11 +154,11 @@ H_TEST(by_version_tag_package_and_day)
 	assert_int_equal(whole, 33); /* what is older is in the total */
 	assert_int_equal(await_downloads_by_day(h_db, a, one.package_id, 0, NULL, 1, &found),
 			 0);
-	assert_int_equal(found.whole.total, 133);
+	assert_int_equal(row_int(found, "download_count"), 133);
 	assert_int_equal(await_downloads_by_day(h_db, a, one.package_id, 0, "v1", 3, &found),
 			 0);
-	assert_int_equal(found.day[2].checks, 3);
-	assert_int_equal(found.day[0].checks, 1);
+	assert_int_equal(of_day(found, 2, "check_count"), 3);
+	assert_int_equal(of_day(found, 0, "check_count"), 1);
 	assert_int_equal(await_downloads_by_day(h_db, a, one.package_id, 0, "none", 3, &found),
 			 ERR_NOT_FOUND);
 	assert_int_equal(await_downloads_by_day(h_db, a, one.package_id + 1, one.manifest_id,

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "gateway/api/packages/package.h"
+#include "gateway/api/object.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
@@ -61,39 +61,9 @@ int await_api_popular(struct request *rq, const int64_t *version, size_t version
 	return reply_api_error(rq, 400, "%s", api_popular_words(rq, versions > 0));
 }
 
-static json_t *days_json(const struct download_days *found, bool of_tag)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < found->count; i++) {
-		const struct download_day *d = &found->day[i];
-		json_t *day = json_pack("{s:s, s:I}", "day", d->day, "download_count",
-					(json_int_t)d->downloads);
-
-		if (of_tag)
-			json_object_set_new(day, "check_count", json_integer(d->checks));
-		json_array_append_new(list, day);
-	}
-	return list;
-}
-
-/* Of a tag, if it is not NULL. */
-static json_t *downloads_json(struct request *rq, const struct download_days *found,
-			      const char *tag)
-{
-	json_t *json = json_object();
-
-	if (tag != NULL)
-		json_object_set_new(json, "tag", json_string(tag));
-	else
-		api_download_add(rq, json, &found->whole);
-	json_object_set_new(json, "days", days_json(found, tag != NULL));
-	return json;
-}
-
 int await_api_downloads(struct request *rq, int64_t version, json_t **out)
 {
-	struct download_days found;
+	json_t *found;
 	int rc = await_downloads_by_day(rq->worker->metadb, rq->arena, rq->package_id, version,
 					NULL, DAYS, &found);
 
@@ -101,7 +71,7 @@ int await_api_downloads(struct request *rq, int64_t version, json_t **out)
 		return reply_api_error(rq, 404, "Package version not found.");
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading downloads");
-	*out = downloads_json(rq, &found, NULL);
+	*out = api_object(rq, found);
 	return 0;
 }
 
@@ -109,7 +79,7 @@ int await_api_downloads(struct request *rq, int64_t version, json_t **out)
 static int await_reply(struct request *rq, int64_t version, const char *tag,
 		       const char *not_found)
 {
-	struct download_days found;
+	json_t *found;
 	int days, rc, status = read_days(rq, &days);
 
 	if (status != 0)
@@ -120,7 +90,7 @@ static int await_reply(struct request *rq, int64_t version, const char *tag,
 		return reply_api_error(rq, 404, "%s", not_found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading downloads");
-	return api_json_reply(rq, 200, downloads_json(rq, &found, tag));
+	return api_json_reply(rq, 200, api_object(rq, found));
 }
 
 int api_package_downloads(struct request *rq)
