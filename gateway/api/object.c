@@ -115,6 +115,12 @@ static json_t *format_visibilities(struct request *rq, const json_t *bits)
 	return list;
 }
 
+static json_t *format_package_role(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(role_name((enum role)json_integer_value(value)));
+}
+
 static json_t *format_role_name(struct request *rq, const json_t *value)
 {
 	(void)rq;
@@ -169,6 +175,7 @@ static const struct {
 	{"account", format_account},
 	{"visibility", format_visibility},
 	{"visibilities", format_visibilities},
+	{"package_role", format_package_role},
 	{"role_name", format_role_name},
 	{"permission_name", format_permission_name},
 	{"repository_role", format_repository_role},

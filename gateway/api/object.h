@@ -19,6 +19,7 @@
  *   token_kind        enum token_kind     its name
  *   visibility        enum visibility     its name
  *   visibilities      1 << visibility, …  a list of names
+ *   package_role      enum role           its name
  *   role_name         a repository role   its name
  *   permission_name   the same            its older name, such as "push"
  *   repository_role   the same            api_repository_role_into()

@@ -64,18 +64,18 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 			 const char *login, struct package_viewer viewer,
 			 struct explanation *out)
 {
-	static const char *const both[] = {person_sql, ways_sql};
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
+	struct pg_stmt *s = pg_tx_add(tx, person_sql);
 	int rc;
 
-	for (int i = 0; i < 2; i++) {
-		struct pg_stmt *s = pg_tx_add(tx, both[i]);
-
-		pg_bind_int8(s, package_id);
-		if (both[i] == person_sql)
-			package_viewer_bind(s, &viewer);
-		pg_bind_text(s, login);
-	}
+	pg_bind_int8(s, package_id);
+	pg_bind_bool(s, viewer.site_admin);
+	pg_bind_int8(s, viewer.account_id);
+	pg_bind_int8(s, viewer.token_id);
+	pg_bind_text(s, login);
+	s = pg_tx_add(tx, ways_sql);
+	pg_bind_int8(s, package_id);
+	pg_bind_text(s, login);
 	rc = await_pg_tx(tx);
 	if (rc == 0)
 		rc = take_person(pg_tx_rows(tx, 0), a, out);

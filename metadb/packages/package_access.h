@@ -3,29 +3,14 @@
  * codespaces have access, former names.
  *
  * Each function answers at most `limit` elements after the first `offset`, ordered by id
- * (former names by name), and the total. Texts and elements live in the arena. Result codes:
+ * (former names by name), and the total. The rows are for gateway/api/object.h. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
 
 #include "metadb/accounts/accounts.h"
+#include "metadb/core/query.h"
 #include "proto/model/access.h"
-
-struct package_person {
-	struct account account; /* without e-mail */
-	enum role role;
-	bool counts; /* false: the grant has no effect, because the account is no member and the
-			package is not public */
-};
-
-struct package_team {
-	int64_t id;
-	const char *slug;
-	const char *name;
-	const char *description;
-	bool secret;
-	enum role role;
-};
 
 /* A source repository as embedded in other objects. */
 struct repository_brief {
@@ -38,16 +23,8 @@ struct repository_brief {
 	enum visibility visibility;
 };
 
-struct package_repository {
-	struct repository_brief repository;
-	enum role role; /* role of its workflows; codespaces can only read */
-};
-
-struct package_alias {
-	const char *namespace; /* login */
-	const char *name;
-	int64_t created_at;
-};
+/* Reads the column `repository` of the lists of workflows and codespaces. */
+struct repository_brief repository_brief_of(const json_t *value);
 
 /* The caller, who is shown only the repositories that SQL's repository_visible() allows. */
 struct package_viewer {
@@ -65,25 +42,14 @@ struct package_part {
 	struct package_viewer viewer; /* for the lists of repositories */
 };
 
-/* The function that fills it sets one of the members. */
-struct package_list {
-	size_t count;
-	int64_t total;
-	union {
-		struct package_person *person;
-		struct package_team *team;
-		struct package_repository *repository;
-		struct package_alias *alias;
-	};
-};
-
+/* `effective` is false if the account is no member and the package is not public. */
 int await_package_people(struct metadb *db, struct arena *a, int64_t package_id,
-			 struct package_part part, struct package_list *out) MUST_CHECK;
+			 struct package_part part, struct db_page *out) MUST_CHECK;
 int await_package_teams(struct metadb *db, struct arena *a, int64_t package_id,
-			struct package_part part, struct package_list *out) MUST_CHECK;
+			struct package_part part, struct db_page *out) MUST_CHECK;
 int await_package_actions(struct metadb *db, struct arena *a, int64_t package_id,
-			  struct package_part part, struct package_list *out) MUST_CHECK;
+			  struct package_part part, struct db_page *out) MUST_CHECK;
 int await_package_codespaces(struct metadb *db, struct arena *a, int64_t package_id,
-			     struct package_part part, struct package_list *out) MUST_CHECK;
+			     struct package_part part, struct db_page *out) MUST_CHECK;
 int await_package_aliases(struct metadb *db, struct arena *a, int64_t package_id,
-			  struct package_part part, struct package_list *out) MUST_CHECK;
+			  struct package_part part, struct db_page *out) MUST_CHECK;

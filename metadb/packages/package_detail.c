@@ -62,13 +62,6 @@ void package_from_row(struct pg_rows *r, int row, struct arena *a, struct packag
 		repository_brief_from_row(r, row, REPOSITORY_COLUMN, a, &out->repository);
 }
 
-void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v)
-{
-	pg_bind_bool(s, v->site_admin);
-	pg_bind_int8(s, v->account_id);
-	pg_bind_int8(s, v->token_id);
-}
-
 struct detail_result {
 	struct arena *arena;
 	struct package_detail *detail;

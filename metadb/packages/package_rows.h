@@ -26,7 +26,6 @@ void repository_brief_from_row(struct pg_rows *r, int row, int column, struct ar
 /* Whether the viewer in $2, $3 and $4 may see repository r. */
 #define VISIBLE_TO_VIEWER "($2 OR repository_visible(nullif($3, 0), nullif($4, 0), r.id))"
 #define VIEWER_PARAMS(v)  (v).site_admin, (v).account_id, (v).token_id
-void package_viewer_bind(struct pg_stmt *s, const struct package_viewer *v);
 
 /* A package p as package_detail.h shows it. */
 #define DETAIL_COLUMNS                                                                      \

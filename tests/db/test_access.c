@@ -237,7 +237,8 @@ H_TEST(lists_and_details)
 					{.account_id = owner.account_id, .token_id = 1 << 20},
 					{0}};
 	struct package_detail detail;
-	struct package_list list;
+	struct db_page list;
+	const json_t *row;
 
 	assert_int_equal(await_package_grant_set(h_db, &member, p, "outsider", ROLE_READ), 0);
 	assert_int_equal(await_package_grant_set(h_db, &member, p, "owner", ROLE_WRITE), 0);
@@ -255,20 +256,26 @@ H_TEST(lists_and_details)
 	await_sql("UPDATE package SET visibility = 0 WHERE id = %lld", (long long)p);
 	assert_int_equal(await_package_people(h_db, a, p, two, &list), 0);
 	assert_int_equal(list.total, 3);
-	assert_int_equal(list.count, 2);
-	assert_string_equal(list.person[0].account.login, "owner");
-	assert_true(list.person[0].role == ROLE_WRITE && list.person[0].counts);
+	assert_int_equal(json_array_size(list.rows), 2);
+	row = json_array_get(list.rows, 0);
+	assert_string_equal(account_of(json_object_get(row, "user:user")).login, "owner");
+	assert_true(row_int(row, "role:package_role") == ROLE_WRITE &&
+		    row_bool(row, "effective"));
 	two.offset = 2;
 	assert_int_equal(await_package_people(h_db, a, p, two, &list), 0);
-	assert_int_equal(list.count, 1);
-	assert_string_equal(list.person[0].account.login, "outsider");
-	assert_false(list.person[0].counts);
+	assert_int_equal(json_array_size(list.rows), 1);
+	row = json_array_get(list.rows, 0);
+	assert_string_equal(account_of(json_object_get(row, "user:user")).login, "outsider");
+	assert_false(row_bool(row, "effective"));
 	assert_int_equal(await_package_actions(
 				 h_db, a, p,
 				 (struct package_part){.limit = 9, .viewer = eyes[0]}, &list),
 			 0);
-	assert_true(list.count == 1 && list.repository[0].role == ROLE_ADMIN);
-	assert_string_equal(list.repository[0].repository.name, "Site");
+	row = json_array_get(list.rows, 0);
+	assert_true(json_array_size(list.rows) == 1 &&
+		    row_int(row, "role:package_role") == ROLE_ADMIN);
+	assert_string_equal(repository_brief_of(json_object_get(row, "repository")).name,
+			    "Site");
 	arena_free(a);
 }
 

@@ -180,7 +180,7 @@ H_TEST(large_repository_deletion_takes_effect_immediately)
 H_TEST(settings_do_not_wait_for_the_keeper)
 {
 	int64_t id = await_repository_with(org, "waiting", BATCH + 5), package;
-	struct package_list list;
+	struct db_page list;
 
 	assert_int_equal(await_repository_delete(h_db, &as_ann, id), REPOSITORY_DONE);
 	package = await_one_linked(id);

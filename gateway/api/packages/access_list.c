@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "gateway/api/accounts/account_json.h"
+#include "gateway/api/object.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
@@ -16,77 +16,46 @@
 #include "gateway/request/worker.h"
 #include "metadb/packages/package_access.h"
 
-static json_t *person_json(struct request *rq, const struct package_list *list, size_t i)
-{
-	const struct package_person *p = &list->person[i];
-
-	return json_pack("{s:o, s:s, s:b}", "user", api_account_brief(rq, &p->account), "role",
-			 role_name(p->role), "effective", p->counts);
-}
-
-static json_t *team_json(struct request *rq, const struct package_list *list, size_t i)
-{
-	const struct package_team *t = &list->team[i];
-
-	(void)rq;
-	return json_pack("{s:{s:I, s:s, s:s, s:s, s:s}, s:s}", "team", "id", (json_int_t)t->id,
-			 "slug", t->slug, "name", t->name, "description", t->description,
-			 "privacy", t->secret ? "secret" : "closed", "role",
-			 role_name(t->role));
-}
-
-static json_t *actions_json(struct request *rq, const struct package_list *list, size_t i)
-{
-	const struct package_repository *r = &list->repository[i];
-
-	return json_pack("{s:o, s:s}", "repository", api_package_repository(rq, &r->repository),
-			 "role", role_name(r->role));
-}
-
-static json_t *codespace_json(struct request *rq, const struct package_list *list, size_t i)
-{
-	return json_pack("{s:o}", "repository",
-			 api_package_repository(rq, &list->repository[i].repository));
-}
-
-static json_t *alias_json(struct request *rq, const struct package_list *list, size_t i)
-{
-	const struct package_alias *alias = &list->alias[i];
-
-	return json_pack("{s:s, s:s, s:s}", "owner", alias->namespace, "name", alias->name,
-			 "created_at", api_json_time(rq->arena, alias->created_at));
-}
-
 static const struct part {
 	const char *name;  /* its name in the answer of GET …/access */
 	const char *count; /* likewise */
 	const char *url;
 	const char *path;
 	int (*await_rows)(struct metadb *db, struct arena *a, int64_t package_id,
-			  struct package_part part, struct package_list *out);
-	json_t *(*json)(struct request *rq, const struct package_list *list, size_t i);
-} PEOPLE = {"people", "people_count", "people_url", "users", await_package_people, person_json},
-  TEAMS = {"teams", "teams_count", "teams_url", "teams", await_package_teams, team_json},
-  ACTIONS = {"actions", "actions_count",       "actions_url",
-	     "actions", await_package_actions, actions_json},
-  CODESPACES = {"codespaces", "codespaces_count",	"codespaces_url",
-		"codespaces", await_package_codespaces, codespace_json},
-  ALIASES = {"aliases", "", "", "", await_package_aliases, alias_json};
+			  struct package_part part, struct db_page *out);
+} PEOPLE = {"people", "people_count", "people_url", "users", await_package_people},
+  TEAMS = {"teams", "teams_count", "teams_url", "teams", await_package_teams},
+  ACTIONS = {"actions", "actions_count", "actions_url", "actions", await_package_actions},
+  CODESPACES = {"codespaces", "codespaces_count", "codespaces_url", "codespaces",
+		await_package_codespaces},
+  ALIASES = {"aliases", "", "", "", await_package_aliases};
+
+/* Replaces a column `repository` with the object that a package also contains. */
+static void expand_repository(struct request *rq, json_t *grant)
+{
+	const json_t *column = json_object_get(grant, "repository");
+	struct repository_brief r;
+
+	if (column == NULL)
+		return;
+	r = repository_brief_of(column);
+	json_object_set_new(grant, "repository", api_package_repository(rq, &r));
+}
 
 /* The rows as JSON; 0, or the status of a failure. */
 static int await_part(struct request *rq, const struct part *p, int64_t offset, int64_t limit,
 		      json_t **list, int64_t *total)
 {
 	struct package_part part = {offset, limit, api_package_viewer(rq)};
-	struct package_list rows;
+	struct db_page rows;
 	int rc = p->await_rows(rq->worker->metadb, rq->arena, rq->package_id, part, &rows);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the access to a package");
-	*list = json_array();
+	*list = api_objects(rq, rows.rows);
 	*total = rows.total;
-	for (size_t i = 0; i < rows.count; i++)
-		json_array_append_new(*list, p->json(rq, &rows, i));
+	for (size_t i = 0; i < json_array_size(*list); i++)
+		expand_repository(rq, json_array_get(*list, i));
 	return 0;
 }
 
