@@ -22,7 +22,7 @@ BEGIN
 	RETURNING id INTO made;
 	IF made IS NOT NULL THEN
 		PERFORM address_know(made, its_email);
-		PERFORM record(who, CASE of_kind WHEN 1 THEN 'user.create' ELSE 'org.create' END,
+		PERFORM record(who, CASE of_kind WHEN :ACCOUNT_USER THEN 'user.create' ELSE 'org.create' END,
 			       made, NULL, jsonb_build_object('login', its_login));
 	END IF;
 	RETURN made;	-- NULL: the login is taken
@@ -36,10 +36,10 @@ DECLARE
 	was boolean;
 	nobody actor;
 BEGIN
-	PERFORM account_create(nobody, 1::smallint, its_login, NULL, NULL);
+	PERFORM account_create(nobody, :ACCOUNT_USER::smallint, its_login, NULL, NULL);
 	SELECT id, kind, site_admin INTO found_id, found_kind, was FROM account
 	WHERE login = its_login AND deleted_at IS NULL FOR NO KEY UPDATE;
-	IF found_kind <> 1 THEN
+	IF found_kind <> :ACCOUNT_USER THEN
 		RETURN NULL;
 	END IF;
 	IF NOT was THEN
@@ -100,7 +100,7 @@ DECLARE
 	a account;
 BEGIN
 	PERFORM logins_lock();
-	SELECT * INTO a FROM account WHERE id = which AND kind <> 3 AND deleted_at IS NULL
+	SELECT * INTO a FROM account WHERE id = which AND kind <> :ACCOUNT_ROBOT AND deleted_at IS NULL
 	FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
@@ -118,7 +118,7 @@ BEGIN
 		INSERT INTO public_login (login, account_id) VALUES (new_login, which)
 		ON CONFLICT (login) DO NOTHING;
 	END IF;
-	PERFORM record(who, CASE a.kind WHEN 1 THEN 'user.rename' ELSE 'org.rename' END, which, NULL,
+	PERFORM record(who, CASE a.kind WHEN :ACCOUNT_USER THEN 'user.rename' ELSE 'org.rename' END, which, NULL,
 		       jsonb_build_object('from', a.login, 'to', new_login));
 	RETURN 0;
 END $$;
@@ -131,7 +131,7 @@ BEGIN
 	IF which = who.account_id OR NOT is_site_admin(who) THEN
 		RETURN 2;
 	END IF;
-	PERFORM FROM account WHERE id = which AND kind = 1 AND deleted_at IS NULL FOR NO KEY UPDATE;
+	PERFORM FROM account WHERE id = which AND kind = :ACCOUNT_USER AND deleted_at IS NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
@@ -151,7 +151,7 @@ BEGIN
 	IF (which = who.account_id AND NOT wanted) OR NOT is_site_admin(who) THEN
 		RETURN 2;
 	END IF;
-	PERFORM FROM account WHERE id = which AND kind = 1 AND deleted_at IS NULL FOR NO KEY UPDATE;
+	PERFORM FROM account WHERE id = which AND kind = :ACCOUNT_USER AND deleted_at IS NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
@@ -196,7 +196,7 @@ BEGIN
 	organizations := ARRAY(SELECT a.id FROM account a WHERE a.id IN (
 		SELECT m.organization_id FROM membership m WHERE m.account_id = which)
 		ORDER BY a.id FOR NO KEY UPDATE);
-	SELECT login INTO its_login FROM account WHERE id = which AND kind = 1 AND deleted_at IS NULL
+	SELECT login INTO its_login FROM account WHERE id = which AND kind = :ACCOUNT_USER AND deleted_at IS NULL
 	FOR UPDATE;
 	IF NOT FOUND THEN
 		status := 1;
@@ -207,8 +207,8 @@ BEGIN
 		RAISE EXCEPTION 'user % joined an organization', which USING ERRCODE = '40001';
 	END IF;
 	SELECT o.login INTO sole FROM membership m JOIN account o ON o.id = m.organization_id
-	WHERE m.account_id = which AND m.role = 2 AND NOT EXISTS (SELECT FROM membership n
-		WHERE n.organization_id = m.organization_id AND n.role = 2 AND n.account_id <> which)
+	WHERE m.account_id = which AND m.role = :MEMBERSHIP_OWNER AND NOT EXISTS (SELECT FROM membership n
+		WHERE n.organization_id = m.organization_id AND n.role = :MEMBERSHIP_OWNER AND n.account_id <> which)
 	ORDER BY o.login LIMIT 1;
 	IF FOUND THEN
 		status := 3;
@@ -228,10 +228,10 @@ CREATE OR REPLACE FUNCTION list_accounts(organizations boolean, after bigint, mo
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
 BEGIN
 	IF organizations THEN
-		RETURN QUERY SELECT a.id FROM account a WHERE a.id > after AND a.kind = 2
+		RETURN QUERY SELECT a.id FROM account a WHERE a.id > after AND a.kind = :ACCOUNT_ORGANIZATION
 		AND a.deleted_at IS NULL ORDER BY a.id LIMIT most;
 	ELSE
-		RETURN QUERY SELECT a.id FROM account a WHERE a.id > after AND a.kind <> 3
+		RETURN QUERY SELECT a.id FROM account a WHERE a.id > after AND a.kind <> :ACCOUNT_ROBOT
 		AND a.deleted_at IS NULL ORDER BY a.id LIMIT most;
 	END IF;
 END $$;
@@ -308,7 +308,7 @@ $$;
 CREATE OR REPLACE FUNCTION email_taken(address text, by_account bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN address <> '' AND EXISTS (SELECT FROM account a WHERE lower(a.email) = lower(address) AND a.email <> ''
-		AND a.kind = 1 AND a.deleted_at IS NULL AND a.id IS DISTINCT FROM by_account)
+		AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL AND a.id IS DISTINCT FROM by_account)
 		AND NOT EXISTS (SELECT FROM account a WHERE a.id = by_account AND lower(a.email) = lower(address));
 END $$;
 
@@ -323,7 +323,7 @@ BEGIN
 	IF email_taken(its_email, NULL) THEN
 		RETURN CASE WHEN login_taken(its_login, NULL) THEN 1 ELSE 2 END;
 	END IF;
-	made := account_create(who, 1::smallint, its_login, its_email, its_name);
+	made := account_create(who, :ACCOUNT_USER::smallint, its_login, its_email, its_name);
 	IF made IS NULL THEN
 		RETURN 1;
 	ELSIF suspended THEN
@@ -362,7 +362,8 @@ END $$;
 -- Sets a user's verified email address, for a site admin. Returns false if there is no such user.
 CREATE OR REPLACE FUNCTION address_set(who actor, which bigint, its_email text) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE account SET email = its_email, updated_at = now() WHERE id = which AND kind = 1 AND deleted_at IS NULL;
+	UPDATE account SET email = its_email, updated_at = now()
+	WHERE id = which AND kind = :ACCOUNT_USER AND deleted_at IS NULL;
 	IF FOUND THEN
 		PERFORM address_know(which, its_email);
 		PERFORM record(who, 'user.address_set', which, NULL, '{}');
@@ -376,7 +377,8 @@ END $$;
 CREATE OR REPLACE FUNCTION address_import(who actor, its_login text, its_email text, dry boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-	which bigint := (SELECT a.id FROM account a WHERE a.login = its_login AND a.kind = 1 AND a.deleted_at IS NULL
+	which bigint := (SELECT a.id FROM account a
+		WHERE a.login = its_login AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL
 		AND lower(a.email) IN ('', lower(its_email)));
 BEGIN
 	IF which IS NULL OR EXISTS (SELECT FROM account_address d WHERE d.account_id = which

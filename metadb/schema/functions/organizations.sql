@@ -8,13 +8,13 @@ DECLARE
 	admin bigint;
 BEGIN
 	SELECT a.id INTO admin FROM account a
-	WHERE a.login = admin_login AND a.deleted_at IS NULL AND a.kind = 1
+	WHERE a.login = admin_login AND a.deleted_at IS NULL AND a.kind = :ACCOUNT_USER
 	AND a.suspended_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		status := 2;
 		RETURN;
 	END IF;
-	id := account_create(who, 2::smallint, its_login, NULL, its_name);
+	id := account_create(who, :ACCOUNT_ORGANIZATION::smallint, its_login, NULL, its_name);
 	IF id IS NULL THEN
 		status := 1;
 		RETURN;
@@ -34,26 +34,26 @@ RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	old_role smallint;
 BEGIN
-	PERFORM 1 FROM account WHERE id = organization AND kind = 2 AND deleted_at IS NULL
+	PERFORM 1 FROM account WHERE id = organization AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL
 	FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
-	PERFORM 1 FROM account WHERE id = member AND kind = 1 AND deleted_at IS NULL FOR SHARE;
+	PERFORM 1 FROM account WHERE id = member AND kind = :ACCOUNT_USER AND deleted_at IS NULL FOR SHARE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
-	IF NOT is_owner(who, organization) AND NOT (new_role = 0 AND member = who.account_id) THEN
+	IF NOT is_owner(who, organization) AND NOT (new_role = :MEMBERSHIP_NONE AND member = who.account_id) THEN
 		RETURN 3;
 	END IF;
 	SELECT role INTO old_role FROM membership
 	WHERE organization_id = organization AND account_id = member;
-	IF old_role = 2 AND new_role <> 2 AND NOT EXISTS (
-		SELECT FROM membership WHERE organization_id = organization AND role = 2
+	IF old_role = :MEMBERSHIP_OWNER AND new_role <> :MEMBERSHIP_OWNER AND NOT EXISTS (
+		SELECT FROM membership WHERE organization_id = organization AND role = :MEMBERSHIP_OWNER
 		AND account_id <> member) THEN
 		RETURN 2;
 	END IF;
-	IF new_role = 0 THEN
+	IF new_role = :MEMBERSHIP_NONE THEN
 		PERFORM membership_end(organization, member);
 	ELSE
 		INSERT INTO membership (organization_id, account_id, role)
@@ -90,7 +90,8 @@ DECLARE
 BEGIN
 	PERFORM deletion_check();
 	PERFORM logins_lock();
-	SELECT login INTO its_login FROM account WHERE id = which AND kind = 2 AND deleted_at IS NULL
+	SELECT login INTO its_login FROM account
+	WHERE id = which AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL
 	FOR UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
@@ -112,7 +113,7 @@ DECLARE
 	a account;
 	b account;
 BEGIN
-	SELECT * INTO a FROM account WHERE id = which AND kind = 2 AND deleted_at IS NULL
+	SELECT * INTO a FROM account WHERE id = which AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL
 	FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
@@ -141,7 +142,7 @@ RETURNS TABLE (account_id bigint, role smallint) LANGUAGE plpgsql STABLE SET ena
 off AS $$
 #variable_conflict use_column
 BEGIN
-	IF of_role = 0 THEN
+	IF of_role = :MEMBERSHIP_NONE THEN
 		RETURN QUERY SELECT m.account_id, m.role FROM membership m
 		WHERE m.organization_id = organization ORDER BY m.account_id LIMIT most OFFSET skipped;
 	ELSE
@@ -156,7 +157,7 @@ END $$;
 CREATE OR REPLACE FUNCTION organization_power(who actor, site boolean, which bigint)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM FROM account WHERE id = which AND kind = 2 AND deleted_at IS NULL FOR NO KEY UPDATE;
+	PERFORM FROM account WHERE id = which AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN 0;
 	ELSIF who.account_id IS NULL OR (site AND is_site_admin(who)) THEN
@@ -194,7 +195,8 @@ BEGIN
 	WHERE id = was.id RETURNING * INTO r;
 	IF p_id IS NULL THEN
 		PERFORM record(who, 'robot.create', p_organization_id, NULL, jsonb_build_object(
-			'robot', r.id, 'name', p_fields -> 'name', 'may_create_packages', r.creators = 1));
+			'robot', r.id, 'name', p_fields -> 'name', 'may_create_packages',
+				r.creators = :CREATORS_MEMBERS));
 	ELSIF r IS DISTINCT FROM was THEN
 		UPDATE account SET updated_at = now() WHERE id = r.id;
 		PERFORM record(who, 'robot.change', p_organization_id, NULL,
@@ -208,7 +210,7 @@ CREATE OR REPLACE FUNCTION robot_delete(who actor, organization bigint, robot bi
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE account SET deleted_at = now()
-	WHERE id = robot AND organization_id = organization AND kind = 3 AND deleted_at IS NULL;
+	WHERE id = robot AND organization_id = organization AND kind = :ACCOUNT_ROBOT AND deleted_at IS NULL;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
@@ -231,9 +233,9 @@ DECLARE
 	repositories bigint[];
 	roles smallint[];
 BEGIN
-	PERFORM 1 FROM account WHERE id = organization AND kind = 2 AND deleted_at IS NULL
+	PERFORM 1 FROM account WHERE id = organization AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL
 	FOR NO KEY UPDATE;
-	PERFORM 1 FROM account WHERE id = person AND kind = 1 AND deleted_at IS NULL FOR SHARE;
+	PERFORM 1 FROM account WHERE id = person AND kind = :ACCOUNT_USER AND deleted_at IS NULL FOR SHARE;
 	IF NOT is_owner(who, organization) THEN
 		RETURN 3;
 	END IF;
@@ -241,8 +243,9 @@ BEGIN
 	WHERE m.organization_id = organization AND m.account_id = person;
 	IF NOT FOUND THEN
 		RETURN 1;
-	ELSIF old_role = 2 AND NOT EXISTS (SELECT FROM membership m WHERE m.organization_id = organization
-		AND m.role = 2 AND m.account_id <> person) THEN
+	ELSIF old_role = :MEMBERSHIP_OWNER AND NOT EXISTS (SELECT FROM membership m
+		WHERE m.organization_id = organization
+		AND m.role = :MEMBERSHIP_OWNER AND m.account_id <> person) THEN
 		RETURN 2;
 	END IF;
 	SELECT coalesce(array_agg(k.id), '{}'), array_agg(k.role) INTO repositories, roles FROM (
@@ -269,7 +272,7 @@ RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	ended bigint;
 BEGIN
-	PERFORM 1 FROM account WHERE id = organization AND kind = 2 AND deleted_at IS NULL
+	PERFORM 1 FROM account WHERE id = organization AND kind = :ACCOUNT_ORGANIZATION AND deleted_at IS NULL
 	FOR NO KEY UPDATE;
 	IF NOT is_owner(who, organization) THEN
 		RETURN 3;

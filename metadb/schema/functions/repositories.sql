@@ -79,12 +79,15 @@ DECLARE
 	owner_kind smallint;
 	broken text;
 BEGIN
-	SELECT a.kind INTO owner_kind FROM account a WHERE a.id = owner AND a.kind IN (1, 2)
+	SELECT a.kind INTO owner_kind FROM account a
+	WHERE a.id = owner AND a.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION)
 	AND a.deleted_at IS NULL FOR KEY SHARE;
-	status := CASE WHEN owner_kind IS NULL THEN 5
-		WHEN NOT repository_may_own(who, owner) OR NOT repository_may_be(who, owner, its_visibility) THEN 4
-		WHEN owner_kind = 1 AND its_visibility = 1 THEN 3 ELSE 0 END;
-	IF status <> 0 THEN
+	status := CASE WHEN owner_kind IS NULL THEN :REPOSITORY_ACCOUNT_MISSING
+		WHEN NOT repository_may_own(who, owner)
+		OR NOT repository_may_be(who, owner, its_visibility) THEN :REPOSITORY_OWNER_FOREIGN
+		WHEN owner_kind = :ACCOUNT_USER AND its_visibility = :VISIBILITY_INTERNAL THEN :REPOSITORY_USER_INTERNAL
+		ELSE :REPOSITORY_DONE END;
+	IF status <> :REPOSITORY_DONE THEN
 		RETURN;
 	END IF;
 	BEGIN
@@ -100,9 +103,9 @@ BEGIN
 	PERFORM record(who, 'repo.create', owner, NULL, jsonb_build_object('repository', id,
 		'name', its_name, 'visibility', repository_visibility_word(its_visibility)));
 	-- A member becomes admin of the repository, as at GitHub. Owners are admins already.
-	PERFORM repository_grant_set(who, repository_add.id, a.login, 5::smallint)
+	PERFORM repository_grant_set(who, repository_add.id, a.login, :REPOSITORY_ADMIN::smallint)
 	FROM membership m JOIN account a ON a.id = m.account_id
-	WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 1;
+	WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = :MEMBERSHIP_MEMBER;
 END $$;
 
 -- Writes the audit events for an update.
@@ -229,7 +232,8 @@ DECLARE
 	goes bigint := which;
 BEGIN
 	SELECT a.id, a.kind INTO heir, heir_kind FROM account a WHERE a.login = its_login
-	AND a.kind IN (1, 2) AND a.deleted_at IS NULL AND a.suspended_at IS NULL FOR KEY SHARE;
+	AND a.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION) AND a.deleted_at IS NULL
+	AND a.suspended_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		RETURN 5;
 	ELSIF NOT repository_may_own(who, heir) THEN
@@ -242,17 +246,18 @@ BEGIN
 			goes := repository_leave(who, r);
 		END IF;
 		UPDATE repository SET owner_id = heir, name = its_name, url = '', updated_at = now(), visibility =
-			CASE WHEN heir_kind = 1 AND visibility = 1 THEN 0 ELSE visibility END
+			CASE WHEN heir_kind = :ACCOUNT_USER
+				AND visibility = :VISIBILITY_INTERNAL THEN :VISIBILITY_PRIVATE ELSE visibility END
 		WHERE id = goes;
 	EXCEPTION WHEN unique_violation THEN
 		RETURN 1;
 	END;
 	PERFORM repository_release(who, r);
 	DELETE FROM repository_grant g WHERE g.repository_id = goes AND (g.account_id = heir
-		OR (SELECT a.kind = 3 FROM account a WHERE a.id = g.account_id));
+		OR (SELECT a.kind = :ACCOUNT_ROBOT FROM account a WHERE a.id = g.account_id));
 	INSERT INTO repository_grant (repository_id, account_id, role)
-	SELECT goes, a.id, 5 FROM account a WHERE a.id = r.owner_id AND a.kind = 1
-	ON CONFLICT (repository_id, account_id) DO UPDATE SET role = 5;
+	SELECT goes, a.id, :REPOSITORY_ADMIN FROM account a WHERE a.id = r.owner_id AND a.kind = :ACCOUNT_USER
+	ON CONFLICT (repository_id, account_id) DO UPDATE SET role = :REPOSITORY_ADMIN;
 	PERFORM record(who, 'repo.transfer', r.owner_id, NULL, jsonb_build_object(
 		'repository', which, 'name', r.name, 'from', r.owner_id, 'to', heir));
 	PERFORM record(who, 'repo.receive', heir, NULL, jsonb_build_object(
@@ -291,7 +296,7 @@ DECLARE
 	old_role smallint;
 BEGIN
 	SELECT a.id INTO person FROM account a WHERE a.login = its_login AND a.deleted_at IS NULL
-	AND (a.kind = 1 OR (a.kind = 3 AND a.organization_id = r.owner_id)) FOR KEY SHARE;
+	AND (a.kind = :ACCOUNT_USER OR (a.kind = :ACCOUNT_ROBOT AND a.organization_id = r.owner_id)) FOR KEY SHARE;
 	IF NOT FOUND THEN
 		RETURN 5;
 	ELSIF person = r.owner_id THEN
@@ -299,7 +304,7 @@ BEGIN
 	END IF;
 	SELECT g.role INTO old_role FROM repository_grant g
 	WHERE g.repository_id = which AND g.account_id = person;
-	IF new_role = 0 THEN
+	IF new_role = :REPOSITORY_NONE THEN
 		DELETE FROM repository_grant WHERE repository_id = which AND account_id = person;
 	ELSE
 		INSERT INTO repository_grant (repository_id, account_id, role)
@@ -331,7 +336,7 @@ BEGIN
 	END IF;
 	SELECT t.role INTO old_role FROM repository_team t
 	WHERE t.repository_id = which AND t.team_id = its_team;
-	IF new_role = 0 THEN
+	IF new_role = :REPOSITORY_NONE THEN
 		DELETE FROM repository_team WHERE repository_id = which AND team_id = its_team;
 	ELSE
 		INSERT INTO repository_team (repository_id, team_id, role)
@@ -349,9 +354,10 @@ END $$;
 -- Can this user see the repository?
 CREATE OR REPLACE FUNCTION repository_known(person bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN coalesce((SELECT r.visibility = 2 OR (r.visibility = 1 AND person IS NOT NULL)
+	RETURN coalesce((SELECT r.visibility = :VISIBILITY_PUBLIC
+		OR (r.visibility = :VISIBILITY_INTERNAL AND person IS NOT NULL)
 		FROM repository r WHERE r.id = which AND r.deleted_at IS NULL), false)
-		OR repository_role(person, which) > 0;
+		OR repository_role(person, which) > :REPOSITORY_NONE;
 END $$;
 
 -- May responses about packages name this repository to a person who uses this token (NULL: none)? Unless it is public,
@@ -364,12 +370,13 @@ DECLARE
 	t record;
 BEGIN
 	SELECT l.visibility, l.owner_id INTO r FROM repository l WHERE l.id = p_repository;
-	IF r.visibility = 2 THEN
+	IF r.visibility = :VISIBILITY_PUBLIC THEN
 		RETURN true;
 	END IF;
 	SELECT l.scopes, l.repository_id INTO t FROM token l WHERE l.id = p_token;
 	RETURN coalesce(t.repository_id = p_repository, repository_known(p_person, p_repository)
-		AND coalesce(t.scopes & (1 | 2 | 128) <> 0, true) AND token_counts(p_token, r.owner_id));
+		AND coalesce(t.scopes & (:SCOPE_READ_PACKAGES | :SCOPE_WRITE_PACKAGES | :SCOPE_REPO) <> 0, true)
+		AND token_counts(p_token, r.owner_id));
 END $$;
 
 -- Finds a repository by name. Returns NULL if the user cannot see it, unless `anybody` is set.
@@ -417,13 +424,14 @@ RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	rules jsonb;
 BEGIN
-	SELECT a.kept INTO rules FROM account a WHERE a.id = owner AND a.kind = 2;
+	SELECT a.kept INTO rules FROM account a WHERE a.id = owner AND a.kind = :ACCOUNT_ORGANIZATION;
 	RETURN rules IS NULL OR who.account_id IS NULL
 		OR NOT (rules @> '{"members_can_create_repositories": false}' OR rules @> jsonb_build_object(
 			format('members_can_create_%s_repositories',
 				repository_visibility_word(its_visibility)), false))
 		OR EXISTS (SELECT FROM membership m
-			WHERE m.organization_id = owner AND m.account_id = who.account_id AND m.role = 2);
+			WHERE m.organization_id = owner AND m.account_id = who.account_id
+				AND m.role = :MEMBERSHIP_OWNER);
 END $$;
 
 -- repository_transfer() that checks the new owner's settings.

@@ -25,21 +25,22 @@ RETURNS SETOF bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY
 	SELECT r.id FROM repository r
-	WHERE how & 1 <> 0 AND r.owner_id = person AND r.deleted_at IS NULL
+	WHERE how & :AFFILIATION_OWNER <> 0 AND r.owner_id = person AND r.deleted_at IS NULL
 	UNION
-	SELECT g.repository_id FROM repository_grant g WHERE how & 2 <> 0 AND g.account_id = person
+	SELECT g.repository_id FROM repository_grant g
+	WHERE how & :AFFILIATION_COLLABORATOR <> 0 AND g.account_id = person
 	UNION
 	SELECT r.id FROM membership m CROSS JOIN LATERAL (SELECT id FROM repository
 		WHERE repository.owner_id = m.organization_id AND repository.deleted_at IS NULL
-		AND repository_role_floor(person, m.organization_id) > 0 OFFSET 0) r
-	WHERE how & 4 <> 0 AND m.account_id = person
+		AND repository_role_floor(person, m.organization_id) > :REPOSITORY_NONE OFFSET 0) r
+	WHERE how & :AFFILIATION_MEMBER <> 0 AND m.account_id = person
 	UNION
 	SELECT t.repository_id FROM team_member m
 	CROSS JOIN LATERAL (SELECT ancestor_id FROM team_path
 		WHERE team_path.team_id = m.team_id OFFSET 0) p
 	CROSS JOIN LATERAL (SELECT repository_id FROM repository_team
 		WHERE repository_team.team_id = p.ancestor_id OFFSET 0) t
-	WHERE how & 4 <> 0 AND m.account_id = person;
+	WHERE how & :AFFILIATION_MEMBER <> 0 AND m.account_id = person;
 END $$;
 
 -- Lists the repositories of one owner, or (NULL) those on which the user has a role according to `how`. visibilities:
@@ -63,9 +64,10 @@ BEGIN
 		CROSS JOIN LATERAL (SELECT * FROM repository WHERE repository.id = c.id
 			AND repository.deleted_at IS NULL LIMIT 1) r
 		CROSS JOIN LATERAL (SELECT login FROM account WHERE account.id = r.owner_id LIMIT 1) o
-		WHERE (visibilities >> r.visibility) & 1 = 1 AND (r.visibility = 2 OR (seeing
+		WHERE (visibilities >> r.visibility) & 1 = 1 AND (r.visibility = :VISIBILITY_PUBLIC OR (seeing
 			AND (of_owner IS NOT NULL OR token_counts(token, r.owner_id))
-			AND (r.visibility = 1 OR least > 0 OR repository_role(person, r.id) > 0)))
+			AND (r.visibility = :VISIBILITY_INTERNAL OR least > 0
+				OR repository_role(person, r.id) > :REPOSITORY_NONE)))
 		ORDER BY moment, CASE WHEN NOT descending THEN o.login END,
 			CASE WHEN descending THEN o.login END DESC,
 			CASE WHEN NOT descending THEN r.key END, CASE WHEN descending THEN r.key END DESC
@@ -83,26 +85,26 @@ RETURNS TABLE (id bigint, role smallint) LANGUAGE plpgsql STABLE AS $$
 #variable_conflict use_column
 DECLARE
 	owner bigint := (SELECT r.owner_id FROM repository r WHERE r.id = which);
-	base smallint := (SELECT o.base_role FROM account o WHERE o.id = owner AND o.kind = 2);
+	base smallint := (SELECT o.base_role FROM account o WHERE o.id = owner AND o.kind = :ACCOUNT_ORGANIZATION);
 BEGIN
 	RETURN QUERY
 	SELECT s.id, repository_role(s.id, which) FROM (
 		SELECT c.id, a.login FROM (
 			SELECT g.account_id AS id FROM repository_grant g WHERE g.repository_id = which
-			AND (among <> 3 OR NOT EXISTS (SELECT FROM membership m
+			AND (among <> :COLLABORATORS_OUTSIDE OR NOT EXISTS (SELECT FROM membership m
 				WHERE m.organization_id = owner AND m.account_id = g.account_id))
 			UNION
-			SELECT owner WHERE base IS NULL AND among = 1
+			SELECT owner WHERE base IS NULL AND among = :COLLABORATORS_ALL
 			UNION
-			SELECT m.account_id FROM membership m WHERE among = 1
-			AND m.organization_id = owner AND (m.role = 2 OR base > 0)
+			SELECT m.account_id FROM membership m WHERE among = :COLLABORATORS_ALL
+			AND m.organization_id = owner AND (m.role = :MEMBERSHIP_OWNER OR base > :REPOSITORY_NONE)
 			UNION
 			SELECT m.account_id FROM repository_team t
 			CROSS JOIN LATERAL (SELECT team_id FROM team_path
 				WHERE team_path.ancestor_id = t.team_id OFFSET 0) p
 			CROSS JOIN LATERAL (SELECT account_id FROM team_member
 				WHERE team_member.team_id = p.team_id OFFSET 0) m
-			WHERE among = 1 AND t.repository_id = which) c
+			WHERE among = :COLLABORATORS_ALL AND t.repository_id = which) c
 		CROSS JOIN LATERAL (SELECT login FROM account WHERE account.id = c.id
 			AND account.deleted_at IS NULL LIMIT 1) a
 		WHERE at_least <= 1 OR repository_role(c.id, which) >= at_least
@@ -124,7 +126,8 @@ BEGIN
 			WHERE p.team_id = which_team) c
 		CROSS JOIN LATERAL (SELECT * FROM repository WHERE repository.id = c.id
 			AND repository.deleted_at IS NULL LIMIT 1) r
-		WHERE r.visibility = 2 OR (scoped AND (r.visibility = 1 OR repository_role(person, c.id) > 0))
+		WHERE r.visibility = :VISIBILITY_PUBLIC OR (scoped
+			AND (r.visibility = :VISIBILITY_INTERNAL OR repository_role(person, c.id) > :REPOSITORY_NONE))
 		ORDER BY r.key LIMIT most OFFSET skip) s
 	ORDER BY s.key;
 END $$;
@@ -142,9 +145,10 @@ BEGIN
 		SELECT r.owner_id FROM repositories_of(person, how) c
 		CROSS JOIN LATERAL (SELECT * FROM repository WHERE repository.id = c
 			AND repository.deleted_at IS NULL LIMIT 1) r
-		WHERE of_owner IS NULL AND r.visibility < 2 AND (visibilities >> r.visibility) & 1 = 1) n
+		WHERE of_owner IS NULL AND r.visibility < :VISIBILITY_PUBLIC
+			AND (visibilities >> r.visibility) & 1 = 1) n
 	CROSS JOIN LATERAL (SELECT * FROM account WHERE account.id = n.id AND account.sso_required LIMIT 1) o
 	CROSS JOIN LATERAL (SELECT * FROM token k WHERE k.id = token LIMIT 1) t
-	WHERE token_outside(t.id, t.kind, t.limited, o.id, '', true) = 2
+	WHERE token_outside(t.id, t.kind, t.limited, o.id, '', true) = :RESTRICTION_SSO
 	ORDER BY o.id LIMIT most;
 END $$;

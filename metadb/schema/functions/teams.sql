@@ -15,16 +15,17 @@ DECLARE
 BEGIN
 	SELECT * INTO t FROM team WHERE id = which;
 	IF NOT FOUND THEN
-		RETURN 0;
+		RETURN :TEAM_UNSEEN;
 	ELSIF who.account_id IS NULL OR (site AND is_site_admin(who)) THEN
-		RETURN 3;
+		RETURN :TEAM_OWNS;
 	END IF;
 	SELECT m.role INTO member FROM membership m
 	WHERE m.organization_id = t.organization_id AND m.account_id = who.account_id;
 	SELECT m.role INTO mine FROM team_member m
 	WHERE m.team_id = which AND m.account_id = who.account_id;
-	RETURN CASE WHEN member = 2 THEN 3 WHEN member IS NULL THEN 0 WHEN mine = 2 THEN 2
-		WHEN mine = 1 OR t.privacy = 2 THEN 1 ELSE 0 END;
+	RETURN CASE WHEN member = :MEMBERSHIP_OWNER THEN :TEAM_OWNS WHEN member IS NULL THEN :TEAM_UNSEEN
+		WHEN mine = :TEAM_MAINTAINER THEN :TEAM_MAINTAINS
+		WHEN mine = :TEAM_MEMBER OR t.privacy = :PRIVACY_CLOSED THEN :TEAM_SEES ELSE :TEAM_UNSEEN END;
 END $$;
 
 -- "My TEam Näme" → "my-team-name". Returns '' if no character is left.
@@ -44,19 +45,19 @@ DECLARE
 	power smallint := team_power(who, site, parent);
 BEGIN
 	SELECT * INTO above FROM team WHERE id = parent AND organization_id = organization;
-	IF NOT FOUND OR power = 0 THEN
-		RETURN 3;
-	ELSIF power < 2 THEN
-		RETURN 4;
-	ELSIF above.privacy = 1 THEN
-		RETURN 5;
+	IF NOT FOUND OR power = :TEAM_UNSEEN THEN
+		RETURN :TEAM_PARENT_ABSENT;
+	ELSIF power < :TEAM_MAINTAINS THEN
+		RETURN :TEAM_PARENT_FOREIGN;
+	ELSIF above.privacy = :PRIVACY_SECRET THEN
+		RETURN :TEAM_PARENT_SECRET;
 	ELSIF EXISTS (SELECT FROM team_path p WHERE p.team_id = parent AND p.ancestor_id = which) THEN
-		RETURN 6;
+		RETURN :TEAM_PARENT_BELOW;
 	ELSIF (SELECT max(depth) FROM team_path WHERE team_id = parent)
 		+ coalesce((SELECT max(depth) FROM team_path WHERE ancestor_id = which), 0) + 1 >= 32 THEN
-		RETURN 7;
+		RETURN :TEAM_TOO_DEEP;
 	END IF;
-	RETURN 0;
+	RETURN :TEAM_DONE;
 END $$;
 
 -- Stores the fields that need no checks, for a new team or a change.
@@ -82,27 +83,27 @@ DECLARE
 	one bigint;
 BEGIN
 	IF organization_power(who, site, organization) = 0 THEN
-		status := 1;
+		status := :TEAM_ABSENT;
 		RETURN;
 	END IF;
 	people := ARRAY(SELECT a.id FROM account a JOIN membership m
 		ON m.account_id = a.id AND m.organization_id = organization
 		WHERE a.login = ANY (maintainers) AND a.deleted_at IS NULL ORDER BY a.id);
 	status := CASE
-		WHEN team_slug(n.name) = '' THEN 11
-		WHEN cardinality(people) <> cardinality(maintainers) THEN 9
-		WHEN n.parent_id IS NOT NULL AND n.privacy = :PRIVACY_SECRET THEN 8
+		WHEN team_slug(n.name) = '' THEN :TEAM_NAME_EMPTY
+		WHEN cardinality(people) <> cardinality(maintainers) THEN :TEAM_NO_MEMBER
+		WHEN n.parent_id IS NOT NULL AND n.privacy = :PRIVACY_SECRET THEN :TEAM_SECRET_NESTED
 		WHEN n.parent_id IS NOT NULL THEN team_parent_check(who, site, organization, 0, n.parent_id)
-		WHEN (SELECT count(*) FROM team t WHERE t.organization_id = organization) >= most THEN 10
-		ELSE 0 END;
-	IF status <> 0 THEN
+		WHEN (SELECT count(*) FROM team t WHERE t.organization_id = organization) >= most THEN :TEAM_TOO_MANY
+		ELSE :TEAM_DONE END;
+	IF status <> :TEAM_DONE THEN
 		RETURN;
 	END IF;
 	INSERT INTO team (organization_id, slug, name, privacy, parent_id)
 	VALUES (organization, team_slug(n.name), n.name, coalesce(n.privacy, :PRIVACY_CLOSED), n.parent_id)
 	ON CONFLICT (organization_id, slug) DO NOTHING RETURNING team.id INTO id;
 	IF NOT FOUND THEN
-		status := 2;
+		status := :TEAM_NAME_TAKEN;
 		RETURN;
 	END IF;
 	PERFORM team_store(id, fields);
@@ -129,7 +130,7 @@ DECLARE
 	t team;
 	n team;
 	power smallint;
-	refused smallint := 0;
+	refused smallint := :TEAM_DONE;
 BEGIN
 	PERFORM organization_power(who, site, (SELECT organization_id FROM team WHERE id = which));
 	SELECT * INTO t FROM team WHERE id = which;
@@ -139,11 +140,12 @@ BEGIN
 	IF n.parent_id IS DISTINCT FROM t.parent_id AND n.parent_id IS NOT NULL THEN
 		refused := team_parent_check(who, site, t.organization_id, which, n.parent_id);
 	END IF;
-	refused := CASE WHEN power = 0 THEN 1 WHEN power < 2 THEN 12 WHEN refused <> 0 THEN refused
+	refused := CASE WHEN power = :TEAM_UNSEEN THEN :TEAM_ABSENT
+		WHEN power < :TEAM_MAINTAINS THEN :TEAM_FOREIGN WHEN refused <> :TEAM_DONE THEN refused
 		WHEN n.privacy = :PRIVACY_SECRET AND (n.parent_id IS NOT NULL
-			OR EXISTS (SELECT FROM team c WHERE c.parent_id = which)) THEN 8
-		WHEN n.slug = '' THEN 11 ELSE 0 END;
-	IF refused <> 0 THEN
+			OR EXISTS (SELECT FROM team c WHERE c.parent_id = which)) THEN :TEAM_SECRET_NESTED
+		WHEN n.slug = '' THEN :TEAM_NAME_EMPTY ELSE :TEAM_DONE END;
+	IF refused <> :TEAM_DONE THEN
 		RETURN refused;
 	ELSIF EXISTS (SELECT FROM team o WHERE o.organization_id = t.organization_id
 		      AND o.slug = n.slug AND o.id <> which) THEN
@@ -182,16 +184,16 @@ BEGIN
 	SELECT * INTO t FROM team WHERE id = which;
 	power := team_power(who, site, which);
 	subtree := ARRAY(SELECT team_id FROM team_path WHERE ancestor_id = which ORDER BY depth, team_id);
-	IF power < 2 THEN
-		RETURN CASE power WHEN 0 THEN 1 ELSE 12 END;
-	ELSIF power < 3 AND cardinality(subtree) > 1 THEN
-		RETURN 13;
+	IF power < :TEAM_MAINTAINS THEN
+		RETURN CASE power WHEN :TEAM_UNSEEN THEN :TEAM_ABSENT ELSE :TEAM_FOREIGN END;
+	ELSIF power < :TEAM_OWNS AND cardinality(subtree) > 1 THEN
+		RETURN :TEAM_HAS_CHILDREN;
 	END IF;
 	PERFORM record(who, 'team.delete', t.organization_id, NULL,
 		       jsonb_build_object('team', o.id, 'slug', o.slug))
 	FROM team o WHERE o.id = ANY (subtree);
 	DELETE FROM team WHERE id = ANY (subtree);
-	RETURN 0;
+	RETURN :TEAM_DONE;
 END $$;
 
 -- Sets an account's role in a team; 0 removes it. Members and the organization's robots can join. If an owner adds
@@ -210,26 +212,26 @@ BEGIN
 	PERFORM organization_power(who, site, (SELECT organization_id FROM team WHERE id = which));
 	SELECT * INTO t FROM team WHERE id = which;
 	power := team_power(who, site, which);
-	IF power = 0 THEN
+	IF power = :TEAM_UNSEEN THEN
 		RETURN 1;
-	ELSIF power < 2 AND NOT (new_role = 0 AND person = who.account_id) THEN
+	ELSIF power < :TEAM_MAINTAINS AND NOT (new_role = :TEAM_NONE AND person = who.account_id) THEN
 		RETURN 4;
 	END IF;
 	SELECT * INTO p FROM account WHERE id = person AND deleted_at IS NULL
-	AND (kind = 1 OR organization_id = t.organization_id) FOR SHARE;
+	AND (kind = :ACCOUNT_USER OR organization_id = t.organization_id) FOR SHARE;
 	IF NOT FOUND THEN
 		RETURN 2;
 	END IF;
 	SELECT m.role INTO old_role FROM team_member m WHERE m.team_id = which AND m.account_id = person;
-	IF new_role = 0 THEN
+	IF new_role = :TEAM_NONE THEN
 		DELETE FROM team_member m WHERE m.team_id = which AND m.account_id = person;
 	ELSE
-		IF p.kind = 1 AND NOT EXISTS (SELECT FROM membership m
+		IF p.kind = :ACCOUNT_USER AND NOT EXISTS (SELECT FROM membership m
 				WHERE m.organization_id = t.organization_id AND m.account_id = person) THEN
-			IF power < 3 THEN
+			IF power < :TEAM_OWNS THEN
 				RETURN 3;
 			END IF;
-			PERFORM membership_set(who, t.organization_id, person, 1::smallint);
+			PERFORM membership_set(who, t.organization_id, person, :MEMBERSHIP_MEMBER::smallint);
 		END IF;
 		INSERT INTO team_member (team_id, account_id, role) VALUES (which, person, new_role)
 		ON CONFLICT (team_id, account_id) DO UPDATE SET role = new_role;
@@ -253,9 +255,9 @@ END $$;
 
 CREATE OR REPLACE FUNCTION team_known(person bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN coalesce((SELECT t.privacy = 2 FROM team t WHERE t.id = which), false)
+	RETURN coalesce((SELECT t.privacy = :PRIVACY_CLOSED FROM team t WHERE t.id = which), false)
 		OR EXISTS (SELECT FROM team_path p JOIN team_member m ON m.team_id = p.team_id
 			WHERE p.ancestor_id = which AND m.account_id = person)
 		OR EXISTS (SELECT FROM team t JOIN membership m ON m.organization_id = t.organization_id
-			WHERE t.id = which AND m.account_id = person AND m.role = 2);
+			WHERE t.id = which AND m.account_id = person AND m.role = :MEMBERSHIP_OWNER);
 END $$;
