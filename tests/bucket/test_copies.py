@@ -111,7 +111,7 @@ def test_copy_deletes_no_layer_of_the_original(images, make_copy):
     try:
         make_copy(original, copy)
         # The worst case: the copy has deletions pending, and its database looks newer than the original's.
-        configure(copy, {"bucket.read_only": "on"}, "--port", copy.port)
+        configure(copy, {"bucket.read_only": "on", "bucket.mode": "tier"}, "--port", copy.port)
         unwanted, *doomed = images.random.sample(sorted(images.kept), 3)
         for name in doomed:
             images.delete(copy, name)
@@ -119,7 +119,7 @@ def test_copy_deletes_no_layer_of_the_original(images, make_copy):
         with contextlib.closing(copy.database(superuser=True)) as connection:
             for _ in range(4):
                 connection.cursor().execute("SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()")
-        configure(copy, {**DELAYS, "bucket.read_only": None})
+        configure(copy, {**DELAYS, "bucket.read_only": None, "bucket.mode": "primary"})
         wait_for_problem(original, "bucket_shared")
         wait_for_problem(copy, "bucket_taken")
         assert copy.query("SELECT adopted(), registry_is_copy()") == [(True, True)]
