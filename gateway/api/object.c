@@ -224,6 +224,8 @@ static void add_nested_column(struct request *rq, json_t *object, const char *na
 	size_t len = strcspn(name, ".");
 	json_t *inner = json_incref(json_object_getn(object, name, len));
 
+	if (json_is_null(inner))
+		return;
 	if (inner == NULL)
 		inner = json_is_null(value) ? json_null() : json_object();
 	if (json_is_object(inner))

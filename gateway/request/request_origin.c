@@ -57,12 +57,14 @@ const char *request_origin(struct request *rq)
 
 const char *request_base_url(struct request *rq)
 {
-	const char *origin = request_origin(rq);
-
-	if (*origin != '\0')
-		return origin;
-	return arena_printf(rq->arena, "%s://%s", rq->stream->secure ? "https" : "http",
-			    rq->head->host.data);
+	/* A list has hundreds of URLs. A mirror is recognized only during the request. */
+	if (rq->base_url == NULL || rq->mirror.anonymous)
+		rq->base_url = request_origin(rq);
+	if (*rq->base_url == '\0')
+		rq->base_url = arena_printf(rq->arena, "%s://%s",
+					    rq->stream->secure ? "https" : "http",
+					    rq->head->host.data);
+	return rq->base_url;
 }
 
 static const char *normalize_or_empty(struct request *rq, const char *text)
