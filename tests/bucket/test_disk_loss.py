@@ -61,7 +61,9 @@ def test_acknowledged_pushes_survive_the_loss_of_all_disks(start_with_store, rea
     verify(cluster, user, journal)
 
     wait_until_writable(user.registry(), name)
-    assert "BLOB_UPLOAD_UNKNOWN" in ok(user.registry().finish_upload(unfinished, b"", digest_of(data)), 404).text
+    # Until the new disks are repaired, a gateway cannot tell that the upload's bytes are lost.
+    wait_for("the lost upload stays", lambda: "BLOB_UPLOAD_UNKNOWN" in ok(
+        user.registry().finish_upload(unfinished, b"", digest_of(data)), 404, 503).text)
     wait_for("the old nodes stay", lambda: number(
         cluster, "SELECT count(*) FROM node WHERE id = ANY (%s) AND retired_at IS NULL", old_nodes) == 0)
     wait_until_whole(cluster)
