@@ -133,6 +133,9 @@ static bool check(struct probe *p, const char *request, const char *permission, 
 		add_finding(p, "missing_permission", request,
 			    arena_printf(p->arena, "Grant these credentials %s on %s.",
 					 permission, settings()->bucket_url));
+	else if (p->error.status >= 500) /* SeaweedFS reports an exceeded quota in this way */
+		add_finding(p, "request_failed", request,
+			    "Check the store's log, its free space and the bucket's quota.");
 	else
 		add_finding(p, "request_failed", request,
 			    "Check that bucket.endpoint is the store's S3 API and not its web "
