@@ -1,8 +1,6 @@
 /* One statement finds the objects, and each gets one HEAD, which compares its size and ETag. */
 #include "gateway/transfer/object_check.h"
 
-#include <string.h>
-
 #include "gateway/transfer/bucket_faults.h"
 #include "metadb/objects/checks.h"
 #include "metadb/objects/objects.h"
@@ -41,8 +39,7 @@ static int await_examine(const struct check *k, const struct pushed_object *o,
 		return rc == ERR_NOT_FOUND ? MISSING : rc;
 	if (found.size != o->size)
 		return MISSING;
-	return o->suspect || (*o->etag != '\0' && strcmp(o->etag, found.etag) != 0) ? CHANGED
-										    : INTACT;
+	return o->suspect || bucket_etag_changed(o->etag, found.etag) ? CHANGED : INTACT;
 }
 
 /* Copies a hot blob to the bucket. Returns INTACT, MISSING if that needs an upload, or an error
@@ -51,6 +48,7 @@ static int await_rewrite(struct worker *w, struct arena *a, const struct pushed_
 			 struct bucket_error *error)
 {
 	struct reopened_object target;
+	char etag[BUCKET_ETAG_MAX];
 	int rc = bucket_writable()
 			 ? await_marker_check(w->transfer, error)
 			 : transfer_error(error, ERR_DENIED, "bucket.read_only is set");
@@ -61,9 +59,9 @@ static int await_rewrite(struct worker *w, struct arena *a, const struct pushed_
 	if (rc == 0)
 		rc = await_copy_object(w->transfer,
 				       &(struct copy_target){target.id, target.key, target.gen},
-				       o->size, &o->digest, error);
+				       o->size, &o->digest, etag, error);
 	if (rc == 0)
-		rc = await_object_stored(w->metadb, target.id, target.key, o->size);
+		rc = await_object_stored(w->metadb, target.id, target.key, o->size, etag);
 	if (rc > 0)
 		bucket_write_succeeded(o->size);
 	return rc > 0 ? INTACT : rc == 0 || rc == ERR_NOT_FOUND ? MISSING : rc;

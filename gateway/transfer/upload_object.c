@@ -276,9 +276,10 @@ int await_upload_object_prepare(struct upload_object *o)
 	return rc == -ECANCELED ? rc : rc == 0;
 }
 
-static int await_complete(struct upload_object *o, const struct upload *u, const char *key,
-			  const struct digest *digest)
+static int await_complete(struct upload_object *o, const struct upload *u,
+			  struct upload_seal *seal, const struct digest *digest)
 {
+	const char *key = seal->key;
 	struct copy_target target = {u->gen, key, u->gen};
 	uint64_t size = u->size;
 	int rc;
@@ -290,7 +291,7 @@ static int await_complete(struct upload_object *o, const struct upload *u, const
 			.bytes = {(const char *)o->offered->data, size},
 			.sha256 = digest->algorithm == DIGEST_SHA256 ? digest->bytes : NULL};
 
-		rc = await_bucket_put(o->worker->bucket, key, &body, &o->error);
+		rc = await_bucket_put(o->worker->bucket, key, &body, seal->etag, &o->error);
 		return await_report(o, rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc);
 	}
 	if (u->chunks == 1 && digest->algorithm == DIGEST_SHA256) {
@@ -298,7 +299,8 @@ static int await_complete(struct upload_object *o, const struct upload *u, const
 		struct wire_pair chunk = {.gen = (uint64_t)u->gen, .len = (uint32_t)size};
 
 		memcpy(chunk.digest, digest->bytes, sizeof(chunk.digest));
-		rc = await_copy_chunks(o->worker->transfer, key, &chunk, 1, digest, &o->error);
+		rc = await_copy_chunks(o->worker->transfer, key, &chunk, 1, digest, seal->etag,
+				       &o->error);
 		return await_report(o, rc);
 	}
 	if (o->started) /* the last part joins those that are still being sent */
@@ -306,17 +308,17 @@ static int await_complete(struct upload_object *o, const struct upload *u, const
 	rc = await_upload_object_flush(o);
 	if (rc < 0)
 		return rc;
-	return await_report(
-		o, await_copy_object(o->worker->transfer, &target, size, digest, &o->error));
+	return await_report(o, await_copy_object(o->worker->transfer, &target, size, digest,
+						 seal->etag, &o->error));
 }
 
-int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
-			       const struct digest *digest)
+int await_upload_object_finish(struct upload_object *o, const struct upload *u,
+			       struct upload_seal *seal, const struct digest *digest)
 {
 	int rc;
 
 	o->size = u->size;
-	rc = await_complete(o, u, key, digest);
+	rc = await_complete(o, u, seal, digest);
 	if (rc == 0)
 		bucket_write_succeeded(u->size);
 	return rc;

@@ -40,8 +40,9 @@ int await_upload_object_flush(struct upload_object *o) MUST_CHECK;
 /* May this process create an object? Call it before the upload is sealed. Returns 1, 0 if the
  * marker cannot be confirmed, or -ECANCELED. */
 int await_upload_object_prepare(struct upload_object *o) MUST_CHECK;
-/* Completes the object of the sealed upload `u`. `key` is from struct upload_seal. */
-int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
+/* Completes the object of the sealed upload `u`, and sets seal->etag. */
+int await_upload_object_finish(struct upload_object *o, const struct upload *u,
+			       struct upload_seal *seal,
 			       const struct digest *digest) MUST_CHECK;
 /* Replaces that call if the seal has found the blob in the bucket: see object_check.h. */
 int await_upload_object_confirm(struct upload_object *o,

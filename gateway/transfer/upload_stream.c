@@ -477,7 +477,7 @@ static int await_seal(struct upload_stream *s, unsigned n, const struct digest *
 		return rc;
 	await_failpoint(FP_BUCKET_UPLOAD_SEALED);
 	return out->in_bucket ? await_upload_object_confirm(s->object, digest)
-			      : await_upload_object_finish(s->object, s->u, out->key, digest);
+			      : await_upload_object_finish(s->object, s->u, out, digest);
 }
 
 int await_upload_stream_seal(struct upload_stream *s, const struct digest *digest,

@@ -7,7 +7,8 @@
 #define DETACH_BATCH 1000
 #define SELECT_OBJECT                                                            \
 	"SELECT key, dead_at IS NULL AND digest IS NOT NULL AND "                \
-	"(stored_at IS NOT NULL OR damaged), size, algorithm, digest, damaged "  \
+	"(stored_at IS NOT NULL OR damaged), size, algorithm, digest, damaged, " \
+	"etag "                                                                  \
 	"FROM (SELECT *, stored_at IS NULL AND (cold OR used_at IS NOT NULL OR " \
 	"(SELECT b.lost_at FROM blob b WHERE b.algorithm = o.algorithm "         \
 	"AND b.digest = o.digest) IS NOT NULL) AS damaged FROM object o) o "
@@ -60,6 +61,7 @@ static void read_object(void *out, struct pg_rows *r, int row)
 	*o = (struct object_row){.key = pg_text(r, row, 0),
 				 .expected = pg_bool(r, row, 1),
 				 .damaged = pg_bool(r, row, 5),
+				 .etag = pg_text(r, row, 6),
 				 .size = (uint64_t)pg_int(r, row, 2)};
 	if (o->expected)
 		pg_digest(r, row, 3, &o->digest);

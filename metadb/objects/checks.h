@@ -25,6 +25,7 @@ int await_lost_objects_retry(struct metadb *db) MUST_CHECK;
 
 struct object_row {
 	const char *key;
+	const char *etag; /* "": unknown */
 	bool expected; /* it belongs to a blob and must be complete; only then is `digest` set
 			*/
 	bool damaged;  /* a keeper has found it missing or corrupt */

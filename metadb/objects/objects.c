@@ -10,10 +10,12 @@ int await_object_open(struct metadb *db, struct arena *a, int64_t gen, const cha
 		key);
 }
 
-int await_object_stored(struct metadb *db, int64_t id, const char *key, uint64_t size)
+int await_object_stored(struct metadb *db, int64_t id, const char *key, uint64_t size,
+			const char *etag)
 {
 	return await_db_bool(
-		db, DB_WRITE("SELECT object_stored($1, $2, $3)", id, key, (int64_t)size));
+		db, DB_WRITE("SELECT object_stored($1, $2, $3), object_written($1, $4)", id,
+			     key, (int64_t)size, etag));
 }
 
 int await_object_multipart(struct metadb *db, struct arena *a, int64_t id,

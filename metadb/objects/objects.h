@@ -14,8 +14,8 @@
 int await_object_open(struct metadb *db, struct arena *a, int64_t gen,
 		      const char **key) MUST_CHECK;
 /* Records that the object is complete. Returns 1, or 0 if it has died meanwhile. */
-int await_object_stored(struct metadb *db, int64_t id, const char *key,
-			uint64_t size) MUST_CHECK;
+int await_object_stored(struct metadb *db, int64_t id, const char *key, uint64_t size,
+			const char *etag) MUST_CHECK;
 
 /* The ID of the object's multipart upload, or "". ERR_NOT_FOUND: the object is not live. */
 int await_object_multipart(struct metadb *db, struct arena *a, int64_t id,

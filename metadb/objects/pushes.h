@@ -20,7 +20,7 @@ struct pushed_object {
 	bool stored; /* otherwise the remaining members are not valid */
 	bool suspect;
 	const char *key;
-	const char *etag; /* "": the object was never read back */
+	const char *etag; /* "": unknown */
 };
 
 struct reopened_object {

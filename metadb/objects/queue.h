@@ -21,7 +21,8 @@ struct due_object {
 	uint64_t size;
 	bool stored;
 	bool verified;
-	char etag[128];	 /* as of the last verification; "": unknown */
+	bool suspect;	 /* a request has found it missing or changed */
+	char etag[128];	 /* as of the last write or verification; "": unknown */
 	int tries;	 /* consecutive failures */
 	int64_t used_us; /* used_at in microseconds since 1970; 0: none */
 	struct digest digest;

@@ -165,8 +165,9 @@ int await_listing_claim(struct metadb *db, int64_t keeper, int64_t interval_ms)
 }
 
 int await_listing_compare(struct metadb *db, const char *after, const char *const *key,
-			  const int64_t *size, size_t count, bool last)
+			  const int64_t *size, const char *const *etag, size_t count, bool last)
 {
-	return await_db_count(db, DB_WRITE("SELECT listing_compare($1, $2, $3, $4)", after,
-					   db_texts(key, count), db_int8s(size, count), last));
+	return await_db_count(db, DB_WRITE("SELECT listing_check($1, $2, $3, $4, $5)", after,
+					   db_texts(key, count), db_int8s(size, count),
+					   db_texts(etag, count), last));
 }

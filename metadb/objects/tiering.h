@@ -77,4 +77,5 @@ int await_listing_claim(struct metadb *db, int64_t keeper, int64_t interval_ms) 
  * or lists with another size become due. Returns their number. The last page ends the claim.
  */
 int await_listing_compare(struct metadb *db, const char *after, const char *const *key,
-			  const int64_t *size, size_t count, bool last) MUST_CHECK;
+			  const int64_t *size, const char *const *etag, size_t count,
+			  bool last) MUST_CHECK;

@@ -396,7 +396,7 @@ int await_upload_seal(struct metadb *db, struct upload *u, const struct upload_c
 		struct pg_rows r = pg_record_open(pg_tx_rows(tx, 0), 0, 0, &record);
 		int64_t status = pg_int(&r, 0, 0);
 
-		out->in_bucket = status == 1;
+		*out = (struct upload_seal){.in_bucket = status == 1};
 		snprintf(out->key, sizeof(out->key), "%s", pg_text(&r, 0, 1));
 		rc = r.error < 0 ? r.error : status == 2 ? ERR_CONFLICT : 0;
 	}
@@ -488,7 +488,8 @@ int await_upload_commit_stored(struct metadb *db, const struct upload *u,
 	struct pg_tx *tx = step_tx_new(db, a);
 	struct pg_stmt *s =
 		pg_tx_add(tx, "SELECT upload_commit_stored($1::uuid, $2, $3, $4, "
-			      "nullif($5, ''), $6, $7, $8 * interval '1 millisecond')");
+			      "nullif($5, ''), $6, $7, $8 * interval '1 millisecond'), "
+			      "object_written($4, $9)");
 
 	memset(out, 0, sizeof(*out));
 	pg_bind_text(s, u->id);
@@ -498,6 +499,7 @@ int await_upload_commit_stored(struct metadb *db, const struct upload *u,
 	pg_bind_text(s, seal->key);
 	pg_bind_digest(s, digest);
 	pg_bind_int8(s, db->protection_ms);
+	pg_bind_text(s, seal->etag);
 	return await_commit_result(db, a, tx, u, digest, NULL, out);
 }
 

@@ -99,6 +99,7 @@ int await_upload_commit(struct metadb *db, const struct actor *who, const struct
 struct upload_seal {
 	bool in_bucket;		  /* the blob already has a stored object */
 	char key[UPLOAD_KEY_MAX]; /* of the object that the caller must complete, or "" */
+	char etag[128];		  /* the caller sets it when it has done so; "": unknown */
 };
 /*
  * Like await_upload_append(), but the upload accepts no bytes afterward. The caller has checked

@@ -74,9 +74,9 @@ int await_fill_commit_stored(struct metadb *db, const struct fill_claim *c,
 			     bool complete)
 {
 	return await_db_exec(db, DB_WRITE("SELECT fill_commit_stored($1, $2, $3, $4, $5" MS
-					  ", $6, nullif($7, ''))",
+					  ", $6, nullif($7, '')), object_written($6, $8)",
 					  c->id, c->number, u->version, complete,
-					  db->protection_ms, u->gen, seal->key));
+					  db->protection_ms, u->gen, seal->key, seal->etag));
 }
 
 struct reading {

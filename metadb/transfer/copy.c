@@ -130,7 +130,8 @@ static int await_body_load(struct transfer *t, struct arena *a, const struct cop
 }
 
 int await_copy_chunks(struct transfer *t, const char *key, const struct wire_pair *chunks,
-		      size_t count, const struct digest *digest, struct bucket_error *error)
+		      size_t count, const struct digest *digest,
+		      char etag[static BUCKET_ETAG_MAX], struct bucket_error *error)
 {
 	struct chunk_body b = {.transfer = t, .chunks = chunks, .count = count};
 	struct bucket_body body = {.await_next = await_body_next, .arg = &b};
@@ -140,7 +141,7 @@ int await_copy_chunks(struct transfer *t, const char *key, const struct wire_pai
 	body.length = b.length;
 	if (digest->algorithm == DIGEST_SHA256)
 		body.sha256 = digest->bytes;
-	return end_body(&b, key, await_bucket_put(t->bucket, key, &body, error), error);
+	return end_body(&b, key, await_bucket_put(t->bucket, key, &body, etag, error), error);
 }
 
 bool multipart_has_part(const struct multipart *m, unsigned number)
@@ -262,6 +263,7 @@ struct multipart_copy {
 	struct multipart multipart;
 	uint64_t size;
 	size_t parts;
+	char *etag;
 	bool completing; /* the request to complete it was made */
 	bool failed;	 /* `error` has the first failure of a part */
 	struct bucket_error *error;
@@ -303,14 +305,14 @@ static int await_send_and_complete(struct multipart_copy *c, struct arena *a)
 	await_failpoint(FP_BUCKET_COMPLETE_BEFORE);
 	c->completing = true;
 	rc = await_bucket_multipart_complete(t->bucket, m->target.key, m->upload_id, etags,
-					     c->parts, c->error);
+					     c->parts, c->etag, c->error);
 	return rc == ERR_NOT_FOUND ? ERR_CONFLICT : rc;
 }
 
 static int await_copy_parts(struct transfer *t, struct arena *a, const struct copy_target *o,
-			    uint64_t size, struct bucket_error *error)
+			    uint64_t size, char *etag, struct bucket_error *error)
 {
-	struct multipart_copy c = {.transfer = t, .size = size, .error = error};
+	struct multipart_copy c = {.transfer = t, .size = size, .etag = etag, .error = error};
 	struct bucket_object found;
 	int rc = await_multipart_open(t, o, &c.multipart, error);
 
@@ -320,15 +322,18 @@ static int await_copy_parts(struct transfer *t, struct arena *a, const struct co
 	if (rc == 0 || (rc != ERR_CONFLICT && !c.completing))
 		return rc;
 	/* The response may have been lost, or another process may have completed the object. */
-	if (await_bucket_head(t->bucket, o->key, &found, NULL) == 0 && found.size == size)
+	if (await_bucket_head(t->bucket, o->key, &found, NULL) == 0 && found.size == size) {
+		memcpy(etag, found.etag, BUCKET_ETAG_MAX);
 		rc = 0;
+	}
 	if (c.completing && (rc == 0 || rc == ERR_CONFLICT))
 		await_multipart_drop(t, a, &c.multipart);
 	return rc;
 }
 
 int await_copy_object(struct transfer *t, const struct copy_target *o, uint64_t size,
-		      const struct digest *digest, struct bucket_error *error)
+		      const struct digest *digest, char etag[static BUCKET_ETAG_MAX],
+		      struct bucket_error *error)
 {
 	struct arena *a = arena_new();
 	const char *upload_id = "";
@@ -345,13 +350,14 @@ int await_copy_object(struct transfer *t, const struct copy_target *o, uint64_t 
 				    "cannot write %s, because it was imported in place",
 				    o->key);
 	} else if (rc == 0 && (size > OBJECT_PART_SIZE || *upload_id != '\0')) {
-		rc = await_copy_parts(t, a, o, size, error);
+		rc = await_copy_parts(t, a, o, size, etag, error);
 		if (rc == ERR_CONFLICT)
-			rc = await_copy_parts(t, a, o, size, error);
+			rc = await_copy_parts(t, a, o, size, etag, error);
 	} else if (rc == 0) {
 		rc = await_body_load(t, a, o, 0, size, &b, error);
 		if (rc == 0)
-			rc = await_copy_chunks(t, o->key, b.chunks, b.count, digest, error);
+			rc = await_copy_chunks(t, o->key, b.chunks, b.count, digest, etag,
+					       error);
 	}
 	arena_free(a);
 	if (rc == 0)

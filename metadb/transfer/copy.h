@@ -29,16 +29,18 @@ struct copy_target {
 
 /*
  * Makes the object complete: with one PUT, or by sending the parts that have no row and
- * completing the multipart upload. All `size` bytes must be recorded and final.
+ * completing the multipart upload. All `size` bytes must be recorded and final. `etag` receives
+ * the ETag of the object, or "".
  */
 int await_copy_object(struct transfer *t, const struct copy_target *o, uint64_t size,
-		      const struct digest *digest, struct bucket_error *error) MUST_CHECK;
+		      const struct digest *digest, char etag[static BUCKET_ETAG_MAX],
+		      struct bucket_error *error) MUST_CHECK;
 
 /* The single PUT of await_copy_object(), for a caller that has all chunks of the gen and knows
  * that the object has no multipart upload. It runs no statement. */
 int await_copy_chunks(struct transfer *t, const char *key, const struct wire_pair *chunks,
 		      size_t count, const struct digest *digest,
-		      struct bucket_error *error) MUST_CHECK;
+		      char etag[static BUCKET_ETAG_MAX], struct bucket_error *error) MUST_CHECK;
 
 /* A multipart upload, for sending parts while the final size is unknown. */
 struct multipart {

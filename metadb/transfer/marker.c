@@ -17,7 +17,7 @@ int await_marker_write(struct transfer *t, const char *key, const struct marker 
 	char text[MARKER_TEXT_MAX];
 	struct bucket_body body = {.bytes = marker_format(m, text)};
 
-	return await_bucket_put(t->bucket, key, &body, error);
+	return await_bucket_put(t->bucket, key, &body, NULL, error);
 }
 
 static int await_marker_missing(struct transfer *t, struct arena *a, bool create,

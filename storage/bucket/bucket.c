@@ -45,12 +45,20 @@ struct bucket_health bucket_health(const struct bucket *b)
 	return (struct bucket_health){*b->health.reason == '\0', b->health.reason};
 }
 
+bool bucket_etag_changed(const char *recorded, const char *found)
+{
+	return *recorded != '\0' && *found != '\0' && strcmp(recorded, found) != 0;
+}
+
 int await_bucket_put(struct bucket *b, const char *key, const struct bucket_body *body,
-		     struct bucket_error *error)
+		     char *etag, struct bucket_error *error)
 {
 	struct s3_request q = {.op = S3_PUT, .key = key, .body = body};
+	int rc = await_s3_request(b, &q);
 
-	return s3_request_end(&q, await_s3_request(b, &q), error);
+	if (rc == 0 && etag != NULL)
+		s3_parse_etag(outgoing_header(q.response, "ETag"), etag);
+	return s3_request_end(&q, rc, error);
 }
 
 static int fail_response(struct s3_request *q, const char *what)
@@ -58,14 +66,6 @@ static int fail_response(struct s3_request *q, const char *what)
 	q->error.status = q->response->status;
 	return s3_fail(&q->error, ERR_PROTOCOL, "%.200s: the store's response has %s",
 		       q->key != NULL ? q->key : "ListObjectsV2", what);
-}
-
-void s3_copy_etag(const struct s3_request *q, char etag[static BUCKET_ETAG_MAX])
-{
-	const char *value = outgoing_header(q->response, "ETag");
-
-	if (value != NULL && s3_printable(value, BUCKET_ETAG_MAX))
-		memcpy(etag, value, strlen(value) + 1);
 }
 
 static int await_head(struct bucket *b, struct s3_request *q, struct bucket_object *out,
@@ -80,7 +80,7 @@ static int await_head(struct bucket *b, struct s3_request *q, struct bucket_obje
 					      .size = (uint64_t)q->response->length,
 					      .modified = s3_parse_time(outgoing_header(
 						      q->response, "Last-Modified"))};
-		s3_copy_etag(q, out->etag);
+		s3_parse_etag(outgoing_header(q->response, "ETag"), out->etag);
 	}
 	return s3_request_end(q, rc, error);
 }
@@ -229,7 +229,7 @@ static char *part_list(const char *const *etags, size_t count, size_t *len)
 }
 
 int await_bucket_multipart_complete(struct bucket *b, const char *key, const char *upload_id,
-				    const char *const *etags, size_t count,
+				    const char *const *etags, size_t count, char *etag,
 				    struct bucket_error *error)
 {
 	unsigned char sha256[SHA256_BYTES];
@@ -245,6 +245,8 @@ int await_bucket_multipart_complete(struct bucket *b, const char *key, const cha
 	sha256_of(text, body.bytes.len, sha256);
 	rc = await_upload_request(b, &q, upload_id, 0);
 	free(text);
+	if (rc == 0 && etag != NULL)
+		s3_parse_etag(xml_text(q.xml, "ETag"), etag);
 	return s3_request_end(&q, rc, error);
 }
 

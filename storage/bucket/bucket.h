@@ -92,11 +92,15 @@ struct bucket_object {
 	const char *key; /* relative or absolute, as the caller's key or prefix was */
 	uint64_t size;
 	int64_t modified;	    /* Unix time in seconds; 0: unknown */
-	char etag[BUCKET_ETAG_MAX]; /* "": unknown, as in listings */
+	char etag[BUCKET_ETAG_MAX]; /* without quotes; "": unknown */
 };
 
+/* Whether both ETags are known, and differ. A copy of the same bytes may have another one. */
+bool bucket_etag_changed(const char *recorded, const char *found);
+
+/* `etag` is NULL, or receives that of the new object in BUCKET_ETAG_MAX bytes. */
 int await_bucket_put(struct bucket *b, const char *key, const struct bucket_body *body,
-		     struct bucket_error *error) MUST_CHECK;
+		     char *etag, struct bucket_error *error) MUST_CHECK;
 int await_bucket_head(struct bucket *b, const char *key, struct bucket_object *out,
 		      struct bucket_error *error) MUST_CHECK;
 /* The same without retries, for callers that have an alternative. */
@@ -135,9 +139,10 @@ int await_bucket_multipart_put(struct bucket *b, const char *key, const char *up
 /*
  * etags[i] belongs to part i + 1. An error in the body of a 200 counts as a failure. After any
  * failure the object may still be complete, because a response can be lost: check with HEAD.
+ * `etag` is as for await_bucket_put().
  */
 int await_bucket_multipart_complete(struct bucket *b, const char *key, const char *upload_id,
-				    const char *const *etags, size_t count,
+				    const char *const *etags, size_t count, char *etag,
 				    struct bucket_error *error) MUST_CHECK;
 /* Also returns 0 if the upload does not exist. */
 int await_bucket_multipart_abort(struct bucket *b, const char *key, const char *upload_id,

@@ -212,5 +212,5 @@ int await_s3_presign(struct bucket *b, struct arena *a, const struct s3_address 
 const char *s3_list_query(const struct bucket *b, struct arena *a, const char *prefix,
 			  const char *token);
 
-/* Copies the response's ETag, unless it has no valid one. */
-void s3_copy_etag(const struct s3_request *q, char etag[static BUCKET_ETAG_MAX]);
+/* Copies an ETag without "W/" and quotes, which vary among responses. NULL or invalid: "". */
+void s3_parse_etag(const char *text, char etag[static BUCKET_ETAG_MAX]);

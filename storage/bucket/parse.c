@@ -41,6 +41,19 @@ bool s3_printable(const char *text, size_t size)
 	return text[len] == '\0' && len > 0 && len < size;
 }
 
+void s3_parse_etag(const char *text, char etag[static BUCKET_ETAG_MAX])
+{
+	size_t len;
+
+	if (text == NULL || !s3_printable(text, BUCKET_ETAG_MAX))
+		text = "";
+	text += strncmp(text, "W/", 2) == 0 ? 2 : 0;
+	text += *text == '"';
+	len = strcspn(text, "\"");
+	memcpy(etag, text, len);
+	etag[len] = '\0';
+}
+
 /* Parses a decimal number that is followed by `end`, and advances past both. */
 static bool parse_number(const char **text, char end, uint64_t *out)
 {
@@ -102,6 +115,7 @@ bool s3_parse_listing(struct arena *a, const struct xml *root, const char *prefi
 			return false;
 		object->key = arena_printf(a, "%s%s", lead, key + skip);
 		object->modified = s3_parse_time(xml_text(e, "LastModified"));
+		s3_parse_etag(xml_text(e, "ETag"), object->etag);
 		out->count++;
 	}
 	if (strcasecmp(xml_text(root, "IsTruncated"), "true") != 0)

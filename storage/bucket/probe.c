@@ -260,7 +260,7 @@ static void await_check_payload_hash(struct probe *p)
 {
 	struct bucket_body body = {.bytes = {p->content, CONTENT_BYTES - 1},
 				   .sha256 = p->sha256};
-	int rc = await_bucket_put(p->bucket, p->key, &body, &p->error);
+	int rc = await_bucket_put(p->bucket, p->key, &body, NULL, &p->error);
 
 	if (rc == 0)
 		p->out->warning = (struct bucket_finding){
@@ -316,7 +316,8 @@ static bool await_check_multipart(struct probe *p, const char *key)
 		return false;
 	rc = await_bucket_multipart_put(p->bucket, key, id, 1, &body, etag, &p->error);
 	if (check(p, "multipart_put", "s3:PutObject", rc)) {
-		rc = await_bucket_multipart_complete(p->bucket, key, id, etags, 1, &p->error);
+		rc = await_bucket_multipart_complete(p->bucket, key, id, etags, 1, NULL,
+						     &p->error);
 		/* After a lost response, the retry fails, but the object exists. */
 		complete = check(p, "multipart_complete", "s3:PutObject",
 				 rc == ERR_CONFLICT && p->error.status == 404 ? 0 : rc);
@@ -345,7 +346,7 @@ static void await_check_writes(struct probe *p)
 	bool has_multipart;
 
 	if (!check(p, "put", "s3:PutObject",
-		   await_bucket_put(p->bucket, p->key, &p->body, &p->error)))
+		   await_bucket_put(p->bucket, p->key, &p->body, NULL, &p->error)))
 		return;
 	p->readable = await_check_get(p, p->key);
 	if (p->readable)

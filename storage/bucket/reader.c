@@ -107,7 +107,7 @@ static int await_connect(struct bucket_reader *r)
 	if (rc == 0)
 		rc = verify_range(r);
 	if (rc == 0 && *r->etag == '\0')
-		s3_copy_etag(&r->request, r->etag);
+		s3_parse_etag(outgoing_header(r->request.response, "ETag"), r->etag);
 	r->open = rc == 0;
 	r->has_advanced = false;
 	b->open_readers += r->open;

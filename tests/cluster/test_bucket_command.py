@@ -179,7 +179,8 @@ def test_wait_and_status(cluster, store):
         cluster.query("UPDATE blob SET created_at = now() - interval '3 hours'")
         wait_for("no backlog", lambda: bucket_status(cluster)["oldest_waiting_seconds"] > 3600)
         assert "problem: layers that are not in the bucket yet: 1" in bucket(cluster, "status", status=1)
-    assert bucket(cluster, "wait", "--json") == {"clean": True, "waiting_blobs": 0, "cold_blobs": 0, "lost_blobs": 0}
+    assert bucket(cluster, "wait", "--json") == {"clean": True, "waiting_blobs": 0, "cold_blobs": 0, "lost_blobs": 0,
+                                                 "suspect_objects": 0}
     assert digest_of(store.read(object_key(cluster, digest))) == digest
 
     wait_for_status(cluster, url=store.url, mode="copy", reachable=True, error=None, stale=False, waiting_blobs=0)
@@ -194,16 +195,19 @@ def test_wait_and_status(cluster, store):
 
 @pytest.mark.usefixtures("attached")
 def test_wait_verifies_the_objects(cluster, store):
-    _, [digest] = push(cluster)
+    _, digests = push(cluster, 2)
     bucket(cluster, "wait")
-    store.write(key := object_key(cluster, digest), b"short")
+    keys = [object_key(cluster, digest) for digest in digests]
+    store.write(keys[0], b"short")
+    store.corrupt(keys[1])
     with Stopped(cluster, "metadb"):
-        assert bucket(cluster, "wait", "--timeout", "0", "--json", status=1)["waiting_blobs"] == 1
+        result = bucket(cluster, "wait", "--timeout", "0", "--json", status=1)
+        assert (result["waiting_blobs"], result["suspect_objects"]) == (0, 2)
         store.requests.clear()
-        bucket(cluster, "wait", "--timeout", "0", status=1)  # the keeper has not yet processed the finding
+        assert "objects to verify: 2" in bucket(cluster, "wait", "--timeout", "0", status=1)
         assert not store.seen("head")
     bucket(cluster, "wait")
-    assert digest_of(store.read(key)) == digest
+    assert [digest_of(store.read(key)) for key in keys] == digests
 
 
 @pytest.mark.usefixtures("attached")
@@ -251,7 +255,7 @@ def test_check_reports_each_kind_of_finding(cluster, store):
             "missing": digests[0], "wrong_size": digests[1], "corrupt": digests[2], "unknown": None}
         output = bucket(cluster, "check", status=1)
         assert "\x1b" not in output
-        assert [line[:8] for line in output.splitlines()] == ["FINDING "] * 3 + ["3 findin"]
+        assert [line[:8] for line in output.splitlines()] == ["FINDING "] * 4 + ["4 findin"]
         assert not store.seen(("put", "delete"))
         assert bucket(cluster, "check", "--json", "--bucket.read_only=true", status=1)["unknown"] == 0
     store.delete(f"blobs/zz/{ESCAPE}")

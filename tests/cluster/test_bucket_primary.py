@@ -74,7 +74,9 @@ def assert_stored(cluster, store, data, digest=None):
     """Does not wait: the response has promised it."""
     digest = digest or digest_of(data)
     assert count_blobs(cluster, "o.stored_at IS NOT NULL AND o.dead_at IS NULL AND b.lost_at IS NULL", [digest]) == 1
-    assert digest_of(store.read(object_key(cluster, digest))) == digest_of(data)
+    assert digest_of(store.read(key := object_key(cluster, digest))) == digest_of(data)
+    etag = store.objects[store.absolute(key)].etag
+    assert cluster.query("SELECT etag FROM object WHERE key = %s", key) == [(etag.strip('"'),)]
 
 
 def assert_unavailable(response):
@@ -275,12 +277,12 @@ class Reuse:
 
 
 @pytest.mark.parametrize("route", [*Reuse.ROUTES, "upload"])
-@pytest.mark.parametrize("state", ["waiting", "missing"])
+@pytest.mark.parametrize("state", ["waiting", "missing", "changed"])
 def test_reused_hot_blob_is_written_to_the_bucket_before_the_201(cluster, store, user, state, route):
     reuse = Reuse(user)
     if state == "waiting":
         make_waiting(cluster, reuse.digest)
-    store.delete(object_key(cluster, reuse.digest))
+    (store.corrupt if state == "changed" else store.delete)(object_key(cluster, reuse.digest))
     assert reuse.registry.has_blob(reuse.name, reuse.digest)
     ok(getattr(reuse, route)(), 201)
     assert_stored(cluster, store, reuse.data)

@@ -61,8 +61,12 @@ class Site:
     def count(self, table):
         return self.cluster.query(f"SELECT count(*) FROM {table}")[0][0]
 
-    def list_now(self):
-        self.cluster.query("UPDATE bucket_state SET listed_at = '-infinity'")
+    def cause_listing(self):
+        """The keeper finds one damaged object. It looks for a due listing at its start, and then each minute."""
+        self.cluster.query("UPDATE bucket_state SET list_at = '-infinity'")
+        self.store.corrupt(self.key(data := self.push()))
+        self.update_object(data, "due_at = now()")
+        wait_for("the object is not written again", lambda: self.store.read(self.key(data)) == data)
         self.cluster.restart("metadb")
 
     def bucket(self, *words):
@@ -168,6 +172,19 @@ def test_check_makes_the_keeper_replace_the_corrupt_object_of_a_hot_blob(site):
     site.evict(data)
 
 
+def test_copied_objects_with_new_etags_are_read_once(site):
+    blobs = [site.push(), site.push_cold()]
+    for data in blobs:
+        key = site.store.absolute(site.key(data))
+        site.store.objects[key] = site.store.objects[key]._replace(etag='"of-another-provider"')
+    site.bucket("wait")
+    site.store.requests.clear()
+    site.bucket("wait")
+    for data in blobs:
+        assert site.has(data, "o.etag = 'of-another-provider' AND NOT o.suspect AND b.lost_at IS NULL")
+        assert not site.requests(data)
+
+
 def test_object_that_the_store_changed_is_written_again_before_eviction(site):
     site.store.flip_bit()
     data = site.push()
@@ -255,12 +272,13 @@ def test_missing_and_corrupt_objects(site):
     assert site.registry.blob(site.name, digest_of(corrupt)).status_code == 503
     site.wait(corrupt, "o.verified_at IS NULL")
 
+    site.store.corrupt(site.key(changed := site.push()))
     site.store.hide_for = 3
     hidden = site.push()
     site.store.hide_for = 0
     site.age(hidden)
     site.store.page_size = 2
-    site.list_now()
+    site.cause_listing()
 
     for data in (cold, restored, corrupt, uncached):
         site.wait(data, "b.lost_at IS NOT NULL")
@@ -269,7 +287,8 @@ def test_missing_and_corrupt_objects(site):
     wait_for("the object is not written again", lambda: keys[0] in site.store.list("blobs/"))
     wait_until_cold(site.cluster, digest_of(hidden))
     assert site.requests(hidden).count("put") == 1 and site.requests(intact) == ["put", "get"]
-    assert site.store.read(keys[0]) == hot
+    assert site.store.read(keys[0]) == hot and site.store.read(site.key(changed)) == changed
+    assert site.count("bucket_state WHERE list_at > now() + interval '30 minutes'") == 1  # the next early listing
     wait_for("the metric is old", lambda: site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4)
 
     assert ok(site.cluster.admin("GET", "manage/v1/storage"), 200).json()["lost_blobs"] == 4

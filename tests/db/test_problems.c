@@ -88,7 +88,7 @@ static const struct {
 	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"), NO_BUCKET_ERROR},
 	{"bucket_read_only", "s3://b is read-only", BUCKET("{\"read_only\": true}"),
 	 BUCKET("{\"read_only\": false}")},
-	{"bucket_objects_damaged", "blobs/x",
+	{"bucket_objects_damaged", "blobs/x is missing or has changed",
 	 "INSERT INTO object (id, key, suspect, due_at) VALUES (-1, 'blobs/x', true, now())",
 	 "UPDATE object SET suspect = false"},
 	{"bucket_backlog", "2 hours ago", BUCKET("{\"oldest_waiting_seconds\": 7200}"),

@@ -76,7 +76,7 @@ static int await_put(struct call *c)
 {
 	struct bucket_body body = body_of(c);
 
-	return await_bucket_put(bucket, c->key, &body, &c->error);
+	return await_bucket_put(bucket, c->key, &body, NULL, &c->error);
 }
 
 static int await_head(struct call *c)
@@ -172,7 +172,7 @@ static int await_complete(struct call *c)
 	for (size_t i = 0; i < count; i++)
 		etags[i] = json_string_value(json_array_get(list, i));
 	return await_bucket_multipart_complete(bucket, c->key, text_of(c, "upload"), etags,
-					       count, &c->error);
+					       count, NULL, &c->error);
 }
 
 static int await_abort(struct call *c)

@@ -193,10 +193,10 @@ int await_upload_object_prepare(struct upload_object *o)
 	abort();
 }
 
-int await_upload_object_finish(struct upload_object *o, const struct upload *u, const char *key,
-			       const struct digest *digest)
+int await_upload_object_finish(struct upload_object *o, const struct upload *u,
+			       struct upload_seal *seal, const struct digest *digest)
 {
-	(void)o, (void)u, (void)key, (void)digest;
+	(void)o, (void)u, (void)seal, (void)digest;
 	abort();
 }
 

@@ -72,20 +72,22 @@ static int await_warm(struct keeper_bucket *b, const struct due_object *o,
 }
 
 /*
- * With `trusted`, HEAD suffices if the object still has the ETag of its last verification.
- * Otherwise the object is read back, and *hashed is set.
+ * With `trusted`, HEAD suffices if the object still has the recorded ETag. Otherwise the
+ * object is read back, and *hashed is set. A suspect object always gets a HEAD, because those
+ * who reported it will compare the ETag of a HEAD again.
  */
 static int await_verify(struct transfer *t, const struct due_object *o, bool trusted,
 			bool *hashed, struct bucket_error *error)
 {
 	char etag[BUCKET_ETAG_MAX] = "";
-	int rc = trusted ? await_object_head(t, o->key, o->size, etag, error) : OBJECT_INTACT;
+	bool head = trusted || o->suspect;
+	int rc = head ? await_object_head(t, o->key, o->size, etag, error) : OBJECT_INTACT;
 
 	*hashed = !trusted || strcmp(etag, o->etag) != 0;
 	if (rc != OBJECT_INTACT || !*hashed)
 		return rc;
 	/* A proxy may change the ETag of a GET, so that of the HEAD is kept if there is one. */
-	rc = await_object_hash(t, o->key, o->size, &o->digest, trusted ? NULL : etag, error);
+	rc = await_object_hash(t, o->key, o->size, &o->digest, head ? NULL : etag, error);
 	return rc == OBJECT_INTACT ? await_object_etag_set(t->db, o->id, etag) : rc;
 }
 

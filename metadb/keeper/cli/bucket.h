@@ -69,7 +69,7 @@ void bucket_listing_end(struct bucket_listing *l);
 
 /*
  * Compares the stored objects with the bucket's listing, and a sample of the adopted ones with
- * HEAD. Passes those that are missing or have the wrong size to the keepers, and adds their
+ * HEAD. Passes those that are missing or have changed to the keepers, and adds their
  * number to *failed. Prints no findings. Returns 0, an exit status or an error code.
  */
 int await_confirm_objects(struct bucket_command *c, int64_t *failed) MUST_CHECK;

@@ -52,6 +52,7 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 	struct bucket *b = k->command->bucket;
 	struct bucket_object object;
 	int rc = await_bucket_head(b, key, &object, error);
+	bool changed;
 
 	if (row == NULL) /* the client refuses to request some keys that others can create */
 		return rc == 0 || rc == ERR_SYNTAX ? UNKNOWN
@@ -59,7 +60,11 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 						   : rc;
 	if (rc == 0 && object.size != row->size)
 		return WRONG_SIZE;
-	if (rc != 0 || !(k->command->options->read || row->damaged))
+	changed = rc == 0 && bucket_etag_changed(row->etag, object.etag);
+	if (changed &&
+	    k->confirming) /* a keeper reads it, and records the ETag if it is intact */
+		return CORRUPT;
+	if (rc != 0 || !(k->command->options->read || row->damaged || changed))
 		return rc == ERR_NOT_FOUND ? MISSING : rc;
 	rc = await_object_hash(&(struct transfer){.bucket = b}, key, row->size, &row->digest,
 			       NULL, error);
@@ -198,7 +203,7 @@ static bool needs_request(struct check *k, const struct object_row *row,
 	if (k->confirming && row->key[0] == '/')
 		return (lot + (uint64_t)clock_now_us()) % (uint64_t)++k->adopted < SAMPLE;
 	return listed == NULL || row->damaged || listed->size != row->size ||
-	       k->command->options->read;
+	       bucket_etag_changed(row->etag, listed->etag) || k->command->options->read;
 }
 
 static int await_merge(struct check *k)
@@ -286,6 +291,6 @@ int await_confirm_objects(struct bucket_command *c, int64_t *failed)
 
 	if (rc > 0)
 		rc = await_compare(&k);
-	*failed += k.count[MISSING] + k.count[WRONG_SIZE];
+	*failed += k.count[MISSING] + k.count[WRONG_SIZE] + k.count[CORRUPT];
 	return rc;
 }

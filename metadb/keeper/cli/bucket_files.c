@@ -104,7 +104,8 @@ static int await_send_parts(struct upload *u, const char *id)
 	}
 	if (rc != 0)
 		return rc;
-	rc = await_bucket_multipart_complete(c->bucket, u->key, id, etags, count, &c->error);
+	rc = await_bucket_multipart_complete(c->bucket, u->key, id, etags, count, NULL,
+					     &c->error);
 	/* If the response was lost, the retry finds that the upload no longer exists. */
 	if (rc == ERR_CONFLICT && strcmp(c->error.code, "NoSuchUpload") == 0 &&
 	    await_bucket_head(c->bucket, u->key, &stored, NULL) == 0 && stored.size == u->total)
@@ -121,7 +122,7 @@ static int await_send_file(struct upload *u)
 	if (rc != 0)
 		return rc;
 	if (u->total < u->part_size)
-		return await_bucket_put(c->bucket, u->key, &u->body, &c->error);
+		return await_bucket_put(c->bucket, u->key, &u->body, NULL, &c->error);
 	rc = await_bucket_multipart_create(c->bucket, u->key, id, &c->error);
 	if (rc != 0)
 		return rc;

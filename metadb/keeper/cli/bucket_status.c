@@ -177,6 +177,18 @@ static bool disks_unverified(const struct blob_progress *p)
 	       p->unverified_nodes + p->unverified_partitions > 0;
 }
 
+static const char *progress_text(struct arena *a, const struct blob_progress *p)
+{
+	const char *text = arena_printf(
+		a, "layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64,
+		p->waiting, p->cold);
+
+	if (p->suspect == 0)
+		return text;
+	return arena_printf(a, "%s; missing or changed objects to verify: %" PRId64, text,
+			    p->suspect);
+}
+
 static void await_print_progress(struct bucket_command *c, const struct blob_progress *p)
 {
 	struct arena *a = arena_new();
@@ -189,9 +201,7 @@ static void await_print_progress(struct bucket_command *c, const struct blob_pro
 		error = UNVERIFIED;
 	if (error == NULL && p->rechecking > 0)
 		error = RECHECKING;
-	fprintf(stderr,
-		"layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64 "%s%s\n",
-		p->waiting, p->cold, error != NULL ? "; " : "",
+	fprintf(stderr, "%s%s%s\n", progress_text(a, p), error != NULL ? "; " : "",
 		error != NULL ? bucket_printable(a, error) : "");
 	arena_free(a);
 }
@@ -209,11 +219,13 @@ static int await_poll(struct bucket_command *c, struct blob_progress *p, int64_t
 		if (rc < 0)
 			return rc;
 		now = clock_now_ms();
-		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting + p->suspect;
+		p->waiting = mode == BUCKET_DRAIN ? 0 : p->waiting;
+		p->suspect = mode == BUCKET_DRAIN ? 0 : p->suspect;
 		p->cold = mode == BUCKET_DRAIN || mode == BUCKET_COPY ? p->cold : 0;
 		if (mode == BUCKET_DRAIN && p->unverified_nodes > 0)
 			p->since_us = 0; /* their partitions have not been queued yet */
-		if ((p->waiting + p->cold + p->rechecking == 0 && !disks_unverified(p)) ||
+		if ((p->waiting + p->cold + p->suspect + p->rechecking == 0 &&
+		     !disks_unverified(p)) ||
 		    now - begin >= timeout_ms || (p->waiting > 0 && !bucket_writable()))
 			return 0;
 		if (!c->options->json && now - printed >= PROGRESS_MS) {
@@ -240,16 +252,14 @@ static int await_confirmed(struct bucket_command *c, struct blob_progress *p,
 	for (;;) {
 		int rc = await_poll(c, p, MAX(deadline - clock_now_ms(), 0));
 
-		if (rc < 0 || p->waiting + p->cold > 0 || bucket_mode() == BUCKET_DRAIN)
+		if (rc < 0 || p->waiting + p->cold + p->suspect > 0 ||
+		    bucket_mode() == BUCKET_DRAIN)
 			return rc;
-		rc = await_confirm_objects(c, &p->waiting);
-		if (rc != 0 || p->waiting == 0 || clock_now_ms() >= deadline)
+		rc = await_confirm_objects(c, &p->suspect);
+		if (rc != 0 || p->suspect == 0 || clock_now_ms() >= deadline)
 			return rc;
 		if (!c->options->json)
-			fprintf(stderr,
-				"objects that are missing or have the wrong size: %" PRId64
-				"; waiting for the keeper to repair them\n",
-				p->waiting);
+			await_print_progress(c, p);
 	}
 }
 
@@ -271,18 +281,20 @@ int await_layers_moved(struct bucket_command *c)
 	else if (p.waiting + p.cold > 0)
 		problem =
 			"timed out; `bucket status` shows errors, and --timeout sets the limit";
+	else if (p.suspect > 0)
+		problem = "timed out: the keeper is still verifying objects that are missing "
+			  "or have changed, so more layers may be lost";
 	else if (disks_unverified(&p))
 		problem = "timed out: " UNVERIFIED;
 	else if (p.lost_needed > 0)
 		problem = p.rechecking > 0 ? "timed out: " RECHECKING
 					   : "some layers are lost. " LOST_ADVICE;
 	bucket_command_print(c,
-			     json_pack("{s:b, s:I, s:I, s:I}", "clean", problem == NULL,
+			     json_pack("{s:b, s:I, s:I, s:I, s:I}", "clean", problem == NULL,
 				       "waiting_blobs", (json_int_t)p.waiting, "cold_blobs",
-				       (json_int_t)p.cold, "lost_blobs", (json_int_t)p.lost),
-			     "layers to copy to the bucket: %" PRId64 ", to the disks: %" PRId64
-			     "; lost: %" PRId64 "%s\n",
-			     p.waiting, p.cold, p.lost,
+				       (json_int_t)p.cold, "lost_blobs", (json_int_t)p.lost,
+				       "suspect_objects", (json_int_t)p.suspect),
+			     "%s; lost: %" PRId64 "%s\n", progress_text(c->arena, &p), p.lost,
 			     p.lost > 0 && p.lost_needed == 0
 				     ? ", all from deleted images (these layers count until "
 				       "garbage collection removes them)"

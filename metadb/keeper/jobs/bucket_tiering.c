@@ -113,19 +113,21 @@ static int await_list_page(struct keeper_bucket *b, struct audit *s, struct aren
 {
 	const char *after = s->after != NULL ? s->after : "blobs/";
 	struct bucket_page page;
-	const char **key;
+	const char **key, **etag;
 	int64_t *size;
 	int rc = await_bucket_list(b->transfer.bucket, a, "blobs/", s->token, &page, NULL);
 
 	if (rc < 0)
 		return rc;
 	key = arena_alloc(a, page.count * sizeof(*key) + 1);
+	etag = arena_alloc(a, page.count * sizeof(*etag) + 1);
 	size = arena_alloc(a, page.count * sizeof(*size) + 1);
 	for (size_t i = 0; i < page.count; i++) {
 		key[i] = page.objects[i].key;
+		etag[i] = page.objects[i].etag;
 		size[i] = (int64_t)page.objects[i].size;
 	}
-	rc = await_listing_compare(b->transfer.db, after, key, size, page.count,
+	rc = await_listing_compare(b->transfer.db, after, key, size, etag, page.count,
 				   page.next == NULL);
 	if (rc > 0)
 		log_warn("the bucket's listing differs from the database; checking the objects",

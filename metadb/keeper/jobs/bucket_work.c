@@ -32,13 +32,14 @@ struct work {
 static int await_copy(struct transfer *t, const struct due_object *o,
 		      struct bucket_error *error)
 {
+	char etag[BUCKET_ETAG_MAX];
 	int rc = await_marker_check(t, error);
 
 	if (rc == 0)
 		rc = await_copy_object(t, &(struct copy_target){o->id, o->key, o->gen}, o->size,
-				       &o->digest, error);
+				       &o->digest, etag, error);
 	if (rc == 0)
-		rc = await_object_stored(t->db, o->id, o->key, o->size);
+		rc = await_object_stored(t->db, o->id, o->key, o->size, etag);
 	return rc < 0 ? rc : 0;
 }
 

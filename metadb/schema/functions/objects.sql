@@ -69,6 +69,14 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- Records the ETag that a write returned, unless it is empty. It follows object_stored() in the same statement.
+CREATE OR REPLACE FUNCTION object_written(p_id bigint, p_etag text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_etag <> '' THEN
+		UPDATE object SET etag = p_etag WHERE id = p_id;
+	END IF;
+END $$;
+
 -- Marks objects as dead. The caller removes the blobs or uploads that own them in the same transaction.
 CREATE OR REPLACE FUNCTION objects_end(p_ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

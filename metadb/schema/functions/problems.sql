@@ -126,7 +126,9 @@ BEGIN
 	SELECT 'bucket_read_only', 'bucket: ' || f.url || ' is read-only' WHERE f.mode = 'primary' AND f.read_only
 	UNION ALL
 	-- Such objects are due until they are repaired, so the queue's index finds them.
-	SELECT 'bucket_objects_damaged', 'the object ' || o.key FROM (SELECT * FROM object
+	SELECT 'bucket_objects_damaged', format('bucket: the object %s is missing or has changed; %s', o.key,
+		CASE WHEN o.suspect THEN 'the keeper is verifying it' ELSE 'the keeper will write it again' END)
+	FROM (SELECT * FROM object
 		WHERE due_at IS NOT NULL AND dead_at IS NULL ORDER BY due_at LIMIT 10000) o
 	WHERE (o.suspect OR o.stored_at IS NULL AND o.used_at IS NOT NULL AND f.mode <> 'drain')
 	AND (SELECT b.lost_at FROM blob b WHERE b.algorithm = o.algorithm AND b.digest = o.digest) IS NULL

@@ -232,3 +232,10 @@ $$;
 CREATE OR REPLACE FUNCTION hook_time(moment timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
 	SELECT rfc3339(moment)
 $$;
+
+-- Keepers of release 0.3.0 call this instead of listing_check().
+CREATE OR REPLACE FUNCTION listing_compare(p_after text, p_keys text[], p_sizes bigint[], p_last boolean)
+RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN listing_check(p_after, p_keys, p_sizes, '{}', p_last);
+END $$;

@@ -176,6 +176,7 @@ BEGIN
 		UPDATE blob SET object = NULL WHERE gen = p_gen;
 		PERFORM objects_end(ARRAY[p_object]);
 	END IF;
+	PERFORM listing_request();
 	RETURN true;
 END $$;
 
@@ -303,24 +304,32 @@ BEGIN
 	RETURN blobs_lose(ARRAY(SELECT b.gen FROM unnest(blobs) b));
 END $$;
 
--- Returns true if the bucket was last listed p_interval ago and p_keeper may list it now.
+-- Objects rarely vanish alone, so damage to one requests an early listing. Such listings are at least an hour apart.
+CREATE OR REPLACE FUNCTION listing_request() RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE bucket_state SET list_at = greatest(now(), list_at + interval '1 hour') WHERE list_at <= listed_at;
+END $$;
+
+-- Returns true if p_keeper may list the bucket now, because it was last listed p_interval ago or a request is due.
 CREATE OR REPLACE FUNCTION listing_claim(p_keeper bigint, p_interval interval) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE bucket_state SET listed_by = p_keeper WHERE listed_at NOT BETWEEN now() - p_interval AND now()
+	UPDATE bucket_state SET listed_by = p_keeper
+	WHERE (listed_at NOT BETWEEN now() - p_interval AND now() OR list_at > listed_at AND list_at <= now())
 	AND object_claimable(0, listed_by, p_keeper, '{}');
 	RETURN FOUND;
 END $$;
 
 -- Compares a page of the listing, which follows the key p_after, with the rows. Listings may lag, so a stored object
--- that is omitted or has another size only becomes due. Returns their number.
-CREATE OR REPLACE FUNCTION listing_compare(p_after text, p_keys text[], p_sizes bigint[], p_last boolean)
+-- that is omitted or has another size or ETag only becomes due. Returns their number.
+CREATE OR REPLACE FUNCTION listing_check(p_after text, p_keys text[], p_sizes bigint[], p_etags text[], p_last boolean)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	-- 'blobs0' follows all keys that start with 'blobs/'.
 	upto text := CASE WHEN p_last THEN 'blobs0' ELSE p_keys[cardinality(p_keys)] END;
 	ids bigint[] := ARRAY(SELECT o.id FROM object o WHERE o.key > p_after AND o.key <= upto
 		AND o.stored_at IS NOT NULL AND o.dead_at IS NULL AND o.digest IS NOT NULL
-		AND o.size IS DISTINCT FROM p_sizes[array_position(p_keys, o.key COLLATE "C")]);
+		AND (o.size IS DISTINCT FROM p_sizes[array_position(p_keys, o.key COLLATE "C")]
+			OR nullif(o.etag, '') <> nullif(p_etags[array_position(p_keys, o.key COLLATE "C")], '')));
 BEGIN
 	UPDATE object SET due_at = now() WHERE id = ANY (ARRAY(SELECT id FROM object
 		WHERE id = ANY (ids) AND due_at IS NULL AND dead_at IS NULL FOR NO KEY UPDATE SKIP LOCKED));

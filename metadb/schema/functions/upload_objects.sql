@@ -147,6 +147,7 @@ CREATE OR REPLACE FUNCTION object_reopen(p_algorithm smallint, p_digest bytea)
 RETURNS TABLE (object_id bigint, key text, gen bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	b blob;
+	was_stored boolean;
 BEGIN
 	PERFORM deletion_check();
 	SELECT * INTO b FROM blob l WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND NOT l.cold
@@ -154,6 +155,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
+	was_stored := (SELECT o.stored_at IS NOT NULL FROM object o WHERE o.id = b.object);
 	IF (SELECT starts_with(o.key, '/') FROM object o WHERE o.id = b.object) THEN
 		PERFORM objects_end(ARRAY[b.object]);
 		b.object := NULL;
@@ -169,4 +171,7 @@ BEGIN
 		RETURN NEXT;
 	END IF;
 	UPDATE blob l SET object = object_id WHERE l.gen = b.gen AND l.object IS DISTINCT FROM object_id;
+	IF was_stored THEN
+		PERFORM listing_request();
+	END IF;
 END $$;

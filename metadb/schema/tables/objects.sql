@@ -19,7 +19,7 @@ CREATE TABLE object (
 	tries integer NOT NULL DEFAULT 0,	-- consecutive failures
 	error text,				-- the reason for the last of them
 	claimed_by bigint,			-- valid while this incarnation has a row in `keeper`
-	etag text,				-- that it had when it was last read back
+	etag text,				-- that it had when it was last written or read back, if known
 	suspect boolean NOT NULL DEFAULT false	-- a request found it missing or changed; a keeper has yet to decide
 ) WITH (fillfactor = 90, autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX object_due ON object (due_at) WHERE due_at IS NOT NULL AND dead_at IS NULL;
@@ -48,7 +48,7 @@ CREATE TABLE bucket_state (
 	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
 	recount_at timestamptz NOT NULL DEFAULT '-infinity',	-- until then, keepers reuse the counts
 	counting jsonb,						-- the unfinished result of bucket_count()
-	-- The other columns belong to bucket_writer.sql.
+	-- The columns from here to old_keeper_at belong to bucket_writer.sql.
 	watch_time interval NOT NULL DEFAULT '1 minute',	-- the keepers' bucket.watch_time
 	watched_on text NOT NULL DEFAULT '',			-- bucket_watch_server() at watched_at
 	watched_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last read the marker and the claim
@@ -59,7 +59,8 @@ CREATE TABLE bucket_state (
 	contested boolean NOT NULL DEFAULT false,		-- it may be the original; until `adopt`
 	displaced boolean NOT NULL DEFAULT false,		-- it held the marker; until `adopt`
 	chosen_adoption bigint NOT NULL DEFAULT 0,		-- markers of earlier adoptions are overwritten
-	old_keeper_at timestamptz NOT NULL DEFAULT '-infinity'	-- about when a keeper of release 0.3.0 last ran
+	old_keeper_at timestamptz NOT NULL DEFAULT '-infinity',	-- about when a keeper of release 0.3.0 last ran
+	list_at timestamptz NOT NULL DEFAULT '-infinity'	-- if after listed_at, when an early listing is due
 ) WITH (fillfactor = 50);
 
 -- The tokens of the marker and the claim from the last 7 days, and the two that are in the bucket now.
