@@ -13,7 +13,7 @@
 
 marker=SHA256SUMS
 default_keep=7
-layers=none # which layers this run has copied: none, some, all, or all to the bucket
+layers=none # which layers this run has copied: none, some, all, bucket (all are there) or bucket_incomplete
 degraded=   # why --disks could not copy any
 incomplete= # set if --bucket has reported missing layers
 
@@ -161,6 +161,9 @@ backup_to_pipe() {
 backup_to_directory() {
 	local new also=
 	mkdir -p "$1" || die "cannot write to $1"
+	[ "$protection" = encrypted ] || ! ls "$1"/*/config.tar.age &>/dev/null ||
+		say "$program: warning: $1 contains encrypted backups, but this one is not encrypted: it has the" \
+			"registry's keys and passwords in plain text. Pass --recipient on every run."
 	while IFS= read -r new; do
 		delete_backup "$new" "it is incomplete"
 	done < <(list_backups "$1" -name '*.part')

@@ -58,7 +58,13 @@ backup_to_bucket() {
 	mkdir "$files" || die "cannot write to $folder"
 	dump_into "$files"
 	say "waiting until the bucket has all layers"
-	if metadb bucket wait >&2; then layers=bucket; fi
+	layers=bucket
+	metadb bucket wait >&2 || layers=bucket_incomplete
+	if [ $layers != bucket ] && [ "$(run_query 'SELECT EXISTS (SELECT FROM blob WHERE lost_at IS NOT NULL)')" = t ]
+	then
+		say "dumping the database again, so that the backup records which layers are lost"
+		rm -r "${files:?}"/* && dump_into "$files" || die "cannot write to $folder"
+	fi
 	write_checksums "$files"
 	tar -C "$files" -cf "$folder/$name" . || die "cannot write to $folder"
 	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"

@@ -161,22 +161,26 @@ promises_layers() {
 # verify_backup: prints the result for `from` as JSON, and sets `state`
 verify_backup() {
 	local problem report='{}'
+	local unchecked="the objects in the bucket were not checked: run \`packhouse bucket check\`"
 	[[ $from = *.part ]] || say "verifying $(backup_name)"
 	if ! check_files; then
 		state=unusable
 		[[ $from != *.part ]] || state=skipped
 	elif [ "$(backup_field layers)" = bucket ]; then
-		state=complete problem="the files are intact; \`packhouse bucket check\` verifies the layers"
+		state=complete problem="the files are intact; $unchecked"
 	else
 		count_images
 		state=complete problem=
-		if lacks_layers && promises_layers; then
+		if [ "$(backup_field layers)" = bucket_incomplete ]; then
+			state=database_only problem='some layers were lost or not in the bucket yet when it was taken'
+		elif lacks_layers && promises_layers; then
 			state=missing_layers problem='layers are missing or damaged'
 		elif lacks_layers; then
 			state=database_only
 			problem='it was taken without --disks, the registry was degraded, '
 			problem+='or some layers are on other hosts'
 		fi
+		[ "$(jq .in_bucket <<<"$report")" = null ] || problem+=${problem:+; }$unchecked
 	fi
 	jq -c --arg path "${archive:-$from}" --arg time "$(backup_field 'time // ""')" --arg state "$state" \
 		--arg problem "$problem" '{$path, $time, $state, $problem} + .' <<<"$report"

@@ -14,13 +14,14 @@ import requests
 
 from cluster.test_hooks import Receiver
 from harness.age import AgeKey
-from harness.bucket import configure, wait_until_cold
+from harness.bucket import configure, object_key, wait_until_cold
 from harness.cluster import ROOT, Cluster
 from harness.problems import list_problems
-from harness.registry import Registry, ok, random_bytes
+from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import Failed, run, wait_for
 
 TAKES_LONG = True
+UNCHECKED = "the objects in the bucket were not checked: run `packhouse bucket check`"
 
 
 @pytest.fixture(name="store", scope="module")
@@ -83,7 +84,7 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
     key = AgeKey(store.dir / "backup.key")
     assert "backup_old" in list_problems(cluster)
     assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
-    assert "the files are intact" in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
+    assert UNCHECKED in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
     assert not {"backup_old", "backup_unencrypted"} & set(list_problems(cluster))
     packhouse(cluster, "backup", "--bucket")
     assert "backup_unencrypted" in list_problems(cluster)
@@ -92,10 +93,23 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
         packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")
 
 
+def test_verify_reports_a_loss_that_the_backup_discovered(cluster, store):
+    layer = cluster.image[1][1]
+    key = object_key(cluster, digest_of(layer))
+    store.delete(key)
+    with pytest.raises(Failed, match="the backup is incomplete"):
+        packhouse(cluster, "backup", "--bucket")
+    with pytest.raises(Failed, match="0 of 1 images are complete; some layers were lost"):
+        packhouse(cluster, "backup", "verify", store.url)
+    store.write(key, layer)
+    cluster.metadb("bucket", "wait")
+
+
 def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alone(cluster, store, other, tmp_path):
     key = AgeKey(store.dir / "copy.key")
     packhouse(cluster, "backup", tmp_path, "--keep", 30, "--recipient", key.recipient)
-    assert "1 of 1 images are complete" in packhouse(cluster, "backup", "verify", tmp_path, "--identity", key.file)
+    assert f"1 of 1 images are complete (1 with layers in the bucket); {UNCHECKED}" in packhouse(
+        cluster, "backup", "verify", tmp_path, "--identity", key.file)
     keys, own_key = store.dir / "copy.keys", store.issue_credentials(3600)
     keys.write_text(f"AWS_ACCESS_KEY_ID={own_key.access_key}\nAWS_SECRET_ACCESS_KEY={own_key.secret}\n"
                     f"AWS_SESSION_TOKEN={own_key.token}\n")

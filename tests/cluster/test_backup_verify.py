@@ -219,7 +219,7 @@ def test_an_encrypted_backup_needs_its_identity_and_leaves_no_plaintext(site, fo
     site.backup(folder, "--recipient", key.recipient, step=("sha256sum", "*database.dump*"))
     [part] = folder.glob("*.part")
     assert sorted(os.listdir(part)) == ["about.json", "config.tar.age", "database.dump.age", "links"]
-    site.backup(folder, "--recipient", key.recipient)
+    assert "warning" not in site.backup(folder, "--recipient", key.recipient).stderr
     assert "keys/secrets" in run("sh", "-c", f"age -d -i {key.file} config.tar.age | tar -t", cwd=newest(folder))
 
     for options, message in ((), "it is encrypted"), (("--identity", other.file), "--identity does not decrypt it"):
@@ -239,6 +239,7 @@ def test_an_encrypted_backup_needs_its_identity_and_leaves_no_plaintext(site, fo
     opened = (tmp_path / "opened").read_text().split()
     assert opened
     wait_for("the decrypted files are deleted", lambda: not any(map(os.path.exists, opened)))
+    assert "contains encrypted backups, but this one is not encrypted" in site.backup(folder).stderr
 
 
 @pytest.mark.quick
