@@ -296,11 +296,11 @@ def test_probe_names_a_missing_permission(store, connect, op, request_name, perm
 @pytest.mark.parametrize("status, code, message, name, advice", [
     (403, "AccessDenied", "Bucket size quota is reached", "quota_exceeded", "quota"),
     (400, "XMinioAdminBucketQuotaExceeded", "", "quota_exceeded", "quota"),
-    (500, "InternalError", "", "request_failed", "quota"),
+    (501, "", "", "request_failed", "quota"),  # unlike 500, it is not retried
     (413, "", "", "request_too_large", "client_max_body_size"),
     (403, "AccessDenied", f"{'r' * 220} may not perform kms:GenerateDataKey", "missing_permission", "kms:Decrypt"),
     (400, "KMS.DisabledException", "", "missing_permission", "KMS key is enabled")],
-    ids=["garage quota", "minio quota", "seaweedfs quota", "body limit", "kms policy", "kms key"])
+    ids=["garage quota", "minio quota", "server error", "body limit", "kms policy", "kms key"])
 def test_probe_names_the_cause_of_a_rejected_write(store, connect, status, code, message, name, advice):
     store.refuse(status, code, message=message, larger_than=100000)
     finding, = connect().call("probe")
