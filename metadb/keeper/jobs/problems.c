@@ -7,8 +7,16 @@
 #include "metadb/remotes/gauges.h"
 #include "proto/base/metrics.h"
 #include "proto/problems/problems.h"
+#include "proto/settings/settings.h"
 
 #define REMOTES_MS 45000
+
+struct problems_job {
+	int64_t settled_ms; /* by then, a new keeper has heard from PostgreSQL and the daemons
+			     */
+	int64_t remotes_due_ms;
+	bool connected; /* PostgreSQL has been reachable */
+};
 
 static int await_check_partitions(struct keeper *k, struct arena *a)
 {
@@ -33,10 +41,10 @@ static int await_check_partitions(struct keeper *k, struct arena *a)
 	return 0;
 }
 
-static int await_check(struct keeper *k, int64_t *remotes_due_ms)
+static int await_check(struct keeper *k, struct problems_job *j)
 {
 	struct arena *a = arena_new();
-	int rc = await_check_partitions(k, a);
+	int rc = clock_now_ms() >= j->settled_ms ? await_check_partitions(k, a) : 0;
 
 	problem_set(PROBLEM_DISK_FULL,
 		    node_registry_describe(k->registry, a, WIRE_FULL, "has no space left"));
@@ -48,8 +56,8 @@ static int await_check(struct keeper *k, int64_t *remotes_due_ms)
 	arena_free(a);
 	if (!k->figures.any_remote) {
 		problem_set(PROBLEM_REMOTE_DISABLED, NULL);
-	} else if (rc == 0 && clock_now_ms() >= *remotes_due_ms) {
-		*remotes_due_ms = clock_now_ms() + REMOTES_MS;
+	} else if (rc == 0 && clock_now_ms() >= j->remotes_due_ms) {
+		j->remotes_due_ms = clock_now_ms() + REMOTES_MS;
 		rc = await_disabled_remotes_report(k->db);
 	}
 	return rc;
@@ -72,15 +80,21 @@ static int64_t count_of(const json_t *list, const char *code)
 int await_problems_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
-	int rc = k->reachable ? await_check(k, job_state(job, sizeof(int64_t))) : 0;
+	struct problems_job *j = job_state(job, sizeof(*j));
 	json_t *list = NULL;
-	int listed = k->reachable && rc != -ECANCELED ? await_problem_list(k->db, &list)
-						      : ERR_UNAVAILABLE;
+	int listed, rc;
 
+	if (j->settled_ms == 0)
+		j->settled_ms = clock_now_ms() + settings()->keeper_heartbeat_timeout;
+	j->connected |= k->reachable;
+	rc = k->reachable ? await_check(k, j) : 0;
+	listed = k->reachable && rc != -ECANCELED ? await_problem_list(k->db, &list)
+						  : ERR_UNAVAILABLE;
 	for (enum problem p = 0; p < PROBLEM_COUNT && listed == 0; p++)
 		metric_set((enum metric)(M_PROBLEM_DATABASE_UNAVAILABLE + p),
 			   count_of(list, problem_catalog[p].code));
-	metric_set(M_PROBLEM_DATABASE_UNAVAILABLE, listed < 0);
+	if (!k->stopping && (j->connected || clock_now_ms() >= j->settled_ms))
+		metric_set(M_PROBLEM_DATABASE_UNAVAILABLE, listed < 0);
 	json_decref(list);
 	if (!k->reachable)
 		job->delay_ms = 500;
