@@ -159,6 +159,15 @@ restore_bucket_settings() {
 	write_options
 }
 
+describe_pushes_after_adopt() {
+	if grep -qsx 'bucket\.mode = primary' "$dir/packhouse.conf" &&
+		grep -qsxE 'bucket\.read_only = (true|on|yes|1|enabled)' "$dir/packhouse.conf"; then
+		echo "To enable pushes, you must also unset bucket.read_only or, in a copy, set bucket.mode=tier."
+	else
+		echo "It also enables pushes."
+	fi
+}
+
 report_read_only_bucket() {
 	[ $made_read_only = no ] || say "The bucket is read-only in this copy, because the original registry" \
 		"may still use it. New layers are stored only on the disks, or rejected in the mode" \

@@ -334,5 +334,6 @@ restore() {
 	fi
 	report_available_images
 	[ "$outcome" != adopt ] || say "Pushes are disabled. Check that this is the right backup, then run" \
-		"\`packhouse adopt\`: it enables pushes, and deletes the layers that were pushed after this backup."
+		"\`packhouse adopt\`, which deletes the layers that were pushed after this backup." \
+		"$(describe_pushes_after_adopt)"
 }

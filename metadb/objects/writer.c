@@ -52,9 +52,7 @@ int await_writer_wait(struct writer_wait *wait, const struct writer_state *state
 	int64_t now = clock_now_ms();
 
 	if (wait->started_ms == 0) {
-		fputs("checking whether another registry uses the bucket; this can take a "
-		      "minute\n",
-		      stderr);
+		fputs(WRITER_WAIT_TEXT, stderr);
 		wait->started_ms = wait->watched_ms = now;
 	}
 	if (state->watched)

@@ -28,6 +28,9 @@ int await_writer_state(struct metadb *db, struct writer_state *out) MUST_CHECK;
  * or 0 if there was nothing to do. */
 int await_writer_choose(struct metadb *db, bool takes) MUST_CHECK;
 
+#define WRITER_WAIT_TEXT \
+	"checking whether another registry uses the bucket; this can take a minute\n"
+
 struct writer_wait {
 	int64_t started_ms, watched_ms;
 };

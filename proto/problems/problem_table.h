@@ -7,7 +7,7 @@
 /* clang-format off */
 /* Database and processes */
 PROBLEM(DATABASE_UNAVAILABLE, "database_unavailable", "critical", "The database cannot be queried, so no other problem is known", "Check that PostgreSQL is running and reachable, has free disk space, and has not reached its connection limit")
-PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected, because the database was restored or replaced", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`")
+PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected until an operator confirms this database", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`")
 PROBLEM(TRANSACTION_STUCK, "transaction_stuck", "warning", "A long-running write transaction blocks repair and rebalancing", "End the transaction in its session, or with `pg_terminate_backend()`")
 PROBLEM(KEEPER_DOWN, "keeper_down", "critical", "No keeper is running, so repair and garbage collection have stopped, and the state of the storage is unknown", "The keeper's log shows why it stopped. Run `packhouse up`, or check its container")
 PROBLEM(UPGRADE_UNFINISHED, "upgrade_unfinished", "info", "Processes of an older release are running, and do not report their problems", "Finish the upgrade on all hosts")

@@ -121,7 +121,8 @@ def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alon
     registry = Registry(f"http://127.0.0.1:{other.port}", cluster.user.login, cluster.user.token)
     name = f"{cluster.user.login}/app"
     assert registry.pull_image(name, "v1") == cluster.image
-    packhouse(other, "adopt")
+    assert "you must also unset bucket.read_only" in output
+    assert "Pushes still fail" in packhouse(other, "adopt")
     assert "bucket.read_only is set" in registry.call("POST", f"/v2/{name}/blobs/uploads/").text
     with pytest.raises(Failed, match="because bucket.read_only is set"):
         packhouse(other, "backup", "--bucket")

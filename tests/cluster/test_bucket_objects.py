@@ -422,13 +422,18 @@ def test_copy_of_the_database_needs_an_explicit_takeover(cluster, store, blobs):
         assert cluster.query("SELECT registry_is_copy()") == [(False,)]
         with pytest.raises(Failed, match="another registry is running"):
             cluster.metadb("adopt", f"--database.url={url}")
+    on_copy("UPDATE bucket_state SET watch_time = '0'")  # as a keeper without the watch does
+    with pytest.raises(Failed, match="another registry is running"):
+        cluster.metadb("adopt", f"--database.url={url}")
+    on_copy("UPDATE bucket_state SET watch_time = '4s'")
+    with second_keeper(cluster, url):
         with pytest.raises(Failed, match="another registry"):
             cluster.metadb("bucket", "delete", "any", WATCH)
         blobs.stored(os.urandom(100))
 
         cluster.metadb("adopt", "--take-over", f"--database.url={url}")
         wait_for_problem(cluster, "bucket_taken")
-        assert "bucket_error" not in list_problems(cluster)
+        assert "bucket_error" not in (problems := list_problems(cluster)) and "restored" not in str(problems)
         assert "taken over" in ok(blobs.registry.call("POST", f"/v2/{blobs.name}/blobs/uploads/"), 503).text
         assert_served(blobs.registry, blobs.name, newer)
         assert store.read(dead) == deleted  # the original still serves layers from the bucket

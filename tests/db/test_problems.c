@@ -85,7 +85,14 @@ static const struct {
 	 "PERFORM bucket_writer_choose(false)"},
 	{"bucket_taken", "holds", "UPDATE bucket_state SET displaced = true",
 	 "PERFORM bucket_writer_choose(false)"},
-	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"), NO_BUCKET_ERROR},
+	{"bucket_shared", "may be the copy",
+	 "UPDATE bucket_state SET contested = true, paused_until = 'epoch'",
+	 "PERFORM bucket_writer_choose(false)"},
+	{"bucket_shared", "has used", /* the other registry may outlive a takeover */
+	 "UPDATE bucket_state SET displaced = true; PERFORM bucket_writer_choose(true)",
+	 "UPDATE bucket_state SET rival_at = 'epoch'"},
+	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"),
+	 BUCKET("{\"error\": \"until you run `packhouse-metadb adopt`\"}")},
 	{"bucket_read_only", "s3://b is read-only", BUCKET("{\"read_only\": true}"),
 	 BUCKET("{\"read_only\": false}")},
 	{"bucket_objects_damaged", "blobs/x is missing or has changed",
@@ -198,6 +205,60 @@ H_TEST(each_cause_produces_its_code)
 	}
 }
 
+#define WATCH(marker, claim)                                                           \
+	"PERFORM bucket_writer_check(md5('" marker "')::uuid, adoption, 0, md5(" claim \
+	")::uuid, adoption, '1 hour', false, false) FROM cluster;"
+#define WATCHED_FOR(time) "UPDATE bucket_state SET watched_since = " AGO(time) ";"
+#define SERVER_START	  "UPDATE bucket_state SET watched_on = '';"
+
+H_TEST(webhooks_wait_until_the_registry_holds_the_marker)
+{
+	static const struct {
+		const char *step;
+		int paused, displaced;
+	} steps[] = {
+		{"INSERT INTO bucket_token VALUES (md5('own')::uuid, 'own');", 1, 0},
+		{BUCKET("{\"reachable\": false}") ";", 0, 0},
+		{BUCKET("{\"reachable\": true, \"read_only\": true}") ";", 0, 0},
+		{BUCKET("{\"read_only\": false}") ";" WATCH("own", "NULL"), 1, 0},
+		{WATCHED_FOR("31 minutes") WATCH("own", "NULL"), 0, 0},
+		/* Only the keeper restarts. */
+		{"UPDATE bucket_state SET watched_at = 'epoch';" WATCH("own", "NULL"), 0, 0},
+		{SERVER_START WATCH("own", "NULL"), 1, 0},
+		{"UPDATE bucket_state SET paused_until = 'epoch';", 0, 0},
+		/* The deadline does not apply in a conflict. */
+		{WATCH("own", "'a'") WATCH("own", "'b'"), 1, 0},
+		{WATCHED_FOR("31 minutes") WATCH("own", "'c'"), 1, 0},
+		{WATCHED_FOR("61 minutes") WATCH("own", "'d'"), 0, 0},
+		{WATCH("foreign", "'d'"), 1, 1},
+		{"PERFORM bucket_writer_choose(false);", 0, 0},
+	};
+	struct arena *a = arena_new();
+
+	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+		await_script(arena_printf(a, "%s NULL", steps[i].step));
+		if (await_h_int("SELECT outbound_paused()::int") != steps[i].paused ||
+		    await_h_int("SELECT displaced::int FROM bucket_state") !=
+			    steps[i].displaced)
+			fail_msg("wrong state after %s", steps[i].step);
+	}
+	arena_free(a);
+}
+
+H_TEST(markers_of_the_loser_of_a_takeover_show_that_it_runs)
+{
+	await_script("UPDATE bucket_state SET displaced = true;"
+		     "PERFORM bucket_writer_choose(true);"
+		     "UPDATE bucket_state SET quiet_since = 'epoch', "
+		     "rival_at = now() - interval '59 minutes';"
+		     "PERFORM bucket_writer_check(md5('loser')::uuid, adoption - 1, 0, "
+		     "NULL, 0, '1 hour', false, false) FROM cluster");
+	assert_int_equal(await_h_int("SELECT count(*) FROM bucket_state WHERE NOT displaced "
+				     "AND rival_at = watched_at AND quiet_since = watched_at"),
+			 1);
+	await_script("PERFORM bucket_writer_choose(false)");
+}
+
 H_TEST(reports_are_merged_escaped_and_cleared)
 {
 	struct problem_reporter *r = problem_reporter_new(h_db, "gateway-1/1", "gateway-1");
@@ -277,6 +338,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_cause_produces_its_code),
+		cmocka_unit_test(webhooks_wait_until_the_registry_holds_the_marker),
+		cmocka_unit_test(markers_of_the_loser_of_a_takeover_show_that_it_runs),
 		cmocka_unit_test(reports_are_merged_escaped_and_cleared),
 		cmocka_unit_test(keepers_report_the_results_of_forge_sync),
 		cmocka_unit_test(keepers_report_disabled_remotes),

@@ -3,7 +3,7 @@
 /** The summary and the remedy of each code in proto/problems/problem_table.h. @type {Record<string, string[]>} */
 const problemTexts = {
 	database_unavailable: ["无法查询数据库，因此无法得知其他问题", "请检查 PostgreSQL 是否在运行、能否连接、磁盘是否有空间，以及连接数是否已达上限"],
-	database_not_adopted: ["数据库已被恢复或替换，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`"],
+	database_not_adopted: ["在运维人员确认此数据库之前，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`"],
 	transaction_stuck: ["长时间运行的写事务阻塞了修复和再平衡", "请在其会话中结束该事务，或使用 `pg_terminate_backend()`"],
 	keeper_down: ["没有 keeper 在运行，修复和垃圾回收已停止，存储状态未知", "keeper 的日志记录了停止原因。请运行 `packhouse up`，或检查其容器"],
 	upgrade_unfinished: ["仍有旧版本的进程在运行，它们不会报告问题", "请在所有主机上完成升级"],

@@ -2,10 +2,15 @@
 #include "metadb/keeper/bucket/watch.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "metadb/cluster/collect.h"
 #include "metadb/core/query.h"
+#include "proto/async/task.h"
 #include "proto/settings/settings.h"
+
+#define PROBE_MS      30000 /* two reads of a keeper with the default bucket.watch_time */
+#define PROBE_STEP_MS 2000
 
 static int await_row(struct metadb *db, const struct db_query *q, db_row_reader *read,
 		     void *out)
@@ -71,4 +76,34 @@ static void read_token(void *out, struct pg_rows *r, int row)
 int await_writer_token(struct metadb *db, struct marker *m)
 {
 	return await_row(db, DB_WRITE("SELECT * FROM bucket_token_issue()"), read_token, m);
+}
+
+int await_writer_probe(struct transfer *t, bool disputed)
+{
+	struct marker first, sent, marker, claim;
+	struct writer_watch w = {0};
+	struct bucket_error error;
+
+	if (await_marker_read(t, false, &first, &error) != 0)
+		return disputed ? -EBUSY : 0;
+	if (await_writer_check(t, &first, false, &w, &error) < 0)
+		return -EBUSY;
+	if (w.ours && !disputed)
+		return 0;
+	fputs(WRITER_WAIT_TEXT, stderr);
+	sent = first;
+	if (await_writer_token(t->db, &sent) < 0 ||
+	    await_marker_write(t, BUCKET_CLAIM_KEY, &sent, &error) < 0)
+		return -EBUSY;
+	for (int waited_ms = 0; waited_ms < PROBE_MS; waited_ms += PROBE_STEP_MS) {
+		if (await_sleep(PROBE_STEP_MS) < 0 || await_claim_read(t, &claim, &error) < 0 ||
+		    await_marker_read(t, false, &marker, &error) != 0 ||
+		    await_writer_check(t, &marker, false, &w, &error) < 0)
+			return -EBUSY;
+		if (strcmp(claim.token, sent.token) != 0 ||
+		    (!w.ours && (strcmp(marker.token, first.token) != 0 ||
+				 marker.position.wal_end != first.position.wal_end)))
+			return ERR_CONFLICT;
+	}
+	return 0;
 }

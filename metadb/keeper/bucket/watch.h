@@ -22,5 +22,12 @@ struct writer_watch {
 int await_writer_check(struct transfer *t, const struct marker *m, bool keeper,
 		       struct writer_watch *w, struct bucket_error *error) MUST_CHECK;
 
+/*
+ * Replaces the watch if keepers have bucket.watch_time=0. If there is a sign of another
+ * registry, it writes a claim and waits for a response. Returns ERR_CONFLICT if there is one,
+ * and -EBUSY if it cannot find out. `disputed`: the database knows of a conflict.
+ */
+int await_writer_probe(struct transfer *t, bool disputed) MUST_CHECK;
+
 /* Commits a new token and stores it in `m`, with the position that a claim has. */
 int await_writer_token(struct metadb *db, struct marker *m) MUST_CHECK;

@@ -4,17 +4,32 @@
 #include <stdlib.h>
 
 #include "metadb/cluster/collect.h"
+#include "metadb/keeper/bucket/watch.h"
 #include "metadb/keeper/cli/commands.h"
-#include "metadb/objects/writer.h"
+#include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/config.h"
 
+static int await_probe(const struct invocation *in, bool disputed)
+{
+	struct transfer t = {.loop = in->loop, .db = in->db};
+	int rc;
+
+	metrics_setup(1);
+	t.bucket = bucket_new(in->loop, BUCKET_IN_KEEPER);
+	rc = await_writer_probe(&t, disputed);
+	bucket_free(t.bucket);
+	return rc;
+}
+
 /*
  * Waits until the keeper's watch shows whether another registry uses the bucket. Returns
- * ERR_CONFLICT if one does. If the bucket is unreachable, only the database is adopted.
+ * ERR_CONFLICT if one does, and -EBUSY if there is a sign of one that cannot be checked.
+ * Without such a sign or a watch, only the database is adopted.
  */
-static int await_adopt(struct metadb *db, bool take_over)
+static int await_adopt(const struct invocation *in, bool take_over)
 {
+	struct metadb *db = in->db;
 	struct server_position none = {0};
 	struct writer_wait wait = {0};
 	struct writer_state first, now;
@@ -33,6 +48,9 @@ static int await_adopt(struct metadb *db, bool take_over)
 			return ERR_CONFLICT;
 		rc = await_writer_wait(&wait, &now);
 		if (rc == 0 && !take_over) {
+			if (now.rival != RIVAL_NONE || now.marker_foreign ||
+			    first.marker_foreign)
+				return -EBUSY;
 			fputs("no keeper is watching the bucket, so only the "
 			      "database is adopted\n",
 			      stderr);
@@ -43,12 +61,16 @@ static int await_adopt(struct metadb *db, bool take_over)
 		if (rc < 0 || (rc = await_writer_state(db, &now)) < 0)
 			return rc;
 	}
+	if (now.watch_ms == 0 && !take_over &&
+	    (rc = await_probe(in, now.rival != RIVAL_NONE)) < 0)
+		return rc;
 	return await_writer_choose(db, true);
 }
 
 int await_adopt_command(struct invocation *in)
 {
-	int rc = await_adopt(in->db, command_switch(in, "--take-over"));
+	int rc = await_adopt(in, command_switch(in, "--take-over"));
+	bool pushes_fail = bucket_mode() == BUCKET_PRIMARY && !bucket_writable();
 
 	if (rc == ERR_CONFLICT)
 		return command_fail(
@@ -60,10 +82,26 @@ int await_adopt_command(struct invocation *in)
 			"command, or specify --take-over, which makes the other registry "
 			"reject pushes",
 			settings()->bucket_url);
+	if (rc == -EBUSY)
+		return command_fail(
+			in, EXIT_FAILURE,
+			"another registry has used the bucket %s, and it is unknown whether it "
+			"still runs, so nothing was changed. Check that a keeper is running "
+			"and that `packhouse bucket test` passes. If this registry is a copy, "
+			"set bucket.read_only instead. If the other registry has stopped "
+			"permanently, you can also specify --take-over",
+			settings()->bucket_url);
 	if (rc < 0)
 		return rc;
-	puts(rc == 1 ? "adopted: writes are enabled, and the keeper is checking "
-		       "all partitions against this database"
-		     : "nothing to do: this database is already adopted");
+	if (rc == 0)
+		puts("nothing to do: this database is already adopted");
+	else
+		printf("adopted: %sthe keeper is checking all partitions against this "
+		       "database\n",
+		       pushes_fail ? "" : "writes are enabled, and ");
+	if (pushes_fail)
+		puts("Pushes still fail, because bucket.mode is primary and "
+		     "bucket.read_only is set. If no other registry uses the bucket, unset "
+		     "bucket.read_only. In a copy of a registry, set bucket.mode=tier.");
 	return EXIT_SUCCESS;
 }

@@ -67,7 +67,7 @@ static int run_in_task(struct invocation *in)
 	log_open("metadb", LOG_WARN);
 	metadb_options_load_command(&options,
 				    arena_printf(in->arena, "packhouse-metadb %s", in->name));
-	loop = loop_new();
+	in->loop = loop = loop_new();
 	in->db = metadb_open(loop, &options);
 	if (task_spawn(loop, in->name, NULL, job_main, &job) == NULL)
 		fatal("cannot start a task");

@@ -34,6 +34,7 @@ struct invocation {
 	const char *name, *action; /* "nodes" and "drain"; the action may be "" */
 	struct arguments args;	   /* the operands follow the action */
 	struct arena *arena;
+	struct loop *loop; /* with IN_TASK */
 	struct metadb *db; /* with IN_TASK */
 };
 

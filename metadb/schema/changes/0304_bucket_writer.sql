@@ -10,6 +10,7 @@ ALTER TABLE bucket_state
 	ADD COLUMN contested boolean NOT NULL DEFAULT false,
 	ADD COLUMN displaced boolean NOT NULL DEFAULT false,
 	ADD COLUMN chosen_adoption bigint NOT NULL DEFAULT 0,
+	ADD COLUMN paused_until timestamptz NOT NULL DEFAULT '-infinity',
 	ADD COLUMN old_keeper_at timestamptz NOT NULL DEFAULT '-infinity';
 
 CREATE TABLE bucket_token (

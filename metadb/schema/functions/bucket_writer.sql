@@ -31,10 +31,27 @@ BEGIN
 	watch_ms := extract(epoch FROM s.watch_time) * 1000;
 END $$;
 
--- A copy must not act on other systems in the original's name: its webhooks, push rules and forge sync are paused.
+-- Has another registry written the marker?
 CREATE OR REPLACE FUNCTION registry_is_copy() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT s.displaced OR s.foreign_until > now() FROM bucket_state s);
+END $$;
+
+-- A copy must not act on other systems in the original's name, so webhooks, push rules and forge sync wait until this
+-- registry has held the marker on this server. Without a conflict, the wait is bounded and needs a usable bucket.
+CREATE OR REPLACE FUNCTION outbound_paused() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	s bucket_state := (SELECT l FROM bucket_state l);
+	deadline timestamptz;
+BEGIN
+	IF registry_is_copy() OR s.figures IS NULL THEN
+		RETURN registry_is_copy();
+	END IF;
+	deadline := CASE s.watched_on WHEN bucket_watch_server() THEN s.paused_until
+		ELSE pg_postmaster_start_time() + 5 * s.watch_time END;
+	RETURN isfinite(deadline) AND (s.contested OR s.rival_at > now() - s.watch_time OR (deadline > now()
+		AND (s.counted_at < pg_postmaster_start_time()
+			OR s.figures @> '{"reachable": true, "read_only": false, "write_failed": false}')));
 END $$;
 
 -- Records a token that was read from the marker or the claim. Returns 0 if it is known or NULL, 1 if it is new, and 2
@@ -68,6 +85,7 @@ DECLARE
 	superseded boolean;
 	in_marker integer := 0;
 	in_claim integer;
+	rival_live boolean;
 BEGIN
 	SELECT * INTO s FROM bucket_state FOR UPDATE;
 	SELECT c.adoption, clock_timestamp() INTO our_adoption, t FROM cluster c;
@@ -79,6 +97,9 @@ BEGIN
 			s.watched_since := t;
 			s.quiet_since := greatest(t, least(s.quiet_since, t + 2 * p_watch));
 			s.marked_at := '-infinity';
+		END IF;
+		IF s.watched_on <> bucket_watch_server() THEN
+			s.paused_until := t + 2 * p_watch;
 		END IF;
 		s.watched_at := t;
 		s.watched_on := bucket_watch_server();
@@ -93,9 +114,9 @@ BEGIN
 	superseded := p_adoption < s.chosen_adoption;
 	IF ours THEN
 		s.foreign_until := '-infinity';
-	ELSIF NOT superseded THEN
+	ELSE
 		in_marker := bucket_token_note(written, 'marker', 3 * s.watch_time);
-		IF p_token IS NOT NULL THEN
+		IF p_token IS NOT NULL AND NOT superseded THEN
 			s.foreign_until := t + s.watch_time;
 		END IF;
 	END IF;
@@ -108,12 +129,14 @@ BEGIN
 		UPDATE cluster c SET seen_adoption = greatest(p_adoption, p_claim_adoption)
 		WHERE greatest(c.adoption, c.seen_adoption) < greatest(p_adoption, p_claim_adoption);
 	END IF;
-	IF in_marker = 2 OR (in_marker = 1 AND NOT p_first AND p_adoption > our_adoption) THEN
-		s.displaced := true;
+	-- While another registry is known to be live, one token is enough.
+	rival_live := 2 IN (in_marker, in_claim) OR s.rival_at > t - s.watch_time;
+	IF in_marker > 0 AND (rival_live OR (NOT p_first AND p_adoption > our_adoption)) THEN
+		s.displaced := s.displaced OR NOT superseded;
 		s.rival_at := t;
 	END IF;
-	IF in_claim = 2 THEN
-		s.contested := s.contested OR p_claim_adoption >= our_adoption;
+	IF in_claim > 0 AND rival_live THEN
+		s.contested := s.contested OR (in_claim = 2 AND p_claim_adoption >= our_adoption);
 		s.rival_at := t;
 	END IF;
 
@@ -124,9 +147,14 @@ BEGIN
 	IF holds AND (in_claim > 0 OR NOT ours) THEN
 		s.marked_at := '-infinity';
 	END IF;
+	-- Two registries that start together can both hold the marker for one read.
+	IF holds AND ours AND (NOT rival_live OR s.watched_since <= s.watched_at - s.watch_time) THEN
+		s.paused_until := '-infinity';
+	END IF;
 	UPDATE bucket_state SET watch_time = s.watch_time, watched_on = s.watched_on, watched_at = s.watched_at,
 		watched_since = s.watched_since, quiet_since = s.quiet_since, foreign_until = s.foreign_until,
-		rival_at = s.rival_at, contested = s.contested, displaced = s.displaced, marked_at = s.marked_at;
+		rival_at = s.rival_at, contested = s.contested, displaced = s.displaced, marked_at = s.marked_at,
+		paused_until = s.paused_until;
 	DELETE FROM bucket_token k WHERE k.seen_at < t - interval '7 days'
 	AND k.token IS DISTINCT FROM written AND k.token IS DISTINCT FROM p_claim;
 END $$;
@@ -150,21 +178,25 @@ BEGIN
 END $$;
 
 -- cluster_adopt(), which also ends a conflict about the bucket. With p_takes, this registry takes the bucket: its
--- adoption then exceeds the other registry's, which stops at its next read. Returns false if there was nothing to do.
+-- adoption then exceeds the other registry's, which stops at its next read, but counts as live until the watch shows
+-- otherwise. Returns false if there was nothing to do.
 CREATE OR REPLACE FUNCTION bucket_writer_choose(p_takes boolean) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	disputed boolean;
+	rival_live boolean;
 	changed boolean;
 BEGIN
 	PERFORM FROM bucket_state FOR UPDATE;
-	SELECT w.rival <> :RIVAL_NONE OR w.marker_foreign INTO disputed FROM bucket_writer_state() w;
+	SELECT w.rival <> :RIVAL_NONE OR w.marker_foreign, p_takes AND w.rival <> :RIVAL_NONE AND NOT w.quiet
+	INTO disputed, rival_live FROM bucket_writer_state() w;
 	changed := cluster_adopt();
 	IF NOT changed AND NOT disputed THEN
 		RETURN false;
 	ELSIF NOT changed AND p_takes THEN
 		PERFORM server_adopt(0, false);
 	END IF;
-	UPDATE bucket_state SET contested = false, displaced = false, rival_at = '-infinity',
+	UPDATE bucket_state SET contested = false, displaced = false,
+		rival_at = CASE WHEN rival_live THEN now() ELSE '-infinity' END,
 		foreign_until = '-infinity', marked_at = '-infinity',
 		chosen_adoption = CASE WHEN p_takes THEN (SELECT c.adoption FROM cluster c) ELSE chosen_adoption END;
 	UPDATE bucket_token SET seen_at = '-infinity' WHERE source <> 'own';

@@ -8,7 +8,7 @@ BEGIN
 			OR EXISTS (SELECT FROM account a WHERE a.id > f.account_seen AND a.login = ANY (f.waits))
 			OR EXISTS (SELECT FROM account_identity i
 				WHERE i.id > f.identity_seen AND i.subject = ANY (f.waits)))
-		AND NOT registry_is_copy();
+		AND NOT outbound_paused();
 END $$;
 
 -- Claims the first of these organizations that is due, and returns its position from 1, or NULL. It becomes due again

@@ -111,7 +111,7 @@ DECLARE
 	began timestamptz := clock_timestamp();
 BEGIN
 	PERFORM hooks_queue();
-	IF registry_is_copy() THEN
+	IF outbound_paused() THEN
 		RETURN;
 	END IF;
 	LOOP

@@ -31,6 +31,8 @@ BEGIN
 	SELECT CASE rival WHEN :RIVAL_HOLDS THEN 'bucket_taken' ELSE 'bucket_shared' END,
 		'another registry with a copy of this database '
 		|| CASE rival WHEN :RIVAL_HOLDS THEN 'holds' ELSE 'has used' END || ' the bucket'
+		|| CASE WHEN rival = :RIVAL_CLAIMS AND outbound_paused() THEN '; this one may be the copy, '
+			'so its webhooks, push rules and forge sync are paused' ELSE '' END
 	FROM bucket_writer_state() WHERE rival <> :RIVAL_NONE
 	UNION ALL
 	SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
@@ -115,13 +117,12 @@ BEGIN
 		CASE p_url WHEN '' THEN 'not set' ELSE p_url || ', ' || p_mode END, f.url, f.mode)
 	WHERE f.url <> '' AND (f.url, f.mode) <> (p_url, p_mode)
 	UNION ALL
-	-- An unadopted database or another registry is also reported as the error of a reachable bucket.
+	-- Errors that `adopt` ends have their own codes, and stay in the figures for some seconds afterward.
 	SELECT CASE WHEN f.wrong_marker THEN 'bucket_marker_wrong'
 			WHEN NOT f.reachable OR pushes_fail THEN 'bucket_unreachable' ELSE 'bucket_error' END,
 		concat_ws(': ', 'bucket', CASE WHEN pushes_fail THEN 'pushes fail' END, f.error)
 	FROM (SELECT f.mode = 'primary' AND NOT f.read_only AND (f.write_failed OR NOT f.reachable)) p (pushes_fail)
-	WHERE NOT f.reachable OR f.error IS NOT NULL AND adopted()
-		AND (f.write_failed OR (bucket_writer_state()).rival = :RIVAL_NONE)
+	WHERE NOT f.reachable OR f.error !~ 'run `packhouse(-metadb)? adopt`' AND adopted()
 	UNION ALL
 	SELECT 'bucket_read_only', 'bucket: ' || f.url || ' is read-only' WHERE f.mode = 'primary' AND f.read_only
 	UNION ALL

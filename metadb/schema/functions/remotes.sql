@@ -20,7 +20,7 @@ END $$;
 -- A copy of a registry must not change the targets of the original's push rules.
 CREATE OR REPLACE FUNCTION remote_runs_jobs(p_remote remote) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN remote_enabled(p_remote) AND NOT (p_remote.mode = :REMOTE_PUSH AND registry_is_copy());
+	RETURN remote_enabled(p_remote) AND NOT (p_remote.mode = :REMOTE_PUSH AND outbound_paused());
 END $$;
 
 -- Whether a package name or a tag matches one of the globs. * matches any string, including /, and ? one character.
