@@ -244,13 +244,13 @@ def test_service_account_cannot_inject_commands(folder):
     words = f"dir[$(touch {folder}/run)]"
     call(folder, f"""
         read_private() {{ echo 'packhouse_keeper_mode {words.replace(" ", "${IFS}")}'; }}
-        inspect_keeper""")
+        (($(metric_of metadb packhouse_keeper_mode) + 1))""")
     for line in f"gateways={words}", f"disk=$(touch {folder}/run)=/srv":
         (folder / "packhouse.options").write_text(line + "\n", encoding="ascii")
         with pytest.raises(Failed):
             call(folder, """
                 read_environment() { :; }; inspect_process() { :; }; any_process_runs() { true; }
-                settle_postgres() { :; }; inspect_keeper() { :; }; inspect_disks() { :; }; inspect_placement() { :; }
+                settle_postgres() { :; }; read_problem_list() { :; }; read_figures() { :; }
                 (status); disks_given=(-/srv); read_options; apply_disk_options; false""")
     assert not (folder / "run").exists()
 
