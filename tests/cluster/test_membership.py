@@ -176,8 +176,12 @@ def test_empty_disk_with_a_name_in_use_explains_its_wait(cluster):
             return requests.get(f"http://{private}/readyz", timeout=60).text
         return ""
 
+    # With this file's three seconds, the empty disk could replace storage-2 between two recorded heartbeats.
+    cluster.restart("metadb", flags=["--keeper.replace_after=1h"])
     with Beside(cluster, "storage-2", "empty", [f"--storage.private={private}"]):
         wait_for("/readyz names the setting", lambda: "keeper.replace_after" in reason())
+    cluster.kill("metadb")
+    cluster.up()
     shutil.rmtree(cluster.dir / "data/empty")
 
 

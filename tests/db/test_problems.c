@@ -217,7 +217,10 @@ H_TEST(webhooks_wait_until_the_registry_holds_the_marker)
 		const char *step;
 		int paused, displaced;
 	} steps[] = {
-		{"INSERT INTO bucket_token VALUES (md5('own')::uuid, 'own');", 1, 0},
+		/* The first deadline counts from the start of the server, which tests share. */
+		{"INSERT INTO bucket_token VALUES (md5('own')::uuid, 'own');"
+		 "UPDATE bucket_state SET watch_time = '10 years';",
+		 1, 0},
 		{BUCKET("{\"reachable\": false}") ";", 0, 0},
 		{BUCKET("{\"reachable\": true, \"read_only\": true}") ";", 0, 0},
 		{BUCKET("{\"read_only\": false}") ";" WATCH("own", "NULL"), 1, 0},
