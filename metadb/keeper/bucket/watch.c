@@ -12,16 +12,6 @@
 #define PROBE_MS      30000 /* two reads of a keeper with the default bucket.watch_time */
 #define PROBE_STEP_MS 2000
 
-static int await_row(struct metadb *db, const struct db_query *q, db_row_reader *read,
-		     void *out)
-{
-	struct arena *a = arena_new();
-	int rc = await_db_row(db, a, q, read, out);
-
-	arena_free(a);
-	return rc;
-}
-
 static void read_check(void *out, struct pg_rows *r, int row)
 {
 	*(struct writer_watch *)out = (struct writer_watch){.checked = true,
@@ -44,7 +34,7 @@ int await_writer_check(struct transfer *t, const struct marker *m, bool keeper,
 
 	if (rc < 0)
 		return rc;
-	rc = await_row(
+	rc = await_db_value(
 		t->db,
 		DB_WRITE("SELECT * FROM bucket_writer_check(nullif($1, '')::uuid, $2, $3, "
 			 "nullif($4, '')::uuid, $5, "
@@ -75,7 +65,8 @@ static void read_token(void *out, struct pg_rows *r, int row)
 
 int await_writer_token(struct metadb *db, struct marker *m)
 {
-	return await_row(db, DB_WRITE("SELECT * FROM bucket_token_issue()"), read_token, m);
+	return await_db_value(db, DB_WRITE("SELECT * FROM bucket_token_issue()"), read_token,
+			      m);
 }
 
 int await_writer_probe(struct transfer *t, bool disputed)
