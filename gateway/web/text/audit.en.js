@@ -138,6 +138,7 @@ const log = {
 		"remote.delete:push": "deleted the rule that pushes to {url}",
 		"scanner.create": "registered the scanner {scanner}",
 		"scanner.delete": "removed the scanner {scanner}",
+		"site.delete": "removed the second site {site}",
 		"issuer.create": "added the identity provider {url}",
 		"issuer.change": "edited the identity provider {issuer}",
 		"issuer.delete": "deleted the identity provider {url}",

@@ -148,6 +148,7 @@ const log = {
 		"remote.delete:push": "删除了向 {url} 推送的规则",
 		"scanner.create": "注册了扫描器 {scanner}",
 		"scanner.delete": "移除了扫描器 {scanner}",
+		"site.delete": "移除了第二站点 {site}",
 		"issuer.create": "添加了身份提供商 {url}",
 		"issuer.change": "编辑了身份提供商 {issuer}",
 		"issuer.delete": "删除了身份提供商 {url}",
