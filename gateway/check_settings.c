@@ -103,8 +103,26 @@ static void check_blob_max(void)
 			      (long long)(room >> 30));
 }
 
+static void check_site(void)
+{
+	const struct settings *s = settings();
+
+	if (*s->site_name == '\0')
+		return;
+	if (*s->database_standby_url == '\0')
+		settings_wrong("site.name", "a second site reads from its own PostgreSQL "
+					    "standby; also set database.standby_url");
+	if (*s->site_primary_url == '\0')
+		settings_wrong("site.name", "a second site refers changes to the first site; "
+					    "also set site.primary_url");
+	if (bucket_mode() == BUCKET_NONE)
+		settings_wrong("site.name", "a second site reads all layers from a bucket; "
+					    "also set bucket.url");
+}
+
 void gateway_check_settings(void)
 {
+	check_site();
 	check_blob_max();
 	metadb_check_url();
 	if (!cors_origins_fine(settings()->gateway_cors_origins))

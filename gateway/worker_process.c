@@ -104,8 +104,9 @@ static void on_map(void *arg, const struct cluster_view *view)
 {
 	struct worker *w = arg;
 
-	store_client_set_map(w->store, view->cluster_uuid, &view->map, view->node,
-			     view->node_count);
+	if (!at_second_site(w)) /* without a map, the client connects to no daemon */
+		store_client_set_map(w->store, view->cluster_uuid, &view->map, view->node,
+				     view->node_count);
 }
 
 static void on_stale(void *arg, int64_t epoch)
@@ -138,6 +139,8 @@ static void describe_readiness(struct worker *w, FILE *why)
 		fprintf(why, CHANNEL_STOPPING);
 	if (metadb_up(w->metadb, why) && key_watch_signer(w->keys, time(NULL)) == NULL)
 		fprintf(why, "no token signing key yet\n");
+	if (at_second_site(w))
+		return;
 	if (!metadb_adopted(w->metadb))
 		fprintf(why, CHANNEL_READS_ONLY
 			"PostgreSQL was restored or replaced: uploads and deletions are "
@@ -215,7 +218,7 @@ static void listen_when_ready(struct worker_process *p)
 static void report_problems(struct worker_process *p)
 {
 	struct worker *w = &p->worker;
-	bool no_quorum = p->listening && map_watch_view(w->map) != NULL &&
+	bool no_quorum = p->listening && !at_second_site(w) && map_watch_view(w->map) != NULL &&
 			 !store_client_quorum_up(w->store);
 	time_t end = p->tls != NULL ? tls_end(p->tls) : 0;
 	char expiry[64] = "";
@@ -416,7 +419,7 @@ static void open_clients(struct worker_process *p)
 	w->issuer_places = issuer_places_new();
 	w->bad_copies = bad_copy_reports_new(w->loop, w->metadb);
 	w->downloads = download_counter_new(w->loop, w->metadb);
-	if (w->set->cluster_key_file[0] != '\0') {
+	if (w->set->cluster_key_file[0] != '\0' && !at_second_site(w)) {
 		if (zkeys_open(w->set->cluster_key_file) < 0)
 			fatal("cannot load cluster.key_file");
 		p->key = gateway_key_new(w->metadb, w->set->cluster_key_file,

@@ -5,6 +5,9 @@
  * client is not first asked for a token; and after the lookup of the caller, which also
  * returns the current mode. Before a refusal, the mode is read from PostgreSQL, with the site
  * admin's message for users.
+ *
+ * A second site rejects every change, whatever the mode. /token still grants a push scope,
+ * because some clients hide the message of a failed token request.
  */
 #include <string.h>
 
@@ -48,13 +51,31 @@ static int refuse_mode(struct request *rq, const struct registry_modes *m)
 	return reply_error_by_kind(rq, UNAVAILABLE, "%s", mode_words(rq, m));
 }
 
+static const char *site_words(struct request *rq)
+{
+	const struct settings *s = rq->worker->set;
+
+	return arena_printf(
+		rq->arena,
+		"this is the read-only site %s: push, sign in and make changes at %s",
+		s->site_name, s->site_primary_url);
+}
+
+/* Clients retry after 503. Docker also retries a 403 that has no detail. */
+static int refuse_site(struct request *rq)
+{
+	if (rq->api_kind == API_REGISTRY)
+		return reply_error_with(rq, 403, DENIED, "[]", "%s", site_words(rq));
+	return reply_error_by_kind(rq, DENIED, "%s", site_words(rq));
+}
+
 int await_auth_changes_stopped(struct request *rq, const char **why)
 {
 	struct registry_modes now;
 	int rc;
 
-	*why = NULL;
-	if (rq->caller->mode == MODE_NORMAL)
+	*why = at_second_site(rq->worker) ? site_words(rq) : NULL;
+	if (*why != NULL || rq->caller->mode == MODE_NORMAL)
 		return 0;
 	rc = await_modes(rq->worker->metadb, rq->arena, &now);
 	if (rc == 0 && modes_effective(&now) != MODE_NORMAL)
@@ -67,6 +88,9 @@ int await_request_mode(struct request *rq, enum registry_mode mode)
 	struct registry_modes now;
 	int rc;
 
+	if (at_second_site(rq->worker) && rq->match.route != NULL &&
+	    route_changes(rq->match.route, rq->head->method))
+		return refuse_site(rq);
 	if (!stops(rq, mode))
 		return 0;
 	rc = await_modes(rq->worker->metadb, rq->arena, &now);

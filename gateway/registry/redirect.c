@@ -10,6 +10,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/host.h"
+#include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/object_check.h"
 #include "gateway/transfer/object_read.h"
 #include "metadb/objects/reads.h"
@@ -62,8 +63,10 @@ static bool receives_credentials(struct request *rq, const char *url)
 /*
  * With bucket.redirect=all, no gateway or keeper would notice that an object is gone. A worker
  * therefore checks each object every CHECK_MS, and serves the blob itself after a failure.
+ * A second site always checks, because the database does not describe its bucket.
  */
-static bool await_recently_confirmed(struct worker *w, const struct digest *d)
+static bool await_recently_confirmed(struct worker *w, const struct blob_info *blob,
+				     const char *key)
 {
 	static struct check {
 		uint64_t hash;
@@ -74,11 +77,11 @@ static bool await_recently_confirmed(struct worker *w, const struct digest *d)
 	uint64_t hash;
 	bool confirmed;
 
-	memcpy(&hash, d->bytes, sizeof(hash));
+	memcpy(&hash, blob->digest.bytes, sizeof(hash));
 	c = &checks[hash % CHECK_SLOTS];
 	if (c->hash == hash && clock_now_ms() < c->until_ms)
 		return c->confirmed;
-	confirmed = await_object_confirmed(w, d);
+	confirmed = await_object_confirmed(w, blob, key);
 	*c = (struct check){hash, clock_now_ms() + CHECK_MS, confirmed};
 	return confirmed;
 }
@@ -89,7 +92,8 @@ int await_blob_redirect(struct request *rq, const struct blob_info *blob, enum r
 	struct blob_object object;
 	const char *url;
 
-	if (mode == BUCKET_REDIRECT_NEVER || (mode == BUCKET_REDIRECT_COLD && !blob->cold) ||
+	if (mode == BUCKET_REDIRECT_NEVER ||
+	    (mode == BUCKET_REDIRECT_COLD && !blob_is_cold(rq->worker, blob)) ||
 	    blob->size <= OBJECT_VERIFIED_MAX || !bucket_can_serve(rq, range))
 		return 0;
 	/* During an outage, hot blobs come from the disks and cold ones get a 503 from us. */
@@ -97,8 +101,8 @@ int await_blob_redirect(struct request *rq, const struct blob_info *blob, enum r
 	    !object.stored || !object.reachable ||
 	    await_bucket_presign(rq->worker->bucket, rq->arena, object.key, &url, NULL) < 0 ||
 	    receives_credentials(rq, url) ||
-	    (mode == BUCKET_REDIRECT_ALL &&
-	     !await_recently_confirmed(rq->worker, &blob->digest)))
+	    ((mode == BUCKET_REDIRECT_ALL || at_second_site(rq->worker)) &&
+	     !await_recently_confirmed(rq->worker, blob, object.key)))
 		return 0;
 	metric_inc(M_BLOB_READS_REDIRECT);
 	reply_header(rq, "Location", "%s", url);

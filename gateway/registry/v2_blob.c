@@ -89,6 +89,12 @@ static int await_explain(struct request *rq, const struct digest *d,
 	    ERR_NOT_FOUND)
 		return begun ? reply_failure(rq, ERR_NOT_FOUND, "reading the blob from storage")
 			     : reply_error(rq, BLOB_UNKNOWN, NULL);
+	if (!begun && at_second_site(rq->worker) && blob_reader_missing(r))
+		return reply_error(rq, UNAVAILABLE,
+				   "this layer has not reached the bucket of the site %s yet: "
+				   "try again later, or pull from %s",
+				   rq->worker->set->site_name,
+				   rq->worker->set->site_primary_url);
 	if (chunk != NULL)
 		memcpy(missing.bytes, chunk->digest, sizeof(chunk->digest));
 	log_error("blob unreadable", "digest=%s chunk=%s gen=%llu why=\"%s\"",
@@ -264,10 +270,11 @@ int reply_range_unsatisfiable(struct request *rq, int64_t size)
  * Each range of a large cold blob costs a request to the bucket, which takes about as long as
  * transferring a MiB. If the whole blob is cheaper, Range is ignored, as RFC 9110 §14.2 allows.
  */
-static bool too_many_cold_ranges(const struct blob_info *blob, unsigned count)
+static bool too_many_cold_ranges(const struct worker *w, const struct blob_info *blob,
+				 unsigned count)
 {
-	return blob->cold && blob->size > OBJECT_VERIFIED_MAX && count > COLD_RANGES_MIN &&
-	       count > blob->size >> 20;
+	return blob_is_cold(w, blob) && blob->size > OBJECT_VERIFIED_MAX &&
+	       count > COLD_RANGES_MIN && count > blob->size >> 20;
 }
 
 static int await_get(struct request *rq, const struct digest *d, const struct blob_info *blob)
@@ -286,7 +293,7 @@ static int await_get(struct request *rq, const struct digest *d, const struct bl
 	}
 	if ((status = await_blob_redirect(rq, blob, kind)) != 0)
 		return status;
-	if (kind == RANGE_PART && too_many_cold_ranges(blob, p.set.count))
+	if (kind == RANGE_PART && too_many_cold_ranges(rq->worker, blob, p.set.count))
 		kind = RANGE_WHOLE;
 	if (kind == RANGE_WHOLE)
 		p.set = (struct range_set){1, &whole};

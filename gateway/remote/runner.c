@@ -164,7 +164,8 @@ struct remote_runner *remote_runner_new(struct worker *w, job_function *await_ru
 	r->worker = w;
 	r->await_rule = await_rule;
 	r->await_cache = await_cache;
-	remote_jobs_watch(w->metadb, wake, r);
+	if (!at_second_site(w))
+		remote_jobs_watch(w->metadb, wake, r);
 	return r;
 }
 

@@ -33,6 +33,11 @@ struct blob_reader {
 	const struct wire_pair *failed;
 };
 
+bool blob_is_cold(const struct worker *w, const struct blob_info *blob)
+{
+	return blob->cold || at_second_site(w);
+}
+
 struct blob_source blob_source_of_chunks(struct worker *w, struct arena *a,
 					 const struct chunk_list *list)
 {
@@ -51,7 +56,7 @@ struct blob_source blob_source_of(struct worker *w, struct arena *a,
 {
 	struct blob_source source = {.worker = w};
 
-	if (!blob->cold)
+	if (!blob_is_cold(w, blob))
 		source = blob_source_of_chunks(w, a, blob->chunks);
 	source.blob = blob;
 	return source;
@@ -69,7 +74,7 @@ struct blob_reader *blob_read_start(const struct blob_source *source, uint64_t f
 		.left = length,
 		.may_fall_back = blob != NULL && source->worker->bucket != NULL,
 	};
-	if (blob != NULL && !blob->cold)
+	if (blob != NULL && !blob_is_cold(source->worker, blob))
 		metric_inc(M_BLOB_READS_DISKS);
 	return r;
 }
@@ -171,7 +176,8 @@ int await_blob_read(struct blob_reader *r, struct store_bytes *out)
 	while (rc == 0 && out->len == 0 && r->left > 0) {
 		if (r->object != NULL)
 			rc = await_read_object(r, out);
-		else if (r->source.blob != NULL && r->source.blob->cold)
+		else if (r->source.blob != NULL &&
+			 blob_is_cold(r->source.worker, r->source.blob))
 			rc = await_open_cold(r);
 		else
 			rc = await_read_disks(r, out);
@@ -184,6 +190,11 @@ int await_blob_read(struct blob_reader *r, struct store_bytes *out)
 const struct wire_pair *blob_reader_failed(const struct blob_reader *r)
 {
 	return r->failed;
+}
+
+bool blob_reader_missing(const struct blob_reader *r)
+{
+	return r->object != NULL && object_reader_missing(r->object);
 }
 
 void blob_reader_end(struct blob_reader *r)

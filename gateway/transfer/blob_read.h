@@ -28,6 +28,9 @@ struct blob_source {
 
 struct blob_reader;
 
+/* Whether this gateway can read the blob only from the bucket. */
+bool blob_is_cold(const struct worker *w, const struct blob_info *blob);
+
 /* For a blob that was looked up with its chunks. */
 struct blob_source blob_source_of(struct worker *w, struct arena *a,
 				  const struct blob_info *blob);
@@ -46,6 +49,8 @@ void blob_reader_seek(struct blob_reader *r, uint64_t first, uint64_t length);
 int await_blob_read(struct blob_reader *r, struct store_bytes *out) MUST_CHECK;
 /* The chunk that the daemons could not deliver, or NULL. */
 const struct wire_pair *blob_reader_failed(const struct blob_reader *r);
+/* Whether the last read failed because the bucket has no such object. */
+bool blob_reader_missing(const struct blob_reader *r);
 void blob_reader_end(struct blob_reader *r);
 
 /* For callers that can send from files; see store_reader_use_files(). */

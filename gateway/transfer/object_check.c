@@ -96,7 +96,7 @@ static int await_check_one(void *arg, struct arena *a, size_t i)
 static int await_check(struct check *k, struct arena *a)
 {
 	struct worker *w = k->worker;
-	int count = w->bucket == NULL
+	int count = w->bucket == NULL || at_second_site(w) /* whose bucket may lag */
 			    ? 0
 			    : await_pushed_objects(w->metadb, a, &k->wanted, &k->objects);
 	int rc;
@@ -162,9 +162,13 @@ int await_cold_object_check(struct worker *w, const struct digest *d)
 	return await_check_blob(&k, d);
 }
 
-bool await_object_confirmed(struct worker *w, const struct digest *d)
+bool await_object_confirmed(struct worker *w, const struct blob_info *blob, const char *key)
 {
 	struct check k = {.worker = w};
+	struct bucket_object found;
 
-	return await_check_blob(&k, d) == 0 && k.intact_count == 1;
+	if (at_second_site(w)) /* a replica may have another ETag */
+		return await_bucket_head_once(w->bucket, key, OPTIONAL_MS, &found, NULL) == 0 &&
+		       found.size == blob->size;
+	return await_check_blob(&k, &blob->digest) == 0 && k.intact_count == 1;
 }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "gateway/request/worker.h"
+#include "metadb/registry/lookups.h"
 #include "metadb/registry/manifests.h"
 
 /*
@@ -27,4 +28,4 @@ int await_object_check(struct worker *w, const struct digest *d) MUST_CHECK;
 /* For a HEAD that may precede a push. It checks only a cold blob, in every mode. */
 int await_cold_object_check(struct worker *w, const struct digest *d) MUST_CHECK;
 /* Whether one request finds the blob's object unchanged. It never writes the object. */
-bool await_object_confirmed(struct worker *w, const struct digest *d);
+bool await_object_confirmed(struct worker *w, const struct blob_info *blob, const char *key);

@@ -3,6 +3,10 @@
  * until the caller asks for the next. A small object is read whole and verified, and every
  * range is then served from that copy. A large object that is read from its start is hashed on
  * the way, and its last piece is withheld if the digest is wrong.
+ *
+ * A second site reads through the chunk cache. There, a chunk is a 4 MiB slice of the object,
+ * identified by the blob's digest and the slice's number. Cached bytes are hashed too, because
+ * a slice is cached before the object's digest is known.
  */
 #include "gateway/transfer/object_read.h"
 
@@ -14,6 +18,7 @@
 #include "gateway/transfer/object_usage.h"
 #include "proto/base/log.h"
 #include "storage/bucket/bucket.h"
+#include "storage/client/cache.h"
 
 struct object_reader {
 	struct worker *worker;
@@ -25,6 +30,10 @@ struct object_reader {
 	uint64_t offset, left; /* the unread part of the stream */
 	struct buf *whole;     /* a small object, verified */
 	struct hasher hash;    /* of the bytes from the start that were read without a gap */
+	bool missing;
+	struct wire_pair slice; /* that was read last; len 0: none */
+	bool bypass;		/* the cache cannot serve that slice */
+	uint64_t fill_end;	/* of the last slice that the range touches */
 };
 
 struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
@@ -54,8 +63,9 @@ static int fail(const struct object_reader *r, int rc, const char *reason)
 	return ERR_UNAVAILABLE;
 }
 
-static int fail_stream(const struct object_reader *r, int rc)
+static int fail_stream(struct object_reader *r, int rc)
 {
+	r->missing = rc == ERR_NOT_FOUND;
 	if (rc != -ECANCELED)
 		object_usage_add(r->worker->object_usage, r->blob,
 				 rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? OBJECT_CORRUPT
@@ -102,21 +112,42 @@ static int await_fill(struct object_reader *r, struct buf *b)
 	return 0;
 }
 
-/* Call it for each filled buffer. It compares the digest after the last one. */
-static int verify(struct object_reader *r, const struct buf *b)
+static struct wire_pair slice_at(const struct object_reader *r, uint64_t offset)
+{
+	struct wire_pair slice = {.gen = offset / WIRE_CHUNK_MAX};
+
+	memcpy(slice.digest, r->blob->digest.bytes, sizeof(slice.digest));
+	slice.len = (uint32_t)MIN(WIRE_CHUNK_MAX, r->blob->size - slice.gen * WIRE_CHUNK_MAX);
+	return slice;
+}
+
+/* `piece` begins the given range. Compares the digest after the last piece of the object. */
+static int verify(struct object_reader *r, uint64_t offset, uint64_t length,
+		  const struct store_bytes *piece)
 {
 	struct digest actual;
 
-	if (r->offset - b->len != r->hash.total || r->offset + r->left != r->blob->size)
+	if (offset != r->hash.total || offset + length != r->blob->size)
 		return 0;
-	hasher_add(&r->hash, b->data, b->len);
-	if (r->left > 0)
+	hasher_add(&r->hash, piece->buf->data + piece->offset, piece->len);
+	if (piece->len < length)
 		return 0;
 	hasher_digest(&r->hash, &actual);
 	if (digest_equal(&actual, &r->blob->digest))
 		return 0;
+	for (uint64_t at = 0; r->slice.len > 0 && at < r->blob->size; at += WIRE_CHUNK_MAX) {
+		struct wire_pair slice = slice_at(r, at);
+
+		chunk_cache_discard(r->worker->store, &slice);
+	}
 	object_usage_add(r->worker->object_usage, r->blob, OBJECT_CORRUPT);
 	return fail(r, ERR_CORRUPT, "the object has a different digest");
+}
+
+static int verify_small(struct object_reader *r, struct buf *whole)
+{
+	hasher_init(&r->hash, r->blob->digest.algorithm);
+	return verify(r, 0, whole->len, &(struct store_bytes){.buf = whole, .len = whole->len});
 }
 
 static int await_load_whole(struct object_reader *r)
@@ -137,11 +168,21 @@ static int await_load_whole(struct object_reader *r)
 	buf_unreserve(pool, size);
 	rc = await_fill(r, b);
 	if (rc == 0)
-		rc = verify(r, b);
+		rc = verify_small(r, b);
 	if (rc < 0)
 		buf_unref(b);
 	else
 		r->whole = b;
+	return rc;
+}
+
+static int await_small_range(struct object_reader *r, uint64_t offset, uint64_t length,
+			     struct store_bytes *out)
+{
+	int rc = r->whole == NULL ? await_load_whole(r) : 0;
+
+	if (rc == 0)
+		*out = (struct store_bytes){buf_ref(r->whole), (size_t)offset, (size_t)length};
 	return rc;
 }
 
@@ -157,13 +198,62 @@ static int await_next_piece(struct object_reader *r, uint64_t offset, uint64_t l
 	if (rc < 0)
 		return fail_memory(r, rc);
 	rc = await_fill(r, b);
-	if (rc == 0)
-		rc = verify(r, b);
-	if (rc < 0)
-		buf_unref(b);
-	else
-		*out = (struct store_bytes){.buf = b, .len = b->len};
+	*out = (struct store_bytes){.buf = b, .len = b->len};
 	return rc;
+}
+
+static void end_stream(struct object_reader *r)
+{
+	bucket_reader_end(r->stream);
+	r->stream = NULL;
+}
+
+/* A chunk_source_fn. Consecutive slices share a request. */
+static int await_fill_slice(void *reader, uint32_t offset, struct buf *piece)
+{
+	struct object_reader *r = reader;
+	uint64_t first = r->slice.gen * WIRE_CHUNK_MAX + offset;
+	int rc = await_stream_at(r, first, r->fill_end - first);
+
+	if (rc == 0)
+		rc = await_fill(r, piece);
+	return rc == 0 && r->blob->size <= OBJECT_VERIFIED_MAX ? verify_small(r, piece) : rc;
+}
+
+/* Returns 0 without a piece if the cache cannot serve it. */
+static int await_cached_piece(struct object_reader *r, uint64_t offset, uint64_t length,
+			      struct store_bytes *out)
+{
+	struct wire_pair slice = slice_at(r, offset);
+	uint32_t at = offset % WIRE_CHUNK_MAX, first = at - at % WIRE_BLOCK;
+	uint32_t wanted = (uint32_t)MIN(length, slice.len - at);
+	/* Whole blocks that fit in the share, within one piece of the cache. */
+	size_t span = r->share.bytes >= r->blob->size ? BUF_BLOCK : r->share.bytes;
+	uint32_t end = first + (uint32_t)(span - span % WIRE_BLOCK);
+	int rc;
+
+	end = MIN(end, roundup(at + wanted, WIRE_BLOCK));
+	end = MIN(end, MIN(roundup(first + 1, WIRE_PIECE_MAX), slice.len));
+	if (r->slice.len == 0 || r->slice.gen != slice.gen) {
+		r->slice = slice;
+		r->bypass = end == first;
+		r->fill_end = MIN(roundup(offset + length, WIRE_CHUNK_MAX), r->blob->size);
+		rc = await_chunk_cache_load(r->worker->store, &slice, wanted, await_fill_slice,
+					    r);
+		if (rc < 0)
+			return rc;
+	}
+	if (r->bypass)
+		return 0;
+	rc = await_chunk_cache_read(r->worker->store, &slice, first, end - first, &out->buf);
+	r->bypass = rc < 0;
+	if (rc < 0)
+		return rc == -ECANCELED ? rc : 0;
+	out->offset = at - first;
+	out->len = MIN(wanted, end - at);
+	if (r->offset < offset + out->len) /* another reader has fetched this slice */
+		end_stream(r);
+	return 0;
 }
 
 int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
@@ -177,17 +267,26 @@ int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
 					small ? (size_t)r->blob->size : 0, r->timeout_ms);
 	if (rc < 0)
 		return fail_memory(r, rc);
-	if (!small)
-		rc = await_next_piece(r, offset, length, out);
-	else if (r->whole == NULL)
-		rc = await_load_whole(r);
-	if (r->left == 0) { /* the connection is free while the client takes the last piece */
-		bucket_reader_end(r->stream);
-		r->stream = NULL;
+	*out = (struct store_bytes){0};
+	if (at_second_site(r->worker))
+		rc = await_cached_piece(r, offset, length, out);
+	if (rc == 0 && out->buf == NULL)
+		rc = small ? await_small_range(r, offset, length, out)
+			   : await_next_piece(r, offset, length, out);
+	if (rc == 0 && !small)
+		rc = verify(r, offset, length, out);
+	if (r->left == 0) /* the connection is free while the client takes the last piece */
+		end_stream(r);
+	if (rc < 0) {
+		buf_unref(out->buf);
+		*out = (struct store_bytes){0};
 	}
-	if (rc == 0 && small)
-		*out = (struct store_bytes){buf_ref(r->whole), (size_t)offset, (size_t)length};
 	return rc;
+}
+
+bool object_reader_missing(const struct object_reader *r)
+{
+	return r->missing;
 }
 
 void object_reader_end(struct object_reader *r)

@@ -17,5 +17,7 @@ struct object_reader *object_reader_new(struct worker *w, const struct blob_info
  */
 int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
 		      struct store_bytes *out) MUST_CHECK;
+/* Whether the last read failed because the bucket has no such object. */
+bool object_reader_missing(const struct object_reader *r);
 /* NULL is allowed. */
 void object_reader_end(struct object_reader *r);

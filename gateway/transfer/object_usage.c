@@ -96,7 +96,7 @@ struct object_usage *object_usage_new(struct loop *l, struct metadb *db)
 	int64_t evict_after = settings()->bucket_evict_after;
 	struct object_usage *u;
 
-	if (bucket_mode() == BUCKET_NONE)
+	if (bucket_mode() == BUCKET_NONE || *settings()->site_name != '\0')
 		return NULL;
 	u = xcalloc(1, sizeof(*u));
 	u->loop = l;

@@ -13,7 +13,10 @@
 
 struct object_usage;
 
-/* Returns NULL if there is no bucket. The other functions then do nothing. */
+/*
+ * Returns NULL if there is no bucket, and at a second site, whose reads say nothing about the
+ * first site's disks and objects. The other functions then do nothing.
+ */
 struct object_usage *object_usage_new(struct loop *l, struct metadb *db);
 void object_usage_free(struct object_usage *u);
 

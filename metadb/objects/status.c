@@ -47,7 +47,7 @@ static const char *describe_error(struct arena *a, const json_t *figures, bool s
 	if (stale)
 		return "no keeper is reporting the state of the bucket; check that a keeper is "
 		       "running and has the bucket.* settings";
-	if (*url != '\0' && strcmp(url, own) != 0)
+	if (*url != '\0' && strcmp(url, own) != 0 && *settings()->site_name == '\0')
 		return arena_printf(
 			a,
 			"bucket.url is %s here, but %s for the keeper; use the same "

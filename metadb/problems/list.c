@@ -58,6 +58,7 @@ static json_t *list_json(json_t *found)
 int await_problem_list(struct metadb *db, json_t **out)
 {
 	const struct settings *s = settings();
+	bool site = *s->site_name != '\0'; /* which may read a replica of the bucket */
 	struct arena *a = arena_new();
 	json_t *found = NULL;
 	const char *text;
@@ -66,7 +67,8 @@ int await_problem_list(struct metadb *db, json_t **out)
 		DB_READ("SELECT problem_list($1 * interval '1 ms', "
 			"$2 * interval '1 ms', $3 * interval '1 ms', $4, $5)::text",
 			s->keeper_heartbeat_timeout, s->gateway_scan_lease,
-			s->gateway_scan_stale, s->bucket_url, s->bucket_mode),
+			s->gateway_scan_stale, site ? NULL : s->bucket_url,
+			site ? NULL : s->bucket_mode),
 		&text);
 
 	if (rc == 0 && (found = json_loads(text, 0, NULL)) == NULL)

@@ -51,7 +51,7 @@ SETTING_TIME(database_command_connect_timeout, "database.command_connect_timeout
 SETTING_TIME(database_outage_wait, "database.outage_wait", (), BY_GATEWAY, 20000, 0, 600000, "1m", "How long requests [wait for PostgreSQL](database-outages.md#restarts-and-failovers) after a gateway has lost all its connections. After this time, they fail with 503 until the gateway has reconnected.")
 SETTING_FORM(database_standby_url, "database.standby_url", (), BY_GATEWAY | BY_KEEPER, "", form_database, "postgresql://packhouse:secret@192.0.2.6:5432/packhouse", "PostgreSQL standby from which gateways [serve pulls](database-outages.md#pulls-from-a-standby) while the primary is unreachable. The format is that of `database.url`. If you list several servers, Packhouse uses one that is in recovery.")
 SETTING_TIME(database_standby_max_lag, "database.standby_max_lag", (), BY_GATEWAY, 43200000, 1000, 31536000000, "1h", "A standby that is further behind the primary serves only public packages. The value must be less than `keeper.trash_window`.")
-SETTING_FORM(site_name, "site.name", (), BY_GATEWAY, "", form_name, "frankfurt", "Name of the [second site](second-site.md) to which this gateway belongs. Such a gateway reads from `database.standby_url` and from the bucket, and rejects changes.")
+SETTING_FORM(site_name, "site.name", (), BY_GATEWAY | BY_KEEPER, "", form_name, "frankfurt", "Name of the [second site](second-site.md) to which this gateway belongs. Such a gateway reads from `database.standby_url` and from the bucket, and rejects changes.")
 SETTING_FORM(site_primary_url, "site.primary_url", (), BY_GATEWAY, "", form_url, "https://registry.example.org", "URL of the first site, which a second site names when it rejects a change.")
 
 SETTING_SECTION("failure-detection")

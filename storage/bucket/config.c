@@ -24,7 +24,8 @@ enum bucket_mode bucket_mode(void)
 
 bool bucket_writable(void)
 {
-	return *settings()->bucket_url != '\0' && !settings()->bucket_read_only;
+	return *settings()->bucket_url != '\0' && !settings()->bucket_read_only &&
+	       *settings()->site_name == '\0';
 }
 
 enum bucket_redirect bucket_redirect(void)

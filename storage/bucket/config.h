@@ -20,7 +20,7 @@ enum bucket_redirect { BUCKET_REDIRECT_NEVER, BUCKET_REDIRECT_COLD, BUCKET_REDIR
 
 /* The configured mode, whatever bucket.read_only is. Its name is settings()->bucket_mode. */
 enum bucket_mode bucket_mode(void);
-/* Whether there is a bucket and bucket.read_only is off. */
+/* Whether there is a bucket, bucket.read_only is off, and this is not a second site. */
 bool bucket_writable(void);
 /* BUCKET_REDIRECT_NEVER if there is no bucket. */
 enum bucket_redirect bucket_redirect(void);

@@ -14,6 +14,7 @@
 #include "proto/model/digest.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
+#include "storage/bucket/config.h"
 
 #define BACKOFF_MIN_MS	 100
 #define BACKOFF_MAX_MS	 5000
@@ -316,7 +317,7 @@ int await_s3_request(struct bucket *b, struct s3_request *q)
 	unsigned rejected = 0;
 	int rc = 0;
 
-	if (OPS[q->op].writes && settings()->bucket_read_only)
+	if (OPS[q->op].writes && !bucket_writable())
 		return s3_fail(&q->error, ERR_DENIED, "%s %.200s: bucket.read_only is set",
 			       OPS[q->op].name, q->key);
 	if (q->timeout_ms <= 0)

@@ -62,6 +62,7 @@ struct chunk_cache {
 	int64_t no_fills_until_ms, no_hits_until_ms, failing_until_ms;
 	struct work sweep;
 	bool sweeping;
+	struct job **claimed; /* if set, receives a job that the caller fetches itself */
 };
 
 void chunk_cache_create(struct cache_dir *d)
@@ -205,6 +206,10 @@ static void start_fetch(struct job *j)
 	k->fill_bytes += j->entry.chunk.len;
 	j->missing = j->pieces = howmany(j->entry.chunk.len, WIRE_PIECE_MAX);
 	TAILQ_INSERT_TAIL(&k->fetching, j, link);
+	if (k->claimed != NULL) {
+		*k->claimed = j;
+		return;
+	}
 	for (unsigned i = 0; i < j->pieces; i++) {
 		j->piece[i].job = j;
 		j->piece[i].get = store_get_uncached(k->files.client, &j->entry.chunk,
@@ -298,6 +303,77 @@ void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, 
 	if (k->jobs == jobs) /* a new job counts its own result */
 		metric_inc(M_CACHE_HITS);
 	cache_index_count_use(k->dir->index, chunk, clock_now_ms());
+}
+
+int await_chunk_cache_load(struct store_client *c, const struct wire_pair *chunk,
+			   uint32_t length, chunk_source_fn *await_source, void *arg)
+{
+	struct job *j = NULL;
+	int rc = 0;
+
+	if (c->cache == NULL)
+		return 0;
+	c->cache->claimed = &j;
+	chunk_cache_prefetch(c->cache, chunk, length);
+	c->cache->claimed = NULL;
+	if (j == NULL)
+		return 0;
+	for (unsigned i = 0; i < j->pieces; i++) {
+		void *data = xmalloc(piece_length(j, i));
+
+		j->piece[i].job = j;
+		j->piece[i].buf = buf_wrap(c->pool, data, piece_length(j, i), free, data);
+	}
+	buf_unreserve(c->pool, chunk->len);
+	for (unsigned i = 0, count = j->pieces; i < count && rc == 0; i++) {
+		rc = await_source(arg, i * WIRE_PIECE_MAX, j->piece[i].buf);
+		on_piece(&j->piece[i], rc, j->piece[i].buf); /* an error frees the job */
+	}
+	return rc;
+}
+
+struct read_wait {
+	struct local_read read; /* first */
+	struct waiter waiter;
+	struct buf *piece;
+};
+
+static void on_read(struct local_read *read, struct buf *piece, uint64_t gen)
+{
+	struct read_wait *w = (struct read_wait *)read;
+
+	(void)gen;
+	w->piece = piece;
+	waiter_done(&w->waiter, piece != NULL ? 0 : ERR_NOT_FOUND);
+}
+
+int await_chunk_cache_read(struct store_client *c, const struct wire_pair *chunk,
+			   uint32_t offset, uint32_t length, struct buf **out)
+{
+	struct read_wait w = {.piece = NULL};
+	int rc = c->cache != NULL ? await_reserve(c->pool, length, WAIT_MS) : ERR_NOT_FOUND;
+
+	if (rc < 0)
+		return rc;
+	waiter_init(&w.waiter);
+	rc = local_read_start(&w.read, &c->cache->files, chunk, offset, length, on_read)
+		     ? task_wait(&w.waiter, "the chunk cache", WAIT_MS)
+		     : ERR_NOT_FOUND;
+	local_read_cancel(&w.read);
+	buf_unreserve(c->pool, length);
+	if (rc == 0)
+		*out = w.piece;
+	else
+		buf_unref(w.piece);
+	return rc;
+}
+
+void chunk_cache_discard(struct store_client *c, const struct wire_pair *chunk)
+{
+	if (c->cache == NULL)
+		return;
+	on_damaged(&c->cache->files, chunk);
+	local_close(&c->cache->files);
 }
 
 struct local *chunk_cache_files(struct chunk_cache *k)

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "proto/async/buf.h"
 #include "storage/client/cache/cache_dir.h"
 #include "storage/client/client.h"
 
@@ -18,6 +19,30 @@ void chunk_cache_create(struct cache_dir *d);
 void chunk_cache_destroy(struct cache_dir *d);
 /* In a worker: makes the client's reads use the cache, if there is one. */
 void store_client_use_cache(struct store_client *c, const struct cache_dir *d);
+
+/*
+ * For a gateway whose chunks do not come from storage daemons. The caller chooses their
+ * identities, and must not use storage/client/reader.h.
+ */
+
+/* Fills the whole buffer with the bytes at `offset` of the chunk. */
+typedef int chunk_source_fn(void *arg, uint32_t offset, struct buf *piece);
+
+/*
+ * Like chunk_cache_prefetch(), but the calling task fetches the chunk. Returns 0, or the error
+ * of await_source.
+ */
+int await_chunk_cache_load(struct store_client *c, const struct wire_pair *chunk,
+			   uint32_t length, chunk_source_fn *await_source,
+			   void *arg) MUST_CHECK;
+/*
+ * Reads verified bytes; the range follows local_read_start() and consists of whole blocks.
+ * Returns 0, -ECANCELED, or another error if the cache cannot serve them.
+ */
+int await_chunk_cache_read(struct store_client *c, const struct wire_pair *chunk,
+			   uint32_t offset, uint32_t length, struct buf **out) MUST_CHECK;
+/* Removes a chunk whose source has delivered wrong bytes. */
+void chunk_cache_discard(struct store_client *c, const struct wire_pair *chunk);
 
 /* The rest is for storage/client. */
 
