@@ -17,13 +17,23 @@ check_may_invite() {
 	[ -n "${option[hosts]}" ] ||
 		die "other hosts cannot reach this registry yet: run \`$up --hosts ADDRESS\` with an address of this" \
 			"host ($(list_reachable_addresses))"
+	! is_site || die "run this command at the first site"
 	[ "${option[keys]}" = yes ] || die "adding hosts requires cluster keys: run \`$up --keys\`"
 	! is_joined || has_external_database || die "run this command on the host that runs the registry's database"
 	[ -z "${flag[keeper]-}" ] || runs_keeper ||
 		die "--keeper: run this command on a host with a keeper, because the new host needs the keeper's key"
+	[ -z "${flag[site]+set}" ] || check_may_invite_site
 	use_registry_database || die "the database is not responding: run \`packhouse status\`"
 	[[ ! ${setting[database.url]-} =~ @(localhost|127\.|/|\[::1) ]] ||
 		die "database.url has a local address: use \`$up --set\` to set an address that all hosts can reach"
+}
+
+check_may_invite_site() {
+	[[ ${flag[site]} =~ ^[a-z0-9][a-z0-9._-]{0,62}$ ]] ||
+		usage_error "--site ${flag[site]}: expected lowercase letters, digits, dots, underscores and dashes"
+	[ -z "${flag[keeper]-}" ] || usage_error "--keeper cannot be used with --site: a second site runs no keeper"
+	[ -n "${setting[bucket.url]-}" ] ||
+		die "--site: a second site reads all layers from a bucket, but this registry has no bucket.url"
 }
 
 # allocate_host_number: prints the number that names the new host's daemons, or 0 for --again. The database allocates
@@ -36,12 +46,20 @@ allocate_host_number() {
 	echo "$number"
 }
 
-# list_common_settings: prints the settings that all hosts share, which excludes addresses and file paths, except
-# for those of the bucket
+# list_common_settings: prints the settings that all hosts share, which excludes addresses and file paths,
+# except for those of the bucket. A second site has a public URL of its own.
 list_common_settings() {
-	local key
+	local key url
+	if [ -n "${flag[site]-}" ]; then
+		read_environment
+		url=$(public_url)
+		[[ $url != *//localhost:* ]] ||
+			url=${url%%:*}://$(format_endpoint "${option[hosts]}" "${option[port]}")
+		printf '%s\n' "site.name=${flag[site]}" "site.primary_url=$url"
+		unset 'setting[gateway.public_url]'
+	fi
 	for key in "${!setting[@]}"; do
-		[[ $key = @(database.url|*.bind|*.advertise|*.announce|*.zone) || ${setting[$key]} = */* &&
+		[[ $key = @(database.*url|*.bind|*.advertise|*.announce|*.zone) || ${setting[$key]} = */* &&
 			$key != @(gateway.public_url|bucket.*|*_networks|*_proxy|*_proxies|*_origins) ]] ||
 			printf '%s=%s\n' "$key" "${setting[$key]}"
 	done
@@ -80,6 +98,7 @@ invite() {
 		role=${host_role}_${number}_$(random_secret | head -c 8)
 		create_invited_role "$role" "$password" "$until" "$secrets" ||
 			die "cannot create a database role for the invited host"
+		[ -z "${flag[site]-}" ] || allow_replication "$role"
 		sync_host_roles # also saves the roles of hosts that have joined since the last call
 		secrets=
 	fi
@@ -92,7 +111,7 @@ invite() {
 		secrets: env.secrets, settings: env.settings}' | gzip -9n | base64 -w 0) ||
 		die "could not write the invitation"
 	say "Before $(date -d "$until" '+%F %T %Z'), run this on the other host: packhouse join INVITATION$(
-		[ -n "${flag[again]-}" ] || echo ' --disk DIR')"
+		[ -n "${flag[again]-}${flag[site]-}" ] || echo ' --disk DIR')"
 	[ -n "$certificate" ] ||
 		say "The invitation contains the password of your PostgreSQL server: delete it after the host has" \
 			"joined"

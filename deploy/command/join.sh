@@ -12,6 +12,10 @@ invitation_field() {
 	jq -r ".$1" <<<"$invitation"
 }
 
+is_site_invitation() {
+	grep -q '^site\.name=' <<<"$(invitation_field settings)"
+}
+
 # read_invitation TEXT|FILE|-: sets `invitation`, and validates its numbers before they reach (( ))
 read_invitation() {
 	local text=$1
@@ -147,6 +151,7 @@ check_with_registry() {
 # check_keepers: requires only one reachable keeper, because others may be lost
 check_keepers() {
 	local place silent=()
+	! is_site_invitation || return 0
 	for place in $(invitation_field keepers | tr ',' ' '); do
 		# shellcheck disable=SC2016 # expanded by the inner shell
 		! timeout 5 bash -c ': <>"/dev/tcp/$0/$1"' "$(tr -d '[]' <<<"${place%:*}")" "${place##*:}" \
@@ -175,9 +180,13 @@ apply_invitation() {
 	option[keeper]=$(invitation_field keeper)
 	option[hosts]=$address
 	option[storage]=0 option[gateways]=0 option[keys]=yes
+	! is_site || option[gateways]=1
 	setting[storage.zone]=$name
 	given[hosts]=$address
 	settle_options
+	! runs_standby || [ -n "$(invitation_field certificate)" ] ||
+		die "the first site has an external PostgreSQL: create a standby of it here, and pass its URL with" \
+			"--set database.standby_url=-"
 	if ! said=$(check_options 2>&1); then
 		say "$said"
 		exit 1
@@ -259,6 +268,9 @@ rejoin() {
 	local said reached=yes before=${setting[database.url]} certificate name=${setting[storage.zone]}
 	! runs_keeper || [ "$(invitation_field keeper)" = yes ] ||
 		die "this host runs a keeper: create the invitation with \`packhouse invite --again --keeper\`"
+	! is_site || is_site_invitation ||
+		die "this host belongs to a second site: create the invitation with" \
+			"\`packhouse invite --again --site ${setting[site.name]}\`"
 	[ -z "$address" ] || rest+=(--hosts "$address")
 	save_certificate
 	check_same_registry
@@ -297,6 +309,7 @@ command_join() {
 	fi
 	parse_up_options "${rest[@]}"
 	((${#disks_given[@]} > 0)) || [ "${given[gateways]-0}" != 0 ] || [ "$(invitation_field keeper)" = yes ] ||
+		is_site_invitation ||
 		die "this host has nothing to run: specify disks with --disk DIR, gateways with --gateways N, or both"
 	for word in "${disks_given[@]}"; do
 		check_new_disk "${word#?}"

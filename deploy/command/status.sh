@@ -191,6 +191,7 @@ print_findings() {
 
 print_status() {
 	echo "$(public_url 2>/dev/null), in $dir" # packhouse.conf may be missing
+	! is_site || echo "Second site ${setting[site.name]} of ${setting[site.primary_url]-}"
 	[ ${#processes[@]} -eq 0 ] || {
 		printf '\nPROCESS\tSTATE\tPID\tSINCE\tVERSION\n'
 		printf '%s\n' "${processes[@]}"

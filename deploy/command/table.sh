@@ -25,8 +25,8 @@ backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
 	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
 restore FROM [--identity FILE] [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
-invite [--keeper] [--again] [--hours N] [--out FILE]
-	prints an invitation for `packhouse join`; --keeper lets the host run a keeper; --again re-invites a known host
+invite [--keeper] [--site NAME] [--again] [--hours N] [--out FILE]
+	prints an invitation to join; --keeper: with a keeper; --site: as a second site; --again: for a known host
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
 	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
 leave [HOST]

@@ -70,6 +70,7 @@ test_bucket() {
 	mapfile -t changes < <(list_bucket_changes)
 	uses_bucket && ((${#changes[@]} > 0)) || return 0
 	mapfile -t flags < <(list_bucket_settings | sed 's/^/--/; s/ = /=/')
+	! is_site || flags+=(--bucket.read_only=true)
 	[ -z "${option[hosts]}" ] || [ ! -e "$dir/packhouse.conf" ] ||
 		say "settings are not propagated to other hosts: repeat this bucket.* change on each host." \
 			"When you add a bucket, use bucket.mode=copy until every gateway has bucket.url"

@@ -108,6 +108,7 @@ write_config() {
 		value[gateway.tls_key]=$dir/tls/server.key
 	fi
 	! serves_hosts || value[database.serving_role]=$host_role
+	! runs_standby || value[database.standby_url]=$(pg_url_of_programs)
 	for key in "${!setting[@]}"; do
 		value[$key]=${setting[$key]}
 	done

@@ -159,7 +159,7 @@ await_rejection() {
 # replaced by an empty one.
 forget_removed_daemons() {
 	local name list
-	list=$(list_nodes) || return 0
+	((${#daemons[@]} > 0)) && list=$(list_nodes) || return 0
 	for name in "${daemons[@]}"; do
 		[[ $'\n'$list != *$'\n'"$name "* ]] && await_rejection "$name" || continue
 		say "$name was removed from the registry"

@@ -19,9 +19,9 @@ runs_keeper() {
 	[ "${option[keeper]}" = yes ]
 }
 
-# runs_postgres: only the first host runs the built-in PostgreSQL
+# runs_postgres: the first host runs the built-in PostgreSQL, and a second site its standby
 runs_postgres() {
-	! is_joined
+	! is_joined || runs_standby
 }
 
 # has_external_database: succeeds if the registry uses an external PostgreSQL, which all hosts reach alike
@@ -151,7 +151,7 @@ check_join_options() {
 # discover_keepers: adds the keepers of joined hosts to keeper.announce, so that daemons register with all
 discover_keepers() {
 	local place known_now=${setting[keeper.announce]-}
-	[ -n "${option[hosts]}" ] && use_registry_database || return 0
+	[ -n "${option[hosts]}" ] && ! is_site && use_registry_database || return 0
 	while read -r place; do
 		[[ $place != \[::ffff:* ]] || place=${place#*:*:*:} place=${place/]/}
 		[[ $place =~ ^[]0-9A-Fa-f.:[]+:[0-9]+$ ]] && ! is_loopback "$place" &&

@@ -39,7 +39,7 @@ pg_tls() {
 
 # pg_hosts: prints the pg_hba.conf lines for other hosts
 pg_hosts() {
-	! serves_hosts || printf 'hostssl %s +'"$host_role"' all scram-sha-256\n' packhouse postgres
+	! serves_hosts || printf 'hostssl %s +'"$host_role"' all scram-sha-256\n' packhouse postgres replication
 }
 
 make_database_certificate() {

@@ -45,6 +45,7 @@ ensure_cluster_token() {
 # ensure_gateway_keys: registers missing keys in advance, so that daemons accept the gateways at once
 ensure_gateway_keys() {
 	local i file
+	! is_site || return 0
 	for ((i = 1; i <= option[gateways]; i++)); do
 		file=$dir/data/keys/gateway-$i
 		test_data -e "$file" ||

@@ -118,7 +118,7 @@ parse_up_options() {
 # has a password, which everybody could read among the arguments.
 take_setting() {
 	local key=${1%%=*} name
-	if [[ ${1,,} = @(database.url|gateway.outgoing_proxy)=- ]]; then
+	if [[ ${1,,} = @(database.url|database.standby_url|gateway.outgoing_proxy)=- ]]; then
 		read -r name || [ -n "$name" ] || die "--set $1: expected the URL on standard input"
 		set -- "$key=$name"
 	fi
@@ -264,6 +264,7 @@ check_options() {
 	check_number storage "$(min_process_count)" 64
 	apply_disk_options
 	choose_daemons
+	check_site
 	check_number gateways "$(min_process_count)" 64
 	check_number workers 1 256
 	check_number replicas 0 8

@@ -96,11 +96,12 @@ judge_settings() {
 	local key flags=()
 	local secrets="database.url = ${setting[database.url]:-dbname=packhouse}" # which deploy/up chooses later
 	[ ${#setting[@]} -gt 0 ] || return 0
+	! runs_standby || flags+=(--database.standby_url=dbname=packhouse)
 	for key in "${!setting[@]}"; do
 		case $key in # every user can read arguments, so passwords go to standard input
 		database.url) ;;
 		bucket.url) ! uses_bucket || flags+=("--$key=${setting[$key]}") ;; # which requires the credentials
-		gateway.outgoing_proxy) secrets+=$'\n'"$key = ${setting[$key]}" ;;
+		database.standby_url | gateway.outgoing_proxy) secrets+=$'\n'"$key = ${setting[$key]}" ;;
 		*) flags+=("--$key=${setting[$key]}") ;;
 		esac
 	done

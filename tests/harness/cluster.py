@@ -46,7 +46,7 @@ def free_ports(count):
 
 class Cluster:
     def __init__(self, build_dir, storage=3, replicas=0, gateways=1, workers=2, settings=None, tls=False,
-                 bind=None, keys=bool(os.environ.get("PACKHOUSE_TEST_KEYS")), on_disk=False):
+                 bind=None, keys=bool(os.environ.get("PACKHOUSE_TEST_KEYS")), on_disk=False, hosts=None):
         """`{dir}` in a setting is the cluster's folder. on_disk: for tests of durability, and for large amounts of
         data; other clusters are on a tmpfs if tests/runner/isolate has mounted one."""
         self.tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
@@ -58,7 +58,7 @@ class Cluster:
         self.port = free_ports(gateways)
         self.first = ["--port", self.port, "--storage", storage, "--replicas", replicas, "--gateways", gateways,
                       "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
-                      *(["--keys"] if keys or DEPLOYED else [])]
+                      *(["--keys"] if keys or DEPLOYED else []), *(["--hosts", hosts] if hosts else [])]
         for key, value in {**SETTINGS, **(DEPLOYED or {}), **(settings or {})}.items():
             if value is not None:
                 self.first += ["--set", f"{key}={value}".replace("{dir}", str(self.dir))]
@@ -81,11 +81,14 @@ class Cluster:
         said = run(ROOT / "deploy/up", *self.common, *self.first, timeout=900)
         self.idle.clear()  # PostgreSQL may be another one now
         self.first = []  # from now on the cluster knows them
+        self.read_environment()
+        return said
+
+    def read_environment(self):
         for line in (self.dir / "packhouse.env").read_text(encoding="utf-8").splitlines():
             if line and not line.startswith("#"):
                 key, value = line.split("=", 1)
                 self.env[key] = shlex.split(value)[0]
-        return said
 
     def stop(self):
         """Returns when nothing holds a port or a file any more: that is a moment after a process has lost its name."""
