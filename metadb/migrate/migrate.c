@@ -253,11 +253,6 @@ static int migrate(struct session *s)
 	return rc < 0 ? rc : run_short(s, "recording the schema version", FINISH_SQL);
 }
 
-int schema_wait(const char *url, int64_t wait_ms)
-{
-	return session_wait(url, wait_ms);
-}
-
 int schema_migrate(const char *url, const char *serving_role)
 {
 	struct session s;

@@ -11,8 +11,11 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* Waits up to `wait_ms` for PostgreSQL to accept connections. */
-int schema_wait(const char *url, int64_t wait_ms);
+/*
+ * Waits up to `wait_ms` for the primary to accept connections. Returns 1 instead if the standby
+ * shows that no migration is needed. `standby_url` may be "".
+ */
+int schema_wait(const char *url, const char *standby_url, int64_t wait_ms);
 
 /*
  * Also succeeds if the database is current or newer. `serving_role` is the role of gateways and

@@ -79,46 +79,27 @@ static void ignore_notice(void *arg, const char *text)
 	(void)text; /* "does not exist, skipping" */
 }
 
-static PGconn *try_to_connect(const char *url)
+/* `wanted` selects among several servers. Options in the URL override the arguments. */
+static PGconn *connect_server(const char *url, const char *wanted, int64_t timeout_ms)
 {
-	/* Selects the primary among several servers. Options in the URL override these. */
 	static const char *const key[] = {"target_session_attrs", "connect_timeout",
 					  "fallback_application_name", "dbname", NULL};
-	const char *value[] = {"read-write", "60",
-			       ("packhouse-metadb migrate " PACKHOUSE_VERSION), url, NULL};
+	char seconds[24];
+	const char *value[] = {wanted, seconds, ("packhouse-metadb migrate " PACKHOUSE_VERSION),
+			       url, NULL};
 
+	snprintf(seconds, sizeof(seconds), "%d", (int)((timeout_ms + 999) / 1000));
 	return PQconnectdbParams(key, value, 1);
 }
 
-int session_wait(const char *url, int64_t wait_ms)
+void session_try(struct session *s, const char *url, bool writable, int64_t timeout_ms)
 {
-	int64_t until_ms = clock_now_ms() + wait_ms;
-	char logged[512] = "", quoted[1024];
-	int rc = 0;
-
-	for (;;) {
-		PGconn *pg = try_to_connect(url);
-		const char *text = PQerrorMessage(pg);
-
-		if (PQstatus(pg) != CONNECTION_OK && clock_now_ms() >= until_ms)
-			rc = log_failure(pg, "connecting");
-		else if (PQstatus(pg) != CONNECTION_OK &&
-			 strncmp(logged, text, sizeof(logged) - 1) != 0)
-			log_warn("waiting for PostgreSQL", "text=%s",
-				 log_quote(quoted, sizeof(quoted), text, strlen(text)));
-		snprintf(logged, sizeof(logged), "%s", text);
-		if (PQstatus(pg) == CONNECTION_OK || rc < 0) {
-			PQfinish(pg);
-			return rc;
-		}
-		PQfinish(pg);
-		sleep(PAUSE_SECONDS);
-	}
+	s->pg = connect_server(url, writable ? "read-write" : "any", timeout_ms);
 }
 
 static PGconn *connect_to(const char *url)
 {
-	PGconn *pg = try_to_connect(url);
+	PGconn *pg = connect_server(url, "read-write", SESSION_CONNECT_MS);
 
 	if (PQstatus(pg) == CONNECTION_OK) {
 		PQsetNoticeProcessor(pg, ignore_notice, NULL);

@@ -19,8 +19,10 @@ struct session {
 	const char *serving_role; /* the role that is granted access to the data, or "" */
 };
 
-/* Waits until a connection succeeds. Returns ERR_UNAVAILABLE after `wait_ms`. */
-int session_wait(const char *url, int64_t wait_ms);
+#define SESSION_CONNECT_MS 60000
+
+/* Connects once and logs nothing: check PQstatus(s->pg). Call session_close() in any case. */
+void session_try(struct session *s, const char *url, bool writable, int64_t timeout_ms);
 /* With `lock`, waits for other migrations and excludes them until session_close(). */
 int session_open(struct session *s, const char *url, bool lock);
 void session_close(struct session *s);

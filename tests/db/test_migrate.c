@@ -52,19 +52,46 @@ static void a_server_that_comes_later_is_waited_for(void **state)
 	pid_t child;
 
 	(void)state;
-	assert_int_equal(schema_wait(url, 0), ERR_UNAVAILABLE);
+	assert_int_equal(schema_wait(url, "", 0), ERR_UNAVAILABLE);
 	child = fork();
 	if (child == 0) {
 		usleep(100000);
 		_exit(symlink(real, later) == 0 ? 0 : 1);
 	}
-	assert_int_equal(schema_wait(url, 120000), 0);
+	assert_int_equal(schema_wait(url, "", 120000), 0);
 	assert_int_equal(waitpid(child, NULL, 0), child);
 	unlink(later);
 	rmdir(place);
 	free(url);
 	free(later);
 	free(real);
+}
+
+/* The test server stands in for the standby. */
+static int wait_without_primary(void)
+{
+	return schema_wait("postgresql:///x?host=/nonexistent", h_url, 0);
+}
+
+static void run_sql(void *sql)
+{
+	await_h_sql(sql);
+}
+
+static void only_a_current_standby_replaces_the_primary(void **state)
+{
+	(void)state;
+	assert_int_equal(schema_wait(h_url, h_url, 0), 0);
+	assert_int_equal(wait_without_primary(), 1);
+	h_run(run_sql, "UPDATE schema_version SET version = -261 WHERE version = 261");
+	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
+	h_run(run_sql, "DELETE FROM schema_version WHERE version = -261");
+	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
+	h_run(run_sql, "INSERT INTO schema_version (version, name) VALUES (261, 'restored')");
+	h_run(run_sql, "UPDATE schema_state SET digest = 'other' WHERE part = 'functions'");
+	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
+	h_run(run_sql, "INSERT INTO schema_version (version, name) VALUES (9999, 'newer')");
+	assert_int_equal(wait_without_primary(), 1);
 }
 
 static void check_versions(void *arg)
@@ -102,6 +129,7 @@ int main(void)
 		cmocka_unit_test(no_server_is_said),
 		cmocka_unit_test(a_server_that_comes_later_is_waited_for),
 		cmocka_unit_test(each_ran_once),
+		cmocka_unit_test(only_a_current_standby_replaces_the_primary),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup_empty, h_teardown);

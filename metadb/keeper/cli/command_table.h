@@ -11,7 +11,8 @@
 /* clang-format off */
 COMMAND(keeper_migrate, NEEDS_DATABASE, "migrate [--dry-run] [--wait DURATION]",
 	"Create or upgrade the database schema. --dry-run prints the steps instead.\n"
-	"--wait waits up to the given time for PostgreSQL to accept connections.")
+	"--wait waits up to the given time for PostgreSQL to accept connections.\n"
+	"If the primary is unreachable, succeed if database.standby_url has the schema.")
 COMMAND(keeper_serve, NEEDS_ALL_SETTINGS, "serve",
 	"Run the keeper, which maintains the cluster map and runs background jobs.")
 COMMAND(await_admin_token, IN_TASK, "admin-token --login NAME [--file FILE]",
