@@ -23,6 +23,12 @@ END $$;
 
 CREATE OR REPLACE FUNCTION problems_of_registry() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
+	RETURN QUERY SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
+		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
+	FROM registry_mode WHERE mode <> :MODE_NORMAL;
+	IF pg_is_in_recovery() THEN	-- a standby can neither read unlogged tables nor evaluate adopted()
+		RETURN;
+	END IF;
 	RETURN QUERY WITH process AS (SELECT * FROM secret_process WHERE seen_at > now() - interval '15 seconds')
 	SELECT 'database_not_adopted', CASE WHEN displaced THEN 'another registry holds the bucket'
 		ELSE 'the database was restored or replaced' END || ': pushes and deletions are rejected'
@@ -34,10 +40,6 @@ BEGIN
 		|| CASE WHEN rival = :RIVAL_CLAIMS AND outbound_paused() THEN '; this one may be the copy, '
 			'so its webhooks, push rules and forge sync are paused' ELSE '' END
 	FROM bucket_writer_state() WHERE rival <> :RIVAL_NONE
-	UNION ALL
-	SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
-		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
-	FROM registry_mode WHERE mode <> :MODE_NORMAL
 	UNION ALL
 	SELECT 'upgrade_unfinished', name || ' runs an older release' FROM process WHERE version IS NULL
 	UNION ALL
@@ -122,7 +124,8 @@ BEGIN
 			WHEN NOT f.reachable OR pushes_fail THEN 'bucket_unreachable' ELSE 'bucket_error' END,
 		concat_ws(': ', 'bucket', CASE WHEN pushes_fail THEN 'pushes fail' END, f.error)
 	FROM (SELECT f.mode = 'primary' AND NOT f.read_only AND (f.write_failed OR NOT f.reachable)) p (pushes_fail)
-	WHERE NOT f.reachable OR f.error !~ 'run `packhouse(-metadb)? adopt`' AND adopted()
+	WHERE NOT f.reachable OR f.error !~ 'run `packhouse(-metadb)? adopt`'
+		AND CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END
 	UNION ALL
 	SELECT 'bucket_read_only', 'bucket: ' || f.url || ' is read-only' WHERE f.mode = 'primary' AND f.read_only
 	UNION ALL
