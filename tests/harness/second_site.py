@@ -34,6 +34,10 @@ def add_address():
     return ADDRESS
 
 
+def invite(first, *options):
+    return run(ROOT / "deploy/packhouse", "--dir", first.dir, "invite", *options).splitlines()[-1]
+
+
 class Forwarder(socketserver.BaseRequestHandler):
     def handle(self):
         with contextlib.suppress(OSError), socket.create_connection(self.server.target) as target:
@@ -74,20 +78,23 @@ class SecondSite(Cluster):
         super().__init__(first.build_dir, storage=0)
         self.first, self.first_site = [], first
         self.link = Link((ADDRESS, first.ports()["postgres"]))
-        line = run(ROOT / "deploy/packhouse", "--dir", first.dir, "invite", "--site", name).splitlines()[-1]
-        invitation = json.loads(gzip.decompress(base64.b64decode(line)))
-        invitation["database"] = f"{ADDRESS}:{self.link.server_address[1]}"
+        self.options = ["--build-dir", self.build_dir, "--no-build", "--no-install"]
+        invitation = json.loads(gzip.decompress(base64.b64decode(invite(first, "--site", name))))
+        if invitation["certificate"]:  # of the built-in PostgreSQL
+            invitation["database"] = f"{ADDRESS}:{self.link.server_address[1]}"
+        file = first.dir / "invitation"
+        file.write_bytes(base64.b64encode(gzip.compress(json.dumps(invitation).encode())))
         options = [word for key, value in (settings or {}).items() for word in ("--set", f"{key}={value}")]
-        self.packhouse("join", base64.b64encode(gzip.compress(json.dumps(invitation).encode())).decode(),
-                       "--name", f"{name}-1", "--port", self.port, "--build-dir", self.build_dir, "--no-build",
-                       "--no-install", *options)
+        self.packhouse("join", file, "--name", f"{name}-1", "--address", ADDRESS, "--port", self.port, *self.options,
+                       *options)
         self.read_environment()
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        self.down(purge=False)
+        if self.dir.exists():  # `packhouse leave` deletes it
+            self.down(purge=False)
         self.link.shutdown()
         self.link.server_close()
 
