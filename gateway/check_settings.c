@@ -120,10 +120,24 @@ static void check_site(void)
 					    "also set bucket.url");
 }
 
+/* A standby that is older could list layers that have already been deleted from the disks. */
+static void check_standby_lag(void)
+{
+	const struct settings *set = settings();
+
+	if (set->database_standby_url[0] != '\0' &&
+	    set->database_standby_max_lag >= set->keeper_trash_window)
+		settings_wrong("database.standby_max_lag",
+			       "must be less than keeper.trash_window, which is %lld seconds; "
+			       "lower this setting or raise that one",
+			       (long long)set->keeper_trash_window / 1000);
+}
+
 void gateway_check_settings(void)
 {
 	check_site();
 	check_blob_max();
+	check_standby_lag();
 	metadb_check_url();
 	if (!cors_origins_fine(settings()->gateway_cors_origins))
 		settings_wrong("gateway.cors_origins",

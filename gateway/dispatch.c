@@ -162,11 +162,22 @@ static void set_task_caller(struct request *rq)
 	caller->id |= UINT64_C(1) << 63;
 }
 
+/* A scanner's credential is not subject to the standby's lag limit, so it needs the primary. */
+static bool may_use_standby(const struct request *rq)
+{
+	const struct route *r = rq->match.route;
+
+	return r == NULL || (!route_changes(r, rq->head->method) && !r->access.upload_session &&
+			     r->access.need != NEED_SCANNER);
+}
+
 static void await_serve(struct request *rq)
 {
 	const char *fault = find_route(rq);
 	int rc;
 
+	task_caller()->waits_for_database = true;
+	task_caller()->may_use_standby = may_use_standby(rq);
 	if (cors_preflight(rq)) {
 		say_allowed(rq);
 		return;
@@ -216,6 +227,8 @@ static void count(const struct request *rq, int64_t us)
 
 	metric_inc(rq->answer.none || class < 0 ? M_HTTP_GONE : classes[class]);
 	metric_inc(rq->head->minor == 2 ? M_HTTP_OVER_2 : M_HTTP_OVER_1);
+	if (task_caller()->used_standby)
+		metric_inc(M_STANDBY_REQUESTS);
 	metric_observe_us(M_HTTP_SECONDS, us);
 	metric_add(M_HTTP_BYTES_IN, rq->stream->bytes_in);
 	metric_add(M_HTTP_BYTES_OUT, rq->stream->bytes_out);

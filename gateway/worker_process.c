@@ -43,6 +43,7 @@
 #include "metadb/cluster/map_watch.h"
 #include "metadb/core/cache.h"
 #include "metadb/core/metadb.h"
+#include "metadb/core/standby.h"
 #include "metadb/credentials/key_watch.h"
 #include "metadb/problems/reporter.h"
 #include "metadb/secrets/secret_watch.h"
@@ -233,6 +234,17 @@ static void report_problems(struct worker_process *p)
 	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE, bucket_key_file_reload(w->bucket));
 }
 
+static void report_standby(const struct worker *w)
+{
+	struct standby_state standby;
+
+	metadb_standby(w->metadb, &standby);
+	metric_set(M_DATABASE_FALLBACK, standby.fallback);
+	metric_set(M_STANDBY_UP, standby.connected && standby.error == NULL);
+	if (standby.lag_ms >= 0 && w->index == 1) /* the workers' values are summed */
+		metric_set(M_STANDBY_LAG, standby.lag_ms / 1000);
+}
+
 static void on_tick(void *arg)
 {
 	struct worker_process *p = arg;
@@ -243,6 +255,7 @@ static void on_tick(void *arg)
 	metric_set(M_HTTP_UNADOPTED, !metadb_adopted(p->worker.metadb));
 	if (p->cache != NULL && p->worker.index == 1) /* the workers' values are summed */
 		metric_set(M_CACHE_BYTES, (int64_t)cache_index_ready_bytes(p->cache));
+	report_standby(&p->worker);
 	report_readiness(p);
 	listen_when_ready(p);
 	report_problems(p);
@@ -405,7 +418,7 @@ static void open_clients(struct worker_process *p)
 	struct store_hooks hooks = {
 		.on_stale = on_stale, .on_copy_problem = on_copy_problem, .arg = w};
 
-	metadb_options_load(&options, w->name);
+	metadb_options_load_gateway(&options, w->name);
 	w->metadb = metadb_open(w->loop, &options);
 	p->problems = problem_reporter_new(w->metadb, w->name, w->set->gateway_name);
 	p->secrets = secret_watch_new(w->metadb, false);

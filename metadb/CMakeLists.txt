@@ -24,7 +24,7 @@ packhouse_library(packhouse_metadb
 	cluster/moves.c cluster/replicas.c cluster/mark_out.c
 	cluster/node_beats.c cluster/node_change.c cluster/node_replace.c cluster/partitions.c
 	cluster/storage_state.c
-	core/cache.c core/metadb.c core/modes.c core/pg_tx.c core/query.c
+	core/cache.c core/metadb.c core/modes.c core/pg_tx.c core/query.c core/standby.c
 	credentials/identities.c credentials/identity_requests.c
 	credentials/issuers.c credentials/key_watch.c credentials/sign_in.c credentials/sso.c
 	credentials/signing_keys.c
@@ -35,7 +35,7 @@ packhouse_library(packhouse_metadb
 	packages/downloads.c packages/explain.c packages/package_access.c packages/package_detail.c
 	packages/package_list.c packages/package_settings.c packages/tags.c packages/version_deletes.c
 	packages/usage.c packages/versions.c
-	pg/batch.c pg/bind.c pg/conn.c pg/connect.c pg/error.c pg/timeout.c pg/poller.c pg/pool.c pg/prepared.c
+	pg/batch.c pg/bind.c pg/conn.c pg/connect.c pg/error.c pg/timeout.c pg/poller.c pg/pool.c pg/router.c pg/prepared.c
 	pg/group.c pg/rows.c pg/servers.c pg/socket.c pg/url.c pg/watchdog.c
 	problems/list.c problems/reporter.c
 	remotes/cache_refs.c remotes/eviction.c remotes/fills.c remotes/gauges.c remotes/jobs.c remotes/manage.c

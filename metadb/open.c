@@ -4,6 +4,7 @@
 
 #include "metadb/core/cache.h"
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/standby.h"
 #include "metadb/credentials/token_last_used.h"
 #include "metadb/migrate/schema.h"
 #include "metadb/pg/batch.h"
@@ -23,6 +24,7 @@
 
 void metadb_options_load(struct metadb_options *o, const char *name)
 {
+	*o = (struct metadb_options){0};
 	o->url = settings()->database_url;
 	o->name = name;
 	o->pooled = settings()->database_pooled;
@@ -35,6 +37,18 @@ void metadb_options_load(struct metadb_options *o, const char *name)
 	o->chunk_cache = CHUNK_CACHE;
 }
 
+void metadb_options_load_gateway(struct metadb_options *o, const char *name)
+{
+	metadb_options_load(o, name);
+	if (settings()->database_standby_url[0] != '\0')
+		o->standby_url = settings()->database_standby_url;
+	o->prefer_standby = settings()->site_name[0] != '\0';
+	o->standby_max_lag_ms = settings()->database_standby_max_lag;
+	o->outage_wait_ms = settings()->database_outage_wait;
+	/* Waiting pushes must leave room for the pulls that a standby serves. */
+	o->waiting_max = (unsigned)(settings()->gateway_requests + 1) / 2;
+}
+
 void metadb_options_load_command(struct metadb_options *o, const char *name)
 {
 	metadb_options_load(o, name);
@@ -45,6 +59,25 @@ void metadb_options_load_command(struct metadb_options *o, const char *name)
 		o->connect_timeout_ms = COMMAND_CONNECT_MS;
 	if (settings()->database_command_connect_timeout > 0)
 		o->connect_timeout_ms = settings()->database_command_connect_timeout;
+}
+
+static void open_pools(struct metadb *db, const struct metadb_options *o)
+{
+	db->options.has_alternative = o->standby_url != NULL;
+	db->pool = pg_pool_new(db->loop, &db->options, o->connections, o->timeout_ms);
+	db->router = (struct pg_router){.primary = db->pool,
+					.prefer_standby = o->prefer_standby,
+					.wait_ms = o->outage_wait_ms,
+					.waiting_max = o->waiting_max};
+	if (o->standby_url == NULL)
+		return;
+	db->standby_options = db->options;
+	db->standby_options.url = o->standby_url;
+	db->standby_options.standby = true;
+	db->standby_max_lag_ms = o->standby_max_lag_ms;
+	db->router.standby =
+		pg_pool_new(db->loop, &db->standby_options, o->connections, o->timeout_ms);
+	db->standby_watch = standby_watch_new(db);
 }
 
 struct metadb *metadb_open(struct loop *l, const struct metadb_options *o)
@@ -62,16 +95,16 @@ struct metadb *metadb_open(struct loop *l, const struct metadb_options *o)
 	db->schema_needed = schema_version_needed();
 	db->upload_life_ms = o->upload_life_ms;
 	db->protection_ms = o->protection_ms;
-	db->pool = pg_pool_new(l, &db->options, o->connections, o->timeout_ms);
-	db->caller = batch_new(l, db->pool, &lookup_caller_kind);
-	db->authorize = batch_new(l, db->pool, &lookup_authorize_kind);
-	db->manifest = batch_new(l, db->pool, &lookup_manifest_kind);
-	db->manifest_bytes = batch_new(l, db->pool, &lookup_manifest_bytes_kind);
-	db->blob = batch_new(l, db->pool, &lookup_blob_kind);
-	db->chunks = batch_new(l, db->pool, &lookup_chunks_kind);
-	db->quota = batch_new(l, db->pool, &lookup_quota_kind);
-	db->modes = batch_new(l, db->pool, &lookup_modes_kind);
-	db->auth_unchanged = batch_new(l, db->pool, &auth_unchanged_kind);
+	open_pools(db, o);
+	db->caller = batch_new(l, &db->router, &lookup_caller_kind);
+	db->authorize = batch_new(l, &db->router, &lookup_authorize_kind);
+	db->manifest = batch_new(l, &db->router, &lookup_manifest_kind);
+	db->manifest_bytes = batch_new(l, &db->router, &lookup_manifest_bytes_kind);
+	db->blob = batch_new(l, &db->router, &lookup_blob_kind);
+	db->chunks = batch_new(l, &db->router, &lookup_chunks_kind);
+	db->quota = batch_new(l, &db->router, &lookup_quota_kind);
+	db->modes = batch_new(l, &db->router, &lookup_modes_kind);
+	db->auth_unchanged = batch_new(l, &db->router, &auth_unchanged_kind);
 	db->last_used = token_last_used_new(l, db->pool);
 	db->manifest_cache = cache_new(o->manifest_cache);
 	db->chunk_cache = cache_new(o->chunk_cache);
@@ -96,7 +129,9 @@ void metadb_close(struct metadb *db)
 	batch_free(db->modes);
 	batch_free(db->auth_unchanged);
 	token_last_used_free(db->last_used);
+	standby_watch_free(db->standby_watch);
 	pg_pool_free(db->pool);
+	pg_pool_free(db->router.standby);
 	cache_free(db->manifest_cache);
 	cache_free(db->chunk_cache);
 	cache_free(db->upload_cache);

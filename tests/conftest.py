@@ -98,6 +98,8 @@ def start_cluster(request, start_store):
         if VARIANT and "bucket.url" not in settings:
             store = start_store(VARIANT[0], host="127.0.0.2", on_disk=options.get("on_disk", False))
             settings = {**store.settings(**VARIANT_SETTINGS), **settings}
+        if build_dir:  # of a release that lacks the setting
+            settings = {"database.outage_wait": None, **settings}
         cluster = Cluster(build_dir or request.config.getoption("--build-dir"), settings=settings, **options)
         cluster.store = store
         if template and len(clusters) < 3:  # few sessions start more

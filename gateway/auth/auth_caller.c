@@ -43,6 +43,9 @@ int auth_set_caller(struct request *rq, const struct caller *c)
 {
 	if (c->state != CALLER_ACTIVE)
 		return rate_limit(rq, 0);
+	/* These responses include private data without a lookup of each package. */
+	if (c->stale && (rq->api_kind != API_REGISTRY || rq->match.route->access.catalog))
+		return reply_failure(rq, ERR_STANDBY_LAG, "looking up the caller");
 	rq->caller = arena_alloc(rq->arena, sizeof(*rq->caller));
 	*rq->caller = *c;
 	rq->caller_name = rq->caller->login;

@@ -11,6 +11,9 @@
 
 #include "gateway/request/cors.h"
 #include "gateway/request/head.h"
+#include "gateway/request/worker.h"
+#include "metadb/core/standby.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 
 #define FIELDS_ROOM  16
@@ -123,8 +126,21 @@ void reply_start(struct request *rq, int status, const char *type, int64_t lengt
 	rq->answer.streamed = true;
 }
 
+static void add_standby_header(struct request *rq)
+{
+	struct standby_state standby;
+
+	metadb_standby(rq->worker->metadb, &standby);
+	add_field(rq, "X-Packhouse-Standby-Lag",
+		  standby.lag_ms < 0
+			  ? "unknown"
+			  : arena_printf(rq->arena, "%lld", (long long)standby.lag_ms / 1000));
+}
+
 void reply_add_common_headers(struct request *rq)
 {
+	if (task_self() != NULL && task_caller()->used_standby)
+		add_standby_header(rq);
 	if (rq->api_kind == API_REGISTRY)
 		add_field(rq, "Docker-Distribution-Api-Version", "registry/2.0");
 	if (rq->api_kind == API_REST)

@@ -336,6 +336,10 @@ static const char *excuse(const struct request *rq, int rc)
 {
 	if (rc == ERR_NOT_ADOPTED)
 		return not_adopted;
+	if (rc == ERR_STANDBY_LAG)
+		return "only public packages can be pulled now, because the registry's copy of "
+		       "its database is too old to check permissions "
+		       "(database.standby_max_lag)";
 	if (rc == -ENOKEY)
 		return "this gateway lacks the key that encrypts the registry's secrets; an "
 		       "operator must restore cluster.secrets_key_file or, if the key is lost, "

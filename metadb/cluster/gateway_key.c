@@ -135,7 +135,7 @@ struct gateway_key *gateway_key_new(struct metadb *db, const char *file, const c
 	g->gateway = gateway;
 	g->state = UNKNOWN;
 	g->pause_ms = RETRY_MS;
-	g->poller = poller_new(db->loop, db->pool, &kind, g);
+	g->poller = poller_new(db->loop, &db->router, &kind, g);
 	return g;
 }
 

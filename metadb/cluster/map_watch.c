@@ -139,6 +139,7 @@ static int take(void *arg, struct pg_rows *rows)
 	(void)mode_from_row(w->db, &rows[3], 0, 0);
 	w->db->mirror_stamp = pg_int(&rows[3], 0, 1);
 	w->db->schema_seen = (int)pg_int(&rows[4], 0, 0);
+	copy_text(w->db->cluster_uuid, sizeof(w->db->cluster_uuid), pg_text(&rows[0], 0, 0));
 	w->db->adopted = pg_bool(&rows[0], 0, 1);
 	if (w->polls_jobs && pg_bool(&rows[4], 0, 1))
 		w->db->on_job_due(w->db->job_arg);
@@ -184,6 +185,7 @@ static int64_t pause_ms(void *arg)
 
 static const struct poller_kind kind = {
 	.what = "the cluster map",
+	.server = POLL_EITHER,
 	.count = 5,
 	.bind = bind,
 	.take = take,
@@ -200,7 +202,7 @@ struct map_watch *map_watch_new(struct metadb *db,
 	w->on_change = on_change;
 	w->arg = arg;
 	w->seed = (unsigned)clock_now_us();
-	w->poller = poller_new(db->loop, db->pool, &kind, w);
+	w->poller = poller_new(db->loop, &db->router, &kind, w);
 	return w;
 }
 

@@ -42,7 +42,7 @@ static const struct batch_kind pending_work_kind = {
 
 struct batch *pending_work_new(struct loop *l, struct metadb *db)
 {
-	return batch_new(l, metadb_pool(db), &pending_work_kind);
+	return batch_new(l, &db->router, &pending_work_kind);
 }
 
 int await_pending_work(struct batch *b, enum work_kind kind, struct work_delays delays)

@@ -7,7 +7,7 @@
 
 bool metadb_up(const struct metadb *db, FILE *why)
 {
-	if (!pg_pool_up(db->pool, why))
+	if (!pg_pool_up(pg_router_reader(&db->router), why))
 		return false;
 	if (db->schema_seen == 0 || db->schema_seen >= db->schema_needed)
 		return true;
@@ -32,11 +32,6 @@ bool metadb_shut_down(const struct metadb *db)
 uint64_t metadb_reconnects(const struct metadb *db)
 {
 	return pg_pool_reconnects(db->pool);
-}
-
-struct pg_pool *metadb_pool(struct metadb *db)
-{
-	return db->pool;
 }
 
 int64_t heartbeat_timeout_ms(void)

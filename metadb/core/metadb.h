@@ -12,7 +12,8 @@
  *   -ECANCELED               the task was cancelled; a change that was sent goes on by itself
  *   ERR_CORRUPT, ERR_PROTOCOL  stored or received values make no sense (logged)
  * and the codes that each function names. Each has the deadline database.timeout; with no
- * connection at all it answers within a second. Times are Unix seconds, 0 means "none".
+ * connection at all it answers within a second, except to a request, which waits for up to
+ * database.outage_wait. Times are Unix seconds, 0 means "none".
  */
 #pragma once
 
@@ -38,10 +39,18 @@ struct metadb_options {
 				   metadb/registry/blobs.h */
 	size_t manifest_cache;	/* bytes */
 	size_t chunk_cache;	/* bytes */
+	/* For metadb/pg/router.h; zero outside gateways. */
+	const char *standby_url;
+	bool prefer_standby;
+	int64_t standby_max_lag_ms;
+	int64_t outage_wait_ms;
+	unsigned waiting_max;
 };
 
 /* Reads all members from settings(); `name` is kept by reference. */
 void metadb_options_load(struct metadb_options *o, const char *name);
+/* The same for a gateway, whose requests wait during an outage and may use a standby. */
+void metadb_options_load_gateway(struct metadb_options *o, const char *name);
 /* The same for a command that somebody waits for: one connection, and patience with a server
  * that is busy. */
 void metadb_options_load_command(struct metadb_options *o, const char *name);

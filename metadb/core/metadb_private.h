@@ -10,12 +10,18 @@
 
 struct auth_cache;
 struct mirror_list;
+struct standby_watch;
 struct token_last_used;
 
 struct metadb {
 	struct loop *loop;
 	struct pg_conn_options options;
-	struct pg_pool *pool;
+	struct pg_conn_options standby_options;
+	struct pg_pool *pool; /* the primary's */
+	struct pg_router router;
+	struct standby_watch *standby_watch; /* NULL without a standby */
+	char cluster_uuid[37];		     /* at the last poll, or "" */
+	int64_t standby_max_lag_ms;
 	int64_t upload_life_ms;
 	int64_t protection_ms;
 	/* A batch for each kind of lookup. */
@@ -47,8 +53,6 @@ struct metadb {
 	void (*on_job_due)(void *arg); /* metadb/remotes/jobs.h; NULL: no jobs run here */
 	void *job_arg;
 };
-
-struct pg_pool *metadb_pool(struct metadb *db);
 
 /* migrate/old_processes.c recognizes release 0.2.0 by its wording of this statement. */
 #define SCHEMA_VERSION_SQL "SELECT max(v.version) FROM schema_version v"

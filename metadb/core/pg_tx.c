@@ -25,6 +25,8 @@ struct pg_tx {
 	struct pg_job *job;
 	bool open;
 	bool ran;
+	bool idempotent;
+	bool outcome_was_unknown;
 	bool same_server_only;
 	uint64_t reconnects;
 	enum pg_group_kind group;
@@ -75,6 +77,16 @@ void pg_tx_allow_group(struct pg_tx *tx, enum pg_group_kind kind)
 	tx->group = kind;
 }
 
+void pg_tx_allow_repeat(struct pg_tx *tx)
+{
+	tx->idempotent = true;
+}
+
+bool pg_tx_repeated(const struct pg_tx *tx)
+{
+	return tx->outcome_was_unknown;
+}
+
 static void on_done(struct pg_job *job)
 {
 	struct pg_tx *tx = job->arg;
@@ -84,10 +96,10 @@ static void on_done(struct pg_job *job)
 
 /* Prepares the job for a submission. A job with an open transaction must still have its
  * connection. */
-static int prepare(struct pg_tx *tx)
+static int prepare(struct pg_tx *tx, struct pg_pool *pool)
 {
 	if (tx->job == NULL) {
-		tx->job = pg_job_new(metadb_pool(tx->db));
+		tx->job = pg_job_new(pool);
 		tx->job->done = on_done;
 		tx->job->arg = tx;
 		tx->job->caller = *task_caller();
@@ -108,23 +120,38 @@ static int prepare(struct pg_tx *tx)
 	return 0;
 }
 
+static int await_attempt(void *arg, struct pg_pool *pool, bool *outage)
+{
+	struct pg_tx *tx = arg;
+	int rc = prepare(tx, pool);
+
+	if (rc == 0) {
+		waiter_init(&tx->waiter);
+		pg_job_submit(tx->job);
+		rc = task_wait(&tx->waiter, "PostgreSQL", TASK_NO_TIMEOUT);
+		*outage = rc != -ECANCELED && tx->job->outage;
+	}
+	tx->outcome_was_unknown |= rc == ERR_UNKNOWN_OUTCOME;
+	if (rc < 0)
+		tx_fini(tx);
+	return rc;
+}
+
 int await_pg_tx(struct pg_tx *tx)
 {
+	bool outage;
 	int rc;
 
 	if (tx->error != 0)
 		return tx->error;
 	assert(tx->count > 0 && !tx->ran);
 	tx->ran = true;
-	rc = prepare(tx);
-	if (rc == 0) {
-		waiter_init(&tx->waiter);
-		pg_job_submit(tx->job);
-		rc = task_wait(&tx->waiter, "PostgreSQL", TASK_NO_TIMEOUT);
-	}
-	if (rc == -ECANCELED || (rc < 0 && tx->open)) {
-		pg_job_end(tx->job);
-		tx->job = NULL;
+	if (tx->open && tx->job != NULL) { /* it must continue on its connection */
+		rc = await_attempt(tx, NULL, &outage);
+	} else {
+		tx_fini(tx);
+		rc = await_pg_routed(&tx->db->router, tx->effect, tx->idempotent, await_attempt,
+				     tx);
 	}
 	for (unsigned i = 0; i < tx->count; i++) {
 		tx->rows[i].result = rc == 0 ? tx->job->work.result[i] : NULL;
@@ -172,6 +199,7 @@ void *await_pg_list(struct pg_tx *tx, size_t size,
 int await_pg_begin(struct pg_tx *tx)
 {
 	assert(!tx->open);
+	tx_fini(tx);
 	tx->open = true;
 	pg_tx_add(tx, "BEGIN");
 	return await_pg_tx(tx);

@@ -30,6 +30,10 @@ void pg_tx_require_same_server(struct pg_tx *tx, uint64_t reconnects);
 /* Lets a single statement on a hot path share its transaction with concurrent ones of the same
  * caller and kind (metadb/pg/group.h). */
 void pg_tx_allow_group(struct pg_tx *tx, enum pg_group_kind kind);
+/* Lets a request repeat this write after an outage has left its outcome unknown. */
+void pg_tx_allow_repeat(struct pg_tx *tx);
+/* True if it was repeated, so the first attempt may have been committed. */
+bool pg_tx_repeated(const struct pg_tx *tx);
 /* Sends the statements that were added since the last await. Result codes:
  * metadb/core/metadb.h, metadb/pg/error.c. */
 int await_pg_tx(struct pg_tx *tx) MUST_CHECK;

@@ -111,14 +111,19 @@ static struct pg_tx *add(struct pg_tx *tx, const struct db_query *q)
 
 static struct pg_tx *prepare(struct metadb *db, struct arena *a, const struct db_query *q)
 {
-	return add(pg_tx_new(db, a, q->effect), q);
+	struct pg_tx *tx = pg_tx_new(db, a, q->effect);
+
+	if (q->idempotent)
+		pg_tx_allow_repeat(tx);
+	return add(tx, q);
 }
 
 /* Runs `q`, and `then` unless it is NULL, as one transaction. */
 static int await_both(struct metadb *db, struct arena *a, const struct db_query *q,
 		      const struct db_query *then, struct pg_tx **tx)
 {
-	assert(then == NULL || then->effect == PG_READ || q->effect == PG_WRITE);
+	assert(then == NULL || then->effect == PG_READ ||
+	       (q->effect == PG_WRITE && !q->idempotent));
 	*tx = prepare(db, a, q);
 	if (*tx != NULL && then != NULL)
 		*tx = add(*tx, then);

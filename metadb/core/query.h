@@ -47,6 +47,7 @@ struct db_param {
 
 struct db_query {
 	enum pg_effect effect;
+	bool idempotent;
 	size_t count;
 	const struct db_param *param; /* param[0] is the SQL text */
 };
@@ -58,6 +59,9 @@ struct db_query {
  */
 #define DB_READ(...)  DB_QUERY(PG_READ, "" __VA_ARGS__)
 #define DB_WRITE(...) DB_QUERY(PG_WRITE, "" __VA_ARGS__)
+/* A write that a request may repeat if an outage has left its outcome unknown. */
+#define DB_WRITE_IDEMPOTENT(...) \
+	DB_QUERY_EXPAND(PG_WRITE, true, DB_COUNT(__VA_ARGS__), "" __VA_ARGS__)
 
 /* Discards the result. Returns 0. */
 int await_db_exec(struct metadb *db, const struct db_query *q) MUST_CHECK;
@@ -176,8 +180,8 @@ static inline struct db_param db_of_param(struct db_param v) { return v; }
 #define DB_MAP_16(x, ...) DB_PARAM(x), DB_MAP_15(__VA_ARGS__)
 #define DB_17TH(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, ...) q
 #define DB_COUNT(...) DB_17TH(__VA_ARGS__, 16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0)
-#define DB_QUERY(effect, ...) DB_QUERY_EXPAND(effect, DB_COUNT(__VA_ARGS__), __VA_ARGS__)
+#define DB_QUERY(effect, ...) DB_QUERY_EXPAND(effect, false, DB_COUNT(__VA_ARGS__), __VA_ARGS__)
 #define DB_QUERY_EXPAND(...)  DB_QUERY_N(__VA_ARGS__)
-#define DB_QUERY_N(effect, n, ...) \
-	(&(const struct db_query){effect, n, (const struct db_param[]){DB_MAP_##n(__VA_ARGS__)}})
+#define DB_QUERY_N(effect, idempotent, n, ...) \
+	(&(const struct db_query){effect, idempotent, n, (const struct db_param[]){DB_MAP_##n(__VA_ARGS__)}})
 /* clang-format on */

@@ -145,6 +145,7 @@ static int64_t pause_ms(void *arg)
 
 static const struct poller_kind kind = {
 	.what = "the signing keys",
+	.server = POLL_EITHER,
 	.count = 2,
 	.bind = bind,
 	.take = take,
@@ -155,7 +156,7 @@ struct key_watch *key_watch_new(struct metadb *db)
 {
 	struct key_watch *w = xcalloc(1, sizeof(*w));
 
-	w->poller = poller_new(db->loop, db->pool, &kind, w);
+	w->poller = poller_new(db->loop, &db->router, &kind, w);
 	return w;
 }
 

@@ -6,7 +6,8 @@
 int await_object_open(struct metadb *db, struct arena *a, int64_t gen, const char **key)
 {
 	return await_db_text(
-		db, a, DB_WRITE("SELECT k FROM object_open($1) k WHERE k IS NOT NULL", gen),
+		db, a,
+		DB_WRITE_IDEMPOTENT("SELECT k FROM object_open($1) k WHERE k IS NOT NULL", gen),
 		key);
 }
 
@@ -14,8 +15,9 @@ int await_object_stored(struct metadb *db, int64_t id, const char *key, uint64_t
 			const char *etag)
 {
 	return await_db_bool(
-		db, DB_WRITE("SELECT object_stored($1, $2, $3), object_written($1, $4)", id,
-			     key, (int64_t)size, etag));
+		db,
+		DB_WRITE_IDEMPOTENT("SELECT object_stored($1, $2, $3), object_written($1, $4)",
+				    id, key, (int64_t)size, etag));
 }
 
 int await_object_multipart(struct metadb *db, struct arena *a, int64_t id,
@@ -30,17 +32,18 @@ int await_object_multipart(struct metadb *db, struct arena *a, int64_t id,
 int await_object_multipart_swap(struct metadb *db, struct arena *a, int64_t id, const char *old,
 				const char *replacement, const char **current)
 {
-	return await_db_text(
-		db, a,
-		DB_WRITE("SELECT object_multipart_swap($1, $2, $3)", id, old, replacement),
-		current);
+	return await_db_text(db, a,
+			     DB_WRITE_IDEMPOTENT("SELECT object_multipart_swap($1, $2, $3)", id,
+						 old, replacement),
+			     current);
 }
 
 int await_object_part_add(struct metadb *db, int64_t id, const char *upload_id,
 			  const struct object_part *part)
 {
-	int rc = await_db_bool(db, DB_WRITE("SELECT object_part_add($1, $2, $3, $4)", id,
-					    upload_id, (int32_t)part->number, part->etag));
+	int rc = await_db_bool(db, DB_WRITE_IDEMPOTENT("SELECT object_part_add($1, $2, $3, $4)",
+						       id, upload_id, (int32_t)part->number,
+						       part->etag));
 
 	return rc == 1 ? 0 : rc == 0 ? ERR_CONFLICT : rc;
 }

@@ -17,7 +17,7 @@
 struct batch_query {
 	struct batch *batch;
 	struct arena *arena;
-	struct pg_stmt stmt;
+	struct pg_stmt stmt[2]; /* the second reads a standby's lag */
 	struct pg_job *job;
 	const struct batch_single
 		*single; /* not NULL: it was sent in the form for one lookup */
@@ -27,7 +27,9 @@ struct batch_query {
 
 struct batch {
 	const struct batch_kind *kind;
+	struct pg_router *router; /* NULL in the standby's batch */
 	struct pg_pool *pool;
+	struct batch *standby; /* the same for the standby's pool, or NULL */
 	struct deferred start;
 	TAILQ_HEAD(, batch_item) waiting;
 	size_t waiting_count;
@@ -37,7 +39,8 @@ struct batch {
 
 static void on_start(void *arg);
 
-struct batch *batch_new(struct loop *l, struct pg_pool *p, const struct batch_kind *kind)
+static struct batch *batch_for_pool(struct loop *l, struct pg_pool *p,
+				    const struct batch_kind *kind)
 {
 	struct batch *b = xcalloc(1, sizeof(*b));
 
@@ -45,6 +48,16 @@ struct batch *batch_new(struct loop *l, struct pg_pool *p, const struct batch_ki
 	b->pool = p;
 	TAILQ_INIT(&b->waiting);
 	deferred_init(&b->start, l, on_start, b);
+	return b;
+}
+
+struct batch *batch_new(struct loop *l, struct pg_router *r, const struct batch_kind *kind)
+{
+	struct batch *b = batch_for_pool(l, r->primary, kind);
+
+	b->router = r;
+	if (r->standby != NULL)
+		b->standby = batch_for_pool(l, r->standby, kind);
 	return b;
 }
 
@@ -64,6 +77,7 @@ void batch_free(struct batch *b)
 	assert(TAILQ_EMPTY(&b->waiting));
 	deferred_cancel(&b->start);
 	query_free(b->in_flight);
+	batch_free(b->standby);
 	free(b);
 }
 
@@ -107,7 +121,14 @@ static void on_answer(struct pg_job *job)
 {
 	struct batch_query *f = job->arg;
 	struct batch *b = f->batch;
+	int64_t lag_ms = -1;
 
+	if (job->work.rc == 0 && job->work.count > 1) {
+		struct pg_rows rows = {.result = job->work.result[1]};
+
+		lag_ms = pg_int(&rows, 0, 0);
+		job->work.rc = rows.error;
+	}
 	if (job->work.rc == 0 && f->single != NULL)
 		take_single(f);
 	else if (job->work.rc == 0)
@@ -118,6 +139,8 @@ static void on_answer(struct pg_job *job)
 		if (item == NULL)
 			continue;
 		item->query = NULL;
+		item->outage = job->outage;
+		item->standby_lag_ms = lag_ms;
 		waiter_done(&item->waiter, job->work.rc == 0 ? item->rc : job->work.rc);
 	}
 	b->in_flight = NULL;
@@ -132,11 +155,11 @@ static void send_query(struct batch_query *f)
 
 	f->single = f->count == 1 ? kind->single : NULL;
 	if (f->single != NULL) {
-		pg_stmt_init(&f->stmt, f->arena, f->single->sql);
-		f->single->bind(&f->stmt, f->item[0]);
+		pg_stmt_init(f->stmt, f->arena, f->single->sql);
+		f->single->bind(f->stmt, f->item[0]);
 	} else {
-		pg_stmt_init(&f->stmt, f->arena, kind->sql);
-		kind->bind(&f->stmt, f->item, f->count);
+		pg_stmt_init(f->stmt, f->arena, kind->sql);
+		kind->bind(f->stmt, f->item, f->count);
 	}
 }
 
@@ -168,8 +191,10 @@ static void on_start(void *arg)
 	f->job = pg_job_new(b->pool);
 	f->job->done = on_answer;
 	f->job->arg = f;
-	f->job->work.stmt = &f->stmt;
+	f->job->work.stmt = f->stmt;
 	f->job->work.count = 1;
+	if (b->router == NULL)
+		pg_stmt_init(&f->stmt[f->job->work.count++], f->arena, PG_STANDBY_LAG_SQL);
 	f->job->work.effect = PG_READ;
 	pg_job_submit(f->job);
 }
@@ -179,8 +204,16 @@ uint64_t batch_queries_sent(const struct batch *b)
 	return b->queries_sent;
 }
 
-int await_batch(struct batch *b, struct batch_item *item)
+struct lookup {
+	struct batch *batch;
+	struct batch_item *item;
+};
+
+static int await_lookup(void *arg, struct pg_pool *pool, bool *outage)
 {
+	const struct lookup *l = arg;
+	struct batch *b = pool == l->batch->pool ? l->batch : l->batch->standby;
+	struct batch_item *item = l->item;
 	int rc;
 
 	item->rc = ERR_NOT_FOUND;
@@ -190,8 +223,10 @@ int await_batch(struct batch *b, struct batch_item *item)
 	b->waiting_count++;
 	deferred_queue(&b->start);
 	rc = task_wait(&item->waiter, b->kind->what, TASK_NO_TIMEOUT);
-	if (item->waiter.done)
+	if (item->waiter.done) {
+		*outage = item->outage;
 		return rc;
+	}
 	if (item->query != NULL) {
 		item->query->item[item->index] = NULL;
 	} else {
@@ -199,4 +234,14 @@ int await_batch(struct batch *b, struct batch_item *item)
 		b->waiting_count--;
 	}
 	return rc;
+}
+
+int await_batch(struct batch *b, struct batch_item *item)
+{
+	struct lookup l = {b, item};
+
+	item->outage = false;
+	if (b->kind->primary_only)
+		return await_lookup(&l, b->pool, &item->outage);
+	return await_pg_routed(b->router, PG_READ, true, await_lookup, &l);
 }

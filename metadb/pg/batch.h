@@ -14,8 +14,10 @@
 #include <sys/queue.h>
 
 #include "metadb/pg/bind.h"
-#include "metadb/pg/pool.h"
+#include "metadb/pg/router.h"
 #include "proto/async/task.h"
+
+#define PG_STANDBY_LAG_SQL "SELECT standby_lag_ms()"
 
 /* The first member of a lookup's own struct, which lives on the stack of the waiting task. */
 struct batch_item {
@@ -24,6 +26,8 @@ struct batch_item {
 	TAILQ_ENTRY(batch_item) link;
 	struct batch_query *query; /* in flight; NULL while the item waits */
 	size_t index;
+	bool outage;		/* as in struct pg_job */
+	int64_t standby_lag_ms; /* of the standby that has answered; -1 for the primary */
 };
 
 /*
@@ -47,11 +51,12 @@ struct batch_kind {
 	/* Reads one row into its item: 0, or an error for that item. */
 	int (*take)(struct batch_item *item, struct pg_rows *rows, int row);
 	const struct batch_single *single; /* NULL: a single lookup is sent as arrays, too */
+	bool primary_only; /* it neither uses the standby nor waits during an outage */
 };
 
 struct batch;
 
-struct batch *batch_new(struct loop *l, struct pg_pool *p, const struct batch_kind *kind);
+struct batch *batch_new(struct loop *l, struct pg_router *r, const struct batch_kind *kind);
 void batch_free(struct batch *b); /* no task may be waiting */
 
 /* Statements sent so far. */

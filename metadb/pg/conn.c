@@ -146,6 +146,7 @@ void pg_work_clear(struct pg_work *w)
 	}
 	w->rc = 0;
 	w->retry = false;
+	w->not_ready = false;
 }
 
 /* One line, without libpq's line ends. */
@@ -288,6 +289,7 @@ void pg_conn_open(struct pg_conn *c)
 {
 	struct pg_connect_options o = {.name = c->options->name,
 				       .known_addresses = c->options->known_addresses,
+				       .standby = c->options->standby,
 				       .timeout_ms = c->options->connect_timeout_ms};
 
 	assert(c->state == CLOSED);
@@ -394,9 +396,11 @@ static void statement_failed(struct pg_conn *c, PGresult *res)
 		c->fatal = true;
 	if (state != NULL && c->fatal)
 		note_fatal(c, res);
-	c->read_only = c->read_only || field_is(res, PG_DIAG_SQLSTATE, "25006");
+	if (!c->options->standby && field_is(res, PG_DIAG_SQLSTATE, "25006"))
+		c->read_only = true;
 	if (w->rc != 0)
 		return;
+	w->not_ready = c->read_only || field_is(res, PG_DIAG_SQLSTATE, "57000");
 	w->rc = pg_error_code(state, &w->retry);
 	if (state != NULL && !w->retry && !w->tentative && pg_error_unexpected(w->rc)) {
 		const char *text = PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY);

@@ -43,6 +43,7 @@ struct pg_work {
 	 * failure, or never reached the server, and may be sent again as a whole. */
 	int rc;
 	bool retry;
+	bool not_ready; /* the server is not the primary, or no keeper has verified it yet */
 };
 
 struct pg_conn_handler {
@@ -59,6 +60,8 @@ struct pg_conn_options {
 	const char *name;     /* application_name */
 	bool pooled;	      /* a pooler is in use: no startup options, no named statements */
 	bool known_addresses; /* metadb/pg/connect.h */
+	bool standby;	      /* the URL is database.standby_url */
+	bool has_alternative; /* jobs do not wait for a server that is unreachable */
 	int64_t connect_timeout_ms;
 	int64_t statement_timeout_ms; /* the server times out before we do */
 };

@@ -146,7 +146,9 @@ static PGconn *start(struct pg_connect *c, const struct pg_address *a)
 	add(key, value, &n, "keepalives_idle", "30");
 	add(key, value, &n, "keepalives_interval", "10");
 	add(key, value, &n, "keepalives_count", "3");
-	if (c->count > 1 || pg_servers_several(c->servers))
+	if (c->options.standby && pg_servers_several(c->servers))
+		add(key, value, &n, "target_session_attrs", "standby");
+	else if (!c->options.standby && (c->count > 1 || pg_servers_several(c->servers)))
 		add(key, value, &n, "target_session_attrs", "read-write");
 	n += pg_servers_options(c->servers, key + n, value + n, PG_PARAMS_OF_URL);
 	snprintf(name, sizeof(name), "%s " PACKHOUSE_VERSION, c->options.name);
@@ -179,7 +181,9 @@ static void try_next(struct pg_connect *c)
 		close_attempt(c);
 	}
 	if (c->count == 0)
-		append_error(c, "cannot resolve the host in database.url");
+		append_error(c, c->options.standby
+					? "cannot resolve the host in database.standby_url"
+					: "cannot resolve the host in database.url");
 	c->done(c->arg, NULL, c->why);
 }
 

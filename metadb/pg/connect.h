@@ -14,6 +14,7 @@ struct pg_connect_options {
 	const char *settings; /* "-c name=value …", or NULL */
 	int64_t timeout_ms;   /* per address; connect_timeout in the URL overrides it */
 	bool known_addresses; /* skip DNS if addresses are already known */
+	bool standby;	      /* of several servers, accept only one that is in recovery */
 };
 
 struct pg_connect;

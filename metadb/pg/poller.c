@@ -23,14 +23,30 @@ struct poller {
 	struct loop *loop;
 	const struct poller_kind *kind;
 	void *arg;
+	struct pg_router *router;
 	struct pg_job *job;
 	struct timer timer;
 	struct arena *arena; /* of the running read, else NULL */
 	struct pg_stmt stmt[PG_STATEMENTS_MAX];
 	int64_t began_ms;
 	bool requested; /* read again at once */
+	bool failed;
+	bool knows_primary; /* it has read from the primary */
 	TAILQ_HEAD(, poll_waiter) waiting;
 };
+
+static void on_answer(struct pg_job *job);
+
+static struct pg_pool *choose_pool(const struct poller *p)
+{
+	const struct pg_router *r = p->router;
+
+	if (p->kind->server == POLL_STANDBY)
+		return r->standby;
+	return p->kind->server == POLL_EITHER && (r->prefer_standby || !p->knows_primary)
+		       ? pg_router_reader(r)
+		       : r->primary;
+}
 
 static void start_read(void *arg)
 {
@@ -45,7 +61,10 @@ static void start_read(void *arg)
 		w->next = false;
 	}
 	p->kind->bind(p->arg, p->arena, p->stmt);
-	pg_work_clear(&p->job->work);
+	pg_job_end(p->job);
+	p->job = pg_job_new(choose_pool(p));
+	p->job->done = on_answer;
+	p->job->arg = p;
 	p->job->work.stmt = p->stmt;
 	p->job->work.count = p->kind->count;
 	p->job->work.effect = PG_READ;
@@ -92,25 +111,25 @@ static void on_answer(struct pg_job *job)
 		for (unsigned i = 0; rc == 0 && i < p->kind->count; i++)
 			rc = rows[i].error;
 	}
+	p->failed = rc < 0;
+	p->knows_primary |= rc == 0 && job->pool == p->router->primary;
 	arena_free(p->arena);
 	p->arena = NULL;
 	wake_waiters(p, rc);
 	schedule(p);
 }
 
-struct poller *poller_new(struct loop *l, struct pg_pool *pool, const struct poller_kind *kind,
+struct poller *poller_new(struct loop *l, struct pg_router *r, const struct poller_kind *kind,
 			  void *arg)
 {
 	struct poller *p = xcalloc(1, sizeof(*p));
 
 	p->loop = l;
+	p->router = r;
 	p->kind = kind;
 	p->arg = arg;
 	TAILQ_INIT(&p->waiting);
 	timer_init(&p->timer, l, start_read, p);
-	p->job = pg_job_new(pool);
-	p->job->done = on_answer;
-	p->job->arg = p;
 	timer_start(&p->timer, 1);
 	return p;
 }
@@ -133,6 +152,11 @@ void poller_now(struct poller *p)
 	p->requested = true;
 	if (p->arena == NULL)
 		schedule(p);
+}
+
+bool poller_failed(const struct poller *p)
+{
+	return p->failed;
 }
 
 int await_poller(struct poller *p)

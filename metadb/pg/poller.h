@@ -5,9 +5,17 @@
 #pragma once
 
 #include "metadb/pg/bind.h"
-#include "metadb/pg/pool.h"
+#include "metadb/pg/router.h"
 
 struct poller;
+
+enum poll_server {
+	POLL_PRIMARY,
+	/* The server that serves pulls. Unless the standby is preferred, a poller that has once
+	 * read from the primary keeps that result, which is newer. */
+	POLL_EITHER,
+	POLL_STANDBY,
+};
 
 struct poller_kind {
 	const char *what; /* shown while waiting */
@@ -18,14 +26,17 @@ struct poller_kind {
 	int (*take)(void *arg, struct pg_rows *rows);
 	/* Milliseconds until the next read; called after each one, also a failed one. */
 	int64_t (*pause)(void *arg);
+	enum poll_server server;
 };
 
 /* The first read starts at once. */
-struct poller *poller_new(struct loop *l, struct pg_pool *p, const struct poller_kind *kind,
+struct poller *poller_new(struct loop *l, struct pg_router *r, const struct poller_kind *kind,
 			  void *arg);
 /* No task may be waiting. take() is not called any more. */
 void poller_free(struct poller *p);
 /* Reads now, but at least 100 ms after the last read; cheap to call often. */
 void poller_now(struct poller *p);
+/* True if the last read has failed. */
+bool poller_failed(const struct poller *p);
 /* Waits for a read that begins after this call: its result, or -ECANCELED. */
 int await_poller(struct poller *p) MUST_CHECK;

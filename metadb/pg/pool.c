@@ -62,9 +62,12 @@ struct pg_pool {
 	int64_t next_attempt_ms;
 	int64_t ticks;	    /* so far */
 	int64_t down_since; /* the tick at which the last connection was lost */
+	int64_t down_ms;    /* the same on the clock */
+	int64_t answered_ms;
 	int64_t backoff_ms;
 	uint64_t reconnects;
 	bool tried; /* the first attempt to connect has ended */
+	bool unreachable;
 	bool was_up;
 	bool logged_down; /* the outage was logged; once is enough */
 	bool closing;
@@ -94,6 +97,21 @@ bool pg_pool_up(const struct pg_pool *p, FILE *why)
 	return false;
 }
 
+bool pg_pool_unreachable(const struct pg_pool *p)
+{
+	return p->unreachable;
+}
+
+int64_t pg_pool_down_ms(const struct pg_pool *p)
+{
+	return slots_up(p) > 0 ? 0 : clock_now_ms() - p->down_ms;
+}
+
+const char *pg_pool_error(const struct pg_pool *p)
+{
+	return p->why;
+}
+
 uint64_t pg_pool_reconnects(const struct pg_pool *p)
 {
 	return p->reconnects;
@@ -110,14 +128,25 @@ static void job_free(struct pg_job *job)
 	free(job);
 }
 
+/* Has the server stopped responding? Behind a pooler, only the other jobs can tell. */
+static bool is_silent(const struct pg_pool *p, const struct pg_job *job)
+{
+	return p->watchdog != NULL ? pg_watchdog_suspects(p->watchdog)
+				   : p->answered_ms <= job->queued_us / 1000;
+}
+
 static void finish(struct pg_job *job, int rc)
 {
+	struct pg_pool *p = job->pool;
+
 	job->state = PG_JOB_IDLE;
 	job->work.rc = rc;
+	job->outage = (rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) && !p->closing &&
+		      (job->outage || slots_up(p) == 0 || is_silent(p, job));
 	metric_observe_us(M_DATABASE_SECONDS, clock_now_us() - job->queued_us);
 	/* A caller that exhausts its own share is no failure of the database. */
 	if ((rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) &&
-	    (!job->throttled || slots_up(job->pool) == 0))
+	    (!job->throttled || slots_up(p) == 0))
 		metric_inc(M_DATABASE_FAILED);
 	if (job->slot != NULL && (!job->hold || !job->slot->up)) {
 		job->slot->job = NULL;
@@ -149,8 +178,10 @@ static void set_up(struct pg_slot *slot, bool up)
 	 * work. */
 	if (slot->up != up)
 		slot->pool->reconnects++;
-	if (slot->up && !up && slots_up(slot->pool) == 1)
+	if (slot->up && !up && slots_up(slot->pool) == 1) {
 		slot->pool->down_since = slot->pool->ticks;
+		slot->pool->down_ms = clock_now_ms();
+	}
 	slot->up = up;
 }
 
@@ -177,16 +208,22 @@ static void on_done(void *arg, struct pg_work *w)
 	struct pg_slot *slot = arg;
 	struct pg_pool *p = slot->pool;
 	struct pg_job *job = slot->job;
+	bool closed = pg_conn_closed(slot->conn);
 
 	assert(job != NULL && job->state == PG_JOB_RUNS);
 	slot->used_ms = clock_now_ms();
 	if (p->watchdog != NULL)
-		pg_watchdog_end(p->watchdog);
-	if (pg_conn_closed(slot->conn))
+		pg_watchdog_end(p->watchdog, !closed);
+	if (closed)
 		set_up(slot, false);
+	else
+		p->answered_ms = slot->used_ms;
+	for (unsigned i = 0; i < slot->group.count; i++)
+		slot->group.member[i]->outage =
+			w->not_ready || (closed && slot->used_ms < w->deadline_ms);
 	if (w == &job->work) {
 		/* Sent at once it would lock the same rows before the other gets them. */
-		conclude(p, job, pg_conn_closed(slot->conn) ? 0 : p->ticks + YIELD_TICKS);
+		conclude(p, job, closed ? 0 : p->ticks + YIELD_TICKS);
 	} else {
 		pg_group_distribute(&slot->group);
 		/* Last to first, so that retried members keep their order in the queue. */
@@ -206,6 +243,12 @@ static void back_off(struct pg_pool *p, bool was_up)
 		p->backoff_ms = BACKOFF_MAX_MS;
 }
 
+static void count_connections(const struct pg_pool *p)
+{
+	if (!p->options.standby)
+		metric_set(M_DATABASE_UP, slots_up(p));
+}
+
 static void on_state(void *arg, bool up, const char *why)
 {
 	struct pg_slot *slot = arg;
@@ -214,19 +257,23 @@ static void on_state(void *arg, bool up, const char *why)
 
 	if (slot->retired) {
 		slot->retired = slot->established = slot->up = false;
-		metric_set(M_DATABASE_UP, slots_up(p));
+		count_connections(p);
 		return;
 	}
 	p->tried = true;
 	slot->established = up;
 	set_up(slot, up);
+	if (up || !was_up)
+		p->unreachable = slots_up(p) == 0;
 	if (up) {
 		slot->used_ms = clock_now_ms();
 		if (!timer_running(&p->idle))
 			timer_start(&p->idle, PG_IDLE_MS);
 		p->backoff_ms = BACKOFF_MIN_MS;
 		if (!p->was_up)
-			log_info("connected to PostgreSQL", NULL);
+			log_info(p->options.standby ? "connected to the standby"
+						    : "connected to PostgreSQL",
+				 NULL);
 		p->was_up = true;
 		p->logged_down = false;
 	} else {
@@ -239,7 +286,9 @@ static void on_state(void *arg, bool up, const char *why)
 			slot->job = NULL;
 		}
 		if (!p->closing && (p->was_up || !p->logged_down))
-			log_warn("PostgreSQL connection lost", "left=%d why=%s", slots_up(p),
+			log_warn(p->options.standby ? "standby connection lost"
+						    : "PostgreSQL connection lost",
+				 "left=%d why=%s", slots_up(p),
 				 log_quote(quoted, sizeof(quoted), why, strlen(why)));
 		p->logged_down = true;
 		p->was_up = p->was_up && slots_up(p) > 0;
@@ -247,7 +296,7 @@ static void on_state(void *arg, bool up, const char *why)
 			p->shut_down = pg_conn_shut_down(slot->conn);
 		back_off(p, was_up);
 	}
-	metric_set(M_DATABASE_UP, slots_up(p));
+	count_connections(p);
 	deferred_queue(&p->look);
 }
 
@@ -340,6 +389,8 @@ static int64_t queue_limit_ticks(const struct pg_pool *p)
 
 	if (slots_up(p) > 0 || !p->tried)
 		return INT64_MAX;
+	if (p->unreachable && p->options.has_alternative)
+		return 0;
 	return p->ticks - p->down_since >= limit ? DOWN_TICKS : limit;
 }
 
@@ -551,6 +602,7 @@ static void on_silent(void *arg)
 	for (int i = 0; i < p->count; i++)
 		if (p->slot[i].up)
 			pg_conn_abort(p->slot[i].conn, "the server stopped responding");
+	p->unreachable = true;
 }
 
 struct pg_pool *pg_pool_new(struct loop *l, const struct pg_conn_options *o, int connections,
@@ -563,6 +615,7 @@ struct pg_pool *pg_pool_new(struct loop *l, const struct pg_conn_options *o, int
 	p->options = *o;
 	p->timeout_ms = timeout_ms;
 	p->backoff_ms = BACKOFF_MIN_MS;
+	p->down_ms = clock_now_ms();
 	p->count = connections;
 	TAILQ_INIT(&p->queue);
 	timer_init(&p->tick, l, on_tick, p);
@@ -623,7 +676,7 @@ void pg_job_submit(struct pg_job *job)
 	job->work.deadline_ms = clock_now_ms() + p->timeout_ms;
 	job->work.label = job->work.stmt[0].sql;
 	job->tries = 0;
-	job->throttled = false;
+	job->throttled = job->outage = false;
 	job->state = PG_JOB_QUEUED;
 	if (job->slot != NULL) {
 		run(job->slot, job);

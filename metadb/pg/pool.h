@@ -42,6 +42,9 @@ struct pg_job {
 	 * longer `reconnects`. */
 	bool same_server_only;
 	uint64_t reconnects;
+	/* Set with a failure: the server was down, unresponsive or not the primary. A server
+	 * that is merely busy is no outage. */
+	bool outage;
 	/* private to pg_pool.c */
 	struct pg_pool *pool;
 	struct pg_slot *slot;
@@ -73,6 +76,12 @@ void pg_job_submit(struct pg_job *job);
 void pg_job_end(struct pg_job *job);
 
 bool pg_pool_up(const struct pg_pool *p, FILE *why);
+/* True if there is no connection, and the server has refused or ignored an attempt since. */
+bool pg_pool_unreachable(const struct pg_pool *p);
+/* How long there has been no connection; 0 while there is one. */
+int64_t pg_pool_down_ms(const struct pg_pool *p);
+/* Why the last connection or attempt has ended. */
+const char *pg_pool_error(const struct pg_pool *p);
 /* Closes connections that were idle for so long, but for one. The pool does this by itself. */
 void pg_pool_close_idle(struct pg_pool *p, int64_t idle_ms);
 

@@ -31,7 +31,7 @@ static int elements(const char *list)
 }
 
 /* Of several servers each has its own address and port, or all have the same port. */
-static void check_lists(const PQconninfoOption *parts)
+static void check_lists(const char *key, const PQconninfoOption *parts)
 {
 	const char *host = part(parts, "host");
 	const char *address = part(parts, "hostaddr");
@@ -39,44 +39,47 @@ static void check_lists(const PQconninfoOption *parts)
 	int servers = elements(host != NULL ? host : address != NULL ? address : "");
 
 	if (servers > PG_SERVERS_MAX)
-		settings_wrong("database.url", "lists %d servers, but at most %d are supported",
-			       servers, PG_SERVERS_MAX);
+		settings_wrong(key, "lists %d servers, but at most %d are supported", servers,
+			       PG_SERVERS_MAX);
 	if (address != NULL && elements(address) != servers)
-		settings_wrong("database.url",
+		settings_wrong(key,
 			       "has %d hosts but %d hostaddr values; specify one for each host",
 			       servers, elements(address));
 	if (port != NULL && elements(port) != 1 && elements(port) != servers)
-		settings_wrong("database.url",
+		settings_wrong(key,
 			       "has %d hosts but %d ports; specify a single port, or one for "
 			       "each host",
 			       servers, elements(port));
 }
 
-void metadb_check_url(void)
+static void check_url(const char *key, const char *url)
 {
-	const char *url = settings()->database_url;
 	char *why = NULL;
-	PQconninfoOption *parts;
+	PQconninfoOption *parts = PQconninfoParse(url, &why);
 
-	if (*url == '\0') {
-		settings_wrong("database.url", "must be set, for example to " EXAMPLE);
-		return;
-	}
-	parts = PQconninfoParse(url, &why);
 	if (parts == NULL && why != NULL &&
 	    (strstr(why, "connection option") != NULL ||
 	     strstr(why, "query parameter") != NULL))
-		settings_wrong("database.url", "%.*s", (int)strcspn(why, "\n"), why);
+		settings_wrong(key, "%.*s", (int)strcspn(why, "\n"), why);
 	else if (parts == NULL)
-		settings_wrong("database.url",
-			       "is not a valid connection URL; expected " EXAMPLE);
+		settings_wrong(key, "is not a valid connection URL; expected " EXAMPLE);
 	for (const PQconninfoOption *o = parts; o != NULL && o->keyword != NULL; o++)
 		if (strcmp(o->keyword, "dbname") == 0 && o->val != NULL &&
 		    strstr(o->val, " #") != NULL)
 			settings_wrong(
-				"database.url",
+				key,
 				"is followed by a comment; move the comment to its own line");
-	check_lists(parts);
+	check_lists(key, parts);
 	PQfreemem(why);
 	PQconninfoFree(parts);
+}
+
+void metadb_check_url(void)
+{
+	if (settings()->database_url[0] == '\0')
+		settings_wrong("database.url", "must be set, for example to " EXAMPLE);
+	else
+		check_url("database.url", settings()->database_url);
+	if (settings()->database_standby_url[0] != '\0')
+		check_url("database.standby_url", settings()->database_standby_url);
 }

@@ -97,7 +97,7 @@ static void on_timer(void *arg)
 static void on_timeout(void *arg)
 {
 	struct pg_watchdog *s = arg;
-	bool silent = s->jobs_running > 0 && s->silent;
+	bool silent = s->silent;
 
 	s->probing = false;
 	if (silent)
@@ -109,18 +109,24 @@ static void on_timeout(void *arg)
 
 void pg_watchdog_begin(struct pg_watchdog *s)
 {
-	if (s->jobs_running++ > 0)
+	if (s->jobs_running++ > 0 || s->probing)
 		return;
 	note_answer(s);
-	if (!s->probing && !timer_running(&s->timer))
+	if (!timer_running(&s->timer))
 		timer_start(&s->timer, QUIET_MS);
 }
 
-void pg_watchdog_end(struct pg_watchdog *s)
+void pg_watchdog_end(struct pg_watchdog *s, bool answered)
 {
 	assert(s->jobs_running > 0);
 	s->jobs_running--;
-	note_answer(s);
+	if (answered)
+		note_answer(s);
+}
+
+bool pg_watchdog_suspects(const struct pg_watchdog *s)
+{
+	return s->silent;
 }
 
 struct pg_watchdog *pg_watchdog_new(struct loop *l, const struct pg_conn_options *o,

@@ -19,6 +19,8 @@ struct pg_watchdog *pg_watchdog_new(struct loop *l, const struct pg_conn_options
 				    void *arg);
 void pg_watchdog_free(struct pg_watchdog *s);
 
-/* A job was sent; it is over, by an answer or otherwise. */
+/* A job was sent; it is over, by an answer or because its connection was closed. */
 void pg_watchdog_begin(struct pg_watchdog *s);
-void pg_watchdog_end(struct pg_watchdog *s);
+void pg_watchdog_end(struct pg_watchdog *s, bool answered);
+/* True while the probe is outstanding and nothing else has been answered. */
+bool pg_watchdog_suspects(const struct pg_watchdog *s);

@@ -75,15 +75,15 @@ static void on_change(void *arg)
 struct problem_reporter *problem_reporter_new(struct metadb *db, const char *id,
 					      const char *name)
 {
-	static const struct poller_kind kind = {"the report of problems", 1, bind_report,
-						read_result, pause_ms};
+	static const struct poller_kind kind = {
+		"the report of problems", 1, bind_report, read_result, pause_ms, POLL_PRIMARY};
 	struct problem_reporter *r = xcalloc(1, sizeof(*r));
 	char host[HOST_NAME_MAX + 1] = "";
 
 	(void)gethostname(host, HOST_NAME_MAX);
 	snprintf(r->id, sizeof(r->id), "%s %s", host, id);
 	r->name = name;
-	r->poller = poller_new(db->loop, db->pool, &kind, r);
+	r->poller = poller_new(db->loop, &db->router, &kind, r);
 	problems_watch(on_change, r);
 	return r;
 }

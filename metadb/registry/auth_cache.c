@@ -254,6 +254,7 @@ const struct batch_kind auth_unchanged_kind = {
 	.bind = bind_unchanged,
 	.take = take_unchanged,
 	.single = &one_unchanged,
+	.primary_only = true,
 };
 
 int await_auth_unchanged(struct metadb *db, const struct auth_snapshot *snapshot)
@@ -262,7 +263,7 @@ int await_auth_unchanged(struct metadb *db, const struct auth_snapshot *snapshot
 	int rc = await_batch(db->auth_unchanged, &l.item);
 
 	/* Another server may have answered. */
-	if (rc == ERR_NOT_FOUND ||
+	if (rc == ERR_NOT_FOUND || l.item.outage ||
 	    (rc == 0 && snapshot->reconnects != pg_pool_reconnects(db->pool)))
 		return ERR_STALE_RIGHTS;
 	return rc;
@@ -285,7 +286,8 @@ void auth_cache_add_blob(struct metadb *db, struct arena *a,
 	unsigned char key[CACHE_KEY_MAX];
 
 	/* Else another server may have said that the package has it. */
-	if (snapshot->reconnects == pg_pool_reconnects(db->pool))
+	if (snapshot->reconnects == pg_pool_reconnects(db->pool) &&
+	    !task_caller()->used_standby)
 		cache_add(db->package_blobs, a, key, blob_key(snapshot, d, key), 0);
 }
 

@@ -21,6 +21,7 @@ int await_blob_protect(struct metadb *db, int64_t package_id, const struct diges
 	pg_bind_int8(s, package_id);
 	pg_bind_digest(s, d);
 	pg_bind_int8(s, db->protection_ms);
+	pg_tx_allow_repeat(tx);
 	rc = await_pg_tx(tx);
 	if (rc == 0) {
 		struct pg_rows *r = pg_tx_rows(tx, 0);

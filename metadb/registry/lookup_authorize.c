@@ -173,6 +173,24 @@ const struct batch_kind lookup_authorize_kind = {
 	.single = &single,
 };
 
+/*
+ * Roles may have been revoked since the standby's data was current, so none counts. Private and
+ * missing packages get the same result.
+ */
+static int restrict_to_public(struct authorization *a)
+{
+	struct permissions *p = &a->permissions;
+
+	p->role = ROLE_NONE;
+	p->may_create = a->caller.site_admin = false;
+	if (p->visibility == VISIBILITY_PUBLIC)
+		return 0;
+	p->visibility = VISIBILITY_PRIVATE;
+	return a->cache.remote_id != 0 && a->cache.default_visibility == VISIBILITY_PUBLIC
+		       ? 0
+		       : ERR_STANDBY_LAG;
+}
+
 int await_authorize(struct metadb *db, const struct credential *c, const char *namespace,
 		    const char *name, const char *upload, struct authorization *out)
 {
@@ -184,9 +202,14 @@ int await_authorize(struct metadb *db, const struct credential *c, const char *n
 		.upload = upload != NULL && upload_id_valid(upload) ? upload : NULL,
 		.out = out,
 	};
+	int rc;
 
 	memset(out, 0, sizeof(*out));
 	/* Read before asking: the connection may be lost in the turn that brings the answer. */
 	out->read.reconnects = pg_pool_reconnects(db->pool);
-	return await_batch(db->authorize, &l.item);
+	rc = await_batch(db->authorize, &l.item);
+	if (rc < 0)
+		return rc;
+	caller_limit(db, &l.item, &out->caller);
+	return out->caller.stale ? restrict_to_public(out) : 0;
 }

@@ -51,6 +51,15 @@ void caller_from_row(struct metadb *db, struct pg_rows *r, int row, struct calle
 	out->limited = pg_bool(r, row, 12);
 }
 
+void caller_limit(const struct metadb *db, const struct batch_item *lookup, struct caller *c)
+{
+	if (lookup->standby_lag_ms < 0)
+		return;
+	if (c->mode == MODE_NORMAL)
+		c->mode = MODE_READ_ONLY;
+	c->stale = lookup->standby_lag_ms > db->standby_max_lag_ms;
+}
+
 static void bind(struct pg_stmt *s, struct batch_item *const *item, size_t count)
 {
 	struct pg_array v[3];
@@ -84,10 +93,14 @@ const struct batch_kind lookup_caller_kind = {
 int await_caller(struct metadb *db, const struct credential *c, struct caller *out)
 {
 	struct caller_lookup l = {.db = db, .credential = c, .out = out};
+	int rc;
 
 	memset(out, 0, sizeof(*out));
 	out->mode = mode_seen(db);
 	if (c->form == CREDENTIAL_NONE)
 		return 0;
-	return await_batch(db->caller, &l.item);
+	rc = await_batch(db->caller, &l.item);
+	if (rc == 0)
+		caller_limit(db, &l.item, out);
+	return rc;
 }

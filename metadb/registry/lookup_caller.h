@@ -1,7 +1,7 @@
 /* The columns that identify the caller, with which several lookups begin. */
 #pragma once
 
-#include "metadb/pg/bind.h"
+#include "metadb/pg/batch.h"
 #include "metadb/registry/lookups.h"
 
 #define CALLER_COLUMNS                                                                    \
@@ -14,3 +14,5 @@ void credential_bind(struct pg_array v[3], const struct credential *c);
 /* Reads the first columns of a row, for a caller with a credential, and records that the token
  * was used. */
 void caller_from_row(struct metadb *db, struct pg_rows *r, int row, struct caller *out);
+/* Applies the limits of a standby to the caller, if one has answered the lookup. */
+void caller_limit(const struct metadb *db, const struct batch_item *lookup, struct caller *c);

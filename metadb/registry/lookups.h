@@ -57,7 +57,8 @@ struct caller {
 	int64_t expires_at; /* of the token, 0: never */
 	/* The registry's mode, also for anonymous callers: as of this lookup, or as last seen
 	 * when there was nothing to look up. */
-	enum registry_mode mode;
+	enum registry_mode mode; /* at least MODE_READ_ONLY if the standby has answered */
+	bool stale; /* that standby exceeds database.standby_max_lag: serve only public data */
 };
 
 /* Who is this? For routes without a package. */

@@ -307,6 +307,8 @@ int await_manifest_put(struct metadb *db, struct arena *a, const struct actor *w
 		put_whole(tx, who, m, &blobs, &children, &images);
 	if (children.count == 0 && m->remote_id == 0)
 		pg_tx_allow_group(tx, PG_GROUP_MANIFESTS);
+	if (m->precondition == NULL) /* the first attempt could have made it false */
+		pg_tx_allow_repeat(tx);
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;

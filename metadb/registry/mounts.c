@@ -14,6 +14,7 @@ int await_blob_mount(struct metadb *db, const struct actor *who,
 			      "$10, $11, $12 * interval '1 millisecond')");
 	int rc;
 
+	pg_tx_allow_repeat(tx);
 	pg_bind_actor(s, who);
 	pg_bind_int8(s, target->namespace_id);
 	pg_bind_text(s, target->name);

@@ -82,12 +82,16 @@ static int check_unchanged(struct pg_tx *tx, const struct auth_snapshot *snapsho
 	return snapshot != NULL && pg_null(pg_tx_rows(tx, 0), 0, 0) ? ERR_STALE_RIGHTS : 0;
 }
 
-/* A start, append or commit, which may share its transaction with concurrent ones. */
+/*
+ * A start, append or commit, which may share its transaction with concurrent ones. Each can be
+ * repeated: a surplus session expires, and the version guards the others.
+ */
 static struct pg_tx *step_tx_new(struct metadb *db, struct arena *a)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 
 	pg_tx_allow_group(tx, PG_GROUP_UPLOADS);
+	pg_tx_allow_repeat(tx);
 	return tx;
 }
 
@@ -314,6 +318,19 @@ static void appended(struct upload *u, const struct upload_chunk *chunk, size_t 
 	u->state_len = state_len;
 }
 
+/* Was an append to `u` committed although its response was lost? The hash state identifies the
+ * bytes. */
+static bool await_was_appended(struct metadb *db, const struct upload *u, size_t count,
+			       const void *state, size_t state_len)
+{
+	struct upload now;
+
+	return await_upload_load(db, u->id, u->package_id, u->account_id, &now) == 0 &&
+	       now.version == u->version + 1 && now.chunks == u->chunks + count &&
+	       now.state_len == state_len && state_len > 0 &&
+	       memcmp(now.state, state, state_len) == 0;
+}
+
 int await_upload_append(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
 			size_t count, const void *state, size_t state_len,
 			const struct auth_snapshot *snapshot)
@@ -346,6 +363,9 @@ int await_upload_append(struct metadb *db, struct upload *u, const struct upload
 		rc = check_unchanged(tx, snapshot);
 	if (rc == 0 && !pg_bool(pg_tx_rows(tx, 0), 0, 0))
 		rc = ERR_CONFLICT;
+	if ((rc == ERR_CONFLICT || rc == ERR_STALE_RIGHTS) && pg_tx_repeated(tx) &&
+	    await_was_appended(db, u, count, state, state_len))
+		rc = 0;
 	if (rc == 0) {
 		appended(u, chunk, count, state, state_len);
 		upload_cache_put(db, a, &cached, u);

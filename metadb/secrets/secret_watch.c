@@ -89,7 +89,7 @@ struct secret_watch *secret_watch_new(struct metadb *db, bool keeper)
 		fatal("cannot generate a random number");
 	w->instance |= 1; /* 0 is reserved */
 	w->keeper = keeper;
-	w->poller = poller_new(db->loop, db->pool, &kind, w);
+	w->poller = poller_new(db->loop, &db->router, &kind, w);
 	return w;
 }
 

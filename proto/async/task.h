@@ -56,6 +56,10 @@ struct task *task_self(void);
 struct task_caller {
 	uint64_t id;   /* identifies an account or a client address; 0: the process itself */
 	bool hot_path; /* a step of a push or pull, whose statements are short */
+	/* For metadb/pg/router.h: */
+	bool waits_for_database; /* a request, which waits during a short outage */
+	bool may_use_standby;	 /* it changes nothing */
+	bool used_standby;	 /* it has read from the standby, so it must not write */
 };
 /* Returns the running task's caller, which the task may change. It is initially zero. */
 struct task_caller *task_caller(void);

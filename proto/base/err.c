@@ -31,6 +31,7 @@ static const struct {
 	{ERR_PRECONDITION, "precondition failed"},
 	{ERR_FIXED_TAG, "tag is immutable"},
 	{ERR_UPSTREAM, "the upstream registry failed"},
+	{ERR_STANDBY_LAG, "the standby exceeds database.standby_max_lag"},
 };
 
 const char *err_text(int code)

@@ -55,6 +55,8 @@ enum err {
 	ERR_FIXED_TAG = -1018,
 	/* A request to another registry failed. Its response has the reason. */
 	ERR_UPSTREAM = -1019,
+	/* Only a standby is available, and it exceeds database.standby_max_lag. */
+	ERR_STANDBY_LAG = -1020,
 };
 
 /* A short English text for any code above or -errno; a static or thread-local string. */

@@ -23,7 +23,8 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # A test's machine may stand still for some seconds, and its disk for longer: that is no outage.
 # Tests whose subject is one of these timeouts set a short one. None selects the default.
 SETTINGS = {"storage.segment_size": "1M", "database.timeout": "1m", "gateway.storage_timeout": "2m",
-            "database.connect_timeout": "1m", "database.stall_timeout": "2m", "cluster.peer_timeout": "1m"}
+            "database.connect_timeout": "1m", "database.stall_timeout": "2m", "cluster.peer_timeout": "1m",
+            "database.outage_wait": "1s"}
 # For soaks: all data crosses encrypted connections and a small chunk cache.
 DEPLOYED = os.environ.get("PACKHOUSE_TEST_DEPLOYED") and {"storage.local_reads": "off", "gateway.cache_size": "128M"}
 

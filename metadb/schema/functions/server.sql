@@ -39,6 +39,14 @@ EXCEPTION WHEN feature_not_supported OR object_not_in_prerequisite_state OR insu
 	RETURN 0;
 END $$;
 
+-- The age of this server's data. Keepers write a heartbeat every few seconds, so an idle registry shows no lag. The
+-- heartbeat also dates a standby that has replayed no commit since its start, and a former primary.
+CREATE OR REPLACE FUNCTION standby_lag_ms() RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT greatest(0, date_part('epoch', now() - greatest(pg_last_xact_replay_timestamp(),
+		(SELECT max(beat_at) FROM keeper), silence_at)) * 1000) FROM cluster);
+END $$;
+
 -- Raises an error unless this server is adopted. After a failover, the error asks for an operator only once a keeper
 -- has found that it cannot adopt the server automatically; until then clients are told to try again.
 CREATE OR REPLACE FUNCTION deletion_check() RETURNS void LANGUAGE plpgsql AS $$

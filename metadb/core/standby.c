@@ -1,0 +1,101 @@
+/*
+ * Polls the standby's lag and identity. The result is only reported: each lookup on the standby
+ * reads the lag itself, because another connection may lead to another server.
+ */
+#include "metadb/core/standby.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "metadb/core/metadb_private.h"
+#include "metadb/pg/poller.h"
+
+#define PAUSE_MS 2000
+
+struct standby_watch {
+	struct metadb *db;
+	struct poller *poller;
+	int64_t lag_ms; /* -1: not read yet */
+	int64_t read_ms;
+	bool migrated;
+};
+
+static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
+{
+	const struct standby_watch *w = arg;
+
+	pg_stmt_init(&stmt[0], a, "SELECT uuid::text, (" SCHEMA_VERSION_SQL ") FROM cluster");
+	/* An older schema lacks the function. */
+	pg_stmt_init(&stmt[1], a, w->migrated ? PG_STANDBY_LAG_SQL : "SELECT -1::bigint");
+}
+
+static int take(void *arg, struct pg_rows *rows)
+{
+	struct standby_watch *w = arg;
+	struct metadb *db = w->db;
+	bool was_migrated = w->migrated;
+
+	db->router.standby_rejected = db->cluster_uuid[0] != '\0' &&
+				      strcmp(db->cluster_uuid, pg_text(&rows[0], 0, 0)) != 0;
+	w->migrated = pg_int(&rows[0], 0, 1) >= db->schema_needed;
+	w->lag_ms = pg_int(&rows[1], 0, 0);
+	w->read_ms = clock_now_ms();
+	if (w->migrated && !was_migrated)
+		poller_now(w->poller);
+	return 0;
+}
+
+static int64_t pause_ms(void *arg)
+{
+	(void)arg;
+	return PAUSE_MS;
+}
+
+static const struct poller_kind kind = {
+	.what = "the standby's lag",
+	.server = POLL_STANDBY,
+	.count = 2,
+	.bind = bind,
+	.take = take,
+	.pause = pause_ms,
+};
+
+struct standby_watch *standby_watch_new(struct metadb *db)
+{
+	struct standby_watch *w = xmalloc(sizeof(*w));
+
+	*w = (struct standby_watch){.db = db, .lag_ms = -1};
+	w->poller = poller_new(db->loop, &db->router, &kind, w);
+	return w;
+}
+
+void standby_watch_free(struct standby_watch *w)
+{
+	if (w == NULL)
+		return;
+	poller_free(w->poller);
+	free(w);
+}
+
+void metadb_standby(const struct metadb *db, struct standby_state *out)
+{
+	const struct standby_watch *w = db->standby_watch;
+	const struct pg_router *r = &db->router;
+
+	*out = (struct standby_state){.configured = w != NULL, .lag_ms = -1};
+	if (w == NULL)
+		return;
+	out->connected = pg_pool_up(r->standby, NULL);
+	out->in_use = out->connected && pg_router_reader(r) == r->standby;
+	out->fallback = out->in_use && pg_pool_unreachable(r->primary);
+	if (w->lag_ms >= 0)
+		out->lag_ms = w->lag_ms + clock_now_ms() - w->read_ms;
+	if (pg_pool_unreachable(r->standby))
+		out->error = pg_pool_error(r->standby);
+	else if (r->standby_rejected)
+		out->error = "it holds the database of another registry";
+	else if (poller_failed(w->poller))
+		out->error = "it does not respond to queries, or holds no registry's database";
+	else if (w->read_ms != 0 && !w->migrated)
+		out->error = "its schema is older than this gateway needs";
+}

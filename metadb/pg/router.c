@@ -1,0 +1,93 @@
+/*
+ * Waiting tasks sleep and look again, so they hold no connection and no place in a pool's
+ * queue, and can switch to whichever server becomes reachable first.
+ */
+#include "metadb/pg/router.h"
+
+#include "proto/base/metrics.h"
+
+#define POLL_MS 100
+
+static bool standby_usable(const struct pg_router *r)
+{
+	return r->standby != NULL && !r->standby_rejected && !pg_pool_unreachable(r->standby);
+}
+
+struct pg_pool *pg_router_reader(const struct pg_router *r)
+{
+	return standby_usable(r) && (r->prefer_standby || pg_pool_unreachable(r->primary))
+		       ? r->standby
+		       : r->primary;
+}
+
+/*
+ * `failed` is the pool of the previous attempt, or NULL. It matters behind a connection pooler,
+ * which accepts connections while its server is down. For the same reason, a task that has
+ * reached the standby stays there.
+ */
+static struct pg_pool *choose(const struct pg_router *r, const struct pg_pool *failed)
+{
+	const struct task_caller *caller = task_caller();
+
+	if (!caller->may_use_standby || !standby_usable(r) || failed == r->standby)
+		return r->primary;
+	return failed == r->primary || caller->used_standby ? r->standby : pg_router_reader(r);
+}
+
+static bool may_wait(const struct pg_router *r, int64_t began_ms)
+{
+	return task_caller()->waits_for_database && r->waiting < r->waiting_max &&
+	       clock_now_ms() - began_ms < r->wait_ms &&
+	       pg_pool_down_ms(r->primary) < r->wait_ms;
+}
+
+static int await_pause(struct pg_router *r)
+{
+	int rc;
+
+	metric_set(M_DATABASE_WAITING, ++r->waiting);
+	rc = await_sleep(POLL_MS);
+	metric_set(M_DATABASE_WAITING, --r->waiting);
+	return rc;
+}
+
+int await_pg_routed(struct pg_router *r, enum pg_effect effect, bool idempotent,
+		    pg_attempt *await_attempt, void *arg)
+{
+	int64_t began_ms = clock_now_ms();
+	struct pg_pool *failed = NULL;
+	bool switched = false; /* to the other server, without a pause */
+	int failure = ERR_UNAVAILABLE;
+
+	if (effect == PG_WRITE && task_caller()->used_standby)
+		return ERR_UNAVAILABLE;
+	for (;;) {
+		struct pg_pool *pool = choose(r, failed);
+		bool outage = false;
+		int rc;
+
+		/* A pull that the standby can serve does not wait for an optional write. */
+		if (effect == PG_WRITE && pool != r->primary)
+			return failure;
+		if (!pg_pool_unreachable(pool) || !may_wait(r, began_ms)) {
+			rc = await_attempt(arg, pool, &outage);
+			if (!outage && pool == r->standby)
+				task_caller()->used_standby = true;
+			if (!outage || (rc == ERR_UNKNOWN_OUTCOME && !idempotent))
+				return rc == ERR_UNAVAILABLE ? failure : rc;
+			if (rc == ERR_UNKNOWN_OUTCOME)
+				failure = rc;
+			failed = pool;
+			if (!switched && choose(r, failed) != pool) {
+				switched = true;
+				continue;
+			}
+			if (!may_wait(r, began_ms))
+				return failure;
+		} else {
+			failed = NULL;
+		}
+		if ((rc = await_pause(r)) < 0)
+			return rc;
+	}
+}

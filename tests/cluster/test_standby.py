@@ -1,0 +1,239 @@
+"""Requests during an outage of the primary: they wait for a restart, and pulls fall back to a standby."""
+
+import contextlib
+import signal
+import socket
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from harness.cluster import free_ports, is_alive
+from harness.load import Client, Load
+from harness.registry import digest_of, manifest_of, ok, random_bytes
+from harness.standbys import first_server
+from harness.whole import wait_for
+
+LAG = "X-Packhouse-Standby-Lag"
+
+
+class Puller(Client):
+    """Pulls one image that it has pushed."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.push()
+        self.steps = {self.pull: 1}
+
+
+class Pusher(Client):
+    """Sends layers in two requests. It deletes nothing, because a deletion is not repeated."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        del self.steps[self.delete]
+
+    def push_blob(self, data):
+        place = self.call("POST", f"/v2/{self.package}/blobs/uploads/", 202).headers["Location"]
+        place = self.call("PATCH", place, 202, data=data).headers["Location"]
+        self.call("PUT", f"{place}&digest={digest_of(data)}", 201)
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    made = start_cluster(storage=1, workers=1, settings={"database.outage_wait": "5m"})
+    made.gateway_command = made.command("gateway-1")
+    yield made
+    made.stop()
+
+
+@pytest.fixture(scope="module")
+def user(cluster):
+    return cluster.new_user()
+
+
+@pytest.fixture(scope="module")
+def standby(cluster):
+    made = first_server(cluster).standby(free_ports(1))
+    made.url = cluster.env["PACKHOUSE_DATABASE_URL"].replace(f":{cluster.ports()['postgres']}/", f":{made.port}/")
+    yield made
+    made.control("stop", "--mode=immediate")
+
+
+def restart_gateway(cluster, *flags):
+    """Replaces the flags of an earlier call."""
+    cluster.kill("gateway-1")
+    (cluster.dir / "run/gateway-1.pid").unlink()
+    cluster.launch("gateway-1", [*cluster.gateway_command[0], *cluster.gateway_command[1], *flags])
+    wait_for("the gateway is not ready", lambda: cluster.is_ready("gateway-1"))
+
+
+@contextlib.contextmanager
+def outage(cluster, how="immediate"):
+    """The primary is shut down in this mode, or frozen."""
+    primary = first_server(cluster)
+    if how == "frozen":
+        primary.signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            primary.signal(signal.SIGCONT)
+        return
+    command, pid = cluster.command("postgres"), primary.pid()
+    primary.control("stop", f"--mode={how}")
+    wait_for("the primary still runs", lambda: not is_alive(pid))
+    try:
+        yield
+    finally:
+        cluster.launch("postgres", [*command[0], *command[1]])
+        cluster.idle.clear()
+        wait_for("the primary does not start", lambda: accepts_connections(primary))
+
+
+def accepts_connections(server):
+    return subprocess.run([f"{server.programs}/pg_isready", "-qh127.0.0.1", f"-p{server.port}"],
+                          check=False, timeout=120).returncode == 0
+
+
+def metric(cluster, name):
+    return cluster.metrics()[f"packhouse_gateway_{name}"]
+
+
+def wait_for_replay(cluster, standby):
+    position = cluster.query("SELECT pg_current_wal_lsn()")[0][0]
+    wait_for("the standby is behind", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
+
+
+def wait_for_primary(cluster):
+    wait_for("the gateway stays on the standby", lambda: metric(cluster, "database_fallback") == 0)
+
+
+def assert_none_failed(load):
+    load.assert_right()
+    assert load.counts()["refused"] == 0
+
+
+@pytest.mark.parametrize("how", ["fast", "immediate"])
+def test_restart_of_a_lone_server_fails_no_request(cluster, user, how):
+    with Load(user, clients=8, largest=64 << 10, kind=Pusher) as load:
+        load.await_more(pushed=8, pulled=2)
+        with outage(cluster, how):
+            wait_for("the requests do not wait",
+                     lambda: assert_none_failed(load) or metric(cluster, "database_waiting_requests") == 8)
+            assert cluster.is_ready("gateway-1")
+        load.await_more(pushed=8, pulled=2)
+    assert_none_failed(load)
+    load.pull_everything()
+
+
+def test_push_is_repeated_after_the_response_to_a_commit_was_lost(cluster, user):
+    """A commit that waits for a missing synchronous standby is durable, and its backend can be ended."""
+    primary, registry, name = first_server(cluster), user.registry(), f"{user.login}/repeated"
+
+    def interrupted(function, method, path, status, **options):
+        def set_standbys(names):
+            primary.sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'", "SELECT pg_reload_conf()")
+
+        waiting = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+        set_standbys("missing")
+        try:
+            wait_for("no commit waits", lambda: primary.sql(f"SELECT count(*) {waiting}") != "0")
+            response = threads.submit(registry.call, method, path, **options)
+            wait_for(f"{function} is not called", lambda: response.done() or "t" in primary.sql(
+                f"SELECT pg_terminate_backend(pid) {waiting} AND query LIKE '%{function}%'"))
+        finally:
+            set_standbys("")
+        return ok(response.result(), status)
+
+    layer, config = random_bytes(3000), b'{"architecture":"amd64","os":"linux"}'
+    with ThreadPoolExecutor(1) as threads:
+        place = interrupted("upload_start", "POST", f"/v2/{name}/blobs/uploads/", 202).headers["Location"]
+        place = interrupted("upload_record", "PATCH", place, 202, data=layer[:1000]).headers["Location"]
+        interrupted("upload_commit", "PUT", f"{place}&digest={digest_of(layer)}", 201, data=layer[1000:])
+        registry.push_blob(name, config)
+        interrupted("manifest_", "PUT", f"/v2/{name}/manifests/v1", 201, data=manifest_of(config, [layer]),
+                    headers={"Content-Type": "application/vnd.oci.image.manifest.v1+json"})
+    assert registry.pull_image(name, "v1")[1] == [layer]
+
+
+def test_waiting_requests_use_at_most_half_of_the_limit(cluster, user):
+    restart_gateway(cluster, "--gateway.requests=4")
+    with outage(cluster), contextlib.ExitStack() as clients:
+        for _ in range(2):
+            client = clients.enter_context(socket.create_connection(("127.0.0.1", cluster.port)))
+            client.sendall(b"GET /v2/a/b/tags/list HTTP/1.1\r\nHost: x\r\n\r\n")
+        wait_for("the requests do not wait", lambda: metric(cluster, "database_waiting_requests") == 2)
+        assert ok(user.registry().manifest("a/b", "v1"), 503).headers["Retry-After"]
+
+
+@pytest.mark.parametrize("how", ["immediate", "frozen"])
+def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
+    flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
+    if how == "frozen":
+        flags += ["--database.stall_timeout=2s", "--database.connect_timeout=2s", "--database.outage_wait=10s"]
+    restart_gateway(cluster, *flags)
+    registry, name = user.registry(), f"{user.login}/{how}"
+    registry.push_image(name, "v1", [b"layer"])
+    load = Load(user, clients=8, largest=64 << 10, kind=Puller)
+    wait_for_replay(cluster, standby)
+    with contextlib.ExitStack() as ends:
+        with load:
+            load.await_more(pulled=8)
+            ends.enter_context(outage(cluster, how))
+            load.await_more(pulled=24)
+        assert_none_failed(load)
+        wait_for("the fallback is not reported", lambda: metric(cluster, "database_fallback") == 1)
+        restart_gateway(cluster, *flags, "--database.outage_wait=0")
+        registry = user.registry()
+        assert registry.pull_image(name, "v1")[1] == [b"layer"]
+        assert registry.has_blob(name, digest_of(b"layer"))
+        assert LAG in ok(registry.call("GET", f"/token?scope=repository:{name}:pull"), 200).headers
+        assert LAG not in ok(registry.call("POST", f"/v2/{name}/blobs/uploads/"), 503).headers
+        assert metric(cluster, "standby_requests_total") >= 5
+        assert "standby connection lost" not in cluster.log("gateway-1")
+    wait_for_primary(cluster)
+    registry.push_image(name, "v2", [b"another"])
+    assert LAG not in ok(registry.manifest(name, "v2"), 200).headers
+
+
+def test_staleness_is_bounded(cluster, user, standby):
+    revoked = cluster.new_user()
+    private, public = f"{revoked.login}/private", f"{revoked.login}/public"
+    for name in private, public:
+        revoked.registry().push_image(name, "v1", [b"layer"])
+    ok(revoked.registry().call("PUT", "/api/v3/user/packages/container/public/visibility", json={"visibility": "public"}), 200)
+    user.registry().push_image(f"{user.login}/own", "v1", [b"layer"])
+    flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
+    restart_gateway(cluster, *flags)
+    wait_for_replay(cluster, standby)
+    standby.sql("SELECT pg_wal_replay_pause()")
+    wait_for("replay continues", lambda: standby.sql("SELECT pg_get_wal_replay_pause_state()") == "paused")
+    assert cluster.admin("PUT", f"users/{revoked.login}/suspended", {"reason": "test"}).status_code == 204
+    ok(revoked.registry().manifest(private, "v1"), 401, 403)
+
+    with outage(cluster):
+        assert LAG in ok(revoked.registry().manifest(private, "v1"), 200).headers
+        restart_gateway(cluster, *flags, "--database.standby_max_lag=1s")
+        registry = revoked.registry()
+        wait_for("private pulls continue", lambda: registry.manifest(private, "v1").status_code == 503)
+        refusal = registry.manifest(private, "v1").json()
+        assert "database.standby_max_lag" in refusal["errors"][0]["message"]
+        assert ok(registry.manifest(f"{revoked.login}/missing", "v1"), 503).json() == refusal
+        for path in (f"/v2/{private}/blobs/{digest_of(b'layer')}", f"/v2/{private}/tags/list", "/v2/_catalog",
+                     f"/token?scope=repository:{private}:pull", "/api/v3/user/packages?package_type=container",
+                     "/api/v3/user/packages/container/public"):
+            ok(registry.call("GET", path), 503)
+        for client in registry, user.registry(), cluster.anonymous():
+            ok(client.call("GET", f"/token?scope=repository:{public}:pull"), 200)
+            assert client.pull_image(public, "v1")[1] == [b"layer"]
+        wait_for("the lag is not reported", lambda: metric(cluster, "standby_lag_seconds") >= 1)
+    wait_for_primary(cluster)
+    user.registry().pull_image(f"{user.login}/own", "v1")
+    standby.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_lag_limit_must_be_below_the_deletion_delay(cluster):
+    result = subprocess.run([cluster.dir / "bin/packhouse-gateway", "--check", "--database.url=host=one",
+                             "--database.standby_url=host=two", "--keeper.trash_window=6h"],
+                            check=False, capture_output=True, text=True, timeout=120)
+    assert result.returncode != 0 and "must be less than keeper.trash_window" in result.stdout + result.stderr
