@@ -1,4 +1,5 @@
 # Starts PostgreSQL in the pod of the chart; $PASSWORD is that of the role packhouse, the arguments are for PostgreSQL.
+# If $REPLICATION is set, standbys can connect with that role.
 # shellcheck shell=sh
 set -eu
 
@@ -16,7 +17,7 @@ done
 
 # In single-user mode a statement is a line, and PostgreSQL listens nowhere.
 run() {
-	postgres --single -D "$1" -c exit_on_error=on "$2" >/dev/null
+	postgres --single -c exit_on_error=on -D "$@" >/dev/null
 }
 
 if [ ! -d "$folder" ]; then
@@ -31,8 +32,17 @@ chmod 0700 "$folder" # Kubernetes gives the group rights, which PostgreSQL refus
 # After a kill it names process 1, which is this shell now. The volume belongs to this pod alone.
 rm -f "$folder/postmaster.pid"
 
-# Each time, so that another password needs only another Secret and a restart.
-printf "ALTER ROLE packhouse PASSWORD '%s'\n" "$(printf %s "$PASSWORD" | sed "s/'/''/g")" | run "$folder" postgres
+attribute=NOREPLICATION
+if [ -n "${REPLICATION-}" ]; then
+	attribute=REPLICATION
+	rule='host replication packhouse all scram-sha-256'
+	grep -qxF "$rule" "$folder/pg_hba.conf" || echo "$rule" >>"$folder/pg_hba.conf"
+fi
+
+# Each time, so that another password needs only another Secret and a restart. Without the arguments, the checkpoint
+# of this run would remove WAL that a standby needs.
+printf "ALTER ROLE packhouse $attribute PASSWORD '%s'\n" "$(printf %s "$PASSWORD" | sed "s/'/''/g")" |
+	run "$folder" "$@" postgres
 
 exec postgres -D "$folder" --listen_addresses='*' --unix_socket_directories='' --wal_compression=lz4 \
 	--idle_in_transaction_session_timeout=60s --jit=off "$@"

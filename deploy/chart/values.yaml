@@ -123,6 +123,10 @@ database:
   existingSecret: "" # a Secret with the URL of an external PostgreSQL; without it, the chart runs one PostgreSQL pod
   key: url # the key of the URL in that Secret
   caSecret: "" # a Secret whose ca.crt signed the external server's certificate
+  standby: # gateways serve pulls from a standby while the primary is down; set one of these values
+    enabled: false # adds a standby to the bundled PostgreSQL, with the values of `embedded`; a change restarts the primary
+    url: "" # the URL of an external standby, without the password, which is read from `password` in existingSecret
+    key: "" # the key of an external standby's complete URL in existingSecret
   embedded: # the bundled PostgreSQL; a change restarts it
     image: docker.io/library/postgres:17.6-bookworm
     size: 10Gi

@@ -86,6 +86,7 @@ def test_commands_are_found_wherever_a_script_calls_them():
 def chart_commands():
     """The commands of the Packhouse image and of the PostgreSQL image, in the chart and the kustomize manifests."""
     objects = objects_of(render(VERSIONS[-1], None, *ALL_WORKLOADS)) + objects_of(PLAIN.read_text())
+    objects += objects_of(render(VERSIONS[-1], None, "--set=database.standby.enabled=true"))
     # Helm renders the job with on-delete.sh only on a cluster, and `restore` runs commands in existing pods.
     scripts = [(CHART / "on-delete.sh").read_text()]
     restore = re.findall(r'kube exec .*"\$(keeper|backup)" -- (\S+)', (CHART / "restore").read_text())

@@ -17,7 +17,7 @@ WORKLOADS = {"gateway": "Deployment", "keeper": "Deployment", "storage": "Statef
 # Values that the first chart did not have. `helm upgrade --reuse-values` from that chart leaves them undefined.
 ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes", "extraVolumeMounts", "encryption",
          "backendTls", "nodePort", "loadBalancerIP", "preflight", "updateStrategy", "bucket", "serviceAccount",
-         "ephemeral", "toBucket", "recipients", "scanner"}
+         "ephemeral", "toBucket", "recipients", "scanner", "standby"}
 
 
 def objects_with(**values):
@@ -52,6 +52,33 @@ def test_database_pod_is_independent_of_packhouse_image_and_chart_version(tmp_pa
     after = render_copy(chart, "--set=image.repository=mirror.example.org/other", "--set=backup.enabled=true")
     assert find(after, "StatefulSet", "packhouse-database")["spec"] == find(
         before, "StatefulSet", "packhouse-database")["spec"]
+
+
+def test_standby_is_reachable_only_by_gateways_and_avoids_the_primary():
+    objects = objects_with(database={"standby": {"enabled": True}})
+    check_objects(objects)
+    gateway = pod_spec(objects, "Deployment", "gateway")
+    for container in *gateway["initContainers"], *gateway["containers"]:
+        assert {"name": "PACKHOUSE_DATABASE_STANDBY_URL",
+                "value": "postgresql://packhouse@packhouse-standby:5432/packhouse"} in container["env"]
+    [term] = pod_spec(objects, "StatefulSet", "standby")["affinity"]["podAntiAffinity"][
+        "preferredDuringSchedulingIgnoredDuringExecution"]
+    assert term["podAffinityTerm"]["labelSelector"] == find(
+        objects, "StatefulSet", "packhouse-database")["spec"]["selector"]
+
+    def clients(name):
+        [rule] = find(objects, "NetworkPolicy", f"packhouse-{name}")["spec"]["ingress"]
+        return [peer["podSelector"]["matchLabels"]["app.kubernetes.io/component"] for peer in rule["from"]]
+
+    assert clients("standby") == ["gateway"] and "standby" in clients("database")
+
+
+def test_external_standby_keeps_its_password_in_the_secret():
+    objects = objects_with(database={"existingSecret": "ours", "standby": {"key": "standby"}})
+    assert {"name": "PACKHOUSE_DATABASE_STANDBY_URL", "valueFrom": {"secretKeyRef": {
+        "name": "ours", "key": "standby"}}} in pod_spec(objects, "Deployment", "gateway")["containers"][0]["env"]
+    assert "has a password" in render_error("database.standby.url=postgresql://packhouse:secret@standby/packhouse")
+    assert "only to the bundled" in render_error("database.standby.enabled=true", "database.existingSecret=ours")
 
 
 def test_values_of_the_first_chart_render_the_defaults(tmp_path):

@@ -12,3 +12,5 @@
 database:
   existingSecret: packhouse-db-app
   key: uri
+  standby: # the operator's Service for the standbys; the password is in the same Secret
+    url: postgresql://packhouse@packhouse-db-ro:5432/packhouse

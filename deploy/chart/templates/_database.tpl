@@ -1,10 +1,18 @@
 {{/*
 The PostgreSQL pod. Every change to it restarts the database and fails requests, so it must not depend on the Packhouse image,
 the chart version or a checksum. A changed start script takes effect at the next restart.
+(dict "root" $ "component" "database"), or "standby" for its standby.
 */}}
 {{- define "packhouse.databasePod" -}}
+{{- $component := .component }}
+{{- $standby := eq $component "standby" }}
+{{- with .root }}
 {{- $name := include "packhouse.name" . }}
-{{- $who := dict "root" $ "component" "database" "values" .Values.database.embedded }}
+{{- $who := dict "root" . "component" $component "values" .Values.database.embedded }}
+{{- if $standby }}
+{{- $_ := set $who "affinity" (deepCopy (.Values.database.embedded.affinity | default dict)) }}
+{{- include "packhouse.addAffinity" (dict "to" $who.affinity "kind" "podAntiAffinity" "when" "preferred" "term" (include "packhouse.nodesOf" (dict "root" . "component" "database") | fromYaml)) }}
+{{- end }}
 {{- $gateways := ternary .Values.gateway.autoscaling.max .Values.gateway.replicas .Values.gateway.autoscaling.enabled }}
 {{- $pool := index .Values.settings "database.pool" | default 6 }}
 {{- $connections := add 20 (mul $pool (add 1 .Values.keeper.replicas (mul .Values.gateway.workers (add 1 $gateways)))) }}
@@ -27,9 +35,23 @@ spec:
     args:
     # rounded up: another number costs a restart
     - --max_connections={{ mul 100 (div (add 99 $connections) 100) }}
+    {{- if $standby }}
+    env:
+    - {name: PGHOST, value: {{ $name }}-database}
+    - {name: PGUSER, value: packhouse}
+    {{- else }}
+    {{- if include "packhouse.hasStandby" . }}
+    # The WAL that the primary retains for a standby that is behind, and for one that is being cloned.
+    - --wal_keep_size=512MB
+    - --max_slot_wal_keep_size=1GB
+    {{- end }}
     env:
     - name: PASSWORD
       valueFrom: {secretKeyRef: {name: {{ $name }}-database, key: password}}
+    {{- if include "packhouse.hasStandby" . }}
+    - {name: REPLICATION, value: "yes"}
+    {{- end }}
+    {{- end }}
     {{- with .Values.database.embedded.extraEnv }}{{ toYaml . | nindent 4 }}{{ end }}
     ports:
     - {name: postgresql, containerPort: 5432, protocol: TCP}
@@ -51,16 +73,50 @@ spec:
     - {name: start, mountPath: /etc/packhouse, readOnly: true}
     - {name: tmp, mountPath: /tmp}
     - {name: tmp, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
+    {{- if $standby }}
+    - {name: secret, mountPath: /etc/packhouse-secret, readOnly: true}
+    {{- end }}
     {{- with .Values.database.embedded.extraVolumeMounts }}{{ toYaml . | nindent 4 }}{{ end }}
   volumes:
   - {name: tmp, emptyDir: {}}
   - name: start
-    configMap: {name: {{ $name }}-database}
+    configMap: {name: {{ $name }}-{{ $component }}}
+  {{- if $standby }}
+  - name: secret
+    secret: {secretName: {{ $name }}-database, items: [{key: password, path: password}]}
+  {{- end }}
   {{- with .Values.database.embedded.extraVolumes }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}
 {{- end }}
 
 {{- define "packhouse.databaseContainer" -}}
 image: {{ .Values.database.embedded.image }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ include "packhouse.containerSecurity" . }}
+{{- end }}
+
+{{/* Not empty if the chart runs a standby of the bundled PostgreSQL. */}}
+{{- define "packhouse.hasStandby" -}}
+{{- if dig "standby" "enabled" false .Values.database }}
+{{- if .Values.database.existingSecret }}{{ fail "database.standby.enabled applies only to the bundled PostgreSQL; with database.existingSecret, set database.standby.url or database.standby.key" }}{{ end -}}
+yes
+{{- end }}
+{{- end }}
+
+{{/* The variables with which gateways find the standby, or nothing. libpq uses PGPASSWORD if a URL has no password. */}}
+{{- define "packhouse.standbyEnv" -}}
+{{- $secret := include "packhouse.databaseSecret" . }}
+{{- $standby := .Values.database.standby | default dict }}
+{{- $url := $standby.url | default "" }}
+{{- if gt (len (compact (list $standby.enabled $url $standby.key))) 1 }}{{ fail "set only one of database.standby.enabled, database.standby.url and database.standby.key" }}{{ end }}
+{{- if regexMatch "://[^/@]*:[^/@]*@|password *=" $url }}{{ fail "database.standby.url has a password, which would be visible in the pods; remove it, or use database.standby.key" }}{{ end }}
+{{- if include "packhouse.hasStandby" . }}{{ $url = printf "postgresql://packhouse@%s-standby:5432/packhouse" (include "packhouse.name" .) }}{{ end }}
+{{- if $url -}}
+- {name: PACKHOUSE_DATABASE_STANDBY_URL, value: {{ quote $url }}}
+- name: PGPASSWORD
+  valueFrom: {secretKeyRef: {name: {{ $secret }}, key: password, optional: true}}
+{{- else if $standby.key -}}
+- name: PACKHOUSE_DATABASE_STANDBY_URL
+  valueFrom: {secretKeyRef: {name: {{ $secret }}, key: {{ $standby.key }}}}
+{{- end }}
 {{- end }}

@@ -174,6 +174,7 @@ resources:
   args: {{- . | nindent 2 }}
   {{- end }}
   env: {{- include "packhouse.databaseUrl" .root | nindent 2 }}
+  {{- if eq .component "gateway" }}{{ with include "packhouse.standbyEnv" .root }}{{ . | nindent 2 }}{{ end }}{{ end }}
   {{- with .values.extraEnv }}{{ toYaml . | nindent 2 }}{{ end }}
   {{- include "packhouse.smallResources" . | nindent 2 }}
   {{- if or .root.Values.database.caSecret .values.extraVolumeMounts }}

@@ -19,6 +19,7 @@ gateway.cache_dir: use the chart value gateway.cacheVolume instead, or set gatew
 gateway.drain_delay: use the chart value gateway.drainDelay instead
 cluster.secrets_key_file: use the chart value secrets.encryption instead
 database.serving_role: every gateway and keeper pod runs migrations, so its role must own the tables
+database.standby_url: use the chart value database.standby instead
 database.url: use the chart value database.existingSecret instead
 gateway.drain_timeout: use the chart value gateway.drain instead
 gateway.public_url: use the chart value publicUrl instead

@@ -5,7 +5,7 @@
 {{- $checksum := dict }}
 {{- if not $.Values.database.existingSecret }}
 {{- /* Runs the job again whenever the database pod changes, which includes a rollback. */}}
-{{- $_ := set $checksum "checksum/database" (include "packhouse.databasePod" $ | sha256sum) }}
+{{- $_ := set $checksum "checksum/database" (include "packhouse.databasePod" (dict "root" $ "component" "database") | sha256sum) }}
 {{- end }}
 {{- include "packhouse.podMetadata" (set (omit .) "annotations" $checksum) }}
 spec:

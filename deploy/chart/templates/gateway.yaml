@@ -103,6 +103,7 @@ spec:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         {{- include "packhouse.databaseUrl" . | nindent 8 }}
+        {{- with include "packhouse.standbyEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.encryptionEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.bucketEnv" (dict "root" $ "reader" "gateway") }}{{ . | nindent 8 }}{{ end }}

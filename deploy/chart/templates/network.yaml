@@ -9,7 +9,12 @@
 {{- if .Values.backup.enabled }}{{ $_ := set $rules "backup" dict }}{{ $_ := set $rules "backup-tools" dict }}{{ end }}
 {{- if .Values.running.enabled }}{{ $_ := set $rules "running" dict }}{{ end }}
 {{- if not .Values.database.existingSecret }}
-{{- $_ := set $rules "database" (dict "5432" (list "gateway" "keeper" "setup" "preflight" "backup" "backup-tools")) }}
+{{- $clients := list "gateway" "keeper" "setup" "preflight" "backup" "backup-tools" }}
+{{- if include "packhouse.hasStandby" . }}
+{{- $clients = append $clients "standby" }}
+{{- $_ := set $rules "standby" (dict "5432" (list "gateway")) }}
+{{- end }}
+{{- $_ := set $rules "database" (dict "5432" $clients) }}
 {{- end }}
 {{- range $component, $ports := $rules }}
 {{- $who := dict "root" $ "component" $component }}
