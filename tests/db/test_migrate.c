@@ -68,30 +68,29 @@ static void a_server_that_comes_later_is_waited_for(void **state)
 }
 
 /* The test server stands in for the standby. */
-static int wait_without_primary(void)
+static int await_wait_after(const char *sql)
 {
+	await_h_sql(sql);
 	return schema_wait("postgresql:///x?host=/nonexistent", h_url, 0);
 }
 
-static void run_sql(void *sql)
+H_TEST(only_a_current_standby_replaces_the_primary)
 {
-	await_h_sql(sql);
-}
-
-static void only_a_current_standby_replaces_the_primary(void **state)
-{
-	(void)state;
 	assert_int_equal(schema_wait(h_url, h_url, 0), 0);
-	assert_int_equal(wait_without_primary(), 1);
-	h_run(run_sql, "UPDATE schema_version SET version = -261 WHERE version = 261");
-	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
-	h_run(run_sql, "DELETE FROM schema_version WHERE version = -261");
-	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
-	h_run(run_sql, "INSERT INTO schema_version (version, name) VALUES (261, 'restored')");
-	h_run(run_sql, "UPDATE schema_state SET digest = 'other' WHERE part = 'functions'");
-	assert_int_equal(wait_without_primary(), ERR_UNAVAILABLE);
-	h_run(run_sql, "INSERT INTO schema_version (version, name) VALUES (9999, 'newer')");
-	assert_int_equal(wait_without_primary(), 1);
+	assert_int_equal(await_wait_after("SELECT 1"), 1);
+	assert_int_equal(
+		await_wait_after(
+			"UPDATE schema_version SET version = -261 WHERE version = 261"),
+		ERR_UNAVAILABLE);
+	assert_int_equal(await_wait_after("DELETE FROM schema_version WHERE version = -261"),
+			 ERR_UNAVAILABLE);
+	await_h_sql("INSERT INTO schema_version (version, name) VALUES (261, 'restored')");
+	assert_int_equal(await_wait_after("UPDATE schema_state SET digest = 'other'"),
+			 ERR_UNAVAILABLE);
+	assert_int_equal(
+		await_wait_after(
+			"INSERT INTO schema_version (version, name) VALUES (9999, 'new')"),
+		1);
 }
 
 static void check_versions(void *arg)
