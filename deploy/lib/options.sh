@@ -52,7 +52,7 @@ a rolling restart, without failing a push or pull.
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
   --monitor ADDR:PORT  also serve health checks and metrics at ADDR, on ports from PORT upward; '' turns this off
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off (they must leave first)
-  --set KEY=VALUE  change a setting; repeatable; database.url=- reads the URL from standard input
+  --set KEY=VALUE  change a setting; repeatable; database.url=- and database.standby_url=- read standard input
   --unset KEY      reset a setting to its default
   --build-dir DIR  build directory (default: build/release)
   --no-build       use the programs that are already in the build directory

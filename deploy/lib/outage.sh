@@ -1,0 +1,38 @@
+# shellcheck shell=bash
+# deploy/up while an external or remote primary is down and database.standby_url is set. It starts what does not run
+# and updates the gateways, which serve pulls from the standby. The next run makes all other changes.
+
+outage= # why the primary cannot be used
+
+# detect_outage: sets `outage`, and rejects changes that would be applied only in part
+detect_outage() {
+	local message
+	[ -e "$dir/packhouse.conf" ] && [ -n "${setting[database.url]-}" ] &&
+		[ -n "${setting[database.standby_url]-}" ] && ! is_site || return 0
+	message=$({ use_database "${setting[database.url]}" &&
+		PGCONNECT_TIMEOUT=10 PGTARGETSESSIONATTRS=read-write run_query 'SELECT 1'; } 2>&1)
+	(($? == 2)) || return 0 # psql could not connect
+	outage=${message%%$'\n'*}
+	say "the primary PostgreSQL server is unreachable: ${outage#psql: error: }"
+	if [ "$new_keeper_key" = yes ] || option_changed hosts || [ -n "$(list_bucket_changes)" ] ||
+		option_changed keys || { [ "${option[keys]}" = yes ] && daemons_lack_keys; }; then
+		die "changes to the cluster keys, --hosts or the bucket need the primary; nothing was changed"
+	fi
+}
+
+start_without_primary() {
+	local i name
+	{ is_joined && ! has_external_database; } ||
+		run_logged migrate "$dir/bin/packhouse-metadb" migrate "--config=$dir/packhouse.conf" ||
+		die_with_log migrate "needs the primary, or a standby with this version's schema"
+	! runs_keeper || process_runs metadb || start_one metadb
+	for name in "${known[@]}"; do
+		[ -n "$(pids_of "$name")" ] || ! has_data_directory "$name" || start_one "$name"
+	done
+	bring_gateways
+	for ((i = 1; i <= option[gateways]; i++)); do
+		wait_until "gateway-$i" 120 process_ready "gateway-$i"
+	done
+	say "gateways serve pulls from the standby. Skipped: restarts of the keeper and the storage daemons, changes" \
+		"to disks and replicas, and the scanner. Run $up again when the primary is back"
+}
