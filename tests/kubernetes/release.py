@@ -84,9 +84,12 @@ class Release:
         return {pod["spec"]["containers"][0]["image"] for pod in listed["items"]
                 if "deletionTimestamp" not in pod["metadata"]}
 
+    def admin_token(self):
+        return self.kubectl("get", "secret", "packhouse-admin", "-o", "go-template={{.data.token | base64decode}}")
+
     def ask(self, *words):
         """The output of load.sh with these arguments, in the pod of the keeper."""
-        token = self.kubectl("get", "secret", "packhouse-admin", "-o", "go-template={{.data.token | base64decode}}")
+        token = self.admin_token()
         return self.kubectl("exec", "deployment/packhouse-keeper", "-c", "keeper", "--", "env", f"ADMIN={token}",
                             "URL=http://packhouse-gateway", "sh", "-c", LOAD, "load.sh", *words).strip()
 
