@@ -1,6 +1,6 @@
 # Runs a streaming standby of the server $PGHOST, and never promotes it. The arguments are for PostgreSQL.
-# The standby uses no replication slot, so it cannot make the primary retain WAL. If it stops following a primary that is
-# reachable, this script deletes its data and exits, and the restarted container clones the primary again.
+# The standby uses no replication slot, so it cannot make the primary retain WAL. If it stops following a reachable
+# primary, this script deletes its data and exits, and the restarted container clones the primary again.
 # shellcheck shell=sh
 set -eu
 
