@@ -53,7 +53,8 @@ void caller_from_row(struct metadb *db, struct pg_rows *r, int row, struct calle
 
 void caller_limit(const struct metadb *db, const struct batch_item *lookup, struct caller *c)
 {
-	if (lookup->standby_lag_ms < 0)
+	/* A second site stores and caches nothing, even while it reads from the primary. */
+	if (lookup->standby_lag_ms < 0 && !db->router.prefer_standby)
 		return;
 	if (c->mode == MODE_NORMAL)
 		c->mode = MODE_READ_ONLY;

@@ -1,0 +1,182 @@
+"""A host of a second site, with its standby and a replica of the bucket on MinIO. The tests run in order."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+
+import pytest
+
+from harness.bucket import object_key
+from harness.bucket_relay import Relay
+from harness.bucket_store import find_program
+from harness.registry import digest_of, ok, random_bytes
+from harness.run import Failed, run, wait_for
+from harness.second_site import ADDRESS, SecondSite, add_address
+
+TAKES_LONG = True
+
+MIB = 1 << 20
+# Longer than a client waits, so a request that needs a delayed link fails.
+PATIENT = {"database.timeout": "10m", "database.stall_timeout": "10m"}
+
+
+@pytest.fixture(name="store", scope="module")
+def start_minio(start_store):
+    if not find_program("minio"):
+        pytest.skip("MinIO is missing")
+    return start_store("minio", host="127.0.0.2")
+
+
+@pytest.fixture(name="first", scope="module")
+def start_first(start_cluster, store):
+    return start_cluster(storage=1, workers=1, hosts=add_address(), settings=store.settings("primary"))
+
+
+@pytest.fixture(name="user", scope="module")
+def new_user(first):
+    return first.new_user()
+
+
+@pytest.fixture(name="relay", scope="module")
+def start_relay(store):
+    with contextlib.closing(Relay(store)) as relay:
+        yield relay
+
+
+@pytest.fixture(name="site", scope="module")
+def start_site(first, store, relay):
+    wait_for("the bucket has no marker", lambda: store.read("packhouse.json"))
+    replicate(store)
+    settings = {"bucket.url": f"s3://{store.bucket}/replica", "bucket.endpoint": relay.endpoint,
+                "bucket.public_endpoint": store.endpoint, "bucket.redirect": "cold", **PATIENT}
+    with SecondSite(first, settings=settings) as site:
+        yield site
+
+
+def replicate(store):
+    for key in store.list().keys() - {key.removeprefix("/replica/") for key in store.list("/replica/")}:
+        store.write(f"/replica/{key}", store.read(key))
+
+
+def push(user, site, *layers):
+    name = f"{user.login}/app"
+    user.registry().push_image(name, "latest", layers)
+    site.catch_up()
+    return name
+
+
+def get(site, user, name, layer, **headers):
+    """With an Origin header, the gateway does not redirect."""
+    return site.registry(user).blob(name, digest_of(layer), headers={"Origin": site.url(), **headers})
+
+
+def test_incomplete_settings_are_rejected(first):
+    with pytest.raises(Failed) as failure:
+        run(first.dir / "bin/packhouse-gateway", "--check", "--database.url=dbname=x", "--site.name=x")
+    for setting in ("database.standby_url", "site.primary_url", "bucket.url"):
+        assert f"also set {setting}" in failure.value.output
+
+
+def test_site_is_healthy_without_storage_daemons(first, site):
+    def healthy_status():
+        with contextlib.suppress(Failed):
+            return json.loads(site.packhouse("status", "--json"))
+
+    status = wait_for("the site reports a problem", healthy_status)
+    assert {one["name"]: one["state"] for one in status["processes"]} == {"postgres": "ready", "gateway-1": "ready"}
+    assert site.metrics()["packhouse_process_store_nodes_up"] == 0
+    assert "frankfurt" not in first.metadb("key", "list")
+    assert "msg=ready" in site.packhouse("logs").replace('"', "")
+
+
+def test_changes_are_rejected_with_the_url_of_the_first_site(first, site, user, store):
+    registry, url = site.registry(user), f"http://{ADDRESS}:{first.port}"
+    name = push(user, site, random_bytes(100))
+    replicate(store)
+    for method, path in (("POST", f"/v2/{name}/blobs/uploads/"), ("PUT", f"/v2/{name}/manifests/new"),
+                         ("DELETE", f"/v2/{name}/manifests/latest"), ("POST", "/api/v3/session"),
+                         ("DELETE", "/api/v3/user/packages/container/app")):
+        assert url in ok(registry.call(method, path), 403).text
+    # The client obtains its token from this site, and does not retry.
+    with pytest.raises(Failed, match=f"read-only site frankfurt.*{url}"):
+        run("skopeo", "copy", "--src-tls-verify=false", "--dest-tls-verify=false", "--src-creds", user.credentials,
+            "--dest-creds", user.credentials, "--insecure-policy", f"docker://127.0.0.1:{site.port}/{name}:latest",
+            f"docker://127.0.0.1:{site.port}/{name}:copy")
+
+
+def test_layer_that_has_not_arrived_gets_503(first, site, user, store):
+    layers = [random_bytes(size) for size in (1000, MIB + 1, MIB + 2)]
+    name = push(user, site, *layers)
+    for layer in layers[:2]:
+        response = ok(site.registry(user).blob(name, digest_of(layer), allow_redirects=False), 503)
+        assert "has not reached the bucket of the site frankfurt" in response.text
+    replicate(store)
+    assert site.registry(user).pull_image(name, "latest")[1] == layers
+    ok(site.registry(user).blob(name, digest_of(layers[2]), allow_redirects=False), 307)
+    assert first.query("SELECT count(*) FROM object WHERE suspect") == [(0,)]
+
+
+def test_layers_are_cached_and_verified(first, site, user, store, relay):
+    layers = [random_bytes(size) for size in (1000, MIB - 1, 9 * MIB + 5)]
+    name, large = push(user, site, *layers), layers[-1]
+    replicate(store)
+    relay.take()
+    for requests in (["GET"] * 3, [], []):
+        assert [ok(get(site, user, name, layer), 200).content for layer in layers] == layers
+        assert relay.take() == requests
+    for start, length in ((4 * MIB - 70000, 200000), (9 * MIB, 5), (1, 1)):
+        response = ok(get(site, user, name, large, Range=f"bytes={start}-{start + length - 1}"), 206)
+        assert response.content == large[start:start + length]
+    assert relay.take() == []
+
+    for path in (site.dir / "cache/gateway-1").iterdir():
+        with path.open("r+b") as file:
+            file.write(os.urandom(16))
+    assert [ok(get(site, user, name, layer), 200).content for layer in layers] == layers
+    assert site.metrics()["packhouse_gateway_cache_damaged_total"] > 0
+
+    # The slices of a corrupt object do not outlive its repair.
+    layer = random_bytes(5 * MIB)
+    push(user, site, layer)
+    replicate(store)
+    key = f"/replica/{object_key(first, digest_of(layer))}"
+    store.corrupt(key)
+
+    def received():
+        with contextlib.suppress(OSError):
+            return get(site, user, name, layer).content
+        return b""
+
+    assert len(received()) < len(layer)
+    store.write(key, layer)
+    wait_for("the corrupt slices stay in the cache", lambda: received() == layer)
+    assert first.query("SELECT count(*) FROM object WHERE suspect") == [(0,)]
+
+
+def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay):
+    name, pusher, base = f"{user.login}/many", user.registry(), random_bytes(300_000)
+    images = {f"v{number}": [base, random_bytes(2000)] for number in range(100)}
+    for tag, layers in images.items():
+        pusher.push_image(name, tag, layers)
+    replicate(store)
+    site.catch_up()
+
+    def pull(tag):
+        registry = site.anonymous()
+        token = ok(site.registry(user).call("GET", f"/token?scope=repository:{name}:pull,push"), 200)
+        registry.session.headers["Authorization"] = f"Bearer {token.json()['token']}"
+        assert registry.has_blob(name, digest_of(base))
+        return registry.pull_image(name, tag)[1] == images[tag]
+
+    with site.link.delayed(), concurrent.futures.ThreadPoolExecutor(8) as clients:
+        assert all(clients.map(pull, list(images)[:8]))
+
+    first.stop()
+    site.stop()
+    site.up()
+    with concurrent.futures.ThreadPoolExecutor(8) as clients:
+        assert sum(clients.map(pull, images)) == 100
+    assert set(relay.take()) == {"GET"}
+    with pytest.raises(Failed, match="gateway-1 +ready"):
+        site.packhouse("status")
