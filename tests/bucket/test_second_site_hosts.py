@@ -6,7 +6,8 @@ import tempfile
 
 import pytest
 
-from cluster.test_second_site import PATIENT, new_user, push, start_first, start_minio  # noqa: F401
+from cluster.test_second_site import PATIENT, assert_independent, push
+from cluster.test_second_site import new_user, start_first, start_minio  # noqa: F401
 from harness.bucket import configure
 from harness.cluster import free_ports
 from harness.dockerd import Dockerd
@@ -63,6 +64,12 @@ def test_pulls_use_the_first_site_only_while_the_standby_is_down(site, user):
     wait_for("the gateway does not return to the standby", lambda: sources() == {True})
     with site.link.delayed():
         assert sources() == {True}
+
+
+def test_hundred_images_are_served_without_the_first_site(first, site, user):
+    assert_independent(first, site, user, 100)
+    first.up()
+    assert_follows(site, user)
 
 
 def test_standby_follows_a_higher_max_connections(first, site, user):

@@ -154,12 +154,13 @@ def test_layers_are_cached_and_verified(first, site, user, store, relay):
     assert first.query("SELECT count(*) FROM object WHERE suspect") == [(0,)]
 
 
-def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay):
+def assert_independent(first, site, user, count, after_push=lambda: None):
+    """The site serves pulls while the link is delayed, and `count` images after a restart without the first site."""
     name, pusher, base = f"{user.login}/many", user.registry(), random_bytes(300_000)
-    images = {f"v{number}": [base, random_bytes(2000)] for number in range(100)}
+    images = {f"v{number}": [base, random_bytes(2000)] for number in range(count)}
     for tag, layers in images.items():
         pusher.push_image(name, tag, layers)
-    replicate(store)
+    after_push()
     site.catch_up()
 
     def pull(tag):
@@ -176,7 +177,11 @@ def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay)
     site.stop()
     site.up()
     with concurrent.futures.ThreadPoolExecutor(8) as clients:
-        assert sum(clients.map(pull, images)) == 100
+        assert sum(clients.map(pull, images)) == count
+
+
+def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay):
+    assert_independent(first, site, user, 8, after_push=lambda: replicate(store))
     assert set(relay.take()) == {"GET"}
     with pytest.raises(Failed, match="gateway-1 +ready"):
         site.packhouse("status")
